@@ -2,7 +2,8 @@
  * Row `dead-node`: real nodes with a pod each, and a client that connects every 20 ms. A fault hits the node that
  * announces the address. The row counts the connections that are lost while it lasts, with Kubernetes alone and with
  * `--node-failover`. `--faults NAME,NAME` (all), `--seconds N` (10), `--trials N` (1), `--failover false,true`,
- * `--nodes N` (3), `--pods N` (1) on each node, `--proxy-ms N` (1000): `minSyncPeriod` of kube-proxy.
+ * `--nodes N` (3), `--pods N` (1) on each node, `--proxy-ms N` (1000): `minSyncPeriod` of kube-proxy,
+ * `--detours false`: the speakers do not get NET_ADMIN.
  */
 import assert from "node:assert/strict";
 import { json } from "node:stream/consumers";
@@ -59,6 +60,10 @@ export async function run(args: string[]): Promise<void> {
   await onRealCluster(
     async (cluster) => {
       await cluster.kubectl("apply", "-f", "manifests/node-failover.yaml");
+      if (listFlag(args, "detours", "true").includes("true")) {
+        const patch = ["--type=json", "--patch-file=manifests/net-admin/speaker.yaml"];
+        await cluster.kubectl("-n", "metallb-system", "patch", "daemonset/speaker", ...patch);
+      }
       for (const failover of listFlag(args, "failover", "false,true")) {
         await cluster.kubectl(
           "-n",

@@ -20,6 +20,7 @@ const code = sources.filter((path) => !isTest(path));
 const mayImport: Record<string, string[]> = {
   ip: [],
   bpf: ["ip"],
+  netfilter: ["ip"],
   bfd: ["ip"],
   bgp: ["ip"],
   kube: ["ip"],
@@ -51,7 +52,7 @@ const mayImport: Record<string, string[]> = {
     "lint",
   ],
   doctor: ["ip", "kube", "schema", "config", "layer2", "election", "lint", "plan"],
-  platform: ["ip", "bpf", "kube", "layer2", "memberlist"],
+  platform: ["ip", "bpf", "kube", "layer2", "memberlist", "netfilter"],
   program: ["ip", "kube", "config", "status", "platform"],
   controller: [
     "ip",
@@ -76,6 +77,7 @@ const mayImport: Record<string, string[]> = {
     "election",
     "layer2",
     "memberlist",
+    "netfilter",
     "ring",
     "status",
     "wire",

@@ -195,6 +195,7 @@ const metricGroups: Readonly<Record<MetricGroup, readonly [by: string, declare: 
   wire: ["speaker", (metrics) => metrics.wire()],
   probes: ["speaker", (metrics) => metrics.probes()],
   ring: ["speaker", (metrics) => metrics.ring()],
+  detours: ["speaker", (metrics) => metrics.detours()],
   deadNodes: ["speaker", (metrics) => metrics.deadNodes()],
 };
 

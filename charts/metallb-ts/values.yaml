@@ -220,8 +220,11 @@ speaker:
   fastFailover: true
   # Ours: hand addresses over while the interfaces that they are announced on are down.
   linkHandover: true
-  # Ours: take the pods of a dead node out of all Services within a second. It adds the right to write the status of pods.
+  # Ours: take the pods of a dead node out of all Services within a second. It adds the right to write the status of pods,
+  # and the capability NET_ADMIN.
   nodeFailover: false
+  # Ours: add the capability NET_ADMIN, with which open connections survive metallb evacuate.
+  netAdmin: false
   # Ours: see on the wire whether addresses of other nodes are answered, and who else uses ours.
   wireCheck: true
   # Ours: connect to the TCP ports of addresses that other nodes announce, and report where a connection ends.

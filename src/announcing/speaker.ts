@@ -72,6 +72,10 @@ export class Speaker {
     return this.#services.get(key);
   }
 
+  services(): Iterable<string> {
+    return this.#services.keys();
+  }
+
   /** The addresses in use. A new configuration must not remove their pools (LC-29, CFG-53). */
   held(): IterableIterator<HeldAddress> {
     return this.#announced.held();

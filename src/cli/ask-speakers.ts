@@ -53,7 +53,7 @@ export interface SpeakerChoice {
  * asked.
  */
 export async function askSpeakers(
-  page: "members" | "status" | "node" | "bgp" | "announcements",
+  page: "members" | "status" | "node" | "bgp" | "announcements" | "draining",
   choice: SpeakerChoice,
   env: NodeJS.ProcessEnv,
   here: string = pageOfThisNode(page),

@@ -158,6 +158,13 @@ describe("metallb evacuate and metallb restore", () => {
     await run(runRestore, "n1");
   });
 
+  it("EVAC-7: ends an evacuation that was interrupted before it excluded the node", async () => {
+    const annotations = { "metallb-ts/evacuating": "2026-01-01T00:00:00Z" };
+    await cluster.request("PATCH", "/api/v1/nodes/n1", { metadata: { annotations } });
+    assert.equal((await run(runRestore, "n1")).status, 0);
+    assert.deepEqual((await nodeOf("n1")).annotations ?? {}, {});
+  });
+
   it("leaves a node alone that somebody else has excluded", async () => {
     await cluster.request("PATCH", "/api/v1/nodes/n2", { metadata: { labels: { [label]: "" } } });
     const { status, err } = await run(runRestore, "n2");

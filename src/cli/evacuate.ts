@@ -3,21 +3,43 @@
  * let it announce again. The node's exclude label does it, which MetalLB's own speakers follow too.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { evacuationAnnotation, excludeLabel, isEvacuated } from "../election/index.ts";
+import {
+  evacuatingAnnotation,
+  evacuationAnnotation,
+  excludeLabel,
+  isEvacuated,
+} from "../election/index.ts";
 import type { Node } from "../kube/index.ts";
 import { hasStatus, type KubeClient, monotonicMs, timestampOfSecond } from "../platform/index.ts";
 import { type EvacuatedAddress, planEvacuation } from "../plan/index.ts";
 import { misused, parseCommandLine, type CliValues } from "./command-line.ts";
+import {
+  type ConnectionRisk,
+  connectionRisks,
+  type DrainingPages,
+  type OpenAddresses,
+  readDraining,
+  risksText,
+  successorsOf,
+  untilClosed,
+  untilForwarding,
+} from "./evacuation-connections.ts";
 import { readAnnouncements, type Announcements } from "./evacuation-progress.ts";
-import { type CheckedAddress, withSentRoutes } from "./evacuation-routes.ts";
-import { askAboutEvacuation } from "./evacuation-speakers.ts";
+import { withSentRoutes } from "./evacuation-routes.ts";
+import { askAboutEvacuation, type ClusterAccess } from "./evacuation-speakers.ts";
+import {
+  closingText,
+  notMovedText,
+  previewText,
+  stuckText,
+  waitingText,
+} from "./evacuation-text.ts";
 import { processOutput, type Output } from "./output.ts";
 import { kubeconfigFlags } from "./plan-flags.ts";
 import { clusterWord, readPlanInput } from "./plan-input.ts";
 import { withCluster } from "./read-cluster.ts";
 import { UnreadableError } from "./read-files.ts";
 import { readSessions } from "./read-sessions.ts";
-import { textTable } from "./text-table.ts";
 
 const wasExcludedAnnotation = "metallb-ts/was-excluded";
 
@@ -35,14 +57,15 @@ export const evacuateVerb = {
   synopsis: "evacuate NODE [--dry-run] [flags]",
   about: `Takes all addresses away from a node before its maintenance. It shows where each address goes, sets
 the label ${excludeLabel} on the node, waits until other nodes
-announce them, and says when the node may be switched off. The label stays through kubectl drain and a
+announce them, and says when the node may be switched off. Speakers with the capability NET_ADMIN keep open
+TCP connections alive, and the command waits for their end too. The label stays through kubectl drain and a
 reboot, until metallb restore NODE removes it.
 Exit status 0: the node announces nothing any more; 1: an address would be announced by no node, and nothing
 was changed, or the node still announces something; 2: the cluster cannot be read or changed.`,
   flags: {
     "dry-run": { type: "boolean", help: "show where the addresses go, and change nothing" },
     force: { type: "boolean", help: "also if an address is announced by no node afterwards" },
-    timeout: { type: "string", value: "SECONDS", help: "how long to wait; default: 60" },
+    timeout: { type: "string", value: "SECONDS", help: "how long to wait in all; default: 60" },
     ...commonFlags,
   },
 } as const;
@@ -147,44 +170,65 @@ async function evacuate(
     output.err(stuckText(name, stuck.length, flags["dry-run"]));
     return 1;
   }
+  const cluster = { place, env };
+  const successors = await readDraining(successorsOf(addresses), cluster);
+  const risks = connectionRisks(name, addresses, successors);
+  output.out(risksText(risks));
   if (flags["dry-run"]) return 0;
-  const timeoutMs = Number(flags.timeout ?? 60) * 1000;
+  const endMs = monotonicMs() + Number(flags.timeout ?? 60) * 1000;
   return withCluster(place, env, async (client) => {
+    const move = { name, addresses, cluster, output, endMs };
+    const lateRisks = await prepareSpeakers(client, move, { successors, risks });
     await exclude(client, node);
-    const left = await untilMoved(name, addresses, {
-      read: speakers?.read ?? (() => readAnnouncements(client, place.namespace)),
-      timeoutMs,
-    });
-    output[left.length === 0 ? "out" : "err"](outcomeText(name, left));
+    const read = speakers?.read ?? (() => readAnnouncements(client, place.namespace));
+    const left = await untilMoved(move, read);
+    if (left.length > 0) output.err(notMovedText(name, left));
+    else output.out(closingText(name, await drain(move, lateRisks)));
     return left.length === 0 ? 0 : 1;
+  });
+}
+
+interface Move {
+  readonly name: string;
+  readonly addresses: readonly EvacuatedAddress[];
+  readonly cluster: ClusterAccess;
+  readonly output: Output;
+  readonly endMs: number;
+}
+
+/** EVAC-7. Returns the risks that remain: a kernel may refuse the rules only now. */
+async function prepareSpeakers(
+  client: KubeClient,
+  { name, addresses, cluster, output, endMs }: Move,
+  { successors, risks }: { successors: DrainingPages; risks: readonly ConnectionRisk[] },
+): Promise<readonly ConnectionRisk[]> {
+  if (successors.values().every((page) => typeof page === "object" && page.failure)) return risks;
+  const annotations = { [evacuatingAnnotation]: timestampOfSecond() };
+  await client.patch(nodes, name, { metadata: { annotations } }, { type: "merge" });
+  const read = (): Promise<DrainingPages> => readDraining([...successors.keys()], cluster);
+  const now = connectionRisks(name, addresses, await untilForwarding(read, endMs));
+  const known = new Set(risks.map(({ reason }) => reason));
+  output.out(risksText(now.filter(({ reason }) => !known.has(reason))));
+  return now;
+}
+
+/** EVAC-8 */
+function drain(
+  { name, cluster, output, endMs }: Move,
+  risks: readonly ConnectionRisk[],
+): Promise<OpenAddresses | undefined> {
+  const certain = risks.filter(({ isCertain }) => isCertain);
+  return untilClosed({
+    read: async () => (await readDraining([name], cluster)).get(name),
+    // BGP names the prefix of an address.
+    broken: new Set(certain.map(({ address }) => address.replace(/\/.*/, ""))),
+    onWait: (open) => output.out(waitingText(name, open)),
+    endMs,
   });
 }
 
 function unknownNode(name: string, known: Iterable<string>): string {
   return `there is no node ${JSON.stringify(name)} (nodes: ${[...known].slice(0, 20).join(", ") || "none"})`;
-}
-
-function previewText(name: string, addresses: readonly CheckedAddress[]): string {
-  if (addresses.length === 0) return `${name} announces no address.\n`;
-  const rows = addresses.map(({ service, address, protocol, to, reason, isUnconfirmed }) => {
-    const where = to.length === 0 ? `nobody (${reason})` : to.join(", ");
-    return [
-      service,
-      address,
-      protocol,
-      isUnconfirmed ? `${where} (not confirmed: check the router)` : where,
-    ];
-  });
-  const heading = ["SERVICE", "ADDRESS", "PROTOCOL", "AFTERWARDS ANNOUNCED BY"];
-  return `${textTable([heading, ...rows]).join("\n")}\n`;
-}
-
-function stuckText(name: string, count: number, isPreview: boolean): string {
-  const what = count === 1 ? "1 address" : `${count} addresses`;
-  const unchanged = isPreview ? "" : " Nothing was changed.";
-  return `metallb evacuate: no other node would announce ${what}.${unchanged}
-fix: remove the reason above, mostly by letting pods start on other nodes first (kubectl drain ${name} --ignore-daemonsets --delete-emptydir-data), and run this again; or accept it with --force
-`;
 }
 
 /** kubeadm gives the nodes of the control plane the label, and they must have it again afterwards. */
@@ -195,6 +239,7 @@ async function exclude(client: KubeClient, node: Node): Promise<void> {
     metadata: {
       labels: { [excludeLabel]: labels[excludeLabel] ?? "" },
       annotations: {
+        [evacuatingAnnotation]: null,
         [evacuationAnnotation]: timestampOfSecond(),
         [wasExcludedAnnotation]: Object.hasOwn(labels, excludeLabel) ? "true" : null,
       },
@@ -206,23 +251,16 @@ async function exclude(client: KubeClient, node: Node): Promise<void> {
 const nodes = { group: "", version: "v1", plural: "nodes" } as const;
 const pauseMs = 300;
 
-interface Waiting {
-  readonly read: () => Promise<Announcements>;
-  readonly timeoutMs: number;
-}
-
 /** Returns what is left to do, as sentences. Empty: other nodes announce all that has another node. */
 async function untilMoved(
-  name: string,
-  addresses: readonly EvacuatedAddress[],
-  { read, timeoutMs }: Waiting,
+  { name, addresses, endMs }: Move,
+  read: () => Promise<Announcements>,
 ): Promise<readonly string[]> {
   const expected = new Set(
     addresses.flatMap(({ service, protocol, to }) =>
       protocol === "layer2" && to.length > 0 ? service : [],
     ),
   );
-  const endMs = monotonicMs() + timeoutMs;
   for (;;) {
     const now = await read();
     const left = [
@@ -234,35 +272,30 @@ async function untilMoved(
   }
 }
 
-function outcomeText(name: string, left: readonly string[]): string {
-  if (left.length === 0) {
-    return `${name} announces nothing any more and may be switched off. Afterwards: metallb restore ${name}\n`;
-  }
-  const [shown, more] = [left.slice(0, 10), left.length - 10];
-  const rest = more > 0 ? [`and ${more} more`] : [];
-  const list = [...shown, ...rest].map((line) => `  ${line}`).join("\n");
-  return `metallb evacuate: do not switch ${name} off yet. It is excluded, but:\n${list}\nfix: look at metallb status, and run this again\n`;
-}
-
 async function restore(name: string, client: KubeClient, output: Output): Promise<number> {
   const node = await nodeNamed(client, name);
   const { labels = {}, annotations = {} } = node.metadata;
   const isExcluded = Object.hasOwn(labels, excludeLabel);
-  if (isExcluded && !Object.hasOwn(annotations, evacuationAnnotation)) {
+  const isOurs = Object.hasOwn(annotations, evacuationAnnotation);
+  const keepsLabel = isExcluded && (!isOurs || Object.hasOwn(annotations, wasExcludedAnnotation));
+  const patch = {
+    metadata: {
+      ...(!keepsLabel && { labels: { [excludeLabel]: null } }),
+      annotations: {
+        [evacuatingAnnotation]: null,
+        [evacuationAnnotation]: null,
+        [wasExcludedAnnotation]: null,
+      },
+    },
+  };
+  // An evacuation may have been interrupted before it excluded the node.
+  if (isOurs || Object.hasOwn(annotations, evacuatingAnnotation)) {
+    await client.patch(nodes, name, patch, { type: "merge" });
+  } else if (isExcluded) {
     output.err(
       `metallb restore: ${name} was not excluded by metallb evacuate\nfix: if it may announce again, run kubectl label node ${name} ${excludeLabel}-\n`,
     );
     return 1;
-  }
-  const keepsLabel = isExcluded && Object.hasOwn(annotations, wasExcludedAnnotation);
-  const patch = {
-    metadata: {
-      ...(!keepsLabel && { labels: { [excludeLabel]: null } }),
-      annotations: { [evacuationAnnotation]: null, [wasExcludedAnnotation]: null },
-    },
-  };
-  if (Object.hasOwn(annotations, evacuationAnnotation)) {
-    await client.patch(nodes, name, patch, { type: "merge" });
   }
   output.out(
     keepsLabel

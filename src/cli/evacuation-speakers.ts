@@ -17,9 +17,12 @@ export interface EvacuationSource {
   readonly read: () => Promise<Announcements>;
 }
 
-interface Cluster {
+export interface ClusterAccess {
   readonly place: ClusterPlace;
   readonly env: NodeJS.ProcessEnv;
+}
+
+interface Cluster extends ClusterAccess {
   /** The speakers read the ConfigMap of v0.9.5. Otherwise they run with `--ignore-exclude-lb`. */
   readonly isLegacy: boolean;
 }
@@ -29,9 +32,9 @@ export async function askAboutEvacuation(
   node: string,
   cluster: Cluster,
 ): Promise<EvacuationSource> {
-  const { pages, errors } = await ask<AnnouncementsPage>("announcements", [], cluster);
+  const { pages, errors } = await askForPages<AnnouncementsPage>("announcements", [], cluster);
   const asked = pages.has(node) ? node : [...pages.keys()][0];
-  const view = asked && (await ask<RingView>("members", [asked], cluster)).pages.get(asked);
+  const view = asked && (await askForPages<RingView>("members", [asked], cluster)).pages.get(asked);
   const otherWay = cluster.isLegacy
     ? `kubectl drain ${node} --ignore-daemonsets --delete-emptydir-data moves its layer 2 addresses together with the pods`
     : "remove --ignore-exclude-lb from the speakers";
@@ -54,7 +57,7 @@ export async function askAboutEvacuation(
   }
   refuseSilent(errors, ring);
   const read = async (): Promise<Announcements> => {
-    const now = await ask<AnnouncementsPage>("announcements", [...pages.keys()], cluster);
+    const now = await askForPages<AnnouncementsPage>("announcements", [...pages.keys()], cluster);
     // A speaker that does not answer counts as announcing what it did before.
     for (const [name, page] of now.pages) pages.set(name, page);
     return announcementsIn([...pages.values()]);
@@ -78,10 +81,10 @@ function refusal(problem: string, fix: string): UnreadableError {
 }
 
 /** Both results are by node. Without `nodes` it asks all speakers. */
-async function ask<Page>(
-  page: "announcements" | "members",
+export async function askForPages<Page>(
+  page: "announcements" | "members" | "draining",
   nodes: readonly string[],
-  { place, env }: Cluster,
+  { place, env }: ClusterAccess,
 ): Promise<{ pages: Map<string, Page>; errors: Map<string, string> }> {
   const { answers } = await askSpeakers(page, { ...place, urls: [], node: nodes }, env);
   const [pages, errors] = [new Map<string, Page>(), new Map<string, string>()];

@@ -1,8 +1,8 @@
 /** Which node advertises which prefix to which BGP peer, and why another node does not (BGP-28..BGP-37). */
 import type { BgpAdvertisement, Generation, Peer } from "../config/index.ts";
 import { matchesAnySelector } from "../config/index.ts";
-import { parseAddress, prefixContains, type Family, type IpAddress } from "../ip/index.ts";
-import type { Node } from "../kube/index.ts";
+import { prefixContains, type Family, type IpAddress } from "../ip/index.ts";
+import { internalAddresses, type Node } from "../kube/index.ts";
 import { bgpPaths, type BgpPath, isLastResort, lastResort } from "./bgp-paths.ts";
 import {
   bgpAdvertisementsFor,
@@ -149,9 +149,7 @@ function nextHopOf(peer: Peer, node: Node, family: Family): IpAddress | undefine
   // Nor does it know the interfaces of a node.
   if (source !== undefined && "interface" in source) return undefined;
   const subnet = source?.subnet.family === family ? source.subnet : undefined;
-  return (node.status?.addresses ?? [])
-    .filter(({ type }) => type === "InternalIP")
-    .flatMap(({ address }) => parseAddress(address) ?? [])
+  return internalAddresses(node)
     .filter((address) => subnet === undefined || prefixContains(subnet, address))
     .find((address) => address.family === family);
 }

@@ -7,6 +7,8 @@ export const excludeLabel = "node.kubernetes.io/exclude-from-external-load-balan
 
 /** When `metallb evacuate` excluded the node. */
 export const evacuationAnnotation = "metallb-ts/evacuated";
+/** Set a moment earlier, so that speakers forward open connections before an address moves (EVAC-7). */
+export const evacuatingAnnotation = "metallb-ts/evacuating";
 export const evacuatedReason = "the node is evacuated until metallb restore";
 
 /**

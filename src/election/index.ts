@@ -31,6 +31,7 @@ export {
   type ServiceObjection,
 } from "./election-outcome.ts";
 export {
+  evacuatingAnnotation,
   evacuationAnnotation,
   excludeLabel,
   isEvacuated,

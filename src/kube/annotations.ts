@@ -155,6 +155,13 @@ export const programAnnotations = {
     effect: "How many addresses an event `AddressesMoved` is about.",
     page: "plan.md#why-it-moved",
   },
+  "metallb-ts/evacuating": {
+    on: "Node",
+    values: "a time",
+    effect:
+      "`metallb evacuate` is about to exclude the node, and the speakers prepare to keep open connections.",
+    page: "maintenance.md#open-connections",
+  },
   "metallb-ts/evacuated": {
     on: "Node",
     values: "a time",

@@ -124,6 +124,14 @@ export const eventReasons = {
     page: "concepts/dead-nodes.md",
     isOwn: true,
   },
+  Detour: {
+    on: "Node",
+    type: "Warning",
+    by: "speaker",
+    when: "the node gets no answer from other nodes, and sends no new connections to their pods",
+    page: "concepts/dead-nodes.md#detours",
+    isOwn: true,
+  },
   NetworkFault: {
     on: "Node",
     type: "Warning",

@@ -8,6 +8,7 @@ export { EventCorrelator, type EventAction, type EventNote } from "./event-corre
 export { eventReasons, type EventReason } from "./event-reasons.ts";
 export { matchesLabels, type LabelExpression, type LabelSelector } from "./label-selector.ts";
 export { formatJson, parseJson } from "./json-text.ts";
+export { internalAddresses } from "./node-addresses.ts";
 export { nodeReference, objectKey, serviceKey } from "./object-key.ts";
 export { isOlderVersion } from "./resource-version.ts";
 export {

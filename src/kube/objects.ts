@@ -57,6 +57,7 @@ export interface Service extends KubeObject {
     ports?: ServicePort[];
     selector?: Labels;
     externalTrafficPolicy?: string;
+    sessionAffinity?: string;
     loadBalancerIP?: string;
     loadBalancerClass?: string;
     loadBalancerSourceRanges?: string[];
@@ -76,7 +77,11 @@ export interface NodeCondition {
 }
 
 export interface Node extends KubeObject {
-  spec?: { unschedulable?: boolean; taints?: { key: string; value?: string; effect: string }[] };
+  spec?: {
+    unschedulable?: boolean;
+    podCIDRs?: string[];
+    taints?: { key: string; value?: string; effect: string }[];
+  };
   status?: {
     conditions?: NodeCondition[];
     addresses?: { type: string; address: string }[];

@@ -22,6 +22,8 @@ export interface ServiceView {
   readonly loadBalancerClass: string | undefined;
   /** `loadBalancerSourceRanges` */
   readonly sourceRanges: readonly string[];
+  /** `sessionAffinity` is `ClientIP`. */
+  readonly hasAffinity: boolean;
   readonly healthCheckNodePort: number | undefined;
   readonly ingress: readonly LoadBalancerIngress[];
 }
@@ -62,6 +64,7 @@ export function viewService(service: Service): ServiceView {
     loadBalancerIp: spec.loadBalancerIP,
     loadBalancerClass: spec.loadBalancerClass,
     sourceRanges: spec.loadBalancerSourceRanges,
+    hasAffinity: spec.sessionAffinity === "ClientIP",
     healthCheckNodePort: spec.healthCheckNodePort,
     ingress: status?.loadBalancer?.ingress ?? [],
   };

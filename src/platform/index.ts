@@ -112,7 +112,10 @@ export {
   type InterfaceWatchOptions,
 } from "./network-interfaces.ts";
 export { type CapturedPacket, CheckSocket, reserveTcpPort } from "./check-socket.ts";
-export { routeInterface } from "./netlink.ts";
+export { readOpenConnections } from "./conntrack.ts";
+export { checkNetfilter, type NetfilterProblem, netfilterProblem } from "./netfilter-socket.ts";
+export { NftTable } from "./nft-table.ts";
+export { routeTo } from "./netlink.ts";
 export { readNodeNetwork, readRpFilter } from "./node-network.ts";
 export {
   ARP_REQUEST_FILTER,

@@ -241,6 +241,11 @@ export class Metrics {
     return this.#counter("metallb_speaker_dead_nodes_total", help, ["result"]);
   }
 
+  detours(): Metric {
+    const help = "Services whose new connections this node sends past the pods of silent nodes";
+    return this.#gauge("metallb_speaker_detoured_services", help);
+  }
+
   /** The ring of speakers: members, their delays, and dropped messages. MetalLB has none of these metrics. */
   ring(): RingMetrics {
     const all = "metallb_speaker_ring_";

@@ -64,7 +64,7 @@ export const RTM_GETADDR = 22;
 const RTM_NEWROUTE = 24;
 const RTM_GETROUTE = 26;
 const ROUTE_BYTES = 12;
-const [RTA_DST, RTA_OIF] = [1, 4];
+const [RTA_DST, RTA_OIF, RTA_GATEWAY] = [1, 4, 5];
 const NLM_F_REQUEST = 0x1;
 const NLM_F_REQUEST_DUMP = 0x301;
 const NLM_F_DUMP_INTR = 0x10;
@@ -118,26 +118,40 @@ export function routeRequest(to: IpAddress): Buffer {
   return request;
 }
 
-/** The index of the interface in the answer to `routeRequest`; undefined: there is no route. */
-export function parseRouteInterface(answer: Buffer): number | undefined {
-  if (answer.length < HEADER_BYTES || answer.readUInt16LE(4) !== RTM_NEWROUTE) return undefined;
-  return parseAttributes(answer.subarray(HEADER_BYTES + ROUTE_BYTES))
-    .get(RTA_OIF)
-    ?.readUInt32LE();
+export interface KernelRoute {
+  readonly interfaceIndex: number;
+  /** Undefined: the address is in the network of the interface. */
+  readonly gateway: IpAddress | undefined;
 }
 
-/** All messages of one datagram that concern links and addresses. Decoding ends at a message that is cut short. */
-export function parseNetlink(datagram: Buffer): NetlinkMessage[] {
-  const messages: NetlinkMessage[] = [];
+/** Reads the answer to `routeRequest`; undefined: there is no route. */
+export function parseRoute(answer: Buffer): KernelRoute | undefined {
+  if (answer.length < HEADER_BYTES || answer.readUInt16LE(4) !== RTM_NEWROUTE) return undefined;
+  const attributes = parseAttributes(answer.subarray(HEADER_BYTES + ROUTE_BYTES));
+  const [index, gateway] = [attributes.get(RTA_OIF), attributes.get(RTA_GATEWAY)];
+  return (
+    index && { interfaceIndex: index.readUInt32LE(), gateway: gateway && addressFromBytes(gateway) }
+  );
+}
+
+/** The messages of one datagram, each with its header. They end before one that is cut short. */
+export function* netlinkMessagesIn(datagram: Buffer): Generator<Buffer> {
   let offset = 0;
   while (offset + HEADER_BYTES <= datagram.length) {
     const length = datagram.readUInt32LE(offset);
     if (length < HEADER_BYTES || offset + length > datagram.length) break;
-    const isInterrupted = (datagram.readUInt16LE(offset + 6) & NLM_F_DUMP_INTR) !== 0;
-    if (isInterrupted) messages.push({ kind: "interrupted" });
-    const message = parseMessage(datagram.subarray(offset, offset + length));
-    if (message !== undefined) messages.push(message);
+    yield datagram.subarray(offset, offset + length);
     offset += aligned(length);
+  }
+}
+
+/** The messages of one datagram that concern links and addresses, and errors. */
+export function parseNetlink(datagram: Buffer): NetlinkMessage[] {
+  const messages: NetlinkMessage[] = [];
+  for (const bytes of netlinkMessagesIn(datagram)) {
+    if ((bytes.readUInt16LE(6) & NLM_F_DUMP_INTR) !== 0) messages.push({ kind: "interrupted" });
+    const message = parseMessage(bytes);
+    if (message !== undefined) messages.push(message);
   }
   return messages;
 }
@@ -214,7 +228,8 @@ export function isTentative(flags: number): boolean {
   return !isChecked || (flags & IFA_F_DADFAILED) !== 0;
 }
 
-function parseAttributes(bytes: Buffer): Map<number, Buffer> {
+/** By type, in their order. */
+export function parseAttributes(bytes: Buffer): Map<number, Buffer> {
   const attributes = new Map<number, Buffer>();
   let offset = 0;
   while (offset + 4 <= bytes.length) {

@@ -8,7 +8,8 @@ import { libc, SystemCallError } from "./libc.ts";
 import {
   dumpRequest,
   parseNetlink,
-  parseRouteInterface,
+  type KernelRoute,
+  parseRoute,
   routeRequest,
   RTM_GETADDR,
   RTM_GETLINK,
@@ -24,8 +25,8 @@ const MSG_DONTWAIT = 0x40;
 /** The kernel writes datagrams of at most 32 KiB. */
 const DATAGRAM_BYTES = 65_536;
 
-/** The index of the interface by which the kernel sends to an address; undefined: it has no route. Throws `SystemCallError`. */
-export function routeInterface(to: IpAddress): number | undefined {
+/** The route by which the kernel sends to an address; undefined: it has none. Throws `SystemCallError`. */
+export function routeTo(to: IpAddress): KernelRoute | undefined {
   const fd = openRawSocket(AF_NETLINK, NETLINK_ROUTE);
   try {
     const [request, answer] = [routeRequest(to), Buffer.alloc(1024)];
@@ -33,7 +34,7 @@ export function routeInterface(to: IpAddress): number | undefined {
     // The kernel answers within the call of `send`.
     const length = libc().recv(fd, answer, answer.length, MSG_DONTWAIT);
     checked("recv", length);
-    return parseRouteInterface(answer.subarray(0, length));
+    return parseRoute(answer.subarray(0, length));
   } finally {
     libc().close(fd);
   }

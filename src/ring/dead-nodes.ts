@@ -11,6 +11,7 @@ import {
   socketAddressOf,
 } from "../memberlist/index.ts";
 import { encodeDetectorMessage, type NodeMessage } from "./detector-messages.ts";
+import type { CheckNodeCommand } from "./detector-tools.ts";
 import { decodeSpeakerMeta } from "./speaker-meta.ts";
 import { watchersOf } from "./watchers.ts";
 
@@ -23,8 +24,7 @@ export interface DeadNodesTools {
 
 export type DeadNodeCommand =
   | GossipCommand
-  /** Ask the node whether it answers, and report the result by `checked`. */
-  | { readonly kind: "check-node"; readonly node: string }
+  | CheckNodeCommand
   /** The node answers this speaker. Only one speaker gets this command. */
   | { readonly kind: "node-alive"; readonly node: string }
   /** The node is dead. Only one or two speakers get this command. */

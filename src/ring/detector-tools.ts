@@ -18,11 +18,25 @@ export interface ResolveCommand {
   readonly address: string;
 }
 
+/** Ask the node of a member whether it answers. The event `node-checked` brings the result. */
+export interface CheckNodeCommand {
+  readonly kind: "check-node";
+  readonly node: string;
+}
+
+export interface NodeAnswer {
+  readonly isSilent: boolean;
+  /** The default gateway is in the node's network and answers, so this speaker is not cut off from that network. */
+  readonly gatewayAnswers?: boolean;
+}
+
 export interface DetectorTools {
   /** The name of this speaker. */
   readonly name: string;
   /** The first sequence number of this process. It is above those of every earlier process of this speaker. */
   readonly firstSeq: number;
+  /** Whether each inquiry asks the member's node too. */
+  readonly checksNodes?: boolean;
   members(): ReadonlyMap<string, Member>;
   /** A message that only metallb-ts speakers read. */
   user(to: SocketAddress, payload: Uint8Array): GossipCommand;

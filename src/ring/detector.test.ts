@@ -108,6 +108,21 @@ describe("silence", () => {
     assert.ok(isAlive(ring));
   });
 
+  it("NODE-8: causes a death without other members only if the node is silent and the gateway is not", () => {
+    for (const isSilent of [true, false]) {
+      for (const gatewayAnswers of [true, false]) {
+        const ring = new ScriptedRing({ others: [...helpers, x], findsDeadNodes: true });
+        ring.live(20 * heartbeatMs, ...helpers, x);
+        ring.live(untilAskedMs, ...helpers);
+        assert.deepEqual(ring.take("check"), [`check ${x}`]);
+        ring.nodeChecked(x, { isSilent, gatewayAnswers });
+        ring.pass(inquiryMs);
+        assert.equal(isAlive(ring), !(isSilent && gatewayAnswers));
+      }
+    }
+    assert.deepEqual(ringWithSilent().take("check"), []);
+  });
+
   it("of the only other member is decided by this speaker's pings alone", () => {
     const ring = ringOf([x]);
     ring.pass(untilAskedMs);

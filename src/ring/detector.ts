@@ -15,7 +15,9 @@ import { AckTimes } from "./ack-times.ts";
 import { ChecksumComparison } from "./checksum-comparison.ts";
 import type { DetectorMessage } from "./detector-messages.ts";
 import {
+  type CheckNodeCommand,
   type DetectorTools,
+  type NodeAnswer,
   type ResolveCommand,
   sendMessage,
   sendsHeartbeats,
@@ -43,6 +45,7 @@ export type DetectorNews =
 export type DetectorCommand =
   | GossipCommand
   | ResolveCommand
+  | CheckNodeCommand
   | { readonly kind: "detector-news"; readonly news: DetectorNews };
 
 /** All but those about nodes. */
@@ -188,7 +191,13 @@ export class Detector {
     if (isAlive === true) return { commands: [] };
     if (isAlive === false) return undefined;
     this.#lastInquiries.begin(name, nowMs);
-    return { commands: this.#inquiries.begin(name, nowMs), waitMs: lastInquiryMs };
+    // Gossip passes on only its own commands, and this inquiry ends in a death without the node's answer too.
+    const commands = this.#inquiries.begin(name, nowMs).filter((one) => one.kind !== "check-node");
+    return { commands, waitMs: lastInquiryMs };
+  }
+
+  onNodeAnswer(name: string, answer: NodeAnswer): void {
+    this.#inquiries.onNodeAnswer(name, answer);
   }
 
   onPingAnswered(name: string, nowMs: number): DetectorCommand[] {

@@ -15,3 +15,4 @@ export {
 } from "./ring.ts";
 export { watchersOf, watchesBefore } from "./watchers.ts";
 export type { WatchedMember } from "./watched-members.ts";
+export type { NodeAnswer } from "./detector-tools.ts";

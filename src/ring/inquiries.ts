@@ -3,7 +3,13 @@
 import { type GossipCommand, isUsable, type Member } from "../memberlist/index.ts";
 import type { AckTimes } from "./ack-times.ts";
 import type { DetectorMessage } from "./detector-messages.ts";
-import { type DetectorTools, sendMessage, sendsHeartbeats } from "./detector-tools.ts";
+import {
+  type CheckNodeCommand,
+  type DetectorTools,
+  type NodeAnswer,
+  sendMessage,
+  sendsHeartbeats,
+} from "./detector-tools.ts";
 import {
   answerTimeoutMs,
   endMs,
@@ -67,7 +73,7 @@ export class Inquiries {
     return this.#inquiries.has(about);
   }
 
-  begin(about: string, nowMs: number): GossipCommand[] {
+  begin(about: string, nowMs: number): (GossipCommand | CheckNodeCommand)[] {
     if (this.#inquiries.has(about)) return [];
     const asked = this.#membersToAsk(about);
     const id = this.#nextId;
@@ -97,7 +103,13 @@ export class Inquiries {
         nowMs,
       ),
       ...asked.flatMap((member) => this.#ask(member, id, about, nowMs)),
+      ...(this.#tools.checksNodes === true ? [{ kind: "check-node", node: about } as const] : []),
     ];
+  }
+
+  onNodeAnswer(about: string, { isSilent, gatewayAnswers }: NodeAnswer): void {
+    const inquiry = this.#inquiries.get(about);
+    if (inquiry !== undefined) inquiry.isNodeGone = isSilent && gatewayAnswers === true;
   }
 
   /**

@@ -24,6 +24,8 @@ export interface Inquiry {
   readonly hasRelays: boolean;
   /** The members that do not reach the silent one either. */
   readonly unreachableFrom: ReadonlySet<string>;
+  /** The member's node does not answer either, and the gateway of its network does (NODE-8). */
+  isNodeGone?: boolean;
 }
 
 export type InquiryResult =
@@ -102,6 +104,6 @@ function durationMs(inquiry: Inquiry): number {
   return Math.max(timeoutMs, Math.min(allRoundsMs, maxRounds * timeoutMs));
 }
 
-export function resultOfInquiry({ asked, unreachableFrom }: Inquiry): InquiryResult {
-  return asked.size === 0 || unreachableFrom.size > 0 ? "dead" : "isolated";
+export function resultOfInquiry({ asked, unreachableFrom, isNodeGone }: Inquiry): InquiryResult {
+  return asked.size === 0 || unreachableFrom.size > 0 || isNodeGone === true ? "dead" : "isolated";
 }

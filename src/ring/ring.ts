@@ -24,7 +24,7 @@ import {
   type MetaFields,
   decodeSpeakerMeta,
 } from "./speaker-meta.ts";
-import type { ResolveCommand } from "./detector-tools.ts";
+import type { NodeAnswer, ResolveCommand } from "./detector-tools.ts";
 import type { WatchedMember } from "./watched-members.ts";
 
 export interface RingOptions extends Omit<GossipOptions, "meta" | "extendSuspicion"> {
@@ -51,7 +51,7 @@ export type RingEvent =
   /** Another part of the speaker has a user message for a member. */
   | { readonly kind: "send-message"; readonly member: string; readonly payload: Uint8Array }
   /** The answer to the command `check-node`. */
-  | { readonly kind: "node-checked"; readonly node: string; readonly isSilent: boolean }
+  | ({ readonly kind: "node-checked"; readonly node: string } & NodeAnswer)
   /** The command `node-dead` was carried out. */
   | { readonly kind: "node-marked"; readonly node: string };
 
@@ -105,6 +105,7 @@ export class Ring {
     const tools = {
       name: options.name,
       firstSeq: options.firstSeq,
+      checksNodes: options.findsDeadNodes === true,
       members: () => gossip.members,
       user: gossip.sendUser.bind(gossip),
       ping: gossip.ping.bind(gossip),
@@ -189,7 +190,7 @@ export class Ring {
       case "use":
         return this.#claimGossip.use(event.use, nowMs);
       case "node-checked":
-        return this.#withDeadNodes((nodes) => nodes.checked(event.node, event.isSilent, nowMs));
+        return this.#onNodeAnswer(event.node, event, nowMs);
       case "node-marked":
         return this.#withDeadNodes((nodes) => nodes.marked(event.node));
       case "send-message":
@@ -220,6 +221,13 @@ export class Ring {
 
   #withDeadNodes(act: (nodes: DeadNodes) => DeadNodeCommand[]): DeadNodeCommand[] {
     return this.#deadNodes === undefined ? [] : act(this.#deadNodes);
+  }
+
+  /** The answer about a member that is alive belongs to an inquiry. */
+  #onNodeAnswer(node: string, answer: NodeAnswer, nowMs: number): DeadNodeCommand[] {
+    this.#detector?.onNodeAnswer(node, answer);
+    if (this.isAlive(node)) return [];
+    return this.#withDeadNodes((nodes) => nodes.checked(node, answer.isSilent, nowMs));
   }
 
   #sendMessage(name: string, payload: Uint8Array): GossipCommand[] {

@@ -63,7 +63,7 @@ export class ClusterWatch {
     });
   }
 
-  get endpoints(): Pick<EndpointIndex, "hasPort" | "slicesOn"> {
+  get endpoints(): Pick<EndpointIndex, "hasPort" | "slicesOf" | "slicesOn"> {
     return this.#index;
   }
 

@@ -13,11 +13,13 @@ export interface EndpointChange {
 }
 
 /** The data that is kept of a slice. */
-interface KnownSlice {
+export interface KnownSlice {
   readonly key: string;
   readonly endpoints: readonly ServiceEndpoint[];
+  /** The address of each endpoint, in their order. kube-proxy uses only the first one too. */
+  readonly addresses: readonly string[];
   readonly addressType: string;
-  readonly portNames: readonly string[];
+  readonly ports: NonNullable<EndpointSlice["ports"]>;
 }
 
 export class EndpointIndex {
@@ -40,11 +42,15 @@ export class EndpointIndex {
     return this.#slicesOfService
       .get(service)
       ?.some(
-        ({ addressType, portNames, endpoints }) =>
+        ({ addressType, ports, endpoints }) =>
           addressType === `IPv${family}` &&
-          portNames.includes(name) &&
+          ports.some((port) => (port.name ?? "") === name) &&
           endpoints.some(({ canServe }) => canServe),
       );
+  }
+
+  slicesOf(service: string): readonly KnownSlice[] {
+    return this.#slicesOfService.get(service) ?? [];
   }
 
   /** The keys of the slices with an endpoint that can serve on the node. */
@@ -58,12 +64,12 @@ export class EndpointIndex {
   #add(sliceKey: string, service: string, slice: EndpointSlice): void {
     this.#serviceOfSlice.set(sliceKey, service);
     const slices = this.#slicesOfService.get(service) ?? [];
-    const portNames = (slice.ports ?? []).map(({ name = "" }) => name);
     const known = {
       key: sliceKey,
       endpoints: endpointsOfSlice(slice),
+      addresses: (slice.endpoints ?? []).map(({ addresses }) => addresses[0] ?? ""),
       addressType: slice.addressType,
-      portNames,
+      ports: slice.ports ?? [],
     };
     const isNew = slices.every(({ key }) => key !== sliceKey);
     const after = isNew

@@ -1,4 +1,5 @@
 /** The program that announces addresses from one node. */
 export { Layer2Announcer } from "./layer2/layer2-announcer.ts";
 export { runSpeaker } from "./main.ts";
+export type { DrainingPage } from "./draining/draining-page.ts";
 export type { AnnouncementsPage, OwnerCheck } from "./reports/announcements-page.ts";

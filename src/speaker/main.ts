@@ -31,7 +31,10 @@ import { openPages, retryWhileUnready, probeKey, readOwnPod } from "../program/i
 import { serviceBgpStatuses, serviceL2Statuses } from "../status/index.ts";
 import { BgpEdge } from "./bgp/bgp-edge.ts";
 import { behindKubeProxy } from "./bgp/kube-proxy-gate.ts";
-import { DeadNodeProgram } from "./dead-nodes/dead-node-program.ts";
+import { clusterServices, type ClusterServices } from "./cluster-services.ts";
+import type { DeadNodeProgram } from "./dead-nodes/dead-node-program.ts";
+import { type NodeFailover, openNodeFailover } from "./dead-nodes/open-node-failover.ts";
+import { DrainingProgram } from "./draining/draining-program.ts";
 import { openFrr } from "./frr/open-frr.ts";
 import { FrrK8sEdge } from "./frr-k8s/frr-k8s-edge.ts";
 import { ConditionWriter } from "./wire/condition-writer.ts";
@@ -113,7 +116,13 @@ async function run(start: SpeakerStart): Promise<number> {
   const source = { component: "metallb-speaker", host: flags["node-name"] };
   const ownEvents = new EventRecorder(client, source, logger);
   const shared = { client, metrics, ownEvents };
-  const deadNodes = openDeadNodes(start, { ...shared, gossip }, () => program);
+  const services = clusterServices(flags["lb-class"], () => program);
+  const { deadNodes, detours } = openFailover(
+    start,
+    { ...shared, gossip, services },
+    () => program,
+  );
+  const draining = new DrainingProgram({ nodeName: flags["node-name"], logger, services });
   ring = await openRing(start, {
     ...shared,
     deadNodes,
@@ -137,7 +146,7 @@ async function run(start: SpeakerStart): Promise<number> {
     moves,
     ownEvents,
     statuses: statusesOf(wire),
-    observers: [links, wire, ports, probes, deadNodes].filter((one) => one !== undefined),
+    observers: [links, wire, ports, probes, deadNodes, detours, draining].filter((one) => !!one),
     bgpType,
     pod,
     ...namesIn(flags),
@@ -152,7 +161,7 @@ async function run(start: SpeakerStart): Promise<number> {
   program.start();
   // Announcing does not wait for the HTTP pages.
   const node = openNodePage(start, { ...bgp, bgpType, exclusion, secret, ring });
-  const sources = { program, announcer, bgp, wire, ports, ring: ring ?? gossip, node };
+  const sources = { program, announcer, bgp, wire, ports, ring: ring ?? gossip, node, draining };
   const morePages = pagesAbout(start, sources);
   const pages = await openSpeakerPages(start, { metrics, client, morePages, probes, secret });
   const signal = await stopped;
@@ -217,12 +226,13 @@ interface PageSources {
   readonly ports: PortProgram | undefined;
   readonly ring: RingProgram | ReturnType<typeof gossipSettings>;
   readonly node: () => Promise<NodePage>;
+  readonly draining: DrainingProgram;
 }
 
 /** JSON pages about the speaker's state, for the verbs of `metallb` that ask speakers. */
 function pagesAbout(
   { flags }: SpeakerStart,
-  { program, announcer, bgp, wire, ports, ring, node }: PageSources,
+  { program, announcer, bgp, wire, ports, ring, node, draining }: PageSources,
 ): JsonPages {
   const wirePage = () => wire?.show() ?? { off: "--wire-check is false" };
   return {
@@ -232,6 +242,7 @@ function pagesAbout(
       services: program.announcedServices(),
       ...(wire && { checks: wire.ownerChecks() }),
     }),
+    "/draining": () => draining.show(),
     "/bgp": () => ({ self: flags["node-name"], ...bgp.showRoutes() }),
     "/wire": wirePage,
     "/status": () => {
@@ -364,28 +375,23 @@ async function openRing(
   return RingProgram.open({ ...rest, settings, nodeName, logger, metrics: metrics.ring() });
 }
 
-/** Undefined unless a flag asks for it. It needs the ring. */
-function openDeadNodes(
+interface FailoverStart extends Pick<RingStart, "client" | "gossip" | "metrics" | "ownEvents"> {
+  readonly services: ClusterServices;
+}
+
+/** Empty unless a flag asks for it. It needs the ring. */
+function openFailover(
   { flags, logger }: SpeakerStart,
-  {
-    client,
-    gossip,
-    metrics,
-    ownEvents,
-  }: Pick<RingStart, "client" | "gossip" | "metrics" | "ownEvents">,
+  { gossip, ...parts }: FailoverStart,
   program: () => SpeakerProgram,
-): DeadNodeProgram | undefined {
-  if (!flags["node-failover"] || "off" in gossip) return undefined;
-  const { port: gossipPort } = gossip.settings;
-  const found = metrics.deadNodes();
-  return new DeadNodeProgram({
+): Partial<NodeFailover> {
+  if (!flags["node-failover"] || "off" in gossip) return {};
+  return openNodeFailover({
+    ...parts,
     slicesOn: (node) => program().endpoints.slicesOn(node),
     nodeName: flags["node-name"],
-    client,
     logger,
-    ownEvents,
-    found,
-    gossipPort,
+    gossipPort: gossip.settings.port,
   });
 }
 

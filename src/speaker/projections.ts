@@ -43,11 +43,13 @@ function projectPorts({
   ports,
   loadBalancerSourceRanges,
   healthCheckNodePort,
+  sessionAffinity,
 }: Service["spec"]): Service["spec"] {
   return {
     ...(ports !== undefined && { ports }),
     ...(loadBalancerSourceRanges !== undefined && { loadBalancerSourceRanges }),
     ...(healthCheckNodePort !== undefined && { healthCheckNodePort }),
+    ...(sessionAffinity === "ClientIP" && { sessionAffinity }),
   };
 }
 

@@ -1,9 +1,10 @@
 /**
  * A part of the speaker that follows the cluster and this node, and has no say in what is announced: the wire check,
- * address probes, the check of dead nodes. It has the methods for the changes that it needs.
+ * address probes, the check of dead nodes, connection draining. It has the methods for the changes that it needs.
  */
 import type { SpeakerCommand } from "../announcing/index.ts";
 import type { Config } from "../config/index.ts";
+import type { AddressMove } from "../election/index.ts";
 import type { MacAddress } from "../ip/index.ts";
 import type { Node } from "../kube/index.ts";
 import type { AnsweringAbility, InterfacePlan } from "../layer2/index.ts";
@@ -17,10 +18,16 @@ export interface SpeakerObserver {
   setInterfaces?(plan: InterfacePlan): void;
   /** Takes the metallb-ts speakers that are alive, and what the interfaces of each can answer. */
   setSpeakers?(names: ReadonlySet<string>, abilities: ReadonlyMap<string, AnsweringAbility>): void;
+  /** Takes all members that are alive, and the metallb-ts speakers among them. */
+  setAlive?(members: ReadonlySet<string>, speakers: ReadonlySet<string>): void;
   /** Takes the MAC addresses that members publish, each with its node. */
   setMemberMacs?(macs: ReadonlyMap<MacAddress, string>): void;
   /** The Service was created, changed or deleted. */
   serviceChanged?(service: string): void;
+  /** An EndpointSlice of the Service was created, changed or deleted. */
+  endpointsChanged?(service: string): void;
+  /** This node took addresses from another one, or handed them to it. */
+  moved?(move: AddressMove): void;
   ownerChanged?(change: Extract<SpeakerCommand, { kind: "owner-changed" }>): void;
   /** All Services have been evaluated: what was announced until now is complete. */
   passedAll?(): void;

@@ -168,6 +168,11 @@ export class SpeakerProgram {
     return this.#speaker.serviceOf(service);
   }
 
+  /** The keys of all Services of the cluster. */
+  services(): Iterable<string> {
+    return this.#speaker.services();
+  }
+
   /** Includes Services that are being handed over, as clients may still come for them. */
   announcedServices(): readonly string[] {
     const leaving = [...this.#handedOver.names()].map((name) => name.slice(name.indexOf(" ") + 1));
@@ -186,6 +191,7 @@ export class SpeakerProgram {
     for (const observer of this.#observers) {
       observer.setMemberMacs?.(macs);
       observer.setSpeakers?.(speakers, abilities);
+      observer.setAlive?.(alive, speakers);
     }
     this.#step({ kind: "members", ...rest });
   }
@@ -201,6 +207,7 @@ export class SpeakerProgram {
     for (const observer of this.#observers) {
       if (event.kind === "node") observer.setNode?.(event.name, event.node);
       if (event.kind === "service") observer.serviceChanged?.(event.key);
+      if (event.kind === "endpoints") observer.endpointsChanged?.(event.key);
     }
   }
 
@@ -301,6 +308,7 @@ export class SpeakerProgram {
   #moved(move: ReportedMove): void {
     this.#parts.moves.moved(move, { nowMs: monotonicMs(), at: timestamp() });
     this.#timers.setOnce("moves", gatherMs);
+    for (const observer of this.#observers) observer.moved?.(move.move);
   }
 
   /**

@@ -84,13 +84,25 @@ export function deadNodeCases(cluster: RealCluster): void {
     assert.equal(await readyOf(pod), "True");
   });
 
-  it("changes nothing if two of three nodes are silent, and so more than a third", async () => {
+  it("NODE-3, NODE-7: marks no pod if two of three nodes are silent, and the third serves all connections", async () => {
     const owner = await cluster.announcerOf(await cluster.addressOf("web"));
     const others = lab.topology.nodes.map(({ name }) => name).filter((name) => name !== owner);
     const pods = await Promise.all(others.map(podOn));
     await Promise.all(others.map((node) => lab.setLink(node, "down")));
     try {
       await cluster.eventSays(/NetworkFault +node\/.*2 of 3 nodes are silent at once/, "default");
+      await cluster.eventSays(
+        new RegExp(`Detour +node/${owner} .*${others.join(", ")}`),
+        "default",
+      );
+      const dual = await cluster.kubectl(
+        "get",
+        "service/web-dual",
+        "-o=jsonpath={..ingress[*].ip}",
+      );
+      const hosts = dual.split(" ").map((ip) => (ip.includes(":") ? `[${ip}]` : ip));
+      const urls = [await cluster.addressOf("web"), ...hosts].map((host) => `http://${host}/`);
+      await losesNothing(lab, urls, () => pass(1000));
       for (const pod of pods) assert.equal(await readyOf(pod), "True");
     } finally {
       await Promise.all(others.map((node) => lab.setLink(node, "up")));

@@ -64,8 +64,8 @@ function lossText(urls: readonly string[], attempts: readonly Attempt[][]): stri
 }
 
 /** The answer to a new connection. It tries for half a minute, because a new Service needs a moment. */
-export function answer(lab: Lab, url: string): Promise<string> {
+export function answer(lab: Lab, url: string, client = "client"): Promise<string> {
   const patience = "--max-time 3 --retry 60 --retry-delay 1 --retry-all-errors --retry-max-time 30";
   const flags = `--silent --show-error --globoff ${patience}`.split(" ");
-  return lab.run("client", ["curl", ...flags, url]);
+  return lab.run(client, ["curl", ...flags, url]);
 }

@@ -12,6 +12,7 @@ import { releaseImages } from "./release-images.ts";
 import { sandboxImage, writeTestImages } from "./test-images.ts";
 import { deadNodeCases } from "./dead-node.cases.ts";
 import { cableCases, disturbanceCases } from "./disturbance.cases.ts";
+import { drainingCases } from "./draining.cases.ts";
 import { migrationCases } from "./migration.cases.ts";
 import { mistakeCases } from "./mistake.cases.ts";
 import { writeReferenceImages } from "./reference-images.ts";
@@ -41,6 +42,7 @@ const chapters: Record<string, (cluster: RealCluster) => void> = {
   Services: serviceCases,
   disturbances: disturbanceCases,
   "today's programs and MetalLB's": (cluster) => swapCases(cluster, today),
+  "open connections": drainingCases,
   "a dead node": deadNodeCases,
   "a cut cable": cableCases,
   "removed and installed again": manifestCases,

@@ -47,6 +47,10 @@ export class LineProgram {
     this.#child.stdin.write(`${line}\n`);
   }
 
+  endInput(): void {
+    this.#child.stdin.end();
+  }
+
   /** The first line from position `from` on that the test accepts. Rejects if the program ends before that. */
   async line(accepts: (line: string) => boolean, from = 0): Promise<string> {
     const find = (): string | undefined => {

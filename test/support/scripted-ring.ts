@@ -14,6 +14,7 @@ import {
 import {
   defaultHeartbeatMs,
   encodeSpeakerMeta,
+  type NodeAnswer,
   Ring,
   type RingCommand,
 } from "../../src/ring/index.ts";
@@ -31,6 +32,7 @@ export interface ScriptedRingOptions {
   /** MetalLB speakers. */
   readonly metallb?: readonly string[];
   readonly firstSeq?: number;
+  readonly findsDeadNodes?: boolean;
   /** If set, memberlist probes as often as in a cluster, and these members answer all pings at once. */
   readonly answering?: readonly string[];
 }
@@ -54,7 +56,7 @@ export class ScriptedRing {
   readonly #sentSeqs = new Set<number>();
   readonly #ids = new Map<string, number>();
 
-  constructor({ others, metallb = [], firstSeq = 0, answering }: ScriptedRingOptions) {
+  constructor({ others, metallb = [], firstSeq = 0, answering, ...more }: ScriptedRingOptions) {
     this.#names = [...others, ...metallb];
     this.answering = answering ?? [];
     const probeIntervalMs = answering === undefined ? slowMs : lanTimings.probeIntervalMs;
@@ -67,6 +69,7 @@ export class ScriptedRing {
       random: seededRandom(1),
       heartbeatMs: defaultHeartbeatMs,
       firstSeq,
+      ...more,
     });
     this.#step({ kind: "start" });
     for (const name of others) this.alive(name);
@@ -199,6 +202,10 @@ export class ScriptedRing {
     return [...this.#sentSeqs];
   }
 
+  nodeChecked(node: string, answer: NodeAnswer): void {
+    this.#step({ kind: "node-checked", node, ...answer });
+  }
+
   linkReturned(): void {
     this.#step({ kind: "link-returned" });
   }
@@ -250,6 +257,9 @@ export class ScriptedRing {
         return;
       case "resolve":
         this.lines.push(`resolve ${this.#nameOf({ address: command.address, port: 0 })}`);
+        return;
+      case "check-node":
+        this.lines.push(`check ${command.node}`);
         return;
       case "detector-news":
         this.lines.push(newsLine(command.news));

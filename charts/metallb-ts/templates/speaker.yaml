@@ -1,6 +1,7 @@
 {{- if .Values.speaker.enabled }}
 {{- $own := .Values.speaker }}
 {{- $responder := $own.layer2Responder | default "packet" }}
+{{- $capabilities := ternary (list "NET_RAW") (list "NET_ADMIN" "NET_RAW") (not (or $own.netAdmin $own.nodeFailover)) }}
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
@@ -144,7 +145,7 @@ spec:
             readOnlyRootFilesystem: true
             capabilities:
               drop: [ALL]
-              add: {{ ternary (list "NET_RAW") (list "BPF" "NET_ADMIN" "NET_RAW") (eq $responder "packet") | toJson }}
+              add: {{ ternary $capabilities (list "BPF" "NET_ADMIN" "NET_RAW") (eq $responder "packet") | toJson }}
           volumeMounts:
             {{- if $own.memberlist.enabled }}
             - name: memberlist

@@ -18,6 +18,11 @@ const pod = {
   status: { conditions: [{ type: "Ready", status: "True" }] },
 };
 
+const nodeAt = (address: string) => ({
+  metadata: { name: "n1" },
+  status: { addresses: [{ type: "InternalIP", address }] },
+});
+
 describe("the node of a dead speaker", { skip, timeout: 60_000 }, () => {
   let lan: Lan;
   before(() => {
@@ -27,6 +32,7 @@ describe("the node of a dead speaker", { skip, timeout: 60_000 }, () => {
 
   function open(context: TestContext, address: string, list = async () => ({ items: [pod] })) {
     const [events, patches] = [[] as string[], [] as { metadata: object }[]];
+    const results: boolean[] = [];
     const patch = async (_: unknown, __: string, body: { metadata: object }) => patches.push(body);
     const program = new DeadNodeProgram({
       nodeName: "n2",
@@ -35,29 +41,58 @@ describe("the node of a dead speaker", { skip, timeout: 60_000 }, () => {
       ownEvents: { record: ({ reason }: { reason: string }) => events.push(reason) },
       found: new Metrics().deadNodes(),
       gossipPort: 7946,
+      onChecked: (_: string, isSilent: boolean) => results.push(isSilent),
     } as unknown as DeadNodeOptions);
-    program.setNode("n1", {
-      metadata: { name: "n1" },
-      status: { addresses: [{ type: "InternalIP", address }] },
-    });
+    program.setNode("n1", nodeAt(address));
     context.after(() => program.close());
-    return { program, events, patches };
+    return { program, events, patches, results };
   }
 
   it("NODE-1: lives if it refuses a connection, or answers only ARP", async (context) => {
     const { program } = open(context, lan.managementAddress("n1"));
-    assert.equal(await program.isSilent("n1"), false);
+    assert.equal((await program.ask("n1")).isSilent, false);
     const dropAll = "table ip t { chain c { type filter hook input priority 0; policy drop; }; }";
     execFileSync("env", [...lan.on("n1"), "nft", dropAll]);
-    assert.equal(await program.isSilent("n1"), true);
+    assert.equal((await program.ask("n1")).isSilent, true);
     const watch = watchNetworkInterfaces({
       onChange: (all) => program.setInterfaces(planInterfaces(all)),
       onFallback: assert.fail,
     });
     context.after(() => watch.close());
-    await eventually(async () => assert.equal(await program.isSilent("n1"), false));
+    await eventually(async () => assert.equal((await program.ask("n1")).isSilent, false));
     lan.ip("n1", "link set mgmt down");
-    assert.equal(await program.isSilent("n1"), true);
+    assert.equal((await program.ask("n1")).isSilent, true);
+  });
+
+  it("NODE-8: has the gateway of its own network as a witness, and no other", async (context) => {
+    lan.ip("n1", "link set mgmt up");
+    const gateway = ["default", "via", lan.managementAddress("n1")];
+    execFileSync("ip", ["route", "add", ...gateway]);
+    context.after(() => execFileSync("ip", ["route", "del", ...gateway]));
+    const { program } = open(context, "169.254.231.99");
+    const watch = watchNetworkInterfaces({
+      onChange: (all) => program.setInterfaces(planInterfaces(all)),
+      onFallback: assert.fail,
+    });
+    context.after(() => watch.close());
+    const answerOf = (address: string) => {
+      program.setNode("n1", nodeAt(address));
+      return program.ask("n1", true);
+    };
+    const gone = { isSilent: true, gatewayAnswers: true };
+    await eventually(async () => assert.deepEqual(await answerOf("169.254.231.99"), gone));
+    assert.deepEqual(await answerOf("192.0.2.99"), { ...gone, gatewayAnswers: false });
+    lan.ip("n1", "link set mgmt down");
+    assert.deepEqual(await answerOf("169.254.231.99"), { ...gone, gatewayAnswers: false });
+  });
+
+  it("NODE-7: is asked until it answers, also if the ring has forgotten its speaker", async (context) => {
+    const { program, results } = open(context, "169.254.231.77");
+    assert.equal((await program.ask("n1")).isSilent, true);
+    execFileSync("env", [...lan.on("n1"), "nft", "flush ruleset"]);
+    lan.ip("n1", "addr add 169.254.231.77/24 dev mgmt");
+    lan.ip("n1", "link set mgmt up");
+    await eventually(() => assert.deepEqual([results[0], results.at(-1)], [true, false]));
   });
 
   it("NODE-4, NODE-5: has its pods marked when the API server is back, in the version that was read", async (context) => {

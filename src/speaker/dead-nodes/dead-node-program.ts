@@ -1,7 +1,7 @@
 /** Checks nodes whose speakers died, and takes the pods of dead nodes out of all endpoints. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { type IpAddress, parseAddress } from "../../ip/index.ts";
-import { type Node, nodeReference, shortened } from "../../kube/index.ts";
+import type { IpAddress } from "../../ip/index.ts";
+import { internalAddresses, type Node, nodeReference, shortened } from "../../kube/index.ts";
 import type { InterfacePlan } from "../../layer2/index.ts";
 import {
   type EventRecorder,
@@ -10,8 +10,9 @@ import {
   type Logger,
   type Metric,
   monotonicMs,
+  NamedTimers,
 } from "../../platform/index.ts";
-import type { RingCommand } from "../../ring/index.ts";
+import type { NodeAnswer, RingCommand } from "../../ring/index.ts";
 import { markPodsNotReady } from "./dead-node-pods.ts";
 import { markEndpointsNotReady } from "./dead-node-slices.ts";
 import type { SpeakerObserver } from "../speaker-observer.ts";
@@ -32,6 +33,8 @@ export interface DeadNodeOptions {
   readonly gossipPort: number;
   /** The EndpointSlices with an endpoint that serves on the node, as `namespace/name`. */
   readonly slicesOn: (node: string) => readonly string[];
+  /** Takes the result of each question of this speaker to a node. */
+  readonly onChecked: (node: string, isSilent: boolean) => void;
 }
 
 const kubeletPort = 10_250;
@@ -40,6 +43,8 @@ const retryForMs = 40_000;
 const retryMs = 500;
 /** In this time the EndpointSlice controller has done its work, unless it is behind. */
 const controllerMs = 50;
+/** The ring asks every second, but only while it knows the member as dead. A detour needs the answer in any case. */
+const askAgainMs = 1500;
 
 export class DeadNodeProgram implements SpeakerObserver {
   readonly #options: DeadNodeOptions;
@@ -47,6 +52,9 @@ export class DeadNodeProgram implements SpeakerObserver {
   /** Nodes that count as dead, until their speaker is back, and whether this speaker marked pods of each. */
   readonly #dead = new Map<string, boolean>();
   readonly #check: NodeCheck;
+  /** By silent node. */
+  readonly #questions = new NamedTimers((node) => void this.ask(node));
+  #isClosed = false;
 
   constructor(options: DeadNodeOptions) {
     this.#options = options;
@@ -63,16 +71,20 @@ export class DeadNodeProgram implements SpeakerObserver {
     else this.#nodes.set(name, endpointOf(node));
   }
 
-  /** Whether the node gives no answer. A node without a known address cannot be asked, and counts as alive. */
-  async isSilent(name: string): Promise<boolean> {
-    const node = this.#nodes.get(name);
-    if (node === undefined || node.addresses.length === 0) return false;
-    const ports = [node.port, this.#options.gossipPort];
-    return this.#check.isSilent(node.addresses, ports);
+  /** A node without a known address cannot be asked, and counts as alive. */
+  async ask(name: string, asksGateway = false): Promise<NodeAnswer> {
+    const { addresses = [], port = kubeletPort } = this.#nodes.get(name) ?? {};
+    const answer =
+      addresses.length === 0
+        ? { isSilent: false }
+        : await this.#check.ask(addresses, [port, this.#options.gossipPort], asksGateway);
+    this.#checked(name, answer.isSilent);
+    return answer;
   }
 
   /** The node's speaker is a member again. */
   returned(node: string): void {
+    this.#checked(node, false);
     const hadPods = this.#dead.get(node);
     this.#dead.delete(node);
     if (hadPods !== true) return;
@@ -95,8 +107,17 @@ export class DeadNodeProgram implements SpeakerObserver {
   }
 
   close(): void {
+    this.#isClosed = true;
     this.#dead.clear();
+    this.#questions.cancelAll();
     this.#check.close();
+  }
+
+  #checked(node: string, isSilent: boolean): void {
+    if (this.#isClosed) return;
+    if (isSilent) this.#questions.set(node, askAgainMs);
+    else this.#questions.cancel(node);
+    this.#options.onChecked(node, isSilent);
   }
 
   /** A minority cannot tell whether the others are dead or it is cut off itself. So its event is about its own node. */
@@ -148,7 +169,7 @@ export class DeadNodeProgram implements SpeakerObserver {
       }
       await sleep(retryMs);
       // NODE-5: the node may be back before its speaker is.
-    } while (isStillDead() && (await this.isSilent(node)));
+    } while (isStillDead() && (await this.ask(node)).isSilent);
   }
 
   /** A failure costs only time, as the controller does the same. */
@@ -184,10 +205,9 @@ interface NodeEndpoint {
   readonly port: number;
 }
 
-function endpointOf({ status }: Node): NodeEndpoint {
-  const internal = (status?.addresses ?? []).filter(({ type }) => type === "InternalIP");
+function endpointOf(node: Node): NodeEndpoint {
   return {
-    addresses: internal.flatMap(({ address }) => parseAddress(address) ?? []),
-    port: status?.daemonEndpoints?.kubeletEndpoint?.Port ?? kubeletPort,
+    addresses: internalAddresses(node),
+    port: node.status?.daemonEndpoints?.kubeletEndpoint?.Port ?? kubeletPort,
   };
 }

@@ -4,9 +4,10 @@
  */
 import { connect, type Socket } from "node:net";
 import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promises";
-import { formatAddress, type IpAddress } from "../../ip/index.ts";
+import { formatAddress, type IpAddress, parseAddress } from "../../ip/index.ts";
 import type { AskingInterface } from "../../layer2/index.ts";
-import type { Logger } from "../../platform/index.ts";
+import { type Logger, routeTo } from "../../platform/index.ts";
+import type { NodeAnswer } from "../../ring/index.ts";
 import { WireSockets } from "../wire/wire-sockets.ts";
 
 /** The wait after each round of questions, as a single lost packet must not decide. An answer mostly takes a millisecond. */
@@ -32,16 +33,25 @@ export class NodeCheck {
   }
 
   /** `addresses`: the node's InternalIPs. `ports`: those that the firewalls of nodes let through. */
-  async isSilent(addresses: readonly IpAddress[], ports: readonly number[]): Promise<boolean> {
+  async ask(
+    addresses: readonly IpAddress[],
+    ports: readonly number[],
+    asksGateway: boolean,
+  ): Promise<NodeAnswer> {
     const hosts = addresses.map(formatAddress);
-    const answered = new Set<string>();
+    const gateways = asksGateway ? addresses.flatMap((ip) => gatewayBeside(ip) ?? []) : [];
+    const gatewayHosts = gateways.map(formatAddress);
+    const found = { isSilent: true, gatewayAnswers: false };
     const listener = (ip: string): void => {
-      if (hosts.includes(ip)) answered.add(ip);
+      if (hosts.includes(ip)) found.isSilent = false;
+      if (gatewayHosts.includes(ip)) found.gatewayAnswers = true;
     };
     const connections: Socket[] = [];
     this.#listeners.add(listener);
     for (const [round, waitMs] of waitsMs.entries()) {
       for (const ip of addresses) this.#sockets.ask(ip);
+      // A node that lives has answered by then, so the gateway is rarely asked.
+      for (const ip of round < 2 ? [] : gateways) this.#sockets.ask(ip);
       // The kubelet logs each connection without a request, so the first round makes none.
       for (const host of round === 0 ? [] : hosts) {
         connections.push(...ports.map((port) => tryConnection(host, port, listener)));
@@ -49,15 +59,30 @@ export class NodeCheck {
       await delay(waitMs);
       // Timers run before input is read. On a busy node an answer may be waiting.
       await nextTurn();
-      if (answered.size > 0) break;
+      if (!found.isSilent) break;
     }
     this.#listeners.delete(listener);
     for (const connection of connections) connection.destroy();
-    return answered.size === 0;
+    return found;
   }
 
   close(): void {
     this.#sockets.close();
+  }
+}
+
+/** Addresses for documentation. No network has them, so the default route leads there. */
+const elsewhere = { 4: parseAddress("198.51.100.255")!, 6: parseAddress("2001:db8:ffff::")! };
+
+/** The default gateway, if it is in one network with the node. Then both are asked over the same link. */
+function gatewayBeside(node: IpAddress): IpAddress | undefined {
+  try {
+    const [near, far] = [routeTo(node), routeTo(elsewhere[node.family])];
+    const isBeside = near?.gateway === undefined && near?.interfaceIndex === far?.interfaceIndex;
+    return isBeside ? far?.gateway : undefined;
+  } catch {
+    // Netlink is not allowed, and memberlist's detector decides.
+    return undefined;
   }
 }
 

@@ -3,12 +3,7 @@
  * Its socket costs the kernel some work for each packet of the node, so it is open only during traces.
  */
 import type { IpAddress } from "../../ip/index.ts";
-import {
-  type CapturedPacket,
-  CheckSocket,
-  readRpFilter,
-  routeInterface,
-} from "../../platform/index.ts";
+import { type CapturedPacket, CheckSocket, readRpFilter, routeTo } from "../../platform/index.ts";
 import {
   checkIdOf,
   decodeCheckPacket,
@@ -73,7 +68,7 @@ export class PortTracer {
   /** Linux has `rp_filter` for IPv4 only. */
   #wayBack({ client, seen: { arrivedOn } }: RunningTrace): PortTrace {
     if (client?.family !== 4 || arrivedOn === undefined) return {};
-    const index = routeInterface(client);
+    const index = routeTo(client)?.interfaceIndex;
     const rpFilter = String(readRpFilter(arrivedOn));
     return index === undefined ? { rpFilter } : { rpFilter, routeBack: this.#interfaceName(index) };
   }

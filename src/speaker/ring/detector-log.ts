@@ -22,7 +22,9 @@ export function detectorLogLine(news: Exclude<DetectorNews, { kind: "paused" }>)
       };
       if (result === "dead") {
         const msg =
-          "the member is silent, and the other members that were asked cannot reach it either";
+          asked > 0 && unreachableFrom.length === 0
+            ? "the member and its node are silent, and the gateway answers: this speaker is not cut off"
+            : "the member is silent, and the other members that were asked cannot reach it either";
         return { level: "info", fields, msg };
       }
       const msg =

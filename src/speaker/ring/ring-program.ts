@@ -322,8 +322,8 @@ export class RingProgram {
   }
 
   async #checkNode(node: string): Promise<void> {
-    const isSilent = (await this.#options.deadNodes?.isSilent(node)) === true;
-    this.#step({ kind: "node-checked", node, isSilent });
+    const answer = await this.#options.deadNodes?.ask(node, this.#ring.isAlive(node));
+    this.#step({ kind: "node-checked", node, isSilent: false, ...answer });
   }
 
   #resolve(address: string): void {

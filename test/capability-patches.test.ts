@@ -1,4 +1,4 @@
-/** manifests/layer2-kernel: the rights for answering in the kernel, for both generations' manifests. */
+/** The patches that give speakers more capabilities: manifests/layer2-kernel and manifests/net-admin. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -56,4 +56,19 @@ describe("the patch for answering in the kernel", () => {
       rmSync(place, { recursive: true });
     }
   });
+});
+
+describe("the patch for rules of nftables", () => {
+  const patch = parse(readFileSync(join(folder, "net-admin/speaker.yaml"), "utf8"));
+
+  for (const manifest of ["metallb-native.yaml", "metallb-frr.yaml"]) {
+    it(`adds NET_ADMIN to the speaker of ${manifest}`, () => {
+      const after = jsonPatch(
+        speakerIn(readFileSync(join(folder, manifest), "utf8")),
+        patch,
+      ) as Yaml;
+      const [{ securityContext }] = after.spec.template.spec.containers;
+      assert.deepEqual(securityContext.capabilities.add, ["NET_RAW", "NET_ADMIN"]);
+    });
+  }
 });

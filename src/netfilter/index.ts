@@ -1,0 +1,28 @@
+/** nftables: its netlink messages, and the rules of detours and of connection draining. */
+export {
+  type AddressAndPort,
+  type Detour,
+  detourElements,
+  detourRules,
+  detourTable,
+  protocolNumbers,
+} from "./detour-rules.ts";
+export {
+  addressElement,
+  drainingRules,
+  drainingTable,
+  type ForwardingPath,
+  mostForwardingNodes,
+} from "./draining-rules.ts";
+export type { NftRule } from "./expressions.ts";
+export {
+  conntrackRequest,
+  elementMessages,
+  generationRequest,
+  mostElements,
+  ruleMessages,
+  type SetElement,
+  type TableLayout,
+  tableMessages,
+  transaction,
+} from "./table-messages.ts";

@@ -1,0 +1,150 @@
+/**
+ * Sends new connections past the pods of nodes that do not answer this one (NODE-7). It changes only what this node does
+ * itself, so it needs neither a majority nor the API server.
+ */
+import type { Family } from "../../ip/index.ts";
+import { type Detour, detourElements, detourRules, detourTable } from "../../netfilter/index.ts";
+import { type Metric, NamedTimers, type NetfilterProblem, NftTable } from "../../platform/index.ts";
+import { type ClusterServices, tableName } from "../cluster-services.ts";
+import type { SpeakerObserver } from "../speaker-observer.ts";
+import { detoursOf, podsOnSilentNodes } from "./detour-plan.ts";
+
+export interface DetourOptions {
+  readonly services: ClusterServices;
+  /** The number of Services with a detour. */
+  readonly detoured: Metric;
+  /** Called when the Services that a silent node affects have their detours, if there are any. */
+  readonly onDetours: (silent: readonly string[], services: number) => void;
+  readonly onFailure: (failure: NetfilterProblem) => void;
+}
+
+/** kube-proxy follows the endpoints within a second. After an outage of the API server its watch may pause for a minute. */
+const kubeProxyMs = 60_000;
+/** Heartbeats must not wait for thousands of Services. */
+const servicesPerTurn = 100;
+/** The kernel loads modules for the first rule, which takes time. So the usual rules are there from the start. */
+const usualPodCounts = [1, 2];
+
+export class DetourProgram implements SpeakerObserver {
+  readonly #options: DetourOptions;
+  readonly #silent = new Set<string>();
+  /** A family gets its table with its first address. */
+  readonly #tables = new Map<Family, NftTable>();
+  readonly #podCounts = new Set(usualPodCounts);
+  readonly #detours = new Map<string, readonly Detour[]>();
+  /** The Services to look at, and whether the reason is a node that has fallen silent. */
+  readonly #waiting = new Map<string, boolean>();
+  /** By Service: its detours end, as no pod on a silent node has served for a while. */
+  readonly #endings = new NamedTimers((service) => this.#write(service, []));
+  #nextTurn: NodeJS.Immediate | undefined;
+  #isToReport = false;
+
+  constructor(options: DetourOptions) {
+    this.#options = options;
+    options.detoured.set(0);
+  }
+
+  /** Why this node makes no detours. */
+  get failure(): NetfilterProblem | undefined {
+    return this.#tables.values().find((table) => table.failure)?.failure;
+  }
+
+  setSilent(node: string, isSilent: boolean): void {
+    if (this.#silent.has(node) === isSilent) return;
+    if (isSilent) this.#silent.add(node);
+    else this.#silent.delete(node);
+    this.#isToReport ||= isSilent;
+    const services = isSilent ? this.#options.services.keys() : this.#detours.keys();
+    for (const service of services) this.#lookAt(service, isSilent);
+  }
+
+  serviceChanged(service: string): void {
+    for (const { family } of this.#options.services.get(service)?.ips ?? []) this.#tableOf(family);
+    this.endpointsChanged(service);
+  }
+
+  endpointsChanged(service: string): void {
+    if (this.#silent.size > 0) this.#lookAt(service, false);
+  }
+
+  close(): void {
+    this.#silent.clear();
+    clearImmediate(this.#nextTurn);
+    this.#endings.cancelAll();
+    for (const table of this.#tables.values()) table.close();
+  }
+
+  #lookAt(service: string, hasFallenSilent: boolean): void {
+    if (hasFallenSilent || !this.#waiting.has(service)) this.#waiting.set(service, hasFallenSilent);
+    this.#nextTurn ??= setImmediate(() => this.#decideNext());
+  }
+
+  #decideNext(): void {
+    for (const [service, hasFallenSilent] of this.#waiting.entries().take(servicesPerTurn)) {
+      this.#waiting.delete(service);
+      this.#decide(service, hasFallenSilent);
+    }
+    this.#nextTurn = this.#waiting.size > 0 ? setImmediate(() => this.#decideNext()) : undefined;
+    if (this.#nextTurn !== undefined || !this.#isToReport) return;
+    this.#isToReport = false;
+    if (this.#detours.size > 0) this.#options.onDetours([...this.#silent], this.#detours.size);
+  }
+
+  #decide(service: string, hasFallenSilent: boolean): void {
+    const { services } = this.#options;
+    const [known, slices] = [services.get(service), services.slicesOf(service)];
+    const pods = podsOnSilentNodes(slices, this.#silent);
+    // Another speaker may have marked the pods a moment ago, and kube-proxy has yet to follow.
+    const begins = pods === "serving" || (pods === "not-serving" && hasFallenSilent);
+    const goesOn = this.#detours.has(service) && this.#silent.size > 0;
+    const detours = known && (begins || goesOn) ? detoursOf(known, slices, this.#silent) : [];
+    if (begins || detours.length === 0) this.#endings.cancel(service);
+    if (pods !== "serving" && detours.length > 0) this.#endings.setOnce(service, kubeProxyMs);
+    this.#write(service, detours);
+  }
+
+  #write(service: string, wanted: readonly Detour[]): void {
+    for (const detour of this.#detours.get(service) ?? []) {
+      const table = this.#tableOf(detour.ip.family);
+      for (const element of detourElements(detour)) table.deleteElement("pods", element);
+    }
+    const detours = wanted.filter(({ ip }) => this.#tableOf(ip.family).failure === undefined);
+    for (const detour of detours) {
+      this.#addRuleFor(detour.pods.length);
+      const table = this.#tableOf(detour.ip.family);
+      for (const element of detourElements(detour)) table.setElement("pods", element);
+    }
+    if (detours.length > 0) this.#detours.set(service, detours);
+    else this.#detours.delete(service);
+    this.#options.detoured.set(this.#detours.size);
+    if (this.#detours.size === 0) this.#removeUnusualRules();
+  }
+
+  #addRuleFor(pods: number): void {
+    if (this.#podCounts.has(pods)) return;
+    this.#podCounts.add(pods);
+    this.#writeRules();
+  }
+
+  #removeUnusualRules(): void {
+    if (this.#podCounts.size === usualPodCounts.length) return;
+    this.#podCounts.clear();
+    for (const pods of usualPodCounts) this.#podCounts.add(pods);
+    this.#writeRules();
+  }
+
+  #writeRules(): void {
+    for (const [family, table] of this.#tables)
+      table.setRules(detourRules(family, this.#podCounts));
+  }
+
+  #tableOf(family: Family): NftTable {
+    if (!this.#tables.has(family)) {
+      const { services, onFailure } = this.#options;
+      const layout = detourTable(family, tableName("detours", services));
+      this.#tables.set(family, new NftTable(layout, onFailure));
+      this.#writeRules();
+    }
+    return this.#tables.get(family)!;
+  }
+}

@@ -1,0 +1,42 @@
+/** Opens the two parts of `--node-failover`: one marks the pods of dead nodes, the other makes detours meanwhile. */
+import { nodeReference, shortened } from "../../kube/index.ts";
+import type { Metrics } from "../../platform/index.ts";
+import type { ClusterServices } from "../cluster-services.ts";
+import { type DeadNodeOptions, DeadNodeProgram } from "./dead-node-program.ts";
+import { DetourProgram } from "./detour-program.ts";
+
+export interface NodeFailover {
+  readonly deadNodes: DeadNodeProgram;
+  readonly detours: DetourProgram;
+}
+
+interface NodeFailoverParts extends Omit<DeadNodeOptions, "found" | "onChecked"> {
+  readonly metrics: Metrics;
+  readonly services: ClusterServices;
+}
+
+export function openNodeFailover({ metrics, services, ...parts }: NodeFailoverParts): NodeFailover {
+  const { nodeName, logger, ownEvents } = parts;
+  const detours = new DetourProgram({
+    services,
+    detoured: metrics.detours(),
+    // The event is about this node, which may be the one that is cut off (NODE-3).
+    onDetours: (silent, count) => {
+      const what = count === 1 ? "1 Service" : `${count} Services`;
+      const message = `it gets no answer from ${shortened(silent.toSorted().join(", "))}, and sends new connections of ${what} only to pods on other nodes`;
+      logger.warn({ op: "detour", nodes: silent, services: count, msg: message });
+      const object = nodeReference(nodeName);
+      ownEvents.record({ object, type: "Warning", reason: "Detour", message });
+    },
+    onFailure: ({ problem, fix }) => {
+      const msg = `no detours around the pods of silent nodes, as ${problem}`;
+      logger.warn({ op: "detour", msg, fix });
+    },
+  });
+  const deadNodes = new DeadNodeProgram({
+    ...parts,
+    found: metrics.deadNodes(),
+    onChecked: (node, isSilent) => detours.setSilent(node, isSilent),
+  });
+  return { deadNodes, detours };
+}

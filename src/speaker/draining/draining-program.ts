@@ -1,0 +1,200 @@
+/** Connection draining: while a node is evacuated, open connections go on through the node where they began. */
+import { isDeepStrictEqual } from "node:util";
+import type { AddressMove } from "../../election/index.ts";
+import {
+  type Family,
+  formatAddress,
+  type IpAddress,
+  parseAddress,
+  parsePrefix,
+  type Prefix,
+} from "../../ip/index.ts";
+import type { Node } from "../../kube/index.ts";
+import type { InterfacePlan } from "../../layer2/index.ts";
+import { addressElement, drainingRules, drainingTable } from "../../netfilter/index.ts";
+import {
+  checkNetfilter,
+  type Logger,
+  NamedTimers,
+  type NetfilterProblem,
+  netfilterProblem,
+  NftTable,
+  readOpenConnections,
+} from "../../platform/index.ts";
+import { type ClusterServices, tableName } from "../cluster-services.ts";
+import type { SpeakerObserver } from "../speaker-observer.ts";
+import type { DrainingPage, OpenAddress } from "./draining-page.ts";
+import {
+  type DrainingNode,
+  drainingNode,
+  forwardingPath,
+  isLocalClient,
+  type Neighborhood,
+  neighborsIn,
+} from "./forwarding-path.ts";
+
+export interface DrainingOptions {
+  readonly nodeName: string;
+  readonly logger: Logger;
+  readonly services: ClusterServices;
+}
+
+/** `metallb restore` moves the addresses again. After this time kube-proxy's nodes forget an idle connection too. */
+const afterRestoreMs = 24 * 3_600_000;
+
+export class DrainingProgram implements SpeakerObserver {
+  readonly #options: DrainingOptions;
+  readonly #nodes = new Map<string, DrainingNode>();
+  /** Undefined while nothing is forwarded. A family gets its table with its first address. */
+  #tables: Map<Family, NftTable> | undefined;
+  /** By address. In a large cluster they spare a segment the round of all nodes. */
+  readonly #formerOwners = new Map<string, { readonly ip: IpAddress; readonly node: string }>();
+  readonly #timers = new NamedTimers<"end">(() => this.#end());
+  #subnets: readonly Prefix[] = [];
+  #alive: ReadonlySet<string> | undefined;
+  #speakers: ReadonlySet<string> | undefined;
+  /** The neighbours for which the rules were last written. */
+  #neighbors = new Map<Family, ReadonlyMap<string, IpAddress>>();
+
+  constructor(options: DrainingOptions) {
+    this.#options = options;
+  }
+
+  setNode(name: string, object: Node | undefined): void {
+    const [before, now] = [this.#nodes.get(name), object && drainingNode(object)];
+    if (now === undefined) this.#nodes.delete(name);
+    else this.#nodes.set(name, now);
+    // The kubelet's heartbeats change nothing of this.
+    if (isDeepStrictEqual(before, now)) return;
+    if (now?.isLeaving && !before?.isLeaving) this.#begin();
+    else if (before?.isLeaving && !this.#nodes.values().some(({ isLeaving }) => isLeaving))
+      this.#timers.set("end", afterRestoreMs);
+    this.#writePaths();
+  }
+
+  setInterfaces({ arp, ndp }: InterfacePlan): void {
+    const texts = [...arp, ...ndp].flatMap(({ subnets = [] }) => subnets);
+    this.#subnets = texts.flatMap((text) => parsePrefix(text) ?? []);
+    this.#writePaths();
+  }
+
+  setAlive(alive: ReadonlySet<string>, speakers: ReadonlySet<string>): void {
+    [this.#alive, this.#speakers] = [alive, speakers];
+    this.#writePaths();
+  }
+
+  /** Addresses stay in the set: Services may share one, and no packets come for one that is not announced. */
+  serviceChanged(service: string): void {
+    if (this.#tables === undefined) return;
+    for (const ip of this.#options.services.get(service)?.ips ?? []) {
+      this.#tableOf(ip.family)?.setElement("addresses", addressElement(ip));
+    }
+  }
+
+  moved({ ips, from, to }: AddressMove): void {
+    if (this.#tables === undefined || to !== this.#options.nodeName) return;
+    for (const text of ips) {
+      const ip = parseAddress(text)!;
+      this.#formerOwners.set(text, { ip, node: from });
+      this.#writeFormerOwner(ip, from);
+    }
+  }
+
+  async show(): Promise<DrainingPage> {
+    const { nodeName: self } = this.#options;
+    const tables = [...(this.#tables?.values() ?? [])];
+    const namesOf = (family: Family): string[] => [...neighborsIn(this.#around(), family).keys()];
+    const page = {
+      self,
+      isForwarding: this.#tables !== undefined && tables.every(({ isWritten }) => isWritten),
+      neighbors: { 4: namesOf(4), 6: namesOf(6) },
+    };
+    const failure = tables.find((table) => table.failure)?.failure ?? checkNetfilter();
+    if (failure !== undefined) return { ...page, failure };
+    if (!this.#nodes.get(self)?.isLeaving) return page;
+    try {
+      return { ...page, open: await this.#countOpen() };
+    } catch (error) {
+      return { ...page, failure: netfilterProblem(error) };
+    }
+  }
+
+  close(): void {
+    this.#timers.cancelAll();
+    for (const table of this.#tables?.values() ?? []) table.close();
+    this.#tables = undefined;
+    this.#formerOwners.clear();
+  }
+
+  /** Each evacuation tries the tables again that the kernel has refused. */
+  #begin(): void {
+    this.#timers.cancel("end");
+    const { logger, services } = this.#options;
+    const msg = "a node is evacuated: segments of unknown connections go to the other nodes";
+    if (this.#tables === undefined) logger.info({ op: "drainConnections", msg });
+    this.#tables = new Map([...(this.#tables ?? [])].filter(([, table]) => !table.failure));
+    for (const service of services.keys()) this.serviceChanged(service);
+  }
+
+  #end(): void {
+    const msg = "the last evacuation ended a day ago: no segments go to other nodes any more";
+    this.#options.logger.info({ op: "drainConnections", msg });
+    this.close();
+  }
+
+  #tableOf(family: Family): NftTable | undefined {
+    if (this.#tables?.has(family) === false) {
+      const layout = drainingTable(family, tableName("draining", this.#options.services));
+      this.#tables.set(family, new NftTable(layout, (failure) => this.#warn(failure)));
+      this.#writePaths();
+    }
+    return this.#tables?.get(family);
+  }
+
+  #warn({ problem, fix }: NetfilterProblem): void {
+    const msg = `open connections break when their address moves, as ${problem}`;
+    this.#options.logger.warn({ op: "drainConnections", msg, fix });
+  }
+
+  #around(): Neighborhood {
+    const [self, nodes, subnets] = [this.#options.nodeName, this.#nodes, this.#subnets];
+    return { self, nodes, subnets, alive: this.#alive, speakers: this.#speakers };
+  }
+
+  #writePaths(): void {
+    if (this.#tables === undefined) return;
+    const around = this.#around();
+    for (const [family, table] of this.#tables) {
+      const neighbors = neighborsIn(around, family);
+      this.#neighbors.set(family, neighbors);
+      table.setRules(drainingRules(family, forwardingPath(around, neighbors)));
+    }
+    for (const { ip, node } of this.#formerOwners.values()) this.#writeFormerOwner(ip, node);
+  }
+
+  #writeFormerOwner(ip: IpAddress, node: string): void {
+    const table = this.#tables?.get(ip.family);
+    const address = this.#neighbors.get(ip.family)?.get(node);
+    if (address === undefined) table?.deleteElement("former-owners", addressElement(ip));
+    else table?.setElement("former-owners", addressElement(ip, address));
+  }
+
+  async #countOpen(): Promise<OpenAddress[]> {
+    const { nodeName, services } = this.#options;
+    const uses = [...services.keys()].flatMap((service) =>
+      (services.get(service)?.ips ?? []).map((ip) => ({ service, address: formatAddress(ip) })),
+    );
+    const byAddress = Map.groupBy(uses, ({ address }) => address);
+    const counts = new Map<string, number>();
+    await readOpenConnections(({ source, destination }) => {
+      const address = formatAddress(destination);
+      if (byAddress.has(address) && !isLocalClient(this.#nodes.get(nodeName), source))
+        counts.set(address, (counts.get(address) ?? 0) + 1);
+    });
+    return [...counts].map(([address, connections]) => ({
+      address,
+      services: byAddress.get(address)!.map(({ service }) => service),
+      connections,
+    }));
+  }
+}

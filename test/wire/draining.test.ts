@@ -1,0 +1,142 @@
+/**
+ * `metallb evacuate` with open connections, on three speakers and real kernels. On each node a rule of nftables stands in
+ * for kube-proxy, and leads to a web server there. `test/cluster` has the real kube-proxy, and BGP.
+ */
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { delimiter, join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { after, before, describe, it } from "node:test";
+import { lanObstacle } from "../kube/lan.ts";
+import { eventually } from "../support/eventually.ts";
+import { HeldConnections } from "../support/held-connections.ts";
+import { enterPrivateNetwork, LineProgram, whyNoNamespaces } from "../support/index.ts";
+import { CLI, NODE, WatchedLan } from "./watched-lan.ts";
+
+const nodes = ["n1", "n2", "n3"];
+const [four, six] = ["192.168.1.240", "fd00:1::240"];
+const webServer = fileURLToPath(new URL("../cluster/web-server.ts", import.meta.url));
+
+const skip = lanObstacle() ?? whyNoNamespaces("nft") ?? false;
+if (skip === false) enterPrivateNetwork();
+
+describe("open connections in an evacuation", { skip, timeout: 300_000 }, () => {
+  let world: WatchedLan;
+  const servers: LineProgram[] = [];
+
+  const metallb = (...words: string[]): LineProgram =>
+    new LineProgram([...NODE, CLI, ...words], {
+      KUBECONFIG: join(world.folder, "admin"),
+      PATH: [world.folder, process.env["PATH"]].join(delimiter),
+    });
+  const run = async (...words: string[]): Promise<string> => {
+    const program = metallb(...words);
+    assert.equal(await program.ended(), 0, program.lines.join("\n"));
+    return program.lines.join("\n");
+  };
+  const ownerOf = (address: string): Promise<string> =>
+    eventually(async () => {
+      const [mac, ...others] = await world.lan.whoHas("client", address);
+      const node = nodes.find((name) => world.lan.mac(name) === mac);
+      assert.ok(node !== undefined && others.length === 0);
+      return node;
+    });
+  const hold = (host: string) => HeldConnections.open(world.lan.on("client"), { host });
+  const clientUses = (node: string, address: string): Promise<void> =>
+    eventually(() =>
+      assert.match(world.ip("client", `neigh show ${address}`), new RegExp(world.lan.mac(node))),
+    );
+  const tablesOn = (node: string): string => world.on(node, "nft", "list", "tables");
+
+  /** There is no kubelet for `kubectl exec`, so a script runs the command on the pod's node. */
+  function writeAccess(): void {
+    const config = {
+      "current-context": "lab",
+      contexts: [{ name: "lab", context: { cluster: "lab", user: "admin" } }],
+      clusters: [{ name: "lab", cluster: { server: world.cluster.url } }],
+      users: [{ name: "admin", user: { token: world.cluster.tokens.admin } }],
+    };
+    writeFileSync(join(world.folder, "admin"), JSON.stringify(config));
+    const command = [...world.lan.on("$node"), ...NODE, CLI].join(" ");
+    const script = `#!/bin/sh\nnode=\${4#speaker-}; shift 8; exec ${command} "$@"\n`;
+    writeFileSync(join(world.folder, "kubectl"), script, { mode: 0o755 });
+  }
+
+  before(async () => {
+    const options = { prefix: "oc", nodes, others: ["client"], services: {}, hasRing: true };
+    world = await WatchedLan.start(options);
+    writeAccess();
+    for (const [index, node] of nodes.entries()) {
+      const ips = [world.lan.address(node), `fd00:1::${index + 1}`];
+      const addresses = ips.map((address) => ({ type: "InternalIP", address }));
+      await world.cluster.request("PATCH", `/api/v1/nodes/${node}/status`, {
+        status: { addresses },
+      });
+      const rules = `tcp dport 80 dnat ip to ${ips[0]}:3000; tcp dport 80 dnat ip6 to [${ips[1]}]:3000;`;
+      const chain = `chain services { type nat hook prerouting priority -100; ${rules} };`;
+      world.on(node, "nft", `table inet proxy { ${chain} }`);
+      servers.push(new LineProgram([...world.lan.on(node), ...NODE, webServer]));
+      await eventually(() => assert.match(world.on(node, "ss", "-tln"), /:3000/));
+    }
+    await world.addService("web", four);
+    await world.addService("six", six);
+    for (const name of ["web", "six"]) await world.condition(name, "Seen", "OwnerAnswers");
+  });
+  after(async () => {
+    for (const server of servers) await server.stop("SIGKILL");
+    await world?.remove();
+  });
+
+  it("changes no rule of a node before the first evacuation", async () => {
+    const preview = await run("evacuate", await ownerOf(four), "--dry-run");
+    assert.doesNotMatch(preview, /warning/);
+    for (const node of nodes) assert.equal(tablesOn(node), "table inet proxy\n");
+  });
+
+  for (const address of [four, six]) {
+    it(`EVAC-6, EVAC-7, EVAC-8: those to ${address} go on until their client closes them, and through the restore`, async () => {
+      const owner = await ownerOf(address);
+      const old = await hold(address);
+      const evacuation = metallb("evacuate", owner);
+      await evacuation.line((line) => line.endsWith(`10 open connections through ${owner}.`));
+      const next = await ownerOf(address);
+      assert.notEqual(next, owner);
+      await clientUses(next, address);
+      const fresh = await hold(address);
+      assert.deepEqual([await old.broken(), evacuation.exitCode], [0, null]);
+      await old.close();
+      assert.equal(await evacuation.ended(), 0);
+      assert.match(evacuation.lines.at(-1) ?? "", /may be switched off/);
+
+      await run("restore", owner);
+      await clientUses(owner, address);
+      assert.equal(await fresh.broken(), 0);
+      await fresh.close();
+    });
+  }
+
+  it("EVAC-6: a connection finds its node after two moves, and is reset when that node is gone", async () => {
+    const first = await ownerOf(four);
+    const held = await hold(four);
+    const evacuation = metallb("evacuate", first);
+    await evacuation.line((line) => line.startsWith("All addresses have moved"));
+    await evacuation.stop();
+    const second = await ownerOf(four);
+    await run("evacuate", second);
+    await clientUses(
+      nodes.find((name) => name !== first && name !== second)!,
+      four,
+    );
+    assert.equal(await held.broken(), 0);
+
+    const again = await run("evacuate", first, "--timeout=1");
+    assert.match(again, /would break 10 open connections:\n {2}default\/web \(192.168.1.240\): 10/);
+    assert.doesNotMatch(again, /may be switched off/);
+
+    world.ip(first, "link set eth0 down");
+    await world.speakers.get(first)?.stop("SIGKILL");
+    assert.equal(await held.broken(), 10);
+    assert.equal(tablesOn(first), "table inet proxy\n", "a killed speaker leaves its rules");
+    await held.close();
+  });
+});
