@@ -5,6 +5,7 @@ import { KubeApiError, silentLogger } from "../../platform/index.ts";
 import { seen } from "../../../test/support/wire-conditions.ts";
 import type { WireCondition } from "../../wire/index.ts";
 import { ConditionWriter, type ConditionWriterOptions } from "./condition-writer.ts";
+import { portChecksOff } from "./wire-conditions.ts";
 
 describe("condition writer while the API server does not answer", () => {
   const about = { serviceNamespace: "shop", serviceName: "web", node: "n1" };
@@ -207,6 +208,24 @@ describe("condition writer with thousands of Services", () => {
     await server.run(1000);
     assert.deepEqual(server.writesOf("shop/web-0 n0"), ["Announced,Seen"]);
     assert.equal(server.lists.length, 1);
+  });
+
+  it("writes that ports are not checked only in place of an earlier result", async (context) => {
+    const refused: WireCondition = { ...portChecksOff, status: "False", reason: "Refused" };
+    const objects = [
+      { service: "shop/stale", node: "n1", conditions: [calm, refused] },
+      { service: "shop/replaced", node: "n1", conditions: [calm, portChecksOff] },
+      { service: "shop/never", node: "n1", conditions: [calm] },
+    ];
+    const server = new PacedServer(context, objects);
+    for (const { service, node } of objects) {
+      for (const one of [calm, portChecksOff]) server.writer.set(service, node, one, "initial");
+    }
+    await server.run(600_000);
+    assert.deepEqual(
+      server.written.map(({ service }) => service),
+      ["shop/stale n1"],
+    );
   });
 
   it("writes a problem also if the owner's object is created minutes later", async (context) => {

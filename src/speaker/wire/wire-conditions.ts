@@ -21,6 +21,14 @@ export interface WireConditionsOptions {
   readonly setup: Pick<SetupConflicts, "of">;
 }
 
+/** It names no node, so that another speaker that takes over the check has nothing to write. */
+export const portChecksOff: WireCondition = {
+  type: "Reached",
+  status: "Unknown",
+  reason: "NotChecked",
+  message: "unknown, the speaker that checks the address has --port-check=false",
+};
+
 export class WireConditions {
   readonly #options: WireConditionsOptions;
 

@@ -30,7 +30,7 @@ class Watching {
   readonly #sockets: FakeSocket[] = [];
   readonly #metrics = new Metrics();
 
-  constructor(context: TestContext) {
+  constructor(context: TestContext, { hasPortChecks = true } = {}) {
     this.#context = context;
     context.mock.timers.enable({ apis: ["setTimeout"] });
     context.mock.method(performance, "now", () => this.nowMs);
@@ -41,6 +41,7 @@ class Watching {
       ownEvents: { record: (note) => void this.notes.push(note) },
       hasRing: true,
       reach: () => this.reach,
+      ...(hasPortChecks && { onResult: () => undefined }),
       conditions: {
         set: (service, node, { type, status, message }, priority) =>
           void this.written.push([service, node, type, status, priority, message].join(" ")),
@@ -233,5 +234,19 @@ describe("wire checks and conflicts of a speaker", () => {
     assert.deepEqual(types(), ["Announced Announcing", "Conflict AnotherMachine"]);
     watching.own({ owner: "n2" });
     assert.deepEqual(types(), []);
+  });
+});
+
+describe("a speaker without port checks", () => {
+  it("PORT-6: calls the ports of its Services not checked, at the start with low priority", (context) => {
+    const watching = new Watching(context, { hasPortChecks: false });
+    context.after(() => watching.program.close());
+    watching.own();
+    watching.program.passedAll();
+    watching.run(5000);
+    assert.match(
+      watching.taken().at(-1) ?? "",
+      /^shop\/web n1 Reached Unknown initial .*--port-check=false/,
+    );
   });
 });

@@ -49,7 +49,7 @@ import { SetupConflicts } from "./setup-conflicts.ts";
 import type { SpeakerCommand } from "../../announcing/index.ts";
 import { watchedRanges } from "./watched-ranges.ts";
 import type { OwnerCheck } from "../reports/announcements-page.ts";
-import { WireConditions } from "./wire-conditions.ts";
+import { portChecksOff, WireConditions } from "./wire-conditions.ts";
 import { WireReports } from "./wire-reports.ts";
 import { WireSockets, type WireSocketsOptions } from "./wire-sockets.ts";
 
@@ -64,7 +64,7 @@ export interface WireProgramOptions {
   readonly reach?: () => GossipReach;
   /** Absent without status objects (v0.9.5). */
   readonly conditions: Pick<ConditionWriter, "set" | "forget" | "readEarlier" | "stop"> | undefined;
-  /** Called when there is a new result for an address of the Service. */
+  /** Tells the port check that there is a new result for an address of the Service. Absent: port checks are off. */
   readonly onResult?: (service: string) => void;
   /** Default: a packet socket of the kernel. */
   readonly openSocket?: WireSocketsOptions["openSocket"];
@@ -390,6 +390,8 @@ export class WireProgram {
     for (const one of [announcedBy(owned), seen]) {
       this.#options.conditions?.set(service, owner, one, priority);
     }
+    // An earlier run or another speaker may have left a result, which no check will ever correct.
+    if (this.#options.onResult === undefined) this.setReached(service, portChecksOff);
   }
 
   /**
