@@ -3,8 +3,9 @@
  * time. A rule of nftables stands in for kube-proxy; `test/cluster` has the real one.
  */
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
+import { execFile, spawnSync } from "node:child_process";
 import { after, before, describe, it } from "node:test";
+import { promisify } from "node:util";
 import { lanObstacle } from "../kube/lan.ts";
 import { enterPrivateNetwork, LineProgram, whyNoNamespaces } from "../support/index.ts";
 import { CLI, METALLB, NODE, SLICES, WatchedLan } from "./watched-lan.ts";
@@ -117,6 +118,18 @@ const harmless: Record<string, Fault> = {
   },
 };
 
+const services = Object.entries({ ...faults, ...harmless }).map(([name, one], at) => ({
+  name,
+  ip: `192.168.1.${200 + at}`,
+  ...one,
+}));
+
+/** The series of `metallb_speaker_ports` for ports with these reasons. */
+function countsOf(reasons: readonly string[]): Record<string, number> {
+  const groups = Map.groupBy(reasons, (reason) => `reason="${reason}"`);
+  return Object.fromEntries([...groups].map(([labels, { length }]) => [labels, length]));
+}
+
 const skip = lanObstacle() ?? whyNoNamespaces("nft") ?? false;
 if (skip === false) enterPrivateNetwork();
 
@@ -127,6 +140,25 @@ describe("port checks on a LAN", { skip, timeout: 600_000 }, () => {
   const faultsOf = (host: string) => `${host === "switch" ? "bridge" : "inet"} faults`;
   const status = () =>
     spawnSync("env", [...world.lan.on("n2"), ...NODE, CLI, "status"], { encoding: "utf8" });
+
+  /** The speaker asks the API server in this process about the token, so the request must not block it. */
+  async function metricsPage(): Promise<string> {
+    const headers = { authorization: `Bearer ${world.cluster.tokens.admin}` };
+    // The speaker makes its own certificate.
+    const code = `process.env.NODE_TLS_REJECT_UNAUTHORIZED = "0";
+      const page = await fetch("https://127.0.0.1:9120/metrics", ${JSON.stringify({ headers })});
+      if (!page.ok) throw new Error(await page.text());
+      console.log(await page.text());`;
+    const command = [...world.lan.on("n2"), ...NODE, "--input-type=module", "-e", code];
+    return (await promisify(execFile)("env", command)).stdout;
+  }
+
+  /** The series of a metric of the speaker that checks: labels -> value. */
+  async function scrape(metric: string): Promise<Record<string, number>> {
+    const series = new RegExp(`^metallb_speaker_${metric}\\{(.*)\\} (.*)$`, "gm");
+    const found = [...(await metricsPage()).matchAll(series)];
+    return Object.fromEntries(found.map(([, labels, value]) => [labels, Number(value)]));
+  }
 
   function connectHosts(): void {
     const ip = (host: string, ...commands: string[]) =>
@@ -224,9 +256,7 @@ describe("port checks on a LAN", { skip, timeout: 600_000 }, () => {
     await pod.line((line) => line === "ready");
     const addresses = ["192.168.1.128/25", "10.71.0.100/32", "10.72.0.100/32", "fd00:1::240/124"];
     await world.cluster.request("PATCH", `${METALLB}/ipaddresspools/lan`, { spec: { addresses } });
-    for (const [at, [name, one]] of Object.entries({ ...faults, ...harmless }).entries()) {
-      await addService(name, one, one.ip ?? `192.168.1.${200 + at}`);
-    }
+    for (const one of services) await addService(one.name, one, one.ip);
   });
   after(async () => {
     await pod?.stop();
@@ -250,6 +280,30 @@ describe("port checks on a LAN", { skip, timeout: 600_000 }, () => {
       assert.deepEqual(await world.eventsOf(name, "PortNotReached"), []);
     });
   }
+
+  it("PORT-6: source ranges that exclude the node are told once, in an event that is no warning", async () => {
+    const { type } = await world.event("office", "PortRestricted", "exclude 192.168.1.11");
+    assert.equal(type, "Normal");
+    for (const { name } of services) {
+      const events = await world.eventsOf(name, "PortRestricted");
+      assert.equal(events.length, name === "office" ? 1 : 0, name);
+    }
+  });
+
+  it("metrics name each port that is not reached, and count ports by reason and checks by outcome", async () => {
+    const unreached = services
+      .filter(({ name }) => name in faults)
+      .map(({ name, ip, reason }) => {
+        const port = `${ip.includes(":") ? `[${ip}]` : ip}:80/TCP`;
+        return [`service="default/${name}",port="${port}",reason="${reason}"`, 1];
+      });
+    assert.deepEqual(await scrape("port_unreached"), Object.fromEntries(unreached));
+    assert.deepEqual(await scrape("ports"), countsOf(services.map(({ reason }) => reason)));
+    const checks = await scrape("port_checks_total");
+    for (const outcome of ["answered", "reset", "unreachable", "prohibited", "silent"]) {
+      assert.ok((checks[`outcome="${outcome}"`] ?? 0) > 0, `${outcome}: ${JSON.stringify(checks)}`);
+    }
+  });
 
   it("PORT-2, PORT-6: the pod sees connections close in order, and none for a Service that opted out", () => {
     assert.deepEqual(
@@ -276,5 +330,18 @@ describe("port checks on a LAN", { skip, timeout: 600_000 }, () => {
     }
     const { status: exitStatus, stdout } = status();
     assert.equal(exitStatus, 0, stdout);
+  });
+
+  it("metrics have no series of a fault that is fixed", async () => {
+    assert.deepEqual(await scrape("port_unreached"), {});
+    // The Service with source ranges is checked rarely, and may not have its new result yet.
+    const labelled = Object.keys(await scrape("ports")).filter(
+      (labels) => !labels.includes("SourceRanges"),
+    );
+    assert.deepEqual(labelled.sort(), [
+      'reason="NotTcp"',
+      'reason="OptedOut"',
+      'reason="PodAnswers"',
+    ]);
   });
 });
