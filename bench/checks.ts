@@ -23,44 +23,61 @@ const serve =
 /** Speakers count as resting when they have not written for this long. */
 const quietMs = 30_000;
 
+interface Arm {
+  /** Whether port checks and the failover of nodes are on. */
+  readonly checks: boolean;
+  readonly services: number;
+  readonly seconds: number;
+}
+
 export async function run(args: string[]): Promise<void> {
   const [services, seconds] = [numberFlag(args, "services", 1000), numberFlag(args, "seconds", 60)];
   enterPrivateWorld();
-  const contender = contenders([], "ours")[0]!;
   layManagement();
-  const stage = await openStage({ address: apiServerAddress, pool: announcedRanges[4] });
   const lan = new BenchLan(3);
   const servers = lan.nodes.map(({ name }) => {
     execFileSync("env", [...lan.on(name), "nft", redirect]);
     return new LineProgram([...lan.on(name), process.execPath, "-e", serve]);
   });
-  const apiServer = { host: apiServerAddress, port: stage.port, account: stage.account };
   try {
-    await createNodes(stage.client, lan.nodes);
-    await stage.configure(contender);
-    for (const checks of ["true", "false"]) {
-      const env = { METALLB_PORT_CHECK: checks, METALLB_NODE_FAILOVER: checks };
-      const ring = new SpeakerRing({ contender, lan, apiServer, env });
+    for (const checks of [true, false]) {
+      // On a used stage the speakers would compare the statuses of the other arm with their results, and not rest.
+      const stage = await openStage({ address: apiServerAddress, pool: announcedRanges[4] });
       try {
-        await eventually(() => ring.isWhole(), Boolean);
-        if (checks === "true") await createAnnounced(stage.client, lan.nodes, services, 4);
-        await untilRest(stage, services);
-        const pids = lan.nodes.map(({ name }) => ring.speaker(name).pid);
-        const found = await measure(stage, pids, seconds);
-        printRow({
-          experiment: "checks",
-          checks,
-          services,
-          ...found,
-          ports_reached: portsReached(lan),
-        });
+        await runArm(stage, lan, { checks, services, seconds });
       } finally {
-        await ring.stop();
+        await stage.close();
       }
     }
   } finally {
     for (const server of servers) await server.stop();
-    await stage.close();
+  }
+}
+
+async function runArm(stage: Stage, lan: BenchLan, arm: Arm): Promise<void> {
+  const { services, seconds } = arm;
+  const checks = String(arm.checks);
+  const contender = contenders([], "ours")[0]!;
+  await createNodes(stage.client, lan.nodes);
+  await stage.configure(contender);
+  const apiServer = { host: apiServerAddress, port: stage.port, account: stage.account };
+  const env = { METALLB_PORT_CHECK: checks, METALLB_NODE_FAILOVER: checks };
+  const ring = new SpeakerRing({ contender, lan, apiServer, env });
+  try {
+    await eventually(() => ring.isWhole(), Boolean);
+    await createAnnounced(stage.client, lan.nodes, services, 4);
+    await untilRest(stage, services);
+    const pids = lan.nodes.map(({ name }) => ring.speaker(name).pid);
+    const found = await measure(stage, pids, seconds);
+    const reached = portsReached(lan);
+    if (arm.checks && reached === 0) {
+      throw new Error(
+        `no port check reached any of ${services} Services, so the figures would not show what checks cost\n${ring.describe()}`,
+      );
+    }
+    printRow({ experiment: "checks", checks, services, ...found, ports_reached: reached });
+  } finally {
+    await ring.stop();
   }
 }
 
