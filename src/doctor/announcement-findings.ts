@@ -103,14 +103,15 @@ function otherControllers({ namespace, loadBalancers }: ClusterFacts): readonly 
   ];
 }
 
-/** The value of `--lb-class`; empty: Services without a class. */
+/** The value of the last `--lb-class`; empty: Services without a class. */
 function classOf({ spec }: Workload): string {
   const words = (spec?.template?.spec?.containers ?? []).flatMap(({ command = [], args = [] }) => [
     ...command,
     ...args,
   ]);
-  const at = words.findIndex((word) => /^--?lb-class(?:=|$)/.test(word));
-  const word = words[at] ?? "";
+  const at = words.findLastIndex((word) => /^--?lb-class(?:=|$)/.test(word));
+  const word = words[at];
+  if (word === undefined) return "";
   return word.includes("=") ? word.slice(word.indexOf("=") + 1) : (words[at + 1] ?? "");
 }
 

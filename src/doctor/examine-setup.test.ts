@@ -401,6 +401,22 @@ describe("metallb doctor", () => {
       },
       (world) => (world.loadBalancers[1] = controller("other", "--lb-class=other")),
     );
+    proves(
+      (world) => {
+        world.loadBalancers = [
+          controller(namespace, "--lb-class=inner"),
+          controller("other", "--lb-class=outer", "-lb-class", "inner"),
+        ];
+      },
+      {
+        ...expected,
+        object: "Deployment other/controller",
+        evidence: /the same --lb-class/,
+        message: /two controllers serve class inner,/,
+        fix: /another --lb-class$/,
+      },
+      (world) => (world.loadBalancers[1] = controller("other")),
+    );
     const labels = { "svccontroller.k8s.cattle.io/svcname": "web" };
     const metadata = { name: "svclb-web-1", namespace: "kube-system", labels };
     proves(

@@ -28,7 +28,9 @@ export const own = (kind: string, name: string, spec: object, version = "v1beta1
   spec,
 });
 
-export function controller(place: string, ...args: string[]): Plain {
+/** It has the arguments of the manifest, and further ones. */
+export function controller(place: string, ...more: string[]): Plain {
+  const args = ["--port=9120", "--log-level=info", ...more];
   const spec = { template: { spec: { containers: [{ args }] } } };
   return { kind: "Deployment", metadata: { name: "controller", namespace: place }, spec };
 }
