@@ -3,7 +3,7 @@ import { matchesAnySelector, type Peer } from "../config/index.ts";
 import { formatAddress, formatPrefix, type IpAddress, type Prefix } from "../ip/index.ts";
 import type { InterfaceSetup } from "../layer2/index.ts";
 import { hasSubnetOf } from "./announced-interfaces.ts";
-import { greater } from "./kernel-findings.ts";
+import { greater, sysctlName } from "./kernel-findings.ts";
 import { listed, type NodeFacts, type SetupFacts, type SetupFinding } from "./setup-finding.ts";
 
 interface RouterPath {
@@ -107,7 +107,7 @@ function droppedRequests(path: RouterPath): readonly SetupFinding[] {
       object: `Node ${node.self}`,
       evidence: `BGPPeer "${peer.name}" is on ${link.name}, where rp_filter is 1, and the default route uses ${back}`,
       message: `clients behind this router do not reach ${formatPrefix(prefix)}: the kernel drops their packets`,
-      fix: `run on the node, also after each boot: sysctl -w net/ipv4/conf/${link.name}/rp_filter=2; ${routeCommands(path)}`,
+      fix: `run on the node, also after each boot: sysctl -w ${sysctlName(link.name, "rp_filter")}=2; ${routeCommands(path)}`,
     },
   ];
 }

@@ -113,10 +113,10 @@ describe("metallb doctor", () => {
   });
 
   it("DOC-3: strict rp_filter where the answers to other networks leave by another interface", () => {
-    const fix = /sysctl -w net\.ipv4\.conf\.eth1\.rp_filter=2$/;
+    const fix = /sysctl -w net\/ipv4\/conf\/eth0\.100\/rp_filter=2$/;
     proves(
       (world) => {
-        addStorage(world);
+        addStorage(world).name = "eth0.100";
         world.nodes[0].network.settings.rp_filter = 1;
         named(world, "IPAddressPool", "lan").spec.addresses.push("10.9.0.240/29");
       },
@@ -124,8 +124,8 @@ describe("metallb doctor", () => {
         code: "DOC-3",
         severity: "warning",
         object: "Node n1",
-        evidence: "rp_filter is 1 on eth1, and the default route uses eth0",
-        message: /pool "lan".* arrive on eth1/,
+        evidence: "rp_filter is 1 on eth0.100, and the default route uses eth0",
+        message: /pool "lan".* arrive on eth0\.100/,
         fix,
       },
       (world) => (world.nodes[0].network.interfaces.at(-1).settings.rp_filter = 2),
@@ -146,7 +146,7 @@ describe("metallb doctor", () => {
         object: "Node n1",
         evidence: "proxy_arp is 1 on eth1",
         message: /answers ARP on eth1 for all addresses of pool "lan"/,
-        fix: /sysctl -w net\.ipv4\.conf\.all\.proxy_arp=0 net\.ipv4\.conf\.eth1\.proxy_arp=0$/,
+        fix: /sysctl -w net\/ipv4\/conf\/all\/proxy_arp=0 net\/ipv4\/conf\/eth1\/proxy_arp=0$/,
       },
       (world) => (world.nodes[0].network.settings.proxy_arp = 0),
     );

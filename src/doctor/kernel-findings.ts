@@ -97,7 +97,7 @@ function droppedPackets({ cluster }: SetupFacts, node: NodeFacts): readonly Setu
       object: `Node ${node.self}`,
       evidence: `rp_filter is 1 on ${one.name}, and the default route uses ${back}`,
       message: `clients of other networks do not reach addresses of pool "${pool.name}": the kernel drops their packets, which arrive on ${one.name}`,
-      fix: `run on the node, and write it to /etc/sysctl.d/: sysctl -w net.ipv4.conf.${one.name}.rp_filter=2`,
+      fix: `run on the node, and write it to /etc/sysctl.d/: sysctl -w ${sysctlName(one.name, "rp_filter")}=2`,
     } as const;
   });
 }
@@ -114,7 +114,7 @@ function proxyArp({ cluster }: SetupFacts, node: NodeFacts): readonly SetupFindi
     );
     if (pool === undefined) return [];
     const set = [...(settings.proxy_arp === 1 ? ["all"] : []), one.name];
-    const changes = set.map((name) => `net.ipv4.conf.${name}.proxy_arp=0`).join(" ");
+    const changes = set.map((name) => `${sysctlName(name, "proxy_arp")}=0`).join(" ");
     return {
       code: "DOC-4",
       severity: "warning",
@@ -124,6 +124,11 @@ function proxyArp({ cluster }: SetupFacts, node: NodeFacts): readonly SetupFindi
       fix: `run on the node, and write it to /etc/sysctl.d/: sysctl -w ${changes}`,
     } as const;
   });
+}
+
+/** With dots as separators, sysctl would also split the name of a VLAN interface, such as eth0.100. */
+export function sysctlName(interfaceName: string, setting: keyof Ipv4Settings): string {
+  return `net/ipv4/conf/${interfaceName}/${setting}`;
 }
 
 /** For both settings the greater value of `all` and the interface counts. */
