@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
-import { after, before, beforeEach, describe, it } from "node:test";
+import { after, before, beforeEach, describe, it, type TestContext } from "node:test";
 import { eventually } from "../../test/support/eventually.ts";
 import { startMetallbCluster, type MetallbCluster } from "../../test/support/index.ts";
 import { runPrepare } from "./prepare.ts";
@@ -21,18 +21,21 @@ describe("metallb prepare kube-proxy", () => {
     await cluster?.close();
   });
 
+  /** What the last command has printed so far. */
+  let printed = "";
   const run = async (...words: string[]) => {
-    let [out, err] = ["", ""];
+    let err = "";
+    printed = "";
     const status = await runPrepare(
       words,
       { KUBECONFIG: kubeconfig, PATH: [folder, process.env["PATH"]].join(delimiter) },
       {
-        out: (part) => void (out += part),
+        out: (part) => void (printed += part),
         err: (part) => void (err += part),
         hasColours: false,
       },
     );
-    return { status, out, err };
+    return { status, out: printed, err };
   };
   const collectionOf = (path: string): string => path.slice(0, path.lastIndexOf("/"));
   const create = async (path: string, object: object): Promise<void> => {
@@ -62,6 +65,36 @@ describe("metallb prepare kube-proxy", () => {
     (await stored(daemonSet)).spec.template.metadata.annotations?.[
       "kubectl.kubernetes.io/restartedAt"
     ];
+  /** Runs a command that restarts the pods. The former time is removed, as the next one may be in the same second. */
+  const withRestart = async <T>(command: () => Promise<T>): Promise<T> => {
+    const template = { metadata: { annotations: null } };
+    await cluster.request("PATCH", daemonSet, { spec: { template } });
+    await rollOut(2);
+    const running = command();
+    await eventually(restartedAt, (at) => at !== undefined);
+    await rollOut(2);
+    return running;
+  };
+  const addSpeaker = async (t: TestContext, nodeName: string): Promise<void> => {
+    const name = `speaker-${nodeName}`;
+    const pod = `/api/v1/namespaces/metallb-system/pods/${name}`;
+    await create(pod, {
+      metadata: { name, labels: { component: "speaker" } },
+      spec: { nodeName, containers: [{ name: "speaker", image: "x" }] },
+    });
+    await cluster.request("PATCH", `${pod}/status`, { status: { phase: "Running" } });
+    t.after(() => cluster.request("DELETE", `${pod}?gracePeriodSeconds=0`));
+  };
+  /** Sets the page of the speaker on n1. Other speakers do not answer. */
+  const show = (arpIgnore: number): void => {
+    const settings = { arp_ignore: arpIgnore };
+    const interfaces = ["kube-ipvs0", "eth0"].map((name) => {
+      return { name, answers: name === "eth0", subnets: [], settings };
+    });
+    const network = { interfaces, settings, defaultRoutes: [] };
+    const page = { self: "n1", clockMs: Date.now(), bgpType: "native", network };
+    writeFileSync(join(folder, "speaker-n1"), JSON.stringify([page]));
+  };
 
   before(async () => {
     cluster = await startMetallbCluster();
@@ -74,6 +107,10 @@ describe("metallb prepare kube-proxy", () => {
       users: [{ name: "it", user: { token: cluster.tokens.admin } }],
     };
     writeFileSync(kubeconfig, JSON.stringify(config));
+    // There is no kubelet for `kubectl exec`, so this prints what the pod would.
+    const kubectl = `#!/bin/sh\nwhile [ "$1" != exec ]; do shift; done\ncat "${folder}/$2"\n`;
+    writeFileSync(join(folder, "kubectl"), kubectl);
+    chmodSync(join(folder, "kubectl"), 0o755);
   });
   beforeEach(async () => {
     await cluster.request("DELETE", daemonSet);
@@ -127,33 +164,11 @@ describe("metallb prepare kube-proxy", () => {
     assert.equal((await stored(configMap)).data["config.conf"], text("ipvs", "true"));
   });
 
-  it("asks the speakers whether the kernels of their nodes follow", async () => {
-    const pods = "/api/v1/namespaces/metallb-system/pods";
-    await create(`${pods}/speaker-x`, {
-      metadata: { name: "speaker-x", labels: { component: "speaker" } },
-      spec: { nodeName: "n1", containers: [{ name: "speaker", image: "x" }] },
-    });
-    await cluster.request("PATCH", `${pods}/speaker-x/status`, { status: { phase: "Running" } });
-    // There is no kubelet for `kubectl exec`, so this prints what the pod would.
-    writeFileSync(join(folder, "kubectl"), `#!/bin/sh\ncat "${folder}/page"\n`);
-    chmodSync(join(folder, "kubectl"), 0o755);
-    const show = (arpIgnore: number): void => {
-      const settings = { arp_ignore: arpIgnore };
-      const interfaces = ["kube-ipvs0", "eth0"].map((name) => {
-        return { name, answers: name === "eth0", subnets: [], settings };
-      });
-      const network = { interfaces, settings, defaultRoutes: [] };
-      const page = { self: "n1", clockMs: Date.now(), bgpType: "native", network };
-      writeFileSync(join(folder, "page"), JSON.stringify([page]));
-    };
+  it("asks the speakers whether the kernels of their nodes follow", async (t) => {
+    await addSpeaker(t, "n1");
     const apply = async (...words: string[]) => {
       await configure(text("ipvs", "false"));
-      await rollOut(2);
-      const before = await restartedAt();
-      const running = run("kube-proxy", "--apply", ...words);
-      await eventually(restartedAt, (at) => at !== before);
-      await rollOut(2);
-      return running;
+      return withRestart(() => run("kube-proxy", "--apply", ...words));
     };
     show(0);
     const { status, err } = await apply("--timeout=3");
@@ -161,7 +176,68 @@ describe("metallb prepare kube-proxy", () => {
     assert.match(err, /still answers ARP for every Service: Node n1\nfix: run metallb doctor/);
     show(1);
     assert.match((await apply()).out, /The speakers of 1 node confirm it\.\n$/);
-    await cluster.request("DELETE", `${pods}/speaker-x`);
+  });
+
+  it("says which nodes it did not verify, and why", async (t) => {
+    const apply = async () => {
+      await configure(text("ipvs", "false"));
+      const { status, out } = await withRestart(() => run("kube-proxy", "--apply"));
+      assert.equal(status, 0);
+      return out;
+    };
+    await addSpeaker(t, "n2");
+    const unverified = /\nnot verified: that the kernels follow \(Node n2: .*\)\ncheck on those /;
+    const alone = await apply();
+    assert.match(alone, unverified);
+    assert.doesNotMatch(alone, /No speaker runs|confirm/);
+    await addSpeaker(t, "n1");
+    show(1);
+    const partly = await apply();
+    assert.match(partly, unverified);
+    assert.match(partly, /The speakers of 1 node confirm it/);
+    assert.match((await run("kube-proxy")).out, unverified);
+  });
+
+  it("restarts the pods in a second run if the first one changed only the ConfigMap", async () => {
+    await configure(text("ipvs", "false"));
+    const { spec } = await stored(daemonSet);
+    await cluster.request("DELETE", daemonSet);
+    assert.equal((await run("kube-proxy", "--apply")).status, 2);
+    await create(daemonSet, { metadata: { name: "kube-proxy" }, spec });
+    await rollOut(2);
+    const shown = await run("kube-proxy");
+    assert.deepEqual([shown.status, await restartedAt()], [1, undefined]);
+    assert.match(shown.out, /has the settings, but kube-proxy was not restarted after the change/);
+    assert.equal((await withRestart(() => run("kube-proxy", "--apply"))).status, 0);
+    const last = await run("kube-proxy");
+    assert.equal(last.status, 0);
+    assert.match(last.out, /nothing to change/);
+  });
+
+  it("waits for a rollout that has not ended, and does not begin it again", async () => {
+    await configure(text("ipvs", "true"));
+    await rollOut(1);
+    const shown = await run("kube-proxy");
+    assert.equal(shown.status, 1);
+    assert.match(shown.out, /has the settings, but 1 of 2 pods of kube-proxy are ready/);
+    const running = run("kube-proxy", "--apply");
+    await eventually(() => assert.match(printed, /Waiting/));
+    await rollOut(2);
+    assert.deepEqual([(await running).status, await restartedAt()], [0, undefined]);
+  });
+
+  it("restarts the pods if a kernel does not follow a ConfigMap that was edited by hand", async (t) => {
+    await configure(text("ipvs", "true"));
+    await addSpeaker(t, "n1");
+    show(0);
+    const shown = await run("kube-proxy");
+    assert.equal(shown.status, 1);
+    assert.match(shown.out, /but the kernel still answers ARP for every Service: Node n1/);
+    const running = run("kube-proxy", "--apply");
+    await eventually(restartedAt, (at) => at !== undefined);
+    show(1);
+    await rollOut(2);
+    assert.match((await running).out, /The speakers of 1 node confirm it\.\n$/);
   });
 
   it("says which pods do not become ready, and which restart only when they are deleted", async () => {

@@ -4,11 +4,12 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import {
-  examineSetup,
+  answersForAll,
   type KubeProxySetting,
   missingSettings,
   readKubeProxyConfig,
   settingText,
+  type SkippedChecks,
   textDifference,
   withSetting,
 } from "../doctor/index.ts";
@@ -19,9 +20,10 @@ import { hasStatus, type KubeClient, monotonicMs, timestampOfSecond } from "../p
 import { misused, parseCommandLine } from "./command-line.ts";
 import { processOutput, type Output } from "./output.ts";
 import { kubeconfigFlags } from "./plan-flags.ts";
-import { withCluster } from "./read-cluster.ts";
+import { type ClusterPlace, withCluster } from "./read-cluster.ts";
 import { UnreadableError } from "./read-files.ts";
 import { readNodes } from "./read-setup.ts";
+import { listSpeakerPods } from "./speaker-pods.ts";
 
 export const verb = {
   synopsis: "prepare kube-proxy [--apply] [flags]",
@@ -50,6 +52,11 @@ const name = "kube-proxy";
 const key = "config.conf";
 const configMaps = { group: "", version: "v1", plural: "configmaps", namespace } as const;
 const daemonSets = { group: "apps", version: "v1", plural: "daemonsets", namespace } as const;
+/**
+ * On the ConfigMap from its change until the DaemonSet is told to restart. Nothing else shows a later run that the pods
+ * have the former settings.
+ */
+const pendingRestart = "metallb-ts/pending-restart";
 
 /** Returns the exit status. */
 export async function runPrepare(
@@ -66,17 +73,12 @@ export async function runPrepare(
   }
   const { apply, timeout = "300", kubeconfig, context } = line.values;
   const place = { kubeconfig, context, namespace: line.values.namespace || "metallb-system" };
-  const readAnsweringNodes = async (): Promise<AnsweringNodes> => {
-    const nodes = await readNodes(place, env, []);
-    const findings = examineSetup({ cluster: undefined, nodes });
-    const answering = findings.filter(({ code }) => code === "DOC-2");
-    return { asked: nodes.length, answering: answering.map(({ object }) => object) };
-  };
+  const askKernels = (): Promise<Kernels> => readKernels(place, env);
   const timeoutMs = Number(timeout) * 1000;
   try {
     return await withCluster(place, env, async (client) => {
       const hasNodeFailover = await readNodeFailover(client, place.namespace);
-      return prepare({ client, output, apply, timeoutMs, hasNodeFailover, readAnsweringNodes });
+      return prepare({ client, output, apply, timeoutMs, hasNodeFailover, askKernels });
     });
   } catch (error) {
     if (!(error instanceof UnreadableError)) throw error;
@@ -103,11 +105,44 @@ async function readNodeFailover(client: KubeClient, ofMetallb: string): Promise<
   }
 }
 
-interface AnsweringNodes {
+interface Kernels {
   /** The number of speakers that reported their nodes. */
   readonly asked: number;
   /** The nodes whose kernel answers ARP for every Service. */
   readonly answering: readonly string[];
+  /** The speakers that could not be asked. */
+  readonly skipped: readonly SkippedChecks[];
+}
+
+async function readKernels(place: ClusterPlace, env: NodeJS.ProcessEnv): Promise<Kernels> {
+  const skipped: SkippedChecks[] = [];
+  const nodes = (await mayHaveSpeakers(place, env)) ? await readNodes(place, env, skipped) : [];
+  const answering = nodes.filter((node) => answersForAll(node).length > 0);
+  return { asked: nodes.length, answering: answering.map(({ self }) => `Node ${self}`), skipped };
+}
+
+/** The tutorial prepares kube-proxy before it installs MetalLB. If the pods cannot be listed, asking them tells why. */
+async function mayHaveSpeakers(place: ClusterPlace, env: NodeJS.ProcessEnv): Promise<boolean> {
+  try {
+    return (await listSpeakerPods(place, env)).length > 0;
+  } catch (error) {
+    if (error instanceof UnreadableError) return true;
+    throw error;
+  }
+}
+
+/** The end of the last line: what the speakers confirm, then a line for each reason why others were not asked. */
+function confirmation({ asked, skipped }: Kernels): string {
+  if (asked === 0 && skipped.length === 0) {
+    return " No speaker runs yet; later metallb doctor checks the nodes.\n";
+  }
+  const confirmed = ` The speakers of ${asked} node${asked === 1 ? "" : "s"} confirm it.`;
+  const lines = [...Map.groupBy(skipped, ({ reason }) => reason)].map(([reason, group]) => {
+    const objects = group.map(({ object }) => object).join(", ");
+    return `not verified: that the kernels follow (${printable(`${objects}: ${reason}`)})`;
+  });
+  const byHand = "check on those nodes that this prints 1: sysctl -n net.ipv4.conf.all.arp_ignore";
+  return `${[asked === 0 ? "" : confirmed, ...lines, ...(lines.length > 0 ? [byHand] : [])].join("\n")}\n`;
 }
 
 interface Preparation {
@@ -116,7 +151,7 @@ interface Preparation {
   readonly apply: boolean;
   readonly timeoutMs: number;
   readonly hasNodeFailover: boolean;
-  readonly readAnsweringNodes: () => Promise<AnsweringNodes>;
+  readonly askKernels: () => Promise<Kernels>;
 }
 
 async function prepare(preparation: Preparation): Promise<number> {
@@ -126,10 +161,7 @@ async function prepare(preparation: Preparation): Promise<number> {
   const config = text === undefined ? undefined : readKubeProxyConfig(text);
   if (text === undefined || config === undefined) throw new UnreadableError(notReadable);
   const settings = missingSettings(config, preparation.hasNodeFailover);
-  if (settings.length === 0) {
-    output.out(nothingToChange(config.mode));
-    return 0;
-  }
+  if (settings.length === 0) return resume(preparation, configMap, config.mode);
   const changed = settings.reduce(change, text);
   const difference = textDifference(text, changed).map((line) => `${printable(line)}\n`);
   output.out(`ConfigMap ${namespace}/${name}, ${key}:\n${difference.join("")}`);
@@ -140,15 +172,64 @@ async function prepare(preparation: Preparation): Promise<number> {
     return 1;
   }
   await write(client, configMap, changed);
-  return restart(preparation, settings);
+  output.out("The ConfigMap is changed.\n");
+  await restart(client);
+  return awaitPods(preparation, settings.map(settingText).join(" and "));
+}
+
+interface Progress {
+  /** Undefined if kube-proxy is ready, as far as it can be seen. */
+  readonly left: string | undefined;
+  readonly needsRestart: boolean;
+  /** Absent if the speakers were not asked. */
+  readonly kernels?: Kernels;
+}
+
+/** An earlier run, or an edit by hand, may have ended before the pods had the settings. */
+async function readProgress(
+  { client, hasNodeFailover, askKernels }: Preparation,
+  { metadata }: ConfigMap,
+  mode: string,
+): Promise<Progress> {
+  if (metadata.annotations?.[pendingRestart] !== undefined) {
+    return { left: "kube-proxy was not restarted after the change", needsRestart: true };
+  }
+  const daemonSet = mode === "ipvs" || hasNodeFailover ? await readDaemonSet(client) : undefined;
+  const left = daemonSet && podsLeft(daemonSet);
+  // A restart would begin a running rollout again.
+  if (left !== undefined || mode !== "ipvs") return { left, needsRestart: false };
+  const kernels = await askKernels();
+  return { left: kernelsLeft(kernels), needsRestart: kernels.answering.length > 0, kernels };
+}
+
+/** Does what is left if the ConfigMap has the settings. */
+async function resume(
+  preparation: Preparation,
+  configMap: ConfigMap,
+  mode: string,
+): Promise<number> {
+  const { client, output, apply } = preparation;
+  const { left, needsRestart, kernels } = await readProgress(preparation, configMap, mode);
+  if (left === undefined) {
+    output.out(`${nothingToChange(mode)}${kernels ? confirmation(kernels) : "\n"}`);
+    return 0;
+  }
+  output.out(`ConfigMap ${namespace}/${name} has the settings, but ${left}.\n`);
+  if (!apply) {
+    const next = needsRestart ? "kube-proxy's pods restart" : "this waits for the pods";
+    output.out(`Nothing was changed. With --apply ${next}.\n`);
+    return 1;
+  }
+  if (needsRestart) await restart(client);
+  return awaitPods(preparation, "the settings for MetalLB");
 }
 
 function nothingToChange(mode: string): string {
   if (mode === "ipvs") {
-    return "kube-proxy is set to mode ipvs with strictARP: true. There is nothing to change; metallb doctor checks\nwhether the nodes follow the setting.\n";
+    return "kube-proxy is set to mode ipvs with strictARP: true. There is nothing to change.";
   }
   const shown = mode === "" ? "the default mode, iptables" : `mode ${mode}`;
-  return `kube-proxy runs in ${printable(shown)}, which needs no strictARP.\n`;
+  return `kube-proxy runs in ${printable(shown)}, which needs no strictARP.`;
 }
 
 function change(text: string, setting: KubeProxySetting): string {
@@ -176,7 +257,8 @@ async function readConfigMap(client: KubeClient): Promise<ConfigMap> {
 /** The version makes the API server refuse the change if somebody else changed the ConfigMap since it was read. */
 async function write(client: KubeClient, { metadata }: ConfigMap, text: string): Promise<void> {
   const { resourceVersion } = metadata;
-  const patch = { metadata: { resourceVersion }, data: { [key]: text } };
+  const annotations = { [pendingRestart]: "true" };
+  const patch = { metadata: { resourceVersion, annotations }, data: { [key]: text } };
   try {
     await client.patch(configMaps, name, patch, { type: "merge" });
   } catch (error) {
@@ -196,29 +278,42 @@ interface DaemonSet extends KubeObject {
   };
 }
 
+/** Undefined if kube-proxy runs in another way, such as in static pods, or if the user may read only the ConfigMap. */
+async function readDaemonSet(client: KubeClient): Promise<DaemonSet | undefined> {
+  try {
+    return await client.get<DaemonSet>(daemonSets, name);
+  } catch (error) {
+    if (hasStatus(error, 404) || hasStatus(error, 403)) return undefined;
+    throw error;
+  }
+}
+
 /** kube-proxy reads its configuration only when it starts. This restarts it like `kubectl rollout restart`. */
-async function restart(
-  preparation: Preparation,
-  settings: readonly KubeProxySetting[],
-): Promise<number> {
-  const { client, output, timeoutMs } = preparation;
+async function restart(client: KubeClient): Promise<void> {
   const annotations = { "kubectl.kubernetes.io/restartedAt": timestampOfSecond() };
-  const patch = { spec: { template: { metadata: { annotations } } } };
-  const restarted = await patchDaemonSet(client, patch);
-  if (restarted.spec?.updateStrategy?.type === "OnDelete") {
+  await patchDaemonSet(client, { spec: { template: { metadata: { annotations } } } });
+  const done = { metadata: { annotations: { [pendingRestart]: null } } };
+  await client.patch(configMaps, name, done, { type: "merge" });
+}
+
+/** `wanted`: the settings, for messages. */
+async function awaitPods(preparation: Preparation, wanted: string): Promise<number> {
+  const { client, output, timeoutMs } = preparation;
+  const { spec } = await client.get<DaemonSet>(daemonSets, name);
+  if (spec?.updateStrategy?.type === "OnDelete") {
     output.err(
-      `The ConfigMap is changed. kube-proxy's pods restart only when they are deleted\nfix: kubectl delete pods -n ${namespace} -l k8s-app=${name}\n`,
+      `kube-proxy's pods restart only when they are deleted\nfix: kubectl delete pods -n ${namespace} -l k8s-app=${name}\n`,
     );
     return 1;
   }
-  output.out("The ConfigMap is changed. Waiting for kube-proxy's pods to restart.\n");
+  output.out("Waiting for kube-proxy's pods to restart.\n");
   const endMs = monotonicMs() + timeoutMs;
   const left = await untilDone(endMs, async () =>
     podsLeft(await client.get<DaemonSet>(daemonSets, name)),
   );
-  if (left === undefined) return verify(preparation, settings, endMs);
+  if (left === undefined) return verify(preparation, wanted, endMs);
   output.err(
-    `metallb prepare: ${left}\nfix: see kubectl rollout status -n ${namespace} daemonset/${name}\n`,
+    `metallb prepare: ${left}\nfix: see kubectl rollout status -n ${namespace} daemonset/${name}, then run this again\n`,
   );
   return 1;
 }
@@ -237,13 +332,14 @@ async function untilDone(
   }
 }
 
-async function patchDaemonSet(client: KubeClient, patch: object): Promise<DaemonSet> {
+async function patchDaemonSet(client: KubeClient, patch: object): Promise<void> {
   try {
-    return await client.patch<DaemonSet>(daemonSets, name, patch, { type: "merge" });
+    await client.patch<DaemonSet>(daemonSets, name, patch, { type: "merge" });
   } catch (error) {
     if (!hasStatus(error, 404)) throw error;
     const problem = `the ConfigMap is changed, but there is no DaemonSet ${namespace}/${name} to restart`;
-    throw new UnreadableError(`${problem}: restart kube-proxy on each node`, { cause: error });
+    const fix = `restart kube-proxy on each node, then run kubectl annotate configmap -n ${namespace} ${name} ${pendingRestart}-`;
+    throw new UnreadableError(`${problem}: ${fix}`, { cause: error });
   }
 }
 
@@ -256,14 +352,18 @@ function podsLeft({ metadata, status = {} }: DaemonSet): string | undefined {
   return ready < all ? `${ready} of ${all} pods of kube-proxy are ready` : undefined;
 }
 
+function kernelsLeft({ answering }: Kernels): string | undefined {
+  if (answering.length === 0) return undefined;
+  return `the kernel still answers ARP for every Service: ${printable(answering.join(", "))}`;
+}
+
 /** kube-proxy sets the kernel a moment after its start. Another program may have written the former text again. */
 async function verify(
-  { client, output, hasNodeFailover, readAnsweringNodes }: Preparation,
-  settings: readonly KubeProxySetting[],
+  { client, output, hasNodeFailover, askKernels }: Preparation,
+  wanted: string,
   endMs: number,
 ): Promise<number> {
   const config = readKubeProxyConfig((await readConfigMap(client)).data?.[key] ?? "");
-  const wanted = settings.map(settingText).join(" and ");
   if (config === undefined || missingSettings(config, hasNodeFailover).length > 0) {
     output.err(
       `metallb prepare: another program has removed ${wanted} from ConfigMap ${namespace}/${name}\nfix: change the setting there\n`,
@@ -274,22 +374,15 @@ async function verify(
     output.out(`kube-proxy runs with ${wanted}.\n`);
     return 0;
   }
-  let asked = 0;
+  let kernels: Kernels = { asked: 0, answering: [], skipped: [] };
   const left = await untilDone(endMs, async () => {
-    const nodes = await readAnsweringNodes();
-    asked = nodes.asked;
-    return nodes.answering.length === 0 ? undefined : nodes.answering.join(", ");
+    kernels = await askKernels();
+    return kernelsLeft(kernels);
   });
   if (left !== undefined) {
-    output.err(
-      `metallb prepare: the kernel still answers ARP for every Service: ${printable(left)}\nfix: run metallb doctor\n`,
-    );
+    output.err(`metallb prepare: ${left}\nfix: run metallb doctor\n`);
     return 1;
   }
-  const nodes =
-    asked === 0
-      ? "No speaker runs yet; later metallb doctor checks the nodes."
-      : `The speakers of ${asked} node${asked === 1 ? "" : "s"} confirm it.`;
-  output.out(`kube-proxy runs with ${wanted}. ${nodes}\n`);
+  output.out(`kube-proxy runs with ${wanted}.${confirmation(kernels)}`);
   return 0;
 }

@@ -3,6 +3,7 @@ export { k3sLabel } from "./announcement-findings.ts";
 export { setupNotes } from "./bgp-path-findings.ts";
 export { clusterFacts, type ClusterReading } from "./cluster-facts.ts";
 export { examineSetup } from "./examine-setup.ts";
+export { answersForAll } from "./kernel-findings.ts";
 export {
   type KubeProxySetting,
   missingSettings,

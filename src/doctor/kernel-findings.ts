@@ -29,7 +29,8 @@ export function kernelFindings({ cluster, nodes }: SetupFacts): readonly SetupFi
   ];
 }
 
-function answersForAll({ network }: NodeFacts): readonly string[] {
+/** The interfaces on which the node's kernel answers ARP for every Service. */
+export function answersForAll({ network }: NodeFacts): readonly string[] {
   const { interfaces, settings } = network;
   const byName = new Map(interfaces.map((one) => [one.name, one.settings.arp_ignore]));
   const answering = interfaces.filter(({ answers }) => answers);
