@@ -132,13 +132,20 @@ describe("metallb doctor, the command", () => {
   });
 
   it("checks one node by the page of its speaker, and says what that does not show", async () => {
-    const server = createServer((_, response) => response.end(JSON.stringify(page("n1"))));
+    let served: object = page("n1");
+    const server = createServer((_, response) => response.end(JSON.stringify(served)));
     await new Promise<void>((listening) => server.listen(0, "127.0.0.1", listening));
     const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/node`;
     const { status, out } = await run(["--url", url]);
+    served = { ...served, config: { namespace: "x", generation: "modern", pools: [], peers: [] } };
+    const withConfig = await run(["--url", url]);
     server.close();
+    assert.match(withConfig.out, /\nnot checked: DOC-1, DOC-10, DOC-12, DOC-13, DOC-17, DOC-18, /);
     assert.equal(status, 1);
     assert.match(out, /^Node n1: error DOC-2: /);
-    assert.match(out, /\nnot checked: DOC-1, .* \(cluster: --url asks for one node only\)\n/);
+    assert.match(
+      out,
+      /\nnot checked: DOC-1, DOC-3, .* \(cluster: --url asks for one node only\)\n/,
+    );
   });
 });

@@ -9,6 +9,7 @@ import {
   type SetupSource,
   skippedChecks,
   type SkippedChecks,
+  stillSkipped,
 } from "../doctor/index.ts";
 import type { ConfigMap, KubeObject } from "../kube/index.ts";
 import {
@@ -38,7 +39,7 @@ export async function readClusterSetup(
     orSkipped(skipped, "cluster", () => readClusterFacts(place, env, skipped)),
     readNodes(place, env, skipped),
   ]);
-  return { facts: { cluster, nodes }, skipped };
+  return { facts: { cluster, nodes }, skipped: stillSkipped(skipped, nodes) };
 }
 
 /** Asks all speakers of a cluster. Adds those that do not answer to `skipped`. */
@@ -67,7 +68,7 @@ export async function readNodeSetup(
   const source = url === undefined ? "speaker" : "node";
   const asked = answers.flatMap((answer) => nodeIn(answer, skipped, source));
   const nodes = asked.length === 0 && url === undefined ? readThisNode() : asked;
-  return { facts: { cluster: undefined, nodes }, skipped };
+  return { facts: { cluster: undefined, nodes }, skipped: stillSkipped(skipped, nodes) };
 }
 
 async function orSkipped<T>(

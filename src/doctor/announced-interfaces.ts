@@ -1,5 +1,4 @@
 /** On which interfaces of a node the addresses of pools are announced. */
-import type { Pool } from "../config/index.ts";
 import {
   parseAddress,
   parsePrefix,
@@ -8,30 +7,31 @@ import {
   type IpAddress,
 } from "../ip/index.ts";
 import type { InterfaceSetup } from "../layer2/index.ts";
-import type { ClusterFacts, NodeFacts } from "./setup-finding.ts";
+import { configOf, type NodePool, sharedConfig } from "./node-config.ts";
+import type { ClusterFacts, NodeFacts, SetupFacts } from "./setup-finding.ts";
 
 /** Whether ARP and NDP matter at all. While there is no pool, they may soon. */
-export function usesLayer2(cluster: ClusterFacts | undefined): boolean {
-  const pools = [...(cluster?.config?.pools.values() ?? [])];
+export function usesLayer2(facts: SetupFacts): boolean {
+  const pools = sharedConfig(facts)?.pools ?? [];
   return pools.length === 0 || pools.some(({ l2Advertisements }) => l2Advertisements.length > 0);
 }
 
 /** The pools with addresses that the node may announce on the interface. */
 export function poolsOn(
   cluster: ClusterFacts | undefined,
-  { self }: NodeFacts,
+  node: NodeFacts,
   { name, answers }: InterfaceSetup,
-): readonly Pool[] {
+): readonly NodePool[] {
   if (!answers) return [];
-  return [...(cluster?.config?.pools.values() ?? [])].filter(({ l2Advertisements }) =>
+  return (configOf(cluster, node)?.pools ?? []).filter(({ l2Advertisements }) =>
     l2Advertisements.some(
-      ({ nodes, interfaces }) => (nodes?.has(self) ?? true) && (interfaces?.has(name) ?? true),
+      ({ nodes, interfaces }) => (nodes?.has(node.self) ?? true) && (interfaces?.has(name) ?? true),
     ),
   );
 }
 
 /** The first IPv4 address of each entry. */
-export function firstIpv4(pool: Pool): readonly IpAddress[] {
+export function firstIpv4(pool: NodePool): readonly IpAddress[] {
   return pool.prefixes.flatMap(({ family, first }) =>
     family === 4 ? [{ family, value: first }] : [],
   );

@@ -2,6 +2,7 @@
 import { excludeLabel } from "../election/index.ts";
 import type { KubeObject } from "../kube/index.ts";
 import { usesLayer2, poolsOn } from "./announced-interfaces.ts";
+import { configOf } from "./node-config.ts";
 import {
   listed,
   type ClusterFacts,
@@ -14,7 +15,7 @@ export function announcementFindings(facts: SetupFacts): readonly SetupFinding[]
   const { cluster, nodes } = facts;
   return [
     ...(cluster === undefined ? [] : [...excludedNodes(cluster), ...otherControllers(cluster)]),
-    ...(usesLayer2(cluster) ? nodes.flatMap((node) => wirelessInterfaces(node, cluster)) : []),
+    ...(usesLayer2(facts) ? nodes.flatMap((node) => wirelessInterfaces(node, cluster)) : []),
     ...bridgePorts(facts),
   ];
 }
@@ -122,8 +123,10 @@ function wirelessInterfaces(
 ): readonly SetupFinding[] {
   return node.network.interfaces.flatMap((one) => {
     const { name, kind, answers, isPromiscuous, subnets } = one;
-    const isUsed = cluster?.config === undefined ? answers : poolsOn(cluster, node, one).length > 0;
-    if (kind !== "wifi" || isPromiscuous || !isUsed || subnets.length === 0) return [];
+    if (kind !== "wifi" || isPromiscuous || subnets.length === 0) return [];
+    const isUsed =
+      configOf(cluster, node) === undefined ? answers : poolsOn(cluster, node, one).length > 0;
+    if (!isUsed) return [];
     return {
       code: "DOC-14",
       severity: "warning",
@@ -138,27 +141,11 @@ function wirelessInterfaces(
 
 /** The kernel hands frames of a port to the bridge, so that the speaker answers there alone. */
 function bridgePorts({ cluster, nodes }: SetupFacts): readonly SetupFinding[] {
-  const advertisements = new Map(
-    [...(cluster?.config?.pools.values() ?? [])].flatMap(({ l2Advertisements }) =>
-      l2Advertisements.map((one) => [one.name, one] as const),
-    ),
-  );
-  return [...advertisements.values()].flatMap((advertisement) => {
-    const ports = nodes
-      .filter(({ self }) => advertisement.nodes?.has(self) ?? true)
-      .flatMap(({ self, network }) =>
-        network.interfaces.flatMap(({ name, master }) =>
-          master !== undefined &&
-          advertisement.interfaces?.has(name) === true &&
-          !advertisement.interfaces.has(master)
-            ? [{ self, name, master }]
-            : [],
-        ),
-      );
+  const all = nodes.flatMap((node) => namedPorts(node, cluster));
+  return [...Map.groupBy(all, ({ place }) => place)].flatMap(([place, ports]) => {
     const [first] = ports;
     if (first === undefined) return [];
     const { name, master } = first;
-    const place = `${cluster?.namespace ?? ""}/${advertisement.name}`;
     return {
       code: "DOC-15",
       severity: "error",
@@ -167,5 +154,32 @@ function bridgePorts({ cluster, nodes }: SetupFacts): readonly SetupFinding[] {
       message: `addresses are not announced there, as ${master} receives the frames of its ports`,
       fix: `kubectl edit l2advertisement -n ${place.replace("/", " ")}, and write ${master} in place of ${name} below spec.interfaces`,
     } as const;
+  });
+}
+
+interface NamedPort {
+  /** Namespace and name of the L2Advertisement. */
+  readonly place: string;
+  readonly self: string;
+  readonly name: string;
+  readonly master: string;
+}
+
+/** The node's ports that an advertisement names without their bridge. */
+function namedPorts(node: NodeFacts, cluster: ClusterFacts | undefined): readonly NamedPort[] {
+  const { self, network } = node;
+  const { namespace = "", pools = [] } = configOf(cluster, node) ?? {};
+  const advertisements = new Map(
+    pools.flatMap(({ l2Advertisements }) =>
+      l2Advertisements.map((one) => [one.name, one] as const),
+    ),
+  );
+  return [...advertisements].flatMap(([advertisement, { nodes, interfaces }]) => {
+    if (interfaces === undefined || nodes?.has(self) === false) return [];
+    return network.interfaces.flatMap(({ name, master }) =>
+      master !== undefined && interfaces.has(name) && !interfaces.has(master)
+        ? [{ place: `${namespace}/${advertisement}`, self, name, master }]
+        : [],
+    );
   });
 }

@@ -1,14 +1,14 @@
 /** The paths between nodes and their BGP routers: routers of other racks, and answers that take another way than requests. */
-import { matchesAnySelector, type Peer } from "../config/index.ts";
 import { formatAddress, formatPrefix, type IpAddress, type Prefix } from "../ip/index.ts";
 import type { InterfaceSetup } from "../layer2/index.ts";
 import { hasSubnetOf } from "./announced-interfaces.ts";
 import { greater, sysctlName } from "./kernel-findings.ts";
+import { configOf, type NodePeer } from "./node-config.ts";
 import { listed, type NodeFacts, type SetupFacts, type SetupFinding } from "./setup-finding.ts";
 
 interface RouterPath {
   readonly node: NodeFacts;
-  readonly peer: Peer;
+  readonly peer: NodePeer;
   readonly router: IpAddress;
   /** The interface whose subnet has the router; undefined: it is further away. */
   readonly link: InterfaceSetup | undefined;
@@ -21,7 +21,7 @@ const table = 179;
 
 export function bgpPathFindings(facts: SetupFacts): readonly SetupFinding[] {
   const paths = routerPaths(facts);
-  const byPeer = Map.groupBy(paths, ({ peer }) => peer);
+  const byPeer = Map.groupBy(paths, ({ peer }) => peer.name);
   return [...paths.flatMap(droppedRequests), ...[...byPeer.values()].flatMap(otherRacks)];
 }
 
@@ -41,28 +41,20 @@ export function setupNotes(facts: SetupFacts): readonly string[] {
 }
 
 function routerPaths({ cluster, nodes }: SetupFacts): readonly RouterPath[] {
-  if (cluster?.config === undefined) return [];
-  const { peers, pools } = cluster.config;
-  const objects = cluster.objects.filter(({ kind }) => kind === "Node");
-  const labels = new Map(objects.map(({ metadata }) => [metadata.name, metadata.labels]));
-  return peers.flatMap((peer) => {
-    const { address: router, name, vrf, nodeSelectors } = peer;
-    // A VRF has routes of its own, which nodes do not report.
-    if (router === undefined || vrf) return [];
-    const prefixes = [...pools.values()]
-      .filter(({ bgpAdvertisements }) =>
-        bgpAdvertisements.some((one) => one.peers?.has(name) ?? true),
-      )
-      .flatMap((pool) => pool.prefixes.filter(({ family }) => family === router.family));
-    return nodes
-      .filter(({ self }) => matchesAnySelector(nodeSelectors, labels.get(self) ?? {}))
-      .map((node) => ({
-        node,
-        peer,
-        router,
-        prefixes,
-        link: node.network.interfaces.find((one) => hasSubnetOf(one, router)),
-      }));
+  return nodes.flatMap((node) => {
+    const { peers = [], pools = [] } = configOf(cluster, node) ?? {};
+    return peers.flatMap((peer) => {
+      const { address: router, name, vrf } = peer;
+      // A VRF has routes of its own, which nodes do not report.
+      if (router === undefined || vrf) return [];
+      const prefixes = pools
+        .filter(({ bgpAdvertisements }) =>
+          bgpAdvertisements.some((one) => one.peers?.has(name) ?? true),
+        )
+        .flatMap((pool) => pool.prefixes.filter(({ family }) => family === router.family));
+      const link = node.network.interfaces.find((one) => hasSubnetOf(one, router));
+      return { node, peer, router, prefixes, link };
+    });
   });
 }
 

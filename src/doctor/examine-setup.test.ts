@@ -255,6 +255,22 @@ describe("metallb doctor", () => {
     }
   });
 
+  it("DOC-8: each feature that a speaker was asked to use and cannot", () => {
+    const missing = { feature: "the kernel's responder", problem: "bpf: EPERM", fix: "add BPF" };
+    proves(
+      (world) => (world.nodes[1].unavailable = [missing]),
+      {
+        code: "DOC-8",
+        severity: "warning",
+        object: "Node n2",
+        evidence: missing.problem,
+        message: "the speaker was asked to use the kernel's responder, and runs without it",
+        fix: missing.fix,
+      },
+      (world) => (world.nodes[1].unavailable = []),
+    );
+  });
+
   it("DOC-9: another BGP program on a node with a BGPPeer", () => {
     proves(
       (world) => {

@@ -11,7 +11,19 @@ export {
   settingText,
   withSetting,
 } from "./kube-proxy-config.ts";
-export { asNodePage, type GossipSetup, type NodePage } from "./node-page.ts";
+export {
+  asNodePage,
+  type GossipSetup,
+  type NodePage,
+  type ReportedConfig,
+  type ReportedPool,
+  type UnavailableFeature,
+} from "./node-page.ts";
 export type { NodeFacts, SetupFacts, SetupFinding } from "./setup-finding.ts";
 export { textDifference } from "./text-difference.ts";
-export { type SetupSource, skippedChecks, type SkippedChecks } from "./skipped-checks.ts";
+export {
+  type SetupSource,
+  skippedChecks,
+  type SkippedChecks,
+  stillSkipped,
+} from "./skipped-checks.ts";

@@ -9,7 +9,7 @@ import {
 import { listed, type NodeFacts, type SetupFacts, type SetupFinding } from "./setup-finding.ts";
 
 export function kernelFindings({ cluster, nodes }: SetupFacts): readonly SetupFinding[] {
-  if (!usesLayer2(cluster)) return [];
+  if (!usesLayer2({ cluster, nodes })) return [];
   const text = cluster?.kubeProxy;
   const kubeProxy = text === undefined ? undefined : readKubeProxyConfig(text);
   const answering = nodes.flatMap((node) => {

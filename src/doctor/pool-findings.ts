@@ -1,5 +1,5 @@
 /** Pools with addresses that the network or the cluster uses for something else. */
-import { poolContaining, type Pool } from "../config/index.ts";
+import { poolContaining } from "../config/index.ts";
 import {
   formatPrefix,
   parseAddress,
@@ -11,6 +11,7 @@ import {
 } from "../ip/index.ts";
 import type { Node } from "../kube/index.ts";
 import { withoutPrefix } from "./address-entry-edit.ts";
+import { type NodeConfig, type NodePool, sharedConfig } from "./node-config.ts";
 import { listed, type ClusterFacts, type SetupFacts, type SetupFinding } from "./setup-finding.ts";
 
 /** Addresses that are in use, and their use as the beginning of a sentence about them. */
@@ -20,8 +21,9 @@ interface UsedNetwork {
 }
 
 export function poolFindings({ cluster, nodes }: SetupFacts): readonly SetupFinding[] {
-  const pools = [...(cluster?.config?.pools.values() ?? [])];
-  if (cluster === undefined || pools.length === 0) return [];
+  const config = sharedConfig({ cluster, nodes });
+  if (config === undefined || config.pools.length === 0) return [];
+  const source = { ...config, cluster };
   const gateways = Map.groupBy(
     nodes.flatMap(({ self, network }) =>
       network.defaultRoutes.map(({ gateway }) => ({ gateway, self })),
@@ -34,16 +36,16 @@ export function poolFindings({ cluster, nodes }: SetupFacts): readonly SetupFind
       `the default gateway of ${listed(users.map(({ self }) => self))}`,
     ),
   );
-  const inner = innerNetworks(cluster);
-  return pools.flatMap((pool) => [
-    ...overlapping(cluster, pool, routers).map((found) => ({
+  const inner = cluster === undefined ? [] : innerNetworks(cluster);
+  return config.pools.flatMap((pool) => [
+    ...overlapping(source, pool, routers).map((found) => ({
       code: "DOC-11",
       severity: "error" as const,
       ...found,
       message:
         "a Service that gets this address cuts the nodes and their clients off from other networks",
     })),
-    ...overlapping(cluster, pool, inner).map((found) => ({
+    ...overlapping(source, pool, inner).map((found) => ({
       code: "DOC-12",
       severity: "error" as const,
       ...found,
@@ -53,15 +55,18 @@ export function poolFindings({ cluster, nodes }: SetupFacts): readonly SetupFind
   ]);
 }
 
+/** Where pools are written. Only the cluster has their entries as the user wrote them. */
+type PoolSource = Pick<NodeConfig, "namespace" | "generation"> & Pick<SetupFacts, "cluster">;
+
 /** One finding for each pool, with the first network that it overlaps. */
 function overlapping(
-  { namespace, view }: ClusterFacts,
-  pool: Pool,
+  { namespace, generation, cluster }: PoolSource,
+  pool: NodePool,
   networks: readonly UsedNetwork[],
 ): readonly Pick<SetupFinding, "object" | "evidence" | "fix">[] {
   const found = networks.find(({ prefix }) => pool.prefixes.some((own) => overlap(own, prefix)));
   if (found === undefined) return [];
-  const written = view.resources.pools.find(({ metadata }) => metadata.name === pool.name);
+  const written = cluster?.view.resources.pools.find(({ metadata }) => metadata.name === pool.name);
   const { addresses = [] } =
     (written as { spec?: { addresses?: string[] } } | undefined)?.spec ?? {};
   const shown = formatPrefix(found.prefix).replace(/\/(?:32|128)$/, "");
@@ -69,7 +74,7 @@ function overlapping(
   return [
     {
       object:
-        written === undefined
+        generation === "legacy"
           ? `ConfigMap ${namespace}/config`
           : `IPAddressPool ${namespace}/${pool.name}`,
       evidence: `pool "${pool.name}" contains ${shown}, ${found.use}`,

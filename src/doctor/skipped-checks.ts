@@ -1,4 +1,5 @@
 /** Which checks are not made if a part of the setup cannot be read. */
+import type { NodePage } from "./node-page.ts";
 
 export interface SkippedChecks {
   /** What was not read, such as `Node n3`. */
@@ -50,4 +51,27 @@ export type SetupSource = keyof typeof codesOf;
 
 export function skippedChecks(source: SetupSource, object: string, reason: string): SkippedChecks {
   return { object, reason, codes: codesOf[source] };
+}
+
+/** These need the cluster only for pools and peers, which a speaker reports too. */
+const ofReportedConfig: ReadonlySet<string> = new Set([
+  "DOC-3",
+  "DOC-4",
+  "DOC-9",
+  "DOC-11",
+  "DOC-15",
+  "DOC-16",
+]);
+
+/** Takes the checks out of the cluster's entry that the pages of all these nodes have made possible. */
+export function stillSkipped(
+  skipped: readonly SkippedChecks[],
+  nodes: readonly NodePage[],
+): readonly SkippedChecks[] {
+  if (nodes.length === 0 || nodes.some(({ config }) => config === undefined)) return skipped;
+  return skipped.map((one) =>
+    one.object === "cluster"
+      ? { ...one, codes: one.codes.filter((code) => !ofReportedConfig.has(code)) }
+      : one,
+  );
 }

@@ -1,5 +1,5 @@
 /** What keeps speakers from hearing each other or from answering: ports, keys, clocks, capabilities, other programs. */
-import { matchesAnySelector } from "../config/index.ts";
+import { configOf } from "./node-config.ts";
 import type { GossipSetup } from "./node-page.ts";
 import {
   listed,
@@ -14,7 +14,11 @@ export function speakerFindings({ cluster, nodes }: SetupFacts): readonly SetupF
     ...otherKeys(nodes, cluster),
     ...closedPorts(nodes, cluster),
     ...wrongClocks(nodes),
-    ...nodes.flatMap((node) => [...withoutPacketSockets(node), ...otherBgpSpeaker(node, cluster)]),
+    ...nodes.flatMap((node) => [
+      ...withoutPacketSockets(node),
+      ...unavailableFeatures(node),
+      ...otherBgpSpeaker(node, cluster),
+    ]),
   ];
 }
 
@@ -125,20 +129,28 @@ function withoutPacketSockets({ self, network }: NodeFacts): readonly SetupFindi
   ];
 }
 
+function unavailableFeatures({ self, unavailable = [] }: NodeFacts): readonly SetupFinding[] {
+  return unavailable.map(({ feature, problem, fix }) => ({
+    code: "DOC-8",
+    severity: "warning",
+    object: `Node ${self}`,
+    evidence: problem,
+    message: `the speaker was asked to use ${feature}, and runs without it`,
+    fix,
+  }));
+}
+
 /**
  * A router takes one session from an address. While all of ours are up, the other program has its own routers. With frr-k8s, or an FRR in the pod, the
  * listener is that one.
  */
 function otherBgpSpeaker(
-  { self, bgpType, peersDown = [], network }: NodeFacts,
+  node: NodeFacts,
   cluster: ClusterFacts | undefined,
 ): readonly SetupFinding[] {
+  const { self, bgpType, peersDown = [], network } = node;
   if (!network.hasBgpListener || bgpType !== "native") return [];
-  const labels = cluster?.view.nodes.get(self)?.metadata.labels ?? {};
-  const peer = cluster?.config?.peers.find(
-    ({ name, nodeSelectors }) =>
-      peersDown.includes(name) && matchesAnySelector(nodeSelectors, labels),
-  );
+  const peer = configOf(cluster, node)?.peers.find(({ name }) => peersDown.includes(name));
   if (peer === undefined) return [];
   return [
     {

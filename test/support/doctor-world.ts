@@ -6,6 +6,7 @@ import {
   type NodeFacts,
   type SetupFinding,
 } from "../../src/doctor/index.ts";
+import { NodePageConfig } from "../../src/speaker/reports/node-page-config.ts";
 
 export const namespace = "metallb-system";
 export const addressOf = (index: number): string => `192.168.1.${index + 10}`;
@@ -115,6 +116,23 @@ export function examine(world: World): readonly SetupFinding[] {
   const cluster = clusterFacts({ ...rest, namespace });
   assert.ok(cluster.config, "the configuration was refused");
   return examineSetup({ cluster, nodes: nodes as NodeFacts[] });
+}
+
+/** What the speaker of a node knows of this cluster. */
+export function configOfSpeaker(world: World, node: string): NodePageConfig {
+  const { config, view } = clusterFacts({ ...world, namespace });
+  assert.ok(config, "the configuration was refused");
+  const known = new NodePageConfig(node, namespace);
+  known.setConfig(config);
+  for (const [name, object] of view.nodes) known.setNode(name, object);
+  return known;
+}
+
+/** As without a kubeconfig: only the page of one speaker is read. */
+export function examineAlone(world: World, index = 0): readonly SetupFinding[] {
+  const node = world.nodes[index];
+  const page = JSON.stringify({ ...node, config: configOfSpeaker(world, node.self).show() });
+  return examineSetup({ cluster: undefined, nodes: [JSON.parse(page)] });
 }
 
 /** Produces a fault, expects it as the only finding, fixes it as the finding says, and expects none. */

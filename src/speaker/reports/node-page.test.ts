@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { configOfSpeaker, healthy, own } from "../../../test/support/doctor-world.ts";
 import { asNodePage } from "../../doctor/index.ts";
 import { keyMark, nodePage } from "./node-page.ts";
 
@@ -24,6 +25,32 @@ describe("the page /node", () => {
     for (const other of [null, "text", { self: "n1" }, { ...sources, self: "n1", clockMs: 1 }]) {
       assert.equal(asNodePage(other), undefined);
     }
+  });
+
+  it("DOC-8: lists the features that the speaker cannot use at the time of the request", async () => {
+    const missing = { feature: "the kernel's responder", problem: "EPERM", fix: "add BPF" };
+    let features = [missing];
+    const show = nodePage({ ...sources, checkReach: undefined, unavailable: () => features });
+    assert.deepEqual((await show()).unavailable, [missing]);
+    features = [];
+    assert.deepEqual((await show()).unavailable, []);
+    assert.equal(asNodePage({ ...(await show()), unavailable: "all" }), undefined);
+  });
+
+  it("has the pools, and the peers of its node without their passwords", async () => {
+    const world = healthy();
+    const peer = { myASN: 1, peerASN: 2, peerAddress: "10.0.0.1", password: "of the router" };
+    const nodeSelectors = [{ matchLabels: { rack: "n1" } }];
+    world.objects.push(own("BGPPeer", "rack", { ...peer, nodeSelectors }, "v1beta2"));
+    const pageOf = (node: string) =>
+      nodePage({ ...sources, checkReach: undefined, config: configOfSpeaker(world, node) })();
+    const page = await pageOf("n1");
+    const tor = { name: "tor", address: "192.168.1.1" };
+    assert.deepEqual(page.config?.peers, [{ name: "rack", address: "10.0.0.1" }, tor]);
+    assert.deepEqual((await pageOf("n2")).config?.peers, [tor]);
+    assert.equal(page.config?.pools[0]?.prefixes[0], "192.168.1.240/29");
+    assert.equal(JSON.stringify(page).includes(peer.password), false);
+    assert.equal(asNodePage({ ...page, config: null }), undefined);
   });
 
   it("shares one check of the other speakers among requests, and begins another one later", async () => {

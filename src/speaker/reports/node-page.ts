@@ -1,7 +1,12 @@
 /** Makes the page `/node`, for `metallb doctor`. */
 
 import { createHmac } from "node:crypto";
-import type { GossipSetup, NodePage } from "../../doctor/index.ts";
+import type {
+  GossipSetup,
+  NodePage,
+  ReportedConfig,
+  UnavailableFeature,
+} from "../../doctor/index.ts";
 import { readNodeNetwork } from "../../platform/index.ts";
 
 export interface NodePageSources {
@@ -14,17 +19,22 @@ export interface NodePageSources {
   readonly secret: string;
   /** Undefined if gossip is off. */
   readonly checkReach: (() => Promise<Omit<GossipSetup, "keyMark">>) | undefined;
+  /** The pools and peers, for the checks that run without a kubeconfig. */
+  readonly config?: { show(): ReportedConfig | undefined };
+  /** The features that the speaker was asked to use, and cannot. */
+  readonly unavailable?: () => readonly UnavailableFeature[];
 }
 
 /** Requests at the same time share one check of the other speakers. */
 export function nodePage(sources: NodePageSources): () => Promise<NodePage> {
-  const { nodeName, bgpType, peersDown, exclusion, secret, checkReach } = sources;
+  const { nodeName, bgpType, peersDown, exclusion, secret, checkReach, unavailable } = sources;
   let running: ReturnType<NonNullable<typeof checkReach>> | undefined;
   return async () => {
     running ??= checkReach?.().finally(() => {
       running = undefined;
     });
     const gossip = await running;
+    const config = sources.config?.show();
     return {
       self: nodeName,
       clockMs: Date.now(),
@@ -32,6 +42,8 @@ export function nodePage(sources: NodePageSources): () => Promise<NodePage> {
       ...(peersDown !== undefined && { peersDown: peersDown() }),
       network: readNodeNetwork(exclusion),
       ...(gossip !== undefined && { gossip: { ...gossip, keyMark: keyMark(secret) } }),
+      ...(config !== undefined && { config }),
+      ...(unavailable !== undefined && { unavailable: unavailable() }),
     };
   };
 }
