@@ -1,18 +1,24 @@
 /** `metallb doctor` with speakers on real kernels: each fault is produced there, reported alone, and gone after its fix. */
 import assert from "node:assert/strict";
+import { execFile, execFileSync } from "node:child_process";
 import { chmodSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
 import { runDoctor } from "../../src/cli/doctor.ts";
-import type { SetupFinding } from "../../src/doctor/index.ts";
-import { eventually } from "../support/eventually.ts";
+import type { SetupFinding, SkippedChecks } from "../../src/doctor/index.ts";
 import { enterPrivateNetwork, LineProgram } from "../support/index.ts";
 import { lanObstacle } from "../kube/lan.ts";
-import { NODE, WatchedLan } from "./watched-lan.ts";
+import { CLI, NODE, WatchedLan } from "./watched-lan.ts";
 
 const pathOf = (path: string) => fileURLToPath(new URL(`../../${path}`, import.meta.url));
 const resources = "/apis/metallb.io/v1beta1/namespaces/metallb-system";
+const addresses = ["192.168.1.240-192.168.1.250", "fd00:1::240-fd00:1::250"];
+
+interface Report {
+  readonly findings: readonly SetupFinding[];
+  readonly skipped: readonly SkippedChecks[];
+}
 
 const skip = lanObstacle() ?? false;
 if (skip === false) enterPrivateNetwork();
@@ -28,11 +34,17 @@ describe("metallb doctor", { skip, timeout: 600_000 }, () => {
       others: ["router", "dmz", "pod"],
       services: { web: "192.168.1.240" },
       hasRing: true,
+      launcher: ["env", `NODE_OPTIONS=--import=${pathOf("test/kube/jumping-clock.mjs")}`],
     });
     for (const node of ["n1", "n2"]) {
       world.ip(node, `route add default via ${world.lan.address("router")} dev eth0`);
     }
-    env = { PATH: [world.folder, process.env["PATH"]].join(delimiter), KUBECONFIG: writeFiles() };
+    env = {
+      PATH: [world.folder, process.env["PATH"]].join(delimiter),
+      KUBECONFIG: writeFiles(),
+      // Each examination starts the command line on every node.
+      NODE_COMPILE_CACHE: join(world.folder, "compiled"),
+    };
   });
   after(() => world?.remove());
 
@@ -42,7 +54,7 @@ describe("metallb doctor", { skip, timeout: 600_000 }, () => {
    */
   function writeFiles(): string {
     const runs = ["n1", "n2"].map((node) => {
-      const command = [...world.lan.on(node), ...NODE, pathOf("src/cli/main.ts")];
+      const command = [...world.lan.on(node), ...NODE, CLI];
       return `speaker-${node}) exec ${command.map((word) => `'${word}'`).join(" ")} "$@";;`;
     });
     const kubectl = `#!/bin/sh
@@ -76,23 +88,51 @@ esac
     return findings;
   }
 
-  /** Expects one finding, and fixes it. The next fault is then the only finding again, so that this one is gone. */
+  /** Runs the command on a node, where there is no kubeconfig. */
+  async function examineOn(node: string): Promise<Report> {
+    const [program, ...words] = [...world.lan.on(node), ...NODE, CLI, "doctor", "-o", "json"];
+    const place = { env: { ...env, KUBECONFIG: "", HOME: world.folder } };
+    const [status, text] = await new Promise<[unknown, string]>((resolve) => {
+      execFile(program, words, place, (error, out) => resolve([error?.code ?? 0, out]));
+    });
+    const report: Report = JSON.parse(text);
+    assert.equal(status, report.findings.length > 0 ? 1 : 0);
+    return report;
+  }
+
+  /** Produces a fault, expects it as the only finding, fixes it, and expects none. */
   async function proves(
     produce: () => unknown,
     expected: RegExp,
-    fix: () => unknown,
+    fix: (finding: SetupFinding) => unknown,
+    look = examine,
   ): Promise<void> {
     await produce();
-    const findings = await examine().finally(async () => void (await fix()));
+    const findings = await look();
+    const [first] = findings;
+    // Fixed before the assertions, so that a failure here does not fail the next tests.
+    if (first !== undefined) await fix(first);
     assert.equal(findings.length, 1, JSON.stringify(findings, undefined, 2));
-    const [{ code, object, evidence }] = findings as [SetupFinding];
-    assert.match(`${code} ${object}: ${evidence}`, expected);
+    assert.match(`${first?.code} ${first?.object}: ${first?.evidence}`, expected);
+    assert.deepEqual(await look(), []);
   }
 
-  const change = async (path: string, spec: object): Promise<void> => {
-    const { status, body } = await world.cluster.request("PATCH", `${resources}/${path}`, { spec });
-    assert.equal(status, 200, body.message);
+  /** Runs the commands that the finding gives for a node. */
+  const followFix = (node: string) => (finding: SetupFinding) =>
+    world.on(node, "sh", "-ec", finding.fix.replace(/^[^:]*: /, ""));
+
+  const send = async (method: string, path: string, object?: object) => {
+    const { status, body } = await world.cluster.request(method, path, object);
+    assert.ok(status < 300, body.message);
+    return body;
   };
+  const change = (path: string, spec: object) => send("PATCH", `${resources}/${path}`, { spec });
+
+  /** `prefix`: the command that starts it. */
+  async function restart(node: string, ...prefix: string[]): Promise<void> {
+    await world.speakers.get(node)?.stop();
+    await world.startSpeaker(node, prefix).line((line) => line.includes('"msg":"serving"'));
+  }
 
   it("finds nothing while all is well", async () => {
     assert.deepEqual(await examine(), []);
@@ -108,24 +148,23 @@ esac
       () => world.sysctl("n1", "ipv4/conf/all/arp_ignore", "1"),
     ));
 
-  it("DOC-3, DOC-4: strict rp_filter, and proxy ARP, on a second interface", async () => {
-    world.ip("n1", "link add eth1 type veth peer name other");
-    world.ip("n1", "addr add 10.9.0.1/24 dev eth1");
+  it("DOC-3, DOC-4: strict rp_filter, and proxy ARP, on a second interface with the name of a VLAN", async () => {
+    world.ip("n1", "link add eth0.100 type veth peer name other");
+    world.ip("n1", "addr add 10.9.0.1/24 dev eth0.100");
     world.ip("n1", "link set other up");
-    world.ip("n1", "link set eth1 up");
-    const addresses = ["192.168.1.240-192.168.1.250", "fd00:1::240-fd00:1::250"];
+    world.ip("n1", "link set eth0.100 up");
     await change("ipaddresspools/lan", { addresses: [...addresses, "10.9.0.240/29"] });
     await proves(
-      () => world.sysctl("n1", "ipv4/conf/eth1/rp_filter", "1"),
-      /^DOC-3 Node n1: rp_filter is 1 on eth1, and the default route uses eth0$/,
-      () => world.sysctl("n1", "ipv4/conf/eth1/rp_filter", "2"),
+      () => world.sysctl("n1", "ipv4/conf/eth0.100/rp_filter", "1"),
+      /^DOC-3 Node n1: rp_filter is 1 on eth0\.100, and the default route uses eth0$/,
+      followFix("n1"),
     );
     await proves(
-      () => world.sysctl("n1", "ipv4/conf/eth1/proxy_arp", "1"),
-      /^DOC-4 Node n1: proxy_arp is 1 on eth1$/,
-      () => world.sysctl("n1", "ipv4/conf/eth1/proxy_arp", "0"),
+      () => world.sysctl("n1", "ipv4/conf/eth0.100/proxy_arp", "1"),
+      /^DOC-4 Node n1: proxy_arp is 1 on eth0\.100$/,
+      followFix("n1"),
     );
-    world.ip("n1", "link del eth1");
+    world.ip("n1", "link del eth0.100");
     await change("ipaddresspools/lan", { addresses });
   });
 
@@ -144,9 +183,10 @@ esac
     }
   });
 
-  it("DOC-9: a program on TCP port 179 of a node with a BGPPeer", async () => {
+  it("DOC-9: a program on TCP port 179 of a node with a BGPPeer", async (t) => {
     const code = 'require("net").createServer().listen(179, () => console.log("up"))';
     const program = new LineProgram([...world.lan.on("n2"), ...NODE, "-e", code]);
+    t.after(() => program.stop());
     await program.line((line) => line === "up");
     const peer = {
       apiVersion: "metallb.io/v1beta2",
@@ -216,7 +256,7 @@ esac
       found.map((one) => one.code),
       ["DOC-16"],
     );
-    world.on("n1", "sh", "-ec", found[0]!.fix.replace(/^[^:]*: /, ""));
+    followFix("n1")(found[0]!);
     assert.equal(answer(), "ECONNREFUSED");
     assert.deepEqual(await examine(), []);
     for (const [version, kind] of made)
@@ -242,33 +282,160 @@ esac
     await change("l2advertisements/lan", { interfaces: null });
   });
 
-  it("DOC-8: no packet sockets without the capability NET_RAW", () => {
-    const read = (...limits: string[]): { packetSocketError?: string } => {
-      const code = `const { readNodeNetwork } = await import("${pathOf("src/platform/index.ts")}");
-        console.log(JSON.stringify(readNodeNetwork()));`;
-      return JSON.parse(world.on("n1", ...limits, ...NODE, "--input-type=module", "-e", code));
-    };
-    assert.equal(read().packetSocketError, undefined);
-    const withoutRight = ["setpriv", "--bounding-set=-net_raw", "--"];
-    assert.equal(read(...withoutRight).packetSocketError, "EPERM");
+  it("DOC-1: the ConfigMap of a kube-proxy in IPVS mode without strictARP", async () => {
+    const configMaps = "/api/v1/namespaces/kube-system/configmaps";
+    const withStrictArp = (value: boolean) => ({
+      metadata: { name: "kube-proxy" },
+      data: {
+        "config.conf": `kind: KubeProxyConfiguration\nmode: ipvs\nipvs: {strictARP: ${value}}\n`,
+      },
+    });
+    await proves(
+      () => send("POST", configMaps, withStrictArp(false)),
+      /^DOC-1 ConfigMap kube-system\/kube-proxy: mode is ipvs, and strictARP is not true$/,
+      () => send("PATCH", `${configMaps}/kube-proxy`, withStrictArp(true)),
+    );
   });
 
-  it("DOC-5: a speaker that started with another gossip key", async () => {
-    const restart = async (folder: string): Promise<void> => {
-      await world.speakers.get("n2")?.stop();
-      process.env["METALLB_ML_SECRET_KEY_PATH"] = folder;
-      const speaker = world.startSpeaker("n2");
-      delete process.env["METALLB_ML_SECRET_KEY_PATH"];
-      await speaker.line((line) => line.includes('"msg":"serving"'));
+  it("DOC-10: the exclude label on every node", () => {
+    const label = (node: string, value: string | null) => {
+      const labels = { "node.kubernetes.io/exclude-from-external-load-balancers": value };
+      return send("PATCH", `/api/v1/nodes/${node}`, { metadata: { labels } });
     };
-    writeFileSync(join(world.folder, "secretkey"), "correct-horse-battery-staple");
-    await restart(world.folder);
-    const found = await eventually(examine, (findings) => findings.length > 0);
-    assert.deepEqual(
-      found.map(({ code }) => code),
-      ["DOC-5"],
+    return proves(
+      () => Promise.all([label("n1", ""), label("n2", "")]),
+      /^DOC-10 Node n1, n2: the label .* is on every node that could announce$/,
+      () => Promise.all([label("n1", null), label("n2", null)]),
     );
-    await restart("");
-    await eventually(examine, (findings) => findings.length === 0);
+  });
+
+  it("DOC-12: a pool in the network of a node's pods", async () => {
+    await send("PATCH", "/api/v1/nodes/n2", { spec: { podCIDRs: ["10.244.2.0/24"] } });
+    await proves(
+      () => change("ipaddresspools/lan", { addresses: [...addresses, "10.244.2.128/28"] }),
+      /^DOC-12 IPAddressPool metallb-system\/lan: .* 10\.244\.2\.0\/24, the network of pods on n2$/,
+      () => change("ipaddresspools/lan", { addresses }),
+    );
+  });
+
+  it("DOC-13: the controller of the manifest once more, with another metrics port", async () => {
+    const deployments = (place: string) => `/apis/apps/v1/namespaces/${place}/deployments`;
+    const { metadata, spec } = await send("GET", `${deployments("metallb-system")}/controller`);
+    const { args } = spec.template.spec.containers[0];
+    assert.match(args[0], /^--port=/);
+    args[0] = "--port=7472";
+    const second = { metadata: { name: "controller", labels: metadata.labels }, spec };
+    await proves(
+      () => send("POST", deployments("default"), second),
+      /^DOC-13 Deployment default\/controller: .* with the same --lb-class$/,
+      () => {
+        args.push("--lb-class=example.com/other");
+        return send("PATCH", `${deployments("default")}/controller`, { spec });
+      },
+    );
+  });
+
+  it("HINT-1: a pool that is not advertised", async () => {
+    await change("l2advertisements/lan", { ipAddressPools: ["lan"] });
+    const pool = {
+      apiVersion: "metallb.io/v1beta1",
+      kind: "IPAddressPool",
+      metadata: { name: "more" },
+      spec: { addresses: ["192.168.1.200/29"] },
+    };
+    await proves(
+      () => send("POST", `${resources}/ipaddresspools`, pool),
+      /^HINT-1 IPAddressPool metallb-system\/more: /,
+      () => change("l2advertisements/lan", { ipAddressPools: null }),
+    );
+    await send("DELETE", `${resources}/ipaddresspools/more`);
+  });
+
+  it("HINT-4: a node's address in a pool", () =>
+    proves(
+      () =>
+        change("ipaddresspools/lan", {
+          addresses: [...addresses, `${world.lan.address("n2")}/32`],
+        }),
+      /^HINT-4 Node n2: /,
+      () => change("ipaddresspools/lan", { addresses }),
+    ));
+
+  it("DOC-7: a speaker whose clock is an hour ahead", () => {
+    const jump = () => world.speakers.get("n2")?.signal("SIGUSR2");
+    return proves(jump, /^DOC-7 Node n2: its clock is 3\d{3} s ahead of the others$/, jump);
+  });
+
+  it("DOC-14: a Wi-Fi interface, for which a made-up sysfs folder stands in, as this kernel has no radio", async () => {
+    // `ip netns exec` gave the speaker mounts of its own. The folder has the interface's real files, and `wireless`.
+    const inMounts = (script: string) => {
+      const words = [`--target=${world.speakers.get("n2")?.pid}`, "--mount", "sh", "-ec", script];
+      execFileSync("nsenter", words);
+    };
+    const [real, madeUp] = [join(world.folder, "eth0"), join(world.folder, "wifi")];
+    await proves(
+      () =>
+        inMounts(`mkdir -p ${real} ${madeUp}/wireless
+          mount --bind /sys/class/net/eth0 ${real}
+          mount --make-private ${real}
+          ln -s ${real}/* ${madeUp}
+          mount --bind ${madeUp} /sys/class/net/eth0`),
+      /^DOC-14 Node n2: eth0 is a Wi-Fi interface, and not in promiscuous mode$/,
+      followFix("n2"),
+    );
+    inMounts(`umount /sys/class/net/eth0 ${real}`);
+    world.ip("n2", "link set eth0 promisc off");
+  });
+
+  it("DOC-4: on a node without a kubeconfig, with the pools that its speaker knows", () =>
+    proves(
+      () => world.sysctl("n2", "ipv4/conf/mgmt/proxy_arp", "1"),
+      /^DOC-4 Node n2: proxy_arp is 1 on mgmt$/,
+      followFix("n2"),
+      async () => {
+        const { findings, skipped } = await examineOn("n2");
+        const left = ["DOC-1", "DOC-10", "DOC-12", "DOC-13", "DOC-17", "DOC-18", "DOC-5", "DOC-7"];
+        assert.deepEqual(skipped, [
+          { object: "cluster", reason: "there is no kubeconfig", codes: left },
+        ]);
+        return findings;
+      },
+    ));
+
+  it("DOC-2: on a node without a kubeconfig whose speaker is stopped", async () => {
+    await world.speakers.get("n2")?.stop();
+    await proves(
+      () => {
+        world.ip("n2", "link add kube-ipvs0 type bridge");
+        world.sysctl("n2", "ipv4/conf/all/arp_ignore", "0");
+      },
+      /^DOC-2 Node .*: kube-ipvs0 exists, and arp_ignore is 0 on eth0, mgmt$/,
+      () => world.sysctl("n2", "ipv4/conf/all/arp_ignore", "1"),
+      async () => {
+        const { findings, skipped } = await examineOn("n2");
+        const left = new Set(skipped.flatMap(({ codes }) => codes));
+        assert.deepEqual(
+          ["DOC-2", "DOC-4", "DOC-8"].map((code) => left.has(code)),
+          [false, true, true],
+        );
+        return findings;
+      },
+    );
+  });
+
+  it("DOC-8: a speaker that started without the capability NET_RAW", () =>
+    proves(
+      () => restart("n2", "setpriv", "--bounding-set=-net_raw", "--"),
+      /^DOC-8 Node n2: opening a packet socket fails with EPERM$/,
+      () => restart("n2"),
+    ));
+
+  it("DOC-5: a speaker that started with another gossip key", () => {
+    writeFileSync(join(world.folder, "secretkey"), "correct-horse-battery-staple");
+    return proves(
+      () => restart("n2", "env", `METALLB_ML_SECRET_KEY_PATH=${world.folder}`),
+      /^DOC-5 Node n2: the mark of the gossip key is [0-9a-f]{4}, and none on n1$/,
+      () => restart("n2"),
+    );
   });
 });

@@ -153,7 +153,8 @@ export class WatchedLan {
     await this.cluster.request("PATCH", `${SERVICES}/${service}/status`, { status });
   }
 
-  startSpeaker(node: string): LineProgram {
+  /** `prefix`: a further command before the launcher, for this start only. */
+  startSpeaker(node: string, prefix: readonly string[] = []): LineProgram {
     const kubeconfig = join(this.folder, node);
     const config = {
       "current-context": "lab",
@@ -179,7 +180,15 @@ export class WatchedLan {
       METALLB_POD_NAME: `speaker-${node}`,
       ...(hasRing && ring),
     };
-    const command = [...this.lan.on(node), ...launcher, ...NODE, CLI, "speaker", ...place];
+    const command = [
+      ...this.lan.on(node),
+      ...prefix,
+      ...launcher,
+      ...NODE,
+      CLI,
+      "speaker",
+      ...place,
+    ];
     const speaker = new LineProgram(command, { ...process.env, ...env });
     this.speakers.set(node, speaker);
     return speaker;
