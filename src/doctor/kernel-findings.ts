@@ -9,7 +9,7 @@ import {
 import { listed, type NodeFacts, type SetupFacts, type SetupFinding } from "./setup-finding.ts";
 
 export function kernelFindings({ cluster, nodes }: SetupFacts): readonly SetupFinding[] {
-  if (!usesLayer2(cluster)) return [];
+  if (!usesLayer2({ cluster, nodes })) return [];
   const text = cluster?.kubeProxy;
   const kubeProxy = text === undefined ? undefined : readKubeProxyConfig(text);
   const answering = nodes.flatMap((node) => {
@@ -29,7 +29,8 @@ export function kernelFindings({ cluster, nodes }: SetupFacts): readonly SetupFi
   ];
 }
 
-function answersForAll({ network }: NodeFacts): readonly string[] {
+/** The interfaces on which the node's kernel answers ARP for every Service. */
+export function answersForAll({ network }: NodeFacts): readonly string[] {
   const { interfaces, settings } = network;
   const byName = new Map(interfaces.map((one) => [one.name, one.settings.arp_ignore]));
   const answering = interfaces.filter(({ answers }) => answers);
@@ -97,7 +98,7 @@ function droppedPackets({ cluster }: SetupFacts, node: NodeFacts): readonly Setu
       object: `Node ${node.self}`,
       evidence: `rp_filter is 1 on ${one.name}, and the default route uses ${back}`,
       message: `clients of other networks do not reach addresses of pool "${pool.name}": the kernel drops their packets, which arrive on ${one.name}`,
-      fix: `run on the node, and write it to /etc/sysctl.d/: sysctl -w net.ipv4.conf.${one.name}.rp_filter=2`,
+      fix: `run on the node, and write it to /etc/sysctl.d/: sysctl -w ${sysctlName(one.name, "rp_filter")}=2`,
     } as const;
   });
 }
@@ -114,7 +115,7 @@ function proxyArp({ cluster }: SetupFacts, node: NodeFacts): readonly SetupFindi
     );
     if (pool === undefined) return [];
     const set = [...(settings.proxy_arp === 1 ? ["all"] : []), one.name];
-    const changes = set.map((name) => `net.ipv4.conf.${name}.proxy_arp=0`).join(" ");
+    const changes = set.map((name) => `${sysctlName(name, "proxy_arp")}=0`).join(" ");
     return {
       code: "DOC-4",
       severity: "warning",
@@ -124,6 +125,11 @@ function proxyArp({ cluster }: SetupFacts, node: NodeFacts): readonly SetupFindi
       fix: `run on the node, and write it to /etc/sysctl.d/: sysctl -w ${changes}`,
     } as const;
   });
+}
+
+/** With dots as separators, sysctl would also split the name of a VLAN interface, such as eth0.100. */
+export function sysctlName(interfaceName: string, setting: keyof Ipv4Settings): string {
+  return `net/ipv4/conf/${interfaceName}/${setting}`;
 }
 
 /** For both settings the greater value of `all` and the interface counts. */
