@@ -96,7 +96,7 @@ export const findingCodes: Readonly<Record<string, string>> = {
   "DOC-5": "Speakers have different gossip keys",
   "DOC-6": "The gossip port is closed between nodes, for UDP or TCP",
   "DOC-7": "The clock of a node differs from the others",
-  "DOC-8": "A speaker cannot open packet sockets: a capability or a kernel feature is missing",
+  "DOC-8": "A speaker lacks a capability or a kernel feature",
   "DOC-9": "Another program uses TCP port 179 on a node with a BGPPeer",
   "DOC-10": "All nodes that could announce a pool have the exclude label",
   "DOC-11": "A pool contains the default gateway of a node",

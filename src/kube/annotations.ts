@@ -175,6 +175,12 @@ export const programAnnotations = {
       "The node had the exclude label before its evacuation, so `metallb restore` leaves the label.",
     page: "maintenance.md",
   },
+  "metallb-ts/pending-restart": {
+    on: "ConfigMap",
+    values: "`true`",
+    effect: "`metallb prepare` changed kube-proxy's settings and has not restarted its pods yet.",
+    page: "kube-proxy.md#set-it",
+  },
   "metallb.io/node": {
     on: "ServiceL2Status (label)",
     values: "the name of a node",

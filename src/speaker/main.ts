@@ -31,7 +31,7 @@ import { openPages, retryWhileUnready, probeKey, readOwnPod } from "../program/i
 import { serviceBgpStatuses, serviceL2Statuses } from "../status/index.ts";
 import { BgpEdge } from "./bgp/bgp-edge.ts";
 import { behindKubeProxy } from "./bgp/kube-proxy-gate.ts";
-import { clusterServices, type ClusterServices } from "./cluster-services.ts";
+import { clusterServices } from "./cluster-services.ts";
 import type { DeadNodeProgram } from "./dead-nodes/dead-node-program.ts";
 import { type NodeFailover, openNodeFailover } from "./dead-nodes/open-node-failover.ts";
 import { DrainingProgram } from "./draining/draining-program.ts";
@@ -63,6 +63,8 @@ import { ProbeProgram } from "./probes/probe-program.ts";
 import { type RingMembers, RingProgram } from "./ring/ring-program.ts";
 import { type ProgramParts, SpeakerProgram } from "./speaker-program.ts";
 import { nodePage, type NodePageSources } from "./reports/node-page.ts";
+import { NodePageConfig } from "./reports/node-page-config.ts";
+import { unavailableFeatures } from "./reports/unavailable-features.ts";
 import { speakerStatus } from "./reports/speaker-status.ts";
 import { readTimingsFile } from "./ring/timings-file.ts";
 import { WireProgram } from "./wire/wire-program.ts";
@@ -116,13 +118,7 @@ async function run(start: SpeakerStart): Promise<number> {
   const source = { component: "metallb-speaker", host: flags["node-name"] };
   const ownEvents = new EventRecorder(client, source, logger);
   const shared = { client, metrics, ownEvents };
-  const services = clusterServices(flags["lb-class"], () => program);
-  const { deadNodes, detours } = openFailover(
-    start,
-    { ...shared, gossip, services },
-    () => program,
-  );
-  const draining = new DrainingProgram({ nodeName: flags["node-name"], logger, services });
+  const { deadNodes, detours, draining } = openKeepers(start, { ...shared, gossip }, () => program);
   ring = await openRing(start, {
     ...shared,
     deadNodes,
@@ -137,6 +133,7 @@ async function run(start: SpeakerStart): Promise<number> {
   const { wire, ports } = openChecks(start, { ...shared, namespace, pod, ring }, () => program);
   const probes = processInterface === "modern" ? openProbes(start, announcer, metrics) : undefined;
   const bgp = openSessions(start, metrics, { client, namespace, bgpType, ownEvents });
+  const config = new NodePageConfig(flags["node-name"], namespace);
   const program: SpeakerProgram = new SpeakerProgram({
     namespace,
     client,
@@ -146,7 +143,9 @@ async function run(start: SpeakerStart): Promise<number> {
     moves,
     ownEvents,
     statuses: statusesOf(wire),
-    observers: [links, wire, ports, probes, deadNodes, detours, draining].filter((one) => !!one),
+    observers: [links, wire, ports, probes, deadNodes, detours, draining, config].filter(
+      (one) => !!one,
+    ),
     bgpType,
     pod,
     ...namesIn(flags),
@@ -160,7 +159,9 @@ async function run(start: SpeakerStart): Promise<number> {
   const stopped = stopSignal();
   program.start();
   // Announcing does not wait for the HTTP pages.
-  const node = openNodePage(start, { ...bgp, bgpType, exclusion, secret, ring });
+  const unavailable = () => unavailableFeatures(announcer.responder, detours?.failure);
+  const setup = { bgpType, exclusion, secret, config, unavailable };
+  const node = openNodePage(start, { ...bgp, ...setup, ring });
   const sources = { program, announcer, bgp, wire, ports, ring: ring ?? gossip, node, draining };
   const morePages = pagesAbout(start, sources);
   const pages = await openSpeakerPages(start, { metrics, client, morePages, probes, secret });
@@ -255,20 +256,17 @@ function pagesAbout(
   };
 }
 
-interface NodePageParts extends Pick<
-  NodePageSources,
-  "bgpType" | "peersDown" | "exclusion" | "secret"
-> {
+interface NodePageParts extends Omit<NodePageSources, "nodeName" | "checkReach"> {
   readonly ring: RingProgram | undefined;
 }
 
 function openNodePage(
   { flags }: SpeakerStart,
-  { ring, bgpType, peersDown, exclusion, secret }: NodePageParts,
+  { ring, ...sources }: NodePageParts,
 ): () => Promise<NodePage> {
   const nodeName = flags["node-name"];
   const checkReach = ring && (() => ring.checkReach());
-  return nodePage({ nodeName, bgpType, peersDown, exclusion, secret, checkReach });
+  return nodePage({ ...sources, nodeName, checkReach });
 }
 
 /** Throws if the flag demands the kernel's responder and it cannot be opened. */
@@ -375,24 +373,23 @@ async function openRing(
   return RingProgram.open({ ...rest, settings, nodeName, logger, metrics: metrics.ring() });
 }
 
-interface FailoverStart extends Pick<RingStart, "client" | "gossip" | "metrics" | "ownEvents"> {
-  readonly services: ClusterServices;
-}
-
-/** Empty unless a flag asks for it. It needs the ring. */
-function openFailover(
+/** The parts that keep connections from being lost. Node failover is absent unless a flag asks for it, and needs the ring. */
+function openKeepers(
   { flags, logger }: SpeakerStart,
-  { gossip, ...parts }: FailoverStart,
+  { gossip, ...parts }: Pick<RingStart, "client" | "gossip" | "metrics" | "ownEvents">,
   program: () => SpeakerProgram,
-): Partial<NodeFailover> {
-  if (!flags["node-failover"] || "off" in gossip) return {};
-  return openNodeFailover({
+): Partial<NodeFailover> & { readonly draining: DrainingProgram } {
+  const services = clusterServices(flags["lb-class"], program);
+  const shared = { nodeName: flags["node-name"], logger, services };
+  const draining = new DrainingProgram(shared);
+  if (!flags["node-failover"] || "off" in gossip) return { draining };
+  const failover = openNodeFailover({
     ...parts,
+    ...shared,
     slicesOn: (node) => program().endpoints.slicesOn(node),
-    nodeName: flags["node-name"],
-    logger,
     gossipPort: gossip.settings.port,
   });
+  return { ...failover, draining };
 }
 
 function namesIn(flags: SpeakerFlags) {

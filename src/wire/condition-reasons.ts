@@ -33,7 +33,10 @@ export const wireConditions = {
     Refused: ["False", "The endpoint refuses the connection"],
     NoEndpoint: ["False", "No ready endpoint has the port"],
     RejectedOnNode: ["False", "A firewall or kube-proxy refuses the connection by ICMP"],
-    DroppedBeforeNode: ["False", "The connection does not arrive at the owner"],
+    DroppedBeforeNode: [
+      "False",
+      "The connection does not arrive at the owner, or it has `--port-check=false`",
+    ],
     DroppedOnNode: ["False", "The owner does not forward the connection to an endpoint"],
     ReversePathFilter: ["False", "`rp_filter` of the owner drops the connection"],
     PodSilent: ["False", "The owner forwards the connection, and the endpoint does not answer"],

@@ -430,6 +430,15 @@ esac
       () => restart("n2"),
     ));
 
+  it("DOC-8: a speaker with node failover and without the capability NET_ADMIN", () => {
+    const failover = ["env", "METALLB_NODE_FAILOVER=true"];
+    return proves(
+      () => restart("n2", ...failover, "setpriv", "--bounding-set=-net_admin", "--"),
+      /^DOC-8 Node n2: the speaker lacks the capability NET_ADMIN$/,
+      () => restart("n2", ...failover),
+    );
+  });
+
   it("DOC-5: a speaker that started with another gossip key", () => {
     writeFileSync(join(world.folder, "secretkey"), "correct-horse-battery-staple");
     return proves(
