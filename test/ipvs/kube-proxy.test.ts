@@ -8,6 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { type Lab, startLab, stopLab } from "../../sandbox/lab/index.ts";
+import { excludeLabel } from "../../src/election/index.ts";
 import { whoHas } from "../support/index.ts";
 import { realkubeBinaries } from "../../tools/realkube/index.ts";
 import { EmulatedNodes } from "./emulated-nodes.ts";
@@ -25,6 +26,8 @@ const [strictArp = "", programs = "", pool = ""] = readFileSync(
   .split("\n## ")
   .slice(1)
   .map((section) => /```sh\n([^]*?)```/.exec(section)?.[1] ?? "");
+
+const ownAddress = String.raw`sed 's/.* address=\([^ ]*\).*/\1/' /proc/cmdline`;
 
 const folder = mkdtempSync(join(tmpdir(), "ipvs-"));
 const stateDir = join(folder, "lab");
@@ -101,6 +104,55 @@ describe("kube-proxy", { timeout: 900_000 }, () => {
     await addressIsOnEach();
     assert.deepEqual(await arpIgnore(), ["1", "1"]);
     await announcerServesAlone();
+  });
+
+  it("PORT-1: in IPVS mode a port check reaches a pod", async () => {
+    await machines.until(
+      () => shell("curl -sS http://192.168.1.10:7472/metrics", quick),
+      (metrics) => /^metallb_speaker_ports\{reason="PodAnswers"\} 1$/m.test(metrics),
+    );
+  });
+
+  it("EVAC-6: in IPVS mode open connections survive the evacuation of their node", async () => {
+    const [owner = ""] = await whoAnnounces();
+    // The command itself needs `kubectl exec`, which emulated nodes do not have.
+    await shell(`kubectl annotate node ${owner} metallb-ts/evacuating=now`);
+    await machines.until(
+      () => machines.onEach(`wget -qO- http://$(${ownAddress}):7472/draining`),
+      (pages) => pages.every((page) => page.includes('"isForwarding": true')),
+    );
+    const stream = "echo >> /open; until [ -e /end ]; do echo more; sleep 1; done; echo end";
+    const download = `curl -sS --max-time 600 --data-binary '${stream}' http://${vip}/cgi-bin/run`;
+    const downloads = [1, 2, 3, 4].map(() => shell(`${download} 2>&1 | tail -n 1`, "client"));
+    await machines.until(
+      () => machines.onEach("cat /open | wc -l"),
+      (counts) => counts.reduce((sum, count) => sum + Number(count), 0) === downloads.length,
+    );
+    await shell(`kubectl annotate node ${owner} metallb-ts/evacuated=now
+      kubectl label node ${owner} ${excludeLabel}=`);
+    await machines.until(whoAnnounces, (nodes) => nodes.length === 1 && nodes[0] !== owner);
+    await announcerServesAlone();
+    await machines.onEach("touch /end");
+    assert.deepEqual(await Promise.all(downloads), Array(4).fill("end\n"));
+  });
+
+  it("NODE-7: in IPVS mode a detour keeps new connections from a node without a cable", async () => {
+    const speakers = "-n metallb-system daemonset/speaker";
+    await shell(`kubectl apply -f ${checkout}/manifests/node-failover.yaml
+      kubectl set env ${speakers} METALLB_NODE_FAILOVER=true
+      kubectl rollout status ${speakers} --timeout=300s`);
+    await announcerServesAlone();
+    const [owner] = await whoAnnounces();
+    await lab.setLink(
+      names.find((name) => name !== owner)!,
+      "down",
+    );
+    await machines.until(
+      () => shell("kubectl get events --field-selector reason=Detour"),
+      (events) => events.includes(`node/${owner}`),
+    );
+    const pages = await shell(`curl -sS --max-time 60 'http://${vip}/?[1-10]'`, "client");
+    assert.equal(pages.match(/hello/g)?.length, 10);
   });
 });
 
