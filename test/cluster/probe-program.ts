@@ -55,7 +55,11 @@ function attempt(url: string, entry: Attempt): void {
   });
   request.on("socket", (socket) => socket.on("connect", () => (isOpen = true)));
   request.on("timeout", () => request.destroy(new Error(`no answer in ${giveUpMs} ms`)));
-  request.on("error", ({ message }) => fail(message));
+  request.on("error", ({ message, code }: NodeJS.ErrnoException) => {
+    // A refused connection has another code. This one was open, and was reset before the process learned that.
+    isOpen ||= code === "ECONNRESET";
+    fail(message);
+  });
 }
 
 const timer = setInterval(() => {
