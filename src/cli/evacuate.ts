@@ -217,11 +217,10 @@ function drain(
   { name, cluster, output, endMs }: Move,
   risks: readonly ConnectionRisk[],
 ): Promise<OpenAddresses | undefined> {
-  const certain = risks.filter(({ isCertain }) => isCertain);
   return untilClosed({
     read: async () => (await readDraining([name], cluster)).get(name),
     // BGP names the prefix of an address.
-    broken: new Set(certain.map(({ address }) => address.replace(/\/.*/, ""))),
+    broken: new Set(risks.map(({ address }) => address.replace(/\/.*/, ""))),
     onWait: (open) => output.out(waitingText(name, open)),
     endMs,
   });

@@ -102,7 +102,7 @@ export async function untilForwarding(
 
 interface ClosingWait {
   readonly read: () => Promise<DrainingPage | string | undefined>;
-  /** The connections of these addresses are broken, so the node never sees their end. */
+  /** The connections of these addresses may be broken, and then the node never sees their end. */
   readonly broken: ReadonlySet<string>;
   readonly onWait: (open: OpenAddresses) => void;
   readonly endMs: number;

@@ -87,6 +87,13 @@ export function deadNodeCases(cluster: RealCluster): void {
   it("NODE-3, NODE-7: marks no pod if two of three nodes are silent, and the third serves all connections", async () => {
     const owner = await cluster.announcerOf(await cluster.addressOf("web"));
     const others = lab.topology.nodes.map(({ name }) => name).filter((name) => name !== owner);
+    // The owner has been drained before.
+    await cluster.kubectl("scale", "deployment/web", "--replicas=6");
+    await cluster.kubectl("rollout", "status", "deployment/web", "--timeout=60s");
+    await eventually(servingNodes, (nodes) => nodes.includes(owner ?? "none"));
+    await eventually(async () =>
+      assert.equal((await cluster.shell("bin/metallb.mjs members")).status, 0),
+    );
     const pods = await Promise.all(others.map(podOn));
     await Promise.all(others.map((node) => lab.setLink(node, "down")));
     try {

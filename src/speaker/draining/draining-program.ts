@@ -130,14 +130,15 @@ export class DrainingProgram implements SpeakerObserver {
   #begin(): void {
     this.#timers.cancel("end");
     const { logger, services } = this.#options;
-    const msg = "a node is evacuated: segments of unknown connections go to the other nodes";
+    const msg = "a node is evacuated: writing rules that forward open connections to their nodes";
     if (this.#tables === undefined) logger.info({ op: "drainConnections", msg });
     this.#tables = new Map([...(this.#tables ?? [])].filter(([, table]) => !table.failure));
     for (const service of services.keys()) this.serviceChanged(service);
   }
 
   #end(): void {
-    const msg = "the last evacuation ended a day ago: no segments go to other nodes any more";
+    const msg =
+      "the last evacuation ended a day ago: removing the rules that forward open connections";
     this.#options.logger.info({ op: "drainConnections", msg });
     this.close();
   }

@@ -1,5 +1,5 @@
 /** Decides to which nodes this one forwards the segments of connections that it does not know (EVAC-6). */
-import { evacuatingAnnotation, evacuationAnnotation, isNotReady } from "../../election/index.ts";
+import { evacuatingAnnotation, isEvacuated, isNotReady } from "../../election/index.ts";
 import {
   compareAddresses,
   type Family,
@@ -25,7 +25,7 @@ export function drainingNode(node: Node): DrainingNode {
     addresses: internalAddresses(node),
     podRanges: (node.spec?.podCIDRs ?? []).flatMap((text) => parsePrefix(text) ?? []),
     isReady: !isNotReady(node),
-    isLeaving: evacuatingAnnotation in annotations || evacuationAnnotation in annotations,
+    isLeaving: evacuatingAnnotation in annotations || isEvacuated(node),
   };
 }
 

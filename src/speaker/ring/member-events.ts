@@ -92,6 +92,9 @@ function howFound({ foundBy, silentMs, inquiry }: Extract<MemberEvent, { kind: "
   const silence = silentMs === undefined ? "" : `silent for ${Math.round(silentMs)} ms, `;
   if (inquiry === undefined) return `${silence}found by node ${foundBy}`;
   const { tookMs, asked, agree } = inquiry;
-  const answers = asked === 0 ? "nobody else to ask" : `${agree} of ${asked} asked agree`;
+  // Without any member's answer only the gateway can have decided (NODE-8).
+  const ofOthers =
+    agree === 0 ? "no member answers, but the gateway does" : `${agree} of ${asked} asked agree`;
+  const answers = asked === 0 ? "nobody else to ask" : ofOthers;
   return `${silence}found by node ${foundBy} after an inquiry of ${Math.round(tookMs)} ms (${answers})`;
 }
