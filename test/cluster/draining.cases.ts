@@ -1,6 +1,6 @@
 /** Connections that are open while their node is evacuated and restored (docs/maintenance.md). */
 import assert from "node:assert/strict";
-import { it } from "node:test";
+import { afterEach, it } from "node:test";
 import { nodesAsn, routerAsn, startRouter } from "../../sandbox/lab/router.ts";
 import { router, visitor } from "../../sandbox/lab/topology.ts";
 import { eventually } from "../support/eventually.ts";
@@ -40,6 +40,7 @@ interface Evacuation {
 
 export function drainingCases(cluster: RealCluster): void {
   const { lab } = cluster;
+  afterEach(() => HeldConnections.stopAll());
 
   async function keepsConnections({ node, hold, untilUsed }: Evacuation): Promise<void> {
     const old = await hold();

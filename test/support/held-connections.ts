@@ -5,6 +5,8 @@ import { LineProgram } from "./line-program.ts";
 
 const program = fileURLToPath(new URL("held-connections-program.ts", import.meta.url));
 
+const running = new Set<LineProgram>();
+
 export class HeldConnections {
   readonly #client: LineProgram;
 
@@ -19,8 +21,15 @@ export class HeldConnections {
   ): Promise<HeldConnections> {
     const node = [process.execPath, "--disable-warning=ExperimentalWarning"];
     const client = new LineProgram([...on, ...node, program, host, `${port}`, `${count}`]);
+    running.add(client);
     assert.equal(await client.line(Boolean), "0", `connections to ${host} failed at once`);
     return new HeldConnections(client);
+  }
+
+  /** Ends the clients that a failed test has left. */
+  static async stopAll(): Promise<void> {
+    for (const client of running) await client.stop("SIGKILL");
+    running.clear();
   }
 
   /** How many have broken. All others are served after this call. Rejects if one neither breaks nor gets an answer. */

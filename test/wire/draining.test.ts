@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { after, before, describe, it } from "node:test";
+import { after, afterEach, before, describe, it } from "node:test";
 import { lanObstacle } from "../kube/lan.ts";
 import { eventually } from "../support/eventually.ts";
 import { HeldConnections } from "../support/held-connections.ts";
@@ -82,6 +82,7 @@ describe("open connections in an evacuation", { skip, timeout: 300_000 }, () => 
     await world.addService("six", six);
     for (const name of ["web", "six"]) await world.condition(name, "Seen", "OwnerAnswers");
   });
+  afterEach(() => HeldConnections.stopAll());
   after(async () => {
     for (const server of servers) await server.stop("SIGKILL");
     await world?.remove();
