@@ -33,10 +33,7 @@ export const wireConditions = {
     Refused: ["False", "The endpoint refuses the connection"],
     NoEndpoint: ["False", "No ready endpoint has the port"],
     RejectedOnNode: ["False", "A firewall or kube-proxy refuses the connection by ICMP"],
-    DroppedBeforeNode: [
-      "False",
-      "The connection does not arrive at the owner, or it has `--port-check=false`",
-    ],
+    DroppedBeforeNode: ["False", "The connection does not arrive at the owner"],
     DroppedOnNode: ["False", "The owner does not forward the connection to an endpoint"],
     ReversePathFilter: ["False", "`rp_filter` of the owner drops the connection"],
     PodSilent: ["False", "The owner forwards the connection, and the endpoint does not answer"],
@@ -46,7 +43,10 @@ export const wireConditions = {
     SourceRanges: ["Unknown", "`loadBalancerSourceRanges` exclude the node that checks"],
     NotTcp: ["Unknown", "UDP and SCTP ports are not checked"],
     OptedOut: ["Unknown", 'The Service has `metallb-ts/port-check: "false"`'],
-    NotChecked: ["Unknown", "No other speaker can connect to the address at the owner"],
+    NotChecked: [
+      "Unknown",
+      "No other speaker can connect to the address at the owner, or the one that checks it has `--port-check=false`",
+    ],
   },
   Conflict: {
     AnotherMachine: ["True", "The owner heard another machine use the address"],
