@@ -66,7 +66,7 @@ export type SessionEvent =
   /** Ends the session for good. Undefined: the peer keeps the routes for a while (graceful restart). */
   | { readonly kind: "stop"; readonly notice: Notice | undefined };
 
-export type SessionTimer = "open" | "hold" | "keepalive" | "retry" | "send-hold";
+export type SessionTimer = "open" | "hold" | "keepalive" | "retry" | "send-hold" | "end-of-rib";
 
 export type SessionCommand =
   | { readonly kind: "connect" }

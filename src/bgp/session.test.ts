@@ -319,6 +319,19 @@ describe("a BGP session", () => {
     assert.deepEqual(said(), []);
   });
 
+  it("BGP-76: a router that has restarted gets the mark a moment after the routes", () => {
+    const { connect, receive, said, step } = talk({ restartSeconds: 120 });
+    step({ kind: "routes", routes: [web] });
+    connect();
+    const restart = { isRestarted: true, isKeptAfterNotification: false, seconds: 120 };
+    const gracefulRestart = { ...restart, families: [] };
+    receive(peerOpen(64513, { gracefulRestart }), encodeBgpMessage("keepalive"));
+    step({ kind: "routes", routes: [web] });
+    assert.equal(said().at(-1), "+203.0.113.5/32");
+    step({ kind: "timer", name: "end-of-rib" });
+    assert.deepEqual(said(), ["end of RIB", "end of RIB"]);
+  });
+
   it("BGP-49: a peer that is removed is told so, and nothing follows", () => {
     const { establish, step, said, timers } = talk();
     establish();

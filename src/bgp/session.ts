@@ -37,6 +37,11 @@ const openMs = 10_000;
 const leastSendHoldMs = 8 * 60_000;
 /** The wait after a refusal that only an operator or another program can end. */
 const patientMs = 60_000;
+/**
+ * The time between the routes and End-of-RIB for a router that has restarted. If both arrive together, FRR may remove the
+ * old routes from its kernel before it has checked the next hop of the new ones.
+ */
+const endOfRibMs = 300;
 
 export class Session {
   readonly counts: SessionCounts = {
@@ -65,6 +70,7 @@ export class Session {
   #isNextHopLogged = false;
   #areAllKnown = false;
   #isEndMarked = false;
+  #isEndDelayed = false;
   /** The text of the router's administrative shutdown; undefined: there was none. */
   #operatorsReason: string | undefined;
   #commands: SessionCommand[] = [];
@@ -204,6 +210,9 @@ export class Session {
         return this.#keepAlive();
       case "open":
         return this.#fail("silent", this.#explainOpenTimeout(), nowMs);
+      case "end-of-rib":
+        this.#isEndDelayed = false;
+        return this.#markEnd();
       case "send-hold":
         return this.#end(`${this.#options.peer} has read nothing for minutes`, nowMs, notice(8, 0));
       default: {
@@ -295,12 +304,15 @@ export class Session {
     }
     this.#advertise();
     this.#isEndMarked = false;
+    this.#isEndDelayed = this.#peer?.capabilities.gracefulRestart?.isRestarted === true;
+    if (this.#isEndDelayed) this.#do({ kind: "set-timer", name: "end-of-rib", ms: endOfRibMs });
     this.#markEnd();
   }
 
   /** End-of-RIB makes the peer drop its stale routes, so it is sent only when all routes are known (BGP-76). */
   #markEnd(): void {
-    const isDue = this.#areAllKnown && !this.#isEndMarked && this.#isWritable;
+    const isDue =
+      this.#areAllKnown && !this.#isEndMarked && !this.#isEndDelayed && this.#isWritable;
     if (!isDue || this.#state !== "established") return;
     this.#isEndMarked = true;
     if (this.#options.restartSeconds === undefined) return;
@@ -458,7 +470,7 @@ export class Session {
   #leave(nowMs: number): void {
     this.#enter("idle", nowMs);
     this.#do({ kind: "close" });
-    for (const name of ["open", "hold", "keepalive", "send-hold"] as const) {
+    for (const name of ["open", "hold", "keepalive", "send-hold", "end-of-rib"] as const) {
       this.#do({ kind: "cancel-timer", name });
     }
   }
