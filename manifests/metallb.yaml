@@ -255,6 +255,8 @@ spec:
         # The name of that taint since Kubernetes 1.24: without it a cluster of one node would have no speaker.
         - key: node-role.kubernetes.io/control-plane
           effect: NoSchedule
+      # A node without speaker announces nothing, so it is the last pod to leave a full node.
+      priorityClassName: system-node-critical
       containers:
         - name: speaker
           image: localhost/metallb-ts/speaker:v0.2.0
@@ -294,9 +296,12 @@ spec:
           ports:
             - name: monitoring
               containerPort: 7472
+          # No CPU limit: it stops a busy speaker for so long that the others take it for dead.
           resources:
-            limits:
+            requests:
               cpu: 100m
+              memory: 100Mi
+            limits:
               memory: 100Mi
           securityContext:
             allowPrivilegeEscalation: false
@@ -349,9 +354,12 @@ spec:
           ports:
             - name: monitoring
               containerPort: 7472
+          # No CPU limit: with v0.9.5's 100m a start with many Services takes ten times as long.
           resources:
-            limits:
+            requests:
               cpu: 100m
+              memory: 100Mi
+            limits:
               memory: 100Mi
           securityContext:
             allowPrivilegeEscalation: false

@@ -118,7 +118,7 @@ describe("manifests of the tutorial", () => {
     }
   });
 
-  it("INS-5, INS-6, INS-7, INS-11: keep limits, rights, grace periods and no probes", () => {
+  it("INS-5, INS-6, INS-7, INS-11: keep requests, rights, grace periods and no probes, and limit no CPU", () => {
     const speaker = find("DaemonSet", "speaker").spec.template.spec;
     const controller = find("Deployment", "controller").spec.template.spec;
     assert.equal(speaker.terminationGracePeriodSeconds, 2);
@@ -130,7 +130,10 @@ describe("manifests of the tutorial", () => {
     assert.deepEqual(controller.containers[0].securityContext.capabilities, { drop: ["ALL"] });
     assert.deepEqual(controller.securityContext, { runAsNonRoot: true, runAsUser: 65534 });
     for (const { containers } of [speaker, controller]) {
-      assert.deepEqual(containers[0].resources, { limits: { cpu: "100m", memory: "100Mi" } });
+      assert.deepEqual(containers[0].resources, {
+        requests: { cpu: "100m", memory: "100Mi" },
+        limits: { memory: "100Mi" },
+      });
       assert.equal(containers[0].securityContext.readOnlyRootFilesystem, true);
       assert.equal("livenessProbe" in containers[0] || "readinessProbe" in containers[0], false);
     }
