@@ -63,7 +63,7 @@ spec:
           annotations:
             summary: "More than 95 % of pool {{ $labels.pool }} is in use"
             description: "{{ $value | printf \"%.0f\" }} % of its addresses are held by Services."
-        # Served by MetalLB's speakers and by frr-k8s; metallb-ts has no BGP sessions yet.
+        # The second metric is that of frr-k8s.
         - alert: MetalLBBGPSessionDown
           expr: metallb_bgp_session_up == 0 or frrk8s_bgp_session_up == 0
           for: 1m

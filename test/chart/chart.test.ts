@@ -40,6 +40,16 @@ const refused: [string, object, RegExp][] = [
     /\/prometheus\/metricsPort'?: maximum: got 99,?999, want 65,?535/,
   ],
   [
+    "a time without a unit",
+    { speaker: { restartGrace: "30" } },
+    /\/speaker\/restartGrace'?: '30' does not match pattern/,
+  ],
+  [
+    "a failover time that no speaker takes",
+    { speaker: { failoverTime: "1m1s" } },
+    /speaker\.failoverTime=1m1s is out of range.* from 500ms to 1m/,
+  ],
+  [
     "frr with frr-k8s",
     { speaker: { frr: { enabled: true } }, frrk8s: { enabled: true } },
     /only one can carry BGP: set speaker\.frr\.enabled=false/,

@@ -94,6 +94,8 @@ export const valueChanges: readonly ValueChanges[] = [
       "speaker.memberlist.mlSecretKeyPath": "/etc/key",
       "speaker.wanConfig": true,
       "speaker.fastFailover": false,
+      "speaker.failoverTime": "3s",
+      "speaker.restartGrace": "0s",
       "speaker.linkHandover": false,
       "speaker.wireCheck": false,
       "speaker.portCheck": false,

@@ -25,6 +25,14 @@
 {{- fail "speaker.memberlist.enabled=false with speaker.nodeSelector: without memberlist each node counts as one with a speaker. Remove speaker.nodeSelector, or switch memberlist on." }}
 {{- end }}
 
+{{- with .speaker.failoverTime }}
+{{- $start := toDate "2006" "2000" }}
+{{- $ms := sub (dateModify . $start).UnixMilli $start.UnixMilli }}
+{{- if or (lt $ms 500) (gt $ms 60000) }}
+{{- fail (printf "speaker.failoverTime=%s is out of range, and no speaker would start: set it to a time from 500ms to 1m." .) }}
+{{- end }}
+{{- end }}
+
 {{- with .prometheus }}
 {{- if and .podMonitor.enabled .serviceMonitor.enabled }}
 {{- fail "prometheus.podMonitor.enabled and prometheus.serviceMonitor.enabled are both true, and each metric would be scraped twice: set one to false." }}

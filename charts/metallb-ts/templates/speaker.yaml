@@ -125,6 +125,12 @@ spec:
               value: "false"
             {{- end }}
             {{- end }}
+            {{- range $variable, $time := dict "METALLB_FAILOVER_TIME" $own.failoverTime "METALLB_RESTART_GRACE" $own.restartGrace }}
+            {{- with $time }}
+            - name: {{ $variable }}
+              value: {{ . | quote }}
+            {{- end }}
+            {{- end }}
           ports:
             - name: metricshttps
               containerPort: {{ .Values.prometheus.metricsPort }}
