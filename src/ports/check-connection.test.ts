@@ -4,22 +4,15 @@ import * as fc from "fast-check";
 import { parseAddress } from "../ip/index.ts";
 import { CheckConnection, type ConnectionStep } from "./check-connection.ts";
 import { decodeTraceMessage, encodeTraceMessage } from "./port-trace.ts";
-import { ACK, decodeCheckPacket, encodeTcpPacket, FIN, RST, SYN } from "./tcp-packet.ts";
+import { ACK, decodeCheckPacket, encodeTcpPacket, RST, SYN } from "./tcp-packet.ts";
 
 const [client, server] = [parseAddress("192.0.2.1")!, parseAddress("192.0.2.240")!];
 const ends = { source: client, sourcePort: 40_000, destination: server, destinationPort: 80 };
 const back = { source: server, sourcePort: 80, destination: client, destinationPort: 40_000 };
-const answer = (flags: number, seq: number, ack: number, dataBytes = 0) =>
-  ({ kind: "segment", ...back, flags, seq, ack, dataBytes }) as const;
+const answer = (flags: number, seq: number, ack: number) =>
+  ({ kind: "segment", ...back, flags, seq, ack }) as const;
 const sent = ({ send = [] }: ConnectionStep) =>
   send.map(({ flags, seq, ack }) => [flags, seq, ack]);
-
-function accepted(seq = 500): CheckConnection {
-  const connection = new CheckConnection(ends, 100);
-  connection.onTimer();
-  connection.onPacket(answer(SYN | ACK, seq, 101));
-  return connection;
-}
 
 describe("the connection of a port check", () => {
   it("PORT-3: is silent after four SYNs and 8 s", () => {
@@ -33,31 +26,15 @@ describe("the connection of a port check", () => {
     assert.deepEqual(connection.onTimer(), { outcome: "silent" });
   });
 
-  it("PORT-2: acknowledges a greeting and the server's FIN, also where sequence numbers wrap", () => {
-    const connection = accepted(2 ** 32 - 3);
-    assert.deepEqual(sent(connection.onPacket(answer(ACK, 2 ** 32 - 2, 102, 10))), [[ACK, 102, 8]]);
-    const last = connection.onPacket(answer(ACK | FIN, 8, 102));
-    assert.deepEqual([sent(last), last.outcome], [[[ACK, 102, 9]], "answered"]);
+  it("PORT-2: answers the server's SYN with a reset that acknowledges nothing", () => {
+    const step = new CheckConnection(ends, 100).onPacket(answer(SYN | ACK, 500, 101));
+    assert.deepEqual([sent(step), step.outcome], [[[RST, 101, 0]], "answered"]);
   });
 
-  it("PORT-2: resets a server that does not close, or that sends without end", () => {
-    const quiet = accepted();
-    quiet.onPacket(answer(ACK, 501, 102));
-    assert.deepEqual(sent(quiet.onTimer()), [[RST | ACK, 102, 501]]);
-    const endless = accepted();
-    const steps = Array.from({ length: 17 }, (_, at) =>
-      endless.onPacket(answer(ACK, 501 + at, 102, 1)),
-    );
-    assert.equal(
-      steps.findIndex(({ outcome }) => outcome === "answered"),
-      16,
-    );
-  });
-
-  it("counts a reset as a refusal only before the server has accepted", () => {
-    const reset = answer(RST | ACK, 0, 101);
-    assert.equal(new CheckConnection(ends, 100).onPacket(reset).outcome, "reset");
-    assert.equal(accepted().onPacket(reset).outcome, "answered");
+  it("counts a reset as a refusal, and a bare acknowledgement as nothing", () => {
+    const connection = new CheckConnection(ends, 100);
+    assert.deepEqual(connection.onPacket(answer(ACK, 500, 101)), {});
+    assert.deepEqual(connection.onPacket(answer(RST | ACK, 0, 101)), { outcome: "reset" });
   });
 
   it("PORT-1: ignores the answer of a pod on this node that is still on its way to the owner", () => {
@@ -72,7 +49,6 @@ describe("what a port check receives", () => {
     assert.deepEqual(decodeCheckPacket(encodeTcpPacket(segment)), {
       kind: "segment",
       ...segment,
-      dataBytes: 0,
     });
     const changes = fc.array(fc.tuple(fc.nat(43), fc.nat(255)));
     const property = fc.property(changes, fc.nat(88), (changed, length) => {

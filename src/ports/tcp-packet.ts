@@ -1,7 +1,7 @@
 /** IP packets of a port check: TCP segments (RFC 9293), and the ICMP errors that refuse them. */
 import { addressBytes, addressFromBytes, type IpAddress, internetChecksum } from "../ip/index.ts";
 
-export const [FIN, SYN, RST, ACK] = [0x01, 0x02, 0x04, 0x10];
+export const [SYN, RST, ACK] = [0x02, 0x04, 0x10];
 const [ICMP, TCP, ICMPV6] = [1, 6, 58];
 const [ipv4Bytes, ipv6Bytes, tcpBytes, icmpBytes] = [20, 40, 20, 8];
 /** An ICMP error has at least this much of the segment: the ports and the sequence number. */
@@ -29,7 +29,7 @@ export interface TcpSegment extends TcpEnds {
 export type IcmpRefusal = "unreachable" | "prohibited";
 
 export type CheckPacket =
-  | (TcpSegment & { readonly kind: "segment"; readonly dataBytes: number })
+  | (TcpSegment & { readonly kind: "segment" })
   /** The ends and the sequence number are those of the refused segment. */
   | (TcpEnds & { readonly kind: IcmpRefusal; readonly seq: number });
 
@@ -76,12 +76,10 @@ export function encodeTcpPacket(segment: TcpSegment): Uint8Array {
 export function decodeCheckPacket(bytes: Uint8Array): CheckPacket | undefined {
   const packet = decodeIp(bytes);
   if (packet === undefined || packet.payload.byteLength < tcpBytes) return undefined;
-  const { protocol, payload, payloadBytes } = packet;
+  const { protocol, payload } = packet;
   if (protocol === TCP) {
-    const dataBytes = payloadBytes - (payload.getUint8(12) >> 4) * 4;
-    if (dataBytes < 0) return undefined;
     const [ack, flags] = [payload.getUint32(8), payload.getUint8(13)];
-    return { kind: "segment", ...beginningOf(packet), ack, flags, dataBytes };
+    return { kind: "segment", ...beginningOf(packet), ack, flags };
   }
   const kind = refusals[`${protocol} ${payload.getUint8(0)} ${payload.getUint8(1)}`];
   const quoted = decodeIp(bytes.subarray(bytes.length - payload.byteLength + icmpBytes));
@@ -92,7 +90,7 @@ export function decodeCheckPacket(bytes: Uint8Array): CheckPacket | undefined {
 
 /**
  * The first sequence number of the check that a packet may belong to. It identifies the check everywhere, because NAT
- * changes only addresses and ports. It is a multiple of 4, and a check uses the next two numbers for SYN and FIN.
+ * changes only addresses and ports. It is a multiple of 4, and the answer and the reset have the next number.
  */
 export function checkIdOf(packet: CheckPacket): number {
   const isAnswer = packet.kind === "segment" && (packet.flags & ACK) !== 0;
@@ -102,8 +100,6 @@ export function checkIdOf(packet: CheckPacket): number {
 interface IpPacket extends Pick<TcpEnds, "source" | "destination"> {
   readonly protocol: number;
   readonly payload: DataView;
-  /** The length in the header, which may be more than was received. */
-  readonly payloadBytes: number;
 }
 
 function decodeIp(bytes: Uint8Array): IpPacket | undefined {
@@ -122,7 +118,6 @@ function decodeIp(bytes: Uint8Array): IpPacket | undefined {
     destination,
     protocol: view.getUint8(isIpv4 ? 9 : 6),
     payload: new DataView(bytes.buffer, bytes.byteOffset + at, bytes.length - at),
-    payloadBytes: isIpv4 ? view.getUint16(2) - at : view.getUint16(4),
   };
 }
 

@@ -10,10 +10,10 @@ import { lanObstacle } from "../kube/lan.ts";
 import { enterPrivateNetwork, LineProgram, whyNoNamespaces } from "../support/index.ts";
 import { CLI, METALLB, NODE, SLICES, WatchedLan } from "./watched-lan.ts";
 
-/** It greets as sshd does, and prints how each connection ended. */
+/** It prints each connection that it gets. */
 const server = `require("net").createServer((socket) => {
-  socket.on("error", ({ code }) => console.log(code)).on("end", () => console.log("closed by", socket.remoteAddress));
-  socket.resume().write("hello\\n");
+  console.log("accepted from", socket.remoteAddress);
+  socket.destroy();
 }).listen(3000, "::", () => console.log("ready"))`;
 
 interface Fault {
@@ -305,11 +305,8 @@ describe("port checks on a LAN", { skip, timeout: 600_000 }, () => {
     }
   });
 
-  it("PORT-2, PORT-6: the pod sees connections close in order, and none for a Service that opted out", () => {
-    assert.deepEqual(
-      new Set(pod.lines),
-      new Set(["ready", "closed by ::ffff:192.168.1.11", "closed by fd00:1::2"]),
-    );
+  it("PORT-2, PORT-6: the pod sees no connection, and a Service that opted out gets no packet", () => {
+    assert.deepEqual(pod.lines, ["ready"]);
     assert.match(nft("n1", "list table inet faults"), /counter packets 0 /);
   });
 

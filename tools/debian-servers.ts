@@ -1,0 +1,33 @@
+/**
+ * MariaDB and sshd of Debian 13, in a folder of the user's cache. Both take offence at connections without a request, so they
+ * are the witnesses that a port check reaches no application.
+ *
+ *   node tools/debian-servers.ts    # once; needs apt
+ */
+import { existsSync } from "node:fs";
+import { debianRoot, fetchDebianRoot, inDebianRoot } from "./debian-root.ts";
+
+const root = debianRoot("metallb-servers");
+
+/** Why a test cannot run without them, or undefined. */
+export function noDebianServers(): string | undefined {
+  if (existsSync(root)) return undefined;
+  return "no MariaDB and sshd here: `node tools/debian-servers.ts` fetches Debian's";
+}
+
+/** The command line that runs a program of theirs, behind `ip netns exec`. */
+export function inDebianServers(command: readonly string[]): string[] {
+  return inDebianRoot(root, command);
+}
+
+if (import.meta.main) {
+  fetchDebianRoot(root, ["mariadb-server-core", "openssh-server"], {
+    "etc/passwd": "root:x:0:0::/:/bin/sh\nsshd:x:100:100::/run/sshd:/bin/false\n",
+    "etc/group": "root:x:0:\n",
+    // MariaDB counts errors only against a client whose name it could look up, or that surely has none.
+    "etc/nsswitch.conf": "hosts: files\n",
+    "etc/hosts": "",
+    "run/sshd/.keep": "",
+  });
+  process.stdout.write(`${root}\n`);
+}
