@@ -56,9 +56,6 @@ const oldEndpoints: Kind = { kind: "Endpoints", ...core, plural: "endpoints" };
 
 const mayBeHidden: ReadonlySet<string> = new Set(["Secret", "ServiceL2Status", "Pod", "DaemonSet"]);
 
-/** The number of objects in a page, so that large clusters are read in parts. */
-const pageSize = 500;
-
 /** All objects, each with its kind. Throws `UnreadableError`. */
 export function readCluster(
   place: ClusterPlace,
@@ -138,17 +135,11 @@ async function readKind(
   const ref = { group, version, plural, ...(isOwn && { namespace }) };
   const apiVersion = group === "" ? version : `${group}/${version}`;
   const objects: KubeObject[] = [];
-  let next: string | undefined;
   try {
-    do {
-      const page: { items: KubeObject[]; continue?: string } = await client.list<KubeObject>(ref, {
-        limit: pageSize,
-        ...(next !== undefined && { continue: next }),
-      });
+    for await (const page of client.pages<KubeObject>(ref)) {
       // A list has the kind of its items once, and the items do not repeat it.
-      for (const item of page.items) objects.push({ ...item, apiVersion, kind });
-      next = page.continue;
-    } while (next !== undefined);
+      for (const item of page) objects.push({ ...item, apiVersion, kind });
+    }
   } catch (error) {
     // Releases without custom resources do not have these kinds. Without the right to read Secrets, there are no
     // findings about them. Without the right to read reports, the plan has only the order of the nodes.

@@ -10,6 +10,7 @@ export { matchesLabels, type LabelExpression, type LabelSelector } from "./label
 export { formatJson, parseJson } from "./json-text.ts";
 export { internalAddresses } from "./node-addresses.ts";
 export { nodeReference, objectKey, serviceKey } from "./object-key.ts";
+export { PageTokens } from "./page-tokens.ts";
 export { isOlderVersion } from "./resource-version.ts";
 export {
   Reflector,

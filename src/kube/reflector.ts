@@ -5,6 +5,7 @@
 
 import { objectKey } from "./object-key.ts";
 import type { KubeObject, WatchEvent } from "./objects.ts";
+import { PageTokens } from "./page-tokens.ts";
 
 /** Why a request failed. `status` is the HTTP status or the code of a Status object; it is absent if no answer came. */
 export interface Failure {
@@ -88,6 +89,7 @@ export class Reflector<T extends KubeObject> {
   #resumeFrom: string | undefined;
   #continue: string | undefined;
   #seenInList = new Set<string>();
+  #tokens = new PageTokens();
   #unpaged = false;
   #failures = 0;
   /** The number of those failures whose cause may be the version from which the watch continues. */
@@ -146,7 +148,10 @@ export class Reflector<T extends KubeObject> {
       const timeoutSeconds = Math.round(this.#timeoutSeconds * (1 + this.#random() / 5));
       return { kind: "watch", resourceVersion: this.#resumeFrom, timeoutSeconds };
     }
-    if (this.#continue === undefined) this.#seenInList = new Set();
+    if (this.#continue === undefined) {
+      this.#seenInList = new Set();
+      this.#tokens = new PageTokens();
+    }
     return {
       kind: "list",
       ...(this.#unpaged ? {} : { limit: this.#pageSize }),
@@ -172,7 +177,7 @@ export class Reflector<T extends KubeObject> {
       this.#update(object, commands);
     }
     this.#continue = continueToken || undefined;
-    if (this.#continue !== undefined) return [...commands, this.#next()];
+    if (this.#continue !== undefined) return [...commands, ...this.#nextPage(this.#continue)];
 
     for (const key of this.#versions.keys()) {
       if (!this.#seenInList.has(key)) this.#remove(key, commands);
@@ -187,6 +192,15 @@ export class Reflector<T extends KubeObject> {
     }
     if (this.#reported?.startsWith("list")) commands.push(...this.#recovered());
     return [...commands, ...this.#withWatchdog(this.#next())];
+  }
+
+  /** After a repeated token the list begins again, in one page: a proxy that drops the token lets that succeed. */
+  #nextPage(token: string): ReflectorCommand<T>[] {
+    const message = this.#tokens.problemWith(token);
+    if (message === undefined) return [this.#next()];
+    this.#continue = undefined;
+    this.#unpaged = true;
+    return this.#retryAfter({ status: 200, message }, "list");
   }
 
   #onListFailed(failure: Failure): ReflectorCommand<T>[] {

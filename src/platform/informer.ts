@@ -1,5 +1,6 @@
 /** Runs the list/watch state machine of `kube/reflector` with the API server and the real clock. */
 
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { Reflector, type Failure, type KubeObject, type ReflectorCommand } from "../kube/index.ts";
 import { monotonicMs, NamedTimers } from "./clock.ts";
 import { KubeApiError } from "./kube-api-error.ts";
@@ -26,6 +27,9 @@ type News<T> = Extract<
   ReflectorCommand<T>,
   { kind: "changed" | "synced" | "report" | "recovered" }
 >;
+
+/** So many objects of a list are passed on before the event loop gets a turn (K8S-21). */
+const objectsPerTurn = 25;
 
 /** Reports all changes of one kind of object. Only `stop()` ends it, and it cannot be started again. */
 export class Informer<T extends KubeObject> {
@@ -106,7 +110,7 @@ export class Informer<T extends KubeObject> {
   #deliver(news: News<T>): void {
     switch (news.kind) {
       case "changed":
-        this.#options.onChange(news.key, news.object);
+        this.#options.onChange(news.key, news.object && this.#project(news.object));
         return;
       case "synced":
         this.#options.onSynced?.();
@@ -131,7 +135,13 @@ export class Informer<T extends KubeObject> {
       this.#step({ kind: "listFailed", failure: failureOf(error) });
       return;
     }
-    this.#step({ kind: "page", ...page, items: page.items.map((item) => this.#project(item)) });
+    let passedOn = 0;
+    // Until the last command no request and no timer is pending, so no other event comes between.
+    for (const command of this.#reflector.step({ kind: "page", ...page })) {
+      if (command.kind === "changed" && ++passedOn % objectsPerTurn === 0) await nextTurn();
+      if (!this.#isRunning) return;
+      this.#run(command);
+    }
   }
 
   async #follow(resourceVersion: string, timeoutSeconds: number): Promise<void> {
@@ -143,12 +153,7 @@ export class Informer<T extends KubeObject> {
       const onOpen = (): void => this.#step({ kind: "watchOpened" });
       const options = { ...this.#selectors(), resourceVersion, timeoutSeconds, onOpen };
       for await (const event of this.#client.watch<T>(this.#ref, options, watch.signal)) {
-        if (event.type === "ERROR" || event.type === "BOOKMARK") {
-          this.#step({ kind: "watched", event });
-        } else {
-          const object = this.#project(event.object);
-          this.#step({ kind: "watched", event: { type: event.type, object } });
-        }
+        this.#step({ kind: "watched", event });
         if (watch.signal.aborted) return;
       }
     } catch (error) {

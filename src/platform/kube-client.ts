@@ -2,11 +2,12 @@
 
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import type { IncomingMessage } from "node:http";
-import { formatJson, type WatchEvent } from "../kube/index.ts";
+import { formatJson, PageTokens, type WatchEvent } from "../kube/index.ts";
 import { monotonicMs } from "./clock.ts";
 import { parseCounts } from "./exact-counts.ts";
 import { KubeApiError } from "./kube-api-error.ts";
 import { loadKubeConnection, type KubeConfigSource, type KubeConnection } from "./kube-config.ts";
+import { ListParser, pieceBytes } from "./kube-list-parser.ts";
 import { KubeTransport, readText } from "./kube-transport.ts";
 import { LineSplitter } from "./line-splitter.ts";
 import { ServerReturn } from "./server-return.ts";
@@ -74,6 +75,7 @@ interface Call {
 }
 
 const longestParseMs = 2;
+const pageSize = 500;
 /** How many times a request is sent if the server asks to repeat it later. */
 const mostTries = 10;
 /** If the server asks for a longer pause than this, the caller gets the error. */
@@ -118,12 +120,29 @@ export class KubeClient {
     }
     const { exactKeys, ...query } = options;
     const call: Call = { method: "GET", path: resourcePath(ref), query, exactKeys };
-    const answer = await this.#json<Answer>(call, isObjectList);
+    const answer = (await this.#objectList(call)) as Answer;
     return {
       items: answer.items ?? [],
       resourceVersion: answer.metadata?.resourceVersion ?? "",
       ...(answer.metadata?.continue ? { continue: answer.metadata.continue } : {}),
     };
+  }
+
+  /** Yields the objects of a list page by page. Throws if the server repeats a token (K8S-20). */
+  async *pages<T>(
+    ref: ResourceRef,
+    options: Omit<ListOptions, "continue"> = {},
+  ): AsyncGenerator<T[], void, undefined> {
+    const tokens = new PageTokens();
+    let from = {};
+    for (;;) {
+      const page = await this.list<T>(ref, { limit: pageSize, ...options, ...from });
+      const problem = page.continue && tokens.problemWith(page.continue);
+      if (problem) throw badAnswerError(`GET ${resourcePath(ref)}: ${problem}`);
+      yield page.items;
+      if (page.continue === undefined) return;
+      from = { continue: page.continue };
+    }
   }
 
   async get<T>(ref: ResourceRef, name: string): Promise<T> {
@@ -226,17 +245,36 @@ export class KubeClient {
     return Promise.resolve();
   }
 
-  async #json<T>(call: Call, isExpected = (_answer: unknown): boolean => true): Promise<T> {
-    const answer = await this.#request(call);
-    const text = await this.#textOf(answer, call);
-    let value: unknown;
+  async #json<T>(call: Call): Promise<T> {
+    const text = await this.#textOf(await this.#request(call), call);
     try {
-      value = parse(text, call);
+      return parse(text, call) as T;
     } catch {
       throw badAnswer(call, text);
     }
-    if (!isExpected(value)) throw badAnswer(call, text, "no list of objects");
-    return value as T;
+  }
+
+  /** Reads and parses a list in pieces, and gives the event loop a turn after each (K8S-21). */
+  async #objectList(call: Call): Promise<unknown> {
+    const answer = await this.#request(call);
+    const parser = new ListParser((text) => parse(text, call));
+    try {
+      for await (const chunk of answer as AsyncIterable<Buffer>) {
+        for (let at = 0; at < chunk.length; at += pieceBytes) {
+          if (parser.push(chunk.subarray(at, at + pieceBytes))) await nextTurn();
+        }
+      }
+    } catch (error) {
+      throw this.#asApiError(error, call.signal);
+    }
+    let value: unknown;
+    try {
+      value = parser.end();
+    } catch {
+      throw badAnswer(call, parser.rest);
+    }
+    if (!isObjectList(value)) throw badAnswer(call, parser.rest, "no list of objects");
+    return value;
   }
 
   /**
@@ -378,5 +416,9 @@ function askedPauseMs({ statusCode = 0, headers }: IncomingMessage): number | un
 
 function badAnswer(call: Call, text: string, what = "not JSON"): KubeApiError {
   const message = `${call.method} ${call.path}: the answer is ${what}: ${JSON.stringify(text.slice(0, 80))} (is this address a Kubernetes API server?)`;
+  return badAnswerError(message);
+}
+
+function badAnswerError(message: string): KubeApiError {
   return new KubeApiError(message, { code: "ERR_KUBE_BAD_ANSWER", status: 0, reason: "" });
 }

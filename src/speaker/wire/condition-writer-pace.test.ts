@@ -30,6 +30,7 @@ describe("condition writer while the API server does not answer", () => {
     };
     const fake = {
       list: () => answer("list", { items: [object] }),
+      pages: onePage,
       patch: (_: unknown, __: unknown, patch: { status: { conditions: object[] } }) =>
         answer(`patch ${JSON.stringify(patch.status.conditions)}`, { status: patch.status }),
     };
@@ -117,6 +118,7 @@ class PacedServer {
     context.mock.method(performance, "now", () => this.nowMs);
     const client = {
       list: (_: unknown, { labelSelector = "" } = {}) => this.#list(labelSelector),
+      pages: onePage,
       patch: (_: unknown, name: string, patch: { status: { conditions: { type: string }[] } }) =>
         this.#patch(name, patch),
     } as unknown as ConditionWriterOptions["client"];
@@ -336,3 +338,8 @@ describe("condition writer with thousands of Services", () => {
     assert.deepEqual(server.writesOf(`${reported.service} n0`), ["Seen"]);
   });
 });
+
+/** `KubeClient.pages` for a client whose lists have one page. */
+async function* onePage<T>(this: { list(): Promise<{ items: T[] }> }): AsyncGenerator<T[], void> {
+  yield (await this.list()).items;
+}

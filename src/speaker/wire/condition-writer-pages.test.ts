@@ -1,7 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { ServiceL2Status } from "../../kube/index.ts";
-import { KubeApiError, type ListOptions, silentLogger } from "../../platform/index.ts";
+import {
+  KubeApiError,
+  KubeClient,
+  type ListOptions,
+  type ResourceRef,
+  silentLogger,
+} from "../../platform/index.ts";
 import { ConditionWriter } from "./condition-writer.ts";
 
 describe("condition writer with a list of several pages", () => {
@@ -30,6 +36,9 @@ describe("condition writer with a list of several pages", () => {
         const isFirst = options.limit !== undefined && options.continue === undefined;
         const items = (isFirst ? ["a"] : ["a", "b", "c"]).map(named);
         return { items, resourceVersion: "1", ...(isFirst && { continue: "token" }) } as never;
+      },
+      pages<T>(ref: ResourceRef) {
+        return KubeClient.prototype.pages.call(this, ref) as AsyncGenerator<T[], void>;
       },
       patch: async (_: unknown, name: string, patch: object): Promise<never> => {
         takenBack.add(name);

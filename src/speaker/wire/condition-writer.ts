@@ -24,7 +24,6 @@ const prunedMs = 600_000;
  * Services for each list request. The API server scans all objects of the kind for every list, even if it returns few.
  */
 const maxTogether = 50;
-const pageSize = 500;
 /** Changes are gathered for 100 ms, and up to a hundred Services are written at once. */
 const burst = { gatherMs: 100, atOnce: 100, mostTries };
 /** Ten writes a second: forged answers must not keep the API server busy. */
@@ -50,7 +49,7 @@ interface Wanted {
 }
 
 export interface ConditionWriterOptions {
-  readonly client: Pick<KubeClient, "list" | "patch">;
+  readonly client: Pick<KubeClient, "list" | "pages" | "patch">;
   readonly logger: Logger;
   readonly namespace: string;
 }
@@ -70,7 +69,7 @@ export class ConditionWriter {
   readonly #initial = this.#openLane(initialPace);
   /** Reads all status objects once. Its key is the name of this node. */
   readonly #earlier = new ObjectKeeper({
-    read: ([node = ""]) => this.#readPage(node),
+    read: ([node = ""]) => this.#readAll(node),
     next: () => undefined,
     failures: this.#trouble,
   });
@@ -131,11 +130,10 @@ export class ConditionWriter {
     this.#earlier.check(node);
   }
 
-  async #readPage(self: string, from?: string): Promise<void> {
-    const options = { limit: pageSize, ...(from !== undefined && { continue: from }) };
-    const page = await this.#client.list<ServiceL2Status>(this.#ref, options);
-    for (const object of page.items) this.#takeEarlier(object, self);
-    if (page.continue !== undefined) await this.#readPage(self, page.continue);
+  async #readAll(self: string): Promise<void> {
+    for await (const page of this.#client.pages<ServiceL2Status>(this.#ref)) {
+      for (const object of page) this.#takeEarlier(object, self);
+    }
   }
 
   #takeEarlier(object: ServiceL2Status, self: string): void {
