@@ -1,6 +1,7 @@
 /** The `bgp-advertisements` of a pool in a ConfigMap (LC-11). */
 import { formatPrefix, type Prefix } from "../ip/index.ts";
 import { compileConfigMapCommunities, type ConfigMapAliases } from "./communities.ts";
+import { communitiesFix, communitiesProblem } from "./community-limit.ts";
 import type { BgpAdvertisement } from "./config.ts";
 import type { Faults } from "./config-error.ts";
 import { integer, list, mapping, text, type Located, type ShapeOf } from "./strict-yaml.ts";
@@ -55,12 +56,15 @@ export function compileAdvertisement(
   const [length, lengthV6] = [raw["aggregation-length"], raw["aggregation-length-v6"]];
   checkLength(32, length, first, faults);
   checkLength(128, lengthV6, others, faults);
+  const communities = compileConfigMapCommunities(raw.communities.value, aliases, faults);
+  const problem = communitiesProblem([{ communities, largeCommunities: [] }]);
+  if (problem !== undefined) faults.add("bad-community", raw.communities, problem, communitiesFix);
   return {
     ...withoutRestrictions,
     aggregationLength: length.value ?? 32,
     aggregationLengthV6: lengthV6.value ?? 128,
     localPref: raw.localpref.value ?? 0,
-    communities: compileConfigMapCommunities(raw.communities.value, aliases, faults),
+    communities,
   };
 }
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { parseAddress, type IpAddress } from "../ip/index.ts";
 import type { ConfigMap, KubeObject } from "../kube/index.ts";
-import { bgp, inZone, l2, peer, pool } from "../../test/support/resources.ts";
+import { bgp, inZone, l2, pool } from "../../test/support/resources.ts";
 import { ConfigSource, type ConfigInput, type ConfigSourceOptions } from "./config-source.ts";
 import { findingText } from "./finding.ts";
 import type { HeldAddress } from "./transitions.ts";
@@ -352,26 +352,23 @@ describe("the modern configuration", () => {
     return source;
   };
 
-  it("CFG-50, BGP-13: any fault keeps the last good one, without a retry; the next change compiles again", () => {
+  it("CFG-50: a faulty pool keeps the last good one, without a retry; the next change compiles again", () => {
     const source = running();
-    source.setObject("BGPPeer", "p", peer("p", { myASN: 0 }));
+    source.setObject("IPAddressPool", "p", pool("p", {}));
     const outcome = source.evaluate();
     assert.equal(outcome?.kind === "refused" && outcome.isRetryable, undefined);
-    assert.match(
-      reported(outcome).join(),
-      /^BGPPeer metallb-system\/p, spec\.myASN: missing local ASN; /,
-    );
+    assert.match(reported(outcome).join(), /^IPAddressPool metallb-system\/p, spec\.addresses: /);
     assert.equal(source.evaluate(), undefined);
     assert.equal(source.generation, "modern");
-    source.setObject("BGPPeer", "p", peer("p"));
+    source.setObject("IPAddressPool", "p", pool("p", { addresses: ["198.18.7.0/24"] }));
     assert.equal(kindOf(source), "accepted");
   });
 
   it("CFG-51: equal to what is in force: unchanged, also after a fault", () => {
     const source = running();
-    source.setObject("BGPPeer", "p", peer("p", { myASN: 0 }));
+    source.setObject("IPAddressPool", "p", pool("p", {}));
     assert.equal(kindOf(source), "refused");
-    source.setObject("BGPPeer", "p", undefined);
+    source.setObject("IPAddressPool", "p", undefined);
     assert.equal(kindOf(source), "unchanged");
     source.setSecret("s", { metadata: { name: "s" }, data: {} });
     assert.equal(kindOf(source), "unchanged");

@@ -2,22 +2,29 @@
  * Decides which configuration is in force. It receives custom resources and ConfigMap, compiles them, and chooses one of them.
  */
 import type { ConfigMap, Labels, Secret } from "../kube/index.ts";
+import { compileAroundFaults, type PartialRefusal, resourcesInForce } from "./around-faults.ts";
 import type { Config, Generation } from "./config.ts";
-import type { Finding } from "./finding.ts";
+import { type Finding, isError } from "./finding.ts";
 import { compileConfigMap } from "./from-configmap.ts";
-import { compileResources, type CompileScope } from "./from-resources.ts";
+import { compileResources, type CompiledResources, type CompileScope } from "./from-resources.ts";
 import { PoolCache } from "./pool-cache.ts";
-import type { ConfigKind } from "./resource-set.ts";
+import type { ConfigKind, ResourceSet } from "./resource-set.ts";
 import { ResourceStore, type ConfigObject } from "./resource-store.ts";
 import { isSameValue } from "./same-value.ts";
 import { refuseTakeOver, refuseStranding } from "./take-over.ts";
 import type { HeldAddress } from "./transitions.ts";
 
+interface Remarks {
+  readonly warnings: readonly Finding[];
+  /** Some objects are faulty, and the configuration is what is right without them. It counts as stale (CFG-60). */
+  readonly partly?: PartialRefusal;
+}
+
 /** The result of evaluating the current configuration. */
 export type ConfigOutcome =
-  | { readonly kind: "accepted"; readonly config: Config; readonly warnings: readonly Finding[] }
+  | ({ readonly kind: "accepted"; readonly config: Config } & Remarks)
   /** The configuration equals the one in force, which is no longer stale if it was (CFG-51). */
-  | { readonly kind: "unchanged"; readonly warnings: readonly Finding[] }
+  | ({ readonly kind: "unchanged" } & Remarks)
   /** The last configuration stays in force. The first finding is the error that MetalLB would report (CFG-50, LC-28). */
   | {
       readonly kind: "refused";
@@ -75,6 +82,8 @@ export class ConfigSource {
   #wanted: Generation | undefined;
   #mustRetry = false;
   #inForce: Config | undefined;
+  /** The objects behind `#inForce`, if it comes from custom resources. */
+  #resourcesInForce: ResourceSet | undefined;
 
   constructor(options: ConfigSourceOptions) {
     this.#options = options;
@@ -159,29 +168,50 @@ export class ConfigSource {
     const context = { scope, code, object: `ConfigMap ${name}` };
     const findings = refuseStranding(result.config, held(), context);
     if (findings.length > 0) return { kind: "refused", findings };
-    return this.#accept(result.config, result.warnings);
+    this.#resourcesInForce = undefined;
+    return this.#accept(result.config, { warnings: result.warnings });
   }
 
   #compileResources(): ConfigOutcome {
     const isConfigMapChanged = this.#isConfigMapChanged;
     this.#areResourcesChanged = false;
     this.#isConfigMapChanged = false;
-    const resources = this.#store.toResourceSet();
-    const { config, findings } = compileResources(resources, this.#options, this.#poolCache);
+    const { config, findings, resources, partly } = this.#compileWhatIsRight();
     if (config === undefined) {
       // After a start it is unknown what was in force before. With a pool in the cluster it was probably not the ConfigMap.
       const mayFallBack = this.generation === "legacy" && isConfigMapChanged;
       return this.#fallBackToConfigMap({ kind: "refused", findings }, mayFallBack);
     }
     const obstacles = this.#obstaclesTo(config);
-    if (obstacles.length === 0)
-      return this.#accept(config, [...findings, ...this.#warnOfIgnoredConfigMap()]);
+    if (obstacles.length === 0) {
+      this.#resourcesInForce = resourcesInForce(resources, config);
+      const own = findings.filter((finding) => !isError(finding));
+      const warnings = [...own, ...this.#warnOfIgnoredConfigMap()];
+      return this.#accept(config, { warnings, ...(partly && { partly }) });
+    }
     this.#mustRetry = true;
     const mayFallBack = this.generation === undefined || isConfigMapChanged;
     return this.#fallBackToConfigMap(
-      { kind: "refused", findings: obstacles, isRetryable: true },
+      { kind: "refused", findings: [...(partly?.errors ?? []), ...obstacles], isRetryable: true },
       mayFallBack && this.generation !== "modern",
     );
+  }
+
+  /** A ConfigMap in force gives way only to custom resources without errors, or its sessions could be lost. */
+  #compileWhatIsRight(): CompiledResources & {
+    readonly resources: ResourceSet;
+    readonly partly?: PartialRefusal;
+  } {
+    const resources = this.#store.toResourceSet();
+    const cache = this.#poolCache;
+    const whole = { ...compileResources(resources, this.#options, cache), resources };
+    if (whole.config !== undefined || this.generation === "legacy") return whole;
+    const options = { ...this.#options, cache, inForce: this.#resourcesInForce };
+    const remainder = compileAroundFaults(resources, options);
+    if (remainder === undefined) return whole;
+    const { leftOut, kept, ...rest } = remainder;
+    const { findings } = whole;
+    return { ...rest, findings, partly: { errors: findings.filter(isError), leftOut, kept } };
   }
 
   /**
@@ -233,10 +263,10 @@ export class ConfigSource {
     return `${this.#options.namespace}/${this.#options.configName}`;
   }
 
-  #accept(config: Config, warnings: readonly Finding[]): ConfigOutcome {
-    if (isSameValue(this.#inForce, config)) return { kind: "unchanged", warnings };
+  #accept(config: Config, remarks: Remarks): ConfigOutcome {
+    if (isSameValue(this.#inForce, config)) return { kind: "unchanged", ...remarks };
     this.#inForce = config;
-    return { kind: "accepted", config, warnings };
+    return { kind: "accepted", config, ...remarks };
   }
 }
 

@@ -41,6 +41,8 @@ export const findingCodes: Readonly<Record<string, string>> = {
   "CFG-38": "Two BGPAdvertisements are equal",
   "CFG-40": "A selector is given twice, or has an expression or a value twice",
   "CFG-53": "An address in use would be in no pool. The speaker tries again later",
+  "CFG-64": "The communities of a route do not fit into a BGP message",
+  "CFG-65": "An interface, a VRF or, with FRR, a password has white space or a control character",
 
   "LC-1": "The ConfigMap is empty, or has another name, key or namespace than the programs read",
   "LC-2": "The document is no YAML, or has an unknown key or a value of a wrong type",

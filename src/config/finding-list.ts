@@ -31,8 +31,7 @@ export class FindingList {
 
   /** Begins a report for an object. Findings have the order in which their reports were begun. */
   begin(kind: ConfigKind | "ConfigMap", object: KubeObject): ObjectReport {
-    const { name, namespace } = metaOf(object);
-    const report = new ObjectReport(`${kind} ${namespace || this.#namespace}/${name}`);
+    const report = new ObjectReport(objectText(kind, object, this.#namespace));
     this.#reports.push({ about: object, report });
     return report;
   }
@@ -65,4 +64,10 @@ function metaOf(object: KubeObject): { name: string; namespace: string } {
 
 export function nameOf(object: KubeObject): string {
   return metaOf(object).name;
+}
+
+/** How findings name an object. `fallback` is the namespace of an object that names none. */
+export function objectText(kind: string, object: KubeObject, fallback: string): string {
+  const { name, namespace } = metaOf(object);
+  return `${kind} ${namespace || fallback}/${name}`;
 }

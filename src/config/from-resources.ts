@@ -35,6 +35,8 @@ export interface CompileOptions {
   readonly passesSecrets?: boolean;
   /** False if Secrets cannot be read, for example when files are checked. Then passwords are not checked. */
   readonly knowsSecrets?: boolean;
+  /** Orders peers, BGP advertisements and communities in place of their names. A conflict is an error of the later object. */
+  readonly rankOf?: (object: KubeObject) => string;
 }
 
 export type CompileScope = "controller" | "everything" | { readonly nodeName: string };
@@ -56,7 +58,7 @@ export function compileResources(
   cache = new PoolCache(),
 ): CompiledResources {
   const list = new FindingList(options.namespace);
-  const sorted = selectScope(sortAll(resources), options.scope, list);
+  const sorted = selectScope(sortAll(resources, options.rankOf), options.scope, list);
   const nodes = new LabelIndex(sorted.nodes);
   refuseLimits(sorted, { nodes, ...options }, list);
   const bfdProfiles = compileBfdProfiles(sorted.bfdProfiles, list);
@@ -109,20 +111,20 @@ function refuseLimits(
 }
 
 /** Sorts all objects by name, so that the result does not depend on their order (CFG-1). */
-function sortAll(resources: ResourceSet): ResourceSet {
+function sortAll(resources: ResourceSet, rankOf = nameOf): ResourceSet {
   return {
     ...resources,
     pools: sortByName(resources.pools),
     l2Advertisements: sortByName(resources.l2Advertisements),
-    bgpAdvertisements: sortByName(resources.bgpAdvertisements),
-    peers: sortByName(resources.peers),
+    bgpAdvertisements: sortByName(resources.bgpAdvertisements, rankOf),
+    peers: sortByName(resources.peers, rankOf),
     bfdProfiles: sortByName(resources.bfdProfiles),
-    communities: sortByName(resources.communities),
+    communities: sortByName(resources.communities, rankOf),
   };
 }
 
-function sortByName<T extends KubeObject>(objects: readonly T[]): readonly T[] {
-  const named = objects.map((object) => ({ name: nameOf(object), object }));
+function sortByName<T extends KubeObject>(objects: readonly T[], rankOf = nameOf): readonly T[] {
+  const named = objects.map((object) => ({ name: rankOf(object), object }));
   named.sort((a, b) => (a.name < b.name ? -1 : Number(a.name > b.name)));
   return named.map(({ object }) => object);
 }

@@ -17,6 +17,7 @@ export {
   type Reservation,
   type ServiceAllocation,
 } from "./config.ts";
+export { costText, type PartialRefusal } from "./around-faults.ts";
 export { findingCodes } from "./finding-codes.ts";
 export { findingText, isError, type Finding } from "./finding.ts";
 export { AliasTargets, findControlCharacter, yamlProblem } from "./yaml-aliases.ts";

@@ -1,12 +1,14 @@
 /** Compiles BGPAdvertisements, and attaches them to the pools that they select (CFG-30..CFG-34, CFG-38). */
 import type { BGPAdvertisement } from "../kube/index.ts";
+import { communitiesFix, communitiesProblem } from "./community-limit.ts";
 import type { BgpAdvertisement } from "./config.ts";
 import { nameOf, type FindingList } from "./finding-list.ts";
 import { checkLengths, readLengths } from "./resource-aggregation.ts";
 import { refuseRepeats, selectNodes, selectPools, type Targets } from "./resource-attachment.ts";
 import { compileCommunities, type CommunityAliases } from "./resource-communities.ts";
 import { Fields } from "./resource-fields.ts";
-import { LocalPrefs } from "./resource-local-prefs.ts";
+import { haveEqualLengths, LocalPrefs } from "./resource-local-prefs.ts";
+import type { PoolDraft } from "./resource-pools.ts";
 import { SelectorList } from "./resource-selectors.ts";
 import { isSameValue } from "./same-value.ts";
 
@@ -39,12 +41,35 @@ export function attachBgpAdvertisements(
     const read = readLists(spec);
     const advertisement = compileAdvertisement(nameOf(object), { spec, read, ...context });
     const reported = new Set<string>();
+    checkCommunities(advertisement, undefined, { spec, reported });
     for (const pool of selectPools(read.pools, read.poolSelectors, context.targets)) {
       checkLengths(advertisement, pool, { spec, reported });
       localPrefs.check(advertisement, pool, { spec, reported });
+      checkCommunities(advertisement, pool, { spec, reported });
       pool.bgpAdvertisements.push(advertisement);
     }
   }
+}
+
+/** Advertisements of a pool that give one prefix unite their communities (BGP-36). Without a pool it is checked alone. */
+function checkCommunities(
+  advertisement: BgpAdvertisement,
+  pool: PoolDraft | undefined,
+  { spec, reported }: { readonly spec: Fields; readonly reported: Set<string> },
+): void {
+  const count = advertisement.communities.length + advertisement.largeCommunities.length;
+  if (count === 0 || reported.has("communities")) return;
+  const others =
+    pool?.bgpAdvertisements.filter((one) => haveEqualLengths(one, advertisement, pool)) ?? [];
+  const problem = communitiesProblem([advertisement, ...others]);
+  if (problem === undefined) return;
+  reported.add("communities");
+  const message =
+    pool === undefined
+      ? problem
+      : `together with the other advertisements of pool "${pool.name}", ${problem}`;
+  const path = spec.pathOf("communities");
+  spec.report.add({ code: "CFG-64", path, message, fix: communitiesFix });
 }
 
 /** Reads all lists, and refuses repeated entries. This comes first, as in MetalLB. */

@@ -65,7 +65,11 @@ export class LocalPrefs {
 }
 
 /** Whether both advertise prefixes of one length in any address family of the pool. */
-function haveEqualLengths(a: BgpAdvertisement, b: BgpAdvertisement, pool: PoolDraft): boolean {
+export function haveEqualLengths(
+  a: BgpAdvertisement,
+  b: BgpAdvertisement,
+  pool: PoolDraft,
+): boolean {
   const isEqualV4 = a.aggregationLength === b.aggregationLength;
   const isEqualV6 = a.aggregationLengthV6 === b.aggregationLengthV6;
   const { 4: v4, 6: v6 } = pool.narrowest;

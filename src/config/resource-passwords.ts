@@ -22,7 +22,7 @@ export function compilePassword(
   knowledge: SecretKnowledge,
 ): Pick<Peer, "password" | "passwordSecret" | "tcpAo"> {
   const password = spec.text("password");
-  checkLength(password, "password", spec);
+  checkPassword(password, "password", spec, knowledge.bgpType);
   // The field `namespace` of the reference is ignored.
   const name = spec.inner("passwordSecret").text("name");
   if (name === "") return { password };
@@ -48,7 +48,7 @@ function readSecret(
   const problem = problemOf(name, secret);
   if (problem === undefined) {
     const password = valueOf(secret, "password");
-    checkLength(password, "passwordSecret.name", spec);
+    checkPassword(password, "passwordSecret.name", spec, bgpType);
     const tcpAo = readTcpAo(name, secret, spec);
     if (tcpAo !== undefined && hasFrr(bgpType)) refuseTcpAo(name, spec);
     return { password, ...(tcpAo && { tcpAo }) };
@@ -100,11 +100,24 @@ function valueOf(secret: Secret | undefined, key: string): string {
   return Buffer.from(String(secret?.data?.[key] ?? ""), "base64").toString();
 }
 
-function checkLength(password: string, key: string, spec: Fields): void {
+const severalWords = {
+  code: "CFG-65",
+  message: "the password has white space or a control character, and FRR takes one word",
+  fix: "use a password without, here and at the router, or let the speakers speak BGP themselves",
+};
+
+function checkPassword(
+  password: string,
+  key: string,
+  spec: Fields,
+  bgpType: string | undefined,
+): void {
   const at = { code: "CFG-23", path: spec.pathOf(key) };
   const message = passwordProblem(password);
   if (message !== undefined) spec.report.add({ ...at, message, fix: passwordFix });
-  else if (password !== password.trim()) spec.report.add({ ...at, ...paddedPassword });
+  else if (hasFrr(bgpType) && password !== "" && !/^[^\s\p{Cc}]+$/u.test(password.trim())) {
+    spec.report.add({ ...at, ...severalWords });
+  } else if (password !== password.trim()) spec.report.add({ ...at, ...paddedPassword });
 }
 
 function problemOf(name: string, secret: Secret | undefined): string | undefined {

@@ -59,7 +59,7 @@ function compilePeer(name: string, spec: Fields, context: PeerContext): Peer {
   const password = compilePassword(spec, context);
   const bfdProfile = readProfile(spec, context);
   const connectTimeSeconds = compileDuration(spec, "connectTime");
-  const [face, vrf] = [spec.text("interface"), spec.text("vrf")];
+  const [face, vrf] = [readDevice(spec, "interface"), readDevice(spec, "vrf")];
   return {
     name,
     ...asns,
@@ -91,6 +91,17 @@ function checkWhere(spec: Fields): void {
       : "the peer has both an address and an interface";
   const fix = "give either peerAddress or interface";
   spec.report.add({ code: "CFG-22", path: spec.pathOf("peerAddress"), message, fix });
+}
+
+/** No device of Linux has such a name, and in frr.conf it would become further words of a command (CFG-65). */
+function readDevice(spec: Fields, key: string): string {
+  const name = spec.text(key);
+  if (/[\s\p{Cc}]/u.test(name)) {
+    const message = `${JSON.stringify(name)} has white space or a control character`;
+    const fix = "write the name of one device, as `ip link` shows it";
+    spec.report.add({ code: "CFG-65", path: spec.pathOf(key), value: name, message, fix });
+  }
+  return name;
 }
 
 function readAddress(spec: Fields, key: string, code: string): IpAddress | undefined {

@@ -71,7 +71,8 @@ function compile(
 
 function findingsOf(outcome: ConfigOutcome): readonly Finding[] {
   if (outcome.kind === "refused") return outcome.findings;
-  return outcome.kind === "missing" ? [] : outcome.warnings;
+  if (outcome.kind === "missing") return [];
+  return [...(outcome.partly?.errors ?? []), ...outcome.warnings];
 }
 
 /** The error that MetalLB would report, if the configuration is refused. */

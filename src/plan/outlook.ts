@@ -97,7 +97,13 @@ export function reasonIn({ configuration }: Outlook, one: Assigned): string {
   const error = firstError(controller);
   if (error !== undefined) return `${reason} ${cause(error)}`;
   const silencing = firstError(speakers);
-  if (silencing === undefined || ips.length === 0) return reason;
+  if (ips.length === 0) return reason;
+  if (speakers.kind === "accepted" && speakers.partly !== undefined) {
+    const { leftOut, errors } = speakers.partly;
+    const why = errors.slice(0, 1).map(cause).join();
+    return `${reason}; speakers that start leave out ${leftOut.join(", ")} ${why}`;
+  }
+  if (silencing === undefined) return reason;
   return `${reason}; but speakers that start refuse the configuration and announce nothing ${cause(silencing)}`;
 }
 

@@ -242,16 +242,16 @@ address-pools: [{name: wan, protocol: bgp, addresses: [198.18.1.0/30]}]`;
     assert.match(plan.services["shop/a"]?.reason ?? "", /^no configuration is in force/);
   });
 
-  it("CFG-3: assigns addresses in spite of a wrong peer, but no node announces them", () => {
+  it("CFG-3, CFG-60: assigns and announces addresses in spite of a wrong peer, and names it", () => {
     const peer = ours("BGPPeer", "tor", { myASN: 0, peerASN: 2, peerAddress: "192.0.2.1" });
     const plan = planOf([...lan, peer, ...nodes, service("a")]);
     assert.deepEqual(codesOf(plan), ["CFG-20", "PLAN-2"]);
     assert.deepEqual(ipsOf(plan), { "shop/a": "198.18.1.0" });
     const { l2, reason = "" } = plan.services["shop/a"] ?? {};
-    assert.deepEqual(l2, {});
+    assert.equal(l2?.["198.18.1.0"]?.node, "n1");
     assert.match(
       reason,
-      /^Assigned IP .*; but speakers .* announce nothing \(CFG-20: missing local/,
+      /^Assigned IP .*; speakers that start leave out BGPPeer metallb-system\/tor \(CFG-20: missing local/,
     );
   });
 

@@ -1,5 +1,5 @@
 /** The contents of a ConfigurationState object, which shows the state of one process's configuration (ST-10 to ST-14). */
-import { findingText, type ConfigOutcome } from "../config/index.ts";
+import { costText, findingText, type ConfigOutcome } from "../config/index.ts";
 import {
   printable,
   type Condition,
@@ -23,7 +23,10 @@ export const unknownErrorCode = "UnknownError";
 /** The status and meaning of each reason of a condition. `docs/reference.md` is written from this list. */
 export const configurationReasons = {
   Reconciled: ["True", "The configuration is in force"],
-  ConfigurationError: ["False", "The configuration has errors. The last good one stays in force"],
+  ConfigurationError: [
+    "False",
+    "The configuration has errors. The last good one, or what is right in this one, is in force",
+  ],
   [unknownErrorCode]: ["False", "The configuration could not be read or checked"],
 } as const;
 
@@ -100,12 +103,14 @@ export function conditionOf(
 ): ConfigurationCondition | undefined {
   const type = configurationConditions[owner.component];
   if (outcome.kind === "missing") return undefined;
-  if (outcome.kind !== "refused") {
+  const errors = outcome.kind === "refused" ? outcome.findings : outcome.partly?.errors;
+  if (errors === undefined) {
     const message = "";
     return { type, status: "True", reason: "Reconciled", message, lastTransitionTime: now };
   }
-  const [first] = outcome.findings;
-  const cause = first === undefined ? "refused" : findingText(first);
+  const [first] = errors;
+  const cost = "partly" in outcome ? ` (${costText(outcome.partly)})` : "";
+  const cause = first === undefined ? "refused" : findingText(first) + cost;
   const isUnknown = first?.code === unknownErrorCode;
   const text = printable(isUnknown ? cause : `configuration error: ${cause}`);
   const message = text.slice(0, maxMessageLength);

@@ -1,0 +1,20 @@
+/** The communities of a route must fit into one UPDATE message (CFG-64). */
+import type { BgpAdvertisement } from "./config.ts";
+
+/**
+ * A message has 4,096 bytes. At worst 120 of them are needed for the header, the other attributes, an IPv6 prefix with two next
+ * hops, and the community that a draining node adds.
+ */
+const mostBytes = 3976;
+
+export const communitiesFix = `use at most ${mostBytes / 4} communities on a route; a large one counts as three`;
+
+/** Why a route with the communities of all these advertisements cannot be sent; undefined if it can. */
+export function communitiesProblem(
+  advertisements: readonly Pick<BgpAdvertisement, "communities" | "largeCommunities">[],
+): string | undefined {
+  const standard = new Set(advertisements.flatMap((one) => one.communities)).size;
+  const large = new Set(advertisements.flatMap((one) => one.largeCommunities)).size;
+  if (4 * standard + 12 * large <= mostBytes) return undefined;
+  return `${standard + large} communities do not fit into a BGP message`;
+}
