@@ -40,6 +40,14 @@ export interface SpeakerView {
   readonly self?: string;
   /** The settings of the node that should change. */
   readonly advice?: string;
+  /** Absent in pages of older speakers. */
+  readonly configuration?: {
+    readonly state: string;
+    readonly effect?: string;
+    readonly errors?: readonly string[];
+  };
+  /** Why the speaker is not Ready; absent if it is. */
+  readonly unready?: string;
   readonly layer2?: Layer2View;
   readonly wire?: WireStatusView;
   /** Absent if port checks are off. */
@@ -61,6 +69,7 @@ export function statusText(view: SpeakerView): string {
   ];
   const lines = [
     `speaker of node ${self}`,
+    ...configurationLines(view),
     ...(advice === undefined ? [] : [`  ${advice}`]),
     ...(layer2 === undefined ? [] : layer2Lines(layer2)),
     ...(wire === undefined ? [] : ["", ...wireLines(self, wire)]),
@@ -68,6 +77,19 @@ export function statusText(view: SpeakerView): string {
     ...(sessions.length === 0 ? [] : ["", ...sessions]),
   ];
   return `${lines.map(printable).join("\n")}\n`;
+}
+
+export function hasConfigurationTrouble({ configuration, unready }: SpeakerView): boolean {
+  return configuration?.errors !== undefined || unready !== undefined;
+}
+
+function configurationLines({ configuration, unready }: SpeakerView): string[] {
+  const { state = "", effect, errors } = configuration ?? {};
+  return [
+    ...(unready === undefined ? [] : [`  not ready: ${unready}`]),
+    ...(errors === undefined ? [] : [`  configuration ${state.replace("-", " ")}: ${effect}`]),
+    ...(errors ?? []).map((error) => `    ${error}`),
+  ];
 }
 
 /** One line for each speaker. */

@@ -7,7 +7,12 @@ import { processOutput, type Output } from "./output.ts";
 import { hasPortTrouble } from "./port-status-text.ts";
 import { UnreadableError } from "./read-files.ts";
 import { pageFailure, pageOfThisNode, pageAfterUrl, pagesIn } from "./speaker-page.ts";
-import { statusTable, statusText, type SpeakerView } from "./status-text.ts";
+import {
+  hasConfigurationTrouble,
+  statusTable,
+  statusText,
+  type SpeakerView,
+} from "./status-text.ts";
 import { hasWireTrouble } from "./wire-status-text.ts";
 
 export const verb = {
@@ -19,8 +24,9 @@ checks it shows whether a pod answers, or where the connection ends.
 With BGP it shows each session: its state and for how long, the prefixes sent and accepted, and why it is down.
 On a node with a speaker it asks that one. Elsewhere, or with a flag that names a cluster, it asks all speakers
 of the cluster by kubectl exec. A table shows them, with details of those that have a problem.
-Exit status 0; 1: the responder in a speaker's kernel has failed, a kernel answers for other nodes' addresses,
-a wire or port check found a problem, or a BGP session is down; 2: a speaker cannot be asked.`,
+Exit status 0; 1: a speaker is not ready, or refuses the configuration or a part of it, the responder in its kernel
+has failed, a kernel answers for other nodes' addresses, a wire or port check found a problem, or a BGP session is
+down; 2: a speaker cannot be asked.`,
   insteadOfWords: pageAfterUrl,
   flags: {
     url: {
@@ -66,7 +72,9 @@ async function showStatus(flags: Flags, env: NodeJS.ProcessEnv, output: Output):
   const { answers, areOfCluster } = await askSpeakers("status", choice, env);
   const read = answers.map(readAnswer);
   const views = read.flatMap((answer) => ("views" in answer ? answer.views : []));
-  const troubled = views.filter((view) => needsHelp(view) || hasPortTrouble(view.ports));
+  const troubled = views.filter(
+    (view) => hasConfigurationTrouble(view) || needsHelp(view) || hasPortTrouble(view.ports),
+  );
   if (flags.output === "json") output.out(`${JSON.stringify(views, undefined, 2)}\n`);
   else if (areOfCluster && views.length > 1) {
     output.out([statusTable(views), ...troubled.map(statusText)].join("\n"));

@@ -78,16 +78,20 @@ type Address = Pick<PlainPages, "host" | "port">;
 /** Further pages by path, as JSON. The value may be a promise. */
 export type JsonPages = Readonly<Record<string, () => unknown>>;
 
-/** LC-42: `/metrics` without authentication, and the further pages. */
+/** Returns why the program cannot serve now; undefined if it is ready. */
+export type Unreadiness = () => string | undefined;
+
+/** LC-42: `/metrics` and the health pages without authentication, and the further pages. */
 export function serveMetrics(
   metrics: Metrics,
   address: Address,
   more: JsonPages = {},
+  whyUnready?: Unreadiness,
 ): Promise<HttpServer> {
-  // The port is open to the LAN and to all pods, which may read only the metrics.
+  // The port is open to the LAN and to all pods, which may read only metrics and health.
   const page: PlainPages["page"] = (path, asked) => {
     if (path === "/metrics") return metrics.expose();
-    if (!Object.hasOwn(more, path)) return undefined;
+    if (!Object.hasOwn(more, path)) return whyUnready && healthPage(path, whyUnready, asked);
     return asked.isLocal ? jsonPage(more, path) : onlyHere;
   };
   return servePlain({ ...address, name: "metrics", flag: "--port", page });
@@ -96,11 +100,24 @@ export function serveMetrics(
 /** The paths of Kubernetes' health pages: one check, all checks of a kind, and the only check by its name. */
 const healthPaths = /^\/(?:healthz(?:\/(?:healthz)?)?|readyz(?:\/(?:readyz)?)?)$/;
 
-/** MET-2: a process that answers is alive and ready. */
-export function serveHealth(address: Address, more: JsonPages = {}): Promise<HttpServer> {
-  const page: PlainPages["page"] = (path) =>
-    healthPaths.test(path) ? { text: "ok", contentType: plainText } : jsonPage(more, path);
+/** MET-2: a process that answers is alive. It is ready unless `whyUnready` has a reason. */
+export function serveHealth(
+  address: Address,
+  more: JsonPages = {},
+  whyUnready: Unreadiness = () => undefined,
+): Promise<HttpServer> {
+  const page: PlainPages["page"] = (path, asked) =>
+    healthPage(path, whyUnready, asked) ?? jsonPage(more, path);
   return servePlain({ ...address, name: "health", flag: "--health-probe-port", page });
+}
+
+/** The reason may quote the configuration, so other machines do not get it. */
+function healthPage(path: string, whyUnready: Unreadiness, asked: Asked): Page | undefined {
+  if (!healthPaths.test(path)) return undefined;
+  const why = path.startsWith("/readyz") ? whyUnready() : undefined;
+  if (why === undefined) return { text: "ok", contentType: plainText };
+  const text = `not ready: ${asked.isLocal ? why : "see the log, or run metallb status"}\n`;
+  return { status: 503, text, contentType: plainText };
 }
 
 /** Whether the connection comes from the same address of this machine, or over loopback. */

@@ -39,7 +39,13 @@ export { textOfBytes } from "./text-of-bytes.ts";
 export { fetchText } from "./fetch-text.ts";
 export { checkGossipReach, type ReachedSpeaker } from "./gossip-reach.ts";
 export { GossipSockets, type GossipSocketOptions } from "./gossip-sockets.ts";
-export { serveHealth, serveMetrics, type HttpServer, type JsonPages } from "./http-server.ts";
+export {
+  serveHealth,
+  serveMetrics,
+  type HttpServer,
+  type JsonPages,
+  type Unreadiness,
+} from "./http-server.ts";
 export {
   RequestRefused,
   serveHttps,
@@ -130,7 +136,13 @@ export {
 export { parseTlsOptions, type TlsOptions } from "./tls-options.ts";
 export { modernFlags, modernOnly, parseTlsFlags, switchFlag, textFlag } from "./modern-flags.ts";
 export { type PostAnswer, TlsPoster } from "./post-text.ts";
-export { standardStreams, stopSignal, type ProgramOutput, type StopSignal } from "./process.ts";
+export {
+  standardStreams,
+  StoppedAtStart,
+  stopSignal,
+  type ProgramOutput,
+  type StopSignal,
+} from "./process.ts";
 export { serveProfiles } from "./profiler.ts";
 export { sendFrame } from "./send-frame.ts";
 export { keepHeapSmall, keepReturningMemory } from "./small-heap.ts";

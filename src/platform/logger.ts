@@ -32,6 +32,8 @@ export interface LoggerOptions {
   readonly level?: LogLevel;
   /** Takes a complete line with its line end; default: standard output. */
   readonly write?: (line: string) => void;
+  /** How much of what was written still waits for its reader. Above a limit lines are dropped and counted (LOG-20). */
+  readonly unreadBytes?: () => number;
 }
 
 /** Values under these keys are never logged. */
@@ -39,14 +41,27 @@ const secretKeys = new Set(["password", "secretkey", "secretKey", "token"]);
 const retracted = "<retracted>";
 /** Texts of users may have 200,000 letters. No text of the programs is longer than this limit. */
 const longestText = 10_000;
+/** Some 15,000 lines: more than a pass over thousands of Services writes ahead of a slow reader. */
+const mostUnreadBytes = 4 * 1024 * 1024;
 
 /** A logger. `caller` in each line has the file and line of the call. */
 export function createLogger(options: LoggerOptions): Logger {
   const write = options.write ?? standardStreams.out;
   const lowest = logLevels.indexOf(options.level ?? "all");
+  let dropped = 0;
   const withFields = (common: LogFields): Logger => {
     const emit = (level: LineLevel, fields: LogFields): void => {
       if (logLevels.indexOf(level) < lowest) return;
+      // After a gap half of the room must be free, so that a slow reader gets more than notes about gaps.
+      if ((options.unreadBytes?.() ?? 0) > mostUnreadBytes / (dropped > 0 ? 2 : 1)) {
+        dropped++;
+        return;
+      }
+      if (dropped > 0) {
+        const msg = "lines of this log were dropped, because nobody read it";
+        write(`${formatLine(options.form, "warn", { op: "log", dropped, msg })}\n`);
+        dropped = 0;
+      }
       write(`${formatLine(options.form, level, { ...common, ...fields })}\n`);
     };
     return {

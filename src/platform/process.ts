@@ -17,22 +17,38 @@ function writeTo(stream: NodeJS.WriteStream, text: string): void {
   stream.write(text);
 }
 
+/** How many bytes of the standard output wait in this process for their reader. */
+export function unreadOutputBytes(): number {
+  return process.stdout.writableLength;
+}
+
 const stopSignals = ["SIGINT", "SIGTERM", "SIGQUIT"] as const;
 export type StopSignal = (typeof stopSignals)[number];
 
 /**
  * Resolves with the first signal to stop. PID 1 of a container has to handle it itself (INS-7). A second signal ends
- * the process as usual.
+ * the process as usual, and so does the first one after `cancel`.
  */
-export function stopSignal(): Promise<StopSignal> {
+export function stopSignal(cancel?: AbortSignal): Promise<StopSignal> {
   return new Promise((resolve) => {
+    const stopListening = (): void => {
+      for (const [signal, listener] of listeners) process.removeListener(signal, listener);
+    };
+    cancel?.addEventListener("abort", stopListening);
     const listeners = stopSignals.map((signal) => {
       const listener = (): void => {
-        for (const [other, known] of listeners) process.removeListener(other, known);
+        stopListening();
         resolve(signal);
       };
       process.on(signal, listener);
       return [signal, listener] as const;
     });
   });
+}
+
+/** A signal asked the program to stop while it waited at its start. That is no failure. */
+export class StoppedAtStart extends Error {
+  constructor(signal: StopSignal) {
+    super(`stopped by ${signal}`);
+  }
 }

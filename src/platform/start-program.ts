@@ -4,7 +4,12 @@ import { buildInfo } from "./build-stamp.ts";
 import type { FlagResult, FlagSpecs, FlagValues } from "./go-flags.ts";
 import { createLogger, logLevels, type Logger } from "./logger.ts";
 import { modernOnly } from "./modern-flags.ts";
-import { standardStreams, type ProgramOutput } from "./process.ts";
+import {
+  standardStreams,
+  StoppedAtStart,
+  unreadOutputBytes,
+  type ProgramOutput,
+} from "./process.ts";
 
 /**
  * The MetalLB release whose flags, exit codes, log lines and pages the program has: v0.9.5, whose manifests contain
@@ -45,7 +50,12 @@ export async function startProgram<Specs extends FlagSpecs>(
     return 1;
   }
   const processInterface = parsed.given.has("config") ? "legacy" : "modern";
-  const logger = createLogger({ form: processInterface, level, write: output.out });
+  const logger = createLogger({
+    form: processInterface,
+    level,
+    write: output.out,
+    unreadBytes: unreadOutputBytes,
+  });
   sayHello(start, logger);
   const idle = processInterface === "legacy" ? modernOnly(parsed.given, start.withoutEffect) : [];
   if (idle.length > 0) {
@@ -55,6 +65,10 @@ export async function startProgram<Specs extends FlagSpecs>(
   try {
     return await start.run(parsed.values, logger, processInterface);
   } catch (error) {
+    if (error instanceof StoppedAtStart) {
+      logger.info({ op: "shutdown", msg: error.message });
+      return 0;
+    }
     logger.error({ op: "startup", error, msg: `the ${name} cannot start` });
     return 1;
   }

@@ -5,6 +5,7 @@ import {
   type ConfigOutcome,
   type ConfigSource,
   ownAnnotations,
+  tcpAoKeys,
 } from "../config/index.ts";
 import type {
   ConfigMap,
@@ -38,6 +39,8 @@ export interface ConfigWatchOptions {
   /** Receives the objects and compiles the configuration. Only this watch may call its method `evaluate`. */
   readonly source: ConfigInputs;
   readonly onOutcome: (outcome: ConfigOutcome) => void;
+  /** Called in place of `onOutcome` while there has never been any configuration. */
+  readonly onNone?: () => void;
   /** Called when a pool or only its status changes. A changed status does not change the configuration (ST-1). */
   readonly onPool?: (name: string, pool: IPAddressPool | undefined) => void;
 }
@@ -282,6 +285,7 @@ export class ConfigWatch {
     const { namespace, configName, logger } = this.#options;
     const what = `waiting for ConfigMap ${namespace}/${configName}, or for custom resources`;
     logger.info({ op: "startup", msg: `no configuration yet: ${what}` });
+    this.#options.onNone?.();
   }
 }
 
@@ -307,13 +311,13 @@ function projectLabels({ metadata }: Namespace): Namespace {
   return { metadata: { name, labels, resourceVersion } };
 }
 
-/** Keeps only the password of a Secret, so that no other secret data stays in memory. */
+/** Keeps only the password of a Secret and what makes it a key of TCP-AO, so that no other secret data stays in memory. */
 function projectPassword({ metadata, type, data }: Secret): Secret {
   const { name, namespace = "", resourceVersion = "" } = metadata;
-  const password = data?.["password"];
+  const wanted: readonly string[] = ["password", ...tcpAoKeys];
   return {
     metadata: { name, namespace, resourceVersion },
     ...(type === undefined ? {} : { type }),
-    data: password === undefined ? {} : { password },
+    data: Object.fromEntries(Object.entries(data ?? {}).filter(([key]) => wanted.includes(key))),
   };
 }

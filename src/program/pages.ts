@@ -9,10 +9,11 @@ import {
   type JsonPages,
   type KubeClient,
   type Logger,
-  type Metrics,
+  Metrics,
   type modernFlags,
   type FlagValues,
   type ProcessInterface,
+  type Unreadiness,
 } from "../platform/index.ts";
 import { serveSecureMetrics } from "./secure-metrics.ts";
 
@@ -32,6 +33,28 @@ export interface PagesOptions {
    * Returns the answer to the body of a POST to `/probe`, on the HTTPS server of the metrics. Absent: there is no such page.
    */
   readonly probePage?: ((text: string) => Promise<string>) | undefined;
+  /** Decides about `/readyz`. Absent: always ready, and as v0.9.5 there are no health pages. */
+  readonly whyUnready?: Unreadiness;
+}
+
+export type WaitingPageOptions = Pick<
+  PagesOptions,
+  "processInterface" | "flags" | "metricsHost" | "healthHost"
+>;
+
+/**
+ * Opens the server that a liveness probe asks, for a program that waits for the API server (FL-20). Undefined if there is
+ * none, or if its port is taken, which `openPages` reports later.
+ */
+export async function openWaitingPage(
+  options: WaitingPageOptions,
+): Promise<HttpServer | undefined> {
+  const metrics = new Metrics();
+  return healthServer({
+    ...options,
+    metrics,
+    whyUnready: () => "waiting for the API server",
+  })?.catch(() => undefined);
 }
 
 /** Opens all servers. If one fails, that is logged, and the program goes on, as addresses matter more than monitoring. */
@@ -54,22 +77,27 @@ export async function openPages(options: PagesOptions): Promise<{ close(): Promi
   };
 }
 
+/** The server with the health pages. As v0.9.5 it is that of the metrics. */
+function healthServer(
+  options: Omit<PagesOptions, "client" | "logger">,
+): Promise<HttpServer> | undefined {
+  const { flags, metrics, metricsHost = "", healthHost = "", morePages, whyUnready } = options;
+  if (options.processInterface === "legacy") {
+    return serveMetrics(metrics, { port: flags.port, host: metricsHost }, morePages, whyUnready);
+  }
+  const port = flags["health-probe-port"];
+  return port === 0 ? undefined : serveHealth({ port, host: healthHost }, morePages, whyUnready);
+}
+
 function pagesOf(options: PagesOptions): Promise<HttpServer>[] {
-  const { processInterface, flags, metrics, client, logger, metricsHost, healthHost } = options;
-  const { morePages = {}, probePage } = options;
+  const { processInterface, flags, metrics, client, logger, probePage } = options;
   const { port } = flags;
   const pages: Promise<HttpServer>[] = [];
   const profiler = flags["pprof-bind-address"];
   if (profiler !== "") pages.push(serveProfiles(profiler));
-  if (processInterface === "legacy") {
-    const host = metricsHost === undefined ? {} : { host: metricsHost };
-    return [...pages, serveMetrics(metrics, { port, ...host }, morePages)];
-  }
-  const healthPort = flags["health-probe-port"];
-  if (healthPort !== 0) {
-    const host = healthHost === undefined ? {} : { host: healthHost };
-    pages.push(serveHealth({ port: healthPort, ...host }, morePages));
-  }
+  const health = healthServer(options);
+  if (health !== undefined) pages.push(health);
+  if (processInterface === "legacy") return pages;
   const tls = parseTlsFlags(flags);
   if (port !== 0 && tls.ok) {
     const certDir = flags["metrics-cert-dir"];

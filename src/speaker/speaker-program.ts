@@ -22,6 +22,7 @@ import { addressesIn, MoveEvents } from "./reports/move-events.ts";
 import type { MoveGroup, MoveLog, ReportedMove } from "./reports/move-log.ts";
 import { drainMs, isOutOfService } from "./node-maintenance.ts";
 import type { ProtocolEdge } from "./protocol-edge.ts";
+import { Readiness } from "./readiness.ts";
 import type { RingMembers } from "./ring/ring-program.ts";
 import { type ServiceStatusOptions, ServiceStatusWriter } from "./reports/service-status-writer.ts";
 import { type KnownService, Speaker, type SpeakerOptions } from "../announcing/index.ts";
@@ -56,7 +57,7 @@ export interface ProgramParts extends Omit<SpeakerOptions, "configName"> {
   readonly onUse: (use: ClaimedAddressUse) => void;
   /** Interfaces with matching names are not used (L2-85). */
   readonly exclusion: RegExp | undefined;
-  /** Called when all objects and a first configuration were read, so that this speaker can serve. */
+  /** Called when all objects were read and a first configuration is in force, so that this speaker can serve. */
   readonly onReady: () => void;
 }
 
@@ -90,6 +91,7 @@ export class SpeakerProgram {
   readonly #awaited = new Set(["synced", "config"]);
   /** The node of this speaker. */
   #node: Node | undefined;
+  readonly #readiness = new Readiness();
 
   constructor(parts: ProgramParts) {
     const { nodeName, namespace, configName, client, logger } = parts;
@@ -116,6 +118,7 @@ export class SpeakerProgram {
       source,
       watcher: "speaker",
       onOutcome: (outcome) => this.#takeOutcome(outcome),
+      onNone: () => this.#readiness.take({ kind: "missing" }),
     });
     this.#watch = new ClusterWatch({
       client,
@@ -179,6 +182,10 @@ export class SpeakerProgram {
     return [...new Set([...this.#speaker.announced.keys(), ...leaving])];
   }
 
+  get readiness(): Pick<Readiness, "whyUnready" | "configuration"> {
+    return this.#readiness;
+  }
+
   get endpoints(): ClusterWatch["endpoints"] {
     return this.#watch.endpoints;
   }
@@ -203,6 +210,7 @@ export class SpeakerProgram {
 
   #takeEvent(event: SpeakerEvent): void {
     this.#step(event);
+    if (event.kind === "synced") this.#readiness.synced();
     if (event.kind === "node" && event.name === this.#parts.nodeName) this.#node = event.node;
     for (const observer of this.#observers) {
       if (event.kind === "node") observer.setNode?.(event.name, event.node);
@@ -213,6 +221,7 @@ export class SpeakerProgram {
 
   #takeOutcome(outcome: ConfigOutcome): void {
     this.#reports?.configuration.report(outcome);
+    this.#readiness.take(outcome);
     if (outcome.kind === "accepted") {
       for (const observer of this.#observers) observer.setConfig?.(outcome.config);
     }
@@ -227,6 +236,8 @@ export class SpeakerProgram {
 
   #step(event: SpeakerEvent): void {
     for (const command of this.#speaker.step(event)) this.#run(command);
+    // As a member without a configuration it would be elected for addresses that it does not announce.
+    if (event.kind === "config" && event.outcome.kind !== "accepted") return;
     if (this.#awaited.delete(event.kind) && this.#awaited.size === 0) this.#parts.onReady();
   }
 
@@ -248,6 +259,7 @@ export class SpeakerProgram {
         for (const writer of this.#reports?.services.values() ?? []) writer.start();
         for (const observer of this.#observers) observer.passedAll?.();
         this.#reportMoves();
+        this.#readiness.decided();
         return;
       case "continue":
         this.#nextTurn ??= setImmediate(() => this.#continue());
