@@ -19,6 +19,8 @@ export {
   encodeStream,
   gossipKey,
   gossipKeys,
+  Keyring,
+  type SecretKeys,
   type PacketProblem,
   type ProblemReason,
   StreamReader,

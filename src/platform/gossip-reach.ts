@@ -12,14 +12,18 @@ import {
   encodeMessage,
   encodePacket,
   encodeStream,
+  Keyring,
+  type ProblemReason,
+  type SecretKeys,
   type SocketAddress,
+  StreamReader,
 } from "../memberlist/index.ts";
 
 export interface GossipReachOptions {
   /** The address from which this speaker sends. */
   readonly from: string;
   /** As in `GossipSocketOptions`. */
-  readonly keys: readonly Uint8Array[];
+  readonly keys: SecretKeys | Keyring;
   readonly verifiesIncoming: boolean;
   readonly verifiesOutgoing: boolean;
   /** How long a speaker may take to answer. */
@@ -43,12 +47,12 @@ export async function checkGossipReach(
   if (peers.length === 0) return [];
   const [answered, accepted] = await Promise.all([
     pingAll(peers, options),
-    Promise.all(peers.map((peer) => accepts(peer, options))),
+    Promise.all(peers.map((peer) => pingOverTcp(peer, options))),
   ]);
   return peers.map(({ address }, index) => ({
     address,
     udp: answered.has(index),
-    tcp: accepted[index] === true,
+    tcp: accepted[index]?.isAccepted === true,
   }));
 }
 
@@ -58,18 +62,24 @@ async function pingAll(
   options: GossipReachOptions,
 ): Promise<ReadonlySet<number>> {
   const { from, withinMs = 1500 } = options;
+  const keyring = Keyring.of(options.keys);
   const answered = new Set<number>();
   const socket = createSocket(isIPv6(from) ? "udp6" : "udp4");
   // An address that cannot be reached at all is one more speaker without an answer.
   socket.on("error", () => undefined);
   const firstSeqNo = randomInt(2 ** 31);
-  const packets = peers.map((_, index) => {
+  const packets = peers.map(({ address }, index) => {
     const ping = encodeMessage({ kind: "ping", seqNo: firstSeqNo + index, node: "" });
-    return encodePacket([ping], { ...encodingOf(options), withChecksum: false })[0]!;
+    return keyring
+      .secretsTo(address)
+      .flatMap((keys) =>
+        encodePacket([ping], { ...encodingOf(keys, options), withChecksum: false }),
+      );
   });
   const done = Promise.withResolvers<void>();
-  socket.on("message", (bytes) => {
-    for (const message of decodePacket(bytes, options).messages) {
+  socket.on("message", (bytes, { address }) => {
+    const keys = keyring.keysFrom(address);
+    for (const message of decodePacket(bytes, { ...options, keys }).messages) {
       const index = message.kind === "ack" ? message.seqNo - firstSeqNo : -1;
       if (index >= 0 && index < peers.length) answered.add(index);
     }
@@ -77,7 +87,8 @@ async function pingAll(
   });
   const send = (): void => {
     for (const [index, { address, port }] of peers.entries()) {
-      if (!answered.has(index)) socket.send(packets[index]!, port, address, () => undefined);
+      if (answered.has(index)) continue;
+      for (const packet of packets[index]!) socket.send(packet, port, address, () => undefined);
     }
   };
   const end = setTimeout(done.resolve, withinMs);
@@ -103,31 +114,63 @@ function bound(socket: UdpSocket, address: string): Promise<void> {
   });
 }
 
+/** `silent`: no speaker answers. */
+export type KeyAnswer = "same-key" | "other-key" | "silent";
+
+/** Reasons that mean another secret, or none, on one of the two sides. */
+export const ofOtherSecrets: ReadonlySet<string> = new Set<ProblemReason>([
+  "decrypt-failed",
+  "not-encrypted",
+  "unexpectedly-encrypted",
+]);
+
+/** Whether this speaker can read the answers of another one. Never rejects. */
+export async function checkGossipKey(
+  peer: SocketAddress,
+  options: GossipReachOptions,
+): Promise<KeyAnswer> {
+  return (await pingOverTcp(peer, options)).answer;
+}
+
 /**
  * Whether the speaker accepts a connection. It gets a ping on it, as MetalLB's speakers log connections without a
  * message as errors.
  */
-function accepts({ address, port }: SocketAddress, options: GossipReachOptions): Promise<boolean> {
+function pingOverTcp(
+  { address, port }: SocketAddress,
+  options: GossipReachOptions,
+): Promise<{ readonly isAccepted: boolean; readonly answer: KeyAnswer }> {
   const { from, withinMs = 1500 } = options;
+  const keyring = Keyring.of(options.keys);
   return new Promise((resolve) => {
     let isAccepted = false;
-    const end = (): void => {
+    const end = (answer: KeyAnswer = "silent"): void => {
       clearTimeout(timer);
       socket.destroy();
-      resolve(isAccepted);
+      resolve({ isAccepted, answer });
     };
     const timer = setTimeout(end, withinMs);
     const socket = connect({ host: address, port, localAddress: from });
     socket.once("connect", () => {
       isAccepted = true;
       const ping = { kind: "ping", seqNo: 0, node: "" } as const;
-      socket.write(encodeStream(ping, encodingOf(options)));
+      socket.write(encodeStream(ping, encodingOf(keyring.secretsTo(address)[0]!, options)));
     });
-    for (const event of ["data", "error", "close"]) socket.once(event, end);
+    const reader = new StreamReader({
+      ...options,
+      keys: keyring.keysFrom(address),
+      isAnswer: true,
+    });
+    socket.on("data", (chunk) => {
+      const read = reader.push(chunk as Buffer);
+      if (read.kind === "message") end("same-key");
+      if (read.kind === "failed") end(ofOtherSecrets.has(read.reason) ? "other-key" : "silent");
+    });
+    for (const event of ["error", "close"]) socket.once(event, () => end());
   });
 }
 
-function encodingOf({ keys, verifiesOutgoing }: GossipReachOptions) {
+function encodingOf(keys: SecretKeys, { verifiesOutgoing }: GossipReachOptions) {
   const nonce = (length: number): Uint8Array => randomBytes(length);
   return { keys: verifiesOutgoing ? keys : [], compresses: false, nonce };
 }

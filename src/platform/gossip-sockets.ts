@@ -9,6 +9,8 @@ import {
   encodeStream,
   type GossipCommand,
   type GossipEvent,
+  Keyring,
+  type SecretKeys,
   type SocketAddress,
   type ProblemReason,
   type StreamMessage,
@@ -20,8 +22,8 @@ export interface GossipSocketOptions {
   readonly address: string;
   readonly port: number;
   readonly label?: Uint8Array;
-  /** The first key encrypts, and all keys decrypt. Empty: plain text. */
-  readonly keys: readonly Uint8Array[];
+  /** The first key encrypts, and all keys decrypt. Empty: plain text. The keys of a keyring may change. */
+  readonly keys: SecretKeys | Keyring;
   readonly compresses: boolean;
   readonly verifiesIncoming: boolean;
   readonly verifiesOutgoing: boolean;
@@ -47,6 +49,7 @@ const nonceBytes = 12;
 
 export class GossipSockets {
   readonly #options: GossipSocketOptions;
+  readonly #keyring: Keyring;
   readonly #udp: UdpSocket;
   readonly #tcp: Server;
   readonly #accepted = new Map<string, Socket>();
@@ -55,12 +58,15 @@ export class GossipSockets {
   readonly #nonces = new NoncePool();
   /** The messages that were sent last, with their packets. */
   #last:
-    | (Pick<Send, "messages" | "withChecksum"> & { readonly packets: readonly Uint8Array[] })
+    | (Pick<Send, "messages" | "withChecksum"> & {
+        readonly packets: Map<SecretKeys, readonly Uint8Array[]>;
+      })
     | undefined;
   #accepts = 0;
 
   private constructor(options: GossipSocketOptions) {
     this.#options = options;
+    this.#keyring = Keyring.of(options.keys);
     const family = isIPv6(options.address) ? 6 : 4;
     this.#udp = createSocket({
       type: `udp${family}`,
@@ -97,7 +103,6 @@ export class GossipSockets {
   }
 
   send({ to, messages, withChecksum }: Send): void {
-    const packets = this.#packets(messages, withChecksum);
     // Without a callback, because the result is not needed, and Node would use a turn of the event loop to report it.
     const isUserMessage = messages.length === 1 && messages[0]?.message.kind === "user";
     const onSent = isUserMessage
@@ -105,37 +110,59 @@ export class GossipSockets {
       : (error: Error | null): void => {
           if (error) this.#options.onEvent({ kind: "send-failed", to });
         };
-    for (const packet of packets) this.#udp.send(packet, to.port, to.address, onSent);
+    for (const keys of this.#keyring.secretsTo(to.address)) {
+      for (const packet of this.#packets(messages, withChecksum, keys)) {
+        this.#udp.send(packet, to.port, to.address, onSent);
+      }
+    }
   }
 
   /** A message for several members is encoded and encrypted once. Equal packets reveal no more than one of them. */
-  #packets(messages: Send["messages"], withChecksum: boolean): readonly Uint8Array[] {
-    const last = this.#last;
-    if (last?.messages === messages && last.withChecksum === withChecksum) return last.packets;
+  #packets(
+    messages: Send["messages"],
+    withChecksum: boolean,
+    keys: SecretKeys,
+  ): readonly Uint8Array[] {
+    if (this.#last?.messages !== messages || this.#last.withChecksum !== withChecksum) {
+      this.#last = { messages, withChecksum, packets: new Map() };
+    }
+    const known = this.#last.packets.get(keys);
+    if (known !== undefined) return known;
     const parts = messages.map(({ bytes }) => bytes);
-    const packets = encodePacket(parts, { ...this.#encoding(), withChecksum });
-    this.#last = { messages, withChecksum, packets };
+    const packets = encodePacket(parts, { ...this.#encoding(keys), withChecksum });
+    this.#last.packets.set(keys, packets);
     return packets;
   }
 
-  dial({ stream, to, message, timeoutMs }: Dial): void {
+  dial(command: Dial): void {
+    this.#dial(command, this.#keyring.secretsTo(command.to.address)[0]!, true);
+  }
+
+  /** A peer that lacks the key answers with an error in its own. If that is known here, one more attempt uses it. */
+  #dial(command: Dial, keys: SecretKeys, mayRepeat: boolean): void {
+    const { stream, to, message, timeoutMs } = command;
     const socket = connect({ host: to.address, port: to.port });
-    const end = (event: GossipEvent): void => {
+    const end = (event: GossipEvent | { readonly again: SecretKeys }): void => {
       clearTimeout(timer);
       if (!this.#dialled.delete(socket)) return;
       socket.destroy();
-      this.#options.onEvent(event);
+      if ("again" in event) this.#dial(command, event.again, false);
+      else this.#options.onEvent(event);
     };
     const fail = (error: string): void => end({ kind: "stream-failed", stream, error });
     const timer = setTimeout(() => fail(`no answer within ${timeoutMs} ms`), timeoutMs);
     this.#dialled.add(socket);
     socket.on("error", (error) => fail(error.message));
     socket.on("close", () => fail("closed without an answer"));
-    socket.on("connect", () => socket.write(encodeStream(message, this.#encoding())));
-    const reader = this.#reader(true);
+    socket.on("connect", () => socket.write(encodeStream(message, this.#encoding(keys))));
+    const reader = this.#reader(to.address, true);
     socket.on("data", (chunk) => {
       const read = reader.push(chunk as Buffer);
-      if (read.kind === "message") end({ kind: "stream-answer", stream, message: read.message });
+      if (read.kind === "message") {
+        const again = this.#keyring.secretsTo(to.address)[0]!;
+        if (mayRepeat && read.message.kind === "error" && again !== keys) end({ again });
+        else end({ kind: "stream-answer", stream, message: read.message });
+      }
       if (read.kind === "failed") {
         this.#options.onProblem(read.reason, to.address);
         fail(read.detail);
@@ -183,12 +210,7 @@ export class GossipSockets {
   }
 
   #onPacket(bytes: Uint8Array, { address, port }: RemoteInfo): void {
-    const { label, keys, verifiesIncoming } = this.#options;
-    const decoded = decodePacket(bytes, {
-      keys,
-      verifiesIncoming,
-      ...(label !== undefined && { label }),
-    });
+    const decoded = decodePacket(bytes, this.#decoding(address));
     for (const { reason } of decoded.problems) this.#options.onProblem(reason, address);
     if (decoded.messages.length === 0) return;
     const from: SocketAddress = { address, port };
@@ -203,7 +225,7 @@ export class GossipSockets {
     this.#silent.add(socket);
     const timer = setTimeout(() => socket.destroy(), this.#options.tcpTimeoutMs);
     socket.on("close", () => clearTimeout(timer));
-    const reader = this.#reader(false);
+    const reader = this.#reader(from, false);
     socket.on("data", (chunk) => {
       const read = reader.push(chunk as Buffer);
       if (read.kind === "more") return;
@@ -225,17 +247,28 @@ export class GossipSockets {
   }
 
   #endWith(socket: Socket, message: StreamMessage): void {
-    socket.end(encodeStream(message, { ...this.#encoding(), isAnswer: true }));
+    const [keys] = this.#keyring.secretsTo(socket.remoteAddress ?? "");
+    socket.end(encodeStream(message, { ...this.#encoding(keys!), isAnswer: true }));
   }
 
-  #reader(isAnswer: boolean): StreamReader {
-    const { label, keys, verifiesIncoming } = this.#options;
-    const how = { keys, verifiesIncoming, isAnswer };
-    return new StreamReader({ ...how, ...(label !== undefined && { label }) });
+  #reader(from: string, isAnswer: boolean): StreamReader {
+    return new StreamReader({ ...this.#decoding(from), isAnswer });
   }
 
-  #encoding(): Pick<Parameters<typeof encodeStream>[1], "keys" | "compresses" | "nonce" | "label"> {
-    const { label, keys, compresses, verifiesOutgoing } = this.#options;
+  #decoding(from: string): Parameters<typeof decodePacket>[1] {
+    const { label, verifiesIncoming } = this.#options;
+    return {
+      keys: this.#keyring.keysFrom(from),
+      onOpened: (key) => this.#keyring.heard(from, key),
+      verifiesIncoming,
+      ...(label !== undefined && { label }),
+    };
+  }
+
+  #encoding(
+    keys: SecretKeys,
+  ): Pick<Parameters<typeof encodeStream>[1], "keys" | "compresses" | "nonce" | "label"> {
+    const { label, compresses, verifiesOutgoing } = this.#options;
     return {
       keys: verifiesOutgoing ? keys : [],
       compresses,

@@ -37,7 +37,13 @@ export { findRouter } from "./find-router.ts";
 export { FairTurns, TurnRefused } from "./fair-turns.ts";
 export { textOfBytes } from "./text-of-bytes.ts";
 export { fetchText } from "./fetch-text.ts";
-export { checkGossipReach, type ReachedSpeaker } from "./gossip-reach.ts";
+export {
+  checkGossipKey,
+  checkGossipReach,
+  type KeyAnswer,
+  ofOtherSecrets,
+  type ReachedSpeaker,
+} from "./gossip-reach.ts";
 export { GossipSockets, type GossipSocketOptions } from "./gossip-sockets.ts";
 export {
   serveHealth,

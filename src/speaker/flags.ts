@@ -52,6 +52,15 @@ export const speakerFlags = {
   }),
   "ml-namespace": textFlag("namespace of the speaker pods", { env: "METALLB_ML_NAMESPACE" }),
   "ml-secret-key": textFlag("secret that encrypts gossip", { env: "METALLB_ML_SECRET_KEY" }),
+  "ml-extra-key": textFlag("a second secret that gossip accepts, while the key is changed", {
+    env: "METALLB_ML_EXTRA_KEY",
+  }),
+  "remote-pages": {
+    kind: "bool",
+    default: false,
+    usage: "with --config: show /members, /status and /wire to other hosts too, without a login",
+    env: "METALLB_REMOTE_PAGES",
+  },
   "fast-failover": {
     kind: "bool",
     default: true,

@@ -27,7 +27,7 @@ import {
 } from "../platform/index.ts";
 import type { AnnouncementsPage } from "./reports/announcements-page.ts";
 import type { ClaimChanges } from "../ring/index.ts";
-import { openPages, retryWhileUnready, probeKey, readOwnPod } from "../program/index.ts";
+import { openPages, retryWhileUnready, readOwnPod } from "../program/index.ts";
 import { serviceBgpStatuses, serviceL2Statuses } from "../status/index.ts";
 import { BgpEdge } from "./bgp/bgp-edge.ts";
 import { behindKubeProxy } from "./bgp/kube-proxy-gate.ts";
@@ -53,7 +53,7 @@ import { chooseResponder } from "./layer2/layer2-responder.ts";
 import { LinkReport } from "./ring/link-report.ts";
 import { macField } from "./ring/member-macs.ts";
 import { abilityField } from "./ring/member-abilities.ts";
-import { readMemberlistSecret } from "./ring/memberlist-secret.ts";
+import { GossipSecrets } from "./ring/gossip-secrets.ts";
 import { MoveLog } from "./reports/move-log.ts";
 import { probePage } from "./probes/probe-page.ts";
 import { layer2Edge } from "./layer2/layer2-edge.ts";
@@ -104,13 +104,14 @@ async function run(start: SpeakerStart): Promise<number> {
   const bgpType = env["METALLB_BGP_TYPE"] ?? "native";
   const bad = findBadSpeakerFlag(flags, bgpType);
   if (bad !== undefined) throw new Error(bad);
-  const secret = readSecret(start);
+  const secrets = new GossipSecrets({ flags, logger, isModern: processInterface === "modern" });
   let ring: RingProgram | undefined;
   const exclusion = processInterface === "modern" ? readExcludedInterfaces() : undefined;
   const announcer = openAnnouncer(start, () => ring?.silenceLimitMs);
   const { client, namespace } = openCluster(flags, env, "speaker");
-  const gossip = readGossipSettings(start, namespace, secret);
+  const gossip = readGossipSettings(start, namespace, secrets);
   const pod = await ownPod(start, client, namespace);
+  secrets.follow(client, namespace, pod);
   const metrics = new Metrics();
   const speakerMetrics = metrics.speaker();
   metrics.onScrape(() => showLayer2Counts(speakerMetrics, announcer));
@@ -126,6 +127,7 @@ async function run(start: SpeakerStart): Promise<number> {
     moves,
     onMessage: (payload) => ports?.onMessage(payload),
     onMembers: (members) => program.setMembers(members),
+    onOtherKey: () => secrets.read(),
     onTurn: () => announcer.onWake(),
     onClaims: (claims) => program.setClaims(claims),
   });
@@ -160,19 +162,19 @@ async function run(start: SpeakerStart): Promise<number> {
   program.start();
   // Announcing does not wait for the HTTP pages.
   const unavailable = () => unavailableFeatures(announcer.responder, detours?.failure);
-  const setup = { bgpType, exclusion, secret, config, unavailable };
+  const setup = { bgpType, exclusion, secret: () => secrets.current, config, unavailable };
   const node = openNodePage(start, { ...bgp, ...setup, ring });
   const sources = { program, announcer, bgp, wire, ports, ring: ring ?? gossip, node, draining };
   const morePages = pagesAbout(start, sources);
-  const pages = await openSpeakerPages(start, { metrics, client, morePages, probes, secret });
-  const signal = await stopped;
-  logger.info({ op: "shutdown", signal, msg: "stopping" });
-  await stopAll({ ring, program, ownEvents, pages, client });
+  const pages = await openSpeakerPages(start, { metrics, client, morePages, probes, secrets });
+  logger.info({ op: "shutdown", signal: await stopped, msg: "stopping" });
+  await stopAll({ ring, secrets, program, ownEvents, pages, client });
   return 0;
 }
 
 interface Running {
   readonly ring: RingProgram | undefined;
+  readonly secrets: GossipSecrets;
   readonly program: SpeakerProgram;
   readonly ownEvents: EventRecorder;
   readonly pages: { close(): Promise<void> };
@@ -183,10 +185,18 @@ interface Running {
  * The speaker leaves the ring and its routers first, while it still answers: others take over before it stops (L2-161,
  * L2-162, BGP-78).
  */
-async function stopAll({ ring, program, ownEvents, pages, client }: Running): Promise<void> {
+async function stopAll({
+  ring,
+  secrets,
+  program,
+  ownEvents,
+  pages,
+  client,
+}: Running): Promise<void> {
   await Promise.all([ring?.leave(), program.leave()]);
   program.stop();
   ownEvents.stop();
+  secrets.stop();
   ring?.close();
   await pages.close();
   await client.close();
@@ -195,11 +205,11 @@ async function stopAll({ ring, program, ownEvents, pages, client }: Running): Pr
 function readGossipSettings(
   { flags, processInterface }: SpeakerStart,
   namespace: string,
-  secret: string,
+  { keyring: keys }: GossipSecrets,
 ): ReturnType<typeof gossipSettings> {
   const isModern = processInterface === "modern";
   const fileTimings = isModern ? readTimingsFile() : undefined;
-  return gossipSettings({ flags, isModern, namespace, secret, fileTimings });
+  return gossipSettings({ flags, isModern, namespace, keys, fileTimings });
 }
 
 /** v0.9.5 did not read its pod, and its role does not allow it. */
@@ -210,13 +220,6 @@ async function ownPod(
 ): Promise<KubeObject | undefined> {
   if (processInterface !== "modern") return undefined;
   return retryWhileUnready(logger, () => readOwnPod(client, namespace, flags["pod-name"]));
-}
-
-/** Returns the secret and logs a warning if it is weak (INS-15). */
-function readSecret({ flags, logger, processInterface }: SpeakerStart): string {
-  const { secret, weakness } = readMemberlistSecret(flags, processInterface === "modern");
-  if (weakness !== undefined) logger.warn({ op: "startup", msg: weakness });
-  return secret;
 }
 
 interface PageSources {
@@ -294,6 +297,7 @@ interface RingStart {
   readonly onMembers: (members: RingMembers) => void;
   readonly onClaims: (claims: ClaimChanges) => void;
   readonly onMessage: (payload: Uint8Array) => void;
+  readonly onOtherKey: () => void;
   readonly onTurn: () => void;
   readonly deadNodes: DeadNodeProgram | undefined;
 }
@@ -353,9 +357,9 @@ function openProbes(
 function openProbePage(
   nodeName: string,
   probes: ProbeProgram,
-  secret: string,
+  secrets: GossipSecrets,
 ): (text: string) => Promise<string> {
-  return probePage({ nodeName, probes, key: probeKey(secret), nowMs: Date.now });
+  return probePage({ nodeName, probes, secrets: () => secrets.accepted, nowMs: Date.now });
 }
 
 /** Undefined if gossip is off. Elections then include every node that is ready in the API (ML-150, L2-22). */
@@ -524,16 +528,16 @@ interface SpeakerPages extends Pick<
   "metrics" | "client" | "morePages"
 > {
   readonly probes: ProbeProgram | undefined;
-  readonly secret: string;
+  readonly secrets: GossipSecrets;
 }
 
 function openSpeakerPages(
   { flags, logger, processInterface }: SpeakerStart,
-  { probes, secret, ...parts }: SpeakerPages,
+  { probes, secrets, ...parts }: SpeakerPages,
 ): ReturnType<typeof openPages> {
   return openPages({
     ...parts,
-    probePage: probes && openProbePage(flags["node-name"], probes, secret),
+    probePage: probes && openProbePage(flags["node-name"], probes, secrets),
     processInterface,
     flags,
     logger,

@@ -3,17 +3,15 @@ import { verifyChecksum } from "./checksum.ts";
 import { decodeCompound } from "./compound.ts";
 import { decompress } from "./compression.ts";
 import { decodeMessage } from "./decode-message.ts";
-import { decrypt } from "./encryption.ts";
+import { decrypt, type Opening } from "./encryption.ts";
 import { labelLength, noLabel } from "./label.ts";
 import { MAX_PACKET_BYTES, MAX_PACKET_NESTING, MAX_PACKET_PARTS } from "./limits.ts";
 import { messageType } from "./message-type.ts";
 import type { PacketMessage } from "./messages.ts";
 import type { DecodeProblem } from "./problem.ts";
 
-export interface PacketDecoding {
+export interface PacketDecoding extends Opening {
   readonly label?: Uint8Array;
-  /** All keys that may have been used. Empty: plain text only. */
-  readonly keys: readonly Uint8Array[];
   /** False accepts a packet that no key decrypts as plain text (ML-43). */
   readonly verifiesIncoming: boolean;
 }
@@ -48,7 +46,7 @@ function removeLayers(bytes: Uint8Array, options: PacketDecoding): Uint8Array | 
   if (typeof header === "object") return header;
   const labelled = header === undefined ? bytes : bytes.subarray(header);
   if (keys.length === 0) return verifyChecksum(labelled);
-  const opened = decrypt(labelled, keys, label);
+  const opened = decrypt(labelled, options, label);
   if (opened !== undefined) return verifyChecksum(opened);
   if (!options.verifiesIncoming) return verifyChecksum(labelled);
   return { reason: "decrypt-failed", detail: "no key opens the packet" };

@@ -17,6 +17,13 @@ export interface Sealing {
   readonly additionalData: Uint8Array;
 }
 
+export interface Opening {
+  /** All keys that may have been used. Empty: plain text only. */
+  readonly keys: readonly Uint8Array[];
+  /** Receives the key that decrypted the message. */
+  readonly onOpened?: (key: Uint8Array) => void;
+}
+
 export function encrypt(bytes: Uint8Array, sealing: Sealing): Uint8Array {
   const { key, additionalData } = sealing;
   const nonce = sealing.nonce(NONCE_BYTES);
@@ -34,7 +41,7 @@ export function encrypt(bytes: Uint8Array, sealing: Sealing): Uint8Array {
 /** The contents, if one of the keys decrypts them. The first key is tried first (ML-42). */
 export function decrypt(
   bytes: Uint8Array,
-  keys: readonly Uint8Array[],
+  { keys, onOpened }: Opening,
   additionalData: Uint8Array,
 ): Uint8Array | undefined {
   const isPadded = bytes[0] === 0;
@@ -42,7 +49,9 @@ export function decrypt(
   if (bytes.length < least || bytes[0]! > VERSION) return undefined;
   for (const key of keys) {
     const opened = open(bytes, key, additionalData);
-    if (opened !== undefined) return isPadded ? withoutPadding(opened) : opened;
+    if (opened === undefined) continue;
+    onOpened?.(key);
+    return isPadded ? withoutPadding(opened) : opened;
   }
   return undefined;
 }

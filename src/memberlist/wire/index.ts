@@ -23,4 +23,5 @@ export { encodeStream, type StreamEncoding } from "./encode-stream.ts";
 export { type StreamDecoding, type StreamRead, StreamReader } from "./stream-reader.ts";
 export type { DecodeProblem as PacketProblem, ProblemReason } from "./problem.ts";
 export { gossipKey, gossipKeys } from "./key.ts";
+export { Keyring, type SecretKeys } from "./keyring.ts";
 export { gossipRoom, messageCost, piggybackRoom, type RoomSettings } from "./message-room.ts";

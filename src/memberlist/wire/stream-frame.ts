@@ -1,5 +1,5 @@
 /** The frame of an encrypted stream: type, length, and encrypted contents (ML-44). */
-import { decrypt } from "./encryption.ts";
+import { decrypt, type Opening } from "./encryption.ts";
 import { MAX_FRAME_BYTES } from "./limits.ts";
 import { messageType } from "./message-type.ts";
 import type { DecodeProblem } from "./problem.ts";
@@ -18,7 +18,7 @@ export function frameHeader(length: number): Uint8Array {
 export function* readFrame(
   buffer: StreamBuffer,
   at: number,
-  secrets: { keys: readonly Uint8Array[]; label: Uint8Array },
+  secrets: Opening & { label: Uint8Array },
 ): Generator<undefined, Uint8Array | DecodeProblem> {
   yield* waitFor(buffer, at + HEADER_BYTES);
   const header = buffer.bytes.slice(at, at + HEADER_BYTES);
@@ -30,7 +30,7 @@ export function* readFrame(
   const end = at + HEADER_BYTES + length;
   yield* waitFor(buffer, end);
   const sealed = buffer.bytes.subarray(at + HEADER_BYTES, end);
-  const opened = decrypt(sealed, secrets.keys, joined(header, secrets.label));
+  const opened = decrypt(sealed, secrets, joined(header, secrets.label));
   return opened ?? { reason: "decrypt-failed", detail: "no key opens the stream" };
 }
 

@@ -1,5 +1,6 @@
 /** Reads the message of a stream while it arrives. */
 import { decompress } from "./compression.ts";
+import type { Opening } from "./encryption.ts";
 import { labelLength, noLabel } from "./label.ts";
 import { MAX_STREAM_BYTES } from "./limits.ts";
 import { messageType } from "./message-type.ts";
@@ -9,9 +10,8 @@ import { append, type StreamBuffer, waitFor, wholeBuffer } from "./stream-buffer
 import { readContent, wholeMap } from "./stream-content.ts";
 import { readFrame } from "./stream-frame.ts";
 
-export interface StreamDecoding {
+export interface StreamDecoding extends Opening {
   readonly label?: Uint8Array;
-  readonly keys: readonly Uint8Array[];
   /** False accepts plain streams although there are keys. */
   readonly verifiesIncoming: boolean;
   /** This speaker opened the stream, so the answer has no label header (ML-62). */
@@ -67,7 +67,7 @@ function* readStream(
   if (isEncrypted) {
     const { keys, label = noLabel } = options;
     if (keys.length === 0) return unexpectedlyEncrypted;
-    const opened = yield* readFrame(buffer, start, { keys, label });
+    const opened = yield* readFrame(buffer, start, { ...options, label });
     if (!(opened instanceof Uint8Array)) return opened;
     return readWhole(readCompressed(wholeBuffer(opened), 0));
   }

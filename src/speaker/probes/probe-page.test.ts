@@ -13,9 +13,9 @@ const request = {
   addresses: ["192.0.2.1", "2001:DB8::1"],
 } as const;
 
-function pageWith(secret: string): ReturnType<typeof probePage> {
+function pageWith(...secrets: string[]): ReturnType<typeof probePage> {
   return probePage({
-    key: probeKey(secret),
+    secrets: () => secrets,
     nodeName: "a",
     nowMs: () => 1000,
     probes: {
@@ -39,6 +39,11 @@ describe("the page for address probes", () => {
       node: "a",
       answers: { "192.0.2.1": { kind: "here" } },
     });
+  });
+
+  it("ML-193: accepts each secret of a change of the key, and answers in the one of the request", async () => {
+    const page = pageWith("the next secret", "the secret of this test");
+    assert.equal(openReply(key, "n", await page(sealRequest(key, request)))?.node, "a");
   });
 
   it("probes nothing without the right secret, nor if this speaker has none", async () => {

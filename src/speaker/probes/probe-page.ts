@@ -5,14 +5,15 @@ import { RequestRefused } from "../../platform/index.ts";
 import {
   openRequest,
   invalidProofText,
+  probeKey,
   sealReply,
   type SpeakerAnswer,
 } from "../../program/index.ts";
 import type { ProbeProgram } from "./probe-program.ts";
 
 export interface ProbePageOptions {
-  /** Derived from the gossip secret; undefined: the secret is empty. */
-  readonly key: Uint8Array | undefined;
+  /** The gossip secrets that are accepted now (ML-193). */
+  readonly secrets: () => readonly string[];
   readonly nodeName: string;
   readonly probes: Pick<ProbeProgram, "where" | "ask">;
   /** Milliseconds since 1970. */
@@ -21,10 +22,14 @@ export interface ProbePageOptions {
 
 /** Turns the body of a request into the text of the answer; throws `RequestRefused`. */
 export function probePage(options: ProbePageOptions): (text: string) => Promise<string> {
-  const { key, nodeName: node, probes, nowMs } = options;
+  const { secrets, nodeName: node, probes, nowMs } = options;
   return async (text) => {
-    if (key === undefined) throw new RequestRefused(401, `401: ${invalidProofText}`);
-    const request = openRequest(key, text, nowMs());
+    const keys = secrets().flatMap((secret) => probeKey(secret) ?? []);
+    const opened = keys
+      .map((key) => ({ key, request: openRequest(key, text, nowMs()) }))
+      .find(({ request }) => !("refused" in request) || request.refused !== invalidProofText);
+    if (opened === undefined) throw new RequestRefused(401, `401: ${invalidProofText}`);
+    const { key, request } = opened;
     if ("refused" in request) throw new RequestRefused(401, `401: ${request.refused}`);
     const wanted = request.addresses.flatMap((one) => parseAddress(one) ?? []);
     const answered = wanted.map(async (ip): Promise<[string, SpeakerAnswer]> => {

@@ -10,7 +10,7 @@ describe("the page /node", () => {
     bgpType: "native",
     peersDown: () => ["tor"],
     exclusion: undefined,
-    secret: "of the ring",
+    secret: () => "of the ring",
   };
 
   it("is what metallb doctor reads, with and without gossip", async () => {
@@ -20,7 +20,7 @@ describe("the page /node", () => {
       const read = asNodePage(JSON.parse(JSON.stringify(page)));
       assert.deepEqual([read?.self, read?.gossip?.port], ["n1", given && 7946]);
       assert.deepEqual(read?.peersDown, ["tor"]);
-      assert.equal(JSON.stringify(page).includes(sources.secret), false);
+      assert.equal(JSON.stringify(page).includes(sources.secret()), false);
     }
     for (const other of [null, "text", { self: "n1" }, { ...sources, self: "n1", clockMs: 1 }]) {
       assert.equal(asNodePage(other), undefined);

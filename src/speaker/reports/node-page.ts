@@ -16,7 +16,8 @@ export interface NodePageSources {
   readonly peersDown: (() => readonly string[]) | undefined;
   /** Interfaces with matching names are not used (L2-85). */
   readonly exclusion: RegExp | undefined;
-  readonly secret: string;
+  /** The current secret of gossip. */
+  readonly secret: () => string;
   /** Undefined if gossip is off. */
   readonly checkReach: (() => Promise<Omit<GossipSetup, "keyMark">>) | undefined;
   /** The pools and peers, for the checks that run without a kubeconfig. */
@@ -41,7 +42,7 @@ export function nodePage(sources: NodePageSources): () => Promise<NodePage> {
       bgpType,
       ...(peersDown !== undefined && { peersDown: peersDown() }),
       network: readNodeNetwork(exclusion),
-      ...(gossip !== undefined && { gossip: { ...gossip, keyMark: keyMark(secret) } }),
+      ...(gossip !== undefined && { gossip: { ...gossip, keyMark: keyMark(secret()) } }),
       ...(config !== undefined && { config }),
       ...(unavailable !== undefined && { unavailable: unavailable() }),
     };

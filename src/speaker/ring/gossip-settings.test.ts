@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { lanTimings, wanTimings } from "../../memberlist/index.ts";
+import { Keyring, lanTimings, wanTimings } from "../../memberlist/index.ts";
 import { defaultHeartbeatMs } from "../../ring/index.ts";
 import { parseSpeakerFlags } from "../flags.ts";
 import { type GossipSources, gossipSettings } from "./gossip-settings.ts";
@@ -19,7 +19,12 @@ function decide(
 ) {
   const parsed = parseSpeakerFlags(argv, { ...variables, ...changes });
   assert.ok(parsed.ok);
-  const sources = { isModern: true, namespace: "ours", secret: "", fileTimings: undefined };
+  const sources = {
+    isModern: true,
+    namespace: "ours",
+    keys: new Keyring([]),
+    fileTimings: undefined,
+  };
   return gossipSettings({ ...sources, ...more, flags: parsed.values });
 }
 
@@ -37,7 +42,6 @@ describe("gossip settings", () => {
       port: 7946,
       namespace: "ours",
       labels: "app=metallb,component=speaker",
-      keys: [],
       timings: lanTimings,
     });
     assert.deepEqual([...settings.advertised], [192, 0, 2, 7]);
@@ -65,13 +69,6 @@ describe("gossip settings", () => {
       () => decide({ METALLB_ML_BIND_ADDR: "node7" }),
       /METALLB_ML_BIND_ADDR="node7": it must be an IP address/,
     );
-  });
-
-  it("ML-55, INS-17: take the key length of their generation first, and the other one for receiving", () => {
-    const lengths = (isModern: boolean) =>
-      settingsOf({}, { isModern, secret: "gossip" }).keys.map((key) => key.length);
-    assert.deepEqual(lengths(true), [32, 16]);
-    assert.deepEqual(lengths(false), [16, 32]);
   });
 
   it("ML-130, ML-131: take LAN numbers, WAN by flag, and a file instead of the flag", () => {

@@ -2,7 +2,7 @@
 
 import { networkInterfaces } from "node:os";
 import { addressBytes, parseAddress } from "../../ip/index.ts";
-import { gossipKeys, lanTimings, type Timings, wanTimings } from "../../memberlist/index.ts";
+import { type Keyring, lanTimings, type Timings, wanTimings } from "../../memberlist/index.ts";
 import { defaultHeartbeatMs } from "../../ring/index.ts";
 import type { SpeakerFlags } from "../flags.ts";
 
@@ -15,8 +15,7 @@ export interface GossipSettings {
   /** Namespace and labels select the speakers' pods (ML-152). */
   readonly namespace: string;
   readonly labels: string;
-  /** The primary key first; empty: no encryption. */
-  readonly keys: readonly Uint8Array[];
+  readonly keys: Keyring;
   readonly timings: Timings;
   /** 0 switches the fast failure detector off. */
   readonly heartbeatMs: number;
@@ -27,7 +26,7 @@ export interface GossipSources {
   readonly isModern: boolean;
   /** The namespace of this speaker's pod. */
   readonly namespace: string;
-  readonly secret: string;
+  readonly keys: Keyring;
   /** From the mounted file, which takes precedence over the flag (ML-131). */
   readonly fileTimings: Timings | undefined;
 }
@@ -38,7 +37,7 @@ const defaultPort = 7946;
 export function gossipSettings(
   sources: GossipSources,
 ): { readonly settings: GossipSettings } | { readonly off: string } {
-  const { flags, isModern, namespace, secret, fileTimings } = sources;
+  const { flags, isModern, namespace, keys, fileTimings } = sources;
   const bindAddress = flags["ml-bindaddr"];
   const labels = flags["ml-labels"];
   const peersIn = isModern ? namespace : flags["ml-namespace"];
@@ -55,7 +54,7 @@ export function gossipSettings(
     port: readPort(flags["ml-bindport"]),
     namespace: peersIn,
     labels,
-    keys: gossipKeys(new TextEncoder().encode(secret), isModern ? 32 : 16),
+    keys,
     timings,
     heartbeatMs: flags["fast-failover"] ? defaultHeartbeatMs : 0,
   };

@@ -1,13 +1,17 @@
 /** Reads the secret that encrypts gossip and checks its strength. It is never shown (ML-53). */
 
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
+import { existsSync, readFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import type { KubeObject } from "../../kube/index.ts";
 import type { SpeakerFlags } from "../flags.ts";
 
 /** A shorter secret is padded with known bytes (INS-15). */
 const KEY_BYTES = 16;
 
-type SecretFlags = Pick<SpeakerFlags, "ml-secret-key" | "ml-secret-key-path" | "ml-bindaddr">;
+export type SecretFlags = Pick<
+  SpeakerFlags,
+  "ml-secret-key" | "ml-extra-key" | "ml-secret-key-path" | "ml-bindaddr"
+>;
 
 export interface MemberlistSecret {
   readonly secret: string;
@@ -19,11 +23,41 @@ export interface MemberlistSecret {
  * v0.9.5 passes the text itself, v0.16 a mounted folder (INS-32). Throws if the file cannot be read. A secret that
  * gossip would not use causes no warning.
  */
-export function readMemberlistSecret(flags: SecretFlags, isModern: boolean): MemberlistSecret {
+export function readMemberlistSecret(
+  flags: Omit<SecretFlags, "ml-extra-key">,
+  isModern: boolean,
+): MemberlistSecret {
   const folder = flags["ml-secret-key-path"];
   if (!isModern) return judged(flags["ml-secret-key"], "METALLB_ML_SECRET_KEY");
   if (folder === "" && flags["ml-bindaddr"] === "") return { secret: "" };
   return judged(readSecretFile(folder), "METALLB_ML_SECRET_KEY_PATH");
+}
+
+/** The second secret that gossip accepts while the key changes (ML-193); empty if there is none. Throws as above. */
+export function readExtraSecret(flags: SecretFlags, isModern: boolean): string {
+  const folder = flags["ml-secret-key-path"];
+  const isMounted = isModern && folder !== "" && existsSync(join(folder, "extrakey"));
+  return isMounted ? readSecretFile(folder, "extrakey") : flags["ml-extra-key"];
+}
+
+interface Pod extends KubeObject {
+  readonly spec?: {
+    readonly containers?: readonly {
+      readonly volumeMounts?: readonly { readonly name: string; readonly mountPath: string }[];
+    }[];
+    readonly volumes?: readonly {
+      readonly name: string;
+      readonly secret?: { readonly secretName?: string; readonly items?: readonly unknown[] };
+    }[];
+  };
+}
+
+/** The Secret that the pod mounts at the folder. Undefined if there is none, or if its keys have other names there. */
+export function mountedSecretName({ spec }: Pod, folder: string): string | undefined {
+  const mounts = spec?.containers?.flatMap(({ volumeMounts }) => volumeMounts ?? []);
+  const mount = mounts?.find(({ mountPath }) => resolve(mountPath) === resolve(folder));
+  const secret = spec?.volumes?.find(({ name }) => name === mount?.name)?.secret;
+  return secret?.items === undefined ? secret?.secretName : undefined;
 }
 
 /** Accepts any text (INS-18). */
@@ -40,9 +74,9 @@ function judged(secret: string, source: string): MemberlistSecret {
   return { secret, weakness };
 }
 
-function readSecretFile(folder: string): string {
+function readSecretFile(folder: string, name = "secretkey"): string {
   if (folder === "") return "";
-  const file = join(folder, "secretkey");
+  const file = join(folder, name);
   try {
     return readFileSync(file, "utf8");
   } catch (error) {

@@ -1,8 +1,8 @@
 /** The latest changes in the ring with their reasons, for `metallb members`. Holds no key. */
 
-import type { Member, MemberChange, ProblemReason } from "../../memberlist/index.ts";
+import type { Member, MemberChange } from "../../memberlist/index.ts";
 import { type DetectorNews, decodeSpeakerMeta, type Ring } from "../../ring/index.ts";
-import { timestamp } from "../../platform/index.ts";
+import { ofOtherSecrets, timestamp } from "../../platform/index.ts";
 
 interface Change {
   readonly change: MemberChange;
@@ -18,12 +18,6 @@ export interface KeyFacts {
 
 const maxKept = 100;
 const maxDropsLogged = 200;
-/** Reasons that mean another secret, or none, on one of the two sides. */
-const ofOtherSecrets: ReadonlySet<string> = new Set<ProblemReason>([
-  "decrypt-failed",
-  "not-encrypted",
-  "unexpectedly-encrypted",
-]);
 /** How long a sender counts as unreadable. Missing members are contacted again each minute. */
 const unreadableForMs = 150_000;
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { afterEach, describe, it } from "node:test";
 import type { EventNote } from "../../kube/index.ts";
-import { gossipKeys, lanTimings } from "../../memberlist/index.ts";
+import { gossipKeys, Keyring, lanTimings } from "../../memberlist/index.ts";
 import { createLogger, Metrics } from "../../platform/index.ts";
 import { defaultHeartbeatMs } from "../../ring/index.ts";
 import { eventually, type Patience } from "../../../test/support/eventually.ts";
@@ -47,7 +47,7 @@ class Ring {
         port: this.#port,
         namespace: "metallb-system",
         labels: "app=metallb",
-        keys,
+        keys: new Keyring(keys),
         timings: lanTimings,
         heartbeatMs,
       },

@@ -3,6 +3,7 @@
 import { addressFromBytes, formatAddress, type MacAddress, parseAddress } from "../../ip/index.ts";
 import { type AnsweringAbility, type NetworkInterface, RingNeighbors } from "../../layer2/index.ts";
 import {
+  checkGossipKey,
   checkGossipReach,
   type EventRecorder,
   GossipSockets,
@@ -10,6 +11,7 @@ import {
   type Logger,
   monotonicMs,
   NamedTimers,
+  ofOtherSecrets,
   type ReachedSpeaker,
   restartNumber,
   type RingMetrics,
@@ -18,6 +20,7 @@ import {
 import {
   type ClaimedAddressUse,
   type ClaimChanges,
+  decodeSpeakerMeta,
   type DetectorNews,
   Ring,
   type RingCommand,
@@ -28,6 +31,7 @@ import type { DeadNodeProgram } from "../dead-nodes/dead-node-program.ts";
 import type { GossipReach } from "../wire/conflict-cause.ts";
 import { detectorLogLine, type DetectorLogLine, pauseLogLine } from "./detector-log.ts";
 import type { GossipSettings } from "./gossip-settings.ts";
+import { KeyWait, keyWaitField } from "./key-wait.ts";
 import { MemberAbilities } from "./member-abilities.ts";
 import { memberMacs } from "./member-macs.ts";
 import { MemberChanges } from "./member-changes.ts";
@@ -52,6 +56,8 @@ export interface RingProgramOptions {
   readonly onMessage?: (payload: Uint8Array) => void;
   /** Called when the ring wakes the process, as every heartbeat does. */
   readonly onTurn?: () => void;
+  /** Called when gossip arrives that no key decrypts. */
+  readonly onOtherKey?: () => void;
   /** Undefined: a dead speaker has no effect on the pods of its node. */
   readonly deadNodes?: DeadNodeProgram | undefined;
 }
@@ -96,6 +102,7 @@ export class RingProgram {
   #onDeparted: (() => void) | undefined;
   #settleTimer: NodeJS.Timeout | undefined;
   #isSettled = false;
+  #keyWait: KeyWait | undefined;
   #isReportScheduled = false;
   readonly #missed = new MissedSpeakers();
 
@@ -109,7 +116,7 @@ export class RingProgram {
       addr: settings.advertised,
       port: settings.port,
       timings: settings.timings,
-      isEncrypted: settings.keys.length > 0 && settings.timings.gossipVerifyOutgoing,
+      isEncrypted: settings.keys.bits > 0 && settings.timings.gossipVerifyOutgoing,
       random: Math.random,
       heartbeatMs: settings.heartbeatMs,
       firstSeq: restartNumber(),
@@ -187,8 +194,8 @@ export class RingProgram {
   members(): unknown {
     const { settings, moves } = this.#options;
     const ring = this.#history.show(this.#ring, monotonicMs(), {
-      isEncrypted: settings.keys.length > 0,
-      keyBits: (settings.keys[0]?.length ?? 0) * 8,
+      isEncrypted: settings.keys.bits > 0,
+      keyBits: settings.keys.bits,
       heartbeatMs: settings.heartbeatMs,
     });
     return { ...ring, moves: moves.show() };
@@ -207,17 +214,12 @@ export class RingProgram {
     readonly port: number;
     readonly speakers: readonly ReachedSpeaker[];
   }> {
-    const { advertised, bindAddress: from, port, keys, timings } = this.#options.settings;
+    const { advertised, port } = this.#options.settings;
     const own = addressFromBytes(advertised);
     const address = own === undefined ? "" : formatAddress(own);
     const others = [...canonical(new Set(this.#peers.addresses))].filter((one) => one !== address);
     const peers = others.map((other) => ({ address: other, port }));
-    const speakers = await checkGossipReach(peers, {
-      from,
-      keys,
-      verifiesIncoming: timings.gossipVerifyIncoming,
-      verifiesOutgoing: timings.gossipVerifyOutgoing,
-    });
+    const speakers = await checkGossipReach(peers, reachOptions(this.#options.settings));
     return { address, port, speakers };
   }
 
@@ -250,6 +252,7 @@ export class RingProgram {
   close(): void {
     this.#peers.stop();
     clearTimeout(this.#settleTimer);
+    this.#keyWait?.stop();
     this.#timers.cancelAll();
     this.#sockets?.close();
   }
@@ -351,7 +354,33 @@ export class RingProgram {
     if (this.#isSettled) return;
     clearTimeout(this.#settleTimer);
     this.#isSettled = true;
+    this.#keyWait = this.#waitForKey();
     this.#reportMembers();
+  }
+
+  /** Undefined unless running speakers have another key (ML-194). */
+  #waitForKey(): KeyWait | undefined {
+    const { settings, logger, nodeName } = this.#options;
+    const { missing, unreadable, port } = this.reach();
+    const others = [...canonical(new Set(missing))].filter((address) => unreadable.has(address));
+    if (others.length === 0) return undefined;
+    this.setMetaField(keyWaitField, "");
+    const announces = (name: string): boolean => {
+      const meta = this.#ring.gossip.members.get(name)?.meta ?? new Uint8Array();
+      return name !== nodeName && !decodeSpeakerMeta(meta)?.fields.has(keyWaitField);
+    };
+    return new KeyWait(others, {
+      logger,
+      ask: (address) => checkGossipKey({ address, port }, reachOptions(settings)),
+      isMember: (address) => this.#memberAddresses().has(address),
+      join: (address) => this.#step({ kind: "join", addresses: [{ address, port }] }),
+      isNeeded: () => [...this.#ring.alive()].some(announces),
+      onEnd: () => {
+        this.#metaFields.delete(keyWaitField);
+        this.#step({ kind: "meta", fields: new Map(this.#metaFields) });
+        this.#reportMembers();
+      },
+    });
   }
 
   /** Reports all changes that arrive together once. A speaker that leaves the ring keeps its members until the end. */
@@ -363,6 +392,8 @@ export class RingProgram {
       const ring = this.#ring;
       if (ring.gossip.isLeaving) return;
       const [alive, metallbSpeakers] = [new Set(ring.alive()), new Set(ring.metallbSpeakers())];
+      // Without members no node is elected, and BGP goes on.
+      if (this.#keyWait?.isWaiting) alive.clear();
       const abilities = this.#abilities.of(ring);
       this.#options.onMembers({ alive, metallbSpeakers, abilities, macs: memberMacs(ring) });
     });
@@ -404,6 +435,7 @@ export class RingProgram {
 
   #dropped(reason: string, from: string): void {
     this.#options.metrics.dropped.inc(1, { reason });
+    if (ofOtherSecrets.has(reason)) this.#options.onOtherKey?.();
     if (this.#history.isFirstDrop(reason, from, monotonicMs())) {
       const msg = "dropped a packet of gossip; more of this kind are only counted";
       this.#options.logger.warn({ op: "memberlist", reason, from, msg });
@@ -431,6 +463,13 @@ export class RingProgram {
       if (ackMs !== undefined) ackTime.set(ackMs / 1000, { node: name });
     }
   }
+}
+
+function reachOptions(settings: GossipSettings): Parameters<typeof checkGossipReach>[1] {
+  const { bindAddress: from, keys, timings } = settings;
+  const { gossipVerifyIncoming: verifiesIncoming, gossipVerifyOutgoing: verifiesOutgoing } =
+    timings;
+  return { from, keys, verifiesIncoming, verifiesOutgoing };
 }
 
 function canonical(addresses: ReadonlySet<string>): ReadonlySet<string> {

@@ -1,0 +1,240 @@
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, afterEach, describe, it } from "node:test";
+import { eventually } from "../../../test/support/eventually.ts";
+import { gossipKeys, lanTimings } from "../../memberlist/index.ts";
+import { createLogger, type KeyAnswer, Metrics } from "../../platform/index.ts";
+import { MoveLog } from "../reports/move-log.ts";
+import { GossipSecrets } from "./gossip-secrets.ts";
+import { KeyWait } from "./key-wait.ts";
+import { acceptFormerForMs, sendFormerForMs } from "./known-secrets.ts";
+import { mountedSecretName } from "./memberlist-secret.ts";
+import { RingProgram } from "./ring-program.ts";
+
+const [former, next] = ["the former secret of the ring", "the next secret of the ring"];
+const root = mkdtempSync(join(tmpdir(), "key-change-"));
+after(() => rmSync(root, { recursive: true }));
+
+/** The secrets of a speaker with a mounted folder and a clock that the test sets. */
+function mounted(secretkey: string) {
+  const folder = mkdtempSync(join(root, "secret-"));
+  const log: string[] = [];
+  let nowMs = 0;
+  writeFileSync(join(folder, "secretkey"), secretkey);
+  const logger = createLogger({ form: "modern", level: "all", write: (line) => log.push(line) });
+  const flags = { ...unset, "ml-secret-key-path": folder };
+  const secrets = new GossipSecrets({ flags, logger, isModern: true, nowMs: () => nowMs });
+  const pass = (ms: number): void => {
+    nowMs += ms;
+    secrets.read();
+  };
+  const write = (text: string, name = "secretkey"): void => {
+    writeFileSync(join(folder, name), text);
+    pass(1000);
+  };
+  return { secrets, logger, log, folder, pass, write };
+}
+
+const unset = {
+  "ml-secret-key": "",
+  "ml-extra-key": "",
+  "ml-secret-key-path": "",
+  "ml-bindaddr": "",
+};
+const keysOf = (secret: string) => gossipKeys(Buffer.from(secret), 32);
+const silent = createLogger({ form: "modern", level: "all", write: () => {} });
+
+describe("the secrets of gossip", () => {
+  it("ML-55, INS-17: encrypt with the key length of their generation, and accept the other one", () => {
+    const lengths = ({ keyring }: GossipSecrets) => keyring.keysFrom("").map((key) => key.length);
+    const flags = { ...unset, "ml-secret-key": former };
+    assert.deepEqual(lengths(mounted(former).secrets), [32, 16]);
+    assert.deepEqual(
+      lengths(new GossipSecrets({ flags, logger: silent, isModern: false })),
+      [16, 32],
+    );
+  });
+
+  it("ML-191, ML-192: a peer gets the key that it uses; a former one is sent for 5 minutes, and accepted for 10", () => {
+    const { secrets, write, pass, log } = mounted(former);
+    const { keyring } = secrets;
+    keyring.heard("192.0.2.1", keyring.keysFrom("192.0.2.1")[0]!);
+    write(next);
+    assert.deepEqual(keyring.secretsTo("192.0.2.2"), [keysOf(next), keysOf(former)]);
+    pass(sendFormerForMs - 1000);
+    assert.deepEqual(keyring.secretsTo("::ffff:192.0.2.1"), [keysOf(former)]);
+    pass(1000);
+    assert.deepEqual(keyring.secretsTo("192.0.2.1"), [keysOf(next)]);
+    assert.deepEqual(secrets.accepted, [next, former]);
+    pass(acceptFormerForMs - sendFormerForMs);
+    assert.deepEqual(keyring.keysFrom("192.0.2.1"), keysOf(next));
+    assert.match(log.join(""), /key of gossip changed[^]*no longer accepted/);
+    assert.doesNotMatch(log.join(""), /secret of the ring/);
+  });
+
+  it("ML-190: a file that is empty or gone leaves the key in use, and says so once", () => {
+    const { secrets, write, pass, log, folder } = mounted(former);
+    write("");
+    pass(acceptFormerForMs);
+    rmSync(join(folder, "secretkey"));
+    pass(acceptFormerForMs);
+    assert.deepEqual(secrets.accepted, [former]);
+    assert.equal(log.length, 2);
+    assert.match(log.join(""), /is now empty[^]*cannot be read/);
+  });
+
+  it("ML-190: a speaker that began without a key does not take one, and asks for a restart", () => {
+    const { secrets, write, log } = mounted("");
+    write(next);
+    assert.equal(secrets.keyring.bits, 0);
+    assert.match(log.join(""), /restart all speakers/);
+  });
+
+  it("ML-190: the Secret counts as soon as the API server has it, and the file's key as long as the file has it", () => {
+    const { secrets, pass } = mounted(former);
+    const secretkey = Buffer.from(next).toString("base64");
+    secrets.take({ metadata: { name: "memberlist" }, data: { secretkey } });
+    secrets.take(undefined);
+    pass(acceptFormerForMs);
+    assert.deepEqual(secrets.accepted, [next, former]);
+  });
+
+  it("ML-190: the pod names the Secret that is mounted at the folder", () => {
+    const podWith = (secret: object) => ({
+      metadata: { name: "speaker" },
+      spec: {
+        containers: [{}, { volumeMounts: [{ name: "key", mountPath: "/etc/key" }] }],
+        volumes: [
+          { name: "tls", secret: { secretName: "tls" } },
+          { name: "key", secret },
+        ],
+      },
+    });
+    assert.equal(mountedSecretName(podWith({ secretName: "ours" }), "/etc/key/"), "ours");
+    assert.equal(mountedSecretName(podWith({ secretName: "ours" }), "/etc"), undefined);
+    assert.equal(
+      mountedSecretName(podWith({ secretName: "ours", items: [] }), "/etc/key"),
+      undefined,
+    );
+  });
+
+  it("ML-193: an extra key, from a file or a variable, is accepted as long as it is there", () => {
+    const { secrets, write, pass } = mounted(former);
+    write(next, "extrakey");
+    pass(acceptFormerForMs);
+    assert.deepEqual(secrets.accepted, [former, next]);
+    const flags = { ...unset, "ml-secret-key": former, "ml-extra-key": next };
+    assert.deepEqual(new GossipSecrets({ flags, logger: silent, isModern: false }).accepted, [
+      former,
+      next,
+    ]);
+  });
+});
+
+describe("a ring whose key changes", () => {
+  const port = 17_990;
+  const addresses = ["127.0.0.91", "127.0.0.92", "127.0.0.93"];
+  const programs: RingProgram[] = [];
+  afterEach(() => {
+    for (const program of programs.splice(0)) program.close();
+  });
+
+  const start = async (index: number, key: ReturnType<typeof mounted>) => {
+    const address = addresses[index]!;
+    const items = addresses.map((podIP) => ({ metadata: {}, status: { podIP } }));
+    /** Each set of members that was reported, as text. */
+    const views: string[] = [];
+    const program = await RingProgram.open({
+      settings: {
+        bindAddress: address,
+        advertised: Uint8Array.from(address.split(".").map(Number)),
+        port,
+        namespace: "metallb-system",
+        labels: "app=metallb",
+        keys: key.secrets.keyring,
+        timings: lanTimings,
+        heartbeatMs: 0,
+      },
+      nodeName: `n${index}`,
+      client: { list: () => Promise.resolve({ items, resourceVersion: "1" }) } as never,
+      logger: key.logger,
+      metrics: new Metrics().ring(),
+      moves: new MoveLog(),
+      ownEvents: { record: () => {} },
+      onClaims: () => {},
+      onMembers: ({ alive }) => void views.push([...alive].sort().join()),
+    });
+    programs.push(program);
+    program.start();
+    const sees = (wanted: string) =>
+      eventually(
+        () => views.at(-1),
+        (view) => view === wanted,
+      );
+    return { program, views, sees };
+  };
+
+  it("ML-191: a speaker with both keys talks to one with the former key alone, and to one with the next alone", async () => {
+    const both = mounted(former);
+    both.write(next);
+    await (await start(0, mounted(former))).sees("n0");
+    const middle = await start(1, both);
+    await middle.sees("n0,n1");
+    assert.deepEqual(middle.views, ["n0,n1"]);
+    await start(2, mounted(next));
+    await middle.sees("n0,n1,n2");
+    const { speakers } = await middle.program.checkReach();
+    assert.deepEqual(
+      speakers.map(({ udp, tcp }) => udp && tcp),
+      [true, true],
+    );
+  });
+
+  it("ML-194: a speaker that starts with the next key is never alone in its election", async () => {
+    const late = mounted(former);
+    await (await start(0, late)).sees("n0");
+    const early = await start(1, mounted(next));
+    await early.sees("");
+    late.write(next);
+    await early.sees("n0,n1");
+    assert.deepEqual(new Set(early.views), new Set(["", "n0,n1"]));
+  });
+
+  it("ML-194: in a roll-out the new speakers begin together when the last one with the former key is gone", async () => {
+    const last = await start(0, mounted(former));
+    await last.sees("n0");
+    const first = await start(1, mounted(next));
+    await first.sees("");
+    const second = await start(2, mounted(next));
+    await second.sees("");
+    last.program.close();
+    await Promise.all([first.sees("n1,n2"), second.sees("n1,n2")]);
+    assert.deepEqual(new Set([...first.views, ...second.views]), new Set(["", "n1,n2"]));
+  });
+});
+
+describe("the wait for a key", () => {
+  for (const [title, isNeeded, ms] of [
+    ["after 3 minutes if the keys differ for good", false, 180_000],
+    ["after 2 seconds if members of its own ring announce", true, 2000],
+  ] as const) {
+    it(`ML-194: ends ${title}`, ({ mock }) => {
+      mock.timers.enable({ apis: ["setInterval"] });
+      const onEnd = mock.fn();
+      const wait = new KeyWait(["192.0.2.1"], {
+        logger: silent,
+        ask: () => Promise.resolve<KeyAnswer>("other-key"),
+        isMember: () => false,
+        join: () => {},
+        isNeeded: () => isNeeded,
+        onEnd,
+      });
+      mock.timers.tick(ms - 1);
+      assert.equal(wait.isWaiting, true);
+      mock.timers.tick(1);
+      assert.deepEqual([wait.isWaiting, onEnd.mock.callCount()], [false, 1]);
+    });
+  }
+});
