@@ -1,6 +1,13 @@
 /** Log lines and gauges after the configuration was read (CFG-50..CFG-53, LC-27, LC-28). */
 
-import { type ConfigOutcome, type Finding, findingText, isError } from "../config/index.ts";
+import {
+  type ConfigOutcome,
+  costText,
+  type Finding,
+  findingText,
+  isError,
+  type PartialRefusal,
+} from "../config/index.ts";
 import type { SpeakerCommand } from "./speaker-messages.ts";
 
 /** Further findings are only counted, to keep the log short. */
@@ -15,9 +22,10 @@ export function reportOutcome(outcome: ConfigOutcome, configName: string): Speak
         ...warningLogs(outcome.warnings),
         log("info", { event: "configLoaded", msg: "config (re)loaded" }),
         { kind: "count-update", hasFailed: false },
+        ...partlyRefused(outcome.partly),
       ];
     case "unchanged":
-      return [{ kind: "config-state", isStale: false }];
+      return [{ kind: "config-state", isStale: false }, ...partlyRefused(outcome.partly)];
     case "refused":
       return refused(
         { event: "configStale", ...errorFields(outcome.findings) },
@@ -37,6 +45,16 @@ function refused(fields: Readonly<Record<string, unknown>>, hasFailed: boolean):
     { kind: "config-state", isStale: true },
     log("error", { ...fields, msg }),
     { kind: "count-update", hasFailed },
+  ];
+}
+
+/** The configuration is loaded, and stale as well (CFG-60). */
+function partlyRefused(partly: PartialRefusal | undefined): SpeakerCommand[] {
+  if (partly === undefined) return [];
+  const msg = `configuration partly refused; ${costText(partly)}`;
+  return [
+    { kind: "config-state", isStale: true },
+    log("error", { event: "configStale", ...errorFields(partly.errors), msg }),
   ];
 }
 

@@ -91,6 +91,8 @@ export function runSpeaker(
   });
 }
 
+const healthHost = "127.0.0.1";
+
 interface SpeakerStart {
   readonly flags: SpeakerFlags;
   readonly env: Environment;
@@ -166,7 +168,7 @@ async function run(start: SpeakerStart): Promise<number> {
   const node = openNodePage(start, { ...bgp, ...setup, ring });
   const sources = { program, announcer, bgp, wire, ports, ring: ring ?? gossip, node, draining };
   const morePages = pagesAbout(start, sources);
-  const pages = await openSpeakerPages(start, { metrics, client, morePages, probes, secrets });
+  const pages = await openSpeakerPages(start, { ...shared, morePages, probes, secrets, program });
   logger.info({ op: "shutdown", signal: await stopped, msg: "stopping" });
   await stopAll({ ring, secrets, program, ownEvents, pages, client });
   return 0;
@@ -219,7 +221,14 @@ async function ownPod(
   namespace: string,
 ): Promise<KubeObject | undefined> {
   if (processInterface !== "modern") return undefined;
-  return retryWhileUnready(logger, () => readOwnPod(client, namespace, flags["pod-name"]));
+  const read = () => readOwnPod(client, namespace, flags["pod-name"]);
+  try {
+    return await retryWhileUnready(logger, read, { flags, processInterface, healthHost });
+  } catch (error) {
+    // A request that hangs would keep the process.
+    await client.close();
+    throw error;
+  }
 }
 
 interface PageSources {
@@ -252,7 +261,9 @@ function pagesAbout(
     "/status": () => {
       const advice = strictArpAdvice(scanNetworkInterfaces(), readArpIgnore);
       const status = speakerStatus(flags["node-name"], announcer, wirePage(), advice);
-      return { ...status, ...(ports && { ports: ports.show() }), ...bgp.show() };
+      const { readiness } = program;
+      const state = { configuration: readiness.configuration, unready: readiness.whyUnready() };
+      return { ...status, ...state, ...(ports && { ports: ports.show() }), ...bgp.show() };
     },
     "/members": () =>
       ring instanceof RingProgram ? ring.members() : { off: "off" in ring ? ring.off : "" },
@@ -528,20 +539,22 @@ interface SpeakerPages extends Pick<
   "metrics" | "client" | "morePages"
 > {
   readonly probes: ProbeProgram | undefined;
+  readonly program: SpeakerProgram;
   readonly secrets: GossipSecrets;
 }
 
 function openSpeakerPages(
   { flags, logger, processInterface }: SpeakerStart,
-  { probes, secrets, ...parts }: SpeakerPages,
+  { probes, secrets, program, ...parts }: SpeakerPages,
 ): ReturnType<typeof openPages> {
   return openPages({
     ...parts,
+    whyUnready: () => program.readiness.whyUnready(),
     probePage: probes && openProbePage(flags["node-name"], probes, secrets),
     processInterface,
     flags,
     logger,
     metricsHost: flags.host,
-    healthHost: "127.0.0.1",
+    healthHost,
   });
 }
