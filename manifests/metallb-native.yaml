@@ -1394,7 +1394,11 @@ rules:
   - apiGroups: [""]
     resources: [secrets]
     verbs: [create, get, list, update, watch]
-  # The owner of the gossip's key.
+  # Which controller allocates.
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    verbs: [create, get, list, update, watch]
+  # The owner of the gossip's key and of the Lease.
   - apiGroups: [apps]
     resources: [deployments]
     resourceNames: [controller]
@@ -1742,7 +1746,19 @@ spec:
       serviceAccountName: controller
       nodeSelector:
         kubernetes.io/os: linux
-      terminationGracePeriodSeconds: 0
+      # For a second replica, which helps only on another node.
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels:
+                    app: metallb
+                    component: controller
+      # Long enough to release the Lease.
+      terminationGracePeriodSeconds: 2
       securityContext:
         fsGroup: 65534
         runAsNonRoot: true

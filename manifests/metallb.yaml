@@ -1,4 +1,4 @@
-# metallb-ts in the shape of MetalLB v0.9.5: the same objects, names, labels, flags and rights.
+# metallb-ts in the shape of MetalLB v0.9.5: the same objects, names, labels, flags and rights, and a Role for a Lease.
 # Kubernetes 1.25 and later no longer know PodSecurityPolicy: `kubectl apply` then reports the two
 # objects of that kind, creates all others, and nothing is missing.
 apiVersion: policy/v1beta1
@@ -157,6 +157,19 @@ rules:
     resources: [pods]
     verbs: [list]
 ---
+# Which controller allocates, during a roll-out or with two replicas. metallb-native.yaml has a Role of the same name.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: controller
+  namespace: metallb-system
+  labels:
+    app: metallb
+rules:
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    verbs: [create, get, list, update, watch]
+---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
@@ -218,6 +231,21 @@ roleRef:
 subjects:
   - kind: ServiceAccount
     name: speaker
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: controller
+  namespace: metallb-system
+  labels:
+    app: metallb
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: controller
+subjects:
+  - kind: ServiceAccount
+    name: controller
 ---
 apiVersion: apps/v1
 kind: DaemonSet
@@ -340,7 +368,19 @@ spec:
       serviceAccountName: controller
       nodeSelector:
         kubernetes.io/os: linux
-      terminationGracePeriodSeconds: 0
+      # For a second replica, which helps only on another node.
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels:
+                    app: metallb
+                    component: controller
+      # Long enough to release the Lease.
+      terminationGracePeriodSeconds: 2
       securityContext:
         runAsNonRoot: true
         runAsUser: 65534

@@ -39,7 +39,7 @@ describe("manifests of the tutorial", () => {
     ]);
   });
 
-  it("INS-1, INS-13: hold exactly the objects of v0.9.5, each labelled app: metallb", () => {
+  it("INS-1, INS-13: hold the objects of v0.9.5 and a Role for the Lease, each labelled app: metallb", () => {
     const names = objects.map(({ kind, metadata }) => `${kind} ${metadata.name}`);
     assert.deepEqual(names.sort(), [
       "ClusterRole metallb-system:controller",
@@ -51,8 +51,10 @@ describe("manifests of the tutorial", () => {
       "PodSecurityPolicy controller",
       "PodSecurityPolicy speaker",
       "Role config-watcher",
+      "Role controller",
       "Role pod-lister",
       "RoleBinding config-watcher",
+      "RoleBinding controller",
       "RoleBinding pod-lister",
       "ServiceAccount controller",
       "ServiceAccount speaker",
@@ -60,7 +62,7 @@ describe("manifests of the tutorial", () => {
     for (const object of objects) assert.equal(object.metadata.labels["app"], "metallb");
   });
 
-  it("INS-14: ask for the old rights and no more", () => {
+  it("INS-14: ask for the old rights, and for Leases of their own namespace", () => {
     const rights = (name: string): string[] =>
       (find("ClusterRole", name).rules ?? []).map(
         (rule) => `${rule.resources.join(",")}: ${rule.verbs.join(" ")}`,
@@ -80,6 +82,10 @@ describe("manifests of the tutorial", () => {
     assert.deepEqual(find("Role", "config-watcher").rules?.[0]?.resources, ["configmaps"]);
     const watchers = find("RoleBinding", "config-watcher").subjects?.map((one) => one.name);
     assert.deepEqual(watchers, ["controller", "speaker"]);
+    const own = find("Role", "controller").rules?.flatMap(({ resources }) => resources);
+    assert.deepEqual(own, ["leases"]);
+    const holders = find("RoleBinding", "controller").subjects?.map((one) => one.name);
+    assert.deepEqual(holders, ["controller"]);
   });
 
   it("INS-1, INS-2, INS-3: select, name and start the speaker as v0.9.5 does", () => {
@@ -122,7 +128,7 @@ describe("manifests of the tutorial", () => {
     const speaker = find("DaemonSet", "speaker").spec.template.spec;
     const controller = find("Deployment", "controller").spec.template.spec;
     assert.equal(speaker.terminationGracePeriodSeconds, 2);
-    assert.equal(controller.terminationGracePeriodSeconds, 0);
+    assert.equal(controller.terminationGracePeriodSeconds, 2);
     assert.deepEqual(speaker.containers[0].securityContext.capabilities, {
       drop: ["ALL"],
       add: ["NET_ADMIN", "NET_RAW", "SYS_ADMIN"],

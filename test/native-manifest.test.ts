@@ -87,6 +87,7 @@ describe("the manifest of today's MetalLB", () => {
       [
         "/secrets: create get list update watch",
         "apps/deployments[controller]: get",
+        "coordination.k8s.io/leases: create get list update watch",
         `metallb.io/bgpadvertisements: ${seen}`,
         "metallb.io/bgppeers: get list",
         `metallb.io/communities: ${seen}`,

@@ -141,6 +141,9 @@ prometheus:
 # Gives addresses.
 controller:
   enabled: true
+  # Ours: with 2, one allocates, the other takes over within 5 s of its death, and both serve webhooks. Unset: 1.
+  # MetalLB's image needs 1.
+  replicas:
   # all, debug, info, warn, error or none.
   logLevel: info
   # Path of the program in an image with another entry point.

@@ -28,7 +28,11 @@ rules:
   - apiGroups: [""]
     resources: [secrets]
     verbs: [create, get, list, update, watch]
-  # The owner of the gossip's key.
+  # Which controller allocates.
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    verbs: [create, get, list, update, watch]
+  # The owner of the gossip's key and of the Lease.
   - apiGroups: [apps]
     resources: [deployments]
     resourceNames: [controller]

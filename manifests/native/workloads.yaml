@@ -48,7 +48,19 @@ spec:
       serviceAccountName: controller
       nodeSelector:
         kubernetes.io/os: linux
-      terminationGracePeriodSeconds: 0
+      # For a second replica, which helps only on another node.
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels:
+                    app: metallb
+                    component: controller
+      # Long enough to release the Lease.
+      terminationGracePeriodSeconds: 2
       securityContext:
         fsGroup: 65534
         runAsNonRoot: true

@@ -24,7 +24,7 @@ import {
 import { ConfigWatch, type ConfigurationStateWriter } from "../program/index.ts";
 import { PoolStatusWriter } from "./pool-status-writer.ts";
 import { type ManagedObject, rivalNote, statusWriterOf } from "./rival-writer.ts";
-import { StatusWrites } from "./status-writes.ts";
+import { StatusWrites, type UntilWritable } from "./status-writes.ts";
 
 export interface ControllerLoopOptions {
   readonly client: KubeClient;
@@ -42,6 +42,9 @@ export interface ControllerLoopOptions {
   readonly state?: ConfigurationStateWriter;
   /** Absent if address probes are impossible. */
   readonly prober?: AddressProber;
+  readonly untilWritable?: UntilWritable;
+  /** A standby only reads the configuration, so that its metrics about that are true. It writes nothing. */
+  readonly isStandby?: boolean;
 }
 
 /** Finds out whether an address is free on the network. */
@@ -83,6 +86,7 @@ export class ControllerLoop {
   readonly #waitingEvents: EventNote[] = [];
   #isRunning = false;
   #isListed = false;
+  #hasConfig = false;
   #burstBeganMs: number | undefined;
   #fail: (error: unknown) => void = () => undefined;
 
@@ -94,7 +98,11 @@ export class ControllerLoop {
     this.#options = options;
     this.#events = new EventRecorder(client, { component: "metallb-controller" }, logger);
     this.#pools = new PoolStatusWriter(client, namespace, logger);
-    this.#writes = new StatusWrites(client, (answer) => this.#onAnswer(answer));
+    this.#writes = new StatusWrites(
+      client,
+      (answer) => this.#onAnswer(answer),
+      options.untilWritable,
+    );
     this.#services = new Informer<Service>(
       client,
       { group: "", version: "v1", plural: "services" },
@@ -125,6 +133,7 @@ export class ControllerLoop {
   start(): void {
     this.#isRunning = true;
     this.#config.start();
+    if (this.#options.isStandby) return;
     this.#services.start();
     this.#options.state?.start();
   }
@@ -135,14 +144,25 @@ export class ControllerLoop {
     this.#config.stop();
     this.#options.state?.stop();
     this.#options.prober?.stop();
+    this.#writes.stop();
     this.#pools.stop();
     this.#events.stop();
     this.#timers.cancelAll();
   }
 
+  /** Resolves when the writes to Services that were sent have been answered. */
+  writesEnded(): Promise<void> {
+    return this.#writes.ended();
+  }
+
   #onOutcome(outcome: ConfigOutcome): void {
     this.#step({ kind: "config", outcome });
     this.#options.state?.report(outcome);
+    if (!this.#options.isStandby || this.#hasConfig || outcome.kind !== "accepted") return;
+    this.#hasConfig = true;
+    // Scripts wait for this event after a start.
+    const msg = "controller synced, can allocate IPs when it gets the Lease";
+    this.#options.logger.info({ event: "stateSynced", role: "standby", msg });
   }
 
   #step(event: ReconcilerEvent): void {
@@ -226,7 +246,7 @@ export class ControllerLoop {
   }
 
   #record(kind: string, object: KubeObject | undefined, note: RecordCommand["note"]): void {
-    if (object === undefined) return;
+    if (object === undefined || this.#options.isStandby) return;
     this.#waitingEvents.push({ object: referenceTo(kind, object), ...note });
     if (this.#writes.isIdle) this.#sendEvents();
   }

@@ -44,9 +44,12 @@ export const controllerFlags = {
   "ml-secret-name": textFlag("gossip secret to create if absent; empty: none", {
     env: "METALLB_ML_SECRET_NAME",
   }),
-  deployment: textFlag("name of the controller's Deployment, which will own the gossip secret", {
-    env: "METALLB_DEPLOYMENT",
-  }),
+  deployment: textFlag(
+    "name of the controller's Deployment, which will own the gossip secret and the Lease",
+    {
+      env: "METALLB_DEPLOYMENT",
+    },
+  ),
   ...modernFlags,
   ...webhookFlags,
 } as const satisfies FlagSpecs;

@@ -156,7 +156,7 @@ describe("controller program", () => {
     const nowhere = join(dir, "nowhere");
     writeFileSync(nowhere, api.kubeconfig.replaceAll(api.url, "http://127.0.0.1:1"));
     const controller = start(`--kubeconfig=${nowhere}`);
-    const line = await controller.line({ op: "watch", resource: "services" });
+    const line = await controller.line({ op: "leaderElection", msg: "retrying" });
     assert.match(String(line["error"]), /http:\/\/127\.0\.0\.1:1 .*refused.*context .*nowhere/);
     assert.equal(await controller.stop(), 0);
   });

@@ -1,7 +1,8 @@
 /** Starts the controller: reads the flags, opens connections and servers, and waits for the end. */
 
 import { randomBytes } from "node:crypto";
-import { Reconciler } from "../assignment/index.ts";
+import { hostname } from "node:os";
+import type { KubeObject } from "../kube/index.ts";
 import {
   keepHeapSmall,
   Metrics,
@@ -24,12 +25,14 @@ import {
   readOwnPod,
 } from "../program/index.ts";
 import { ControllerLoop, untilStopped } from "./controller-loop.ts";
+import { ControllerRoles } from "./controller-roles.ts";
 import {
   findBadControllerFlag,
   parseControllerFlags,
   webhookFlags,
   type ControllerFlags,
 } from "./flags.ts";
+import { LeaseKeeper } from "./lease-keeper.ts";
 import { findSpeakers } from "./speaker-directory.ts";
 import { SpeakerProber } from "./speaker-prober.ts";
 import { ensureMemberlistSecret } from "./memberlist-secret.ts";
@@ -80,33 +83,60 @@ async function run(setting: ControllerContext): Promise<number> {
   const { flags, logger, processInterface, client } = setting;
   const isModern = processInterface === "modern";
   await makeMemberlistSecret(setting);
-  const state = isModern ? { state: await openState(setting) } : {};
-  const machine = new Reconciler({ loadBalancerClass: flags["lb-class"] });
+  const pod = isModern ? await readPod(setting) : undefined;
   const metrics = new Metrics();
-  metrics.allocator(() => machine.usage(), isModern);
-  const loop = new ControllerLoop(machine, {
-    client,
-    logger,
-    metrics: metrics.client(),
-    namespace: setting.namespace,
-    configName: flags.config,
-    bgpType: bgpTypeOf(setting.env),
-    ...state,
-    ...(isModern && {
-      probes: metrics.assignmentProbes(() => machine.withheld()),
-      prober: openProber(setting),
-    }),
-  });
-  if (!isModern || flags["webhook-mode"] !== "onlywebhook") loop.start();
+  const { roles, lease } = openAllocation(setting, metrics, pod);
   // A process that only serves webhooks has a ConfigurationState object too (ST-10).
-  else state.state?.start();
+  const state =
+    pod && flags["webhook-mode"] === "onlywebhook" ? openState(setting, pod) : undefined;
+  // Before the Lease is taken, so that a signal releases it.
+  const signal = stopSignal();
+  if (state === undefined) lease.start();
+  else state.start();
   const pages = await openPages({ processInterface, flags, metrics, client, logger });
   const webhooks = isModern ? openWebhooks(setting) : undefined;
-  const status = await untilStopped(loop, stopSignal(), { logger, processInterface });
-  loop.stop();
+  const status = await untilStopped(roles, signal, { logger, processInterface });
+  state?.stop();
+  await lease.release(roles.stop());
   await webhooks?.close();
   await pages.close();
   return status;
+}
+
+/** Nothing of it runs until the Lease is started. `pod` is absent if the program runs as v0.9.5. */
+function openAllocation(
+  setting: ControllerContext,
+  metrics: Metrics,
+  pod: KubeObject | undefined,
+): { roles: ControllerRoles; lease: LeaseKeeper } {
+  const { flags, logger, client, namespace } = setting;
+  const loadBalancerClass = flags["lb-class"];
+  metrics.allocator(() => roles.usage(), pod !== undefined);
+  const always = {
+    client,
+    logger,
+    metrics: metrics.client(),
+    namespace,
+    configName: flags.config,
+    bgpType: bgpTypeOf(setting.env),
+    ...(pod && { probes: metrics.assignmentProbes(() => roles.withheld()) }),
+    untilWritable: () => lease.untilWritable(),
+  };
+  const roles: ControllerRoles = new ControllerRoles(loadBalancerClass, (machine, isStandby) => {
+    const modern = pod &&
+      !isStandby && { state: openState(setting, pod), prober: openProber(setting) };
+    return new ControllerLoop(machine, { ...always, ...modern, isStandby });
+  });
+  const lease: LeaseKeeper = new LeaseKeeper({
+    client,
+    logger,
+    namespace,
+    loadBalancerClass,
+    identity: `${pod?.metadata.name ?? hostname()}_${randomBytes(4).toString("hex")}`,
+    deployment: flags.deployment,
+    onRole: (role) => roles.become(role),
+  });
+  return { roles, lease };
 }
 
 /** The prober does nothing until a pool has the annotation `metallb-ts/probe`. */
@@ -150,11 +180,12 @@ async function makeMemberlistSecret({
   logger.info({ op: "CreateMlSecret", msg: `secret ${namespace}/${name}: ${outcome}` });
 }
 
-async function openState(setting: ControllerContext): Promise<ConfigurationStateWriter> {
-  const { client, namespace, logger, flags } = setting;
-  const pod = await retryWhileUnready(logger, () =>
-    readOwnPod(client, namespace, flags["pod-name"]),
-  );
+function readPod({ client, namespace, logger, flags }: ControllerContext): Promise<KubeObject> {
+  return retryWhileUnready(logger, () => readOwnPod(client, namespace, flags["pod-name"]));
+}
+
+function openState(setting: ControllerContext, pod: KubeObject): ConfigurationStateWriter {
+  const { client, namespace, logger } = setting;
   const owner = { component: "controller" } as const;
   return new ConfigurationStateWriter({ client, logger, namespace, owner, pod });
 }

@@ -11,6 +11,9 @@ export interface StatusWrite {
   readonly isAwaited: boolean;
 }
 
+/** Undefined if a write may begin now. Else a promise after which to ask again (K8S-10). */
+export type UntilWritable = () => Promise<void> | undefined;
+
 const services: ResourceRef = { group: "", version: "v1", plural: "services" };
 /** More parallel writes would only wait in the API server. */
 const writesAtOnce = 16;
@@ -25,11 +28,19 @@ export class StatusWrites {
   readonly #onAnswer: (answer: ReconcilerEvent) => void;
   readonly #awaited: StatusWrite[] = [];
   readonly #others: StatusWrite[] = [];
+  readonly #untilWritable: UntilWritable;
+  readonly #sent = new Set<Promise<unknown>>();
   #underWay = 0;
+  #isStopped = false;
 
-  constructor(client: KubeClient, onAnswer: (answer: ReconcilerEvent) => void) {
+  constructor(
+    client: KubeClient,
+    onAnswer: (answer: ReconcilerEvent) => void,
+    untilWritable: UntilWritable = () => undefined,
+  ) {
     this.#client = client;
     this.#onAnswer = onAnswer;
+    this.#untilWritable = untilWritable;
   }
 
   get isIdle(): boolean {
@@ -41,9 +52,28 @@ export class StatusWrites {
     else (write.isAwaited ? this.#awaited : this.#others).push(write);
   }
 
+  /** Drops the writes that have not been sent. */
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  /** Resolves when the writes that were sent have been answered. */
+  async ended(): Promise<void> {
+    await Promise.all(this.#sent);
+  }
+
   async #run(write: StatusWrite): Promise<void> {
     this.#underWay++;
-    const answer = await this.#store(write);
+    while (!this.#isStopped) {
+      const waiting = this.#untilWritable();
+      if (waiting === undefined) break;
+      await waiting;
+    }
+    if (this.#isStopped) return;
+    const sent = this.#store(write);
+    this.#sent.add(sent);
+    const answer = await sent;
+    this.#sent.delete(sent);
     this.#underWay--;
     const next = this.#awaited.shift() ?? this.#others.shift();
     if (next !== undefined) void this.#run(next);

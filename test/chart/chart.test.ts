@@ -50,6 +50,11 @@ const refused: [string, object, RegExp][] = [
     /speaker\.failoverTime=1m1s is out of range.* from 500ms to 1m/,
   ],
   [
+    "two replicas of MetalLB's controller",
+    { controller: { replicas: 2, image: { repository: "metallb/controller", tag: "v0.16.1" } } },
+    /give an address twice: set controller\.replicas=1/,
+  ],
+  [
     "frr with frr-k8s",
     { speaker: { frr: { enabled: true } }, frrk8s: { enabled: true } },
     /only one can carry BGP: set speaker\.frr\.enabled=false/,

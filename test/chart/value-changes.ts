@@ -84,6 +84,7 @@ export const valueChanges: readonly ValueChanges[] = [
       "prometheus.scrapeAnnotations": true,
       "prometheus.metricsPort": 9999,
       "crds.validationFailurePolicy": "Ignore",
+      "controller.replicas": 2,
       "controller.webhookMode": "disabled",
       "controller.strategy": { type: "Recreate", rollingUpdate: null },
       "speaker.updateStrategy": { type: "OnDelete" },

@@ -11,6 +11,16 @@ Role controller:
       - update
       - watch
   - apiGroups:
+      - coordination.k8s.io
+    resources:
+      - leases
+    verbs:
+      - create
+      - get
+      - list
+      - update
+      - watch
+  - apiGroups:
       - apps
     resources:
       - deployments

@@ -25,6 +25,10 @@
 {{- fail "speaker.memberlist.enabled=false with speaker.nodeSelector: without memberlist each node counts as one with a speaker. Remove speaker.nodeSelector, or switch memberlist on." }}
 {{- end }}
 
+{{- if and (gt (int .controller.replicas) 1) (regexMatch "(^|/)metallb/controller$" .controller.image.repository) }}
+{{- fail (printf "controller.replicas=%v with MetalLB's image %s, whose replicas would all allocate and give an address twice: set controller.replicas=1." .controller.replicas .controller.image.repository) }}
+{{- end }}
+
 {{- with .speaker.failoverTime }}
 {{- $start := toDate "2006" "2000" }}
 {{- $ms := sub (dateModify . $start).UnixMilli $start.UnixMilli }}

@@ -12,6 +12,9 @@ metadata:
     {{- toYaml . | nindent 4 }}
     {{- end }}
 spec:
+  {{- if not (kindIs "invalid" $own.replicas) }}
+  replicas: {{ $own.replicas }}
+  {{- end }}
   revisionHistoryLimit: 3
   {{- with $own.strategy }}
   strategy:
@@ -30,7 +33,21 @@ spec:
       tolerations:
         {{- toYaml . | nindent 8 }}
       {{- end }}
-      terminationGracePeriodSeconds: 0
+      {{- if and (gt (int $own.replicas) 1) (not $own.affinity) }}
+      # A second replica helps only on another node.
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels:
+                    {{- include "metallb.selector" . | nindent 20 }}
+                    app.kubernetes.io/component: controller
+      {{- end }}
+      # Long enough to release the Lease.
+      terminationGracePeriodSeconds: 2
       containers:
         - name: controller
           {{- include "metallb.image" (list . "controller") | nindent 10 }}
@@ -56,9 +73,9 @@ spec:
             {{- if include "metallb.gossips" . }}
             - name: METALLB_ML_SECRET_NAME
               value: {{ include "metallb.gossipSecret" . }}
+            {{- end }}
             - name: METALLB_DEPLOYMENT
               value: {{ include "metallb.fullname" . }}-controller
-            {{- end }}
           ports:
             - name: metricshttps
               containerPort: {{ .Values.prometheus.metricsPort }}

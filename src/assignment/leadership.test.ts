@@ -1,0 +1,223 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import fc from "fast-check";
+import { Leadership, type Lease, type LeaseAnswer, type LeaseRequest } from "./leadership.ts";
+
+const tickMs = 50;
+
+/** A controller, and its connection to the API server. */
+class Member {
+  readonly machine: Leadership;
+  /** `paused`: it does not run. `cut`: it runs, and reaches nobody. `unheard`: its requests arrive, and the answers do not. */
+  fault: "none" | "paused" | "cut" | "unheard" | "refused" | "unwatched" = "none";
+  latencyMs = 0;
+  seen: Lease | undefined;
+  underWay: { request: LeaseRequest; sentMs: number; answer?: LeaseAnswer } | undefined;
+
+  constructor(identity: string) {
+    this.machine = new Leadership("lease", identity);
+  }
+}
+
+/** Controllers and one stored Lease, in simulated time. */
+class World {
+  readonly members: Member[] = [];
+  stored: Lease | undefined;
+  writes = 0;
+  nowMs = 0;
+
+  join(): Member {
+    const member = new Member(`controller-${this.members.length}`);
+    this.members.push(member);
+    this.run(5 * tickMs);
+    return member;
+  }
+
+  run(ms: number, check = (): void => {}): void {
+    for (const endMs = this.nowMs + ms; this.nowMs < endMs;) {
+      this.nowMs += tickMs;
+      for (const member of this.members) if (member.fault !== "paused") this.#turn(member);
+      check();
+    }
+  }
+
+  store(lease: Lease): LeaseAnswer {
+    const { resourceVersion } = lease.metadata;
+    if (resourceVersion !== this.stored?.metadata.resourceVersion) return { kind: "conflict" };
+    const metadata = { ...lease.metadata, resourceVersion: String(++this.writes) };
+    this.stored = { ...lease, metadata };
+    return { kind: "stored", lease: this.stored };
+  }
+
+  roles(): string[] {
+    return this.members.map(({ machine }) => machine.role);
+  }
+
+  #turn(member: Member): void {
+    const { machine, fault } = member;
+    if (fault === "none" && member.seen !== this.stored) {
+      machine.watched((member.seen = this.stored), this.nowMs);
+    }
+    if (member.underWay === undefined) {
+      const request = machine.next(this.nowMs, String(this.nowMs));
+      if (typeof request === "number") return;
+      member.underWay = { request, sentMs: this.nowMs };
+    }
+    const { request, sentMs } = member.underWay;
+    const tookMs = this.nowMs - sentMs;
+    if (tookMs >= member.latencyMs / 2) member.underWay.answer ??= this.#answer(member, request);
+    const isLate = tookMs >= machine.timeoutMs;
+    if (tookMs < member.latencyMs && !isLate) return;
+    const answer = isLate || fault === "unheard" ? undefined : member.underWay.answer;
+    member.underWay = undefined;
+    machine.answered(request, answer ?? { kind: "failed" }, sentMs, this.nowMs);
+  }
+
+  #answer({ fault }: Member, request: LeaseRequest): LeaseAnswer {
+    if (fault === "cut") return { kind: "failed" };
+    if (fault === "refused") return { kind: "refused" };
+    if (request.kind === "read") return { kind: "stored", lease: this.stored };
+    return this.store(request.lease);
+  }
+}
+
+function worldOfTwo(): { world: World; first: Member; second: Member } {
+  const world = new World();
+  const [first, second] = [world.join(), world.join()];
+  world.run(10_000);
+  assert.deepEqual(world.roles(), ["leader", "standby"]);
+  return { world, first, second };
+}
+
+describe("Leadership", () => {
+  it("K8S-10: a controller alone writes nothing at rest, and renews before it writes to a Service", () => {
+    const world = new World();
+    const { machine } = world.join();
+    world.run(600_000);
+    assert.deepEqual([machine.role, world.writes], ["leader", 1]);
+    assert.equal(machine.mayWrite(world.nowMs), false);
+    world.run(tickMs);
+    assert.equal(machine.mayWrite(world.nowMs), true);
+  });
+
+  it("K8S-7, K8S-10: beside a standby the holder keeps the Lease by a write a second, and rests when that one is gone", () => {
+    const { world, second } = worldOfTwo();
+    const before = world.writes;
+    world.run(300_000, () => assert.deepEqual(world.roles(), ["leader", "standby"]));
+    assert.equal(world.writes - before, 305);
+    second.fault = "paused";
+    world.run(61_000);
+    const last = world.writes;
+    world.run(300_000);
+    assert.equal(world.writes, last);
+  });
+
+  for (const fault of ["paused", "cut"] as const) {
+    it(`K8S-9: a standby takes over 3 s after the holder was ${fault}, and that one then stands by`, () => {
+      const { world, first, second } = worldOfTwo();
+      first.fault = fault;
+      world.run(1_900);
+      assert.equal(second.machine.role, "standby");
+      world.run(1_200);
+      assert.equal(second.machine.mayWrite(world.nowMs), true);
+      assert.equal(first.machine.mayWrite(world.nowMs), false);
+      first.fault = "none";
+      world.run(10_000);
+      assert.deepEqual(world.roles(), ["standby", "leader"]);
+    });
+  }
+
+  it("K8S-9: the holder creates a deleted Lease again, and a standby waits for that", () => {
+    const { world, first, second } = worldOfTwo();
+    first.fault = "paused";
+    world.stored = undefined;
+    world.run(1_000);
+    assert.equal(second.machine.role, "standby");
+    first.fault = "none";
+    world.run(10_000);
+    assert.deepEqual(world.roles(), ["leader", "standby"]);
+  });
+
+  it("K8S-9: allocates with an API server that takes 5 s for each request, and is quick again after it", () => {
+    const world = new World();
+    const only = world.join();
+    only.latencyMs = 5_000;
+    world.run(60_000, () => void only.machine.mayWrite(world.nowMs));
+    world.run(60_000, () => assert.ok(only.machine.mayWrite(world.nowMs)));
+    only.latencyMs = 0;
+    world.run(10_000);
+    assert.equal(world.stored?.spec?.leaseDurationSeconds, 3);
+  });
+
+  it("K8S-10: a holder without a watch keeps renewing", () => {
+    const world = new World();
+    const first = world.join();
+    first.fault = "unwatched";
+    first.machine.watchWorks(false);
+    world.join();
+    world.run(30_000, () => assert.deepEqual(world.roles(), ["leader", "standby"]));
+  });
+
+  it("K8S-11: a released Lease is taken at once", () => {
+    const { world, first, second } = worldOfTwo();
+    assert.equal(second.machine.resign(), undefined);
+    world.store(first.machine.resign() as Lease);
+    first.fault = "paused";
+    world.run(tickMs);
+    assert.deepEqual(
+      [first, second].map(({ machine }) => machine.mayWrite(world.nowMs)),
+      [false, true],
+    );
+  });
+
+  it("K8S-12: without the right it allocates at once, and stands by when it gets the right", () => {
+    const world = new World();
+    world.join();
+    const late = new Member("late");
+    late.fault = "refused";
+    world.members.push(late);
+    world.run(tickMs);
+    assert.equal(late.machine.mayWrite(world.nowMs), true);
+    world.run(600_000);
+    late.fault = "unwatched";
+    world.run(62_000);
+    assert.deepEqual(world.roles(), ["leader", "standby"]);
+  });
+
+  it("K8S-12: the refusals of an API server that has just started let no standby allocate; lasting ones do", () => {
+    const { world, first, second } = worldOfTwo();
+    first.fault = second.fault = "refused";
+    world.run(9_000, () => assert.deepEqual(world.roles(), ["leader", "standby"]));
+    world.run(6_000);
+    assert.deepEqual(world.roles(), ["unguarded", "unguarded"]);
+  });
+
+  it("K8S-7, K8S-10: whatever happens, a second lies between the writes of two controllers, and one leads in the end", () => {
+    const change = fc.record({
+      who: fc.nat(2),
+      fault: fc.constantFrom("none", "paused", "cut", "unheard", "unwatched"),
+      latencyMs: fc.constantFrom(0, 0, 200, 1_200, 4_000),
+      forMs: fc.nat(8_000),
+    });
+    const property = fc.property(fc.array(change, { maxLength: 20, size: "max" }), (changes) => {
+      const world = new World();
+      const members = [world.join(), world.join(), world.join()];
+      let last = { member: members[0], atMs: 0 };
+      const check = (): void => {
+        for (const member of members.filter(({ machine }) => machine.mayWrite(world.nowMs))) {
+          assert.ok(member === last.member || world.nowMs - last.atMs >= 1_000);
+          last = { member, atMs: world.nowMs };
+        }
+      };
+      for (const { who, forMs, ...fault } of changes) {
+        Object.assign(members[who] as Member, fault);
+        world.run(forMs, check);
+      }
+      for (const member of members) Object.assign(member, { fault: "none", latencyMs: 0 });
+      world.run(65_000, check);
+      assert.deepEqual(world.roles().sort(), ["leader", "standby", "standby"]);
+      assert.equal(last.atMs, world.nowMs);
+    });
+    fc.assert(property, { numRuns: 100 });
+  });
+});

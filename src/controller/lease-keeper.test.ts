@@ -1,0 +1,152 @@
+/** Several controllers as processes, on an API server with the rights of the manifest. */
+
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterEach, beforeEach, describe, it } from "node:test";
+import { eventually } from "../../test/support/eventually.ts";
+import {
+  ControllerProcess,
+  startMetallbCluster,
+  type MetallbCluster,
+} from "../../test/support/index.ts";
+import type { Service } from "../kube/index.ts";
+
+const system = "namespaces/metallb-system";
+const lease = `/apis/coordination.k8s.io/v1/${system}/leases/metallb-controller`;
+const services = "/api/v1/namespaces/default/services";
+
+describe("controllers and their Lease", { timeout: 120_000 }, () => {
+  let cluster: MetallbCluster;
+  let dir: string;
+  let started: ControllerProcess[];
+
+  beforeEach(async () => {
+    cluster = await startMetallbCluster();
+    started = [];
+    dir = mkdtempSync(join(tmpdir(), "controller-"));
+    const config = {
+      "current-context": "c",
+      contexts: [{ name: "c", context: { cluster: "c", user: "u" } }],
+      clusters: [{ name: "c", cluster: { server: cluster.url } }],
+      users: [{ name: "u", user: { token: cluster.tokens.controller } }],
+    };
+    writeFileSync(join(dir, "kubeconfig"), JSON.stringify(config));
+  });
+  afterEach(async () => {
+    for (const { child } of started) child.kill("SIGKILL");
+    await cluster.close();
+    rmSync(dir, { recursive: true });
+  });
+
+  async function create(path: string, body: object): Promise<void> {
+    const answer = await cluster.request("POST", path, body);
+    assert.equal(answer.status, 201, String(answer.body.message));
+  }
+
+  /** Starts a controller in a new pod, and waits until it has the role. */
+  async function start(name: string, role: string, ...argv: string[]): Promise<ControllerProcess> {
+    const spec = { containers: [{ name: "c", image: "i" }] };
+    await create(`/api/v1/${system}/pods`, { metadata: { name }, spec });
+    const place = [`--kubeconfig=${join(dir, "kubeconfig")}`, "--namespace=metallb-system"];
+    const quiet = ["--port=0", "--health-probe-port=0", "--webhook-mode=disabled"];
+    const controller = new ControllerProcess([...place, ...quiet, `--pod-name=${name}`, ...argv]);
+    started.push(controller);
+    await controller.line({ op: "leaderElection", role });
+    return controller;
+  }
+
+  const createPool = (): Promise<void> =>
+    create(`/apis/metallb.io/v1beta1/${system}/ipaddresspools`, {
+      apiVersion: "metallb.io/v1beta1",
+      kind: "IPAddressPool",
+      metadata: { name: "lan" },
+      spec: { addresses: ["192.0.2.0/24"] },
+    });
+
+  async function createServices(...names: string[]): Promise<void> {
+    const spec = { type: "LoadBalancer", ports: [{ port: 80 }] };
+    for (const name of names) await create(services, { metadata: { name }, spec });
+  }
+
+  /** Waits until every Service has an address, and checks that none has that of another. */
+  async function allServed(): Promise<void> {
+    const addresses = await eventually(
+      async () => {
+        const { items } = (await cluster.request("GET", services)).body as { items: Service[] };
+        const wanting = items.filter(({ spec }) => spec.type === "LoadBalancer");
+        return wanting.map(({ status }) => status?.loadBalancer?.ingress?.[0]?.ip);
+      },
+      (all) => all.every(Boolean),
+    );
+    assert.equal(new Set(addresses).size, addresses.length);
+  }
+
+  /** The Services that a controller has written to, or has tried to. */
+  const writtenBy = ({ lines }: ControllerProcess): unknown[] =>
+    lines
+      .filter(({ event, op }) => event === "serviceUpdated" || op === "updateServiceStatus")
+      .map(({ service }) => service);
+
+  it("K8S-7, K8S-11: during a roll-out one controller allocates, and it releases the Lease at its end", async () => {
+    const old = await start("old", "leader", "--deployment=controller");
+    await createServices("d", "c", "b", "a");
+    const next = await start("next", "standby");
+    await createPool();
+    await allServed();
+    await next.line({ event: "stateSynced", role: "standby" });
+    assert.equal(await old.stop(), 0);
+    await next.line({ op: "leaderElection", role: "leader" });
+    await createServices("e");
+    await allServed();
+    assert.equal(await next.stop(), 0);
+    assert.deepEqual(
+      writtenBy(next).filter((key) => key !== "default/e"),
+      [],
+    );
+    const { metadata, spec } = (await cluster.request("GET", lease)).body;
+    assert.equal(spec.holderIdentity ?? "", "");
+    assert.equal(metadata.ownerReferences[0].kind, "Deployment");
+  });
+
+  it("K8S-9, K8S-10: a standby takes over from a paused holder, which writes nothing when it runs again", async () => {
+    await createPool();
+    const first = await start("first", "leader");
+    await first.line({ event: "stateSynced" });
+    const second = await start("second", "standby");
+    first.child.kill("SIGSTOP");
+    await createServices("b", "a");
+    await allServed();
+    first.child.kill("SIGCONT");
+    await first.line({ op: "leaderElection", role: "standby" });
+    assert.deepEqual(writtenBy(first), []);
+    assert.equal(await second.stop(), 0);
+    await createServices("c");
+    await first.line({ event: "serviceUpdated", service: "default/c" });
+    await allServed();
+  });
+
+  it("K8S-7: controllers of two classes both allocate", async () => {
+    await start("plain", "leader");
+    await start("other", "leader", "--lb-class=example.com/Other");
+    const { items } = (await cluster.request("GET", lease.replace(/\/[^/]+$/, ""))).body;
+    assert.equal(items.length, 2);
+  });
+
+  it("K8S-12: allocates with a Role that has no right to Leases", async () => {
+    const path = `/apis/rbac.authorization.k8s.io/v1/${system}/roles/controller`;
+    const { rules } = (await cluster.request("GET", path)).body as {
+      rules: { resources: string[] }[];
+    };
+    const older = rules.filter(({ resources }) => !resources.includes("leases"));
+    await cluster.request("PATCH", path, { rules: older });
+    const controller = await start("only", "unguarded");
+    await createPool();
+    await createServices("a");
+    await allServed();
+    await cluster.request("PATCH", path, { rules });
+    await controller.line({ op: "leaderElection", role: "leader" });
+    assert.equal(controller.lines.filter(({ role }) => role === "unguarded").length, 1);
+  });
+});
