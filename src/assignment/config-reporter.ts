@@ -1,5 +1,12 @@
 /** Log lines, metrics and events about a configuration. Each finding is reported once, in a limited number of lines. */
-import { findingText, type ConfigOutcome, type Finding, type Generation } from "../config/index.ts";
+import {
+  costText,
+  findingText,
+  type ConfigOutcome,
+  type Finding,
+  type Generation,
+  type PartialRefusal,
+} from "../config/index.ts";
 import type { ReconcilerCommand } from "./reconciler-messages.ts";
 
 const maxLines = 20;
@@ -14,10 +21,15 @@ export class ConfigReporter {
         return [
           ...this.#reportWarnings(outcome.warnings),
           ...reportAccepted(outcome.config.generation),
+          ...reportPartly(outcome.partly),
         ];
       case "unchanged":
         // After a refused configuration this one is valid again, so it is no longer stale (CFG-51).
-        return [...this.#reportWarnings(outcome.warnings), gauge("configStale", 0)];
+        return [
+          ...this.#reportWarnings(outcome.warnings),
+          gauge("configStale", 0),
+          ...reportPartly(outcome.partly),
+        ];
       case "refused":
         return reportRefused(outcome.findings, inForce);
       case "missing":
@@ -76,6 +88,18 @@ function reportRefused(
     });
   }
   return commands;
+}
+
+/** A faulty Community does not stop the pools, but the configuration counts as stale (CFG-60). */
+function reportPartly(partly: PartialRefusal | undefined): ReconcilerCommand[] {
+  if (partly === undefined) return [];
+  const msg = `configuration partly refused; ${costText(partly)}`;
+  const lines: ReconcilerCommand[] = limitLines(partly.errors.map(findingText)).map((error) => ({
+    kind: "log",
+    level: "error",
+    fields: { controller: "PoolReconciler", error, msg },
+  }));
+  return [...lines, gauge("configStale", 1)];
 }
 
 /** The error is repeated as long as the ConfigMap is missing; the last configuration stays in force (LC-27). */

@@ -197,7 +197,7 @@ describe("runController", () => {
     });
   }
 
-  it("FL-2: an unknown namespace, and a gossip secret that cannot be made, end with status 1", async () => {
+  it("FL-2: an unknown namespace ends with status 1", async () => {
     const dir = mkdtempSync(join(tmpdir(), "controller-"));
     writeFileSync(join(dir, "ca.crt"), "");
     const env = {
@@ -208,10 +208,6 @@ describe("runController", () => {
     const lost = await run([], env);
     assert.equal(lost.status, 1);
     assert.match(lost.stdout, /namespace of the configuration is unknown: give --namespace/);
-    const argv = ["--namespace=a", "--ml-secret-name=m", "--deployment=d"];
-    const unable = await run(argv, env);
-    assert.equal(unable.status, 1);
-    assert.match(unable.stdout, /cannot reach the Kubernetes API server https:\/\/127\.0\.0\.1:1/);
     rmSync(dir, { recursive: true });
   });
 

@@ -169,19 +169,23 @@ async function makeMemberlistSecret({
   client,
   namespace,
   logger,
+  processInterface,
 }: ControllerContext): Promise<void> {
   const { "ml-secret-name": name, deployment } = flags;
   if (name === "") return;
   const options = { namespace, name, deployment };
   const secret = randomBytes(16);
-  const outcome = await retryWhileUnready(logger, () =>
-    ensureMemberlistSecret(client, options, secret),
+  const outcome = await retryWhileUnready(
+    logger,
+    () => ensureMemberlistSecret(client, options, secret),
+    { flags, processInterface },
   );
   logger.info({ op: "CreateMlSecret", msg: `secret ${namespace}/${name}: ${outcome}` });
 }
 
-function readPod({ client, namespace, logger, flags }: ControllerContext): Promise<KubeObject> {
-  return retryWhileUnready(logger, () => readOwnPod(client, namespace, flags["pod-name"]));
+function readPod(setting: ControllerContext): Promise<KubeObject> {
+  const { client, namespace, logger, flags } = setting;
+  return retryWhileUnready(logger, () => readOwnPod(client, namespace, flags["pod-name"]), setting);
 }
 
 function openState(setting: ControllerContext, pod: KubeObject): ConfigurationStateWriter {

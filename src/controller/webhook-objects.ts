@@ -15,8 +15,6 @@ const fieldOf = {
   Community: "communities",
 } as const satisfies Record<ConfigKind, keyof ResourceSet>;
 
-const pageSize = 500;
-
 type Part = Partial<ResourceSet>;
 
 /** Reviews at the same time share their reads, which limits the load on the API server. */
@@ -46,7 +44,7 @@ export class ExistingObjects {
     if (kind === "Node") return { nodes: await nodeLabels(this.#client) };
     const objects: BGPPeer[] = [];
     const ref = refOf(kind, this.#namespace);
-    for await (const page of pages<BGPPeer>(this.#client, ref)) objects.push(...page);
+    for await (const page of this.#client.pages<BGPPeer>(ref)) objects.push(...page);
     return { [fieldOf[kind]]: objects };
   }
 }
@@ -61,18 +59,8 @@ function refOf(wanted: ConfigKind, namespace: string): ResourceRef {
 async function nodeLabels(client: KubeClient): Promise<Map<string, Labels>> {
   const nodes = new Map<string, Labels>();
   const ref = { group: "", version: "v1", plural: "nodes" };
-  for await (const page of pages<KubeObject>(client, ref)) {
+  for await (const page of client.pages<KubeObject>(ref)) {
     for (const { metadata } of page) nodes.set(metadata.name, metadata.labels ?? {});
   }
   return nodes;
-}
-
-async function* pages<T>(client: KubeClient, ref: ResourceRef): AsyncGenerator<T[]> {
-  let next: string | undefined;
-  do {
-    const token = next === undefined ? {} : { continue: next };
-    const page = await client.list<T>(ref, { limit: pageSize, ...token });
-    yield page.items;
-    next = page.continue;
-  } while (next !== undefined);
 }
