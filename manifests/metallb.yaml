@@ -256,8 +256,8 @@ metadata:
     app: metallb
     component: speaker
 spec:
-  # The next node's speaker is replaced only when this one answers for addresses. The pods have no readiness probe, and a
-  # speaker needs some seconds until it knows its Services: without this wait a quick roll-out leaves nobody to answer.
+  # The next node's speaker is replaced only when this one answers for addresses. MetalLB's speaker is Ready some seconds
+  # before it knows its Services: without this wait a quick roll-out of its image leaves nobody to answer.
   minReadySeconds: 10
   selector:
     matchLabels:
@@ -324,6 +324,14 @@ spec:
           ports:
             - name: monitoring
               containerPort: 7472
+          # A roll-out stops at the first speaker that cannot serve. The path is /readyz under a name that MetalLB's image has too.
+          readinessProbe:
+            httpGet:
+              path: /metrics?readyz
+              port: 7472
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 5
           # No CPU limit: it stops a busy speaker for so long that the others take it for dead.
           resources:
             requests:

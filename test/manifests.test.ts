@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { parseAllDocuments } from "yaml";
+import { Metrics, serveMetrics } from "../src/platform/index.ts";
 
 interface Manifest {
   apiVersion: string;
@@ -124,7 +125,7 @@ describe("manifests of the tutorial", () => {
     }
   });
 
-  it("INS-5, INS-6, INS-7, INS-11: keep requests, rights, grace periods and no probes, and limit no CPU", () => {
+  it("INS-5, INS-6, INS-7: keep requests, rights and grace periods, and limit no CPU", () => {
     const speaker = find("DaemonSet", "speaker").spec.template.spec;
     const controller = find("Deployment", "controller").spec.template.spec;
     assert.equal(speaker.terminationGracePeriodSeconds, 2);
@@ -141,7 +142,25 @@ describe("manifests of the tutorial", () => {
         limits: { memory: "100Mi" },
       });
       assert.equal(containers[0].securityContext.readOnlyRootFilesystem, true);
-      assert.equal("livenessProbe" in containers[0] || "readinessProbe" in containers[0], false);
+      assert.equal("livenessProbe" in containers[0], false);
+    }
+  });
+
+  it("INS-11: ask whether the speaker is ready at a path that MetalLB's speaker serves too", async () => {
+    const [container] = find("DaemonSet", "speaker").spec.template.spec.containers;
+    const { path, port } = container.readinessProbe.httpGet;
+    assert.deepEqual([path.split("?")[0], port], ["/metrics", 7472]);
+    let why: string | undefined = "no lists yet";
+    const address = { host: "127.0.0.1", port: 0 };
+    const server = await serveMetrics(new Metrics(), address, {}, () => why);
+    const statusOf = async (page: string): Promise<number> =>
+      (await fetch(`http://127.0.0.1:${server.port}${page}`)).status;
+    try {
+      assert.deepEqual([await statusOf(path), await statusOf("/metrics")], [503, 200]);
+      why = undefined;
+      assert.equal(await statusOf(path), 200);
+    } finally {
+      await server.close();
     }
   });
 });
