@@ -1390,7 +1390,7 @@ metadata:
   labels:
     app: metallb
 rules:
-  # The certificates of the webhooks, and the key of the speakers' gossip.
+  # The authorities of the webhooks, and the key of the speakers' gossip.
   - apiGroups: [""]
     resources: [secrets]
     verbs: [create, get, list, update, watch]
@@ -1425,6 +1425,7 @@ rules:
   - apiGroups: [""]
     resources: [pods]
     verbs: [list, get]
+  # A BGPPeer may name any Secret for its password, so the controller keeps the webhooks' keys out of Secrets (WH-20).
   - apiGroups: [""]
     resources: [secrets, configmaps]
     verbs: [get, list, watch]

@@ -7,7 +7,13 @@ import {
   makeServerCertificate,
   type KeyPair,
 } from "../platform/certificates.ts";
-import { planCertificates } from "./certificate-plan.ts";
+import {
+  bundleWith,
+  isSupplied,
+  ownOrganization,
+  planCertificates,
+  podsThatNeedKeys,
+} from "./certificate-plan.ts";
 
 const dnsName = "metallb-webhook-service.metallb-system.svc";
 const dayMs = 24 * 3_600_000;
@@ -84,5 +90,56 @@ describe("plan for the webhook's certificates", () => {
     const { privateKey } = generateKeyPairSync("ed25519");
     const key = privateKey.export({ type: "pkcs8", format: "pem" }).toString();
     assert.equal(plan({ ...textsOf(authority, server), "ca.key": key }).kind, "renewAll");
+  });
+});
+
+describe("the Secret of the webhooks", () => {
+  const authorityOf = (commonName: string, organization = ownOrganization): Promise<KeyPair> =>
+    makeCertificateAuthority({ commonName, organization, dnsNames: ["cert"], days: 3650 });
+  const certOf = async (pod: string): Promise<string> => (await authorityOf(pod)).cert;
+
+  it("WH-20: a new process removes the authorities of its pod's earlier ones and the oldest, but only once", async () => {
+    const shared = (await authorityOf("cert", "metallb")).cert;
+    const others = await Promise.all(Array.from({ length: 8 }, (_, at) => certOf(`pod-${at}`)));
+    const [earlier, own] = [await certOf("own"), await certOf("own")];
+    const all = [shared, ...others, earlier].join("");
+    assert.equal(
+      bundleWith({ "ca.crt": all }, own, true),
+      [shared, ...others.slice(1), own].join(""),
+    );
+    assert.equal(bundleWith({ "ca.crt": all }, own, false), all + own);
+    assert.equal(bundleWith({ "ca.crt": own + all }, own, true), undefined);
+    assert.equal(bundleWith({ "ca.crt": "garbage" }, own, true), own);
+  });
+
+  it("WH-21: keys are needed by living pods that mount the Secret and have no authority in it", async () => {
+    const spec = { volumes: [{ secret: { secretName: "cert" } }] };
+    const pods = [
+      { metadata: { name: "starting" }, spec, status: { phase: "Pending" } },
+      { metadata: { name: "own" }, spec },
+      { metadata: { name: "evicted" }, spec, status: { phase: "Failed" } },
+      { metadata: { name: "deleted", deletionTimestamp: "2026-01-01T00:00:00Z" }, spec },
+      { metadata: { name: "speaker" }, spec: { volumes: [{ secret: { secretName: "other" } }] } },
+    ];
+    assert.deepEqual(podsThatNeedKeys({ "ca.crt": await certOf("own") }, "cert", pods), [
+      "starting",
+    ]);
+  });
+
+  it("WH-22: the user's certificate without the authority's key counts until its end", async () => {
+    const authority = await authorityOf("root", "example");
+    const wish = { commonName: dnsName, dnsNames: [dnsName], days: 30 };
+    const texts = {
+      ...textsOf(authority, await makeServerCertificate(authority, wish)),
+      "ca.key": "",
+    };
+    const nowMs = Date.now();
+    assert.equal(isSupplied(texts, { dnsName, nowMs }), true);
+    assert.equal(isSupplied(texts, { dnsName, nowMs: nowMs + 31 * dayMs }), false);
+    assert.equal(isSupplied(texts, { dnsName: "elsewhere.svc", nowMs }), false);
+    assert.equal(
+      isSupplied({ ...texts, "ca.crt": await certOf("pod") }, { dnsName, nowMs }),
+      false,
+    );
   });
 });

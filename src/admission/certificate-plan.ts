@@ -1,4 +1,4 @@
-/** Decides whether the webhooks need a new server certificate, or a new certificate authority too (WH-9). */
+/** Decides which certificates the webhooks need anew, and what their Secret should contain (WH-9, WH-20 to WH-22). */
 
 import { createPrivateKey, X509Certificate, type KeyObject } from "node:crypto";
 
@@ -33,6 +33,105 @@ export function planCertificates(
   return { kind: "keep" };
 }
 
+/** The organization in the authorities whose keys only one process has. Their common name is that of its pod. */
+export const ownOrganization = "metallb-ts controller";
+/** The subject of the authority that MetalLB, and metallb-ts in earlier versions, keep in the Secret with its key. */
+const sharedSubject = "O=metallb\nCN=cert";
+/** The keys of ended processes exist nowhere, so the limit only keeps the bundle small. */
+const mostOtherAuthorities = 7;
+
+/**
+ * Whether the Secret has certificates of the user, which are served as they are. Without `ca.key` somebody else renews
+ * them, so they are good until their end.
+ */
+export function isSupplied(
+  texts: WebhookSecretTexts,
+  { dnsName, nowMs }: { readonly dnsName: string; readonly nowMs: number },
+): boolean {
+  const [authority] = authoritiesOf(texts);
+  if (authority === undefined || hasSharedKeys(texts)) return false;
+  if (planCertificates(texts, { dnsName, nowMs }).kind !== "renewAll") return true;
+  const server = readPair(texts["tls.crt"], texts["tls.key"]);
+  if (server === undefined || pairFault(server, nowMs, 0) !== undefined) return false;
+  // `tls.crt` may begin a chain, whose last certificate the authority has signed.
+  const last = certificatesOf(texts["tls.crt"]).at(-1) ?? server.cert;
+  const isSigned = authoritiesOf(texts).some(({ publicKey }) => last.verify(publicKey));
+  return isSigned && server.cert.checkHost(dnsName) !== undefined;
+}
+
+/** Whether a controller has put keys into the Secret, where speakers can read them. */
+export function hasSharedKeys(texts: WebhookSecretTexts): boolean {
+  return authoritiesOf(texts)[0]?.subject === sharedSubject;
+}
+
+/**
+ * `ca.crt` with the authority `own` at its end; undefined if it is there. Other controllers look only at the first
+ * certificate, and have the API server trust all. Each process may remove old ones once, so that two cannot take turns.
+ */
+export function bundleWith(
+  texts: WebhookSecretTexts,
+  own: string,
+  mayRemove: boolean,
+): string | undefined {
+  const added = new X509Certificate(own);
+  const all = authoritiesOf(texts);
+  if (all.some(({ raw }) => raw.equals(added.raw))) return undefined;
+  const recent = all
+    .filter((one) => podOf(one) !== undefined && one.subject !== added.subject)
+    .slice(-mostOtherAuthorities);
+  const kept = all.filter((one) => !mayRemove || podOf(one) === undefined || recent.includes(one));
+  return [...kept, added].join("");
+}
+
+/** `ca.crt` with only the authorities whose keys never were in the Secret. */
+export function bundleOfPods(texts: WebhookSecretTexts): string {
+  return authoritiesOf(texts)
+    .filter((one) => podOf(one) !== undefined)
+    .join("");
+}
+
+export interface SecretUser {
+  readonly metadata: { readonly name: string; readonly deletionTimestamp?: string };
+  readonly spec?: { readonly volumes?: readonly { readonly secret?: { secretName?: string } }[] };
+  readonly status?: { readonly phase?: string };
+}
+
+/** The names of the pods that may serve with the keys in the Secret: they mount it, and have no authority of their own. */
+export function podsThatNeedKeys(
+  texts: WebhookSecretTexts,
+  secretName: string,
+  pods: readonly SecretUser[],
+): string[] {
+  const independent = new Set(authoritiesOf(texts).map(podOf));
+  return pods
+    .filter(({ spec }) => spec?.volumes?.some(({ secret }) => secret?.secretName === secretName))
+    .filter(({ status }) => status?.phase !== "Succeeded" && status?.phase !== "Failed")
+    .filter(({ metadata }) => metadata.deletionTimestamp === undefined)
+    .map(({ metadata }) => metadata.name)
+    .filter((name) => !independent.has(name.slice(0, 64)));
+}
+
+function podOf({ subject }: X509Certificate): string | undefined {
+  const start = `O=${ownOrganization}\nCN=`;
+  return subject.startsWith(start) ? subject.slice(start.length) : undefined;
+}
+
+function authoritiesOf(texts: WebhookSecretTexts): X509Certificate[] {
+  return certificatesOf(texts["ca.crt"]);
+}
+
+/** The readable certificates of a text. */
+function certificatesOf(text = ""): X509Certificate[] {
+  const blocks = text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
+  return blocks.flatMap((block) => {
+    try {
+      return [new X509Certificate(block)];
+    } catch {
+      return [];
+    }
+  });
+}
+
 interface Pair {
   readonly cert: X509Certificate;
   readonly key: KeyObject;
@@ -48,12 +147,16 @@ function readPair(certText = "", keyText = ""): Pair | undefined {
 }
 
 /** Why a certificate cannot be used, or must be renewed soon. */
-function pairFault(pair: Pair | undefined, nowMs: number): string | undefined {
+function pairFault(
+  pair: Pair | undefined,
+  nowMs: number,
+  aheadMs = renewBeforeMs,
+): string | undefined {
   if (pair === undefined) return "there is no readable certificate with its key";
   const { cert, key } = pair;
   if (!cert.checkPrivateKey(key)) return "the key is that of another certificate";
   if (cert.validFromDate.getTime() > nowMs) return `it is valid only from ${cert.validFrom}`;
-  const isEnding = cert.validToDate.getTime() - renewBeforeMs <= nowMs;
+  const isEnding = cert.validToDate.getTime() - aheadMs <= nowMs;
   return isEnding ? `it ends on ${cert.validTo}` : undefined;
 }
 

@@ -6,7 +6,17 @@ export {
   type AdmissionRequest,
   type AdmissionResponse,
 } from "./admission-review.ts";
-export { planCertificates, type WebhookSecretTexts } from "./certificate-plan.ts";
+export {
+  bundleOfPods,
+  bundleWith,
+  hasSharedKeys,
+  isSupplied,
+  ownOrganization,
+  planCertificates,
+  podsThatNeedKeys,
+  type SecretUser,
+  type WebhookSecretTexts,
+} from "./certificate-plan.ts";
 export { conversionPath, convertReview } from "./conversion-review.ts";
 export { reviewAdmission, type AdmissionOptions } from "./review-admission.ts";
 export { validatingWebhooks, type ValidatingWebhook } from "./validating-webhooks.ts";

@@ -157,7 +157,8 @@ function openWebhooks(setting: ControllerContext): Webhooks | undefined {
   const tls = parseTlsFlags(flags);
   if (flags["webhook-mode"] === "disabled" || !tls.ok) return undefined;
   const bgpType = bgpTypeOf(env);
-  return startWebhooks({ client, logger, namespace, flags, tls: tls.options, bgpType });
+  const podName = flags["pod-name"];
+  return startWebhooks({ client, logger, namespace, podName, flags, tls: tls.options, bgpType });
 }
 
 function bgpTypeOf(env: Environment): string {

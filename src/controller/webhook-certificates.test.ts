@@ -7,18 +7,22 @@ import {
   createLogger,
   Informer,
   KubeClient,
+  makeCertificateAuthority,
   makeServerCertificate,
+  type KeyPair,
   type ResourceRef,
 } from "../platform/index.ts";
 import { eventually } from "../../test/support/eventually.ts";
 import { startMetallbCluster, type MetallbCluster } from "../../test/support/index.ts";
 import { WebhookCertificates } from "./webhook-certificates.ts";
-import { toBase64 } from "./webhook-secret.ts";
+import { textsOf, toBase64, withTexts } from "./webhook-secret.ts";
 
 const namespace = "metallb-system";
 const secretName = "metallb-webhook-cert";
 const serviceName = "metallb-webhook-service";
+const dnsName = `${serviceName}.${namespace}.svc`;
 const secrets: ResourceRef = { group: "", version: "v1", plural: "secrets", namespace };
+const pods: ResourceRef = { ...secrets, plural: "pods" };
 const registrations: ResourceRef = {
   group: "admissionregistration.k8s.io",
   version: "v1",
@@ -62,18 +66,19 @@ describe("certificates of the webhooks, with the manifest's rights", { timeout: 
     await cluster.close();
   });
 
-  const start = (own = client): void => {
+  /** Returns the certificates that this controller has been told to serve. */
+  const start = (podName = "controller-a", own = client): KeyPair[] => {
     const logger = createLogger({ form: "modern", write: (line) => lines.push(line) });
-    const one = new WebhookCertificates({
-      client: own,
-      logger,
-      namespace,
-      secretName,
-      serviceName,
-    });
+    const served: KeyPair[] = [];
+    const names = { namespace, secretName, serviceName, podName };
+    const onPair = (pair: KeyPair): void => void served.push(pair);
+    const one = new WebhookCertificates({ client: own, logger, ...names, onPair });
     running.push(one);
     one.start();
+    return served;
   };
+  const nth = async (served: KeyPair[], index = 0): Promise<X509Certificate> =>
+    new X509Certificate((await eventually(() => served[index], Boolean))?.cert ?? "");
 
   /** The first version of the object that `fits` accepts. */
   const until = <T extends KubeObject>(
@@ -99,7 +104,7 @@ describe("certificates of the webhooks, with the manifest's rights", { timeout: 
   };
 
   const made = () =>
-    until<Secret>(secrets, secretName, ({ data }) => data?.["tls.key"] !== undefined);
+    until<Secret>(secrets, secretName, ({ data }) => data?.["ca.crt"] !== undefined);
   const certificateOf = ({ data }: Secret, key: string) =>
     new X509Certificate(Buffer.from(data?.[key] ?? "", "base64"));
   const trusted = async (bundle: string | undefined) => {
@@ -113,20 +118,54 @@ describe("certificates of the webhooks, with the manifest's rights", { timeout: 
     );
   };
 
-  it("WH-9, INS-29: fills the manifest's empty secret, and has the API server trust it everywhere", async () => {
-    start();
-    const secret = await made();
-    assert.deepEqual(Object.keys(secret.data ?? {}).sort(), [
-      "ca.crt",
-      "ca.key",
-      "tls.crt",
-      "tls.key",
-    ]);
-    const server = certificateOf(secret, "tls.crt");
-    assert.ok(server.checkHost("metallb-webhook-service.metallb-system.svc"));
-    assert.equal(certificateOf(secret, "ca.crt").subject, "O=metallb\nCN=cert");
-    assert.ok(server.verify(certificateOf(secret, "ca.crt").publicKey));
+  const stored = () => admin.get<Secret>(secrets, secretName);
+  const authoritiesOf = (secret: Secret): X509Certificate[] =>
+    (textsOf(secret)["ca.crt"] ?? "")
+      .split(/(?=-----BEGIN)/)
+      .map((pem) => new X509Certificate(pem));
+  const isSignedIn = (secret: Secret, server: X509Certificate): boolean =>
+    authoritiesOf(secret).some(({ publicKey }) => server.verify(publicKey));
+
+  /** Fills the Secret with four files, as another controller or a user does. */
+  const fill = async (organization: string, days = 365): Promise<Secret> => {
+    const wish = { commonName: "cert", organization, dnsNames: ["cert"], days: 3650 };
+    const authority = await makeCertificateAuthority(wish);
+    const server = await makeServerCertificate(authority, {
+      commonName: dnsName,
+      dnsNames: [dnsName],
+      days,
+    });
+    const { data } = withTexts(
+      { metadata: { name: secretName }, data: { mine: toBase64("kept") } },
+      {
+        "ca.crt": authority.cert,
+        "ca.key": authority.key,
+        "tls.crt": server.cert,
+        "tls.key": server.key,
+      },
+    );
+    return admin.patch<Secret>(secrets, secretName, { data }, { type: "merge" });
+  };
+  const createPod = (name: string) => {
+    const volumes = [{ name: "cert", secret: { secretName } }];
+    const spec = { containers: [{ name: "c", image: "i" }], volumes };
+    return admin.create(pods, { metadata: { name }, spec });
+  };
+  const withoutKeys = () => until<Secret>(secrets, secretName, ({ data }) => !data?.["tls.key"]);
+
+  it("WH-9, WH-20, INS-29: the API server trusts the certificate everywhere, and a speaker can read no key", async () => {
+    const server = await nth(start());
+    const secret = await stored();
+    assert.ok(server.checkHost(dnsName));
+    assert.ok(isSignedIn(secret, server));
     await trusted(secret.data?.["ca.crt"]);
+    const path = `/api/v1/namespaces/${namespace}/secrets`;
+    const { items } = (await cluster.request("GET", path, undefined, cluster.tokens.speaker)).body;
+    assert.deepEqual(
+      items.flatMap(({ data = {} }: Secret) => Object.keys(data)),
+      ["ca.crt"],
+    );
+    assert.doesNotMatch(textsOf(secret)["ca.crt"] ?? "", /PRIVATE/);
     const { body } = await cluster.request(
       "GET",
       `/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations/${registration}`,
@@ -137,17 +176,48 @@ describe("certificates of the webhooks, with the manifest's rights", { timeout: 
     assert.doesNotMatch(lines.join(""), /PRIVATE|LS0t/);
   });
 
-  it("WH-9: what is good is left alone, by this controller and by the next", async () => {
-    start();
-    const secret = await made();
+  it("WH-21: another controller's keys stay and are trusted while its pod is there, and no longer", async () => {
+    await Promise.all([createPod("older"), createPod("controller-a")]);
+    const before = await fill("metallb");
+    const server = await nth(start());
+    await eventually(
+      () => lines.join(""),
+      (text) => text.includes('"pods":["older"]'),
+    );
+    const shared = await stored();
+    assert.deepEqual({ ...shared.data, "ca.crt": "" }, { ...before.data, "ca.crt": "" });
+    assert.equal(certificateOf(shared, "ca.crt").subject, "O=metallb\nCN=cert", "it is the first");
+    await trusted(shared.data?.["ca.crt"]);
+    await admin.delete(pods, "older");
+    const after = await withoutKeys();
+    assert.deepEqual(Object.keys(after.data ?? {}).sort(), ["ca.crt", "mine"]);
+    assert.ok(isSignedIn(after, server));
+    assert.ok(!isSignedIn(after, certificateOf(before, "tls.crt")));
+    await trusted(after.data?.["ca.crt"]);
+  });
+
+  it("WH-21: keys that a controller outside a pod writes again are left alone, and both are trusted", async () => {
+    await fill("metallb");
+    const server = await nth(start());
+    await withoutKeys();
+    await fill("metallb");
+    const both = await until<Secret>(secrets, secretName, (one) => isSignedIn(one, server));
+    await trusted(both.data?.["ca.crt"]);
+    // The line about this pod shows that the controller has looked at the pods since.
+    await createPod("newer");
+    await eventually(
+      () => lines.join(""),
+      (text) => text.includes('"pods":["newer"]'),
+    );
+    assert.deepEqual((await stored()).data, both.data);
+  });
+
+  it("WH-22: certificates of the user are served as they are", async () => {
+    const secret = await fill("example");
+    const server = await nth(start());
+    assert.equal(server.fingerprint256, certificateOf(secret, "tls.crt").fingerprint256);
     await trusted(secret.data?.["ca.crt"]);
-    running[0]?.stop();
-    start();
-    // Its repair shows that it had read everything before.
-    await admin.patch(registrations, registration, broken(await registered()), { type: "merge" });
-    await trusted(secret.data?.["ca.crt"]);
-    const now = await admin.get<Secret>(secrets, secretName);
-    assert.equal(now.metadata.resourceVersion, secret.metadata.resourceVersion);
+    assert.equal((await stored()).metadata.resourceVersion, secret.metadata.resourceVersion);
   });
 
   const registered = () => admin.get<Registration>(registrations, registration);
@@ -169,41 +239,23 @@ describe("certificates of the webhooks, with the manifest's rights", { timeout: 
     await trusted(bundle);
   });
 
-  it("WH-9: two controllers that start at once agree on one authority", async () => {
-    const authorities = new Set<string>();
-    const watching = until<Secret>(secrets, secretName, ({ data }) => {
-      if (data?.["ca.crt"]) authorities.add(data["ca.crt"]);
-      return data?.["stop"] !== undefined;
-    });
-    start();
-    start();
-    const secret = await made();
+  it("WH-20: two controllers that start at once are both trusted", async () => {
+    const servers = await Promise.all([nth(start("a")), nth(start("b"))]);
+    const secret = await stored();
+    assert.deepEqual(
+      servers.map((server) => isSignedIn(secret, server)),
+      [true, true],
+    );
     await trusted(secret.data?.["ca.crt"]);
-    await admin.patch(secrets, secretName, { data: { stop: "" } }, { type: "merge" });
-    await watching;
-    assert.deepEqual([...authorities], [secret.data?.["ca.crt"]]);
     assert.doesNotMatch(lines.join(""), /"level":"error"/);
   });
 
-  it("WH-9: a server certificate near its end is renewed, its authority and other keys stay", async () => {
-    start();
-    const secret = await made();
-    const text = (key: string) => Buffer.from(secret.data?.[key] ?? "", "base64").toString();
-    const dnsName = `${serviceName}.${namespace}.svc`;
-    const ending = await makeServerCertificate(
-      { cert: text("ca.crt"), key: text("ca.key") },
-      { commonName: dnsName, dnsNames: [dnsName], days: 89 },
-    );
-    const data = {
-      "tls.crt": toBase64(ending.cert),
-      "tls.key": toBase64(ending.key),
-      mine: toBase64("kept"),
-    };
-    await admin.patch(secrets, secretName, { data }, { type: "merge" });
-    const renewed = await until<Secret>(secrets, secretName, (one) => {
-      const days = (certificateOf(one, "tls.crt").validToDate.getTime() - Date.now()) / 86_400_000;
-      return one.data?.["mine"] !== undefined && days > 300;
-    });
+  it("WH-22: the user's server certificate is renewed near its end; the authority and other keys stay", async () => {
+    const secret = await fill("example", 89);
+    const server = await nth(start());
+    assert.ok(server.validToDate.getTime() > Date.now() + 300 * 86_400_000);
+    const renewed = await stored();
+    assert.equal(certificateOf(renewed, "tls.crt").fingerprint256, server.fingerprint256);
     assert.equal(renewed.data?.["ca.crt"], secret.data?.["ca.crt"]);
     assert.equal(renewed.data?.["mine"], toBase64("kept"));
   });
@@ -212,17 +264,13 @@ describe("certificates of the webhooks, with the manifest's rights", { timeout: 
     const dayMs = 86_400_000;
     context.mock.timers.enable({ apis: ["setInterval", "Date"], now: Date.now() });
     // By then the token of a service account would have expired.
-    start(admin);
-    const secret = await made();
-    await trusted(secret.data?.["ca.crt"]);
-    const firstEnd = certificateOf(secret, "tls.crt").validToDate.getTime();
+    const served = start("controller-a", admin);
+    const first = await nth(served);
+    const secret = await stored();
     context.mock.timers.tick(276 * dayMs);
-    const renewed = await until<Secret>(
-      secrets,
-      secretName,
-      (one) => certificateOf(one, "tls.crt").validToDate.getTime() > firstEnd + 275 * dayMs,
-    );
-    assert.equal(renewed.data?.["ca.crt"], secret.data?.["ca.crt"]);
+    const renewed = await nth(served, 1);
+    assert.ok(renewed.validToDate.getTime() > first.validToDate.getTime() + 275 * dayMs);
+    assert.ok(isSignedIn(secret, renewed));
   });
 
   it("WH-9: a missing Secret is logged with the fix, and the work goes on when it is created", async () => {

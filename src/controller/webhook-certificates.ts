@@ -1,14 +1,29 @@
 /**
- * Creates and renews the certificates of the webhooks in a Secret, and writes their authority into the objects by which the
- * API server calls the webhooks (WH-9, INS-29). Several controllers may do this at the same time: the first one writes the
- * Secret.
+ * Creates and renews the certificates of the webhooks, and has the API server trust them (WH-9, INS-29). Speakers can read
+ * every Secret of the namespace, so the keys stay in this process, and the Secret only collects the authorities of all
+ * controllers (WH-20).
  */
 
-import { planCertificates } from "../admission/index.ts";
+import {
+  bundleOfPods,
+  bundleWith,
+  hasSharedKeys,
+  isSupplied,
+  planCertificates,
+  podsThatNeedKeys,
+  type SecretUser,
+  type WebhookSecretTexts,
+} from "../admission/index.ts";
 import { isOlderVersion, type KubeObject, type Secret } from "../kube/index.ts";
-import { Informer, type KubeClient, type Logger, type ResourceRef } from "../platform/index.ts";
+import {
+  Informer,
+  type KeyPair,
+  type KubeClient,
+  type Logger,
+  type ResourceRef,
+} from "../platform/index.ts";
 import { ApiFailures, ObjectKeeper } from "../program/index.ts";
-import { makeTexts, textsOf, toBase64, withTexts } from "./webhook-secret.ts";
+import { makeTexts, textsOf, toBase64, withoutKeys, withTexts } from "./webhook-secret.ts";
 
 export interface CertificateOptions {
   readonly client: KubeClient;
@@ -18,6 +33,9 @@ export interface CertificateOptions {
   readonly secretName: string;
   /** The API server calls the webhooks at `<serviceName>.<namespace>.svc`. */
   readonly serviceName: string;
+  readonly podName: string;
+  /** The API server trusts this certificate, which is to be served from now on. */
+  readonly onPair: (pair: KeyPair) => void;
 }
 
 interface ClientConfig {
@@ -30,6 +48,10 @@ interface WebhookConfiguration extends KubeObject {
 
 interface PeerDefinition extends KubeObject {
   spec: { conversion?: { webhook?: { clientConfig?: ClientConfig } } };
+}
+
+interface WebhookSecret extends Secret {
+  immutable?: boolean;
 }
 
 type Renewal = Exclude<ReturnType<typeof planCertificates>, { kind: "keep" }>;
@@ -58,16 +80,28 @@ const configurationName = "metallb-webhook-configuration";
 const peerDefinitionName = "bgppeers.metallb.io";
 
 const checkIntervalMs = 12 * 3_600_000;
+/** While another controller needs the keys in the Secret, its pod is looked for so often. The role allows no watch of pods. */
+const podsIntervalMs = 2_000;
 
 export class WebhookCertificates {
   readonly #options: CertificateOptions;
-  readonly #secrets: WatchedObject<Secret>;
+  readonly #secrets: WatchedObject<WebhookSecret>;
   readonly #configurations: WatchedObject<WebhookConfiguration>;
   readonly #definitions: WatchedObject<PeerDefinition>;
   readonly #informers: Pick<Informer<Secret>, "start" | "stop">[] = [];
   readonly #keeper: ObjectKeeper;
   #checkTimer: NodeJS.Timeout | undefined;
+  #podsTimer: NodeJS.Timeout | undefined;
   #isMissingSecretReported = false;
+  /** The certificates and keys of this process. */
+  #own: WebhookSecretTexts = {};
+  #isOwnAdded = false;
+  #served: string | undefined;
+  /**
+   * `removed`: keys that come back although no pod was seen that needs them are those of a controller outside a pod. They
+   * stay, or both would go on for ever.
+   */
+  #sharedKeys: "unknown" | "needed" | "removed" = "unknown";
 
   constructor(options: CertificateOptions) {
     this.#options = options;
@@ -90,6 +124,7 @@ export class WebhookCertificates {
 
   stop(): void {
     clearInterval(this.#checkTimer);
+    clearTimeout(this.#podsTimer);
     this.#keeper.stop();
     for (const informer of this.#informers) informer.stop();
   }
@@ -129,10 +164,60 @@ export class WebhookCertificates {
     this.#reportMissingSecret(secret !== undefined);
     if (secret === undefined) return undefined;
     const texts = textsOf(secret);
-    const plan = planCertificates(texts, { dnsName: this.#dnsName, nowMs: Date.now() });
-    if (plan.kind !== "keep") return this.#renew(secret, plan);
-    const caBundle = toBase64(texts["ca.crt"] ?? "");
-    return this.#trustInWebhooks(caBundle) ?? this.#trustInConversion(caBundle);
+    const about = { dnsName: this.#dnsName, nowMs: Date.now() };
+    const plan = planCertificates(texts, about);
+    if (isSupplied(texts, about) || (secret.immutable === true && plan.kind === "keep")) {
+      return plan.kind === "renewServer"
+        ? this.#renewSupplied(secret, plan)
+        : this.#serve(texts, texts);
+    }
+    const ownPlan = planCertificates(this.#own, about);
+    if (ownPlan.kind !== "keep") return this.#renewOwn(ownPlan);
+    const bundle = bundleWith(texts, this.#own["ca.crt"] ?? "", !this.#isOwnAdded);
+    if (bundle !== undefined) return this.#store(withTexts(secret, { "ca.crt": bundle }));
+    this.#isOwnAdded = true;
+    const trusting = this.#serve(this.#own, texts);
+    const isServed = this.#served === this.#own["tls.crt"];
+    const mayRemove = isServed && hasSharedKeys(texts) && this.#podsTimer === undefined;
+    return trusting ?? (mayRemove ? this.#removeSharedKeys(secret) : undefined);
+  }
+
+  /** Has the API server trust the authorities in `stored`, and then serves the certificate in `texts`. */
+  #serve(texts: WebhookSecretTexts, stored: WebhookSecretTexts): Promise<void> | undefined {
+    const caBundle = toBase64(stored["ca.crt"] ?? "");
+    const trusting = this.#trustInWebhooks(caBundle) ?? this.#trustInConversion(caBundle);
+    const { "tls.crt": cert = "", "tls.key": key = "" } = texts;
+    if (trusting !== undefined || !this.#configurations.informer.isSynced) return trusting;
+    if (this.#served !== cert) this.#options.onPair({ cert, key });
+    this.#served = cert;
+    return undefined;
+  }
+
+  /**
+   * Removes the keys that another controller has put into the Secret, when its pod is gone (WH-21). MetalLB, which cannot
+   * read every kind of key, then makes its own when it comes back.
+   */
+  async #removeSharedKeys(secret: Secret): Promise<void> {
+    const { client, logger, namespace, secretName } = this.#options;
+    const texts = textsOf(secret);
+    const ref = { group: "", version: "v1", plural: "pods", namespace };
+    const pods = podsThatNeedKeys(texts, secretName, (await client.list<SecretUser>(ref)).items);
+    const fields = { op: "webhookCertificates", secret: `${namespace}/${secretName}` };
+    if (pods.length === 0 && this.#sharedKeys !== "removed") {
+      await this.#store(withoutKeys(secret, bundleOfPods(texts)));
+      this.#sharedKeys = "removed";
+      return logger.info({ ...fields, msg: "keys removed from the secret, and trusted no longer" });
+    }
+    if (pods.length > 0 && this.#sharedKeys !== "needed") {
+      this.#sharedKeys = "needed";
+      const msg =
+        "keys stay in the secret, where speakers can read them, while these pods mount it";
+      logger.info({ ...fields, pods, msg });
+    }
+    this.#podsTimer = setTimeout(() => {
+      this.#podsTimer = undefined;
+      this.#check();
+    }, podsIntervalMs).unref();
   }
 
   /** Logs once that the Secret is missing. It is logged again if the Secret was there in between. */
@@ -152,13 +237,24 @@ export class WebhookCertificates {
     return `${serviceName}.${namespace}.svc`;
   }
 
-  async #renew(secret: Secret, { kind, reason }: Renewal): Promise<void> {
-    const { client, logger } = this.#options;
-    const { ref, name, update: take } = this.#secrets;
-    const kept = kind === "renewServer" ? textsOf(secret) : undefined;
-    const made = await makeTexts(this.#dnsName, kept);
-    take(await client.update(ref, name, withTexts(secret, made)));
+  async #renewOwn({ kind }: Renewal): Promise<void> {
+    const { logger, podName } = this.#options;
+    const kept = kind === "renewServer" ? this.#own : undefined;
+    this.#own = await makeTexts({ dnsName: this.#dnsName, podName }, kept);
+    logger.info({ op: "webhookCertificates", plan: kind, msg: "certificates made" });
+  }
+
+  async #renewSupplied(secret: Secret, { kind, reason }: Renewal): Promise<void> {
+    const { logger, podName } = this.#options;
+    const made = await makeTexts({ dnsName: this.#dnsName, podName }, textsOf(secret));
+    await this.#store(withTexts(secret, made));
     logger.info({ op: "webhookCertificates", plan: kind, reason, msg: "certificates made" });
+  }
+
+  /** The Secret has its resourceVersion, so of two controllers that write at once, one tries again. */
+  async #store(secret: Secret): Promise<void> {
+    const { ref, name, update: take } = this.#secrets;
+    take(await this.#options.client.update(ref, name, secret));
   }
 
   /** Writes the authority into every entry of the webhook configuration that has another one. */

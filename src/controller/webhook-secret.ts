@@ -1,15 +1,10 @@
 /** Reads and creates the four files in the Secret of the webhooks (WH-9). */
 
-import type { WebhookSecretTexts } from "../admission/index.ts";
+import { ownOrganization, type WebhookSecretTexts } from "../admission/index.ts";
 import type { Secret } from "../kube/index.ts";
 import { makeCertificateAuthority, makeServerCertificate } from "../platform/index.ts";
 
-const authorityOptions = {
-  commonName: "cert",
-  organization: "metallb",
-  dnsNames: ["cert"],
-  days: 3650,
-};
+const authorityDays = 3650;
 const serverDays = 365;
 
 export function textsOf({ data = {} }: Secret): WebhookSecretTexts {
@@ -23,14 +18,26 @@ export function withTexts(secret: Secret, texts: WebhookSecretTexts): Secret {
   return { ...secret, data: { ...secret.data, ...Object.fromEntries(encoded) } };
 }
 
-/** Creates a server certificate for `dnsName`, signed by the authority in `kept`, or else by a new one. */
+/** A copy of the Secret that has `bundle` as its `ca.crt`, and none of the other three files. */
+export function withoutKeys(secret: Secret, bundle: string): Secret {
+  const removed = ["ca.key", "tls.crt", "tls.key"];
+  const kept = Object.entries(secret.data ?? {}).filter(([key]) => !removed.includes(key));
+  return withTexts({ ...secret, data: Object.fromEntries(kept) }, { "ca.crt": bundle });
+}
+
+/** Creates a server certificate for `dnsName`, signed by the authority in `kept`, or else by a new one for this pod. */
 export async function makeTexts(
-  dnsName: string,
+  { dnsName, podName }: { readonly dnsName: string; readonly podName: string },
   kept: WebhookSecretTexts | undefined,
 ): Promise<WebhookSecretTexts> {
   const authority =
     kept === undefined
-      ? await makeCertificateAuthority(authorityOptions)
+      ? await makeCertificateAuthority({
+          commonName: podName,
+          organization: ownOrganization,
+          dnsNames: ["cert"],
+          days: authorityDays,
+        })
       : { cert: kept["ca.crt"] ?? "", key: kept["ca.key"] ?? "" };
   const options = { commonName: dnsName, dnsNames: [dnsName], days: serverDays };
   const server = await makeServerCertificate(authority, options);

@@ -36,13 +36,12 @@ describe("webhooks, called by the embedded API server", { timeout: 120_000 }, ()
     client = new KubeClient({ server: cluster.url, origin: "the test", token: () => token });
     folder = mkdtempSync(join(tmpdir(), "metallb-webhooks-"));
     const early = await create("ipaddresspools", "early", { addresses: ["192.0.2.0/24"] });
-    assert.equal(early.status, 500, "WH-10: no files, no server, failurePolicy Fail");
+    assert.equal(early.status, 500, "WH-10: no certificate, no server, failurePolicy Fail");
     const listening = new Promise<number>((onListening) => {
       webhooks = startWebhooks({ ...options(), onListening });
     });
     const secret = await madeSecret();
     authority = Buffer.from(secret.data?.["ca.crt"] ?? "", "base64").toString();
-    mount(secret.data ?? {}, "..1");
     port = await listening;
     await publish(port);
     await trusted();
@@ -59,6 +58,7 @@ describe("webhooks, called by the embedded API server", { timeout: 120_000 }, ()
     client,
     logger: createLogger({ form: "modern", level: "info", write: (line) => lines.push(line) }),
     namespace,
+    podName: "controller-0",
     flags: {
       "webhook-mode": "enabled",
       "webhook-secret": "metallb-webhook-cert",
@@ -77,7 +77,7 @@ describe("webhooks, called by the embedded API server", { timeout: 120_000 }, ()
       const informer = new Informer<Secret>(client, secrets, {
         fieldSelector: "metadata.name=metallb-webhook-cert",
         onChange: (_key, secret) => {
-          if (secret?.data?.["tls.key"] === undefined) return;
+          if (secret?.data?.["ca.crt"] === undefined) return;
           informer.stop();
           resolve(secret);
         },
@@ -325,8 +325,13 @@ describe("webhooks, called by the embedded API server", { timeout: 120_000 }, ()
     assert.doesNotMatch(lines.slice(before).join(""), /"level":"error"/);
   });
 
-  it("WH-10: new files are served as soon as they are mounted", async () => {
+  it("WH-10: new files are served as soon as they are mounted", async (context) => {
     const name = "metallb-webhook-service.metallb-system.svc";
+    const base64 = (text: string) => Buffer.from(text).toString("base64");
+    const first = await makeSelfSigned({ commonName: name, dnsNames: [name], days: 1 });
+    mount({ "tls.crt": base64(first.cert), "tls.key": base64(first.key) }, "..1");
+    const server = await alone({ flags: { ...options().flags, "disable-cert-rotation": true } });
+    context.after(server.close);
     const next = await makeSelfSigned({ commonName: name, dnsNames: [name], days: 1 });
     const isServed = async (): Promise<boolean> => {
       const where = { host: "127.0.0.1", port, servername: name };
@@ -337,7 +342,6 @@ describe("webhooks, called by the embedded API server", { timeout: 120_000 }, ()
       return served === next.cert;
     };
     assert.equal(await isServed(), false);
-    const base64 = (text: string) => Buffer.from(text).toString("base64");
     mount({ "tls.crt": base64(next.cert), "tls.key": base64(next.key) }, "..2");
     await eventually(isServed, Boolean);
     authority = next.cert;

@@ -20,6 +20,7 @@ export interface WebhookOptions {
   readonly client: KubeClient;
   readonly logger: Logger;
   readonly namespace: string;
+  readonly podName: string;
   readonly flags: FlagValues<typeof webhookFlags>;
   readonly tls: TlsOptions;
   /** The value of `METALLB_BGP_TYPE`. */
@@ -38,23 +39,28 @@ const listenRetryMs = 10_000;
 /** Limits for reviews at the same time. An API server sends one for each object that is being changed. */
 const reviewLimits = { most: 16, mostOfSource: 12, mostWaiting: 1000 };
 
-/** Returns at once. The server starts when its certificate files exist. Failures are logged, and the start is repeated. */
+/** Returns at once. The server starts when it has a certificate. Failures are logged, and the start is repeated. */
 export function startWebhooks(options: WebhookOptions): Webhooks {
   const { flags, logger } = options;
   const isRotating = !flags["disable-cert-rotation"];
-  const certificates = isRotating
-    ? new WebhookCertificates(certificateOptions(options))
-    : undefined;
-  certificates?.start();
   const listener = new Listener(options);
+  // With rotation the files serve only until the API server trusts a certificate of this process.
   const files = followKeyPair(flags["cert-dir"], {
     onPair: (pair) => listener.use(pair),
     onTrouble: (reason) => {
-      const fields = { op: "webhooks", reason, msg: "waiting for the webhook's certificate" };
+      const fields = { op: "webhooks", msg: "waiting for the webhook's certificate" };
       if (isRotating) logger.info(fields);
-      else logger.error(fields);
+      else logger.error({ ...fields, reason });
     },
   });
+  const onPair = (pair: KeyPair): void => {
+    files.stop();
+    listener.use(pair);
+  };
+  const certificates = isRotating
+    ? new WebhookCertificates({ ...certificateOptions(options), onPair })
+    : undefined;
+  certificates?.start();
   return {
     close: async () => {
       files.stop();
@@ -64,9 +70,9 @@ export function startWebhooks(options: WebhookOptions): Webhooks {
   };
 }
 
-function certificateOptions({ client, logger, namespace, flags }: WebhookOptions) {
+function certificateOptions({ client, logger, namespace, podName, flags }: WebhookOptions) {
   const names = { secretName: flags["webhook-secret"], serviceName: flags["cert-service-name"] };
-  return { client, logger, namespace, ...names };
+  return { client, logger, namespace, podName, ...names };
 }
 
 /** The HTTPS server. The first certificate starts it, and later ones are exchanged while it runs. */
@@ -82,6 +88,7 @@ class Listener {
   }
 
   use(pair: KeyPair): void {
+    if (this.#isClosed) return;
     this.#pair = pair;
     if (this.#server === undefined) this.#server = this.#listen(pair);
     else void this.#server.then((server) => server?.useCertificate(pair));

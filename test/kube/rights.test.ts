@@ -151,7 +151,7 @@ for (const whose of ["metallb-ts", "MetalLB v0.16.1"]) {
         METALLB_ML_SECRET_NAME: "memberlist",
         METALLB_DEPLOYMENT: "controller",
       });
-      await mount("metallb-webhook-cert", ["ca.crt", "tls.crt", "tls.key"]);
+      await mount("metallb-webhook-cert", isOurs ? ["ca.crt"] : ["ca.crt", "tls.crt", "tls.key"]);
       await until(
         () => cluster.api.get(peerDefinition),
         ({ body }) => body.spec.conversion.webhook.clientConfig.caBundle !== undefined,

@@ -1,6 +1,6 @@
 /** The webhooks of the controller, called by an API server with manifests/metallb-native.yaml. */
 import assert from "node:assert/strict";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { enterPrivateNetwork, whyNoPrivateNetwork } from "../support/index.ts";
@@ -31,21 +31,13 @@ describe(`webhooks on the ${serverName} API server`, { skip, timeout: 280_000 },
   });
   after(() => native?.stop());
 
-  /** Writes the files of a pod's Secret volume, like the kubelet. */
-  const mountSecret = async (): Promise<Json> => {
-    const { data } = await native.until(`${inSystem}/secrets/metallb-webhook-cert`, ({ data }) =>
-      ["ca.crt", "ca.key", "tls.crt", "tls.key"].every((key) => data?.[key]),
-    );
-    for (const [name, value] of Object.entries(data)) {
-      writeFileSync(join(certificates, name), Buffer.from(String(value), "base64"));
-    }
-    return data;
-  };
+  const secretPath = `${inSystem}/secrets/metallb-webhook-cert`;
   const bundles = (body: Json): unknown[] =>
     body.webhooks.map(({ clientConfig }: Json) => clientConfig.caBundle);
 
   it("WH-9, INS-29: creates certificates, and writes their authority into the webhook objects", async () => {
-    const data = await mountSecret();
+    const { data } = await native.until(secretPath, ({ data }) => data?.["ca.crt"] !== undefined);
+    assert.deepEqual(Object.keys(data), ["ca.crt"], "WH-20");
     const trusts = (body: Json): boolean => bundles(body).every((one) => one === data["ca.crt"]);
     const { webhooks } = await native.until(webhookRegistration, trusts);
     assert.equal(webhooks.length, 6);
@@ -55,7 +47,7 @@ describe(`webhooks on the ${serverName} API server`, { skip, timeout: 280_000 },
     );
   });
 
-  it("WH-10, WH-4: serves once the files are there, and lets a good pool pass", async () => {
+  it("WH-10, WH-4: serves without any file, and lets a good pool pass", async () => {
     await native.eventually(
       () => native.apply("IPAddressPool", "lan", { addresses: ["192.0.2.0/24"] }),
       ({ status }) => status < 300,
@@ -126,16 +118,10 @@ describe(`webhooks on the ${serverName} API server`, { skip, timeout: 280_000 },
     await native.until(webhookRegistration, (now) => bundles(now).join() === before.join());
   });
 
-  it("WH-9: makes new certificates when the secret is emptied, and serves them", async () => {
-    const path = `${inSystem}/secrets/metallb-webhook-cert`;
-    const { body } = await native.api.get(path);
-    const old = body.data["ca.crt"];
-    succeeded(await native.api.put(path, { ...body, data: {} }));
-    await native.until(
-      path,
-      ({ data }) => data?.["ca.crt"] !== undefined && data["ca.crt"] !== old,
-    );
-    await mountSecret();
+  it("WH-20: puts its authority back when the secret is emptied, and goes on serving", async () => {
+    const { body } = await native.api.get(secretPath);
+    succeeded(await native.api.put(secretPath, { ...body, data: {} }));
+    await native.until(secretPath, ({ data }) => data?.["ca.crt"] === body.data["ca.crt"]);
     await native.eventually(
       () => native.apply("IPAddressPool", "lan", { addresses: ["192.0.2.0/25"] }),
       ({ status }) => status < 300,
