@@ -3,8 +3,7 @@
  *
  * npm run release [-- --to DIR] [--architecture amd64] [--images registry.example.com/team/metallb-ts]
  */
-import { createHash } from "node:crypto";
-import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { releaseVersion } from "../image-names.ts";
@@ -12,6 +11,7 @@ import { architectures, type Architecture } from "./architectures.ts";
 import { billOfMaterials, type ImageContents } from "./bill-of-materials.ts";
 import { run } from "./commands.ts";
 import { makeLayer, writeArchive, type Layer, type Source } from "./image-archive.ts";
+import { deliver } from "./output-folder.ts";
 import { writePackages } from "./packages.ts";
 import { makeRootFolder } from "./root-folder.ts";
 
@@ -46,12 +46,13 @@ function readWishes(args: string[]): Wishes {
 }
 
 async function release({ to, chosen }: Wishes): Promise<void> {
-  rmSync(to, { recursive: true, force: true });
   mkdirSync(to, { recursive: true });
   // The work folder is beside the result, so that hard links are possible.
   const work = mkdtempSync(join(to, ".work-"));
-  const file = (name: string): string => join(to, `metallb-ts-${releaseVersion}-${name}`);
+  const made = join(work, "made");
+  const file = (name: string): string => join(made, `metallb-ts-${releaseVersion}-${name}`);
   try {
+    mkdirSync(made);
     const source = readSource();
     const layers: Layer[] = [];
     const contents: ImageContents[] = [];
@@ -68,11 +69,10 @@ async function release({ to, chosen }: Wishes): Promise<void> {
     if (layers.length > 1) writeArchive(layers, file("images.tar"), source);
     writePackages(file, work);
     writeFileSync(file("sbom.cdx.json"), billOfMaterials(contents, source.revision));
+    say(`${to} holds ${deliver(made, to).join(", ")}`);
   } finally {
     rmSync(work, { recursive: true, force: true });
   }
-  writeChecksums(to);
-  say(`${to} holds ${readdirSync(to).join(", ")}`);
 }
 
 /** The commit and its time, so that the same commit always results in the same bytes. */
@@ -83,18 +83,6 @@ function readSource(): Source {
   }
   const [revision = "", time = ""] = git("log", "-1", "--format=%H %cI").split(" ");
   return { revision, time };
-}
-
-function writeChecksums(folder: string): void {
-  const lines = readdirSync(folder)
-    .sort()
-    .map((name) => {
-      const sum = createHash("sha256")
-        .update(readFileSync(join(folder, name)))
-        .digest("hex");
-      return `${sum}  ${name}\n`;
-    });
-  writeFileSync(join(folder, "SHA256SUMS"), lines.join(""));
 }
 
 function say(text: string): void {
