@@ -34,7 +34,12 @@ export class RingHistory {
 
   addDetectorNews(news: DetectorNews): void {
     const { kind, ...facts } = news;
-    this.#keep({ what: kind, ...facts });
+    // Scripts read the result of an inquiry under these earlier names too.
+    const earlierNames = news.kind === "decided" && {
+      verdict: news.result,
+      deaf: news.unreachableFrom,
+    };
+    this.#keep({ what: kind, ...facts, ...earlierNames });
   }
 
   /** Whether this is the first drop for this reason and sender. */
