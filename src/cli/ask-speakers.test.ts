@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
-import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { createServer } from "node:http";
+import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createServer, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
-import { after, before, beforeEach, describe, it } from "node:test";
+import { after, before, beforeEach, describe, it, type TestContext } from "node:test";
+import { eventually } from "../../test/support/eventually.ts";
 import { askSpeakers } from "./ask-speakers.ts";
 import { runMembers } from "./members.ts";
 import { readRing } from "./read-ring.ts";
@@ -21,10 +22,19 @@ const pod = (node: string, phase = "Running", args: string[] = []) => ({
 });
 const controller = { metadata: { name: "controller", labels: { component: "controller" } } };
 
-/** Replaces kubectl: it prints the file with the name of the pod, and records its arguments. */
+/**
+ * Replaces kubectl, and records its arguments. As `exec` it prints the file with the name of the pod. As `port-forward` it
+ * names the port in the file `forward`, and is forbidden without one.
+ */
 const kubectl = `#!/bin/sh
 echo "$*" >> ${folder}/calls
 echo 'E1223 13:48:24.795258 memcache.go:265] "Unhandled Error"' >&2
+case "$*" in *port-forward*)
+  [ -s ${folder}/forward ] || { echo 'error: pods "speaker" is forbidden' >&2; exit 1; }
+  echo $$ > ${folder}/pid
+  echo "Forwarding from 127.0.0.1:$(cat ${folder}/forward) -> 17472"
+  exec sleep 60
+esac
 while [ "$1" != exec ]; do shift; done
 cat ${folder}/$2
 `;
@@ -53,8 +63,17 @@ describe("the speakers of a cluster", () => {
   beforeEach(() => {
     pods = [pod("n2"), controller, pod("n1")];
     writeFileSync(join(folder, "calls"), "");
+    writeFileSync(join(folder, "forward"), "");
   });
 
+  const calls = () => readFileSync(join(folder, "calls"), "utf8").trim().split("\n");
+  /** Makes `port-forward` lead to a server that answers so. */
+  const forwardTo = async (context: TestContext, answer: RequestListener): Promise<void> => {
+    const speaker = createServer(answer);
+    await new Promise<void>((listening) => speaker.listen(0, "127.0.0.1", listening));
+    context.after(() => void speaker.close());
+    writeFileSync(join(folder, "forward"), String((speaker.address() as AddressInfo).port));
+  };
   const show = (node: string, page: unknown) =>
     writeFileSync(join(folder, `speaker-${node}`), JSON.stringify(page));
   const run = async (verb: typeof runStatus, ...argv: string[]) => {
@@ -89,6 +108,41 @@ describe("the speakers of a cluster", () => {
       JSON.parse(json.out).map(({ self }: { self: string }) => self),
       ["n1", "n2"],
     );
+  });
+
+  it("ST-60: are asked through a forwarded port, each on its own, and nothing starts in their pods", async (context) => {
+    await forwardTo(context, (request, response) =>
+      response.end(JSON.stringify({ self: request.url })),
+    );
+    const args = [[], ["--config", "config", "--port", "7473"], ["--health-probe-port=9000"]];
+    pods = args.map((words, index) => pod(`n${index}`, "Running", words));
+    const { status, out } = await run(runStatus, "-o=json");
+    assert.deepEqual([status, JSON.parse(out)], [0, args.map(() => ({ self: "/status" }))]);
+    assert.deepEqual(
+      calls()
+        .map((call) => call.replace(/.* port-forward --address=127.0.0.1 /, ""))
+        .sort(),
+      ["pod/speaker-n0 :17472", "pod/speaker-n1 :7473", "pod/speaker-n2 :9000"],
+    );
+    const pid = readFileSync(join(folder, "pid"), "utf8").trim();
+    await eventually(
+      () => existsSync(`/proc/${pid}`),
+      (isRunning) => !isRunning,
+    );
+  });
+
+  it("ST-60: get no second process if they are reached and refuse", async (context) => {
+    await forwardTo(context, (_request, response) => response.writeHead(404).end("no such page"));
+    const { status, err } = await run(runStatus, "--node=n1");
+    assert.deepEqual([status, calls().length], [2, 1]);
+    assert.match(err, /pod speaker-n1: status 404/);
+  });
+
+  it("ST-60: are asked by exec if nothing listens behind the forwarded port", async (context) => {
+    await forwardTo(context, (request) => request.socket.destroy());
+    show("n1", [{ self: "n1" }]);
+    const { status, out } = await run(runStatus, "--node=n1");
+    assert.deepEqual([status, out], [0, "speaker of node n1\n"]);
   });
 
   it("are compared in what they see of the ring", async () => {
@@ -134,7 +188,7 @@ describe("the speakers of a cluster", () => {
     const choice = { urls: [], node: [], namespace: "", kubeconfig: "", context: "" };
     const { answers, areOfCluster } = await askSpeakers("status", choice, env, `${url}/status`);
     assert.deepEqual([answers.length, areOfCluster], [1, true]);
-    const [call] = readFileSync(join(folder, "calls"), "utf8").split("\n");
+    const [, call] = calls();
     const words = "exec speaker-n1 --container speaker -- metallb status --output json";
     const expected = `--namespace metallb-system ${words} --url http://192.0.2.1:7473/status`;
     assert.equal(call, expected);

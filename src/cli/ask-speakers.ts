@@ -1,6 +1,7 @@
 /** Requests a page from speakers: from given URLs, from the speaker of this node, or from all speakers of a cluster. */
 import { execFile } from "node:child_process";
 import { kubeconfigFlags } from "./plan-flags.ts";
+import { type ForwardedPage, type Kubectl, readForwarded } from "./port-forward.ts";
 import { findKubeconfig } from "./read-cluster.ts";
 import { UnreadableError } from "./read-files.ts";
 import { fetchPage, pageOfThisNode } from "./speaker-page.ts";
@@ -103,8 +104,9 @@ async function askCluster(
   ];
   const answers: PageAnswer[] = [];
   const waiting = pods.entries();
+  const kubectl = { place, env, mayForward: true };
   const askOneByOne = async (): Promise<void> => {
-    for (const [index, pod] of waiting) answers[index] = await askPod(page, pod, { place, env });
+    for (const [index, pod] of waiting) answers[index] = await askPod(page, pod, kubectl);
   };
   await Promise.all(Array.from({ length: mostAtOnce }, askOneByOne));
   return answers;
@@ -113,20 +115,35 @@ async function askCluster(
 const timeout = 30_000;
 const maxBuffer = 64 * 1024 * 1024;
 
-interface Kubectl {
-  /** Flags that name the cluster and the namespace. */
-  readonly place: readonly string[];
-  readonly env: NodeJS.ProcessEnv;
+/**
+ * The pages are for the speaker's own node, so the API server's proxy cannot read them, and a forwarded port can. A speaker
+ * that is reached so and does not answer may be short of processor time, and gets no second process beside it (ST-60).
+ */
+async function askPod(
+  page: string,
+  pod: SpeakerPod,
+  kubectl: Kubectl & { mayForward: boolean },
+): Promise<PageAnswer> {
+  const of = { from: `speaker of node ${pod.node}, pod ${pod.name}`, node: pod.node };
+  if (pod.trouble !== undefined) return { ...of, error: pod.trouble };
+  if (kubectl.mayForward) {
+    const port = new URL(pod.pagesAt ?? pageOfThisNode(page)).port || "80";
+    const forwarded = await readForwarded(pod.name, { port, page }, kubectl);
+    if (!("unreached" in forwarded)) return { ...of, ...forwarded };
+    if (forwarded.unreached === "forbidden") kubectl.mayForward = false;
+  }
+  return { ...of, ...(await readByExec(page, pod, kubectl)) };
 }
 
 /**
- * The pages are on the node's loopback address, which the API server's proxy cannot reach. The speaker's image has a
- * program that reads them, and kubectl starts it there.
+ * Starts the command line of the speaker's image. This is for users who may not forward ports, and for earlier speakers
+ * with `--config`, which listen on the node's address alone.
  */
-function askPod(page: string, pod: SpeakerPod, { place, env }: Kubectl): Promise<PageAnswer> {
-  const from = `speaker of node ${pod.node}, pod ${pod.name}`;
-  const { node } = pod;
-  if (pod.trouble !== undefined) return Promise.resolve({ from, node, error: pod.trouble });
+function readByExec(
+  page: string,
+  pod: SpeakerPod,
+  { place, env }: Kubectl,
+): Promise<Exclude<ForwardedPage, { unreached: string }>> {
   const command = ["metallb", ...wordsFor(page, pod)];
   const words = [...place, "exec", pod.name, "--container", speakerContainer, "--", ...command];
   const sentMs = Date.now();
@@ -134,9 +151,9 @@ function askPod(page: string, pod: SpeakerPod, { place, env }: Kubectl): Promise
     execFile("kubectl", words, { env, timeout, maxBuffer }, (error, stdout, stderr) => {
       // The program exits with status 1 if the speaker reports a problem, and kubectl does so if it reached no speaker.
       const hasAnswer = stdout !== "" && (error === null || error.code === 1);
-      if (hasAnswer) resolve({ from, node, text: stdout, askedMs: [sentMs, Date.now()] });
+      if (hasAnswer) resolve({ text: stdout, askedMs: [sentMs, Date.now()] });
       else if (error?.code === "ENOENT") reject(new UnreadableError(withoutKubectl));
-      else resolve({ from, node, error: reasonIn(stderr) ?? error?.message ?? "no answer" });
+      else resolve({ error: reasonIn(stderr) ?? error?.message ?? "no answer" });
     });
   });
 }

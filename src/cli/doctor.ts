@@ -14,7 +14,7 @@ export const verb = {
   about: `Looks for faults in the setup of the cluster and its nodes that keep clients from Services, such as
 kube-proxy without strictARP, a closed gossip port, or a pool with the address of the router. Each finding has
 what was read, and the command or edit that fixes it.
-With a kubeconfig it reads the cluster and asks all speakers by kubectl exec. Without one, as on a node, it
+With a kubeconfig it reads the cluster and asks all speakers through kubectl. Without one, as on a node, it
 checks that node. It changes nothing.
 Exit status 0: nothing was found; 1: there are findings; 2: nothing could be read.`,
   insteadOfWords: pageAfterUrl,

@@ -11,7 +11,7 @@ export const verb = {
   about: `Shows the ring of speakers: since when each member is alive, how quickly it answers, its silence limit, and
 recent changes with their reasons. The key is never shown.
 On a node with a speaker it asks that one. Elsewhere, or with a flag that names a cluster, it asks all speakers
-of the cluster by kubectl exec, and compares their views in a table. --node shows one of them in full.
+of the cluster through kubectl, and compares their views in a table. --node shows one of them in full.
 Exit status 0; 1: a member is suspect or dead; 2: the speaker cannot be asked.`,
   insteadOfWords: pageAfterUrl,
   flags: {

@@ -40,7 +40,7 @@ function speakerIn(pod: Pod): SpeakerPod {
   const { metadata, spec, status } = pod;
   const isEnding = metadata.deletionTimestamp !== undefined;
   const state = isEnding ? "Terminating" : (status?.phase ?? "Unknown");
-  const pagesAt = pagesBesideMetrics(pod);
+  const pagesAt = pagesAddress(pod);
   return {
     name: metadata.name,
     node: spec?.nodeName ?? "(none)",
@@ -50,12 +50,17 @@ function speakerIn(pod: Pod): SpeakerPod {
   };
 }
 
-/** With the flags of v0.9.5 all pages have one port on the node's address. */
-function pagesBesideMetrics({ spec, status }: Pod): string | undefined {
+/** With the flags of v0.9.5 all pages have one port on the node's address. Otherwise they are beside the health pages. */
+function pagesAddress({ spec, status }: Pod): string | undefined {
   const container = spec?.containers?.find(({ name }) => name === speakerContainer);
   const args = container?.args ?? [];
-  if (!args.some((word) => /^--?config(?:=|$)/.test(word))) return undefined;
-  const port = args.map((word) => /^--?port=(\d+)$/.exec(word)?.[1]).find(Boolean) ?? "7472";
+  const portOf = (flag: string): string | undefined =>
+    new RegExp(`(?:^| )--?${flag}[= ](\\d+)(?: |$)`).exec(args.join(" "))?.[1];
+  if (!args.some((word) => /^--?config(?:=|$)/.test(word))) {
+    const healthPort = portOf("health-probe-port");
+    return healthPort && `http://127.0.0.1:${healthPort}`;
+  }
+  const port = portOf("port") ?? "7472";
   const host = status?.hostIP ?? "127.0.0.1";
   return `http://${host.includes(":") ? `[${host}]` : host}:${port}`;
 }
