@@ -209,6 +209,17 @@ const metricRow = ({ name, type, labelNames = [], help }: MetricOptions): Row =>
   help,
 ];
 
+/** The metrics of all programs. */
+export function allMetrics(): readonly MetricOptions[] {
+  const groups = Object.values(metricGroups).map(([, declare]) => declare);
+  const ofFrr: Declare = (metrics) => metrics.declare(frrSeries, ["peer", "vrf"]);
+  return [...groups, ofFrr].flatMap((declare) => {
+    const metrics = new Metrics();
+    declare(metrics);
+    return metrics.describe();
+  });
+}
+
 function metricTables(): string {
   const ofProcess = new Metrics().describe();
   const rowsOf = (by: string) => {
@@ -312,7 +323,7 @@ async function verbTexts(): Promise<string> {
   return `${table(["Verb", "What it does"], rows)}\n\n${texts.join("\n\n")}`;
 }
 
-async function usageOf(name: string): Promise<string> {
+export async function usageOf(name: string): Promise<string> {
   const verb = await verbs[name]?.define?.();
   const parsed = verb && parseCommandLine(verb, ["-h"]);
   if (parsed?.ok === false) return parsed.text;

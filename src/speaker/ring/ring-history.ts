@@ -16,13 +16,30 @@ export interface KeyFacts {
   readonly heartbeatMs: number;
 }
 
+type Entry =
+  | ({ readonly what: MemberChange; readonly member: string; readonly why: string } & Pick<
+      Member,
+      "address" | "state" | "incarnation"
+    >)
+  | ReturnType<typeof entryOf>;
+
+/** Scripts read the outcome of an inquiry under its earlier names too, `verdict` and `deaf`. */
+function entryOf(news: DetectorNews) {
+  if (news.kind === "decided") {
+    const { kind, ...facts } = news;
+    return { what: kind, ...facts, verdict: facts.result, deaf: facts.unreachableFrom };
+  }
+  const { kind, ...facts } = news;
+  return { what: kind, ...facts };
+}
+
 const maxKept = 100;
 const maxDropsLogged = 200;
 /** How long a sender counts as unreadable. Missing members are contacted again each minute. */
 const unreadableForMs = 150_000;
 
 export class RingHistory {
-  readonly #entries: Readonly<Record<string, unknown>>[] = [];
+  readonly #entries: ({ readonly at: string } & Entry)[] = [];
   readonly #drops = new Set<string>();
   /** Address -> time of its last gossip that was encrypted with another secret. */
   readonly #unreadable = new Map<string, number>();
@@ -33,13 +50,7 @@ export class RingHistory {
   }
 
   addDetectorNews(news: DetectorNews): void {
-    const { kind, ...facts } = news;
-    // Scripts read the result of an inquiry under these earlier names too.
-    const earlierNames = news.kind === "decided" && {
-      verdict: news.result,
-      deaf: news.unreachableFrom,
-    };
-    this.#keep({ what: kind, ...facts, ...earlierNames });
+    this.#keep(entryOf(news));
   }
 
   /** Whether this is the first drop for this reason and sender. */
@@ -101,7 +112,7 @@ export class RingHistory {
     };
   }
 
-  #keep(entry: Readonly<Record<string, unknown>>): void {
+  #keep(entry: Entry): void {
     this.#entries.push({ at: timestamp(), ...entry });
     if (this.#entries.length > maxKept) this.#entries.shift();
   }
