@@ -4,10 +4,14 @@
  */
 import type { BFDProfile, BGPPeer, Community, KubeObject } from "../kube/index.ts";
 import type { Config } from "./config.ts";
+import { withExportLimits } from "./export-limits.ts";
 import { type Finding, isError } from "./finding.ts";
-import { nameOf, objectText } from "./finding-list.ts";
+import { FindingList, nameOf, objectText } from "./finding-list.ts";
 import { compileResources, type CompileOptions } from "./from-resources.ts";
+import { LabelIndex } from "./label-index.ts";
 import type { PoolCache } from "./pool-cache.ts";
+import { compileAliases } from "./resource-communities.ts";
+import { labelsOf } from "./resource-fields.ts";
 import { emptyResourceSet, type ResourceSet } from "./resource-set.ts";
 
 /** The errors of a configuration that is in force nevertheless, and what they cost. */
@@ -133,7 +137,20 @@ class Repair {
     const { resources } = this;
     const { config } = compileResources(resources, this.#options, this.#options.cache);
     const [leftOut, kept] = [[...this.#leftOut].sort(), [...this.#kept].sort()];
-    return config && { config, resources, leftOut, kept };
+    return config && { config: this.#limited(config, resources), resources, leftOut, kept };
+  }
+
+  #limited(config: Config, { communities, pools, nodes }: ResourceSet): Config {
+    const { namespace } = this.#options;
+    const leftOut = this.#given.bgpAdvertisements.filter((one) =>
+      this.#leftOut.has(objectText("BGPAdvertisement", one, namespace)),
+    );
+    const context = {
+      aliases: compileAliases(communities, new FindingList(namespace)),
+      poolLabels: new LabelIndex(pools.map((pool) => [nameOf(pool), labelsOf(pool)])),
+      nodes: new LabelIndex(nodes),
+    };
+    return withExportLimits(config, leftOut, context);
   }
 
   /** Takes the next step for a faulty object. False if there is none but to remove what is in force. */

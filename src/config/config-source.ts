@@ -7,6 +7,8 @@ import type { Config, Generation } from "./config.ts";
 import { type Finding, isError } from "./finding.ts";
 import { compileConfigMap } from "./from-configmap.ts";
 import { compileResources, type CompiledResources, type CompileScope } from "./from-resources.ts";
+import { hasFrr } from "./frr-limits.ts";
+import { isOneWord, severalWords } from "./peer-limits.ts";
 import { PoolCache } from "./pool-cache.ts";
 import type { ConfigKind, ResourceSet } from "./resource-set.ts";
 import { ResourceStore, type ConfigObject } from "./resource-store.ts";
@@ -166,10 +168,20 @@ export class ConfigSource {
     if (!result.ok) return { kind: "refused", findings: result.findings };
     const code = typeof scope === "object" ? "LC-29" : "LC-21";
     const context = { scope, code, object: `ConfigMap ${name}` };
-    const findings = refuseStranding(result.config, held(), context);
+    const findings = [
+      ...this.#passwordsBeyondFrr(result.config, context.object),
+      ...refuseStranding(result.config, held(), context),
+    ];
     if (findings.length > 0) return { kind: "refused", findings };
     this.#resourcesInForce = undefined;
     return this.#accept(result.config, { warnings: result.warnings });
+  }
+
+  #passwordsBeyondFrr({ peers }: Config, object: string): Finding[] {
+    if (this.#options.scope === "controller" || !hasFrr(this.#options.bgpType)) return [];
+    return peers.flatMap(({ password }, at) =>
+      isOneWord(password) ? [] : { ...severalWords, object, path: `peers[${at}].password` },
+    );
   }
 
   #compileResources(): ConfigOutcome {

@@ -21,3 +21,15 @@ export const paddedPassword = {
   message: "the password begins or ends with white space",
   fix: "write it without, for example by `echo -n`, unless the router has the white space too",
 } as const;
+
+/** Whether frr.conf can have the password. FRR ignores white space at its ends. */
+export function isOneWord(password: string): boolean {
+  return password === "" || /^[^\s\p{Cc}]+$/u.test(password.trim());
+}
+
+export const severalWords = {
+  code: "CFG-65",
+  severity: "error",
+  message: "the password has white space or a control character, and FRR takes one word",
+  fix: "use a password without, here and at the router, or let the speakers speak BGP themselves",
+} as const;

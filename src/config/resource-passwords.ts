@@ -2,7 +2,13 @@
 import type { Secret } from "../kube/index.ts";
 import type { Peer, TcpAoKey } from "./config.ts";
 import { hasFrr } from "./frr-limits.ts";
-import { paddedPassword, passwordFix, passwordProblem } from "./peer-limits.ts";
+import {
+  isOneWord,
+  paddedPassword,
+  severalWords,
+  passwordFix,
+  passwordProblem,
+} from "./peer-limits.ts";
 import type { Fields } from "./resource-fields.ts";
 
 export interface SecretKnowledge {
@@ -100,12 +106,6 @@ function valueOf(secret: Secret | undefined, key: string): string {
   return Buffer.from(String(secret?.data?.[key] ?? ""), "base64").toString();
 }
 
-const severalWords = {
-  code: "CFG-65",
-  message: "the password has white space or a control character, and FRR takes one word",
-  fix: "use a password without, here and at the router, or let the speakers speak BGP themselves",
-};
-
 function checkPassword(
   password: string,
   key: string,
@@ -115,7 +115,7 @@ function checkPassword(
   const at = { code: "CFG-23", path: spec.pathOf(key) };
   const message = passwordProblem(password);
   if (message !== undefined) spec.report.add({ ...at, message, fix: passwordFix });
-  else if (hasFrr(bgpType) && password !== "" && !/^[^\s\p{Cc}]+$/u.test(password.trim())) {
+  else if (hasFrr(bgpType) && !isOneWord(password)) {
     spec.report.add({ ...at, ...severalWords });
   } else if (password !== password.trim()) spec.report.add({ ...at, ...paddedPassword });
 }

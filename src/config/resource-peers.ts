@@ -51,7 +51,7 @@ function compilePeer(name: string, spec: Fields, context: PeerContext): Peer {
   checkWhere(spec);
   const timers = compileTimers(spec);
   const address = readAddress(spec, "peerAddress", "CFG-22");
-  const routerId = readAddress(spec, "routerID", "CFG-25");
+  const routerId = readRouterId(spec);
   const sourceAddress = readAddress(spec, "sourceAddress", "CFG-25");
   const selectors = new SelectorList(spec, "nodeSelectors");
   selectors.refuseRepeats();
@@ -102,6 +102,16 @@ function readDevice(spec: Fields, key: string): string {
     spec.report.add({ code: "CFG-65", path: spec.pathOf(key), value: name, message, fix });
   }
   return name;
+}
+
+function readRouterId(spec: Fields): IpAddress | undefined {
+  const id = readAddress(spec, "routerID", "CFG-25");
+  if (id?.family === 6) {
+    const at = { code: "CFG-25", path: spec.pathOf("routerID"), value: spec.text("routerID") };
+    const fix = "write it as an IPv4 address, also for a session over IPv6, or remove the field";
+    spec.report.add({ ...at, message: "a router ID has four bytes, and this one has 16", fix });
+  }
+  return id;
 }
 
 function readAddress(spec: Fields, key: string, code: string): IpAddress | undefined {
