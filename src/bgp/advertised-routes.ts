@@ -1,6 +1,6 @@
 /** Keeps the routes that a peer should have and those that it was sent, so that only the difference is sent (BGP-50). */
 import type { Family, Prefix } from "../ip/index.ts";
-import { hasSameAttributes, type Route, routeKey } from "./update-message.ts";
+import { fitsMessage, hasSameAttributes, type Route, routeKey } from "./update-message.ts";
 
 export interface RouteDifference {
   /** The routes that are new or have changed attributes. */
@@ -25,6 +25,7 @@ export class AdvertisedRoutes {
   #open: Set<string> | undefined = new Set();
   /** Keys of routes that the peer has and wants again. */
   #repeated = new Set<string>();
+  readonly #oversized = new Set<string>();
 
   get wantedCount(): number {
     return this.#wanted.size;
@@ -79,14 +80,26 @@ export class AdvertisedRoutes {
     this.#open = undefined;
   }
 
+  /** The number of wanted routes that `take` found to have too many communities. */
+  get oversizedCount(): number {
+    return this.#oversized.size;
+  }
+
+  #noteSize(key: string, wanted: Route | undefined): void {
+    if (wanted !== undefined && !fitsMessage(wanted)) this.#oversized.add(key);
+    else this.#oversized.delete(key);
+  }
+
   /** Returns the difference for these families, and records it as sent. */
   take(families: readonly Family[]): RouteDifference {
     const announced: Route[] = [];
     const withdrawn: Prefix[] = [];
+    if (this.#open === undefined) this.#oversized.clear();
     for (const key of this.#open ?? new Set([...this.#wanted.keys(), ...this.#sent.keys()])) {
       const wanted = this.#wanted.get(key);
       const sent = this.#sent.get(key);
-      if (wanted !== undefined && families.includes(wanted.prefix.family)) {
+      this.#noteSize(key, wanted);
+      if (wanted !== undefined && families.includes(wanted.prefix.family) && fitsMessage(wanted)) {
         const isNew = sent === undefined || this.#repeated.has(key);
         if (wanted === sent && !isNew) continue;
         this.#sent.set(key, wanted);

@@ -88,7 +88,7 @@ function encodeRestart(restart: GracefulRestart): Uint8Array {
   return out.toBytes();
 }
 
-/** Unknown capabilities are skipped. Undefined: a length does not fit. */
+/** Unknown capabilities are skipped. Undefined: a length does not fit, or the AS number has not four octets. */
 export function decodeCapabilities(bytes: Uint8Array): Capabilities | undefined {
   const families = new Set<Family>();
   let found: Capabilities = { families: [], asn: undefined };
@@ -97,6 +97,7 @@ export function decodeCapabilities(bytes: Uint8Array): Capabilities | undefined 
     if (length === undefined || offset + 2 + length > bytes.length) return undefined;
     const value = bytes.slice(offset + 2, offset + 2 + length);
     offset += 2 + length;
+    if (code === capabilityCodes.fourOctetAsn && length !== 4) return undefined;
     const family = code === capabilityCodes.multiprotocol ? unicastFamily(value) : undefined;
     if (family !== undefined) families.add(family);
     else found = { ...found, ...decodeOne(code, value) };
@@ -111,7 +112,7 @@ function unicastFamily(value: Uint8Array): Family | undefined {
 function decodeOne(code: number, value: Uint8Array): Partial<Capabilities> {
   switch (code) {
     case capabilityCodes.fourOctetAsn:
-      return value.length === 4 ? { asn: readUint32(value, 0) } : {};
+      return { asn: readUint32(value, 0) };
     case capabilityCodes.routeRefresh:
       return { routeRefresh: true };
     case capabilityCodes.enhancedRefresh:

@@ -103,7 +103,8 @@ export class Offer {
 
   #idFor({ address, others }: End): IpAddress {
     const { routerId, nodeName } = this.#options;
-    if (routerId !== undefined) return routerId;
+    // A ConfigMap may name an IPv6 address, for which an OPEN has no room, and no router takes 0.0.0.0.
+    if (routerId?.family === 4 && routerId.value !== 0n) return routerId;
     const ipv4 = [address, ...others].find(({ family }) => family === 4);
     if (ipv4 !== undefined) return ipv4;
     this.#isHashed = true;

@@ -44,7 +44,7 @@ export function decodeOpen(body: Uint8Array): Open | Notice {
   const holdSeconds = readUint16(body, 3);
   if (holdSeconds === 1 || holdSeconds === 2) return notice(2, 6, body.slice(3, 5));
   const capabilities = readParameters(body);
-  if (capabilities === undefined) return notice(2, 4);
+  if ("subcode" in capabilities) return capabilities;
   const routerId = addressFromBytes(body.slice(5, 9));
   if (routerId === undefined || routerId.value === 0n) return notice(2, 3);
   return { asn: capabilities.asn ?? readUint16(body, 1), holdSeconds, routerId, capabilities };
@@ -54,22 +54,23 @@ export function isNotice(answer: Open | Notice): answer is Notice {
   return "subcode" in answer;
 }
 
-/** Several parameters may hold capabilities. Undefined: another parameter, or a length that does not fit. */
-function readParameters(body: Uint8Array): Capabilities | undefined {
+/** Several parameters may hold capabilities. Another parameter is unsupported, and a wrong length is malformed (RFC 4271, 6.2). */
+function readParameters(body: Uint8Array): Capabilities | Notice {
   // RFC 9072: a first parameter of type 255 says that lengths have two octets.
   const isExtended = body[9] === extendedLength && body[10] === extendedLength;
   const lengthBytes = isExtended ? 2 : 1;
   let offset = isExtended ? 13 : 10;
   const length = isExtended ? readUint16(body, 11) : (body[9] ?? 0);
   const end = offset + length;
-  if (end !== body.length) return undefined;
+  if (end !== body.length) return notice(2, 0);
   const all = new ByteWriter();
   while (offset < end) {
     const valueAt = offset + 1 + lengthBytes;
     const size = isExtended ? readUint16(body, offset + 1) : (body[offset + 1] ?? 0);
-    if (body[offset] !== capabilitiesParameter || valueAt + size > end) return undefined;
+    if (body[offset] !== capabilitiesParameter) return notice(2, 4);
+    if (valueAt + size > end) return notice(2, 0);
     all.bytes(body.slice(valueAt, valueAt + size));
     offset = valueAt + size;
   }
-  return decodeCapabilities(all.toBytes());
+  return decodeCapabilities(all.toBytes()) ?? notice(2, 0);
 }

@@ -123,6 +123,12 @@ export class RouteExchange {
           : `the router does not offer IPv${family}`;
       return count === 0 ? [] : [`IPv${family} prefixes not sent: ${count}, as ${why}`];
     });
+    const { oversizedCount } = this.#advertised;
+    if (oversizedCount > 0) {
+      texts.push(
+        `prefixes not sent: ${oversizedCount}, as their communities do not fit into a message`,
+      );
+    }
     return texts.length === 0 ? undefined : texts.join("; ");
   }
 

@@ -31,6 +31,28 @@ describe("a BGP session", () => {
     assert.deepEqual(said(), ["keepalive"]);
   });
 
+  it("BGP-121: a route with more communities than fit a message is withdrawn, and the status says so", () => {
+    const { session, step, said, establish } = talk();
+    step({ kind: "routes", routes: [web] });
+    establish();
+    said();
+    const communities = Array.from({ length: 1013 }, (_, at) => at);
+    step({ kind: "routes", routes: [route("203.0.113.5/32", communities)] });
+    assert.deepEqual(said(), ["-203.0.113.5/32"]);
+    assert.match(JSON.stringify(session.status()), /not sent: 1, as their communities do not fit/);
+  });
+
+  it("BGP-60: MP_REACH_NLRI is the first attribute", () => {
+    const facts = {
+      localAsn: 1,
+      isInternal: false,
+      hasLongAsn: true,
+      nextHops: { 6: ip("2001:db8::1") },
+    };
+    const [update] = encodeRoutes([route("2001:db8:1::1/128", [7])], facts);
+    assert.deepEqual([update?.[23], update?.[24]], [0x80, 14]);
+  });
+
   it("BGP-47: a peer that falls silent is told so and given up after the hold time", () => {
     const { said, establish, pass, session, connects } = talk();
     establish();

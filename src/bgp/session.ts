@@ -397,7 +397,8 @@ export class Session {
     this.#send(encodeBgpMessage("keepalive"));
     if (this.#holdSeconds === 0) return;
     const { keepaliveSeconds = Infinity } = this.#options;
-    const ms = 1000 * Math.min(keepaliveSeconds || Infinity, this.#holdSeconds / 3);
+    // RFC 4271, 4.4: never more than one in a second, whatever `keepaliveTime` says.
+    const ms = 1000 * Math.max(1, Math.min(keepaliveSeconds || Infinity, this.#holdSeconds / 3));
     this.#do({ kind: "set-timer", name: "keepalive", ms });
   }
 
@@ -450,7 +451,7 @@ export class Session {
   /** `connectTime` replaces the back-off (BGP-84). */
   #usual(ms: number): number {
     const { connectSeconds } = this.#options;
-    return connectSeconds === undefined ? ms : 1000 * connectSeconds;
+    return connectSeconds === undefined ? ms : 1000 * Math.min(Math.max(connectSeconds, 1), 0xffff);
   }
 
   #retry(ms: number, why: string, nowMs: number): void {

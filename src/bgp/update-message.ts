@@ -67,6 +67,17 @@ export function encodeRoutes(routes: Iterable<Route>, facts: SessionFacts): Uint
   });
 }
 
+/** The longest header, other attributes and prefix of any session: IPv6 with two next hops, AS4_PATH and Only to Customer. */
+const mostOtherBytes = 116;
+
+/**
+ * Whether the communities leave room for the prefix. The configuration sees to that (CFG-64), but an aggregate may unite those
+ * of several pools. Such a route is not sent, as a part of its communities could mean something else.
+ */
+export function fitsMessage({ communities, largeCommunities }: Route): boolean {
+  return 4 * communities.length + 12 * largeCommunities.length <= mostMessageBytes - mostOtherBytes;
+}
+
 export function hasSameAttributes(a: Route, b: Route): boolean {
   return (
     a.localPref === b.localPref &&
@@ -110,7 +121,8 @@ function encodeGroup(family: Family, routes: readonly Route[], facts: SessionFac
   const room = roomInMessage - common.length - head.length - 4;
   return packed(prefixes, room).map((part) => {
     const reach = attribute(attributes.reach, joined(head, part));
-    return update(noBytes, joined(common, reach), noBytes);
+    // It comes first, so that a router finds the prefixes even if it cannot read another attribute (RFC 7606, 5.1).
+    return update(noBytes, joined(reach, common), noBytes);
   });
 }
 

@@ -106,6 +106,7 @@ export class BgpEdge implements ProtocolEdge {
   /** BGP-20, BGP-21: a session goes on where nothing about its peer changed. */
   setPeers(all: readonly Peer[], profiles: ReadonlyMap<string, BfdProfile>): void {
     const peers = this.#sessions.setPeers(all);
+    this.#routes.setPeers(all.map(({ name }) => name));
     this.#warnOfShared();
     this.#bfd.setPeers(peers, profiles);
     const wanted = new Map(peers.map((peer) => [peer.name, peer]));

@@ -23,6 +23,8 @@ import { SessionEvents } from "./session-events.ts";
 const lingerMs = 1000;
 const defaultHoldSeconds = 90;
 const restartSeconds = 120;
+/** A router without an export filter sends its whole table. So much of it is read in one turn of the event loop (BGP-120). */
+const bytesPerTurn = 8192;
 
 export interface PeerConnectionOptions {
   readonly peer: Peer;
@@ -139,7 +141,12 @@ export class PeerConnection {
     let why = "connection closed";
     const isCurrent = (): boolean => this.#socket === socket;
     socket.on("data", (bytes: Buffer) => {
-      if (isCurrent()) this.#step({ kind: "received", bytes });
+      if (!isCurrent()) return;
+      if (bytes.length >= bytesPerTurn) {
+        socket.pause().unshift(bytes.subarray(bytesPerTurn));
+        setImmediate(() => socket.resume());
+      }
+      this.#step({ kind: "received", bytes: bytes.subarray(0, bytesPerTurn) });
     });
     socket.on("drain", () => {
       if (isCurrent()) this.#step({ kind: "writable", isWritable: true });

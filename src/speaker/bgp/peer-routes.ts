@@ -9,6 +9,10 @@ export class PeerRoutes {
   readonly #contributors = new Map<string, string | Map<string, BgpPath>>();
   #changed = new Set<string>();
 
+  get isEmpty(): boolean {
+    return this.#routes.size === 0;
+  }
+
   all(): Iterable<BgpPath> {
     return this.#routes.values();
   }

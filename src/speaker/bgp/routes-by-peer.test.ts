@@ -21,6 +21,7 @@ describe("routes of each peer", () => {
     fc.assert(
       fc.property(fc.array(fc.tuple(service, announced)), (changes) => {
         const routes = new RoutesByPeer(() => {});
+        routes.setPeers(peers);
         const given = new Map<string, (typeof changes)[number][1]>();
         const told = new Map(peers.map((peer) => [peer, new Map<string, BgpPath>()]));
         for (const [name, now] of changes) {
@@ -42,6 +43,19 @@ describe("routes of each peer", () => {
       }),
       { numRuns: 300 },
     );
+  });
+
+  it("forgets a deleted peer, whether its routes go before or after it", () => {
+    const routes = new RoutesByPeer(() => {});
+    const prefix = { family: 4, bits: 32, first: 1n, last: 1n } as Prefix;
+    const paths = [{ prefix, localPref: 0, communities: [], largeCommunities: [] }];
+    routes.setPeers(["early", "late"]);
+    routes.take("early");
+    routes.set("shop/web", new Map([["late", paths]]));
+    routes.setPeers([]);
+    assert.equal(routes.size, 1);
+    routes.set("shop/web", new Map());
+    assert.equal(routes.size, 0);
   });
 });
 

@@ -15,6 +15,7 @@ export class RoutesByPeer {
   readonly #routes = new Map<string, PeerRoutes>();
   /** The current paths of each Service. */
   readonly #given = new Map<string, PathsByPeer>();
+  #peers: ReadonlySet<string> = new Set();
 
   constructor(onChange: (peer: string) => void) {
     this.#onChange = onChange;
@@ -29,6 +30,17 @@ export class RoutesByPeer {
     return this.#routesOf(peer).take();
   }
 
+  /** Takes the names of the peers that exist. The tables of others are dropped once they have no routes. */
+  setPeers(names: Iterable<string>): void {
+    this.#peers = new Set(names);
+    for (const peer of this.#routes.keys()) this.#dropIfUnused(peer);
+  }
+
+  /** The number of tables. */
+  get size(): number {
+    return this.#routes.size;
+  }
+
   /** Replaces the routes of a Service. An empty map withdraws them. */
   set(service: string, routes: PathsByPeer): void {
     const before = this.#given.get(service) ?? noRoutes;
@@ -40,6 +52,7 @@ export class RoutesByPeer {
       const gone = prefixesOf(paths).filter((one) => !wanted.includes(one));
       for (const prefix of gone) this.#routesOf(peer).remove(prefix, service);
       if (gone.length > 0) this.#onChange(peer);
+      this.#dropIfUnused(peer);
     }
     for (const [peer, paths] of routes) {
       const own = this.#routesOf(peer);
@@ -53,6 +66,10 @@ export class RoutesByPeer {
   drain(service: string): void {
     const given = [...(this.#given.get(service) ?? noRoutes)];
     this.set(service, new Map(given.map(([peer, paths]) => [peer, paths.map(lastResort)])));
+  }
+
+  #dropIfUnused(peer: string): void {
+    if (!this.#peers.has(peer) && this.#routes.get(peer)?.isEmpty) this.#routes.delete(peer);
   }
 
   #routesOf(peer: string): PeerRoutes {

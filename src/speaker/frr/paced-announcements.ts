@@ -47,6 +47,7 @@ export class PacedAnnouncements {
     extras: string = "",
   ): void {
     this.peers = peers;
+    this.#routes.setPeers(peers.map(({ name }) => name));
     this.bfdProfiles = bfdProfiles;
     this.extras = extras;
     this.changed();
