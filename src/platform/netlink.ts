@@ -24,6 +24,8 @@ const RTMGRP_IPV6_IFADDR = 0x100;
 const MSG_DONTWAIT = 0x40;
 /** The kernel writes datagrams of at most 32 KiB. */
 const DATAGRAM_BYTES = 65_536;
+/** Some hundred links. The descriptor stays readable, so the rest follows in the next turn. */
+const BYTES_PER_WAKE_UP = 128 * 1024;
 
 /** The route by which the kernel sends to an address; undefined: it has none. Throws `SystemCallError`. */
 export function routeTo(to: IpAddress): KernelRoute | undefined {
@@ -94,7 +96,7 @@ export class NetlinkWatcher {
 
   #drain(): void {
     let hasChanged = false;
-    while (this.#descriptor.isOpen) {
+    for (let bytes = 0; bytes < BYTES_PER_WAKE_UP && this.#descriptor.isOpen;) {
       const length = Number(
         libc().recv(this.#descriptor.fd, this.#datagram, DATAGRAM_BYTES, MSG_DONTWAIT),
       );
@@ -104,6 +106,7 @@ export class NetlinkWatcher {
         this.#recover(code);
         continue;
       }
+      bytes += length;
       hasChanged = this.#take(this.#datagram.subarray(0, length)) || hasChanged;
     }
     const isComplete = this.#toDump.length === 0 && this.#descriptor.isOpen;
@@ -114,8 +117,16 @@ export class NetlinkWatcher {
   #recover(code: string): void {
     if (code === "EINTR") return;
     if (code !== "ENOBUFS") this.#fail("recv", code);
-    else if (this.#toDump.length === 0) this.#dump();
-    else this.#mustDumpAgain = true;
+    else if (this.#toDump.length > 0) this.#mustDumpAgain = true;
+    else this.#dumpAfterGap();
+    this.#descriptor.watchAgain();
+  }
+
+  /** Events from before the gap would bring back links that are gone, and leave no room for the dump. */
+  #dumpAfterGap(): void {
+    const { fd } = this.#descriptor;
+    while (libc().recv(fd, this.#datagram, DATAGRAM_BYTES, MSG_DONTWAIT) >= 0);
+    this.#dump();
   }
 
   #take(datagram: Buffer): boolean {
@@ -127,6 +138,8 @@ export class NetlinkWatcher {
       } else if (message.kind === "interrupted") {
         this.#mustDumpAgain = true;
       } else if (message.kind === "error") {
+        // Events have filled the buffer. The kernel goes on with the dump when there is room again.
+        if (getSystemErrorName(-message.errno) === "ENOBUFS") continue;
         this.#fail("dump", getSystemErrorName(-message.errno));
       } else {
         hasChanged = this.#table.apply(message) || hasChanged;
@@ -137,7 +150,7 @@ export class NetlinkWatcher {
 
   #dumpDone(): void {
     this.#toDump.shift();
-    if (this.#toDump.length === 0 && this.#mustDumpAgain) this.#dump();
+    if (this.#toDump.length === 0 && this.#mustDumpAgain) this.#dumpAfterGap();
     else this.#requestNext();
   }
 

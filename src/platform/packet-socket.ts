@@ -1,5 +1,7 @@
 /** Sends and receives raw Ethernet frames of one interface and one EtherType, through AF_PACKET (packet(7)). */
 
+import { close } from "node:fs";
+import { isMainThread } from "node:worker_threads";
 import type { ReceivedFrame } from "../layer2/index.ts";
 import { libc, SystemCallError } from "./libc.ts";
 import { checked, openRawSocket, ReadableDescriptor } from "./readable-descriptor.ts";
@@ -196,7 +198,7 @@ export class PacketSocket {
 
   close(): void {
     this.reportLost();
-    this.#descriptor.close();
+    this.#descriptor.close(isMainThread ? closeInBackground : undefined);
   }
 
   #drain(): void {
@@ -231,6 +233,16 @@ export class PacketSocket {
     this.close();
     this.#options.onFailure(new SystemCallError("recvfrom", code));
   }
+}
+
+let closing = Promise.resolve();
+
+/**
+ * Closing a packet socket blocks for a grace period of the kernel, some ten milliseconds, and hundreds may go at once (L2-260).
+ * They take one thread of the pool, so that files and name lookups keep the others.
+ */
+function closeInBackground(fd: number): void {
+  closing = closing.then(() => new Promise((closed) => close(fd, () => closed())));
 }
 
 /**

@@ -22,13 +22,25 @@ export function checked(call: string, result: number): void {
 /** Owns a descriptor and its watcher. The object must stay referenced, or the watcher is garbage-collected with it. */
 export class ReadableDescriptor {
   readonly fd: number;
-  readonly #watcher: { close(): void };
+  readonly #watch: () => { close(): void };
+  #watcher: { close(): void } | undefined;
   #isOpen = true;
 
   constructor(fd: number, onReadable: () => void) {
     this.fd = fd;
-    this.#watcher = libc().watchReadable(fd, () => {
-      if (this.#isOpen) onReadable();
+    this.#watch = () =>
+      libc().watchReadable(fd, () => {
+        if (this.#isOpen) onReadable();
+      });
+    this.#watcher = this.#watch();
+  }
+
+  /** The event loop stops watching a socket that reports an error. This must be called if the socket is still of use. */
+  watchAgain(): void {
+    this.#watcher?.close();
+    this.#watcher = undefined;
+    setImmediate(() => {
+      if (this.#isOpen) this.#watcher ??= this.#watch();
     });
   }
 
@@ -40,7 +52,7 @@ export class ReadableDescriptor {
   close(closeDescriptor: (fd: number) => unknown = (fd) => libc().close(fd)): void {
     if (!this.#isOpen) return;
     this.#isOpen = false;
-    this.#watcher.close();
+    this.#watcher?.close();
     // The event loop releases the descriptor at the end of its turn.
     setImmediate(() => closeDescriptor(this.fd));
   }

@@ -18,6 +18,7 @@ import {
 import type { ClaimedAddressUse, ClaimChanges } from "../ring/index.ts";
 import { ConfigurationStateWriter, ConfigWatch } from "../program/index.ts";
 import { ClusterWatch } from "./cluster-watch.ts";
+import { InterfacePace } from "./interface-pace.ts";
 import { addressesIn, MoveEvents } from "./reports/move-events.ts";
 import type { MoveGroup, MoveLog, ReportedMove } from "./reports/move-log.ts";
 import { drainMs, isOutOfService } from "./node-maintenance.ts";
@@ -78,6 +79,8 @@ export class SpeakerProgram {
   readonly #moveEvents: MoveEvents;
   readonly #reports: Reports | undefined;
   #interfaces: { close(): void } | undefined;
+  readonly #interfacePace: InterfacePace;
+  #nextInterfaces: NodeJS.Immediate | undefined;
   #nextTurn: NodeJS.Immediate | undefined;
   readonly #edges: ReadonlyMap<string, ProtocolEdge>;
   /** The edges come first, so that announcements do not wait for checks. */
@@ -96,6 +99,7 @@ export class SpeakerProgram {
   constructor(parts: ProgramParts) {
     const { nodeName, namespace, configName, client, logger } = parts;
     this.#parts = parts;
+    this.#interfacePace = new InterfacePace(parts.exclusion);
     this.#edges = new Map(parts.edges.map((edge) => [edge.name, edge]));
     this.#observers = [...parts.edges, ...parts.observers];
     this.#speaker = new Speaker({ ...parts, configName: `${namespace}/${configName}` });
@@ -160,6 +164,7 @@ export class SpeakerProgram {
     this.#reports?.configuration.stop();
     for (const writer of this.#reports?.services.values() ?? []) writer.stop();
     clearImmediate(this.#nextTurn);
+    clearImmediate(this.#nextInterfaces);
     this.#handedOver.cancelAll();
     this.#timers.cancelAll();
     this.#recorder.stop();
@@ -230,8 +235,16 @@ export class SpeakerProgram {
 
   #takeInterfaces(interfaces: readonly NetworkInterface[]): void {
     const plan = planInterfaces(interfaces, this.#parts.exclusion);
-    for (const observer of this.#observers) observer.setInterfaces?.(plan);
+    this.#interfacePace.take(plan);
+    if (this.#nextInterfaces === undefined) this.#showInterfaces();
     this.#step({ kind: "interfaces", names: new Set(plan.localNames) });
+  }
+
+  #showInterfaces(): void {
+    const plan = this.#interfacePace.next();
+    const { isBehind } = this.#interfacePace;
+    this.#nextInterfaces = isBehind ? setImmediate(() => this.#showInterfaces()) : undefined;
+    for (const observer of this.#observers) observer.setInterfaces?.(plan);
   }
 
   #step(event: SpeakerEvent): void {

@@ -75,6 +75,12 @@ describe("network interfaces", { skip: whyNoNamespaces() }, () => {
     }
   });
 
+  it("L2-260: changes are followed also after more of them than the kernel could queue", () => {
+    const program = PROGRAM.replace("interfaces-program", "link-burst-program");
+    const command = [process.execPath, "--disable-warning=ExperimentalWarning", program];
+    assert.equal(wire.run("node", command).stdout, "200\n");
+  });
+
   it("L2-80: the scan, which stands in for netlink, sees the same but addresses of links that are down", () => {
     const plain = (found: NetworkInterface) => ({ ...found, addresses: [], subnets: [] });
     assert.deepEqual(fromScan.map(plain), fromNetlink.map(plain));

@@ -15,6 +15,12 @@ import { type GroupMemberships, SolicitedNodeGroups } from "./solicited-node-gro
 /** Time for joining multicast groups before other events are handled. */
 const MAX_JOIN_MS = 2;
 /**
+ * An address is announced on so many interfaces at once. The schedule limits addresses, not frames, so the other interfaces
+ * follow in later turns, with so many announcements in each (L2-260).
+ */
+const INTERFACES_AT_ONCE = 4;
+const LATE_PER_TURN = 256;
+/**
  * Drop reasons in addition to the protocol's own: replies that the kernel did not accept, gratuitous frames that it did
  * not accept, and received frames that it dropped because this process read too slowly.
  */
@@ -58,6 +64,8 @@ interface Responder<On> {
   isNotSentLogged: boolean;
   /** The same for frames that were not read. */
   isNotReadLogged: boolean;
+  /** The addresses whose gratuitous frames wait for a later turn, by their value. */
+  readonly late: Map<bigint, IpAddress>;
 }
 
 export class InterfaceResponders<On extends ArpInterface> {
@@ -71,6 +79,7 @@ export class InterfaceResponders<On extends ArpInterface> {
    */
   readonly #loggedTrouble = new Set<string>();
   #joinImmediate: NodeJS.Immediate | undefined;
+  #lateImmediate: NodeJS.Immediate | undefined;
 
   constructor(options: ResponderOptions<On>) {
     this.#options = options;
@@ -132,20 +141,48 @@ export class InterfaceResponders<On extends ArpInterface> {
    * Sends one gratuitous announcement on each interface. An error on one interface does not affect the others (L2-137).
    */
   sendGratuitous(ip: IpAddress, only: string | undefined): void {
+    let left = INTERFACES_AT_ONCE;
+    for (const responder of this.#responders.values()) {
+      if (only !== undefined && only !== responder.on.name) continue;
+      if (left > 0) left -= Number(this.#sendOn(responder, ip));
+      else {
+        responder.late.set(ip.value, ip);
+        this.#lateImmediate ??= setImmediate(() => this.#sendLate());
+      }
+    }
+  }
+
+  /** False if the address is not announced there, or not any more. */
+  #sendOn({ on, socket }: Responder<On>, ip: IpAddress): boolean {
     const { protocol, addresses } = this.#options;
-    for (const { on, socket } of this.#responders.values()) {
-      if (only !== undefined && only !== on.name) continue;
-      const address = addresses.lookup(ip, on.name);
-      if (!address.found) continue;
-      for (const frame of protocol.gratuitousFrames(on, ip)) {
-        const isSent = socket.send(frame);
-        if (isSent || protocol.countsFailedTries) address.counters.gratuitousSent++;
-        if (!isSent) this.#count(GRATUITOUS_NOT_SENT);
+    const address = addresses.lookup(ip, on.name);
+    if (!address.found) return false;
+    for (const frame of protocol.gratuitousFrames(on, ip)) {
+      const isSent = socket.send(frame);
+      if (isSent || protocol.countsFailedTries) address.counters.gratuitousSent++;
+      if (!isSent) this.#count(GRATUITOUS_NOT_SENT);
+    }
+    return true;
+  }
+
+  #sendLate(): void {
+    this.#lateImmediate = undefined;
+    let left = LATE_PER_TURN;
+    for (const responder of this.#responders.values()) {
+      for (const [key, ip] of responder.late) {
+        if (left-- === 0) {
+          this.#lateImmediate = setImmediate(() => this.#sendLate());
+          return;
+        }
+        responder.late.delete(key);
+        this.#sendOn(responder, ip);
       }
     }
   }
 
   close(): void {
+    clearImmediate(this.#lateImmediate);
+    this.#lateImmediate = undefined;
     clearImmediate(this.#joinImmediate);
     this.#joinImmediate = undefined;
     this.#wanted = [];
@@ -203,7 +240,7 @@ export class InterfaceResponders<On extends ArpInterface> {
       onLost: (frames) => this.#countNotRead(on.index, frames),
     });
     const groups = openMemberships && new SolicitedNodeGroups(openMemberships(on.index));
-    return { on, socket, groups, isNotSentLogged: false, isNotReadLogged: false };
+    return { on, socket, groups, isNotSentLogged: false, isNotReadLogged: false, late: new Map() };
   }
 
   /** Gratuitous frames redirect clients, so they are sent before groups are joined, and between them. */
