@@ -61,6 +61,16 @@ describe("metallb status", () => {
     return node.announcer;
   }
 
+  it("MET-30: names a configuration that is partly refused, and a speaker that is not ready, with status 1", async () => {
+    const configuration = { state: "partly-refused", effect: "left out: tor", errors: ["no ASN"] };
+    const partly = await ask({ self: "n1", configuration });
+    assert.match(partly.out, /configuration partly refused: left out: tor\n +no ASN/);
+    const unready = await ask({ self: "n1", unready: "joining" });
+    assert.match(unready.out, /not ready: joining/);
+    const fine = await ask({ self: "n1", configuration: { state: "in-force" } });
+    assert.deepEqual([partly.status, unready.status, fine.status], [1, 1, 0]);
+  });
+
   it("shows the way and why, the heartbeat, interfaces, addresses, answers and drops of each protocol", async () => {
     const { status, out } = await ask(speakerStatus("n1", answering(), unwatched));
     assert.equal(status, 0);

@@ -23,7 +23,7 @@ address, the speaker that checks it, the machines that answer, and address confl
 checks it shows whether a pod answers, or where the connection ends.
 With BGP it shows each session: its state and for how long, the prefixes sent and accepted, and why it is down.
 On a node with a speaker it asks that one. Elsewhere, or with a flag that names a cluster, it asks all speakers
-of the cluster by kubectl exec. A table shows them, with details of those that have a problem.
+of the cluster through kubectl. A table shows them, with details of those that have a problem.
 Exit status 0; 1: a speaker is not ready, or refuses the configuration or a part of it, the responder in its kernel
 has failed, a kernel answers for other nodes' addresses, a wire or port check found a problem, or a BGP session is
 down; 2: a speaker cannot be asked.`,

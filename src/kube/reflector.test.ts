@@ -44,6 +44,17 @@ describe("Reflector", () => {
     assert.deepEqual(last[3], { kind: "setTimer", name: "watchdog", ms: 330 * 1200 });
   });
 
+  it("K8S-20: after a repeated token it pauses ever longer, and asks for one page", () => {
+    const reflector = new Reflector<KubeObject>({ random: half });
+    const page = { kind: "page", items: [], resourceVersion: "5", continue: "same" } as const;
+    reflector.step({ kind: "start" });
+    for (const ms of [150, 300, 600]) {
+      reflector.step(page);
+      assert.deepEqual(reflector.step(page).at(-1), { kind: "setTimer", name: "retry", ms });
+      assert.deepEqual(reflector.step({ kind: "timer", name: "retry" }), [{ kind: "list" }]);
+    }
+  });
+
   it("resumes a cut watch from the last event or bookmark, without a list", () => {
     const reflector = watching();
     reflector.step({ kind: "watched", event: { type: "MODIFIED", object: object("a", 7) } });

@@ -20,6 +20,17 @@ describe("logger", () => {
     assert.match(line["caller"] ?? "", /^logger\.test\.ts:\d+$/);
   });
 
+  it("LOG-20: lines are dropped while much waits for the reader, and counted afterwards", () => {
+    let unread = 0;
+    const { logger, lines } = collect({ form: "modern", unreadBytes: () => unread });
+    for (const mebibytes of [3, 5, 3, 1]) {
+      unread = mebibytes * 2 ** 20;
+      logger.info({ mebibytes });
+    }
+    const shown = lines.map((line) => /"(?:mebibytes|dropped)":\d/.exec(line)?.[0]);
+    assert.deepEqual(shown, ['"mebibytes":3', '"dropped":2', '"mebibytes":1']);
+  });
+
   it("LOG-1: a modern line has a level, whole seconds and sorted keys", () => {
     const { logger, lines } = collect({ form: "modern" });
     logger.warn({ op: "setConfig", a: 1 });

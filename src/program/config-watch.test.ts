@@ -146,17 +146,17 @@ describe("ConfigWatch", () => {
     await notes.untilTold("ConfigMap config undefined");
   });
 
-  it("K8S-2: a speaker reads every kind, and of secrets no more than type and password", async () => {
+  it("K8S-2: a speaker reads every kind, and of secrets no more than type, password and the key of TCP-AO", async () => {
     start("speaker");
     const kinds = ["IPAddressPool", "Community", "L2Advertisement", "BGPAdvertisement", "BGPPeer"];
     const all = [...kinds, "BFDProfile", "Namespace", "ConfigMap", "Secret"];
     await notes.until(() => all.every((kind) => notes.known.get(kind) === "listed"));
     const type = "kubernetes.io/basic-auth";
-    const data = { password: "cA==", username: "dQ==" };
+    const data = { password: "cA==", username: "dQ==", "send-id": "MQ==" };
     await expect(
       cluster.request("POST", `${core}/secrets`, { metadata: { name: "s" }, type, data }),
     );
-    await notes.untilTold(`Secret s ${type} {"password":"cA=="}`);
+    await notes.untilTold(`Secret s ${type} {"password":"cA==","send-id":"MQ=="}`);
     await expect(
       cluster.request("POST", `${core}/configmaps`, { metadata: { name: "bgpextras" } }),
     );

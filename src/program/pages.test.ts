@@ -33,12 +33,16 @@ describe("openPages", () => {
   });
 
   /** Opens pages on loopback addresses. Returns the ports in the order of opening. */
-  async function open(processInterface: ProcessInterface, argv: string[]): Promise<number[]> {
+  async function open(
+    processInterface: ProcessInterface,
+    argv: string[],
+    more = {},
+  ): Promise<number[]> {
     const parsed = parseGoFlags("test", specs, argv, {});
     assert.ok(parsed.ok);
     const hosts = { metricsHost: "127.0.0.1", healthHost: "127.0.0.1" };
     const common = { flags: parsed.values, metrics: new Metrics(), client, logger };
-    opened.push(await openPages({ processInterface, ...common, ...hosts }));
+    opened.push(await openPages({ processInterface, ...common, ...hosts, ...more }));
     const ports = lines.findLast(({ msg }) => msg === "serving")?.["ports"] as number[];
     return ports;
   }
@@ -48,6 +52,21 @@ describe("openPages", () => {
     assert.deepEqual(more, []);
     assert.equal((await fetch(`http://127.0.0.1:${port}/metrics`)).status, 200);
     assert.equal((await fetch(`http://127.0.0.1:${port}/healthz`)).status, 404);
+  });
+
+  it("MET-30: a speaker with --config says on the port of its metrics whether it is ready, and is alive anyway", async () => {
+    const reasons = ["joining"];
+    const [port] = await open("legacy", ["--port=0"], { whyUnready: () => reasons[0] });
+    const ask = async (path: string): Promise<string> => {
+      const answer = await fetch(`http://127.0.0.1:${port}${path}`);
+      return `${answer.status} ${await answer.text()}`;
+    };
+    assert.deepEqual(
+      [await ask("/healthz"), await ask("/readyz")],
+      ["200 ok", "503 not ready: joining\n"],
+    );
+    reasons.pop();
+    assert.equal(await ask("/readyz"), "200 ok");
   });
 
   it("MET-1: --port 0 and --health-probe-port 0 switch the pages off, and there is no profiler unless asked", async () => {
