@@ -37,7 +37,7 @@ const plainText = "text/plain; charset=utf-8";
 const noPage: Page = { status: 404, text: "404: no such page\n", contentType: plainText };
 const onlyHere: Page = {
   status: 403,
-  text: "403: this page is shown on its own node only, as by kubectl exec in the speaker's pod\n",
+  text: "403: this page is shown on its own node only; use metallb status, or see the speaker's flag --remote-pages\n",
   contentType: plainText,
 };
 
@@ -81,10 +81,10 @@ export type JsonPages = Readonly<Record<string, () => unknown>>;
 /** Returns why the program cannot serve now; undefined if it is ready. */
 export type Unreadiness = () => string | undefined;
 
-/** LC-42: `/metrics` and the health pages without authentication, and the further pages. */
+/** LC-42: `/metrics` and the health pages without authentication, and the further pages, of which other hosts get `remotePaths`. */
 export function serveMetrics(
   metrics: Metrics,
-  address: Address,
+  { remotePaths = [], ...address }: Address & { readonly remotePaths?: readonly string[] },
   more: JsonPages = {},
   whyUnready?: Unreadiness,
 ): Promise<HttpServer> {
@@ -92,7 +92,7 @@ export function serveMetrics(
   const page: PlainPages["page"] = (path, asked) => {
     if (path === "/metrics") return metrics.expose();
     if (!Object.hasOwn(more, path)) return whyUnready && healthPage(path, whyUnready, asked);
-    return asked.isLocal ? jsonPage(more, path) : onlyHere;
+    return asked.isLocal || remotePaths.includes(path) ? jsonPage(more, path) : onlyHere;
   };
   return servePlain({ ...address, name: "metrics", flag: "--port", page });
 }

@@ -19,7 +19,10 @@ import { serveSecureMetrics } from "./secure-metrics.ts";
 
 export interface PagesOptions {
   readonly processInterface: ProcessInterface;
-  readonly flags: FlagValues<typeof modernFlags> & { readonly port: number };
+  readonly flags: FlagValues<typeof modernFlags> & {
+    readonly port: number;
+    readonly "remote-pages"?: boolean;
+  };
   readonly metrics: Metrics;
   readonly client: KubeClient;
   readonly logger: Logger;
@@ -68,7 +71,7 @@ export async function openPages(options: PagesOptions): Promise<{ close(): Promi
     }
   });
   const opened = (await Promise.all(opening)).filter((page) => page !== undefined);
-  const ports = opened.map(({ port }) => port);
+  const ports = [...new Set(opened.map(({ port }) => port))];
   options.logger.info({ op: "startup", ports, msg: "serving" });
   return {
     close: async () => {
@@ -83,10 +86,20 @@ function healthServer(
 ): Promise<HttpServer> | undefined {
   const { flags, metrics, metricsHost = "", healthHost = "", morePages, whyUnready } = options;
   if (options.processInterface === "legacy") {
-    return serveMetrics(metrics, { port: flags.port, host: metricsHost }, morePages, whyUnready);
+    const remotePaths = flags["remote-pages"] ? ["/members", "/status", "/wire"] : [];
+    const address = { port: flags.port, host: metricsHost, remotePaths };
+    return serveMetrics(metrics, address, morePages, whyUnready);
   }
   const port = flags["health-probe-port"];
   return port === 0 ? undefined : serveHealth({ port, host: healthHost }, morePages, whyUnready);
+}
+
+/** `kubectl port-forward` connects to the loopback address, which a server on the node's address does not have (ST-60). */
+function loopbackServer(options: PagesOptions): Promise<HttpServer>[] {
+  const { flags, metrics, metricsHost = "", morePages } = options;
+  const isCovered = /^(?:|0\.0\.0\.0|::|::1|127\..*|localhost)$/.test(metricsHost);
+  if (isCovered || morePages === undefined || flags.port === 0) return [];
+  return [serveMetrics(metrics, { port: flags.port, host: "127.0.0.1" }, morePages)];
 }
 
 function pagesOf(options: PagesOptions): Promise<HttpServer>[] {
@@ -97,7 +110,7 @@ function pagesOf(options: PagesOptions): Promise<HttpServer>[] {
   if (profiler !== "") pages.push(serveProfiles(profiler));
   const health = healthServer(options);
   if (health !== undefined) pages.push(health);
-  if (processInterface === "legacy") return pages;
+  if (processInterface === "legacy") return [...pages, ...loopbackServer(options)];
   const tls = parseTlsFlags(flags);
   if (port !== 0 && tls.ok) {
     const certDir = flags["metrics-cert-dir"];
