@@ -128,7 +128,13 @@ export class GossipSecrets {
   #apply(): void {
     const { isModern, logger } = this.#options;
     const nowMs = this.#nowMs();
-    this.#known.list([...this.#remote, ...this.#local], nowMs);
+    const keysOf = (secret: string) => gossipKeys(Buffer.from(secret), isModern ? 32 : 16);
+    this.#known.list([...this.#remote, ...this.#local], nowMs, (secret) => {
+      const speakers = this.keyring.stayingWith(keysOf(secret)).slice(0, 5);
+      const msg = "speakers still use a former key, which therefore stays valid; restart them";
+      if (speakers.length > 0) logger.warn({ op: "gossipKey", speakers, msg });
+      return speakers.length > 0;
+    });
     const { sendable, fading } = this.#known.at(nowMs);
     const [before, accepted] = [this.#accepted, [...sendable, ...fading]];
     const isSame =
@@ -136,7 +142,6 @@ export class GossipSecrets {
     if (isSame && sendable.length === this.#sendableCount) return;
     this.#accepted = accepted;
     this.#sendableCount = sendable.length;
-    const keysOf = (secret: string) => gossipKeys(Buffer.from(secret), isModern ? 32 : 16);
     this.keyring.set(sendable.map(keysOf), fading.map(keysOf));
     if (before.length === 0) return;
     const log = (msg: string): void => logger.info({ op: "gossipKey", keys: accepted.length, msg });

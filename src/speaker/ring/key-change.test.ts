@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, afterEach, describe, it } from "node:test";
 import { eventually } from "../../../test/support/eventually.ts";
-import { gossipKeys, lanTimings } from "../../memberlist/index.ts";
+import { gossipKeys, type Keyring, lanTimings } from "../../memberlist/index.ts";
 import { createLogger, type KeyAnswer, Metrics } from "../../platform/index.ts";
 import { MoveLog } from "../reports/move-log.ts";
 import { GossipSecrets } from "./gossip-secrets.ts";
@@ -44,6 +44,12 @@ const unset = {
   "ml-bindaddr": "",
 };
 const keysOf = (secret: string) => gossipKeys(Buffer.from(secret), 32);
+const hear = (keyring: Keyring, address: string, secret: string): void => {
+  const key = keyring
+    .keysFrom(address)
+    .find((one) => Buffer.compare(one, keysOf(secret)[0]!) === 0);
+  keyring.heard(address, key!);
+};
 const silent = createLogger({ form: "modern", level: "all", write: () => {} });
 
 describe("the secrets of gossip", () => {
@@ -57,21 +63,39 @@ describe("the secrets of gossip", () => {
     );
   });
 
-  it("ML-191, ML-192: a peer gets the key that it uses; a former one is sent for 5 minutes, and accepted for 10", () => {
+  it("ML-191, ML-192: a peer gets the key that it uses; after 5 minutes it is led to the new one, and after 10 the former one ends", () => {
     const { secrets, write, pass, log } = mounted(former);
     const { keyring } = secrets;
-    keyring.heard("192.0.2.1", keyring.keysFrom("192.0.2.1")[0]!);
+    hear(keyring, "192.0.2.1", former);
     write(next);
     assert.deepEqual(keyring.secretsTo("192.0.2.2"), [keysOf(next), keysOf(former)]);
     pass(sendFormerForMs - 1000);
     assert.deepEqual(keyring.secretsTo("::ffff:192.0.2.1"), [keysOf(former)]);
     pass(1000);
+    assert.deepEqual(keyring.secretsTo("192.0.2.1"), [keysOf(former), keysOf(next)]);
+    hear(keyring, "192.0.2.1", next);
     assert.deepEqual(keyring.secretsTo("192.0.2.1"), [keysOf(next)]);
     assert.deepEqual(secrets.accepted, [next, former]);
     pass(acceptFormerForMs - sendFormerForMs);
     assert.deepEqual(keyring.keysFrom("192.0.2.1"), keysOf(next));
     assert.match(log.join(""), /key of gossip changed[^]*no longer accepted/);
     assert.doesNotMatch(log.join(""), /secret of the ring/);
+  });
+
+  it("ML-192: a speaker that cannot follow keeps the former key valid while it runs, and a newcomer does not", () => {
+    const { secrets, write, pass, log } = mounted(former);
+    const round = (address: string): void => {
+      pass(sendFormerForMs);
+      hear(secrets.keyring, address, former);
+      pass(acceptFormerForMs - sendFormerForMs);
+    };
+    hear(secrets.keyring, "192.0.2.1", former);
+    write(next);
+    round("192.0.2.1");
+    assert.deepEqual(secrets.keyring.secretsTo("192.0.2.1"), [keysOf(former)]);
+    assert.match(log.join(""), /still use a former key.*192\.0\.2\.1/);
+    round("192.0.2.66");
+    assert.deepEqual(secrets.accepted, [next]);
   });
 
   it("ML-190: a file that is empty or gone leaves the key in use, and says so once", () => {

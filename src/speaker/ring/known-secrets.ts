@@ -17,19 +17,21 @@ export class KnownSecrets {
     this.#listed = distinct(listed);
   }
 
-  /** Takes the secrets that are listed now. */
-  list(listed: readonly string[], nowMs: number): void {
+  /** Takes the secrets that are listed now. The time of a former secret begins again at its end if it `isStillUsed`. */
+  list(listed: readonly string[], nowMs: number, isStillUsed: (secret: string) => boolean): void {
     const before = this.#listed;
     this.#listed = distinct(listed);
     for (const secret of before) this.#former.set(secret, nowMs);
     for (const secret of this.#listed) this.#former.delete(secret);
     for (const [secret, sinceMs] of this.#former) {
-      const isOver = nowMs - sinceMs >= acceptFormerForMs || this.#former.size > maxFormer;
-      if (isOver) this.#former.delete(secret);
+      if (this.#former.size > maxFormer) this.#former.delete(secret);
+      else if (nowMs - sinceMs < acceptFormerForMs) continue;
+      else if (isStillUsed(secret)) this.#former.set(secret, nowMs);
+      else this.#former.delete(secret);
     }
   }
 
-  /** `sendable` begins with the current secret. `fading` are only accepted. */
+  /** `sendable` begins with the current secret. `fading` are on their way out. */
   at(nowMs: number): { readonly sendable: readonly string[]; readonly fading: readonly string[] } {
     const [sendable, fading] = [[...this.#listed], [] as string[]];
     for (const [secret, sinceMs] of this.#former) {
