@@ -3,5 +3,6 @@ export { BgpProtocol } from "./bgp-protocol.ts";
 export { announceable, type KnownService, knownService } from "./known-service.ts";
 export { Layer2Protocol } from "./layer2-protocol.ts";
 export type { Announcement, Protocol } from "./protocol.ts";
+export { type AbsentNode, type ProxiedInterface, proxiedInterfaces } from "./proxy-plan.ts";
 export { Speaker, type SpeakerOptions } from "./speaker.ts";
 export type { SpeakerCommand, SpeakerEvent } from "./speaker-messages.ts";

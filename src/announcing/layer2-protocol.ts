@@ -9,8 +9,10 @@ import {
   ModernElection,
   standingWords,
 } from "../election/index.ts";
-import { compareAddresses, formatAddress, type IpAddress } from "../ip/index.ts";
+import { compareAddresses, formatAddress, type IpAddress, prefixContains } from "../ip/index.ts";
 import type { EventNote } from "../kube/index.ts";
+import { canAnswerNow } from "../layer2/index.ts";
+import type { OwnedService } from "../wire/index.ts";
 import { type Objection, takeoverMove } from "./address-move.ts";
 import { AgreedOwners } from "./agreed-owners.ts";
 import { type Elected, electLegacy, electModern, subjectOf } from "./layer2-elections.ts";
@@ -119,6 +121,13 @@ export class Layer2Protocol implements Protocol {
     return this.#agreed.spread(() => (spreads ? subjectsOf(services()) : []));
   }
 
+  /** The Services whose addresses the node owns. */
+  *ownedBy(node: string): IterableIterator<OwnedService> {
+    for (const [service, { owner, ips, interfaces }] of this.#owners) {
+      if (owner === node) yield { service, ips, owner, interfaces };
+    }
+  }
+
   report(): readonly SpeakerCommand[] {
     return this.#agreed.report();
   }
@@ -132,7 +141,7 @@ export class Layer2Protocol implements Protocol {
   }
 
   decide(service: AnnounceableService, occasion: Occasion): AnnouncementDecision {
-    const elected = this.#elect(service);
+    const elected = this.#unlessUnplugged(this.#elect(service), service, occasion);
     const { key } = service;
     const lastOwner = this.#lastOwner(service);
     const isOurs = elected.refusal === undefined;
@@ -162,6 +171,26 @@ export class Layer2Protocol implements Protocol {
             objection,
           });
     return { ...this.#announcement(service, elected), ...(move && { move }), commands };
+  }
+
+  /**
+   * A speaker that has lost the others together with the link to an address's subnet takes nothing over there. It could
+   * serve no client, and its gratuitous frames would redirect them when the cable is back (L2-234).
+   */
+  #unlessUnplugged(
+    elected: Elected,
+    { ips: [ip] }: AnnounceableService,
+    { announced }: Occasion,
+  ): Elected {
+    const isNew = elected.refusal === undefined && announced === undefined;
+    const ability =
+      isNew && this.#alive.size === 1 ? this.#electorate.abilityOf(this.#self) : undefined;
+    if (ability?.reportsLinks !== true || ip === undefined) return elected;
+    const near = [...ability.interfaces.values()].filter(({ subnets }) =>
+      subnets.some((subnet) => prefixContains(subnet, ip)),
+    );
+    if (near.length === 0 || near.some(canAnswerNow)) return elected;
+    return { ...elected, owner: undefined, refusal: "notOwner", isToClaim: false };
   }
 
   /** Elections use the first address. If that changes, the new owner is no move of an address. */

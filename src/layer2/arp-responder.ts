@@ -1,5 +1,4 @@
 /** The ARP responder: returns the reply to a received frame, or the reason why there is none. */
-import type { MacAddress } from "../ip/index.ts";
 import type { AnnouncedAddresses } from "./announced-addresses.ts";
 import {
   ARP_REPLY,
@@ -55,18 +54,18 @@ export function answerArp(
   const { counters } = address;
   counters.requestsReceived++;
   const question = { target, senderIp, senderMac };
-  return { kind: "reply", frame: arpReply(request, on.mac), question, counters };
+  return { kind: "reply", frame: arpReply(request, on), question, counters };
 }
 
 /** The reply goes to the sender that the request names, even if the frame came from another address (L2-98). */
-function arpReply(request: ArpPacket, mac: MacAddress): Uint8Array {
+function arpReply(request: ArpPacket, { mac, macFor }: ReceivingInterface): Uint8Array {
   return encodeEthernetFrame({
     destination: request.senderMac,
     source: mac,
     etherType: ETHERTYPE_ARP,
     payload: encodeArpPacket({
       operation: ARP_REPLY,
-      senderMac: mac,
+      senderMac: macFor?.(request.targetIp) ?? mac,
       senderIp: request.targetIp,
       targetMac: request.senderMac,
       targetIp: request.senderIp,

@@ -1,6 +1,6 @@
 /**
- * Decides what this speaker reports about its interfaces to other speakers: a failure at once, a return after some
- * time.
+ * Decides what this speaker reports about its interfaces to other speakers: a failure after the failover time, a return
+ * after a longer time.
  */
 
 import {
@@ -21,6 +21,8 @@ import type { InterfacePlan, NetworkInterface } from "./interface-plan.ts";
 export interface LinkWatchOptions {
   /** False: failed links are not reported, so the node counts as able to answer, like one with a MetalLB speaker. */
   readonly reportsLinks: boolean;
+  /** A failure that is over within this time is not reported, as a move would break open connections. Default: 0. */
+  readonly blinkMs?: number;
 }
 
 /** `text` is the new report, if there is one. After `againMs` the report may change without another event. */
@@ -50,6 +52,10 @@ const maxInterfaces = 64;
 const containerInterfaces =
   /^(?:lo$|veth|cali|lxc|cilium|cni|docker|br-[0-9a-f]{12}|dummy|flannel|kube-|nodelocaldns|tap|tunl|virbr|vnet|vxlan)/;
 
+export function isContainerInterface(name: string): boolean {
+  return containerInterfaces.test(name);
+}
+
 interface Known {
   readonly name: string;
   families: readonly Family[];
@@ -58,6 +64,8 @@ interface Known {
   failure: LinkFailure;
   /** Undefined if the interface cannot answer now. Minus infinity if it never failed. */
   upSinceMs: number | undefined;
+  /** The interface has just failed, and counts as before until then. */
+  failsAtMs?: number | undefined;
 }
 
 export class LinkWatch {
@@ -83,14 +91,12 @@ export class LinkWatch {
     for (const [name, one] of present) {
       const families = ([4, 6] as const).filter((family) => (family === 4 ? arp : ndp).has(name));
       if (families.length > 0 && hasCarrier(one)) this.#setAble(one, families, nowMs);
-      else this.#setFailed(one);
+      else this.#setFailed(one, nowMs);
     }
     for (const known of this.#known.values()) {
-      if (present.has(known.name)) continue;
-      known.upSinceMs = undefined;
-      known.failure = "gone";
+      if (!present.has(known.name)) this.#fail(known, "gone", nowMs);
     }
-    this.#forgetGone();
+    this.#forgetGone(nowMs);
   }
 
   /** The text is that of `formatAbility`. */
@@ -128,11 +134,18 @@ export class LinkWatch {
     }
     known.families = families;
     known.subnets = subnets;
-    known.upSinceMs ??= nowMs;
+    if (hasFailed(known, nowMs)) known.upSinceMs = nowMs;
+    known.failsAtMs = undefined;
+  }
+
+  #fail(known: Known, failure: LinkFailure, nowMs: number): void {
+    known.failure = failure;
+    known.failsAtMs ??= nowMs + (this.#options.blinkMs ?? 0);
+    if (hasFailed(known, nowMs)) known.upSinceMs = undefined;
   }
 
   /** An interface may lose its addresses together with its link, so its last subnets are kept. */
-  #setFailed(one: NetworkInterface): void {
+  #setFailed(one: NetworkInterface, nowMs: number): void {
     const { name, isUp, hasNoArp, masterIndex, mac, canBroadcast } = one;
     const isOne = mac !== undefined && canBroadcast && !hasNoArp && masterIndex === undefined;
     const failure = !isOne ? "gone" : isUp ? "carrier" : "down";
@@ -144,21 +157,21 @@ export class LinkWatch {
       this.#known.set(name, { name, families, subnets, failure, upSinceMs: undefined });
       return;
     }
-    known.upSinceMs = undefined;
-    known.failure = failure;
+    this.#fail(known, failure, nowMs);
     if (subnets.length > 0) known.subnets = subnets;
   }
 
-  #forgetGone(): void {
-    for (const { name, upSinceMs, failure } of this.#known.values()) {
+  #forgetGone(nowMs: number): void {
+    for (const known of this.#known.values()) {
       if (this.#known.size <= maxInterfaces) return;
-      if (upSinceMs === undefined && failure === "gone") this.#known.delete(name);
+      if (hasFailed(known, nowMs) && known.failure === "gone") this.#known.delete(known.name);
     }
   }
 
   #changesInMs(nowMs: number): number | undefined {
-    const waits = [...this.#known.values()].flatMap(({ upSinceMs }) => {
+    const waits = [...this.#known.values()].flatMap(({ upSinceMs, failsAtMs }) => {
       if (upSinceMs === undefined) return [];
+      if (failsAtMs !== undefined) return failsAtMs > nowMs ? [failsAtMs - nowMs] : [];
       return [linkGlitchMs, linkHoldMs].map((ms) => upSinceMs + ms - nowMs).filter((ms) => ms > 0);
     });
     return waits.length === 0 ? undefined : Math.min(...waits);
@@ -170,8 +183,13 @@ export function hasCarrier({ operState }: NetworkInterface): boolean {
   return operState === "up" || operState === "unknown";
 }
 
-function linkOf({ upSinceMs, failure }: Known, nowMs: number): InterfaceAbility["link"] {
-  if (upSinceMs === undefined) return failure;
+function hasFailed({ upSinceMs, failsAtMs }: Known, nowMs: number): boolean {
+  return upSinceMs === undefined || (failsAtMs !== undefined && failsAtMs <= nowMs);
+}
+
+function linkOf(known: Known, nowMs: number): InterfaceAbility["link"] {
+  const { upSinceMs, failure } = known;
+  if (upSinceMs === undefined || hasFailed(known, nowMs)) return failure;
   const upMs = nowMs - upSinceMs;
   if (upMs >= linkHoldMs) return "up";
   return upMs >= linkGlitchMs ? "settling" : failure;

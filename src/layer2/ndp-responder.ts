@@ -80,7 +80,7 @@ function whereToAnswer(
 /** The flag S is set, and O is clear (L2-121). */
 function solicitedAdvertisement(
   { target, senderIp, senderMac }: Question,
-  { mac, linkLocal }: AdvertisingInterface,
+  { mac, macFor, linkLocal }: AdvertisingInterface,
 ): Uint8Array {
   return encodeEthernetFrame({
     destination: senderMac,
@@ -90,7 +90,7 @@ function solicitedAdvertisement(
       source: linkLocal,
       destination: senderIp,
       target,
-      targetMac: mac,
+      targetMac: macFor?.(target) ?? mac,
       isSolicited: true,
       isOverriding: false,
     }),

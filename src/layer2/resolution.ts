@@ -14,6 +14,11 @@ export interface ReceivedFrame {
 export interface ReceivingInterface {
   readonly name: string;
   readonly mac: MacAddress;
+  /**
+   * Answers for another node contain its MAC address instead (L2-231). The frame still comes from this interface, so
+   * switches go on sending that node's frames to its port.
+   */
+  readonly macFor?: (target: IpAddress) => MacAddress;
 }
 
 /** A valid ARP request or neighbour solicitation. */

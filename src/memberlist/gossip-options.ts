@@ -10,4 +10,8 @@ export interface GossipOptions extends PacketSenderOptions {
   readonly userState?: () => Uint8Array;
   /** Called at the end of a suspicion and of each extension. The member is dead if the result is undefined. */
   readonly extendSuspicion?: (name: string, nowMs: number) => SuspicionExtension | undefined;
+  /** Whether this speaker hears nobody. Then it passes no suspicion or death on (ML-181). Absent: as in MetalLB. */
+  readonly isIsolated?: (nowMs: number) => boolean;
+  /** Whether the member is known to be alive. Then a report of its death is only a suspicion (ML-182). */
+  readonly isFresh?: (name: string, nowMs: number) => boolean;
 }

@@ -15,7 +15,6 @@ import {
 } from "./gossip-messages.ts";
 import type { GossipOptions } from "./gossip-options.ts";
 import { type DeadMessage, isUsable, type Member, type SocketAddress } from "./member.ts";
-import type { SuspectMessage } from "./member.ts";
 import { aliveMessageOf, Membership, type MembershipEffect } from "./membership.ts";
 import { socketAddressOf, PacketSender, sourceOf } from "./packet-sender.ts";
 import { pick } from "./probe-order.ts";
@@ -24,6 +23,8 @@ import { Relays } from "./relays.ts";
 import { suspicionEndsMs } from "./suspicion.ts";
 import { pushPullIntervalMs } from "./timings.ts";
 import type { SuspectOrDead, IndirectPing, PacketMessage, Ping } from "./wire/index.ts";
+
+type Broadcast = Extract<MembershipEffect, { kind: "broadcast" }>["message"];
 
 /** How long a leaving speaker waits for its message to spread (ML-108). */
 const leaveWaitMs = 1000;
@@ -43,6 +44,8 @@ export class Gossip {
   readonly #exchanges: Exchanges;
   readonly #extraPings: ExtraPings;
   readonly #dueMs = new Map<string, number>();
+  /** The members that this speaker found suspect or dead while it heard nobody. */
+  readonly #unshared = new Set<string>();
   #gossipedMs = Number.NEGATIVE_INFINITY;
   #isGossipTimed = false;
 
@@ -121,6 +124,20 @@ export class Gossip {
     const { incarnation } = member;
     const message = { kind: "dead", incarnation, node: name, from: this.#options.name } as const;
     return this.#broadcastAtOnce(this.#membership.dead(message, nowMs), nowMs);
+  }
+
+  /**
+   * This speaker hears others again. It drops the suspicions of its isolation, and exchanges tables with the members that
+   * it found dead, so that they can refute. `awaited` has their names.
+   */
+  endIsolation(nowMs: number): { readonly awaited: string[]; readonly commands: GossipCommand[] } {
+    const members = [...this.#unshared].flatMap((name) => this.#membership.get(name) ?? []);
+    this.#unshared.clear();
+    const dead = members.filter(({ state }) => state === "dead");
+    const dropped = members.flatMap(({ name }) => this.#membership.dropSuspicion(name));
+    const exchanges = dead.flatMap((member) => this.exchange(socketAddressOf(member)));
+    const commands = [...this.#carryOut(dropped, nowMs), ...exchanges];
+    return { awaited: dead.map(({ name }) => name), commands };
   }
 
   /** Changes the metadata of this speaker. It is sent to each member at once, and also by gossip. */
@@ -247,9 +264,11 @@ export class Gossip {
    * If the message is about an old incarnation of this speaker, its sender missed the refutation, and gets it again.
    */
   #onSuspectOrDead(message: SuspectOrDead, from: SocketAddress, nowMs: number): GossipCommand[] {
+    const isDoubted =
+      message.from !== message.node && this.#options.isFresh?.(message.node, nowMs) === true;
     const effects =
-      message.kind === "suspect"
-        ? this.#membership.suspect(message as SuspectMessage, nowMs)
+      message.kind === "suspect" || isDoubted
+        ? this.#membership.suspect({ ...message, kind: "suspect" }, nowMs)
         : this.#membership.dead(message as DeadMessage, nowMs);
     const { self } = this;
     const isOld = message.node === self?.name && message.incarnation < self.incarnation;
@@ -308,7 +327,9 @@ export class Gossip {
   #broadcastAtOnce(effects: readonly MembershipEffect[], nowMs: number): GossipCommand[] {
     const others = this.#others(isUsable);
     const sent = effects.flatMap((effect) =>
-      effect.kind === "broadcast" ? this.#packets.sendToAll(others, effect.message) : [],
+      effect.kind === "broadcast" && !this.#isUnshared(effect.message, nowMs)
+        ? this.#packets.sendToAll(others, effect.message)
+        : [],
     );
     return [...sent, ...this.#carryOut(effects, nowMs)];
   }
@@ -345,7 +366,18 @@ export class Gossip {
     }
   }
 
-  #broadcast(message: PacketMessage & { readonly node: string }, nowMs: number): GossipCommand[] {
+  /** A verdict of a speaker that hears nobody would wait in a queue, and be believed when its cable is back. */
+  #isUnshared(message: Broadcast, nowMs: number): boolean {
+    const { name, isIsolated } = this.#options;
+    const isVerdict = message.kind !== "alive" && message.from === name && message.node !== name;
+    return isVerdict && isIsolated?.(nowMs) === true;
+  }
+
+  #broadcast(message: Broadcast, nowMs: number): GossipCommand[] {
+    if (this.#isUnshared(message, nowMs)) {
+      this.#unshared.add(message.node);
+      return [];
+    }
     this.#packets.enqueue(message);
     return this.#timeGossip(nowMs);
   }

@@ -186,6 +186,14 @@ export class Membership {
     return this.dead({ kind: "dead", incarnation, node: name, from: this.#options.name }, nowMs);
   }
 
+  /** Takes back a suspicion that no other member has heard of. */
+  dropSuspicion(name: string): readonly MembershipEffect[] {
+    const member = this.#members.get(name);
+    if (member?.state !== "suspect") return nothing;
+    this.#members.set(name, { ...member, state: "alive" });
+    return this.#clear(name);
+  }
+
   /**
    * Another member counts this speaker as dead with `incarnation`. Nothing happens if a newer incarnation has been
    * announced.

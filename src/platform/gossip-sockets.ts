@@ -195,7 +195,8 @@ export class GossipSockets {
     const { address, port } = this.#options;
     await new Promise<void>((listening, failed) => {
       this.#tcp.once("error", failed);
-      this.#tcp.listen({ host: address, port }, listening);
+      // While this process is paused, the questions of other speakers to its node wait in the backlog (L2-230).
+      this.#tcp.listen({ host: address, port, backlog: 4096 }, listening);
     });
     const tcpAddress = this.#tcp.address();
     const given = tcpAddress !== null && typeof tcpAddress === "object" ? tcpAddress.port : port;

@@ -150,6 +150,7 @@ export {
   type StopSignal,
 } from "./process.ts";
 export { serveProfiles } from "./profiler.ts";
+export { defaultRouteOf } from "./default-route.ts";
 export { sendFrame } from "./send-frame.ts";
 export { keepHeapSmall, keepReturningMemory } from "./small-heap.ts";
 export { traceSources } from "./source-lines.ts";

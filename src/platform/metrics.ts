@@ -254,10 +254,14 @@ export class Metrics {
         `${all}members`,
         "Speakers that this one counts as alive, itself included",
       ),
+      absent: this.#gauge(
+        `${all}absent_speakers`,
+        "Nodes that keep their addresses while their speaker is not in the ring",
+      ),
       changes: this.#counter(`${all}changes_total`, "Changes of the list of speakers", ["event"]),
       findings: this.#counter(
         `${all}findings_total`,
-        "Results of the fast failure detector: dead, isolated, cleared, widened, paused, returned",
+        "Results of the fast failure detector: dead, isolated, cleared, widened, paused, returned; about absent speakers: node-serves, node-released, cut-off",
         ["finding"],
       ),
       dropped: this.#counter(`${all}dropped_total`, "Packets of gossip that were dropped", [
@@ -390,6 +394,7 @@ export interface WireMetrics {
 
 export interface RingMetrics {
   readonly members: Metric;
+  readonly absent: Metric;
   readonly changes: Metric;
   readonly findings: Metric;
   readonly dropped: Metric;

@@ -18,6 +18,8 @@ export type DetectorMessage =
       readonly isLast: boolean;
       /** The sender counts the receiver as dead. After a network failure this is the first packet between the two. */
       readonly isReconnect: boolean;
+      /** The sender has heard nobody for a while; absent: it has. */
+      readonly isDeaf?: true;
     }
   /** Can the receiver reach the member `about`? */
   | {
@@ -35,6 +37,8 @@ export type DetectorMessage =
     }
   /** The sender counts the receiver as dead, with this incarnation. The receiver refutes that. */
   | { readonly kind: "counted-dead"; readonly name: string; readonly incarnation: number }
+  /** The node `about` is not to keep its addresses without its speaker: it is silent, or says so itself. */
+  | { readonly kind: "node-gone"; readonly name: string; readonly about: string }
   | NodeMessage;
 
 /** Messages about the node of a dead speaker. */
@@ -53,10 +57,12 @@ const types = [
   "counted-dead",
   "node-silent",
   "node-marked",
+  "node-gone",
 ] as const;
 const lastFlag = 1;
 const reconnectFlag = 2;
 const claimsFlag = 4;
+const deafFlag = 8;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 const headBytes = magic.length + 6;
@@ -100,7 +106,7 @@ export function decodeDetectorMessage(bytes: Uint8Array): DetectorMessage | unde
   if (kind === "heartbeat") return heartbeatOf(bytes, name);
   if (kind === "counted-dead") return { kind, name, incarnation: number };
   if (!about) return undefined;
-  if (kind === "node-silent" || kind === "node-marked") return { kind, name, about };
+  if (kind !== "question" && kind !== "answer") return { kind, name, about };
   const question = { name, id: number, about };
   return kind === "question"
     ? { kind, ...question }
@@ -119,6 +125,7 @@ function heartbeatOf(bytes: Uint8Array, name: string): DetectorMessage {
     ...(hasClaims && { claimsChecksum: view.getUint32(bytes.length - checksumBytes) }),
     isLast: (flags & lastFlag) !== 0,
     isReconnect: (flags & reconnectFlag) !== 0,
+    ...((flags & deafFlag) !== 0 && { isDeaf: true }),
   };
 }
 
@@ -126,7 +133,8 @@ function flagsOf(message: DetectorMessage): number {
   if (message.kind === "answer") return message.isReachable ? 1 : 0;
   if (message.kind !== "heartbeat") return 0;
   const claims = message.claimsChecksum === undefined ? 0 : claimsFlag;
-  return (message.isLast ? lastFlag : 0) | (message.isReconnect ? reconnectFlag : 0) | claims;
+  const role = (message.isLast ? lastFlag : 0) | (message.isReconnect ? reconnectFlag : 0);
+  return role | claims | (message.isDeaf ? deafFlag : 0);
 }
 
 function numberOf(message: DetectorMessage): number {
@@ -137,6 +145,7 @@ function numberOf(message: DetectorMessage): number {
       return message.incarnation;
     case "node-silent":
     case "node-marked":
+    case "node-gone":
       return 0;
     default:
       return message.id;

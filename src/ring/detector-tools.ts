@@ -37,6 +37,14 @@ export interface DetectorTools {
   readonly firstSeq: number;
   /** Whether each inquiry asks the member's node too. */
   readonly checksNodes?: boolean;
+  /** No member is declared dead for a shorter silence. Absent: two missing heartbeats and an inquiry decide. */
+  readonly failoverMs?: number | undefined;
+  /** Whether this speaker has heard nobody for a while. */
+  isDeaf?(nowMs: number): boolean;
+  /** Whether the member's node did not answer the questions that go with pings, or was not asked lately. */
+  isNodeDoubted?(name: string, nowMs: number): boolean;
+  /** Whether the death of the member would move the addresses of a node that answers. */
+  isDeathHarmful?(name: string, nowMs: number): boolean;
   members(): ReadonlyMap<string, Member>;
   /** A message that only metallb-ts speakers read. */
   user(to: SocketAddress, payload: Uint8Array): GossipCommand;

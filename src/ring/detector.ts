@@ -23,6 +23,7 @@ import {
   sendsHeartbeats,
 } from "./detector-tools.ts";
 import { HeartbeatExtensions } from "./heartbeat-extensions.ts";
+import { minSilenceLimitMs } from "./heartbeat-record.ts";
 import { HeartbeatSender } from "./heartbeat-sender.ts";
 import { Inquiries, type InquiryOutcome } from "./inquiries.ts";
 import { LastInquiries, lastInquiryMs } from "./last-inquiries.ts";
@@ -49,7 +50,7 @@ export type DetectorCommand =
   | { readonly kind: "detector-news"; readonly news: DetectorNews };
 
 /** All but those about nodes. */
-export type WatchMessage = Exclude<DetectorMessage, { kind: "node-silent" | "node-marked" }>;
+export type WatchMessage = Exclude<DetectorMessage, { kind: `node-${string}` }>;
 type Heartbeat = Extract<DetectorMessage, { kind: "heartbeat" }>;
 
 const heartbeatTimer = "heartbeat";
@@ -61,6 +62,8 @@ const pauseMs = 100;
 /** The minimum time between two "counted-dead" messages to the same member. */
 const countedDeadIntervalMs = 100;
 const maxNotifiedMembers = 4096;
+/** A failed probe of memberlist shows a silence of this length, and no more. */
+const failedProbeMs = 1000;
 
 export class Detector {
   readonly #tools: DetectorTools;
@@ -101,6 +104,17 @@ export class Detector {
 
   silentForMs(name: string, nowMs: number): number | undefined {
     return this.#watched.silentForMs(name, nowMs);
+  }
+
+  /** Whether a heartbeat of the member came a moment ago, so that a report of its death is wrong or old (ML-182). */
+  isFresh(name: string, nowMs: number): boolean {
+    if (!this.#watched.isHeard(name, nowMs) || this.#extensions.areExhausted(name)) return false;
+    return (this.silentForMs(name, nowMs) ?? 0) < minSilenceLimitMs(this.#heartbeatMs);
+  }
+
+  /** Whether heartbeats come to this speaker. */
+  get isWatching(): boolean {
+    return this.#watched.size > 0;
   }
 
   ackMs(name: string): number | undefined {
@@ -176,7 +190,7 @@ export class Detector {
     if (member === undefined || !sendsHeartbeats(member) || this.#watched.isHeard(name, nowMs)) {
       return [];
     }
-    return this.#inquiries.begin(name, nowMs);
+    return (this.#tools.failoverMs ?? 0) > failedProbeMs ? [] : this.#inquiries.begin(name, nowMs);
   }
 
   /**
@@ -186,6 +200,8 @@ export class Detector {
   extendSuspicion(name: string, nowMs: number): SuspicionExtension | undefined {
     const member = this.#tools.members().get(name);
     if (member === undefined || !sendsHeartbeats(member)) return undefined;
+    const earlyMs = member.changedMs + (this.#tools.failoverMs ?? 0) - nowMs;
+    if (earlyMs >= 1) return { commands: [], waitMs: earlyMs };
     if (this.#watched.isHeard(name, nowMs) && this.#extensions.grant(name)) return { commands: [] };
     const isAlive = this.#lastInquiries.end(name, nowMs);
     if (isAlive === true) return { commands: [] };
@@ -213,7 +229,7 @@ export class Detector {
     const notified = this.#notifyDead(message, sender, from, nowMs);
     switch (message.kind) {
       case "heartbeat":
-        return [...notified, ...this.#onHeartbeat(message, from, nowMs)];
+        return [...notified, ...this.#onAnyHeartbeat(message, from, nowMs)];
       case "question":
         return [...notified, ...this.#inquiries.onQuestion(message, nowMs)];
       case "answer":
@@ -257,6 +273,18 @@ export class Detector {
       ...this.#sender.send(nowMs),
       ...this.#timeSilence(nowMs),
     ];
+  }
+
+  /**
+   * The heartbeats of a speaker that hears nobody count only while its node answers: then its gossip port is closed, and
+   * clients are served. Otherwise it receives nothing from them either (ML-183).
+   */
+  #onAnyHeartbeat(heartbeat: Heartbeat, from: SocketAddress, nowMs: number): DetectorCommand[] {
+    const { name, isDeaf, isLast, isReconnect } = heartbeat;
+    if (!isDeaf || isLast || isReconnect) return this.#onHeartbeat(heartbeat, from, nowMs);
+    const isDoubted = this.#tools.isNodeDoubted?.(name, nowMs) === true;
+    const ping = this.#tools.ping(name, [], nowMs);
+    return isDoubted ? ping : [...ping, ...this.#onHeartbeat(heartbeat, from, nowMs)];
   }
 
   #onHeartbeat(heartbeat: Heartbeat, from: SocketAddress, nowMs: number): DetectorCommand[] {
@@ -359,6 +387,11 @@ export class Detector {
 
   #decide(outcome: InquiryOutcome, nowMs: number): DetectorCommand[] {
     const { about, result } = outcome;
+    if (result === "dead" && this.#tools.isDeathHarmful?.(about, nowMs) === true) {
+      // Memberlist's detector decides, as among MetalLB speakers. By then the speaker has mostly been restarted.
+      this.#watched.postpone(about, nowMs + 2 * this.#heartbeatMs);
+      return this.#timeSilence(nowMs);
+    }
     const news = newsCommand({ kind: "decided", ...outcome });
     if (result === "dead") return [news, ...this.#tools.declareDead(about, nowMs)];
     // The other members may only have been slow to answer, so the next inquiry follows soon.

@@ -16,6 +16,8 @@ export interface HeartbeatRecord {
   readonly jitterMs: number;
   /** The share of heartbeats that are lost, smoothed. */
   readonly loss: number;
+  /** The user wants no shorter silence limit. */
+  readonly floorMs?: number;
 }
 
 /** Even on a perfect network this many heartbeats must be missing before the silence means anything. */
@@ -97,11 +99,12 @@ export function isRepeated({ firstSeq, seq: lastSeq }: HeartbeatRecord, seq: num
 }
 
 /** A member that is silent for longer than this is suspect. The limit grows with the loss and jitter of the network. */
-export function silenceLimitMs({ heartbeatMs, jitterMs, loss }: HeartbeatRecord): number {
+export function silenceLimitMs(record: HeartbeatRecord): number {
+  const { heartbeatMs, jitterMs, loss, floorMs = 0 } = record;
   const lostInARow =
     loss > 0 ? Math.ceil(Math.log(falseAlarmRate) / Math.log(Math.min(loss, 0.9))) : 0;
   const missing = Math.max(minMissing, Math.min(maxMissing, lostInARow));
-  return missing * heartbeatMs + schedulingMs + 4 * jitterMs;
+  return Math.max(floorMs, missing * heartbeatMs + schedulingMs + 4 * jitterMs);
 }
 
 /** The silence limit on a perfect network. */

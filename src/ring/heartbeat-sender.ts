@@ -33,6 +33,7 @@ export class HeartbeatSender {
   #isOutdated = true;
   #membersChecksum = 0;
   #seq: number;
+  #isDeaf = false;
 
   constructor(tools: DetectorTools) {
     this.#tools = tools;
@@ -56,6 +57,7 @@ export class HeartbeatSender {
   send(nowMs: number): SenderCommand[] {
     const released = this.#isOutdated ? this.#chooseWatchers() : [];
     this.#seq = (this.#seq + 1) >>> 0;
+    this.#isDeaf = this.#tools.isDeaf?.(nowMs) === true;
     const sent = this.#sendToWatchers(false);
     const reconnect = { ...this.#heartbeat(false), isReconnect: true };
     const attempts = this.deadMembers.due(this.#reconnecting, nowMs).flatMap(({ to, resolves }) => {
@@ -122,6 +124,7 @@ export class HeartbeatSender {
       ...(claimsChecksum !== 0 && { claimsChecksum }),
       isLast,
       isReconnect: false,
+      ...(this.#isDeaf && { isDeaf: true }),
     };
   }
 }

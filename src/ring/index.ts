@@ -5,7 +5,14 @@ export { minSilenceLimitMs } from "./heartbeat-record.ts";
 export type { ClaimChanges } from "./claim-gossip.ts";
 export type { ClaimedAddressUse } from "./claims.ts";
 export type { DetectorNews } from "./detector.ts";
-export { decodeSpeakerMeta, encodeSpeakerMeta, type SpeakerMeta } from "./speaker-meta.ts";
+export type { AbsenceNews, AbsenceTimes } from "./absences.ts";
+export type { AskedMember } from "./node-questions.ts";
+export {
+  decodeSpeakerMeta,
+  encodeSpeakerMeta,
+  type SpeakerMeta,
+  waitField,
+} from "./speaker-meta.ts";
 export {
   defaultHeartbeatMs,
   Ring,

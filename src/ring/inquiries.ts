@@ -13,6 +13,7 @@ import {
 import {
   answerTimeoutMs,
   endMs,
+  failoverMarginMs,
   helperPingMs,
   type Inquiry,
   type InquiryResult,
@@ -91,6 +92,7 @@ export class Inquiries {
       askAgainMs: nowMs + timeoutMs,
       relayAgainMs: nowMs + relayIntervalMs,
       notBeforeMs: 0,
+      earliestMs: this.#earliestDeathMs(about, nowMs),
       asked: new Set(asked.map((member) => member.name)),
       hasRelays: !asked.every(sendsHeartbeats),
       unreachableFrom: new Set(),
@@ -105,6 +107,13 @@ export class Inquiries {
       ...asked.flatMap((member) => this.#ask(member, id, about, nowMs)),
       ...(this.#tools.checksNodes === true ? [{ kind: "check-node", node: about } as const] : []),
     ];
+  }
+
+  #earliestDeathMs(about: string, nowMs: number): number {
+    const { failoverMs } = this.#tools;
+    const silentMs = this.#watched.silentForMs(about, nowMs);
+    if (failoverMs === undefined || silentMs === undefined) return 0;
+    return nowMs - silentMs + failoverMs + failoverMarginMs;
   }
 
   onNodeAnswer(about: string, { isSilent, gatewayAnswers }: NodeAnswer): void {

@@ -15,6 +15,8 @@ export interface Inquiry {
   relayAgainMs: number;
   /** The inquiry does not end before, to wait for a second heartbeat: the first one alone proves nothing. */
   notBeforeMs: number;
+  /** Nor does it end before the failover time is over. */
+  readonly earliestMs?: number;
   /** The members that were asked. If there are none, this speaker's own pings decide. */
   readonly asked: ReadonlySet<string>;
   /**
@@ -57,6 +59,12 @@ export const pingIntervalMs = 10;
 /** An indirect ping costs other members as much as this speaker, so these are rarer. */
 export const relayIntervalMs = 50;
 
+/**
+ * A fault begins up to 200 ms after the last heartbeat. With this margin on the failover time, a takeover comes no
+ * later than 50 ms after that time, and a link that is out for 150 ms less than that time moves nothing.
+ */
+export const failoverMarginMs = 50;
+
 /** `ackMs` is the longest measured time of an answer to a ping. */
 export function answerTimeoutMs(ackMs: number): number {
   return Math.min(maxAnswerTimeoutMs, Math.max(minAnswerTimeoutMs, 3 * ackMs));
@@ -89,7 +97,8 @@ export function unanswered({ asked, unreachableFrom }: Inquiry): string[] {
 
 /** When the inquiry ends. */
 export function endMs(inquiry: Inquiry): number {
-  return Math.max(inquiry.notBeforeMs, inquiry.startedMs + durationMs(inquiry));
+  const { notBeforeMs, earliestMs = 0, startedMs } = inquiry;
+  return Math.max(notBeforeMs, earliestMs, startedMs + durationMs(inquiry));
 }
 
 function durationMs(inquiry: Inquiry): number {

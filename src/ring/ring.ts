@@ -11,9 +11,18 @@ import {
   isUsable,
   type Member,
   broadcastMs,
+  type SocketAddress,
   socketAddressOf,
 } from "../memberlist/index.ts";
-import { decodeDetectorMessage } from "./detector-messages.ts";
+import { type SharedAbsence, splitAbsences, withAbsences } from "./absence-state.ts";
+import type { AbsenceTimes } from "./absences.ts";
+import {
+  decodeDetectorMessage,
+  type DetectorMessage,
+  type NodeMessage,
+} from "./detector-messages.ts";
+import { minSilenceLimitMs } from "./heartbeat-record.ts";
+import { Presence, type PresenceCommand } from "./presence.ts";
 import { ClaimGossip, type ClaimCommand, type ClaimChanges } from "./claim-gossip.ts";
 import type { ClaimedAddressUse } from "./claims.ts";
 import { type DeadNodeCommand, DeadNodes } from "./dead-nodes.ts";
@@ -24,10 +33,13 @@ import {
   type MetaFields,
   decodeSpeakerMeta,
 } from "./speaker-meta.ts";
-import type { NodeAnswer, ResolveCommand } from "./detector-tools.ts";
+import type { DetectorTools, NodeAnswer, ResolveCommand } from "./detector-tools.ts";
 import type { WatchedMember } from "./watched-members.ts";
 
-export interface RingOptions extends Omit<GossipOptions, "meta" | "extendSuspicion"> {
+export interface RingOptions extends Omit<
+  GossipOptions,
+  "meta" | "extendSuspicion" | "isIsolated" | "isFresh"
+> {
   /** The time between two heartbeats; 0 switches the fast detector off. */
   readonly heartbeatMs: number;
   /**
@@ -37,6 +49,8 @@ export interface RingOptions extends Omit<GossipOptions, "meta" | "extendSuspici
   readonly firstSeq: number;
   /** Whether speakers find out together if a node died with its speaker. Default: false. */
   readonly findsDeadNodes?: boolean;
+  /** Absent: nodes are not asked, and only members count in elections, as in MetalLB. */
+  readonly absence?: AbsenceTimes | undefined;
 }
 
 export type RingEvent =
@@ -52,6 +66,13 @@ export type RingEvent =
   | { readonly kind: "send-message"; readonly member: string; readonly payload: Uint8Array }
   /** The answer to the command `check-node`. */
   | ({ readonly kind: "node-checked"; readonly node: string } & NodeAnswer)
+  /** Answers to the commands `ask-node` and `ask-network`. */
+  | { readonly kind: "node-answered"; readonly node: string }
+  | { readonly kind: "network-answered" }
+  /** Whether the Node object shows that the node shuts down or is removed. */
+  | { readonly kind: "node-ending"; readonly node: string; readonly isEnding: boolean }
+  /** This speaker is about to leave, and its node is not to keep its addresses. */
+  | { readonly kind: "hand-over" }
   /** The command `node-dead` was carried out. */
   | { readonly kind: "node-marked"; readonly node: string };
 
@@ -66,11 +87,11 @@ export type RingCommand =
   /** A user message that is not about the ring. */
   | { readonly kind: "message"; readonly payload: Uint8Array }
   | { readonly kind: "detector-news"; readonly news: DetectorNews }
-  | Exclude<DeadNodeCommand, GossipCommand>
+  | Exclude<DeadNodeCommand | PresenceCommand, GossipCommand>
   | ({ readonly kind: "claims" } & ClaimChanges);
 
 type MemberSign = Extract<GossipCommand, { kind: "suspected" | "ping-answered" }>;
-type InnerCommand = DetectorCommand | ClaimCommand | DeadNodeCommand;
+type InnerCommand = DetectorCommand | ClaimCommand | DeadNodeCommand | PresenceCommand;
 
 /**
  * Two missing heartbeats and the delays of a busy machine stay below half a second. A shorter interval would wake
@@ -78,13 +99,21 @@ type InnerCommand = DetectorCommand | ClaimCommand | DeadNodeCommand;
  */
 export const defaultHeartbeatMs = 200;
 
+/** Without heartbeats a speaker hears the answers to its own probes. One of them may go to a dead member. */
+const quietProbes = 2.5;
+
 export class Ring {
   readonly gossip: Gossip;
   readonly #detector: Detector | undefined;
   readonly #claimGossip: ClaimGossip;
   readonly #deadNodes: DeadNodes | undefined;
+  readonly #presence: Presence | undefined;
+  /** The members that the detector has pinged in this step. Their nodes are asked too. */
+  readonly #pinged = new Set<string>();
   readonly #dueMs = new Map<string, number>();
   readonly #heartbeatMs: number;
+  /** The time of the current step. */
+  #nowMs = 0;
 
   constructor(options: RingOptions) {
     const { heartbeatMs } = options;
@@ -93,7 +122,9 @@ export class Ring {
       ...options,
       meta: encodeSpeakerMeta(heartbeatMs),
       extendSuspicion: (name, nowMs) => this.#detector?.extendSuspicion(name, nowMs),
-      userState: () => this.#claimGossip.state(),
+      isIsolated: (nowMs) => this.#presence?.isIsolated(nowMs) === true,
+      isFresh: (name, nowMs) => this.#detector?.isFresh(name, nowMs) === true,
+      userState: () => withAbsences(this.absent(this.#nowMs), this.#claimGossip.state()),
     });
     const { gossip } = this;
     this.#claimGossip = new ClaimGossip({
@@ -102,6 +133,7 @@ export class Ring {
       members: () => gossip.members,
       user: gossip.sendUser.bind(gossip),
     });
+    this.#presence = options.absence && this.#openPresence(options, options.absence);
     const tools = {
       name: options.name,
       firstSeq: options.firstSeq,
@@ -114,9 +146,58 @@ export class Ring {
       exchange: gossip.exchange.bind(gossip),
       claimsChecksum: () => this.#claimGossip.checksum,
       broadcastMs: () => broadcastMs(options.timings, gossip.members.size),
+      ...(options.absence && this.#presence && this.#nodeTools(this.#presence, options.absence)),
     };
     this.#detector = heartbeatMs > 0 ? new Detector(tools, heartbeatMs) : undefined;
     this.#deadNodes = options.findsDeadNodes === true ? new DeadNodes(tools) : undefined;
+  }
+
+  #openPresence({ name, timings, heartbeatMs }: RingOptions, times: AbsenceTimes): Presence {
+    const quietMs = (): number =>
+      this.#detector?.isWatching === true
+        ? minSilenceLimitMs(heartbeatMs)
+        : quietProbes * timings.probeIntervalMs;
+    return new Presence({ ...times, name, gossip: this.gossip, quietMs });
+  }
+
+  /** What the detector does and knows if nodes are asked. */
+  #nodeTools(presence: Presence, { failoverMs, graceMs }: AbsenceTimes): Partial<DetectorTools> {
+    const { gossip } = this;
+    const { absences } = presence;
+    return {
+      failoverMs,
+      isDeaf: (nowMs) => presence.isDeaf(nowMs),
+      isNodeDoubted: (name, nowMs) => !absences.nodeAnswers(name, nowMs),
+      isDeathHarmful: (name, nowMs) => {
+        const member = graceMs > 0 ? gossip.members.get(name) : undefined;
+        return member !== undefined && absences.isUnprotected(member, nowMs);
+      },
+      ping: (name, helpers, nowMs) => {
+        this.#pinged.add(name);
+        return gossip.ping(name, helpers, nowMs);
+      },
+      declareDead: (name, nowMs) => [
+        ...absences.beforeDeath(name, nowMs),
+        ...gossip.declareDead(name, nowMs),
+      ],
+    };
+  }
+
+  /** The nodes that count in elections: those of `alive`, and those whose speaker is absent (L2-230). */
+  *electable(): IterableIterator<string> {
+    yield* this.alive();
+    yield* this.#presence?.absences.names() ?? [];
+  }
+
+  /** The absent speakers whose nodes are known to answer. */
+  absent(nowMs: number): readonly SharedAbsence[] {
+    return this.#presence?.absences.serving(nowMs) ?? [];
+  }
+
+  /** Whether the node of this speaker would keep its addresses without it. */
+  get isAwaited(): boolean {
+    const { self } = this.gossip;
+    return self !== undefined && this.#presence?.absences.mayStay(self) === true;
   }
 
   /**
@@ -129,12 +210,10 @@ export class Ring {
     }
   }
 
-  /** The living MetalLB speakers. They know nothing of claims. */
+  /** The MetalLB speakers among `electable`. They know nothing of claims. */
   *metallbSpeakers(): IterableIterator<string> {
-    for (const member of this.gossip.members.values()) {
-      const isMetallbTs =
-        member.name === this.gossip.self?.name || decodeSpeakerMeta(member.meta) !== undefined;
-      if (isUsable(member) && !isMetallbTs) yield member.name;
+    for (const name of this.electable()) {
+      if (name !== this.gossip.self?.name && this.speakerMeta(name) === undefined) yield name;
     }
   }
 
@@ -146,7 +225,7 @@ export class Ring {
 
   /** Undefined for a MetalLB speaker, and for an unknown name. */
   speakerMeta(name: string): SpeakerMeta | undefined {
-    const member = this.gossip.members.get(name);
+    const member = this.gossip.members.get(name) ?? this.#presence?.absences.memberOf(name);
     return member && decodeSpeakerMeta(member.meta);
   }
 
@@ -169,10 +248,17 @@ export class Ring {
   }
 
   step(event: RingEvent, nowMs: number): RingCommand[] {
+    const idleMs = nowMs - this.#nowMs;
+    this.#nowMs = nowMs;
     if (event.kind === "packet") this.#claimGossip.heard(nowMs);
     const paused = this.#detector?.detectPause(nowMs) ?? [];
-    if (paused.length > 0) this.gossip.onPause();
-    const commands = this.#process([...paused, ...this.#take(event, nowMs)], nowMs);
+    if (paused.length > 0) {
+      this.gossip.onPause();
+      this.#presence?.onPause(idleMs, nowMs);
+    }
+    const heard = isOfMember(event) ? this.#heard(nowMs) : [];
+    const commands = this.#process([...paused, ...heard, ...this.#take(event, nowMs)], nowMs);
+    if (this.#pinged.size > 0) commands.push(...this.#askPingedNodes(nowMs));
     for (const command of commands) {
       if (command.kind === "set-timer") this.#dueMs.set(command.name, nowMs + command.ms);
       if (command.kind === "cancel-timer") this.#dueMs.delete(command.name);
@@ -180,7 +266,34 @@ export class Ring {
     return commands;
   }
 
+  #heard(nowMs: number): PresenceCommand[] {
+    return this.#presence?.heard(nowMs) ?? [];
+  }
+
+  #askPingedNodes(nowMs: number): RingCommand[] {
+    const names = [...this.#pinged];
+    this.#pinged.clear();
+    const asked = names.flatMap((name) => this.#presence?.absences.inquire(name, nowMs) ?? []);
+    return this.#process(asked, nowMs);
+  }
+
   #take(event: RingEvent, nowMs: number): InnerCommand[] {
+    if (!isOfNodes(event)) return this.#takeOfMembers(event, nowMs);
+    const absences = this.#presence?.absences;
+    if (absences === undefined) return [];
+    switch (event.kind) {
+      case "node-answered":
+        return absences.onNodeAnswer(event.node, nowMs);
+      case "network-answered":
+        return absences.onNetworkAnswer(nowMs);
+      case "node-ending":
+        return absences.setEnding(event.node, event.isEnding, nowMs);
+      default:
+        return absences.handOver();
+    }
+  }
+
+  #takeOfMembers(event: Exclude<RingEvent, NodeEvent>, nowMs: number): InnerCommand[] {
     switch (event.kind) {
       case "addresses":
         this.#setAddresses(event.addresses);
@@ -248,6 +361,7 @@ export class Ring {
     return (
       this.#claimGossip.onTimer(name, nowMs) ??
       this.#deadNodes?.onTimer(name, nowMs) ??
+      this.#presence?.onTimer(name, nowMs) ??
       this.#detector?.onTimer(name, lateMs, nowMs)
     );
   }
@@ -259,7 +373,14 @@ export class Ring {
         case "user":
           return this.#onUser(command, nowMs);
         case "user-state":
-          return this.#process(this.#claimGossip.onState(command.bytes, nowMs), nowMs);
+          return this.#onState(command.bytes, nowMs);
+        case "absence-news":
+          return [command, ...(this.#presence?.elect(false) ?? [])];
+        case "detector-news":
+          if (command.news.kind === "cleared") {
+            this.#presence?.absences.cleared(command.news.about, nowMs);
+          }
+          return [command];
         case "ack-time":
           this.#detector?.onAckTime(command.name, command.ms);
           return [];
@@ -275,6 +396,12 @@ export class Ring {
           return [command];
       }
     });
+  }
+
+  #onState(bytes: Uint8Array, nowMs: number): RingCommand[] {
+    const { absences, rest } = splitAbsences(bytes);
+    const adopted = this.#presence?.absences.adopt(absences, nowMs) ?? [];
+    return this.#process([...this.#claimGossip.onState(rest, nowMs), ...adopted], nowMs);
   }
 
   #onMemberSign({ kind, name }: MemberSign, nowMs: number): RingCommand[] {
@@ -296,14 +423,44 @@ export class Ring {
       return this.#process(this.#deadNodes?.onMessage(message, nowMs) ?? [], nowMs);
     }
     if (message === undefined) return [{ kind: "message", payload }];
-    if (this.#detector === undefined) return [];
-    return this.#process(this.#detector.onMessage(message, from, nowMs), nowMs);
+    return this.#process(this.#onDetectorMessage(message, from, nowMs), nowMs);
+  }
+
+  #onDetectorMessage(
+    message: Exclude<DetectorMessage, NodeMessage>,
+    from: SocketAddress,
+    nowMs: number,
+  ): InnerCommand[] {
+    // These come also to a speaker that can receive and cannot send. It is as isolated as one that hears nothing.
+    const isForDead = message.kind === "heartbeat" && message.isReconnect;
+    const heard = isForDead ? [] : this.#heard(nowMs);
+    const commands =
+      message.kind === "node-gone"
+        ? this.#presence?.absences.onGone(message.name, message.about, nowMs)
+        : this.#detector?.onMessage(message, from, nowMs);
+    return [...heard, ...(commands ?? [])];
   }
 
   #onMember(change: "join" | "leave" | "update", member: Member, nowMs: number): RingCommand[] {
     if (change === "join") this.#claimGossip.joined(nowMs);
     const commands = this.#detector?.onMember(change, member, nowMs) ?? [];
     const checks = this.#deadNodes?.onMember(change, member) ?? [];
-    return this.#process([...commands, ...checks], nowMs);
+    const elect = this.#presence?.onMember(change, member, nowMs) ?? [electAgain];
+    return this.#process([...elect, ...commands, ...checks], nowMs);
   }
+}
+
+const electAgain: PresenceCommand = { kind: "elect", repeats: true };
+
+const nodeEvents = ["node-answered", "network-answered", "node-ending", "hand-over"] as const;
+type NodeEvent = Extract<RingEvent, { kind: (typeof nodeEvents)[number] }>;
+
+function isOfNodes(event: RingEvent): event is NodeEvent {
+  return nodeEvents.some((kind) => kind === event.kind);
+}
+
+/** Whether another speaker sent it. The messages of metallb-ts are judged when they are decoded. */
+function isOfMember(event: RingEvent): boolean {
+  if (event.kind === "packet") return event.messages.some(({ kind }) => kind !== "user");
+  return event.kind === "stream-message" || event.kind === "stream-answer";
 }

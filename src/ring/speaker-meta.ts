@@ -54,3 +54,10 @@ function metaOf(text: string, [, heartbeatMs, rest = ""]: RegExpExecArray): Spea
     });
   return { heartbeatMs: Number(heartbeatMs), fields: new Map(pairs), text };
 }
+
+/** A speaker with this field waits for absent speakers. The value has the interfaces for which others answer then. */
+export const waitField = "wait";
+
+export function waitsForSpeakers({ meta }: { readonly meta: Uint8Array }): boolean {
+  return decodeSpeakerMeta(meta)?.fields.has(waitField) === true;
+}

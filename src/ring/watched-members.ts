@@ -65,6 +65,9 @@ const narrowedFactor = 1.3;
  */
 const establishedAfterMs = 5000;
 
+/** The inquiry begins so long before the failover time is over. */
+const inquiryShareMs = 60;
+
 /**
  * What a heartbeat proves. The first one proves nothing, as there is nothing to compare it with. Later ones prove to
  * this speaker that the member is alive, and it tells other members so only once the watch is established.
@@ -84,14 +87,18 @@ export class WatchedMembers {
     this.#tools = tools;
   }
 
+  get size(): number {
+    return this.#watches.size;
+  }
+
   *members(): IterableIterator<WatchedMember> {
     for (const [name, { record }] of this.#watches) {
-      const { heardMs, loss, jitterMs, heartbeatMs } = record;
+      const { heardMs, loss, jitterMs } = record;
       yield {
         name,
         heardMs,
         silenceLimitMs: silenceLimitMs(record),
-        minSilenceLimitMs: minSilenceLimitMs(heartbeatMs),
+        minSilenceLimitMs: shortestLimitMs(record),
         loss,
         jitterMs,
       };
@@ -238,8 +245,10 @@ export class WatchedMembers {
   }
 
   #begin(name: string, watch: Pick<Watch, "record" | "sourceAddress" | "isTakenOver">): void {
+    const floorMs = (this.#tools.failoverMs ?? 0) - inquiryShareMs;
     this.#watches.set(name, {
       ...watch,
+      record: { ...watch.record, floorMs },
       sinceMs: watch.record.heardMs,
       restartableUntilMs: 0,
       hasLowerSequence: false,
@@ -287,6 +296,10 @@ function isHigher(record: HeartbeatRecord, seq: number): boolean {
   return (seq - record.seq) >>> 0 < 0x8000_0000;
 }
 
+function shortestLimitMs({ heartbeatMs, floorMs = 0 }: HeartbeatRecord): number {
+  return Math.max(floorMs, minSilenceLimitMs(heartbeatMs));
+}
+
 function isEstablished({ sinceMs }: Watch, nowMs: number): boolean {
   return nowMs - sinceMs >= establishedAfterMs;
 }
@@ -302,7 +315,7 @@ function expiryMs({ record, notBeforeMs }: Watch): number {
 /** Undefined if there is nothing to report. */
 function limitChange(name: string, watch: Watch): SilenceLimitChange | undefined {
   const limitMs = silenceLimitMs(watch.record);
-  const factor = limitMs / minSilenceLimitMs(watch.record.heartbeatMs);
+  const factor = limitMs / shortestLimitMs(watch.record);
   const isWidened = watch.isWidened ? factor > narrowedFactor : factor > widenedFactor;
   if (isWidened === watch.isWidened) return undefined;
   watch.isWidened = isWidened;

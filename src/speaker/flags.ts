@@ -1,5 +1,6 @@
 /** The speaker's command line: v0.9.5's flags, those to run outside a pod, and v0.16's (LC-40, LC-41, INS-3). */
 
+import { durationFix, goDuration, parseDuration } from "../config/index.ts";
 import {
   clusterFlags,
   type FlagResult,
@@ -67,6 +68,14 @@ export const speakerFlags = {
     usage: "find dead metallb-ts speakers in under a second; false: gossip's own timers",
     env: "METALLB_FAST_FAILOVER",
   },
+  "failover-time": textFlag(
+    "how long a node or its link must be silent before its addresses move; 500ms to 1m",
+    { fallback: "500ms", env: "METALLB_FAILOVER_TIME" },
+  ),
+  "restart-grace": textFlag(
+    "how long a node that answers keeps its addresses without its speaker; up to 1h, and 0s: as MetalLB",
+    { fallback: "2m", env: "METALLB_RESTART_GRACE" },
+  ),
   "layer2-link-handover": {
     kind: "bool",
     default: true,
@@ -119,6 +128,24 @@ const MODERN_PORT = 9120;
 
 /** BGP-1: a variable that is set but empty is not one of these values. */
 const bgpTypes = ["native", "frr", "frr-k8s"];
+
+const durationRangesMs = {
+  "failover-time": [500, 60_000],
+  "restart-grace": [0, 3_600_000],
+} as const;
+
+/** In milliseconds. Throws if the value is no duration or out of range. */
+export function durationOf(flags: SpeakerFlags, name: keyof typeof durationRangesMs): number {
+  const text = flags[name];
+  const given = `--${name}=${text} (${speakerFlags[name].env})`;
+  const nanoseconds = parseDuration(text);
+  if (nanoseconds === undefined) throw new Error(`${given} is no duration: ${durationFix(text)}`);
+  const [ms, [least, most]] = [Number(nanoseconds) / 1e6, durationRangesMs[name]];
+  if (ms >= least && ms <= most) return ms;
+  throw new Error(
+    `${given}: it must be from ${goDuration(least / 1000)} to ${goDuration(most / 1000)}`,
+  );
+}
 
 /** The first value with which the speaker must not start, as a sentence (FL-2: exit 1). */
 export function findBadSpeakerFlag(flags: SpeakerFlags, bgpType: string): string | undefined {

@@ -3,7 +3,7 @@
  * stop.
  */
 
-import { BgpProtocol, Layer2Protocol, type Protocol } from "../announcing/index.ts";
+import { BgpProtocol, Layer2Protocol } from "../announcing/index.ts";
 import type { NodePage } from "../doctor/index.ts";
 import type { KubeObject } from "../kube/index.ts";
 import { strictArpAdvice } from "../layer2/index.ts";
@@ -26,7 +26,7 @@ import {
   stopSignal,
 } from "../platform/index.ts";
 import type { AnnouncementsPage } from "./reports/announcements-page.ts";
-import type { ClaimChanges } from "../ring/index.ts";
+import type { AbsenceTimes, ClaimChanges } from "../ring/index.ts";
 import { openPages, retryWhileUnready, readOwnPod } from "../program/index.ts";
 import { serviceBgpStatuses, serviceL2Statuses } from "../status/index.ts";
 import { BgpEdge } from "./bgp/bgp-edge.ts";
@@ -42,6 +42,7 @@ import { PortProgram } from "./ports/port-program.ts";
 import { readExcludedInterfaces } from "./layer2/excluded-interfaces.ts";
 import { gossipSettings } from "./ring/gossip-settings.ts";
 import {
+  durationOf,
   findBadSpeakerFlag,
   modernSpeakerFlags,
   parseSpeakerFlags,
@@ -50,15 +51,13 @@ import {
 import { Layer2Announcer } from "./layer2/layer2-announcer.ts";
 import { showLayer2Counts } from "./layer2/layer2-counts.ts";
 import { chooseResponder } from "./layer2/layer2-responder.ts";
-import { LinkReport } from "./ring/link-report.ts";
-import { macField } from "./ring/member-macs.ts";
-import { abilityField } from "./ring/member-abilities.ts";
+import { ProxyResponder } from "./layer2/proxy-responder.ts";
+import { ringObserver } from "./ring/ring-observer.ts";
 import { GossipSecrets } from "./ring/gossip-secrets.ts";
 import { MoveLog } from "./reports/move-log.ts";
 import { probePage } from "./probes/probe-page.ts";
 import { layer2Edge } from "./layer2/layer2-edge.ts";
 import type { ProtocolEdge } from "./protocol-edge.ts";
-import type { SpeakerObserver } from "./speaker-observer.ts";
 import { ProbeProgram } from "./probes/probe-program.ts";
 import { type RingMembers, RingProgram } from "./ring/ring-program.ts";
 import { type ProgramParts, SpeakerProgram } from "./speaker-program.ts";
@@ -107,6 +106,7 @@ async function run(start: SpeakerStart): Promise<number> {
   const bad = findBadSpeakerFlag(flags, bgpType);
   if (bad !== undefined) throw new Error(bad);
   const secrets = new GossipSecrets({ flags, logger, isModern: processInterface === "modern" });
+  const times = absenceTimes(flags);
   let ring: RingProgram | undefined;
   const exclusion = processInterface === "modern" ? readExcludedInterfaces() : undefined;
   const announcer = openAnnouncer(start, () => ring?.silenceLimitMs);
@@ -120,13 +120,15 @@ async function run(start: SpeakerStart): Promise<number> {
   const moves = new MoveLog();
   const source = { component: "metallb-speaker", host: flags["node-name"] };
   const ownEvents = new EventRecorder(client, source, logger);
-  const shared = { client, metrics, ownEvents };
+  const { protocols, proxy } = openProtocols(start, { hasGossip: !("off" in gossip), bgpType });
+  const shared = { client, metrics, ownEvents, proxy };
   const { deadNodes, detours, draining } = openKeepers(start, { ...shared, gossip }, () => program);
   ring = await openRing(start, {
     ...shared,
     deadNodes,
     gossip,
     moves,
+    times,
     onMessage: (payload) => ports?.onMessage(payload),
     onMembers: (members) => program.setMembers(members),
     onOtherKey: () => secrets.read(),
@@ -142,12 +144,12 @@ async function run(start: SpeakerStart): Promise<number> {
     namespace,
     client,
     logger,
-    protocols: protocolsOf(flags, { hasGossip: ring !== undefined, bgpType }),
+    protocols,
     edges: [layer2Edge(announcer, logger), gated(start, bgp.edge, () => program)],
     moves,
     ownEvents,
     statuses: statusesOf(wire),
-    observers: [links, wire, ports, probes, deadNodes, detours, draining, config].filter(
+    observers: [links, proxy, wire, ports, probes, deadNodes, detours, draining, config].filter(
       (one) => !!one,
     ),
     bgpType,
@@ -311,6 +313,8 @@ interface RingStart {
   readonly onOtherKey: () => void;
   readonly onTurn: () => void;
   readonly deadNodes: DeadNodeProgram | undefined;
+  readonly times: AbsenceTimes;
+  readonly proxy: ProxyResponder;
 }
 
 interface WireStart {
@@ -320,12 +324,13 @@ interface WireStart {
   readonly metrics: Metrics;
   readonly ownEvents: EventRecorder;
   readonly ring: RingProgram | undefined;
+  readonly proxy: ProxyResponder;
 }
 
 /** The wire check and the port check. Each is absent if its flag is off, and the second needs the first. */
 function openChecks(
   { flags, logger }: SpeakerStart,
-  { client, namespace, pod, metrics, ownEvents, ring }: WireStart,
+  { client, namespace, pod, metrics, ownEvents, ring, proxy }: WireStart,
   program: () => SpeakerProgram,
 ): { readonly wire?: WireProgram; readonly ports?: PortProgram } {
   if (!flags["wire-check"]) return {};
@@ -334,6 +339,7 @@ function openChecks(
     ...shared,
     metrics: metrics.wire(),
     hasRing: ring !== undefined,
+    proxyAnswers: (ip) => proxy.answersFor(ip),
     ...(ring !== undefined && { reach: () => ring.reach() }),
     ...(flags["port-check"] && { onResult: (service: string) => ports.serviceChanged(service) }),
     conditions: pod && new ConditionWriter({ client, logger, namespace }),
@@ -376,7 +382,7 @@ function openProbePage(
 /** Undefined if gossip is off. Elections then include every node that is ready in the API (ML-150, L2-22). */
 async function openRing(
   { flags, logger }: SpeakerStart,
-  { gossip, metrics, ...rest }: RingStart,
+  { gossip, metrics, times, proxy, ...rest }: RingStart,
 ): Promise<RingProgram | undefined> {
   if ("off" in gossip) {
     const msg = `${gossip.off}: no gossip between speakers, a dead node is noticed through the API only`;
@@ -384,8 +390,21 @@ async function openRing(
     return undefined;
   }
   const { settings } = gossip;
-  const nodeName = flags["node-name"];
-  return RingProgram.open({ ...rest, settings, nodeName, logger, metrics: metrics.ring() });
+  const apiHost = new URL(rest.client.connection.server).hostname;
+  // On loopback all speakers share one machine, whose answer would say nothing.
+  const absence = /^127\.|^::1$/.test(settings.bindAddress)
+    ? undefined
+    : { ...times, apiHost, onProxied: proxy.setAbsent.bind(proxy) };
+  const own = { nodeName: flags["node-name"], logger, metrics: metrics.ring() };
+  return RingProgram.open({ ...rest, ...own, settings, absence });
+}
+
+/** Throws if a flag is wrong. */
+function absenceTimes(flags: SpeakerFlags): AbsenceTimes {
+  return {
+    failoverMs: durationOf(flags, "failover-time"),
+    graceMs: durationOf(flags, "restart-grace"),
+  };
 }
 
 /** The parts that keep connections from being lost. Node failover is absent unless a flag asks for it, and needs the ring. */
@@ -493,35 +512,17 @@ function openBgp(
   return edge;
 }
 
-function protocolsOf(
-  flags: SpeakerFlags,
+function openProtocols(
+  { flags, logger }: SpeakerStart,
   { hasGossip, bgpType }: { readonly hasGossip: boolean; readonly bgpType: string },
-): readonly Protocol[] {
+): Pick<ProgramParts, "protocols"> & { readonly proxy: ProxyResponder } {
   const node = {
     nodeName: flags["node-name"],
     ignoresExcludeLabel: flags["ignore-exclude-lb"],
   };
-  return [new Layer2Protocol({ ...node, hasGossip }), new BgpProtocol({ ...node, bgpType })];
-}
-
-/** Passes changes of this node to the ring, which publishes its links and MAC addresses. */
-function ringObserver({ flags, logger }: SpeakerStart, ring: RingProgram): SpeakerObserver {
-  const links = new LinkReport({
-    reportsLinks: flags["layer2-link-handover"],
-    logger,
-    onAbility: (text) => ring.setMetaField(abilityField, text),
-    onMacs: (text) => ring.setMetaField(macField, text),
-  });
-  return {
-    setNode: (name) => {
-      if (name === flags["node-name"]) ring.nodeChanged();
-    },
-    setInterfaces: (plan) => {
-      links.setInterfaces(plan);
-      ring.setInterfaces(plan.all);
-    },
-    close: () => links.close(),
-  };
+  const layer2 = new Layer2Protocol({ ...node, hasGossip });
+  const proxy = new ProxyResponder({ logger, ownedBy: (owner) => layer2.ownedBy(owner) });
+  return { protocols: [layer2, new BgpProtocol({ ...node, bgpType })], proxy };
 }
 
 function statusesOf(wire: WireProgram | undefined): ProgramParts["statuses"] {

@@ -1,5 +1,5 @@
 /** Whether somebody works on the node, and how long the speaker may take to leave it. */
-import { isEvacuated, unfitness } from "../election/index.ts";
+import { isEvacuated, isNotReady, unfitness } from "../election/index.ts";
 import type { KubeObject, Node } from "../kube/index.ts";
 
 /** Routers need a moment to find other ways; networks with many of them need longer. */
@@ -14,6 +14,18 @@ export function isOutOfService(node: Node, ignoresExcludeLabel: boolean): boolea
     isEvacuated(node) ||
     unfitness(node, ignoresExcludeLabel) !== undefined
   );
+}
+
+const endingTaints: ReadonlySet<string> = new Set([
+  "node.kubernetes.io/out-of-service",
+  "node.cloudprovider.kubernetes.io/shutdown",
+  "ToBeDeletedByClusterAutoscaler",
+]);
+
+/** The node shuts down or is removed, or has no kubelet that would start a speaker. Undefined: it was deleted. */
+export function isEnding(node: Node | undefined): boolean {
+  if (node === undefined || node.metadata.deletionTimestamp !== undefined) return true;
+  return isNotReady(node) || node.spec?.taints?.some(({ key }) => endingTaints.has(key)) === true;
 }
 
 /** The kubelet kills the pod after its grace period. */

@@ -309,6 +309,7 @@ export class ScriptedRing {
         return `answer ${message.about} ${message.isReachable ? "reachable" : "unreachable"} #${message.id}`;
       case "node-silent":
       case "node-marked":
+      case "node-gone":
         return `${message.kind} ${message.about}`;
       default:
         return `counted-dead #${message.incarnation}`;

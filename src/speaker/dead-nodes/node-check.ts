@@ -2,12 +2,13 @@
  * Asks a node whether it lives, apart from its speaker. A kernel that runs answers ARP and NDP whatever its firewall says.
  * Across routers it answers a TCP connection even if no program listens: it refuses.
  */
-import { connect, type Socket } from "node:net";
+import type { Socket } from "node:net";
 import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promises";
-import { formatAddress, type IpAddress, parseAddress } from "../../ip/index.ts";
+import { formatAddress, type IpAddress } from "../../ip/index.ts";
 import type { AskingInterface } from "../../layer2/index.ts";
-import { type Logger, routeTo } from "../../platform/index.ts";
+import { defaultRouteOf, type Logger, routeTo } from "../../platform/index.ts";
 import type { NodeAnswer } from "../../ring/index.ts";
+import { knock } from "../ring/node-asker.ts";
 import { WireSockets } from "../wire/wire-sockets.ts";
 
 /** The wait after each round of questions, as a single lost packet must not decide. An answer mostly takes a millisecond. */
@@ -54,7 +55,7 @@ export class NodeCheck {
       for (const ip of round < 2 ? [] : gateways) this.#sockets.ask(ip);
       // The kubelet logs each connection without a request, so the first round makes none.
       for (const host of round === 0 ? [] : hosts) {
-        connections.push(...ports.map((port) => tryConnection(host, port, listener)));
+        connections.push(...ports.map((port) => knock(host, port, () => listener(host))));
       }
       await delay(waitMs);
       // Timers run before input is read. On a busy node an answer may be waiting.
@@ -71,26 +72,14 @@ export class NodeCheck {
   }
 }
 
-/** Addresses for documentation. No network has them, so the default route leads there. */
-const elsewhere = { 4: parseAddress("198.51.100.255")!, 6: parseAddress("2001:db8:ffff::")! };
-
 /** The default gateway, if it is in one network with the node. Then both are asked over the same link. */
 function gatewayBeside(node: IpAddress): IpAddress | undefined {
   try {
-    const [near, far] = [routeTo(node), routeTo(elsewhere[node.family])];
+    const [near, far] = [routeTo(node), defaultRouteOf(node.family)];
     const isBeside = near?.gateway === undefined && near?.interfaceIndex === far?.interfaceIndex;
     return isBeside ? far?.gateway : undefined;
   } catch {
     // Netlink is not allowed, and memberlist's detector decides.
     return undefined;
   }
-}
-
-function tryConnection(host: string, port: number, onAnswer: (host: string) => void): Socket {
-  return connect({ host, port }, () => onAnswer(host)).on(
-    "error",
-    ({ code }: NodeJS.ErrnoException) => {
-      if (code === "ECONNREFUSED" || code === "ECONNRESET") onAnswer(host);
-    },
-  );
 }

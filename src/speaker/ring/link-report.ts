@@ -1,25 +1,27 @@
 /** Publishes in the gossip what the interfaces of this node can answer, whenever it changes. */
 
-import { type InterfacePlan, LinkWatch } from "../../layer2/index.ts";
+import { type InterfacePlan, isContainerInterface, LinkWatch } from "../../layer2/index.ts";
 import { type Logger, monotonicMs, NamedTimers } from "../../platform/index.ts";
-import { macsText } from "./member-macs.ts";
+import { interfacesText, macsText } from "./member-macs.ts";
 
 export interface LinkReportOptions {
   /** `--layer2-link-handover` */
   readonly reportsLinks: boolean;
+  /** `--failover-time` */
+  readonly blinkMs: number;
   readonly logger: Logger;
   readonly onAbility: (text: string) => void;
   /**
-   * Receives the MAC addresses of this node, by which other speakers recognise it. Always called after `onAbility`, which
-   * is more important.
+   * Receives the MAC addresses of this node, by which other speakers recognise it, and the interfaces that have them.
+   * Always called after `onAbility`, which is more important.
    */
-  readonly onMacs: (text: string) => void;
+  readonly onMacs: (macs: string, interfaces: string) => void;
 }
 
 export class LinkReport {
   readonly #options: LinkReportOptions;
   readonly #watch: LinkWatch;
-  #macs = "";
+  #published: string | undefined;
   readonly #timers = new NamedTimers<"again">(() => this.#publish());
 
   constructor(options: LinkReportOptions) {
@@ -37,12 +39,18 @@ export class LinkReport {
     this.#timers.cancelAll();
   }
 
-  /** MAC addresses of all answering interfaces, starting with those that can also send questions. */
+  /**
+   * MAC addresses of the answering interfaces, starting with those that can also send questions. Those of containers
+   * come and go with pods, and each change is an event of the ring.
+   */
   #publishMacs({ asking, arp, ndp }: InterfacePlan): void {
-    const text = macsText([...asking, ...arp, ...ndp].map(({ mac }) => mac));
-    if (text === this.#macs) return;
-    this.#macs = text;
-    this.#options.onMacs(text);
+    const own = [...asking, ...arp, ...ndp].filter(({ name }) => !isContainerInterface(name));
+    const others = asking.filter(({ name }) => isContainerInterface(name));
+    const macs = macsText([...own, ...others].map(({ mac }) => mac));
+    const interfaces = interfacesText(own, macs);
+    if (`${macs} ${interfaces}` === this.#published) return;
+    this.#published = `${macs} ${interfaces}`;
+    this.#options.onMacs(macs, interfaces);
   }
 
   #publish(): void {

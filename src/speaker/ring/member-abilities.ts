@@ -16,9 +16,9 @@ export class MemberAbilities {
   #known = new Map<string, Read>();
 
   /** Abilities by member name. MetalLB speakers have no entry, nor do metallb-ts speakers that do not publish theirs. */
-  of(ring: Pick<Ring, "alive" | "speakerMeta">): ReadonlyMap<string, AnsweringAbility> {
+  of(ring: Pick<Ring, "electable" | "speakerMeta">): ReadonlyMap<string, AnsweringAbility> {
     const known = new Map<string, Read>();
-    for (const name of ring.alive()) {
+    for (const name of ring.electable()) {
       const text = ring.speakerMeta(name)?.fields.get(abilityField);
       if (text === undefined) continue;
       const before = this.#known.get(name);

@@ -24,7 +24,8 @@ export interface MemberChangesOptions {
   readonly ownEvents: Pick<EventRecorder, "record">;
 }
 
-type MemberCommand = Extract<RingCommand, { kind: "member" }>;
+/** `isAbsent`: the member is gone, and its node still counts in elections. */
+type MemberCommand = Extract<RingCommand, { kind: "member" }> & { readonly isAbsent?: boolean };
 type Decided = Extract<DetectorNews, { kind: "decided" }>;
 
 export class MemberChanges {
@@ -67,15 +68,15 @@ export class MemberChanges {
     });
     metrics.changes.inc(1, { event: nodeEvent });
     history.add({ change, member, why });
-    if (event !== undefined && isReported) this.#recordEvent(event, members);
+    if (event !== undefined && isReported) this.#recordEvent(event, members, command.isAbsent);
   }
 
-  #recordEvent(event: MemberEvent, members: Iterable<Member>): void {
+  #recordEvent(event: MemberEvent, members: Iterable<Member>, isAbsent = false): void {
     const metallbTsSpeakers = [...members].filter(
       (member) => isUsable(member) && decodeSpeakerMeta(member.meta) !== undefined,
     );
     const names = metallbTsSpeakers.map(({ name }) => name);
-    const note = this.#events.note(event, names, monotonicMs());
+    const note = this.#events.note({ ...event, isAbsent }, names, monotonicMs());
     if (note !== undefined) this.#options.ownEvents.record(note);
   }
 

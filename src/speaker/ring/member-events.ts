@@ -23,6 +23,9 @@ export type MemberEvent =
   | { readonly kind: "left"; readonly node: string }
   | { readonly kind: "returned"; readonly node: string; readonly awayMs: number };
 
+/** `isAbsent`: the node of the member still counts in elections. */
+type ReportedEvent = MemberEvent & { readonly isAbsent?: boolean };
+
 const reasons = { dead: "SpeakerDead", left: "SpeakerLeft", returned: "SpeakerReturned" } as const;
 
 /** Events at once; then one every `refillMs`. A ring that changes all the time causes 120 an hour. */
@@ -43,7 +46,7 @@ export class MemberEvents {
    * those that are alive, since it knows how long the member was silent. Undefined also after too many events.
    */
   note(
-    event: MemberEvent,
+    event: ReportedEvent,
     metallbTsSpeakers: Iterable<string>,
     nowMs: number,
   ): EventNote | undefined {
@@ -64,15 +67,18 @@ export class MemberEvents {
   }
 }
 
-function memberText(event: MemberEvent): string {
+function memberText(event: ReportedEvent): string {
+  const result = event.isAbsent
+    ? "the node keeps its addresses for now if it answers"
+    : "others take its addresses";
   const speaker = `the speaker of node "${event.node}"`;
   switch (event.kind) {
     case "left":
-      return `${speaker} said goodbye, and others take its addresses`;
+      return `${speaker} said goodbye, and ${result}`;
     case "returned":
       return `${speaker} is ${whyChanged(event)}`;
     default:
-      return `${speaker} counts as dead: ${whyChanged(event)}; others take its addresses`;
+      return `${speaker} counts as dead: ${whyChanged(event)}; ${result}`;
   }
 }
 

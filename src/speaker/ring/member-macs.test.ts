@@ -11,7 +11,7 @@ const mac = (last: number): string => `02:00:00:00:00:${last.toString(16).padSta
 
 describe("MAC addresses that members publish", () => {
   const ringOf = (texts: Readonly<Record<string, string>>) => ({
-    alive: () => Object.keys(texts).values(),
+    electable: () => Object.keys(texts).values(),
     speakerMeta: (name: string) =>
       decodeSpeakerMeta(encodeSpeakerMeta(200, new Map([[macField, texts[name] ?? ""]]))),
   });
@@ -34,6 +34,7 @@ describe("MAC addresses that members publish", () => {
     const said: string[] = [];
     const report = new LinkReport({
       reportsLinks: true,
+      blinkMs: 0,
       logger: silentLogger,
       onAbility: () => said.push("l2"),
       onMacs: (text) => said.push(text),

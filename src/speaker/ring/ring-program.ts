@@ -1,7 +1,9 @@
 /** The ring with the parts that carry out its commands: sockets, timers, the pod list, log lines. */
 
+import type { ProxiedInterface } from "../../announcing/index.ts";
 import { addressFromBytes, formatAddress, type MacAddress, parseAddress } from "../../ip/index.ts";
-import { type AnsweringAbility, type NetworkInterface, RingNeighbors } from "../../layer2/index.ts";
+import type { Node } from "../../kube/index.ts";
+import { type AnsweringAbility, type InterfacePlan, RingNeighbors } from "../../layer2/index.ts";
 import {
   checkGossipKey,
   checkGossipReach,
@@ -18,6 +20,7 @@ import {
   sendFrame,
 } from "../../platform/index.ts";
 import {
+  type AbsenceTimes,
   type ClaimedAddressUse,
   type ClaimChanges,
   decodeSpeakerMeta,
@@ -37,6 +40,8 @@ import { memberMacs } from "./member-macs.ts";
 import { MemberChanges } from "./member-changes.ts";
 import { MissedSpeakers } from "./missed-speakers.ts";
 import type { MoveLog } from "../reports/move-log.ts";
+import { NodePresence } from "./node-presence.ts";
+import { isShuttingDown } from "./node-shutdown.ts";
 import { PauseLog } from "./pause-log.ts";
 import { RingHistory } from "./ring-history.ts";
 import { RingPeers } from "./ring-peers.ts";
@@ -60,9 +65,18 @@ export interface RingProgramOptions {
   readonly onOtherKey?: () => void;
   /** Undefined: a dead speaker has no effect on the pods of its node. */
   readonly deadNodes?: DeadNodeProgram | undefined;
+  /** Undefined: no node is asked, and the addresses of a speaker move as soon as it is not a member. */
+  readonly absence?: AbsenceOptions | undefined;
 }
 
-/** The members that may announce, after each change (L2-57). */
+export interface AbsenceOptions extends AbsenceTimes {
+  /** The host in the URL of the API server. */
+  readonly apiHost: string;
+  /** Takes the absent nodes, each with the interfaces for which this speaker answers. */
+  readonly onProxied: (nodes: ReadonlyMap<string, readonly ProxiedInterface[]>) => void;
+}
+
+/** The nodes that may announce, after each change (L2-57): those of members, and those of absent speakers (L2-230). */
 export interface RingMembers {
   readonly alive: ReadonlySet<string>;
   /** The members that are MetalLB speakers. */
@@ -86,6 +100,15 @@ const settleMs = 3000;
 /** Leaving itself takes at most a second (ML-108). */
 const maxLeaveMs = 1000;
 
+type Effect =
+  | "send"
+  | "dial"
+  | "answer"
+  | "message"
+  | `${"set" | "cancel"}-timer`
+  | `ask-${string}`
+  | "absence-news";
+
 export class RingProgram {
   readonly #options: RingProgramOptions;
   readonly #ring: Ring;
@@ -104,6 +127,12 @@ export class RingProgram {
   #isSettled = false;
   #keyWait: KeyWait | undefined;
   #isReportScheduled = false;
+  /** The nodes of the last election with their metadata; undefined: the next one is due in any case. */
+  #reported: string | undefined;
+  readonly #presence: NodePresence | undefined;
+  #ownNode: Node | undefined;
+  /** Whether this node would keep its addresses without this speaker, as of the last election. */
+  #isAwaited = false;
   readonly #missed = new MissedSpeakers();
 
   private constructor(options: RingProgramOptions) {
@@ -121,7 +150,17 @@ export class RingProgram {
       heartbeatMs: settings.heartbeatMs,
       firstSeq: restartNumber(),
       findsDeadNodes: options.deadNodes !== undefined,
+      absence: options.absence,
     });
+    this.#presence =
+      options.absence &&
+      new NodePresence({
+        ...options,
+        apiHost: options.absence.apiHost,
+        ring: this.#ring,
+        findings: options.metrics.findings,
+        step: (event) => this.#step(event),
+      });
     this.#peers = new RingPeers({
       client,
       logger,
@@ -164,20 +203,29 @@ export class RingProgram {
     this.#settleTimer = setTimeout(() => this.#settle(), settleMs);
   }
 
-  /** Publishes a field of this speaker's metadata to all members. It may be called before `start`. */
-  setMetaField(field: string, value: string): void {
-    this.#metaFields.set(field, value);
+  /** Whether this speaker leaves the addresses of absent ones to their nodes. */
+  get waitsForSpeakers(): boolean {
+    return (this.#options.absence?.graceMs ?? 0) > 0;
+  }
+
+  /** Publishes fields of this speaker's metadata to all members. It may be called before `start`. */
+  setMetaFields(fields: Readonly<Record<string, string>>): void {
+    for (const [field, value] of Object.entries(fields)) this.#metaFields.set(field, value);
     this.#step({ kind: "meta", fields: new Map(this.#metaFields) });
   }
 
-  /** To be called when this node's object changed (ML-153). */
-  nodeChanged(): void {
+  /** Undefined: the node was deleted. A change of this node's object is a reason to look for members (ML-153). */
+  setNode(name: string, node: Node | undefined): void {
+    this.#presence?.setNode(name, node);
+    if (name !== this.#options.nodeName) return;
+    this.#ownNode = node;
     this.#peers.joinMissing();
   }
 
   /** Takes this machine's current interfaces. */
-  setInterfaces(interfaces: readonly NetworkInterface[]): void {
-    if (this.#neighbors.setInterfaces(interfaces)) this.#step({ kind: "link-returned" });
+  setInterfaces(plan: InterfacePlan): void {
+    this.#presence?.setInterfaces(plan);
+    if (this.#neighbors.setInterfaces(plan.all)) this.#step({ kind: "link-returned" });
   }
 
   /** Takes a change in how this speaker uses an address whose owner is claimed. */
@@ -198,7 +246,10 @@ export class RingProgram {
       keyBits: settings.keys.bits,
       heartbeatMs: settings.heartbeatMs,
     });
-    return { ...ring, moves: moves.show() };
+    const absent = this.#ring.absent(monotonicMs()).map(({ member, leftMs }) => {
+      return { name: member.name, leftSeconds: Math.round(leftMs / 1000) };
+    });
+    return { ...ring, absent, moves: moves.show() };
   }
 
   /** Which speakers are members here, and which are missing although their pods exist. */
@@ -225,16 +276,26 @@ export class RingProgram {
 
   /**
    * How long this speaker may be silent before its watchers begin an inquiry, in milliseconds. Undefined without
-   * watchers: memberlist's detector takes many seconds.
+   * watchers, as memberlist's detector takes many seconds, and if the node would keep its addresses.
    */
   get silenceLimitMs(): number | undefined {
     const isWatched = this.#ring.watchers.length > 0;
-    return isWatched ? minSilenceLimitMs(this.#options.settings.heartbeatMs) : undefined;
+    // Other speakers would give the same answers as the kernel.
+    if (!isWatched || this.#isAwaited) return undefined;
+    return minSilenceLimitMs(this.#options.settings.heartbeatMs);
   }
 
   /** Leaves the ring, and resolves when other speakers had the time to take over (L2-161, L2-162). */
   async leave(): Promise<void> {
     this.#peers.stop();
+    const { client, settings, logger } = this.#options;
+    if (
+      this.#ring.isAwaited &&
+      (await isShuttingDown({ ...settings, client, node: this.#ownNode }))
+    ) {
+      logger.info({ op: "shutdown", msg: "the node shuts down: handing its addresses over" });
+      this.#step({ kind: "hand-over" });
+    }
     const departed = new Promise<void>((resolve) => {
       this.#onDeparted = resolve;
     });
@@ -253,6 +314,7 @@ export class RingProgram {
     this.#peers.stop();
     clearTimeout(this.#settleTimer);
     this.#keyWait?.stop();
+    this.#presence?.close();
     this.#timers.cancelAll();
     this.#sockets?.close();
   }
@@ -282,21 +344,25 @@ export class RingProgram {
       case "message":
         this.#options.onMessage?.(command.payload);
         return;
+      case "ask-node":
+      case "ask-network":
+      case "absence-news":
+        this.#presence?.take(command);
+        return;
       default:
         this.#report(command);
     }
   }
 
-  #report(
-    command: Exclude<
-      RingCommand,
-      { kind: "send" | "dial" | "answer" | "set-timer" | "cancel-timer" | "message" }
-    >,
-  ): void {
+  #report(command: Exclude<RingCommand, { kind: Effect }>): void {
     const { logger } = this.#options;
     switch (command.kind) {
       case "member":
         this.#memberChanged(command);
+        return;
+      case "elect":
+        if (command.repeats) this.#reported = undefined;
+        this.#reportMembers();
         return;
       case "detector-news":
         this.#found(command.news);
@@ -340,13 +406,15 @@ export class RingProgram {
     }
   }
 
-  /** All changes that arrive together cause one election. */
   #memberChanged(command: Extract<RingCommand, { kind: "member" }>): void {
     const { change, member } = command;
     const { members, isLeaving } = this.#ring.gossip;
-    if (change === "join") this.#options.deadNodes?.returned(member.name);
-    this.#changes.take(command, members.values(), this.#isSettled && !isLeaving);
-    this.#reportMembers();
+    if (change === "join") {
+      this.#options.deadNodes?.returned(member.name);
+      this.#presence?.returned(member.name);
+    }
+    const isAbsent = change === "leave" && [...this.#ring.electable()].includes(member.name);
+    this.#changes.take({ ...command, isAbsent }, members.values(), this.#isSettled && !isLeaving);
     if (change === "leave" && member.name !== this.#options.nodeName) this.#peers.joinMissing();
   }
 
@@ -364,7 +432,7 @@ export class RingProgram {
     const { missing, unreadable, port } = this.reach();
     const others = [...canonical(new Set(missing))].filter((address) => unreadable.has(address));
     if (others.length === 0) return undefined;
-    this.setMetaField(keyWaitField, "");
+    this.setMetaFields({ [keyWaitField]: "" });
     const announces = (name: string): boolean => {
       const meta = this.#ring.gossip.members.get(name)?.meta ?? new Uint8Array();
       return name !== nodeName && !decodeSpeakerMeta(meta)?.fields.has(keyWaitField);
@@ -389,14 +457,24 @@ export class RingProgram {
     this.#isReportScheduled = true;
     setImmediate(() => {
       this.#isReportScheduled = false;
-      const ring = this.#ring;
-      if (ring.gossip.isLeaving) return;
-      const [alive, metallbSpeakers] = [new Set(ring.alive()), new Set(ring.metallbSpeakers())];
-      // Without members no node is elected, and BGP goes on.
-      if (this.#keyWait?.isWaiting) alive.clear();
-      const abilities = this.#abilities.of(ring);
-      this.#options.onMembers({ alive, metallbSpeakers, abilities, macs: memberMacs(ring) });
+      if (!this.#ring.gossip.isLeaving) this.#elect();
     });
+  }
+
+  /** A speaker that goes and comes back while its node stays causes no election, and no gratuitous ARP. */
+  #elect(): void {
+    const ring = this.#ring;
+    // Without members no node is elected, and BGP goes on.
+    const alive = new Set(this.#keyWait?.isWaiting ? [] : ring.electable());
+    const abilities = this.#abilities.of(ring);
+    this.#isAwaited = ring.isAwaited;
+    if (this.#presence) this.#options.absence?.onProxied(this.#presence.proxied(abilities));
+    const nodes = [...alive].sort().map((name) => `${name} ${ring.speakerMeta(name)?.text}`);
+    if (nodes.join("\n") === this.#reported) return;
+    this.#reported = nodes.join("\n");
+    const metallbSpeakers = new Set(ring.metallbSpeakers());
+    const macs = memberMacs(ring);
+    this.#options.onMembers({ alive, metallbSpeakers, abilities, macs });
   }
 
   #found(news: DetectorNews): void {
@@ -451,9 +529,10 @@ export class RingProgram {
   }
 
   #showMetrics(): void {
-    const { members, silence, ackTime } = this.#options.metrics;
+    const { members, absent, silence, ackTime } = this.#options.metrics;
     const alive = [...this.#ring.alive()];
     members.set(alive.length);
+    absent.set(this.#ring.absent(monotonicMs()).length);
     silence.reset();
     ackTime.reset();
     for (const { name, silenceLimitMs } of this.#ring.watched())

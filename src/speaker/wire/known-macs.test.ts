@@ -11,7 +11,7 @@ const [one, two, three] = ["02:00:00:00:00:01", "02:00:00:00:00:02", "02:00:00:0
 /** MAC address -> node, while these members are alive and publish these addresses. */
 function reported(members: Readonly<Record<string, readonly string[]>>) {
   return memberMacs({
-    alive: () => Object.keys(members).values(),
+    electable: () => Object.keys(members).values(),
     speakerMeta: (name) =>
       decodeSpeakerMeta(
         encodeSpeakerMeta(200, new Map([[macField, macsText(members[name] ?? [])]])),

@@ -48,6 +48,7 @@ import { NodeAddresses } from "./node-addresses.ts";
 import { SetupConflicts } from "./setup-conflicts.ts";
 import type { SpeakerCommand } from "../../announcing/index.ts";
 import { watchedRanges } from "./watched-ranges.ts";
+import type { ProxyResponder } from "../layer2/proxy-responder.ts";
 import type { OwnerCheck } from "../reports/announcements-page.ts";
 import { portChecksOff, WireConditions } from "./wire-conditions.ts";
 import { WireReports } from "./wire-reports.ts";
@@ -66,6 +67,8 @@ export interface WireProgramOptions {
   readonly conditions: Pick<ConditionWriter, "set" | "forget" | "readEarlier" | "stop"> | undefined;
   /** Tells the port check that there is a new result for an address of the Service. Absent: port checks are off. */
   readonly onResult?: (service: string) => void;
+  /** What this speaker answers for an absent one. It does not receive its own frames. */
+  readonly proxyAnswers?: ProxyResponder["answersFor"];
   /** Default: a packet socket of the kernel. */
   readonly openSocket?: WireSocketsOptions["openSocket"];
 }
@@ -296,6 +299,9 @@ export class WireProgram {
   #ask(ip: IpAddress): void {
     const count = this.#sockets.ask(ip);
     this.#options.metrics.questions.inc(count, { protocol: ip.family === 4 ? "arp" : "ndp" });
+    for (const { on, mac } of this.#options.proxyAnswers?.(ip) ?? []) {
+      queueMicrotask(() => this.#step({ kind: "answer", ip, on, mac }));
+    }
   }
 
   #run(command: WireCommand): void {

@@ -1,0 +1,107 @@
+/**
+ * Finds out whether this node is on a network when no other speaker answers (L2-234). It asks the neighbours that it
+ * knows without the ring: the default gateways, and the API server. Any frame of a machine outside the ring counts.
+ */
+import {
+  type IpAddress,
+  type MacAddress,
+  parseAddress,
+  parsePrefix,
+  prefixContains,
+} from "../../ip/index.ts";
+import {
+  type AskingInterface,
+  hasCarrier,
+  type InterfacePlan,
+  isContainerInterface,
+  type Sighting,
+} from "../../layer2/index.ts";
+import { defaultRouteOf, type Logger, NamedTimers } from "../../platform/index.ts";
+import { WireSockets } from "../wire/wire-sockets.ts";
+
+export interface NetworkAskerOptions {
+  readonly logger: Logger;
+  /** The host in the URL of the API server. */
+  readonly apiHost: string;
+  /** The MAC addresses of all speakers, dead ones too. */
+  readonly memberMacs: () => ReadonlyMap<MacAddress, string>;
+  readonly onAnswer: () => void;
+}
+
+/** The sockets are closed after this time without a question, so that other machines' frames cost nothing at rest. */
+const listenMs = 2000;
+const allSenders = [{ first: 0, last: 0xffff_ffff }];
+
+export class NetworkAsker {
+  readonly #options: NetworkAskerOptions;
+  readonly #sockets: WireSockets;
+  readonly #timers = new NamedTimers<"close" | "answer">((name) => this.#onTimer(name));
+  /** The neighbours that have answered since the start. Only their silence means something. */
+  readonly #neighbors = new Map<bigint, MacAddress>();
+  #interfaces: readonly AskingInterface[] = [];
+  #subnets: readonly string[] = [];
+  #asked: readonly IpAddress[] = [];
+  #isAnswerAwaited = false;
+
+  constructor(options: NetworkAskerOptions) {
+    this.#options = options;
+    this.#sockets = new WireSockets({
+      logger: options.logger,
+      onSighting: (sighting) => this.#take(sighting),
+      onFlood: () => undefined,
+    });
+    this.#sockets.setRanges(allSenders);
+  }
+
+  /** A node that has just got a subnet asks its neighbours once, to know which of them answer at all. */
+  setInterfaces({ all, asking }: InterfacePlan): void {
+    const usable = all.filter((one) => hasCarrier(one) && !isContainerInterface(one.name));
+    const before = this.#subnets;
+    this.#interfaces = asking.filter(({ index }) => usable.some((one) => one.index === index));
+    this.#subnets = usable.flatMap(({ subnets = [] }) => subnets);
+    if (this.#subnets.some((subnet) => !before.includes(subnet))) this.#askNeighbors();
+  }
+
+  ask(): void {
+    if (this.#interfaces.length === 0) return;
+    const members = this.#options.memberMacs();
+    // Without such a neighbour the carrier is all that is known.
+    if (this.#neighbors.values().every((mac) => members.has(mac))) {
+      this.#timers.setOnce("answer", 0);
+      return;
+    }
+    this.#isAnswerAwaited = true;
+    this.#askNeighbors();
+  }
+
+  close(): void {
+    this.#timers.cancelAll();
+    this.#sockets.close();
+  }
+
+  #askNeighbors(): void {
+    const subnets = this.#subnets.flatMap((text) => parsePrefix(text) ?? []);
+    const api = parseAddress(this.#options.apiHost.replace(/^\[|\]$/g, ""));
+    const isNear = api !== undefined && subnets.some((subnet) => prefixContains(subnet, api));
+    const gateways = ([4, 6] as const).flatMap((family) => defaultRouteOf(family)?.gateway ?? []);
+    this.#asked = [...gateways, ...(isNear ? [api] : [])];
+    if (this.#asked.length === 0 && !this.#isAnswerAwaited) return;
+    this.#sockets.setInterfaces(this.#interfaces);
+    for (const ip of this.#asked) this.#sockets.ask(ip);
+    this.#timers.set("close", listenMs);
+  }
+
+  #take({ ip, mac, kind }: Sighting): void {
+    const isAsked = kind === "answers" && this.#asked.some(({ value }) => value === ip.value);
+    if (isAsked) this.#neighbors.set(ip.value, mac);
+    if (!this.#isAnswerAwaited || this.#options.memberMacs().has(mac)) return;
+    this.#isAnswerAwaited = false;
+    this.#options.onAnswer();
+  }
+
+  #onTimer(name: "close" | "answer"): void {
+    if (name === "answer") return this.#options.onAnswer();
+    this.#isAnswerAwaited = false;
+    this.#sockets.close();
+  }
+}

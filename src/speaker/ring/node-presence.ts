@@ -1,0 +1,128 @@
+/** Carries out the ring's questions to nodes and to the network, and reports absent speakers. */
+import {
+  type AbsentNode,
+  type ProxiedInterface,
+  proxiedInterfaces,
+} from "../../announcing/index.ts";
+import { goDuration } from "../../config/index.ts";
+import { type Node, nodeReference } from "../../kube/index.ts";
+import { type AnsweringAbility, type InterfacePlan, unknownAbility } from "../../layer2/index.ts";
+import { type EventRecorder, type Logger, type Metric, monotonicMs } from "../../platform/index.ts";
+import {
+  type AbsenceNews,
+  type Ring,
+  type RingCommand,
+  type RingEvent,
+  watchersOf,
+} from "../../ring/index.ts";
+import { isEnding } from "../node-maintenance.ts";
+import { interfaceMacs, memberMacs } from "./member-macs.ts";
+import { NetworkAsker } from "./network-asker.ts";
+import { NodeAsker } from "./node-asker.ts";
+
+export interface NodePresenceOptions {
+  readonly nodeName: string;
+  readonly ring: Ring;
+  readonly apiHost: string;
+  readonly logger: Logger;
+  readonly findings: Metric;
+  readonly ownEvents: Pick<EventRecorder, "record">;
+  readonly step: (event: RingEvent) => void;
+}
+
+const whyReleased = {
+  silent: "the node does not answer",
+  expired: "its speaker has not come back in time (--restart-grace)",
+  "node-ends": "the node shuts down, is not ready or is removed",
+  "older-speaker": "a speaker of the ring does not wait for absent ones",
+} as const;
+
+export class NodePresence {
+  readonly #options: NodePresenceOptions;
+  readonly #nodes: NodeAsker;
+  readonly #network: NetworkAsker;
+  readonly #ending = new Set<string>();
+  /** The nodes of which it was said that they keep their addresses. */
+  readonly #serving = new Set<string>();
+
+  constructor(options: NodePresenceOptions) {
+    const { ring, step } = options;
+    this.#options = options;
+    this.#nodes = new NodeAsker((node) => step({ kind: "node-answered", node }));
+    this.#network = new NetworkAsker({
+      ...options,
+      memberMacs: () => memberMacs(ring, [...ring.gossip.members.keys(), ...ring.electable()]),
+      onAnswer: () => step({ kind: "network-answered" }),
+    });
+  }
+
+  setInterfaces(plan: InterfacePlan): void {
+    this.#network.setInterfaces(plan);
+  }
+
+  setNode(node: string, object: Node | undefined): void {
+    this.#nodes.setNode(node, object);
+    if (isEnding(object) === this.#ending.has(node)) return;
+    if (!this.#ending.delete(node)) this.#ending.add(node);
+    this.#options.step({ kind: "node-ending", node, isEnding: this.#ending.has(node) });
+  }
+
+  take(command: Extract<RingCommand, { kind: "ask-node" | "ask-network" | "absence-news" }>): void {
+    if (command.kind === "ask-node") this.#nodes.ask(command.member);
+    else if (command.kind === "ask-network") this.#network.ask();
+    else this.#report(command.news);
+  }
+
+  /** The speaker of the node is a member again. */
+  returned(node: string): void {
+    this.#serving.delete(node);
+  }
+
+  /** The absent nodes, each with the interfaces for which this speaker answers. */
+  proxied(
+    abilities: ReadonlyMap<string, AnsweringAbility>,
+  ): ReadonlyMap<string, readonly ProxiedInterface[]> {
+    const { ring, nodeName } = this.#options;
+    const absent = ring.absent(monotonicMs()).map(({ member: { name } }): AbsentNode => {
+      const macs = interfaceMacs(ring.speakerMeta(name)?.fields ?? new Map());
+      return { name, ability: abilities.get(name) ?? unknownAbility, macs };
+    });
+    if (absent.length === 0) return new Map();
+    const living = new Map([...abilities].filter(([name]) => ring.isAlive(name)));
+    return new Map(absent.map((one) => [one.name, proxiedInterfaces(one, living, nodeName)]));
+  }
+
+  close(): void {
+    this.#nodes.close();
+    this.#network.close();
+  }
+
+  #report(news: AbsenceNews): void {
+    const { logger, findings } = this.#options;
+    const fields = { op: "absentSpeaker", node: news.name };
+    // Every death begins with a moment in which the node is asked. That is no news.
+    if (news.kind === "node-released" && !this.#serving.delete(news.name)) return;
+    findings.inc(1, { finding: news.kind });
+    if (news.kind === "node-serves") {
+      this.#serving.add(news.name);
+      const left = goDuration(Math.round(news.leftMs / 1000));
+      const msg = `the node answers without its speaker, and keeps its addresses for up to ${left}`;
+      logger.info({ ...fields, msg });
+    } else if (news.kind === "cut-off") {
+      const msg =
+        "neither this node nor another speaker or the gateway answers: this speaker may be cut off, and takes no addresses over";
+      logger.warn({ ...fields, msg });
+    } else {
+      const msg = `other nodes take the addresses of node "${news.name}" over: ${whyReleased[news.why]}`;
+      logger.info({ ...fields, why: news.why, msg });
+      if (news.why === "expired") this.#recordExpiry(news.name, msg);
+    }
+  }
+
+  #recordExpiry(node: string, message: string): void {
+    const { ring, nodeName, ownEvents } = this.#options;
+    if (watchersOf(node, ring.alive())[0] !== nodeName) return;
+    const object = nodeReference(node);
+    ownEvents.record({ object, type: "Warning", reason: "SpeakerDead", message });
+  }
+}

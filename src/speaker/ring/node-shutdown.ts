@@ -1,0 +1,57 @@
+/** Finds out, when a speaker is told to stop, whether another one follows on its node or the node shuts down (L2-232). */
+import { setTimeout as delay } from "node:timers/promises";
+import { formatAddress } from "../../ip/index.ts";
+import { internalAddresses, type KubeObject, type Node } from "../../kube/index.ts";
+import type { KubeClient } from "../../platform/index.ts";
+import { isEnding } from "../node-maintenance.ts";
+import { knock, kubeletPortOf } from "./node-asker.ts";
+
+export interface ShutdownSigns {
+  readonly node: Node | undefined;
+  readonly client: Pick<KubeClient, "list">;
+  /** Namespace and labels select the speakers' pods. */
+  readonly namespace: string;
+  readonly labels: string;
+}
+
+/** A pod has two seconds to end, and the speaker goes on answering for one. */
+const mostMs = 300;
+
+/**
+ * A kubelet that shuts down gracefully reports its node as not ready first. Otherwise a pod that nobody has deleted is
+ * stopped on a node that was drained, or whose kubelet has ended already.
+ */
+export async function isShuttingDown(signs: ShutdownSigns): Promise<boolean> {
+  const { node } = signs;
+  if (node === undefined || isEnding(node)) return true;
+  const isCordoned = node.spec?.unschedulable === true;
+  if (!isCordoned && kubeletPortOf(node) === undefined) return false;
+  const late = delay(mostMs, false, { ref: false });
+  if (await Promise.race([isPodDeleted(signs, node), late])) return false;
+  return isCordoned || isKubeletGone(node);
+}
+
+async function isPodDeleted(
+  { client, namespace, labels }: ShutdownSigns,
+  { metadata }: Node,
+): Promise<boolean> {
+  try {
+    const { items } = await client.list<KubeObject>(
+      { group: "", version: "v1", plural: "pods", namespace },
+      { labelSelector: labels, fieldSelector: `spec.nodeName=${metadata.name}` },
+    );
+    return items.some((pod) => pod.metadata.deletionTimestamp !== undefined);
+  } catch {
+    // A roll-out needs the API server.
+    return false;
+  }
+}
+
+function isKubeletGone(node: Node): Promise<boolean> {
+  const [[address], port] = [internalAddresses(node), kubeletPortOf(node)];
+  if (address === undefined || port === undefined) return Promise.resolve(false);
+  const refusal = new Promise<boolean>((resolve) => {
+    knock(formatAddress(address), port, (isOpen) => resolve(!isOpen)).unref();
+  });
+  return Promise.race([refusal, delay(mostMs / 3, false, { ref: false })]);
+}
