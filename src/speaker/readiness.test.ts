@@ -3,15 +3,15 @@ import { describe, it } from "node:test";
 import type { ResourceSet } from "../config/index.ts";
 import { FedSource } from "../../test/support/fed-source.ts";
 import { bgp, l2, peer, pool } from "../../test/support/resources.ts";
-import { Readiness } from "./readiness.ts";
+import { SpeakerReadiness } from "./readiness.ts";
 
 const pools = [pool("lan", { addresses: ["198.18.1.0/24"] })];
 const faulty = { pools, bgpAdvertisements: [bgp("all")], peers: [peer("tor", { myASN: 0 })] };
 const refused = { pools: [pool("empty", {})] };
 
 /** A speaker that has its lists, and has had these configurations. */
-function after(...history: Partial<ResourceSet>[]): Readiness {
-  const [readiness, source] = [new Readiness(), new FedSource()];
+function after(...history: Partial<ResourceSet>[]): SpeakerReadiness {
+  const [readiness, source] = [new SpeakerReadiness(), new FedSource()];
   readiness.synced();
   for (const resources of history) {
     source.feed(resources);
@@ -23,7 +23,7 @@ function after(...history: Partial<ResourceSet>[]): Readiness {
 
 describe("the readiness of a speaker", () => {
   it("MET-30: comes with the lists, the configuration and the first pass", () => {
-    const [readiness, source] = [new Readiness(), new FedSource()];
+    const [readiness, source] = [new SpeakerReadiness(), new FedSource()];
     source.feed({ pools });
     readiness.take(source.outcome ?? { kind: "missing" });
     assert.match(readiness.whyUnready() ?? "", /first lists/);

@@ -18,7 +18,7 @@ export interface ConfigurationStatus {
 /** The log and `metallb lint` have the others. */
 const mostErrors = 10;
 
-export class Readiness {
+export class SpeakerReadiness {
   #config: Config | undefined;
   #status: ConfigurationStatus | undefined;
   #hasLeftOut = false;

@@ -23,7 +23,7 @@ import { addressesIn, MoveEvents } from "./reports/move-events.ts";
 import type { MoveGroup, MoveLog, ReportedMove } from "./reports/move-log.ts";
 import { drainMs, isOutOfService } from "./node-maintenance.ts";
 import type { ProtocolEdge } from "./protocol-edge.ts";
-import { Readiness } from "./readiness.ts";
+import { SpeakerReadiness } from "./readiness.ts";
 import type { RingMembers } from "./ring/ring-program.ts";
 import { type ServiceStatusOptions, ServiceStatusWriter } from "./reports/service-status-writer.ts";
 import { type KnownService, Speaker, type SpeakerOptions } from "../announcing/index.ts";
@@ -94,7 +94,7 @@ export class SpeakerProgram {
   readonly #awaited = new Set(["synced", "config"]);
   /** The node of this speaker. */
   #node: Node | undefined;
-  readonly #readiness = new Readiness();
+  readonly #readiness = new SpeakerReadiness();
 
   constructor(parts: ProgramParts) {
     const { nodeName, namespace, configName, client, logger } = parts;
@@ -187,7 +187,7 @@ export class SpeakerProgram {
     return [...new Set([...this.#speaker.announced.keys(), ...leaving])];
   }
 
-  get readiness(): Pick<Readiness, "whyUnready" | "configuration"> {
+  get readiness(): Pick<SpeakerReadiness, "whyUnready" | "configuration"> {
     return this.#readiness;
   }
 

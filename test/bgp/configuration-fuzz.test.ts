@@ -55,7 +55,7 @@ const resources: fc.Arbitrary<Partial<ResourceSet>> = fc.record({
   }),
   bgpAdvertisements: objects(bgp, {
     communities: [
-      many(994, "1"),
+      many(993, "1"),
       many(1013, "1"),
       many(600, "2"),
       many(331, "large:1:1"),
