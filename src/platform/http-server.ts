@@ -90,7 +90,11 @@ export function serveMetrics(
 ): Promise<HttpServer> {
   // The port is open to the LAN and to all pods, which may read only metrics and health.
   const page: PlainPages["page"] = (path, asked) => {
-    if (path === "/metrics") return metrics.expose();
+    if (path === "/metrics") {
+      // The probe of manifests/metallb.yaml, which MetalLB's speaker must pass too (INS-11).
+      const isProbe = whyUnready !== undefined && asked.query.has("readyz");
+      return isProbe ? healthPage("/readyz", whyUnready, asked) : metrics.expose();
+    }
     if (!Object.hasOwn(more, path)) return whyUnready && healthPage(path, whyUnready, asked);
     return asked.isLocal || remotePaths.includes(path) ? jsonPage(more, path) : onlyHere;
   };

@@ -65,6 +65,7 @@ describe("openPages", () => {
       [await ask("/healthz"), await ask("/readyz")],
       ["200 ok", "503 not ready: joining\n"],
     );
+    assert.match(await ask("/metrics?readyz"), /^503 /);
     reasons.pop();
     assert.equal(await ask("/readyz"), "200 ok");
   });
