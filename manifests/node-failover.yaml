@@ -1,7 +1,10 @@
 # Lets speakers take the pods of a dead node out of all Services within a second (docs/concepts/dead-nodes.md):
 #
+#   kubectl apply -f manifests/speaker-policy.yaml    # Kubernetes 1.30 or later: confines these rights
 #   kubectl apply -f manifests/node-failover.yaml
 #   kubectl set env -n metallb-system daemonset/speaker METALLB_NODE_FAILOVER=true
+#
+# Deleting the other manifests leaves these two objects: kubectl delete -f manifests/node-failover.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -9,8 +12,9 @@ metadata:
   labels:
     app: metallb
 rules:
+  # A namespace can opt out by an annotation.
   - apiGroups: [""]
-    resources: ["pods"]
+    resources: ["pods", "namespaces"]
     verbs: ["list"]
   - apiGroups: [""]
     resources: ["pods/status"]
@@ -19,9 +23,6 @@ rules:
   - apiGroups: ["discovery.k8s.io"]
     resources: ["endpointslices"]
     verbs: ["get", "list", "watch", "patch"]
-  - apiGroups: [""]
-    resources: ["services"]
-    verbs: ["get"]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

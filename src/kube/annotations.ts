@@ -84,6 +84,13 @@ export const userAnnotations = {
     effect: "`false`: no speaker connects to the ports of the Service to check them.",
     page: "concepts/ports.md",
   },
+  "metallb-ts/node-failover": {
+    on: "Pod, Namespace",
+    values: "`true`, `false`",
+    effect:
+      "`false`: no speaker marks the pod as not ready when its node is dead. That of the pod counts first.",
+    page: "concepts/dead-nodes.md#opting-out",
+  },
   "metallb-ts/spread": {
     on: "L2Advertisement, IPAddressPool",
     values: "`bounded`",
@@ -142,6 +149,12 @@ export const programAnnotations = {
     values: "addresses",
     effect: "What the Service had last. It gets them again where they are free.",
     page: "concepts/ipam.md#which-pool-which-address",
+  },
+  "metallb-ts/standby": {
+    on: "Lease",
+    values: "the identity of a controller",
+    effect: "A second controller stands by, so the holder renews the Lease once a second.",
+    page: "install.md#two-controllers",
   },
   "metallb-ts/address-move": {
     on: "Event",

@@ -120,7 +120,7 @@ export const eventReasons = {
     on: "Node",
     type: "Normal",
     by: "speaker",
-    when: "the speaker of the node is back, after `NodeDead`",
+    when: "the node answers again after `NodeDead`, so its pods are ready again",
     page: "concepts/dead-nodes.md",
     isOwn: true,
   },

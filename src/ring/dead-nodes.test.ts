@@ -159,6 +159,18 @@ describe("dead nodes", () => {
     assert.equal(ring.log.length, 1);
   });
 
+  it("NODE-9: are marked again if they fall silent after an answer, although their speaker stayed dead", () => {
+    const ring = new TestRing(five);
+    ring.silent.add("n5");
+    ring.change("n5", "dead");
+    ring.marked(watchersOf("n5", five)[0]!, "n5");
+    ring.silent.delete("n5");
+    ring.pass(1000);
+    ring.silent.add("n5");
+    ring.pass(1000);
+    assert.equal(ring.log.filter((line) => line.includes("n5 is dead")).length, 2);
+  });
+
   it("NODE-1: are found if they die after their speaker", () => {
     const ring = new TestRing(five);
     ring.change("n5", "dead");

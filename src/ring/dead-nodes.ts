@@ -61,6 +61,8 @@ interface NodeCase {
   answers: boolean;
   /** `waiting`: a majority agrees, and the timer runs. `closed`: this speaker does nothing more about it. */
   state: "open" | "waiting" | "closed";
+  /** It is closed because the pods are marked. They are restored when the node answers, which opens it again. */
+  isMarked?: boolean;
 }
 
 export class DeadNodes {
@@ -109,6 +111,7 @@ export class DeadNodes {
     }
     known.votes.delete(name);
     const isNews = !hadAnswered && known.state === "open" && this.#watchers(node)[0] === name;
+    if (known.isMarked) this.#cases.set(node, { votes: new Map(), answers: true, state: "open" });
     return isNews && !this.#isInMinority() ? [again, { kind: "node-alive", node }] : [again];
   }
 
@@ -122,7 +125,7 @@ export class DeadNodes {
     const sender = members.get(name);
     if (sender === undefined || !isUsable(sender) || !members.has(about)) return [];
     if (kind === "node-silent") return this.#vote(about, name, nowMs);
-    if (this.#isDead(about)) this.#caseOf(about).state = "closed";
+    if (this.#isDead(about)) this.#closeAsMarked(about);
     return [];
   }
 
@@ -166,12 +169,19 @@ export class DeadNodes {
 
   #declareDead(node: string, silentFor: string[]): DeadNodeCommand[] {
     const fault = this.#networkFault();
-    this.#caseOf(node).state = "closed";
+    this.#closeAsMarked(node);
     return (
       fault ?? [
         { kind: "node-dead", node, silentFor: silentFor.sort(), speakers: this.#speakers() },
       ]
     );
+  }
+
+  /** A case that a fault of the network has closed stays so. */
+  #closeAsMarked(node: string): void {
+    const known = this.#caseOf(node);
+    known.isMarked ||= known.state !== "closed";
+    known.state = "closed";
   }
 
   /**

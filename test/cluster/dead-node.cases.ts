@@ -41,7 +41,8 @@ export function deadNodeCases(cluster: RealCluster): void {
       "-o=jsonpath={.items[*].endpoints[?(@.conditions.ready==true)].nodeName}",
     );
 
-  it("NODE-6: takes the pods of a node without power out of all Services, and the kubelet brings them back", async () => {
+  it("NODE-6, NODE-9: takes the pods of a node without power out of all Services, and brings them back with it", async () => {
+    await cluster.kubectl("apply", "-f", "manifests/speaker-policy.yaml");
     await cluster.kubectl("apply", "-f", "manifests/node-failover.yaml");
     await switchTo("=true");
     const url = `http://${await cluster.addressOf("web")}/`;
@@ -74,6 +75,7 @@ export function deadNodeCases(cluster: RealCluster): void {
     }
     await cluster.kubectl("wait", pod, "--for=condition=Ready", "--timeout=60s");
     await eventually(servingNodes, (nodes) => nodes.includes(node));
+    await cluster.eventSays(new RegExp(`NodeReturned +node/${node} `), "default");
   });
 
   it("leaves the pods of a node alone whose speaker died", async () => {

@@ -1,52 +1,147 @@
 /**
- * Sets the condition Ready of all pods on a dead node to False. Kubernetes does the same after 40 seconds; then its
- * controllers take the pods out of the endpoints of all Services. If the kubelet lives after all, it puts the condition
- * right within seconds, and speakers do not write it again.
+ * Sets the condition Ready of the pods on a dead node to False, as Kubernetes does after 40 s or more. Its controllers then
+ * take the pods out of the endpoints of all Services. A kubelet that lives after all corrects the condition only in a pass
+ * every 10 s, so speakers take their mark back themselves.
  */
-import type { Condition, KubeObject } from "../../kube/index.ts";
-import { hasStatus, type KubeClient, timestampOfSecond } from "../../platform/index.ts";
+import type { Condition, KubeObject, UserAnnotation } from "../../kube/index.ts";
+import {
+  hasStatus,
+  type KubeClient,
+  type Logger,
+  timestampOfSecond,
+} from "../../platform/index.ts";
 import { writeInParallel } from "./in-parallel.ts";
 
 interface Pod extends KubeObject {
-  readonly status?: { readonly conditions?: readonly Condition[] };
+  readonly spec?: { readonly readinessGates?: readonly { readonly conditionType: string }[] };
+  readonly status?: {
+    readonly phase?: string;
+    readonly conditions?: readonly Condition[];
+    readonly containerStatuses?: readonly { readonly ready?: boolean }[];
+  };
+}
+
+type Client = Pick<KubeClient, "list" | "patch">;
+
+interface Access {
+  readonly client: Client;
+  readonly logger: Pick<Logger, "warn">;
 }
 
 const allPods = { group: "", version: "v1", plural: "pods" } as const;
+const allNamespaces = { group: "", version: "v1", plural: "namespaces" } as const;
+const optOutAnnotation = "metallb-ts/node-failover" satisfies UserAnnotation;
 
-/** Returns the UIDs of the pods that were changed. Rejects if the API server refuses or cannot be reached. */
+const marked = {
+  status: "False",
+  reason: "NodeDead",
+  message: "the node does not answer the speakers of metallb-ts",
+} as const;
+/** A ready pod has no reason and no message, and null removes them. */
+const restored = { status: "True", reason: null, message: null } as const;
+
+/** `pods` has the UIDs of those that were changed. Rejects if the API server refuses or cannot be reached. */
 export async function markPodsNotReady(
-  client: Pick<KubeClient, "list" | "patch">,
+  access: Access,
   node: string,
   isStillDead: () => boolean,
+): Promise<{ readonly pods: ReadonlySet<string>; readonly optedOut: number }> {
+  const { client, logger } = access;
+  const [all, namespaces] = await Promise.all([podsOn(client, node), readNamespaces(access)]);
+  // The lists may have waited for an API server that was away.
+  const ready = isStillDead()
+    ? all.filter((pod) => conditionOf(pod, "Ready")?.status === "True")
+    : [];
+  const wanted = ready.filter(
+    (pod) => choiceOf("Pod", pod, logger) ?? namespaces.get(pod.metadata.namespace ?? "") ?? true,
+  );
+  return { pods: await setReady(client, wanted, marked), optedOut: ready.length - wanted.length };
+}
+
+/** NODE-9. Returns the UIDs of the pods that were changed. Rejects as `markPodsNotReady` does. */
+export async function restorePods(
+  client: Client,
+  node: string,
+  isStillBack: () => boolean,
 ): Promise<ReadonlySet<string>> {
-  const { items } = await client.list<Pod>(allPods, { fieldSelector: `spec.nodeName=${node}` });
-  // The list may have waited for an API server that was away.
-  const ready = isStillDead() ? items.filter(isReady) : [];
-  const marked = await writeInParallel(ready, (pod) => mark(client, pod));
-  return new Set(marked.flatMap(({ metadata }) => metadata.uid ?? []));
+  const all = await podsOn(client, node);
+  return setReady(client, isStillBack() ? all.filter(isOnlyMarked) : [], restored);
 }
 
-function isReady({ status }: Pod): boolean {
-  return status?.conditions?.some((one) => one.type === "Ready" && one.status === "True") === true;
+/** Whether nothing but a speaker's mark keeps the pod from being ready. A kubelet that writes the status replaces the reason. */
+function isOnlyMarked(pod: Pod): boolean {
+  const { phase, containerStatuses = [] } = pod.status ?? {};
+  const { status, reason } = conditionOf(pod, "Ready") ?? {};
+  const gates = pod.spec?.readinessGates ?? [];
+  return (
+    status === marked.status &&
+    reason === marked.reason &&
+    phase !== "Succeeded" &&
+    phase !== "Failed" &&
+    (conditionOf(pod, "ContainersReady")?.status ?? "True") === "True" &&
+    containerStatuses.every(({ ready }) => ready === true) &&
+    gates.every(({ conditionType }) => conditionOf(pod, conditionType)?.status === "True")
+  );
 }
 
-async function mark(client: Pick<KubeClient, "patch">, { metadata }: Pod): Promise<boolean> {
-  const condition = {
-    type: "Ready",
-    status: "False",
-    reason: "NodeDead",
-    message: "the node does not answer the speakers of metallb-ts",
-    lastTransitionTime: timestampOfSecond(),
-  };
-  // The version makes the request fail if the kubelet has written meanwhile: then it lives.
-  const { name, namespace = "", resourceVersion } = metadata;
-  const patch = { metadata: { resourceVersion }, status: { conditions: [condition] } };
-  const options = { type: "strategic", subresource: "status" } as const;
+function conditionOf({ status }: Pod, type: string): Condition | undefined {
+  return status?.conditions?.find((one) => one.type === type);
+}
+
+async function podsOn(client: Client, node: string): Promise<readonly Pod[]> {
+  return (await client.list<Pod>(allPods, { fieldSelector: `spec.nodeName=${node}` })).items;
+}
+
+/** The choice of each namespace by its name. A role from before the annotation may lack the right to read them. */
+async function readNamespaces({
+  client,
+  logger,
+}: Access): Promise<Map<string, boolean | undefined>> {
   try {
-    await client.patch({ ...allPods, namespace }, name, patch, options);
-    return true;
+    const { items } = await client.list<KubeObject>(allNamespaces);
+    return new Map(items.map((one) => [one.metadata.name, choiceOf("Namespace", one, logger)]));
   } catch (error) {
-    if (!hasStatus(error, 404) && !hasStatus(error, 409)) throw error;
-    return false;
+    if (!hasStatus(error, 403)) throw error;
+    const msg = `the speaker may not list namespaces, so ${optOutAnnotation} counts only on pods: apply manifests/node-failover.yaml`;
+    logger.warn({ op: "deadNode", error, msg });
+    return new Map();
   }
+}
+
+/** NODE-10. Whoever writes "no" or "False" wants to opt out, and a mark could move their database. */
+function choiceOf(
+  kind: string,
+  { metadata }: KubeObject,
+  logger: Access["logger"],
+): boolean | undefined {
+  const value = metadata.annotations?.[optOutAnnotation];
+  if (value === undefined) return undefined;
+  if (value !== "true" && value !== "false") {
+    const name = [metadata.namespace, metadata.name].filter(Boolean).join("/");
+    const msg = `${kind} ${name}: the annotation ${optOutAnnotation} is ${JSON.stringify(value)}, which counts as "false": write "true" or "false"`;
+    logger.warn({ op: "deadNode", msg });
+  }
+  return value === "true";
+}
+
+async function setReady(
+  client: Client,
+  pods: readonly Pod[],
+  state: typeof marked | typeof restored,
+): Promise<ReadonlySet<string>> {
+  const conditions = [{ type: "Ready", ...state, lastTransitionTime: timestampOfSecond() }];
+  const changed = await writeInParallel(pods, async ({ metadata }) => {
+    // The version makes the request fail if the kubelet has written meanwhile: it knows better.
+    const { name, namespace = "", resourceVersion } = metadata;
+    const patch = { metadata: { resourceVersion }, status: { conditions } };
+    const options = { type: "strategic", subresource: "status" } as const;
+    try {
+      await client.patch({ ...allPods, namespace }, name, patch, options);
+      return true;
+    } catch (error) {
+      if (!hasStatus(error, 404, 409)) throw error;
+      return false;
+    }
+  });
+  return new Set(changed.flatMap(({ metadata }) => metadata.uid ?? []));
 }

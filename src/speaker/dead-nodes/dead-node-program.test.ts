@@ -1,6 +1,7 @@
 /** The node is a real kernel at the other end of a cable. A function stands in for the API server. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
+import { createServer } from "node:net";
 import { after, before, describe, it, type TestContext } from "node:test";
 import { Lan, lanObstacle } from "../../../test/kube/lan.ts";
 import { eventually } from "../../../test/support/eventually.ts";
@@ -13,14 +14,12 @@ const skip = lanObstacle() ?? whyNoNamespaces("nft") ?? false;
 if (skip === false) enterPrivateNetwork();
 
 const finding = { kind: "node-dead", node: "n1", silentFor: ["n2", "n3"], speakers: 3 } as const;
-const pod = {
-  metadata: { name: "web", uid: "u", resourceVersion: "7" },
-  status: { conditions: [{ type: "Ready", status: "True" }] },
-};
+const ready = { type: "Ready", status: "True" };
+const marked = { type: "Ready", status: "False", reason: "NodeDead" };
 
-const nodeAt = (address: string) => ({
+const nodeAt = (address: string, status = "True") => ({
   metadata: { name: "n1" },
-  status: { addresses: [{ type: "InternalIP", address }] },
+  status: { addresses: [{ type: "InternalIP", address }], conditions: [{ ...ready, status }] },
 });
 
 describe("the node of a dead speaker", { skip, timeout: 60_000 }, () => {
@@ -30,22 +29,37 @@ describe("the node of a dead speaker", { skip, timeout: 60_000 }, () => {
   });
   after(() => lan.remove());
 
-  function open(context: TestContext, address: string, list = async () => ({ items: [pod] })) {
+  /** The node n1 has one pod. `beforeList` may throw in place of the API server. */
+  function open(context: TestContext, address: string, beforeList = (): void => undefined) {
     const [events, patches] = [[] as string[], [] as { metadata: object }[]];
     const results: boolean[] = [];
-    const patch = async (_: unknown, __: string, body: { metadata: object }) => patches.push(body);
+    const pod = {
+      metadata: { name: "web", uid: "u", resourceVersion: "7" },
+      status: { conditions: [ready] },
+    };
+    const list = async ({ plural }: { plural: string }) => {
+      if (plural === "pods") beforeList();
+      return { items: plural === "pods" ? [pod] : [] };
+    };
+    const patch = async (_: unknown, __: string, body: typeof pod) => {
+      patches.push(body);
+      pod.status = body.status;
+    };
     const program = new DeadNodeProgram({
       nodeName: "n2",
       client: { list, patch },
-      logger: { warn: () => undefined },
+      logger: { warn: () => undefined, info: () => undefined },
       ownEvents: { record: ({ reason }: { reason: string }) => events.push(reason) },
       found: new Metrics().deadNodes(),
       gossipPort: 7946,
+      slicesOn: () => [],
+      unservedSlicesOn: () => [],
       onChecked: (_: string, isSilent: boolean) => results.push(isSilent),
     } as unknown as DeadNodeOptions);
     program.setNode("n1", nodeAt(address));
     context.after(() => program.close());
-    return { program, events, patches, results };
+    const isReady = (): boolean => pod.status.conditions[0]?.status === "True";
+    return { program, events, patches, results, pod, isReady };
   }
 
   it("NODE-1: lives if it refuses a connection, or answers only ARP", async (context) => {
@@ -97,11 +111,10 @@ describe("the node of a dead speaker", { skip, timeout: 60_000 }, () => {
 
   it("NODE-4, NODE-5: has its pods marked when the API server is back, in the version that was read", async (context) => {
     let lists = 0;
-    const { program, events, patches } = open(context, "169.254.231.99", async () => {
+    const { program, events, patches } = open(context, "169.254.231.99", () => {
       if (lists++ === 0) throw new Error("connection refused");
       if (lists === 2)
         throw new KubeApiError("", { code: "ERR_KUBE_FORBIDDEN", status: 403, reason: "" });
-      return { items: [pod] };
     });
     await new Promise((resolve) => program.take(finding, resolve));
     assert.deepEqual(
@@ -109,7 +122,7 @@ describe("the node of a dead speaker", { skip, timeout: 60_000 }, () => {
       [{ resourceVersion: "7" }],
     );
     program.returned("n1");
-    assert.deepEqual(events, ["NodeDead", "NodeReturned"]);
+    await eventually(() => assert.deepEqual(events, ["NodeDead", "NodeReturned"]));
   });
 
   it("NODE-5: keeps its pods if it is back before the API server has answered", async (context) => {
@@ -118,5 +131,60 @@ describe("the node of a dead speaker", { skip, timeout: 60_000 }, () => {
     program.returned("n1");
     await new Promise(setImmediate);
     assert.deepEqual([patches, events], [[], []]);
+  });
+
+  it("NODE-9: has its pods restored when it answers again, while its speaker stays dead", async (context) => {
+    const { program, isReady } = open(context, "169.254.231.81");
+    await new Promise((resolve) => program.take(finding, resolve));
+    assert.equal(isReady(), false);
+    lan.ip("n1", "addr add 169.254.231.81/24 dev mgmt");
+    await eventually(isReady, Boolean);
+  });
+
+  it("NODE-9: has them restored by a watcher if another speaker marked them", async (context) => {
+    const { program, pod, isReady, events } = open(context, "169.254.231.82");
+    pod.status.conditions = [marked];
+    assert.equal((await program.ask("n1")).isSilent, true);
+    lan.ip("n1", "addr add 169.254.231.82/24 dev mgmt");
+    await eventually(() => assert.deepEqual([isReady(), events], [true, ["NodeReturned"]]));
+  });
+
+  it("NODE-9: has them restored by a speaker that has just started, once Kubernetes has the node as Ready", async (context) => {
+    const statusAtList: string[] = [];
+    let status = "Unknown";
+    const { program, pod, isReady } = open(
+      context,
+      "127.0.0.1",
+      () => void statusAtList.push(status),
+    );
+    pod.status.conditions = [marked];
+    program.setNode("n1", nodeAt("127.0.0.1", status));
+    program.returned("n1");
+    // The question to a silent node takes longer than the wait before the first try.
+    program.setNode("n3", nodeAt("169.254.231.99"));
+    await program.ask("n3");
+    program.setNode("n1", nodeAt("127.0.0.1", (status = "True")));
+    await eventually(isReady, Boolean);
+    assert.deepEqual(statusAtList, ["True"]);
+  });
+
+  it("NODE-9: must show a running speaker after a silence that suffices for a reboot", async (context) => {
+    const speaker = createServer((socket) => socket.destroy());
+    context.after(() => speaker.close());
+    const listeningAtList: boolean[] = [];
+    const { program, isReady, results } = open(
+      context,
+      "169.254.231.99",
+      () => void listeningAtList.push(speaker.listening),
+    );
+    await new Promise((resolve) => program.take(finding, resolve));
+    const now = performance.now.bind(performance);
+    context.mock.method(performance, "now", () => now() + 11_000);
+    program.setNode("n1", nodeAt("127.0.0.1"));
+    await eventually(() => assert.equal(results.at(-1), false));
+    await program.ask("n1");
+    speaker.listen(7946, "127.0.0.1");
+    await eventually(isReady, Boolean);
+    assert.deepEqual(listeningAtList, [false, true]);
   });
 });

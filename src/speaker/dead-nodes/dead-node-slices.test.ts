@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { KubeApiError } from "../../platform/index.ts";
-import { markEndpointsNotReady } from "./dead-node-slices.ts";
+import { setEndpointsServing } from "./dead-node-slices.ts";
 
 const conflict = new KubeApiError("", { code: "ERR_KUBE_CONFLICT", status: 409, reason: "" });
 const endpoint = (uid: string, ready = true) => ({
@@ -17,6 +17,7 @@ async function patchesOf({
   manager = "endpointslice-controller.k8s.io",
   spec = {},
   conflicts = 0,
+  serving = false,
 }) {
   const patches: object[] = [];
   const labels = { "endpointslice.kubernetes.io/managed-by": manager };
@@ -29,7 +30,7 @@ async function patchesOf({
       if (patches.push(patch) <= conflicts) throw conflict;
     },
   };
-  await markEndpointsNotReady(client as never, ["shop/web-x"], new Set(["dead"]));
+  await setEndpointsServing(client as never, ["shop/web-x"], { pods: new Set(["dead"]), serving });
   return patches;
 }
 
@@ -42,6 +43,18 @@ describe("the endpoints of a dead node", () => {
       { metadata: { resourceVersion: "1" }, endpoints },
     ]);
     assert.equal((await patchesOf({ conflicts: 9 })).length, 3);
+  });
+
+  it("NODE-9: serve again with their pods, and a terminating one is not ready by that", async () => {
+    const ending = (serving: boolean) => ({
+      ...endpoint("dead"),
+      conditions: { ready: false, serving, terminating: true },
+    });
+    const unready = endpoint("other", false);
+    const marked = [endpoint("dead", false), ending(false), unready];
+    assert.deepEqual(await patchesOf({ endpoints: marked, serving: true }), [
+      { metadata: { resourceVersion: "0" }, endpoints: [endpoint("dead"), ending(true), unready] },
+    ]);
   });
 
   it("NODE-6: stay where the controller has marked them, or would not do so", async () => {

@@ -1,7 +1,7 @@
 /**
  * Marks the endpoints of a dead node's pods where the EndpointSlice controller has not done so yet (NODE-6). It pauses
  * for a second if pods of a Service change in quick succession, writes 20 slices a second, and may have run on the dead
- * node. It checks each slice that another program has changed, so the pods still decide.
+ * node. The same holds for restored pods (NODE-9). It checks each slice that another program has changed, so the pods still decide.
  */
 import type { EndpointSlice, KubeObject } from "../../kube/index.ts";
 import { hasStatus, type KubeClient } from "../../platform/index.ts";
@@ -13,19 +13,25 @@ interface Service extends KubeObject {
   readonly spec?: { readonly publishNotReadyAddresses?: boolean };
 }
 
+interface WantedEndpoints {
+  /** The UIDs of the pods that were changed. */
+  readonly pods: ReadonlySet<string>;
+  readonly serving: boolean;
+}
+
 /** The controller, or the speaker for another dead node, may write the same slice. */
 const mostTries = 3;
 
-/** `slices` are `namespace/name`, and `pods` the UIDs of the marked pods. Returns how many slices were changed. */
-export async function markEndpointsNotReady(
+/** `slices` are `namespace/name`. Returns how many slices were changed. */
+export async function setEndpointsServing(
   client: Client,
   slices: readonly string[],
-  pods: ReadonlySet<string>,
+  wanted: WantedEndpoints,
 ): Promise<number> {
   const changed = await writeInParallel(slices, async (key) => {
     for (let tries = 0; tries < mostTries; tries++) {
       try {
-        return await mark(client, key, pods);
+        return await mark(client, key, wanted);
       } catch (error) {
         if (hasStatus(error, 404)) break;
         if (!hasStatus(error, 409)) throw error;
@@ -36,11 +42,11 @@ export async function markEndpointsNotReady(
   return changed.length;
 }
 
-async function mark(client: Client, key: string, pods: ReadonlySet<string>): Promise<boolean> {
+async function mark(client: Client, key: string, wanted: WantedEndpoints): Promise<boolean> {
   const [namespace = "", name = ""] = key.split("/");
   const slices = { group: "discovery.k8s.io", version: "v1", plural: "endpointslices", namespace };
   const slice = await client.get<EndpointSlice>(slices, name);
-  const endpoints = markedEndpoints(slice, pods);
+  const endpoints = markedEndpoints(slice, wanted);
   if (endpoints === undefined) return false;
   const { labels = {}, resourceVersion } = slice.metadata;
   const services = { group: "", version: "v1", plural: "services", namespace };
@@ -53,14 +59,15 @@ async function mark(client: Client, key: string, pods: ReadonlySet<string>): Pro
 /** Undefined if nothing is to change. The slice of another program stays, because that one might never restore it. */
 function markedEndpoints(
   { metadata, endpoints }: EndpointSlice,
-  pods: ReadonlySet<string>,
+  { pods, serving }: WantedEndpoints,
 ): EndpointSlice["endpoints"] {
   const manager = metadata.labels?.["endpointslice.kubernetes.io/managed-by"];
   if (manager !== "endpointslice-controller.k8s.io" || !endpoints) return undefined;
-  const marked = endpoints.map((one) =>
-    pods.has(one.targetRef?.uid ?? "") && one.conditions?.serving !== false
-      ? { ...one, conditions: { ...one.conditions, ready: false, serving: false } }
-      : one,
-  );
+  const marked = endpoints.map((one) => {
+    const { conditions = {}, targetRef } = one;
+    if (!pods.has(targetRef?.uid ?? "") || (conditions.serving ?? true) === serving) return one;
+    const ready = serving && conditions.terminating !== true;
+    return { ...one, conditions: { ...conditions, ready, serving } };
+  });
   return marked.some((one, at) => one !== endpoints[at]) ? marked : undefined;
 }

@@ -11,6 +11,9 @@ export async function writeInParallel<T>(
   const work = async (): Promise<void> => {
     for (const item of waiting) if (await write(item)) changed.push(item);
   };
-  await Promise.all(Array.from({ length: atOnce }, work));
+  // No write may be under way after a failure: the caller may go on to undo them.
+  const workers = Array.from({ length: atOnce }, work);
+  await Promise.allSettled(workers);
+  await Promise.all(workers);
   return changed;
 }

@@ -10,7 +10,10 @@ export interface NodeFailover {
   readonly detours: DetourProgram;
 }
 
-interface NodeFailoverParts extends Omit<DeadNodeOptions, "found" | "onChecked"> {
+interface NodeFailoverParts extends Omit<
+  DeadNodeOptions,
+  "found" | "onChecked" | "unservedSlicesOn"
+> {
   readonly metrics: Metrics;
   readonly services: ClusterServices;
 }
@@ -36,6 +39,11 @@ export function openNodeFailover({ metrics, services, ...parts }: NodeFailoverPa
   const deadNodes = new DeadNodeProgram({
     ...parts,
     found: metrics.deadNodes(),
+    unservedSlicesOn: (node) =>
+      [...services.keys()]
+        .flatMap((service) => services.slicesOf(service))
+        .filter(({ endpoints }) => endpoints.some((one) => !one.canServe && one.nodeName === node))
+        .map(({ key }) => key),
     onChecked: (node, isSilent) => detours.setSilent(node, isSilent),
   });
   return { deadNodes, detours };
