@@ -55,7 +55,12 @@ export function detourRules(
     nft.field(packetFields.destination(family)),
     nft.meta("protocol", after),
     nft.field(packetFields.destinationPort, after + 1),
+    // `nft` reads its own listing again only if each part of a key has a type. So the number passes through the mark.
+    nft.meta("mark", markAt),
     nft.random(lowestNumber(pods), pods, after + 2),
+    nft.setMark(after + 2),
+    nft.meta("mark", after + 2),
+    nft.setMark(markAt),
     nft.lookUp("pods"),
     nft.meta("mark", markAt),
     nft.bits(otherMarks, mark, markAt),

@@ -122,17 +122,24 @@ describe("NODE-7: a detour", { skip, timeout: 120_000 }, () => {
     add("web", "192.0.2.1", [1, 2, 3, 4, 5]);
     add("six", "fd00:b::1", [1, 5]);
     await reaches("192.0.2.1");
+    assert.equal(nft("list tables"), "table inet proxy\n");
     program.setSilent("n5", true);
     await reaches("192.0.2.1", 1, 2, 3, 4);
     assert.equal(await answersOf("fd00:b::1"), "fd00:a::1 fd00:9::1");
     assert.match(metrics.expose().text, /^metallb_speaker_detoured_services 2$/m);
+    // A firewall that was saved meanwhile loads at the next boot, and brings no detour back.
+    const boot = ["--net", "sh", "-c", "nft -f - && nft list tables"];
+    assert.equal(
+      String(execFileSync("unshare", boot, { input: nft("list ruleset") })),
+      "table inet proxy\n",
+    );
     program.setSilent("n4", true);
     setPods("web", [1, -2, -3, 4, 5]);
     await reaches("192.0.2.1", 1);
     assert.equal(await answersOf("192.0.2.1", 53), "udp");
     for (const node of ["n4", "n5"]) program.setSilent(node, false);
     await reaches("192.0.2.1");
-    assert.doesNotMatch(elements(), /elements/);
+    assert.equal(nft("list tables"), "table inet proxy\n");
     assert.deepEqual(reports, ["n5: 2", "n5,n4: 2"]);
   });
 

@@ -22,15 +22,15 @@ export interface DetourOptions {
 const kubeProxyMs = 60_000;
 /** Heartbeats must not wait for thousands of Services. */
 const servicesPerTurn = 100;
-/** The kernel loads modules for the first rule, which takes time. So the usual rules are there from the start. */
-const usualPodCounts = [1, 2];
 
 export class DetourProgram implements SpeakerObserver {
   readonly #options: DetourOptions;
   readonly #silent = new Set<string>();
-  /** A family gets its table with its first address. */
+  /** They exist only while there are detours, so that a node's firewall is as its administrator wrote it. */
   readonly #tables = new Map<Family, NftTable>();
-  readonly #podCounts = new Set(usualPodCounts);
+  /** For each family with an address: why it can have no detours. */
+  readonly #failures = new Map<Family, NetfilterProblem | undefined>();
+  readonly #podCounts = new Set<number>();
   readonly #detours = new Map<string, readonly Detour[]>();
   /** The Services to look at, and whether the reason is a node that has fallen silent. */
   readonly #waiting = new Map<string, boolean>();
@@ -46,7 +46,7 @@ export class DetourProgram implements SpeakerObserver {
 
   /** Why this node makes no detours. */
   get failure(): NetfilterProblem | undefined {
-    return this.#tables.values().find((table) => table.failure)?.failure;
+    return this.#failures.values().find(Boolean);
   }
 
   setSilent(node: string, isSilent: boolean): void {
@@ -59,7 +59,7 @@ export class DetourProgram implements SpeakerObserver {
   }
 
   serviceChanged(service: string): void {
-    for (const { family } of this.#options.services.get(service)?.ips ?? []) this.#tableOf(family);
+    for (const { family } of this.#options.services.get(service)?.ips ?? []) this.#tryOnce(family);
     this.endpointsChanged(service);
   }
 
@@ -71,7 +71,7 @@ export class DetourProgram implements SpeakerObserver {
     this.#silent.clear();
     clearImmediate(this.#nextTurn);
     this.#endings.cancelAll();
-    for (const table of this.#tables.values()) table.close();
+    this.#removeTables();
   }
 
   #lookAt(service: string, hasFallenSilent: boolean): void {
@@ -105,10 +105,12 @@ export class DetourProgram implements SpeakerObserver {
 
   #write(service: string, wanted: readonly Detour[]): void {
     for (const detour of this.#detours.get(service) ?? []) {
-      const table = this.#tableOf(detour.ip.family);
-      for (const element of detourElements(detour)) table.deleteElement("pods", element);
+      const table = this.#tables.get(detour.ip.family);
+      for (const element of detourElements(detour)) table?.deleteElement("pods", element);
     }
-    const detours = wanted.filter(({ ip }) => this.#tableOf(ip.family).failure === undefined);
+    const detours = wanted.filter(
+      ({ ip: { family } }) => !this.#failures.get(family) && !this.#tableOf(family).failure,
+    );
     for (const detour of detours) {
       this.#addRuleFor(detour.pods.length);
       const table = this.#tableOf(detour.ip.family);
@@ -117,7 +119,7 @@ export class DetourProgram implements SpeakerObserver {
     if (detours.length > 0) this.#detours.set(service, detours);
     else this.#detours.delete(service);
     this.#options.detoured.set(this.#detours.size);
-    if (this.#detours.size === 0) this.#removeUnusualRules();
+    if (this.#detours.size === 0) this.#removeTables();
   }
 
   #addRuleFor(pods: number): void {
@@ -126,11 +128,27 @@ export class DetourProgram implements SpeakerObserver {
     this.#writeRules();
   }
 
-  #removeUnusualRules(): void {
-    if (this.#podCounts.size === usualPodCounts.length) return;
+  #removeTables(): void {
+    for (const table of this.#tables.values()) table.close();
+    this.#tables.clear();
     this.#podCounts.clear();
-    for (const pods of usualPodCounts) this.#podCounts.add(pods);
-    this.#writeRules();
+  }
+
+  /** The kernel loads modules for the first rule, which takes time. And `doctor` is to know of a refusal before a node dies. */
+  #tryOnce(family: Family): void {
+    if (this.#failures.has(family)) return;
+    this.#failures.set(family, undefined);
+    const table = this.#open(family);
+    table.setRules(detourRules(family, [1]));
+    table.close();
+  }
+
+  #open(family: Family): NftTable {
+    const { services, onFailure } = this.#options;
+    return new NftTable(detourTable(family, tableName("detours", services)), (failure) => {
+      this.#failures.set(family, failure);
+      onFailure(failure);
+    });
   }
 
   #writeRules(): void {
@@ -140,9 +158,7 @@ export class DetourProgram implements SpeakerObserver {
 
   #tableOf(family: Family): NftTable {
     if (!this.#tables.has(family)) {
-      const { services, onFailure } = this.#options;
-      const layout = detourTable(family, tableName("detours", services));
-      this.#tables.set(family, new NftTable(layout, onFailure));
+      this.#tables.set(family, this.#open(family));
       this.#writeRules();
     }
     return this.#tables.get(family)!;
