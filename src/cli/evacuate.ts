@@ -31,6 +31,7 @@ import {
   closingText,
   notMovedText,
   previewText,
+  quietText,
   stuckText,
   waitingText,
 } from "./evacuation-text.ts";
@@ -183,7 +184,7 @@ async function evacuate(
     const read = speakers?.read ?? (() => readAnnouncements(client, place.namespace));
     const left = await untilMoved(move, read);
     if (left.length > 0) output.err(notMovedText(name, left));
-    else output.out(closingText(name, await drain(move, lateRisks)));
+    else await drain(move, lateRisks);
     return left.length === 0 ? 0 : 1;
   });
 }
@@ -213,17 +214,23 @@ async function prepareSpeakers(
 }
 
 /** EVAC-8 */
-function drain(
+async function drain(
   { name, cluster, output, endMs }: Move,
   risks: readonly ConnectionRisk[],
-): Promise<OpenAddresses | undefined> {
-  return untilClosed({
-    read: async () => (await readDraining([name], cluster)).get(name),
+): Promise<void> {
+  let quiet: OpenAddresses = [];
+  const left = await untilClosed({
+    read: async () => {
+      const page = (await readDraining([name], cluster)).get(name);
+      if (typeof page === "object") quiet = page.quiet ?? [];
+      return page;
+    },
     // BGP names the prefix of an address.
     broken: new Set(risks.map(({ address }) => address.replace(/\/.*/, ""))),
     onWait: (open) => output.out(waitingText(name, open)),
     endMs,
   });
+  output.out(quietText(name, quiet) + closingText(name, left));
 }
 
 function unknownNode(name: string, known: Iterable<string>): string {

@@ -26,6 +26,15 @@ describe("EVAC-7: the warnings about open connections", () => {
     assert.equal(textOf({}, "10.0.0.1"), "");
   });
 
+  it("EVAC-9: name only the family whose trial has failed", () => {
+    const dual = { ...page, neighbors: { 4: ["n1"], 6: ["n1"] } };
+    const obstacles = { 6: { ...failure, isCertain: false } };
+    assert.equal(
+      textOf({ n2: { ...dual, obstacles } }, "10.0.0.1", "fd00::1"),
+      "warning: open connections to fd00::1 may break, as on n2 it may not\nfix: allow it\n",
+    );
+  });
+
   it("name addresses, node, reason and fix", () => {
     assert.equal(
       textOf({ n2: page, n3: { ...page, failure } }, "10.0.0.1", "10.0.0.2"),

@@ -52,18 +52,21 @@ export function connectionRisks(
   pages: DrainingPages,
 ): ConnectionRisk[] {
   return addresses.flatMap(({ address, to }): ConnectionRisk | [] => {
+    const family = address.includes(":") ? 6 : 4;
     const asked = to.flatMap((name) => (pages.has(name) ? { name, page: pages.get(name)! } : []));
     for (const { name, page } of asked) {
       if (typeof page === "string") {
         const reason = `the speaker on ${name} does not say whether it forwards them (${page})`;
         return { address, isCertain: false, reason };
       }
-      if (page.failure === undefined) continue;
-      const { problem, fix } = page.failure;
-      return { address, isCertain: true, reason: `on ${name} ${problem}`, fix };
+      const obstacle = page.failure
+        ? { ...page.failure, isCertain: true }
+        : page.obstacles?.[family];
+      if (obstacle === undefined) continue;
+      const { problem, fix, isCertain } = obstacle;
+      return { address, isCertain, reason: `on ${name} ${problem}`, fix };
     }
     // With BGP the router of the node's own subnet picks one of its other nodes.
-    const family = address.includes(":") ? 6 : 4;
     const isNear = asked.some(({ page }) =>
       (page as DrainingPage).neighbors[family].includes(node),
     );

@@ -35,16 +35,24 @@ export function waitingText(name: string, open: OpenAddresses): string {
   return `All addresses have moved. Waiting for the end of ${countText(open)} through ${name}.\n`;
 }
 
-export function closingText(name: string, open: OpenAddresses = []): string {
-  const afterwards = `Afterwards: metallb restore ${name}\n`;
-  if (open.length === 0)
-    return `${name} announces nothing any more and may be switched off. ${afterwards}`;
-  const lines = open
+export function quietText(name: string, quiet: OpenAddresses): string {
+  if (quiet.length === 0) return "";
+  return `Not counted, as they have had no packet lately: these connections have ended, or are idle and break when ${name} is switched off.\n${listText(addressLines(quiet))}`;
+}
+
+function addressLines(counts: OpenAddresses): string[] {
+  return counts
     .toSorted((a, b) => b.connections - a.connections)
     .map(
       ({ address, services, connections }) => `${services.join(", ")} (${address}): ${connections}`,
     );
-  return `${name} announces nothing any more, but switching it off would break ${countText(open)}:\n${listText(lines)}To wait longer, run this again with --timeout. ${afterwards}`;
+}
+
+export function closingText(name: string, open: OpenAddresses = []): string {
+  const afterwards = `Afterwards: metallb restore ${name}\n`;
+  if (open.length === 0)
+    return `${name} announces nothing any more and may be switched off. ${afterwards}`;
+  return `${name} announces nothing any more, but switching it off would break ${countText(open)}:\n${listText(addressLines(open))}To wait longer, run this again with --timeout. ${afterwards}`;
 }
 
 function countText(open: OpenAddresses): string {

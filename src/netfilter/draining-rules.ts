@@ -13,7 +13,8 @@ import type { SetElement, TableLayout } from "./table-messages.ts";
 const [lastTtl, highestTtl] = [130, 194];
 export const mostForwardingNodes = highestTtl - lastTtl;
 const conntrackStates = { invalid: 1, new: 8 } as const;
-const [tcp, synFlag] = [6, 2];
+const [tcp, icmp] = [6, { 4: 1, 6: 58 }];
+const [finFlag, synFlag, rstFlag] = [1, 2, 4];
 
 export function drainingTable(family: Family, name: string): TableLayout {
   return {
@@ -40,20 +41,27 @@ export interface ForwardingPath {
   readonly nodes: number;
 }
 
-/** By chain. Without a path nothing is forwarded. */
+/**
+ * By chain. Without a path nothing is forwarded. `isLoose`: connection tracking takes a segment in the middle of an unknown
+ * connection for a new one, as it does by default (`nf_conntrack_tcp_loose`).
+ */
 export function drainingRules(
   family: Family,
   path: ForwardingPath | undefined,
+  isLoose: boolean,
 ): Record<string, readonly NftRule[]> {
   if (path === undefined) return { prerouting: [], unknown: [] };
   const [destination, ttl] = [packetFields.destination(family), packetFields.ttl(family)];
   const isOurs = [nft.field(destination), nft.isIn("addresses")];
-  const isNoSyn = [
+  const isProtocol = (number: number): NftRule => [
     nft.meta("protocol"),
-    nft.is("==", Uint8Array.of(tcp)),
+    nft.is("==", Uint8Array.of(number)),
+  ];
+  const tcpFlags = (mask: number, operator: "==" | "!="): NftRule => [
+    ...isProtocol(tcp),
     nft.field(packetFields.tcpFlags),
-    nft.bits(Uint8Array.of(synFlag)),
-    nft.is("==", Uint8Array.of(0)),
+    nft.bits(Uint8Array.of(mask)),
+    nft.is(operator, Uint8Array.of(0)),
   ];
   const hasState = (state: number): NftRule => [nft.conntrack("state"), ...hasAnyBit(state)];
   // The kernel lowers the TTL of the copy and computes its checksum. The dropped packet leaves no state behind.
@@ -63,14 +71,25 @@ export function drainingRules(
     nft.is(">=", Uint8Array.of(lastTtl)),
     nft.is("<=", Uint8Array.of(highestTtl)),
   ];
+  const isInvalid = hasState(conntrackStates.invalid);
+  const isLast = [nft.field(ttl), nft.is("==", Uint8Array.of(lastTtl))];
+  // A FIN or RST, and an ICMP error such as "packet too big", of an unknown connection are invalid. But so is a segment
+  // beyond the window of a known one. The last node would take that for new, and its pod would reset the connection.
+  const passedOn = isLoose ? [tcpFlags(finFlag | rstFlag, "!="), isProtocol(icmp[family])] : [[]];
   return {
     prerouting: [
-      [...hasState(conntrackStates.new), ...isOurs, ...isNoSyn, nft.goTo("unknown")],
-      // These are a FIN or RST, and an ICMP error such as "packet too big", of an unknown connection.
-      [...hasState(conntrackStates.invalid), ...isOurs, nft.goTo("unknown")],
+      [
+        ...hasState(conntrackStates.new),
+        ...isOurs,
+        ...tcpFlags(synFlag, "=="),
+        nft.goTo("unknown"),
+      ],
+      ...passedOn.map((is) => [...isInvalid, ...isOurs, ...is, nft.goTo("unknown")]),
     ],
     unknown: [
-      [nft.field(ttl), nft.is("==", Uint8Array.of(lastTtl)), nft.accept()],
+      // Without NAT it would be routed back to the owner, or answered by this node's kernel.
+      ...(isLoose ? [[...isLast, ...isInvalid, nft.drop()]] : []),
+      [...isLast, nft.accept()],
       [...isFromNode, nft.value(addressBytes(path.next)), ...forward],
       [nft.value(Uint8Array.of(lastTtl + path.nodes)), nft.setField(ttl)],
       [nft.field(destination), nft.lookUp("former-owners"), ...forward],

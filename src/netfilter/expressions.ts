@@ -31,9 +31,11 @@ export const addressLengths = { 4: 4, 6: 16 } as const;
 export type PacketField = readonly [header: 1 | 2, offset: number, length: number];
 
 export const packetFields = {
+  source: (family: Family): PacketField => (family === 4 ? [1, 12, 4] : [1, 8, 16]),
   destination: (family: Family): PacketField => (family === 4 ? [1, 16, 4] : [1, 24, 16]),
   ttl: (family: Family): PacketField => [1, family === 4 ? 8 : 7, 1],
   destinationPort: [2, 2, 2],
+  tcpSequence: [2, 4, 4],
   tcpFlags: [2, 13, 1],
 } as const;
 
@@ -105,6 +107,7 @@ export const nft = {
     ),
   /** With random ports, as kube-proxy does it, so that new connections do not race for the same one. */
   masquerade: (): NftStep => step("masq", numberAttribute(1, 0x10)),
+  count: (): NftStep => step("counter"),
   drop: (): NftStep => verdict(0),
   accept: (): NftStep => verdict(1),
   goTo: (chain: string): NftStep => verdict(-4, textAttribute(2, chain)),

@@ -21,8 +21,10 @@ export {
   generationRequest,
   mostElements,
   ruleMessages,
+  rulesRequest,
   type SetElement,
   type TableLayout,
   tableMessages,
   transaction,
 } from "./table-messages.ts";
+export { trialRules, trialTable } from "./trial-rules.ts";

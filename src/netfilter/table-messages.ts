@@ -41,6 +41,7 @@ const types = {
   newTable: 0,
   newChain: 3,
   newRule: 6,
+  getRules: 7,
   deleteRules: 8,
   newSet: 9,
   newElements: 12,
@@ -135,6 +136,11 @@ export function ruleMessages(
     about(table, ["newRule", flags.create | flags.append], name, nested(4, ...steps)),
   );
   return [about(table, ["deleteRules"], name), ...added];
+}
+
+/** The request to list the rules of a chain, with their counters. */
+export function rulesRequest(table: TableLayout, chain: string): Uint8Array {
+  return about(table, ["getRules", flags.dump], textAttribute(2, chain));
 }
 
 /** The length of an attribute has 16 bits, and so many of our longest elements fit into one. */

@@ -124,7 +124,7 @@ export {
   type InterfaceWatchOptions,
 } from "./network-interfaces.ts";
 export { type CapturedPacket, CheckSocket, reserveTcpPort } from "./check-socket.ts";
-export { readOpenConnections } from "./conntrack.ts";
+export { isConntrackLoose, readOpenConnections } from "./conntrack.ts";
 export { checkNetfilter, type NetfilterProblem, netfilterProblem } from "./netfilter-socket.ts";
 export { NftTable } from "./nft-table.ts";
 export { routeTo } from "./netlink.ts";

@@ -2,7 +2,7 @@
 import { getSystemErrorName } from "node:util";
 import { generationRequest } from "../netfilter/index.ts";
 import { libc, SystemCallError } from "./libc.ts";
-import { parseNetlink } from "./netlink-messages.ts";
+import { parseAttributes, parseNetlink } from "./netlink-messages.ts";
 import { OwnedDescriptor } from "./owned-descriptor.ts";
 import { checked, openRawSocket } from "./readable-descriptor.ts";
 
@@ -33,6 +33,14 @@ export class NetfilterSocket extends OwnedDescriptor {
     if (refusal === undefined) return answer;
     throw new SystemCallError("netfilter", getSystemErrorName(-refusal.errno));
   }
+}
+
+/** The attributes of a message, behind the headers of netlink and of netfilter. */
+export const bodyOf = (message: Buffer): Buffer => message.subarray(20);
+
+/** The value of an attribute that is nested in others, by their types from the outside in. */
+export function attributeIn(bytes: Buffer | undefined, ...types: number[]): Buffer | undefined {
+  return types.reduce((outer, type) => outer && parseAttributes(outer).get(type), bytes);
 }
 
 export interface NetfilterProblem {

@@ -7,12 +7,20 @@ import {
   mostElements,
   type NftRule,
   ruleMessages,
+  rulesRequest,
   type SetElement,
   type TableLayout,
   tableMessages,
   transaction,
 } from "../netfilter/index.ts";
-import { type NetfilterProblem, netfilterProblem, NetfilterSocket } from "./netfilter-socket.ts";
+import {
+  attributeIn,
+  bodyOf,
+  type NetfilterProblem,
+  netfilterProblem,
+  NetfilterSocket,
+} from "./netfilter-socket.ts";
+import { netlinkMessagesIn } from "./netlink-messages.ts";
 
 const hex = (bytes: Uint8Array = new Uint8Array()): string => Buffer.from(bytes).toString("hex");
 
@@ -74,6 +82,20 @@ export class NftTable {
 
   deleteElement(set: string, element: SetElement): void {
     this.#change(set, { element, isWanted: false });
+  }
+
+  /** The packets that the counter at the end of the chain's first rule has seen. Throws `SystemCallError`. */
+  counted(chain: string): number {
+    const counts: number[] = [];
+    this.#socket?.send(rulesRequest(this.#layout, chain));
+    for (let datagram; (datagram = this.#socket?.receive());) {
+      for (const message of netlinkMessagesIn(datagram)) {
+        // NFTA_RULE_EXPRESSIONS, the last NFTA_LIST_ELEM, NFTA_EXPR_DATA, NFTA_COUNTER_PACKETS
+        const packets = attributeIn(bodyOf(message), 4, 1, 2, 2);
+        counts.push(packets?.length === 8 ? Number(packets.readBigUInt64BE()) : 0);
+      }
+    }
+    return counts[0] ?? 0;
   }
 
   close(): void {

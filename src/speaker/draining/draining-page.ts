@@ -9,10 +9,19 @@ export interface DrainingPage {
   readonly isForwarding: boolean;
   /** Why it cannot do that. */
   readonly failure?: NetfilterProblem;
+  /** What a trial of forwarding has found against it. A family that is not named has passed, or has nothing to forward. */
+  readonly obstacles?: Readonly<Partial<Record<Family, ForwardingObstacle>>>;
   /** The nodes to which it can forward segments. */
   readonly neighbors: Readonly<Record<Family, readonly string[]>>;
   /** The addresses with TCP connections of clients through its node. Present while the node is evacuated. */
   readonly open?: readonly OpenAddress[];
+  /** Those that the node still tracks, and that have had no packet lately. They are not among the open ones. */
+  readonly quiet?: readonly OpenAddress[];
+}
+
+export interface ForwardingObstacle extends NetfilterProblem {
+  /** No segment gets through. Otherwise some may. */
+  readonly isCertain: boolean;
 }
 
 export interface OpenAddress {

@@ -1,4 +1,5 @@
 /** Connection draining: while a node is evacuated, open connections go on through the node where they began. */
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import type { AddressMove } from "../../election/index.ts";
 import {
@@ -11,10 +12,17 @@ import {
 } from "../../ip/index.ts";
 import type { Node } from "../../kube/index.ts";
 import type { InterfacePlan } from "../../layer2/index.ts";
-import { addressElement, drainingRules, drainingTable } from "../../netfilter/index.ts";
+import {
+  type AddressAndPort,
+  addressElement,
+  drainingRules,
+  drainingTable,
+} from "../../netfilter/index.ts";
 import {
   checkNetfilter,
+  isConntrackLoose,
   type Logger,
+  monotonicMs,
   NamedTimers,
   type NetfilterProblem,
   netfilterProblem,
@@ -23,7 +31,7 @@ import {
 } from "../../platform/index.ts";
 import { type ClusterServices, tableName } from "../cluster-services.ts";
 import type { SpeakerObserver } from "../speaker-observer.ts";
-import type { DrainingPage, OpenAddress } from "./draining-page.ts";
+import type { DrainingPage, ForwardingObstacle, OpenAddress } from "./draining-page.ts";
 import {
   type DrainingNode,
   drainingNode,
@@ -32,6 +40,7 @@ import {
   type Neighborhood,
   neighborsIn,
 } from "./forwarding-path.ts";
+import { tryForwarding } from "./forwarding-trial.ts";
 
 export interface DrainingOptions {
   readonly nodeName: string;
@@ -41,6 +50,9 @@ export interface DrainingOptions {
 
 /** `metallb restore` moves the addresses again. After this time kube-proxy's nodes forget an idle connection too. */
 const afterRestoreMs = 24 * 3_600_000;
+/** A node tracks a connection for a day if it does not see its end, as after a move. Most keep-alives come within this time. */
+const quietMs = 30_000;
+const families = [4, 6] as const;
 
 export class DrainingProgram implements SpeakerObserver {
   readonly #options: DrainingOptions;
@@ -55,6 +67,11 @@ export class DrainingProgram implements SpeakerObserver {
   #speakers: ReadonlySet<string> | undefined;
   /** The neighbours for which the rules were last written. */
   #neighbors = new Map<Family, ReadonlyMap<string, IpAddress>>();
+  /** The result of the last trial. A family is absent until its first one in an evacuation. */
+  readonly #obstacles = new Map<Family, ForwardingObstacle | undefined>();
+  readonly #trials = new Map<Family, Promise<void>>();
+  /** By address: when it last came to this node without forwarding. That ended the connections of its earlier time here. */
+  readonly #arrivedMs = new Map<string, number>();
 
   constructor(options: DrainingOptions) {
     this.#options = options;
@@ -92,8 +109,12 @@ export class DrainingProgram implements SpeakerObserver {
   }
 
   moved({ ips, from, to }: AddressMove): void {
-    if (this.#tables === undefined || to !== this.#options.nodeName) return;
+    if (to !== this.#options.nodeName) return;
     for (const text of ips) {
+      if (this.#tables === undefined) {
+        this.#arrivedMs.set(text, monotonicMs());
+        continue;
+      }
       const ip = parseAddress(text)!;
       this.#formerOwners.set(text, { ip, node: from });
       this.#writeFormerOwner(ip, from);
@@ -102,18 +123,26 @@ export class DrainingProgram implements SpeakerObserver {
 
   async show(): Promise<DrainingPage> {
     const { nodeName: self } = this.#options;
+    const isLeaving = this.#nodes.get(self)?.isLeaving === true;
+    const refusal = checkNetfilter();
+    // A node that leaves takes nothing over, and is asked every second.
+    if (refusal === undefined && !isLeaving) for (const family of families) await this.#try(family);
     const tables = [...(this.#tables?.values() ?? [])];
     const namesOf = (family: Family): string[] => [...neighborsIn(this.#around(), family).keys()];
+    const obstacles = [...this.#obstacles.values()];
+    const blocked = obstacles.every((one) => one?.isCertain) ? obstacles[0] : undefined;
+    const failure = refusal ?? blocked ?? tables.find((table) => table.failure)?.failure;
     const page = {
       self,
-      isForwarding: this.#tables !== undefined && tables.every(({ isWritten }) => isWritten),
+      isForwarding:
+        this.#tables !== undefined && !blocked && tables.every(({ isWritten }) => isWritten),
       neighbors: { 4: namesOf(4), 6: namesOf(6) },
+      obstacles: Object.fromEntries(this.#obstacles),
+      ...(failure && { failure }),
     };
-    const failure = tables.find((table) => table.failure)?.failure ?? checkNetfilter();
-    if (failure !== undefined) return { ...page, failure };
-    if (!this.#nodes.get(self)?.isLeaving) return page;
+    if (refusal !== undefined || !isLeaving) return page;
     try {
-      return { ...page, open: await this.#countOpen() };
+      return { ...page, ...(await this.#countOpen()) };
     } catch (error) {
       return { ...page, failure: netfilterProblem(error) };
     }
@@ -129,6 +158,7 @@ export class DrainingProgram implements SpeakerObserver {
   /** Each evacuation tries the tables again that the kernel has refused. */
   #begin(): void {
     this.#timers.cancel("end");
+    this.#obstacles.clear();
     const { logger, services } = this.#options;
     const msg = "a node is evacuated: writing rules that forward open connections to their nodes";
     if (this.#tables === undefined) logger.info({ op: "drainConnections", msg });
@@ -168,9 +198,49 @@ export class DrainingProgram implements SpeakerObserver {
     for (const [family, table] of this.#tables) {
       const neighbors = neighborsIn(around, family);
       this.#neighbors.set(family, neighbors);
-      table.setRules(drainingRules(family, forwardingPath(around, neighbors)));
+      // Segments that the firewall drops would leave their clients waiting. Without forwarding they are reset at once.
+      const isBlocked = this.#obstacles.get(family)?.isCertain === true;
+      const path = isBlocked ? undefined : forwardingPath(around, neighbors);
+      table.setRules(drainingRules(family, path, isConntrackLoose()));
+      if (path && !table.failure && !this.#obstacles.has(family)) void this.#try(family);
     }
     for (const { ip, node } of this.#formerOwners.values()) this.#writeFormerOwner(ip, node);
+  }
+
+  /** EVAC-9. Callers share a trial that is under way. */
+  #try(family: Family): Promise<void> {
+    const trial =
+      this.#trials.get(family) ?? this.#runTrial(family).finally(() => this.#trials.delete(family));
+    this.#trials.set(family, trial);
+    return trial;
+  }
+
+  async #runTrial(family: Family): Promise<void> {
+    // At the start of an evacuation the rules come first.
+    await nextTurn();
+    const around = this.#around();
+    const neighbor = forwardingPath(around, neighborsIn(around, family))?.first;
+    const targets = this.#targetsOf(family);
+    if (neighbor === undefined || targets.length === 0) return;
+    const obstacle = await tryForwarding(
+      tableName("trial", this.#options.services),
+      neighbor,
+      targets,
+    );
+    const isNews = obstacle?.problem !== this.#obstacles.get(family)?.problem;
+    if (obstacle?.isCertain && isNews) this.#warn(obstacle);
+    this.#obstacles.set(family, obstacle);
+    this.#writePaths();
+  }
+
+  /** The first TCP port at each address. */
+  #targetsOf(family: Family): AddressAndPort[] {
+    const { services } = this.#options;
+    return [...services.keys()].flatMap((service) => {
+      const { ips = [], view } = services.get(service) ?? {};
+      const port = view?.ports.find(({ protocol = "TCP" }) => protocol === "TCP")?.port;
+      return ips.flatMap((ip) => (ip.family === family && port !== undefined ? { ip, port } : []));
+    });
   }
 
   #writeFormerOwner(ip: IpAddress, node: string): void {
@@ -180,22 +250,26 @@ export class DrainingProgram implements SpeakerObserver {
     else table?.setElement("former-owners", addressElement(ip, address));
   }
 
-  async #countOpen(): Promise<OpenAddress[]> {
+  async #countOpen(): Promise<Pick<DrainingPage, "open" | "quiet">> {
     const { nodeName, services } = this.#options;
     const uses = [...services.keys()].flatMap((service) =>
       (services.get(service)?.ips ?? []).map((ip) => ({ service, address: formatAddress(ip) })),
     );
     const byAddress = Map.groupBy(uses, ({ address }) => address);
-    const counts = new Map<string, number>();
-    await readOpenConnections(({ source, destination }) => {
+    const [open, quiet] = [new Map<string, number>(), new Map<string, number>()];
+    await readOpenConnections(({ source, destination, idleMs }) => {
       const address = formatAddress(destination);
-      if (byAddress.has(address) && !isLocalClient(this.#nodes.get(nodeName), source))
-        counts.set(address, (counts.get(address) ?? 0) + 1);
+      if (!byAddress.has(address) || isLocalClient(this.#nodes.get(nodeName), source)) return;
+      const hereForMs = monotonicMs() - (this.#arrivedMs.get(address) ?? -Infinity);
+      const counts = idleMs > Math.min(quietMs, hereForMs + 1000) ? quiet : open;
+      counts.set(address, (counts.get(address) ?? 0) + 1);
     });
-    return [...counts].map(([address, connections]) => ({
-      address,
-      services: byAddress.get(address)!.map(({ service }) => service),
-      connections,
-    }));
+    const listOf = (counts: ReadonlyMap<string, number>): OpenAddress[] =>
+      [...counts].map(([address, connections]) => ({
+        address,
+        services: byAddress.get(address)!.map(({ service }) => service),
+        connections,
+      }));
+    return { open: listOf(open), quiet: listOf(quiet) };
   }
 }
