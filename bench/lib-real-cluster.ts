@@ -1,13 +1,8 @@
 /** The release on real nodes, with a web server on each behind the Service `web`. */
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { delimiter, join } from "node:path";
+import { clusterParts } from "../test/cluster/cluster-parts.ts";
+import { pool } from "../test/cluster/installs.ts";
 import { RealCluster } from "../test/cluster/real-cluster.ts";
-import { releaseImages } from "../test/cluster/release-images.ts";
-import { pool } from "../test/cluster/services.cases.ts";
-import { sandboxImage, writeTestImages } from "../test/cluster/test-images.ts";
 import { eventually } from "../test/support/eventually.ts";
-import { clusterComponents, realkubeBinaries } from "../tools/realkube/index.ts";
 
 interface ClusterShape {
   readonly proxyFlags?: readonly string[];
@@ -19,16 +14,9 @@ export async function onRealCluster(
   measure: (cluster: RealCluster) => Promise<void>,
   { proxyFlags = [], nodes = 3, podsPerNode = 1 }: ClusterShape = {},
 ): Promise<void> {
-  const found = await realkubeBinaries({ components: [...clusterComponents], build: true });
-  if (!found.ok) throw new Error(found.reason);
-  process.env["PATH"] = [found.dir, process.env["PATH"]].join(delimiter);
-  const folder = mkdtempSync(join(tmpdir(), "metallb-bench-"));
-  const release = releaseImages();
   const cluster = await RealCluster.start({
-    binaries: found.dir,
+    ...(await clusterParts()),
     nodeNames: Array.from({ length: nodes }, (_, index) => `node${index + 1}`),
-    images: [release, ...writeTestImages(folder, release)],
-    sandboxImage,
     proxyFlags,
   });
   try {
@@ -42,6 +30,5 @@ export async function onRealCluster(
     await measure(cluster);
   } finally {
     await cluster.stop();
-    rmSync(folder, { recursive: true });
   }
 }

@@ -76,7 +76,9 @@ const verbs = {
   rules: { programs: {}, build: false, run: ["tools/rules.ts"] },
   release: { programs: releasing, build: true, run: ["tools/release/main.ts"] },
   bench: {
-    programs: ["dead-node", "strangers"].includes(process.argv[3] ?? "") ? cluster : measuring,
+    programs: ["dead-node", "harm", "strangers"].includes(process.argv[3] ?? "")
+      ? cluster
+      : measuring,
     build: true,
     run: ["bench/main.ts"],
   },

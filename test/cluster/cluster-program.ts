@@ -31,6 +31,8 @@ export interface ClusterPlan {
    */
   readonly family?: Family | undefined;
   readonly nodes: readonly LabNode[];
+  /** Those of the nodes that start only by an order. */
+  readonly spareNodes?: readonly string[];
   readonly images: readonly string[];
   readonly sandboxImage: string;
   readonly proxyFlags?: readonly string[];
@@ -42,7 +44,8 @@ export type ClusterOrder =
   | "stop API server"
   | "start API server"
   | "pause controllers"
-  | "resume controllers";
+  | "resume controllers"
+  | `start node ${string}`;
 
 const clusterRanges = ["10.244.0.0/16", "fd00:244::/32"];
 const serviceRanges = ["10.96.0.0/16", "fd00:10:96::/112"];
@@ -71,15 +74,8 @@ function startApiServer(port?: number): Promise<RealApiServer> {
   });
 }
 
-async function startNodes(server: RealApiServer): Promise<void> {
-  const registry = await startRegistry({
-    archives: plan.images,
-    stateDir: join(plan.stateDir, "registry"),
-    address: plan.address,
-    port: 5000,
-  });
-  const proxyKubeconfig = componentKubeconfig(server, stateDir, "kube-proxy");
-  const starts = plan.nodes.map(async ({ name, address, address6, podRange }) => {
+async function startNodes(nodes: readonly LabNode[]): Promise<void> {
+  const starts = nodes.map(async ({ name, address, address6, podRange }) => {
     const cgroup = `${plan.cgroup}-${name}`;
     makeCgroup(cgroup);
     await startNode({
@@ -110,12 +106,21 @@ const controllers = startControllers({
   server,
   podRanges: clusterRanges,
 });
-await startNodes(server);
+const registry = await startRegistry({
+  archives: plan.images,
+  stateDir: join(plan.stateDir, "registry"),
+  address: plan.address,
+  port: 5000,
+});
+const proxyKubeconfig = componentKubeconfig(server, stateDir, "kube-proxy");
+await startNodes(plan.nodes.filter(({ name }) => !plan.spareNodes?.includes(name)));
 
 process.on("message", async (order: ClusterOrder) => {
   if (order === "stop API server") await server.stop();
   else if (order === "start API server") server = await startApiServer(server.port);
-  else {
+  else if (order.startsWith("start node ")) {
+    await startNodes(plan.nodes.filter(({ name }) => order === `start node ${name}`));
+  } else {
     const signal = order === "pause controllers" ? "SIGSTOP" : "SIGCONT";
     for (const { pid } of controllers) process.kill(pid, signal);
   }

@@ -1,16 +1,11 @@
-/** Disturbances of a cluster, while a client connects all the time. */
+/** Maintenance of a cluster, while a client connects all the time. Faults are in faults.ts. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { setTimeout as pass } from "node:timers/promises";
 import { eventually } from "../support/eventually.ts";
-import { answer, losesNothing } from "./probe.ts";
+import { losesNothing } from "./probe.ts";
 import type { RealCluster } from "./real-cluster.ts";
 
-/** Kills the speaker of a node, as the kernel does if memory is short. */
-export const killSpeaker = (node: string): string => `
-for pid in $(ip netns pids ${node}); do
-  if tr '\\0' '\\n' </proc/$pid/cmdline | grep -qx '/speaker'; then kill -KILL $pid && echo killed; fi
-done`;
+export { killSpeaker } from "./faults.ts";
 
 async function announcerOf(cluster: RealCluster, service: string): Promise<string> {
   const node = await cluster.announcerOf(await cluster.addressOf(service));
@@ -27,45 +22,11 @@ export function disturbanceCases(cluster: RealCluster): void {
   ];
   const announcer = (): Promise<string> => announcerOf(cluster, "web");
 
-  it("loses no connection when the announcing speaker's pod is deleted", async () => {
-    const pod = await cluster.speakerOn(await announcer());
-    await losesNothing(lab, await urls(), async () => {
-      await cluster.kubectl(...ns, "delete", "pod", pod);
-      await cluster.rolledOut();
-    });
-  });
-
-  it("loses no connection when the announcing speaker is killed", async () => {
-    const node = await announcer();
-    const pod = await cluster.speakerOn(node);
-    const restarted = "--for=jsonpath={.status.containerStatuses[0].restartCount}=1";
-    await losesNothing(lab, await urls(), async () => {
-      assert.equal((await lab.run("lan", ["bash", "-c", killSpeaker(node)])).trim(), "killed");
-      await cluster.kubectl(...ns, "wait", `pod/${pod}`, restarted, "--timeout=30s");
-      await cluster.rolledOut();
-    });
-  });
-
-  it("loses no connection when all speakers and the controller are restarted", async () => {
-    await losesNothing(lab, await urls(), async () => {
-      await cluster.kubectl(
-        ...ns,
-        "rollout",
-        "restart",
-        "daemonset/speaker",
-        "deployment/controller",
-      );
-      await cluster.rolledOut();
-    });
-  });
-
   it("gives a Service its address that was made while the controller was deleted", async () => {
     await losesNothing(lab, await urls(), async () => {
       await cluster.kubectl(...ns, "delete", "pod", "-l", "component=controller", "--wait=false");
-      await cluster.kubectl("create", "service", "loadbalancer", "late", "--tcp=80:3000");
-      await cluster.addressOf("late");
+      await cluster.allocates();
     });
-    await cluster.kubectl("delete", "service", "late");
   });
 
   it("loses no connection when the announcing node is evacuated and restored", async () => {
@@ -79,17 +40,6 @@ export function disturbanceCases(cluster: RealCluster): void {
       await cluster.kubectl("drain", node, ...flags);
     });
     await cluster.kubectl("uncordon", node);
-  });
-
-  it("loses no connection while the API server is away, and then serves new Services", async () => {
-    await losesNothing(lab, await urls(), async () => {
-      await cluster.order("stop API server");
-      await pass(10_000);
-      await cluster.order("start API server");
-    });
-    await cluster.kubectl("create", "service", "loadbalancer", "late", "--tcp=80:3000");
-    await cluster.addressOf("late");
-    await cluster.kubectl("delete", "service", "late");
   });
 }
 
@@ -105,21 +55,4 @@ export async function evacuateAndRestore(
   assert.match(await cluster.kubectl("describe", "node", node), /metallb-ts\/evacuated/);
   await cluster.shell(`bin/metallb.mjs restore ${node}`);
   await eventually(async () => assert.equal(await announcer(), node));
-}
-
-/** The address returns half a minute after the cable, so no later test may depend on owners. */
-export function cableCases(cluster: RealCluster): void {
-  const { lab } = cluster;
-
-  it("moves an address to another node when the cable of the announcing one is cut", async () => {
-    const address = await cluster.addressOf("web-local");
-    const node = await announcerOf(cluster, "web-local");
-    await lab.setLink(node, "down");
-    try {
-      await eventually(async () => assert.notEqual(await announcerOf(cluster, "web-local"), node));
-      assert.match(await answer(lab, `http://${address}/`), /^pod=web-/);
-    } finally {
-      await lab.setLink(node, "up");
-    }
-  });
 }

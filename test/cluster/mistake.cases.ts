@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { eventually } from "../support/eventually.ts";
+import { pool } from "./installs.ts";
 import type { RealCluster } from "./real-cluster.ts";
-import { pool } from "./services.cases.ts";
 
 export function mistakeCases(cluster: RealCluster): void {
   const ns = ["-n", "metallb-system"];

@@ -7,7 +7,7 @@ import { type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { Family } from "../../src/ip/index.ts";
 import { type CommandResult, type Lab, startLab } from "../../sandbox/lab/index.ts";
@@ -28,6 +28,8 @@ function ownName(): string {
   return `metallb-ts-${self?.pid}-${self?.startTime}`;
 }
 
+let clustersStarted = 0;
+
 function isLeft(name: string): boolean {
   const [, pid, startTime] = ownedName.exec(name) ?? [];
   if (pid === undefined || startTime === undefined) return false;
@@ -44,6 +46,8 @@ function clearLeftovers(): void {
 export interface RealClusterOptions {
   binaries: string;
   nodeNames: readonly string[];
+  /** Nodes that are on the LAN, and join the cluster by `addNode`. */
+  spareNodes?: readonly string[];
   /** Image archives from which the nodes can pull. */
   images: readonly string[];
   sandboxImage: string;
@@ -55,6 +59,8 @@ export interface RealClusterOptions {
 
 export class RealCluster {
   readonly lab: Lab;
+  /** The nodes that have joined. */
+  readonly nodeNames: string[] = [];
   readonly #program: ChildProcess;
 
   private constructor(lab: Lab, child: ChildProcess) {
@@ -65,15 +71,17 @@ export class RealCluster {
   /** Resolves when all nodes are Ready. */
   static async start(options: RealClusterOptions): Promise<RealCluster> {
     clearLeftovers();
-    const stateDir = join(tmpdir(), ownName());
-    const lab = await startLab({ stateDir, nodeNames: options.nodeNames, withCluster: false });
+    const name = `${ownName()}-${++clustersStarted}`;
+    const stateDir = join(tmpdir(), name);
+    const nodeNames = [...options.nodeNames, ...(options.spareNodes ?? [])];
+    const lab = await startLab({ stateDir, nodeNames, withCluster: false });
     const plan: ClusterPlan = {
       ...options,
       stateDir,
       address: lab.topology.server.address,
       address6: lab.topology.server.address6,
       nodes: lab.topology.nodes,
-      cgroup: ownName(),
+      cgroup: name,
     };
     writeFileSync(join(stateDir, "plan.json"), JSON.stringify(plan));
     const argv = [process.execPath, quiet, program, join(stateDir, "plan.json")];
@@ -81,17 +89,25 @@ export class RealCluster {
     const cluster = new RealCluster(lab, child);
     try {
       await cluster.#reply();
-      for (const { name } of lab.topology.nodes) {
-        // One by one, because `kubectl wait` does not wait for missing objects if there are several.
-        await cluster.kubectl("wait", "--for=create", "--timeout=60s", `node/${name}`);
-        await cluster.kubectl("wait", "--for=condition=Ready", "--timeout=60s", `node/${name}`);
-      }
+      // One by one, because `kubectl wait` does not wait for missing objects if there are several.
+      for (const node of options.nodeNames) await cluster.#joined(node);
     } catch (cause) {
       const report = [await cluster.report(), ...cluster.#programLogs()].join("\n");
       await cluster.stop();
       throw new Error(`the cluster did not become ready\n${report}`, { cause });
     }
     return cluster;
+  }
+
+  async addNode(name: string): Promise<void> {
+    await this.order(`start node ${name}`);
+    await this.#joined(name);
+  }
+
+  async #joined(name: string): Promise<void> {
+    await this.kubectl("wait", "--for=create", "--timeout=120s", `node/${name}`);
+    await this.kubectl("wait", "--for=condition=Ready", "--timeout=120s", `node/${name}`);
+    this.nodeNames.push(name);
   }
 
   async #reply(): Promise<void> {
@@ -118,7 +134,7 @@ export class RealCluster {
    */
   async rolledOut(prefix = ""): Promise<void> {
     for (const name of [`daemonset/${prefix}speaker`, `deployment/${prefix}controller`]) {
-      await this.kubectl("-n", "metallb-system", "rollout", "status", name, "--timeout=90s");
+      await this.kubectl("-n", "metallb-system", "rollout", "status", name, "--timeout=180s");
     }
   }
 
@@ -144,6 +160,16 @@ export class RealCluster {
     return this.kubectl("-n", namespace, "get", "service", service, `-o=jsonpath=${path}`);
   }
 
+  /** Waits until a new Service has an address, if one is given this one, and deletes it again. */
+  async allocates(loadBalancerIP?: string): Promise<void> {
+    const spec = { type: "LoadBalancer", loadBalancerIP, ports: [{ port: 80 }] };
+    const metadata = { name: "late" };
+    await this.apply(JSON.stringify({ apiVersion: "v1", kind: "Service", metadata, spec }));
+    const address = await this.addressOf("late");
+    assert.equal(address, loadBalancerIP ?? address);
+    await this.kubectl("delete", "service", "late");
+  }
+
   /** The node that answers the client for an address; undefined if none does. */
   async announcerOf(address: string): Promise<string | undefined> {
     const [[mac] = []] = await whoHas(this.lab.commandLine("client", []), [address], "first");
@@ -164,7 +190,7 @@ export class RealCluster {
 
   async stop(): Promise<void> {
     await this.lab.stop();
-    removeCgroups((name) => name.startsWith(ownName()));
+    removeCgroups((name) => name.startsWith(`${basename(this.lab.stateDir)}-`));
   }
 
   /** The ends of the logs of the nodes' programs. */

@@ -2,21 +2,16 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { eventually } from "../support/eventually.ts";
+import { pool } from "./installs.ts";
 import { answer } from "./probe.ts";
 import type { RealCluster } from "./real-cluster.ts";
 
-/** The pool as YAML, which the webhook checks. */
-export function pool(name: string, ...addresses: string[]): string {
-  return `apiVersion: metallb.io/v1beta1
-kind: IPAddressPool
-metadata: { name: ${name}, namespace: metallb-system }
-spec: { addresses: ${JSON.stringify(addresses)} }
----
-apiVersion: metallb.io/v1beta1
-kind: L2Advertisement
-metadata: { name: ${name}, namespace: metallb-system }
-spec: { ipAddressPools: [${name}] }
-`;
+const bothFamilies = pool("both", "192.168.1.200-192.168.1.209", "fd00:1::200-fd00:1::209");
+
+export async function serveWeb(cluster: RealCluster): Promise<void> {
+  await cluster.apply(bothFamilies);
+  await cluster.kubectl("apply", "-f", "test/cluster/web.yaml");
+  await cluster.kubectl("rollout", "status", "deployment/web", "--timeout=60s");
 }
 
 export function serviceCases(cluster: RealCluster): void {
@@ -25,12 +20,11 @@ export function serviceCases(cluster: RealCluster): void {
       cluster.apply(pool("second", "192.168.1.245-192.168.1.252")),
       /admission webhook .* denied the request: .*overlaps/s,
     );
-    await cluster.apply(pool("both", "192.168.1.200-192.168.1.209", "fd00:1::200-fd00:1::209"));
+    await cluster.apply(bothFamilies);
   });
 
   it("serves a Service from every node's pods", async () => {
-    await cluster.kubectl("apply", "-f", "test/cluster/web.yaml");
-    await cluster.kubectl("rollout", "status", "deployment/web", "--timeout=60s");
+    await serveWeb(cluster);
     const url = `http://${await cluster.addressOf("web")}/`;
     const nodes = new Set<string | undefined>();
     await eventually(async () => {

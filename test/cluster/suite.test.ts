@@ -1,79 +1,124 @@
 /**
- * The release on a real Kubernetes cluster, in the order in which users proceed: the tutorial, the change to
- * metallb-native.yaml, disturbances, and a change to MetalLB's own programs and back.
+ * The release on real Kubernetes clusters. Most of the time is spent waiting, so three clusters run side by side.
+ * `CHAPTERS=NAME,NAME` runs only these chapters, each on a cluster of its own.
  */
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { delimiter, join } from "node:path";
-import { after, afterEach, describe } from "node:test";
-import { clusterComponents, realkubeBinaries } from "../../tools/realkube/index.ts";
-import { RealCluster } from "./real-cluster.ts";
-import { releaseImages } from "./release-images.ts";
-import { sandboxImage, writeTestImages } from "./test-images.ts";
+import { after, afterEach, before, describe } from "node:test";
+import { clusterParts } from "./cluster-parts.ts";
 import { deadNodeCases } from "./dead-node.cases.ts";
-import { cableCases, disturbanceCases } from "./disturbance.cases.ts";
+import { disturbanceCases } from "./disturbance.cases.ts";
 import { drainingCases } from "./draining.cases.ts";
+import { faultCases } from "./fault.cases.ts";
+import { faultNodes } from "./faults.ts";
+import { hurryRollOuts, installs } from "./installs.ts";
+import { manyServicesCases } from "./many-services.cases.ts";
 import { migrationCases } from "./migration.cases.ts";
 import { mistakeCases } from "./mistake.cases.ts";
-import { writeReferenceImages } from "./reference-images.ts";
+import { RealCluster } from "./real-cluster.ts";
 import { helmCases, manifestCases } from "./reinstall.cases.ts";
-import { serviceCases } from "./services.cases.ts";
+import { serveWeb, serviceCases } from "./services.cases.ts";
 import { swapCases } from "./swap.cases.ts";
-import { tutorialCases } from "./tutorial.cases.ts";
+import { serveGrafana, tutorialCases } from "./tutorial.cases.ts";
 
-const grafana = ["monitoring/grafana:3000"];
-const webs = ["default/web:80", "default/web-local:80"];
+type Step = (cluster: RealCluster) => Promise<unknown>;
+
+interface Chapter {
+  readonly cases: (cluster: RealCluster) => void;
+  /** What it needs on an empty cluster. Otherwise it continues with the state of the chapter before it. */
+  readonly needs: readonly Step[];
+  /** Its speakers get ready as soon as they can. */
+  readonly isHurried?: boolean;
+  /** The cluster needs a node that can join. */
+  readonly addsNode?: boolean;
+}
+
+const tutorial = [installs.tutorial.apply, serveGrafana];
+const native = [installs.default.apply, serveWeb];
 const oldPair = {
   version: "v0.9.6",
   ownManifest: "manifests/metallb.yaml",
-  services: grafana,
+  install: installs.tutorial,
+  services: ["monitoring/grafana:3000"],
 } as const;
 const today = {
   version: "v0.16.1",
   ownManifest: "manifests/metallb-native.yaml",
-  services: webs,
+  install: installs.default,
+  services: ["default/web:80", "default/web-local:80"],
 } as const;
 
-/** In the order of a cluster's life: each step continues with the state of the previous one. */
-const chapters: Record<string, (cluster: RealCluster) => void> = {
-  "the tutorial": tutorialCases,
-  "the old pair and MetalLB's": (cluster) => swapCases(cluster, oldPair),
-  "the way to today's manifest": migrationCases,
-  Services: serviceCases,
-  disturbances: disturbanceCases,
-  "today's programs and MetalLB's": (cluster) => swapCases(cluster, today),
-  "open connections": drainingCases,
-  "a dead node": deadNodeCases,
-  "a cut cable": cableCases,
-  "removed and installed again": manifestCases,
-  mistakes: mistakeCases,
-  Helm: helmCases,
-};
+/** The chapters of each cluster's life, in their order. */
+const lives: Record<string, Chapter>[] = [
+  {
+    tutorial: { cases: tutorialCases, needs: [] },
+    "old-swap": { cases: (cluster) => swapCases(cluster, oldPair), needs: tutorial },
+    "tutorial-faults": {
+      cases: (cluster) => faultCases(cluster, installs.tutorial),
+      needs: [installs.tutorial.apply],
+      addsNode: true,
+    },
+    "many-services": { cases: manyServicesCases, needs: [installs.tutorial.apply] },
+  },
+  {
+    swap: { cases: (cluster) => swapCases(cluster, today), needs: native },
+    "default-faults": {
+      cases: (cluster) => faultCases(cluster, installs.default),
+      needs: [installs.default.apply],
+      isHurried: true,
+      addsNode: true,
+    },
+    helm: { cases: helmCases, needs: native },
+  },
+  {
+    migration: { cases: migrationCases, needs: tutorial },
+    services: { cases: serviceCases, needs: [installs.default.apply], isHurried: true },
+    disturbances: { cases: disturbanceCases, needs: native },
+    draining: { cases: drainingCases, needs: native, isHurried: true },
+    "dead-node": { cases: deadNodeCases, needs: native, isHurried: true },
+    reinstall: { cases: manifestCases, needs: native },
+    mistakes: { cases: mistakeCases, needs: native },
+  },
+];
 
-const found = await realkubeBinaries({ components: [...clusterComponents] });
-if (!found.ok) throw new Error(found.reason);
-process.env["PATH"] = [found.dir, process.env["PATH"]].join(delimiter);
-const folder = mkdtempSync(join(tmpdir(), "test-images-"));
-after(() => rmSync(folder, { recursive: true }));
-const release = releaseImages();
-const cluster = await RealCluster.start({
-  binaries: found.dir,
-  nodeNames: ["node1", "node2", "node3"],
-  images: [
-    release,
-    ...writeTestImages(folder, release),
-    ...writeReferenceImages(folder, "v0.9.6"),
-    ...writeReferenceImages(folder, "v0.16.1"),
-  ],
-  sandboxImage,
-});
-after(() => cluster.stop());
-
-describe("the release on a real cluster", () => {
-  afterEach(async (context) => {
-    if (!context.passed) process.stderr.write(`${await cluster.report()}\n`);
+function chosenLives(names: string | undefined): Record<string, Chapter>[] {
+  if (!names) return lives;
+  const chapters = new Map(lives.flatMap((life) => Object.entries(life)));
+  return names.split(",").map((name) => {
+    const chapter = chapters.get(name);
+    if (chapter !== undefined) return { [name]: chapter };
+    throw new Error(
+      `CHAPTERS: no chapter "${name}"; one or more of ${[...chapters.keys()].join()}`,
+    );
   });
-  for (const [title, cases] of Object.entries(chapters)) {
-    describe(title, () => cases(cluster));
+}
+
+function live(cluster: RealCluster, life: Record<string, Chapter>): void {
+  after(() => cluster.stop());
+  afterEach(async (context) => {
+    if (!context.passed) process.stderr.write(`${context.name}\n${await cluster.report()}\n`);
+  });
+  for (const [index, [name, { cases, needs, isHurried }]] of Object.entries(life).entries()) {
+    describe(name, () => {
+      before(async () => {
+        if (index === 0) for (const step of needs) await step(cluster);
+        if (isHurried) await hurryRollOuts(cluster);
+      });
+      cases(cluster);
+    });
+  }
+}
+
+const chosen = chosenLives(process.env["CHAPTERS"]);
+const parts = await clusterParts([oldPair.version, today.version]);
+const started = await Promise.all(
+  chosen.map(async (life) => {
+    const addsNode = Object.values(life).some((chapter) => chapter.addsNode);
+    const nodes = addsNode ? faultNodes : { nodeNames: faultNodes.nodeNames };
+    return { life, cluster: await RealCluster.start({ ...parts, ...nodes }) };
+  }),
+);
+
+describe("the release on real clusters", { concurrency: true }, () => {
+  for (const [index, { cluster, life }] of started.entries()) {
+    describe(`cluster ${index + 1}`, { concurrency: false }, () => live(cluster, life));
   }
 });

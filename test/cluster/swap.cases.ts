@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { eventually } from "../support/eventually.ts";
 import { type ReferenceVersion, referenceManifest } from "../../tools/metallb-reference.ts";
+import type { Install } from "./installs.ts";
 import { losesNothing } from "./probe.ts";
 import type { RealCluster } from "./real-cluster.ts";
 
@@ -20,11 +21,14 @@ interface Pod {
 interface Swap {
   version: ReferenceVersion;
   ownManifest: string;
+  /** Both are configured in its way. */
+  install: Install;
   /** Services as "NAMESPACE/NAME:PORT". */
   services: readonly string[];
 }
 
-export function swapCases(cluster: RealCluster, { version, ownManifest, services }: Swap): void {
+export function swapCases(cluster: RealCluster, options: Swap): void {
+  const { version, ownManifest, install, services } = options;
   /** The address of each Service, and the node that answers for it. */
   const places = (): Promise<string[]> =>
     Promise.all(
@@ -65,9 +69,20 @@ export function swapCases(cluster: RealCluster, { version, ownManifest, services
     });
   };
 
+  /** With custom resources the change has to pass the webhook of the controller that runs now. */
+  const growPoolTo = async (address: string): Promise<void> => {
+    await install.setPool(cluster, `192.168.1.150-${address}`);
+    await cluster.allocates(address);
+  };
+
   it(`INS-49: MetalLB ${version} takes over from ours, addresses and nodes stay`, () =>
     swap(referenceManifest(version)));
 
+  it(`INS-49: MetalLB ${version} takes a new pool after ours`, () => growPoolTo("192.168.1.151"));
+
   it(`INS-49: ours takes over from MetalLB ${version}, addresses and nodes stay`, () =>
     swap(ownManifest));
+
+  it(`INS-49: ours takes a changed pool after MetalLB ${version}`, () =>
+    growPoolTo("192.168.1.152"));
 }

@@ -8,6 +8,14 @@ import type { RealCluster } from "./real-cluster.ts";
 
 const commandsBelow = (heading: string): string => commandsOf("tutorial.md", heading).join("");
 
+/** The state at the end of the tutorial, on a cluster that has its programs and its pool. */
+export async function serveGrafana(cluster: RealCluster): Promise<void> {
+  await cluster.kubectl("apply", "-f", "sandbox/lab/tutorial/grafana.yaml");
+  await cluster.kubectl("-n", "monitoring", "rollout", "status", "deploy/grafana", "--timeout=90s");
+  assert.equal((await cluster.shell(commandsBelow("4."))).status, 0);
+  await answer(cluster.lab, `http://${await cluster.addressOf("grafana", "monitoring")}:3000/`);
+}
+
 export function tutorialCases(cluster: RealCluster): void {
   it("INS-13, INS-18: waits for the secret, which the speakers' events name, and runs the two programs", async () => {
     await cluster.kubectl("apply", "-f", "sandbox/lab/tutorial/grafana.yaml");

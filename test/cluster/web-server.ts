@@ -7,5 +7,7 @@ const server = createServer((request, reply) => {
   const { remoteAddress } = request.socket;
   reply.end(`pod=${hostname()} node=${node} client=${remoteAddress}\n`);
 });
+// An open connection outlasts any silence.
+server.keepAliveTimeout = 0;
 server.listen(3000, "::");
 process.on("SIGTERM", () => process.exit(0));

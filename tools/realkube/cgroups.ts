@@ -13,6 +13,8 @@ import {
 import { join } from "node:path";
 
 const root = "/sys/fs/cgroup";
+/** By default all pods of a node together get the share of one process, which is too little on a busy machine. */
+const nodeWeights = { "cpu.shares": "8192", "cpu.weight": "800" };
 
 /** The folders in which cgroups are created: one for each controller in version 1, or the root in version 2. */
 function hierarchies(): string[] {
@@ -30,6 +32,9 @@ export function makeCgroup(name: string): void {
   for (const hierarchy of hierarchies()) {
     const folder = join(hierarchy, name);
     mkdirSync(folder, { recursive: true });
+    for (const [file, weight] of Object.entries(nodeWeights)) {
+      if (existsSync(join(folder, file))) writeFileSync(join(folder, file), weight);
+    }
     // In version 1 a new cpuset has no processor and no memory, and accepts no process until it has both.
     for (const file of ["cpuset.cpus", "cpuset.mems"]) {
       if (hierarchy === root || !existsSync(join(hierarchy, file))) continue;

@@ -83,6 +83,8 @@ export function startControllers(options: ControllersOptions): Daemon[] {
       `--service-account-private-key-file=${join(stateDir, "pki", "sa.key")}`,
       `--root-ca-file=${server.caFile}`,
       `--cluster-cidr=${podRanges.join(",")}`,
+      // By default the endpoints of a thousand Services take a minute.
+      "--kube-api-qps=200",
       // The network gives the nodes their ranges.
       "--allocate-node-cidrs=false",
       "--controllers=*,-node-ipam-controller",

@@ -1,0 +1,93 @@
+/**
+ * Row `harm`: what faults cost the clients of a Service, with MetalLB v0.16.1 and with both installs of metallb-ts. Each
+ * has a cluster of real nodes, and all run side by side. The faults are those of test/cluster/faults.ts.
+ * `--faults NAME,NAME` (all), `--who metallb,default,tutorial`. A table in Markdown follows on standard error. The exit
+ * status is 1 if metallb-ts is worse where it must not be.
+ */
+import { type ClusterParts, clusterParts } from "../test/cluster/cluster-parts.ts";
+import { faultNodes, faults, type Outcome, Stage } from "../test/cluster/faults.ts";
+import { installs } from "../test/cluster/installs.ts";
+import { RealCluster } from "../test/cluster/real-cluster.ts";
+import { type Contender, harmTable, type HarmRow, isBroken } from "./lib-harm-table.ts";
+import { listFlag, printRow } from "./lib-numbers.ts";
+
+/** Those keys of `all` that the flag names, in the order of `all`. */
+function chosen<Name extends string>(
+  args: string[],
+  flag: string,
+  all: Readonly<Record<Name, unknown>>,
+): Name[] {
+  const known = Object.keys(all) as Name[];
+  const names = listFlag(args, flag, known.join());
+  const unknown = names.find((name) => !Object.hasOwn(all, name));
+  if (unknown !== undefined) {
+    throw new Error(`--${flag}: unknown "${unknown}"; one or more of ${known.join()}`);
+  }
+  return known.filter((name) => names.includes(name));
+}
+
+export async function run(args: string[]): Promise<void> {
+  const contenders = chosen(args, "who", installs);
+  const rows = new Map<string, HarmRow>(
+    chosen(args, "faults", faults).map((name) => [name, { fault: faults[name]!, outcomes: {} }]),
+  );
+  const parts = await clusterParts(contenders.includes("metallb") ? ["v0.16.1"] : []);
+  const starts = await Promise.allSettled(contenders.map((who) => stageFor(who, parts)));
+  const stages = starts.flatMap((start) => (start.status === "fulfilled" ? start.value : []));
+  try {
+    // No fault begins while another cluster still keeps the machine busy with its start.
+    for (const start of starts) if (start.status === "rejected") throw start.reason;
+    await Promise.all(stages.map((stage, index) => measure(stage, contenders[index]!, rows)));
+  } finally {
+    await Promise.all(stages.map(({ cluster }) => cluster.stop()));
+  }
+  process.stderr.write(`\n${harmTable([...rows.values()], contenders)}`);
+  if ([...rows.values()].some(isBroken)) process.exitCode = 1;
+}
+
+async function stageFor(who: Contender, parts: ClusterParts): Promise<Stage> {
+  const cluster = await RealCluster.start({ ...parts, ...faultNodes });
+  try {
+    await installs[who].apply(cluster);
+    const stage = new Stage(cluster, installs[who]);
+    await stage.setUp();
+    return stage;
+  } catch (cause) {
+    const report = await cluster.report();
+    await cluster.stop();
+    throw new Error(`${who} does not serve\n${report}`, { cause });
+  }
+}
+
+/** A row that cannot be measured costs only its own figures. */
+async function measure(
+  stage: Stage,
+  who: Contender,
+  rows: ReadonlyMap<string, HarmRow>,
+): Promise<void> {
+  for (const [name, { fault, outcomes }] of rows) {
+    const began = performance.now();
+    try {
+      const outcome = await stage.suffer(fault);
+      outcomes[who] = outcome;
+      const seconds = Math.round((performance.now() - began) / 1000);
+      printRow({ experiment: "harm", who, fault: name, seconds, ...figuresOf(outcome) });
+    } catch (error) {
+      printRow({ experiment: "harm", who, fault: name, error: (error as Error).message });
+      process.stderr.write(`${await stage.cluster.report()}\n`);
+      process.exitCode = 1;
+    }
+  }
+}
+
+function figuresOf(outcome: Outcome): Record<string, string | number> {
+  return {
+    connections: outcome.connections,
+    delayed: outcome.delayed,
+    failed: outcome.failed,
+    open_reset: outcome.reset,
+    open_hung: outcome.hung,
+    arp_wait_ms: outcome.longestWaitMs,
+    answered_by: outcome.nodes.join(),
+  };
+}

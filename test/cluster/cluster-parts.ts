@@ -1,0 +1,30 @@
+/** What real clusters are made of: Kubernetes' programs, and the images that their nodes can pull. */
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { delimiter, join } from "node:path";
+import type { ReferenceVersion } from "../../tools/metallb-reference.ts";
+import { clusterComponents, realkubeBinaries } from "../../tools/realkube/index.ts";
+import type { RealClusterOptions } from "./real-cluster.ts";
+import { writeReferenceImages } from "./reference-images.ts";
+import { releaseImages } from "./release-images.ts";
+import { sandboxImage, writeTestImages } from "./test-images.ts";
+
+export type ClusterParts = Pick<RealClusterOptions, "binaries" | "images" | "sandboxImage">;
+
+/** Builds what is missing, also these versions of MetalLB. Any number of clusters can use the result. */
+export async function clusterParts(
+  references: readonly ReferenceVersion[] = [],
+): Promise<ClusterParts> {
+  const found = await realkubeBinaries({ components: [...clusterComponents], build: true });
+  if (!found.ok) throw new Error(found.reason);
+  process.env["PATH"] = [found.dir, process.env["PATH"]].join(delimiter);
+  const folder = mkdtempSync(join(tmpdir(), "test-images-"));
+  process.once("exit", () => rmSync(folder, { recursive: true }));
+  const release = releaseImages();
+  const images = [
+    release,
+    ...writeTestImages(folder, release),
+    ...references.flatMap((version) => writeReferenceImages(folder, version)),
+  ];
+  return { binaries: found.dir, images, sandboxImage };
+}

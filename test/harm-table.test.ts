@@ -1,0 +1,36 @@
+/** The verdicts of `npm run bench -- harm`. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { harmTable, type HarmRow, isBroken, verdictOf } from "../bench/lib-harm-table.ts";
+
+const none = { delayed: 0, failed: 0, reset: 0, hung: 0, longestWaitMs: 5 };
+const row = (outcomes: HarmRow["outcomes"], address: "stays" | "returns" = "stays"): HarmRow => ({
+  fault: { title: "a fault", address, cause: () => Promise.resolve() },
+  outcomes,
+});
+
+describe("the table of harm", () => {
+  it("judges by the worse install, and one broken connection counts", () => {
+    const metallb = { ...none, longestWaitMs: 4000 };
+    const found = row({ metallb, default: none, tutorial: { ...none, hung: 1 } });
+    assert.equal(verdictOf(found), "**worse: open connections; better: ARP**");
+    assert.equal(isBroken(found), true);
+  });
+
+  it("takes a few attempts more or less as the same", () => {
+    const ours = { ...none, delayed: 8, longestWaitMs: 100 };
+    assert.equal(verdictOf(row({ metallb: { ...none, delayed: 6 }, default: ours })), "the same");
+  });
+
+  it("names the cost of an owner that returns, and accepts it", () => {
+    const found = row({ metallb: none, default: { ...none, reset: 24 } }, "returns");
+    assert.deepEqual([verdictOf(found), isBroken(found)], ["worse: open connections", false]);
+  });
+
+  it("gives no verdict without MetalLB's figures", () => {
+    assert.match(
+      harmTable([row({ default: none })], ["metallb", "default"]),
+      /^\| a fault \| not measured \| 0 \/ 0 \/ 0\.01 s \| not compared \|$/m,
+    );
+  });
+});
