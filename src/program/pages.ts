@@ -96,10 +96,10 @@ function healthServer(
 
 /** `kubectl port-forward` connects to the loopback address, which a server on the node's address does not have (ST-60). */
 function loopbackServer(options: PagesOptions): Promise<HttpServer>[] {
-  const { flags, metrics, metricsHost = "", morePages } = options;
+  const { flags, metrics, metricsHost = "", morePages, whyUnready } = options;
   const isCovered = /^(?:|0\.0\.0\.0|::|::1|127\..*|localhost)$/.test(metricsHost);
   if (isCovered || morePages === undefined || flags.port === 0) return [];
-  return [serveMetrics(metrics, { port: flags.port, host: "127.0.0.1" }, morePages)];
+  return [serveMetrics(metrics, { port: flags.port, host: "127.0.0.1" }, morePages, whyUnready)];
 }
 
 function pagesOf(options: PagesOptions): Promise<HttpServer>[] {
