@@ -232,6 +232,8 @@ speaker:
   # Ours: take the pods of a dead node out of all Services within a second. It adds the right to write the status of pods,
   # and the capability NET_ADMIN.
   nodeFailover: false
+  # Ours: confine what a speaker may write by a ValidatingAdmissionPolicy, where the cluster has them (Kubernetes 1.30).
+  admissionPolicy: true
   # Ours: add the capability NET_ADMIN, with which open connections survive metallb evacuate.
   netAdmin: false
   # Ours: see on the wire whether addresses of other nodes are answered, and who else uses ours.
