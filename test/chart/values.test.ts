@@ -15,6 +15,8 @@ import { valueChanges } from "./value-changes.ts";
 const withoutEffect = ["frrk8s", "frr-k8s"];
 /** About the custom resource definitions, which renders here leave out (chart.test.ts). */
 const ofDefinitions = ["crds.enabled", "crds.keep"];
+/** Has an effect only with APIs of a cluster, which renders here lack (speaker-policy.test.ts). */
+const ofPolicy = "speaker.admissionPolicy";
 /** The values are merged in this order. A list replaces the earlier one. */
 const merged = (one: unknown, other: unknown): unknown => {
   const areMaps = [one, other].every((value) => value?.constructor === Object);
@@ -62,7 +64,7 @@ describe("values of the chart", { skip: missing("helm3") }, () => {
     const tried = valueChanges.flatMap(({ to }) =>
       Object.entries(to).flatMap(([path, value]) => [path, ...leavesOf(value, path)]),
     );
-    const known = [...tried, ...withoutEffect, ...ofDefinitions];
+    const known = [...tried, ...withoutEffect, ...ofDefinitions, ofPolicy];
     const isWithin = (inner: string, outer: string): boolean =>
       inner === outer || inner.startsWith(`${outer}.`);
     const all = leavesOf(parse(readFileSync(join(chartFolder, "values.yaml"), "utf8")));
