@@ -98,7 +98,8 @@ describe("connection draining on a node", { skip, timeout: 120_000 }, () => {
   }
 
   it("EVAC-6: passes on segments of unknown connections, and no stray one of a known connection", async (context) => {
-    const program = open(context, ["192.0.2.1"], "other");
+    const program = open(context, ["192.0.2.1", "fd00:b::1"], "other");
+    program.moved({ ips: ["192.0.2.1"], from: "other", to: "self" } as never);
     await eventually(async () => assert.ok((await program.show()).isForwarding));
     const { remotePort = 0 } = await connect(context, "192.0.2.1");
     const onOther = (command: string) =>

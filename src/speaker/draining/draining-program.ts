@@ -230,7 +230,8 @@ export class DrainingProgram implements SpeakerObserver {
     const isNews = obstacle?.problem !== this.#obstacles.get(family)?.problem;
     if (obstacle?.isCertain && isNews) this.#warn(obstacle);
     this.#obstacles.set(family, obstacle);
-    this.#writePaths();
+    // Writing without need would keep the page from ever showing that all is written.
+    if (isNews) this.#writePaths();
   }
 
   /** The first TCP port at each address. */
