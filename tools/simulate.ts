@@ -1,9 +1,10 @@
 /**
- * `npm run -s simulate -- --seeds 10000 [--from N] [--kind ours|mixed|stock]`: runs random histories of rings, each
+ * `npm run -s simulate -- --seeds 10000 [--from N] [--kind ours|mixed|stock|harm]`: runs random histories of rings, each
  * from its seed. `--seed N` runs one and prints its events.
  */
 import { parseArgs } from "node:util";
 import { planFaults, type PlanWishes, type RingKind } from "../test/simulation/fault-plan.ts";
+import { planHarm, runHarm } from "../test/simulation/harm-history.ts";
 import { type HistoryOutcome, runHistory } from "../test/simulation/ring-history.ts";
 
 const { values } = parseArgs({
@@ -21,7 +22,8 @@ const wishes: PlanWishes = {
 };
 
 function run(seed: number): HistoryOutcome {
-  return runHistory(planFaults(seed, wishes));
+  if (values.kind === "harm") return runHarm(planHarm(seed));
+  return runHistory(planFaults(seed, { ...wishes, asksNodes: true }));
 }
 
 function replay(seed: number): string {

@@ -34,8 +34,7 @@ export interface AbsenceTools extends AbsenceTimes {
   readonly name: string;
   members(): ReadonlyMap<string, Member>;
   user(to: SocketAddress, payload: Uint8Array): GossipCommand;
-  /** When this speaker last heard another one. */
-  heardMs(): number;
+  ping(name: string, nowMs: number): GossipCommand[];
 }
 
 /** Why the addresses of an absent speaker move after all. */
@@ -86,6 +85,9 @@ const connectedForMs = 250;
 const rejoinMs = 1500;
 /** The message `node-gone` comes just before the one that the member is dead or has left. */
 const goneForMs = 1000;
+
+/** No member waits longer for an absent speaker. */
+const refusedForMs = 3_600_000;
 
 export class Absences {
   readonly #tools: AbsenceTools;
@@ -157,11 +159,12 @@ export class Absences {
     return [...sent, ...sent];
   }
 
-  #sendGone(about: string): GossipCommand[] {
+  #sendGone(about: string, to?: readonly Member[]): GossipCommand[] {
     const { name } = this.#tools;
     const payload = encodeDetectorMessage({ kind: "node-gone", name, about });
-    return [...this.#tools.members().values()].flatMap((member) =>
-      isUsable(member) && member.name !== name && member.name !== about && waitsForSpeakers(member)
+    const members = to ?? [...this.#tools.members().values()].filter((one) => one.name !== about);
+    return members.flatMap((member) =>
+      isUsable(member) && member.name !== name && waitsForSpeakers(member)
         ? this.#tools.user(socketAddressOf(member), payload)
         : [],
     );
@@ -175,16 +178,22 @@ export class Absences {
     if (!mayStay && !isAlone) return this.#refuse(name, nowMs);
     const absence = this.#add(member, mayStay, nowMs + this.#tools.graceMs);
     // A speaker that said goodbye has just shown that its node works.
+    if (member.state === "left") this.#questions.forget(name);
     const answers = member.state === "left" || this.nodeAnswers(name, nowMs);
     return mayStay && answers ? this.#serve(absence, nowMs) : this.#examine(absence, nowMs);
   }
 
-  /** Returns whether no address moves by the return: all speakers waited for it. */
-  joined(name: string): { readonly wasAwaited: boolean; readonly commands: AbsenceCommand[] } {
+  /**
+   * Returns whether no address moves by the return, as all speakers waited for it. Otherwise the member is told that its
+   * addresses had moved: it may not have noticed, and has to get its clients back.
+   */
+  joined(member: Member): { readonly wasAwaited: boolean; readonly commands: AbsenceCommand[] } {
+    const { name } = member;
     const absence = this.#absences.get(name);
-    this.#refusedUntilMs.delete(name);
+    const hadMoved = this.#refusedUntilMs.delete(name) && this.#isWatcherOf(name);
     const wasAwaited = absence?.state === "serving" && !absence.wasCutOff;
-    return { wasAwaited, commands: this.#remove(name) };
+    const told = hadMoved ? this.#sendGone(name, [member]) : [];
+    return { wasAwaited, commands: [...this.#remove(name), ...told] };
   }
 
   /** The member is new, or has new metadata. If it does not wait for absent speakers, it announces their addresses. */
@@ -248,7 +257,7 @@ export class Absences {
     return absence.state === "asking" ? this.#serve(absence, nowMs) : [this.#timer(absence, nowMs)];
   }
 
-  /** Another machine answers, or another speaker is heard again. */
+  /** Another machine or speaker has answered this one. A packet that only arrives would not show that it can send. */
   onNetworkAnswer(nowMs: number): AbsenceCommand[] {
     this.#networkMs = nowMs;
     return [...this.#absences.values()].flatMap((absence) =>
@@ -256,9 +265,9 @@ export class Absences {
     );
   }
 
-  /** This speaker did not run, so answers may be waiting. */
-  onPause(): void {
-    for (const name of this.#absences.keys()) this.#questions.forget(name);
+  /** This speaker did not run or was cut off, so its open questions say nothing about the nodes. */
+  forgetQuestions(): void {
+    this.#questions.forgetAll();
   }
 
   /** Undefined if the timer belongs to another part of the speaker. */
@@ -301,14 +310,18 @@ export class Absences {
       asked.length > 0 &&
       isUnanswered &&
       !this.#isConnected(member.name, nowMs + connectedForMs / 2);
-    return asksNetwork ? [...asked, { kind: "ask-network" }] : asked;
+    if (!asksNetwork) return asked;
+    // The inquiry about a member asks the other members itself.
+    const isAbsent = this.#absences.has(member.name);
+    const others = isAbsent ? watchersOf(this.#tools.name, this.#living()) : [];
+    const pings = others.flatMap((name) => this.#tools.ping(name, nowMs));
+    return [...asked, ...pings, { kind: "ask-network" }];
   }
 
   /** Whether something else answered while the node did not. */
   #isConnected(name: string, nowMs: number): boolean {
-    const signMs = Math.max(this.#networkMs, this.#tools.heardMs());
     const sinceMs = this.#questions.unansweredSinceMs(name) ?? nowMs;
-    return signMs >= Math.max(sinceMs, nowMs - connectedForMs);
+    return this.#networkMs >= Math.max(sinceMs, nowMs - connectedForMs);
   }
 
   #timer({ member: { name }, state, untilMs, isDoubted }: Absence, nowMs: number): GossipCommand {
@@ -357,7 +370,7 @@ export class Absences {
     for (const [known, untilMs] of this.#refusedUntilMs) {
       if (untilMs <= nowMs) this.#refusedUntilMs.delete(known);
     }
-    this.#refusedUntilMs.set(name, nowMs + this.#tools.graceMs);
+    this.#refusedUntilMs.set(name, nowMs + refusedForMs);
     return this.#remove(name);
   }
 
@@ -367,10 +380,11 @@ export class Absences {
   }
 
   #isWatcherOf(name: string): boolean {
-    const living = [...this.#tools.members().values()].flatMap((member) =>
-      isUsable(member) ? member.name : [],
-    );
-    return watchersOf(name, living).includes(this.#tools.name);
+    return watchersOf(name, this.#living()).includes(this.#tools.name);
+  }
+
+  #living(): string[] {
+    return [...this.#tools.members().values()].flatMap((one) => (isUsable(one) ? one.name : []));
   }
 }
 

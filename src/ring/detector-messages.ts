@@ -37,7 +37,10 @@ export type DetectorMessage =
     }
   /** The sender counts the receiver as dead, with this incarnation. The receiver refutes that. */
   | { readonly kind: "counted-dead"; readonly name: string; readonly incarnation: number }
-  /** The node `about` is not to keep its addresses without its speaker: it is silent, or says so itself. */
+  /**
+   * The node `about` is not to keep its addresses without its speaker: it is silent, or says so itself. To that speaker
+   * when it is back: its addresses had moved.
+   */
   | { readonly kind: "node-gone"; readonly name: string; readonly about: string }
   | NodeMessage;
 

@@ -111,7 +111,9 @@ export class HeartbeatSender {
 
   #release(watcher: string): GossipCommand[] {
     const member = this.#tools.members().get(watcher);
-    return member === undefined ? [] : [sendMessage(this.#tools, member, this.#heartbeat(true))];
+    // A watcher that only seems dead to a speaker that hears nothing has to go on watching it.
+    if (member === undefined || !isUsable(member)) return [];
+    return [sendMessage(this.#tools, member, this.#heartbeat(true))];
   }
 
   #heartbeat(isLast: boolean): Heartbeat {

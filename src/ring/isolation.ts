@@ -11,10 +11,6 @@ export class Isolation {
   /** It stays set until a packet comes, although the limit of silence rises when the last watched member is gone. */
   #isIsolated = false;
 
-  get heardMs(): number {
-    return this.#heardMs ?? Number.NEGATIVE_INFINITY;
-  }
-
   /** Returns true if the packet ends an isolation: one that was noticed, or a silence of `limitMs`. */
   heard(limitMs: number, nowMs: number): boolean {
     const wasIsolated = this.isIsolated(limitMs, nowMs);

@@ -74,6 +74,10 @@ export class NodeQuestions {
     this.#nodes.delete(name);
   }
 
+  forgetAll(): void {
+    this.#nodes.clear();
+  }
+
   #of(name: string): Questions {
     const never = Number.NEGATIVE_INFINITY;
     const known = this.#nodes.get(name) ?? {

@@ -46,7 +46,7 @@ export class Presence {
       ...options,
       members: () => gossip.members,
       user: gossip.sendUser.bind(gossip),
-      heardMs: () => this.#isolation.heardMs,
+      ping: (name, nowMs) => gossip.ping(name, [], nowMs),
     });
   }
 
@@ -62,6 +62,7 @@ export class Presence {
   heard(nowMs: number): PresenceCommand[] {
     const { gossip, failoverMs } = this.#options;
     if (!this.#isolation.heard(Math.max(this.#options.quietMs(), failoverMs), nowMs)) return [];
+    this.absences.forgetQuestions();
     const { awaited, commands } = gossip.endIsolation(nowMs);
     // A member that is absent has its place in the election already.
     this.#awaited = new Set(awaited.filter((name) => this.absences.memberOf(name) === undefined));
@@ -75,7 +76,7 @@ export class Presence {
 
   /** After a pause that is longer than the grace, others have announced this speaker's addresses. */
   onPause(ms: number, nowMs: number): void {
-    this.absences.onPause();
+    this.absences.forgetQuestions();
     if (ms < this.#options.graceMs) this.#isolation.excludePause(nowMs);
   }
 
@@ -89,10 +90,16 @@ export class Presence {
       return [...commands, ...this.elect(this.absences.memberOf(name) === undefined)];
     }
     const { wasAwaited = false, commands = [] } =
-      change === "join" ? this.absences.joined(name) : {};
+      change === "join" ? this.absences.joined(member) : {};
     const endsReunion = this.#awaited.delete(name);
     const met = this.absences.met(member, nowMs);
     return [...commands, ...met, ...this.elect(endsReunion || !wasAwaited)];
+  }
+
+  /** The message `node-gone`. About this speaker itself it says that other nodes had its addresses. */
+  onGone(sender: string, about: string, nowMs: number): PresenceCommand[] {
+    if (about === this.#options.name) return this.elect(true);
+    return this.absences.onGone(sender, about, nowMs);
   }
 
   /** Undefined if the timer belongs to another part of the speaker. */

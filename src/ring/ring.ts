@@ -257,6 +257,7 @@ export class Ring {
       this.#presence?.onPause(idleMs, nowMs);
     }
     const heard = isOfMember(event) ? this.#heard(nowMs) : [];
+    if (isAnswer(event)) heard.push(...this.#answered(nowMs));
     const commands = this.#process([...paused, ...heard, ...this.#take(event, nowMs)], nowMs);
     if (this.#pinged.size > 0) commands.push(...this.#askPingedNodes(nowMs));
     for (const command of commands) {
@@ -268,6 +269,10 @@ export class Ring {
 
   #heard(nowMs: number): PresenceCommand[] {
     return this.#presence?.heard(nowMs) ?? [];
+  }
+
+  #answered(nowMs: number): PresenceCommand[] {
+    return this.#presence?.absences.onNetworkAnswer(nowMs) ?? [];
   }
 
   #askPingedNodes(nowMs: number): RingCommand[] {
@@ -434,9 +439,10 @@ export class Ring {
     // These come also to a speaker that can receive and cannot send. It is as isolated as one that hears nothing.
     const isForDead = message.kind === "heartbeat" && message.isReconnect;
     const heard = isForDead ? [] : this.#heard(nowMs);
+    if (message.kind === "answer") heard.push(...this.#answered(nowMs));
     const commands =
       message.kind === "node-gone"
-        ? this.#presence?.absences.onGone(message.name, message.about, nowMs)
+        ? this.#presence?.onGone(message.name, message.about, nowMs)
         : this.#detector?.onMessage(message, from, nowMs);
     return [...heard, ...(commands ?? [])];
   }
@@ -463,4 +469,9 @@ function isOfNodes(event: RingEvent): event is NodeEvent {
 function isOfMember(event: RingEvent): boolean {
   if (event.kind === "packet") return event.messages.some(({ kind }) => kind !== "user");
   return event.kind === "stream-message" || event.kind === "stream-answer";
+}
+
+function isAnswer(event: RingEvent): boolean {
+  if (event.kind === "packet") return event.messages.some(({ kind }) => kind === "ack");
+  return event.kind === "stream-answer";
 }

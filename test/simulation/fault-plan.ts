@@ -46,6 +46,8 @@ export interface FaultPlan {
   readonly delayMs: readonly [number, number];
   /** Nodes that join later, by a fault "start". */
   readonly lateFrom: number;
+  /** Whether metallb-ts speakers ask nodes, as they do anywhere but on loopback. */
+  readonly asksNodes: boolean;
   readonly episodes: readonly (readonly PlannedFault[])[];
 }
 
@@ -87,6 +89,7 @@ export interface PlanWishes {
   readonly nodes?: number;
   readonly delayMs?: readonly [number, number];
   readonly loss?: number;
+  readonly asksNodes?: boolean;
   /** Only faults of these kinds. */
   readonly faults?: readonly FaultKind[];
 }
@@ -117,6 +120,7 @@ export function planFaults(seed: number, wishes: PlanWishes = {}): FaultPlan {
     late: oneOf([0, 0, 0, 0.02], random),
     delayMs: wishes.delayMs ?? oneOf(delays, random),
     lateFrom,
+    asksNodes: wishes.asksNodes ?? false,
     episodes,
   };
 }

@@ -38,6 +38,8 @@ const leaveMs = 1200;
 /** Recorded packets of a dead node are sent again for this time, which is longer than any inquiry. */
 const replayMs = 5000;
 
+const defaultTimes = { failoverMs: 500, graceMs: 120_000 };
+
 export function runHistory(plan: FaultPlan, ring?: typeof Ring): HistoryOutcome {
   const history = new History(plan, ring);
   history.run();
@@ -80,7 +82,8 @@ class History {
     const { seed, nodes, metallbFrom, delayMs } = plan;
     this.#plan = plan;
     const rings = ring === undefined ? {} : { ring };
-    this.simulation = new RingSimulation({ seed, nodes, metallbFrom, delayMs, ...rings });
+    const absence = plan.asksNodes && plan.kind !== "stock" ? defaultTimes : undefined;
+    this.simulation = new RingSimulation({ seed, nodes, metallbFrom, delayMs, absence, ...rings });
     this.#bounds = bounds(plan);
     this.#links = hasLinkFaults(plan) ? new SimulatedLinks(this.simulation) : undefined;
     this.properties = new RingProperties(

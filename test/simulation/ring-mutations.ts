@@ -87,7 +87,7 @@ export const ringMutations: readonly RingMutation[] = [
     edits: [
       [
         "ring/inquiry.ts",
-        "return Math.max(inquiry.notBeforeMs, inquiry.startedMs + durationMs(inquiry));",
+        "return Math.max(notBeforeMs, earliestMs, startedMs + durationMs(inquiry));",
         "return inquiry.startedMs;",
       ],
       ["ring/inquiry.ts", "asked.size === 0 || unreachableFrom.size > 0", "asked.size >= 0"],

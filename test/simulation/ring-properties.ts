@@ -116,13 +116,16 @@ export class RingProperties implements SimulationObserver {
     }
   }
 
+  /** The node of an absent speaker counts or ceases to, or the members are back after an isolation. */
+  onElect(node: SimulatedNode): void {
+    if (node.isLeaving) return;
+    this.#announcers.follow(node);
+    this.#update(node);
+  }
+
   onMember(node: SimulatedNode, command: MemberCommand): void {
     this.#followIncarnation(node, command);
     if (command.change === "leave" && command.member.state === "dead") this.#onDeath(node, command);
-    const isOfLinks = command.change === "update" && this.#links !== undefined;
-    if ((command.change === "update" && !isOfLinks) || node.isLeaving) return;
-    this.#announcers.follow(node);
-    this.#update(node);
   }
 
   onRunning(node: SimulatedNode): void {

@@ -4,6 +4,7 @@ import { minSilenceLimitMs } from "../../src/ring/heartbeat-record.ts";
 import { defaultHeartbeatMs } from "../../src/ring/index.ts";
 import { watcherCount } from "../../src/ring/watchers.ts";
 import { planFaults } from "./fault-plan.ts";
+import { planHarm, runHarm } from "./harm-history.ts";
 import { bounds, takeoverMs } from "./ring-bounds.ts";
 import { runHistory } from "./ring-history.ts";
 import { RingProperties } from "./ring-properties.ts";
@@ -11,11 +12,12 @@ import { RingSimulation } from "./ring-simulation.ts";
 
 const seeds = 200;
 const linkSeeds = 60;
+const harmSeeds = 100;
 
 describe("simulated rings under random faults", () => {
   it(`have one owner for each address and the same members on all nodes in ${seeds} histories, without false deaths`, () => {
     for (let seed = 1; seed <= seeds; seed++) {
-      const { failures, transcript } = runHistory(planFaults(seed));
+      const { failures, transcript } = runHistory(planFaults(seed, { asksNodes: true }));
       const replay = `npm run -s simulate -- --seed ${seed}`;
       assert.deepEqual(failures, [], `replay with: ${replay}\n${transcript}`);
     }
@@ -26,6 +28,14 @@ describe("simulated rings under random faults", () => {
       const plan = planFaults(seed, { kind: "ours", faults: ["link", "link", "kill", "leave"] });
       const { failures, transcript } = runHistory(plan);
       assert.deepEqual(failures, [], transcript);
+    }
+  });
+
+  it(`L2-230, L2-234, L2-235, ML-183: move an address only for a configured reason, in ${harmSeeds} histories`, () => {
+    for (let seed = 1; seed <= harmSeeds; seed++) {
+      const { failures, transcript } = runHarm(planHarm(seed));
+      const replay = `npm run -s simulate -- --kind harm --seed ${seed}`;
+      assert.deepEqual(failures, [], `replay with: ${replay}\n${transcript}`);
     }
   });
 

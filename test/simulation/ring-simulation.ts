@@ -10,15 +10,18 @@ import {
   type Timings,
 } from "../../src/memberlist/index.ts";
 import {
+  type AbsenceTimes,
   defaultHeartbeatMs,
   Ring,
   type RingCommand,
   type RingEvent,
+  waitField,
 } from "../../src/ring/index.ts";
 import { memberToPushPull } from "../../src/memberlist/member.ts";
 import { EventHeap } from "./event-heap.ts";
 import { type RecordedPacket, RecordedPackets } from "./recorded-packets.ts";
 import { seededRandom } from "./seeded-random.ts";
+import { SimulatedMachines } from "./simulated-machines.ts";
 import { SimulatedNetwork } from "./simulated-network.ts";
 import { addressOf, addressOfText, gossipPort, SimulatedNode } from "./simulated-node.ts";
 import { Transcript } from "./transcript.ts";
@@ -33,8 +36,13 @@ export interface SimulationOptions {
   readonly delayMs?: readonly [number, number];
   /** The ring of the product, or one with a planted bug. */
   readonly ring?: typeof Ring;
+  /** Absent: metallb-ts speakers ask no nodes, and do not wait for absent speakers. */
+  readonly absence?: AbsenceTimes | undefined;
   readonly transcriptLines?: number;
 }
+
+/** What a fault concerns: the speaker alone, or its machine too. */
+type Extent = "speaker" | "machine";
 
 type CommandOf<Kind extends RingCommand["kind"]> = Extract<RingCommand, { kind: Kind }>;
 
@@ -46,6 +54,8 @@ export interface SimulationObserver {
   onDetectorNews(node: SimulatedNode, news: CommandOf<"detector-news">["news"]): void;
   /** The node received new claims, or made some. */
   onClaims?(node: SimulatedNode, claims: CommandOf<"claims">): void;
+  /** The node is to make an election. */
+  onElect?(node: SimulatedNode, repeats: boolean): void;
   /** All addresses of a join were tried. */
   onJoined?(node: SimulatedNode): void;
   /** The node started, ended, was paused or continued. */
@@ -66,6 +76,7 @@ export class RingSimulation {
   readonly transcript: Transcript;
   nowMs = 0;
   readonly network: SimulatedNetwork;
+  readonly machines = new SimulatedMachines(this);
   packets = 0;
   /** The recorded packets that were sent again and arrived, and the packets that nodes sent as direct answers. */
   readonly replays = { packets: 0, answers: 0 };
@@ -142,27 +153,31 @@ export class RingSimulation {
     this.step(this.node(index), { kind: "join", addresses });
   }
 
-  /** The node loses its power. */
-  kill(index: number): void {
+  /** The node loses its power, or its speaker crashes. */
+  kill(index: number, extent: Extent = "machine"): void {
     const node = this.node(index);
-    this.note(`${node.name} dies`);
+    this.note(`${node.name}'s ${extent} dies`);
+    if (extent === "machine") node.machineBackMs = Infinity;
     node.end();
     this.observer?.onRunning(node);
   }
 
   /** The node leaves the ring, and ends when that is complete. */
-  leave(index: number): void {
+  leave(index: number, extent: Extent = "machine"): void {
     const node = this.node(index);
     this.note(`${node.name} leaves`);
     node.isLeaving = true;
+    if (extent === "machine" && node.ring.isAwaited) this.step(node, { kind: "hand-over" });
+    if (extent === "machine") node.machineBackMs = Infinity;
     this.step(node, { kind: "leave" });
   }
 
   /** SIGSTOP, and SIGCONT after `ms`. */
-  pause(index: number, ms: number): void {
+  pause(index: number, ms: number, extent: Extent = "machine"): void {
     const node = this.node(index);
     this.note(`${node.name} is stopped for ${ms.toFixed(0)} ms`);
     node.pausedUntilMs = this.nowMs + ms;
+    if (extent === "machine") node.machineBackMs = node.pausedUntilMs;
     this.observer?.onRunning(node);
     this.at(this.nowMs + ms, () => this.#resume(node));
   }
@@ -233,6 +248,13 @@ export class RingSimulation {
     for (const command of commands) this.#carryOut(node, command);
   }
 
+  /** A machine that is no speaker answers the node. */
+  answer(node: SimulatedNode, event: RingEvent): void {
+    for (const delayMs of this.network.arrivals()) {
+      this.#arrive(node, 2 * delayMs, () => this.step(node, event));
+    }
+  }
+
   #carryOut(node: SimulatedNode, command: RingCommand): void {
     switch (command.kind) {
       case "send":
@@ -244,6 +266,9 @@ export class RingSimulation {
         return;
       case "dial":
         return this.#dial(node, command);
+      case "ask-node":
+      case "ask-network":
+        return this.machines.ask(node, command);
       case "departed":
         return this.#depart(node);
       case "member":
@@ -259,6 +284,10 @@ export class RingSimulation {
       case "detector-news":
         this.note(`${node.name}: ${JSON.stringify(command.news)}`);
         return this.observer?.onDetectorNews(node, command.news);
+      case "absence-news":
+        return this.note(`${node.name}: ${JSON.stringify(command.news)}`);
+      case "elect":
+        return this.observer?.onElect?.(node, command.repeats);
       case "claims":
         return this.observer?.onClaims?.(node, command);
       case "joined":
@@ -307,12 +336,12 @@ export class RingSimulation {
     const values = messages.map(({ message }) => message);
     const packet = { from: from.socketAddress, to, messages: values };
     this.#recorded.add(from.index, packet);
-    this.#transmit(from.index, packet);
+    this.machines.send(from.index, () => this.#transmit(from.index, packet));
   }
 
   #transmit(sender: number, { from, to, messages }: RecordedPacket, isReplay = false): void {
     const target = this.#at(to);
-    if (target === undefined || !this.network.passes(sender, target.index)) return;
+    if (target === undefined || !this.#passes(sender, target.index)) return;
     for (const delayMs of this.network.arrivals()) {
       this.#arrive(target, delayMs, () => {
         const { packets } = this;
@@ -390,11 +419,22 @@ export class RingSimulation {
 
   /** A connection needs both directions. */
   #connects({ index: one }: SimulatedNode, { index: other }: SimulatedNode): boolean {
-    return this.network.passes(one, other) && this.network.passes(other, one);
+    return this.#passes(one, other) && this.#passes(other, one);
+  }
+
+  #passes(from: number, to: number): boolean {
+    return this.network.passes(from, to) && this.machines.sends(from) && this.machines.receives(to);
   }
 
   #begin(node: SimulatedNode): void {
     node.begin(this.#makeRing(node.index, node.address, node.wallOffsetMs));
+    if (this.#absenceOf(node.index) === undefined) return;
+    this.step(node, { kind: "meta", fields: new Map([[waitField, ""]]) });
+  }
+
+  #absenceOf(index: number): AbsenceTimes | undefined {
+    const { absence, metallbFrom = Infinity } = this.#options;
+    return index < metallbFrom ? absence : undefined;
   }
 
   #makeRing(index: number, address: number, wallOffsetMs: number): Ring {
@@ -408,6 +448,7 @@ export class RingSimulation {
       isEncrypted: true,
       random: this.#random,
       heartbeatMs: index >= metallbFrom ? 0 : heartbeatMs,
+      absence: this.#absenceOf(index),
       firstSeq: (earliestSeq + Math.floor((this.nowMs + wallOffsetMs) / 50)) >>> 0,
     });
   }

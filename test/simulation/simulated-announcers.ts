@@ -111,7 +111,8 @@ export class SimulatedAnnouncers {
 
   /** Runs the election for all Services again, as a speaker does after each change of the ring. */
   follow(node: SimulatedNode): void {
-    this.#electorate.sees = (name) => node.ring.isAlive(name);
+    const electable = new Set(node.ring.electable());
+    this.#electorate.sees = (name) => electable.has(name);
     this.#electorate.hears = (name) => this.#links?.abilityOf(node, name);
     const announced = this.#announced[node.index]!;
     for (const { key, ip, decide } of this.subjects) {

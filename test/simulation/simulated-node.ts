@@ -19,6 +19,8 @@ export class SimulatedNode {
   isUp = false;
   isLeaving = false;
   pausedUntilMs = 0;
+  /** Until then the machine does not answer either. */
+  machineBackMs = 0;
   /** Events that wait during a pause. Timers come first when the node continues, as in Node's event loop. */
   held: Held[] = [];
   /** Counts starts and ends, so that events for an earlier process are dropped. */
@@ -48,6 +50,7 @@ export class SimulatedNode {
     this.isUp = true;
     this.isLeaving = false;
     this.pausedUntilMs = 0;
+    this.machineBackMs = 0;
   }
 
   end(): void {
