@@ -180,7 +180,7 @@ class Repair {
   /** An object in force has become faulty by a change of what it refers to. That is brought back as it was. */
   #restoreFor(object: KubeObject, { code, value }: Finding): boolean {
     const { secrets, bfdProfiles, communities } = this.#before;
-    if (code === "CFG-23") {
+    if (code === "CFG-23" || code === "CFG-65") {
       const name = (object as BGPPeer).spec?.passwordSecret?.name ?? "";
       const secret = secrets.get(name);
       if (secret !== undefined) this.#secrets.set(name, secret);

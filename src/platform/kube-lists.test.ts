@@ -1,5 +1,6 @@
 /** Lists that are long, and lists that never end. */
 import assert from "node:assert/strict";
+import { Readable } from "node:stream";
 import { describe, it, type TestContext } from "node:test";
 import type { KubeObject } from "../kube/index.ts";
 import { openApiGate } from "../../test/support/api-gate.ts";
@@ -7,6 +8,7 @@ import { eventually } from "../../test/support/eventually.ts";
 import { Informer } from "./informer.ts";
 import { KubeClient } from "./kube-client.ts";
 import { ListParser, pieceBytes } from "./kube-list-parser.ts";
+import { KubeTransport } from "./kube-transport.ts";
 
 const nodes = { group: "", version: "v1", plural: "nodes" };
 const objects = (count: number, more: object = {}): object[] =>
@@ -70,7 +72,11 @@ describe("a long list", () => {
     "K8S-21: is parsed and passed on a little in each turn",
     { timeout: 60_000 },
     async (context) => {
-      const client = await clientOf(context, () => ({ metadata: {}, items: objects(2000) }));
+      // All of it has arrived, as after a pause of this process.
+      const body = Buffer.from(JSON.stringify({ metadata: {}, items: objects(2000) }));
+      const answer = Object.assign(Readable.from([body]), { statusCode: 200 });
+      context.mock.method(KubeTransport.prototype, "send", () => Promise.resolve(answer));
+      const client = new KubeClient({ server: "http://127.0.0.1:1", origin: "the test" });
       const turn = turns(context);
       const [parsed, passed] = [new Map<number, number>(), new Map<number, number>()];
       const add = (to: Map<number, number>, count: number) =>

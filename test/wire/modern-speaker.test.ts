@@ -250,6 +250,41 @@ const suite = (way: string) => () => {
     assert.deepEqual(await answered(...BOTH), BOTH);
   });
 
+  if (way === "packet") {
+    it("CFG-60 MET-30: after a restart a faulty pool makes it not ready, and a faulty peer costs no address", async () => {
+      const readiness = (): string =>
+        inside(`const reply = await fetch("http://127.0.0.1:17472/readyz").catch(() => undefined);
+          process.stdout.write(await reply?.text() ?? "");`);
+      const spec = {
+        myASN: 1,
+        peerASN: 2,
+        peerAddress: "10.99.0.2",
+        passwordSecret: { name: "x" },
+      };
+      const peer = { apiVersion: "metallb.io/v1beta2", kind: "BGPPeer", spec };
+      await speaker.stop();
+      kube("POST", `${METALLB.replace("v1beta1", "v1beta2")}/bgppeers`, {
+        ...peer,
+        metadata: { name: "tor" },
+      });
+      kube("POST", `${METALLB}/ipaddresspools`, { ...pool("x"), metadata: { name: "bad" } });
+      speaker = startSpeaker();
+      await eventually(readiness, (text) =>
+        text.startsWith("not ready: the configuration is refused"),
+      );
+      kube("DELETE", `${METALLB}/ipaddresspools/bad`);
+      await speaker.line((line) =>
+        line.includes("partly refused; left out: BGPPeer metallb-system/tor"),
+      );
+      await eventually(readiness, (text) => text === "ok");
+      assert.deepEqual(await answered(...BOTH), BOTH);
+      await untilFound(
+        `${METALLB}/configurationstates/speaker-n1`,
+        ({ status }) => status?.result === "Invalid" && status.errorSummary.includes("left out"),
+      );
+    });
+  }
+
   it("CFG-53 L2-14: a pool is not taken away under an announced address, until the service was updated", async () => {
     const moved = ["10.99.0.100", "fd00:99::100"];
     const ranges = ["10.99.0.100-10.99.0.110", "fd00:99::100-fd00:99::110"];
