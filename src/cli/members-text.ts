@@ -31,6 +31,8 @@ export interface RingView {
   readonly beatMs?: number;
   readonly watchedBy?: readonly string[];
   readonly members?: readonly MemberRow[];
+  /** Nodes that keep their addresses while their speaker is away (L2-230). Earlier speakers lack the field. */
+  readonly absent?: readonly { readonly name: string; readonly leftSeconds: number }[];
   readonly changes?: readonly Readonly<Record<string, unknown>>[];
   /** Addresses that moved to or from this speaker's node, the latest first. */
   readonly moves?: readonly AddressMove[];
@@ -51,6 +53,7 @@ export function membersText(view: RingView): string {
     `encryption: ${encryption}; fast failover: ${printable(detector)}`,
     "",
     ...textTable([heading, ...members.map((member) => rowOf(member, self))]),
+    ...absentLines([view]),
     ...interfaceLines(members),
     ...(changes.length === 0 ? [] : ["", "lately:"]),
     ...changes.slice(0, mostChanges).map(changeLine),
@@ -86,7 +89,20 @@ export function membersTable(views: readonly RingView[]): string {
     return [self, String(alive), fastFailover ? "on" : "off", missed || "nobody"];
   });
   const titles = ["NODE", "SEES ALIVE", "FAST FAILOVER", "MISSES"];
-  return `${textTable([titles, ...rows]).join("\n")}\n`;
+  return `${[...textTable([titles, ...rows]), ...absentLines(views)].join("\n")}\n`;
+}
+
+/** One line for each node, although several speakers report it. */
+function absentLines(views: readonly RingView[]): string[] {
+  const byNode = Map.groupBy(
+    views.flatMap(({ absent = [] }) => absent),
+    ({ name }) => name,
+  );
+  const lines = [...byNode].map(([name, reports]) => {
+    const seconds = Math.ceil(Math.max(...reports.map(({ leftSeconds }) => leftSeconds)));
+    return printable(`${name} keeps its addresses without its speaker for up to ${seconds} s more`);
+  });
+  return lines.length === 0 ? [] : ["", ...lines];
 }
 
 /**

@@ -3,6 +3,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { afterEach, describe, it } from "node:test";
 import { runMembers } from "./members.ts";
+import { readRing } from "./read-ring.ts";
 
 const calm = {
   self: "n1",
@@ -63,6 +64,13 @@ describe("metallb members", () => {
     const status = await runMembers(words, {}, output);
     return { status, out, err };
   };
+
+  it("L2-230: names a node that keeps its addresses without its speaker, which plans count as a candidate", async () => {
+    const page = { ...calm, absent: [{ name: "n4", leftSeconds: 94.2 }] };
+    const { out } = await ask(page);
+    assert.match(out, /\nn4 keeps its addresses without its speaker for up to 95 s more\n/);
+    assert.equal((await readRing(await serve(page)))?.alive.has("n4"), true);
+  });
 
   it("shows the members, the silence limit of each, and the recent changes with their reasons", async () => {
     const { status, out } = await ask(calm);

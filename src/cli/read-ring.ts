@@ -32,13 +32,20 @@ export async function readRing(
       `--ring ${source}: ${why}; give it what metallb members -o json prints`,
     );
   }
-  return ringOf(view.members);
+  return ringOf(view.members, view.absent);
 }
 
-export function ringOf(members: readonly MemberRow[]): NonNullable<PlanOptions["ring"]> {
-  const there = members.filter(({ state }) => state === "alive" || state === "suspect");
+/** `absent` nodes keep their addresses without a speaker, and so take part in elections (L2-230). */
+export function ringOf(
+  members: readonly MemberRow[],
+  absent: RingView["absent"] = [],
+): NonNullable<PlanOptions["ring"]> {
+  const kept = new Set(absent.map(({ name }) => name));
+  const there = members.filter(
+    ({ name, state }) => state === "alive" || state === "suspect" || kept.has(name),
+  );
   return {
-    alive: new Set(there.map(({ name }) => name)),
+    alive: new Set([...there.map(({ name }) => name), ...kept]),
     metallbSpeakers: new Set(there.flatMap(({ name, isOurs }) => (isOurs ? [] : name))),
     abilities: new Map(there.flatMap(abilityIn)),
   };

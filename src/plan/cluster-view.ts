@@ -94,13 +94,14 @@ export function viewCluster(
   const services = withDefaults(all<Service>("Service"));
   const configMaps = all<ConfigMap>("ConfigMap");
   const secrets = all<Secret>("Secret");
+  const running = runningSpeakers(speakers, options.namespace);
   const view: ClusterView = {
     services,
     nodes: all<Node>("Node"),
     slices: slicesByService(all<EndpointSlice>("EndpointSlice").values()),
     endpoints: all<Endpoints>("Endpoints"),
-    announcers: announcersOf(all<KubeObject>("ServiceL2Status").values()),
-    speakers: runningSpeakers(speakers, options.namespace),
+    announcers: announcersOf(all<KubeObject>("ServiceL2Status").values(), running),
+    speakers: running,
     resources: {
       ...emptyResourceSet,
       ...configuration(kinds, options.namespace),
@@ -221,19 +222,32 @@ function namespacesOf(
   return labels;
 }
 
-/** The node that announces each Service, from the labels of the status objects. */
-function announcersOf(statuses: Iterable<KubeObject>): ReadonlyMap<string, string> {
-  const announcers = new Map<string, string>();
-  for (const status of statuses) {
+/**
+ * The node that announces each Service, from the labels of the status objects. Those of a speaker that does not run still
+ * hold while its node keeps its addresses (L2-230), which ends when another node reports one of them.
+ */
+function announcersOf(
+  statuses: Iterable<KubeObject>,
+  running: ReadonlySet<string> | undefined,
+): ReadonlyMap<string, string> {
+  const reports = [...statuses].flatMap((status) => {
     const {
       "metallb.io/node": node,
       "metallb.io/service-name": name,
-      "metallb.io/service-namespace": namespace,
+      "metallb.io/service-namespace": namespace = "",
     } = labelsOf(status);
-    if (node !== undefined && name !== undefined)
-      announcers.set(`${namespace ?? ""}/${name}`, node);
-  }
-  return announcers;
+    return node === undefined || name === undefined
+      ? []
+      : { service: `${namespace}/${name}`, node };
+  });
+  const runs = ({ node }: { readonly node: string }): boolean => running?.has(node) ?? true;
+  const served = new Set(reports.filter(runs).map(({ service }) => service));
+  const replaced = new Set(
+    reports.filter((one) => !runs(one) && served.has(one.service)).map(({ node }) => node),
+  );
+  return new Map(
+    reports.filter(({ node }) => !replaced.has(node)).map(({ service, node }) => [service, node]),
+  );
 }
 
 function labelsOf({ metadata }: KubeObject): Labels {

@@ -22,15 +22,27 @@ export interface AnnouncedNow {
   readonly announcer: string | undefined;
 }
 
+const keptWithoutSpeaker =
+  "its speaker does not run; the node keeps its addresses only until the restart grace is over (see metallb members)";
+
 export class Layer2Preview {
   readonly #stage: Stage;
   readonly #claims = new AddressClaims();
   readonly #contest: Layer2Contest;
+  /** Nodes that still report Services although their speaker does not run (L2-230). */
+  readonly #absent: ReadonlySet<string>;
 
   constructor(stage: Stage, services: Iterable<AnnouncedNow>) {
     this.#stage = stage;
     const { config, ring } = stage;
-    const electorate = electorateOf(stage);
+    const announcedNow = [...services];
+    const isAnySpeaker = (stage.speakers?.size ?? 0) > 0;
+    this.#absent = new Set(
+      announcedNow.flatMap(({ announcer: node }) =>
+        node !== undefined && isAnySpeaker && this.#isWithoutSpeaker(node) ? node : [],
+      ),
+    );
+    const electorate = electorateOf(stage, this.#absent);
     const metallbSpeakers = ring?.metallbSpeakers ?? new Set<string>();
     this.#claims.areValid = metallbSpeakers.size === 0;
     const modern = new ModernElection(electorate, this.#claims);
@@ -41,7 +53,7 @@ export class Layer2Preview {
       hasReports: ring !== undefined,
       metallbSpeakers,
     };
-    const subjects = [...services].flatMap(({ announced, announcer }) => {
+    const subjects = announcedNow.flatMap(({ announced, announcer }) => {
       const subject = subjectOf(announced);
       if (subject === undefined) return [];
       const address = formatAddress(subject.ip);
@@ -60,11 +72,11 @@ export class Layer2Preview {
     if (isForBgp || subject === undefined) return [];
     // Only addresses of custom resources have claims.
     if (this.#stage.config.generation === "modern") this.#claim(subject);
-    return layer2Candidates(this.#contest, subject).map((one) =>
-      one.reason === speakerNotAlive && this.#isWithoutSpeaker(one.node)
-        ? { ...one, reason: noSpeaker }
-        : one,
-    );
+    return layer2Candidates(this.#contest, subject).map((one) => {
+      if (one.eligible && this.#absent.has(one.node)) return { ...one, reason: keptWithoutSpeaker };
+      const isMissing = one.reason === speakerNotAlive && this.#isWithoutSpeaker(one.node);
+      return isMissing ? { ...one, reason: noSpeaker } : one;
+    });
   }
 
   /** A running speaker claims the address if that makes the shares even. The plan shows the owner after that. */
@@ -89,7 +101,10 @@ function subjectOf({
 }
 
 /** Without a ring, the nodes with a running speaker are taken as its members, if their Node objects are ready. */
-function electorateOf({ nodes, ignoresExcludeLabel, ring, speakers }: Stage): Electorate {
+function electorateOf(
+  { nodes, ignoresExcludeLabel, ring, speakers }: Stage,
+  absent: ReadonlySet<string>,
+): Electorate {
   const electorate = new Electorate(ignoresExcludeLabel);
   for (const [name, node] of nodes) electorate.setNode(name, node);
   if (ring !== undefined) electorate.setMembers(ring.alive, ring.abilities, ring.metallbSpeakers);
@@ -98,7 +113,7 @@ function electorateOf({ nodes, ignoresExcludeLabel, ring, speakers }: Stage): El
       const node = nodes.get(name);
       return node === undefined || !isNotReady(node);
     };
-    electorate.setMembers(new Set([...speakers].filter(isReady)));
+    electorate.setMembers(new Set([...speakers, ...absent].filter(isReady)));
   }
   return electorate;
 }

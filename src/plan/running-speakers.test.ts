@@ -108,3 +108,33 @@ describe("the owner if speakers run on some nodes only", () => {
     assert.equal(Object.values(found.l2)[0]?.node, "n2");
   });
 });
+
+describe("a node whose speaker has crashed", () => {
+  const report = (node: string) => ({
+    apiVersion: "metallb.io/v1beta1",
+    kind: "ServiceL2Status",
+    metadata: {
+      name: `l2-${node}`,
+      namespace,
+      labels: {
+        "metallb.io/node": node,
+        "metallb.io/service-name": "web",
+        "metallb.io/service-namespace": "default",
+      },
+    },
+  });
+  const planOf = (...objects: object[]) => Object.values(explained(objects).l2)[0]!;
+  const owner = planOf(speaker("n1"), speaker("n2")).node!;
+  const other = owner === "n1" ? "n2" : "n1";
+  const pods = [speaker(other), speaker(owner, { phase: "Running", ...failing })];
+
+  it("L2-230: stays the owner while no other node reports its Services, and the reason says so", () => {
+    const { node, candidates } = planOf(...pods, report(owner));
+    assert.equal(node, owner);
+    assert.match(candidates[0]!.reason, /speaker does not run.*restart grace/);
+  });
+
+  it("L2-230: is no longer the owner when another node reports one", () => {
+    assert.equal(planOf(...pods, report(other), report(owner)).node, other);
+  });
+});
