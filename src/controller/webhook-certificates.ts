@@ -171,7 +171,11 @@ export class WebhookCertificates {
         ? this.#renewSupplied(secret, plan)
         : this.#serve(texts, texts);
     }
-    const ownPlan = planCertificates(this.#own, about);
+    return this.#nextForOwn(secret, texts);
+  }
+
+  #nextForOwn(secret: Secret, texts: WebhookSecretTexts): Promise<void> | undefined {
+    const ownPlan = planCertificates(this.#own, { dnsName: this.#dnsName, nowMs: Date.now() });
     if (ownPlan.kind !== "keep") return this.#renewOwn(ownPlan);
     const bundle = bundleWith(texts, this.#own["ca.crt"] ?? "", !this.#isOwnAdded);
     if (bundle !== undefined) return this.#store(withTexts(secret, { "ca.crt": bundle }));

@@ -110,7 +110,8 @@ describe("the controller on a real API server", { skip, timeout: 280_000 }, () =
     assert.deepEqual(b.status.loadBalancer, {});
   });
 
-  it("writes nothing and changes no address when it starts again", async () => {
+  it("writes nothing but its Lease and changes no address when it starts again", async () => {
+    const isOfSubstance = (line: string): boolean => !/ (?:events|leases) /.test(line);
     const state = async (): Promise<Json> =>
       succeeded(await cluster.api.get(services)).items.map(({ metadata, status }: Json) => [
         metadata.name,
@@ -119,12 +120,12 @@ describe("the controller on a real API server", { skip, timeout: 280_000 }, () =
       ]);
     await controller.kill("SIGTERM");
     const before = await state();
-    const written = cluster.writesOf("controller").filter((line) => !line.includes(" events "));
+    const written = cluster.writesOf("controller").filter(isOfSubstance);
     startController();
     // A new Service is handled after all existing ones, so its address shows that those are done.
     await make("f");
     await address("f");
-    const writes = cluster.writesOf("controller").filter((line) => !line.includes(" events "));
+    const writes = cluster.writesOf("controller").filter(isOfSubstance);
     const later = writes.slice(written.length).filter((line) => !line.endsWith("default/f"));
     assert.deepEqual(later, []);
     const now = (await state()).filter(([name]: string[]) => name !== "f");
