@@ -51,9 +51,9 @@ async function ringIsWhole(cluster: RealCluster): Promise<void> {
 }
 
 function byManifest(manifest: () => string): Omit<Install, "whole"> {
-  // The webhook answers a moment after the controller is ready.
+  // MetalLB's webhook answers when the kubelet has mounted its new keys, which can take a minute and a half.
   const applyPool = (cluster: RealCluster, name: string, range: string): Promise<string> =>
-    eventually(() => cluster.apply(pool(name, range)));
+    eventually(() => cluster.apply(pool(name, range)), undefined, { withinMs: 150_000 });
   return {
     apply: async (cluster) => {
       await cluster.kubectl("apply", "-f", manifest());

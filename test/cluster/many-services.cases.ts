@@ -1,4 +1,4 @@
-/** A large cluster under the limits of manifests/metallb.yaml, a tenth of a processor and 100 MiB. */
+/** A large cluster under the limits of manifests/metallb.yaml. */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
