@@ -16,6 +16,7 @@ import { mistakeCases } from "./mistake.cases.ts";
 import { RealCluster } from "./real-cluster.ts";
 import { helmCases, manifestCases } from "./reinstall.cases.ts";
 import { serveWeb, serviceCases } from "./services.cases.ts";
+import { standbyCases } from "./standby.cases.ts";
 import { swapCases } from "./swap.cases.ts";
 import { serveGrafana, tutorialCases } from "./tutorial.cases.ts";
 
@@ -66,6 +67,7 @@ const lives: Record<string, Chapter>[] = [
       isHurried: true,
       addsNode: true,
     },
+    standby: { cases: standbyCases, needs: [installs.default.apply] },
     helm: { cases: helmCases, needs: native },
   },
   {
