@@ -1,6 +1,6 @@
 /**
  * The release on real Kubernetes clusters. Most of the time is spent waiting, so three clusters run side by side.
- * `CHAPTERS=NAME,NAME` runs only these chapters, each on a cluster of its own.
+ * `CHAPTERS=NAME,NAME` runs only these chapters.
  */
 import { after, afterEach, before, describe } from "node:test";
 import { clusterParts } from "./cluster-parts.ts";
@@ -81,16 +81,23 @@ const lives: Record<string, Chapter>[] = [
   },
 ];
 
-function chosenLives(names: string | undefined): Record<string, Chapter>[] {
-  if (!names) return lives;
-  const chapters = new Map(lives.flatMap((life) => Object.entries(life)));
-  return names.split(",").map((name) => {
-    const chapter = chapters.get(name);
-    if (chapter !== undefined) return { [name]: chapter };
-    throw new Error(
-      `CHAPTERS: no chapter "${name}"; one or more of ${[...chapters.keys()].join()}`,
-    );
-  });
+/** A chapter gets a new cluster if the one before it is not chosen. */
+function chosenLives(list: string | undefined): Record<string, Chapter>[] {
+  const known = lives.flatMap((life) => Object.keys(life));
+  const names = list ? list.split(",") : known;
+  const unknown = names.find((name) => !known.includes(name));
+  if (unknown !== undefined) {
+    throw new Error(`CHAPTERS: no chapter "${unknown}"; one or more of ${known.join()}`);
+  }
+  const chosen: Record<string, Chapter>[] = [];
+  for (const life of lives) {
+    chosen.push({});
+    for (const [name, chapter] of Object.entries(life)) {
+      if (names.includes(name)) chosen.at(-1)![name] = chapter;
+      else chosen.push({});
+    }
+  }
+  return chosen.filter((life) => Object.keys(life).length > 0);
 }
 
 function live(cluster: RealCluster, life: Record<string, Chapter>): void {
