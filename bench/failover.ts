@@ -4,7 +4,8 @@
  * ours (the same number; a trial of theirs takes ten times as long), `--nodes 3,15` (3), `--faults
  * power,kill,link,split,pause,term`, `--who NAME,NAME`, `--family 6` for NDP in place of ARP. With METALLB_BENCH_LOGS the
  * speakers' logs stay in that folder. `split` is a `link` that stays up: the switch passes nothing. `--outage SECONDS` (0):
- * `link`, `split` and `pause` go on for up to so long after another node took over.
+ * `link`, `split` and `pause` go on for up to so long after another node took over. `kill`, `pause` and `term` hit only
+ * the speaker, and by default that moves no address of ours. They are measured with `--restart-grace=0s`.
  *
  * The client asks every 10 ms. Of a planned end (`term`) it asks every ms, and what is told is the longest time
  * between two answers, and how many requests nobody answered. `back_ms` are, after the fault: the first answer of the
@@ -38,6 +39,15 @@ interface Plan {
   readonly ips: readonly string[];
   readonly faults: readonly FaultName[];
   readonly outageMs: number;
+  readonly env: Record<string, string>;
+}
+
+/** By the environment, which MetalLB and older checkouts ignore. */
+const withoutGrace = { METALLB_RESTART_GRACE: "0s" };
+const byDefault = {};
+
+function environmentFor(fault: FaultName): Record<string, string> {
+  return ["kill", "pause", "term"].includes(fault) ? withoutGrace : byDefault;
 }
 
 const keepsLogs = process.env["METALLB_BENCH_LOGS"] !== undefined;
@@ -87,8 +97,13 @@ async function measureWith(
       const wanted = contender.who === "ours" ? what.trials : what.others;
       const count = Math.min(trialsPerTurn, wanted - done);
       if (count <= 0) continue;
-      const turn = { stage, lan, ips, faults, outageMs };
-      await takeTurn(contender, turn, { count, results: results.get(contender.who) ?? new Map() });
+      for (const [env, alike] of Map.groupBy(faults, environmentFor)) {
+        const turn = { stage, lan, ips, faults: alike, outageMs, env };
+        await takeTurn(contender, turn, {
+          count,
+          results: results.get(contender.who) ?? new Map(),
+        });
+      }
     }
   }
   for (const [who, byFault] of results) {
@@ -101,12 +116,12 @@ async function measureWith(
 
 async function takeTurn(
   contender: Contender,
-  { stage, lan, ips, faults, outageMs }: Plan,
+  { stage, lan, ips, faults, outageMs, env }: Plan,
   { count, results }: { count: number; results: Results },
 ): Promise<void> {
   await stage.configure(contender);
   const apiServer = { host: apiServerAddress, port: stage.port, account: stage.account };
-  const ring = new SpeakerRing({ contender, lan, apiServer });
+  const ring = new SpeakerRing({ contender, lan, apiServer, env });
   const probe = new LanProbe(lan.on(lan.client));
   const trialStage: TrialStage = { lan, ring, probe, outageMs };
   try {
