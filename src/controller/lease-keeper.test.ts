@@ -127,8 +127,15 @@ describe("controllers and their Lease", { timeout: 120_000 }, () => {
     await allServed();
   });
 
-  it("K8S-7: controllers of two classes both allocate", async () => {
+  it("K8S-7, K8S-10: controllers of two classes both allocate, and a write renews the Lease", async () => {
     await start("plain", "leader");
+    await createPool();
+    await createServices("a");
+    await allServed();
+    await eventually(
+      () => cluster.request("GET", lease),
+      ({ body: { spec } }) => spec.renewTime !== spec.acquireTime,
+    );
     await start("other", "leader", "--lb-class=example.com/Other");
     const { items } = (await cluster.request("GET", lease.replace(/\/[^/]+$/, ""))).body;
     assert.equal(items.length, 2);

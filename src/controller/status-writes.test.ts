@@ -71,6 +71,27 @@ describe("StatusWrites", () => {
     assert.deepEqual([...held.keys()].slice(16), ["newcomer"]);
   });
 
+  it("K8S-10: a write waits until it is allowed, and is dropped if the controller has lost the Lease by then", async () => {
+    const renewal = Promise.withResolvers<void>();
+    let waiting: Promise<void> | undefined = renewal.promise;
+    const open = () =>
+      new StatusWrites(
+        client,
+        () => {},
+        () => waiting,
+      );
+    const lost = (writes = open());
+    add("stale");
+    writes = open();
+    add("web");
+    assert.equal(writes.isIdle, false);
+    lost.stop();
+    waiting = undefined;
+    renewal.resolve();
+    await until(() => held.has("web"));
+    assert.deepEqual([...held.keys()], ["web"]);
+  });
+
   it("CTL-7: a refusal is returned with its reason, and the next write goes on", async () => {
     for (let index = 0; index < 17; index++) add(`s${index}`);
     await until(() => held.size === 16);
