@@ -27,6 +27,7 @@ describe("moves of addresses, on a real API server", { skip, timeout: 280_000 },
     speakers = await LanSpeakers.prepare({
       nodes,
       prefix: "mv",
+      env: { METALLB_RESTART_GRACE: "0s" },
       addresses: addressesElsewhere(serviceCount),
     });
     ({ cluster } = speakers);

@@ -30,6 +30,8 @@ describe(
       ring = await LanSpeakers.prepare({
         nodes,
         prefix: "kp",
+        // The end of a speaker stands for that of its node.
+        env: { METALLB_RESTART_GRACE: "0s" },
         addresses: addressesElsewhere(serviceCount),
       });
       await annotate({ "metallb-ts/preempt": "false" });

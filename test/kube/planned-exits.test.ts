@@ -49,12 +49,33 @@ describe("planned moves of addresses", { skip, timeout: 120_000 }, () => {
     );
   }
 
-  it("L2-161: SIGTERM loses no question, nor does the return", async () => {
+  it("L2-161, L2-232: a node that shuts down loses no question, nor does its return", async () => {
     const first = owner() ?? "";
     const others = nodes.filter((node) => node !== first);
+    const setReady = (status: string) =>
+      speakers.cluster.merge(`/api/v1/nodes/${first}/status`, {
+        status: { conditions: [{ type: "Ready", status }] },
+      });
+    await setReady("False");
     await lostWhile(others, () => speakers.stopSpeaker(first, "SIGTERM"));
+    await setReady("True");
     await lostWhile(nodes, () => speakers.startSpeaker(first));
     assert.equal(owner(), first);
+  });
+
+  it("L2-232: a drained node whose speaker is stopped hands over as well", async () => {
+    const first = owner() ?? "";
+    const others = nodes.filter((node) => node !== first);
+    const cordon = (unschedulable: boolean) =>
+      speakers.cluster.merge(`/api/v1/nodes/${first}`, { spec: { unschedulable } });
+    await cordon(true);
+    // A speaker that has just started has read the Node for certain.
+    await speakers.stopSpeaker(first, "SIGKILL");
+    await speakers.startSpeaker(first);
+    await speakers.settled();
+    await lostWhile(others, () => speakers.stopSpeaker(first, "SIGTERM"));
+    await cordon(false);
+    await lostWhile(nodes, () => speakers.startSpeaker(first));
   });
 
   it("L2-24: a label that excludes the node loses none, nor does taking it away", async () => {
