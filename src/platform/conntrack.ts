@@ -75,11 +75,16 @@ function openConnectionIn(body: Buffer, timeouts: Timeouts): TrackedConnection |
   const possible = timeouts.get(attributeIn(attributes.get(CTA_PROTOINFO), 1, 1)?.at(0) ?? 0);
   const status = attributes.get(CTA_STATUS)?.readUInt32BE() ?? 0;
   if (possible === undefined || (status & IPS_SEEN_REPLY) === 0) return undefined;
-  // The kernel keeps no time of the last packet, but each packet starts the timeout anew.
-  const left = attributes.get(CTA_TIMEOUT)?.readUInt32BE() ?? Number.POSITIVE_INFINITY;
-  const idleMs = 1000 * ((possible.find((seconds) => seconds >= left) ?? 0) - left);
+  const idleMs = idleMsOf(attributes.get(CTA_TIMEOUT), possible);
   // CTA_TUPLE_IP has source and destination, of either family.
   const addresses = attributeIn(attributes.get(CTA_TUPLE_ORIG), 1) ?? Buffer.alloc(0);
   const [source, destination] = parseAttributes(addresses).values().map(addressFromBytes);
-  return source && destination && { source, destination, idleMs: Math.max(idleMs, 0) };
+  return source && destination && { source, destination, idleMs };
+}
+
+/** The kernel keeps no time of the last packet, but each packet starts the timeout anew. 0 if that is not known. */
+function idleMsOf(timeout: Buffer | undefined, possible: readonly number[]): number {
+  const left = timeout?.readUInt32BE() ?? Number.POSITIVE_INFINITY;
+  const began = possible.find((seconds) => seconds >= left);
+  return began === undefined ? 0 : 1000 * (began - left);
 }

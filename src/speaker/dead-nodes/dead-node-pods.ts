@@ -70,17 +70,23 @@ export async function restorePods(
 
 /** Whether nothing but a speaker's mark keeps the pod from being ready. A kubelet that writes the status replaces the reason. */
 function isOnlyMarked(pod: Pod): boolean {
-  const { phase, containerStatuses = [] } = pod.status ?? {};
   const { status, reason } = conditionOf(pod, "Ready") ?? {};
   const gates = pod.spec?.readinessGates ?? [];
   return (
     status === marked.status &&
     reason === marked.reason &&
+    hasReadyContainers(pod) &&
+    gates.every(({ conditionType }) => conditionOf(pod, conditionType)?.status === "True")
+  );
+}
+
+function hasReadyContainers(pod: Pod): boolean {
+  const { phase, containerStatuses = [] } = pod.status ?? {};
+  return (
     phase !== "Succeeded" &&
     phase !== "Failed" &&
     (conditionOf(pod, "ContainersReady")?.status ?? "True") === "True" &&
-    containerStatuses.every(({ ready }) => ready === true) &&
-    gates.every(({ conditionType }) => conditionOf(pod, conditionType)?.status === "True")
+    containerStatuses.every(({ ready }) => ready === true)
   );
 }
 

@@ -170,33 +170,39 @@ export class DeadNodeProgram implements SpeakerObserver {
 
   /** NODE-9. The pods themselves say whether they are marked, so a speaker needs no memory of that. */
   async #restorePods(node: string, run: Return): Promise<void> {
-    const { client, logger, gossipPort } = this.#options;
     this.#returns.set(node, run);
     const endMs = monotonicMs() + retryForMs;
     const isCurrent = (): boolean => this.#returns.get(node) === run;
-    // Kubernetes marks the pods of a node that is not Ready too, and leaves our reason in their condition.
-    const isBack = (): boolean => isCurrent() && this.#nodes.get(node)?.isReady === true;
     const hasMarked = await (run.marking ?? sleep(markerMs, false));
-    const isInCharge = run.marking !== undefined || this.#watches(node);
-    for (let hasFailed = false; isInCharge && isCurrent() && monotonicMs() < endMs;) {
+    let isDone = run.marking === undefined && !this.#watches(node);
+    for (let hasFailed = false; !isDone && isCurrent() && monotonicMs() < endMs;) {
       try {
-        const { addresses = [] } = this.#nodes.get(node) ?? {};
-        if (isBack() && (!run.mayBeBooting || (await isListening(addresses, gossipPort)))) {
-          const pods = await restorePods(client, node, isBack);
-          if (hasMarked || pods.size > 0) this.#reportReturn(node, pods.size);
-          if (pods.size > 0) await this.#writeEndpoints(node, pods, true);
-          break;
-        }
+        isDone = await this.#tryRestoring(node, run, hasMarked);
       } catch (error) {
         // A speaker without the rights says so when it is to mark pods, and not for each member that joins.
         if (hasStatus(error, 403) && !hasMarked) break;
         const msg = "the pods of a node that answers again cannot be restored, trying again";
-        if (!hasFailed) logger.warn({ op: "deadNode", node, error, msg });
+        if (!hasFailed) this.#options.logger.warn({ op: "deadNode", node, error, msg });
         hasFailed = true;
       }
-      await sleep(retryMs, undefined, { ref: false });
+      if (!isDone) await sleep(retryMs, undefined, { ref: false });
     }
     if (isCurrent()) this.#returns.delete(node);
+  }
+
+  /** False: it is too early. */
+  async #tryRestoring(node: string, run: Return, hasMarked: boolean): Promise<boolean> {
+    const { client, gossipPort } = this.#options;
+    // Kubernetes marks the pods of a node that is not Ready too, and leaves our reason in their condition.
+    const isBack = (): boolean =>
+      this.#returns.get(node) === run && this.#nodes.get(node)?.isReady === true;
+    const { addresses = [] } = this.#nodes.get(node) ?? {};
+    if (!isBack() || (run.mayBeBooting && !(await isListening(addresses, gossipPort))))
+      return false;
+    const pods = await restorePods(client, node, isBack);
+    if (hasMarked || pods.size > 0) this.#reportReturn(node, pods.size);
+    if (pods.size > 0) await this.#writeEndpoints(node, pods, true);
+    return true;
   }
 
   #reportReturn(node: string, pods: number): void {

@@ -12,7 +12,7 @@ import { Lan, lanObstacle, managementAddress } from "../../../test/kube/lan.ts";
 import { eventually } from "../../../test/support/eventually.ts";
 import { enterPrivateNetwork, LineProgram, whyNoNamespaces } from "../../../test/support/index.ts";
 import { knownService } from "../../announcing/known-service.ts";
-import { type MacAddress, parseAddress } from "../../ip/index.ts";
+import { parseAddress } from "../../ip/index.ts";
 import { CheckSocket } from "../../platform/index.ts";
 import { NetfilterSocket } from "../../platform/netfilter-socket.ts";
 import { ACK, encodeTcpPacket } from "../../ports/index.ts";
@@ -122,7 +122,7 @@ describe("connection draining on a node", { skip, timeout: 120_000 }, () => {
         seq,
         ack: seq,
       };
-      socket.send(encodeTcpPacket(segment), 1, "00:00:00:00:00:00" as MacAddress);
+      socket.send(encodeTcpPacket(segment), 1, "00:00:00:00:00:00");
     };
     // Some of these are far beyond the window, wherever that is.
     for (const quarter of [0, 1, 2, 3]) arrive(remotePort, ACK, quarter * 2 ** 30);

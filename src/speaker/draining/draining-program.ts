@@ -122,30 +122,33 @@ export class DrainingProgram implements SpeakerObserver {
   }
 
   async show(): Promise<DrainingPage> {
-    const { nodeName: self } = this.#options;
-    const isLeaving = this.#nodes.get(self)?.isLeaving === true;
+    const isLeaving = this.#nodes.get(this.#options.nodeName)?.isLeaving === true;
     const refusal = checkNetfilter();
     // A node that leaves takes nothing over, and is asked every second.
     if (refusal === undefined && !isLeaving) for (const family of families) await this.#try(family);
-    const tables = [...(this.#tables?.values() ?? [])];
-    const namesOf = (family: Family): string[] => [...neighborsIn(this.#around(), family).keys()];
-    const obstacles = [...this.#obstacles.values()];
-    const blocked = obstacles.every((one) => one?.isCertain) ? obstacles[0] : undefined;
-    const failure = refusal ?? blocked ?? tables.find((table) => table.failure)?.failure;
-    const page = {
-      self,
-      isForwarding:
-        this.#tables !== undefined && !blocked && tables.every(({ isWritten }) => isWritten),
-      neighbors: { 4: namesOf(4), 6: namesOf(6) },
-      obstacles: Object.fromEntries(this.#obstacles),
-      ...(failure && { failure }),
-    };
+    const page = this.#showForwarding(refusal);
     if (refusal !== undefined || !isLeaving) return page;
     try {
       return { ...page, ...(await this.#countOpen()) };
     } catch (error) {
       return { ...page, failure: netfilterProblem(error) };
     }
+  }
+
+  #showForwarding(refusal: NetfilterProblem | undefined): DrainingPage {
+    const tables = [...(this.#tables?.values() ?? [])];
+    const namesOf = (family: Family): string[] => [...neighborsIn(this.#around(), family).keys()];
+    const obstacles = [...this.#obstacles.values()];
+    const blocked = obstacles.every((one) => one?.isCertain) ? obstacles[0] : undefined;
+    const failure = refusal ?? blocked ?? tables.find((table) => table.failure)?.failure;
+    return {
+      self: this.#options.nodeName,
+      isForwarding:
+        this.#tables !== undefined && !blocked && tables.every(({ isWritten }) => isWritten),
+      neighbors: { 4: namesOf(4), 6: namesOf(6) },
+      obstacles: Object.fromEntries(this.#obstacles),
+      ...(failure && { failure }),
+    };
   }
 
   close(): void {
