@@ -201,3 +201,29 @@ describe("the report about the interfaces", () => {
     assert.equal(parseAbility(reports.text).interfaces.get("eth0")?.link, "up");
   });
 });
+
+describe("a link that fails for a moment", () => {
+  const [up, down] = [planInterfaces([link("eth0")]), planInterfaces([link("eth0", noCarrier)])];
+
+  function failedAt1000(): LinkWatch {
+    const watch = new LinkWatch({ reportsLinks: true, blinkMs: 500 });
+    watch.setInterfaces(up, 0);
+    watch.report(0);
+    watch.setInterfaces(down, 1000);
+    assert.deepEqual(watch.report(1000), { text: undefined, againMs: 500 });
+    return watch;
+  }
+
+  it("L2-235: is never reported if it is back within the failover time", () => {
+    const watch = failedAt1000();
+    watch.setInterfaces(up, 1499);
+    assert.deepEqual(watch.report(1500), { text: undefined, againMs: undefined });
+  });
+
+  it("L2-235: is reported after that time, and has to settle when it is back", () => {
+    const watch = failedAt1000();
+    assert.equal(watch.report(1500).text, "eth0!carrier:192.168.1.0/24");
+    watch.setInterfaces(up, 2000);
+    assert.equal(watch.report(3000).text, "eth0?:192.168.1.0/24");
+  });
+});

@@ -77,7 +77,10 @@ export class Gossip {
         const ping = this.#packets.pingOf(member.name, seqNo);
         return this.#packets.sendWithBroadcasts(socketAddressOf(member), ping);
       },
-      pingSuspect: (member, seqNo) => this.#packets.pingSuspect(member, seqNo),
+      pingSuspect: (member, seqNo) =>
+        this.#unshared.has(member.name)
+          ? this.#packets.send(socketAddressOf(member), [this.#packets.pingOf(member.name, seqNo)])
+          : this.#packets.pingSuspect(member, seqNo),
       pingIndirectly: (member, seqNo) => this.#pingIndirectly(member, seqNo),
       tcpPing: (member, stream, seqNo, timeoutMs) => {
         const message = this.#packets.pingOf(member.name, seqNo);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { findBadSpeakerFlag, parseSpeakerFlags } from "./flags.ts";
+import { durationOf, findBadSpeakerFlag, parseSpeakerFlags } from "./flags.ts";
 
 function values(argv: string[], env: Record<string, string> = {}) {
   const parsed = parseSpeakerFlags(argv, env);
@@ -9,6 +9,14 @@ function values(argv: string[], env: Record<string, string> = {}) {
 }
 
 describe("speaker flags", () => {
+  it("L2-235: the failover time and the restart grace are durations within limits", () => {
+    const time = (text: string) =>
+      durationOf(values([], { METALLB_FAILOVER_TIME: text }), "failover-time");
+    assert.deepEqual([time("1.5s"), durationOf(values([]), "restart-grace")], [1500, 120_000]);
+    assert.throws(() => time("3"), /--failover-time=3 .*is no duration: write 3s$/);
+    assert.throws(() => time("100ms"), /METALLB_FAILOVER_TIME\): it must be from 0.5s to 1m0s$/);
+  });
+
   it("INS-12 LC-40 L2-221: the port is 80 unless given, the ConfigMap is named config", () => {
     const { port, config } = values(["--config=config"]);
     assert.deepEqual([port, config], [80, "config"]);

@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { planFaults } from "./fault-plan.ts";
+import { planHarm, runHarm } from "./harm-history.ts";
 import { runHistory } from "./ring-history.ts";
-import { mutatedRing, ringMutations } from "./ring-mutations.ts";
+import { harmMutations, mutatedRing, ringMutations } from "./ring-mutations.ts";
 
 /** The highest number of histories that a bug may need to show. */
 const maxSeeds = 120;
@@ -19,6 +20,16 @@ describe("the simulation of rings finds a planted bug:", () => {
         return;
       }
       assert.fail(`${maxSeeds} histories did not show it`);
+    });
+  }
+
+  for (const mutation of harmMutations) {
+    it(mutation.name, async () => {
+      const ring = await mutatedRing(mutation);
+      const plans = Array.from({ length: maxSeeds }, (_, at) => planHarm(at + 1));
+      const shown = plans.find((plan) => runHarm(plan, ring).failures.length > 0);
+      assert.ok(shown, `${maxSeeds} histories did not show it`);
+      assert.deepEqual(runHarm(shown).failures, []);
     });
   }
 });

@@ -282,12 +282,44 @@ export const ringMutations: readonly RingMutation[] = [
   },
 ];
 
+/** Bugs that move an address away from a node that can serve it. */
+export const harmMutations: readonly Omit<RingMutation, "wishes">[] = [
+  {
+    name: "a dead speaker counts as a dead node",
+    edits: [["ring/absences.ts", "const mayStay = !isRefused &&", "const mayStay = nowMs < 0 &&"]],
+  },
+  {
+    name: "a speaker that is cut off takes addresses over",
+    edits: [["ring/absences.ts", "return this.#networkMs >=", "return Infinity >="]],
+  },
+  {
+    name: "the heartbeats of a deaf speaker count",
+    edits: [["ring/isolation.ts", "const deafAfterMs = 1200;", "const deafAfterMs = Infinity;"]],
+  },
+  {
+    name: "a member is declared dead before the failover time",
+    edits: [
+      ["ring/inquiry.ts", "Math.max(notBeforeMs, earliestMs,", "Math.max(notBeforeMs,"],
+      ["ring/watched-members.ts", "const inquiryShareMs = 60;", "const inquiryShareMs = 1e6;"],
+    ],
+  },
+  {
+    name: "a node is not told that its addresses had moved",
+    edits: [
+      ["ring/absences.ts", "const told = hadMoved ?", "const told = !hadMoved && hadMoved ?"],
+    ],
+  },
+];
+
 const query = "?mutation=";
 const mutatedFolders = /\/src\/(memberlist|ring)\//;
 const product = join(import.meta.dirname, "../../src");
 
 /** The ring with the bug. Other imports of the ring are not affected. */
-export async function mutatedRing({ name, edits }: RingMutation): Promise<typeof Ring> {
+export async function mutatedRing({
+  name,
+  edits,
+}: Omit<RingMutation, "wishes">): Promise<typeof Ring> {
   const mark = `${query}${encodeURIComponent(name)}`;
   const left = new Set(edits);
   const hooks = registerHooks({

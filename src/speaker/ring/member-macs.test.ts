@@ -5,7 +5,7 @@ import { silentLogger } from "../../platform/index.ts";
 import { encodeSpeakerMeta, decodeSpeakerMeta } from "../../ring/index.ts";
 import { link } from "../../../test/support/fake-announcer-sockets.ts";
 import { LinkReport } from "./link-report.ts";
-import { macsText, macField, memberMacs } from "./member-macs.ts";
+import { interfaceMacs, interfacesText, macsText, macField, memberMacs } from "./member-macs.ts";
 
 const mac = (last: number): string => `02:00:00:00:00:${last.toString(16).padStart(2, "0")}`;
 
@@ -23,6 +23,15 @@ describe("MAC addresses that members publish", () => {
     const read = memberMacs(ringOf({ a: text, b: macsText([mac(20), mac(0)]) }));
     const expected = [...all.slice(0, 8).map((one) => [one, "a"]), [mac(20), "b"]];
     assert.deepEqual([...read], expected);
+  });
+
+  it("L2-231: are found by the name of their interface, also if VLANs share one", () => {
+    const own = { eth0: mac(1), "eth0.7": mac(1), eth1: mac(2) };
+    const interfaces = Object.entries(own).map(([name, mac]) => ({ name, mac }));
+    const macs = macsText(Object.values(own));
+    const wait = `${interfacesText([...interfaces, { name: "a b", mac: mac(1) }], macs)},x:7,y`;
+    const fields = new Map(Object.entries({ mac: macs, wait }));
+    assert.deepEqual(Object.fromEntries(interfaceMacs(fields)), own);
   });
 
   it("that are invalid are ignored", () => {

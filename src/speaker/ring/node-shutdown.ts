@@ -50,8 +50,8 @@ async function isPodDeleted(
 function isKubeletGone(node: Node): Promise<boolean> {
   const [[address], port] = [internalAddresses(node), kubeletPortOf(node)];
   if (address === undefined || port === undefined) return Promise.resolve(false);
-  const refusal = new Promise<boolean>((resolve) => {
-    knock(formatAddress(address), port, (isOpen) => resolve(!isOpen)).unref();
+  return new Promise((resolve) => {
+    const socket = knock(formatAddress(address), port, (isOpen) => resolve(!isOpen));
+    socket.setTimeout(mostMs).on("close", () => setImmediate(resolve, false));
   });
-  return Promise.race([refusal, delay(mostMs / 3, false, { ref: false })]);
 }
