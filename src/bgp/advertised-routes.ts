@@ -99,7 +99,7 @@ export class AdvertisedRoutes {
       const wanted = this.#wanted.get(key);
       const sent = this.#sent.get(key);
       this.#noteSize(key, wanted);
-      if (wanted !== undefined && families.includes(wanted.prefix.family) && fitsMessage(wanted)) {
+      if (wanted !== undefined && canSend(wanted, families)) {
         const isNew = sent === undefined || this.#repeated.has(key);
         if (wanted === sent && !isNew) continue;
         this.#sent.set(key, wanted);
@@ -113,4 +113,8 @@ export class AdvertisedRoutes {
     this.#repeated = new Set();
     return { announced, withdrawn };
   }
+}
+
+function canSend(route: Route, families: readonly Family[]): boolean {
+  return families.includes(route.prefix.family) && fitsMessage(route);
 }

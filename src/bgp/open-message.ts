@@ -57,7 +57,7 @@ export function isNotice(answer: Open | Notice): answer is Notice {
 /** Several parameters may hold capabilities. Another parameter is unsupported, and a wrong length is malformed (RFC 4271, 6.2). */
 function readParameters(body: Uint8Array): Capabilities | Notice {
   // RFC 9072: a first parameter of type 255 says that lengths have two octets.
-  const isExtended = body[9] === extendedLength && body[10] === extendedLength;
+  const isExtended = [body[9], body[10]].every((byte) => byte === extendedLength);
   const lengthBytes = isExtended ? 2 : 1;
   let offset = isExtended ? 13 : 10;
   const length = isExtended ? readUint16(body, 11) : (body[9] ?? 0);

@@ -5,6 +5,9 @@
 
 import type { Gossip, Member, MemberChange } from "../memberlist/index.ts";
 import { type AbsenceCommand, Absences, type AbsenceTimes } from "./absences.ts";
+import type { ClaimCommand } from "./claim-gossip.ts";
+import type { DeadNodeCommand } from "./dead-nodes.ts";
+import type { DetectorCommand } from "./detector.ts";
 import { Isolation } from "./isolation.ts";
 
 /**
@@ -70,7 +73,7 @@ export class Presence {
     return [
       ...commands,
       ...this.absences.onNetworkAnswer(nowMs),
-      ...(this.#awaited.size > 0 ? [timer] : this.elect(true)),
+      ...(this.#awaited.size > 0 ? [timer] : this.#elect(true)),
     ];
   }
 
@@ -83,23 +86,37 @@ export class Presence {
   onMember(change: MemberChange, member: Member, nowMs: number): PresenceCommand[] {
     const { name } = member;
     if (name === this.#options.name) {
-      return [...(change === "leave" ? [] : this.absences.met(member, nowMs)), ...this.elect(true)];
+      return [
+        ...(change === "leave" ? [] : this.absences.met(member, nowMs)),
+        ...this.#elect(true),
+      ];
     }
     if (change === "leave") {
       const commands = this.absences.left(member, this.isIsolated(nowMs), nowMs);
-      return [...commands, ...this.elect(this.absences.memberOf(name) === undefined)];
+      return [...commands, ...this.#elect(this.absences.memberOf(name) === undefined)];
     }
     const { wasAwaited = false, commands = [] } =
       change === "join" ? this.absences.joined(member) : {};
     const endsReunion = this.#awaited.delete(name);
     const met = this.absences.met(member, nowMs);
-    return [...commands, ...met, ...this.elect(endsReunion || !wasAwaited)];
+    return [...commands, ...met, ...this.#elect(endsReunion || !wasAwaited)];
   }
 
   /** The message `node-gone`. About this speaker itself it says that other nodes had its addresses. */
   onGone(sender: string, about: string, nowMs: number): PresenceCommand[] {
-    if (about === this.#options.name) return this.elect(true);
+    if (about === this.#options.name) return this.#elect(true);
     return this.absences.onGone(sender, about, nowMs);
+  }
+
+  /** Takes each command that leaves the ring. */
+  onNews(
+    command: PresenceCommand | DetectorCommand | ClaimCommand | DeadNodeCommand,
+    nowMs: number,
+  ): ElectCommand[] {
+    if (command.kind === "detector-news" && command.news.kind === "cleared") {
+      this.absences.cleared(command.news.about, nowMs);
+    }
+    return command.kind === "absence-news" ? this.#elect(false) : [];
   }
 
   /** Undefined if the timer belongs to another part of the speaker. */
@@ -107,10 +124,10 @@ export class Presence {
     if (name !== reunionTimer) return this.absences.onTimer(name, nowMs);
     if (this.#awaited.size === 0) return [];
     this.#awaited.clear();
-    return this.elect(true);
+    return this.#elect(true);
   }
 
-  elect(repeats: boolean): ElectCommand[] {
+  #elect(repeats: boolean): ElectCommand[] {
     return this.#awaited.size > 0 ? [] : [{ kind: "elect", repeats }];
   }
 }

@@ -379,13 +379,6 @@ export class Ring {
           return this.#onUser(command, nowMs);
         case "user-state":
           return this.#onState(command.bytes, nowMs);
-        case "absence-news":
-          return [command, ...(this.#presence?.elect(false) ?? [])];
-        case "detector-news":
-          if (command.news.kind === "cleared") {
-            this.#presence?.absences.cleared(command.news.about, nowMs);
-          }
-          return [command];
         case "ack-time":
           this.#detector?.onAckTime(command.name, command.ms);
           return [];
@@ -398,7 +391,7 @@ export class Ring {
             ...this.#onMember(command.change, command.member, nowMs),
           ];
         default:
-          return [command];
+          return [command, ...(this.#presence?.onNews(command, nowMs) ?? [])];
       }
     });
   }

@@ -103,10 +103,8 @@ interface SpeakerStart {
 async function run(start: SpeakerStart): Promise<number> {
   const { flags, env, logger, processInterface } = start;
   const bgpType = env["METALLB_BGP_TYPE"] ?? "native";
-  const bad = findBadSpeakerFlag(flags, bgpType);
-  if (bad !== undefined) throw new Error(bad);
+  const times = checkFlags(flags, bgpType);
   const secrets = new GossipSecrets({ flags, logger, isModern: processInterface === "modern" });
-  const times = absenceTimes(flags);
   let ring: RingProgram | undefined;
   const exclusion = processInterface === "modern" ? readExcludedInterfaces() : undefined;
   const announcer = openAnnouncer(start, () => ring?.silenceLimitMs);
@@ -135,11 +133,11 @@ async function run(start: SpeakerStart): Promise<number> {
     onTurn: () => announcer.onWake(),
     onClaims: (claims) => program.setClaims(claims),
   });
-  const links = ring && ringObserver(start, ring);
   const { wire, ports } = openChecks(start, { ...shared, namespace, pod, ring }, () => program);
   const probes = processInterface === "modern" ? openProbes(start, announcer, metrics) : undefined;
   const bgp = openSessions(start, metrics, { client, namespace, bgpType, ownEvents });
   const config = new NodePageConfig(flags["node-name"], namespace);
+  const watching = [ring && ringObserver(start, ring), proxy, wire, ports, probes];
   const program: SpeakerProgram = new SpeakerProgram({
     namespace,
     client,
@@ -149,9 +147,7 @@ async function run(start: SpeakerStart): Promise<number> {
     moves,
     ownEvents,
     statuses: statusesOf(wire),
-    observers: [links, proxy, wire, ports, probes, deadNodes, detours, draining, config].filter(
-      (one) => !!one,
-    ),
+    observers: [...watching, deadNodes, detours, draining, config].filter((one) => !!one),
     bgpType,
     pod,
     ...namesIn(flags),
@@ -399,8 +395,10 @@ async function openRing(
   return RingProgram.open({ ...rest, ...own, settings, absence });
 }
 
-/** Throws if a flag is wrong. */
-function absenceTimes(flags: SpeakerFlags): AbsenceTimes {
+/** Throws if a flag is wrong. Returns the times that flags give as text. */
+function checkFlags(flags: SpeakerFlags, bgpType: string): AbsenceTimes {
+  const bad = findBadSpeakerFlag(flags, bgpType);
+  if (bad !== undefined) throw new Error(bad);
   return {
     failoverMs: durationOf(flags, "failover-time"),
     graceMs: durationOf(flags, "restart-grace"),

@@ -280,21 +280,23 @@ export class RingSimulation {
   }
 
   #tell(node: SimulatedNode, command: RingCommand): void {
+    if ("news" in command) this.note(`${node.name}: ${JSON.stringify(command.news)}`);
+    if (command.kind === "log" && command.level === "warn") {
+      this.note(`${node.name}: ${String(command.fields["msg"])}`);
+    }
+    if (this.observer !== undefined) this.#observe(this.observer, node, command);
+  }
+
+  #observe(observer: SimulationObserver, node: SimulatedNode, command: RingCommand): void {
     switch (command.kind) {
       case "detector-news":
-        this.note(`${node.name}: ${JSON.stringify(command.news)}`);
-        return this.observer?.onDetectorNews(node, command.news);
-      case "absence-news":
-        return this.note(`${node.name}: ${JSON.stringify(command.news)}`);
+        return observer.onDetectorNews(node, command.news);
       case "elect":
-        return this.observer?.onElect?.(node, command.repeats);
+        return observer.onElect?.(node, command.repeats);
       case "claims":
-        return this.observer?.onClaims?.(node, command);
+        return observer.onClaims?.(node, command);
       case "joined":
-        return this.observer?.onJoined?.(node);
-      case "log":
-        if (command.level === "warn") this.note(`${node.name}: ${String(command.fields["msg"])}`);
-        return;
+        return observer.onJoined?.(node);
       default:
         return;
     }

@@ -100,14 +100,8 @@ const settleMs = 3000;
 /** Leaving itself takes at most a second (ML-108). */
 const maxLeaveMs = 1000;
 
-type Effect =
-  | "send"
-  | "dial"
-  | "answer"
-  | "message"
-  | `${"set" | "cancel"}-timer`
-  | `ask-${string}`
-  | "absence-news";
+type Effect = "send" | "dial" | "answer" | "message" | "set-timer" | "cancel-timer";
+type OfNodes = "ask-node" | "ask-network" | "absence-news" | "elect";
 
 export class RingProgram {
   readonly #options: RingProgramOptions;
@@ -344,25 +338,32 @@ export class RingProgram {
       case "message":
         this.#options.onMessage?.(command.payload);
         return;
+      default:
+        this.#runOfNodes(command);
+    }
+  }
+
+  #runOfNodes(command: Exclude<RingCommand, { kind: Effect }>): void {
+    switch (command.kind) {
       case "ask-node":
       case "ask-network":
       case "absence-news":
         this.#presence?.take(command);
+        return;
+      case "elect":
+        if (command.repeats) this.#reported = undefined;
+        this.#reportMembers();
         return;
       default:
         this.#report(command);
     }
   }
 
-  #report(command: Exclude<RingCommand, { kind: Effect }>): void {
+  #report(command: Exclude<RingCommand, { kind: Effect | OfNodes }>): void {
     const { logger } = this.#options;
     switch (command.kind) {
       case "member":
         this.#memberChanged(command);
-        return;
-      case "elect":
-        if (command.repeats) this.#reported = undefined;
-        this.#reportMembers();
         return;
       case "detector-news":
         this.#found(command.news);
