@@ -89,6 +89,9 @@ const goneForMs = 1000;
 /** No member waits longer for an absent speaker. */
 const refusedForMs = 3_600_000;
 
+/** Autoscalers remove nodes all the time. */
+const maxEnding = 5000;
+
 export class Absences {
   readonly #tools: AbsenceTools;
   readonly #absences = new Map<string, Absence>();
@@ -220,6 +223,8 @@ export class Absences {
   setEnding(name: string, isEnding: boolean, nowMs: number): AbsenceCommand[] {
     if (isEnding) this.#ending.add(name);
     else this.#ending.delete(name);
+    const [oldest = ""] = this.#ending;
+    if (this.#ending.size > maxEnding) this.#ending.delete(oldest);
     const absence = this.#absences.get(name);
     return isEnding && absence?.state === "serving"
       ? this.#release(absence, "node-ends", nowMs)

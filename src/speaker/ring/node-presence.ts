@@ -41,7 +41,6 @@ export class NodePresence {
   readonly #options: NodePresenceOptions;
   readonly #nodes: NodeAsker;
   readonly #network: NetworkAsker;
-  readonly #ending = new Set<string>();
   /** The nodes of which it was said that they keep their addresses. */
   readonly #serving = new Set<string>();
 
@@ -62,9 +61,7 @@ export class NodePresence {
 
   setNode(node: string, object: Node | undefined): void {
     this.#nodes.setNode(node, object);
-    if (isEnding(object) === this.#ending.has(node)) return;
-    if (!this.#ending.delete(node)) this.#ending.add(node);
-    this.#options.step({ kind: "node-ending", node, isEnding: this.#ending.has(node) });
+    this.#options.step({ kind: "node-ending", node, isEnding: isEnding(object) });
   }
 
   take(command: Extract<RingCommand, { kind: "ask-node" | "ask-network" | "absence-news" }>): void {
