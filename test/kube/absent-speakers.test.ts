@@ -4,11 +4,12 @@ import { execFileSync } from "node:child_process";
 import { after, before, describe, it } from "node:test";
 import { eventually } from "../support/eventually.ts";
 import { enterPrivateNetwork, LanProbe } from "../support/index.ts";
+import { whyNoNamespaces } from "../support/network-namespaces.ts";
 import { lanObstacle } from "./lan.ts";
 import { LanSpeakers } from "./lan-speakers.ts";
 
 const nodes = ["node1", "node2", "node3"];
-const skip = lanObstacle() ?? false;
+const skip = lanObstacle() ?? whyNoNamespaces("nft") ?? false;
 if (skip === false) enterPrivateNetwork();
 const [ipv4, ipv6] = ["192.168.1.240", "fd00:1::f0"];
 const addresses = [ipv4, ipv6, ...[1, 2, 3, 4, 5, 6].map((last) => `192.168.1.24${last}`)];
