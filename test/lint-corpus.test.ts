@@ -160,6 +160,7 @@ function programRefusal(stored: ResourceSet, all: readonly Manifest[], bgpType: 
     source.setKnown(one, "listed");
   }
   const outcome = source.evaluate();
+  if (outcome?.kind === "accepted") return outcome.partly?.errors[0]?.code;
   return outcome?.kind === "refused" ? outcome.findings[0]?.code : undefined;
 }
 
