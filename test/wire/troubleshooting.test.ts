@@ -61,6 +61,11 @@ describe("an address that clients do not reach", { skip, timeout: 600_000 }, () 
     return started;
   }
 
+  function setExcluded(value: "" | null): Promise<unknown> {
+    const labels = { "node.kubernetes.io/exclude-from-external-load-balancers": value };
+    return world.cluster.request("PATCH", `/api/v1/nodes/${OWNER}`, { metadata: { labels } });
+  }
+
   /** From now on the switch drops packets by these rules. */
   function filterPort(rules: readonly string[]): void {
     const chain = "add chain bridge port forward { type filter hook forward priority 0; }";
@@ -200,7 +205,7 @@ describe("an address that clients do not reach", { skip, timeout: 600_000 }, () 
             (entry) => entry.includes(mac(OWNER)),
           );
         }
-        await world.speakers.get(OWNER)?.stop();
+        await setExcluded("");
         await eventually(
           () => neighbour("client", vip),
           (entry) => entry.includes(mac(OTHER)),
@@ -216,7 +221,7 @@ describe("an address that clients do not reach", { skip, timeout: 600_000 }, () 
           () => neighbour("deaf", vip),
           (entry) => entry.includes(mac(OTHER)),
         );
-        world.startSpeaker(OWNER);
+        await setExcluded(null);
         await answeredBy(vip, OWNER);
         await world.condition(service, "Seen", "OwnerAnswers");
       });

@@ -74,20 +74,36 @@ export class NetworkAsker {
     this.#askNeighbors();
   }
 
+  /**
+   * Gives a neighbour this node's MAC address, by asking for its own. A kernel whose link has blinked has forgotten it, asks
+   * for it only once a second, and holds its answers back until then.
+   */
+  introduceTo(address: string): void {
+    const ip = parseAddress(address);
+    if (ip !== undefined && this.#isNear(ip)) this.#send([ip]);
+  }
+
   close(): void {
     this.#timers.cancelAll();
     this.#sockets.close();
   }
 
   #askNeighbors(): void {
-    const subnets = this.#subnets.flatMap((text) => parsePrefix(text) ?? []);
     const api = parseAddress(this.#options.apiHost.replace(/^\[|\]$/g, ""));
-    const isNear = api !== undefined && subnets.some((subnet) => prefixContains(subnet, api));
+    const isNear = api !== undefined && this.#isNear(api);
     const gateways = ([4, 6] as const).flatMap((family) => defaultRouteOf(family)?.gateway ?? []);
     this.#asked = [...gateways, ...(isNear ? [api] : [])];
-    if (this.#asked.length === 0 && !this.#isAnswerAwaited) return;
+    if (this.#asked.length > 0 || this.#isAnswerAwaited) this.#send(this.#asked);
+  }
+
+  #isNear(ip: IpAddress): boolean {
+    const subnets = this.#subnets.flatMap((text) => parsePrefix(text) ?? []);
+    return subnets.some((subnet) => prefixContains(subnet, ip));
+  }
+
+  #send(ips: readonly IpAddress[]): void {
     this.#sockets.setInterfaces(this.#interfaces);
-    for (const ip of this.#asked) this.#sockets.ask(ip);
+    for (const ip of ips) this.#sockets.ask(ip);
     this.#timers.set("close", listenMs);
   }
 

@@ -26,6 +26,11 @@ export class NodeAsker {
     else this.#kubeletPorts.set(name, port);
   }
 
+  /** Whether a question to the node has had no answer yet. */
+  isWaitingFor(name: string): boolean {
+    return this.#open.has(name);
+  }
+
   /** The kubelet logs a connection without a request, so it is asked only if the port of gossip stays silent. */
   ask({ name, address, port }: AskedMember): void {
     const open = this.#open.get(name) ?? new Set();

@@ -10,6 +10,7 @@ import { type AnsweringAbility, type InterfacePlan, unknownAbility } from "../..
 import { type EventRecorder, type Logger, type Metric, monotonicMs } from "../../platform/index.ts";
 import {
   type AbsenceNews,
+  type AskedMember,
   type Ring,
   type RingCommand,
   type RingEvent,
@@ -65,7 +66,7 @@ export class NodePresence {
   }
 
   take(command: Extract<RingCommand, { kind: "ask-node" | "ask-network" | "absence-news" }>): void {
-    if (command.kind === "ask-node") this.#nodes.ask(command.member);
+    if (command.kind === "ask-node") this.#ask(command.member);
     else if (command.kind === "ask-network") this.#network.ask();
     else this.#report(command.news);
   }
@@ -92,6 +93,11 @@ export class NodePresence {
   close(): void {
     this.#nodes.close();
     this.#network.close();
+  }
+
+  #ask(member: AskedMember): void {
+    if (this.#nodes.isWaitingFor(member.name)) this.#network.introduceTo(member.address);
+    this.#nodes.ask(member);
   }
 
   #report(news: AbsenceNews): void {
