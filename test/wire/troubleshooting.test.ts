@@ -47,6 +47,8 @@ describe("an address that clients do not reach", { skip, timeout: 600_000 }, () 
       others: ["client", "deaf", "foreign"],
       services: Object.fromEntries(families.map(({ service, vip }) => [service, vip])),
       hasRing: true,
+      // Speakers that lose each other behind a closed port announce side by side only after this time.
+      flags: ["--restart-grace=1s"],
     });
   });
   after(() => world?.remove());
