@@ -159,7 +159,10 @@ function programRefusal(stored: ResourceSet, all: readonly Manifest[], bgpType: 
   for (const one of [...inputs, ...(Object.keys(fieldOf) as ConfigKind[])]) {
     source.setKnown(one, "listed");
   }
-  const outcome = source.evaluate();
+  return firstErrorOf(source.evaluate());
+}
+
+function firstErrorOf(outcome: ReturnType<ConfigSource["evaluate"]>) {
   if (outcome?.kind === "accepted") return outcome.partly?.errors[0]?.code;
   return outcome?.kind === "refused" ? outcome.findings[0]?.code : undefined;
 }
