@@ -240,3 +240,20 @@ function maxWithin(sent: readonly SentAnnouncement[], ms: number): number {
   }
   return most;
 }
+
+describe("an address that is handed over", () => {
+  it("L2-134: gets no more gratuitous frames while it is still answered, and gets them at once if it returns", () => {
+    const [address, addresses] = [ip("10.0.0.1"), new AnnouncedAddresses()];
+    addresses.announce("web", address, "all");
+    const schedule = new GratuitousSchedule(addresses);
+    const sends = (event: GratuitousEvent) =>
+      schedule.step(event).filter(({ kind }) => kind === "send").length;
+    assert.equal(sends({ kind: "interface-came-up", name: "eth0", family: 4, nowMs: 0 }), 1);
+    assert.equal(sends({ kind: "announced", ip: address, nowMs: 0 }), 1);
+    sends({ kind: "handed-over", ip: address, nowMs: 1000 });
+    assert.equal(sends({ kind: "repeat-timer", nowMs: 1100 }), 0);
+    assert.equal(sends({ kind: "announced", ip: address, nowMs: 1200 }), 1);
+    sends({ kind: "handed-over", ip: address, nowMs: 1300 });
+    assert.equal(sends({ kind: "announced", ip: address, nowMs: 1400 }), 1);
+  });
+});

@@ -11,6 +11,8 @@ export const PACE_INTERVAL_MS = 5;
 
 export type GratuitousEvent =
   | { readonly kind: "announced"; readonly ip: IpAddress; readonly nowMs: number }
+  /** Another node takes the address over. One more frame would bring its clients back, and break their connections again. */
+  | { readonly kind: "handed-over"; readonly ip: IpAddress; readonly nowMs: number }
   /**
    * The interface can answer for this family from now on, its carrier is back, or its MAC address or name has changed.
    * So all its addresses are announced again.
@@ -51,6 +53,8 @@ export class GratuitousSchedule {
   /** The waiting announcements, each address once. All first ones are sent before any repetition. */
   readonly #first = new Map<string, Announcement>();
   readonly #repetitions = new Map<string, Announcement>();
+  /** The interfaces that have repetitions of their own. */
+  readonly #interfaces = new Set<string>();
   readonly #budget = new SendBudget();
   #isPaceTimerSet = false;
 
@@ -71,6 +75,9 @@ export class GratuitousSchedule {
         if (!this.#isRepeating(ip, undefined)) this.#queueFirst({ ip, on: undefined });
         return this.#extend(ip, undefined, nowMs);
       }
+      case "handed-over":
+        this.#end(event.ip);
+        return [];
       case "interface-came-up":
         return this.#interfaceCameUp(event);
       case "repeat-timer":
@@ -96,10 +103,21 @@ export class GratuitousSchedule {
     return commands;
   }
 
+  #end(ip: IpAddress): void {
+    for (const on of [undefined, ...this.#interfaces]) {
+      const key = keyOf(ip, on);
+      for (const waiting of [this.#first, this.#repetitions]) waiting.delete(key);
+      // The entry stays until the timer that it has started removes it.
+      const repetition = this.#repeating.get(key);
+      if (repetition !== undefined) repetition.endMs = Number.NEGATIVE_INFINITY;
+    }
+  }
+
   #queueFirst(announcement: Announcement): void {
     const key = keyOf(announcement.ip, announcement.on);
     this.#repetitions.delete(key);
     this.#first.set(key, announcement);
+    if (announcement.on !== undefined) this.#interfaces.add(announcement.on);
   }
 
   /** Repeats the address for another 5 s. The timer starts with the first address. */
@@ -114,6 +132,7 @@ export class GratuitousSchedule {
       if (nowMs > repetition.endMs) this.#repeating.delete(key);
       else if (!this.#first.has(key)) this.#repetitions.set(key, repetition);
     }
+    if (this.#repeating.size + this.#first.size === 0) this.#interfaces.clear();
     return this.#repeating.size > 0 ? [{ kind: "set-repeat-timer" }] : [];
   }
 
@@ -142,7 +161,8 @@ export class GratuitousSchedule {
   }
 
   #isRepeating(ip: IpAddress, on: string | undefined): boolean {
-    return this.#repeating.has(keyOf(ip, on));
+    const endMs = this.#repeating.get(keyOf(ip, on))?.endMs ?? Number.NEGATIVE_INFINITY;
+    return endMs > Number.NEGATIVE_INFINITY;
   }
 }
 

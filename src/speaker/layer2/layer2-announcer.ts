@@ -128,6 +128,22 @@ export class Layer2Announcer {
     if (ip.family === 6) this.#timers.setOnce("unanswerable", LINK_LOCAL_WAIT_MS);
   }
 
+  /** Sends no more gratuitous frames for the Service, and goes on answering (L2-134). */
+  handOver(service: string): void {
+    const nowMs = this.#nowMs();
+    for (const ip of this.addresses.addressesOf(service)) {
+      this.#burst({ kind: "handed-over", ip, nowMs });
+    }
+  }
+
+  /** The same for all Services. */
+  handOverAll(): void {
+    const nowMs = this.#nowMs();
+    for (const ip of [...this.addresses.addresses(4), ...this.addresses.addresses(6)]) {
+      this.#burst({ kind: "handed-over", ip, nowMs });
+    }
+  }
+
   /** Stops answering at once; nothing is sent (L2-73, L2-76). */
   withdraw(service: string): void {
     const used = this.addresses.addressesOf(service);

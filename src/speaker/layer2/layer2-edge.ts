@@ -20,6 +20,14 @@ export function layer2Edge(announcer: Layer2Announcer, logger: Logger): Protocol
       for (const ip of ips) announcer.announce(service, ip, interfaces ?? "all");
     },
     withdraw: (service) => announcer.withdraw(service),
+    handOver: (service) => {
+      announcer.handOver(service);
+      return undefined;
+    },
+    leave: () => {
+      announcer.handOverAll();
+      return Promise.resolve();
+    },
     setInterfaces: (plan) => {
       announcer.setInterfaces(plan);
       checkStrictArp(plan.all);
