@@ -194,6 +194,11 @@ export class Ring {
     return this.#presence?.absences.serving(nowMs) ?? [];
   }
 
+  /** Whether this speaker hears no other one. */
+  isIsolated(nowMs: number): boolean {
+    return this.#presence?.isIsolated(nowMs) === true;
+  }
+
   /** Whether the node of this speaker would keep its addresses without it. */
   get isAwaited(): boolean {
     const { self } = this.gossip;

@@ -45,6 +45,21 @@ const dead = {
 } as const;
 
 describe("changes of members", () => {
+  it("ML-181: that a speaker sees while it hears nobody are events only if the node or the network answers", () => {
+    const { changes, notes } = changesOn("a");
+    const alone = { ...dead, isAbsent: true, isUnconfirmed: true };
+    changes.take(alone, members, true);
+    changes.confirm({ kind: "cut-off", name: "b" });
+    changes.take({ ...dead, change: "join", member: memberOf("b") }, members, true);
+    assert.equal(notes.length, 0);
+    changes.take(alone, members, true);
+    changes.confirm({ kind: "node-released", name: "b", why: "silent" });
+    assert.deepEqual(
+      notes.map(({ reason }) => reason),
+      ["SpeakerDead"],
+    );
+  });
+
   it("ML-155: have MetalLB's log text and the reason; the time of silence does not include the inquiry", () => {
     const { changes, lines, notes } = changesOn("a");
     const found = { kind: "decided", about: "b", result: "dead", tookMs: 51 } as const;

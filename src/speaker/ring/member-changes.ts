@@ -10,7 +10,12 @@ import {
   monotonicMs,
   type RingMetrics,
 } from "../../platform/index.ts";
-import { type DetectorNews, decodeSpeakerMeta, type RingCommand } from "../../ring/index.ts";
+import {
+  type AbsenceNews,
+  type DetectorNews,
+  decodeSpeakerMeta,
+  type RingCommand,
+} from "../../ring/index.ts";
 import { MemberEvents, type MemberEvent, whyChanged } from "./member-events.ts";
 import type { MoveLog } from "../reports/move-log.ts";
 import type { RingHistory } from "./ring-history.ts";
@@ -24,8 +29,12 @@ export interface MemberChangesOptions {
   readonly ownEvents: Pick<EventRecorder, "record">;
 }
 
-/** `isAbsent`: the member is gone, and its node still counts in elections. */
-type MemberCommand = Extract<RingCommand, { kind: "member" }> & { readonly isAbsent?: boolean };
+type MemberCommand = Extract<RingCommand, { kind: "member" }> & {
+  /** The member is gone, and its node still counts in elections. */
+  readonly isAbsent?: boolean;
+  /** This speaker hears nobody, so it may be the one that is cut off. */
+  readonly isUnconfirmed?: boolean;
+};
 type Decided = Extract<DetectorNews, { kind: "decided" }>;
 
 export class MemberChanges {
@@ -33,6 +42,9 @@ export class MemberChanges {
   readonly #events: MemberEvents;
   /** The result of this speaker's own inquiry, which precedes the member's death. */
   #decided: Decided | undefined;
+
+  /** By node: writes the event of a death that is not confirmed yet (ML-181). */
+  readonly #unconfirmed = new Map<string, (isAbsent: boolean) => void>();
 
   constructor(options: MemberChangesOptions) {
     this.#options = options;
@@ -68,7 +80,22 @@ export class MemberChanges {
     });
     metrics.changes.inc(1, { event: nodeEvent });
     history.add({ change, member, why });
-    if (event !== undefined && isReported) this.#recordEvent(event, members, command.isAbsent);
+    if (event !== undefined && isReported) this.#report(event, [...members], command);
+  }
+
+  /** The node or the network has answered, so its speaker is dead indeed. */
+  confirm({ kind, name }: AbsenceNews): void {
+    if (kind === "cut-off") return;
+    this.#unconfirmed.get(name)?.(kind === "node-serves");
+    this.#unconfirmed.delete(name);
+  }
+
+  #report(event: MemberEvent, members: readonly Member[], command: MemberCommand): void {
+    // Neither a death that only this speaker saw is an event, nor the return from it.
+    if (this.#unconfirmed.delete(event.node)) return;
+    const record = (isAbsent?: boolean): void => this.#recordEvent(event, members, isAbsent);
+    if (command.isUnconfirmed && event.kind === "dead") this.#unconfirmed.set(event.node, record);
+    else record(command.isAbsent);
   }
 
   #recordEvent(event: MemberEvent, members: Iterable<Member>, isAbsent = false): void {

@@ -347,7 +347,10 @@ export class RingProgram {
     switch (command.kind) {
       case "ask-node":
       case "ask-network":
+        this.#presence?.take(command);
+        return;
       case "absence-news":
+        this.#changes.confirm(command.news);
         this.#presence?.take(command);
         return;
       case "elect":
@@ -415,7 +418,12 @@ export class RingProgram {
       this.#presence?.returned(member.name);
     }
     const isAbsent = change === "leave" && [...this.#ring.electable()].includes(member.name);
-    this.#changes.take({ ...command, isAbsent }, members.values(), this.#isSettled && !isLeaving);
+    const isUnconfirmed = isAbsent && this.#ring.isIsolated(monotonicMs());
+    this.#changes.take(
+      { ...command, isAbsent, isUnconfirmed },
+      members.values(),
+      this.#isSettled && !isLeaving,
+    );
     if (change === "leave" && member.name !== this.#options.nodeName) this.#peers.joinMissing();
   }
 
