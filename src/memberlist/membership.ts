@@ -86,10 +86,14 @@ export class Membership {
     return this.#suspicions.get(name);
   }
 
-  /** Adds this speaker as the first member, with incarnation 1. */
+  /**
+   * Adds this speaker as a member, with incarnation 1. A table that came before may have its earlier process. Then it
+   * goes on from there, or the other members would ignore all that it says of itself.
+   */
   start(nowMs: number): readonly MembershipEffect[] {
     const { name, addr, port } = this.#options;
-    const alive = { incarnation: 1, node: name, addr, port, meta: this.#meta, vsn: ourVersions };
+    const incarnation = Math.min((this.self?.incarnation ?? 0) + 1, maxIncarnation);
+    const alive = { incarnation, node: name, addr, port, meta: this.#meta, vsn: ourVersions };
     return this.#enter({ kind: "alive", ...alive }, addressText(addr)!, nowMs);
   }
 

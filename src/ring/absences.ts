@@ -85,6 +85,8 @@ const connectedForMs = 250;
 const rejoinMs = 1500;
 /** The message `node-gone` comes just before the one that the member is dead or has left. */
 const goneForMs = 1000;
+/** If the goodbye is lost, the speaker answers for a second, and is found dead after that. */
+const ownWordForMs = 5000;
 
 /** No member waits longer for an absent speaker. */
 const refusedForMs = 3_600_000;
@@ -241,7 +243,7 @@ export class Absences {
       const isBelieved = isOwnWord || !this.nodeAnswers(about, nowMs);
       const member = this.#tools.members().get(about);
       if (isBelieved && member !== undefined && isUsable(member)) {
-        this.#refusedUntilMs.set(about, nowMs + goneForMs);
+        this.#refusedUntilMs.set(about, nowMs + (isOwnWord ? ownWordForMs : goneForMs));
       }
       return [];
     }

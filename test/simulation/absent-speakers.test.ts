@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { memberToPushPull } from "../../src/memberlist/member.ts";
 import { splitAbsences, withAbsences } from "../../src/ring/absence-state.ts";
 import { RingSimulation, type SimulationOptions } from "./ring-simulation.ts";
 
@@ -60,6 +61,21 @@ describe("the node of an absent speaker", () => {
     assert.deepEqual([counting(0), simulation.node(2).ring.absent(0).length], [0, 1]);
     simulation.step(simulation.node(2), { kind: "node-ending", node: "node1", isEnding: true });
     assert.deepEqual([...simulation.node(2).ring.electable()].sort(), ["node2", "node3"]);
+  });
+
+  it("L2-232: hands over also if its speaker had restarted unnoticed, and got a table before its start", () => {
+    const { simulation, pass, counting } = ringOf(3);
+    const [node, other] = [simulation.node(0), simulation.node(1)];
+    simulation.step(node, { kind: "meta", fields: new Map(Object.entries({ wait: "", x: "1" })) });
+    pass(3000);
+    const nodes = [...other.ring.gossip.members.values()].map(memberToPushPull);
+    const table = { kind: "push-pull", isJoin: false, nodes, userState: new Uint8Array() } as const;
+    simulation.open(0);
+    simulation.step(node, { kind: "stream-answer", stream: "", message: table });
+    simulation.step(node, { kind: "start" });
+    simulation.leave(0, "machine");
+    pass(5);
+    assert.equal(counting(0), 0);
   });
 
   it("L2-233: beside a MetalLB speaker is left to memberlist's detector, as among MetalLB speakers", () => {

@@ -120,6 +120,11 @@ export class RingSimulation {
     this.join(index, seeds);
   }
 
+  /** A new process on the node has opened its sockets, and has not started yet. */
+  open(index: number): void {
+    this.#begin(this.node(index));
+  }
+
   /** Starts a complete ring: all nodes run and know each other, and no gossip message waits. */
   startComplete(): void {
     this.#isSilent = true;
