@@ -79,6 +79,8 @@ export type AnnouncementDecision = Consequences &
         readonly kind: "withdraw";
         /** The reason for the log, in one word. */
         readonly reason: string;
+        /** The reason as a sentence for users. */
+        readonly detail?: string;
         /** Another node takes over. This one goes on to answer until the other has begun. */
         readonly isHandedOver?: boolean;
       }
