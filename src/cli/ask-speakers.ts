@@ -1,5 +1,6 @@
 /** Requests a page from speakers: from given URLs, from the speaker of this node, or from all speakers of a cluster. */
 import { execFile } from "node:child_process";
+import { findPlace, namespaceFlag } from "./find-namespace.ts";
 import { kubeconfigFlags } from "./plan-flags.ts";
 import { type ForwardedPage, type Kubectl, readForwarded } from "./port-forward.ts";
 import { findKubeconfig } from "./read-cluster.ts";
@@ -31,12 +32,7 @@ export const speakerChoiceFlags = {
     value: "NAME",
     help: "ask the speaker on this node of the cluster; may be repeated",
   },
-  namespace: {
-    type: "string",
-    short: "n",
-    value: "NAMESPACE",
-    help: "namespace of MetalLB; default: metallb-system",
-  },
+  namespace: namespaceFlag,
   ...kubeconfigFlags,
 } as const;
 
@@ -86,10 +82,11 @@ const mostAtOnce = 8;
 
 async function askCluster(
   page: string,
-  { node, namespace: given, kubeconfig, context }: SpeakerChoice,
+  choice: SpeakerChoice,
   env: NodeJS.ProcessEnv,
 ): Promise<PageAnswer[]> {
-  const namespace = given || "metallb-system";
+  const { node, kubeconfig, context } = choice;
+  const { namespace } = await findPlace(choice, env);
   const all = await listSpeakerPods({ kubeconfig, context, namespace }, env);
   const pods = all.filter((pod) => node.length === 0 || node.includes(pod.node));
   if (pods.length === 0) {

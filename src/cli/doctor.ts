@@ -4,6 +4,7 @@ import { formatJson } from "../kube/index.ts";
 import { parseCommandLine, type CliValues } from "./command-line.ts";
 import { doctorText } from "./doctor-text.ts";
 import { painter, processOutput, type Output } from "./output.ts";
+import { namespaceFlag } from "./find-namespace.ts";
 import { kubeconfigFlags } from "./plan-flags.ts";
 import { findKubeconfig } from "./read-cluster.ts";
 import { readClusterSetup, readNodeSetup } from "./read-setup.ts";
@@ -24,12 +25,7 @@ Exit status 0: nothing was found; 1: there are findings; 2: nothing could be rea
       value: "URL",
       help: `check the node of this speaker only; its page, such as ${pageOfThisNode("node")}`,
     },
-    namespace: {
-      type: "string",
-      short: "n",
-      value: "NAMESPACE",
-      help: "namespace of MetalLB; default: metallb-system",
-    },
+    namespace: namespaceFlag,
     ...kubeconfigFlags,
     output: {
       type: "string",

@@ -36,6 +36,7 @@ import {
   waitingText,
 } from "./evacuation-text.ts";
 import { processOutput, type Output } from "./output.ts";
+import { findPlace, namespaceFlag } from "./find-namespace.ts";
 import { kubeconfigFlags } from "./plan-flags.ts";
 import { clusterWord, readPlanInput } from "./plan-input.ts";
 import { withCluster } from "./read-cluster.ts";
@@ -45,12 +46,7 @@ import { readSessions } from "./read-sessions.ts";
 const wasExcludedAnnotation = "metallb-ts/was-excluded";
 
 const commonFlags = {
-  namespace: {
-    type: "string",
-    short: "n",
-    value: "NAMESPACE",
-    help: "namespace of MetalLB; default: metallb-system",
-  },
+  namespace: namespaceFlag,
   ...kubeconfigFlags,
 } as const;
 
@@ -111,7 +107,8 @@ export async function runRestore(
     return line.exitCode;
   }
   const [name = ""] = line.words;
-  const place = placeOf(line.values);
+  // Nodes are in no namespace.
+  const place = { ...line.values, namespace: "" };
   return explained("restore", output, () =>
     withCluster(place, env, (client) => restore(name, client, output)),
   );
@@ -143,16 +140,12 @@ interface Setting {
   readonly output: Output;
 }
 
-function placeOf({ namespace, kubeconfig, context }: CliValues<typeof commonFlags>) {
-  return { namespace: namespace || "metallb-system", kubeconfig, context };
-}
-
 async function evacuate(
   name: string,
   flags: EvacuateFlags,
   { env, output }: Setting,
 ): Promise<number> {
-  const place = placeOf(flags);
+  const place = await findPlace(flags, env);
   const options = { ...place, bgpType: undefined };
   const { view } = await readPlanInput([clusterWord], options, env);
   const node = view.nodes.get(name);

@@ -19,6 +19,7 @@ import { runsNodeFailover } from "../plan/index.ts";
 import { hasStatus, type KubeClient, monotonicMs, timestampOfSecond } from "../platform/index.ts";
 import { misused, parseCommandLine } from "./command-line.ts";
 import { processOutput, type Output } from "./output.ts";
+import { findPlace, namespaceFlag } from "./find-namespace.ts";
 import { kubeconfigFlags } from "./plan-flags.ts";
 import { type ClusterPlace, withCluster } from "./read-cluster.ts";
 import { UnreadableError } from "./read-files.ts";
@@ -37,12 +38,7 @@ Exit status 0: kube-proxy is ready for MetalLB; 1: the change is only shown, or 
   flags: {
     apply: { type: "boolean", help: "make the change, and restart kube-proxy's pods" },
     timeout: { type: "string", value: "SECONDS", help: "how long to wait for them; default: 300" },
-    namespace: {
-      type: "string",
-      short: "n",
-      value: "NAMESPACE",
-      help: "namespace of MetalLB, for the speakers; default: metallb-system",
-    },
+    namespace: namespaceFlag,
     ...kubeconfigFlags,
   },
 } as const;
@@ -71,11 +67,11 @@ export async function runPrepare(
     (line.exitCode === 0 ? output.out : output.err)(line.text);
     return line.exitCode;
   }
-  const { apply, timeout = "300", kubeconfig, context } = line.values;
-  const place = { kubeconfig, context, namespace: line.values.namespace || "metallb-system" };
-  const askKernels = (): Promise<Kernels> => readKernels(place, env);
+  const { apply, timeout = "300" } = line.values;
   const timeoutMs = Number(timeout) * 1000;
   try {
+    const place = await findPlace(line.values, env);
+    const askKernels = (): Promise<Kernels> => readKernels(place, env);
     return await withCluster(place, env, async (client) => {
       const hasNodeFailover = await readNodeFailover(client, place.namespace);
       return prepare({ client, output, apply, timeoutMs, hasNodeFailover, askKernels });

@@ -24,6 +24,9 @@ interface Pod extends KubeObject {
 
 export const speakerContainer = "speaker";
 
+/** The labels of MetalLB's manifests, and of the charts. */
+export const speakerSelectors = ["component=speaker", "app.kubernetes.io/component=speaker"];
+
 /** Sorted by node. Throws `UnreadableError`. */
 export async function listSpeakerPods(
   place: ClusterPlace,
