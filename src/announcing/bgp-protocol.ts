@@ -1,5 +1,5 @@
 /** BGP as a protocol: each node with a matching advertisement sends its peers routes to the addresses of a Service. */
-import { type BfdProfile, type Config, matchesAnySelector, type Peer } from "../config/index.ts";
+import { type BfdProfile, type Config, isInternalPeer, matchesAnySelector, type Peer } from "../config/index.ts";
 import {
   type BgpPath,
   bgpAdvertisementsFor,
@@ -41,6 +41,7 @@ export class BgpProtocol implements Protocol {
   #peers: readonly Peer[] = noPeers;
   #bfdProfiles = noProfiles;
   #bgpExtras = "";
+  #standbyPrepends: Config["standbyPrepends"];
   #reported: readonly Peer[] = noPeers;
   readonly #limits = new PrefixLimits();
   #isCompared = false;
@@ -53,8 +54,11 @@ export class BgpProtocol implements Protocol {
   /** BGP-25: of all Node objects only that of this node matters. */
   take(event: SpeakerEvent, config: Config | undefined): Review | undefined {
     if (["service", "endpoints", "synced"].includes(event.kind)) this.#isCompared = false;
-    if (event.kind === "config") this.#forget();
-    if (event.kind === "config") this.#follow(config);
+    if (event.kind === "config") {
+      this.#forget();
+      this.#follow(config);
+      this.#standbyPrepends = config?.standbyPrepends;
+    }
     if (event.kind !== "node" || event.name !== this.#options.nodeName) return undefined;
     const before = this.#nodeFacts();
     this.#node = event.node;
@@ -168,13 +172,19 @@ export class BgpProtocol implements Protocol {
       ? legacyBgpAdvertisementsFor(candidacy, nodeName, this.#node)
       : bgpAdvertisementsFor(candidacy, nodeName, this.#node);
     if (isBgpRefusal(found)) {
-      const { reason } = found;
+      const { reason, text: detail } = found;
       // Users set that label before they work on a node: clients have time to use others.
-      return { reason, isHandedOver: reason === "nodeLabeledExcludeBalancers" };
+      return { reason, detail, isHandedOver: reason === "nodeLabeledExcludeBalancers" };
     }
     // OLD-3: v0.9.5 announces only IPv4 addresses by BGP.
     const spoken = isLegacy ? ips.filter(({ family }) => family === 4) : ips;
     const routes = new Map<string, readonly BgpPath[]>();
+    // With the policy Cluster every node spreads its traffic over all endpoints, so all nodes are worth the same.
+    const isWeighted =
+      known.view.externalTrafficPolicy === "Local" && found.some((one) => one.isWeighted);
+    const localEndpoints = isWeighted
+      ? endpoints.filter((one) => one.nodeName === nodeName)
+      : undefined;
     // Peers share their lists of paths, as most get the same and there may be hundreds.
     const shared = new Map<string, readonly BgpPath[]>();
     for (const peer of this.#peers) {
@@ -182,8 +192,13 @@ export class BgpProtocol implements Protocol {
       const forPeer = found.filter(({ peers }) => peers?.has(peer.name) ?? true);
       const families = carried.map(({ family }) => family).join();
       const isLast = isLastResort(peer, this.#node);
-      const key = `${families} ${forPeer.map((one) => found.indexOf(one)).join()} ${isLast}`;
-      const paths = shared.get(key) ?? bgpPaths(carried, forPeer, generation);
+      const isInternal = isInternalPeer(peer);
+      const standbyPrepends = this.#standbyPrepends?.get(peer.name);
+      const indexes = forPeer.map((one) => found.indexOf(one)).join();
+      const key = `${families} ${indexes} ${isLast} ${isInternal} ${standbyPrepends}`;
+      const paths =
+        shared.get(key) ??
+        bgpPaths(carried, forPeer, generation, { isInternal, standbyPrepends, localEndpoints });
       const shown = shared.has(key) || !isLast ? paths : paths.map(lastResort);
       shared.set(key, shown);
       if (paths.length > 0) routes.set(peer.name, shown);
@@ -199,5 +214,6 @@ interface Comparison extends Pick<AnnounceableService, "endpoints" | "pool"> {
 
 interface Withdrawal {
   readonly reason: string;
+  readonly detail: string;
   readonly isHandedOver: boolean;
 }

@@ -21,6 +21,14 @@ export interface Route {
   readonly communities: readonly number[];
   /** Each `A:B:C` (RFC 8092). */
   readonly largeCommunities: readonly string[];
+  /** How many more times the own AS number is in the path. Inside one AS the path stays empty. */
+  readonly prepends?: number;
+  /** MULTI_EXIT_DISC */
+  readonly med?: number;
+  /** It is sent as a link bandwidth of so many Mbit/s. */
+  readonly weight?: number;
+  /** ORIGIN is INCOMPLETE instead of IGP. */
+  readonly isLastResort?: true;
 }
 
 /** A global address may come with the link-local one, which the routers of the link then use (RFC 2545). */
@@ -45,16 +53,22 @@ const attributes = {
   origin: 0x4001,
   asPath: 0x4002,
   nextHop: 0x4003,
+  med: 0x8004,
   localPref: 0x4005,
   communities: 0xc008,
   reach: 0x800e,
   unreach: 0x800f,
+  extendedCommunities: 0xc010,
   as4Path: 0xc011,
   onlyToCustomer: 0xc023,
   largeCommunities: 0xc020,
 } as const;
 const extendedLength = 0x1000;
 const asSequence = 2;
+const origins = { igp: 0, incomplete: 2 } as const;
+/** Type and subtype of the transitive form, which FRR sends too. */
+const linkBandwidth = 0x0004;
+const bytesPerMegabit = 125_000;
 const unicast = 1;
 const roomInMessage = mostMessageBytes - headerBytes - 4;
 
@@ -74,13 +88,21 @@ const mostOtherBytes = 116;
  * Whether the communities leave room for the prefix. The configuration sees to that (CFG-64), but an aggregate may unite those
  * of several pools. Such a route is not sent, as a part of its communities could mean something else.
  */
-export function fitsMessage({ communities, largeCommunities }: Route): boolean {
-  return 4 * communities.length + 12 * largeCommunities.length <= mostMessageBytes - mostOtherBytes;
+export function fitsMessage(route: Route): boolean {
+  const { communities, largeCommunities, prepends = 0, med, weight } = route;
+  // A prepend may be in AS_PATH and in AS4_PATH.
+  const others = 6 * prepends + (med === undefined ? 0 : 7) + (weight === undefined ? 0 : 11);
+  const bytes = 4 * communities.length + 12 * largeCommunities.length + others;
+  return bytes <= mostMessageBytes - mostOtherBytes;
 }
 
 export function hasSameAttributes(a: Route, b: Route): boolean {
   return (
     a.localPref === b.localPref &&
+    a.prepends === b.prepends &&
+    a.med === b.med &&
+    a.weight === b.weight &&
+    a.isLastResort === b.isLastResort &&
     isSameList(a.communities, b.communities) &&
     isSameList(a.largeCommunities, b.largeCommunities)
   );
@@ -91,8 +113,10 @@ function isSameList<T>(a: readonly T[], b: readonly T[]): boolean {
 }
 
 /** Routes with the same text have the same attributes. */
-function attributesKey({ localPref, communities, largeCommunities }: Route): string {
-  return `${localPref} ${communities.join()} ${largeCommunities.join()}`;
+function attributesKey(route: Route): string {
+  const { localPref, communities, largeCommunities, prepends, med, weight, isLastResort } = route;
+  const lists = `${communities.join()} ${largeCommunities.join()}`;
+  return `${localPref} ${lists} ${prepends} ${med} ${weight} ${isLastResort}`;
 }
 
 function encodeGroup(family: Family, routes: readonly Route[], facts: SessionFacts): Uint8Array[] {
@@ -128,23 +152,28 @@ function encodeGroup(family: Family, routes: readonly Route[], facts: SessionFac
 
 /** Encodes the attributes that all routes of one UPDATE share (BGP-60). `nextHop` is given for IPv4 sessions. */
 function commonAttributes(
-  { localPref, communities, largeCommunities }: Route,
+  { localPref, communities, largeCommunities, prepends = 0, med, weight, isLastResort }: Route,
   { localAsn, isInternal, hasLongAsn, isForCustomers = false }: SessionFacts,
   nextHop: IpAddress | undefined,
 ): Uint8Array {
-  const out = new ByteWriter().bytes(attribute(attributes.origin, new Uint8Array(1)));
-  const path = isInternal ? noBytes : asPath(localAsn, hasLongAsn);
+  const origin = Uint8Array.of(isLastResort ? origins.incomplete : origins.igp);
+  const out = new ByteWriter().bytes(attribute(attributes.origin, origin));
+  const path = isInternal ? noBytes : asPath(localAsn, 1 + prepends, hasLongAsn);
   out.bytes(attribute(attributes.asPath, path));
   if (nextHop !== undefined) out.bytes(attribute(attributes.nextHop, addressBytes(nextHop)));
+  if (med !== undefined) out.bytes(attribute(attributes.med, numbers([med])));
   if (isInternal) {
     out.bytes(attribute(attributes.localPref, numbers([localPref])));
   }
   if (communities.length > 0) {
     out.bytes(attribute(attributes.communities, numbers(communities)));
   }
+  if (weight !== undefined) {
+    out.bytes(attribute(attributes.extendedCommunities, bandwidthCommunity(localAsn, weight)));
+  }
   // A peer with two-octet AS numbers passes the real number on in AS4_PATH (BGP-63).
   if (!isInternal && !hasLongAsn && localAsn > 0xffff) {
-    out.bytes(attribute(attributes.as4Path, asPath(localAsn, true)));
+    out.bytes(attribute(attributes.as4Path, asPath(localAsn, 1 + prepends, true)));
   }
   if (largeCommunities.length > 0) {
     const parts = largeCommunities.flatMap((one) => one.split(":").map(Number));
@@ -160,9 +189,24 @@ function numbers(values: readonly number[]): Uint8Array {
   return out.toBytes();
 }
 
-function asPath(asn: number, isLong: boolean): Uint8Array {
-  const out = new ByteWriter().uint8(asSequence).uint8(1);
-  return (isLong ? out.uint32(asn) : out.uint16(asn > 0xffff ? asTrans : asn)).toBytes();
+function asPath(asn: number, count: number, isLong: boolean): Uint8Array {
+  const out = new ByteWriter().uint8(asSequence).uint8(count);
+  for (let at = 0; at < count; at++) {
+    if (isLong) out.uint32(asn);
+    else out.uint16(shortAsn(asn));
+  }
+  return out.toBytes();
+}
+
+const shortAsn = (asn: number): number => (asn > 0xffff ? asTrans : asn);
+
+/** The bandwidth is in bytes per second, as a floating-point number of 32 bits (BGP-143). */
+function bandwidthCommunity(asn: number, megabits: number): Uint8Array {
+  const view = new DataView(new ArrayBuffer(8));
+  view.setUint16(0, linkBandwidth);
+  view.setUint16(2, shortAsn(asn));
+  view.setFloat32(4, megabits * bytesPerMegabit);
+  return new Uint8Array(view.buffer);
 }
 
 function attribute(flagsAndType: number, value: Uint8Array): Uint8Array {

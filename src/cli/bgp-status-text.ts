@@ -1,4 +1,5 @@
 /** The BGP sessions of a speaker, as text for people. */
+import { missingSessions } from "../config/index.ts";
 import { textTable } from "./text-table.ts";
 
 /** One session in the part `bgp` of the page `/status`, with the name of its BGPPeer. */
@@ -19,6 +20,8 @@ export interface BgpSessionView {
   readonly offers?: readonly string[];
   readonly bfd?: string;
   readonly bfdProblem?: string;
+  /** The redundancy group of its BGPPeer. */
+  readonly group?: string;
 }
 
 export type BgpStatusView = Readonly<Record<string, BgpSessionView>>;
@@ -26,7 +29,20 @@ export type BgpStatusView = Readonly<Record<string, BgpSessionView>>;
 const isUp = ({ state }: BgpSessionView): boolean => state === "established";
 
 export function hasBgpTrouble(view: BgpStatusView): boolean {
-  return !Object.values(view).every(isUp);
+  return missingSessions(Object.values(view), isUp).length > 0;
+}
+
+/** A line for each redundancy group with a session that is down, as the table does not show whether that is a fault. */
+export function groupLines<T extends { readonly group?: string }>(
+  sessions: readonly T[],
+  isEstablished: (session: T) => boolean,
+): string[] {
+  return [...Map.groupBy(sessions, ({ group }) => group)].flatMap(([group, all]) => {
+    const up = all.filter(isEstablished).length;
+    if (group === undefined || up === all.length) return [];
+    const verdict = up > 0 ? "which is enough" : "and one is needed";
+    return `group ${group}: ${up} of ${all.length} sessions up, ${verdict}`;
+  });
 }
 
 /** How many sessions are up, as a short text. */
@@ -64,7 +80,7 @@ export function bgpLines(view: BgpStatusView): string[] {
   return [
     `  BGP: sessions ${sessionsText(view)}`,
     ...textTable([heading, ...sessions.map(rowOf)]).map((line) => `  ${line}`),
-    ...notes.map((note) => `  ${note}`),
+    ...[...notes, ...groupLines(Object.values(view), isUp)].map((note) => `  ${note}`),
   ];
 }
 

@@ -1,4 +1,6 @@
 /** Describes an FRR that has the sessions, in the speaker's pod or in frr-k8s, for `metallb status`. */
+import { missingSessions } from "../config/index.ts";
+import { groupLines } from "./bgp-status-text.ts";
 import { textTable } from "./text-table.ts";
 
 /** The part `frr` of the page `/status`. */
@@ -31,11 +33,14 @@ export interface FrrK8sStatusView {
     readonly vrf?: string;
     readonly state: string;
     readonly bfd: string;
+    readonly group?: string;
   }[];
 }
 
+const isUp = ({ state }: { readonly state: string }): boolean => state === "Established";
+
 export function hasFrrK8sTrouble({ sessions = [] }: FrrK8sStatusView): boolean {
-  return sessions.some(({ state }) => state !== "Established");
+  return missingSessions(sessions, isUp).length > 0;
 }
 
 export function frrK8sLines({ sessions }: FrrK8sStatusView): string[] {
@@ -45,5 +50,5 @@ export function frrK8sLines({ sessions }: FrrK8sStatusView): string[] {
   if (sessions.length === 0) return ["  BGP: frr-k8s reports no session of this node"];
   const rows = sessions.map(({ peer, vrf, state, bfd }) => [peer, vrf ?? "-", state, bfd]);
   const table = textTable([["PEER", "VRF", "SESSION", "BFD"], ...rows]);
-  return ["  BGP: frr-k8s has the sessions", ...table.map((line) => `  ${line}`)];
+  return ["  BGP: frr-k8s has the sessions", ...[...table, ...groupLines(sessions, isUp)].map((line) => `  ${line}`)];
 }

@@ -13,6 +13,8 @@ export interface Config {
   readonly bfdProfiles?: ReadonlyMap<string, BfdProfile>;
   /** Free text for FRR, from the ConfigMap `bgpextras`. */
   readonly bgpExtras?: string;
+  /** The most prepends that a peer gets from any node, by its name. A node that leaves sends as many. */
+  readonly standbyPrepends?: ReadonlyMap<string, number>;
 }
 
 export interface Pool {
@@ -102,6 +104,12 @@ export interface BgpAdvertisement {
   /** Names of peers; undefined: all. */
   readonly peers: ReadonlySet<string> | undefined;
   readonly serviceSelectors: readonly Selector[];
+  /** How many more times the node repeats its AS number (`metallb-ts/as-path-prepend`). */
+  readonly prepends?: number;
+  /** MULTI_EXIT_DISC (`metallb-ts/med`). */
+  readonly med?: number;
+  /** Routes have the number of the node's ready endpoints as their weight (`metallb-ts/weight`). */
+  readonly isWeighted?: true;
 }
 
 export interface Peer {
@@ -146,6 +154,15 @@ export interface Peer {
   readonly maxPrefixes?: number;
   /** Routers prefer other nodes while this one is cordoned. */
   readonly drainsOnCordon?: boolean;
+  /** Among the peers of a group, one session is enough for a node (`metallb-ts/redundancy-group`). */
+  readonly group?: string;
+}
+
+export type PeerAsns = Pick<Peer, "localAsn" | "peerAsn" | "dynamicAsn" | "shownAsn">;
+
+/** Whether both sides of the session have one AS number (iBGP). */
+export function isInternalPeer({ localAsn, peerAsn, dynamicAsn, shownAsn }: PeerAsns): boolean {
+  return dynamicAsn === "internal" || peerAsn === (shownAsn ?? localAsn);
 }
 
 /** Where a node has the address that it connects from. */

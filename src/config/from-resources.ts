@@ -7,6 +7,7 @@ import { FindingList, nameOf } from "./finding-list.ts";
 import { hasFrr, refuseForFrr } from "./frr-limits.ts";
 import { LabelIndex } from "./label-index.ts";
 import { refuseForNative } from "./native-limits.ts";
+import { standbyPrependsOf } from "./path-annotations.ts";
 import { PoolCache } from "./pool-cache.ts";
 import { targetsOf } from "./resource-attachment.ts";
 import { compileBfdProfiles } from "./resource-bfd-profiles.ts";
@@ -22,6 +23,7 @@ import { compilePeers } from "./resource-peers.ts";
 import { compilePools, finishPool } from "./resource-pools.ts";
 import { emptyResourceSet, type ConfigKind, type ResourceSet } from "./resource-set.ts";
 import { SelectorList } from "./resource-selectors.ts";
+import { warnOfSameRouter } from "./same-router.ts";
 import { matchesAnySelector } from "./selector.ts";
 
 export interface CompileOptions {
@@ -57,6 +59,7 @@ export function compileResources(
   options: CompileOptions,
   cache = new PoolCache(),
 ): CompiledResources {
+  const { bgpType } = options;
   const list = new FindingList(options.namespace);
   const sorted = selectScope(sortAll(resources, options.rankOf), options.scope, list);
   const nodes = new LabelIndex(sorted.nodes);
@@ -66,7 +69,7 @@ export function compileResources(
     sorted.peers,
     {
       bfdProfiles,
-      bgpType: options.bgpType,
+      bgpType,
       secrets: sorted.secrets,
       knowsSecrets: options.knowsSecrets ?? true,
       passesSecrets: options.passesSecrets ?? false,
@@ -79,18 +82,24 @@ export function compileResources(
   const targets = targetsOf(pools, nodes);
   attachL2Advertisements(sorted.l2Advertisements, targets, list);
   refuseEqualBgpAdvertisements(sorted.bgpAdvertisements, list);
-  attachBgpAdvertisements(sorted.bgpAdvertisements, { targets, aliases }, list);
+  attachBgpAdvertisements(sorted.bgpAdvertisements, { targets, aliases, bgpType }, list);
   refuseEchoWithIpv6(pools.values(), { objects: sorted.peers, compiled: peers, bfdProfiles }, list);
   // Controller and speakers read only some of the advertisements, so they cannot know this.
   if (options.scope === "everything") warnOfProbesWithoutLayer2(pools, list);
+  // A speaker logs which peers share a session (BGP-10).
+  if (options.scope === "everything" && !hasFrr(bgpType)) {
+    warnOfSameRouter(resources.peers, { peers, nodes }, list);
+  }
   const findings = list.toFindings();
   if (findings.some(isError)) return { findings };
+  const standbyPrepends = standbyPrependsOf(resources.bgpAdvertisements, peers, bgpType);
   const config: Config = {
     generation: "modern",
     pools: new Map([...pools].map(([name, draft]) => [name, finishPool(draft)])),
     peers,
     ...(bfdProfiles.size > 0 && { bfdProfiles }),
     ...(sorted.bgpExtras && { bgpExtras: sorted.bgpExtras }),
+    ...(standbyPrepends.size > 0 && { standbyPrepends }),
   };
   return { config, findings };
 }

@@ -2,6 +2,7 @@
 export {
   isAvoided,
   isBuggyAddress,
+  isInternalPeer,
   poolContaining,
   spreadsAddresses,
   type BfdProfile,
@@ -64,8 +65,12 @@ export {
 export { tcpAoKeys } from "./resource-passwords.ts";
 export {
   lastAddressesAnnotation,
+  misplacedAnnotation,
   ownAnnotations,
   portCheckSetting,
   settingProblem,
 } from "./own-annotations.ts";
+export { prependSetting } from "./path-annotations.ts";
+export { missingSessions } from "./peer-groups.ts";
+export { peersByRouter } from "./same-router.ts";
 export { beyondMetallbNative } from "./native-limits.ts";

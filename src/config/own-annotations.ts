@@ -17,6 +17,12 @@ export interface OwnSetting {
   readonly values: readonly string[];
 }
 
+/** A setting whose value is a whole number. */
+export interface NumberSetting extends Pick<OwnSetting, "name" | "code" | "fix"> {
+  readonly least: number;
+  readonly most: number;
+}
+
 /** The values and texts of settings that are on or off. */
 export const flagWords = {
   values: ["true", "false"],
@@ -38,11 +44,15 @@ export const portCheckSetting: OwnSetting = {
   ...flagWords,
 };
 
-/** The annotations of the object that begin with `metallb-ts/`. The object may have any shape. */
-export function ownAnnotations(object: KubeObject): Readonly<Record<string, unknown>> {
+/** The object may have any shape. */
+function annotationsOf(object: KubeObject): readonly (readonly [string, unknown])[] {
   const { annotations } = (object?.metadata ?? {}) as { annotations?: unknown };
-  if (typeof annotations !== "object" || annotations === null) return {};
-  return Object.fromEntries(Object.entries(annotations).filter(([key]) => key.startsWith(prefix)));
+  return typeof annotations === "object" && annotations !== null ? Object.entries(annotations) : [];
+}
+
+/** The annotations of the object that begin with `metallb-ts/`. */
+export function ownAnnotations(object: KubeObject): Readonly<Record<string, unknown>> {
+  return Object.fromEntries(annotationsOf(object).filter(([key]) => key.startsWith(prefix)));
 }
 
 /** The names of all that users may write on objects of a kind. */
@@ -60,18 +70,84 @@ export function warnOfUnknown(
   known: readonly string[],
   report: ObjectReport,
 ): void {
-  for (const [name, value] of Object.entries(ownAnnotations(object))) {
+  for (const [name, value] of annotationsOf(object)) {
     if (known.includes(name)) continue;
-    const meant = nearestName(name, known);
-    report.add({
-      code: "OWN-9",
-      severity: "warning",
-      path: `metadata.annotations.${name}`,
-      value,
-      message: `the annotation "${shortened(name)}" is unknown here and has no effect`,
-      fix: meant === undefined ? `write one of ${known.join(", ")}` : `write ${meant}`,
-    });
+    const cause = name.startsWith(prefix)
+      ? (misplacedAnnotation(name) ?? unknownName(name, known))
+      : wrongPrefix(name, known);
+    if (cause === undefined) continue;
+    const path = `metadata.annotations.${name}`;
+    report.add({ code: "OWN-9", severity: "warning", path, value, ...cause });
   }
+}
+
+export type Cause = Pick<Problem, "message" | "fix">;
+
+/** What to say of an annotation on a kind that does not take it; undefined if no kind takes it. */
+export function misplacedAnnotation(name: string): Cause | undefined {
+  if (!Object.hasOwn(userAnnotations, name)) return undefined;
+  const kinds = userAnnotations[name as UserAnnotation].on.replaceAll(", ", " or ");
+  const message = `the annotation "${name}" has no effect on this kind of object`;
+  return { message, fix: `move it to the ${kinds}` };
+}
+
+function unknownName(
+  name: string,
+  known: readonly string[],
+  meant = nearestName(name, known),
+): Cause {
+  const otherwise = known.length === 0 ? "remove it" : `write one of ${known.join(", ")}`;
+  return {
+    message: `the annotation "${shortened(name)}" is unknown here and has no effect`,
+    fix: meant === undefined ? otherwise : `write ${meant}`,
+  };
+}
+
+/** Users write `metallb.io/med` out of habit. */
+function wrongPrefix(name: string, known: readonly string[]): Cause | undefined {
+  const meant = name.replace(/^metal-?lb[^/]*\//i, prefix);
+  return known.includes(meant) ? unknownName(name, known, meant) : undefined;
+}
+
+/** Warns of each of these settings that the object has, as the mode of BGP does not carry them out. */
+export function warnOfNoEffect(
+  object: KubeObject,
+  settings: readonly Pick<OwnSetting, "name" | "code">[],
+  reason: string,
+  report: ObjectReport,
+): void {
+  const annotations = ownAnnotations(object);
+  const fix = "remove it, or let the speakers speak BGP themselves";
+  for (const { name, code } of settings) {
+    const value = annotations[name];
+    if (value !== undefined) report.add(noEffect({ name, code, fix }, value, reason));
+  }
+}
+
+/** The warning for an annotation that counts as absent. */
+export function noEffect(
+  { name, code, fix }: Pick<OwnSetting, "name" | "code" | "fix">,
+  value: unknown,
+  reason: string,
+): Problem {
+  const message = `${reason}, so the annotation has no effect`;
+  return { code, severity: "warning", path: `metadata.annotations.${name}`, value, message, fix };
+}
+
+/** The same as `readSetting`, for a number. */
+export function readNumber(
+  object: KubeObject,
+  setting: NumberSetting,
+  report: ObjectReport,
+): number | undefined {
+  const { name, least, most } = setting;
+  const value = ownAnnotations(object)[name];
+  if (value === undefined) return undefined;
+  const number = typeof value === "string" && /^(0|[1-9]\d*)$/.test(value) ? Number(value) : NaN;
+  if (number >= least && number <= most) return number;
+  const reason = `${JSON.stringify(value)} is no whole number from ${least} to ${most}`;
+  report.add(noEffect(setting, value, reason));
+  return undefined;
 }
 
 /** The value of a setting; undefined if it is absent. A wrong value causes a warning, and counts as absent. */
@@ -88,15 +164,8 @@ export function readSetting(
 
 /** The warning for a wrong value; undefined if the value is right or absent. */
 export function settingProblem(setting: OwnSetting, value: unknown): Problem | undefined {
-  const { name, code, values, isNot, fix } = setting;
+  const { values, isNot } = setting;
   if (value === undefined || (typeof value === "string" && values.includes(value)))
     return undefined;
-  return {
-    code,
-    severity: "warning",
-    path: `metadata.annotations.${name}`,
-    value,
-    message: `${JSON.stringify(value)} is ${isNot}, so the annotation has no effect`,
-    fix,
-  };
+  return noEffect(setting, value, `${JSON.stringify(value)} is ${isNot}`);
 }

@@ -2,15 +2,20 @@
 import { parseAddress, parsePrefix } from "../ip/index.ts";
 import type { BGPPeer } from "../kube/index.ts";
 import type { Peer, PeerSource } from "./config.ts";
-import type { Problem } from "./finding-list.ts";
 import { hasFrr } from "./frr-limits.ts";
-import { ownAnnotations } from "./own-annotations.ts";
+import { type Cause, ownAnnotations, warnOfNoEffect } from "./own-annotations.ts";
 import type { Fields } from "./resource-fields.ts";
 
 const ttlSecurityAnnotation = "metallb-ts/ttl-security";
 const sourceAnnotation = "metallb-ts/source";
 /** The router's own packets must have a hop limit above that. */
 const mostHops = 254;
+
+const nativeOnly = [
+  { name: ttlSecurityAnnotation, code: "OWN-12" },
+  { name: sourceAnnotation, code: "OWN-13" },
+  { name: "metallb-ts/bgp-role", code: "OWN-11" },
+] as const;
 
 /** A wrong value causes a warning and counts as absent. */
 export function compilePeerAnnotations(
@@ -20,29 +25,14 @@ export function compilePeerAnnotations(
 ): Pick<Peer, "ttlSecurityHops" | "source"> {
   const annotations = ownAnnotations(object);
   if (hasFrr(bgpType)) {
-    warnOfFrr(annotations, spec);
+    const reason = "FRR has the sessions and does not get this setting";
+    warnOfNoEffect(object, nativeOnly, reason, spec.report);
     return {};
   }
   return {
     ...compileTtlSecurity(annotations[ttlSecurityAnnotation], spec),
     ...compileSource(annotations[sourceAnnotation], spec),
   };
-}
-
-function warnOfFrr(annotations: Readonly<Record<string, unknown>>, spec: Fields): void {
-  for (const [name, code] of [
-    [ttlSecurityAnnotation, "OWN-12"],
-    [sourceAnnotation, "OWN-13"],
-    ["metallb-ts/bgp-role", "OWN-11"],
-  ] as const) {
-    const value = annotations[name];
-    if (value === undefined) continue;
-    const path = `metadata.annotations.${name}`;
-    const message =
-      "FRR has the sessions and does not get this setting, so the annotation has no effect";
-    const fix = "remove it, or let the speakers speak BGP themselves";
-    spec.report.add({ code, severity: "warning", path, value, message, fix });
-  }
 }
 
 /** Reads the number of hops from which packets of the peer are accepted (BGP-77). */
@@ -81,8 +71,6 @@ function readSource(text: string): PeerSource | undefined {
   const isName = /^[^\s/:]{1,15}$/.test(text) && parseAddress(text) === undefined;
   return isName ? { interface: text } : undefined;
 }
-
-type Cause = Pick<Problem, "message" | "fix">;
 
 function unreadable(value: unknown): Cause {
   const isAddress = typeof value === "string" && parseAddress(value) !== undefined;

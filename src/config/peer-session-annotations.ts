@@ -1,8 +1,8 @@
 /** Annotations of a BGPPeer about what goes over its session. */
 import type { BGPPeer } from "../kube/index.ts";
-import type { Peer } from "./config.ts";
+import { isInternalPeer, type Peer, type PeerAsns } from "./config.ts";
 import type { ObjectReport } from "./finding-list.ts";
-import { flagWords, ownAnnotations, type OwnSetting, readSetting } from "./own-annotations.ts";
+import { flagWords, noEffect, ownAnnotations, type OwnSetting, readSetting, warnOfNoEffect } from "./own-annotations.ts";
 
 const maxPrefixesAnnotation = "metallb-ts/max-prefixes";
 
@@ -23,12 +23,11 @@ const drainOnCordon: OwnSetting = {
 /** A wrong value causes a warning and counts as absent. */
 export function compileSessionAnnotations(
   object: BGPPeer,
-  { localAsn, peerAsn, dynamicAsn }: Pick<Peer, "localAsn" | "peerAsn" | "dynamicAsn">,
+  asns: PeerAsns,
   report: ObjectReport,
 ): Pick<Peer, "role" | "maxPrefixes" | "drainsOnCordon"> {
   const ownRole = readSetting(object, role, report) as Peer["role"];
-  const isInternal = dynamicAsn === "internal" || peerAsn === localAsn;
-  if (ownRole !== undefined && isInternal) {
+  if (ownRole !== undefined && isInternalPeer(asns)) {
     const message = "roles are between two AS numbers, and the router has that of this node";
     const at = { code: role.code, path: `metadata.annotations.${role.name}`, value: ownRole };
     report.add({ ...at, severity: "warning", message, fix: "remove the annotation" });
@@ -39,6 +38,32 @@ export function compileSessionAnnotations(
     ...(maxPrefixes !== undefined && { maxPrefixes }),
     ...(readSetting(object, drainOnCordon, report) === "true" && { drainsOnCordon: true }),
   };
+}
+
+const groupSetting = {
+  name: "metallb-ts/redundancy-group",
+  code: "OWN-23",
+  fix: 'write the same name, such as "uplinks", on each BGPPeer that can stand in for the others',
+} as const;
+
+/** BGP-146 */
+export function compileGroup(
+  object: BGPPeer,
+  bgpType: string | undefined,
+  report: ObjectReport,
+): Pick<Peer, "group"> {
+  const group = ownAnnotations(object)[groupSetting.name];
+  if (group === undefined) return {};
+  if (typeof group !== "string" || !/^[a-z\d][\w.-]{0,62}$/i.test(group)) {
+    const reason = `${JSON.stringify(group)} is no name of at most 63 letters, digits, "-", "_" and "."`;
+    report.add(noEffect(groupSetting, group, reason));
+    return {};
+  }
+  if (bgpType === "frr") {
+    const reason = "metallb status does not see the sessions of an FRR in the speaker's pod";
+    warnOfNoEffect(object, [groupSetting], reason, report);
+  }
+  return { group };
 }
 
 function readMaxPrefixes(object: BGPPeer, report: ObjectReport): number | undefined {

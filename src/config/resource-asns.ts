@@ -1,13 +1,11 @@
 /** The AS numbers of a BGPPeer (CFG-20). */
-import type { Peer } from "./config.ts";
+import type { PeerAsns } from "./config.ts";
 import type { Fields } from "./resource-fields.ts";
-
-type Asns = Pick<Peer, "localAsn" | "peerAsn" | "dynamicAsn" | "shownAsn">;
 
 const max = 0xffff_ffff;
 
 /** Reads the AS numbers. A number of a wrong type is reported once, and not also as missing. */
-export function compileAsns(spec: Fields): Asns {
+export function compileAsns(spec: Fields): PeerAsns {
   const localAsn = spec.integer("myASN", 0, max) ?? 0;
   if (localAsn === 0 && !spec.isBroken("myASN")) {
     const fix = "give the AS number, from 1 to 4294967295";
@@ -25,7 +23,7 @@ export function compileAsns(spec: Fields): Asns {
 }
 
 /** Reads `dynamicASN`. Exactly one of `peerASN` and `dynamicASN` must be given. */
-function compileDynamicAsn(spec: Fields, peerAsn: number): Asns["dynamicAsn"] {
+function compileDynamicAsn(spec: Fields, peerAsn: number): PeerAsns["dynamicAsn"] {
   const kind = spec.text("dynamicASN");
   if (kind === "") {
     if (peerAsn !== 0 || spec.isBroken("peerASN", "dynamicASN")) return undefined;

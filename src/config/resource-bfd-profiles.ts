@@ -2,6 +2,7 @@
 import type { BFDProfile } from "../kube/index.ts";
 import type { BfdProfile } from "./config.ts";
 import { nameOf, type FindingList } from "./finding-list.ts";
+import { warnOfUnknown } from "./own-annotations.ts";
 import { Fields } from "./resource-fields.ts";
 
 export function compileBfdProfiles(
@@ -12,6 +13,7 @@ export function compileBfdProfiles(
   for (const object of objects) {
     const report = findings.begin("BFDProfile", object);
     const name = nameOf(object);
+    warnOfUnknown(object, [], report);
     const profile = compileProfile(name, new Fields(object?.spec, "spec", report, "CFG-36"));
     if (name === "" || profiles.has(name)) {
       const message = name === "" ? "missing name" : `a second profile is named "${name}"`;

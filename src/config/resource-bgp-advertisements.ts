@@ -1,8 +1,10 @@
 /** Compiles BGPAdvertisements, and attaches them to the pools that they select (CFG-30..CFG-34, CFG-38). */
 import type { BGPAdvertisement } from "../kube/index.ts";
-import { communitiesFix, communitiesProblem } from "./community-limit.ts";
+import { communitiesFix, communitiesProblem, hasPathSettings } from "./community-limit.ts";
 import type { BgpAdvertisement } from "./config.ts";
 import { nameOf, type FindingList } from "./finding-list.ts";
+import { annotationsOn, warnOfUnknown } from "./own-annotations.ts";
+import { compilePathAnnotations } from "./path-annotations.ts";
 import { checkLengths, readLengths } from "./resource-aggregation.ts";
 import { refuseRepeats, selectNodes, selectPools, type Targets } from "./resource-attachment.ts";
 import { compileCommunities, type CommunityAliases } from "./resource-communities.ts";
@@ -31,15 +33,20 @@ export function refuseEqualBgpAdvertisements(
 
 export function attachBgpAdvertisements(
   objects: readonly BGPAdvertisement[],
-  context: { readonly targets: Targets; readonly aliases: CommunityAliases },
+  context: Omit<AdvertisementContext, "spec" | "read"> & { readonly bgpType: string | undefined },
   findings: FindingList,
 ): void {
+  const known = annotationsOn("BGPAdvertisement");
   const localPrefs = new LocalPrefs(context.targets.nodes.size);
   for (const object of objects) {
     const report = findings.begin("BGPAdvertisement", object);
     const spec = new Fields(object?.spec, "spec", report, "CRD-12");
     const read = readLists(spec);
-    const advertisement = compileAdvertisement(nameOf(object), { spec, read, ...context });
+    warnOfUnknown(object, known, report);
+    const advertisement = {
+      ...compileAdvertisement(nameOf(object), { spec, read, ...context }),
+      ...compilePathAnnotations(object, context.bgpType, report),
+    };
     const reported = new Set<string>();
     checkCommunities(advertisement, undefined, { spec, reported });
     for (const pool of selectPools(read.pools, read.poolSelectors, context.targets)) {
@@ -58,7 +65,7 @@ function checkCommunities(
   { spec, reported }: { readonly spec: Fields; readonly reported: Set<string> },
 ): void {
   const count = advertisement.communities.length + advertisement.largeCommunities.length;
-  if (count === 0 || reported.has("communities")) return;
+  if ((count === 0 && !hasPathSettings(advertisement)) || reported.has("communities")) return;
   const others =
     pool?.bgpAdvertisements.filter((one) => haveEqualLengths(one, advertisement, pool)) ?? [];
   const problem = communitiesProblem([advertisement, ...others]);

@@ -2,6 +2,7 @@
 import type { Community } from "../kube/index.ts";
 import type { FindingList } from "./finding-list.ts";
 import { intendedCommunity } from "./intended-community.ts";
+import { warnOfUnknown } from "./own-annotations.ts";
 import { Fields, type Word } from "./resource-fields.ts";
 
 /** A standard community is one 32-bit number (RFC 1997), a large one has the form `A:B:C` (RFC 8092). */
@@ -44,6 +45,7 @@ export function compileAliases(
   const definedBy = new Map<string, string>();
   for (const object of objects) {
     const report = findings.begin("Community", object);
+    warnOfUnknown(object, [], report);
     const spec = new Fields(object?.spec, "spec", report, "CRD-17");
     for (const alias of spec.objects("communities")) {
       const [name, text] = [alias.text("name"), alias.text("value")];

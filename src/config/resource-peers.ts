@@ -5,7 +5,7 @@ import type { BfdProfile, Peer } from "./config.ts";
 import { nameOf, type FindingList } from "./finding-list.ts";
 import { addressFix } from "./intended-addresses.ts";
 import { annotationsOn, warnOfUnknown } from "./own-annotations.ts";
-import { compileSessionAnnotations } from "./peer-session-annotations.ts";
+import { compileGroup, compileSessionAnnotations } from "./peer-session-annotations.ts";
 import { compilePeerAnnotations } from "./peer-connection-annotations.ts";
 import { Fields } from "./resource-fields.ts";
 import { compilePassword, type SecretKnowledge } from "./resource-passwords.ts";
@@ -34,6 +34,7 @@ export function compilePeers(
     const peer = {
       ...compiled,
       ...compileSessionAnnotations(object, compiled, report),
+      ...compileGroup(object, context.bgpType, report),
       ...compilePeerAnnotations(object, spec, context.bgpType),
     };
     if (isSameValue(peers.get(peer.name), peer)) {

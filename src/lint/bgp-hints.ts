@@ -1,5 +1,5 @@
 /** What BGP peers and advertisements allow, and what takes traffic away at the router. */
-import { type Config, matchesAnySelector, type Peer, type Pool } from "../config/index.ts";
+import { type BgpAdvertisement, type Config, isInternalPeer, matchesAnySelector, type Peer, peersByRouter, type Pool, prependSetting } from "../config/index.ts";
 import { formatAddress } from "../ip/index.ts";
 import type { Labels } from "../kube/index.ts";
 import { isRecord } from "../schema/index.ts";
@@ -24,6 +24,8 @@ export function bgpHints({ own, all, config, namespace }: Objects): readonly Lin
     ...localServices(all, config.pools, namespace),
     ...sharedRouterIds(config.peers, manifests, { all, namespace }),
     ...peerlessAdvertisements({ own, all, namespace }, config),
+    ...unsentAttributes({ own, namespace }, config),
+    ...loneGroups(config.peers, manifests, namespace),
   ];
 }
 
@@ -32,9 +34,7 @@ const exampleAsns: ReadonlySet<number> = new Set([64_500, 64_512]);
 
 /** Advice about peers that are right in most networks. Files do not show whether it applies, so it is no finding. */
 export function bgpNotes({ peers }: Config): readonly string[] {
-  const internal = peers.find(
-    ({ dynamicAsn, localAsn, peerAsn }) => dynamicAsn === "internal" || localAsn === peerAsn,
-  );
+  const internal = peers.find(isInternalPeer);
   const copied = peers.find(
     ({ localAsn, peerAsn }) => exampleAsns.has(localAsn) && localAsn !== peerAsn,
   );
@@ -57,20 +57,70 @@ function nodesIn(
   });
 }
 
+/** The BGPAdvertisements that select a pool, each with its manifest. */
+function advertisementsIn(
+  own: readonly Manifest[],
+  pools: Config["pools"],
+): readonly (readonly [Manifest, BgpAdvertisement])[] {
+  const used = [...pools.values()].flatMap(({ bgpAdvertisements }) => bgpAdvertisements);
+  const byName = new Map(used.map((one) => [one.name, one]));
+  return own.flatMap((manifest) => {
+    if (manifest.kind !== "BGPAdvertisement") return [];
+    const advertisement = byName.get(metadataOf(manifest.object).name);
+    return advertisement === undefined ? [] : [[manifest, advertisement] as const];
+  });
+}
+
+/** HINT-20: LOCAL_PREF is sent only inside an AS, and an AS path only between two. */
+function unsentAttributes(
+  { own, namespace }: Pick<Objects, "own" | "namespace">,
+  { pools, peers }: Config,
+): readonly LintFinding[] {
+  return advertisementsIn(own, pools).flatMap(([manifest, advertisement]) => {
+    const { localPref, prepends = 0, peers: names } = advertisement;
+    if (localPref === 0 && prepends === 0) return [];
+    const named = peers.filter(({ name }) => names?.has(name) ?? true);
+    // A peer that is not among the files may be of either kind.
+    if (named.length < (names?.size ?? 1)) return [];
+    const internal = named.filter(isInternalPeer).length;
+    const code = "HINT-20";
+    if (localPref !== 0 && internal === 0) {
+      const message = `localPref ${localPref} is never sent: BGP has it only inside one AS, and all peers of this advertisement are in another one`;
+      const fix = `remove it; to make these routes the second choice, use the annotation ${prependSetting.name} or metallb-ts/med`;
+      return [hint(manifest, namespace, { code, path: "spec.localPref", message, fix })];
+    }
+    if (prepends === 0 || internal < named.length) return [];
+    const path = `metadata.annotations.${prependSetting.name}`;
+    const message =
+      "nothing is prepended: all peers of this advertisement are in the nodes' own AS, where the path stays empty";
+    const fix = "use spec.localPref or the annotation metallb-ts/med instead";
+    return [hint(manifest, namespace, { code, path, message, fix })];
+  });
+}
+
+/** HINT-21: a group of one peer is most often a mistyped name. */
+function loneGroups(
+  peers: readonly Peer[],
+  manifests: ReadonlyMap<string, Manifest>,
+  namespace: string,
+): readonly LintFinding[] {
+  return [...Map.groupBy(peers, ({ group }) => group)].flatMap(([group, [peer, other]]) => {
+    const manifest = peer && manifests.get(peer.name);
+    if (group === undefined || other !== undefined || manifest === undefined) return [];
+    const path = "metadata.annotations.metallb-ts/redundancy-group";
+    const message = `no other BGPPeer is in the group "${group}", so none can stand in for this one`;
+    const fix = "write the same name on all peers of the group";
+    return [hint(manifest, namespace, { code: "HINT-21", path, value: group, message, fix })];
+  });
+}
+
 /** HINT-10: an advertisement whose nodes have none of its peers. It needs the Node objects. */
 function peerlessAdvertisements(
   { own, all, namespace }: Omit<Objects, "config">,
   { pools, peers }: Config,
 ): readonly LintFinding[] {
   const nodes = nodesIn(all);
-  const used = [...pools.values()].flatMap(({ bgpAdvertisements }) => bgpAdvertisements);
-  const byName = new Map(used.map((one) => [one.name, one]));
-  return own.flatMap((manifest) => {
-    const advertisement =
-      manifest.kind === "BGPAdvertisement"
-        ? byName.get(metadataOf(manifest.object).name)
-        : undefined;
-    if (advertisement === undefined) return [];
+  return advertisementsIn(own, pools).flatMap(([manifest, advertisement]) => {
     const named = peers.filter(({ name }) => advertisement.peers?.has(name) ?? true);
     const selected = nodes.filter(({ name }) => advertisement.nodes?.has(name) ?? true);
     const hasPeer = selected.some(({ labels }) =>
@@ -86,49 +136,22 @@ function peerlessAdvertisements(
   });
 }
 
-/** HINT-7: a router that two BGPPeers name. */
+/** HINT-7: nodes with different AS numbers at one router. The compiler warns of two peers on one node. */
 function sameRouter(
   peers: readonly Peer[],
   manifests: ReadonlyMap<string, Manifest>,
   namespace: string,
 ): readonly LintFinding[] {
-  const byRouter = Map.groupBy(peers, ({ address, port, vrf = "" }) =>
-    address === undefined ? undefined : `${formatAddress(address)} ${port} ${vrf}`,
-  );
-  byRouter.delete(undefined);
-  return [...byRouter.values()].flatMap(([first, ...others]) =>
-    others.flatMap((peer) => {
-      const manifest = manifests.get(peer.name);
-      const trouble = first && troubleOf(first, peer);
-      if (manifest === undefined || trouble === undefined) return [];
-      const message = `BGPPeer "${first!.name}" is for the same router, ${formatAddress(peer.address!)}${trouble.message}`;
-      const { path, fix } = trouble;
-      return [hint(manifest, namespace, { code: "HINT-7", path, message, fix })];
+  return peersByRouter(peers).flatMap(([first, ...others]) =>
+    others.flatMap(({ name, localAsn }) => {
+      const manifest = manifests.get(name);
+      if (manifest === undefined || first?.address === undefined) return [];
+      if (localAsn === first.localAsn) return [];
+      const message = `BGPPeer "${first.name}" is for the same router, ${formatAddress(first.address)}, with myASN ${first.localAsn} instead of ${localAsn}: the router sends all traffic to one node, unless it takes paths of different AS numbers as equal`;
+      const fix = `write ${first.localAsn}, or set \`bestpath as-path multipath-relax\` on the router`;
+      return [hint(manifest, namespace, { code: "HINT-7", path: "spec.myASN", message, fix })];
     }),
   );
-}
-
-function troubleOf(
-  one: Peer,
-  other: Peer,
-): { readonly path: string; readonly message: string; readonly fix: string } | undefined {
-  const selectors = (peer: Peer): string => JSON.stringify(peer.nodeSelectors);
-  const isEverywhere = (peer: Peer): boolean => peer.nodeSelectors.some((all) => all.length === 0);
-  if (selectors(one) === selectors(other) || isEverywhere(one) || isEverywhere(other)) {
-    const message = ", and from the same nodes: a router keeps one session with each node";
-    return {
-      path: "spec.peerAddress",
-      message,
-      fix: "remove one of them, or let their nodeSelectors select different nodes",
-    };
-  }
-  if (one.localAsn === other.localAsn) return undefined;
-  const message = `, with myASN ${one.localAsn} instead of ${other.localAsn}: the router sends all traffic to one node, unless it takes paths of different AS numbers as equal`;
-  return {
-    path: "spec.myASN",
-    message,
-    fix: `write ${one.localAsn}, or set \`bestpath as-path multipath-relax\` on the router`,
-  };
 }
 
 /**

@@ -84,7 +84,7 @@ export class FrrK8sEdge implements ProtocolEdge {
 
   /** The part `frrK8s` of the page `/status`. */
   status(): { readonly sessions?: readonly FrrK8sSession[] } {
-    const sessions = this.#sessions.show();
+    const sessions = this.#sessions.show(this.#announced.peers);
     return sessions === undefined ? {} : { sessions };
   }
 

@@ -1,7 +1,10 @@
 /** Follows the BGPSessionState objects in which frr-k8s reports the sessions of this node (FRK-10). */
+import type { Peer } from "../../config/index.ts";
+import { formatAddress, parseAddress } from "../../ip/index.ts";
 import type { KubeObject } from "../../kube/index.ts";
 import type { KubeClient, Logger } from "../../platform/index.ts";
 import { OptionalInformer } from "../../program/index.ts";
+import { neighborName } from "../frr/groups.ts";
 
 interface BgpSessionState extends KubeObject {
   readonly status?: {
@@ -22,6 +25,8 @@ export interface FrrK8sSession {
   readonly state: string;
   /** `up`, `down` or `N/A`. */
   readonly bfd: string;
+  /** The redundancy group of its BGPPeer. */
+  readonly group?: string;
 }
 
 export interface SessionStatesOptions {
@@ -62,14 +67,26 @@ export class SessionStates {
   }
 
   /** Undefined if frr-k8s does not report its sessions, or this speaker may not read them. */
-  show(): readonly FrrK8sSession[] | undefined {
+  show(peers: readonly Peer[]): readonly FrrK8sSession[] | undefined {
     if (!this.#isKnown) return undefined;
     const sessions = [...this.#objects.values()].map(({ status = {} }) => ({
       peer: status.peer ?? "?",
       ...(status.vrf ? { vrf: status.vrf } : {}),
       state: status.bgpStatus ?? "unknown",
       bfd: status.bfdStatus ?? "N/A",
+      ...groupOf(status, peers),
     }));
     return sessions.sort((a, b) => (a.peer < b.peer ? -1 : 1));
   }
+}
+
+/** frr-k8s writes an IPv6 address in full, and with `-` for `:` (FRK-10). */
+function groupOf(
+  { peer = "", vrf = "" }: NonNullable<BgpSessionState["status"]>,
+  peers: readonly Peer[],
+): Pick<Peer, "group"> {
+  const address = parseAddress(peer.replaceAll("-", ":"));
+  const name = address === undefined ? peer : formatAddress(address);
+  const group = peers.find((one) => neighborName(one) === name && (one.vrf ?? "") === vrf)?.group;
+  return group === undefined ? {} : { group };
 }

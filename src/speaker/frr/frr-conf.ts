@@ -115,7 +115,7 @@ const ofFamily = (paths: readonly BgpPath[], family: Family): BgpPath[] =>
   paths.filter(({ prefix }) => prefix.family === family);
 
 /** The filters of a neighbour: FRR accepts no routes from it, and sends it only its own, with their attributes (FRR-9). */
-function filters({ id, paths }: Neighbor): string[] {
+function filters({ id, paths, peer }: Neighbor): string[] {
   const marked = [
     ...markedPrefixes(paths, (family, of) =>
       [...byLocalPref(of)].map(([localPref, preferred]) => ({
@@ -130,6 +130,15 @@ function filters({ id, paths }: Neighbor): string[] {
         set: `${communityWords(community)} additive`,
         preferred,
       })),
+    ),
+    ...choiceSettings(peer).flatMap(({ word, valueOf, setOf }) =>
+      markedPrefixes(paths, (family, of) =>
+        [...Map.groupBy(of, valueOf)].flatMap(([value, preferred]) => {
+          if (value === undefined) return [];
+          const list = `${id}-${value}-${ipWord(family)}-${word}-prefixes`;
+          return { list, set: setOf(value), preferred };
+        }),
+      ),
     ),
   ];
   const out = (index: number): string => `route-map ${id}-out permit ${index + 1}`;
@@ -154,6 +163,42 @@ function filters({ id, paths }: Neighbor): string[] {
     ]),
   ];
 }
+
+interface ChoiceSetting {
+  /** Its part in the names of prefix lists. */
+  readonly word: string;
+  /** Undefined: the path does not have it. */
+  readonly valueOf: (path: BgpPath) => number | undefined;
+  readonly setOf: (value: number) => string;
+}
+
+/** The highest bandwidth that FRR 8 takes, in Mbit/s. */
+const mostBandwidth = 25_600;
+
+/** The attributes that MetalLB does not set. Without annotations they add no line (BGP-144). */
+function choiceSettings({ localAsn, shownAsn = localAsn }: Peer): readonly ChoiceSetting[] {
+  return [
+    {
+      word: "prepend",
+      valueOf: ({ prepends }) => prepends || undefined,
+      setOf: (count) => `as-path prepend${` ${shownAsn}`.repeat(count)}`,
+    },
+    { word: "med", valueOf: ({ med }) => med, setOf: (med) => `metric ${med}` },
+    {
+      word: "weight",
+      valueOf: ({ weight }) => weight && Math.min(weight, mostBandwidth),
+      setOf: (weight) => `extcommunity bandwidth ${weight}`,
+    },
+    {
+      word: "origin",
+      valueOf: ({ isLastResort }) => isLastResort && incomplete,
+      setOf: () => "origin incomplete",
+    },
+  ];
+}
+
+/** The number of that ORIGIN in BGP. */
+const incomplete = 2;
 
 interface Mark {
   /** The name of the prefix list. */

@@ -21,9 +21,9 @@ export const communitiesOf = ({ communities, largeCommunities }: BgpPath): strin
   ...largeCommunities.map((one) => `large:${one}`),
 ];
 
-/** Paths without a local preference are in no group. */
+/** Paths without a local preference are in no group, and FRR sends 100 for them. So that of a last resort must be written. */
 export function byLocalPref(paths: readonly BgpPath[]): Map<number, BgpPath[]> {
-  const preferred = paths.filter(({ localPref }) => localPref !== 0);
+  const preferred = paths.filter(({ localPref, isLastResort }) => localPref !== 0 || isLastResort);
   return Map.groupBy(preferred, ({ localPref }) => localPref);
 }
 
