@@ -1,8 +1,11 @@
 /** The speaker's decisions: which addresses this node announces, by which protocol, and why not. */
+export { BgpNodes, type BgpNodesInput, type NodeRoutes } from "./bgp-nodes.ts";
 export { BgpProtocol } from "./bgp-protocol.ts";
 export { announceable, type KnownService, knownService } from "./known-service.ts";
 export { Layer2Protocol } from "./layer2-protocol.ts";
-export type { Announcement, Protocol } from "./protocol.ts";
+export type { AnnounceableService, Announcement, Protocol } from "./protocol.ts";
 export { type AbsentNode, type ProxiedInterface, proxiedInterfaces } from "./proxy-plan.ts";
 export { Speaker, type SpeakerOptions } from "./speaker.ts";
 export type { SpeakerCommand, SpeakerEvent } from "./speaker-messages.ts";
+export { atStart, startProtocol } from "./start-protocol.ts";
+export { whyUnannounced } from "./unannounced.ts";

@@ -17,7 +17,7 @@ import type { AnnounceableService } from "./protocol.ts";
 export interface KnownService {
   readonly reference: ObjectReference;
   readonly view: ServiceView;
-  /** As text of the API; empty where it says nothing. */
+  /** As text of the API. A Service that is not stored yet has `~`, which sorts last. */
   readonly createdAt: string;
   /** Addresses in the status; undefined if one is invalid, or is only a host name (L2-5). */
   readonly ips: readonly IpAddress[] | undefined;
@@ -26,7 +26,7 @@ export interface KnownService {
 export function knownService(object: Service): KnownService {
   const view = viewService(object);
   const ips = view.ingress.map(({ ip = "" }) => parseAddress(ip));
-  const { namespace = "", name, uid, creationTimestamp: createdAt = "" } = object.metadata;
+  const { namespace = "", name, uid, creationTimestamp: createdAt = "~" } = object.metadata;
   const reference = { kind: "Service", apiVersion: "v1", namespace, name, ...(uid && { uid }) };
   return { reference, view, createdAt, ips: ips.every((ip) => ip !== undefined) ? ips : undefined };
 }

@@ -5,6 +5,8 @@ import {
   type AddressMove,
   type ElectionSubject,
   Electorate,
+  type Layer2Candidate,
+  layer2Candidates,
   LegacyElection,
   ModernElection,
   standingWords,
@@ -52,6 +54,7 @@ export class Layer2Protocol implements Protocol {
   readonly #owners = new OwnerTable();
   readonly #agreed: AgreedOwners;
   #alive: ReadonlySet<string> = new Set();
+  #metallbSpeakers: ReadonlySet<string> = noNames;
   /** Members that joined with the last event of the ring. */
   #joined: ReadonlySet<string> = new Set();
   /** Names of this node's interfaces; undefined until they are known. */
@@ -101,6 +104,7 @@ export class Layer2Protocol implements Protocol {
     this.#agreed.touch();
     this.#joined = new Set([...alive].filter((one) => !this.#alive.has(one)));
     this.#alive = alive;
+    this.#metallbSpeakers = metallbSpeakers;
     if (isOfClaims) return "order";
     return isOnlyOfLinks ? "link" : "ring";
   }
@@ -126,6 +130,27 @@ export class Layer2Protocol implements Protocol {
     for (const [service, { owner, ips, interfaces }] of this.#owners) {
       if (owner === node) yield { service, ips, owner, interfaces };
     }
+  }
+
+  /** Every node's place in the election, with the reason. `hasReports`: speakers have reported their interfaces. */
+  candidates(service: AnnounceableService, hasReports: boolean): readonly Layer2Candidate[] {
+    const subject = subjectOf(service);
+    if (subject === undefined) return [];
+    const contest = {
+      generation: service.generation,
+      electorate: this.#electorate,
+      elections: this.#elections,
+      hasReports,
+      metallbSpeakers: this.#metallbSpeakers,
+    };
+    return layer2Candidates(contest, subject);
+  }
+
+  /** The claim that some speaker is to make so that the shares are even. Only addresses of custom resources have claims. */
+  dueClaim(service: AnnounceableService): readonly [address: string, owner: string] | undefined {
+    const subject = service.generation === "modern" ? subjectOf(service) : undefined;
+    const { claimed, claimant } = (subject && this.#elections.modern.elect(subject)) ?? {};
+    return claimed === undefined || claimant === undefined ? undefined : [claimed, claimant];
   }
 
   report(): readonly SpeakerCommand[] {

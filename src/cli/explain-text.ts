@@ -30,6 +30,9 @@ export function explainText(
   const lines = [
     paint("bold", printable(`${service} ${has}${from}`)),
     printable(`  ${reason}`),
+    ...(found.unannounced === undefined
+      ? []
+      : [paint("yellow", printable(`  No node announces it: ${found.unannounced}`))]),
     ...title("Asked for"),
     ...indented(requestLines(found)),
     ...section(title("Kept for it, and limited"), ruleLines(found)),

@@ -7,7 +7,7 @@ import type { Plan, PlanChange, PlanFinding } from "../plan/index.ts";
 
 /** One JSON object with `services`, `findings`, and `changes` if two plans were compared. */
 export function* planJson(
-  { services, findings }: Plan,
+  { services, pools, findings }: Plan,
   changes: readonly PlanChange[] | undefined,
 ): Iterable<string> {
   yield '{"services": {';
@@ -17,6 +17,7 @@ export function* planJson(
     separator = ",\n";
   }
   yield `\n},\n"findings": ${formatJson(findings.map(findingRow))}`;
+  if (pools !== undefined) yield `,\n"pools": ${JSON.stringify(pools)}`;
   if (changes !== undefined) yield `,\n"changes": ${JSON.stringify(changes)}`;
   yield "}\n";
 }

@@ -1,7 +1,13 @@
 /** The plan as text for people: a table, then sentences for details. */
 import { isError } from "../config/index.ts";
 import { exampleLines } from "../lint/index.ts";
-import type { Plan, PlanChange, PlanFinding, ServicePlan } from "../plan/index.ts";
+import {
+  anyNode,
+  type Plan,
+  type PlanChange,
+  type PlanFinding,
+  type ServicePlan,
+} from "../plan/index.ts";
 import { painter, type Output } from "./output.ts";
 import { printable } from "../kube/index.ts";
 import { textTable } from "./text-table.ts";
@@ -19,9 +25,11 @@ export function planText(
   return `${[...findingLines(plan.findings, paint), ...body].join("\n")}\n`;
 }
 
-function planLines({ services }: Plan, paint: Paint): string[] {
+function planLines({ services, pools = {} }: Plan, paint: Paint): string[] {
   const entries = Object.entries(services);
-  if (entries.length === 0) return ["There is no Service of type LoadBalancer."];
+  if (entries.length === 0) {
+    return [...poolLines(pools, paint), "There is no Service of type LoadBalancer."];
+  }
   const others = [
     ...new Set(entries.flatMap(([, { protocols = {} }]) => Object.keys(protocols))),
   ].sort();
@@ -37,21 +45,32 @@ function planLines({ services }: Plan, paint: Paint): string[] {
     ([key, { reason }]) =>
       `${paint("yellow", printable(key))} has no address: ${printable(reason)}`,
   );
-  const silent = entries.filter(([, service]) => isSilent(service));
-  const warnings = silent.map(
-    ([key, service]) =>
-      `${paint("yellow", printable(key))} is announced by nobody: ${printable(silence(key, service))}`,
-  );
+  const warnings = entries.flatMap(([key, service]) => {
+    const why = silence(service);
+    return why === undefined ? [] : `${paint("yellow", printable(key))} ${printable(why)}`;
+  });
   const notes = [...sentences, ...warnings];
   const sum = `${entries.length - without.length} of ${entries.length} Services have an address.`;
   return [paint("bold", first), ...rest, "", ...notes, sum];
+}
+
+function poolLines(pools: NonNullable<Plan["pools"]>, paint: Paint): string[] {
+  const rows = Object.entries(pools).map(([name, { layer2, peers }]) => [
+    name,
+    layer2 ? anyNode : "-",
+    peers.length > 0 ? `${anyNode} to ${peers.join(", ")}` : "-",
+  ]);
+  if (rows.length === 0) return [];
+  const [first = "", ...rest] = textTable([["POOL", "LAYER 2", "BGP"], ...rows]);
+  return [paint("bold", first), ...rest, ""];
 }
 
 function cellsOf({ ips, pool, l2, bgp }: ServicePlan): string[] {
   const nodes = new Set(Object.values(l2).map(({ node }) => node ?? "nobody"));
   const peers = new Set(bgp.map(({ peer }) => peer));
   const from = new Set(bgp.map(({ node }) => node)).size;
-  const routes = `${from} ${from === 1 ? "node" : "nodes"} to ${[...peers].join(", ")}`;
+  const counted = `${from} ${from === 1 ? "node" : "nodes"}`;
+  const routes = `${bgp[0]?.node === anyNode ? anyNode : counted} to ${[...peers].join(", ")}`;
   return [
     ips.join(", ") || "-",
     pool ?? "-",
@@ -69,19 +88,18 @@ function upperCase(name: string): string {
   return name.toUpperCase();
 }
 
-function isSilent(service: ServicePlan): boolean {
-  const { ips, l2, bgp, protocols = {} } = service;
-  if (ips.length === 0 || bgp.length > 0) return false;
-  if (Object.keys(protocols).some((name) => announcersIn(service, name).length > 0)) return false;
-  return Object.values(l2).every(({ node }) => node === null);
-}
-
-/** The reasons of the nodes, without repeats. */
-function silence(key: string, { l2, pool }: ServicePlan): string {
-  const candidates = Object.values(l2).flatMap((one) => one.candidates);
-  const reasons = new Set(candidates.map(({ reason }) => reason));
-  if (reasons.size > 0) return [...reasons].join("; ");
-  return pool === null ? "no pool contains its address" : `see metallb explain service ${key}`;
+/** Undefined if the Service is announced, or has no address. */
+function silence({
+  ips,
+  l2,
+  bgp,
+  protocols,
+  unannounced,
+  reason,
+}: ServicePlan): string | undefined {
+  if (unannounced !== undefined) return `is announced by nobody: ${unannounced}`;
+  const isDecided = Object.keys(l2).length > 0 || bgp.length > 0 || protocols !== undefined;
+  return ips.length === 0 || isDecided ? undefined : `is not announced by MetalLB: ${reason}`;
 }
 
 function changeLines(changes: readonly PlanChange[], paint: Paint): string[] {

@@ -120,19 +120,19 @@ describe("metallb plan", () => {
     const { exit, out } = await run(runPlan, ["-f", many]);
     assert.equal(exit, 1); // no API server takes the last name
     assert.match(out, /^SERVICE +ADDRESS +POOL +LAYER 2 +BGP$/m);
-    assert.match(out, /^shop\/a +198\.18\.1\.0 +lan +-/m);
+    assert.match(out, /^shop\/a +198\.18\.1\.0 +lan +any node +-/m);
     assert.match(out, /^shop\/c\\u\{202e\} has no address: Failed to allocate IP/m);
     assert.match(out, /^2 of 3 Services have an address\.$/m);
     assert.ok(!out.includes("\u202e"));
   });
 
-  it("names the command that explains a Service without an owner", async () => {
+  it("a faulty peer is an error, and layer 2 is planned all the same", async () => {
     const peer =
       "apiVersion: metallb.io/v1beta2\nkind: BGPPeer\nmetadata: {name: tor}\nspec: {myASN: 0, peerASN: 2, peerAddress: 192.0.2.1}\n---";
     const silent = file("silent.yaml", lan, advertisement, peer, service("web"));
     const { exit, out } = await run(runPlan, ["-f", silent]);
     assert.equal(exit, 1);
-    assert.match(out, /^shop\/web is announced by nobody: see metallb explain service shop\/web$/m);
+    assert.match(out, /^shop\/web +198\.18\.1\.0 +lan +any node +-$/m);
   });
 
   it("exits with 3 where something would be lost, and says what", async () => {

@@ -7,6 +7,7 @@ import {
   countUnnamed,
   comparePlans,
   planCluster,
+  withNodesOf,
   type Plan,
   type PlanChange,
 } from "../plan/index.ts";
@@ -105,7 +106,7 @@ async function work(flags: Flags, env: NodeJS.ProcessEnv): Promise<Outcome> {
     return { plan: withInputFindings(planCluster(given.view, options), given), changes: undefined };
   }
   const before = await readPlanInput([flags.against], options, env);
-  const old = planCluster(before.view, options);
+  const old = planCluster(withNodesOf(before.view, given.view), options);
   const change = { prunes: flags.prune, isPartial: flags.against === clusterWord };
   const view = changeView(before.view, old, given.view, change);
   const plan = withInputFindings(planCluster(view, options), {

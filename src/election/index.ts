@@ -15,14 +15,7 @@ export { AddressClaims } from "./address-claims.ts";
 export { legacyBgpEndpoints } from "./bgp-endpoints.ts";
 export { type BgpPath, bgpPaths, isLastResort, lastResort, uniteAttributes } from "./bgp-paths.ts";
 export { bgpAdvertisementsFor, isBgpRefusal, legacyBgpAdvertisementsFor } from "./bgp-refusal.ts";
-export {
-  bgpRoutes,
-  bgpSessions,
-  carriesFamily,
-  type BgpNode,
-  type BgpRoute,
-  type BgpSessions,
-} from "./bgp-routes.ts";
+export { carriesFamily, expectedNextHop } from "./bgp-routes.ts";
 export {
   type ElectionRefusal,
   type ElectionSubject,
@@ -40,12 +33,7 @@ export {
 } from "./eligible-nodes.ts";
 export { Electorate, type NodeObjection } from "./electorate.ts";
 export { interfacesOn } from "./layer2-advertisements.ts";
-export {
-  layer2Candidates,
-  type Layer2Candidate,
-  type Layer2Contest,
-  speakerNotAlive,
-} from "./layer2-candidates.ts";
+export { layer2Candidates, type Layer2Candidate, speakerNotAlive } from "./layer2-candidates.ts";
 export { LegacyElection } from "./legacy-election.ts";
 export { ModernElection } from "./modern-election.ts";
 export { type OwnerStanding, standingWords } from "./owner-standing.ts";
@@ -56,4 +44,5 @@ export {
   endpointsOfSlices,
   type ServiceEndpoint,
   serviceOfSlice,
+  whyNoLocalEndpoints,
 } from "./service-endpoints.ts";

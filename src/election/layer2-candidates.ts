@@ -8,6 +8,7 @@ import { legacyEligibleNodes } from "./eligible-nodes.ts";
 import { advertisementsFor, interfacesOn } from "./layer2-advertisements.ts";
 import type { LegacyElection } from "./legacy-election.ts";
 import type { ModernElection, Succession } from "./modern-election.ts";
+import { whyNoLocalEndpoints } from "./service-endpoints.ts";
 
 /** What the elections of all Services have in common. */
 export interface Layer2Contest {
@@ -101,6 +102,9 @@ function legacyRules(
     advertisements: pool.l2Advertisements,
     refusalOf: (node) => {
       if (!isLayer2) return `pool "${pool.name}" is not announced by layer 2`;
+      if (ready.size === 0 && endpoints.some(({ isReady }) => isReady)) {
+        return "the endpoints name no node (nodeName), which a ConfigMap's layer 2 needs; use custom resources";
+      }
       if (!ready.has(node)) return "no endpoint of the service is ready on the node";
       if (!electorate.isAlive(node)) return undefined;
       const objection = electorate.objection(node, "legacy");
@@ -128,7 +132,8 @@ function modernRules(
       const unfit = electorate.objection(node, "modern");
       if (unfit?.because === "node") return unfit.detail;
       const objection = objectionOf({ subject, advertisements }, node, undefined);
-      return objection && objectionText[objection.because];
+      if (objection?.because !== "endpoints") return objection && objectionText[objection.because];
+      return whyNoLocalEndpoints(subject.endpoints) ?? objectionText.endpoints;
     },
   };
 }

@@ -9,6 +9,8 @@ export interface ServiceEndpoint {
   readonly isReady: boolean;
   /** The endpoint is ready, or is terminating and still serves (L2-26, K8S-5). */
   readonly canServe: boolean;
+  /** It is from a slice of IPv6 addresses. A pod of a dual-stack Service is an endpoint of each family. */
+  readonly isIpv6?: true;
 }
 
 /** The key `namespace/name` of the Service that a slice belongs to. Undefined without the label (K8S-5). */
@@ -22,11 +24,12 @@ export function endpointsOfSlices(slices: Iterable<EndpointSlice>): ServiceEndpo
 }
 
 /** `endpoints` may be absent, because the API server omits an empty list. */
-export function endpointsOfSlice({ endpoints }: EndpointSlice): ServiceEndpoint[] {
+export function endpointsOfSlice({ endpoints, addressType }: EndpointSlice): ServiceEndpoint[] {
   return (endpoints ?? []).map(({ nodeName, conditions }) => {
     const isReady = conditions?.ready ?? true;
     const canServe = isReady || conditions?.serving === true;
-    return nodeName ? { nodeName, isReady, canServe } : { isReady, canServe };
+    const one = nodeName ? { nodeName, isReady, canServe } : { isReady, canServe };
+    return addressType === "IPv6" ? { ...one, isIpv6: true } : one;
   });
 }
 
@@ -37,6 +40,14 @@ export function servingNodes(endpoints: readonly ServiceEndpoint[]): ReadonlySet
     if (canServe && nodeName !== undefined) nodes.add(nodeName);
   }
   return nodes;
+}
+
+/** Some gateways write such endpoints for a proxy that runs on every node. Undefined if that is not the cause. */
+export function whyNoLocalEndpoints(endpoints: readonly ServiceEndpoint[]): string | undefined {
+  const serving = endpoints.filter(({ canServe }) => canServe);
+  if (serving.length === 0 || serving.some(({ nodeName }) => nodeName !== undefined))
+    return undefined;
+  return "externalTrafficPolicy is Local, and the endpoints name no node (nodeName); use the policy Cluster";
 }
 
 /** One entry for each address of an Endpoints object. Those in `notReadyAddresses` never serve (L2-28). */

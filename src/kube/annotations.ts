@@ -134,6 +134,30 @@ export const userAnnotations = {
     effect: "Each node connects from its own address there.",
     page: "concepts/bgp.md#from-which-address",
   },
+  "metallb-ts/redundancy-group": {
+    on: "BGPPeer",
+    values: "a name",
+    effect: "For `status` and `doctor`, one session is enough among the peers with this name.",
+    page: "concepts/bgp-paths.md#one-router-of-several-is-enough",
+  },
+  "metallb-ts/as-path-prepend": {
+    on: "BGPAdvertisement",
+    values: "`0` to `10`",
+    effect: "The node repeats its AS number so many more times. Routers prefer shorter paths.",
+    page: "concepts/bgp-paths.md#preferred-and-standby",
+  },
+  "metallb-ts/med": {
+    on: "BGPAdvertisement",
+    values: "`0` to `4294967295`",
+    effect: "The MULTI_EXIT_DISC of the routes. Routers prefer the lowest.",
+    page: "concepts/bgp-paths.md#preferred-and-standby",
+  },
+  "metallb-ts/weight": {
+    on: "BGPAdvertisement",
+    values: "`endpoints`",
+    effect: "Routers share the traffic of a `Local` Service by each node's ready endpoints.",
+    page: "concepts/bgp-paths.md#weights-by-endpoints",
+  },
 } as const satisfies Readonly<Record<string, Meaning>>;
 
 /** Annotations and labels that the programs write. */

@@ -1,7 +1,8 @@
 /** The assumptions of a plan about facts that its input does not contain. Each is reported once. */
-import type { Finding } from "../config/index.ts";
-import type { ServiceEndpoint } from "../election/index.ts";
-import type { Service } from "../kube/index.ts";
+import { readAnnotation } from "../assignment/index.ts";
+import type { ConfigOutcome, Finding } from "../config/index.ts";
+import { type Service, viewService } from "../kube/index.ts";
+import { lacksEndpoints } from "./assumed-node.ts";
 import type { ClusterView } from "./cluster-view.ts";
 
 /** The keys of Services in the order in which they request an address. */
@@ -24,11 +25,14 @@ export function inOrder(
  * A Service that is not in a cluster yet has no cluster IPs, whose families decide about its addresses. It gets
  * placeholders of the families that it requests, or else of those that other Services have.
  */
-export function withClusterIps(services: ReadonlyMap<string, Service>): {
+export function withClusterIps(
+  services: ReadonlyMap<string, Service>,
+  outcome: ConfigOutcome,
+): {
   readonly services: ReadonlyMap<string, Service>;
   readonly findings: readonly Finding[];
 } {
-  const families = clusterFamilies(services.values());
+  const families = clusterFamilies(services.values()) ?? poolFamilies(outcome);
   const filled: string[] = [];
   const result = [...services].map(([key, service]) => {
     if (!awaitsClusterIps(service)) return [key, service] as const;
@@ -41,35 +45,30 @@ export function withClusterIps(services: ReadonlyMap<string, Service>): {
   });
   const finding = assumption("PLAN-3", `Service ${filled[0]}`, {
     path: "spec.clusterIPs",
-    message: `${count(filled.length, "Service has", "Services have")} no cluster IPs; families are taken from ipFamilies, else ${families.join(" and ")}`,
+    message: `${count(filled.length, "Service has", "Services have")} no cluster IPs; families are taken from ipFamilies and the addresses asked for, else ${families.join(" and ")}`,
     fix: "set spec.ipFamilies and spec.ipFamilyPolicy, or plan with Services from the cluster",
   });
   return { services: new Map(result), findings: filled.length > 0 ? [finding] : [] };
 }
 
 /** If the input has no endpoints at all, each Service is assumed to have one on every node. */
-export function assumedEndpoints(
-  view: ClusterView,
-): { readonly endpoints: readonly ServiceEndpoint[]; readonly finding: Finding } | undefined {
-  if (view.slices.size > 0 || view.endpoints.size > 0) return undefined;
-  const ready = { isReady: true, canServe: true };
-  const endpoints = [...view.nodes.keys()].map((nodeName) => ({ nodeName, ...ready }));
+export function missingEndpoints(view: ClusterView): readonly Finding[] {
+  if (!lacksEndpoints(view)) return [];
   const finding = assumption("PLAN-2", "EndpointSlice", {
     path: "",
     message:
       "the input has no EndpointSlices; every Service is taken to have an endpoint on every node",
     fix: "add the cluster's: kubectl get endpointslices -A -o yaml",
   });
-  return { endpoints: endpoints.length > 0 ? endpoints : [ready], finding };
+  return [finding];
 }
 
-/** Without nodes no owner can be computed. */
+/** Without nodes the plan can say how an address is announced, but not from where. */
 export function missingNodes(view: ClusterView): readonly Finding[] {
   if (view.nodes.size > 0) return [];
   const finding = assumption("PLAN-1", "Node", {
     path: "",
-    message:
-      "the input has no Nodes, so the plan says who gets which address, but not who announces it",
+    message: "the input has no Nodes, so the plan assumes one that every node selector selects",
     fix: "add the cluster's: kubectl get nodes -o yaml",
   });
   return [finding];
@@ -96,23 +95,39 @@ function awaitsClusterIps({ spec }: Service): boolean {
 }
 
 /** The families of the first Service that has the most of them. */
-function clusterFamilies(services: Iterable<Service>): readonly IpFamily[] {
+function clusterFamilies(services: Iterable<Service>): readonly IpFamily[] | undefined {
   let found: readonly string[] = [];
   for (const { spec } of services) {
     const ips = (spec.clusterIPs ?? [spec.clusterIP ?? ""]).filter((ip) => /[.:]/.test(ip));
     if (ips.length > found.length) found = ips;
   }
-  if (found.length === 0) return ["IPv4"];
+  if (found.length === 0) return undefined;
   return found.map((ip) => (ip.includes(":") ? "IPv6" : "IPv4"));
 }
 
-function wishedFamilies({ spec }: Service, cluster: readonly IpFamily[]): readonly IpFamily[] {
+/** A cluster whose pools have only IPv6 addresses has that family. */
+function poolFamilies(outcome: ConfigOutcome): readonly IpFamily[] {
+  const pools = outcome.kind === "accepted" ? [...outcome.config.pools.values()] : [];
+  const hasIpv4 = pools.some(({ prefixes }) => prefixes.some(({ family }) => family === 4));
+  return hasIpv4 || pools.length === 0 ? ["IPv4"] : ["IPv6"];
+}
+
+/** Whoever prefers two families and asks for an address of the second one has a cluster with both. */
+function asksForOther(service: Service, primary: IpFamily): boolean {
+  const view = viewService(service);
+  const asked = [view.loadBalancerIp, ...readAnnotation(view, "loadBalancerIPs").value.split(",")];
+  return asked.some((text) => text.includes(primary === "IPv4" ? ":" : "."));
+}
+
+function wishedFamilies(service: Service, cluster: readonly IpFamily[]): readonly IpFamily[] {
+  const { spec } = service;
   const asked = (spec.ipFamilies ?? []).filter((one) => one === "IPv4" || one === "IPv6");
   const primary = asked[0] ?? cluster[0] ?? "IPv4";
   const isDual =
     asked.length > 1 ||
     spec.ipFamilyPolicy === "RequireDualStack" ||
-    (spec.ipFamilyPolicy === "PreferDualStack" && cluster.length > 1);
+    (spec.ipFamilyPolicy === "PreferDualStack" &&
+      (cluster.length > 1 || asksForOther(service, primary)));
   if (!isDual) return [primary];
   return primary === "IPv4" ? ["IPv4", "IPv6"] : ["IPv6", "IPv4"];
 }

@@ -47,8 +47,14 @@ export function changeView(
   };
 }
 
-/** A change of a Service does not affect its cluster IPs and its status. */
-function goOn(service: Service, old: Service | undefined, ips: readonly string[]): Service {
+/** A Service of a file has no age. Those that exist before the change are older than those that it adds (BGP-88). */
+const beforeTheChange = "9999-12-31T23:59:59Z";
+
+/** A change of a Service does not affect its age, its cluster IPs and its status. */
+function goOn(given: Service, old: Service | undefined, ips: readonly string[]): Service {
+  const creationTimestamp = old && (old.metadata.creationTimestamp ?? beforeTheChange);
+  const metadata = { ...given.metadata, ...(creationTimestamp && { creationTimestamp }) };
+  const service = { ...given, metadata };
   const { clusterIP, clusterIPs } = old?.spec ?? {};
   const spec = {
     ...(clusterIP !== undefined && { clusterIP }),

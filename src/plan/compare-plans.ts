@@ -1,4 +1,5 @@
 /** Compares two plans, and marks the changes that interrupt traffic. */
+import { anyNode } from "./assumed-node.ts";
 import type { Plan, ServicePlan } from "./plan.ts";
 
 export type PlanChangeKind =
@@ -15,7 +16,7 @@ export type PlanChangeKind =
   | "route-changed";
 
 export interface PlanChange {
-  /** `namespace/name` */
+  /** `namespace/name`, or `every Service of pool NAME` */
   readonly service: string;
   readonly kind: PlanChangeKind;
   /** The changed address or prefix; absent if the addresses of the Service themselves changed. */
@@ -37,7 +38,7 @@ const losses: ReadonlySet<PlanChangeKind> = new Set([
 /** All changes, sorted by Service and in a fixed order. */
 export function comparePlans(before: Plan, after: Plan): readonly PlanChange[] {
   const keys = new Set([...Object.keys(before.services), ...Object.keys(after.services)]);
-  return [...keys].sort().flatMap((service) => {
+  const ofServices = [...keys].sort().flatMap((service) => {
     const [old, now] = [before.services[service], after.services[service]];
     if (old === undefined || now === undefined) return comeOrGone(service, old, now);
     return [
@@ -45,6 +46,26 @@ export function comparePlans(before: Plan, after: Plan): readonly PlanChange[] {
       ...compareNodes(service, old, now),
       ...compareRoutes(service, old, now),
     ];
+  });
+  return [...ofServices, ...comparePools(before, after)];
+}
+
+/** Where the input has no Services, a pool that stays stands for those that it serves. */
+function comparePools({ pools: before = {} }: Plan, { pools: after = {} }: Plan): PlanChange[] {
+  return Object.entries(before).flatMap(([subject, old]) => {
+    const now = Object.hasOwn(after, subject) ? after[subject] : undefined;
+    if (now === undefined) return [];
+    const service = `every Service of pool ${subject}`;
+    const route = (peer: string): string => `to ${peer}`;
+    const changes = [
+      ...(old.layer2 && !now.layer2 ? [change(service, "node-lost", anyNode, null)] : []),
+      ...(now.layer2 && !old.layer2 ? [change(service, "node-gained", null, anyNode)] : []),
+      ...without(old.peers, now.peers).map((one) => change(service, "peer-lost", route(one), null)),
+      ...without(now.peers, old.peers).map((one) =>
+        change(service, "peer-gained", null, route(one)),
+      ),
+    ];
+    return changes.map((one) => ({ ...one, subject: "its address" }));
   });
 }
 

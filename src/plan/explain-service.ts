@@ -3,11 +3,10 @@ import { tryPools, type PoolTrial } from "../assignment/index.ts";
 import type { Finding } from "../config/index.ts";
 import { compareAddresses, formatAddress } from "../ip/index.ts";
 import { viewService, type Service } from "../kube/index.ts";
-import { bgpPlan, layer2Plans } from "./announcers.ts";
+import type { BgpNodePlan } from "./bgp-preview.ts";
 import type { ClusterView } from "./cluster-view.ts";
 import { lookAhead, reasonIn, type Outlook, type PlanOptions } from "./outlook.ts";
 import type { ServicePlan } from "./plan.ts";
-import { protocolPlan } from "./plan-cluster.ts";
 import { poolRulesFor, type PoolRules } from "./pool-rules.ts";
 
 export interface Explanation extends ServicePlan, PoolRules {
@@ -26,11 +25,7 @@ export interface Explanation extends ServicePlan, PoolRules {
   /** Other Services that use one of its addresses. */
   readonly sharesWith: readonly string[];
   /** All nodes, if the pool has BGP advertisements. */
-  readonly bgpNodes: readonly {
-    readonly node: string;
-    readonly advertises: boolean;
-    readonly reason: string;
-  }[];
+  readonly bgpNodes: readonly BgpNodePlan[];
   readonly findings: readonly Finding[];
 }
 
@@ -86,7 +81,6 @@ export function explainService(
     };
     return { ...base, ...nothing, reason };
   }
-  const { routes, nodes } = outlook.bgpOf(key);
   const pools = trialsOf(outlook, key, options);
   return {
     ...base,
@@ -96,14 +90,8 @@ export function explainService(
     pools,
     holders: assigned.ips.length === 0 ? holdersOf(outlook, pools) : [],
     sharesWith: outlook.sharersOf(key),
-    l2: layer2Plans(outlook.layer2Of(key), assigned.ips),
-    bgp: routes.map(bgpPlan),
-    ...protocolPlan(outlook, key),
-    bgpNodes: nodes.map(({ node, isAdvertising, reason }) => ({
-      node,
-      advertises: isAdvertising,
-      reason,
-    })),
+    ...outlook.announcements.of(key),
+    bgpNodes: outlook.announcements.bgpNodesOf(key),
   };
 }
 

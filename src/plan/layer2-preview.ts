@@ -1,119 +1,119 @@
-/** Who announces which address by layer 2: the speakers' own elections, held over all Services of a plan. */
-import { spreadsAddresses } from "../config/index.ts";
+/** Who announces which address by layer 2. All speakers elect alike, so one `Layer2Protocol` decides for all nodes. */
 import {
-  AddressClaims,
-  Electorate,
-  type ElectionSubject,
-  isNotReady,
-  type Layer2Candidate,
-  layer2Candidates,
-  type Layer2Contest,
-  LegacyElection,
-  ModernElection,
-  speakerNotAlive,
-} from "../election/index.ts";
-import { formatAddress } from "../ip/index.ts";
-import { viewService } from "../kube/index.ts";
-import { type Announced, noSpeaker, type Stage } from "./announcers.ts";
+  type AnnounceableService,
+  Layer2Protocol,
+  type SpeakerEvent,
+  startProtocol,
+} from "../announcing/index.ts";
+import type { Config } from "../config/index.ts";
+import { isNotReady, type Layer2Candidate, speakerNotAlive } from "../election/index.ts";
+import { formatAddress, type IpAddress } from "../ip/index.ts";
+import type { Node } from "../kube/index.ts";
+import type { AnsweringAbility } from "../layer2/index.ts";
+import type { Layer2Plan } from "./plan.ts";
+import { noSpeaker } from "./running-speakers.ts";
 
-export interface AnnouncedNow {
-  readonly announced: Announced;
-  /** The node that announces it now, if that is known. */
-  readonly announcer: string | undefined;
+/** The ring of speakers as one of them sees it. */
+export interface RingState {
+  readonly alive: ReadonlySet<string>;
+  /** Those of them whose speaker is MetalLB's own. */
+  readonly metallbSpeakers: ReadonlySet<string>;
+  /** What the interfaces of our speakers' nodes can answer, by name. */
+  readonly abilities: ReadonlyMap<string, AnsweringAbility>;
+}
+
+export interface Layer2PreviewInput {
+  readonly config: Config;
+  readonly nodes: ReadonlyMap<string, Node>;
+  /** `--ignore-exclude-lb` */
+  readonly ignoresExcludeLabel: boolean;
+  /** Absent: pods and Node objects say who is there. */
+  readonly ring?: RingState | undefined;
+  /** Nodes on which speakers run; absent: on every node. */
+  readonly speakers?: ReadonlySet<string> | undefined;
+  readonly services: () => Iterable<AnnounceableService>;
+  /** The node that announces a Service now, if that is known. */
+  readonly announcers: ReadonlyMap<string, string>;
 }
 
 const keptWithoutSpeaker =
   "its speaker does not run; the node keeps its addresses only until the restart grace is over (see metallb members)";
 
 export class Layer2Preview {
-  readonly #stage: Stage;
-  readonly #claims = new AddressClaims();
-  readonly #contest: Layer2Contest;
+  readonly #input: Layer2PreviewInput;
+  readonly #protocol: Layer2Protocol;
   /** Nodes that still report Services although their speaker does not run (L2-230). */
-  readonly #absent: ReadonlySet<string>;
+  readonly #absent = new Set<string>();
 
-  constructor(stage: Stage, services: Iterable<AnnouncedNow>) {
-    this.#stage = stage;
-    const { config, ring } = stage;
-    const announcedNow = [...services];
-    const isAnySpeaker = (stage.speakers?.size ?? 0) > 0;
-    this.#absent = new Set(
-      announcedNow.flatMap(({ announcer: node }) =>
-        node !== undefined && isAnySpeaker && this.#isWithoutSpeaker(node) ? node : [],
-      ),
-    );
-    const electorate = electorateOf(stage, this.#absent);
-    const metallbSpeakers = ring?.metallbSpeakers ?? new Set<string>();
-    this.#claims.areValid = metallbSpeakers.size === 0;
-    const modern = new ModernElection(electorate, this.#claims);
-    this.#contest = {
-      generation: config.generation,
-      electorate,
-      elections: { legacy: new LegacyElection(), modern },
-      hasReports: ring !== undefined,
-      metallbSpeakers,
-    };
-    const subjects = announcedNow.flatMap(({ announced, announcer }) => {
-      const subject = subjectOf(announced);
-      if (subject === undefined) return [];
-      const address = formatAddress(subject.ip);
-      const isNew = this.#claims.ownerOf(address) === undefined;
-      if (announcer !== undefined && isNew) this.#claims.set(address, announcer);
-      return subject;
-    });
-    if (spreadsAddresses(config)) modern.spread(subjects);
+  constructor(input: Layer2PreviewInput) {
+    this.#input = input;
+    const { ignoresExcludeLabel, announcers, speakers, services } = input;
+    const owners = new Map<string, string>();
+    for (const { key, ips } of announcers.size > 0 ? services() : []) {
+      const [node, ip] = [announcers.get(key), ips[0]];
+      if (node === undefined || ip === undefined) continue;
+      if ((speakers?.size ?? 0) > 0 && this.#isWithoutSpeaker(node)) this.#absent.add(node);
+      if (!owners.has(formatAddress(ip))) owners.set(formatAddress(ip), node);
+    }
+    const protocol = new Layer2Protocol({ nodeName: "", ignoresExcludeLabel, hasGossip: true });
+    const ring = [...this.#members(), claimsOf(owners)];
+    this.#protocol = startProtocol(protocol, { ...input, ring });
   }
 
   /** Every node's place for the addresses of a Service. Empty if its pool is for BGP alone. */
-  candidatesFor(announced: Announced): readonly Layer2Candidate[] {
-    const { l2Advertisements, bgpAdvertisements } = announced.pool;
-    const isForBgp = l2Advertisements.length === 0 && bgpAdvertisements.length > 0;
-    const subject = subjectOf(announced);
-    if (isForBgp || subject === undefined) return [];
-    // Only addresses of custom resources have claims.
-    if (this.#stage.config.generation === "modern") this.#claim(subject);
-    return layer2Candidates(this.#contest, subject).map((one) => {
+  candidatesFor(service: AnnounceableService): readonly Layer2Candidate[] {
+    const { l2Advertisements, bgpAdvertisements } = service.pool;
+    if (l2Advertisements.length === 0 && bgpAdvertisements.length > 0) return [];
+    // A running speaker claims the address if that makes the shares even. The plan shows the owner after that.
+    const claim = this.#protocol.dueClaim(service);
+    if (claim !== undefined) this.#protocol.take(claimsOf([claim]), this.#input.config);
+    return this.#protocol.candidates(service, this.#input.ring !== undefined).map((one) => {
       if (one.eligible && this.#absent.has(one.node)) return { ...one, reason: keptWithoutSpeaker };
       const isMissing = one.reason === speakerNotAlive && this.#isWithoutSpeaker(one.node);
       return isMissing ? { ...one, reason: noSpeaker } : one;
     });
   }
 
-  /** A running speaker claims the address if that makes the shares even. The plan shows the owner after that. */
-  #claim(subject: ElectionSubject): void {
-    const { claimed, claimant } = this.#contest.elections.modern.elect(subject);
-    if (claimed !== undefined && claimant !== undefined) this.#claims.set(claimed, claimant);
-  }
-
-  #isWithoutSpeaker(node: string): boolean {
-    const { ring, speakers } = this.#stage;
-    return ring === undefined && speakers?.has(node) === false;
-  }
-}
-
-function subjectOf({
-  service,
-  ips: [ip],
-  pool,
-  endpoints,
-}: Announced): ElectionSubject | undefined {
-  return ip && { service: viewService(service), ip, pool, endpoints };
-}
-
-/** Without a ring, the nodes with a running speaker are taken as its members, if their Node objects are ready. */
-function electorateOf(
-  { nodes, ignoresExcludeLabel, ring, speakers }: Stage,
-  absent: ReadonlySet<string>,
-): Electorate {
-  const electorate = new Electorate(ignoresExcludeLabel);
-  for (const [name, node] of nodes) electorate.setNode(name, node);
-  if (ring !== undefined) electorate.setMembers(ring.alive, ring.abilities, ring.metallbSpeakers);
-  else if (speakers !== undefined) {
+  /** Without a ring, the nodes with a running speaker are taken as its members, if their Node objects are ready. */
+  #members(): SpeakerEvent[] {
+    const { ring, speakers, nodes } = this.#input;
+    if (ring !== undefined) return [{ kind: "members", ...ring }];
+    if (speakers === undefined) return [];
     const isReady = (name: string): boolean => {
       const node = nodes.get(name);
       return node === undefined || !isNotReady(node);
     };
-    electorate.setMembers(new Set([...speakers, ...absent].filter(isReady)));
+    return [{ kind: "members", alive: new Set([...speakers, ...this.#absent].filter(isReady)) }];
   }
-  return electorate;
+
+  #isWithoutSpeaker(node: string): boolean {
+    const { ring, speakers } = this.#input;
+    return ring === undefined && speakers?.has(node) === false;
+  }
+}
+
+function claimsOf(owners: Iterable<readonly [address: string, owner: string]>): SpeakerEvent {
+  const news = [...owners].map(([address, owner]) => ({ address, owner, term: 1 }));
+  return { kind: "claims", claims: { news, forgotten: [] } };
+}
+
+/** The same candidates for each address: later releases elect by the first one for all of them (L2-41). */
+export function layer2Plans(
+  candidates: readonly Layer2Candidate[],
+  ips: readonly IpAddress[],
+): Record<string, Layer2Plan> {
+  if (candidates.length === 0) return {};
+  const winner = candidates.find(({ rank }) => rank === 1);
+  const plan: Layer2Plan = {
+    node: winner?.node ?? null,
+    interfaces: winner?.interfaces ?? [],
+    candidates: candidates.map(({ node, eligible, reason, rank = null, links }) => ({
+      node,
+      eligible,
+      reason,
+      rank,
+      ...(links !== undefined && { links }),
+    })),
+  };
+  return Object.fromEntries(ips.map((ip) => [formatAddress(ip), plan]));
 }

@@ -1,12 +1,27 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import * as fc from "fast-check";
+import { BgpProtocol, Layer2Protocol, Speaker, type SpeakerEvent } from "../announcing/index.ts";
 import { Reconciler, type ReconcilerEvent } from "../assignment/index.ts";
-import { ConfigSource, type CompileScope, type ConfigOutcome } from "../config/index.ts";
-import { endpointsOfSlices } from "../election/index.ts";
-import type { ConfigMap, EndpointSlice, KubeObject, Node, Service } from "../kube/index.ts";
-import { layer2Speaker } from "../../test/support/layer2-speaker.ts";
-import type { SpeakerEvent } from "../announcing/index.ts";
+import {
+  ConfigSource,
+  formatCommunity,
+  type CompileScope,
+  type ConfigKind,
+  type ConfigOutcome,
+} from "../config/index.ts";
+import { type BgpPath, endpointsOfSlices } from "../election/index.ts";
+import {
+  type ConfigMap,
+  type EndpointSlice,
+  type KubeObject,
+  type Node,
+  type Service,
+  type UserAnnotation,
+  userAnnotations,
+} from "../kube/index.ts";
+import { formatPrefix } from "../ip/index.ts";
+import { RoutesByPeer } from "../speaker/bgp/routes-by-peer.ts";
 import { planCluster, viewCluster } from "./index.ts";
 
 const namespace = "metallb-system";
@@ -16,6 +31,7 @@ type Pool = KubeObject & { spec: object };
 
 interface World {
   readonly pools: readonly Pool[];
+  /** Of both protocols, and the peers. */
   readonly advertisements: readonly KubeObject[];
   readonly nodes: readonly Node[];
   readonly services: readonly Service[];
@@ -26,22 +42,60 @@ interface World {
 
 const sometimes = <T>(value: fc.Arbitrary<T>) => fc.option(value, { nil: undefined, freq: 1 });
 
+/** The type asks for values of each new annotation. */
+const annotationValues: Record<UserAnnotation, readonly string[]> = {
+  "metallb.io/address-pool": ["a", "b", "ghost"],
+  "metallb.io/loadBalancerIPs": ["198.18.1.1", "198.18.3.1"],
+  "metallb.io/allow-shared-ip": ["k"],
+  "metallb.universe.tf/address-pool": ["a", "b"],
+  "metallb.universe.tf/allow-shared-ip": ["k"],
+  "metallb.universe.tf/loadBalancerIPs": ["198.18.1.1"],
+  "metallb-ts/sharing": ["namespace"],
+  "metallb-ts/reserved": ["198.18.1.1=shop/s3", "198.18.3.1=office/s2, 198.18.1.0=shop/s1"],
+  "metallb-ts/addresses-per-namespace": ["2", "office=1"],
+  // A probe needs a network, and a plan takes every address as free.
+  "metallb-ts/probe": ["false"],
+  "metallb-ts/preempt": ["true", "false"],
+  "metallb-ts/port-check": ["true", "false"],
+  "metallb-ts/node-failover": ["true", "false"],
+  "metallb-ts/spread": ["bounded"],
+  "metallb-ts/subnet-aware": ["true", "false"],
+  "metallb-ts/max-prefixes": ["1", "2"],
+  "metallb-ts/bgp-role": ["customer", "peer"],
+  "metallb-ts/drain-on-cordon": ["true", "false"],
+  "metallb-ts/ttl-security": ["1"],
+  "metallb-ts/source": ["eth0", "192.0.2.0/24"],
+  "metallb-ts/redundancy-group": ["tor"],
+  "metallb-ts/as-path-prepend": ["0", "1", "3"],
+  "metallb-ts/med": ["0", "50"],
+  "metallb-ts/weight": ["endpoints"],
+};
+
+/** Some of the annotations that users may write on objects of the kind. */
+function annotationsOn(kind: string, oneIn = 2): fc.Arbitrary<Record<string, string>> {
+  const entries = Object.entries(userAnnotations)
+    .filter(([, { on }]) => on.split(", ").includes(kind))
+    .map(([name]) =>
+      fc.tuple(fc.constant(name), fc.constantFrom(...annotationValues[name as UserAnnotation])),
+    )
+    .map((entry) =>
+      fc.oneof(
+        { weight: oneIn - 1, arbitrary: fc.constant([]) },
+        entry.map((one) => [one]),
+      ),
+    );
+  return fc.tuple(...entries).map((some) => Object.fromEntries(some.flat()));
+}
+
 const pool = (name: string, addresses: string[]): fc.Arbitrary<Pool> =>
   fc.record({
     apiVersion: fc.constant(metallb.apiVersion),
     kind: fc.constant("IPAddressPool"),
-    metadata: fc
-      .record(
-        {
-          "metallb-ts/reserved": fc.constantFrom(
-            "198.18.1.1=shop/s3",
-            "198.18.3.1=office/s2, 198.18.1.0=shop/s1",
-          ),
-          "metallb-ts/addresses-per-namespace": fc.constantFrom("2", "office=1"),
-        },
-        { requiredKeys: [] },
-      )
-      .map((annotations) => ({ name, namespace, annotations })),
+    metadata: annotationsOn("IPAddressPool").map((annotations) => ({
+      name,
+      namespace,
+      annotations,
+    })),
     spec: fc.record(
       {
         addresses: fc.constant(addresses),
@@ -71,14 +125,49 @@ const advertisement = fc
   )
   .map((spec) => ({ ...metallb, kind: "L2Advertisement", spec }));
 
+const inRack = fc.constant([{ matchLabels: { rack: "r1" } }]);
+
+const bgpAdvertisement = fc
+  .record(
+    {
+      ipAddressPools: fc.constantFrom(["a"], ["b"]),
+      nodeSelectors: inRack,
+      peers: fc.constantFrom(["p1"], ["p2"]),
+      communities: fc.constantFrom(["1:1"], ["1:2", "large:1:2:3"]),
+      aggregationLength: fc.constant(31),
+    },
+    { requiredKeys: [] },
+  )
+  .map((spec) => ({ ...metallb, kind: "BGPAdvertisement", spec }));
+
+const peer = (number: number): fc.Arbitrary<KubeObject> =>
+  fc
+    .tuple(
+      fc.record(
+        { peerASN: fc.constantFrom(64512, 64513), nodeSelectors: inRack },
+        { requiredKeys: ["peerASN"] },
+      ),
+      annotationsOn("BGPPeer"),
+    )
+    .map(([spec, annotations]) => ({
+      apiVersion: "metallb.io/v1beta2",
+      kind: "BGPPeer",
+      metadata: { name: `p${number}`, namespace, annotations },
+      spec: { ...spec, myASN: 64512, peerAddress: `192.0.2.${number}` },
+    }));
+
+const annotated = <T extends { kind: string }>(object: fc.Arbitrary<T>) =>
+  object.chain((one) => annotationsOn(one.kind).map((annotations) => ({ ...one, annotations })));
+
 const node = (name: string): fc.Arbitrary<Node> =>
   fc
     .record({
       isInRack: fc.boolean(),
       isExcluded: fc.boolean(),
+      unschedulable: fc.boolean(),
       ready: fc.constantFrom("True", "True", "Unknown"),
     })
-    .map(({ isInRack, isExcluded, ready }) => ({
+    .map(({ isInRack, isExcluded, ready, unschedulable }) => ({
       apiVersion: "v1",
       kind: "Node",
       metadata: {
@@ -88,6 +177,7 @@ const node = (name: string): fc.Arbitrary<Node> =>
           ...(isExcluded && { "node.kubernetes.io/exclude-from-external-load-balancers": "" }),
         },
       },
+      spec: { unschedulable },
       status: { conditions: [{ type: "Ready", status: ready }] },
     }));
 
@@ -108,15 +198,19 @@ const service = (name: string): fc.Arbitrary<Service> =>
       shown: sometimes(ips),
       pool: sometimes(fc.constantFrom("a", "b", "ghost")),
       key: sometimes(fc.constant("k")),
+      more: annotationsOn("Service", 8),
+      second: fc.nat(3),
     })
-    .map(({ home, port, policy, tier, type, asked, shown, pool: wished, key }) => ({
+    .map(({ home, port, policy, tier, type, asked, shown, pool: wished, key, more, second }) => ({
       apiVersion: "v1",
       kind: "Service",
       metadata: {
         name,
         namespace: home,
         labels: { tier },
+        creationTimestamp: `2026-01-01T00:00:0${second}Z`,
         annotations: {
+          ...more,
           ...(wished !== undefined && { "metallb.io/address-pool": wished }),
           ...(key !== undefined && { "metallb.io/allow-shared-ip": key }),
         },
@@ -143,28 +237,34 @@ const slice = ({ metadata }: Service, nodes: readonly string[]): EndpointSlice =
 const worlds: fc.Arbitrary<World> = fc
   .record({
     pools,
-    advertisements: fc.array(advertisement, { minLength: 1, maxLength: 2 }),
+    layer2: fc.array(annotated(advertisement), { minLength: 1, maxLength: 2 }),
+    bgp: fc.array(annotated(bgpAdvertisement), { maxLength: 2 }),
+    peers: fc.tuple(peer(1), peer(2)),
     nodes: fc.tuple(node("n1"), node("n2"), node("n3")),
     services: fc.tuple(...["s1", "s2", "s3", "s4", "s5", "s6", "s7"].map(service)),
-    homes: fc.array(fc.subarray(["n1", "n2", "n3"]), { minLength: 7, maxLength: 7 }),
+    homes: fc.array(fc.subarray(["n1", "n1", "n2", "n3"]), { minLength: 7, maxLength: 7 }),
   })
-  .map(({ homes, advertisements, ...world }) => ({
+  .map(({ homes, layer2, bgp, peers, ...world }) => ({
     ...world,
-    advertisements: advertisements.map((one, index) => ({
-      ...one,
-      metadata: { name: `ad${index}`, namespace },
-    })),
+    advertisements: [
+      ...[...layer2, ...bgp].map(({ annotations, ...one }, index) => ({
+        ...one,
+        metadata: { name: `ad${index}`, namespace, annotations },
+      })),
+      ...peers,
+    ],
     // Each Service has a slice, which may be empty, so that the plan never assumes endpoints.
     slices: world.services.map((one, index) => slice(one, homes[index] ?? [])),
   }));
 
 /** The same with the ConfigMap of v0.9.5. */
 const legacyWorlds: fc.Arbitrary<World> = fc
-  .tuple(worlds, fc.boolean())
-  .map(([{ nodes, services, slices }, isBuggyAvoided]) => {
+  .tuple(worlds, fc.boolean(), fc.constantFrom("layer2", "bgp"))
+  .map(([{ nodes, services, slices }, isBuggyAvoided, protocol]) => {
     const lan = "{name: a, protocol: layer2, addresses: [198.18.1.0-198.18.1.3]}";
-    const other = `{name: b, protocol: layer2, addresses: [198.18.2.254-198.18.3.1], avoid-buggy-ips: ${isBuggyAvoided}}`;
-    const data = { config: `address-pools: [${lan}, ${other}]` };
+    const other = `{name: b, protocol: ${protocol}, addresses: [198.18.2.254-198.18.3.1], avoid-buggy-ips: ${isBuggyAvoided}}`;
+    const peers = "peers: [{my-asn: 64512, peer-asn: 64513, peer-address: 192.0.2.1}]";
+    const data = { config: `${peers}\naddress-pools: [${lan}, ${other}]` };
     const metadata = { name: "config", namespace };
     const configMap: ConfigMap = { apiVersion: "v1", kind: "ConfigMap", metadata, data };
     return { pools: [], advertisements: [], nodes, services, slices, configMap };
@@ -184,7 +284,7 @@ function outcomeFor(
   });
   for (const one of pools) source.setObject("IPAddressPool", one.metadata.name, one);
   for (const one of advertisements) {
-    source.setObject("L2Advertisement", one.metadata.name, one);
+    source.setObject(one.kind as ConfigKind, one.metadata.name, one);
   }
   source.setConfigMap("config", configMap);
   for (const { metadata } of nodes) source.setNode(metadata.name, metadata.labels ?? {});
@@ -238,16 +338,18 @@ class RunningController {
   }
 }
 
-/** The Services that each speaker announces, with one speaker on every node. */
-function runSpeakers(world: World, services: ReadonlyMap<string, Service>): Map<string, string> {
+/** The owner of each Service and its routes as the peers get them, with one speaker on every node. */
+function runSpeakers(world: World, services: ReadonlyMap<string, Service>) {
   const announcers = new Map<string, string>();
+  const routes = new Map<string, object[]>();
   for (const { metadata } of world.nodes) {
     const nodeName = metadata.name;
-    const speaker = layer2Speaker({
-      nodeName,
+    const own = { nodeName, ignoresExcludeLabel: false };
+    const speaker = new Speaker({
+      ...own,
+      protocols: [new Layer2Protocol({ ...own, hasGossip: true }), new BgpProtocol(own)],
       configName: `${namespace}/config`,
       lbClass: "",
-      ignoresExcludeLabel: false,
       awaitsMembers: false,
     });
     const events: SpeakerEvent[] = [
@@ -267,12 +369,32 @@ function runSpeakers(world: World, services: ReadonlyMap<string, Service>): Map<
       ...Array.from({ length: 10 }, (): SpeakerEvent => ({ kind: "continue" })),
     ];
     for (const event of events) speaker.step(event);
-    for (const key of speaker.announced.keys()) {
+    for (const [key, byProtocol] of speaker.announced) {
+      if (!byProtocol.has("layer2")) continue;
       assert.equal(announcers.get(key), undefined, `${key} is announced twice`);
       announcers.set(key, nodeName);
     }
+    for (const [key, route] of routesOf(speaker)) {
+      routes.set(key, [...(routes.get(key) ?? []), { node: nodeName, ...route }]);
+    }
   }
-  return announcers;
+  return { announcers, routes };
+}
+
+function* routesOf({ announced }: Speaker): Iterable<readonly [string, object]> {
+  const table = new RoutesByPeer(() => {});
+  const all = [...announced].map(([key, by]) => [key, by.get("bgp")?.routes ?? new Map()] as const);
+  for (const [key, routes] of all) table.set(key, routes);
+  for (const [key, routes] of all) {
+    for (const [peer, paths] of routes) {
+      for (const prefix of paths.map((path: BgpPath) => formatPrefix(path.prefix))) {
+        const sent = table.of(peer).find((path) => formatPrefix(path.prefix) === prefix);
+        const { localPref, communities, largeCommunities } = sent ?? assert.fail(prefix);
+        const attributes = { localPref, communities: communities.map(formatCommunity) };
+        yield [key, { peer, prefix, ...attributes, largeCommunities }];
+      }
+    }
+  }
 }
 
 /** Plans the world, runs the programs in it, and compares the results. */
@@ -285,7 +407,7 @@ function compare(world: World): void {
   const plan = planCluster(view, { namespace, bgpType: "native" });
 
   const { stored } = new RunningController(world);
-  const announcers = runSpeakers(world, stored);
+  const { announcers, routes } = runSpeakers(world, stored);
   for (const [key, one] of stored) {
     const planned = plan.services[key];
     assert.equal(planned !== undefined, one.spec.type === "LoadBalancer", key);
@@ -294,12 +416,16 @@ function compare(world: World): void {
     assert.deepEqual(planned.ips, shown, key);
     const pool = one.metadata.annotations?.["metallb.io/ip-allocated-from-pool"];
     if (configMap === undefined) assert.equal(planned.pool, pool ?? null, key);
-    const announcing = Object.values(planned.l2).map((layer2) => layer2.node);
+    const announcing = shown.map((ip = "") => planned.l2[ip]?.node ?? null);
     assert.deepEqual(
       announcing,
       shown.map(() => announcers.get(key) ?? null),
       key,
     );
+    const sent = planned.bgp.map(({ nextHop: _, ...route }) => route);
+    assert.deepEqual(sent, routes.get(key) ?? [], key);
+    const isSilent = shown.length > 0 && !announcers.has(key) && !routes.has(key);
+    assert.equal(planned.unannounced !== undefined, isSilent, key);
     for (const { candidates } of Object.values(planned.l2)) {
       assert.deepEqual(candidates.map((candidate) => candidate.node).sort(), ["n1", "n2", "n3"]);
     }
@@ -335,7 +461,7 @@ describe("a plan and the programs", () => {
     fc.assert(fc.property(fc.tuple(worlds, worlds, policy), compareChange), { numRuns: 300 });
   });
 
-  it("give every service the same addresses and the same announcer, in any world", () => {
+  it("give every service the same addresses, announcer and routes, with any annotations", () => {
     fc.assert(fc.property(worlds, compare), { numRuns: 300 });
   });
 

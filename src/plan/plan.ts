@@ -5,7 +5,16 @@ import type { ProtocolDecisions } from "./protocol-decisions.ts";
 export interface Plan {
   /** By `namespace/name`. Contains only Services of type LoadBalancer. */
   readonly services: Readonly<Record<string, ServicePlan>>;
+  /** By name. Only if the input has neither Nodes nor such Services. */
+  readonly pools?: Readonly<Record<string, PoolPlan>>;
   readonly findings: readonly PlanFinding[];
+}
+
+export interface PoolPlan {
+  /** Its addresses would be announced by layer 2. */
+  readonly layer2: boolean;
+  /** The BGP peers that would get routes to them. */
+  readonly peers: readonly string[];
 }
 
 export interface PlanFinding extends Finding {
@@ -24,6 +33,8 @@ export interface ServicePlan {
   readonly bgp: readonly BgpPlan[];
   /** The decisions of nodes by other protocols, by the name of the protocol; absent if the speakers have no others. */
   readonly protocols?: ProtocolDecisions;
+  /** Why no node announces its addresses, and the fix; absent if one does, or if the addresses are not MetalLB's. */
+  readonly unannounced?: string;
 }
 
 export interface Layer2Plan {

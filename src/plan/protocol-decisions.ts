@@ -2,10 +2,14 @@
  * Computes the decisions of protocols other than layer 2 and BGP on each node, with the code that the speaker of the
  * node runs.
  */
-import { announceable, knownService, type Protocol } from "../announcing/index.ts";
+import {
+  type AnnounceableService,
+  atStart,
+  type Protocol,
+  startProtocol,
+} from "../announcing/index.ts";
 import type { Config } from "../config/index.ts";
-import { formatAddress } from "../ip/index.ts";
-import type { Announced } from "./announcers.ts";
+import type { Node } from "../kube/index.ts";
 
 /** A protocol as the speaker of the node runs it. */
 export type ProtocolOnNode = (nodeName: string) => Protocol;
@@ -19,36 +23,29 @@ export interface NodeDecision {
 
 export type ProtocolDecisions = Readonly<Record<string, readonly NodeDecision[]>>;
 
+interface Cluster {
+  readonly config: Config;
+  readonly nodes: ReadonlyMap<string, Node>;
+  readonly services: () => Iterable<AnnounceableService>;
+}
+
 /** By the name of the protocol. */
 export function decisionsOf(
   protocols: readonly ProtocolOnNode[],
-  nodes: Iterable<string>,
-  { config, lbClass }: { readonly config: Config; readonly lbClass: string },
-): (announced: Announced) => ProtocolDecisions {
-  const names = [...nodes].sort();
-  return ({ service, ips, endpoints }) => {
-    const ingress = ips.map((ip) => ({ ip: formatAddress(ip) }));
-    const shown = { ...service, status: { loadBalancer: { ingress } } };
-    const known = knownService(shown);
-    const found = announceable({ key: known.view.key, service: known, endpoints, config, lbClass });
-    if (typeof found !== "object") return {};
-    const decisions = names.flatMap((node) =>
-      protocols.map((protocolOn) => {
-        const protocol = protocolOn(node);
-        const occasion = {
-          cause: "configuration",
-          announced: undefined,
-          isChanged: false,
-        } as const;
-        const decision = protocol.decide(found, occasion);
-        const isWithdrawn = decision.kind === "withdraw";
-        const reason = isWithdrawn ? decision.reason : null;
-        return { protocol: protocol.name, answer: { node, announces: !isWithdrawn, reason } };
-      }),
+  cluster: Cluster,
+): (service: AnnounceableService) => ProtocolDecisions {
+  const running = [...cluster.nodes.keys()]
+    .sort()
+    .flatMap((node) =>
+      protocols.map((protocolOn) => ({ node, protocol: startProtocol(protocolOn(node), cluster) })),
     );
-    const byName = Map.groupBy(decisions, ({ protocol }) => protocol);
-    return Object.fromEntries(
-      [...byName].map(([name, answers]) => [name, answers.map(({ answer }) => answer)]),
-    );
+  const byName = [...Map.groupBy(running, ({ protocol }) => protocol.name)];
+  return (service) => {
+    const decide = ({ node, protocol }: (typeof running)[number]): NodeDecision => {
+      const decision = protocol.decide(service, atStart);
+      const reason = decision.kind === "withdraw" ? decision.reason : null;
+      return { node, announces: reason === null, reason };
+    };
+    return Object.fromEntries(byName.map(([name, all]) => [name, all.map(decide)]));
   };
 }

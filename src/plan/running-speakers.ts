@@ -31,6 +31,8 @@ interface DaemonSet extends KubeObject {
   };
 }
 
+export const noSpeaker = "no speaker runs on the node";
+
 /** Finds the speakers by the labels of the manifests or of the chart. */
 export function isSpeaker(labels: Labels | undefined): boolean {
   return [labels?.["component"], labels?.["app.kubernetes.io/component"]].includes("speaker");

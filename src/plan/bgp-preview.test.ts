@@ -1,17 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { BgpAdvertisement, Peer, PeerSource, Pool } from "../config/index.ts";
+import type { BgpAdvertisement, Generation, Peer, PeerSource, Pool } from "../config/index.ts";
 import { bgpAdvertisement as advertisement } from "../../test/support/bgp-config.ts";
-import {
-  formatAddress,
-  formatPrefix,
-  parseAddress,
-  parsePrefix,
-  type Prefix,
-} from "../ip/index.ts";
-import { viewService, type Node, type Service } from "../kube/index.ts";
-import { bgpRoutes, bgpSessions, type BgpRoutesInput } from "./bgp-routes.ts";
-import type { ServiceEndpoint } from "./service-endpoints.ts";
+import { parseAddress, parsePrefix, type Prefix } from "../ip/index.ts";
+import type { Node, Service } from "../kube/index.ts";
+import { knownService } from "../announcing/index.ts";
+import type { ServiceEndpoint } from "../election/index.ts";
+import { BgpPreview } from "./bgp-preview.ts";
 
 const node = (name: string, more: Partial<Node> = {}): Node => ({
   metadata: { name, ...more.metadata },
@@ -58,7 +53,12 @@ const serving = (nodeName?: string): ServiceEndpoint => ({
   canServe: true,
 });
 
-interface World extends Partial<Omit<BgpRoutesInput, "service" | "ips" | "nodes" | "sessions">> {
+interface World {
+  readonly pool?: Pool;
+  readonly endpoints?: readonly ServiceEndpoint[];
+  readonly ignoresExcludeLabel?: boolean;
+  readonly generation?: Generation;
+  readonly bgpType?: string;
   readonly ips?: readonly string[];
   readonly nodes?: readonly Node[];
   readonly peers?: readonly Peer[];
@@ -68,43 +68,49 @@ interface World extends Partial<Omit<BgpRoutesInput, "service" | "ips" | "nodes"
 
 function routesOf(world: World) {
   const { ips = ["203.0.113.5"], nodes = [node("n1"), node("n2")], peers = [peer("tor")] } = world;
-  const { policy = "Cluster", labels = {}, ...rest } = world;
+  const { policy = "Cluster", labels = {}, generation = "modern", bgpType = "frr" } = world;
+  const { pool = poolOf([advertisement()]), endpoints = [serving("n1")] } = world;
   const metadata = { name: "web", namespace: "shop", labels };
   const service: Service = { metadata, spec: { externalTrafficPolicy: policy } };
   const byName = new Map(nodes.map((one) => [one.metadata.name, one]));
-  return bgpRoutes({
-    pool: poolOf([advertisement()]),
-    endpoints: [serving("n1")],
-    ignoresExcludeLabel: false,
-    generation: "modern",
-    bgpType: "frr",
-    ...rest,
-    service: viewService(service),
+  const subject = {
+    key: "shop/web",
+    service: knownService(service),
     ips: ips.map((text) => parseAddress(text) ?? assert.fail(text)),
+    pool,
+    generation,
+    endpoints,
+  };
+  const preview = new BgpPreview({
+    config: { generation, pools: new Map([[pool.name, pool]]), peers },
     nodes: byName,
-    sessions: bgpSessions(peers, byName),
+    services: () => [subject],
+    isShared: () => false,
+    ignoresExcludeLabel: world.ignoresExcludeLabel ?? false,
+    bgpType,
   });
+  return { routes: preview.routesOf(subject), nodes: preview.nodesOf(subject) };
 }
 
 /** `node peer prefix localPref communities large nextHop`, one line for each route. */
 function linesOf(world: World): string[] {
   return routesOf(world).routes.map((route) => {
     const { node, peer, prefix, localPref, communities, largeCommunities, nextHop } = route;
-    const hop = nextHop === undefined ? "-" : formatAddress(nextHop);
+    const hop = nextHop ?? "-";
     const attributes = [localPref, communities.join(), largeCommunities.join(), hop];
-    return [node, peer, formatPrefix(prefix), ...attributes].join(" ");
+    return [node, peer, prefix, ...attributes].join(" ");
   });
 }
 
 const refusals = (world: World): string[] =>
-  routesOf(world).nodes.map(({ node, isAdvertising, reason }) =>
-    isAdvertising ? `${node} advertises` : `${node} ${reason.split(":")[0]}`,
+  routesOf(world).nodes.map(({ node, advertises, reason }) =>
+    advertises ? `${node} advertises` : `${node} ${reason.split(":")[0]}`,
   );
 
 const onlyN1 = { nodes: new Set(["n1"]) };
 const red = [[{ key: "colour", operator: "In" as const, values: ["red"] }]];
 
-describe("bgpRoutes", () => {
+describe("the planned BGP routes", () => {
   it("BGP-31: every node advertises the address to every peer", () => {
     assert.deepEqual(linesOf({}), [
       "n1 tor 203.0.113.5/32 0   192.0.2.1",
@@ -115,7 +121,7 @@ describe("bgpRoutes", () => {
   it("BGP-78: a cordoned node is the last resort of peers that follow that", () => {
     const cordoned = { ...node("n1"), spec: { unschedulable: true } };
     const peers = [peer("tor", { drainsOnCordon: true }), peer("old")];
-    const gracefulShutdown = 65_535 * 65_536;
+    const gracefulShutdown = "65535:0";
     assert.deepEqual(linesOf({ nodes: [cordoned, node("n2")], peers }), [
       `n1 tor 203.0.113.5/32 0 ${gracefulShutdown}  192.0.2.1`,
       "n1 old 203.0.113.5/32 0   192.0.2.1",
@@ -155,7 +161,7 @@ describe("bgpRoutes", () => {
       advertisement({ communities: [5, 1], largeCommunities: ["9:0:1"] }),
     ];
     const [line] = linesOf({ pool: poolOf(ads) });
-    assert.equal(line, "n1 tor 203.0.113.5/32 0 1,5,9 9:0:1,10:0:1 192.0.2.1");
+    assert.equal(line, "n1 tor 203.0.113.5/32 0 0:1,0:5,0:9 9:0:1,10:0:1 192.0.2.1");
   });
 
   it("BGP-36, OLD-3: of two advertisements for one prefix v0.9.5 takes the last", () => {
@@ -164,7 +170,7 @@ describe("bgpRoutes", () => {
       advertisement({ localPref: 100, communities: [5] }),
     ];
     const lines = linesOf({ pool: poolOf(ads), generation: "legacy", bgpType: "native" });
-    assert.equal(lines[0], "n1 tor 203.0.113.5/32 100 5  192.0.2.1");
+    assert.equal(lines[0], "n1 tor 203.0.113.5/32 100 0:5  192.0.2.1");
   });
 
   it("BGP-28: says which test failed first", () => {
@@ -257,7 +263,7 @@ describe("bgpRoutes", () => {
   });
 
   it("FRR-8, FRR-10: a session carries the prefixes of its own family, a dual or unnumbered one all", () => {
-    const v6 = { address: { family: 6, value: 1n } } as const;
+    const v6 = { address: { family: 6, value: 2n } } as const;
     const { address: _, ...unnumbered } = peer("unnumbered", { interface: "eth1" });
     const peers = [peer("v4"), peer("v6", v6), unnumbered];
     const pool = poolOf([advertisement()], ["203.0.113.0/24", "2001:db8:f::/64"]);
@@ -271,7 +277,7 @@ describe("bgpRoutes", () => {
   });
 
   it("BGP-48: a native session over IPv6 carries IPv4, with its own address as next hop", () => {
-    const peers = [peer("v6", { address: { family: 6, value: 1n } })];
+    const peers = [peer("v6", { address: { family: 6, value: 2n } })];
     const lines = linesOf({ peers, bgpType: "native", nodes: [node("n1")] });
     assert.deepEqual(lines, ["n1 v6 203.0.113.5/32 0   2001:db8::1"]);
   });
@@ -280,6 +286,13 @@ describe("bgpRoutes", () => {
     const peers = [peer("tor", { sourceAddress: { family: 4, value: 0xc0000263n } })];
     assert.match(linesOf({ peers })[0] ?? "", / 192\.0\.2\.99$/);
     assert.match(linesOf({ nodes: [{ metadata: { name: "n1" } }] })[0] ?? "", / -$/);
+  });
+
+  it("BGP-68: a router on the node itself does not get the node's InternalIP as next hop", () => {
+    for (const text of ["127.0.0.1", "127.0.0.53"]) {
+      const peers = [peer("bird", { address: parseAddress(text) ?? assert.fail(text) })];
+      assert.match(linesOf({ peers })[0] ?? "", / -$/);
+    }
   });
 
   it("OWN-13: so is the node's address in the subnet of a peer; interfaces are unknown here", () => {
