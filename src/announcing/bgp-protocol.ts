@@ -1,5 +1,11 @@
 /** BGP as a protocol: each node with a matching advertisement sends its peers routes to the addresses of a Service. */
-import { type BfdProfile, type Config, isInternalPeer, matchesAnySelector, type Peer } from "../config/index.ts";
+import {
+  type BfdProfile,
+  type Config,
+  isInternalPeer,
+  matchesAnySelector,
+  type Peer,
+} from "../config/index.ts";
 import {
   type BgpPath,
   bgpAdvertisementsFor,

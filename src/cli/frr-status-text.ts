@@ -50,5 +50,8 @@ export function frrK8sLines({ sessions }: FrrK8sStatusView): string[] {
   if (sessions.length === 0) return ["  BGP: frr-k8s reports no session of this node"];
   const rows = sessions.map(({ peer, vrf, state, bfd }) => [peer, vrf ?? "-", state, bfd]);
   const table = textTable([["PEER", "VRF", "SESSION", "BFD"], ...rows]);
-  return ["  BGP: frr-k8s has the sessions", ...[...table, ...groupLines(sessions, isUp)].map((line) => `  ${line}`)];
+  return [
+    "  BGP: frr-k8s has the sessions",
+    ...[...table, ...groupLines(sessions, isUp)].map((line) => `  ${line}`),
+  ];
 }

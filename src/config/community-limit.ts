@@ -18,7 +18,8 @@ export const communitiesFix = `use at most ${mostBytes / 4} communities on a rou
 
 /** Why a route with the communities of all these advertisements cannot be sent; undefined if it can. */
 export function communitiesProblem(
-  advertisements: readonly (Pick<BgpAdvertisement, "communities" | "largeCommunities"> & PathSettings)[],
+  advertisements: readonly (Pick<BgpAdvertisement, "communities" | "largeCommunities"> &
+    PathSettings)[],
 ): string | undefined {
   const standard = new Set(advertisements.flatMap((one) => one.communities)).size;
   const large = new Set(advertisements.flatMap((one) => one.largeCommunities)).size;

@@ -2,7 +2,14 @@
 import type { BGPPeer } from "../kube/index.ts";
 import { isInternalPeer, type Peer, type PeerAsns } from "./config.ts";
 import type { ObjectReport } from "./finding-list.ts";
-import { flagWords, noEffect, ownAnnotations, type OwnSetting, readSetting, warnOfNoEffect } from "./own-annotations.ts";
+import {
+  flagWords,
+  noEffect,
+  ownAnnotations,
+  type OwnSetting,
+  readSetting,
+  warnOfNoEffect,
+} from "./own-annotations.ts";
 
 const maxPrefixesAnnotation = "metallb-ts/max-prefixes";
 

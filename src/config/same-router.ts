@@ -4,8 +4,6 @@ import type { BGPPeer } from "../kube/index.ts";
 import type { Peer } from "./config.ts";
 import { type FindingList, nameOf } from "./finding-list.ts";
 import type { LabelIndex } from "./label-index.ts";
-import { shareName } from "./node-names.ts";
-import { isSameValue } from "./same-value.ts";
 
 /** The lists of peers that name one router. Unnumbered peers are in none. */
 export function peersByRouter(peers: readonly Peer[]): readonly (readonly Peer[])[] {
@@ -25,13 +23,10 @@ export function warnOfSameRouter(
   const places = new Map(objects.map((object, at) => [nameOf(object), at]));
   const placeOf = ({ name }: Peer): number => places.get(name) ?? 0;
   for (const ofRouter of peersByRouter(peers)) {
-    const earlier: Selection[] = [];
-    for (const peer of ofRouter.toSorted((a, b) => placeOf(a) - placeOf(b))) {
-      const selection = { peer, nodes: nodes.namesMatching(peer.nodeSelectors) };
-      const other = earlier.find((one) => overlap(one, selection))?.peer;
-      earlier.push(selection);
+    const ordered = ofRouter.toSorted((a, b) => placeOf(a) - placeOf(b));
+    for (const [peer, other] of overlapping(ordered, nodes)) {
       const object = objects[placeOf(peer)];
-      if (other?.address === undefined || object === undefined) continue;
+      if (other.address === undefined || object === undefined) continue;
       findings.begin("BGPPeer", object).add({
         code: "HINT-7",
         severity: "warning",
@@ -43,17 +38,21 @@ export function warnOfSameRouter(
   }
 }
 
-interface Selection {
-  readonly peer: Peer;
-  /** The known nodes that have the peer. */
-  readonly nodes: ReadonlySet<string>;
-}
-
-/** Files often have no Nodes. Some selectors overlap whatever the nodes are. */
-function overlap(a: Selection, b: Selection): boolean {
-  if (shareName(a.nodes, b.nodes)) return true;
-  const [ofA, ofB] = [a.peer.nodeSelectors, b.peer.nodeSelectors];
-  return ofA.some((one) =>
-    ofB.some((other) => one.length === 0 || other.length === 0 || isSameValue(one, other)),
-  );
+/**
+ * Each peer that shares a node with an earlier one, and that one. Files often have no Nodes, so equal selectors count too,
+ * and the empty one, which selects all nodes.
+ */
+function* overlapping(peers: readonly Peer[], nodes: LabelIndex): Iterable<readonly [Peer, Peer]> {
+  const everywhere = JSON.stringify([]);
+  /** By the names of nodes and the texts of selectors. There may be a peer for each node, too many to compare all pairs. */
+  const earlier = new Map<string, Peer>();
+  for (const peer of peers) {
+    const { nodeSelectors } = peer;
+    const texts = nodeSelectors.map((one) => JSON.stringify(one));
+    const keys = [...texts, ...nodes.namesMatching(nodeSelectors)];
+    const shared = [everywhere, ...keys].find((key) => earlier.has(key));
+    const other = texts.includes(everywhere) ? peers[0] : earlier.get(shared ?? everywhere);
+    if (other !== undefined && other !== peer) yield [peer, other];
+    for (const key of keys) earlier.set(key, peer);
+  }
 }

@@ -1,5 +1,14 @@
 /** What BGP peers and advertisements allow, and what takes traffic away at the router. */
-import { type BgpAdvertisement, type Config, isInternalPeer, matchesAnySelector, type Peer, peersByRouter, type Pool, prependSetting } from "../config/index.ts";
+import {
+  type BgpAdvertisement,
+  type Config,
+  isInternalPeer,
+  matchesAnySelector,
+  type Peer,
+  peersByRouter,
+  type Pool,
+  prependSetting,
+} from "../config/index.ts";
 import { formatAddress } from "../ip/index.ts";
 import type { Labels } from "../kube/index.ts";
 import { isRecord } from "../schema/index.ts";
