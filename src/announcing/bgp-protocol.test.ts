@@ -2,19 +2,21 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { compileConfigMap, type Config } from "../config/index.ts";
-import type { Node, Service } from "../kube/index.ts";
+import { endpointsOfSlices } from "../election/index.ts";
+import type { BGPAdvertisement, Node, Service } from "../kube/index.ts";
 import { formatPrefix } from "../ip/index.ts";
-import { bgp, configOf, peer, pool } from "../../test/support/resources.ts";
+import { bgp, configOf, inZone, peer, pool, withSettings } from "../../test/support/resources.ts";
 import { BgpProtocol } from "./bgp-protocol.ts";
 import { Speaker } from "./speaker.ts";
 import type { SpeakerCommand, SpeakerEvent } from "./speaker-messages.ts";
 
 const key = "shop/web";
-const web = (policy = "Cluster"): SpeakerEvent => {
+const web = (policy = "Cluster", ...ips: string[]): SpeakerEvent => {
+  const ingress = (ips.length > 0 ? ips : ["203.0.113.5"]).map((ip) => ({ ip }));
   const service: Service = {
     metadata: { name: "web", namespace: "shop", uid: "u" },
     spec: { type: "LoadBalancer", externalTrafficPolicy: policy },
-    status: { loadBalancer: { ingress: [{ ip: "203.0.113.5" }] } },
+    status: { loadBalancer: { ingress } },
   };
   return { kind: "service", key, service };
 };
@@ -59,10 +61,8 @@ const reported = (commands: readonly SpeakerCommand[]) =>
   });
 
 /** A peer with one of our annotations. */
-function annotated(name: string, value: string) {
-  const { metadata, ...rest } = peer("tor-2", { peerAddress: "192.0.2.2" });
-  return { ...rest, metadata: { ...metadata, annotations: { [`metallb-ts/${name}`]: value } } };
-}
+const annotated = (name: string, value: string) =>
+  withSettings(peer("tor-2", { peerAddress: "192.0.2.2" }), { [name]: value });
 
 describe("BGP as a protocol", () => {
   const config = configOf({
@@ -230,5 +230,92 @@ address-pools: [{name: wan, protocol: bgp, addresses: [203.0.113.0/24]}]`);
     const metadata = { name: "n1", labels, annotations: { "metallb-ts/evacuated": "" } };
     const commands = step({ kind: "node", name: "n1", node: { metadata } });
     assert.ok(commands.some((one) => one.kind === "withdraw" && one.isHandedOver));
+  });
+});
+
+describe("what routers choose a node by", () => {
+  const inner = peer("inner", { peerAddress: "192.0.2.2", peerASN: 64600 });
+  const resources = {
+    pools: [pool("lan", { addresses: ["203.0.113.0/24", "2001:db8:1::/64"] })],
+    peers: [
+      withSettings(peer("outer", { dualStackAddressFamily: true }), { "drain-on-cordon": "true" }),
+      inner,
+    ],
+    nodes: new Map([
+      ["n1", { zone: "a" }],
+      ["n2", { zone: "b" }],
+    ]),
+  };
+  const started = (...bgpAdvertisements: BGPAdvertisement[]) =>
+    speaker(configOf({ ...resources, bgpAdvertisements }, { scope: { nodeName: "n1" } }));
+  /** One attribute of each path in the last announcement, by peer. */
+  const sent = (commands: readonly SpeakerCommand[], field: "prepends" | "med" | "weight") => {
+    const routes = commands.findLast((one) => one.kind === "announce")?.announcement.routes ?? [];
+    return Object.fromEntries(
+      [...routes].map(([name, paths]) => [name, paths.map((path) => path[field])]),
+    );
+  };
+  const standby = { "as-path-prepend": "3", med: "50" };
+
+  it("BGP-140, BGP-141: a peer in the own AS gets the MED, and no prepends", () => {
+    const { start } = started(withSettings(bgp("standby"), standby));
+    assert.deepEqual(sent(start, "prepends"), { inner: [undefined], outer: [3] });
+    assert.deepEqual(sent(start, "med"), { inner: [50], outer: [50] });
+  });
+
+  it("BGP-142: an advertisement without a value has no say, and of the others the lowest counts", () => {
+    const general = [bgp("all"), withSettings(bgp("standby"), standby)];
+    assert.deepEqual(sent(started(...general).start, "prepends")["outer"], [3]);
+    const preferred = (zone: string) =>
+      withSettings(bgp("preferred", { nodeSelectors: [inZone(zone)] }), {
+        "as-path-prepend": "0",
+        med: "7",
+      });
+    const [here, elsewhere] = ["a", "b"].map((zone) => started(...general, preferred(zone)).start);
+    assert.deepEqual(sent(here ?? [], "prepends")["outer"], [0]);
+    assert.deepEqual(sent(here ?? [], "med")["outer"], [7]);
+    assert.deepEqual(sent(elsewhere ?? [], "med")["outer"], [50]);
+  });
+
+  it("BGP-142: an aggregate has the attributes of its own advertisement", () => {
+    const aggregate = withSettings(bgp("world", { aggregationLength: 24 }), standby);
+    assert.deepEqual(sent(started(bgp("near"), aggregate).start, "med")["outer"], [undefined, 50]);
+  });
+
+  const weighted = (name: string) => withSettings(bgp(name), { weight: "endpoints" });
+
+  it("BGP-143: the weight follows the node's ready endpoints, with the policy Local only", () => {
+    const { start, step } = started(weighted("a"), weighted("b"), bgp("c"));
+    assert.deepEqual(sent(start, "weight")["outer"], [undefined]);
+    assert.deepEqual(sent(step(web("Local")), "weight")["outer"], [1]);
+    assert.deepEqual(sent(step(on("n1", "n2", "n1", "n1")), "weight"), { inner: [3], outer: [3] });
+    const terminating = { nodeName: "n1", isReady: false, canServe: true };
+    const endpoints = [terminating, terminating];
+    assert.deepEqual(sent(step({ kind: "endpoints", key, endpoints }), "weight")["outer"], [1]);
+  });
+
+  it("BGP-143: each address of a dual-stack Service counts the endpoints of its family", () => {
+    const slice = (addressType: string, ...addresses: string[]) => ({
+      metadata: { name: addressType },
+      addressType,
+      endpoints: addresses.map((one) => ({ addresses: [one], nodeName: "n1" })),
+    });
+    const endpoints = endpointsOfSlices([
+      slice("IPv4", "10.1.0.1", "10.1.0.2", "10.1.0.3"),
+      slice("IPv6", "fd00::1", "fd00::2"),
+    ]);
+    const both = web("Local", "203.0.113.5", "2001:db8:1::5");
+    const commands = started(weighted("a")).step(both, { kind: "endpoints", key, endpoints });
+    assert.deepEqual(sent(commands, "weight")["outer"], [3, 2]);
+  });
+
+  it("BGP-145: a preferred node that leaves prepends as much as the standby nodes of that peer", () => {
+    const leaving = (peers: string[]) => {
+      const others = withSettings(bgp("b", { nodeSelectors: [inZone("b")], peers }), standby);
+      const { start, step } = started(bgp("a", { nodeSelectors: [inZone("a")] }), others);
+      assert.deepEqual(sent(start, "prepends")["outer"], [undefined]);
+      return sent(step(node({}, { unschedulable: true })), "prepends")["outer"];
+    };
+    assert.deepEqual([[], ["outer"], ["inner"]].map(leaving), [[3], [3], [undefined]]);
   });
 });

@@ -15,6 +15,7 @@ import type {
   BGPPeer,
   Community,
   IPAddressPool,
+  KubeObject,
   L2Advertisement,
   Labels,
 } from "../../src/kube/index.ts";
@@ -55,6 +56,12 @@ export const community = (name: string, aliases: Record<string, string>): Commun
   ...meta(name),
   spec: { communities: Object.entries(aliases).map(([key, value]) => ({ name: key, value })) },
 });
+
+/** The object with annotations `metallb-ts/NAME`. */
+export function withSettings<T extends KubeObject>(object: T, settings: Record<string, string>): T {
+  const entries = Object.entries(settings).map(([name, value]) => [`metallb-ts/${name}`, value]);
+  return { ...object, metadata: { ...object.metadata, annotations: Object.fromEntries(entries) } };
+}
 
 export const inZone = (zone: string) => ({ matchLabels: { zone } });
 

@@ -45,6 +45,18 @@ describe("routes of each peer", () => {
     );
   });
 
+  it("BGP-142: the weights of Services under one prefix add up, and the lowest MED counts", () => {
+    const routes = new RoutesByPeer(() => {});
+    const give = (service: string, more: Partial<BgpPath>) => {
+      routes.set(service, new Map([["a", [{ ...path(1, 0), ...more }]]]));
+      return routes.of("a").map(({ weight, med }) => [weight, med]);
+    };
+    assert.deepEqual(give("s1", { weight: 3, med: 20 }), [[3, 20]]);
+    assert.deepEqual(give("s2", { weight: 2, med: 10 }), [[5, 10]]);
+    assert.deepEqual(give("s2", { weight: 1 }), [[4, 20]]);
+    assert.deepEqual(give("s1", {}), [[1, undefined]]);
+  });
+
   it("forgets a deleted peer, whether its routes go before or after it", () => {
     const routes = new RoutesByPeer(() => {});
     const prefix = { family: 4, bits: 32, first: 1n, last: 1n } as Prefix;

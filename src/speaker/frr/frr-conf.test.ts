@@ -269,3 +269,25 @@ describe("frr.conf", () => {
     assert.ok(text.endsWith(`resolve-via-default\n${extras}\n`));
   });
 });
+
+describe("what frr.conf adds for annotations", () => {
+  const setBy = (more: Partial<BgpPath>, shownAsn?: number) => {
+    const peers = [peer("tor", shownAsn === undefined ? {} : { shownAsn })];
+    return after(linesOf(peers, { tor: [path("203.0.113.5/32", more)] }), "set ");
+  };
+
+  it("BGP-144: sets prepends, MED and bandwidth", () => {
+    assert.deepEqual(setBy({ prepends: 2, med: 0, weight: 3 }), [
+      "as-path prepend 64512 64512",
+      "metric 0",
+      "extcommunity bandwidth 3",
+    ]);
+    assert.deepEqual(setBy({ prepends: 1 }, 65_001), ["as-path prepend 65001"]);
+    assert.deepEqual(setBy({ prepends: 0, weight: 30_000 }), ["extcommunity bandwidth 25600"]);
+  });
+
+  it("BGP-145: writes the preference 0 for a last resort only, as FRR sends 100 without one", () => {
+    assert.deepEqual(setBy({}), []);
+    assert.deepEqual(setBy({ isLastResort: true }), ["local-preference 0", "origin incomplete"]);
+  });
+});
