@@ -1,7 +1,7 @@
 /**
  * Decides which configuration is in force. It receives custom resources and ConfigMap, compiles them, and chooses one of them.
  */
-import type { ConfigMap, Labels, Secret } from "../kube/index.ts";
+import type { ConfigMap, KubeObject, Labels, Secret } from "../kube/index.ts";
 import { compileAroundFaults, type PartialRefusal, resourcesInForce } from "./around-faults.ts";
 import type { Config, Generation } from "./config.ts";
 import { type Finding, isError } from "./finding.ts";
@@ -146,6 +146,19 @@ export class ConfigSource {
     this.#wanted = wanted;
     this.#mustRetry = false;
     return wanted === "modern" ? this.#compileResources() : this.#compileConfigMap();
+  }
+
+  /**
+   * The configuration of all nodes together, as a speaker's own has only the peers and BGP advertisements that select
+   * its node. Undefined if it has errors: then it is unknown what other speakers have in force.
+   */
+  forAllNodes(): Config | undefined {
+    const resources = this.#store.toResourceSet();
+    const selectsNodes = (object: KubeObject): boolean =>
+      Boolean((object as { spec?: { nodeSelectors?: unknown[] } }).spec?.nodeSelectors?.length);
+    const isScoped = [...resources.peers, ...resources.bgpAdvertisements].some(selectsNodes);
+    if (this.generation !== "modern" || !isScoped) return this.#inForce;
+    return compileResources(resources, { ...this.#options, scope: "everything" }).config;
   }
 
   #noteResources(input: ConfigInput, isChanged: boolean): void {
