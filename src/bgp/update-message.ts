@@ -152,19 +152,28 @@ function encodeGroup(family: Family, routes: readonly Route[], facts: SessionFac
 
 /** Encodes the attributes that all routes of one UPDATE share (BGP-60). `nextHop` is given for IPv4 sessions. */
 function commonAttributes(
-  { localPref, communities, largeCommunities, prepends = 0, med, weight, isLastResort }: Route,
-  { localAsn, isInternal, hasLongAsn, isForCustomers = false }: SessionFacts,
+  route: Route,
+  facts: SessionFacts,
   nextHop: IpAddress | undefined,
 ): Uint8Array {
+  const { localPref, prepends = 0, med, isLastResort } = route;
+  const { localAsn, isInternal, hasLongAsn } = facts;
   const origin = Uint8Array.of(isLastResort ? origins.incomplete : origins.igp);
   const out = new ByteWriter().bytes(attribute(attributes.origin, origin));
   const path = isInternal ? noBytes : asPath(localAsn, 1 + prepends, hasLongAsn);
   out.bytes(attribute(attributes.asPath, path));
   if (nextHop !== undefined) out.bytes(attribute(attributes.nextHop, addressBytes(nextHop)));
   if (med !== undefined) out.bytes(attribute(attributes.med, numbers([med])));
-  if (isInternal) {
-    out.bytes(attribute(attributes.localPref, numbers([localPref])));
-  }
+  if (isInternal) out.bytes(attribute(attributes.localPref, numbers([localPref])));
+  writeOptionalTransitive(out, route, facts);
+  return out.toBytes();
+}
+
+function writeOptionalTransitive(
+  out: ByteWriter,
+  { communities, largeCommunities, prepends = 0, weight }: Route,
+  { localAsn, isInternal, hasLongAsn, isForCustomers = false }: SessionFacts,
+): void {
   if (communities.length > 0) {
     out.bytes(attribute(attributes.communities, numbers(communities)));
   }
@@ -180,7 +189,6 @@ function commonAttributes(
     out.bytes(attribute(attributes.largeCommunities, numbers(parts)));
   }
   if (isForCustomers) out.bytes(attribute(attributes.onlyToCustomer, numbers([localAsn])));
-  return out.toBytes();
 }
 
 function numbers(values: readonly number[]): Uint8Array {

@@ -23,7 +23,7 @@ import { compilePeers } from "./resource-peers.ts";
 import { compilePools, finishPool } from "./resource-pools.ts";
 import { emptyResourceSet, type ConfigKind, type ResourceSet } from "./resource-set.ts";
 import { SelectorList } from "./resource-selectors.ts";
-import { warnOfSameRouter } from "./same-router.ts";
+import { sameRouterWarnings } from "./same-router.ts";
 import { matchesAnySelector } from "./selector.ts";
 
 export interface CompileOptions {
@@ -39,6 +39,8 @@ export interface CompileOptions {
   readonly knowsSecrets?: boolean;
   /** Orders peers, BGP advertisements and communities in place of their names. A conflict is an error of the later object. */
   readonly rankOf?: (object: KubeObject) => string;
+  /** The object that a webhook reviews. It gets the warning about two objects, as its author sees no other. */
+  readonly reviewed?: KubeObject;
 }
 
 export type CompileScope = "controller" | "everything" | { readonly nodeName: string };
@@ -86,10 +88,6 @@ export function compileResources(
   refuseEchoWithIpv6(pools.values(), { objects: sorted.peers, compiled: peers, bfdProfiles }, list);
   // Controller and speakers read only some of the advertisements, so they cannot know this.
   if (options.scope === "everything") warnOfProbesWithoutLayer2(pools, list);
-  // A speaker logs which peers share a session (BGP-10).
-  if (options.scope === "everything" && !hasFrr(bgpType)) {
-    warnOfSameRouter(resources.peers, { peers, nodes }, list);
-  }
   const findings = list.toFindings();
   if (findings.some(isError)) return { findings };
   const standbyPrepends = standbyPrependsOf(resources.bgpAdvertisements, peers, bgpType);
@@ -101,7 +99,10 @@ export function compileResources(
     ...(sorted.bgpExtras && { bgpExtras: sorted.bgpExtras }),
     ...(standbyPrepends.size > 0 && { standbyPrepends }),
   };
-  return { config, findings };
+  // A speaker logs which peers share a session (BGP-10), and with FRR they are refused (CFG-26).
+  if (options.scope !== "everything" || hasFrr(bgpType)) return { config, findings };
+  const shared = sameRouterWarnings(sorted.peers, { peers, nodes }, options);
+  return { config, findings: [...findings, ...shared] };
 }
 
 /** Refuses what the BGP implementation cannot do (CFG-26..CFG-29). A speaker takes every type that is not native for FRR. */

@@ -95,7 +95,9 @@ describe("native BGP", () => {
     const bgpAdvertisements = [bgp("w", { communities: ["large:1:2:3"] })];
     const native = { bgpType: "native" };
     const bfdProfiles = [bfd("b")];
-    assert.deepEqual(faultsOf({ peers, pools, bgpAdvertisements, bfdProfiles }, native), []);
+    assert.deepEqual(faultsOf({ peers, pools, bgpAdvertisements, bfdProfiles }, native), [
+      "HINT-7 BGPPeer q spec.peerAddress",
+    ]);
     const echo = {
       peers: [peer("p", { bfdProfile: "b" })],
       bfdProfiles: [bfd("b", { echoMode: true })],
@@ -213,7 +215,9 @@ describe("MetalLB's native BGP", () => {
 describe("which limits apply", () => {
   const peers = [peer("p"), peer("q")];
   it("CFG-29: an unknown BGP type has none but in a speaker, where it counts as FRR", () => {
-    assert.deepEqual(faultsOf({ peers }, { bgpType: "other" }), []);
+    assert.deepEqual(faultsOf({ peers }, { bgpType: "other" }), [
+      "HINT-7 BGPPeer q spec.peerAddress",
+    ]);
     const scope = { nodeName: "n1" };
     const refused = ["CFG-26 BGPPeer q spec.peerAddress"];
     assert.deepEqual(faultsOf({ peers, nodes }, { bgpType: "other", scope }), refused);

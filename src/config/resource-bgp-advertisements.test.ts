@@ -228,7 +228,11 @@ describe("local preferences", () => {
 describe("IPv6 and BFD echo", () => {
   const echo = {
     bfdProfiles: [bfd("echo", { echoMode: true }), bfd("plain")],
-    peers: [peer("p", { bfdProfile: "echo" }), peer("q", { bfdProfile: "plain" }), peer("r")],
+    peers: [
+      peer("p", { bfdProfile: "echo" }),
+      peer("q", { bfdProfile: "plain", peerAddress: "192.0.2.2" }),
+      peer("r", { peerAddress: "192.0.2.3" }),
+    ],
   };
   const faultsWith = (spec: Spec, pools = [v4, v6]) =>
     faultsOf({ ...echo, pools, bgpAdvertisements: [bgp("w", spec)] });

@@ -159,9 +159,11 @@ describe("a BGPPeer", () => {
     assert.deepEqual(faults({ peerAddress: "", interface: {} }), ["CRD-13 spec.interface"]);
   });
 
-  it("CFG-25: two equal peers of one name are refused; one content under two names is fine", () => {
+  it("CFG-25: two equal peers of one name are refused; one content under two names is only a warning", () => {
     assert.deepEqual(faultsOf({ peers: [peer("p"), peer("p")] }), ["CFG-25 BGPPeer p "]);
-    assert.deepEqual(faultsOf({ peers: [peer("p"), peer("q")] }), []);
+    assert.deepEqual(faultsOf({ peers: [peer("p"), peer("q")] }), [
+      "HINT-7 BGPPeer q spec.peerAddress",
+    ]);
   });
 });
 

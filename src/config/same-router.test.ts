@@ -7,9 +7,10 @@ const inZones = (name: string, ...zones: string[]) =>
 const warned = (name: string): string[] => [`HINT-7 BGPPeer ${name} spec.peerAddress`];
 
 describe("two BGPPeers with one address", () => {
-  it("HINT-7: cause a warning on the one that comes later, as that under review does", () => {
+  it("HINT-7: cause a warning on the later one by name, or on the one under review", () => {
     assert.deepEqual(faultsOf({ peers: [peer("a"), inZones("b", "x")] }), warned("b"));
-    assert.deepEqual(faultsOf({ peers: [inZones("b", "x"), peer("a")] }), warned("a"));
+    const reviewed = peer("a");
+    assert.deepEqual(faultsOf({ peers: [reviewed, inZones("b", "x")] }, { reviewed }), warned("a"));
     assert.deepEqual(faultsOf({ peers: [inZones("a", "x", "y"), inZones("b", "y")] }), warned("b"));
   });
 

@@ -1,8 +1,9 @@
 /** Warns of BGPPeers that give one node two sessions with one router (HINT-7). With FRR that is an error (CFG-26). */
 import { formatAddress } from "../ip/index.ts";
-import type { BGPPeer } from "../kube/index.ts";
+import type { BGPPeer, KubeObject } from "../kube/index.ts";
 import type { Peer } from "./config.ts";
-import { type FindingList, nameOf } from "./finding-list.ts";
+import type { Finding } from "./finding.ts";
+import { FindingList, nameOf } from "./finding-list.ts";
 import type { LabelIndex } from "./label-index.ts";
 
 /** The lists of peers that name one router. Unnumbered peers are in none. */
@@ -14,12 +15,14 @@ export function peersByRouter(peers: readonly Peer[]): readonly (readonly Peer[]
   return [...byRouter.values()].filter(({ length }) => length > 1);
 }
 
-/** The later of two `objects` gets the warning: for a webhook that is the one under review. */
-export function warnOfSameRouter(
-  objects: readonly BGPPeer[],
+/** For peers without errors. Of two objects the later one gets the warning, or the one under review. */
+export function sameRouterWarnings(
+  sorted: readonly BGPPeer[],
   { peers, nodes }: { readonly peers: readonly Peer[]; readonly nodes: LabelIndex },
-  findings: FindingList,
-): void {
+  { namespace, reviewed }: { readonly namespace: string; readonly reviewed?: KubeObject },
+): readonly Finding[] {
+  const findings = new FindingList(namespace);
+  const objects = sorted.toSorted((a, b) => Number(a === reviewed) - Number(b === reviewed));
   const places = new Map(objects.map((object, at) => [nameOf(object), at]));
   const placeOf = ({ name }: Peer): number => places.get(name) ?? 0;
   for (const ofRouter of peersByRouter(peers)) {
@@ -36,6 +39,7 @@ export function warnOfSameRouter(
       });
     }
   }
+  return findings.toFindings();
 }
 
 /**

@@ -132,6 +132,14 @@ describe("the FRRConfiguration of a node", () => {
     assert.doesNotMatch(text, /passwordSecret/);
   });
 
+  it("BGP-145: writes the preference 0 for a last resort only, as FRR sends 100 without one", () => {
+    const routesOf = () => [path("203.0.113.5/32", { isLastResort: true }), path("203.0.113.6/32")];
+    assert.match(
+      JSON.stringify(frrSpec({ ...needs, routesOf })),
+      /"withLocalPref":\[{"prefixes":\["203\.0\.113\.5\/32"\],"localPref":0}\]/,
+    );
+  });
+
   it("FRK-5: says which path has more communities than frr-k8s takes", () => {
     assert.equal(frrProblem(needs), undefined);
     const many = Array.from({ length: 64 }, (_, index) => index);

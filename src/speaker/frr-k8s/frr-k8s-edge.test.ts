@@ -162,4 +162,38 @@ describe("the speaker with frr-k8s", () => {
     const generations = body.items.map(({ metadata }: KubeObject) => metadata.generation);
     assert.deepEqual(generations, [2, 1]);
   });
+
+  it("BGP-146, FRK-10: a session has the group of its peer, by address and VRF", async () => {
+    const names = { kind: "BGPSessionState", plural: "bgpsessionstates" };
+    await cluster.request("POST", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", {
+      metadata: { name: `${names.plural}.${group}` },
+      spec: { ...definition.spec, names },
+    });
+    const states = [
+      { peer: "192.0.2.1" },
+      { peer: "192.0.2.1", vrf: "red" },
+      { peer: "2001-0db8-0000-0000-0000-0000-0000-0001" },
+    ];
+    for (const [at, status] of states.entries()) {
+      await cluster.request("POST", objects.replace("frrconfigurations", names.plural), {
+        apiVersion: `${group}/v1beta1`,
+        kind: names.kind,
+        metadata: { name: `n1-${at}`, labels: { [`${group}/node`]: "n1" } },
+        status,
+      });
+    }
+    const six = { ...tor, name: "six", address: parseAddress("2001:db8::1") as IpAddress };
+    edge.setPeers(
+      [
+        { ...tor, vrf: "red", group: "a" },
+        { ...six, group: "b" },
+      ],
+      new Map(),
+    );
+    edge.passedAll();
+    await eventually(() => {
+      const shown = edge.status().sessions?.map((one) => `${one.vrf ?? "-"} ${one.group ?? "-"}`);
+      assert.deepEqual(shown?.sort(), ["- -", "- b", "red a"]);
+    });
+  });
 });
