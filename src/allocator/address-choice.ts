@@ -3,6 +3,7 @@ import type { Pool } from "../config/index.ts";
 import type { Family, IpAddress } from "../ip/index.ts";
 import type { AddressRequest } from "./allocator.ts";
 import { admits } from "./choose-pool.ts";
+import type { ExternalAddresses } from "./external-addresses.ts";
 import { completeIn, isHostPart, isMetBy } from "./host-part.ts";
 import type { FamilyWishes } from "./pool-fitness.ts";
 import type { PoolTable } from "./pool-table.ts";
@@ -15,6 +16,7 @@ interface AllocatorState {
   readonly heldBy: (service: string) => readonly IpAddress[];
   /** Whether no Service gets the address for now, as another machine uses it. */
   readonly isWithheld: (address: IpAddress) => boolean;
+  readonly external: Pick<ExternalAddresses, "of" | "refuse">;
 }
 
 export class AddressChoice {
@@ -59,6 +61,7 @@ export class AddressChoice {
       return (
         table?.reservedFor(request.service, family) ??
         this.#lastAddressOf(family, table, request) ??
+        this.#openOne(this.#state.external.of(request.service), family, table, request) ??
         table?.firstFor(request, family, left) ??
         []
       );
@@ -102,22 +105,37 @@ export class AddressChoice {
     table: PoolTable | undefined,
     request: AddressRequest,
   ): IpAddress | undefined {
-    const last = request.lastAddresses?.find((one) => one.family === family);
-    if (last === undefined || table === undefined || this.#state.tableOf([last]) !== table)
-      return undefined;
-    const isFree = !this.#state.isWithheld(last) && table.refuse(last, request) === undefined;
-    return isFree && this.refuseNew(request, last) === undefined ? last : undefined;
+    return this.#openOne(request.lastAddresses ?? [], family, table, request);
+  }
+
+  /** The first of these addresses that has the family, and that the pool can give to the Service. */
+  #openOne(
+    addresses: readonly IpAddress[],
+    family: Family,
+    table: PoolTable | undefined,
+    request: AddressRequest,
+  ): IpAddress | undefined {
+    return addresses.find((one) => {
+      if (one.family !== family || table === undefined || this.#state.tableOf([one]) !== table)
+        return false;
+      const isFree = !this.#state.isWithheld(one) && table.refuse(one, request) === undefined;
+      return isFree && this.refuseNew(request, one) === undefined;
+    });
   }
 
   #heldOf({ service }: AddressRequest, family: Family): IpAddress | undefined {
     return this.#state.heldBy(service).find((one) => one.family === family);
   }
 
-  /** Why a reservation or a limit refuses the Service an address that it does not have yet. */
+  /** Why a reservation, a limit or `spec.externalIPs` refuses the Service an address that it does not have yet. */
   refuseNew(request: AddressRequest, address: IpAddress): Refusal | undefined {
     const left = this.#heldOf(request, address.family);
     if (left?.value === address.value) return undefined;
-    return this.#state.tableOf([address])?.refuseNew(request, address, left);
+    const table = this.#state.tableOf([address]);
+    return (
+      table &&
+      (table.refuseNew(request, address, left) ?? this.#state.external.refuse(request, address))
+    );
   }
 
   /** Why a limit refuses the Service any free address of these pools. */

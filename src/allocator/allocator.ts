@@ -10,6 +10,7 @@ import {
   type PoolApplicant,
   type PoolOrder,
 } from "./choose-pool.ts";
+import { ExternalAddresses, type ExternalUse } from "./external-addresses.ts";
 import { type FamilyWishes, lackingFamilies, refuseEveryPool } from "./pool-fitness.ts";
 import { PoolTable } from "./pool-table.ts";
 import type { PoolUsage } from "./pool-usage.ts";
@@ -27,6 +28,8 @@ import { WithheldAddresses, withheldNote } from "./withheld-addresses.ts";
 export interface AddressRequest extends Sharer, PoolApplicant {
   /** The last addresses of the Service. It gets them again if they are free and allowed. */
   readonly lastAddresses?: readonly IpAddress[];
+  /** As in `ExternalUse`. */
+  readonly pods?: string;
 }
 
 /** The addresses that a Service holds, and the terms on which it holds them (IPAM-6). */
@@ -44,6 +47,7 @@ export class Allocator {
   #tables: ReadonlyMap<string, PoolTable> = new Map();
   #order: PoolOrder = orderPools([]);
   #tableByAddress = new PrefixMap<PoolTable>([]);
+  readonly #external = new ExternalAddresses();
   #choice = this.#newChoice();
   readonly #holdings = new Holdings();
   readonly #withheld = new WithheldAddresses();
@@ -66,6 +70,7 @@ export class Allocator {
       tables.flatMap((table) => table.pool.prefixes.map((prefix) => [prefix, table] as const)),
     );
     for (const { address } of this.#withheld) this.#tableByAddress.get(address)?.withhold(address);
+    for (const one of this.#external.all()) this.#tableByAddress.get(one)?.setExternal(one, true);
     this.#choice = this.#newChoice();
     const isKept = (name: string) => former.get(name) === this.#tables.get(name);
     for (const { name, reserved } of pools.values()) {
@@ -86,6 +91,7 @@ export class Allocator {
       tableOf: (addresses) => this.#findTable(addresses),
       heldBy: (service) => this.#holdings.get(service)?.addresses ?? [],
       isWithheld: (address) => this.#withheld.refuse([address]) !== undefined,
+      external: this.#external,
     });
   }
 
@@ -165,6 +171,15 @@ export class Allocator {
   release(address: IpAddress): void {
     this.#withheld.delete(address);
     this.#tableByAddress.get(address)?.release(address);
+  }
+
+  /** Takes `spec.externalIPs` of a Service. Returns whether an address of a pool, or its port, may have become free. */
+  setExternal(service: string, use: ExternalUse | undefined): boolean {
+    const before = this.#external.set(service, use);
+    for (const one of [...before, ...(use?.addresses ?? [])]) {
+      this.#tableByAddress.get(one)?.setExternal(one, this.#external.has(one));
+    }
+    return before.some((one) => this.#tableByAddress.get(one) !== undefined);
   }
 
   /** Holds addresses that a Service has just left under another name, so that no other Service gets them. */
@@ -349,8 +364,11 @@ export class Allocator {
   }
 
   #withheldNote(pools: readonly string[]): string {
-    const counts = pools.map((name) => this.#tables.get(name)?.withheldCount ?? 0);
-    return withheldNote(counts.reduce((sum, count) => sum + count, 0));
+    const sum = (count: "withheldCount" | "externalCount"): number =>
+      pools.reduce((all, name) => all + (this.#tables.get(name)?.[count] ?? 0), 0);
+    const external = sum("externalCount");
+    const note = external === 0 ? "" : ` (${external} in spec.externalIPs of Services)`;
+    return `${withheldNote(sum("withheldCount"))}${note}`;
   }
 
   #vacate({ service, pool, addresses }: Holding): void {

@@ -22,6 +22,8 @@ export class FamilyTable {
   #withheld: Set<bigint> | undefined;
   /** Reserved addresses, which are never chosen as the next free address. */
   #reserved: ReadonlySet<bigint> = new Set();
+  /** The same for addresses in `spec.externalIPs`. Created with the first one. */
+  #external: Set<bigint> | undefined;
 
   constructor({ prefixes, avoidBuggyIps }: Pool, family: Family) {
     this.#family = family;
@@ -92,6 +94,17 @@ export class FamilyTable {
     if (this.#withheld?.delete(position) === true) this.#free.giveBack(position);
   }
 
+  setExternal(value: bigint, isExternal: boolean): void {
+    const position = this.#order.positionOf(value);
+    if (isExternal) (this.#external ??= new Set()).add(position);
+    else if (this.#external?.delete(position) === true) this.#free.giveBack(position);
+  }
+
+  /** The number of addresses in `spec.externalIPs` that no Service holds. */
+  get externalCount(): number {
+    return [...(this.#external ?? [])].filter((one) => this.#uses.get(one) === undefined).length;
+  }
+
   /** Replaces all reservations by these. Those of the other family are ignored. */
   reserve(reservations: readonly Reservation[]): void {
     const former = this.#reserved;
@@ -123,6 +136,7 @@ export class FamilyTable {
   #isOpen(position: bigint): boolean {
     if (this.#uses.get(position) !== undefined) return false;
     if (this.#withheld?.has(position) === true || this.#reserved.has(position)) return false;
+    if (this.#external?.has(position) === true) return false;
     return !(this.#skipsBuggy && isBuggyAddress(this.#addressAt(position)));
   }
 

@@ -7,3 +7,4 @@ export type { PoolUsage } from "./pool-usage.ts";
 export type { FamilyWishes } from "./pool-fitness.ts";
 export { refusalText, type Refusal, type RefusalReason } from "./refusal.ts";
 export type { SharingTerms } from "./sharing.ts";
+export type { ExternalUse } from "./external-addresses.ts";

@@ -100,6 +100,15 @@ export class PoolTable {
     this.#families[address.family]?.release(address.value);
   }
 
+  /** While it is in `spec.externalIPs` of a Service, the address is not chosen as the next free one. */
+  setExternal(address: IpAddress, isExternal: boolean): void {
+    this.#families[address.family]?.setExternal(address.value, isExternal);
+  }
+
+  get externalCount(): number {
+    return (this.#families[4]?.externalCount ?? 0) + (this.#families[6]?.externalCount ?? 0);
+  }
+
   get withheldCount(): number {
     return (this.#families[4]?.withheldCount ?? 0) + (this.#families[6]?.withheldCount ?? 0);
   }

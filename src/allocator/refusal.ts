@@ -11,6 +11,7 @@ export type RefusalReason =
   | "address-in-use"
   | "port-in-use"
   | "address-withheld"
+  | "address-external"
   | "address-reserved"
   | "namespace-limit"
   | "unknown-pool"

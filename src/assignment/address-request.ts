@@ -1,6 +1,7 @@
 /** The request by which a Service asks the allocator for addresses (IPAM-6). */
-import type { Assignment, AddressRequest } from "../allocator/index.ts";
-import type { ServiceView } from "../kube/index.ts";
+import type { Assignment, AddressRequest, ExternalUse } from "../allocator/index.ts";
+import { parseAddress } from "../ip/index.ts";
+import { type Service, type ServiceView, viewService } from "../kube/index.ts";
 
 export function addressRequestOf(view: ServiceView, sharingKey: string): AddressRequest {
   return {
@@ -10,14 +11,31 @@ export function addressRequestOf(view: ServiceView, sharingKey: string): Address
     ports: view.ports.map(({ protocol = "TCP", port }) => `${protocol}/${port}`),
     sharingKey,
     backendKey: backendKey(view),
+    pods: podsOf(view),
   };
 }
 
 /** With `externalTrafficPolicy: Local`, only Services that send to the same pods may share an address. */
-function backendKey({ externalTrafficPolicy, selector }: ServiceView): string {
-  if (externalTrafficPolicy !== "Local") return "";
+function backendKey(view: ServiceView): string {
+  return view.externalTrafficPolicy === "Local" ? selectorText(view) : "";
+}
+
+function podsOf(view: ServiceView): string {
+  const selector = selectorText(view);
+  return selector === "" ? "" : `${view.namespace}/${selector}`;
+}
+
+function selectorText({ selector }: ServiceView): string {
   const pairs = Object.entries(selector).map(([key, value]) => `${key}=${value}`);
   return pairs.sort().join();
+}
+
+/** What a Service of any type uses by `spec.externalIPs`; undefined if nothing (IPAM-80). */
+export function externalUseOf(service: Service | undefined): ExternalUse | undefined {
+  const addresses = service?.spec.externalIPs?.flatMap((text) => parseAddress(text) ?? []) ?? [];
+  if (service === undefined || addresses.length === 0) return undefined;
+  const { ports, pods = "" } = addressRequestOf(viewService(service), "");
+  return { addresses, ports, pods };
 }
 
 /** Names the field with the refused value at the beginning of the refusal. */

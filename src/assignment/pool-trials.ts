@@ -9,12 +9,12 @@ import {
 } from "../allocator/index.ts";
 import type { Config, Pool } from "../config/index.ts";
 import { formatAddress } from "../ip/index.ts";
-import { viewService, type Service } from "../kube/index.ts";
+import { objectKey, viewService, type Service } from "../kube/index.ts";
 import { familyWishes, readAddresses } from "./address-families.ts";
 import { reconcileModern } from "./reconcile-modern.ts";
 import { reconcileService } from "./reconcile-service.ts";
 import { readAnnotation } from "./service-annotations.ts";
-import { addressRequestOf } from "./address-request.ts";
+import { addressRequestOf, externalUseOf } from "./address-request.ts";
 import { readConfigMapWish } from "./configmap-wish.ts";
 
 export interface PoolTrial {
@@ -40,7 +40,10 @@ export function tryPools(
   const allocator = new Allocator();
   allocator.setPools(config.pools);
   const evaluate = config.generation === "legacy" ? reconcileService : reconcileModern;
-  for (const other of others) evaluate(other, allocator, { mayAllocate: false, loadBalancerClass });
+  for (const one of [service, ...others]) {
+    allocator.setExternal(objectKey(one.metadata), externalUseOf(one));
+    if (one !== service) evaluate(one, allocator, { mayAllocate: false, loadBalancerClass });
+  }
   const asked = config.generation === "legacy" ? askLegacy(service) : askModern(service);
   if (asked === undefined) return [];
   const { request, wishes } = asked;

@@ -7,6 +7,7 @@ import type { Config, ConfigOutcome, Generation, HeldAddress } from "../config/i
 import { formatAddress } from "../ip/index.ts";
 import { WorkQueue, type Service } from "../kube/index.ts";
 import { AddressProbes, type WithheldAddress } from "./address-probes.ts";
+import { externalUseOf } from "./address-request.ts";
 import { ChangingSharers } from "./changing-sharers.ts";
 import { ConfigReporter } from "./config-reporter.ts";
 import type { AddressDecision, EvaluationEnd } from "./address-decision.ts";
@@ -132,6 +133,8 @@ export class Reconciler {
 
   #onService(key: string, service: Service | undefined): void {
     if (!this.#services.update(key, service)) return;
+    const isFreeing = this.#allocator.setExternal(key, externalUseOf(service));
+    if (isFreeing && this.#waiting.size > 0) this.#queue.add(freedKey);
     // During a write the update is usually that write itself, which needs no evaluation. The answer to the write decides.
     if (!this.#writes.noteUpdate(key)) this.#enqueueChanged(key);
   }

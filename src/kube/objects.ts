@@ -58,6 +58,7 @@ export interface Service extends KubeObject {
     selector?: Labels;
     externalTrafficPolicy?: string;
     sessionAffinity?: string;
+    externalIPs?: string[];
     loadBalancerIP?: string;
     loadBalancerClass?: string;
     loadBalancerSourceRanges?: string[];

@@ -128,15 +128,15 @@ function holdersOf({ assigned }: Outlook, pools: readonly PoolTrial[]): readonly
 }
 
 function trialsOf(
-  { configuration, assigned }: Outlook,
+  { configuration, assigned, others }: Outlook,
   key: string,
   { loadBalancerClass = "" }: PlanOptions,
 ): readonly PoolTrial[] {
   const { controller } = configuration;
   const asking = assigned.get(key)?.service;
   if (controller.kind !== "accepted" || asking === undefined) return [];
-  const others = [...assigned.values()].map(({ service }) => service);
+  const all = [...[...assigned.values()].map(({ service }) => service), ...others];
   const { config } = controller;
-  const rest = others.filter((service) => service !== asking);
+  const rest = all.filter((service) => service !== asking);
   return tryPools(asking, rest, { config, loadBalancerClass });
 }

@@ -64,6 +64,7 @@ const serviceSpec = record({
   ports: listOf(port),
   selector: textMap,
   externalTrafficPolicy: text,
+  externalIPs: listOf(text),
   loadBalancerIP: text,
   loadBalancerClass: text,
 });

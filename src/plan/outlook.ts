@@ -35,6 +35,8 @@ export interface Outlook {
   readonly bgpType: string;
   /** Services of type LoadBalancer, by key, in the order of asking. */
   readonly assigned: ReadonlyMap<string, Assigned>;
+  /** Those of other types. */
+  readonly others: readonly Service[];
   readonly announcements: PlannedAnnouncements;
   /** Keys of the other services that hold one of its addresses. */
   readonly sharersOf: (key: string) => readonly string[];
@@ -61,6 +63,7 @@ export function lookAhead(view: ClusterView, given: PlanOptions): Outlook {
     configuration,
     bgpType,
     assigned: new Map(balanced),
+    others: [...services.values()].filter((one) => !isBalanced(one)),
     sharersOf,
     findings: [
       ...configuration.findings,
