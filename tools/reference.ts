@@ -190,6 +190,7 @@ const metricGroups: Readonly<Record<MetricGroup, readonly [by: string, declare: 
   allocator: ["controller", (metrics) => metrics.allocator(() => [], true)],
   assignmentProbes: ["controller", (metrics) => metrics.assignmentProbes(() => [])],
   speaker: ["speaker", (metrics) => metrics.speaker()],
+  unannounced: ["speaker", (metrics) => metrics.unannounced()],
   bgp: ["speaker", (metrics) => metrics.bgp()],
   ports: ["speaker", (metrics) => metrics.ports()],
   wire: ["speaker", (metrics) => metrics.wire()],

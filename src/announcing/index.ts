@@ -8,4 +8,5 @@ export { type AbsentNode, type ProxiedInterface, proxiedInterfaces } from "./pro
 export { Speaker, type SpeakerOptions } from "./speaker.ts";
 export type { SpeakerCommand, SpeakerEvent } from "./speaker-messages.ts";
 export { atStart, startProtocol } from "./start-protocol.ts";
-export { whyUnannounced } from "./unannounced.ts";
+export { type Unannounced, whyUnannounced } from "./unannounced.ts";
+export { UnannouncedServices } from "./unannounced-services.ts";

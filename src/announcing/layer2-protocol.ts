@@ -132,6 +132,10 @@ export class Layer2Protocol implements Protocol {
     }
   }
 
+  hasOwner(service: string): boolean {
+    return this.#owners.get(service)?.owner !== undefined;
+  }
+
   /** Every node's place in the election, with the reason. `hasReports`: speakers have reported their interfaces. */
   candidates(service: AnnounceableService, hasReports: boolean): readonly Layer2Candidate[] {
     const subject = subjectOf(service);

@@ -72,6 +72,12 @@ export class Speaker {
     return this.#services.get(key);
   }
 
+  /** Undefined if the Service has no address that speakers may announce. Missing Endpoints count as empty ones. */
+  announceable(key: string): AnnounceableService | undefined {
+    const found = this.#announceableService(key, []);
+    return typeof found === "object" ? found : undefined;
+  }
+
   services(): Iterable<string> {
     return this.#services.keys();
   }
@@ -239,11 +245,14 @@ export class Speaker {
     }
   }
 
-  #announceableService(key: string): ReturnType<typeof announceable> {
+  #announceableService(
+    key: string,
+    ifMissing?: readonly ServiceEndpoint[],
+  ): ReturnType<typeof announceable> {
     return announceable({
       key,
       service: this.#services.get(key),
-      endpoints: this.#endpoints.get(key),
+      endpoints: this.#endpoints.get(key) ?? ifMissing,
       config: this.#config,
       lbClass: this.#options.lbClass,
     });

@@ -9,10 +9,12 @@ export interface Unannounced {
   readonly reason: "no_advertisement" | "no_endpoints" | "no_node" | "no_peer";
   /** The cause and its fix. */
   readonly message: string;
+  /** The different causes that nodes have. */
+  readonly causes: readonly string[];
 }
 
 /** What each protocol decides. They are asked only if the pool has their advertisements, and only as far as needed. */
-export interface NodeAnswers {
+interface NodeAnswers {
   layer2(): readonly Layer2Candidate[];
   bgp(): Iterable<readonly [node: string, Pick<NodeRoutes, "refusal">]>;
 }
@@ -40,22 +42,23 @@ export function whyUnannounced(
     lacksPeer ||= refusal.reason === "noPeer";
     causes.push([node, refusal.detail]);
   }
-  const fix = lacksPeer ? peerFix : fixFor(causes.map(([, cause]) => cause));
-  return { reason: lacksPeer ? "no_peer" : "no_node", message: `${listed(causes)}${fix}` };
+  const distinct = [...new Set(causes.map(([, cause]) => cause))];
+  const message = `${listed(causes)}${lacksPeer ? peerFix : fixFor(distinct)}`;
+  return { reason: lacksPeer ? "no_peer" : "no_node", message, causes: distinct };
 }
 
 /** Causes that do not depend on any node. */
 function withoutNodes({ pool, endpoints }: AnnounceableService): Unannounced | undefined {
   if (pool.l2Advertisements.length + pool.bgpAdvertisements.length === 0) {
     const message = `no L2Advertisement or BGPAdvertisement selects pool ${quoted(pool.name)}; create one, or add the pool to the ipAddressPools of one`;
-    return { reason: "no_advertisement", message };
+    return { reason: "no_advertisement", message, causes: [] };
   }
   if (endpoints.some(({ canServe }) => canServe)) return undefined;
   const message =
     endpoints.length === 0
       ? "the Service has no endpoints; start its pods, or correct its selector"
       : "no endpoint of the Service is ready; see why its pods are not Ready";
-  return { reason: "no_endpoints", message };
+  return { reason: "no_endpoints", message, causes: [] };
 }
 
 /** Each cause once, with the nodes that have it. */

@@ -194,6 +194,14 @@ export const eventReasons = {
     page: "concepts/bgp.md#a-session-that-does-not-come-up",
     isOwn: true,
   },
+  NotAnnounced: {
+    on: "Service",
+    type: "Warning",
+    by: "speaker",
+    when: "the Service has an address, and no node may announce it by any protocol",
+    page: "troubleshooting.md",
+    isOwn: true,
+  },
   PrefixLimitReached: {
     on: "Service",
     type: "Warning",

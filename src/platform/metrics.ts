@@ -82,6 +82,14 @@ export class Metrics {
     perPool(`${all}ipv6_addresses_in_use_total`, `${held}, IPv6`, (row) => row.inUseV6);
   }
 
+  unannounced(): Metric {
+    return this.#gauge(
+      "metallb_speaker_unannounced",
+      "1 while no node may announce the address; one speaker of the ring has it",
+      ["service", "ip", "reason"],
+    );
+  }
+
   /** Announcements, and the ARP and NDP traffic of a speaker. */
   speaker(): SpeakerMetrics {
     return {

@@ -64,6 +64,7 @@ import { type ProgramParts, SpeakerProgram } from "./speaker-program.ts";
 import { nodePage, type NodePageSources } from "./reports/node-page.ts";
 import { NodePageConfig } from "./reports/node-page-config.ts";
 import { unavailableFeatures } from "./reports/unavailable-features.ts";
+import { UnannouncedWatch } from "./reports/unannounced-watch.ts";
 import { speakerStatus } from "./reports/speaker-status.ts";
 import { readTimingsFile } from "./ring/timings-file.ts";
 import { WireProgram } from "./wire/wire-program.ts";
@@ -118,7 +119,8 @@ async function run(start: SpeakerStart): Promise<number> {
   const moves = new MoveLog();
   const source = { component: "metallb-speaker", host: flags["node-name"] };
   const ownEvents = new EventRecorder(client, source, logger);
-  const { protocols, proxy } = openProtocols(start, { hasGossip: !("off" in gossip), bgpType });
+  const deciding = { hasGossip: !("off" in gossip), bgpType, metrics, ownEvents };
+  const { protocols, proxy, unannounced } = openProtocols(start, deciding, () => program);
   const shared = { client, metrics, ownEvents, proxy };
   const { deadNodes, detours, draining } = openKeepers(start, { ...shared, gossip }, () => program);
   ring = await openRing(start, {
@@ -137,7 +139,7 @@ async function run(start: SpeakerStart): Promise<number> {
   const probes = processInterface === "modern" ? openProbes(start, announcer, metrics) : undefined;
   const bgp = openSessions(start, metrics, { client, namespace, bgpType, ownEvents });
   const config = new NodePageConfig(flags["node-name"], namespace);
-  const watching = [ring && ringObserver(start, ring), proxy, wire, ports, probes];
+  const watching = [ring && ringObserver(start, ring), proxy, wire, ports, probes, unannounced];
   const program: SpeakerProgram = new SpeakerProgram({
     namespace,
     client,
@@ -510,17 +512,27 @@ function openBgp(
   return edge;
 }
 
+interface ProtocolsStart extends Pick<RingStart, "metrics" | "ownEvents"> {
+  readonly hasGossip: boolean;
+  readonly bgpType: string;
+}
+
+/** The protocols, and the parts that ask them about other nodes. */
 function openProtocols(
   { flags, logger }: SpeakerStart,
-  { hasGossip, bgpType }: { readonly hasGossip: boolean; readonly bgpType: string },
-): Pick<ProgramParts, "protocols"> & { readonly proxy: ProxyResponder } {
+  { hasGossip, bgpType, metrics, ownEvents }: ProtocolsStart,
+  services: () => SpeakerProgram,
+): Pick<ProgramParts, "protocols"> & { proxy: ProxyResponder; unannounced: UnannouncedWatch } {
   const node = {
     nodeName: flags["node-name"],
     ignoresExcludeLabel: flags["ignore-exclude-lb"],
   };
   const layer2 = new Layer2Protocol({ ...node, hasGossip });
   const proxy = new ProxyResponder({ logger, ownedBy: (owner) => layer2.ownedBy(owner) });
-  return { protocols: [layer2, new BgpProtocol({ ...node, bgpType })], proxy };
+  const unannounced = new UnannouncedWatch({ ...node, bgpType, layer2, services, ownEvents });
+  const gauge = metrics.unannounced();
+  metrics.onScrape(() => unannounced.showMetric(gauge));
+  return { protocols: [layer2, new BgpProtocol({ ...node, bgpType })], proxy, unannounced };
 }
 
 function statusesOf(wire: WireProgram | undefined): ProgramParts["statuses"] {

@@ -12,6 +12,8 @@ import type { AnsweringAbility, InterfacePlan } from "../layer2/index.ts";
 export interface SpeakerObserver {
   /** Takes each configuration that was accepted. */
   setConfig?(config: Config): void;
+  /** An object of the configuration has changed, though perhaps only for other nodes. */
+  configChanged?(): void;
   /** Undefined: the node was deleted. */
   setNode?(name: string, node: Node | undefined): void;
   /** Takes the machine's interfaces, at the start and after each change. */

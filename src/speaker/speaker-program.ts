@@ -1,6 +1,6 @@
 /** The speaker's state machine with the parts that carry out its commands. */
 
-import { type ConfigOutcome, ConfigSource } from "../config/index.ts";
+import { type Config, type ConfigOutcome, ConfigSource } from "../config/index.ts";
 import { formatAddress } from "../ip/index.ts";
 import type { KubeObject, Node } from "../kube/index.ts";
 import { type NetworkInterface, planInterfaces } from "../layer2/index.ts";
@@ -26,7 +26,12 @@ import type { ProtocolEdge } from "./protocol-edge.ts";
 import { SpeakerReadiness } from "./readiness.ts";
 import type { RingMembers } from "./ring/ring-program.ts";
 import { type ServiceStatusOptions, ServiceStatusWriter } from "./reports/service-status-writer.ts";
-import { type KnownService, Speaker, type SpeakerOptions } from "../announcing/index.ts";
+import {
+  type AnnounceableService,
+  type KnownService,
+  Speaker,
+  type SpeakerOptions,
+} from "../announcing/index.ts";
 import type { SpeakerCommand, SpeakerEvent } from "../announcing/index.ts";
 import type { SpeakerObserver } from "./speaker-observer.ts";
 
@@ -73,6 +78,7 @@ interface Reports {
 export class SpeakerProgram {
   readonly #parts: ProgramParts;
   readonly #speaker: Speaker;
+  readonly #source: ConfigSource;
   readonly #config: ConfigWatch;
   readonly #watch: ClusterWatch;
   readonly #recorder: EventRecorder;
@@ -109,7 +115,7 @@ export class SpeakerProgram {
       logger,
     );
     this.#moveEvents = new MoveEvents(nodeName, monotonicMs());
-    const source = new ConfigSource({
+    this.#source = new ConfigSource({
       ...parts,
       scope: { nodeName },
       held: () => this.#speaker.held(),
@@ -119,7 +125,7 @@ export class SpeakerProgram {
       logger,
       namespace,
       configName,
-      source,
+      source: this.#source,
       watcher: "speaker",
       onOutcome: (outcome) => this.#takeOutcome(outcome),
       onNone: () => this.#readiness.take({ kind: "missing" }),
@@ -174,6 +180,14 @@ export class SpeakerProgram {
 
   serviceOf(service: string): KnownService | undefined {
     return this.#speaker.serviceOf(service);
+  }
+
+  announceable(service: string): AnnounceableService | undefined {
+    return this.#speaker.announceable(service);
+  }
+
+  configOfAllNodes(): Config | undefined {
+    return this.#source.forAllNodes();
   }
 
   /** The keys of all Services of the cluster. */
@@ -231,6 +245,7 @@ export class SpeakerProgram {
       for (const observer of this.#observers) observer.setConfig?.(outcome.config);
     }
     this.#step({ kind: "config", outcome });
+    for (const observer of this.#observers) observer.configChanged?.();
   }
 
   #takeInterfaces(interfaces: readonly NetworkInterface[]): void {

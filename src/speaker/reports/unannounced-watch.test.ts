@@ -1,0 +1,179 @@
+import assert from "node:assert/strict";
+import { describe, it, type TestContext } from "node:test";
+import { BgpProtocol, Layer2Protocol, Speaker, type SpeakerEvent } from "../../announcing/index.ts";
+import { type ConfigKind, ConfigSource } from "../../config/index.ts";
+import { excludeLabel } from "../../election/index.ts";
+import type { EventNote, Labels } from "../../kube/index.ts";
+import { Metrics } from "../../platform/index.ts";
+import { UnannouncedWatch } from "./unannounced-watch.ts";
+
+const namespace = "metallb-system";
+const inputs = [
+  "IPAddressPool",
+  "L2Advertisement",
+  "BGPAdvertisement",
+  "BGPPeer",
+  "BFDProfile",
+  "Community",
+  "ConfigMap",
+  "Namespace",
+  "Node",
+  "Secret",
+] as const;
+const onRack = { nodeSelectors: [{ matchLabels: { rack: "2" } }] };
+const router = { myASN: 64512, peerASN: 64513, peerAddress: "10.0.0.1" };
+
+/** The speaker of n1 in a cluster of two nodes, with a clock that the test moves. */
+function start(t: TestContext, labels: Labels = {}) {
+  let nowMs = 0;
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  t.mock.method(performance, "now", () => nowMs);
+  const own = { nodeName: "n1", ignoresExcludeLabel: false, bgpType: "native" };
+  const layer2 = new Layer2Protocol({ ...own, hasGossip: true });
+  const names = { namespace, configName: "config", lbClass: "" };
+  const protocols = [layer2, new BgpProtocol(own)];
+  const speaker = new Speaker({ ...own, ...names, awaitsMembers: false, protocols });
+  const source = new ConfigSource({ ...own, ...names, scope: own, held: () => [] });
+  const notes: EventNote[] = [];
+  const watch = new UnannouncedWatch({
+    ...own,
+    layer2,
+    ownEvents: { record: (note) => void notes.push(note) },
+    services: () => ({
+      services: () => speaker.services(),
+      announceable: (key) => speaker.announceable(key),
+      configOfAllNodes: () => source.forAllNodes(),
+    }),
+  });
+  t.after(() => watch.close());
+  const step = (event: SpeakerEvent): void => {
+    for (const { kind } of speaker.step(event)) {
+      if (kind === "continue") step({ kind });
+      if (kind === "passed-all") watch.passedAll();
+    }
+  };
+  const rig = {
+    configure(kind: ConfigKind, spec: object | undefined): void {
+      source.setObject(kind, "one", spec && { metadata: { name: "one", namespace }, spec });
+      step({ kind: "config", outcome: source.evaluate() ?? assert.fail() });
+      watch.configChanged();
+    },
+    serve(nodes: readonly string[], name = "web", externalTrafficPolicy = "Cluster"): void {
+      const [key, metadata] = [`shop/${name}`, { name, namespace: "shop" }];
+      const status = { loadBalancer: { ingress: [{ ip: "192.0.2.1" }] } };
+      const service = { metadata, spec: { type: "LoadBalancer", externalTrafficPolicy }, status };
+      step({ kind: "service", key, service });
+      const endpoints = nodes.map((nodeName) => ({ nodeName, isReady: true, canServe: true }));
+      step({ kind: "endpoints", key, endpoints });
+      watch.serviceChanged(key);
+    },
+    ring(...members: string[]): void {
+      watch.setAlive(new Set(members), new Set(members));
+      step({ kind: "members", alive: new Set(members) });
+    },
+    /** The messages that were written in this time. */
+    after(seconds: number): string[] {
+      for (let left = seconds * 5; left > 0; left--) {
+        nowMs += 200;
+        t.mock.timers.tick(200);
+      }
+      return notes.splice(0).map(({ type, reason, message }) => `${type} ${reason}: ${message}`);
+    },
+    series(): string[] {
+      const metric = new Metrics().unannounced();
+      watch.showMetric(metric);
+      return metric
+        .expose()
+        .split("\n")
+        .filter((line) => line.startsWith("metallb"));
+    },
+  };
+  for (const input of inputs) source.setKnown(input, "listed");
+  for (const name of ["n1", "n2"]) {
+    const node = { metadata: { name, labels: { rack: name.slice(1), ...labels } } };
+    source.setNode(name, node.metadata.labels);
+    step({ kind: "node", name, node });
+    watch.setNode(name, node);
+  }
+  rig.configure("IPAddressPool", { addresses: ["192.0.2.0/24"] });
+  step({ kind: "synced" });
+  return rig;
+}
+
+describe("a Service that no node may announce", () => {
+  it("L2-240, L2-241: has a Warning with cause and fix after 10 s, again within the hour, and a metric", (t) => {
+    const rig = start(t, { [excludeLabel]: "" });
+    rig.configure("L2Advertisement", {});
+    rig.serve(["n1"]);
+    assert.deepEqual([rig.after(10), rig.series()], [[], []]);
+    const [warning, ...more] = rig.after(49 * 60);
+    assert.match(
+      warning ?? "",
+      /^Warning NotAnnounced: no node announces 192\.0\.2\.1: n1, n2: .*exclude-from-external-load-balancers.*--ignore-exclude-lb/,
+    );
+    assert.deepEqual([more, rig.after(5 * 60)], [[], [warning]]);
+    assert.match(
+      rig.series().join(),
+      /^metallb_speaker_unannounced\{(?=.*reason="no_node")(?=.*"shop\/web").*\} 1$/,
+    );
+  });
+
+  it("L2-241: has none if the advertisement follows in time, and the metric ends with the cause", (t) => {
+    const rig = start(t);
+    rig.serve(["n1"]);
+    assert.deepEqual(rig.after(8), []);
+    rig.configure("L2Advertisement", {});
+    assert.deepEqual(rig.after(60), []);
+    rig.configure("L2Advertisement", undefined);
+    assert.match(rig.after(12).join(), /no L2Advertisement or BGPAdvertisement selects pool "one"/);
+    rig.configure("L2Advertisement", {});
+    assert.deepEqual([rig.after(2), rig.series()], [[], []]);
+  });
+
+  it("L2-241: without endpoints has one Warning, after 25 s", (t) => {
+    const rig = start(t);
+    rig.configure("L2Advertisement", {});
+    rig.serve([]);
+    assert.deepEqual(rig.after(25), []);
+    assert.match(rig.after(2).join(), /has no endpoints; start its pods, or correct its selector$/);
+    assert.deepEqual(rig.after(2 * 3600), []);
+  });
+
+  it("L2-240: counts BGP of other nodes, whose peers and advertisements this speaker does not have", (t) => {
+    const rig = start(t);
+    rig.configure("BGPAdvertisement", onRack);
+    rig.configure("BGPPeer", { ...router, ...onRack });
+    rig.serve(["n2"]);
+    assert.deepEqual(rig.after(60), []);
+    rig.configure("BGPPeer", undefined);
+    assert.match(rig.after(12).join(), /n2: no BGP peer .*; create a BGPPeer/);
+  });
+
+  it("L2-242: is reported by the first speaker of the ring only", (t) => {
+    const rig = start(t);
+    rig.ring("n0", "n1");
+    rig.serve(["n1"]);
+    assert.deepEqual(rig.after(60), []);
+    rig.ring("n1", "n2");
+    assert.equal(rig.after(60).length, 1);
+  });
+
+  it("L2-242: is not blamed on other speakers by one that hears nobody", (t) => {
+    const rig = start(t);
+    rig.configure("L2Advertisement", {});
+    rig.serve(["n2"], "web", "Local");
+    rig.ring("n1");
+    assert.deepEqual(rig.after(60), []);
+    rig.ring("n1", "n3");
+    assert.match(rig.after(60).join(), /n2: the node's speaker is not alive/);
+  });
+
+  it("L2-241: waits its turn among many", (t) => {
+    const rig = start(t);
+    for (let at = 0; at < 200; at++) rig.serve(["n1"], `s${at}`);
+    const first = rig.after(12).length;
+    assert.ok(first >= 100 && first <= 106, `${first}`);
+    assert.equal(rig.series().length, 200);
+    assert.equal(first + rig.after(30).length, 200);
+  });
+});

@@ -1,0 +1,178 @@
+/** Finds the Services that no node may announce, and reports them in events and a metric (L2-240..L2-242). */
+import {
+  type AnnounceableService,
+  BgpNodes,
+  type Layer2Protocol,
+  type NodeRoutes,
+  type Unannounced,
+  UnannouncedServices,
+  whyUnannounced,
+} from "../../announcing/index.ts";
+import type { Config } from "../../config/index.ts";
+import { isEvacuated, speakerNotAlive, unfitness } from "../../election/index.ts";
+import type { Node } from "../../kube/index.ts";
+import { type EventRecorder, type Metric, monotonicMs, NamedTimers } from "../../platform/index.ts";
+import type { SpeakerObserver } from "../speaker-observer.ts";
+import { EventBudget } from "./event-budget.ts";
+
+export interface UnannouncedWatchParts {
+  readonly nodeName: string;
+  readonly ignoresExcludeLabel: boolean;
+  readonly bgpType: string;
+  readonly layer2: Pick<Layer2Protocol, "hasOwner" | "candidates">;
+  readonly services: () => {
+    services(): Iterable<string>;
+    announceable(key: string): AnnounceableService | undefined;
+    configOfAllNodes(): Config | undefined;
+  };
+  readonly ownEvents: Pick<EventRecorder, "record">;
+}
+
+/** Changes within this time are examined together, when the speaker has acted on them. */
+const gatherMs = 1000;
+/** The budget of events has one more after this time. */
+const retryMs = 200;
+/** Heartbeats and ARP requests wait no longer than this. */
+const turnMs = 4;
+
+export class UnannouncedWatch implements SpeakerObserver {
+  readonly #parts: UnannouncedWatchParts;
+  readonly #found = new UnannouncedServices();
+  readonly #nodes = new Map<string, Node>();
+  readonly #changed = new Set<string>();
+  readonly #budget = new EventBudget(100, retryMs);
+  readonly #timers = new NamedTimers<"examine" | "report">((name) =>
+    name === "examine" ? this.#examine() : this.#report(),
+  );
+  /** Made when it is first needed after a change. */
+  #cluster: { readonly config?: Config; readonly bgp?: BgpNodes } | undefined;
+  #hasPassed = false;
+  #isAllChanged = false;
+  /** One speaker of the ring reports for all. Without gossip each one does. */
+  #isReporter = true;
+  #isAlone = false;
+
+  constructor(parts: UnannouncedWatchParts) {
+    this.#parts = parts;
+  }
+
+  configChanged(): void {
+    this.#cluster = undefined;
+    this.#changeAll();
+  }
+
+  setNode(name: string, node: Node | undefined): void {
+    const before = this.#nodes.get(name);
+    if (node === undefined) this.#nodes.delete(name);
+    else this.#nodes.set(name, node);
+    if (!this.#isReporter || factsOf(before) !== factsOf(node)) this.configChanged();
+  }
+
+  setAlive(members: ReadonlySet<string>, speakers: ReadonlySet<string>): void {
+    this.#isReporter = [...speakers].every((name) => name >= this.#parts.nodeName);
+    this.#isAlone = members.size <= 1;
+    if (this.#isReporter) return;
+    this.#found.clear();
+    this.#changed.clear();
+    this.#timers.cancelAll();
+  }
+
+  serviceChanged(service: string): void {
+    if (!this.#isReporter || !this.#hasPassed) return;
+    this.#changed.add(service);
+    this.#timers.setOnce("examine", gatherMs);
+  }
+
+  endpointsChanged(service: string): void {
+    this.serviceChanged(service);
+  }
+
+  passedAll(): void {
+    this.#hasPassed = true;
+    this.#changeAll();
+  }
+
+  showMetric(metric: Metric): void {
+    metric.reset();
+    for (const labels of this.#found.lasting()) metric.set(1, labels);
+  }
+
+  close(): void {
+    this.#timers.cancelAll();
+  }
+
+  #changeAll(): void {
+    if (!this.#isReporter || !this.#hasPassed) return;
+    this.#isAllChanged = true;
+    this.#timers.setOnce("examine", gatherMs);
+  }
+
+  #examine(): void {
+    const source = this.#parts.services();
+    if (this.#isAllChanged) for (const key of source.services()) this.#changed.add(key);
+    this.#isAllChanged = false;
+    const nowMs = monotonicMs();
+    for (const key of this.#changed) {
+      if (monotonicMs() > nowMs + turnMs) return this.#timers.set("examine", turnMs);
+      this.#changed.delete(key);
+      const service = source.announceable(key);
+      const why = service && this.#why(service);
+      if (service === undefined || why === undefined) this.#found.delete(key);
+      else this.#found.set(service, why, nowMs);
+    }
+    return this.#awaitNext();
+  }
+
+  #why(own: AnnounceableService): Unannounced | undefined {
+    const { layer2 } = this.#parts;
+    if (layer2.hasOwner(own.key)) return undefined;
+    const { config, bgp } = (this.#cluster ??= this.#readCluster());
+    const pool = config?.pools.get(own.pool.name);
+    if (pool === undefined || bgp === undefined) return undefined;
+    const service = { ...own, pool };
+    const why = whyUnannounced(service, {
+      layer2: () => layer2.candidates(own, true),
+      bgp: () => this.#bgpDecisions(bgp, service),
+    });
+    // A speaker that hears nobody may be cut off itself (ML-181).
+    return this.#isAlone && why?.causes.includes(speakerNotAlive) ? undefined : why;
+  }
+
+  #readCluster(): { readonly config?: Config; readonly bgp?: BgpNodes } {
+    const { ignoresExcludeLabel, bgpType, services } = this.#parts;
+    const config = services().configOfAllNodes();
+    if (config === undefined) return {};
+    // A limit of prefixes has an event of its own, so other Services do not matter.
+    const input = { config, nodes: this.#nodes, services: () => [] };
+    return { config, bgp: new BgpNodes({ ...input, ignoresExcludeLabel, bgpType }) };
+  }
+
+  /** A node with an endpoint usually announces the Service. BGP needs no ring, so all nodes count. */
+  *#bgpDecisions(bgp: BgpNodes, service: AnnounceableService): Iterable<[string, NodeRoutes]> {
+    const likely = new Set(service.endpoints.flatMap(({ nodeName }) => nodeName ?? []));
+    for (const name of likely) if (this.#nodes.has(name)) yield [name, bgp.routesOf(name, service)];
+    for (const name of this.#nodes.keys()) {
+      if (!likely.has(name)) yield [name, bgp.routesOf(name, service)];
+    }
+  }
+
+  #report(): void {
+    const nowMs = monotonicMs();
+    const notes = this.#found.takeDue(nowMs, () => this.#budget.spend(nowMs));
+    for (const note of notes) this.#parts.ownEvents.record(note);
+    this.#awaitNext();
+  }
+
+  #awaitNext(): void {
+    const dueMs = this.#found.nextDueMs();
+    if (dueMs === Infinity) this.#timers.cancel("report");
+    else this.#timers.set("report", Math.max(retryMs, dueMs - monotonicMs()));
+  }
+}
+
+/** What decides whether a node announces. Most changes of a Node object are heartbeats. */
+function factsOf(node: Node | undefined): string {
+  return (
+    JSON.stringify(node && [node.metadata.labels, unfitness(node, true), isEvacuated(node)]) ?? ""
+  );
+}
