@@ -122,7 +122,7 @@ function wireLines({ l2 }: Explanation, answer: WireAnswer): string[] {
   const { conditions, events } = answer;
   if (!isAnnounced && events.length === 0) return [];
   if (conditions.length === 0 && events.length === 0) {
-    return ["no reports: see the page /wire of the speakers"];
+    return ["no reports: metallb status shows what the speakers see"];
   }
   const rows = conditions.map((one) => {
     const { type, status, reason, message, lastTransitionTime } = one;

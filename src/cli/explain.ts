@@ -3,6 +3,7 @@ import { formatJson, printable, type KubeObject } from "../kube/index.ts";
 import { explainService, type Explanation, reservedFor } from "../plan/index.ts";
 import { misused, parseCommandLine, type CliValues } from "./command-line.ts";
 import { explainText, type ClusterReport } from "./explain-text.ts";
+import { findPlace, usualNamespace } from "./find-namespace.ts";
 import { absenceText, findService, namedService, type NamedService } from "./find-service.ts";
 import { processOutput, type Output } from "./output.ts";
 import { kubeconfigFlags, planFlags, planOptions } from "./plan-flags.ts";
@@ -46,7 +47,7 @@ exist.`,
     "metallb-namespace": {
       type: "string",
       value: "NAMESPACE",
-      help: "namespace of MetalLB; default: metallb-system",
+      help: "namespace of MetalLB; default: the one in which its speakers run",
     },
     ...kubeconfigFlags,
   },
@@ -95,6 +96,10 @@ async function explain(service: NamedService, { flags, env, output }: Question):
     service,
     namespace: flags.namespace || undefined,
     own: flags["metallb-namespace"] || undefined,
+    findOwn: async () =>
+      isFromCluster
+        ? (await findPlace({ ...flags, namespace: undefined }, env)).namespace
+        : usualNamespace,
     usual: () => usualNamespaces(given, env, isFromCluster),
     read: (namespace) => readPlanInput(sources, { ...given, namespace }, env),
   });

@@ -28,6 +28,8 @@ export interface ServiceSearch {
   readonly namespace: string | undefined;
   /** `--metallb-namespace` */
   readonly own: string | undefined;
+  /** The namespace of MetalLB if no flag names it. */
+  readonly findOwn: () => Promise<string>;
   /** The possible namespaces of the Service if none is given, the most probable first. */
   readonly usual: () => readonly string[];
   /** Reads all objects; the configuration comes from the given namespace of MetalLB. */
@@ -44,13 +46,12 @@ export interface FoundService {
   readonly isOldFlag: boolean;
 }
 
-const usualOwn = "metallb-system";
-
 /** Throws `UnreadableError`, also if the namespace of the Service is given twice. */
 export async function findService(search: ServiceSearch): Promise<FoundService> {
-  const { service, namespace, own = usualOwn } = search;
+  const { service, namespace } = search;
   const given = service.namespace ?? namespace;
   if (namespace !== undefined && given !== namespace) return findByOldFlag(search, namespace);
+  const own = search.own ?? (await search.findOwn());
   const input = await search.read(own);
   const keys = (given === undefined ? search.usual() : [given]).map(
     (one) => `${one}/${service.name}`,

@@ -12,7 +12,7 @@ export const planFlags = {
     type: "string",
     short: "n",
     value: "NAMESPACE",
-    help: "namespace of MetalLB; default: metallb-system",
+    help: "namespace of MetalLB; default: the one in which its speakers run",
   },
   "lb-class": { type: "string", value: "CLASS", help: "--lb-class of the programs" },
   ring: {
@@ -48,7 +48,7 @@ export async function planOptions(given: GivenFlags, env: NodeJS.ProcessEnv) {
   const { mode, namespace, kubeconfig, context, ...flags } = given;
   // If both flags are given, --namespace is that of the Service.
   const own = "metallb-namespace" in flags ? flags["metallb-namespace"] : namespace;
-  const speakers = { kubeconfig, context, namespace: own || "metallb-system" };
+  const speakers = { kubeconfig, context, namespace: own };
   return {
     bgpType: bgpTypes.find((known) => known === mode),
     namespace: namespace ?? "metallb-system",

@@ -521,7 +521,7 @@ describe("with a cluster", { timeout: 120_000 }, () => {
 
   it("explains what other speakers see of it on the wire, from conditions and events", async () => {
     const quiet = await run(runExplain, ["service", "shop/a"], env);
-    assert.match(quiet.out, /^On the wire\n {2}no reports: see the page \/wire/m);
+    assert.match(quiet.out, /^On the wire\n {2}no reports: metallb status shows/m);
     const labels = {
       "metallb.io/node": "n1",
       "metallb.io/service-name": "a",

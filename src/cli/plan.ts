@@ -13,6 +13,7 @@ import {
 } from "../plan/index.ts";
 import { misused, parseCommandLine, type CliValues } from "./command-line.ts";
 import { kubeconfigFlags, planFlags, planOptions } from "./plan-flags.ts";
+import { findPlace } from "./find-namespace.ts";
 import { processOutput, type Output } from "./output.ts";
 import { clusterWord, readPlanInput, withInputFindings } from "./plan-input.ts";
 import { planJson } from "./plan-json.ts";
@@ -100,7 +101,9 @@ function findMisuse({ file }: Flags, words: readonly string[]): string | undefin
 
 async function work(flags: Flags, env: NodeJS.ProcessEnv): Promise<Outcome> {
   const order = orders.find((known) => known === flags.order) ?? "name";
-  const options = { ...(await planOptions(flags, env)), order };
+  const readsCluster = [...flags.file, flags.against].includes(clusterWord);
+  const { namespace } = readsCluster ? await findPlace(flags, env) : flags;
+  const options = { ...(await planOptions({ ...flags, namespace }, env)), order };
   const given = await readPlanInput(flags.file, options, env);
   if (flags.against === undefined) {
     return { plan: withInputFindings(planCluster(given.view, options), given), changes: undefined };

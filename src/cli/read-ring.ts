@@ -7,7 +7,7 @@ import { parseAbility } from "../layer2/index.ts";
 import { fetchText } from "../platform/index.ts";
 import type { PlanOptions } from "../plan/index.ts";
 import type { MemberRow, RingView } from "./members-text.ts";
-import type { ClusterPlace } from "./read-cluster.ts";
+import { findPlace, type GivenPlace } from "./find-namespace.ts";
 import { UnreadableError } from "./read-files.ts";
 import { listSpeakerPods } from "./speaker-pods.ts";
 import { pagesIn } from "./speaker-page.ts";
@@ -20,7 +20,7 @@ const timeoutMs = 5000;
  */
 export async function readRing(
   source: string | undefined,
-  place?: ClusterPlace,
+  place?: GivenPlace,
   env: NodeJS.ProcessEnv = {},
 ): Promise<PlanOptions["ring"]> {
   if (source === undefined) return undefined;
@@ -61,11 +61,12 @@ function abilityIn({ name, says }: MemberRow): [string, ReturnType<typeof parseA
  */
 async function askNode(
   url: string,
-  place: ClusterPlace,
+  given: GivenPlace,
   env: NodeJS.ProcessEnv,
 ): Promise<string | undefined> {
   try {
     const host = new URL(url).hostname.replace(/^\[|\]$/g, "");
+    const place = await findPlace(given, env);
     const pods = await listSpeakerPods(place, env);
     const node = pods.find((pod) => pod.node === host || pod.address === host)?.node;
     if (node === undefined) return undefined;
