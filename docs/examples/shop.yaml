@@ -16,7 +16,7 @@ spec: {addresses: [203.0.113.0/28], autoAssign: false}
 apiVersion: metallb.io/v1beta1
 kind: BGPAdvertisement
 metadata: {name: wan, namespace: metallb-system}
-spec: {ipAddressPools: [wan], communities: ["64512:7"], localPref: 100}
+spec: {ipAddressPools: [wan], communities: ["64512:7"]}
 ---
 apiVersion: metallb.io/v1beta2
 kind: BGPPeer

@@ -1,5 +1,5 @@
 /** The explanation as text for people, from the request down to the nodes. */
-import type { Explanation, NodeDecision } from "../plan/index.ts";
+import { attributeTexts, type Explanation, type NodeDecision } from "../plan/index.ts";
 import { painter, type Output } from "./output.ts";
 import { findingLines } from "./plan-text.ts";
 import { timeText } from "./bgp-status-text.ts";
@@ -132,14 +132,13 @@ function wireLines({ l2 }: Explanation, answer: WireAnswer): string[] {
   return [...textTable(rows), ...news.map(printable)];
 }
 
-function bgpLines({ bgp, bgpNodes }: Explanation): string[] {
+function bgpLines({ bgp, bgpNodes, externalPeers }: Explanation): string[] {
   const nodes = textTable(
     bgpNodes.map(({ node, advertises, reason }) => [node, advertises ? "yes" : "no", reason]),
   );
   const routes = bgp.map((one) => [
     `${one.prefix} from ${one.node} to ${one.peer}`,
-    `localPref ${one.localPref}`,
-    `communities ${[...one.communities, ...one.largeCommunities].join(" ") || "none"}`,
+    attributeTexts(one, externalPeers.includes(one.peer)).join("  "),
     `next hop ${one.nextHop ?? "of the session"}`,
   ]);
   return [...nodes, ...textTable(routes)];

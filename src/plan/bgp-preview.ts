@@ -123,11 +123,26 @@ function routeKey(node: string, peer: string, { prefix }: BgpPath): string {
 }
 
 function attributesOf(path: BgpPath): Omit<BgpPlan, "node" | "peer" | "nextHop"> {
-  const { prefix, communities, largeCommunities, localPref } = path;
+  const { prefix, communities, largeCommunities, localPref, prepends, med, weight } = path;
   return {
     prefix: formatPrefix(prefix),
     communities: communities.map(formatCommunity),
     largeCommunities,
     localPref,
+    ...(prepends !== undefined && { prepends }),
+    ...(med !== undefined && { med }),
+    ...(weight !== undefined && { weight }),
   };
+}
+
+/** The attributes of a route without its next hop, each as a few words. */
+export function attributeTexts(route: BgpPlan, isExternal = false): string[] {
+  const { localPref, communities, largeCommunities, prepends, med, weight } = route;
+  return [
+    `localPref ${localPref}${isExternal && localPref > 0 ? " (not sent to another AS)" : ""}`,
+    `communities ${[...communities, ...largeCommunities].join(" ") || "none"}`,
+    ...(prepends === undefined ? [] : [`prepends ${prepends}`]),
+    ...(med === undefined ? [] : [`MED ${med}`]),
+    ...(weight === undefined ? [] : [`weight ${weight}`]),
+  ];
 }

@@ -1,5 +1,6 @@
 /** Compares two plans, and marks the changes that interrupt traffic. */
 import { anyNode } from "./assumed-node.ts";
+import { attributeTexts } from "./bgp-preview.ts";
 import type { Plan, ServicePlan } from "./plan.ts";
 
 export type PlanChangeKind =
@@ -124,12 +125,9 @@ interface Route {
 /** The key is a sentence with prefix, node and peer. */
 function routesOf({ bgp }: ServicePlan): ReadonlyMap<string, Route> {
   return new Map(
-    bgp.map(({ node, peer, prefix, localPref, communities, largeCommunities, nextHop }) => {
-      const parts = [
-        `localPref ${localPref}`,
-        `communities ${[...communities, ...largeCommunities].join(" ") || "none"}`,
-        `nextHop ${nextHop ?? "of the session"}`,
-      ];
+    bgp.map((route) => {
+      const { node, peer, prefix, nextHop } = route;
+      const parts = [...attributeTexts(route), `nextHop ${nextHop ?? "of the session"}`];
       const attributes = `${node} to ${peer}: ${parts.join(", ")}`;
       return [`${prefix} from ${node} to ${peer}`, { prefix, attributes }];
     }),

@@ -1,6 +1,6 @@
 /** Explains why a Service has its addresses or none, and why each node announces them or not. */
 import { tryPools, type PoolTrial } from "../assignment/index.ts";
-import type { Finding } from "../config/index.ts";
+import { type Finding, isInternalPeer } from "../config/index.ts";
 import { compareAddresses, formatAddress } from "../ip/index.ts";
 import { viewService, type Service } from "../kube/index.ts";
 import type { BgpNodePlan } from "./bgp-preview.ts";
@@ -26,6 +26,8 @@ export interface Explanation extends ServicePlan, PoolRules {
   readonly sharesWith: readonly string[];
   /** All nodes, if the pool has BGP advertisements. */
   readonly bgpNodes: readonly BgpNodePlan[];
+  /** The BGP peers in another AS, which are not sent `localPref`. */
+  readonly externalPeers: readonly string[];
   readonly findings: readonly Finding[];
 }
 
@@ -66,7 +68,11 @@ export function explainService(
     ({ ip, hostname }) => ip ?? hostname ?? "",
   );
   const rules = poolRulesFor(outlook.configuration.controller, key);
-  const base = { service: key, shown, request, findings: outlook.findings, ...rules };
+  const { findings, configuration } = outlook;
+  const { peers = [] } =
+    configuration.speakers.kind === "accepted" ? configuration.speakers.config : {};
+  const externalPeers = peers.filter((peer) => !isInternalPeer(peer)).map(({ name }) => name);
+  const base = { service: key, shown, request, externalPeers, findings, ...rules };
   if (assigned === undefined) {
     const reason = `the Service is of type ${request.type}; only LoadBalancer gets an address`;
     const nothing = {

@@ -1,6 +1,7 @@
 /** Previews a configuration: runs the decision code of controller and speaker on files or on a cluster. */
 export { addressHistory, type PastMove } from "./address-history.ts";
 export { anyNode, withNodesOf } from "./assumed-node.ts";
+export { attributeTexts } from "./bgp-preview.ts";
 export { changeView, countUnnamed } from "./changed-view.ts";
 export { type EvacuatedAddress, planEvacuation } from "./evacuation.ts";
 export { viewCluster, type ClusterView, type ViewOptions } from "./cluster-view.ts";

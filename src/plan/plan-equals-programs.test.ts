@@ -389,9 +389,8 @@ function* routesOf({ announced }: Speaker): Iterable<readonly [string, object]> 
     for (const [peer, paths] of routes) {
       for (const prefix of paths.map((path: BgpPath) => formatPrefix(path.prefix))) {
         const sent = table.of(peer).find((path) => formatPrefix(path.prefix) === prefix);
-        const { localPref, communities, largeCommunities } = sent ?? assert.fail(prefix);
-        const attributes = { localPref, communities: communities.map(formatCommunity) };
-        yield [key, { peer, prefix, ...attributes, largeCommunities }];
+        const { isLastResort: _, standbyPrepends: __, ...path } = sent ?? assert.fail(prefix);
+        yield [key, { ...path, peer, prefix, communities: path.communities.map(formatCommunity) }];
       }
     }
   }

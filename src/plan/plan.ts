@@ -68,6 +68,11 @@ export interface BgpPlan {
   /** `A:B:C` */
   readonly largeCommunities: readonly string[];
   readonly localPref: number;
+  /** How many more times the node repeats its AS number. This and the next two are absent if they are not sent. */
+  readonly prepends?: number;
+  readonly med?: number;
+  /** The node's ready endpoints, sent as link bandwidth. */
+  readonly weight?: number;
   /** The address of the node in the session; null if only the running session knows it. */
   readonly nextHop: string | null;
 }

@@ -176,6 +176,32 @@ describe("why a Service is not announced", () => {
   });
 });
 
+describe("the attributes of a route", () => {
+  const annotations = {
+    "metallb-ts/as-path-prepend": "2",
+    "metallb-ts/med": "50",
+    "metallb-ts/weight": "endpoints",
+  };
+  const standby = ours("BGPAdvertisement", "all", { localPref: 7 }, annotations);
+  const rest = [
+    lan,
+    peer("a", { peerASN: 64513 }),
+    service("web", { externalTrafficPolicy: "Local" }),
+  ];
+
+  it("BGP-140: are shown by explain, with the localPref that another AS does not get", () => {
+    assert.match(
+      explained("shop/web", ...rest, standby),
+      /to a +localPref 7 \(not sent to another AS\) +communities none +prepends 2 +MED 50 +weight 1 /,
+    );
+  });
+
+  it("BGP-140: are compared by plan", () => {
+    const plain = ours("BGPAdvertisement", "all", { localPref: 7 });
+    assert.deepEqual(changesOf([...rest, plain], [...rest, standby]), ["route-changed"]);
+  });
+});
+
 describe("an address in spec.externalIPs", () => {
   const gateway = (more = {}) =>
     service("gateway", { type: "ClusterIP", externalIPs: ["192.0.2.8"], ...more });
