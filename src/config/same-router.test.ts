@@ -10,7 +10,10 @@ describe("two BGPPeers with one address", () => {
   it("HINT-7: cause a warning on the later one by name, or on the one under review", () => {
     assert.deepEqual(faultsOf({ peers: [peer("a"), inZones("b", "x")] }), warned("b"));
     const reviewed = peer("a");
-    assert.deepEqual(faultsOf({ peers: [reviewed, inZones("b", "x")] }, { reviewed }), warned("a"));
+    assert.deepEqual(
+      faultsOf({ peers: [peer("a"), inZones("b", "x")] }, { reviewed }),
+      warned("a"),
+    );
     assert.deepEqual(faultsOf({ peers: [inZones("a", "x", "y"), inZones("b", "y")] }), warned("b"));
   });
 

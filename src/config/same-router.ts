@@ -22,7 +22,8 @@ export function sameRouterWarnings(
   { namespace, reviewed }: { readonly namespace: string; readonly reviewed?: KubeObject },
 ): readonly Finding[] {
   const findings = new FindingList(namespace);
-  const objects = sorted.toSorted((a, b) => Number(a === reviewed) - Number(b === reviewed));
+  const rank = (one: BGPPeer): number => Number(nameOf(one) === reviewed?.metadata.name);
+  const objects = sorted.toSorted((a, b) => rank(a) - rank(b));
   const places = new Map(objects.map((object, at) => [nameOf(object), at]));
   const placeOf = ({ name }: Peer): number => places.get(name) ?? 0;
   for (const ofRouter of peersByRouter(peers)) {
