@@ -7,7 +7,8 @@ export class PeerRoutes {
   readonly #routes = new Map<string, BgpPath>();
   /** The Service that contributes the route. If there are several, it is a map with the path of each. */
   readonly #contributors = new Map<string, string | Map<string, BgpPath>>();
-  #changed = new Set<string>();
+  /** Undefined until the first `take`: the modes with FRR never call it, and would keep every prefix that ever was. */
+  #changed: Set<string> | undefined;
 
   get isEmpty(): boolean {
     return this.#routes.size === 0;
@@ -26,7 +27,7 @@ export class PeerRoutes {
 
   /** Adds or replaces the path of a Service. */
   add(prefix: string, service: string, path: BgpPath): void {
-    this.#changed.add(prefix);
+    this.#changed?.add(prefix);
     const giver = this.#contributors.get(prefix);
     if (giver === undefined || giver === service) {
       if (giver === undefined) this.#contributors.set(prefix, service);
@@ -40,7 +41,7 @@ export class PeerRoutes {
   }
 
   remove(prefix: string, service: string): void {
-    this.#changed.add(prefix);
+    this.#changed?.add(prefix);
     const giver = this.#contributors.get(prefix);
     if (typeof giver === "object") {
       giver.delete(service);

@@ -32,7 +32,7 @@ describe("routes of each peer", () => {
           given.set(name, now);
           for (const [peer, table] of told) {
             const { routes: all, changed } = routes.take(peer);
-            for (const key of changed ?? []) {
+            for (const key of changed ?? all.keys()) {
               const route = all.get(key);
               if (route === undefined) table.delete(key);
               else table.set(key, route);
@@ -55,6 +55,14 @@ describe("routes of each peer", () => {
     assert.deepEqual(give("s2", { weight: 2, med: 10 }), [[5, 10]]);
     assert.deepEqual(give("s2", { weight: 1 }), [[4, 20]]);
     assert.deepEqual(give("s1", {}), [[1, undefined]]);
+  });
+
+  it("lists no changes before somebody takes them", () => {
+    const routes = new RoutesByPeer(() => {});
+    routes.set("s1", new Map([["a", [path(1, 0)]]]));
+    assert.equal(routes.take("a").changed, undefined);
+    routes.set("s2", new Map([["a", [path(2, 0)]]]));
+    assert.deepEqual(routes.take("a").changed, new Set(["192.0.2.2/32"]));
   });
 
   it("forgets a deleted peer, whether its routes go before or after it", () => {
