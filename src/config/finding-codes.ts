@@ -79,6 +79,10 @@ export const findingCodes: Readonly<Record<string, string>> = {
   "OWN-15": "`metallb-ts/port-check` has a wrong value",
   "OWN-12": "`metallb-ts/ttl-security` has a wrong value, or the peer has `ebgpMultiHop` too",
   "OWN-13": "`metallb-ts/source` has a wrong value, or one that does not fit the peer",
+  "OWN-20": "`metallb-ts/as-path-prepend` has a wrong value, or no effect",
+  "OWN-21": "`metallb-ts/med` has a wrong value, or no effect",
+  "OWN-22": "`metallb-ts/weight` has a wrong value, or no effect",
+  "OWN-23": "`metallb-ts/redundancy-group` has a wrong value, or no effect",
 
   "HINT-1": "No advertisement selects the pool, so clients do not reach its addresses",
   "HINT-2": "There is no pool or peer of this name",
@@ -90,6 +94,8 @@ export const findingCodes: Readonly<Record<string, string>> = {
   "HINT-8": "A Service with externalTrafficPolicy Local is announced as part of an aggregate",
   "HINT-9": "A BGPPeer gives one router ID to several nodes",
   "HINT-10": "No node of a BGPAdvertisement has one of its peers",
+  "HINT-20": "`localPref` or prepending of a BGPAdvertisement is sent to none of its peers",
+  "HINT-21": "A BGPPeer is alone in its redundancy group",
 
   "DOC-1": "kube-proxy runs in IPVS mode without `strictARP`",
   "DOC-2": "The kernel of a node answers ARP for every Service: `arp_ignore` is 0",
@@ -110,7 +116,7 @@ export const findingCodes: Readonly<Record<string, string>> = {
   "DOC-17": "A BGPPeer selects nodes of other networks",
   "DOC-18": "kube-proxy updates its rules too rarely for node failover",
 
-  "PLAN-1": "There are no Nodes, so nothing is planned about who announces",
+  "PLAN-1": "There are no Nodes, so one is assumed that every node selector selects",
   "PLAN-2":
     "There are no EndpointSlices, so every Service counts as having an endpoint on each node",
   "PLAN-3": "Services have no cluster IPs, so their address families are assumed",
