@@ -287,8 +287,8 @@ spec:
                 - rule: "!has(self.serviceSelectors) || size(self.serviceSelectors) == 0 ||
                     ((!has(self.aggregationLength) || self.aggregationLength == 32) &&
                     (!has(self.aggregationLengthV6) || self.aggregationLengthV6 == 128))"
-                  message: "serviceSelectors need single addresses: aggregationLength must be 32 and
-                    aggregationLengthV6 128"
+                  message: "serviceSelectors need single addresses: serviceSelectors and aggregationLength are
+                    mutually exclusive, so aggregationLength must be 32 and aggregationLengthV6 128"
             status:
               type: object
               description: Nothing yet.
@@ -513,9 +513,9 @@ spec:
                   description: Time between attempts to connect, in whole seconds.
                   x-kubernetes-validations:
                     - rule: duration(self).getSeconds() >= 1 && duration(self).getSeconds() <= 65535
-                      message: must be between 1s and 65535s
+                      message: connect time should be between 1 seconds to 65535
                     - rule: duration(self).getMilliseconds() % 1000 == 0
-                      message: must be a whole number of seconds
+                      message: connect time should contain a whole number of seconds
                 disableMP:
                   type: boolean
                   description: "Deprecated, without effect: see dualStackAddressFamily."
@@ -537,7 +537,7 @@ spec:
                     made.
                   x-kubernetes-validations:
                     - rule: self == oldSelf
-                      message: cannot be changed once the peer is made
+                      message: "EnableGracefulRestart cannot be changed after creation: make the peer anew"
                 interface:
                   type: string
                   description: "In place of peerAddress: the interface of an unnumbered session."

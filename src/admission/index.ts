@@ -18,5 +18,10 @@ export {
   type WebhookSecretTexts,
 } from "./certificate-plan.ts";
 export { conversionPath, convertReview } from "./conversion-review.ts";
-export { reviewAdmission, type AdmissionOptions } from "./review-admission.ts";
+export {
+  outgoingLabel,
+  resourceLists,
+  reviewAdmission,
+  type AdmissionOptions,
+} from "./review-admission.ts";
 export { validatingWebhooks, type ValidatingWebhook } from "./validating-webhooks.ts";

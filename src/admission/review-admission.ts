@@ -4,6 +4,7 @@ import {
   beyondMetallbNative,
   compileResources,
   emptyResourceSet,
+  type ConfigKind,
   type Finding,
   findingText,
   isError,
@@ -18,6 +19,7 @@ import {
   type AdmissionResponse,
 } from "./admission-review.ts";
 import type { UncheckedObject } from "./json-text.ts";
+import { metallbWords } from "./metallb-words.ts";
 import { shapeFault } from "./object-shape.ts";
 import type { ValidatingWebhook } from "./validating-webhooks.ts";
 
@@ -31,7 +33,8 @@ export interface AdmissionOptions {
 /** The number of findings in an answer is limited to keep it readable. */
 const maxFindings = 20;
 
-const listOf = {
+/** The list of a `ResourceSet` that has the objects of a kind. */
+export const resourceLists = {
   IPAddressPool: "pools",
   L2Advertisement: "l2Advertisements",
   BGPAdvertisement: "bgpAdvertisements",
@@ -39,6 +42,15 @@ const listOf = {
   BFDProfile: "bfdProfiles",
   Community: "communities",
 } as const;
+
+/**
+ * Marks an object that is about to be replaced or deleted, so that its successor may conflict with it (WH-24). Else a pool could
+ * be renamed only by deleting it first, which takes the addresses from its Services.
+ */
+export const outgoingLabel = "metallb-ts/outgoing";
+
+const isOutgoing = ({ metadata }: KubeObject): boolean =>
+  metadata.labels?.[outgoingLabel] !== undefined;
 
 /** `existing` has the current objects of the kinds in `webhook.reads`. */
 export function reviewAdmission(
@@ -61,7 +73,10 @@ export function reviewAdmission(
     options,
   );
   const isSaved = answer.allowed && request.operation !== "DELETE";
-  const beyond = isSaved ? metallbWarnings({ webhook, request, object, existing }, options) : [];
+  const beyond =
+    isSaved && !isOutgoing(object)
+      ? metallbWarnings({ webhook, request, object, existing }, options)
+      : [];
   const warnings = [
     ...warningsFor(webhook, request, submitted),
     ...beyond,
@@ -88,18 +103,25 @@ function decide(review: Review, options: AdmissionOptions): AdmissionResponse {
   }
   if (kind === "BFDProfile")
     return operation === "DELETE" ? reviewProfileDeletion(review) : { allowed: true };
-  return operation === "DELETE" ? { allowed: true } : reviewWithExisting(review, options);
+  if (operation === "DELETE" || isMarking(review)) return { allowed: true };
+  return reviewWithExisting(review, options);
+}
+
+/** An object can be marked as outgoing whatever is wrong with it or with others, as that may be the way to mend it. */
+function isMarking({ request: { object: submitted, oldObject }, object }: Review): boolean {
+  const isSameSpec = JSON.stringify(submitted?.spec) === JSON.stringify(oldObject?.spec);
+  return oldObject !== undefined && isSameSpec && isOutgoing(object);
 }
 
 /** Refuses to delete a BFDProfile that a BGPPeer uses (WH-6). */
 function reviewProfileDeletion({ object, existing }: Review): AdmissionResponse {
-  const { name, namespace } = object.metadata;
+  const { name } = object.metadata;
   const users = existing.peers.filter(({ spec }) => spec?.bfdProfile === name);
   if (users.length === 0) return { allowed: true };
   const names = users.slice(0, maxFindings).map(({ metadata }) => metadata.name);
   const more = users.length > names.length ? ` and ${users.length - names.length} more` : "";
   return denied(
-    `BFDProfile ${namespace}/${name} cannot be deleted: used by BGPPeer ${names.join(", ")}${more}; take it out of their spec.bfdProfile first`,
+    `failed to delete BFDProfile ${name}, used by BGPPeer ${names.join(", ")}${more}; take it out of their spec.bfdProfile first`,
   );
 }
 
@@ -113,7 +135,7 @@ function reviewWithExisting(
 ): AdmissionResponse {
   const resources = withoutTransient(withSubmitted(webhook, object, existing));
   const { findings } = compileResources(resources, { ...options, scope: "everything" });
-  const errors = findings.filter(isError).map(findingText);
+  const errors = findings.filter(isError).map(refusalText);
   if (errors.length === 0) {
     const { name, namespace } = object.metadata;
     const title = `${webhook.kind} ${namespace}/${name}`;
@@ -143,6 +165,11 @@ function metallbWarnings(
     );
 }
 
+function refusalText(finding: Finding): string {
+  const words = metallbWords(finding);
+  return words === undefined ? findingText(finding) : `${words}: ${findingText(finding)}`;
+}
+
 /** The warning does not name the object, which the user of kubectl knows, because API servers cut long warnings. */
 function warningText({ path, message, fix }: Finding): string {
   return `${path}: ${message}; ${fix}`;
@@ -155,14 +182,14 @@ function withSubmitted(
   existing: ResourceSet,
 ): ResourceSet {
   const set: Record<string, unknown> = { ...emptyResourceSet };
+  const staying = (of: ConfigKind): readonly KubeObject[] =>
+    existing[resourceLists[of]].filter((one) => !isOutgoing(one));
   for (const read of reads) {
-    const field = read === "Node" ? "nodes" : listOf[read];
-    set[field] = existing[field];
+    if (read === "Node") set["nodes"] = existing.nodes;
+    else set[resourceLists[read]] = staying(read);
   }
-  const others = existing[listOf[kind]].filter(
-    ({ metadata }) => metadata.name !== object.metadata.name,
-  );
-  set[listOf[kind]] = [...others, object];
+  const others = staying(kind).filter(({ metadata }) => metadata.name !== object.metadata.name);
+  set[resourceLists[kind]] = [...others, object];
   return set as unknown as ResourceSet;
 }
 

@@ -9,7 +9,7 @@ const onlySingleAddresses = {
     "((!has(self.aggregationLength) || self.aggregationLength == 32) && " +
     "(!has(self.aggregationLengthV6) || self.aggregationLengthV6 == 128))",
   message:
-    "serviceSelectors need single addresses: aggregationLength must be 32 and aggregationLengthV6 128",
+    "serviceSelectors need single addresses: serviceSelectors and aggregationLength are mutually exclusive, so aggregationLength must be 32 and aggregationLengthV6 128",
 };
 
 const spec = record(

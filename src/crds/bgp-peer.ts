@@ -42,11 +42,11 @@ const connectTime = textField("Time between attempts to connect, in whole second
   "x-kubernetes-validations": [
     {
       rule: "duration(self).getSeconds() >= 1 && duration(self).getSeconds() <= 65535",
-      message: "must be between 1s and 65535s",
+      message: "connect time should be between 1 seconds to 65535",
     },
     {
       rule: "duration(self).getMilliseconds() % 1000 == 0",
-      message: "must be a whole number of seconds",
+      message: "connect time should contain a whole number of seconds",
     },
   ],
 });
@@ -79,7 +79,10 @@ const spec = record(
       "Whether the peer keeps our routes while we restart (RFC 4724); fixed when the object is made.",
       {
         "x-kubernetes-validations": [
-          { rule: "self == oldSelf", message: "cannot be changed once the peer is made" },
+          {
+            rule: "self == oldSelf",
+            message: "EnableGracefulRestart cannot be changed after creation: make the peer anew",
+          },
         ],
       },
     ),

@@ -189,8 +189,8 @@ spec:
                 - rule: "!has(self.serviceSelectors) || size(self.serviceSelectors) == 0 ||
                     ((!has(self.aggregationLength) || self.aggregationLength == 32) &&
                     (!has(self.aggregationLengthV6) || self.aggregationLengthV6 == 128))"
-                  message: "serviceSelectors need single addresses: aggregationLength must be 32 and
-                    aggregationLengthV6 128"
+                  message: "serviceSelectors need single addresses: serviceSelectors and aggregationLength are
+                    mutually exclusive, so aggregationLength must be 32 and aggregationLengthV6 128"
             status:
               type: object
               description: Nothing yet.
