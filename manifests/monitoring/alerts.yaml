@@ -109,3 +109,48 @@ spec:
           annotations:
             summary: "{{ $value }} addresses of pool {{ $labels.pool }} are used by other machines"
             description: No Service is given them. Take them out of the pool, or free them.
+        - alert: MetalLBPortUnreached
+          expr: max by (service, port) (metallb_speaker_port_unreached) == 1
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: "Clients do not reach port {{ $labels.port }} of {{ $labels.service }}"
+            description: >-
+              A speaker of another node connects to the port, and no pod answers. `metallb explain` says where the connection ends.
+        # A Service that is scaled to zero is no fault.
+        - alert: MetalLBAddressUnannounced
+          expr: max by (service, ip, reason) (metallb_speaker_unannounced{reason!="no_endpoints"}) == 1
+          for: 5m
+          labels:
+            severity: critical
+          annotations:
+            summary: "No node announces {{ $labels.ip }} of {{ $labels.service }}: {{ $labels.reason }}"
+            description: The Service has an address that no client reaches. `metallb explain` gives the reason of each node.
+        # The operator labels each target with its container. Without it, a speaker is known by what it served.
+        - alert: MetalLBSpeakerDown
+          expr: |-
+            up{container="speaker"} == 0
+            or (up == 0 and on (job, instance) last_over_time(metallb_speaker_ring_members[1d]))
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: "The speaker at {{ $labels.instance }} does not answer"
+            description: >-
+              Its pod or its node is down, or Prometheus does not reach it. `metallb members` shows whether the other speakers hear it.
+        # Counts the minutes in which a node began to announce what another one had. A speaker that restarts moves nothing.
+        - alert: MetalLBAddressMovesOften
+          expr: |-
+            sum by (service, ip) (count_over_time((
+              (max by (service, ip, node) (metallb_speaker_announced{protocol="layer2"})
+                unless max by (service, ip, node) (metallb_speaker_announced{protocol="layer2"} offset 1m))
+              and on (service, ip) count by (service, ip) (
+                max by (service, ip, node) (last_over_time(metallb_speaker_announced{protocol="layer2"}[3m]))) > 1
+            )[30m:1m])) > 5
+          for: 1m
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ $labels.ip }} of {{ $labels.service }} has moved {{ $value }} times in 30 minutes"
+            description: Each move can break open connections. `metallb explain` lists the latest moves with their reasons.

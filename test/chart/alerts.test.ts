@@ -93,6 +93,87 @@ const cases: readonly Case[] = [
   },
 ];
 
+/** Series -> their values, one a minute, as promtool writes them. */
+type History = Readonly<Record<string, string>>;
+
+interface HistoryCase {
+  readonly alert: string;
+  /** The title of the dashboard's panel for the same fault. */
+  readonly panel: string;
+  readonly labels: Readonly<Record<string, string>>;
+  /** The alert fires in minute 20, and the panel shows something. */
+  readonly ill: readonly History[];
+  /** The alert never fires. */
+  readonly well: readonly History[];
+}
+
+const web = { service: "default/web", ip: "192.0.2.9" };
+const target = { job: "metallb", instance: "192.0.2.1:9120" };
+const unreached = (pod: string, reason: string): string =>
+  series("metallb_speaker_port_unreached", { service: web.service, port: "80", reason, pod });
+const unannounced = (reason: string): string =>
+  series("metallb_speaker_unannounced", { ...web, reason, pod: "a" });
+const owner = (node: string, protocol = "layer2"): string =>
+  series("metallb_speaker_announced", { ...web, protocol, node });
+const speakerUp = series("up", { ...target, container: "speaker" });
+
+const histories: readonly HistoryCase[] = [
+  {
+    alert: "MetalLBPortUnreached",
+    panel: "Unreached ports",
+    labels: { service: web.service, port: "80", severity: "warning" },
+    // Another speaker takes the check over, and finds another reason.
+    ill: [
+      { [unreached("a", "Silent")]: "_x10 1x7 stale", [unreached("b", "Refused")]: "_x18 1x9" },
+    ],
+    well: [{ [unreached("a", "Refused")]: "_x3 1x2 stale" }],
+  },
+  {
+    alert: "MetalLBAddressUnannounced",
+    panel: "Addresses that no node announces",
+    labels: { ...web, reason: "no_advertisement", severity: "critical" },
+    ill: [{ [unannounced("no_advertisement")]: "1x30" }],
+    well: [
+      { [unannounced("no_endpoints")]: "1x30" },
+      { [unannounced("no_node")]: "_x3 1x2 stale" },
+    ],
+  },
+  {
+    alert: "MetalLBSpeakerDown",
+    panel: "Speakers that are down",
+    labels: { ...target, severity: "warning" },
+    ill: [
+      { [speakerUp]: "0x30" },
+      {
+        [series("up", target)]: "1x3 0x30",
+        [series("metallb_speaker_ring_members", target)]: "3x3 stale",
+      },
+    ],
+    // A restart, a node that is removed, and another program.
+    well: [
+      { [speakerUp]: "1x3 0x2 1x30" },
+      { [speakerUp]: "1x3 0 stale" },
+      { [series("up", target)]: "0x30" },
+    ],
+  },
+  {
+    alert: "MetalLBAddressMovesOften",
+    panel: "Moves in 30 minutes",
+    labels: { ...web, severity: "warning" },
+    ill: [{ [owner("a")]: "1 1 stale _ ".repeat(7), [owner("b")]: "stale _ 1 1 ".repeat(7) }],
+    // A speaker that restarts often, nodes that are drained in turn, and routes from two nodes.
+    well: [
+      { [owner("a")]: "1 stale ".repeat(15) },
+      {
+        [owner("a")]: "1x3 stale _x7 1x20",
+        [owner("b")]: "_x4 1x3 stale",
+        [owner("c")]: "_x8 1x3 stale",
+      },
+      { [owner("a", "bgp")]: "1 stale ".repeat(15), [owner("b", "bgp")]: "1x30" },
+    ],
+  },
+];
+
 function series(name: string, labels: Readonly<Record<string, string>>): string {
   const pairs = Object.entries(labels).map(([key, value]) => `${key}="${value}"`);
   return `${name}{${pairs.join()}}`;
@@ -101,7 +182,7 @@ function series(name: string, labels: Readonly<Record<string, string>>): string 
 describe("alerts (INS-41, INS-42)", { skip: missing("promtool") }, () => {
   const rules = parse(
     readFileSync(join(import.meta.dirname, "../../manifests/monitoring/alerts.yaml"), "utf8"),
-  ).spec.groups[0].rules as { alert: string; for?: string; annotations?: object }[];
+  ).spec.groups[0].rules as { alert: string; expr: string; for?: string; annotations?: object }[];
   let folder: string;
   before(() => (folder = mkdtempSync(join(tmpdir(), "alerts-"))));
   after(() => rmSync(folder, { recursive: true }));
@@ -121,7 +202,7 @@ describe("alerts (INS-41, INS-42)", { skip: missing("promtool") }, () => {
   });
 
   it("are all tried here", () => {
-    const tried = new Set(cases.map(({ alert }) => alert));
+    const tried = new Set([...cases, ...histories].map(({ alert }) => alert));
     assert.deepEqual(
       [...tried],
       rules.map(({ alert }) => alert),
@@ -152,6 +233,40 @@ describe("alerts (INS-41, INS-42)", { skip: missing("promtool") }, () => {
       promtool(["test", "rules", "test.yaml"], {
         "rules.yaml": { groups: [{ name: "metallb", rules: [bare] }] },
         "test.yaml": { rule_files: ["rules.yaml"], evaluation_interval: "1m", tests: [test] },
+      });
+    });
+  }
+
+  const { panels } = JSON.parse(
+    readFileSync(join(import.meta.dirname, "../../manifests/monitoring/dashboard.json"), "utf8"),
+  ) as { panels: { title: string; targets: { expr: string }[] }[] };
+
+  for (const { alert, panel, labels, ill, well } of histories) {
+    it(`INS-69: ${alert} fires for a lasting fault, which its panel shows, and not for a roll-out`, () => {
+      const { annotations: _, expr, ...rule } = rules.find((one) => one.alert === alert)!;
+      const shown = panels.find(({ title }) => title === panel)!.targets[0]!.expr;
+      const input = (history: History): object[] =>
+        Object.entries(history).map(([name, values]) => ({ series: name, values: values.trim() }));
+      const fires = { alertname: alert, eval_time: "20m", exp_alerts: [{ exp_labels: labels }] };
+      const silent = Array.from({ length: 30 }, (_, minute) => ({
+        alertname: alert,
+        eval_time: `${minute}m`,
+      }));
+      const tests = [
+        ...ill.map((history) => ({
+          input_series: input(history),
+          alert_rule_test: [fires],
+          promql_expr_test: [
+            { expr: `count(${shown})`, eval_time: "20m", exp_samples: [{ value: 1 }] },
+          ],
+        })),
+        ...well.map((history) => ({ input_series: input(history), alert_rule_test: silent })),
+      ];
+      // Not every target has a container, and the cases have one set of labels.
+      const bare = { ...rule, expr: `sum without (container) (${expr})` };
+      promtool(["test", "rules", "test.yaml"], {
+        "rules.yaml": { groups: [{ name: "metallb", rules: [bare] }] },
+        "test.yaml": { rule_files: ["rules.yaml"], evaluation_interval: "1m", tests },
       });
     });
   }

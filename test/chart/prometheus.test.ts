@@ -179,9 +179,14 @@ describe("Prometheus", { skip, timeout: 180_000 }, () => {
   it("answers each query of the dashboard, with the labels of its legend", async () => {
     const { panels } = JSON.parse(readFileSync(join(monitoring, "dashboard.json"), "utf8"));
     assert.ok(panels.length >= 10);
-    for (const { title, targets } of panels) {
+    for (const { title, description, targets } of panels) {
       for (const { expr, legendFormat } of targets) {
         const expression = expr.replaceAll("$__rate_interval", "30s");
+        // alerts.test.ts gives these panels the faults that they show.
+        if (description.endsWith("Empty while all is well.")) {
+          await query(expression);
+          continue;
+        }
         const result = await eventually(
           () => query(expression),
           (found) => found.length > 0,
