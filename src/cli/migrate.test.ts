@@ -4,6 +4,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "no
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
+import { parse } from "yaml";
 import { runConfigMapToCrs } from "./configmaptocrs.ts";
 import { runMigrate } from "./migrate.ts";
 
@@ -53,6 +54,58 @@ async function reference(...argv: string[]) {
 }
 
 const written = (name: string) => readFileSync(join(folder, name), "utf8");
+
+const indented = (text: string): string => text.replace(/^(?=.)/gm, "  ");
+const below = (keys: string, text: string): string =>
+  keys
+    .split(".")
+    .reduceRight((inner, key) => `${key}${key.includes(":") ? "" : ":"}\n${indented(inner)}`, text);
+
+describe("metallb migrate with the values of a chart", () => {
+  const head = (kind: string) =>
+    `apiVersion: example.com/v1\nkind: ${kind}\nmetadata: {name: lb, namespace: ops}\n`;
+  const values = below("configInline", document);
+  const forms: Record<string, [text: string, namespace: string]> = {
+    "a values file": [`speaker: {}\n${values}`, "metallb-system"],
+    "values of a dependency": [below("metallb", values), "metallb-system"],
+    "a text": [below("configInline: |", document), "metallb-system"],
+    "an alias": [`${below("mine: &mine |", document)}configInline: *mine`, "metallb-system"],
+    "a HelmRelease": [head("HelmRelease") + below("spec.values", values), "ops"],
+    "an Application": [
+      head("Application") +
+        below("spec", `destination: {namespace: edge}\n${below("source.helm.values: |", values)}`),
+      "edge",
+    ],
+    "a ConfigMap with values": [
+      `apiVersion: v1\nkind: ConfigMap\nmetadata: {name: lb}\n${below("data.values: |", values)}`,
+      "metallb-system",
+    ],
+  };
+
+  for (const [form, [text, namespace]] of Object.entries(forms)) {
+    it(`MIG-20: converts configInline in ${form} like the ConfigMap`, async () => {
+      const expected = await migrate(file("map.yaml", configMap(document, namespace)));
+      assert.deepEqual(await migrate(file("values.yaml", text)), expected);
+    });
+  }
+
+  it("MIG-20: takes the namespace of the flag, and refuses to choose between two", async () => {
+    assert.match((await migrate(file("values.yaml", values), "-n", "lb")).out, /namespace: lb\n/);
+    const { status, err } = await migrate(
+      file("two.yaml", below("a", values) + below("b", values)),
+    );
+    assert.equal(status, 2);
+    assert.match(err, /more than once \(.*a\.configInline; .*b\.configInline\)/);
+  });
+
+  it("MIG-21: writes the values of this chart", async () => {
+    const { out } = await migrate(file("values.yaml", values), "--as-values");
+    assert.deepEqual(parse(out).configuration, {
+      ipAddressPools: [{ name: "lan", spec: { addresses: ["192.0.2.0/28"] } }],
+      l2Advertisements: [{ name: "l2advertisement1", spec: { ipAddressPools: ["lan"] } }],
+    });
+  });
+});
 
 describe("metallb migrate", () => {
   it("MIG-3, MIG-4: writes the resources of a ConfigMap among other objects", async () => {

@@ -2,8 +2,8 @@
 import { writeFile } from "node:fs/promises";
 import { findingText, isError } from "../config/index.ts";
 import { printable, quoted, type ConfigMap, type KubeObject } from "../kube/index.ts";
-import { documentOf, lintManifests, readManifests } from "../lint/index.ts";
-import { migrate, type Migration } from "../migrate/index.ts";
+import { documentOf, lintManifests, readManifests, type ManifestFile } from "../lint/index.ts";
+import { chartValuesOf, findInlineConfigs, migrate, type Migration } from "../migrate/index.ts";
 import {
   changeView,
   comparePlans,
@@ -14,7 +14,7 @@ import {
 } from "../plan/index.ts";
 import { misused, parseCommandLine, type CliValues } from "./command-line.ts";
 import { isReferenceCall, runConfigMapToCrs } from "./configmaptocrs.ts";
-import { migrationFaults, titleOf } from "./migration-faults.ts";
+import { inlineName, migrationFaults, titleOf } from "./migration-faults.ts";
 import { processOutput, type Output } from "./output.ts";
 import { kubeconfigFlags, planFlags } from "./plan-flags.ts";
 import { clusterWord, readPlanInput, type InputOptions } from "./plan-input.ts";
@@ -24,6 +24,7 @@ import { readFiles, UnreadableError } from "./read-files.ts";
 export const verb = {
   synopsis: "migrate FILE|- [flags]",
   about: `Converts the ConfigMap that MetalLB read until 0.12 to custom resources. It changes nothing in the cluster.
+FILE may also have the chart's value configInline: a values file, a HelmRelease of Flux, an Application of Argo CD.
 With --from-cluster or --against it reports which Services would be affected.
 Apply the resources after metallb-native.yaml, when all speakers are replaced. Older speakers still use the
 ConfigMap, and the two kinds choose owners differently, so some addresses could have no owner for a while.
@@ -40,6 +41,10 @@ The flags of MetalLB's converter work too: -source FILE -only-data -stdout.`,
     "only-data": {
       type: "boolean",
       help: "the file is only the document of the ConfigMap",
+    },
+    "as-values": {
+      type: "boolean",
+      help: "write the chart's value configuration instead of a manifest",
     },
     "from-cluster": {
       type: "boolean",
@@ -108,7 +113,7 @@ async function work(
   const options = optionsOf(values);
   const objects = values["from-cluster"]
     ? await readCluster(options, env)
-    : await readObjects(words, values["only-data"], options);
+    : await readObjects(words, values, options);
   const configMap = findConfigMap(objects as readonly KubeObject[], options.namespace);
   const migration = migrate(configMap.data?.["config"] ?? "", titleOf(configMap));
   const { refused, text } = migrationFaults(migration, configMap, options);
@@ -122,17 +127,23 @@ async function work(
   const proof = await prove(migration, configMap, { sources, options, env });
   output.err(proof.text);
   if (proof.hasLoss) return 3;
+  const result = values["as-values"] ? chartValuesOf(migration.objects) : migration.text;
   // Users of kubectl expect `-o yaml`.
-  if (values.output === undefined || values.output === "yaml") output.out(migration.text);
-  else await writeFile(values.output, migration.text);
+  if (values.output === undefined || values.output === "yaml") output.out(result);
+  else await writeFile(values.output, result);
   return 0;
 }
 
-async function readObjects(paths: readonly string[], hasOnlyData: boolean, options: InputOptions) {
+async function readObjects(paths: readonly string[], values: Values, options: InputOptions) {
   const files = await readFiles(paths);
-  if (!hasOnlyData) {
+  if (!values["only-data"]) {
     const read = readManifests(files);
     const objects = read.manifests.map(({ object }) => object);
+    const hasDocument = read.manifests.some(
+      ({ kind, object }) => kind === "ConfigMap" && documentOf(object)?.text,
+    );
+    const inline = hasDocument ? undefined : configMapOfValues(files, values.namespace);
+    if (inline !== undefined) return [inline];
     if (read.manifests.some(({ kind }) => kind === "ConfigMap")) return objects;
     // The ConfigMap may be there under a mistyped name.
     const { findings } = lintManifests(read, options);
@@ -143,6 +154,24 @@ async function readObjects(paths: readonly string[], hasOnlyData: boolean, optio
   }
   const metadata = { name: "config" };
   return files.map(({ text }) => ({ kind: "ConfigMap", metadata, data: { config: text } }));
+}
+
+/** The ConfigMap that the chart made of `configInline`. Throws UnreadableError. */
+function configMapOfValues(
+  files: readonly ManifestFile[],
+  namespace: string | undefined,
+): ConfigMap | undefined {
+  const found = files.flatMap(({ name, text }) =>
+    findInlineConfigs(text).map((one) => ({ ...one, place: `${name}, ${one.path}` })),
+  );
+  const [only, second] = found;
+  if (only === undefined) return undefined;
+  if (second !== undefined) {
+    const places = printable(`${only.place}; ${second.place}`);
+    throw new UnreadableError(`configInline is there more than once (${places}): give one of them`);
+  }
+  const metadata = { name: inlineName, namespace: namespace ?? only.namespace ?? "metallb-system" };
+  return { kind: "ConfigMap", metadata, data: { config: only.text } };
 }
 
 function optionsOf(values: Values): InputOptions {
@@ -163,7 +192,10 @@ function findConfigMap(objects: readonly KubeObject[], namespace: string): Confi
   });
   const own = found.filter(({ metadata }) => (metadata.namespace ?? namespace) === namespace);
   const [only, ...more] = own.length > 0 ? own : found;
-  if (only === undefined) throw new UnreadableError('there is no ConfigMap with the key "config"');
+  if (only === undefined)
+    throw new UnreadableError(
+      'there is no ConfigMap with the key "config", nor the value configInline',
+    );
   if (more.length > 0) throw new UnreadableError("there is more than one ConfigMap: give one file");
   return only;
 }

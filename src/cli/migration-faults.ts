@@ -11,15 +11,20 @@ export interface MigrationFaults {
   readonly text: string;
 }
 
+/** Findings name the ConfigMap, so one that is made of this value has its name. */
+export const inlineName = "configInline";
+
 export function migrationFaults(
   migration: Migration,
   configMap: ConfigMap,
   options: LintOptions,
 ): MigrationFaults {
   const errors = migration.ok ? unfitNames(migration.text, options) : migration.findings;
+  // The document of values is written anew, so its lines are not the user's.
+  const lineOf = configMap.metadata.name === inlineName ? textOf : textWithLine;
   const lines = [
-    ...passedOver(configMap, errors).map((finding) => `warning: ${lineOf(finding)}`),
-    ...errors.map(lineOf),
+    ...passedOver(configMap, errors).map((finding) => `warning: ${lineOf(finding)}\n`),
+    ...errors.map((finding) => `${lineOf(finding)}\n`),
   ];
   return { refused: errors.length > 0, text: lines.join("") };
 }
@@ -47,7 +52,11 @@ function unfitNames(text: string, options: LintOptions): readonly Finding[] {
   });
 }
 
-function lineOf(finding: Finding): string {
+function textOf(finding: Finding): string {
+  return printable(findingText(finding));
+}
+
+function textWithLine(finding: Finding): string {
   const place = finding.line === undefined ? "" : ` (line ${finding.line} of the document)`;
-  return `${printable(findingText(finding))}${place}\n`;
+  return textOf(finding) + place;
 }
