@@ -39,6 +39,7 @@ const mayImport: Record<string, string[]> = {
   admission: ["ip", "kube", "config"],
   migrate: ["ip", "kube", "config"],
   lint: ["ip", "kube", "config", "crds", "schema", "migrate"],
+  apply: ["ip", "kube", "config", "crds", "schema", "admission", "lint"],
   plan: [
     "ip",
     "announcing",
@@ -102,6 +103,7 @@ const mayImport: Record<string, string[]> = {
     "lint",
     "migrate",
     "plan",
+    "apply",
     "doctor",
   ],
 };

@@ -5,20 +5,22 @@
  *   node tools/manifests.ts --to DIR      # what a release publishes, as files below DIR
  *
  * What people edit: src/crds, manifests/native, manifests/monitoring, manifests/metallb.yaml and charts/metallb-ts but for
- * its folder files/. Wherever a file names one of our images or the version, this program puts in what tools/image-names.ts
+ * its folder files/ and the six kinds in values.schema.json. Wherever a file names one of our images or the version, this program puts in what tools/image-names.ts
  * says. A test fails while the files differ from what would be written.
  */
 import { existsSync, mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
-import { parseAllDocuments, stringify } from "yaml";
+import { parse, parseAllDocuments, stringify } from "yaml";
 import { customResourceDefinitions } from "../src/crds/index.ts";
+import { withObjectSchemas } from "./chart-schema.ts";
 import { withFrr } from "./frr-manifest.ts";
 import { imageHome, imageReference, releaseVersion, type ImageName } from "./image-names.ts";
 
 const root = dirname(import.meta.dirname);
 const read = (path: string): string => readFileSync(join(root, path), "utf8");
 const chart = "charts/metallb-ts";
+const valuesSchema = `${chart}/values.schema.json`;
 
 /** The text of every manifest and chart file of a release by its path, with images from the registry `home`. */
 export function releaseFiles(home: string = imageHome()): Map<string, string> {
@@ -66,6 +68,7 @@ function generatedFiles(): Map<string, string> {
     ["manifests/metallb-frr.yaml", source + whole(withFrr(part("workloads"), part("frr")))],
     ...crds.map(({ name, text }) => [`${chart}/files/${name}`, fromCrds + text] as const),
     ...chartFacts(),
+    [valuesSchema, withObjectSchemas(read(valuesSchema))],
   ]);
 }
 
@@ -82,6 +85,7 @@ function chartFacts(): [string, string][] {
   const alerts = find("monitoring/alerts", "PrometheusRule");
   return [
     file("rules.yaml", rulesOfRoles()),
+    file("images.yaml", defaultImages()),
     file("frr.yaml", objectsOf("native/frr")[0]),
     file("webhooks.yaml", { webhooks: registration.webhooks }),
     file("speaker-policy.yaml", find("speaker-policy", "ValidatingAdmissionPolicy").spec),
@@ -89,6 +93,17 @@ function chartFacts(): [string, string][] {
     [`${chart}/files/excludel2.yaml`, find("native/workloads", "ConfigMap").data["excludel2.yaml"]],
     [`${chart}/files/dashboard.json`, read("manifests/monitoring/dashboard.json")],
   ];
+}
+
+/** A template cannot see the default of a value that the user has set. */
+function defaultImages(): object {
+  const { controller, speaker } = parse(read(`${chart}/values.yaml`));
+  const { repository, tag } = speaker.frr.image;
+  return {
+    controller: { repository: controller.image.repository },
+    speaker: { repository: speaker.image.repository },
+    frr: { repository, tag },
+  };
 }
 
 /**

@@ -8,7 +8,7 @@ import { dirname } from "node:path";
 const root = dirname(import.meta.dirname);
 const beside = [
   "src/{ip,bpf,kube,schema,crds,config,allocator,election,layer2,memberlist,ring}/**/*.test.ts",
-  "src/{status,assignment,admission,migrate,lint,plan,wire,ports}/**/*.test.ts",
+  "src/{status,assignment,admission,apply,migrate,lint,plan,wire,ports}/**/*.test.ts",
   "src/controller/*.test.ts",
   "src/speaker/*.test.ts",
   "test/{links,rules,tidy}.test.ts",

@@ -1,4 +1,5 @@
-# Values of MetalLB's chart keep their names and meaning here, so a values file for it serves this chart too.
+# Values of MetalLB's chart keep their names and meaning here, so a values file for its versions 0.13 to 0.16 serves this chart
+# too. The notes of the release name those that have no effect.
 # What only this chart knows is marked "ours".
 
 # Secrets for a private registry: [{name: my-registry}].
@@ -8,6 +9,22 @@ nameOverride: ""
 fullnameOverride: ""
 # Serve only Services with this spec.loadBalancerClass; empty: those without a class.
 loadBalancerClass: ""
+
+# Ours: pools, advertisements, peers, communities and BFD profiles as part of the release. A Job writes them after each install,
+# upgrade and rollback, and deletes those that have left the lists. While no list is set, the chart leaves all such objects alone.
+# An entry has a name, the spec of the custom resource, and labels and annotations if you like.
+configuration:
+  # Such as [{name: lan, spec: {addresses: [192.168.1.240-192.168.1.249]}}].
+  ipAddressPools:
+  # Such as [{name: lan}], which announces all pools.
+  l2Advertisements:
+  bgpAdvertisements:
+  # spec.password is moved to a Secret. With spec.passwordSecret and a Secret of your own it is not in the values at all.
+  bgpPeers:
+  communities:
+  bfdProfiles:
+  # Refuse a change of the pools by which a Service would lose its address.
+  protectAddressesInUse: true
 
 rbac:
   # False: you bring roles and bindings yourself.
@@ -127,6 +144,26 @@ prometheus:
       enabled: true
       labels:
         severity: warning
+    # Ours, MetalLBPortUnreached: another speaker connects to a port of a Service, and no pod answers.
+    portUnreached:
+      enabled: true
+      labels:
+        severity: warning
+    # Ours, MetalLBAddressUnannounced: a Service has an address and endpoints, and no node may announce it.
+    addressUnannounced:
+      enabled: true
+      labels:
+        severity: critical
+    # Ours, MetalLBSpeakerDown: a speaker has not answered Prometheus for 5 minutes.
+    speakerDown:
+      enabled: true
+      labels:
+        severity: warning
+    # Ours, MetalLBAddressMovesOften: an address has changed its node more than 5 times in 30 minutes.
+    addressMovesOften:
+      enabled: true
+      labels:
+        severity: warning
     # Rules of your own, appended as they are.
     extraAlerts: []
 
@@ -182,7 +219,7 @@ controller:
   affinity: {}
   podAnnotations: {}
   labels: {}
-  # One server answers both probes, so both ports must be equal.
+  # One server answers both probes, at the port of livenessProbe.
   livenessProbe:
     enabled: true
     port: 17472
@@ -333,7 +370,7 @@ crds:
 
 # BGP by frr-k8s, which its own chart installs, in place of the speakers' own BGP.
 frrk8s:
-  # Ours: must stay false, as this chart brings no frr-k8s.
+  # No effect: this chart brings no frr-k8s.
   enabled: false
   # The speakers tell a frr-k8s in this namespace what to announce.
   external: false

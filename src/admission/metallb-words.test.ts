@@ -5,7 +5,10 @@ import { reviewAdmission } from "./review-admission.ts";
 import { validatingWebhooks } from "./validating-webhooks.ts";
 
 const namespace = "metallb-system";
-const named = (name: string, spec: object) => ({ metadata: { name, namespace }, spec });
+const named = <Spec extends object>(name: string, spec: Spec) => ({
+  metadata: { name, namespace },
+  spec,
+});
 const peer = { myASN: 64_600, peerASN: 64_601, peerAddress: "192.0.2.1" };
 const existing = {
   ...emptyResourceSet,

@@ -127,11 +127,19 @@ async function work(
   const proof = await prove(migration, configMap, { sources, options, env });
   output.err(proof.text);
   if (proof.hasLoss) return 3;
+  await write(migration, values, output);
+  return 0;
+}
+
+async function write(
+  migration: Migration & { readonly ok: true },
+  values: Values,
+  output: Output,
+): Promise<void> {
   const result = values["as-values"] ? chartValuesOf(migration.objects) : migration.text;
   // Users of kubectl expect `-o yaml`.
   if (values.output === undefined || values.output === "yaml") output.out(result);
   else await writeFile(values.output, result);
-  return 0;
 }
 
 async function readObjects(paths: readonly string[], values: Values, options: InputOptions) {

@@ -32,6 +32,12 @@ export const verbs: Readonly<Record<string, Verb>> = {
     summary: "copy a file out of the speaker's image (for init containers)",
     load: async () => (await import("./cp-tool.ts")).runCpTool,
   },
+  "apply-values": {
+    summary:
+      "write the pools and peers of a Helm release's values (the program of the chart's Job)",
+    load: async () => (await import("./apply-values.ts")).runApplyValues,
+    define: async () => (await import("./apply-values.ts")).verb,
+  },
   apiserver: {
     summary: "run the embedded Kubernetes API server, for development only",
     load: async () => (await import("./apiserver.ts")).runApiServer,

@@ -66,16 +66,6 @@ const refused: [string, object, RegExp][] = [
   ],
   ["frr-k8s nowhere", { frrk8s: { external: true } }, /needs frrk8s\.namespace/],
   [
-    "frr-k8s without speakers",
-    { frrk8s: { enabled: true }, speaker: { enabled: false } },
-    /without speakers .* Set frrk8s\.enabled=false/,
-  ],
-  [
-    "frr-k8s, which is not in the chart",
-    { frrk8s: { enabled: true } },
-    /frrk8s\.enabled=true: this chart installs no frr-k8s.* frrk8s\.external=true/,
-  ],
-  [
     "some nodes without memberlist",
     { speaker: { memberlist: { enabled: false }, nodeSelector: { a: "b" } } },
     /Remove speaker\.nodeSelector/,
@@ -96,14 +86,24 @@ const refused: [string, object, RegExp][] = [
     /prometheus\.namespace is empty.* such as monitoring/,
   ],
   [
-    "two ports for one server",
-    { speaker: { livenessProbe: { port: 1 } } },
-    /speaker\.readinessProbe\.port=17472 differs from speaker\.livenessProbe\.port=1,/,
+    "a mistyped field of a pool",
+    {
+      configuration: { ipAddressPools: [{ name: "a", spec: { addresses: [], autoassign: true } }] },
+    },
+    /\/configuration\/ipAddressPools\/0\/spec'?: additional properties 'autoassign' not allowed/,
   ],
   [
-    "MetalLB's image with our version",
-    { speaker: { image: { repository: "registry.example.com/metallb/speaker" } } },
-    /it has no tag v.*remove speaker\.image/,
+    "two advertisements of one name",
+    { configuration: { l2Advertisements: [{ name: "a" }, { name: "a" }] } },
+    /l2Advertisements\[1\]\.name=a is the name of configuration\.l2Advertisements\[0\] too/,
+  ],
+  [
+    "pools for MetalLB's controller",
+    {
+      configuration: { ipAddressPools: [] },
+      controller: { image: { repository: "quay.io/metallb/controller", tag: "v0.16.1" } },
+    },
+    /configuration needs the controller of metallb-ts/,
   ],
   [
     "the configuration of v0.12",

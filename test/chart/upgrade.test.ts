@@ -8,11 +8,11 @@ import { before, describe, it } from "node:test";
 import { parse } from "yaml";
 import { readFileSync } from "node:fs";
 import { moduleSources, missing } from "../../tools/go-programs.ts";
-import { changesOf, compareWithExpected, helmTemplate, render, type Manifest } from "./rendered.ts";
+import { changesOf, compareWithExpected, render, type Manifest } from "./rendered.ts";
 
 const monitors = { serviceAccount: "prometheus-k8s", namespace: "monitoring" };
 
-/** Typical values of MetalLB's users. frr-k8s is off, because this chart refuses it. */
+/** Typical values of MetalLB's users. frr-k8s is off, because this chart has none. */
 const valueSets: Record<string, object> = {
   "nothing else": {},
   "a name that contains metallb": { fullnameOverride: "my-metallb" },
@@ -73,18 +73,11 @@ describe("the chart beside MetalLB's", { skip: missing("helm3") }, () => {
     compareWithExpected("beside-metallb.txt", found);
   });
 
-  it("INS-39: takes all default values of MetalLB's chart as a values file, but for BGP and MetalLB's images", () => {
+  it("INS-39, INS-62: takes a copy of all default values of MetalLB's chart, and runs the same as without it", () => {
     const defaults = parse(readFileSync(join(metallb, "values.yaml"), "utf8"));
-    const refusal = helmTemplate(defaults).stderr;
-    assert.match(refusal, /frrk8s\.enabled=true: .* set frrk8s\.enabled=false/);
-    defaults.frrk8s.enabled = false;
-    assert.match(
-      helmTemplate(defaults).stderr,
-      /controller\.image\.repository=.* remove controller\.image/,
-    );
-    delete defaults.controller.image;
-    delete defaults.speaker.image;
-    const { status, stderr } = helmTemplate(defaults);
-    assert.equal(status, 0, stderr);
+    assert.equal(defaults.frrk8s.enabled, true);
+    assert.deepEqual(changesOf(render({}), render(defaults)), [
+      '- DaemonSet metallb-speaker .spec.template.spec.priorityClassName = "system-node-critical"',
+    ]);
   });
 });

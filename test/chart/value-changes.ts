@@ -62,6 +62,10 @@ const alertChoices = Object.fromEntries(
     "addressConflict",
     "addressAnnouncedTwice",
     "addressWithheld",
+    "portUnreached",
+    "addressUnannounced",
+    "speakerDown",
+    "addressMovesOften",
   ].flatMap((name) =>
     Object.entries(alert).map(([key, to]) => [`prometheus.prometheusRule.${name}.${key}`, to]),
   ),

@@ -11,12 +11,14 @@ import { missing } from "../../tools/go-programs.ts";
 import { changesOf, chartFolder, compareWithExpected, render } from "./rendered.ts";
 import { valueChanges } from "./value-changes.ts";
 
-/** For frr-k8s, which is not in the chart: accepted, or refused with a reason (chart.test.ts). */
+/** For frr-k8s, which is not in the chart (former-values.test.ts). */
 const withoutEffect = ["frrk8s", "frr-k8s"];
 /** About the custom resource definitions, which renders here leave out (chart.test.ts). */
 const ofDefinitions = ["crds.enabled", "crds.keep"];
 /** Has an effect only with APIs of a cluster, which renders here lack (speaker-policy.test.ts). */
 const ofPolicy = "speaker.admissionPolicy";
+/** configuration.test.ts has these. */
+const ofObjects = "configuration";
 /** The values are merged in this order. A list replaces the earlier one. */
 const merged = (one: unknown, other: unknown): unknown => {
   const areMaps = [one, other].every((value) => value?.constructor === Object);
@@ -64,7 +66,7 @@ describe("values of the chart", { skip: missing("helm3") }, () => {
     const tried = valueChanges.flatMap(({ to }) =>
       Object.entries(to).flatMap(([path, value]) => [path, ...leavesOf(value, path)]),
     );
-    const known = [...tried, ...withoutEffect, ...ofDefinitions, ofPolicy];
+    const known = [...tried, ...withoutEffect, ...ofDefinitions, ofPolicy, ofObjects];
     const isWithin = (inner: string, outer: string): boolean =>
       inner === outer || inner.startsWith(`${outer}.`);
     const all = leavesOf(parse(readFileSync(join(chartFolder, "values.yaml"), "utf8")));

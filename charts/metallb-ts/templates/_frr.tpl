@@ -8,7 +8,7 @@
 {{- range $one := get ($root.Files.Get "files/frr.yaml" | fromYaml) (last .) }}
 {{- $isOurs := contains "/speaker:" $one.image }}
 {{- $image := ternary $own.image $own.frr.image $isOurs }}
-{{- $_ := set $one "image" (printf "%s:%s" $image.repository ($image.tag | default $root.Chart.AppVersion)) }}
+{{- $_ := set $one "image" (printf "%s:%v" $image.repository ($image.tag | default $root.Chart.AppVersion)) }}
 {{- with $image.pullPolicy }}{{ $_ := set $one "imagePullPolicy" . }}{{ end }}
 {{- with get $resources $one.name }}{{ $_ := set $one "resources" . }}{{ end }}
 {{- if eq $one.name "frr" }}

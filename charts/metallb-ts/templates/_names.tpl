@@ -28,7 +28,7 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version | replace "+" "_" }}
 {{- define "metallb.account" -}}
 {{- $root := first . }}{{ $component := last . -}}
 {{- $account := (get $root.Values $component).serviceAccount -}}
-{{ $account.name | default (ternary (printf "%s-%s" (include "metallb.fullname" $root) $component) "default" $account.create) }}
+{{ $account.name | default (ternary (printf "%s-%s" (include "metallb.fullname" $root) $component) "default" (not (not $account.create))) }}
 {{- end }}
 
 {{/* Name of the Secret with the key of the speakers' gossip. */}}

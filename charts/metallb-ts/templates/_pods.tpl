@@ -71,13 +71,14 @@ command: [{{ . | quote }}]
 {{- with $root.Values.loadBalancerClass }}
 - --lb-class={{ . }}
 {{- end }}
-{{- with $tls.cipherSuites }}
+{{- /* Until 0.15 the controller had these two settings for itself. */}}
+{{- with $tls.cipherSuites | default $own.tlsCipherSuites }}
 - --tls-cipher-suites={{ . }}
 {{- end }}
 {{- with $tls.curvePreferences }}
 - --tls-curve-preferences={{ . }}
 {{- end }}
-{{- with $tls.minVersion }}
+{{- with $tls.minVersion | default $own.tlsMinVersion }}
 - --tls-min-version={{ . }}
 {{- end }}
 {{- if get $tls (printf "%sMetricsTLSSecret" $component) }}

@@ -1,4 +1,5 @@
 {{/* The rules are those of manifests/native/access.yaml, which says why each is there. */}}
+{{- include "metallb.settle" . }}
 {{- if .Values.rbac.create }}
 {{- $full := include "metallb.fullname" . }}
 {{- $rules := tpl (.Files.Get "files/rules.yaml") . | fromYaml }}

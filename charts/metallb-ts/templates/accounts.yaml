@@ -1,3 +1,4 @@
+{{- include "metallb.settle" . }}
 {{- range $component := list "controller" "speaker" }}
 {{- $own := get $.Values $component }}
 {{- if and $own.serviceAccount.create (or $own.enabled (eq $component "controller")) }}

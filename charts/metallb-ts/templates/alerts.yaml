@@ -1,4 +1,5 @@
 {{/* The alerts are those of manifests/monitoring/alerts.yaml; values switch each on and off and label it. */}}
+{{- include "metallb.settle" . }}
 {{- with .Values.prometheus.prometheusRule }}
 {{- if .enabled }}
 {{- $rules := dict }}

@@ -1,8 +1,9 @@
 {{/* Renders nothing: stops the installation where values contradict each other or ask for what is not there. */}}
+{{- include "metallb.settle" . }}
 {{- with .Values }}
 
 {{- if .configInline }}
-{{- fail "configInline: pools are objects of their own since MetalLB v0.13. Remove the value; `metallb migrate` writes the objects for a configuration of that kind." }}
+{{- fail "configInline: pools are objects of their own since MetalLB v0.13. Remove the value, and put in its place what `metallb migrate --as-values VALUES-FILE` writes." }}
 {{- end }}
 
 {{- if and .speaker.frr.enabled (or .frrk8s.enabled .frrk8s.external) }}
@@ -11,21 +12,28 @@
 {{- if and .frrk8s.enabled .frrk8s.external }}
 {{- fail "frrk8s.enabled and frrk8s.external are both true: external means that this chart installs none. Set frrk8s.enabled=false." }}
 {{- end }}
-{{- if and .frrk8s.external (not .frrk8s.namespace) }}
+{{- if and .speaker.enabled .frrk8s.external (not .frrk8s.namespace) }}
 {{- fail "frrk8s.external=true needs frrk8s.namespace: the namespace that frr-k8s runs in." }}
 {{- end }}
-{{- if and (not .speaker.enabled) (or .frrk8s.enabled .frrk8s.external) }}
-{{- fail "speaker.enabled=false with frrk8s on: without speakers nobody tells frr-k8s what to announce. Set frrk8s.enabled=false." }}
+
+{{- /* An upgrade from MetalLB's chart removes its frr-k8s, and with the definitions every FRRConfiguration. */}}
+{{- if and $.Release.IsUpgrade ($.Capabilities.APIVersions.Has "frrk8s.metallb.io/v1beta1/FRRConfiguration") }}
+{{- range (lookup "apps/v1" "DaemonSet" $.Release.Namespace "").items }}
+{{- if and (eq (dig "labels" "app.kubernetes.io/component" "" .metadata) "frr-k8s") (eq (dig "annotations" "meta.helm.sh/release-name" "" .metadata) $.Release.Name) }}
+{{- range (lookup "frrk8s.metallb.io/v1beta1" "FRRConfiguration" $.Release.Namespace "").items }}
+{{- if not (hasPrefix "metallb-" .metadata.name) }}
+{{- fail (printf "The upgrade would remove the frr-k8s of this release, and with it your FRRConfiguration %s/%s: this chart installs no frr-k8s. Delete the object if you do not need it. Else move frr-k8s to a release of its own chart first, and set frrk8s.external=true and frrk8s.namespace." .metadata.namespace .metadata.name) }}
 {{- end }}
-{{- if .frrk8s.enabled }}
-{{- fail "frrk8s.enabled=true: this chart installs no frr-k8s. The speakers speak BGP themselves: set frrk8s.enabled=false. To keep frr-k8s, install it by its own chart, and set frrk8s.external=true and frrk8s.namespace." }}
+{{- end }}
+{{- end }}
+{{- end }}
 {{- end }}
 
 {{- if and (not .speaker.memberlist.enabled) .speaker.nodeSelector }}
 {{- fail "speaker.memberlist.enabled=false with speaker.nodeSelector: without memberlist each node counts as one with a speaker. Remove speaker.nodeSelector, or switch memberlist on." }}
 {{- end }}
 
-{{- if and (gt (int .controller.replicas) 1) (regexMatch "(^|/)metallb/controller$" .controller.image.repository) }}
+{{- if and (gt (int .controller.replicas) 1) (include "metallb.isImageOfMetalLB" (list $ "controller")) }}
 {{- fail (printf "controller.replicas=%v with MetalLB's image %s, whose replicas would all allocate and give an address twice: set controller.replicas=1." .controller.replicas .controller.image.repository) }}
 {{- end }}
 
@@ -47,16 +55,6 @@
 {{- fail (printf "prometheus.%s is empty, and prometheus.rbacPrometheus=true gives rights to Prometheus: set it to Prometheus' own, such as %s, or set prometheus.rbacPrometheus=false." $field $example) }}
 {{- end }}
 {{- end }}
-{{- end }}
-{{- end }}
-
-{{- range $component := list "controller" "speaker" }}
-{{- $own := get $.Values $component }}
-{{- if and $own.enabled (ne (int $own.livenessProbe.port) (int $own.readinessProbe.port)) }}
-{{- fail (printf "%s.readinessProbe.port=%v differs from %s.livenessProbe.port=%v, and one server answers both: set both to the same port." $component $own.readinessProbe.port $component $own.livenessProbe.port) }}
-{{- end }}
-{{- if and (not $own.image.tag) (regexMatch "(^|/)metallb/(controller|speaker)$" $own.image.repository) }}
-{{- fail (printf "%s.image.repository=%s is MetalLB's image, and it has no tag %s: remove %s.image from your values for metallb-ts, or set %s.image.tag to a version of MetalLB's." $component $own.image.repository $.Chart.AppVersion $component $component) }}
 {{- end }}
 {{- end }}
 

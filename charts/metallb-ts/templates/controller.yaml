@@ -1,3 +1,4 @@
+{{- include "metallb.settle" . }}
 {{- if .Values.controller.enabled }}
 {{- $own := .Values.controller }}
 apiVersion: apps/v1

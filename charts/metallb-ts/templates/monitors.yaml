@@ -1,3 +1,4 @@
+{{- include "metallb.settle" . }}
 {{- $full := include "metallb.fullname" . }}
 {{- $namespace := .Release.Namespace }}
 {{- $components := ternary (list "controller" "speaker") (list "controller") .Values.speaker.enabled }}

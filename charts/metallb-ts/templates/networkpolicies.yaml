@@ -1,4 +1,5 @@
 {{/* Speakers are on the node's network, where no policy holds. */}}
+{{- include "metallb.settle" . }}
 {{- with .Values.networkpolicies }}
 {{- if .enabled }}
 apiVersion: networking.k8s.io/v1

@@ -1,3 +1,4 @@
+{{- include "metallb.settle" . }}
 {{- if .Values.speaker.enabled }}
 {{- $own := .Values.speaker }}
 {{- $responder := $own.layer2Responder | default "packet" }}

@@ -1,0 +1,167 @@
+/** `metallb apply-values`: the program of the chart's Job, which writes the pools, advertisements and peers of the values. */
+import { setTimeout as sleep } from "node:timers/promises";
+import {
+  configurationKinds,
+  outgoingLabel,
+  planApply,
+  type ApplyRequest,
+  type ClusterState,
+  type ConfigResource,
+  type Write,
+} from "../apply/index.ts";
+import { printable, type ConfigMap, type KubeObject, type Service } from "../kube/index.ts";
+import {
+  hasStatus,
+  KubeApiError,
+  monotonicMs,
+  type KubeClient,
+  type ResourceRef,
+} from "../platform/index.ts";
+import { misused, parseCommandLine } from "./command-line.ts";
+import { processOutput, type Output } from "./output.ts";
+import { kubeconfigFlags, planFlags } from "./plan-flags.ts";
+import { withCluster } from "./read-cluster.ts";
+import { UnreadableError } from "./read-files.ts";
+
+export const verb = {
+  synopsis: "apply-values CONFIGMAP [flags]",
+  about: `Writes the pools, advertisements, peers, communities and BFD profiles that stand in the values of a Helm release,
+and deletes those that stood there before. The chart runs it in a Job, and keeps the objects in CONFIGMAP.
+It checks all before the first write, and waits up to 4 minutes for the definitions and the webhooks.
+Exit status 0: the cluster has the objects; 1: they are refused; 2: the cluster cannot be read or written.`,
+  flags: { namespace: planFlags.namespace, ...kubeconfigFlags },
+} as const;
+
+/** Less than the 5 minutes that Helm waits for a hook, so that it can show the reason. */
+const patienceMs = 240_000;
+const pauseMs = 1_000;
+
+/** Returns the exit status. */
+export async function runApplyValues(
+  argv: readonly string[],
+  env: NodeJS.ProcessEnv,
+  output: Output = processOutput(env),
+): Promise<number> {
+  const parsed = parseCommandLine(verb, argv);
+  const line =
+    parsed.ok && parsed.words.length !== 1 ? misused(verb, "name one ConfigMap") : parsed;
+  if (!line.ok) {
+    (line.exitCode === 0 ? output.out : output.err)(line.text);
+    return line.exitCode;
+  }
+  const { kubeconfig, context, namespace = "metallb-system" } = line.values;
+  try {
+    return await withCluster({ kubeconfig, context, namespace }, env, (client) =>
+      applyPatiently({ client, namespace, name: line.words[0]!, output }),
+    );
+  } catch (error) {
+    if (!(error instanceof UnreadableError)) throw error;
+    output.err(`metallb apply-values: ${printable(error.message)}\n`);
+    return 2;
+  }
+}
+
+interface Job {
+  readonly client: KubeClient;
+  readonly namespace: string;
+  /** The name of the ConfigMap. */
+  readonly name: string;
+  readonly output: Output;
+}
+
+/**
+ * In a first installation the Job's rights, the definitions and the webhooks come at their own pace. In an upgrade an older
+ * controller may still answer. Each try begins with what the cluster has then.
+ */
+async function applyPatiently(job: Job): Promise<number> {
+  const endMs = monotonicMs() + patienceMs;
+  const told = new Set<string>();
+  for (;;) {
+    try {
+      return await apply(job);
+    } catch (error) {
+      const mayPass = error instanceof KubeApiError && !hasStatus(error, 400, 401, 422);
+      if (!mayPass || monotonicMs() >= endMs) throw error;
+      if (!told.has(error.message)) job.output.out(`waiting: ${printable(error.message)}\n`);
+      told.add(error.message);
+      await sleep(pauseMs);
+    }
+  }
+}
+
+async function apply(job: Job): Promise<number> {
+  const request = await readRequest(job);
+  const plan = planApply(request, await readState(job, request), job.namespace);
+  if (!plan.ok) {
+    const lines = ["The configuration in the values is refused, and none of it is written:"];
+    job.output.err([...lines, ...plan.faults].map((one) => `${printable(one)}\n`).join(""));
+    return 1;
+  }
+  const versions = new Map<string | undefined, string | undefined>();
+  for (const write of plan.writes) await send(write, versions, job);
+  job.output.out(`objects of the values that are in the cluster now: ${request.objects.length}\n`);
+  return 0;
+}
+
+const core = { group: "", version: "v1" } as const;
+
+/** From the API server, because a mounted ConfigMap may still have the text of the release before. */
+async function readRequest({ client, namespace, name }: Job): Promise<ApplyRequest> {
+  const { data } = await client.get<ConfigMap>({ ...core, plural: "configmaps", namespace }, name);
+  try {
+    const request = JSON.parse(data?.["configuration.json"] ?? "") as ApplyRequest;
+    const isKnown = ({ kind }: ConfigResource) =>
+      configurationKinds.some((one) => one.kind === kind);
+    if (request.release && request.objects.every(isKnown)) return request;
+  } catch {
+    // Reported below, together with JSON of another shape.
+  }
+  throw new UnreadableError(
+    `the ConfigMap ${namespace}/${name} has no configuration.json as the chart writes it: name the one that ends with -configuration`,
+  );
+}
+
+async function readState({ client, namespace }: Job, request: ApplyRequest): Promise<ClusterState> {
+  const all = async <T>(ref: ResourceRef): Promise<T[]> => {
+    const items: T[] = [];
+    for await (const page of client.pages<T>(ref)) items.push(...page);
+    return items;
+  };
+  const objects: ConfigResource[] = [];
+  for (const { kind, group, version, plural } of configurationKinds) {
+    const found = await all<ConfigResource>({ group, version, plural, namespace });
+    objects.push(...found.map((one) => ({ ...one, kind })));
+  }
+  return {
+    objects,
+    nodes: await all<KubeObject>({ ...core, plural: "nodes" }),
+    services: request.protectAddressesInUse
+      ? await all<Service>({ ...core, plural: "services" })
+      : [],
+  };
+}
+
+/** `versions` has the resourceVersion of each marked object by its uid, which its update needs. */
+async function send(
+  { action, object }: Write,
+  versions: Map<string | undefined, string | undefined>,
+  { client, namespace, output }: Job,
+): Promise<void> {
+  const ref = { ...configurationKinds.find(({ kind }) => kind === object.kind)!, namespace };
+  const { name, uid } = object.metadata;
+  const resourceVersion = versions.get(uid) ?? object.metadata.resourceVersion;
+  if (action === "mark") {
+    const patch = { metadata: { resourceVersion, labels: { [outgoingLabel]: "true" } } };
+    const marked = await client.patch<KubeObject>(ref, name, patch, { type: "merge" });
+    versions.set(uid, marked.metadata.resourceVersion);
+    return;
+  }
+  if (action === "create") await client.create(ref, object);
+  else if (action === "delete") await client.delete(ref, name, { uid: uid! });
+  else
+    await client.update(ref, name, {
+      ...object,
+      metadata: { ...object.metadata, resourceVersion },
+    });
+  output.out(`${object.kind} ${name} ${action}d\n`);
+}
