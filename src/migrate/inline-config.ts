@@ -12,6 +12,8 @@ export interface InlineConfig {
 }
 
 const key = "configInline";
+/** Without `logLevel` the parser warns on standard error of templates that are not rendered. */
+const readOptions = { merge: true, uniqueKeys: false, logLevel: "error" } as const;
 
 /**
  * Looks at every depth, because values may stand below the name of a dependency or in an object of Flux or Argo CD, and into
@@ -19,7 +21,7 @@ const key = "configInline";
  */
 export function findInlineConfigs(text: string): InlineConfig[] {
   if (!text.includes(key) || findDeepNesting(text) !== undefined) return [];
-  return [...parseAllDocuments(text, { merge: true, uniqueKeys: false })].flatMap((document) => {
+  return [...parseAllDocuments(text, readOptions)].flatMap((document) => {
     const content = contentOf(document);
     const namespace = targetOf(content);
     return inside(content, [], new Set()).map((one) => ({ ...one, namespace }));
