@@ -70,6 +70,16 @@ describe("conflicts that need no question on the network", () => {
     assert.deepEqual(found(), []);
   });
 
+  it("joined interfaces count only if one is in the network of the address or of the node, or is named", () => {
+    has(lan, { addresses: ["10.32.0.1"], subnets: ["10.32.0.0/12"] }, {});
+    setup.ownFrameReceived(link(2).mac!, "eth3");
+    assert.deepEqual(found(), []);
+    assert.equal(found({ interfaces: new Set(["eth2", "eth3"]) }).length, 1);
+    const addresses = [{ type: "InternalIP", address: "10.32.0.1" }];
+    nodes.set("n1", { metadata: { name: "n1" }, status: { addresses } });
+    assert.equal(found().length, 1);
+  });
+
   it("the owner reports an address that is a node's own", () => {
     nodeHas("192.168.1.240");
     assert.match(

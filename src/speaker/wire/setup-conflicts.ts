@@ -3,7 +3,13 @@
  * one network that both answer.
  */
 
-import { formatAddress, type IpAddress, type MacAddress, parsePrefix } from "../../ip/index.ts";
+import {
+  formatAddress,
+  type IpAddress,
+  type MacAddress,
+  parsePrefix,
+  prefixContains,
+} from "../../ip/index.ts";
 import { hasCarrier, type InterfacePlan, type NetworkInterface } from "../../layer2/index.ts";
 import { oneInterface, type OwnedService } from "../../wire/index.ts";
 import type { NodeAddresses } from "./node-addresses.ts";
@@ -106,7 +112,8 @@ export class SetupConflicts {
   #twoInterfaces(ips: readonly IpAddress[], named: OwnedService["interfaces"]): SetupConflict[] {
     return this.#networks().flatMap(({ names: all, subnet }) => {
       const names = all.filter((name) => named?.has(name) ?? true);
-      if (names.length < 2) return [];
+      const hasClients = named !== undefined || names.some((name) => this.#facesClients(name, ips));
+      if (names.length < 2 || !hasClients) return [];
       const macs = names.map((name) => `${name} (${this.#interfaces.get(name)?.mac})`);
       const message =
         `${macs.join(" and ")} of node "${this.#self}" are in one network` +
@@ -114,6 +121,19 @@ export class SetupConflicts {
         `clients use either, and what comes in by the wrong one may be lost; ${oneInterface}`;
       return [{ reason: "TwoInterfaces", message }];
     });
+  }
+
+  /**
+   * Whether the interface is in the network of the addresses or of the node. Others may be joined inside the node, as the two
+   * bridges of Weave Net are, where no client asks.
+   */
+  #facesClients(name: string, ips: readonly IpAddress[]): boolean {
+    const { subnets = [], addresses = [] } = this.#interfaces.get(name) ?? {};
+    const prefixes = subnets.flatMap((subnet) => parsePrefix(subnet) ?? []);
+    return (
+      prefixes.some((prefix) => ips.some((ip) => prefixContains(prefix, ip))) ||
+      addresses.some((address) => this.#nodes.at(address)?.node === this.#self)
+    );
   }
 
   #networks(): readonly Network[] {
