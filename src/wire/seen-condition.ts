@@ -14,7 +14,10 @@ export interface WireCondition {
 
 const whyUnknown: Readonly<Record<WhyUnknown, readonly [reason: WireReason, text: string]>> = {
   alone: ["NoOtherSpeaker", "there is no other speaker to ask for it, and no node hears itself"],
-  apart: ["NoSharedNetwork", "the speaker that asks shares no network with the owner"],
+  apart: [
+    "NoSharedNetwork",
+    "the speaker that asks gets no answer for the owner's own address: the two share no network, or the owner's interface in it has no address (see metallb doctor)",
+  ],
   silent: [
     "OwnerSilent",
     "nobody answers where the owner node did for its own address, which it no longer does: it or the asker is cut " +

@@ -53,6 +53,16 @@ describe("the search for other speakers", () => {
     peers.stop();
   });
 
+  it("ML-152: lists the pods again for a conflict, but not for each one", async () => {
+    const { peers, calls } = searchFor([[pod("192.0.2.1")], [pod("192.0.2.1"), pod("192.0.2.4")]]);
+    peers.start();
+    await turn();
+    for (let times = 0; times < 3; times++) peers.listAgain();
+    await turn();
+    peers.stop();
+    assert.deepEqual([calls.length, peers.missing], [2, ["192.0.2.4"]]);
+  });
+
   it("ML-153: joins no speaker while all are members, and reports that it has settled", async () => {
     const { peers, joins, settled } = searchFor([[pod("192.0.2.1")]]);
     peers.start();

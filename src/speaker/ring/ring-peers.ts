@@ -22,6 +22,8 @@ export interface RingPeersOptions {
 type Pod = KubeObject & { readonly status?: { readonly podIP?: string } };
 
 const listEveryMs = 5 * 60_000;
+/** Anybody on the LAN can cause a conflict, and so a further list. */
+const listAgainMs = 30_000;
 const joinEveryMs = 60_000;
 /** Interval while the API server does not answer. */
 const retryMs = 2000;
@@ -30,12 +32,14 @@ const firstRejoinMs = 1000;
 
 export class RingPeers {
   readonly #options: RingPeersOptions;
-  readonly #timers = new NamedTimers<"list" | "join">((name) => {
+  readonly #timers = new NamedTimers<"list" | "join" | "rest">((name) => {
     if (name === "list") void this.#list();
-    else this.#join();
+    else if (name === "join") this.#join();
+    else this.#mayListAgain = true;
   });
   #addresses: readonly string[] = [];
   #isListed = false;
+  #mayListAgain = true;
   #rejoinMs = firstRejoinMs;
   #isJoining = false;
   #isJoinRequested = false;
@@ -53,6 +57,14 @@ export class RingPeers {
   stop(): void {
     this.#isStopped = true;
     this.#timers.cancelAll();
+  }
+
+  /** Lists the pods before their time, at most once in 30 s. */
+  listAgain(): void {
+    if (!this.#isListed || !this.#mayListAgain || this.#isStopped) return;
+    this.#mayListAgain = false;
+    this.#timers.set("rest", listAgainMs);
+    void this.#list();
   }
 
   /** Pod addresses of all speakers. */

@@ -250,7 +250,9 @@ export class RingProgram {
   reach(): GossipReach {
     const { port } = this.#options.settings;
     const unreadable = this.#history.unreadable(monotonicMs());
-    return { port, members: new Set(this.#ring.alive()), missing: this.#peers.missing, unreadable };
+    const { missing } = this.#peers;
+    const listAgain = (): void => this.#peers.listAgain();
+    return { port, members: new Set(this.#ring.alive()), missing, unreadable, listAgain };
   }
 
   /** Asks each other speaker directly, for `metallb doctor`. */

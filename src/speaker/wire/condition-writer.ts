@@ -203,7 +203,7 @@ export class ConditionWriter {
     this.#prunedUntilMs = monotonicMs() + prunedMs;
     const msg =
       "the CustomResourceDefinition of ServiceL2Status has no conditions (MetalLB's has none, metallb-ts has them), so " +
-      "results of wire checks are only in events, in metrics and on the page /wire";
+      "results of wire checks are only in events, in metrics and in metallb status";
     this.#logger.info({ op: "reportWire", msg });
   }
 }

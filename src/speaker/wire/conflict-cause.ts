@@ -13,6 +13,8 @@ export interface GossipReach {
   readonly missing: readonly string[];
   /** Addresses whose gossip arrives but cannot be decrypted, as the secrets differ. */
   readonly unreadable: ReadonlySet<string>;
+  /** Asks for a new list of the pods, by which `missing` is right a moment later. */
+  readonly listAgain?: () => void;
 }
 
 /** What is known about another machine that uses the address `ip`. */

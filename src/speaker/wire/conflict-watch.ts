@@ -95,7 +95,7 @@ export class ConflictWatch {
   }
 
   /** Reported conflicts that are not over, with the cause if it is known. */
-  show(): object[] {
+  show(): (Conflict & { readonly cause?: string })[] {
     return [...this.conflicts.reported()].map((one) => {
       const { isFound, fix } = this.causeOf(one);
       return isFound ? { ...one, cause: fix } : one;
@@ -177,6 +177,8 @@ export class ConflictWatch {
     const unknown = [...this.#options.nodes.internal()].filter(
       ({ node }) => !reach.members.has(node),
     );
+    // The speaker of a new node is not in the last list of pods.
+    if (unknown.some(({ ip }) => !missing.has(formatAddress(ip)))) reach.listAgain?.();
     const isMissing = (ip: IpAddress): number => Number(missing.has(formatAddress(ip)));
     const inOrder = unknown.sort((a, b) => isMissing(b.ip) - isMissing(a.ip));
     return inOrder.slice(0, maxNodes).map(({ ip }) => ip);
