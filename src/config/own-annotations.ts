@@ -94,13 +94,22 @@ export function misplacedAnnotation(name: string): Explanation | undefined {
 function unknownName(
   name: string,
   known: readonly string[],
-  meant = nearestName(name, known),
+  meant = meantName(name, known),
 ): Explanation {
   const otherwise = known.length === 0 ? "remove it" : `write one of ${known.join(", ")}`;
   return {
     message: `the annotation "${shortened(name)}" is unknown here and has no effect`,
     fix: meant === undefined ? otherwise : `write ${meant}`,
   };
+}
+
+/** The prefix does not count, as it would make all short names look alike. Users also write `prepend` for `as-path-prepend`. */
+function meantName(name: string, known: readonly string[]): string | undefined {
+  const [given = "", ...names] = [name, ...known].map((one) => one.slice(prefix.length));
+  const words = new Set(given.toLowerCase().split(/[-_.]/));
+  const related = names.filter((one) => one.split("-").some((word) => words.has(word)));
+  const meant = nearestName(given, names) ?? (related.length === 1 ? related[0] : undefined);
+  return meant && `${prefix}${meant}`;
 }
 
 /** Users write `metallb.io/med` out of habit. */

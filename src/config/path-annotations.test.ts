@@ -67,16 +67,15 @@ describe("annotations of a BGPAdvertisement", () => {
   const fixes = (resources: Partial<ResourceSet>): string[] =>
     findingsOf(resources).map(({ code, fix }) => `${code} ${fix}`);
 
-  it("OWN-9: a mistyped name or prefix gets the right one", () => {
-    const annotations = {
-      "metallb-ts/aspath-prepend": "1",
-      "metallb.io/med": "1",
-      "a.example/med": "",
-    };
-    assert.deepEqual(fixes({ bgpAdvertisements: [{ metadata: { name: "a", annotations } }] }), [
-      "OWN-9 write metallb-ts/as-path-prepend",
-      "OWN-9 write metallb-ts/med",
-    ]);
+  it("OWN-9: a mistyped name or prefix gets the right one, and no guess", () => {
+    const fixFor = (name: string) =>
+      fixes({ bgpAdvertisements: [{ metadata: { name: "a", annotations: { [name]: "1" } } }] });
+    for (const name of ["metallb-ts/aspath-prepnd", "metallb-ts/prepend"]) {
+      assert.deepEqual(fixFor(name), ["OWN-9 write metallb-ts/as-path-prepend"]);
+    }
+    assert.deepEqual(fixFor("metallb.io/med"), ["OWN-9 write metallb-ts/med"]);
+    assert.match(fixFor("metallb-ts/cost").join(), /^OWN-9 write one of /);
+    assert.deepEqual(fixFor("a.example/med"), []);
   });
 
   it("OWN-9: one on another kind of object is told where it belongs", () => {
