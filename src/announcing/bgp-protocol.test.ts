@@ -237,10 +237,9 @@ describe("what routers choose a node by", () => {
   const inner = peer("inner", { peerAddress: "192.0.2.2", peerASN: 64600 });
   const resources = {
     pools: [pool("lan", { addresses: ["203.0.113.0/24", "2001:db8:1::/64"] })],
-    peers: [
-      withSettings(peer("outer", { dualStackAddressFamily: true }), { "drain-on-cordon": "true" }),
-      inner,
-    ],
+    peers: [peer("outer", { dualStackAddressFamily: true }), inner].map((one) =>
+      withSettings(one, { "drain-on-cordon": "true" }),
+    ),
     nodes: new Map([
       ["n1", { zone: "a" }],
       ["n2", { zone: "b" }],
@@ -314,7 +313,9 @@ describe("what routers choose a node by", () => {
       const others = withSettings(bgp("b", { nodeSelectors: [inZone("b")], peers }), standby);
       const { start, step } = started(bgp("a", { nodeSelectors: [inZone("a")] }), others);
       assert.deepEqual(sent(start, "prepends")["outer"], [undefined]);
-      return sent(step(node({}, { unschedulable: true })), "prepends")["outer"];
+      const prepends = sent(step(node({}, { unschedulable: true })), "prepends");
+      assert.deepEqual(prepends["inner"], [undefined]);
+      return prepends["outer"];
     };
     assert.deepEqual([[], ["outer"], ["inner"]].map(leaving), [[3], [3], [undefined]]);
   });

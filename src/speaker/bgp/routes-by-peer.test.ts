@@ -57,6 +57,14 @@ describe("routes of each peer", () => {
     assert.deepEqual(give("s1", {}), [[1, undefined]]);
   });
 
+  it("BGP-145: a prefix is a last resort as soon as one of its Services is drained", () => {
+    const routes = new RoutesByPeer(() => {});
+    for (const service of ["s1", "s2"]) routes.set(service, new Map([["a", [path(1, 0)]]]));
+    assert.equal(routes.of("a")[0]?.isLastResort, undefined);
+    routes.drain("s2");
+    assert.equal(routes.of("a")[0]?.isLastResort, true);
+  });
+
   it("lists no changes before somebody takes them", () => {
     const routes = new RoutesByPeer(() => {});
     routes.set("s1", new Map([["a", [path(1, 0)]]]));
