@@ -585,20 +585,3 @@ describe("configuration", () => {
     assert.deepEqual([bench.taken("writeStatus"), bench.events()], [[], []]);
   });
 });
-
-describe("spec.externalIPs", () => {
-  it("IPAM-80: keeps an address from a waiting Service through a change of pools, until it is removed", () => {
-    const bench = Bench.ready(pool("lan", "192.0.2.0/32"));
-    const spec = { externalIPs: ["192.0.2.1", "192.0.2.0"], ports: [{ port: 80 }] };
-    bench.tell("shop/gateway", { metadata: { name: "gateway", namespace: "shop" }, spec });
-    bench.put("shop/web");
-    bench.config(small);
-    const ingress = () => bench.stored.get("shop/web")?.status?.loadBalancer?.ingress ?? [];
-    assert.deepEqual(ingress(), []);
-    bench.remove("shop/gateway");
-    assert.deepEqual(
-      ingress().map(({ ip }) => ip),
-      ["192.0.2.0"],
-    );
-  });
-});

@@ -59,12 +59,17 @@ export class BgpPreview {
   routesOf(service: AnnounceableService): readonly BgpPlan[] {
     const united = this.#mayUnite(service) ? (this.#united ??= this.#unite()) : undefined;
     const plans: BgpPlan[] = [];
+    let last:
+      | { readonly path: BgpPath; readonly shown: ReturnType<typeof attributesOf> }
+      | undefined;
     for (const [node, { routes }] of this.decisionsOn(service)) {
       for (const [peer, paths] of routes) {
         for (const own of paths) {
           const path = united?.get(routeKey(node, peer, own)) ?? own;
           const nextHop = this.#nextHop(node, peer, path);
-          plans.push({ node, peer, ...attributesOf(path), nextHop });
+          // The peers of a node mostly share their paths.
+          if (last?.path !== path) last = { path, shown: attributesOf(path) };
+          plans.push({ node, peer, ...last.shown, nextHop });
         }
       }
     }
@@ -81,12 +86,13 @@ export class BgpPreview {
     });
   }
 
-  /** Another Service may have the same prefix: by a shared address, or by aggregation. */
-  #mayUnite({ key, pool }: AnnounceableService): boolean {
-    return pool.bgpAdvertisements.some(
-      (one) =>
-        one.aggregationLength < 32 || one.aggregationLengthV6 < 128 || this.#input.isShared(key),
+  /** Another Service may have the same prefix, by a shared address or by aggregation, and other attributes for it. */
+  #mayUnite({ key, pool: { bgpAdvertisements: all } }: AnnounceableService): boolean {
+    if (all.length < 2 && !all.some(({ isWeighted }) => isWeighted)) return false;
+    const isAggregated = all.some(
+      (one) => one.aggregationLength < 32 || one.aggregationLengthV6 < 128,
     );
+    return isAggregated || this.#input.isShared(key);
   }
 
   /** A peer gets one route for a prefix, with what the advertisements of all Services say (BGP-36, BGP-37). */

@@ -50,11 +50,15 @@ export function changeView(
 /** A Service of a file has no age. Those that exist before the change are older than those that it adds (BGP-88). */
 const beforeTheChange = "9999-12-31T23:59:59Z";
 
+function asOldAs(old: Service | undefined, service: Service): Service {
+  if (old === undefined) return service;
+  const { creationTimestamp = beforeTheChange } = old.metadata;
+  return { ...service, metadata: { ...service.metadata, creationTimestamp } };
+}
+
 /** A change of a Service does not affect its age, its cluster IPs and its status. */
 function goOn(given: Service, old: Service | undefined, ips: readonly string[]): Service {
-  const creationTimestamp = old && (old.metadata.creationTimestamp ?? beforeTheChange);
-  const metadata = { ...given.metadata, ...(creationTimestamp && { creationTimestamp }) };
-  const service = { ...given, metadata };
+  const service = asOldAs(old, given);
   const { clusterIP, clusterIPs } = old?.spec ?? {};
   const spec = {
     ...(clusterIP !== undefined && { clusterIP }),
