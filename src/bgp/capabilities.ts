@@ -29,6 +29,8 @@ export interface GracefulRestart {
 export interface Capabilities {
   /** IPv4 and IPv6 unicast. The list is empty if the peer sends no multiprotocol capability. */
   readonly families: readonly Family[];
+  /** The peer lists families, such as EVPN, and none of them is IPv4 or IPv6 unicast. */
+  readonly hasOtherFamiliesOnly?: true;
   /** Undefined: AS numbers of two octets. */
   readonly asn: number | undefined;
   readonly routeRefresh?: boolean;
@@ -92,17 +94,38 @@ function encodeRestart(restart: GracefulRestart): Uint8Array {
 export function decodeCapabilities(bytes: Uint8Array): Capabilities | undefined {
   const families = new Set<Family>();
   let found: Capabilities = { families: [], asn: undefined };
+  let listsFamilies = false;
   for (let offset = 0; offset < bytes.length;) {
     const [code = 0, length] = bytes.subarray(offset, offset + 2);
     if (length === undefined || offset + 2 + length > bytes.length) return undefined;
     const value = bytes.slice(offset + 2, offset + 2 + length);
     offset += 2 + length;
     if (code === capabilityCodes.fourOctetAsn && length !== 4) return undefined;
-    const family = code === capabilityCodes.multiprotocol ? unicastFamily(value) : undefined;
+    const isFamily = code === capabilityCodes.multiprotocol;
+    const family = isFamily ? unicastFamily(value) : undefined;
+    listsFamilies ||= isFamily && length === 4;
     if (family !== undefined) families.add(family);
     else found = { ...found, ...decodeOne(code, value) };
   }
+  if (listsFamilies && families.size === 0) return { ...found, hasOtherFamiliesOnly: true };
   return { ...found, families: [...families].sort() };
+}
+
+/** The code of each capability; families have those of `refusedFamily`. */
+export function codesOf(capabilities: Capabilities): number[] {
+  return codesIn(encodeCapabilities(capabilities));
+}
+
+/** The same for encoded capabilities, such as the data of a NOTIFICATION 2/7. */
+export function codesIn(data: Uint8Array): number[] {
+  const codes: number[] = [];
+  for (let offset = 0; offset + 2 <= data.length; offset += 2 + (data[offset + 1] ?? 0)) {
+    const code = data[offset] ?? 0;
+    const isFamily = code === capabilityCodes.multiprotocol;
+    const family = isFamily ? unicastFamily(data.subarray(offset + 2, offset + 6)) : undefined;
+    codes.push(family === undefined ? code : refusedFamily(family));
+  }
+  return codes;
 }
 
 function unicastFamily(value: Uint8Array): Family | undefined {

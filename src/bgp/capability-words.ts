@@ -1,6 +1,5 @@
 /** Describes the capabilities that a peer offers or refuses. */
-import { readUint16 } from "./byte-writer.ts";
-import { type Capabilities, capabilityCodes, familyOf, refusedFamily } from "./capabilities.ts";
+import { type Capabilities, capabilityCodes, refusedFamily } from "./capabilities.ts";
 
 export function capabilityWords(capabilities: Capabilities): string[] {
   const { families, asn, routeRefresh, extendedNextHop, gracefulRestart, role } = capabilities;
@@ -14,20 +13,8 @@ export function capabilityWords(capabilities: Capabilities): string[] {
   ];
 }
 
-/** The capabilities that are named in the data of a NOTIFICATION 2/7. */
-export function refusedCodes(data: Uint8Array): number[] {
-  const codes: number[] = [];
-  for (let offset = 0; offset + 2 <= data.length; offset += 2 + (data[offset + 1] ?? 0)) {
-    const code = data[offset] ?? 0;
-    const family = familyOf(readUint16(data, offset + 2));
-    const isFamily = code === capabilityCodes.multiprotocol && family !== undefined;
-    codes.push(isFamily ? refusedFamily(family) : code);
-  }
-  return codes;
-}
-
 const names: Readonly<Record<number, string>> = {
-  [capabilityCodes.multiprotocol]: "IPv4 and IPv6",
+  [capabilityCodes.multiprotocol]: "another address family",
   [capabilityCodes.routeRefresh]: "route refresh",
   [capabilityCodes.extendedNextHop]: "IPv4 with an IPv6 next hop",
   [capabilityCodes.role]: "roles",

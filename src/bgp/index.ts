@@ -9,6 +9,7 @@ export type {
   SessionCommand,
   SessionCounts,
   SessionOptions,
+  SessionSettings,
   SessionStatus,
   SessionTimer,
 } from "./session-messages.ts";

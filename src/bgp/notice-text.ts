@@ -1,6 +1,7 @@
 /** Explains NOTIFICATIONs to the user, with a fix where there is one. */
 import { readUint16, readUint32 } from "./byte-writer.ts";
-import { capabilityName, refusedCodes } from "./capability-words.ts";
+import { codesIn } from "./capabilities.ts";
+import { capabilityName } from "./capability-words.ts";
 import type { Notice } from "./message.ts";
 
 /** MetalLB's words, by code and subcode. */
@@ -35,6 +36,7 @@ const texts: Readonly<Record<number, Readonly<Record<number, string>>>> = {
     3: "Unexpected message in Established",
   },
   6: {
+    0: "Cease",
     1: "Maximum number of prefixes reached",
     2: "Administrative shutdown",
     3: "Peer deconfigured",
@@ -66,7 +68,7 @@ function detailText(pair: string, data: Uint8Array): string {
     case "2/6":
       return data.length >= 2 ? `${readUint16(data, 0)} s` : "";
     case "2/7":
-      return refusedCodes(data).map(capabilityName).join(", ");
+      return codesIn(data).map(capabilityName).join(", ");
     case "6/1":
       return data.length >= 7 ? `at most ${readUint32(data, 3)}` : "";
     case "2/11":
@@ -88,6 +90,8 @@ export interface PeerFacts {
   readonly routerId: string;
   /** How many prefixes were sent. */
   readonly prefixes: number;
+  /** The peer has reported collisions for longer than it would keep the session of a speaker that is gone. */
+  readonly hasOtherSpeaker: boolean;
 }
 
 /** What a NOTIFICATION of the peer means for the user, in a sentence. */
@@ -101,6 +105,8 @@ export function explainNotice(notice: Notice, facts: PeerFacts): string {
       return `${peer} refuses the router ID ${routerId}; set routerID`;
     case "2/6":
       return `${peer} refuses a hold time of ${data.length >= 2 ? readUint16(data, 0) : holdSeconds} s; set a longer holdTime`;
+    case "2/7":
+      return `${peer} needs other capabilities than this node offers${noticeDetail(notice)}; activate IPv4 or IPv6 unicast for this neighbour there`;
     case "6/1": {
       const limit = data.length >= 7 ? `at most ${readUint32(data, 3)} prefixes` : "fewer prefixes";
       return `${peer} takes ${limit}, and ${prefixes} were sent; somebody may have to reset the session there, and metallb-ts/max-prefixes on the BGPPeer avoids it`;
@@ -110,7 +116,9 @@ export function explainNotice(notice: Notice, facts: PeerFacts): string {
     case "6/4":
       return `the session was reset at ${peer}${quoted(shutdownText(data))}`;
     case "6/7":
-      return `another BGP speaker on this node already talks to ${peer}`;
+      return facts.hasOtherSpeaker
+        ? `another BGP speaker on this node already talks to ${peer}`
+        : `${peer} still has an earlier session with this node, and takes a new one when that has ended`;
     case "2/11":
       return `${peer} expects another role${quoted(shutdownText(data))}`;
     default:

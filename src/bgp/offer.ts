@@ -4,11 +4,13 @@ import { type Family, formatAddress, type IpAddress } from "../ip/index.ts";
 import {
   type Capabilities,
   capabilityCodes,
+  codesIn,
+  codesOf,
   type GracefulRestart,
   refusedFamily,
   type Role,
 } from "./capabilities.ts";
-import { capabilityName, refusedCodes } from "./capability-words.ts";
+import { capabilityName } from "./capability-words.ts";
 import type { Notice } from "./message.ts";
 import { encodeOpen } from "./open-message.ts";
 
@@ -31,24 +33,27 @@ interface End {
 }
 
 export class Offer {
-  readonly #options: OfferOptions;
+  #options: OfferOptions;
   readonly #refused = new Set<number>();
+  /** The peer refuses all optional parameters. */
   #isPlain = false;
+  /** The peer got the full offer a second time, because its own OPEN had what it refused. */
+  #isRechecked = false;
   /** A hashed router ID may be 224.0.0.0 or above. It is lowered after a router has refused it. */
   #isIdCut = false;
   #isHashed = false;
-  /** The first OPEN since the speaker started. */
+  /** There was no session since the speaker started. */
   #isFirst = true;
   #routerId: IpAddress | undefined;
   #offered: Capabilities = { families, asn: undefined };
 
-  /** Roles apply only to eBGP. */
-  readonly #isInternal: boolean;
-
   constructor(options: OfferOptions) {
     this.#options = options;
-    const { localAsn, peerAsn } = options;
-    this.#isInternal = peerAsn === localAsn || peerAsn === "internal";
+  }
+
+  /** They apply to the next OPEN. */
+  setOptions(options: OfferOptions): void {
+    this.#options = options;
   }
 
   get routerIdText(): string {
@@ -56,7 +61,9 @@ export class Offer {
   }
 
   encode(local: End): Uint8Array {
-    const { localAsn: asn, holdSeconds, role } = this.#options;
+    const { localAsn: asn, peerAsn, holdSeconds, role } = this.#options;
+    // Roles apply only to eBGP.
+    const isInternal = peerAsn === asn || peerAsn === "internal";
     this.#routerId = this.#idFor(local);
     const gracefulRestart = this.#restart();
     const capabilities = {
@@ -66,7 +73,7 @@ export class Offer {
       enhancedRefresh: true,
       ...(local.address.family === 6 && { extendedNextHop: true }),
       ...(gracefulRestart && { gracefulRestart }),
-      ...(role && !this.#isInternal && { role }),
+      ...(role && !isInternal && { role }),
     };
     this.#offered = capabilities;
     const open = { asn, holdSeconds, routerId: this.#routerId, capabilities };
@@ -75,13 +82,12 @@ export class Offer {
 
   /** Returns the capabilities that both sides have in their OPEN. */
   agreed(theirs: Capabilities): Capabilities {
-    const isOurs = (code: number): boolean => !this.#isPlain && !this.#refused.has(code);
-    // A peer that lists no family supports IPv4.
-    const read: readonly Family[] = theirs.families.length === 0 ? [4] : theirs.families;
+    const isOurs = (code: number): boolean => !this.#isLeftOut(code);
+    // A side that lists no family supports IPv4.
+    const isUnlisted = theirs.families.length === 0 && theirs.hasOtherFamiliesOnly !== true;
+    const read: readonly Family[] = isUnlisted ? [4] : theirs.families;
     const isSent = (family: Family): boolean =>
-      this.#isPlain
-        ? family === 4
-        : isOurs(refusedFamily(family)) && isOurs(capabilityCodes.multiprotocol);
+      this.#isPlain ? family === 4 : isOurs(refusedFamily(family));
     return {
       families: read.filter(isSent),
       asn: isOurs(capabilityCodes.fourOctetAsn) ? theirs.asn : undefined,
@@ -93,12 +99,39 @@ export class Offer {
     };
   }
 
+  #isLeftOut(code: number): boolean {
+    return this.#isPlain || this.#refused.has(code);
+  }
+
+  /** The session is Established. */
+  accepted(): void {
+    this.#isFirst = false;
+  }
+
+  /** The next OPEN has everything again, as the router may have been corrected or replaced. */
+  restore(): void {
+    this.#refused.clear();
+    this.#isPlain = false;
+    this.#isRechecked = false;
+  }
+
+  /**
+   * Takes the capabilities of the router's OPEN. If it has one that was left out, its refusal may be out of date, and
+   * the session would lack the capability for as long as it lives. True: the full offer is to be tried once more.
+   */
+  recheck(theirs: Capabilities): boolean {
+    const ours = codesOf(this.#offered);
+    const isMissed = codesOf(theirs).some((code) => ours.includes(code) && this.#isLeftOut(code));
+    if (!isMissed || this.#isRechecked) return false;
+    this.restore();
+    this.#isRechecked = true;
+    return true;
+  }
+
   #restart(): GracefulRestart | undefined {
     const { restartSeconds: seconds } = this.#options;
     if (seconds === undefined) return undefined;
-    const isRestarted = this.#isFirst;
-    this.#isFirst = false;
-    return { isRestarted, isKeptAfterNotification: false, seconds, families };
+    return { isRestarted: this.#isFirst, isKeptAfterNotification: false, seconds, families };
   }
 
   #idFor({ address, others }: End): IpAddress {
@@ -115,26 +148,39 @@ export class Offer {
     return { family: 4, value: BigInt(this.#isIdCut ? value % 2 ** 29 : value) };
   }
 
-  /** Removes what a NOTIFICATION refuses, and returns a text for the log. Undefined: there is nothing to remove. */
-  withdraw({ code, subcode, data }: Notice): string | undefined {
+  /**
+   * Removes what a NOTIFICATION refuses, and returns a text for the log. Undefined: there is nothing to remove, and the
+   * offer is complete again. `theirs`: from the router's OPEN, if that came first.
+   */
+  withdraw({ code, subcode, data }: Notice, theirs: Capabilities | undefined): string | undefined {
     const { peer } = this.#options;
+    // A Cease says nothing about the OPEN.
     if (code !== 2) return undefined;
-    if (subcode === 4 && !this.#isPlain) {
-      this.#isPlain = true;
-      return `${peer} refuses optional parameters: trying again without them`;
-    }
     if (subcode === 3 && !this.#isIdCut && this.#isHashed) {
       this.#isIdCut = true;
       return `${peer} refuses the router ID ${this.routerIdText}: trying again with a lower one`;
     }
-    if (subcode !== 7 || this.#isPlain) return undefined;
-    const refused = refusedCodes(data).filter((one) => !this.#refused.has(one));
-    for (const one of refused) this.#refused.add(one);
-    if (refused.length === 0) {
-      // The NOTIFICATION names no capability, or one that is already left out.
+    const isUnnamed = subcode === 7 && data.length === 0;
+    const known = theirs === undefined ? [] : codesOf(theirs);
+    if ((subcode === 4 || (isUnnamed && known.length === 0)) && !this.#isPlain) {
       this.#isPlain = true;
-      return `${peer} refuses a capability and does not say which: trying again without any`;
+      return `${peer} refuses optional parameters: trying again without them`;
     }
-    return `${peer} refuses a capability: trying again without ${refused.map(capabilityName).join(", ")}`;
+    const ours = codesOf(this.#offered).filter((one) => !this.#isLeftOut(one));
+    const named = isUnnamed ? ours.filter((one) => !known.includes(one)) : codesIn(data);
+    const refused = subcode === 7 ? removable(ours, named) : [];
+    for (const one of refused) this.#refused.add(one);
+    if (refused.length > 0) {
+      return `${peer} refuses a capability: trying again without ${refused.map(capabilityName).join(", ")}`;
+    }
+    this.restore();
+    return undefined;
   }
+}
+
+/** A router also names capabilities that it misses (RFC 5492), and all our families if it has none of them. Leaving out helps in neither case. */
+function removable(ours: readonly number[], named: readonly number[]): number[] {
+  const familyCodes = new Set(families.map(refusedFamily));
+  const isFamilyLeft = ours.some((one) => familyCodes.has(one) && !named.includes(one));
+  return isFamilyLeft ? ours.filter((one) => named.includes(one)) : [];
 }

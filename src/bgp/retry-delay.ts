@@ -2,58 +2,60 @@
 
 /**
  * How an attempt ended. `silent`: there was no answer; `refused`: the peer's kernel answered, but no BGP program did;
- * `denied`: one side sent a NOTIFICATION.
+ * `denied`: the peer accepted TCP, and then hung up or one side sent a NOTIFICATION.
  */
 export type AttemptFailure = "silent" | "refused" | "denied";
 
 const shortLifeMs = 10_000;
-const longestMs = 120_000;
-/** The longest wait for a peer that was Established before. */
-const longestForKnownMs = 15_000;
-/** A router may take minutes to restart, and should be found soon after that. */
-const longestForReturnMs = 2000;
-const triesForReturn = 300;
+/** The speaker does not listen, so a router that is back cannot call. It waits for the next attempt. */
+const longestForAbsentMs = 2000;
+const longestForDenyingMs = 3000;
+/** For a router that goes on refusing, and writes each attempt to its log. */
+const patientMs = 15_000;
+/** Routers refuse for minutes by themselves: until an old session times out, or for BIRD's `error wait time` of up to 300 s. */
+const patientAfterMs = 600_000;
 
 export class RetryDelay {
   /** Between 0 and 1. */
   readonly #random: () => number;
   #nextMs = 0;
-  #wasEstablished = false;
-  /** The number of attempts since the last session. */
-  #tries = 0;
-  #lastFailure: AttemptFailure | undefined;
+  /** Since when the peer refuses every attempt, or ends every session early. */
+  #deniedSinceMs: number | undefined;
 
   constructor(random: () => number) {
     this.#random = random;
   }
 
-  /** `livedMs`: how long the session was Established. */
-  afterSession(livedMs: number): number {
-    this.#wasEstablished = true;
-    this.#tries = 0;
-    this.#lastFailure = undefined;
-    if (livedMs < shortLifeMs) return this.#take(Math.max(this.#nextMs, 1000), longestForKnownMs);
-    this.#nextMs = 0;
-    return this.#take(0, longestForKnownMs);
+  /**
+   * `livedMs`: how long the session was Established. `areRoutesRefused`: the peer ended it because of the routes, as it
+   * will end the next one. Each of these sessions makes routes flap in the network.
+   */
+  afterSession(livedMs: number, nowMs: number, areRoutesRefused: boolean): number {
+    if (livedMs >= shortLifeMs) {
+      this.#deniedSinceMs = undefined;
+      this.#nextMs = 0;
+      return this.#take(longestForAbsentMs);
+    }
+    this.#nextMs = Math.max(this.#nextMs, 1000);
+    const mostMs = this.#longestWhileDenied(nowMs);
+    return this.#take(areRoutesRefused ? patientMs : mostMs);
   }
 
-  /** A refusal after silence means that the router has booted, so the next attempt comes soon. */
-  afterFailure(failure: AttemptFailure): number {
-    const isBack = this.#lastFailure === "silent" && failure !== "silent";
-    this.#lastFailure = failure;
-    this.#tries += 1;
-    return this.#take(isBack ? 1000 : this.#nextMs, this.#longest(failure));
+  /** `tookMs`: how long the attempt lasted. Waiting for an answer counts as a part of the delay. */
+  afterFailure(failure: AttemptFailure, tookMs: number, nowMs: number): number {
+    if (failure === "denied") return this.#take(this.#longestWhileDenied(nowMs));
+    this.#deniedSinceMs = undefined;
+    return Math.max(0, this.#take(longestForAbsentMs) - tookMs);
   }
 
-  #longest(failure: AttemptFailure): number {
-    if (!this.#wasEstablished) return longestMs;
-    const isExpected = failure !== "denied" && this.#tries <= triesForReturn;
-    return isExpected ? longestForReturnMs : longestForKnownMs;
+  #longestWhileDenied(nowMs: number): number {
+    this.#deniedSinceMs ??= nowMs;
+    return nowMs - this.#deniedSinceMs < patientAfterMs ? longestForDenyingMs : patientMs;
   }
 
-  #take(ms: number, most: number): number {
-    const delayMs = Math.min(ms, most);
-    this.#nextMs = delayMs === 0 ? 1000 : Math.min(2 * delayMs, most);
+  #take(mostMs: number): number {
+    const delayMs = Math.min(this.#nextMs, mostMs);
+    this.#nextMs = delayMs === 0 ? 1000 : 2 * delayMs;
     // The jitter keeps many nodes from connecting to one router at the same moment.
     return delayMs * (0.75 + this.#random() / 2);
   }

@@ -1,4 +1,5 @@
 /** Keeps the routes of one session: those that can be sent, those that were sent, and those that the peer returns. */
+import { isDeepStrictEqual } from "node:util";
 import { type Family, isLinkLocal } from "../ip/index.ts";
 import { AdvertisedRoutes, type RouteTable } from "./advertised-routes.ts";
 import type { Capabilities } from "./capabilities.ts";
@@ -18,16 +19,17 @@ import {
 type RouteOptions = Pick<SessionOptions, "localAsn" | "families" | "role">;
 
 export class RouteExchange {
-  readonly #options: RouteOptions;
+  #options: RouteOptions;
   readonly #advertised = new AdvertisedRoutes();
   /** Prefixes that the peer sends back. */
   readonly #taken = new Set<string>();
+  #agreed: Capabilities = { families: [], asn: undefined };
+  /** The agreed families that the session carries and has a next hop for. */
   #families: readonly Family[] = [];
   /** A family that both sides support, but for which the interface of this node has no address (BGP-73). */
   #familyWithoutNextHop: Family | undefined;
   /** Families whose routes the peer has asked for again. */
   readonly #asked = new Set<Family>();
-  #isEnhanced = false;
   #facts: SessionFacts;
 
   constructor(options: RouteOptions) {
@@ -70,23 +72,40 @@ export class RouteExchange {
 
   /** Begins a session, in which the peer has no routes yet. `agreed`: the capabilities of both sides. */
   begin(asn: number, agreed: Capabilities, local: LocalEnd): void {
-    const { localAsn, families, role } = this.#options;
-    const nextHops = nextHopsOf(local, agreed.extendedNextHop === true);
+    const { localAsn, role } = this.#options;
     const isInternal = asn === localAsn;
     this.#facts = {
       localAsn,
       isInternal,
       hasLongAsn: agreed.asn !== undefined,
       isForCustomers: !isInternal && isForCustomers(role),
-      nextHops,
+      nextHops: {},
     };
-    this.#isEnhanced = agreed.enhancedRefresh === true;
-    const wanted = families.filter((one) => agreed.families.includes(one));
-    this.#families = wanted.filter((one) => nextHops[one] !== undefined);
-    this.#familyWithoutNextHop = wanted.find((one) => nextHops[one] === undefined);
+    this.#agreed = agreed;
+    this.setLocal(local);
     this.#taken.clear();
     this.#asked.clear();
     this.#advertised.forgetSent();
+  }
+
+  /** Takes effect with the next `setLocal` or `begin`. */
+  setOptions(options: RouteOptions): void {
+    this.#options = options;
+  }
+
+  /** Chooses the next hops. The routes of a family whose next hop changes are sent again, or withdrawn (BGP-73). */
+  setLocal(local: LocalEnd): void {
+    const nextHops = nextHopsOf(local, this.#agreed.extendedNextHop === true);
+    const wanted = this.#options.families.filter((one) => this.#agreed.families.includes(one));
+    const families = wanted.filter((one) => nextHops[one] !== undefined);
+    for (const family of this.#agreed.families) {
+      const before = this.#families.includes(family) && this.#facts.nextHops[family];
+      const now = families.includes(family) && nextHops[family];
+      if (!isDeepStrictEqual(before, now)) this.#advertised.repeat(family);
+    }
+    this.#facts = { ...this.#facts, nextHops };
+    this.#families = families;
+    this.#familyWithoutNextHop = wanted.find((one) => nextHops[one] === undefined);
   }
 
   /** The peer wants all routes of a family again. */
@@ -100,7 +119,7 @@ export class RouteExchange {
     this.#asked.clear();
     for (const family of asked) this.#advertised.repeat(family);
     const updates = this.#updates();
-    if (!this.#isEnhanced) return updates;
+    if (this.#agreed.enhancedRefresh !== true) return updates;
     const marks = (kind: "begin" | "end"): Uint8Array[] =>
       asked.map((family) => encodeRefreshMark(family, kind));
     return [...marks("begin"), ...updates, ...marks("end")];
@@ -132,8 +151,9 @@ export class RouteExchange {
     return texts.length === 0 ? undefined : texts.join("; ");
   }
 
+  /** A restarting router waits for it in every agreed family, also in one that has no routes (RFC 4724, section 4). */
   endOfRib(): readonly Uint8Array[] {
-    return this.#families.map(encodeEndOfRib);
+    return this.#agreed.families.map(encodeEndOfRib);
   }
 
   /** Routers advertise only routes that they use. So a prefix that comes back was accepted (BGP-58). */

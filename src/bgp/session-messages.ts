@@ -9,7 +9,7 @@ import type { Route } from "./update-message.ts";
 /** How a connection failed before the first BGP message. */
 export type ConnectionFailure = Exclude<AttemptFailure, "denied">;
 
-export interface SessionOptions {
+export interface SessionSettings {
   /** The peer's address, for messages. */
   readonly peer: string;
   readonly localAsn: number;
@@ -31,6 +31,9 @@ export interface SessionOptions {
   readonly role?: Role;
   /** The restart time for graceful restart. Undefined: the peer drops the routes when the speaker stops. */
   readonly restartSeconds?: number;
+}
+
+export interface SessionOptions extends SessionSettings {
   /** Returns an addition to the reason of a failure, such as the source address of the connection. */
   readonly hint?: (failure: ConnectionFailure) => string;
   /** Between 0 and 1. */
@@ -40,13 +43,19 @@ export interface SessionOptions {
 /** The speaker's end of a connection. */
 export interface LocalEnd {
   readonly address: IpAddress;
-  /** The other addresses of the same interface. Routes of the other family use one as their next hop. */
+  /** The other addresses of the same interface, the most lasting first. Routes of the other family use one as their next hop. */
   readonly others: readonly IpAddress[];
 }
 
 export type SessionEvent =
   | { readonly kind: "start" }
   | { readonly kind: "connected"; readonly local: LocalEnd }
+  /** The addresses of the connection's interface have changed. */
+  | { readonly kind: "addresses"; readonly others: readonly IpAddress[] }
+  /** The node no longer has the address of the connection. */
+  | { readonly kind: "source-lost" }
+  /** Settings that need no new OPEN; see `Session.fits`. */
+  | { readonly kind: "settings"; readonly settings: SessionSettings }
   /** The connection could not be opened. `why` is a text for the user. */
   | { readonly kind: "failed"; readonly failure: ConnectionFailure; readonly why: string }
   | { readonly kind: "received"; readonly bytes: Uint8Array }

@@ -12,7 +12,7 @@ const askAgain = (afi: number): Uint8Array =>
   encodeBgpMessage("routeRefresh", new Uint8Array([0, afi, 0, 1]));
 
 describe("a router that refuses a part of our OPEN", () => {
-  it("BGP-51: is asked again at once without it, and later too; routes of a lost family are not sent", () => {
+  it("BGP-51: is asked again at once without it, for this session; routes of a lost family are not sent", () => {
     const { connect, receive, pass, offered, establish, said, session, step, nowMs } = talk();
     step({ kind: "routes", routes: [web, ipv6] });
     connect();
@@ -21,14 +21,14 @@ describe("a router that refuses a part of our OPEN", () => {
     pass(0);
     assert.equal(nowMs(), 0);
     said();
-    establish();
+    establish({ families: [4] });
     assert.deepEqual(offered().capabilities.families, [4]);
     assert.deepEqual(said().slice(2), ["+203.0.113.5/32"]);
     assert.match(session.status().notSent ?? "", /IPv6 prefixes not sent: 1/);
     step({ kind: "closed", why: "reset" });
     pass(3000);
     connect();
-    assert.deepEqual(offered().capabilities.families, [4]);
+    assert.deepEqual(offered().capabilities.families, [4, 6]);
   });
 
   it("BGP-51: gets no capability at all where it does not say which one it refuses", () => {
@@ -39,11 +39,70 @@ describe("a router that refuses a part of our OPEN", () => {
       receive(encodeNotification(refusal));
       pass(0);
       said();
-      establish();
+      establish({ families: [], asn: undefined });
       assert.deepEqual(offered().capabilities, { families: [], asn: undefined });
       assert.equal(offered().asn, 23_456);
       assert.deepEqual(said().slice(2), ["+203.0.113.5/32"]);
     }
+  });
+
+  it("BGP-51: is offered everything when it has been corrected, whatever it said before and however often", () => {
+    const both = new Uint8Array([1, 4, 0, 1, 0, 1, 1, 4, 0, 2, 0, 1]);
+    const named = [
+      both,
+      both.slice(0, 6),
+      both.slice(6),
+      new Uint8Array([65, 0]),
+      new Uint8Array([69, 0]),
+    ];
+    const refusals = [notice(2, 4), notice(2, 7), ...named.map((data) => notice(2, 7, data))];
+    for (const refusal of refusals) {
+      for (const times of [1, 2, 3, 4]) {
+        const { connect, receive, step, offered, establish, session } = talk();
+        for (let count = 0; count < times; count++) {
+          connect();
+          receive(encodeNotification(refusal));
+          step({ kind: "timer", name: "retry" });
+        }
+        establish();
+        if (!session.isEstablished) {
+          step({ kind: "timer", name: "retry" });
+          establish();
+        }
+        const { families, asn } = offered().capabilities;
+        assert.deepEqual([session.isEstablished, families, asn], [true, [4, 6], 64512]);
+      }
+    }
+  });
+
+  it("BGP-51: gets its session though it offers what it refuses, and hangs up after each refusal", () => {
+    const { connect, receive, step, offered, session } = talk();
+    for (let tries = 0; !session.isEstablished; tries++) {
+      assert.ok(tries < 5);
+      connect();
+      const isRefused = offered().capabilities.routeRefresh === true;
+      receive(peerOpen(64513, { routeRefresh: true }));
+      receive(
+        isRefused
+          ? encodeNotification(notice(2, 7, new Uint8Array([2, 0])))
+          : encodeBgpMessage("keepalive"),
+      );
+      if (session.isEstablished) break;
+      step({ kind: "timer", name: "retry" });
+      connect();
+      step({ kind: "closed", why: "reset" });
+      step({ kind: "timer", name: "retry" });
+    }
+    assert.deepEqual(offered().capabilities.families, [4, 6]);
+  });
+
+  it("BGP-51: keeps the capabilities that its own OPEN has, if it names none", () => {
+    const { connect, receive, pass, offered } = talk();
+    connect();
+    receive(peerOpen(64513), encodeNotification(notice(2, 7)));
+    pass(0);
+    connect();
+    assert.deepEqual(offered().capabilities, { families: [4, 6], asn: 64512 });
   });
 
   it("BGP-44: is awaited in the state Active after it closed the connection", () => {
@@ -56,7 +115,7 @@ describe("a router that refuses a part of our OPEN", () => {
     assert.equal(session.status().state, "connect");
   });
 
-  it("BGP-44: is not asked again and again about what cannot be left out", () => {
+  it("BGP-44: is asked less often, and logged once, if it goes on refusing", () => {
     const { connect, receive, pass, connects, session, timers, nowMs, logs } = talk();
     // The wrong AS, for an hour.
     while (nowMs() < 3_600_000) {
@@ -65,29 +124,25 @@ describe("a router that refuses a part of our OPEN", () => {
       assert.equal(session.status().state, "idle");
       pass((timers.get("retry") ?? 0) - nowMs());
     }
-    assert.ok(connects() < 40, `${connects()}`);
-    assert.deepEqual(
-      logs.filter((text) => text.includes("established")),
-      [],
-    );
+    assert.ok(connects() < 410, `${connects()}`);
+    assert.equal(logs.length, 2);
   });
 });
 
 describe("a router that has switched the session off", () => {
-  it("BGP-49: shows the operator's words as long as it only hangs up, and is asked every 30 to 60 s", () => {
+  it("BGP-49: shows the operator's words as long as it only hangs up", () => {
     const { establish, receive, connect, step, pass, session, timers, nowMs } = talk();
     establish();
     receive(encodeNotification(notice(6, 2, shutdownData("fibre work until 18h"))));
     for (let tries = 0; tries < 5; tries++) {
       assert.match(session.status().lastError ?? "", /"fibre work until 18h"/);
       const waitMs = (timers.get("retry") ?? 0) - nowMs();
-      assert.ok(waitMs >= 30_000 && waitMs <= 60_000, `${waitMs}`);
       pass(waitMs);
       connect();
       step({ kind: "closed", why: "reset" });
     }
     // It restarts, and knows nothing of that any more.
-    pass(60_000);
+    pass(3000);
     step({ kind: "failed", failure: "refused", why: "nothing listens on its port" });
     pass(2000);
     connect();
@@ -117,7 +172,77 @@ describe("a router that has switched the session off", () => {
   });
 });
 
+type Talk = ReturnType<typeof talk>;
+
+/** Answers every attempt for a time, and returns the longest wait for the next one. */
+function longestWaitMs(
+  { session, timers, nowMs, pass }: Talk,
+  forMs: number,
+  answer: () => void,
+): number {
+  let longestMs = 0;
+  for (const endMs = nowMs() + forMs; nowMs() < endMs;) {
+    if (session.status().state === "connect") answer();
+    const waitMs = (timers.get("retry") ?? nowMs()) - nowMs();
+    longestMs = Math.max(longestMs, waitMs);
+    pass(waitMs);
+  }
+  return longestMs;
+}
+
 describe("a router that restarts", () => {
+  it("BGP-44, BGP-49: is asked every few seconds for minutes, whatever it said last and says meanwhile", () => {
+    const notices = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10].map((subcode) => notice(6, subcode));
+    for (const last of [...notices, notice(2, 2), notice(3, 1), notice(4, 0), notice(9, 9)]) {
+      const one = talk({ random: () => 1 });
+      const { establish, connect, receive, step } = one;
+      establish();
+      receive(encodeNotification(last));
+      const answers = [
+        () => step({ kind: "closed", why: "reset" }),
+        () => receive(peerOpen(64513), encodeNotification(last)),
+      ];
+      for (const answer of answers) {
+        const waitMs = longestWaitMs(one, 290_000, () => {
+          connect();
+          answer();
+        });
+        assert.equal(waitMs, 3750, `${last.code}/${last.subcode}`);
+      }
+    }
+  });
+
+  it("BGP-44: is awaited as closely by a speaker that never had a session with it, for hours", () => {
+    const one = talk();
+    const refuse = (): void =>
+      one.step({ kind: "failed", failure: "refused", why: "nothing listens" });
+    assert.equal(longestWaitMs(one, 7_200_000, refuse), 2000);
+    const before = one.connects();
+    one.pass(100_000);
+    assert.equal(one.connects() - before, 10, "an attempt that timed out is followed at once");
+  });
+
+  it("BGP-45: gets routes that it refuses ever more seldom", () => {
+    const one = talk();
+    const waitMs = longestWaitMs(one, 60_000, () => {
+      one.establish();
+      one.receive(encodeNotification(notice(6, 1)));
+    });
+    assert.equal(waitMs, 15_000);
+  });
+
+  it("BGP-49: has another speaker on this node only if collisions outlast the hold time", () => {
+    const one = talk();
+    const collide = (): void => {
+      one.connect();
+      one.receive(peerOpen(64513), encodeNotification(notice(6, 7)));
+    };
+    longestWaitMs(one, 89_000, collide);
+    assert.match(one.session.lastError ?? "", /still has an earlier session/);
+    longestWaitMs(one, 6000, collide);
+    assert.match(one.session.lastError ?? "", /another BGP speaker on this node/);
+  });
+
   it("BGP-44: is found again within 5 s after it answers, however long it was away", () => {
     for (const awayMs of [10_000, 90_000, 500_000]) {
       const { establish, step, pass, timers, nowMs, session } = talk({ random: () => 1 });

@@ -2,7 +2,8 @@
  * One BGP session as a state machine (RFC 4271, section 8). It takes events of the connection, and returns messages
  * and timers. It opens connections and never accepts any (BGP-87). Times are monotonic milliseconds.
  */
-import { formatAddress } from "../ip/index.ts";
+import { isDeepStrictEqual } from "node:util";
+import { formatAddress, type IpAddress } from "../ip/index.ts";
 import {
   decodeNotification,
   encodeBgpMessage,
@@ -26,6 +27,7 @@ import type {
   SessionCounts,
   SessionEvent,
   SessionOptions,
+  SessionSettings,
   SessionState,
   SessionStatus,
   SessionTimer,
@@ -35,13 +37,19 @@ import type {
 const openMs = 10_000;
 /** A peer that reads nothing for this long loses the session (send hold timer, RFC 9687). */
 const leastSendHoldMs = 8 * 60_000;
-/** The wait after a refusal that only an operator or another program can end. */
-const patientMs = 60_000;
+/** FRR's hold time. It stands for ours where that is 0. */
+const usualHoldSeconds = 180;
 /**
  * The time between the routes and End-of-RIB for a router that has restarted. If both arrive together, FRR may remove the
  * old routes from its kernel before it has checked the next hop of the new ones.
  */
 const endOfRibMs = 300;
+const mostRemembered = 8;
+
+function isExpectedAsn(asn: number, { localAsn, peerAsn }: SessionSettings): boolean {
+  if (typeof peerAsn === "number") return asn === peerAsn;
+  return (asn === localAsn) === (peerAsn === "internal");
+}
 
 export class Session {
   readonly counts: SessionCounts = {
@@ -55,13 +63,16 @@ export class Session {
     notificationsReceived: 0,
     refreshesReceived: 0,
   };
-  readonly #options: SessionOptions;
+  #options: SessionOptions;
   readonly #delay: RetryDelay;
   readonly #offer: Offer;
   readonly #routes: RouteExchange;
   #reader = new MessageReader();
   #state: SessionState = "idle";
   #sinceMs: number | undefined;
+  #attemptSinceMs = 0;
+  /** Since when the router answers every attempt with a collision. */
+  #collidesSinceMs: number | undefined;
   #lastError: string | undefined;
   #local: LocalEnd | undefined;
   #peer: Open | undefined;
@@ -73,6 +84,8 @@ export class Session {
   #isEndDelayed = false;
   /** The text of the router's administrative shutdown; undefined: there was none. */
   #operatorsReason: string | undefined;
+  /** The NOTIFICATIONs that were logged since the last session. */
+  readonly #logged = new Set<string>();
   #commands: SessionCommand[] = [];
 
   constructor(options: SessionOptions) {
@@ -97,6 +110,10 @@ export class Session {
     };
   }
 
+  get isEstablished(): boolean {
+    return this.#state === "established";
+  }
+
   get lastError(): string | undefined {
     return this.#lastError;
   }
@@ -104,6 +121,14 @@ export class Session {
   /** Empty without a session. */
   prefixes(): ReturnType<RouteExchange["prefixes"]> {
     return this.#state === "established" ? this.#routes.prefixes() : { sent: [], taken: [] };
+  }
+
+  /** Whether the Established session can go on with these settings: they give the same OPEN, and accept the router's (BGP-20). */
+  fits(settings: SessionSettings): boolean {
+    const [local, open] = [this.#local, this.#peer];
+    if (this.#state !== "established" || local === undefined || open === undefined) return false;
+    const [now, next] = [this.#options, settings].map((one) => new Offer(one).encode(local));
+    return isDeepStrictEqual(now, next) && isExpectedAsn(open.asn, settings);
   }
 
   step(event: SessionEvent, nowMs: number): readonly SessionCommand[] {
@@ -118,6 +143,12 @@ export class Session {
         return this.#connect(nowMs);
       case "connected":
         return this.#sendOpen(event.local, nowMs);
+      case "addresses":
+        return this.#setOthers(event.others);
+      case "source-lost":
+        return this.#lose("this node has lost the address of the session", nowMs);
+      case "settings":
+        return this.#change(event.settings);
       case "failed":
         return this.#fail(event.failure, this.#explainSilence(event), nowMs);
       case "received":
@@ -134,10 +165,36 @@ export class Session {
       case "writable":
         return this.#follow(event.isWritable);
       case "lost":
-        return this.#lose(nowMs);
+        return this.#lose(
+          `${this.#options.peer} does not answer any more (BFD down)`,
+          nowMs,
+          notice(6, 10),
+        );
       default:
         return this.#stop(event.notice, nowMs);
     }
+  }
+
+  #setOthers(others: readonly IpAddress[]): void {
+    this.#local &&= { ...this.#local, others };
+    this.#followLocal();
+  }
+
+  #change(settings: SessionSettings): void {
+    const { hint, random, keepaliveSeconds } = this.#options;
+    this.#options = { ...settings, random, ...(hint && { hint }) };
+    this.#offer.setOptions(settings);
+    this.#routes.setOptions(settings);
+    this.#followLocal();
+    const isUp = this.#state === "established";
+    if (isUp && keepaliveSeconds !== settings.keepaliveSeconds) this.#keepAlive();
+  }
+
+  #followLocal(): void {
+    if (this.#state !== "established" || this.#local === undefined) return;
+    this.#routes.setLocal(this.#local);
+    this.#logNextHop(this.#local);
+    this.#advertise();
   }
 
   // Connecting
@@ -148,6 +205,7 @@ export class Session {
 
   #connect(nowMs: number): void {
     this.#enter("connect", nowMs);
+    this.#attemptSinceMs = nowMs;
     this.#reader = new MessageReader();
     this.#peer = undefined;
     this.#do({ kind: "connect" });
@@ -191,15 +249,18 @@ export class Session {
         return this.#end(`${peer} closed the session (${why})`, nowMs);
       case "open-sent":
         // After an administrative shutdown a router sends its reason once, and only closes later connections.
-        if (this.#operatorsReason !== undefined) {
-          return this.#fail("refused", this.#operatorsReason, nowMs, this.#patience());
-        }
-        return this.#fail("refused", this.#explainClosedAtOnce(), nowMs);
+        return this.#hungUp(this.#operatorsReason ?? this.#explainClosedAtOnce(), nowMs);
       case "open-confirm":
-        return this.#fail("refused", `${peer} closed the connection after our OPEN`, nowMs);
+        this.#offer.restore();
+        return this.#hungUp(`${peer} closed the connection after our OPEN`, nowMs);
       default:
         return undefined;
     }
+  }
+
+  #hungUp(why: string, nowMs: number): void {
+    this.#fail("denied", why, nowMs);
+    if (this.#operatorsReason === undefined) this.#enter("active", nowMs);
   }
 
   #onTimer(name: SessionTimer, nowMs: number): void {
@@ -271,15 +332,17 @@ export class Session {
     if (isNotice(open)) return this.#refuse(open, nowMs);
     const { localAsn, peerAsn, peer, role } = this.#options;
     const isInternal = open.asn === localAsn;
-    const isExpected =
-      typeof peerAsn === "number" ? open.asn === peerAsn : isInternal === (peerAsn === "internal");
-    if (!isExpected) {
+    if (!isExpectedAsn(open.asn, this.#options)) {
       const wanted = typeof peerAsn === "number" ? peerAsn : `an ${peerAsn} one`;
       return this.#refuse(notice(2, 2), nowMs, `${peer} has AS ${open.asn}, not ${wanted}`);
     }
     const mismatch = isInternal ? undefined : roleMismatch(role, open.capabilities.role);
     if (mismatch !== undefined) {
       return this.#refuse(notice(2, 11), nowMs, `${peer}: ${mismatch}`);
+    }
+    if (this.#offer.recheck(open.capabilities)) {
+      this.#notify(notice(6, 6));
+      return this.#retry(0, `${peer} offers a capability that it refused before`, nowMs);
     }
     this.#peer = open;
     this.#holdSeconds = Math.min(open.holdSeconds, this.#options.holdSeconds);
@@ -291,7 +354,10 @@ export class Session {
   /** BGP-46: only the peer's KEEPALIVE proves that it accepts the session. */
   #establish(nowMs: number): void {
     this.#enter("established", nowMs);
+    this.#offer.accepted();
     this.#lastError = undefined;
+    this.#collidesSinceMs = undefined;
+    this.#logged.clear();
     this.#isWritable = true;
     this.#do({ kind: "cancel-timer", name: "open" });
     const { peer, localAsn } = this.#options;
@@ -315,7 +381,9 @@ export class Session {
       this.#areAllKnown && !this.#isEndMarked && !this.#isEndDelayed && this.#isWritable;
     if (!isDue || this.#state !== "established") return;
     this.#isEndMarked = true;
-    if (this.#options.restartSeconds === undefined) return;
+    // A router that knows graceful restart may wait for it after its own start, whatever this side offers.
+    const isKnown = this.#peer?.capabilities.gracefulRestart !== undefined;
+    if (this.#options.restartSeconds === undefined && !isKnown) return;
     for (const message of this.#routes.endOfRib()) this.#update(message);
   }
 
@@ -330,34 +398,41 @@ export class Session {
 
   #notified(received: Notice, nowMs: number): void {
     this.counts.notificationsReceived += 1;
-    const { peer, localAsn, holdSeconds } = this.#options;
-    const routerId = this.#offer.routerIdText;
-    const facts = { peer, localAsn, holdSeconds, routerId, prefixes: this.#routes.sentCount };
-    const why = explainNotice(received, facts);
     const { code, subcode } = received;
+    const isCease = (...subcodes: number[]): boolean => code === 6 && subcodes.includes(subcode);
+    this.#collidesSinceMs = isCease(7) ? (this.#collidesSinceMs ?? nowMs) : undefined;
+    const why = this.#explain(received, nowMs);
+    const { peer } = this.#options;
     const error = `${noticeText(received)}${noticeDetail(received)}`;
     const fields = { op: "readNotification", peer, code, subcode, error };
-    this.#log("warn", { ...fields, msg: "got BGP notification" });
-    // Routers that refuse a part of our OPEN are asked again at once without it (BGP-51).
-    const changed = this.#state === "established" ? undefined : this.#offer.withdraw(received);
-    if (changed !== undefined) {
-      this.#log("info", { op: "open", peer, msg: changed });
-      return this.#retry(0, why, nowMs);
+    // A router that goes on refusing is asked every few seconds.
+    const isNew = !this.#logged.has(error);
+    if (this.#logged.size < mostRemembered) this.#logged.add(error);
+    if (isNew) this.#log("warn", { ...fields, msg: "got BGP notification" });
+    this.#operatorsReason = isCease(1, 2) ? why : undefined;
+    if (this.#state === "established") {
+      return this.#end(why, nowMs, undefined, code === 3 || isCease(1));
     }
-    // The router may still hold the previous session of this speaker. Only a second collision proves another speaker.
-    const isOther = subcode === 7 && why === this.#lastError;
-    const isSwitchedOff = code === 6 && (subcode === 1 || subcode === 2);
-    // Each try may disturb the other speaker, so these are rare.
-    const otherMs = code === 6 && isOther ? patientMs : 0;
-    const leastMs = isSwitchedOff ? this.#patience() : otherMs;
-    this.#operatorsReason = isSwitchedOff ? why : undefined;
-    return this.#state === "established"
-      ? this.#end(why, nowMs, undefined, leastMs)
-      : this.#fail("denied", why, nowMs, leastMs);
+    // Routers that refuse a part of our OPEN are asked again at once without it (BGP-51).
+    const changed = this.#offer.withdraw(received, this.#peer?.capabilities);
+    if (changed === undefined || why === this.#lastError) this.#fail("denied", why, nowMs);
+    else this.#retry(0, why, nowMs);
+    if (changed !== undefined && isNew) this.#log("info", { op: "open", peer, msg: changed });
+    return undefined;
   }
 
-  #patience(): number {
-    return patientMs * (0.5 + this.#options.random() / 2);
+  #explain(received: Notice, nowMs: number): string {
+    const { peer, localAsn, holdSeconds } = this.#options;
+    // After a power cut the router keeps this node's last session, for the hold time at most.
+    const collidesMs = nowMs - (this.#collidesSinceMs ?? nowMs);
+    return explainNotice(received, {
+      peer,
+      localAsn,
+      holdSeconds,
+      routerId: this.#offer.routerIdText,
+      prefixes: this.#routes.sentCount,
+      hasOtherSpeaker: collidesMs > 1000 * (holdSeconds || usualHoldSeconds),
+    });
   }
 
   #refresh(body: Uint8Array): void {
@@ -417,13 +492,12 @@ export class Session {
   }
 
   /** BFD-16: only a session that is up can be lost. */
-  #lose(nowMs: number): void {
-    if (this.#state !== "established") return;
-    this.#end(`${this.#options.peer} does not answer any more (BFD down)`, nowMs, notice(6, 10));
+  #lose(why: string, nowMs: number, sent?: Notice): void {
+    if (this.#state === "established") this.#end(why, nowMs, sent);
   }
 
   /** A session that was Established is over. */
-  #end(why: string, nowMs: number, sent?: Notice, leastMs = 0): void {
+  #end(why: string, nowMs: number, sent?: Notice, areRoutesRefused = false): void {
     if (sent !== undefined) this.#notify(sent);
     const livedMs = nowMs - (this.#sinceMs ?? 0);
     this.#log("warn", {
@@ -432,11 +506,12 @@ export class Session {
       error: why,
       msg: "BGP session down",
     });
-    this.#retry(Math.max(leastMs, this.#usual(this.#delay.afterSession(livedMs))), why, nowMs);
+    this.#offer.restore();
+    this.#retry(this.#delay.afterSession(livedMs, nowMs, areRoutesRefused), why, nowMs);
   }
 
   /** An attempt failed before the session was Established. */
-  #fail(failure: AttemptFailure, why: string, nowMs: number, leastMs = 0): void {
+  #fail(failure: AttemptFailure, why: string, nowMs: number): void {
     if (this.#isWaiting) return;
     const { peer } = this.#options;
     // The shutdown text is out of date once an attempt fails in another way.
@@ -444,8 +519,13 @@ export class Session {
     if (why !== this.#lastError) {
       this.#log("warn", { op: "connect", peer, error: why, msg: "failed to connect to peer" });
     }
-    this.#retry(Math.max(leastMs, this.#usual(this.#delay.afterFailure(failure))), why, nowMs);
-    if (failure !== "denied" && this.#operatorsReason === undefined) this.#enter("active", nowMs);
+    const ms = this.#delay.afterFailure(failure, nowMs - this.#attemptSinceMs, nowMs);
+    this.#retry(this.#usual(ms), why, nowMs);
+    if (failure === "denied") return;
+    // The router is away, and may come back with another configuration.
+    this.#offer.restore();
+    this.#collidesSinceMs = undefined;
+    this.#enter("active", nowMs);
   }
 
   /** `connectTime` replaces the back-off (BGP-84). */
