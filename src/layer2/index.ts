@@ -25,6 +25,7 @@ export {
   compileExclusion,
   type InterfacePlan,
   type NdpInterface,
+  type AddressLifetime,
   type NetworkInterface,
   planInterfaces,
 } from "./interface-plan.ts";

@@ -22,7 +22,12 @@ export interface NetworkInterface {
   readonly addresses: readonly string[];
   /** The subnets of these addresses as texts, each once. */
   readonly subnets?: readonly string[];
+  /** Of the addresses that are not permanent. */
+  readonly lifetimes?: Readonly<Record<string, AddressLifetime>>;
 }
+
+/** `leased`: from DHCP or a router advertisement; `temporary`: of RFC 8981; `deprecated`: not to be used for anything new. */
+export type AddressLifetime = "leased" | "temporary" | "deprecated";
 
 /** An interface on which ARP is answered. */
 export type ArpInterface = NetworkInterface & { readonly mac: MacAddress };

@@ -23,6 +23,11 @@ export interface DialOptions {
   readonly device?: string | undefined;
   /** Packets that came over more routers are dropped (RFC 5082); 1: the peer is on the same link. */
   readonly mostHops?: number | undefined;
+  /**
+   * The kernel probes the connection every few seconds, so that a peer that has rebooted resets it at once. It gives up
+   * only after so many seconds without an answer. Undefined: no probes.
+   */
+  readonly probeForSeconds?: number | undefined;
 }
 
 export interface DialEvents {
@@ -39,7 +44,9 @@ export interface Dial {
 
 const SOCK_STREAM_NONBLOCK_CLOEXEC = 1 | 0x800 | 0x80000;
 const [SOL_IP, SOL_SOCKET, SOL_TCP, SOL_IPV6] = [0, 1, 6, 41];
-const [SO_ERROR, SO_BINDTODEVICE] = [4, 25];
+const [SO_ERROR, SO_KEEPALIVE, SO_BINDTODEVICE] = [4, 9, 25];
+const [TCP_KEEPIDLE, TCP_KEEPINTVL, TCP_USER_TIMEOUT, TCP_RTO_MAX_MS] = [4, 5, 18, 44];
+const probeEverySeconds = 3;
 const [IP_TTL, IP_MINTTL] = [2, 21];
 const [IPV6_UNICAST_HOPS, IPV6_MINHOPCOUNT] = [16, 73];
 /** Routers with `ttl-security` drop packets with less (RFC 5082), and others do not mind. */
@@ -50,8 +57,8 @@ export function dialTcp(options: DialOptions, events: DialEvents): Dial {
   const { address, port, scope } = options;
   const family = address.family === 4 ? AF_INET : AF_INET6;
   const fd = libc().socket(family, SOCK_STREAM_NONBLOCK_CLOEXEC, 0);
-  if (fd < 0) throw new SystemCallError("socket", libc().errorCode());
   try {
+    if (fd < 0) throw new SystemCallError("socket", libc().errorCode());
     prepare(fd, options);
     const target = socketAddress(address, port, scope);
     const result = libc().connect(fd, target, target.length);
@@ -60,7 +67,7 @@ export function dialTcp(options: DialOptions, events: DialEvents): Dial {
       throw new SystemCallError("connect", libc().errorName(error));
     }
   } catch (error) {
-    libc().close(fd);
+    if (fd >= 0) libc().close(fd);
     const timer = setImmediate(() => events.onFailed(error as Error));
     return { cancel: () => clearImmediate(timer), source: undefined };
   }
@@ -76,6 +83,7 @@ function sourceOf(fd: number): IpAddress | undefined {
 
 function awaitConnection(fd: number, events: DialEvents): { cancel(): void } {
   let isOver = false;
+  let isCancelled = false;
   const end = (then: () => void): void => {
     if (isOver) return;
     isOver = true;
@@ -86,12 +94,18 @@ function awaitConnection(fd: number, events: DialEvents): { cancel(): void } {
   const watcher = libc().watchWritable(fd, () => {
     const code = connectionError(fd);
     end(() => {
+      if (isCancelled) return void libc().close(fd);
       if (code === undefined) return events.onConnected(new Socket({ fd }));
       libc().close(fd);
       return events.onFailed(new SystemCallError("connect", code));
     });
   });
-  return { cancel: () => end(() => libc().close(fd)) };
+  return {
+    cancel: () => {
+      isCancelled = true;
+      end(() => libc().close(fd));
+    },
+  };
 }
 
 function prepare(fd: number, options: DialOptions): void {
@@ -99,6 +113,7 @@ function prepare(fd: number, options: DialOptions): void {
   if (device !== undefined) set(fd, [SOL_SOCKET, SO_BINDTODEVICE], Buffer.from(`${device}\0`));
   limitHops(fd, options);
   sign(fd, options);
+  probe(fd, options);
   if (source === undefined) return;
   const local = socketAddress(source, 0, options.scope);
   if (libc().bind(fd, local, local.length) >= 0) return;
@@ -120,6 +135,19 @@ export function limitHops(
   set(fd, [level, isIpv4 ? IP_TTL : IPV6_UNICAST_HOPS], int32(hopLimit));
   if (mostHops === undefined) return;
   set(fd, [level, isIpv4 ? IP_MINTTL : IPV6_MINHOPCOUNT], int32(hopLimit - mostHops + 1));
+}
+
+function probe(fd: number, { probeForSeconds }: DialOptions): void {
+  if (probeForSeconds === undefined) return;
+  const trySet = (level: number, name: number, value: number): boolean =>
+    libc().setsockopt(fd, level, name, int32(value), 4) >= 0;
+  // It replaces the kernel's limits on the number of probes and retransmissions, which would end the connection early.
+  if (!trySet(SOL_TCP, TCP_USER_TIMEOUT, 1000 * probeForSeconds)) return;
+  trySet(SOL_TCP, TCP_KEEPIDLE, probeEverySeconds);
+  trySet(SOL_TCP, TCP_KEEPINTVL, probeEverySeconds);
+  trySet(SOL_SOCKET, SO_KEEPALIVE, 1);
+  // While data waits for its acknowledgement, retransmissions take the place of probes. Linux has this since 6.15.
+  trySet(SOL_TCP, TCP_RTO_MAX_MS, 1000 * probeEverySeconds);
 }
 
 function sign(fd: number, { address, password = "", tcpAo }: DialOptions): void {

@@ -1,6 +1,6 @@
 /** The interfaces of this machine, built from netlink messages. */
 
-import type { NetworkInterface } from "../layer2/index.ts";
+import type { AddressLifetime, NetworkInterface } from "../layer2/index.ts";
 import type { Link, NetlinkMessage } from "./netlink-messages.ts";
 
 /** IFF_* of netdevice(7). */
@@ -14,6 +14,7 @@ interface InterfaceAddress {
   readonly address: string;
   /** The prefix that contains the address. */
   readonly subnet: string;
+  readonly lifetime?: AddressLifetime | undefined;
 }
 
 export class InterfaceTable {
@@ -34,10 +35,10 @@ export class InterfaceTable {
         return this.#links.delete(message.index);
       case "address": {
         const addresses = this.#addressesOf(message.index);
-        const [key, { address, subnet }] = [keyOf(message), message];
+        const [key, { address, subnet, lifetime }] = [keyOf(message), message];
         if (message.isTentative) return addresses.delete(key);
-        const isNew = !addresses.has(key);
-        addresses.set(key, { address, subnet });
+        const isNew = !addresses.has(key) || addresses.get(key)?.lifetime !== lifetime;
+        addresses.set(key, { address, subnet, lifetime });
         return isNew;
       }
       default:
@@ -57,6 +58,7 @@ export class InterfaceTable {
         operState: link.operState,
         addresses: [...new Set(addresses.map(({ address }) => address))],
         subnets: [...new Set(addresses.map(({ subnet }) => subnet))],
+        ...lifetimesOf(addresses),
       };
     });
   }
@@ -66,6 +68,15 @@ export class InterfaceTable {
     this.#addresses.set(index, known);
     return known;
   }
+}
+
+export function lifetimesOf(
+  addresses: readonly Pick<InterfaceAddress, "address" | "lifetime">[],
+): Pick<NetworkInterface, "lifetimes"> {
+  const entries = addresses.flatMap(({ address, lifetime }) =>
+    lifetime === undefined ? [] : [[address, lifetime] as const],
+  );
+  return entries.length === 0 ? {} : { lifetimes: Object.fromEntries(entries) };
 }
 
 /** An interface may have an IPv4 address more than once, with prefixes of different lengths. */

@@ -116,6 +116,20 @@ describe("netlink messages", () => {
     assert.deepEqual(addresses(CAPTURED.linkUp, CAPTURED.linkLocal, withFlags("c8")), []);
   });
 
+  it("BGP-73: it is a change when an address becomes deprecated, and the table says how long each lasts", () => {
+    const table = tableAfter(CAPTURED.linkUp, CAPTURED.linkLocal);
+    for (const [flags, lifetime] of [
+      ["00", "leased"],
+      ["01", "temporary"],
+      ["21", "deprecated"],
+      ["80", undefined],
+    ]) {
+      const [message] = parse(CAPTURED.linkLocal.replace("0a4080fd", `0a40${flags}fd`));
+      assert.ok(message && isOfTable(message) && table.apply(message));
+      assert.equal(table.interfaces()[0]?.lifetimes?.["fe80::6c7a:8cff:fe42:9d3a"], lifetime);
+    }
+  });
+
   it("L2-80: the end of a dump and a deleted link are read", () => {
     assert.deepEqual(parse(CAPTURED.done), [{ kind: "done" }]);
     const interrupted = CAPTURED.done.replace("03000200", "03001200");

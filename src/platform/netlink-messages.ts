@@ -6,6 +6,7 @@
 import {
   addressBytes,
   addressFromBytes,
+  type Family,
   type IpAddress,
   formatAddress,
   formatMac,
@@ -13,6 +14,7 @@ import {
   type MacAddress,
   prefixAround,
 } from "../ip/index.ts";
+import type { AddressLifetime } from "../layer2/index.ts";
 import { AF_INET, AF_INET6 } from "./socket-address.ts";
 
 export type NetlinkMessage =
@@ -29,6 +31,8 @@ export type NetlinkMessage =
        * 5.4).
        */
       readonly isTentative: boolean;
+      /** Absent: the address is permanent. */
+      readonly lifetime?: AddressLifetime;
     }
   | {
       readonly kind: "address-gone";
@@ -83,6 +87,10 @@ const IFA_F_TENTATIVE = 0x40;
 /** RFC 4429: the address may be used during duplicate address detection. */
 const IFA_F_OPTIMISTIC = 0x04;
 const IFA_F_DADFAILED = 0x08;
+/** For IPv4 this bit marks a secondary address. */
+const IFA_F_TEMPORARY = 0x01;
+const IFA_F_DEPRECATED = 0x20;
+const IFA_F_PERMANENT = 0x80;
 const MAC_BYTES = 6;
 /** IF_OPER_* of RFC 2863. */
 const OPER_STATES = [
@@ -169,7 +177,15 @@ function parseMessage(bytes: Buffer): NetlinkMessage | undefined {
       return isOfBridge(body) ? undefined : { kind: "link-gone", index: body.readInt32LE(4) };
     case RTM_NEWADDR: {
       const found = parseAddress(body);
-      return found && { kind: "address", ...found, isTentative: isTentative(body.readUInt8(2)) };
+      if (found === undefined) return undefined;
+      const flags = body.readUInt8(2);
+      const lifetime = lifetimeOf(flags, body.readUInt8(0) === AF_INET ? 4 : 6);
+      return {
+        kind: "address",
+        ...found,
+        isTentative: isTentative(flags),
+        ...(lifetime && { lifetime }),
+      };
     }
     case RTM_DELADDR: {
       const found = parseAddress(body);
@@ -226,6 +242,13 @@ function parseAddress(
 export function isTentative(flags: number): boolean {
   const isChecked = (flags & IFA_F_TENTATIVE) === 0 || (flags & IFA_F_OPTIMISTIC) !== 0;
   return !isChecked || (flags & IFA_F_DADFAILED) !== 0;
+}
+
+/** `flags`: as for `isTentative`. Undefined: the address is permanent. */
+export function lifetimeOf(flags: number, family: Family): AddressLifetime | undefined {
+  if ((flags & IFA_F_DEPRECATED) !== 0) return "deprecated";
+  if (family === 6 && (flags & IFA_F_TEMPORARY) !== 0) return "temporary";
+  return (flags & IFA_F_PERMANENT) === 0 ? "leased" : undefined;
 }
 
 /** By type, in their order. */

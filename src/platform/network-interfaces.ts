@@ -11,15 +11,22 @@ import {
   parseMac,
   parsePrefix,
 } from "../ip/index.ts";
-import type { NetworkInterface } from "../layer2/index.ts";
-import { interfaceOfFlags } from "./interface-table.ts";
+import type { AddressLifetime, NetworkInterface } from "../layer2/index.ts";
+import { interfaceOfFlags, lifetimesOf } from "./interface-table.ts";
 import { NetlinkWatcher } from "./netlink.ts";
-import { isTentative } from "./netlink-messages.ts";
+import { isTentative, lifetimeOf } from "./netlink-messages.ts";
 
 const SCAN_PERIOD_MS = 10_000;
 const SYSFS = "/sys/class/net";
 /** Unlike Node's own list, this one shows which addresses may be used already. */
 const IPV6_ADDRESSES = "/proc/net/if_inet6";
+
+interface ScannedAddress {
+  readonly address: string;
+  /** `address/length` */
+  readonly cidr: string;
+  readonly lifetime?: AddressLifetime | undefined;
+}
 
 export interface InterfaceWatchOptions {
   /**
@@ -67,7 +74,10 @@ export function scanNetworkInterfaces(): NetworkInterface[] {
   const ipv6 = readIpv6Addresses();
   return readdirSync(SYSFS).flatMap((name) => {
     const known = ipv4[name]?.filter(({ family }) => family === "IPv4") ?? [];
-    const addresses = known.map(({ cidr, address }) => cidr ?? `${address}/32`);
+    const addresses = known.map(({ cidr, address }) => ({
+      address,
+      cidr: cidr ?? `${address}/32`,
+    }));
     try {
       return [readInterface(name, [...addresses, ...(ipv6.get(name) ?? [])])];
     } catch {
@@ -78,10 +88,10 @@ export function scanNetworkInterfaces(): NetworkInterface[] {
 }
 
 /**
- * Addresses by the name of the interface, as `address/length`, without tentative ones. Empty if the kernel has no IPv6.
+ * Addresses by the name of the interface, without tentative ones. Empty if the kernel has no IPv6.
  */
-function readIpv6Addresses(): Map<string, string[]> {
-  const byName = new Map<string, string[]>();
+function readIpv6Addresses(): Map<string, ScannedAddress[]> {
+  const byName = new Map<string, ScannedAddress[]>();
   let table: string;
   try {
     table = readFileSync(IPV6_ADDRESSES, "utf8");
@@ -93,14 +103,15 @@ function readIpv6Addresses(): Map<string, string[]> {
   for (const [, digits = "", bits = "", flags = "", name = ""] of table.matchAll(line)) {
     const address = addressFromBytes(Buffer.from(digits, "hex"));
     if (address === undefined || isTentative(Number.parseInt(flags, 16))) continue;
-    const text = `${formatAddress(address)}/${Number.parseInt(bits, 16)}`;
-    byName.set(name, [...(byName.get(name) ?? []), text]);
+    const text = formatAddress(address);
+    const cidr = `${text}/${Number.parseInt(bits, 16)}`;
+    const lifetime = lifetimeOf(Number.parseInt(flags, 16), 6);
+    byName.set(name, [...(byName.get(name) ?? []), { address: text, cidr, lifetime }]);
   }
   return byName;
 }
 
-/** `addresses` has texts of the form `address/length`. */
-function readInterface(name: string, addresses: readonly string[]): NetworkInterface {
+function readInterface(name: string, addresses: readonly ScannedAddress[]): NetworkInterface {
   const read = (file: string): string => readFileSync(join(SYSFS, name, file), "utf8").trim();
   const mac = parseMac(read("address"));
   const masterIndex = indexOfMaster(name);
@@ -111,13 +122,14 @@ function readInterface(name: string, addresses: readonly string[]): NetworkInter
     ...(mac !== undefined && { mac: formatMac(mac) }),
     ...(masterIndex !== undefined && { masterIndex }),
     operState: read("operstate"),
-    addresses: addresses.map((text) => text.slice(0, text.indexOf("/"))),
+    addresses: addresses.map(({ address }) => address),
     subnets: [...new Set(addresses.flatMap(subnetOf))],
+    ...lifetimesOf(addresses),
   };
 }
 
-function subnetOf(address: string): string[] {
-  const prefix = parsePrefix(address);
+function subnetOf({ cidr }: ScannedAddress): string[] {
+  const prefix = parsePrefix(cidr);
   return prefix === undefined ? [] : [formatPrefix(prefix)];
 }
 
