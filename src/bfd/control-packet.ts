@@ -31,7 +31,7 @@ export const packetBytes = 24;
 const version = 1;
 const [poll, final, independent, authenticated, multipoint] = [0x20, 0x10, 0x08, 0x04, 0x01];
 
-/** `isIndependent`: packets are forwarded while the speaker is away, as kube-proxy does (BFD-17). */
+/** `isIndependent`: the C bit (BFD-17). */
 export function encodeControlPacket(packet: ControlPacket, isIndependent = false): Uint8Array {
   const view = new DataView(new ArrayBuffer(packetBytes));
   const { state, diagnostic, isPoll, isFinal, detectMultiplier } = packet;

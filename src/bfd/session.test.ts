@@ -69,6 +69,34 @@ describe("BFD packets", () => {
   });
 });
 
+describe("a BFD session that is up", () => {
+  const up = (more: Partial<BfdSettings> = {}) => {
+    const settings = { receiveMs: 300, transmitMs: 300, detectMultiplier: 3, isPassive: false };
+    const session = new BfdSession({ ...settings, ...more, discriminator: 7, random: () => 0.5 });
+    session.step({ kind: "received", packet: { ...packet, state: "init", yourDiscriminator: 7 } });
+    return session;
+  };
+  const packetsOf = (commands: readonly BfdCommand[]) =>
+    commands.flatMap((one) => (one.kind === "send" ? (decodeControlPacket(one.bytes) ?? []) : []));
+
+  it("BFD-17: sends AdminDown three times at once when it stops", () => {
+    const states = packetsOf(up().step({ kind: "stop" })).map(({ state }) => state);
+    assert.deepEqual(states, ["admin-down", "admin-down", "admin-down"]);
+  });
+
+  it("BFD-21: invites no more echo packets after the router has missed them, unless echoMode asks for them", () => {
+    const invitedAfter = (diagnostic: number, more: Partial<BfdSettings> = {}) => {
+      const session = up({ returnedEchoMs: 50, ...more });
+      const commands = session.step({ kind: "received", packet: { ...packet, diagnostic } });
+      return packetsOf(commands).at(-1)?.requiredMinEchoRx;
+    };
+    assert.deepEqual(
+      [invitedAfter(2), invitedAfter(1), invitedAfter(2, { echoMs: 50 })],
+      [0, 50_000, 50_000],
+    );
+  });
+});
+
 /** Two ends of a line, with one clock. */
 function line(more: [Partial<BfdOptions>, Partial<BfdOptions>] = [{}, {}]) {
   const options = { receiveMs: 300, transmitMs: 300, detectMultiplier: 3, isPassive: false };
@@ -99,7 +127,7 @@ function line(more: [Partial<BfdOptions>, Partial<BfdOptions>] = [{}, {}]) {
         end.echoes += 1;
         if (!isCut && returnsEchoes) echoed.push(at);
       } else if (command.kind === "echo-missing") end.missing += 1;
-      else {
+      else if (command.kind === "send") {
         end.sent += 1;
         const read = decodeControlPacket(command.bytes);
         if (read && arrives(end.sent)) queue.push([1 - at, read]);

@@ -14,7 +14,7 @@ export interface BfdSettings {
   readonly detectMultiplier: number;
   /** The session sends nothing until it has received a packet (BFD-14). */
   readonly isPassive: boolean;
-  /** Packets are forwarded while the speaker is away (BFD-17). */
+  /** The C bit: a router with graceful restart is to drop the routes when BFD fails (BFD-17). */
   readonly isIndependent?: boolean;
   /** The interval of this node's echo packets; undefined: none are sent (BFD-18). */
   readonly echoMs?: number;
@@ -54,10 +54,14 @@ export type BfdCommand =
       /** The session was up and has lost the peer. AdminDown from the peer is no failure (BFD-16). */
       readonly isFailure: boolean;
     }
+  /** The peer's echo packets do not come back to it, so the session no longer invites them. */
+  | { readonly kind: "echo-dropped" }
   | EchoCommand;
 
 /** A session that is not up sends one packet a second (BFD-11). */
 const slowMicros = 1_000_000;
+/** The speaker may end before the next packet is due, and a peer that misses AdminDown sees a failure (BFD-17). */
+const adminDownsAtOnce = 3;
 
 export class BfdSession {
   readonly #discriminator: number;
@@ -73,6 +77,7 @@ export class BfdSession {
   #agreed: { readonly transmitMicros: number; readonly receiveMicros: number };
   /** The interval by which the next packet is due. */
   #scheduledMicros: number | undefined;
+  #dropsEchoes = false;
   #commands: BfdCommand[] = [];
 
   constructor({ discriminator, random, ...settings }: BfdOptions) {
@@ -115,6 +120,7 @@ export class BfdSession {
       default:
         this.#do({ kind: "cancel-timer", name: "silence" });
         this.#enter("admin-down", diagnostics.adminDown);
+        for (let sent = 1; sent < adminDownsAtOnce; sent++) this.#send({ isFinal: false });
         return this.#transmit();
     }
   }
@@ -150,11 +156,24 @@ export class BfdSession {
     } else if (this.#state === "init") {
       if (remote !== "down") this.#rise();
     } else if (remote === "down") {
+      this.#followEchoFailure();
       // FRR 10 restarts its BFD session when BGP comes up, with the diagnostic "neighbour down". The path has not
       // failed.
       const isFailure = this.#remote?.diagnostic !== diagnostics.neighborDown;
       this.#fall(diagnostics.neighborDown, { isFailure });
     }
+  }
+
+  /**
+   * The peer misses its echo packets while control packets get through, as with a firewall on this node that forwards
+   * nothing. Every further session would fail too, though nobody asked for echoes here (BFD-21).
+   */
+  #followEchoFailure(): void {
+    const { echoMs, returnedEchoMs } = this.#settings;
+    const isUnasked = echoMs === undefined && returnedEchoMs !== undefined && !this.#dropsEchoes;
+    if (!isUnasked || this.#remote?.diagnostic !== diagnostics.echoFailed) return;
+    this.#dropsEchoes = true;
+    this.#do({ kind: "echo-dropped" });
   }
 
   /** BFD-11: the interval of the profile counts as soon as the peer has agreed. */
@@ -183,6 +202,7 @@ export class BfdSession {
   #change(settings: BfdSettings): void {
     const before = this.#agreed;
     this.#settings = settings;
+    this.#dropsEchoes = false;
     if (this.#state === "admin-down") return;
     const wanted = this.#wanted;
     const isUp = this.#state === "up";
@@ -247,7 +267,7 @@ export class BfdSession {
       yourDiscriminator: this.#remote?.myDiscriminator ?? 0,
       desiredMinTx: transmitMicros,
       requiredMinRx: receiveMicros,
-      requiredMinEchoRx: 1000 * returnedEchoMs,
+      requiredMinEchoRx: this.#dropsEchoes ? 0 : 1000 * returnedEchoMs,
     };
     this.#do({ kind: "send", bytes: encodeControlPacket(packet, isIndependent) });
   }
