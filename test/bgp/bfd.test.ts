@@ -94,6 +94,19 @@ describe("BFD with FRR", { skip, timeout: 120_000 }, () => {
     assert.deepEqual([sessions(), shown("counters ")["session-down"]], [before, downs]);
   });
 
+  it("BFD-18, BFD-22: the router sends echo packets unasked, and keeps its session when the profile is removed and added", async () => {
+    const [before, downs] = [sessions(), shown("counters ")["session-down"]];
+    const { bfdProfile: _, ...plain } = tor;
+    speaker.order({ peers: [plain] });
+    await speaker.until(({ bfd }) => bfd === undefined);
+    const echoes = (): number => shown("counters ")["echo-packet-input"];
+    const returned = echoes();
+    await eventually(echoes, (count) => count > returned + 5);
+    speaker.order({ peers: [tor] });
+    await up();
+    assert.deepEqual([sessions(), shown("counters ")["session-down"]], [before, downs]);
+  });
+
   it("BFD-18: both send echo packets, and each kernel returns those of the other", async () => {
     const echo = { ...profile, echoMode: true, echoIntervalMs: 50 };
     speaker.order({ profiles: [echo], peers: [tor] });

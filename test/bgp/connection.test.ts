@@ -78,6 +78,20 @@ describe("connections with FRR", { skip, timeout: 120_000 }, () => {
     bgp("no neighbor 10.99.0.12", ...neighbour("10.99.0.10"));
   });
 
+  it("BGP-123, BGP-124: probes the connection, and moves to the node's new address", async () => {
+    speaker.order({ peers: [tor] });
+    await speaker.established();
+    await eventually(() => {
+      const { stdout } = wire.run("node", ["ss", "-tno", "state", "established"]);
+      assert.match(stdout, /:179 +timer:\(keepalive,([0-3][.\d]*(sec|ms)|\d+ms),/);
+    });
+    bgp(...neighbour("10.99.0.13"));
+    wire.ip("node", "addr del 10.99.0.10/24 dev eth0");
+    wire.ip("node", "addr add 10.99.0.13/24 dev eth0");
+    await eventually(() => assert.match(frr.route("203.0.113.5/32")?.text ?? "", /10\.99\.0\.13/));
+    speaker.order({ peers: [] });
+  });
+
   it("BGP-85: leaves by the device of the peer, whatever the routes say, and names one that is missing", async () => {
     wire.ip("node", "route del 10.99.0.0/24 dev eth0");
     speaker.order({ peers: [tor] });

@@ -6,7 +6,12 @@ import { createInterface } from "node:readline";
 import type { BfdProfile, Peer } from "../../src/config/index.ts";
 import { parseAddress, parsePrefix, type Prefix } from "../../src/ip/index.ts";
 import { planInterfaces } from "../../src/layer2/index.ts";
-import { createLogger, Metrics, scanNetworkInterfaces } from "../../src/platform/index.ts";
+import {
+  createLogger,
+  Metrics,
+  scanNetworkInterfaces,
+  watchNetworkInterfaces,
+} from "../../src/platform/index.ts";
 import { BgpEdge, type PeerStatus } from "../../src/speaker/bgp/bgp-edge.ts";
 
 /** Of one Service; prefixes with their communities. */
@@ -48,6 +53,10 @@ const metrics = new Metrics();
 const edge = new BgpEdge({ nodeName: "n1", logger, metrics: metrics.bgp() });
 metrics.onScrape(() => edge.showMetrics());
 edge.setInterfaces(planInterfaces(scanNetworkInterfaces()));
+const interfaces = watchNetworkInterfaces({
+  onChange: (all) => edge.setInterfaces(planInterfaces(all)),
+  onFallback: (error) => logger.warn({ error }),
+});
 
 /** The default profile, and one that notices within a fifth of a second. */
 const profiles = new Map<string, BfdProfile>([
@@ -127,6 +136,7 @@ const reporting = setInterval(() => {
 /** As the speaker stops. */
 process.once("SIGTERM", () => {
   edge.close();
+  interfaces.close();
   clearInterval(reporting);
   process.stdin.destroy();
 });

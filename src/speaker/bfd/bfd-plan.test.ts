@@ -91,6 +91,39 @@ describe("sessions of BFD", () => {
     assert.equal(problems.size, 0);
   });
 
+  it("BFD-18: return the router's echo packets without echoMode too, where the kernel does that", () => {
+    const returned = (...words: Parameters<typeof plan>) => {
+      const { tasks, problems } = plan(...words);
+      const [task] = tasks.values();
+      assert.deepEqual(
+        [task?.settings.echoMs, task?.echoLink, problems.size],
+        [undefined, undefined, 0],
+      );
+      return task?.settings.returnedEchoMs;
+    };
+    assert.equal(returned([peer("192.0.2.1")]), 50);
+    assert.equal(returned([peer("192.0.2.1")], { with: { ...profile, echoIntervalMs: 80 } }), 80);
+    assert.equal(returned([peer("192.0.2.1")], { isForwarding: false }), undefined);
+    assert.equal(returned([peer("2001:db8::1")]), undefined);
+  });
+
+  it("BFD-8: take any TTL over several hops, unless the profile has a minimum", () => {
+    const far = [peer("198.51.100.1", { ebgpMultiHop: true })];
+    const least = (used: BfdProfile) =>
+      [...plan(far, { with: used }).tasks.values()][0]?.minimumTtl;
+    assert.deepEqual([least(profile), least({ ...profile, minimumTtl: 250 })], [1, 250]);
+  });
+
+  it("BFD-7: come from the address of the BGP session, and so do their echo packets", () => {
+    const found = plan([]);
+    const annotated = peer("192.0.2.1", { source: { interface: "eth0" } });
+    found.add(annotated, echo);
+    assert.equal(found.tasks.size, 0);
+    found.add(annotated, echo, { router: undefined, source: parseAddress("192.0.2.201") });
+    const [task] = found.tasks.values();
+    assert.deepEqual([task?.source, task?.echoLink?.address], ["192.0.2.201", "192.0.2.201"]);
+  });
+
   it("BFD-18: go on without where that cannot be, and the reason names the fix", () => {
     for (const one of ["198.51.100.1", "2001:db8::1"]) {
       const { tasks, problems } = plan([peer(one)], { with: echo });

@@ -10,8 +10,14 @@ import {
 import type { NetworkInterface } from "../../layer2/index.ts";
 import type { BfdTask, EchoLink } from "./bfd-messages.ts";
 
-/** The defaults of FRR, which MetalLB uses too. */
-const defaults = { intervalMs: 300, echoMs: 50, multiplier: 3, minimumTtl: 254 };
+/** What FRR uses for a session of MetalLB. Routers may send multihop packets with any TTL: BIRD takes 64. */
+const defaults = { intervalMs: 300, echoMs: 50, multiplier: 3, minimumTtl: 1 };
+
+/** The addresses of a peer's last BGP connection or, before the first one, of the last attempt. */
+export interface ConnectionEnds {
+  readonly router: IpAddress | undefined;
+  readonly source: IpAddress | undefined;
+}
 
 export interface BfdSurroundings {
   readonly interfaces: readonly NetworkInterface[];
@@ -26,6 +32,19 @@ type Echo = Pick<BfdTask, "echoLink"> & {
 };
 const noEcho: Echo = { echoLink: undefined, settings: {} };
 
+/** Routers expect BFD from the address of their neighbour. On an unnumbered link the interface decides it. */
+function addressesOf(
+  peer: Peer,
+  ends: ConnectionEnds | undefined,
+): Record<"address" | "sourceAddress", IpAddress | undefined> {
+  const used = peer.address === undefined ? undefined : ends?.source;
+  return { address: peer.address ?? ends?.router, sourceAddress: peer.sourceAddress ?? used };
+}
+
+function addressText(peer: Peer, address: IpAddress): string {
+  return formatAddress(address) + (peer.address === undefined ? `%${peer.interface}` : "");
+}
+
 export class BfdPlan {
   readonly tasks = new Map<string, BfdTask>();
   /** Names of the BGPPeers of each task: those with one address share a session. */
@@ -39,22 +58,41 @@ export class BfdPlan {
   }
 
   /** Peers with the same address use the profile of the first one. An unnumbered peer needs the address of its router. */
-  add(peer: Peer, profile: BfdProfile, router?: IpAddress): void {
-    const address = peer.address ?? router;
+  add(peer: Peer, profile: BfdProfile, ends?: ConnectionEnds): void {
+    const { address, sourceAddress } = addressesOf(peer, ends);
     if (address === undefined) return;
+    if (peer.source !== undefined && peer.address !== undefined && sourceAddress === undefined)
+      return;
     // The BGP session reports a missing VRF.
     if (peer.vrf !== undefined && this.#vrfOf(peer) === undefined) return;
-    const task = this.#taskFor(peer, address, profile);
+    const task = this.#taskFor(
+      { ...peer, ...(sourceAddress && { sourceAddress }) },
+      address,
+      profile,
+    );
     if (!this.tasks.has(task.id)) this.tasks.set(task.id, task);
     this.peersOf.set(task.id, [...(this.peersOf.get(task.id) ?? []), peer.name]);
   }
 
+  /**
+   * Keeps a session that is up and that no profile asks for any more, if the peer uses its addresses. FRR 8 and BIRD 2.0
+   * end BGP when BFD stops, even by AdminDown (BFD-22).
+   */
+  keep(task: BfdTask, peer: Peer, ends?: ConnectionEnds): void {
+    const { address, sourceAddress } = addressesOf(peer, ends);
+    const isOfPeer =
+      address !== undefined &&
+      task.address === addressText(peer, address) &&
+      task.source === (sourceAddress && formatAddress(sourceAddress)) &&
+      task.vrf?.index === this.#vrfOf(peer)?.index;
+    if (isOfPeer && !this.tasks.has(task.id)) this.tasks.set(task.id, task);
+  }
+
   #taskFor(peer: Peer, peerAddress: IpAddress, profile: BfdProfile): BfdTask {
-    const zone = peer.address === undefined ? `%${peer.interface}` : "";
-    const address = formatAddress(peerAddress) + zone;
+    const address = addressText(peer, peerAddress);
     const source = peer.sourceAddress && formatAddress(peer.sourceAddress);
     const isMultihop = this.#isMultihop(peer, peerAddress);
-    const echo = profile.echoMode ? this.#echoFor(peer, peerAddress, profile) : noEcho;
+    const echo = this.#echoFor(peer, peerAddress, profile);
     const vrf = this.#vrfOf(peer);
     const where = vrf === undefined ? "" : ` in VRF ${vrf.index}`;
     return {
@@ -86,18 +124,23 @@ export class BfdPlan {
     return peer.ebgpMultiHop || (isInternal && !neighbors.has(name));
   }
 
-  /** BFD-18: the peer's echo packets come back by the kernel, which has to forward them. */
+  /** BFD-18: the peer's echo packets come back by the kernel, which has to forward them. That needs no `echoMode`. */
   #echoFor(peer: Peer, address: IpAddress, profile: BfdProfile): Echo {
     const to = this.#interfaceTo(peer, address);
     const own = peer.sourceAddress ?? to?.address;
     const [text, echoMs] = [formatAddress(address), profile.echoIntervalMs ?? defaults.echoMs];
     const isNear = address.family === 4 && !this.#isMultihop(peer, address);
     if (!isNear || to?.link.mac === undefined || own === undefined) {
+      if (!profile.echoMode) return noEcho;
       const why = `BFD with ${text} runs without echo packets, which only reach IPv4 routers on a subnet of this node`;
       this.problems.add(`${why}: turn echoMode off in a BFDProfile for such peers`);
       return noEcho;
     }
     const { name, index: interfaceIndex, mac } = to.link;
+    if (!profile.echoMode) {
+      const isReturned = this.#surroundings.isForwarding(name) === true;
+      return isReturned ? { ...noEcho, settings: { returnedEchoMs: echoMs } } : noEcho;
+    }
     const echoLink: EchoLink = {
       interfaceIndex,
       interfaceName: name,

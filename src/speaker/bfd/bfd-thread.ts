@@ -2,7 +2,6 @@
 import { Worker } from "node:worker_threads";
 import { type BfdState, diagnostics } from "../../bfd/index.ts";
 import type { BfdProfile, Peer } from "../../config/index.ts";
-import type { IpAddress } from "../../ip/index.ts";
 import type { NetworkInterface } from "../../layer2/index.ts";
 import { type Logger, readForwarding } from "../../platform/index.ts";
 import {
@@ -12,7 +11,7 @@ import {
   type BfdTask,
   SharedCounts,
 } from "./bfd-messages.ts";
-import { BfdPlan } from "./bfd-plan.ts";
+import { BfdPlan, type ConnectionEnds } from "./bfd-plan.ts";
 
 const isBundled = import.meta.url.endsWith(".mjs");
 const program = new URL(isBundled ? "./bfd-worker.mjs" : "./worker-main.ts", import.meta.url);
@@ -36,6 +35,7 @@ export interface BfdSessionView {
 
 interface Known {
   readonly task: BfdTask;
+  /** Empty: the session only goes on for the router's sake (BFD-22). */
   readonly peers: readonly string[];
   readonly state: BfdState | undefined;
   /** Why it went down the last time; undefined: it was never up before. */
@@ -56,8 +56,8 @@ export class BfdThread {
   #sessions = new Map<string, Known>();
   readonly #idOfPeer = new Map<string, string>();
   readonly #neighbors = new Set<string>();
-  /** The routers of unnumbered peers, by the name of the interface. */
-  readonly #routers = new Map<string, IpAddress>();
+  /** By the name of the BGPPeer. */
+  #ends: ReadonlyMap<string, ConnectionEnds> = new Map();
   #peers: readonly Peer[] = [];
   #profiles: ReadonlyMap<string, BfdProfile> = new Map();
   /** Undefined until they are read. No session starts before that, as they decide which peers are single-hop. */
@@ -71,20 +71,19 @@ export class BfdThread {
   }
 
   /** Sessions with the same peers go on, with the settings of their profiles now (BFD-20). */
-  setPeers(peers: readonly Peer[], profiles: ReadonlyMap<string, BfdProfile>): void {
+  setPeers(
+    peers: readonly Peer[],
+    profiles: ReadonlyMap<string, BfdProfile>,
+    ends: ReadonlyMap<string, ConnectionEnds> = new Map(),
+  ): void {
     this.#peers = peers;
+    this.#ends = ends;
     this.#profiles = profiles;
     this.#follow();
   }
 
   setInterfaces(interfaces: readonly NetworkInterface[]): void {
     this.#interfaces = interfaces;
-    this.#follow();
-  }
-
-  /** Takes the address of the router that BGP has connected to on an unnumbered link. */
-  setRouter(interfaceName: string, router: IpAddress): void {
-    this.#routers.set(interfaceName, router);
     this.#follow();
   }
 
@@ -104,7 +103,8 @@ export class BfdThread {
   }
 
   sessions(): readonly BfdSessionView[] {
-    return [...this.#sessions.values()].map(({ task, state, counts }) => {
+    const used = [...this.#sessions.values()].filter(({ peers }) => peers.length > 0);
+    return used.map(({ task, state, counts }) => {
       return { address: task.address, vrf: task.vrf?.name, state, counts: counts.read() };
     });
   }
@@ -124,8 +124,9 @@ export class BfdThread {
     });
     for (const peer of this.#peers) {
       const profile = this.#profiles.get(peer.bfdProfile ?? "");
-      if (profile !== undefined) plan.add(peer, profile, this.#routers.get(peer.interface ?? ""));
+      if (profile !== undefined) plan.add(peer, profile, this.#ends.get(peer.name));
     }
+    this.#keepUnused(plan);
     this.#logProblems(plan.problems);
     const tasks = [...plan.tasks.values()];
     const text = JSON.stringify([tasks, [...plan.peersOf]]);
@@ -143,6 +144,16 @@ export class BfdThread {
     );
     if (tasks.length > 0) this.#worker ??= this.#start();
     this.#post({ tasks });
+  }
+
+  #keepUnused(plan: BfdPlan): void {
+    for (const { task, state, peers } of this.#sessions.values()) {
+      if (state !== "up" || plan.tasks.has(task.id)) continue;
+      for (const peer of this.#peers) plan.keep(task, peer, this.#ends.get(peer.name));
+      if (peers.length === 0 || !plan.tasks.has(task.id)) continue;
+      const msg = `BFD with ${task.address} is no longer used, and is answered until the router switches it off`;
+      this.#options.logger.info({ op: "bfd", peer: peers.join(), msg });
+    }
   }
 
   #logProblems(problems: ReadonlySet<string>): void {
@@ -175,6 +186,7 @@ export class BfdThread {
     const { peers } = known;
     logger.info({ op: "bfd", peer: peers.join(), state, diagnostic, msg: "BFD session changed" });
     if (isFailure) for (const one of peers) onLost(one);
+    if (peers.length === 0) this.#follow();
   }
 
   /** The thread has crashed. Its sessions begin anew, and BGP goes on meanwhile. */

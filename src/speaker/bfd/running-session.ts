@@ -140,6 +140,13 @@ export class RunningSession {
         const fix = "turn IPv4 forwarding on there, or echoMode off in the BFDProfile";
         return this.#report({ id, echoError: `${address} returns no echo packets: ${fix}` });
       }
+      case "echo-dropped": {
+        const why = `the echo packets of ${address} do not come back to it, so BFD goes on without`;
+        return this.#report({
+          id,
+          echoError: `${why}: let this node's firewall forward UDP port ${echoPort}`,
+        });
+      }
       default:
         return this.#reportState(command);
     }

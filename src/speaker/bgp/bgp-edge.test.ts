@@ -7,7 +7,9 @@ import { parsePrefix, type Prefix } from "../../ip/index.ts";
 import { Metrics, silentLogger } from "../../platform/index.ts";
 import { eventually } from "../../../test/support/eventually.ts";
 import { loopback, ScriptedRouter } from "../../../test/support/scripted-router.ts";
+import { ip } from "../../../test/support/bgp-talk.ts";
 import { BgpEdge } from "./bgp-edge.ts";
+import { resetDelayMs } from "./peer-edits.ts";
 import { SessionEvents } from "./session-events.ts";
 
 const noProfiles: ReadonlyMap<string, BfdProfile> = new Map();
@@ -94,9 +96,9 @@ describe("the speaker's own BGP", () => {
 
   it("BGP-90: reports one reason once, and a flapping session five times", () => {
     const count = (reasonAt: (at: number) => string | undefined) => {
-      const reporter = new SessionEvents("n1", "tor");
+      const reporter = new SessionEvents("n1");
       const notes = Array.from({ length: 100 }, (_, at) =>
-        reporter.noteFor(reasonAt(at), at * 1000),
+        reporter.noteFor("tor", reasonAt(at), at * 1000),
       );
       return notes.filter((note) => note?.type === "Warning").length;
     };
@@ -121,12 +123,102 @@ describe("the speaker's own BGP", () => {
     assert.deepEqual(Object.keys(edge.status()), ["tor"]);
   });
 
-  it("BGP-20: a setting that decides only which routes a router gets leaves the session as it is", async () => {
+  it("BGP-20: an edit that changes neither the OPEN nor the socket leaves the session as it is", async () => {
     edge.setPeers([peerAt("tor")], noProfiles);
     await tor?.hears([`+${web}`]);
-    edge.setPeers([peerAt("tor", { maxPrefixes: 5, drainsOnCordon: true })], noProfiles);
+    const edits: readonly Partial<Peer>[] = [
+      { maxPrefixes: 5, drainsOnCordon: true, nodeSelectors: [[], []] },
+      { bfdProfile: "fast", ebgpMultiHop: true, passwordSecret: "empty" },
+      { keepaliveTimeSeconds: 5, connectTimeSeconds: 7, dualStackAddressFamily: true },
+      { holdTimeSeconds: 90.5, routerId: loopback, localAsn: 65_000, shownAsn: 64512 },
+      { peerAsn: 0, dynamicAsn: "external" },
+      { sourceAddress: loopback },
+      { source: { subnet: parsePrefix("127.0.0.0/8") as Prefix }, group: "rack" },
+    ];
+    for (const edit of edits) {
+      edge.setPeers([peerAt("tor", edit)], noProfiles);
+      assert.equal(edge.status()["tor"]?.state, "established", Object.keys(edit).join());
+    }
+    assert.equal(edge.status()["tor"]?.group, "rack");
     announce("shop/dns", dns, ["tor"]);
     await tor?.hears([`+${web}`, `+${dns}`]);
+  });
+
+  it("BGP-20: any other edit resets it", async () => {
+    const edits: readonly Partial<Peer>[] = [
+      { localAsn: 65_000 },
+      { peerAsn: 65_000 },
+      { holdTimeSeconds: 9 },
+      { routerId: ip("10.0.0.7") },
+      { role: "customer" },
+      { gracefulRestart: true },
+      { ttlSecurityHops: 1 },
+      { sourceAddress: ip("127.0.0.2") },
+      { port: spine?.port ?? 0 },
+    ];
+    for (const edit of edits) {
+      edge.setPeers([peerAt("tor")], noProfiles);
+      await eventually(() => assert.equal(edge.status()["tor"]?.state, "established"));
+      edge.setPeers([peerAt("tor", edit)], noProfiles);
+      assert.equal(edge.status()["tor"]?.state, "connect", Object.keys(edit).join());
+    }
+  });
+
+  it("BGP-20: a renamed BGPPeer keeps its session, and its routes while Services are evaluated again", async () => {
+    edge.passedAll();
+    edge.setPeers([peerAt("tor")], noProfiles);
+    await tor?.hears([`+${web}`]);
+    edge.setPeers([{ ...peerAt("tor"), name: "rack" }], noProfiles);
+    await nextTurn();
+    announce("shop/web", web, ["rack"]);
+    announce("shop/dns", dns, ["rack"]);
+    edge.passedAll();
+    await tor?.hears([`+${web}`, `+${dns}`]);
+    assert.deepEqual(Object.keys(edge.status()), ["rack"]);
+  });
+
+  it("BGP-125: a node resets in its turn, not at all if the edit is taken back, and at once without a session", async (context) => {
+    edge.setNode("n0", { metadata: { name: "n0" } });
+    edge.setPeers([peerAt("tor")], noProfiles);
+    await tor?.hears([`+${web}`]);
+    const edit = (holdTimeSeconds: number, laterMs: number): string | undefined => {
+      context.mock.timers.enable({ apis: ["setTimeout"] });
+      edge.setPeers([peerAt("tor", { holdTimeSeconds: 20 })], noProfiles);
+      edge.setPeers([peerAt("tor", { holdTimeSeconds })], noProfiles);
+      context.mock.timers.tick(laterMs);
+      context.mock.timers.reset();
+      return edge.status()["tor"]?.state;
+    };
+    assert.equal(edit(90, 8000), "established");
+    assert.equal(edit(12, 7999), "established");
+    // The turn of that edit never comes, as its timer was a mocked one.
+    tor?.reset();
+    await eventually(() => assert.equal(edge.status()["tor"]?.holdSeconds, 12));
+    edge.setPeers([peerAt("tor", { holdTimeSeconds: 15 })], noProfiles);
+    edge.setNode("n0", undefined);
+    edge.setPeers([peerAt("tor", { holdTimeSeconds: 18 })], noProfiles);
+    assert.equal(edge.status()["tor"]?.state, "connect");
+  });
+
+  it("BGP-125: the nodes of a peer have one turn each, within two minutes", () => {
+    const turns = (count: number, more: Partial<Peer> = {}): number[] => {
+      const nodes = new Map(
+        Array.from({ length: count }, (_, at) => [`n${at}`, { rack: `r${at % 2}` }]),
+      );
+      return [...nodes.keys()].map((name) => resetDelayMs(peerAt("tor", more), name, nodes));
+    };
+    assert.deepEqual([turns(1), turns(3)], [[0], [0, 8000, 16_000]]);
+    assert.deepEqual([new Set(turns(201)).size, Math.max(...turns(201))], [201, 120_000]);
+    assert.deepEqual(turns(3, { nodeSelectors: [] }), [0, 0, 0]);
+  });
+
+  it("BGP-125: a router with graceful restart gets no NOTIFICATION, so it keeps the routes", async () => {
+    edge.setPeers([peerAt("tor", { gracefulRestart: true })], noProfiles);
+    await tor?.hears([`+${web}`]);
+    edge.setPeers([peerAt("tor", { gracefulRestart: true, holdTimeSeconds: 9 })], noProfiles);
+    await tor?.hears([`+${web}`], 1);
+    await eventually(() => assert.equal(tor?.openConnections, 1));
+    await tor?.hears([`+${web}`], 0);
   });
 
   it("BGP-18: a changed password ends the session, and the next one has the new one", async () => {
@@ -146,7 +238,7 @@ describe("the speaker's own BGP", () => {
     announce("shop/dns", dns);
     await tor?.hears([`+${web}`, `+${dns}`]);
     edge.passedAll();
-    await tor?.hears([`+${web}`, `+${dns}`, "end of RIB"]);
+    await tor?.hears([`+${web}`, `+${dns}`, "end of RIB", "end of RIB"]);
   });
 
   it("BGP-50, BGP-47: a router that does not read gets what came of many changes, and not each of them", async () => {
@@ -180,19 +272,19 @@ describe("the speaker's own BGP", () => {
     edge.passedAll();
     edge.setPeers([peerAt("tor"), peerAt("spine", { gracefulRestart: true })], noProfiles);
     await tor?.hears([`+${web}`]);
-    await spine?.hears([`+${web}`, "end of RIB"]);
+    await spine?.hears([`+${web}`, "end of RIB", "end of RIB"]);
     await edge.leave(false, 50);
     edge.close();
     await tor?.hears([`+${web}`, `+${web} as last resort`, "notification 6/2"]);
     // It keeps the routes through a restart, and would drop them after any of that.
     await eventually(() => assert.equal(spine?.openConnections, 0));
-    await spine?.hears([`+${web}`, "end of RIB"]);
+    await spine?.hears([`+${web}`, "end of RIB", "end of RIB"]);
   });
 
   it("BGP-78: a node that is drained leaves routers with graceful restart too", async () => {
     edge.passedAll();
     edge.setPeers([peerAt("spine", { gracefulRestart: true })], noProfiles);
-    const first = [`+${web}`, "end of RIB"];
+    const first = [`+${web}`, "end of RIB", "end of RIB"];
     await spine?.hears(first);
     await edge.leave(true, 50);
     edge.close();

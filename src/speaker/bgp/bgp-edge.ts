@@ -1,11 +1,16 @@
 /** Carries BGP announcements out: a session with each peer of this node, and all routes of Services in it. */
 import { setTimeout as delay } from "node:timers/promises";
-import { isDeepStrictEqual } from "node:util";
 import type { Announcement } from "../../announcing/index.ts";
-import { capabilityWords, notice, type SessionStatus, shutdownData } from "../../bgp/index.ts";
+import {
+  capabilityWords,
+  notice,
+  type Notice,
+  type SessionStatus,
+  shutdownData,
+} from "../../bgp/index.ts";
 import type { BfdState } from "../../bfd/index.ts";
 import type { BfdProfile, Peer } from "../../config/index.ts";
-import type { IpAddress } from "../../ip/index.ts";
+import type { Labels, Node } from "../../kube/index.ts";
 import type { InterfacePlan } from "../../layer2/index.ts";
 import { lastResort } from "../../election/index.ts";
 import {
@@ -14,12 +19,17 @@ import {
   type Logger,
   monotonicMs,
 } from "../../platform/index.ts";
+import type { ConnectionEnds } from "../bfd/bfd-plan.ts";
 import { BfdThread } from "../bfd/bfd-thread.ts";
 import type { ProtocolEdge } from "../protocol-edge.ts";
-import { PeerConnection, peerText } from "./peer-connection.ts";
+import type { Interfaces } from "./node-addresses.ts";
+import { PeerConnection } from "./peer-connection.ts";
+import { isSameSession, predecessors, resetDelayMs } from "./peer-edits.ts";
+import { peerText } from "./peer-settings.ts";
+import { SessionEvents } from "./session-events.ts";
 import { showBfd, showSessions } from "./session-metrics.ts";
 import { RoutesByPeer } from "./routes-by-peer.ts";
-import { SharedSessions } from "./shared-sessions.ts";
+import { routerOf, SharedSessions } from "./shared-sessions.ts";
 
 export interface BgpEdgeOptions {
   readonly nodeName: string;
@@ -36,6 +46,8 @@ export interface PeerStatus extends Omit<SessionStatus, "sinceMs" | "peerCapabil
   readonly forSeconds: number;
   /** What the router can do, in words. */
   readonly offers?: readonly string[];
+  /** One session of the peers with this name is enough. */
+  readonly group?: string;
   /** Absent: the peer has no BFD, or has sent no packet. */
   readonly bfd?: BfdState;
   /** Why BFD is not up, in words. */
@@ -43,8 +55,11 @@ export interface PeerStatus extends Omit<SessionStatus, "sinceMs" | "peerCapabil
 }
 
 interface Running {
-  readonly peer: Peer;
-  readonly connection: PeerConnection;
+  /** As it is configured. While it waits for its reset, the connection has the settings from before. */
+  peer: Peer;
+  connection: PeerConnection;
+  resetTimer: NodeJS.Timeout | undefined;
+  readonly events: SessionEvents;
 }
 
 /** This many changes fill several messages, so they are sent without waiting for more. */
@@ -56,16 +71,17 @@ const drainMs = 10_000;
 /** NOTIFICATIONs of RFC 4486. */
 const [adminShutdown, deconfigured, otherChange] = [2, 3, 6];
 
-/** The settings whose change resets the session. The others only decide which routes are sent. */
-function sessionPart({ maxPrefixes: _, drainsOnCordon: __, ...rest }: Peer): Partial<Peer> {
-  return rest;
+function stop(running: Running, sent: Notice | undefined): void {
+  clearTimeout(running.resetTimer);
+  running.resetTimer = undefined;
+  running.connection.stop(sent);
 }
 
 export class BgpEdge implements ProtocolEdge {
   readonly name = "bgp";
   readonly #options: BgpEdgeOptions;
   /** By the name of the BGPPeer. */
-  readonly #running = new Map<string, Running>();
+  #running = new Map<string, Running>();
   readonly #routes = new RoutesByPeer((peer) => this.#touch(peer));
   readonly #sessions = new SharedSessions();
   /** Peers whose routes changed in this turn of the event loop, and how often. */
@@ -73,7 +89,14 @@ export class BgpEdge implements ProtocolEdge {
   #flush: NodeJS.Immediate | undefined;
   /** All Services were evaluated once. */
   #areAllKnown = false;
-  readonly #passDeadline = setTimeout(() => this.passedAll(), passMs).unref();
+  /** A BGPPeer was renamed, and not all Services have given their routes for the new name yet. */
+  #isRenaming = false;
+  #passDeadline = setTimeout(() => this.passedAll(), passMs).unref();
+  #review: NodeJS.Immediate | undefined;
+  #profiles: ReadonlyMap<string, BfdProfile> = new Map();
+  #interfaces: Interfaces = [];
+  /** The labels of all nodes. */
+  readonly #nodes = new Map<string, Labels>();
   #isNodeLeaving = false;
   /** The peers whose routes are marked for graceful shutdown, because this speaker stops. */
   readonly #left = new Set<string>();
@@ -97,34 +120,110 @@ export class BgpEdge implements ProtocolEdge {
 
   /** Routers that kept routes through a restart may now drop those that they did not get again (BGP-76). */
   passedAll(): void {
-    if (this.#areAllKnown) return;
+    if (this.#areAllKnown && !this.#isRenaming) return;
     this.#areAllKnown = true;
+    this.#isRenaming = false;
     clearTimeout(this.#passDeadline);
     for (const name of this.#running.keys()) this.#touch(name);
   }
 
-  /** BGP-20, BGP-21: a session goes on where nothing about its peer changed. */
+  /** BGP-20, BGP-21: a session goes on unless its OPEN or its socket changes. */
   setPeers(all: readonly Peer[], profiles: ReadonlyMap<string, BfdProfile>): void {
     const peers = this.#sessions.setPeers(all);
     this.#routes.setPeers(all.map(({ name }) => name));
     this.#warnOfShared();
-    this.#bfd.setPeers(peers, profiles);
-    const wanted = new Map(peers.map((peer) => [peer.name, peer]));
-    for (const [name, { peer, connection }] of this.#running) {
-      const next = wanted.get(name);
-      if (next !== undefined && isDeepStrictEqual(sessionPart(peer), sessionPart(next))) continue;
-      connection.stop(notice(6, next === undefined ? deconfigured : otherChange));
-      this.#running.delete(name);
+    this.#profiles = profiles;
+    const before = this.#running;
+    const names = predecessors(
+      [...before.values()].map(({ peer }) => peer),
+      peers,
+    );
+    const kept = new Set(names.values());
+    for (const [name, one] of before) if (!kept.has(name)) stop(one, notice(6, deconfigured));
+    this.#running = new Map();
+    for (const peer of peers) {
+      const known = before.get(names.get(peer.name) ?? "");
+      if (known !== undefined) this.#edit(known, peer);
+      this.#running.set(peer.name, known ?? this.#start(peer));
     }
-    for (const [name, peer] of wanted) {
-      if (this.#running.has(name)) continue;
-      const onConnected = (router: IpAddress): void => {
-        if (peer.interface !== undefined) this.#bfd.setRouter(peer.interface, router);
-      };
-      const connection = new PeerConnection({ ...this.#options, peer, onConnected });
-      this.#running.set(name, { peer, connection });
-    }
+    this.#followBfd();
     for (const name of this.#running.keys()) this.#touch(name);
+  }
+
+  setNode(name: string, node: Node | undefined): void {
+    if (node === undefined) this.#nodes.delete(name);
+    else this.#nodes.set(name, node.metadata.labels ?? {});
+  }
+
+  #start(peer: Peer): Running {
+    const events = new SessionEvents(this.#options.nodeName);
+    return { peer, events, connection: this.#connect(peer, events), resetTimer: undefined };
+  }
+
+  #connect(peer: Peer, events: SessionEvents, ends?: ConnectionEnds): PeerConnection {
+    return new PeerConnection({
+      ...this.#options,
+      peer,
+      events,
+      ends,
+      interfaces: () => this.#interfaces,
+      onChange: () => this.#reviewSoon(),
+    });
+  }
+
+  #edit(running: Running, peer: Peer): void {
+    const { peer: before, connection, resetTimer } = running;
+    running.peer = peer;
+    if (before.name !== peer.name) this.#awaitPass();
+    // Selectors that a program rewrites all the time must not put the reset off for ever.
+    if (resetTimer !== undefined && isSameSession(before, peer)) return;
+    clearTimeout(resetTimer);
+    running.resetTimer = undefined;
+    if (connection.change(peer)) return;
+    const { nodeName, logger } = this.#options;
+    const delayMs = connection.isEstablished ? resetDelayMs(peer, nodeName, this.#nodes) : 0;
+    if (delayMs === 0) return this.#reset(running);
+    running.resetTimer = setTimeout(() => this.#reset(running), delayMs);
+    const msg = `the edit of BGPPeer ${peer.name} needs a new session: nodes take turns, this one in ${Math.ceil(delayMs / 1000)} s`;
+    logger.info({ op: "setPeers", peer: peerText(peer), msg });
+  }
+
+  #reset(running: Running): void {
+    const { peer, connection, events } = running;
+    const isSameRouter = routerOf(connection.peer) === routerOf(peer);
+    // With graceful restart the router takes the next session for the return of this one, and keeps the routes.
+    const isKept =
+      isSameRouter && [connection.peer, peer].every((one) => one.gracefulRestart === true);
+    stop(running, isKept ? undefined : notice(6, otherChange));
+    running.connection = this.#connect(peer, events, isSameRouter ? connection.ends : undefined);
+    this.#touch(peer.name);
+    this.#reviewSoon();
+  }
+
+  /** Routers keep the routes that they have until all Services were evaluated again. */
+  #awaitPass(): void {
+    if (!this.#areAllKnown || this.#isRenaming) return;
+    this.#isRenaming = true;
+    this.#passDeadline = setTimeout(() => this.passedAll(), passMs).unref();
+  }
+
+  /** Follows what became of the connections. Many of them often change at once. */
+  #reviewSoon(): void {
+    this.#review ??= setImmediate(() => {
+      this.#review = undefined;
+      for (const one of this.#running.values()) {
+        // A session that has ended by itself has nothing to lose by the reset.
+        if (one.resetTimer !== undefined && !one.connection.isEstablished) this.#reset(one);
+      }
+      this.#followBfd();
+    });
+  }
+
+  #followBfd(): void {
+    const all = [...this.#running];
+    const peers = all.map(([name, { connection }]) => ({ ...connection.peer, name }));
+    const ends = new Map(all.map(([name, { connection }]) => [name, connection.ends]));
+    this.#bfd.setPeers(peers, this.#profiles, ends);
   }
 
   #warnOfShared(): void {
@@ -143,8 +242,8 @@ export class BgpEdge implements ProtocolEdge {
   /** Peers with graceful restart keep their routes unchanged, unless the node leaves too. */
   async leave(isNodeLeaving: boolean, mostMs: number): Promise<void> {
     this.#isNodeLeaving = isNodeLeaving;
-    for (const [name, { peer, connection }] of this.#running) {
-      if (this.#isKept(peer) || connection.status().prefixesSent === 0) continue;
+    for (const [name, { connection }] of this.#running) {
+      if (this.#isKept(connection.peer) || connection.status().prefixesSent === 0) continue;
       this.#left.add(name);
       this.#touch(name);
     }
@@ -156,6 +255,8 @@ export class BgpEdge implements ProtocolEdge {
   }
 
   setInterfaces({ all }: InterfacePlan): void {
+    this.#interfaces = all;
+    for (const { connection } of this.#running.values()) connection.followInterfaces();
     this.#bfd.setInterfaces(all);
   }
 
@@ -171,10 +272,11 @@ export class BgpEdge implements ProtocolEdge {
         ...status,
         forSeconds,
         ...offers,
+        ...(peer.group !== undefined && { group: peer.group }),
         ...(bfd && { bfd }),
         ...(bfdProblem && { bfdProblem }),
       };
-      return [name, { peer: peerText(peer), ...about }] as const;
+      return [name, { peer: peerText(connection.peer), ...about }] as const;
     });
     return Object.fromEntries(entries);
   }
@@ -195,8 +297,8 @@ export class BgpEdge implements ProtocolEdge {
 
   showMetrics(): void {
     const { metrics } = this.#options;
-    const sessions = [...this.#running.values()].map(({ peer, connection }) => {
-      return { peer, status: connection.status(), counts: connection.counts };
+    const sessions = [...this.#running.values()].map(({ connection }) => {
+      return { peer: connection.peer, status: connection.status(), counts: connection.counts };
     });
     showSessions(metrics, sessions);
     showBfd(metrics, this.#bfd.sessions());
@@ -206,14 +308,15 @@ export class BgpEdge implements ProtocolEdge {
   close(): void {
     clearImmediate(this.#flush);
     clearTimeout(this.#passDeadline);
-    this.#bfd.close();
     const text = "the speaker of this node stops";
-    for (const { peer, connection } of this.#running.values()) {
-      connection.stop(
-        this.#isKept(peer) ? undefined : notice(6, adminShutdown, shutdownData(text)),
-      );
+    const farewell = notice(6, adminShutdown, shutdownData(text));
+    for (const one of this.#running.values()) {
+      stop(one, this.#isKept(one.connection.peer) ? undefined : farewell);
     }
     this.#running.clear();
+    // BIRD refuses a neighbour for a minute if its BFD ends before its BGP.
+    this.#bfd.close();
+    clearImmediate(this.#review);
   }
 
   /** Many Services often change at once. Their changes are gathered, so that each peer gets few messages. */
@@ -231,6 +334,7 @@ export class BgpEdge implements ProtocolEdge {
 
   #send(name: string): void {
     this.#changed.delete(name);
+    if (this.#isRenaming) return;
     const connection = this.#running.get(name)?.connection;
     const isLeft = this.#left.has(name);
     if (!isLeft && !this.#sessions.isShared(name)) {

@@ -64,6 +64,7 @@ export function behindKubeProxy(edge: ProtocolEdge, options: KubeProxyGateOption
     setInterfaces: (plan) => edge.setInterfaces?.(plan),
     setNode: (name, node) => {
       if (name === nodeName) host = hostOf(node);
+      edge.setNode?.(name, node);
     },
     passedAll: () => {
       hasPassed = true;

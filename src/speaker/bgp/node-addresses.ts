@@ -1,5 +1,4 @@
-/** Finds addresses of this node for BGP sessions. `Interfaces` is the result of Node's `networkInterfaces()`. */
-import type { networkInterfaces } from "node:os";
+/** Finds addresses of this node for BGP sessions. */
 import type { LocalEnd } from "../../bgp/index.ts";
 import type { PeerSource } from "../../config/index.ts";
 import {
@@ -11,8 +10,9 @@ import {
   parseAddress,
   prefixContains,
 } from "../../ip/index.ts";
+import type { AddressLifetime, NetworkInterface } from "../../layer2/index.ts";
 
-export type Interfaces = ReturnType<typeof networkInterfaces>;
+export type Interfaces = readonly NetworkInterface[];
 
 interface NodeAddress {
   readonly name: string;
@@ -21,18 +21,34 @@ interface NodeAddress {
 
 /** Some nodes have hundreds of interfaces, and a reason is one line. */
 const mostNamed = 3;
+/** The lowest sum wins. An address without a subnet is often a virtual one, which moves between nodes. */
+const ranks: Readonly<Record<AddressLifetime | "permanent" | "withoutSubnet", number>> = {
+  permanent: 0,
+  leased: 1,
+  withoutSubnet: 2,
+  temporary: 4,
+  deprecated: 8,
+};
 
 /** The speaker's end of a connection. `localAddress`: of its socket, with the interface if it is link-local. */
 export function localEnd(localAddress: string, interfaces: Interfaces): LocalEnd | undefined {
   const [text = "", scope] = localAddress.split("%");
   const address = parseAddress(text);
   if (address === undefined) return undefined;
-  const all = addressesOf(interfaces);
-  const name = scope ?? all.find((one) => isSame(one.address, address))?.name;
-  const others = all
-    .filter((one) => one.name === name && !isSame(one.address, address))
-    .map((one) => one.address);
-  return { address, others: others.filter((one) => !isLinkLocal(one)) };
+  const link =
+    scope === undefined
+      ? linkOf(address, interfaces)
+      : interfaces.find(({ name }) => name === scope);
+  const others = (link === undefined ? [] : addressesOn(link))
+    .map((one) => one.address)
+    .filter((one) => !isSame(one, address) && !isLinkLocal(one));
+  return { address, others };
+}
+
+/** The interface that has the address. */
+export function linkOf(address: IpAddress, interfaces: Interfaces): NetworkInterface | undefined {
+  const text = formatAddress(address);
+  return interfaces.find(({ addresses }) => addresses.includes(text));
 }
 
 /** The address to connect from, or why this node has none. */
@@ -70,18 +86,30 @@ function namesOf(addresses: readonly NodeAddress[]): string {
 }
 
 function usableOf(interfaces: Interfaces, family: Family): readonly NodeAddress[] {
-  return addressesOf(interfaces).filter(
-    ({ name, address }) => name !== "lo" && address.family === family && !isLinkLocal(address),
-  );
+  return interfaces
+    .filter(({ isUp }) => isUp)
+    .flatMap(addressesOn)
+    .filter(({ address }) => address.family === family)
+    .filter(({ address }) => !isLinkLocal(address) && !isLoopback(address));
 }
 
-function addressesOf(interfaces: Interfaces): readonly NodeAddress[] {
-  return Object.entries(interfaces).flatMap(([name, addresses = []]) =>
-    addresses.flatMap((one): readonly NodeAddress[] => {
-      const address = parseAddress(one.address);
+function isLoopback({ family, value }: IpAddress): boolean {
+  return family === 4 ? value >> 24n === 127n : value === 1n;
+}
+
+/** The most lasting first. Equal ones keep their order, so a new address does not replace one that is in use (BGP-73). */
+function addressesOn({ name, addresses, subnets, lifetimes }: NetworkInterface): NodeAddress[] {
+  const prefixes = new Set(subnets);
+  const rankOf = (text: string): number => {
+    const isAlone = prefixes.has(`${text}/${text.includes(":") ? 128 : 32}`);
+    return ranks[lifetimes?.[text] ?? "permanent"] + (isAlone ? ranks.withoutSubnet : 0);
+  };
+  return addresses
+    .toSorted((one, other) => rankOf(one) - rankOf(other))
+    .flatMap((text) => {
+      const address = parseAddress(text);
       return address === undefined ? [] : [{ name, address }];
-    }),
-  );
+    });
 }
 
 function isSame(one: IpAddress, other: IpAddress): boolean {

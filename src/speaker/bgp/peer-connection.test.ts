@@ -7,6 +7,7 @@ import { silentLogger } from "../../platform/index.ts";
 import { eventually } from "../../../test/support/eventually.ts";
 import { configOf, peer } from "../../../test/support/resources.ts";
 import { PeerConnection } from "./peer-connection.ts";
+import { SessionEvents } from "./session-events.ts";
 
 describe("the connection with a router", () => {
   it("BGP-120: reads a large table completely and in order, 8 KiB in a turn", async (context) => {
@@ -40,7 +41,9 @@ describe("the connection with a router", () => {
       peer: tor!,
       nodeName: "n1",
       logger: silentLogger,
-      onConnected: () => {},
+      events: new SessionEvents("n1"),
+      interfaces: () => [],
+      onChange: () => {},
     });
     context.after(() => connection.stop(undefined));
     await eventually(

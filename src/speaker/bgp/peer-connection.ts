@@ -1,6 +1,6 @@
 /** Runs one BGP session: its TCP connections and its timers. */
 import type { Socket } from "node:net";
-import { networkInterfaces } from "node:os";
+import { isDeepStrictEqual } from "node:util";
 import {
   type Notice,
   type Route,
@@ -12,17 +12,17 @@ import {
   type SessionTimer,
 } from "../../bgp/index.ts";
 import type { Peer } from "../../config/index.ts";
-import { carriesFamily } from "../../election/index.ts";
-import { formatAddress, type IpAddress } from "../../ip/index.ts";
 import { type EventRecorder, type Logger, monotonicMs, NamedTimers } from "../../platform/index.ts";
-import { localEnd } from "./node-addresses.ts";
+import type { ConnectionEnds } from "../bfd/bfd-plan.ts";
+import { chooseSource, type Interfaces, linkOf, localEnd } from "./node-addresses.ts";
 import { PeerDial, wordsOf } from "./peer-dial.ts";
-import { SessionEvents } from "./session-events.ts";
+import { keepsSocket, settingsOf } from "./peer-settings.ts";
+import type { SessionEvents } from "./session-events.ts";
 
 /** The time that the last message gets to leave before the socket is destroyed. */
 const lingerMs = 1000;
-const defaultHoldSeconds = 90;
-const restartSeconds = 120;
+/** Network managers remove an address and add it again when they apply their configuration. The session outlives that. */
+const sourceGoneMs = 3000;
 /** A router without an export filter sends its whole table. So much of it is read in one turn of the event loop (BGP-120). */
 const bytesPerTurn = 8192;
 
@@ -31,42 +31,87 @@ export interface PeerConnectionOptions {
   readonly nodeName: string;
   readonly logger: Logger;
   readonly ownEvents?: Pick<EventRecorder, "record">;
-  /** Called with the address of the router after each TCP handshake. */
-  readonly onConnected: (router: IpAddress) => void;
+  /** It outlives the connection, so that the session that follows an edit is reported as up again. */
+  readonly events: SessionEvents;
+  /** Of the connection before a reset, so that BFD goes on meanwhile. */
+  readonly ends?: ConnectionEnds | undefined;
+  readonly interfaces: () => Interfaces;
+  /** Called when `ends` has changed, or the session has ended. */
+  readonly onChange: () => void;
 }
 
 export class PeerConnection {
   readonly #options: PeerConnectionOptions;
   readonly #session: Session;
-  readonly #events: SessionEvents;
-  readonly #timers = new NamedTimers<SessionTimer>((name) => this.#step({ kind: "timer", name }));
+  readonly #timers = new NamedTimers<SessionTimer | "source-gone">((name) =>
+    name === "source-gone" ? this.#leaveLostSource() : this.#step({ kind: "timer", name }),
+  );
+  #peer: Peer;
   #dial: PeerDial | undefined;
   #socket: Socket | undefined;
+  /** The name of the interface that had the address of the socket. */
+  #link: string | undefined;
+  #ends: ConnectionEnds;
 
   constructor(options: PeerConnectionOptions) {
-    const { peer, nodeName } = options;
     this.#options = options;
-    this.#events = new SessionEvents(nodeName, peer.name);
-    const { holdTimeSeconds: holdSeconds = defaultHoldSeconds, keepaliveTimeSeconds } = peer;
+    this.#peer = options.peer;
+    this.#ends = options.ends ?? { router: undefined, source: undefined };
     this.#session = new Session({
-      peer: peerText(peer),
-      // BGP-80: the router sees this number alone.
-      localAsn: peer.shownAsn ?? peer.localAsn,
-      peerAsn: peer.dynamicAsn ?? peer.peerAsn,
-      holdSeconds: Math.floor(holdSeconds),
-      nodeName,
-      families: ([4, 6] as const).filter((family) => carriesFamily(peer, family)),
-      hasPassword: peer.password !== "",
+      ...settingsOf(options.peer, options.nodeName),
       random: Math.random,
       hint: (failure) => this.#dial?.hint(failure) ?? "",
-      ...(keepaliveTimeSeconds !== undefined && { keepaliveSeconds: keepaliveTimeSeconds }),
-      ...(peer.connectTimeSeconds !== undefined && { connectSeconds: peer.connectTimeSeconds }),
-      ...(peer.routerId && { routerId: peer.routerId }),
-      ...(peer.gracefulRestart === true && { restartSeconds }),
-      ...(peer.role && { role: peer.role }),
-      isPasswordPadded: peer.password !== peer.password.trim(),
     });
     this.#step({ kind: "start" });
+  }
+
+  /** The settings in force. */
+  get peer(): Peer {
+    return this.#peer;
+  }
+
+  get ends(): ConnectionEnds {
+    return this.#ends;
+  }
+
+  get isEstablished(): boolean {
+    return this.#session.isEstablished;
+  }
+
+  /** Applies an edit in place (BGP-20). False: it takes another connection, and nothing has changed. */
+  change(peer: Peer): boolean {
+    const { nodeName, interfaces } = this.#options;
+    const settings = settingsOf(peer, nodeName);
+    const isSame = isDeepStrictEqual(settings, settingsOf(this.#peer, nodeName));
+    const source = this.isEstablished ? this.#ends.source : undefined;
+    if (!keepsSocket(this.#peer, peer, source && { source, interfaces: interfaces() }))
+      return false;
+    if (!isSame && !this.#session.fits(settings)) return false;
+    this.#peer = peer;
+    if (!isSame) this.#step({ kind: "settings", settings });
+    return true;
+  }
+
+  /** The addresses of the node may have changed (BGP-73, BGP-124). */
+  followInterfaces(): void {
+    const interfaces = this.#options.interfaces();
+    const local = localEnd(this.#socket?.localAddress ?? "", interfaces);
+    if (local === undefined) return;
+    if (linkOf(local.address, interfaces) === undefined) {
+      this.#timers.setOnce("source-gone", sourceGoneMs);
+      return;
+    }
+    this.#timers.cancel("source-gone");
+    this.#step({ kind: "addresses", others: local.others });
+  }
+
+  /** Without its address the connection is dead, and TCP does not say so. It is kept while no other address could replace it. */
+  #leaveLostSource(): void {
+    const { source } = this.#ends;
+    if (source === undefined || this.#peer.sourceAddress !== undefined) return;
+    const place = this.#peer.source ?? { interface: this.#link ?? "" };
+    if (typeof chooseSource(place, source.family, this.#options.interfaces()) === "string") return;
+    this.#step({ kind: "source-lost" });
   }
 
   status(): SessionStatus {
@@ -98,13 +143,19 @@ export class PeerConnection {
   }
 
   #step(event: Parameters<Session["step"]>[0]): void {
+    const wasUp = this.isEstablished;
     const commands = this.#session.step(event, monotonicMs());
     // The messages of one step leave in one packet.
     this.#socket?.cork();
     const socket = this.#socket;
     for (const command of commands) this.#run(command);
     socket?.uncork();
-    const note = this.#events.noteFor(this.#session.lastError, monotonicMs());
+    if (wasUp && !this.isEstablished) this.#options.onChange();
+    const note = this.#options.events.noteFor(
+      this.#peer.name,
+      this.#session.lastError,
+      monotonicMs(),
+    );
     if (note !== undefined) this.#options.ownEvents?.record(note);
   }
 
@@ -126,13 +177,22 @@ export class PeerConnection {
   }
 
   #connect(): void {
-    this.#dial = new PeerDial(this.#options.peer, {
+    this.#dial = new PeerDial(this.#peer, this.#options.interfaces, {
       onConnected: (socket, router) => {
+        this.#setEnds({ router, source: this.#dial?.source });
         this.#connected(socket);
-        this.#options.onConnected(router);
       },
       onFailed: (failure, why) => this.#step({ kind: "failed", failure, why }),
     });
+    // A router may take no BGP connection before BFD is up, so BFD does not wait for one.
+    const source = this.#dial.source ?? this.#ends.source;
+    if (this.#ends.router === undefined) this.#setEnds({ router: undefined, source });
+  }
+
+  #setEnds(ends: ConnectionEnds): void {
+    if (isDeepStrictEqual(ends, this.#ends)) return;
+    this.#ends = ends;
+    this.#options.onChange();
   }
 
   #connected(socket: Socket): void {
@@ -157,7 +217,8 @@ export class PeerConnection {
       this.#socket = undefined;
       this.#step({ kind: "closed", why });
     });
-    const local = localEnd(socket.localAddress ?? "", networkInterfaces());
+    const local = localEnd(socket.localAddress ?? "", this.#options.interfaces());
+    this.#link = local && linkOf(local.address, this.#options.interfaces())?.name;
     if (local !== undefined) this.#step({ kind: "connected", local });
   }
 
@@ -175,6 +236,7 @@ export class PeerConnection {
   /** Buffered data is still sent, but a peer that does not read cannot keep the socket open. */
   #close(): void {
     this.#dial?.cancel();
+    this.#timers.cancel("source-gone");
     const socket = this.#socket;
     this.#socket = undefined;
     if (socket === undefined) return;
@@ -182,9 +244,4 @@ export class PeerConnection {
     const timer = setTimeout(() => socket.destroy(), lingerMs);
     socket.once("close", () => clearTimeout(timer));
   }
-}
-
-/** The address with its port, as metrics have it. */
-export function peerText({ address, interface: name = "", port }: Peer): string {
-  return `${address === undefined ? name : formatAddress(address)}:${port}`;
 }

@@ -1,10 +1,10 @@
 /** Opens the connection with a peer. First it finds what depends on the node: the router on a link, the source address. */
 import type { Socket } from "node:net";
-import { networkInterfaces } from "node:os";
 import type { Peer } from "../../config/index.ts";
 import { formatAddress, type IpAddress } from "../../ip/index.ts";
 import { type Dial, type DialEvents, dialTcp, findRouter } from "../../platform/index.ts";
-import { chooseSource, otherAddresses } from "./node-addresses.ts";
+import { holdSecondsOf } from "./peer-settings.ts";
+import { chooseSource, type Interfaces, otherAddresses } from "./node-addresses.ts";
 
 export interface PeerDialEvents {
   readonly onConnected: (socket: Socket, router: IpAddress) => void;
@@ -15,13 +15,18 @@ export interface PeerDialEvents {
 /** Where the peer is. */
 type Target = Required<Pick<Peer, "address">> & { readonly scope?: number };
 
+/** About as long as Linux retransmits by default. It is for the hold timer to give a silent router up (BGP-123). */
+const leastProbeSeconds = 900;
+
 export class PeerDial {
   readonly #peer: Peer;
   readonly #events: PeerDialEvents;
+  readonly #interfaces: () => Interfaces;
   #running: { cancel(): void };
   #source: IpAddress | undefined;
 
-  constructor(peer: Peer, events: PeerDialEvents) {
+  constructor(peer: Peer, interfaces: () => Interfaces, events: PeerDialEvents) {
+    this.#interfaces = interfaces;
     this.#peer = peer;
     this.#events = events;
     const { address, interface: name = "" } = peer;
@@ -29,6 +34,11 @@ export class PeerDial {
       address === undefined
         ? findRouter(name, { onFound: (router) => this.#dial(router), onFailed: this.#onFailed })
         : this.#dial({ address });
+  }
+
+  /** The address that the attempt comes from; undefined: it failed before the kernel chose one. */
+  get source(): IpAddress | undefined {
+    return this.#source;
   }
 
   /** Afterwards nothing is called. */
@@ -40,7 +50,7 @@ export class PeerDial {
   hint(failure: "silent" | "refused"): string {
     const { ttlSecurityHops } = this.#peer;
     if (this.#source === undefined) return "";
-    const others = otherAddresses(this.#source, networkInterfaces());
+    const others = otherAddresses(this.#source, this.#interfaces());
     const source = `; this node connects from ${formatAddress(this.#source)}`;
     if (failure === "refused") return others && `${source} and also has ${others}`;
     const hops =
@@ -55,8 +65,9 @@ export class PeerDial {
       const timer = setImmediate(() => this.#events.onFailed("silent", source));
       return { cancel: () => clearImmediate(timer), source: undefined };
     }
+    const probeForSeconds = Math.max(leastProbeSeconds, 2 * holdSecondsOf(this.#peer));
     const dial = dialTcp(
-      { address, scope, port, source, password, tcpAo, device, mostHops },
+      { address, scope, port, source, password, tcpAo, device, mostHops, probeForSeconds },
       {
         onConnected: (socket) => this.#events.onConnected(socket, address),
         onFailed: this.#onFailed,
@@ -69,7 +80,7 @@ export class PeerDial {
 
   #sourceFor({ family }: IpAddress): IpAddress | string | undefined {
     const { source, sourceAddress } = this.#peer;
-    return source === undefined ? sourceAddress : chooseSource(source, family, networkInterfaces());
+    return source === undefined ? sourceAddress : chooseSource(source, family, this.#interfaces());
   }
 
   readonly #onFailed: DialEvents["onFailed"] = (error) => {

@@ -7,23 +7,21 @@ const [warningsAtOnce, refillMs] = [5, 600_000];
 
 export class SessionEvents {
   readonly #node: string;
-  readonly #peer: string;
   readonly #budget = new EventBudget(warningsAtOnce, refillMs);
   /** The reason in the last warning; undefined: there was none since the session was last up. */
   #reported: string | undefined;
 
-  constructor(node: string, peer: string) {
+  constructor(node: string) {
     this.#node = node;
-    this.#peer = peer;
   }
 
   /** Takes the reason why the session is down, or undefined, and returns the event for it if one is due. */
-  noteFor(lastError: string | undefined, nowMs: number): EventNote | undefined {
+  noteFor(peer: string, lastError: string | undefined, nowMs: number): EventNote | undefined {
     if (lastError === this.#reported) return undefined;
     if (lastError !== undefined && !this.#budget.spend(nowMs)) return undefined;
     this.#reported = lastError;
     const object = nodeReference(this.#node);
-    const message = `BGPPeer "${this.#peer}": ${lastError ?? "the session is up again"}`;
+    const message = `BGPPeer "${peer}": ${lastError ?? "the session is up again"}`;
     return lastError === undefined
       ? { object, type: "Normal", reason: "BGPSessionUp", message }
       : { object, type: "Warning", reason: "BGPSessionDown", message };

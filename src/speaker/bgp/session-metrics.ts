@@ -3,7 +3,7 @@ import type { SessionCounts, SessionStatus } from "../../bgp/index.ts";
 import type { Peer } from "../../config/index.ts";
 import type { BgpMetrics } from "../../platform/index.ts";
 import type { BfdSessionView } from "../bfd/bfd-thread.ts";
-import { peerText } from "./peer-connection.ts";
+import { peerText } from "./peer-settings.ts";
 
 interface SessionView {
   readonly peer: Peer;

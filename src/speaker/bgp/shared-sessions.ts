@@ -42,15 +42,25 @@ export class SharedSessions {
     for (const path of [first, ...others].flatMap(of)) {
       const key = formatPrefix(path.prefix);
       const known = paths.get(key);
-      paths.set(key, known === undefined ? path : { ...path, ...uniteAttributes(known, path) });
+      paths.set(
+        key,
+        known === undefined ? path : { ...path, ...uniteAttributes(known, path, Math.max) },
+      );
     }
     return [...paths.values()];
   }
 }
 
 /** The fields by which a router distinguishes sessions. */
-function routerOf({ name, address, port, sourceAddress, source: place, vrf = "" }: Peer): string {
-  if (address === undefined) return name;
+export function routerOf({
+  interface: link,
+  address,
+  port,
+  sourceAddress,
+  source: place,
+  vrf = "",
+}: Peer): string {
+  if (address === undefined) return [`%${link}`, port, vrf].join(" ");
   const source = sourceAddress === undefined ? placeText(place) : formatAddress(sourceAddress);
   return [formatAddress(address), port, source, vrf].join(" ");
 }
