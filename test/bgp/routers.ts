@@ -107,11 +107,11 @@ export class Frr implements Router {
 
 /** BIRD 2; its routes are in the kernel too. */
 export class Bird implements Router {
-  readonly #wire: CabledNamespaces;
+  readonly #wire: Wire;
   readonly #folder = mkdtempSync(join(tmpdir(), "bird-"));
   readonly #program: LineProgram;
 
-  private constructor(wire: CabledNamespaces, configuration: string) {
+  private constructor(wire: Wire, configuration: string) {
     this.#wire = wire;
     const file = join(this.#folder, "bird.conf");
     writeFileSync(file, configuration);
@@ -123,7 +123,7 @@ export class Bird implements Router {
     return join(this.#folder, "control");
   }
 
-  static async start(wire: CabledNamespaces, configuration: string): Promise<Bird> {
+  static async start(wire: Wire, configuration: string): Promise<Bird> {
     const bird = new Bird(wire, configuration);
     await eventually(() => existsSync(bird.#control), Boolean);
     return bird;

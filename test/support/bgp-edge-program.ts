@@ -4,6 +4,7 @@
  */
 import { createInterface } from "node:readline";
 import type { BfdProfile, Peer } from "../../src/config/index.ts";
+import type { BgpPath } from "../../src/election/index.ts";
 import { parseAddress, parsePrefix, type Prefix } from "../../src/ip/index.ts";
 import { planInterfaces } from "../../src/layer2/index.ts";
 import {
@@ -29,6 +30,7 @@ export interface BgpOrder {
     readonly prefixes: readonly string[];
     readonly communities?: readonly number[];
     readonly largeCommunities?: readonly string[];
+    readonly attributes?: Partial<Omit<BgpPath, "prefix">>;
   };
   readonly withdraw?: string;
   /** The next report has the metrics. */
@@ -108,7 +110,7 @@ function follow(order: BgpOrder): void {
   const { service, to, prefixes, communities = [], largeCommunities = [] } = announce;
   const paths = prefixes.map((text) => {
     const prefix = parsePrefix(text) as Prefix;
-    return { prefix, localPref: 0, communities, largeCommunities };
+    return { prefix, localPref: 0, communities, largeCommunities, ...announce.attributes };
   });
   const routes = new Map(to.map((name) => [name, paths]));
   edge.passedAll();
