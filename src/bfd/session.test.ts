@@ -122,7 +122,7 @@ function line(more: [Partial<BfdOptions>, Partial<BfdOptions>] = [{}, {}]) {
       else if (command.kind === "cancel-timer") end.timers.delete(command.name);
       else if (command.kind === "state") {
         end.changes.push(`${command.state} ${command.diagnostic}`);
-        if (command.isFailure) end.failures += 1;
+        end.failures += Number(command.isFailure);
       } else if (command.kind === "send-echo") {
         end.echoes += 1;
         if (!isCut && returnsEchoes) echoed.push(at);

@@ -29,8 +29,8 @@ export interface GracefulRestart {
 export interface Capabilities {
   /** IPv4 and IPv6 unicast. The list is empty if the peer sends no multiprotocol capability. */
   readonly families: readonly Family[];
-  /** The peer lists families, such as EVPN, and none of them is IPv4 or IPv6 unicast. */
-  readonly hasOtherFamiliesOnly?: true;
+  /** The peer lists other families too, such as EVPN. */
+  readonly hasOtherFamilies?: true;
   /** Undefined: AS numbers of two octets. */
   readonly asn: number | undefined;
   readonly routeRefresh?: boolean;
@@ -94,20 +94,16 @@ function encodeRestart(restart: GracefulRestart): Uint8Array {
 export function decodeCapabilities(bytes: Uint8Array): Capabilities | undefined {
   const families = new Set<Family>();
   let found: Capabilities = { families: [], asn: undefined };
-  let listsFamilies = false;
   for (let offset = 0; offset < bytes.length;) {
     const [code = 0, length] = bytes.subarray(offset, offset + 2);
     if (length === undefined || offset + 2 + length > bytes.length) return undefined;
     const value = bytes.slice(offset + 2, offset + 2 + length);
     offset += 2 + length;
     if (code === capabilityCodes.fourOctetAsn && length !== 4) return undefined;
-    const isFamily = code === capabilityCodes.multiprotocol;
-    const family = isFamily ? unicastFamily(value) : undefined;
-    listsFamilies ||= isFamily && length === 4;
+    const family = code === capabilityCodes.multiprotocol ? unicastFamily(value) : undefined;
     if (family !== undefined) families.add(family);
     else found = { ...found, ...decodeOne(code, value) };
   }
-  if (listsFamilies && families.size === 0) return { ...found, hasOtherFamiliesOnly: true };
   return { ...found, families: [...families].sort() };
 }
 
@@ -134,6 +130,8 @@ function unicastFamily(value: Uint8Array): Family | undefined {
 
 function decodeOne(code: number, value: Uint8Array): Partial<Capabilities> {
   switch (code) {
+    case capabilityCodes.multiprotocol:
+      return { hasOtherFamilies: true };
     case capabilityCodes.fourOctetAsn:
       return { asn: readUint32(value, 0) };
     case capabilityCodes.routeRefresh:
@@ -144,13 +142,16 @@ function decodeOne(code: number, value: Uint8Array): Partial<Capabilities> {
       return hasIpv4OverIpv6(value) ? { extendedNextHop: true } : {};
     case capabilityCodes.gracefulRestart:
       return value.length >= 2 ? { gracefulRestart: decodeRestart(value) } : {};
-    case capabilityCodes.role: {
-      const role = roles[value[0] ?? roles.length];
-      return role === undefined ? {} : { role };
-    }
+    case capabilityCodes.role:
+      return decodeRole(value);
     default:
       return {};
   }
+}
+
+function decodeRole(value: Uint8Array): Partial<Capabilities> {
+  const role = roles[value[0] ?? roles.length];
+  return role === undefined ? {} : { role };
 }
 
 function hasIpv4OverIpv6(value: Uint8Array): boolean {

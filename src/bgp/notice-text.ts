@@ -116,14 +116,18 @@ export function explainNotice(notice: Notice, facts: PeerFacts): string {
     case "6/4":
       return `the session was reset at ${peer}${quoted(shutdownText(data))}`;
     case "6/7":
-      return facts.hasOtherSpeaker
-        ? `another BGP speaker on this node already talks to ${peer}`
-        : `${peer} still has an earlier session with this node, and takes a new one when that has ended`;
+      return explainCollision(facts);
     case "2/11":
       return `${peer} expects another role${quoted(shutdownText(data))}`;
     default:
       return `${peer} ended the session: ${noticeText(notice)}`;
   }
+}
+
+function explainCollision({ peer, hasOtherSpeaker }: PeerFacts): string {
+  return hasOtherSpeaker
+    ? `another BGP speaker on this node already talks to ${peer}`
+    : `${peer} still has an earlier session with this node, and takes a new one when that has ended`;
 }
 
 function quoted(text: string): string {

@@ -84,8 +84,7 @@ export class Offer {
   agreed(theirs: Capabilities): Capabilities {
     const isOurs = (code: number): boolean => !this.#isLeftOut(code);
     // A side that lists no family supports IPv4.
-    const isUnlisted = theirs.families.length === 0 && theirs.hasOtherFamiliesOnly !== true;
-    const read: readonly Family[] = isUnlisted ? [4] : theirs.families;
+    const read: readonly Family[] = listsFamilies(theirs) ? theirs.families : [4];
     const isSent = (family: Family): boolean =>
       this.#isPlain ? family === 4 : isOurs(refusedFamily(family));
     return {
@@ -160,22 +159,37 @@ export class Offer {
       this.#isIdCut = true;
       return `${peer} refuses the router ID ${this.routerIdText}: trying again with a lower one`;
     }
-    const isUnnamed = subcode === 7 && data.length === 0;
-    const known = theirs === undefined ? [] : codesOf(theirs);
-    if ((subcode === 4 || (isUnnamed && known.length === 0)) && !this.#isPlain) {
-      this.#isPlain = true;
-      return `${peer} refuses optional parameters: trying again without them`;
-    }
-    const ours = codesOf(this.#offered).filter((one) => !this.#isLeftOut(one));
-    const named = isUnnamed ? ours.filter((one) => !known.includes(one)) : codesIn(data);
-    const refused = subcode === 7 ? removable(ours, named) : [];
+    const refused = subcode === 7 ? this.#refusedBy(data, theirs) : [];
     for (const one of refused) this.#refused.add(one);
     if (refused.length > 0) {
       return `${peer} refuses a capability: trying again without ${refused.map(capabilityName).join(", ")}`;
     }
+    if (!this.#isPlain && (subcode === 4 || (subcode === 7 && mayBeOld(data, theirs)))) {
+      this.#isPlain = true;
+      return `${peer} refuses optional parameters: trying again without them`;
+    }
     this.restore();
     return undefined;
   }
+
+  /** `data`: of a NOTIFICATION 2/7. Without any, what the router does not have itself is of no use anyway. */
+  #refusedBy(data: Uint8Array, theirs: Capabilities | undefined): number[] {
+    const ours = codesOf(this.#offered).filter((one) => !this.#isLeftOut(one));
+    const known = theirs === undefined ? [] : codesOf(theirs);
+    return removable(
+      ours,
+      data.length > 0 ? codesIn(data) : ours.filter((one) => !known.includes(one)),
+    );
+  }
+}
+
+function listsFamilies({ families: listed, hasOtherFamilies }: Capabilities): boolean {
+  return listed.length > 0 || hasOtherFamilies === true;
+}
+
+/** Whether a router that sent 2/7 may know no families. Any other one would take an OPEN without them, and get no routes. */
+function mayBeOld(data: Uint8Array, theirs: Capabilities | undefined): boolean {
+  return theirs === undefined ? data.length === 0 : !listsFamilies(theirs);
 }
 
 /** A router also names capabilities that it misses (RFC 5492), and all our families if it has none of them. Leaving out helps in neither case. */

@@ -1,5 +1,4 @@
 /** Keeps the routes of one session: those that can be sent, those that were sent, and those that the peer returns. */
-import { isDeepStrictEqual } from "node:util";
 import { type Family, isLinkLocal } from "../ip/index.ts";
 import { AdvertisedRoutes, type RouteTable } from "./advertised-routes.ts";
 import type { Capabilities } from "./capabilities.ts";
@@ -99,9 +98,10 @@ export class RouteExchange {
     const wanted = this.#options.families.filter((one) => this.#agreed.families.includes(one));
     const families = wanted.filter((one) => nextHops[one] !== undefined);
     for (const family of this.#agreed.families) {
-      const before = this.#families.includes(family) && this.#facts.nextHops[family];
-      const now = families.includes(family) && nextHops[family];
-      if (!isDeepStrictEqual(before, now)) this.#advertised.repeat(family);
+      const before = this.#families.includes(family) ? this.#facts.nextHops[family] : undefined;
+      const now = families.includes(family) ? nextHops[family] : undefined;
+      // A link-local next hop is the address of the connection, so it does not change.
+      if (before?.value !== now?.value) this.#advertised.repeat(family);
     }
     this.#facts = { ...this.#facts, nextHops };
     this.#families = families;

@@ -50,17 +50,17 @@ export interface LocalEnd {
 export type SessionEvent =
   | { readonly kind: "start" }
   | { readonly kind: "connected"; readonly local: LocalEnd }
-  /** The addresses of the connection's interface have changed. */
-  | { readonly kind: "addresses"; readonly others: readonly IpAddress[] }
-  /** The node no longer has the address of the connection. */
-  | { readonly kind: "source-lost" }
-  /** Settings that need no new OPEN; see `Session.fits`. */
-  | { readonly kind: "settings"; readonly settings: SessionSettings }
   /** The connection could not be opened. `why` is a text for the user. */
   | { readonly kind: "failed"; readonly failure: ConnectionFailure; readonly why: string }
   | { readonly kind: "received"; readonly bytes: Uint8Array }
   | { readonly kind: "closed"; readonly why: string }
   | { readonly kind: "timer"; readonly name: SessionTimer }
+  /** The peer reads too slowly, or has caught up. */
+  | { readonly kind: "writable"; readonly isWritable: boolean }
+  | SpeakerOrder;
+
+/** The events that do not come from the connection. */
+export type SpeakerOrder =
   /** All routes that the peer is to have. */
   | {
       readonly kind: "routes";
@@ -68,8 +68,12 @@ export type SessionEvent =
       /** Default: true. False: the speaker has just started, and does not know all Services yet. */
       readonly areAll?: boolean;
     }
-  /** The peer reads too slowly, or has caught up. */
-  | { readonly kind: "writable"; readonly isWritable: boolean }
+  /** The addresses of the connection's interface have changed. */
+  | { readonly kind: "addresses"; readonly others: readonly IpAddress[] }
+  /** The node no longer has the address of the connection. */
+  | { readonly kind: "source-lost" }
+  /** Settings that need no new OPEN; see `Session.fits`. */
+  | { readonly kind: "settings"; readonly settings: SessionSettings }
   /** BFD has lost the peer (RFC 9384). */
   | { readonly kind: "lost" }
   /** Ends the session for good. Undefined: the peer keeps the routes for a while (graceful restart). */

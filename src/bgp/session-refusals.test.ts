@@ -105,6 +105,19 @@ describe("a router that refuses a part of our OPEN", () => {
     assert.deepEqual(offered().capabilities, { families: [4, 6], asn: 64512 });
   });
 
+  it("BGP-51: loses both families only if it knows none", () => {
+    const both = notice(2, 7, new Uint8Array([1, 4, 0, 1, 0, 1, 1, 4, 0, 2, 0, 1]));
+    const nextOffer = (families: readonly (4 | 6)[]) => {
+      const { connect, receive, pass, offered } = talk();
+      connect();
+      receive(peerOpen(64513, { families }), encodeNotification(both));
+      pass(0);
+      connect();
+      return offered().capabilities.families;
+    };
+    assert.deepEqual([nextOffer([6]), nextOffer([])], [[4, 6], []]);
+  });
+
   it("BGP-44: is awaited in the state Active after it closed the connection", () => {
     const { connect, step, receive, pass, session } = talk();
     connect();

@@ -2,8 +2,7 @@
  * One BGP session as a state machine (RFC 4271, section 8). It takes events of the connection, and returns messages
  * and timers. It opens connections and never accepts any (BGP-87). Times are monotonic milliseconds.
  */
-import { isDeepStrictEqual } from "node:util";
-import { formatAddress, type IpAddress } from "../ip/index.ts";
+import { formatAddress } from "../ip/index.ts";
 import {
   decodeNotification,
   encodeBgpMessage,
@@ -13,6 +12,7 @@ import {
   notice,
   type Notice,
 } from "./message.ts";
+import { isCease, NoticeHistory } from "./notice-history.ts";
 import { explainNotice, noticeDetail, noticeText } from "./notice-text.ts";
 import { Offer } from "./offer.ts";
 import { decodeOpen, isNotice, type Open } from "./open-message.ts";
@@ -31,20 +31,18 @@ import type {
   SessionState,
   SessionStatus,
   SessionTimer,
+  SpeakerOrder,
 } from "./session-messages.ts";
 
 /** The time limit for the TCP handshake and the exchange of OPENs together (BGP-43). */
 const openMs = 10_000;
 /** A peer that reads nothing for this long loses the session (send hold timer, RFC 9687). */
 const leastSendHoldMs = 8 * 60_000;
-/** FRR's hold time. It stands for ours where that is 0. */
-const usualHoldSeconds = 180;
 /**
  * The time between the routes and End-of-RIB for a router that has restarted. If both arrive together, FRR may remove the
  * old routes from its kernel before it has checked the next hop of the new ones.
  */
 const endOfRibMs = 300;
-const mostRemembered = 8;
 
 function isExpectedAsn(asn: number, { localAsn, peerAsn }: SessionSettings): boolean {
   if (typeof peerAsn === "number") return asn === peerAsn;
@@ -71,8 +69,6 @@ export class Session {
   #state: SessionState = "idle";
   #sinceMs: number | undefined;
   #attemptSinceMs = 0;
-  /** Since when the router answers every attempt with a collision. */
-  #collidesSinceMs: number | undefined;
   #lastError: string | undefined;
   #local: LocalEnd | undefined;
   #peer: Open | undefined;
@@ -84,8 +80,7 @@ export class Session {
   #isEndDelayed = false;
   /** The text of the router's administrative shutdown; undefined: there was none. */
   #operatorsReason: string | undefined;
-  /** The NOTIFICATIONs that were logged since the last session. */
-  readonly #logged = new Set<string>();
+  readonly #notices = new NoticeHistory();
   #commands: SessionCommand[] = [];
 
   constructor(options: SessionOptions) {
@@ -127,8 +122,8 @@ export class Session {
   fits(settings: SessionSettings): boolean {
     const [local, open] = [this.#local, this.#peer];
     if (this.#state !== "established" || local === undefined || open === undefined) return false;
-    const [now, next] = [this.#options, settings].map((one) => new Offer(one).encode(local));
-    return isDeepStrictEqual(now, next) && isExpectedAsn(open.asn, settings);
+    const [now, next] = [this.#options, settings].map((one) => new Offer(one).encode(local).join());
+    return now === next && isExpectedAsn(open.asn, settings);
   }
 
   step(event: SessionEvent, nowMs: number): readonly SessionCommand[] {
@@ -143,12 +138,6 @@ export class Session {
         return this.#connect(nowMs);
       case "connected":
         return this.#sendOpen(event.local, nowMs);
-      case "addresses":
-        return this.#setOthers(event.others);
-      case "source-lost":
-        return this.#lose("this node has lost the address of the session", nowMs);
-      case "settings":
-        return this.#change(event.settings);
       case "failed":
         return this.#fail(event.failure, this.#explainSilence(event), nowMs);
       case "received":
@@ -157,27 +146,33 @@ export class Session {
         return this.#closed(event.why, nowMs);
       case "timer":
         return this.#onTimer(event.name, nowMs);
+      case "writable":
+        return this.#follow(event.isWritable);
+      default:
+        return this.#obey(event, nowMs);
+    }
+  }
+
+  #obey(event: SpeakerOrder, nowMs: number): void {
+    const { peer } = this.#options;
+    switch (event.kind) {
       case "routes":
         this.#routes.want(event.routes);
         this.#areAllKnown = event.areAll ?? true;
         this.#advertise();
         return this.#markEnd();
-      case "writable":
-        return this.#follow(event.isWritable);
+      case "addresses":
+        this.#local &&= { ...this.#local, others: event.others };
+        return this.#followLocal();
+      case "settings":
+        return this.#change(event.settings);
+      case "source-lost":
+        return this.#lose("this node has lost the address of the session", nowMs);
       case "lost":
-        return this.#lose(
-          `${this.#options.peer} does not answer any more (BFD down)`,
-          nowMs,
-          notice(6, 10),
-        );
+        return this.#lose(`${peer} does not answer any more (BFD down)`, nowMs, notice(6, 10));
       default:
         return this.#stop(event.notice, nowMs);
     }
-  }
-
-  #setOthers(others: readonly IpAddress[]): void {
-    this.#local &&= { ...this.#local, others };
-    this.#followLocal();
   }
 
   #change(settings: SessionSettings): void {
@@ -356,8 +351,7 @@ export class Session {
     this.#enter("established", nowMs);
     this.#offer.accepted();
     this.#lastError = undefined;
-    this.#collidesSinceMs = undefined;
-    this.#logged.clear();
+    this.#notices.clear();
     this.#isWritable = true;
     this.#do({ kind: "cancel-timer", name: "open" });
     const { peer, localAsn } = this.#options;
@@ -399,19 +393,15 @@ export class Session {
   #notified(received: Notice, nowMs: number): void {
     this.counts.notificationsReceived += 1;
     const { code, subcode } = received;
-    const isCease = (...subcodes: number[]): boolean => code === 6 && subcodes.includes(subcode);
-    this.#collidesSinceMs = isCease(7) ? (this.#collidesSinceMs ?? nowMs) : undefined;
-    const why = this.#explain(received, nowMs);
     const { peer } = this.#options;
     const error = `${noticeText(received)}${noticeDetail(received)}`;
     const fields = { op: "readNotification", peer, code, subcode, error };
-    // A router that goes on refusing is asked every few seconds.
-    const isNew = !this.#logged.has(error);
-    if (this.#logged.size < mostRemembered) this.#logged.add(error);
+    const isNew = this.#notices.add(received, error, nowMs);
     if (isNew) this.#log("warn", { ...fields, msg: "got BGP notification" });
-    this.#operatorsReason = isCease(1, 2) ? why : undefined;
+    const why = this.#explain(received, nowMs);
+    this.#operatorsReason = isCease(received, 1, 2) ? why : undefined;
     if (this.#state === "established") {
-      return this.#end(why, nowMs, undefined, code === 3 || isCease(1));
+      return this.#end(why, nowMs, undefined, code === 3 || isCease(received, 1));
     }
     // Routers that refuse a part of our OPEN are asked again at once without it (BGP-51).
     const changed = this.#offer.withdraw(received, this.#peer?.capabilities);
@@ -423,15 +413,13 @@ export class Session {
 
   #explain(received: Notice, nowMs: number): string {
     const { peer, localAsn, holdSeconds } = this.#options;
-    // After a power cut the router keeps this node's last session, for the hold time at most.
-    const collidesMs = nowMs - (this.#collidesSinceMs ?? nowMs);
     return explainNotice(received, {
       peer,
       localAsn,
       holdSeconds,
       routerId: this.#offer.routerIdText,
       prefixes: this.#routes.sentCount,
-      hasOtherSpeaker: collidesMs > 1000 * (holdSeconds || usualHoldSeconds),
+      hasOtherSpeaker: this.#notices.showsOtherSpeaker(holdSeconds, nowMs),
     });
   }
 
@@ -524,7 +512,7 @@ export class Session {
     if (failure === "denied") return;
     // The router is away, and may come back with another configuration.
     this.#offer.restore();
-    this.#collidesSinceMs = undefined;
+    this.#notices.clear();
     this.#enter("active", nowMs);
   }
 

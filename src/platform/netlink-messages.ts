@@ -175,18 +175,8 @@ function parseMessage(bytes: Buffer): NetlinkMessage | undefined {
       return parseLink(body);
     case RTM_DELLINK:
       return isOfBridge(body) ? undefined : { kind: "link-gone", index: body.readInt32LE(4) };
-    case RTM_NEWADDR: {
-      const found = parseAddress(body);
-      if (found === undefined) return undefined;
-      const flags = body.readUInt8(2);
-      const lifetime = lifetimeOf(flags, body.readUInt8(0) === AF_INET ? 4 : 6);
-      return {
-        kind: "address",
-        ...found,
-        isTentative: isTentative(flags),
-        ...(lifetime && { lifetime }),
-      };
-    }
+    case RTM_NEWADDR:
+      return parseNewAddress(body);
     case RTM_DELADDR: {
       const found = parseAddress(body);
       return found && { kind: "address-gone", ...found };
@@ -219,6 +209,19 @@ function parseLink(body: Buffer): NetlinkMessage | undefined {
     operState: OPER_STATES[operState] ?? "unknown",
   };
   return { kind: "link", link };
+}
+
+function parseNewAddress(body: Buffer): NetlinkMessage | undefined {
+  const found = parseAddress(body);
+  if (found === undefined) return undefined;
+  const flags = body.readUInt8(2);
+  const lifetime = lifetimeOf(flags, body.readUInt8(0) === AF_INET ? 4 : 6);
+  return {
+    kind: "address",
+    ...found,
+    isTentative: isTentative(flags),
+    ...(lifetime && { lifetime }),
+  };
 }
 
 function parseAddress(

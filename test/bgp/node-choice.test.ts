@@ -63,7 +63,7 @@ function scene(kind: string, asn: number) {
   });
 
   return {
-    announce(...ofNodes: readonly [Attributes, Attributes]): void {
+    announce: (...ofNodes: readonly [Attributes, Attributes]): void => {
       for (const [at, attributes] of ofNodes.entries()) {
         const announce = { service: "shop/web", to: ["tor"], prefixes: [prefix], attributes };
         speakers[at]?.order({ announce });

@@ -92,7 +92,9 @@ export class BfdPlan {
     const address = addressText(peer, peerAddress);
     const source = peer.sourceAddress && formatAddress(peer.sourceAddress);
     const isMultihop = this.#isMultihop(peer, peerAddress);
-    const echo = this.#echoFor(peer, peerAddress, profile);
+    const echo = profile.echoMode
+      ? this.#echoFor(peer, peerAddress, profile)
+      : this.#returnedEchoFor(peer, peerAddress, profile);
     const vrf = this.#vrfOf(peer);
     const where = vrf === undefined ? "" : ` in VRF ${vrf.index}`;
     return {
@@ -124,23 +126,18 @@ export class BfdPlan {
     return peer.ebgpMultiHop || (isInternal && !neighbors.has(name));
   }
 
-  /** BFD-18: the peer's echo packets come back by the kernel, which has to forward them. That needs no `echoMode`. */
+  /** BFD-18: the peer's echo packets come back by the kernel, which has to forward them. */
   #echoFor(peer: Peer, address: IpAddress, profile: BfdProfile): Echo {
     const to = this.#interfaceTo(peer, address);
     const own = peer.sourceAddress ?? to?.address;
     const [text, echoMs] = [formatAddress(address), profile.echoIntervalMs ?? defaults.echoMs];
     const isNear = address.family === 4 && !this.#isMultihop(peer, address);
     if (!isNear || to?.link.mac === undefined || own === undefined) {
-      if (!profile.echoMode) return noEcho;
       const why = `BFD with ${text} runs without echo packets, which only reach IPv4 routers on a subnet of this node`;
       this.problems.add(`${why}: turn echoMode off in a BFDProfile for such peers`);
       return noEcho;
     }
     const { name, index: interfaceIndex, mac } = to.link;
-    if (!profile.echoMode) {
-      const isReturned = this.#surroundings.isForwarding(name) === true;
-      return isReturned ? { ...noEcho, settings: { returnedEchoMs: echoMs } } : noEcho;
-    }
     const echoLink: EchoLink = {
       interfaceIndex,
       interfaceName: name,
@@ -154,6 +151,14 @@ export class BfdPlan {
     const why = `this node returns no echo packets of ${text}, as ${setting} is 0`;
     this.problems.add(`${why}: set it to 1`);
     return { echoLink, settings: { echoMs } };
+  }
+
+  /** Without `echoMode` this node sends no echo packets, and the router may. */
+  #returnedEchoFor(peer: Peer, address: IpAddress, profile: BfdProfile): Echo {
+    const isNear = address.family === 4 && !this.#isMultihop(peer, address);
+    const to = isNear ? this.#interfaceTo(peer, address) : undefined;
+    if (to === undefined || this.#surroundings.isForwarding(to.link.name) !== true) return noEcho;
+    return { ...noEcho, settings: { returnedEchoMs: profile.echoIntervalMs ?? defaults.echoMs } };
   }
 
   #vrfOf({ vrf }: Peer): NetworkInterface | undefined {
