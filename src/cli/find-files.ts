@@ -1,6 +1,7 @@
 /** Finds the configuration files below a folder, and returns each once, even if several links lead to it. */
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
+import { kustomizationNames } from "../lint/index.ts";
 
 /** The paths of all `.yaml`, `.yml` and `.json` files, by their identity on disk. */
 export async function findFiles(folder: string): Promise<ReadonlyMap<string, string>> {
@@ -14,8 +15,7 @@ export async function findFiles(folder: string): Promise<ReadonlyMap<string, str
     entered.add(identity);
     for (const entry of await readdir(path, { withFileTypes: true })) {
       const inner = join(path, entry.name);
-      // Kubernetes stores the versions of a mounted ConfigMap in folders with such names, and puts links beside them.
-      if (entry.name.startsWith("..")) continue;
+      if (isSkipped(entry.name)) continue;
       if (entry.isDirectory()) await enter(inner);
       else if (entry.isSymbolicLink()) links.push(inner);
       else if (isWanted(entry.name)) await add(inner);
@@ -41,6 +41,11 @@ export async function identityOf(path: string): Promise<string> {
   return `${dev}:${ino}`;
 }
 
+/** Kubernetes stores the versions of a mounted ConfigMap in folders that begin with `..`, and puts links beside them. */
+export function isSkipped(name: string): boolean {
+  return name.startsWith("..") || name === ".git" || name === "node_modules";
+}
+
 function isWanted(name: string): boolean {
-  return /\.(?:ya?ml|json)$/.test(name);
+  return /\.(?:ya?ml|json)$/.test(name) || kustomizationNames.includes(name);
 }

@@ -5,17 +5,20 @@ import {
   reportJson,
   reportSarif,
   reportText,
+  type FileTree,
   type LintReport,
   type ManifestFile,
 } from "../lint/index.ts";
 import { misused, parseCommandLine, type CliValues } from "./command-line.ts";
 import { painter, processOutput, type Output } from "./output.ts";
 import { readFiles, UnreadableError } from "./read-files.ts";
+import { diskTree } from "./read-tree.ts";
 
 export const verb = {
   synopsis: "lint PATH... [flags]",
   about: `Checks configuration files without a cluster: custom resources, the ConfigMap of older releases, and
 rendered charts. PATH is a file, a folder (.yaml, .yml, .json), or - for standard input.
+Kustomizations are built from local files, and each cluster of a repository is checked for itself.
 Exit status 0: no errors; 1: errors; 2: something cannot be read.`,
   flags: {
     output: {
@@ -33,7 +36,7 @@ Exit status 0: no errors; 1: errors; 2: something cannot be read.`,
       type: "string",
       short: "n",
       value: "NAME",
-      help: "namespace of MetalLB; default: metallb-system",
+      help: "namespace of MetalLB; default: the one that the files show, else metallb-system",
     },
     strict: { type: "boolean", help: "exit with status 1 for warnings too" },
     "legacy-version": {
@@ -55,8 +58,9 @@ export async function runLint(
   if (line.words.length === 0) return refuse(misused(verb, "no file or folder is given"), output);
   try {
     const files = await readFiles(line.words);
-    const report = lintFiles(files, line.values);
-    output.out(reportIn(line.values.output, report, files, output));
+    const tree = diskTree(line.words, files);
+    const report = lintFiles(files, line.values, tree);
+    output.out(reportIn(line.values.output, report, tree.files(), output));
     const isFine = line.values.strict ? report.findings.length === 0 : report.valid;
     return isFine ? 0 : 1;
   } catch (error) {
@@ -68,12 +72,10 @@ export async function runLint(
 
 type Values = CliValues<typeof verb.flags>;
 
-function lintFiles(files: readonly ManifestFile[], values: Values): LintReport {
-  return lintDocuments(files, {
-    bgpType: values.mode,
-    namespace: values.namespace ?? "metallb-system",
-    legacyVersion: values["legacy-version"] === undefined ? undefined : "0.9.5",
-  });
+function lintFiles(files: readonly ManifestFile[], values: Values, tree: FileTree): LintReport {
+  const legacyVersion = values["legacy-version"] === undefined ? undefined : "0.9.5";
+  const options = { bgpType: values.mode, namespace: values.namespace, legacyVersion } as const;
+  return lintDocuments(files, options, tree);
 }
 
 function reportIn(

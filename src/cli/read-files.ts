@@ -1,5 +1,6 @@
 /** Reads the files that are named on a command line. */
 import { readFile, stat } from "node:fs/promises";
+import { dirname, relative } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { getSystemErrorMap } from "node:util";
 import { printable } from "../kube/index.ts";
@@ -38,7 +39,10 @@ async function readPath(path: string, seen: Set<string>): Promise<readonly Manif
     if (found.size > 0) {
       const paths = [...found].filter(([identity]) => isNew(identity)).map(([, one]) => one);
       return await Promise.all(
-        paths.sort().map(async (one) => foundFile(one, await readFile(one))),
+        paths.sort().map(async (one) => {
+          const isAtTop = relative(path, dirname(one)) === "";
+          return { ...foundFile(one, await readFile(one)), isAtTop };
+        }),
       );
     }
   } catch (error) {
@@ -64,7 +68,7 @@ function namedFile(name: string, bytes: Buffer): ManifestFile {
 }
 
 /** A folder may contain files of other programs, so the others are still read. */
-function foundFile(name: string, bytes: Buffer): ManifestFile {
+export function foundFile(name: string, bytes: Buffer): ManifestFile {
   const text = textOfBytes(bytes);
   if (text !== undefined) return { name, text, isFound: true };
   return { name, text: bytes.toString("latin1"), isFound: true, isForeign: true };

@@ -59,6 +59,8 @@ export const findingCodes: Readonly<Record<string, string>> = {
   "LC-29": "The same in a speaker",
   "LC-35": "An address, an AS number or the password of a peer is wrong or missing",
 
+  "REPO-7": "A kustomization cannot be built",
+
   "WH-3": "The object is in another namespace than MetalLB",
 
   "INS-46": "There are both a ConfigMap and custom resources, and only one of them counts",

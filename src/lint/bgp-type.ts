@@ -1,5 +1,6 @@
 /** Finds out which BGP implementation the speakers use, from the objects that run them. */
-import { isRecord, type Json, type JsonObject } from "../schema/index.ts";
+import type { Json, JsonObject } from "../schema/index.ts";
+import { fieldAt } from "./manifest.ts";
 
 /** If several objects say it, the last one counts; undefined if none does. */
 export function bgpTypeIn(objects: Iterable<object>): string | undefined {
@@ -10,18 +11,14 @@ export function bgpTypeIn(objects: Iterable<object>): string | undefined {
 
 function typeSetBy({ kind, spec }: JsonObject): string | undefined {
   // The custom resource of MetalLB's operator.
-  if (kind === "MetalLB") return wordOrNone(fieldOf(spec, "bgpBackend"));
+  if (kind === "MetalLB") return wordOrNone(fieldAt(spec, "bgpBackend"));
   if (kind !== "DaemonSet" && kind !== "Deployment") return undefined;
-  const containers = itemsOf(fieldOf(fieldOf(fieldOf(spec, "template"), "spec"), "containers"));
-  const variables = containers.flatMap((one) => itemsOf(fieldOf(one, "env")));
-  const set = variables.find((one) => fieldOf(one, "name") === "METALLB_BGP_TYPE");
-  if (set !== undefined) return wordOrNone(fieldOf(set, "value"));
-  const isSpeaker = containers.some((one) => fieldOf(one, "name") === "speaker");
+  const containers = itemsOf(fieldAt(spec, "template", "spec", "containers"));
+  const variables = containers.flatMap((one) => itemsOf(fieldAt(one, "env")));
+  const set = variables.find((one) => fieldAt(one, "name") === "METALLB_BGP_TYPE");
+  if (set !== undefined) return wordOrNone(fieldAt(set, "value"));
+  const isSpeaker = containers.some((one) => fieldAt(one, "name") === "speaker");
   return isSpeaker && kind === "DaemonSet" ? "native" : undefined;
-}
-
-function fieldOf(value: Json | undefined, field: string): Json | undefined {
-  return isRecord(value) ? value[field] : undefined;
 }
 
 function itemsOf(value: Json | undefined): readonly Json[] {

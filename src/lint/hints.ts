@@ -61,7 +61,9 @@ function silentPools(
 
 /** HINT-3 is reported once for each file, as one fix is enough. */
 function homeless({ own, configMaps, namespace }: Everything): readonly LintFinding[] {
-  const without = [...own, ...configMaps].filter(({ object, isBare }) => {
+  const without = [...own, ...configMaps].filter(({ object, isBare, isFound, file }) => {
+    // Helm gives the objects of a chart the namespace of the release.
+    if (isFound && /(?:^|\/)templates\//.test(file)) return false;
     const isMisspelt = metadataOf(object).name === "";
     return isBare !== true && !isMisspelt && metadataOf(object).namespace === undefined;
   });

@@ -1,10 +1,19 @@
 /** Converts a YAML document to a plain JSON value, with a limit on the work. */
-import { isAlias, isMap, isNode, isScalar, isSeq, type Document, type YAMLMap } from "yaml";
+import {
+  isAlias,
+  isMap,
+  isNode,
+  isScalar,
+  isSeq,
+  type Document,
+  type Scalar,
+  type YAMLMap,
+} from "yaml";
 import { AliasTargets, type YamlFault } from "../config/index.ts";
 import type { Json, JsonObject } from "../schema/index.ts";
 
 export type JsonOfYaml =
-  | { readonly ok: true; readonly json: Json }
+  | { readonly ok: true; readonly json: Json; readonly repeats: readonly number[] }
   | ({ readonly ok: false } & YamlFault);
 
 /** Aliases can repeat values. This limits the number of repeated values for each character of the text. */
@@ -15,13 +24,15 @@ const maxDepth = 200;
 export function jsonOfYaml(document: Document.Parsed, textLength: number): JsonOfYaml {
   const reader = new JsonReader(document, 1000 + textLength * readsPerCharacter);
   const json = reader.read(document.contents, 0);
-  const { fault } = reader;
-  return fault === undefined ? { ok: true, json } : { ok: false, ...fault };
+  const { fault, repeats } = reader;
+  return fault === undefined ? { ok: true, json, repeats } : { ok: false, ...fault };
 }
 
 class JsonReader {
   /** The first problem that prevents reading the document, with its position. */
   fault: YamlFault | undefined;
+  /** The offsets of keys that their mapping has already. kubectl takes the last value. */
+  readonly repeats: number[] = [];
   readonly #targets: AliasTargets;
   #readsLeft: number;
 
@@ -40,7 +51,7 @@ class JsonReader {
     if (isAlias(node)) return this.#readAlias(node as Parameters<AliasTargets["follow"]>[0], depth);
     if (isMap(node)) return this.#readMap(node, depth);
     if (isSeq(node)) return node.items.map((item) => this.read(item, depth + 1));
-    return isScalar(node) ? scalarValue(node.value) : null;
+    return isScalar(node) ? scalarValue(node) : null;
   }
 
   #readAlias(alias: Parameters<AliasTargets["follow"]>[0], depth: number): Json {
@@ -60,7 +71,7 @@ class JsonReader {
       }
       if (isMap(key)) this.#refuse("a mapping stands where a key belongs", key);
       const name = keyText(this.read(key, depth + 1));
-      if (own.has(name)) this.#refuseRepeat(name, key, depth);
+      if (own.has(name)) this.#noteRepeat(name, key, depth);
       own.set(name, this.read(value, depth + 1));
     }
     for (const source of merged.flat()) {
@@ -71,16 +82,19 @@ class JsonReader {
   }
 
   /** YAML takes two objects without a separator for one mapping. */
-  #refuseRepeat(name: string, key: unknown, depth: number): void {
+  #noteRepeat(name: string, key: unknown, depth: number): void {
     if (depth === 0 && (name === "apiVersion" || name === "kind")) {
       this.#refuse("the next object begins here", key, "write `---` before it");
-    } else this.#refuse("a key is given twice", key, "keep one of the two");
+    } else this.repeats.push(offsetOf(key));
   }
 
   #refuse(problem: string, node: unknown, fix = "correct the YAML at this position"): void {
-    const offset = isNode(node) ? (node.range?.[0] ?? 0) : 0;
-    this.fault ??= { problem, fix, offset };
+    this.fault ??= { problem, fix, offset: offsetOf(node) };
   }
+}
+
+function offsetOf(node: unknown): number {
+  return isNode(node) ? (node.range?.[0] ?? 0) : 0;
 }
 
 function isMergeKey(key: unknown): boolean {
@@ -91,17 +105,19 @@ function keyText(key: Json): string {
   return typeof key === "object" ? JSON.stringify(key) : String(key);
 }
 
-function scalarValue(value: unknown): Json {
+function scalarValue({ value, source = "", type }: Scalar): Json {
   switch (typeof value) {
     case "bigint": {
       const number = Number(value);
       return Number.isSafeInteger(number) ? number : value;
     }
     case "string":
+      return type === "PLAIN" && /^0o[0-7]{1,15}$/.test(value) ? Number(value) : value;
     case "boolean":
       return value;
     case "number":
-      return Number.isFinite(value) ? value : String(value);
+      // The library takes `e5` and `.` for numbers.
+      return Number.isFinite(value) ? value : source;
     default:
       return null;
   }

@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import * as fc from "fast-check";
-import { lintDocuments, type LintOptions } from "./lint-documents.ts";
+import { lintDocuments } from "./lint-documents.ts";
+import type { LintOptions } from "./lint-manifests.ts";
 import type { LintFinding } from "./lint-finding.ts";
 
 const options = { bgpType: "native", namespace: "metallb-system" };

@@ -1,207 +1,153 @@
-/** Runs all checks on files: those of the API server, of the webhooks and of the programs. */
-import { compileResources, type Config, type Finding } from "../config/index.ts";
-import { bgpTypeIn } from "./bgp-type.ts";
+/** Checks files as they are: it finds out which clusters they describe, and checks the objects of each. */
+import { isError } from "../config/index.ts";
+import { shortened } from "../kube/index.ts";
+import { isRecord } from "../schema/index.ts";
+import { withLaterSecrets } from "./later-secrets.ts";
+import { asWarning, reportOf, type LintFinding, type LintReport } from "./lint-finding.ts";
+import { lintManifests, type LintOptions } from "./lint-manifests.ts";
 import {
-  configMapFindings,
-  documentOf,
-  keyFindings,
-  textlessFindings,
-} from "./configmap-findings.ts";
-import { bgpNotes } from "./bgp-hints.ts";
-import { hints } from "./hints.ts";
-import { meantKind } from "./kind-findings.ts";
-import { placed, reportOf, type LintFinding, type LintReport } from "./lint-finding.ts";
-import { metadataOf, objectTitle, type Manifest, type ManifestFile } from "./manifest.ts";
-import { isOfMetalLb, objectFindings } from "./object-findings.ts";
-import { readManifests, type ReadManifests } from "./read-manifests.ts";
-import { serviceFindings } from "./service-findings.ts";
-import { resourceSetOf } from "./resource-set-of.ts";
+  isOfMetalLb,
+  metadataOf,
+  objectTitle,
+  type Manifest,
+  type ManifestFile,
+} from "./manifest.ts";
+import { listed } from "./note-text.ts";
+import { findOwnNamespace } from "./own-namespace.ts";
+import type { ClusterFiles } from "./repository/clusters.ts";
+import type { FileTree } from "./repository/file-tree.ts";
+import { readRepository, type Repository } from "./repository/read-repository.ts";
+import { isEncrypted, variableIn, withoutSops } from "./unknown-values.ts";
 
-export interface LintOptions {
-  /**
-   * The BGP implementation whose limits apply, as in METALLB_BGP_TYPE (CFG-26..29). Undefined: taken from the objects,
-   * else native.
-   */
-  readonly bgpType: string | undefined;
+export interface FileOptions extends Omit<LintOptions, "namespace"> {
+  /** The namespace of MetalLB; undefined: taken from the objects. */
+  readonly namespace: string | undefined;
+}
+
+/** Finds all faults in the files. `tree` has the further files that they may name. Never throws. */
+export function lintDocuments(
+  files: readonly ManifestFile[],
+  options: FileOptions,
+  tree?: FileTree,
+): LintReport {
+  const repository = readRepository(files, tree);
+  const { clusters } = repository;
+  const checked = clusters.map((one) => lintCluster(one, options));
+  const findings = [
+    ...repository.findings,
+    ...checked.flatMap((one) => one.findings),
+    ...findingsOutside(repository, options),
+  ];
+  const names = listed(
+    clusters.map(({ name }) => name),
+    10,
+  );
+  const notes = new Set([
+    ...(clusters.length > 1
+      ? [`${clusters.length} clusters are checked, each for itself: ${names}`]
+      : []),
+    ...repository.notes,
+    ...checked.flatMap((one) => [...one.assumptions, ...one.advice]),
+  ]);
+  const report = reportOf(withoutRepeats(findings), repository.passedOver);
+  return { ...report, ...(notes.size > 0 && { notes: [...notes] }) };
+}
+
+/** Objects that belong to no cluster with MetalLB. Those that nothing applies cannot break one. */
+function findingsOutside(
+  { elsewhere, unused }: Repository,
+  options: FileOptions,
+): readonly LintFinding[] {
+  const alone = (manifests: readonly Manifest[]): readonly LintFinding[] =>
+    lintCluster({ manifests, isPartial: true }, options).findings;
+  const faults = unused.flatMap((manifests) => alone(manifests).filter(isError));
+  return [...alone(elsewhere), ...faults.map(asWarning)];
+}
+
+/** A fault in a base is in each overlay, and is reported once. */
+function withoutRepeats(findings: readonly LintFinding[]): readonly LintFinding[] {
+  const seen = new Set<string>();
+  return findings.filter(({ file, line, column, severity, code, path, message, object }) => {
+    const key = [file ?? object, line, column, severity, code, path, message].join("\n");
+    return seen.size < seen.add(key).size;
+  });
+}
+
+export interface CheckedCluster {
   /** The namespace of MetalLB. */
   readonly namespace: string;
-  /** The release whose rules apply to the ConfigMap; undefined: the last one that had a ConfigMap. */
-  readonly legacyVersion?: "0.9.5" | undefined;
+  /** The objects as the cluster would get them, without those whose values are not known. */
+  readonly manifests: readonly Manifest[];
+  readonly findings: readonly LintFinding[];
+  /** What was assumed or not examined. */
+  readonly assumptions: readonly string[];
+  /** Advice about BGP peers. */
+  readonly advice: readonly string[];
 }
 
-/**
- * Finds all faults in the objects of the files, in the order in which MetalLB would show them: the text, each object
- * alone, then all objects together. Never throws.
- */
-export function lintDocuments(files: readonly ManifestFile[], options: LintOptions): LintReport {
-  return lintManifests(readManifests(files), options);
-}
-
-/** The same for files that are already read. */
-export function lintManifests(read: ReadManifests, options: LintOptions): LintReport {
-  const { namespace } = options;
-  const meant = read.manifests.map((one) => meantKind(one, namespace));
-  const manifests = meant.map(({ manifest }) => manifest);
-  const own = manifests.filter((one) => isOfMetalLb(one) && isInside(one, namespace));
-  const single = meant.flatMap(({ manifest, problems }) => [
-    ...problems.map((one) => place({ ...one, object: objectTitle(manifest, namespace) }, manifest)),
-    ...schemaFindings(manifest, namespace),
-    ...annotationFindings(manifest),
-    ...foreignFindings(manifest, namespace),
-  ]);
-  const configMaps = manifests.filter((one) => isConfigMap(one, namespace));
-  const compiled = together(single, { own, all: manifests, options });
-  const findings = [
-    ...read.findings,
-    ...single,
-    ...compiled.findings,
-    ...configMaps.flatMap((one) => [
-      ...textlessFindings(one, namespace),
-      ...keyFindings(one, objectTitle(one, namespace)),
-      ...(documentOf(one.object)?.text ? legacy(one, options) : []),
-      ...(documentOf(one.object)?.text ? bothPresent(one, own, namespace) : []),
-    ]),
-    ...hints({ own, configMaps, all: manifests, config: compiled.config, namespace }),
-  ];
-  const notes = compiled.config === undefined ? [] : bgpNotes(compiled.config);
-  return { ...reportOf(findings, read.passedOver), ...(notes.length > 0 && { notes }) };
-}
-
-function place(finding: Finding, manifest: Manifest): LintFinding {
-  return placed(finding, manifest.file, manifest.positionOf(finding.path));
-}
-
-function isInside({ object }: Manifest, namespace: string): boolean {
-  return (metadataOf(object).namespace ?? namespace) === namespace;
-}
-
-function isConfigMap(manifest: Manifest, namespace: string): boolean {
-  const isNamed = manifest.kind === "ConfigMap" && metadataOf(manifest.object).name === "config";
-  return isNamed && isInside(manifest, namespace);
-}
-
-/** WH-3: MetalLB does not read objects in other namespaces, and its webhooks refuse them. */
-function foreignFindings(manifest: Manifest, namespace: string): readonly LintFinding[] {
-  const isResource = isOfMetalLb(manifest);
-  const mayBeMeant = documentOf(manifest.object)?.text.includes("address-pools") ?? false;
-  if (isInside(manifest, namespace)) {
-    const isRead = isResource || !mayBeMeant || isConfigMap(manifest, namespace);
-    return isRead ? [] : [otherName(manifest, namespace)];
-  }
-  if (!isResource && !mayBeMeant) return [];
-  const path = "metadata.namespace";
-  const finding: Finding = {
-    code: isResource ? "WH-3" : "LC-1",
-    severity: isResource ? "error" : "warning",
-    object: objectTitle(manifest, namespace),
-    path,
-    value: metadataOf(manifest.object).namespace,
-    message: isResource ? `resource must be created in ${namespace} namespace` : "not read there",
-    fix: `put it into namespace ${namespace}, or say --namespace if MetalLB runs in another one`,
+/** Checks the objects of one cluster. */
+export function lintCluster(
+  cluster: Omit<ClusterFiles, "name">,
+  options: FileOptions,
+): CheckedCluster {
+  const plain = withoutSops(cluster.manifests);
+  const { namespace, note } =
+    options.namespace === undefined
+      ? findOwnNamespace(plain.manifests.map(({ object }) => object))
+      : { namespace: options.namespace, note: undefined };
+  const settled = plain.manifests.map((one) => withKnownNamespace(one, namespace));
+  const manifests = withLaterSecrets(settled, namespace);
+  const read = { manifests, findings: plain.findings, passedOver: [] };
+  const report = lintManifests(read, { ...options, namespace });
+  const named = new Set(manifests.filter(({ isFound }) => !isFound).map(({ file }) => file));
+  const { known = [], unknown = [] } = Object.groupBy(report.findings, (one) => {
+    const isOpen = !named.has(one.file ?? "") && variableOf(one) !== undefined;
+    return isOpen || isEncrypted(one.value) ? "unknown" : "known";
+  });
+  const isPartial = cluster.isPartial || plain.isPartial;
+  return {
+    namespace,
+    manifests: withoutObjectsOf(unknown, manifests, namespace),
+    // The missing object may be among those that could not be built.
+    findings: known.map((one) => (isPartial && one.isTransient ? asWarning(one) : one)),
+    assumptions: [...(note === undefined ? [] : [note]), ...variableNotes(unknown)],
+    advice: report.notes ?? [],
   };
-  return [placed(finding, manifest.file, manifest.positionOf(path))];
 }
 
-/** LC-1: charts name the ConfigMap after the release, and pass this name to the programs. */
-function otherName(manifest: Manifest, namespace: string): LintFinding {
-  const path = "metadata.name";
-  const finding: Finding = {
-    code: "LC-1",
-    severity: "warning",
-    object: objectTitle(manifest, namespace),
-    path,
-    value: metadataOf(manifest.object).name,
-    message:
-      'not read: the programs read the ConfigMap "config", unless --config names another one',
-    fix: 'name it "config"; the check passes over any other',
-  };
-  return placed(finding, manifest.file, manifest.positionOf(path));
+function variableOf({ value, message }: LintFinding): string | undefined {
+  return variableIn(value ?? message);
 }
 
-function schemaFindings(manifest: Manifest, namespace: string): readonly LintFinding[] {
-  const title = objectTitle(manifest, isOfMetalLb(manifest) ? namespace : "default");
-  return objectFindings(manifest, title).map((one) => place(one, manifest));
+/** A template names the namespace by a placeholder. It is taken for the right one, so that the rest is checked. */
+function withKnownNamespace(one: Manifest, namespace: string): Manifest {
+  if (!isOfMetalLb(one)) return one;
+  const { metadata } = one.object;
+  const given = metadataOf(one.object).namespace;
+  const isUnknown = isEncrypted(given) || (one.isFound && variableIn(given) !== undefined);
+  if (!isUnknown || !isRecord(metadata)) return one;
+  return { ...one, object: { ...one.object, metadata: { ...metadata, namespace } } };
 }
 
-function annotationFindings(manifest: Manifest): readonly LintFinding[] {
-  const findings = serviceFindings(manifest, objectTitle(manifest, "default"));
-  return findings.map((one) => place(one, manifest));
-}
-
-interface Everything {
-  /** The custom resources of MetalLB's namespace. */
-  readonly own: readonly Manifest[];
-  readonly all: readonly Manifest[];
-  readonly options: LintOptions;
-}
-
-/** Compiles all custom resources to one configuration. `reported` are the findings about single objects. */
-function together(
-  reported: readonly LintFinding[],
-  { own, all, options: { bgpType: given, namespace } }: Everything,
-): { readonly config: Config | undefined; readonly findings: readonly LintFinding[] } {
-  const homes = new Map(own.map((one) => [objectTitle(one, namespace), one]));
-  const { resources, knowsSecrets } = resourceSetOf(own, all, namespace);
-  const known = given ?? bgpTypeIn(all.map(({ object }) => object));
-  const bgpType = known ?? "native";
-  const options = { bgpType, namespace, scope: "everything", knowsSecrets } as const;
-  const { config, findings } = compileResources(resources, options);
-  const placedFindings = withoutReported(findings, reported).map((one) => {
-    const finding = known === undefined ? withModeFix(one) : one;
-    const home = homes.get(finding.object);
-    return home === undefined ? finding : place(finding, home);
-  });
-  return { config, findings: placedFindings };
-}
-
-/** CFG-27..29: native BGP was assumed, so the fix also names the flag for speakers that use another implementation. */
-function withModeFix(finding: Finding): Finding {
-  if (!/^CFG-2[789]$/.test(finding.code)) return finding;
-  return { ...finding, fix: `${finding.fix}; if they do, say --mode frr-k8s` };
-}
-
-/** Removes findings about faults that an earlier check has reported. */
-function withoutReported(
-  findings: readonly Finding[],
-  reported: readonly LintFinding[],
-): readonly Finding[] {
-  const reportedPaths = Map.groupBy(reported, ({ object }) => object);
-  return findings.filter(({ object, path }) => {
-    const isSame = (other: string) => path.startsWith(other) || other.startsWith(path || "/");
-    return !reportedPaths
-      .get(object)
-      ?.some((one) => isSame(one.path) || (one.meant !== undefined && path.startsWith(one.meant)));
-  });
-}
-
-/** Positions refer to the document, which begins somewhere inside the file. */
-function legacy(
-  manifest: Manifest,
-  { namespace, legacyVersion }: LintOptions,
-): readonly LintFinding[] {
-  const { key = "config" } = documentOf(manifest.object) ?? {};
-  return configMapFindings(manifest, namespace, legacyVersion).map((finding) => {
-    const { line = 1, column = 1 } = finding;
-    const position = manifest.positionInside(`data.${key}`, { line, column });
-    return placed(finding, manifest.file, position);
-  });
-}
-
-/** If both exist, MetalLB ignores the ConfigMap without a message, which is probably not intended. */
-function bothPresent(
-  manifest: Manifest,
-  own: readonly Manifest[],
+function withoutObjectsOf(
+  findings: readonly LintFinding[],
+  manifests: readonly Manifest[],
   namespace: string,
-): readonly LintFinding[] {
-  const pool = own.find(({ kind }) => kind === "IPAddressPool");
-  if (pool === undefined || documentOf(manifest.object)?.key !== "config") return [];
-  const finding: Finding = {
-    code: "INS-46",
-    severity: "error",
-    object: objectTitle(manifest, namespace),
-    path: "data.config",
-    message: `the ConfigMap and ${objectTitle(pool, namespace)} both configure MetalLB; the ConfigMap is not used`,
-    fix: "delete the ConfigMap; `metallb migrate` makes resources of it",
-  };
-  return [placed(finding, manifest.file, manifest.positionOf("metadata.name"))];
+): readonly Manifest[] {
+  if (findings.length === 0) return manifests;
+  const titles = new Set(findings.map(({ object }) => object));
+  return manifests.filter(
+    (one) => !titles.has(objectTitle(one, one.kind === "Service" ? "default" : namespace)),
+  );
+}
+
+function variableNotes(findings: readonly LintFinding[]): readonly string[] {
+  const places = findings.flatMap((one) => {
+    const name = variableOf(one);
+    return name === undefined ? [] : [`${shortened(name)} in ${one.file}:${one.line}`];
+  });
+  if (places.length === 0) return [];
+  return [
+    `not checked or planned, as the files have no value for it: ${listed([...new Set(places)])}`,
+  ];
 }

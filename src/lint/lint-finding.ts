@@ -16,7 +16,7 @@ export interface LintReport {
   readonly findings: readonly LintFinding[];
   /** Files in folders that contain no Kubernetes objects. */
   readonly passedOver: readonly string[];
-  /** Advice for people, which has no effect on the result. */
+  /** What was assumed or not examined, and advice. Notes have no effect on the result. */
   readonly notes?: readonly string[];
 }
 
@@ -25,6 +25,10 @@ export function reportOf(
   passedOver: readonly string[] = [],
 ): LintReport {
   return { valid: !findings.some(isError), findings, passedOver };
+}
+
+export function asWarning(finding: LintFinding): LintFinding {
+  return { ...finding, severity: "warning" };
 }
 
 /** Adds the file and position to a finding, and removes secrets from it (LOG-3). */

@@ -17,7 +17,7 @@ import {
 } from "../schema/index.ts";
 import { unknownFieldFix } from "./field-fix.ts";
 import type { LintFinding } from "./lint-finding.ts";
-import { metadataOf, type Manifest } from "./manifest.ts";
+import { isService, metadataOf, type Manifest } from "./manifest.ts";
 import { serviceSchema } from "./service-schema.ts";
 import { isScalar, valueFix } from "./value-fix.ts";
 
@@ -33,14 +33,6 @@ const ruleOfKind: Readonly<Record<string, string>> = {
   ServiceBGPStatus: "CRD-21",
   ConfigurationState: "CRD-22",
 };
-
-export function isOfMetalLb({ apiVersion }: Manifest): boolean {
-  return apiVersion.startsWith("metallb.io/");
-}
-
-function isService({ apiVersion, kind }: Manifest): boolean {
-  return apiVersion === "v1" && kind === "Service";
-}
 
 /** Whether the API server makes the name, from `generateName`. */
 function isNamedLater({ object: { metadata } }: Manifest): boolean {

@@ -1,28 +1,21 @@
 /** Reads the objects of YAML and JSON files like kubectl does, and keeps their positions. */
-import { LineCounter, parseAllDocuments, type Document, type Tags } from "yaml";
-import {
-  explainYamlFault,
-  findControlCharacter,
-  findDeepNesting,
-  yamlProblem,
-  type YamlFault,
-} from "../config/index.ts";
 import { isRecord, type Json } from "../schema/index.ts";
-import { jsonOfYaml } from "./json-of-yaml.ts";
-import { jsonStreamStarts } from "./json-stream.ts";
 import type { LintFinding } from "./lint-finding.ts";
-import type { Manifest, ManifestFile, Position } from "./manifest.ts";
+import { isChecked, type Manifest, type ManifestFile, type Source } from "./manifest.ts";
 import {
   foreign,
   isBareDocument,
   isMeantForUs,
+  isTemplate,
+  looksChecked,
   noObject,
   nothing,
   oldLineEnds,
+  repeatedKey,
   unreadable,
   type Unreadable,
 } from "./text-findings.ts";
-import { placeOf, positionInside, positionOf, type ParsedText } from "./yaml-position.ts";
+import { parseDocuments, sourceOf, type ParsedDocument } from "./yaml-documents.ts";
 
 export interface ReadManifests {
   readonly manifests: readonly Manifest[];
@@ -48,150 +41,80 @@ export function readManifests(files: readonly ManifestFile[]): ReadManifests {
 function readFile(file: ManifestFile): ReadManifests {
   const { name, isFound = false } = file;
   if (file.isForeign) return { manifests: [], findings: [foreign(file)], passedOver: [] };
-  const text = sourceText(file.text);
-  const parsed = parse(text);
-  if ("problem" in parsed) {
-    const isTemplate = templateMark.test(text);
-    if (isTemplate && isFound) return { manifests: [], findings: [], passedOver: [name] };
-    return { manifests: [], findings: [unreadable(name, parsed, isTemplate)], passedOver: [] };
-  }
+  const parsed = parseDocuments(file.text);
+  if ("problem" in parsed) return broken(file, parsed);
   if (!isFound && parsed.documents.every(({ json }) => json === null)) {
     return { manifests: [], findings: [nothing(name)], passedOver: [] };
   }
-  const read = objectsIn(parsed.documents, { name, text, isFound });
+  const read = objectsIn(parsed.documents, file);
   if (!hasOldLineEnds(file.text)) return read;
   return { ...read, findings: [oldLineEnds(name), ...read.findings] };
 }
 
-function objectsIn(
-  documents: readonly ParsedDocument[],
-  { name, text, isFound = false }: ManifestFile,
-): ReadManifests {
+/** REPO-1: in a folder only the files of MetalLB and of Services have to be right. */
+function broken({ name, text, isFound = false }: ManifestFile, fault: Unreadable): ReadManifests {
+  const isUnrendered = isTemplate(text, fault.line);
+  const isOthers = isFound && !looksChecked(text);
+  if ((isFound && isUnrendered) || (isOthers && !text.includes("apiVersion"))) {
+    return { manifests: [], findings: [], passedOver: [name] };
+  }
+  const finding = unreadable(name, fault, isUnrendered);
+  const severity = isOthers ? "warning" : "error";
+  return { manifests: [], findings: [{ ...finding, severity }], passedOver: [] };
+}
+
+function objectsIn(documents: readonly ParsedDocument[], file: ManifestFile): ReadManifests {
+  const { name, text, isFound = false } = file;
   const manifests: Manifest[] = [];
   const others: { readonly json: Json; readonly finding: LintFinding }[] = [];
-  for (const { json, source } of documents) {
-    for (const { at, json: one } of objectsOf(json)) {
-      const manifest = manifestOf(one, { at, file: name, source });
+  const findings: LintFinding[] = [];
+  for (const { json, parsed, repeats } of documents) {
+    const first = manifests.length;
+    for (const { at, json: one } of objectsOf(json, "")) {
+      const source = sourceOf(name, parsed, at);
+      const manifest = manifestOf(one, source, isFound);
       if (manifest !== undefined) manifests.push(manifest);
-      else others.push({ json: one, finding: noObject(one, name, positionOf(source, at)) });
+      else others.push({ json: one, finding: noObject(one, name, source.positionOf("")) });
+    }
+    if (repeats.length > 0 && manifests.slice(first).some(isChecked)) {
+      findings.push(...repeats.slice(0, 10).map((position) => repeatedKey(name, position)));
     }
   }
-  const isOthers = manifests.length === 0 && !others.some(({ json }) => isMeantForUs(json));
-  if (isFound && isOthers && others.length > 0) {
+  const reported = others.filter(({ json }) => !isFound || isMeantForUs(json));
+  if (manifests.length === 0 && reported.length === 0 && others.length > 0) {
     return { manifests, findings: [], passedOver: [name] };
   }
-  const [only] = others;
-  if (documents.length === 1 && only !== undefined && isBareDocument(only.json)) {
+  if (documents.length === 1 && others.some(({ json }) => isBareDocument(json))) {
     manifests.push(bareDocument(name, text));
   }
-  return { manifests, findings: others.map(({ finding }) => finding), passedOver: [] };
-}
-
-/** `{{` outside of quotes and comments. It is not valid in YAML, but Helm's templates contain it. */
-const templateMark = /^[^#"'\n]*\{\{/m;
-
-interface ParsedDocument {
-  readonly json: Json;
-  readonly source: ParsedText;
-}
-
-type ParsedFile = { readonly documents: readonly ParsedDocument[] } | Unreadable;
-
-function parse(text: string): ParsedFile {
-  const whole = parsePart(text, { line: 1, column: 1 });
-  if (!("problem" in whole) || !/^\s*\{/.test(text)) return whole;
-  const starts = jsonStreamStarts(text);
-  if (starts.length < 2) return whole;
-  const documents: ParsedDocument[] = [];
-  let [line, lineStart] = [1, 0];
-  for (const [index, start] of starts.entries()) {
-    for (let end = text.indexOf("\n", lineStart); end !== -1 && end < start;) {
-      [line, lineStart] = [line + 1, end + 1];
-      end = text.indexOf("\n", lineStart);
-    }
-    const part = parsePart(text.slice(start, starts[index + 1]), {
-      line,
-      column: start - lineStart + 1,
-    });
-    if ("problem" in part) return part;
-    documents.push(...part.documents);
-  }
-  return { documents };
-}
-
-/** `origin` is the position of the text in its file. */
-function parsePart(text: string, origin: Position): ParsedFile {
-  const lines = new LineCounter();
-  const deep = findDeepNesting(text);
-  if (deep !== undefined) {
-    const line = text.slice(0, deep).split("\n").length;
-    const fix = "correct the brackets and the indentation";
-    return { problem: "nested too deeply", fix, line: origin.line + line - 1, column: 1 };
-  }
-  const documents: readonly Document.Parsed[] = [
-    ...parseAllDocuments(text, {
-      version: "1.1",
-      customTags: plainTags,
-      intAsBigInt: true,
-      uniqueKeys: false,
-      prettyErrors: false,
-      logLevel: "silent",
-      lineCounter: lines,
-    }),
-  ];
-  const refuse = ({ problem, fix, offset }: YamlFault): Unreadable => {
-    return { problem, fix, ...placeOf({ lines, origin }, offset) };
-  };
-  const error = findControlCharacter(text) ?? documents.flatMap(({ errors }) => errors)[0];
-  if (error !== undefined) {
-    return refuse(explainYamlFault(text, error.pos[0], yamlProblem(error.message)));
-  }
-  const read: ParsedDocument[] = [];
-  for (const document of documents) {
-    const value = jsonOfYaml(document, text.length);
-    if (!value.ok) return refuse(value);
-    read.push({ json: value.json, source: { document, lines, text, origin } });
-  }
-  return { documents: read };
-}
-
-/** kubectl's YAML parser knows neither times nor numbers to the base of 60, so `65000:8` and dates are text. */
-function plainTags(tags: Tags): Tags {
-  return tags.filter((tag) => {
-    if (typeof tag === "string") return true;
-    return tag.format !== "TIME" && !/:(?:timestamp|binary|omap|pairs|set)$/.test(tag.tag);
-  });
+  findings.push(...reported.map(({ finding }) => finding));
+  return { manifests, findings, passedOver: [] };
 }
 
 /** A document, or the items of a list of objects, each with its path in the document. */
-function objectsOf(json: Json): readonly { readonly at: string; readonly json: Json }[] {
+function objectsOf(
+  json: Json,
+  at: string,
+): readonly { readonly at: string; readonly json: Json }[] {
   if (json === null) return [];
-  const { kind = "", items = null } = isRecord(json) ? json : {};
-  const isList = typeof kind === "string" && kind.endsWith("List") && Array.isArray(items);
-  return isList
-    ? items.map((item, index) => ({ at: `items[${index}]`, json: item }))
-    : [{ at: "", json }];
+  if (!isRecord(json)) return [{ at, json }];
+  const { apiVersion, kind, items } = json;
+  if (typeof kind !== "string" || !kind.endsWith("List")) return [{ at, json }];
+  if (!Array.isArray(items)) return items === null ? [] : [{ at, json }];
+  // The API server leaves kind and version out of the items of a list such as `ServiceList`.
+  const head = kind !== "List" && apiVersion && { apiVersion, kind: kind.slice(0, -4) };
+  return items.flatMap((item, index) => {
+    const whole = head && isRecord(item) ? { ...head, ...item } : item;
+    return objectsOf(whole, `${at}${at && "."}items[${index}]`);
+  });
 }
 
-interface ObjectPlace {
-  readonly at: string;
-  readonly file: string;
-  readonly source: ParsedText;
-}
-
-function manifestOf(json: Json, { at, file, source }: ObjectPlace): Manifest | undefined {
+function manifestOf(json: Json, source: Source, isFound: boolean): Manifest | undefined {
   if (!isRecord(json)) return undefined;
   const { apiVersion, kind } = json;
   if (typeof apiVersion !== "string" || typeof kind !== "string") return undefined;
-  const full = (path: string): string => [at, path].filter((part) => part !== "").join(".");
-  return {
-    file,
-    apiVersion,
-    kind,
-    object: json,
-    positionOf: (path) => positionOf(source, full(path)),
-    positionInside: (path, inner) => positionInside(source, full(path), inner),
-  };
+  const { file, positionOf, positionInside } = source;
+  return { file, apiVersion, kind, object: json, isFound, positionOf, positionInside };
 }
 
 /** Creates the ConfigMap to which the document belongs. */
@@ -206,15 +129,6 @@ function bareDocument(file: string, text: string): Manifest {
     positionOf: () => ({ line: 1, column: 1 }),
     positionInside: (_path, inner) => inner,
   };
-}
-
-/**
- * Removes byte-order marks, which stay inside when files are joined. A carriage return alone ends a line (YAML 1.2,
- * 5.4).
- */
-function sourceText(text: string): string {
-  const plain = text.includes("\r") ? text.replace(/\r(?!\n)/g, "\n") : text;
-  return plain.includes("\ufeff") ? plain.replace(/^\ufeff+/gm, "") : plain;
 }
 
 /** kubectl recognizes a separator only after a line feed, so it would read only the first document. */

@@ -3,7 +3,7 @@ import { formatJson } from "../kube/index.ts";
 import type { LintReport } from "./lint-finding.ts";
 
 /** Every finding has all keys. Those that do not apply are null. */
-export function reportJson({ valid, findings, passedOver }: LintReport): string {
+export function reportJson({ valid, findings, passedOver, notes = [] }: LintReport): string {
   const rows = findings.map((one) => ({
     code: one.code,
     severity: one.severity,
@@ -17,5 +17,5 @@ export function reportJson({ valid, findings, passedOver }: LintReport): string 
     line: one.line ?? null,
     column: one.column ?? null,
   }));
-  return `${formatJson({ valid, findings: rows, passedOver })}\n`;
+  return `${formatJson({ valid, findings: rows, passedOver, ...(notes.length > 0 && { notes }) })}\n`;
 }

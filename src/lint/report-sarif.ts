@@ -3,7 +3,7 @@ import { findingCodes } from "../config/index.ts";
 import type { LintFinding, LintReport } from "./lint-finding.ts";
 
 /** `version` is the version of metallb-ts. */
-export function reportSarif({ findings }: LintReport, version: string): string {
+export function reportSarif({ findings, notes = [] }: LintReport, version: string): string {
   const codes = [...new Set(findings.map(({ code }) => code))].sort();
   const run = {
     tool: {
@@ -13,11 +13,17 @@ export function reportSarif({ findings }: LintReport, version: string): string {
         rules: codes.map((id) => ({ id, shortDescription: { text: findingCodes[id] ?? id } })),
       },
     },
+    ...(notes.length > 0 && { invocations: [invocationOf(notes)] }),
     columnKind: "utf16CodeUnits",
     results: findings.map((one) => resultOf(one, codes)),
   };
   const $schema = "https://json.schemastore.org/sarif-2.1.0.json";
   return `${JSON.stringify({ $schema, version: "2.1.0", runs: [run] }, undefined, 2)}\n`;
+}
+
+function invocationOf(notes: readonly string[]): object {
+  const toolExecutionNotifications = notes.map((text) => ({ level: "note", message: { text } }));
+  return { executionSuccessful: true, toolExecutionNotifications };
 }
 
 function resultOf(finding: LintFinding, codes: readonly string[]) {

@@ -1,6 +1,7 @@
 /** Finds faults in the annotations of Services, which neither the API server nor a webhook checks. */
 import {
   lastAddressesAnnotation,
+  misplacedAnnotation,
   nearestName,
   type Finding,
   ownAnnotations,
@@ -45,15 +46,20 @@ const known = new Set([
 /** HINT-5: a key that is only similar to one of MetalLB's has no effect. */
 function unknownAnnotation(key: string, object: string): readonly Finding[] {
   if (known.has(key) || !isLikeOurs(key)) return [];
+  const at = {
+    code: "HINT-5",
+    severity: "warning",
+    object,
+    path: `metadata.annotations.${key}`,
+  } as const;
+  const misplaced = misplacedAnnotation(key);
+  if (misplaced !== undefined) return [{ ...at, ...misplaced }];
   const meant = meantAnnotation(key);
   const question = meant === undefined ? "" : `; did you mean "${meant}"?`;
   const listed = names.map((one) => `metallb.io/${one}`).join(", ");
   return [
     {
-      code: "HINT-5",
-      severity: "warning",
-      object,
-      path: `metadata.annotations.${key}`,
+      ...at,
       message: `the annotation "${shortened(key)}" is unknown and has no effect${question}`,
       fix: meant === undefined ? `write one of ${listed}, or remove it` : `write ${meant}`,
     },

@@ -48,7 +48,7 @@ export function noObject(json: Json, file: string, position: Position): LintFind
   const message = isBareDocument(json)
     ? "the document of a ConfigMap without the ConfigMap, which no cluster takes"
     : "not a Kubernetes object, hence not read";
-  return about({ file, ...position }, isOurs ? "error" : "warning", message, fix);
+  return aboutText({ file, ...position }, isOurs ? "error" : "warning", message, fix);
 }
 
 /** Keys are case-sensitive: `Kind` is not `kind`. */
@@ -66,37 +66,81 @@ function headFix(json: Json): string {
 /** The reason why a text is not valid YAML, with its position. */
 export interface Unreadable extends Omit<YamlFault, "offset">, Position {}
 
-export function unreadable(file: string, fault: Unreadable, isTemplate: boolean): LintFinding {
+/** `{{` or `{%` outside of quotes and comments, as the templates of Helm and Ansible have them. */
+const templateMark = /^[^#"'\n]*\{[{%]/m;
+
+/** Whether a text that is not valid YAML in the given line is a template. */
+export function isTemplate(text: string, line: number): boolean {
+  const faulty = text.split("\n", line).at(-1) ?? "";
+  return (
+    templateMark.test(text) || /^[^#]*(?:\{\{.*\}\}|%\{|<%|[[,] *\$\{)/.test(faulty.slice(0, 1000))
+  );
+}
+
+const ownKinds = customResourceDefinitions.map(({ spec }) => spec.names.kind).join("|");
+/** Deeper lines belong to other objects, such as a backend of a route, or a pool in the values of a chart. */
+const ownHead = new RegExp(
+  String.raw`(?:^[ \t-]{0,4}|[{,] *)["']?(?:apiVersion\W{1,5}metallb\.|kind\W{1,5}(?!BGPPeer)(?:${ownKinds})\b)|^\s{0,8}address-pools:`,
+  "m",
+);
+const serviceHead =
+  /^(?: ?kind:? *["']?Service["']?[ \t\r]*(?:#|$)|[ \t]{0,4}"kind": *"Service")|"?apiVersion"?: *"?v1"?, *"?kind"?: *"?Service\b/m;
+
+export function isOwnKind(kind: string): boolean {
+  return customResourceDefinitions.some(({ spec }) => spec.names.kind === kind);
+}
+
+/** Whether a text that cannot be parsed has an object of MetalLB. */
+export function looksOurs(text: string): boolean {
+  return ownHead.test(text);
+}
+
+/** The same for objects of MetalLB and Services. */
+export function looksChecked(text: string): boolean {
+  return looksOurs(text) || serviceHead.test(text);
+}
+
+export function repeatedKey(file: string, position: Position): LintFinding {
+  const message = "a key is given twice: kubectl takes the last value, and Kustomize refuses it";
+  return aboutText({ file, ...position }, "warning", message, "keep one of the two");
+}
+
+export function unreadable(file: string, fault: Unreadable, isUnrendered: boolean): LintFinding {
   const { line, column } = fault;
-  const problem = isTemplate ? "a template that was not rendered" : fault.problem;
-  const fix = isTemplate
+  const problem = isUnrendered ? "a template that was not rendered" : fault.problem;
+  const fix = isUnrendered
     ? "render it first, such as with `helm template CHART | metallb lint -`"
     : fault.fix;
-  return about({ file, line, column }, "error", `not valid YAML: ${problem}`, fix);
+  return aboutText({ file, line, column }, "error", `not valid YAML: ${problem}`, fix);
 }
 
 /** A failed export leaves an empty file. A file that the user named should not be empty. */
 export function nothing(file: string): LintFinding {
   const fix = "save the objects in it, or see what the program that wrote it complained of";
-  return about({ file, line: 1, column: 1 }, "warning", "there is no object in it", fix);
+  return aboutText({ file, line: 1, column: 1 }, "warning", "there is no object in it", fix);
 }
 
 export function oldLineEnds(file: string): LintFinding {
   const message =
     "lines end with carriage returns alone, so that kubectl reads only the first document";
-  return about({ file, line: 1, column: 1 }, "warning", message, "save it with line ends of Unix");
+  return aboutText(
+    { file, line: 1, column: 1 },
+    "warning",
+    message,
+    "save it with line ends of Unix",
+  );
 }
 
-/** This is an error if the text names MetalLB, as it is clearly meant for it. */
+/** This is an error if the text has an object of MetalLB or a Service. */
 export function foreign({ name, text }: ManifestFile): LintFinding {
   const [before = ""] = text.split(/[^\0-\x7f]/, 1);
   const line = before.split(/\r\n?|\n/).length;
-  const severity = /metallb|address-pools/.test(text) ? "error" : "warning";
+  const severity = looksChecked(text) ? "error" : "warning";
   const message = "not text in UTF-8, hence not read";
-  return about({ file: name, line, column: 1 }, severity, message, "save it in UTF-8");
+  return aboutText({ file: name, line, column: 1 }, severity, message, "save it in UTF-8");
 }
 
-function about(
+export function aboutText(
   place: Position & { readonly file: string },
   severity: LintFinding["severity"],
   message: string,

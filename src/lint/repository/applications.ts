@@ -1,0 +1,130 @@
+/** The objects by which Flux and Argo CD apply a folder of the repository (REPO-8). */
+import { joinBuilt, nothingBuilt, type Builder, type Built } from "../kustomize/builder.ts";
+import type { BuildFiles } from "../kustomize/build-files.ts";
+import { finishBuild } from "../kustomize/references.ts";
+import type { Resources } from "../kustomize/step.ts";
+import { itemsAt, partAt, textAt, traced, withFields, type Traced } from "../kustomize/traced.ts";
+import { withNamespace } from "../kustomize/transformers.ts";
+import type { Manifest } from "../manifest.ts";
+import { isBelow, joinPath, segmentsOf, type FileTree } from "./file-tree.ts";
+
+export interface Application {
+  readonly name: string;
+  /** The file that has the object. */
+  readonly file: string;
+  readonly folder: string;
+  /** Without a kustomization the folders below count too. */
+  readonly isRecursive: boolean;
+  /** Fields of a kustomization, which are applied on top. */
+  readonly overlay: Traced | undefined;
+  /** The namespace of objects that name none. */
+  readonly namespace?: Traced | undefined;
+  /** The cluster, if it is not the one of the application. */
+  readonly destination?: string;
+  /** Flux's `postBuild`. */
+  readonly variables?: Traced | undefined;
+}
+
+/** What the object applies. A path that is not here is taken to be one of another repository. */
+export function applicationsOf(one: Manifest, tree: FileTree): readonly Application[] {
+  const { apiVersion, kind, file } = one;
+  const isFlux = kind === "Kustomization" && apiVersion.startsWith("kustomize.toolkit.fluxcd.io/");
+  if (!isFlux && !(kind.startsWith("Application") && apiVersion.startsWith("argoproj.io/")))
+    return [];
+  const node = traced(one.object, one);
+  const name = textAt(node, "metadata", "name");
+  const spec = partAt(node, "spec", "template", "spec") ?? partAt(node, "spec") ?? node;
+  const sources = isFlux ? [spec] : [partAt(spec, "source"), ...itemsAt(spec, "sources")];
+  return sources.flatMap((source) => {
+    const path = textAt(source, "path");
+    // Every repository has a top, so such a path says nothing.
+    if (source === undefined || segmentsOf(path).length === 0 || path.includes("..")) return [];
+    const folder = tree
+      .tops(file)
+      .map((top) => joinPath(top, path))
+      .find((it) => tree.names(it));
+    if (folder === undefined || tree.names(folder)?.includes("Chart.yaml")) return [];
+    const details = isFlux ? fluxDetails(spec) : argoDetails(spec, source);
+    return details === undefined ? [] : [{ name, file, folder, ...details }];
+  });
+}
+
+type Details = Omit<Application, "name" | "file" | "folder">;
+
+function fluxDetails(spec: Traced): Details {
+  const fields = {
+    namespace: partAt(spec, "targetNamespace"),
+    commonLabels: partAt(spec, "commonMetadata", "labels"),
+    commonAnnotations: partAt(spec, "commonMetadata", "annotations"),
+    ...Object.fromEntries(
+      ["patches", "components", "namePrefix", "nameSuffix"].map((key) => [key, partAt(spec, key)]),
+    ),
+  };
+  const given = Object.entries(fields).filter(
+    (one): one is [string, Traced] => one[1] !== undefined,
+  );
+  return {
+    isRecursive: true,
+    overlay: withFields(spec, new Map(given)),
+    variables: partAt(spec, "postBuild"),
+  };
+}
+
+/** Undefined if patterns or a plugin decide what is applied. */
+function argoDetails(spec: Traced, source: Traced): Details | undefined {
+  const isOpaque = [["directory", "include"], ["directory", "exclude"], ["plugin"]].some((keys) =>
+    partAt(source, ...keys),
+  );
+  if (isOpaque) return undefined;
+  const cluster = textAt(spec, "destination", "name") || textAt(spec, "destination", "server");
+  const isOwn = /^$|^in-cluster$|kubernetes\.default|\{\{/.test(cluster);
+  return {
+    isRecursive: partAt(source, "directory", "recurse")?.json === true,
+    overlay: partAt(source, "kustomize"),
+    namespace: partAt(spec, "destination", "namespace"),
+    ...(!isOwn && { destination: cluster }),
+  };
+}
+
+/** Whether the application applies itself, as the first one of a cluster does. */
+export function isEntry({ file, folder }: Application): boolean {
+  return isBelow(file, folder);
+}
+
+export interface Building {
+  readonly files: BuildFiles;
+  readonly builder: Builder;
+}
+
+export function buildApplication(application: Application, building: Building): Built {
+  const { folder, overlay, namespace, isRecursive } = application;
+  const base = buildFolder(folder, isRecursive ? maxFolderDepth : 0, building);
+  const built = overlay === undefined ? base : building.builder.customize(base, overlay, folder);
+  const resources: Resources = finishBuild(built.resources, built).map((one) =>
+    textAt(one.node, "metadata", "namespace") === "" && one.id.kind !== "Namespace"
+      ? withNamespace(one, namespace)
+      : one,
+  );
+  return { ...built, resources };
+}
+
+const maxFolderDepth = 20;
+
+function buildFolder(folder: string, depth: number, building: Building): Built {
+  const { files, builder } = building;
+  const kustomization = files.kustomizationIn(folder);
+  if (kustomization !== undefined) {
+    files.included.add(kustomization);
+    return builder.build(kustomization);
+  }
+  const parts = (files.tree.names(folder) ?? []).toSorted().map((name) => {
+    const path = joinPath(folder, name);
+    builder.spend(1000);
+    const file = /\.(?:ya?ml|json)$/.test(name) ? files.tree.file(path) : undefined;
+    if (file !== undefined) return files.inputs.has(file) ? nothingBuilt : builder.objectsOf(file);
+    return depth > 0 && files.tree.names(path)
+      ? buildFolder(path, depth - 1, building)
+      : nothingBuilt;
+  });
+  return joinBuilt(parts);
+}

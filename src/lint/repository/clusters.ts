@@ -1,0 +1,174 @@
+/**
+ * Finds out which units go to the same cluster (REPO-9). The ways to two units part at a fork if they lead to different
+ * clusters. A cluster takes one branch of each fork, and all units that lie on no other branch.
+ */
+import { isConfiguration, metadataOf, type Manifest } from "../manifest.ts";
+import { startsWith } from "./file-tree.ts";
+import type { Unit } from "./units.ts";
+
+export interface ClusterFiles {
+  /** The folder by which users know the cluster. */
+  readonly name: string;
+  readonly manifests: readonly Manifest[];
+  /** Some objects are missing, because a part could not be built. */
+  readonly isPartial: boolean;
+}
+
+/** Folders whose subfolders are one cluster each, except for the shared ones. */
+const forkName = /^(?:clusters|overlays|envs?|environments|sites|stages|regions)$/i;
+const sharedName = /^_?(?:bases?|common|shared|all|global|components|defaults?)$/i;
+const stageName = /^(?:prod|production|stage|staging|dev|development|qa|uat)$/i;
+
+/** Higher for units whose ways part later, then for those with more names in common. */
+export function nearness(a: Unit, b: Unit): number {
+  return (
+    1000 * sharedLength(a, b) +
+    [...new Set(a.trail)].filter((name) => b.trail.includes(name)).length
+  );
+}
+
+function sharedLength({ trail }: Unit, other: Unit): number {
+  const index = trail.findIndex((name, at) => name !== other.trail[at]);
+  return index === -1 ? trail.length : index;
+}
+
+interface Candidate {
+  readonly unit: Unit;
+  /** Kind and name of its configuration. */
+  readonly keys: ReadonlySet<string>;
+  /** The branch that the unit lies on, for each fork on its way. */
+  readonly branches: ReadonlyMap<string, string>;
+}
+
+/** The names of the branches, by the way to their fork. */
+type Forks = Map<string, Set<string>>;
+
+export interface Clusters {
+  /** At least one. */
+  readonly clusters: readonly ClusterFiles[];
+  /** The units of clusters that have no configuration of MetalLB. */
+  readonly elsewhere: readonly Unit[];
+}
+
+export function clustersOf(units: readonly Unit[]): Clusters {
+  const [only] = units;
+  if (units.length < 2) return { clusters: [clusterOf(only?.folder ?? "", units)], elsewhere: [] };
+  const keyed = units.map((unit) => ({ unit, keys: keysOf(unit) }));
+  const forks = forksOf(keyed);
+  const all = keyed.map((one) => ({ ...one, branches: branchesOf(one.unit, forks) }));
+  const seeds = all
+    .filter(({ keys }) => keys.size > 0)
+    .sort((a, b) => b.branches.size - a.branches.size);
+  const placed = new Set<Unit>();
+  const found: { readonly seed: Unit; readonly members: readonly Unit[] }[] = [];
+  for (const seed of seeds) {
+    if (placed.has(seed.unit)) continue;
+    const members = membersWith(seed, all, forks);
+    for (const one of members) placed.add(one);
+    found.push({ seed: seed.unit, members });
+  }
+  if (found.length === 0) return { clusters: [clusterOf("", units)], elsewhere: [] };
+  const names = namesOf(found.map(({ seed }) => seed));
+  const clusters = found.map(({ members }, index) => clusterOf(names[index] ?? "", members));
+  clusters.sort((a, b) => (a.name < b.name ? -1 : 1));
+  return { clusters, elsewhere: units.filter((one) => !placed.has(one)) };
+}
+
+function clusterOf(name: string, units: readonly Unit[]): ClusterFiles {
+  const isPartial = units.some((one) => one.isPartial && one.manifests.some(isConfiguration));
+  return { name, manifests: units.flatMap(({ manifests }) => manifests), isPartial };
+}
+
+function keysOf({ manifests }: Unit): ReadonlySet<string> {
+  return new Set(
+    manifests
+      .filter(isConfiguration)
+      .map(({ kind, object }) => `${kind} ${metadataOf(object).name}`),
+  );
+}
+
+function wayTo({ trail }: Unit, depth: number): string {
+  return trail.slice(0, depth).join("/");
+}
+
+/** Forks are known by the names of folders, and by objects of one name, which one cluster cannot have. */
+function forksOf(all: readonly Omit<Candidate, "branches">[]): Forks {
+  const forks: Forks = new Map();
+  const add = (unit: Unit, depth: number): void => {
+    const [way, name] = [wayTo(unit, depth), unit.trail[depth]];
+    if (name !== undefined) forks.set(way, (forks.get(way) ?? new Set<string>()).add(name));
+  };
+  const last = new Map<string, Unit>();
+  for (const { unit, keys } of all.toSorted((a, b) =>
+    a.unit.trail.join("/") < b.unit.trail.join("/") ? -1 : 1,
+  )) {
+    for (const [depth, name] of unit.trail.entries()) {
+      const isBranch = forkName.test(unit.trail[depth - 1] ?? "")
+        ? !sharedName.test(name)
+        : stageName.test(name);
+      if (isBranch) add(unit, depth);
+    }
+    for (const key of keys) {
+      const other = last.get(key);
+      last.set(key, unit);
+      if (other === undefined || isNested(unit, other)) continue;
+      for (const one of [unit, other]) add(one, sharedLength(unit, other));
+    }
+  }
+  return forks;
+}
+
+function isNested(a: Unit, b: Unit): boolean {
+  return startsWith(a.trail, b.trail) || startsWith(b.trail, a.trail);
+}
+
+function branchesOf(unit: Unit, forks: Forks): ReadonlyMap<string, string> {
+  const steps = unit.trail.map((name, depth) => [wayTo(unit, depth), name] as const);
+  return new Map(steps.filter(([way, name]) => forks.get(way)?.has(name)));
+}
+
+/** The units of the cluster of `seed`, in their given order. */
+function membersWith(seed: Candidate, all: readonly Candidate[], forks: Forks): readonly Unit[] {
+  const chosen = new Map<string, string>();
+  const [own, others] = [new Set<string>(), new Set<string>()];
+  const owners = new Map<string, Unit>();
+  const members = new Set<Unit>();
+  // `apps/east` belongs to `metallb/east`, though their forks differ.
+  const fits = ({ unit, branches }: Candidate): boolean =>
+    [...branches].every(([way, name]) => (chosen.get(way) ?? name) === name) &&
+    (unit.trail.some((name) => own.has(name)) || !unit.trail.some((name) => others.has(name)));
+  // A plain folder is applied together with those below it, so there two objects of one name are a fault.
+  const clashes = ({ unit, keys }: Candidate): boolean =>
+    [...keys].some((key) => {
+      const owner = owners.get(key);
+      return owner !== undefined && (owner.isBuilt || unit.isBuilt || !isNested(owner, unit));
+    });
+  const configured = all.filter((one) => one !== seed && one.keys.size > 0);
+  const ranked = configured.map((one) => ({ one, rank: sharedLength(seed.unit, one.unit) }));
+  for (const one of [seed, ...ranked.sort((a, b) => b.rank - a.rank).map((it) => it.one)]) {
+    if (!fits(one) || clashes(one)) continue;
+    members.add(one.unit);
+    for (const key of one.keys) owners.set(key, one.unit);
+    for (const [way, name] of one.branches) {
+      if (!chosen.has(way)) for (const other of forks.get(way) ?? []) others.add(other);
+      chosen.set(way, name);
+      own.add(name);
+    }
+  }
+  return all
+    .filter((one) => (one.keys.size > 0 ? members.has(one.unit) : fits(one)))
+    .map(({ unit }) => unit);
+}
+
+/** The shortest kind of name that tells all clusters apart. */
+function namesOf(seeds: readonly Unit[]): readonly string[] {
+  const kinds = [
+    seeds.map(({ root }) => root || "."),
+    seeds.map(({ folder }) => folder || "."),
+    seeds.map(({ root, folder }) => (root === folder ? root : `${folder} by ${root}`)),
+  ];
+  return (
+    kinds.find((names) => new Set(names).size === seeds.length) ??
+    seeds.map(({ trail }) => trail.join("/"))
+  );
+}

@@ -1,0 +1,62 @@
+/** The files that kustomizations and applications may name. Paths have slashes, and `.` is the current folder. */
+import type { ManifestFile } from "../manifest.ts";
+
+export interface FileTree {
+  /** Returns the same object for all paths of one file; undefined if there is no file that can be read. */
+  readonly file: (path: string) => ManifestFile | undefined;
+  /** The names of the files and folders in a folder; undefined if it is none. */
+  readonly names: (folder: string) => readonly string[] | undefined;
+  /** The folders that may be the top of the repository of a file, the most probable first. */
+  readonly tops: (file: string) => readonly string[];
+}
+
+export const kustomizationNames: readonly string[] = [
+  "kustomization.yaml",
+  "kustomization.yml",
+  "Kustomization",
+];
+
+export function isKustomization({ name }: ManifestFile): boolean {
+  return kustomizationNames.includes(segmentsOf(name).at(-1) ?? "");
+}
+
+export function segmentsOf(path: string): readonly string[] {
+  return path.split(/[/\\]/).filter((one) => one !== "" && one !== ".");
+}
+
+export function joinPath(folder: string, path: string): string {
+  const kept: string[] = [];
+  for (const one of segmentsOf(`${folder}/${path}`)) {
+    if (one === ".." && (kept.at(-1) ?? "..") !== "..") kept.pop();
+    else kept.push(one);
+  }
+  return `${folder.startsWith("/") ? "/" : ""}${kept.join("/")}` || ".";
+}
+
+export function folderOf(file: string): string {
+  return joinPath(file, "..");
+}
+
+/** Whether the path is the folder, or lies in it at any depth. */
+export function isBelow(path: string, folder: string): boolean {
+  return startsWith(segmentsOf(path), segmentsOf(folder));
+}
+
+export function startsWith(all: readonly string[], first: readonly string[]): boolean {
+  return first.every((one, index) => one === all[index]);
+}
+
+/** A tree that has only the given files. */
+export function treeOf(files: readonly ManifestFile[]): FileTree {
+  const byPath = new Map(files.map((one) => [joinPath(one.name, ""), one]));
+  return {
+    file: (path) => byPath.get(path),
+    names: (folder) => {
+      const depth = segmentsOf(folder).length;
+      const inside = [...byPath.keys()].filter((path) => isBelow(path, folder));
+      const names = new Set(inside.flatMap((path) => segmentsOf(path)[depth] ?? []));
+      return names.size === 0 ? undefined : [...names];
+    },
+    tops: () => ["."],
+  };
+}

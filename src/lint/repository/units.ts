@@ -1,0 +1,201 @@
+/** Divides a repository into units, which are applied as a whole: applications, kustomizations, and plain folders. */
+import { BuildLimitError, nothingBuilt, type Built } from "../kustomize/builder.ts";
+import { hasConfiguration } from "../kustomize/layer.ts";
+import { finishBuild } from "../kustomize/references.ts";
+import { manifestOfTraced, type Traced } from "../kustomize/traced.ts";
+import { isConfiguration, type Manifest, type ManifestFile } from "../manifest.ts";
+import {
+  applicationsOf,
+  buildApplication,
+  isEntry,
+  type Application,
+  type Building,
+} from "./applications.ts";
+import { folderOf, isBelow, isKustomization, segmentsOf } from "./file-tree.ts";
+
+export interface Unit {
+  readonly folder: string;
+  /** The folder of the unit that applies this one, directly or not; else its own. */
+  readonly root: string;
+  /** The names of all folders and applications on the way from the top to this unit. */
+  readonly trail: readonly string[];
+  readonly manifests: readonly Manifest[];
+  /** False for files that are applied as they are. */
+  readonly isBuilt: boolean;
+  readonly isPartial: boolean;
+  /** Flux's `postBuild`. */
+  readonly variables?: Traced | undefined;
+}
+
+export class Units {
+  readonly all: Unit[] = [];
+  /** Files beside a kustomization that does not name them. */
+  readonly unused: ManifestFile[] = [];
+  readonly #building: Building;
+  /** The folders that kustomizations take files from, and whether one of those builds configuration of MetalLB. */
+  readonly #kustomized = new Map<string, boolean>();
+  readonly #taken = new Set<ManifestFile>();
+  readonly #applied = new Set<string>();
+
+  constructor(given: readonly ManifestFile[], building: Building) {
+    this.#building = building;
+    const { files } = building;
+    const kustomizations = given.filter(isKustomization);
+    const isComponent = ({ text }: ManifestFile): boolean => /^kind: *["']?Component\b/m.test(text);
+    const whole = kustomizations.filter((one) => !isComponent(one));
+    // Only the builds show which files are bases and patches.
+    for (const one of whole)
+      this.#noteFolders(
+        one,
+        this.#guarded(one.name, () => building.builder.build(one)),
+      );
+    const plain = given.filter((one) => !isKustomization(one));
+    const applications = plain
+      .filter((one) => one.isFound && !files.inputs.has(one))
+      .flatMap((file) =>
+        files.read(file).manifests.flatMap((one) => applicationsOf(one, files.tree)),
+      );
+    for (const one of applications
+      .filter(isEntry)
+      .sort((a, b) => a.folder.length - b.folder.length)) {
+      if (!this.all.some(({ folder }) => folder === one.folder)) this.#apply(one, undefined);
+    }
+    const targets = [...new Set(applications.map(({ folder }) => folder))];
+    const isTop = ({ name }: ManifestFile): boolean =>
+      !targets.some((folder) => isBelow(name, folder));
+    const components = kustomizations.filter(isComponent);
+    const isFree = (file: ManifestFile): boolean =>
+      !components.some(({ name }) => isBelow(file.name, folderOf(name)));
+    this.#addRoots(whole.filter(isTop));
+    this.#addFolders(plain.filter((one) => isTop(one) && isFree(one)));
+    this.#addRoots(whole);
+    this.#addComponents(components);
+    this.#addFolders(plain);
+  }
+
+  #guarded(file: string, build: () => Built): Built {
+    try {
+      return build();
+    } catch (error) {
+      if (!(error instanceof BuildLimitError)) throw error;
+      const place = { object: "", path: "", file, line: 1, column: 1 };
+      const fix = "check smaller parts, or the output of `kustomize build`";
+      const message = `not built, as ${error.message}`;
+      this.#building.files.findings.push({
+        code: "REPO-7",
+        severity: "error",
+        message,
+        fix,
+        ...place,
+      });
+      return { ...nothingBuilt, isPartial: true };
+    }
+  }
+
+  #noteFolders({ name }: ManifestFile, { resources, isPartial }: Built): void {
+    const own = folderOf(name);
+    const isOurs = hasConfiguration(resources);
+    const folders = new Set(
+      [...new Set(resources.map(({ node }) => node.source.file))].map(folderOf),
+    );
+    for (const one of folders.add(own)) {
+      // A kustomization that failed altogether may name any file as a patch.
+      const hasFailed =
+        one === own && isPartial && this.#building.files.findings.some(({ file }) => file === name);
+      if (isBelow(one, own))
+        this.#kustomized.set(one, isOurs || hasFailed || this.#kustomized.get(one) === true);
+    }
+  }
+
+  #isNew(file: ManifestFile): boolean {
+    const { included, inputs } = this.#building.files;
+    return (
+      !included.has(file) && !inputs.has(file) && this.#taken.size < this.#taken.add(file).size
+    );
+  }
+
+  #addRoots(kustomizations: readonly ManifestFile[]): void {
+    for (const one of kustomizations) {
+      if (!this.#isNew(one)) continue;
+      const built = this.#guarded(one.name, () => this.#building.builder.build(one));
+      const manifests = finishBuild(built.resources, built).map(({ node }) =>
+        manifestOfTraced(node),
+      );
+      this.#add({
+        ...topAt(folderOf(one.name)),
+        manifests,
+        isBuilt: true,
+        isPartial: built.isPartial,
+      });
+    }
+  }
+
+  /** A component that nothing uses is built only to learn which files are its own. */
+  #addComponents(components: readonly ManifestFile[]): void {
+    for (const one of components.filter((it) => this.#isNew(it))) {
+      const base = { ...nothingBuilt, isPartial: true };
+      const built = this.#guarded(one.name, () => this.#building.builder.build(one, base));
+      const manifests = built.resources.map(({ node }) => manifestOfTraced(node));
+      this.#add({ ...topAt(folderOf(one.name)), manifests, isBuilt: true, isPartial: true });
+    }
+  }
+
+  /** The files that the user named are one unit. */
+  #addFolders(plain: readonly ManifestFile[]): void {
+    const { files } = this.#building;
+    for (const [folder, inside] of Map.groupBy(plain, (one) =>
+      one.isFound ? folderOf(one.name) : "",
+    )) {
+      const manifests = inside.flatMap((file) => {
+        if (!this.#isNew(file)) return [];
+        const objects = files.read(file).manifests;
+        const hasOwn = this.#kustomized.get(folder);
+        // Many install MetalLB by a kustomization, and apply the pools beside it once its kinds exist.
+        if (hasOwn === undefined || (!hasOwn && objects.some(isConfiguration))) return objects;
+        this.unused.push(file);
+        return [];
+      });
+      if (manifests.length > 0)
+        this.#add({ ...topAt(folder), manifests, isBuilt: false, isPartial: false });
+    }
+  }
+
+  #add(unit: Unit): void {
+    this.all.push(unit);
+    for (const one of unit.manifests) {
+      if (!one.isFound) continue;
+      for (const application of applicationsOf(one, this.#building.files.tree))
+        this.#apply(application, unit);
+    }
+  }
+
+  #apply(application: Application, parent: Unit | undefined): void {
+    const { name, file, folder, destination, variables } = application;
+    const root = parent?.root ?? folder;
+    const key = [root, name, folder, destination].join("\n");
+    if (parent?.folder === folder && parent.isBuilt) return;
+    if (this.#applied.size === this.#applied.add(key).size) return;
+    const built = this.#guarded(file, () => buildApplication(application, this.#building));
+    const way =
+      destination === undefined
+        ? parent
+          ? [...parent.trail, name]
+          : []
+        : ["clusters", destination, name];
+    const trail = [...way, ...segmentsOf(folder)];
+    const manifests = built.resources.map(({ node }) => manifestOfTraced(node));
+    this.#add({
+      folder,
+      root,
+      trail,
+      manifests,
+      isBuilt: true,
+      isPartial: built.isPartial,
+      variables,
+    });
+  }
+}
+
+function topAt(folder: string): Pick<Unit, "folder" | "root" | "trail"> {
+  return { folder, root: folder, trail: segmentsOf(folder) };
+}
