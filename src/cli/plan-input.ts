@@ -3,7 +3,7 @@ import {
   isChecked,
   isLoadBalancer,
   lintCluster,
-  listed,
+  firstFew,
   metadataOf,
   objectTitle,
   readRepository,
@@ -59,7 +59,7 @@ export async function readPlanInput(
 }
 
 export function severalClusters(clusters: readonly { readonly name: string }[]): UnreadableError {
-  const names = listed(
+  const names = firstFew(
     clusters.map(({ name }) => name),
     10,
   );
@@ -152,7 +152,9 @@ function repeatNotes(manifests: readonly Manifest[]): readonly string[] {
     ([, all]) => all.length > 1,
   );
   if (repeated.length === 0) return [];
-  return [`the last of several versions is planned of ${listed(repeated.map(([title]) => title))}`];
+  return [
+    `the last of several versions is planned of ${firstFew(repeated.map(([title]) => title))}`,
+  ];
 }
 
 /** An object replaces that of an earlier source. Two objects with one name in the same source are a fault. */

@@ -12,7 +12,7 @@ import {
   type Manifest,
   type ManifestFile,
 } from "./manifest.ts";
-import { listed } from "./note-text.ts";
+import { firstFew } from "./note-text.ts";
 import { findOwnNamespace } from "./own-namespace.ts";
 import type { ClusterFiles } from "./repository/clusters.ts";
 import type { FileTree } from "./repository/file-tree.ts";
@@ -38,7 +38,7 @@ export function lintDocuments(
     ...checked.flatMap((one) => one.findings),
     ...findingsOutside(repository, options),
   ];
-  const names = listed(
+  const names = firstFew(
     clusters.map(({ name }) => name),
     10,
   );
@@ -148,6 +148,6 @@ function variableNotes(findings: readonly LintFinding[]): readonly string[] {
   });
   if (places.length === 0) return [];
   return [
-    `not checked or planned, as the files have no value for it: ${listed([...new Set(places)])}`,
+    `not checked or planned, as the files have no value for it: ${firstFew([...new Set(places)])}`,
   ];
 }

@@ -15,7 +15,7 @@ import {
   unreadable,
   type Unreadable,
 } from "./text-findings.ts";
-import { parseDocuments, sourceOf, type ParsedDocument } from "./yaml-documents.ts";
+import { parseDocuments, sourceAt, type ParsedDocument } from "./yaml-documents.ts";
 
 export interface ReadManifests {
   readonly manifests: readonly Manifest[];
@@ -71,7 +71,7 @@ function objectsIn(documents: readonly ParsedDocument[], file: ManifestFile): Re
   for (const { json, parsed, repeats } of documents) {
     const first = manifests.length;
     for (const { at, json: one } of objectsOf(json, "")) {
-      const source = sourceOf(name, parsed, at);
+      const source = sourceAt(name, parsed, at);
       const manifest = manifestOf(one, source, isFound);
       if (manifest !== undefined) manifests.push(manifest);
       else others.push({ json: one, finding: noObject(one, name, source.positionOf("")) });

@@ -3,7 +3,7 @@ import { isError } from "../config/index.ts";
 import { printable } from "../kube/index.ts";
 import type { LintFinding, LintReport } from "./lint-finding.ts";
 import type { ManifestFile, Position } from "./manifest.ts";
-import { listed } from "./note-text.ts";
+import { firstFew } from "./note-text.ts";
 
 /** Adds the escape codes of a terminal to a text, or returns it unchanged. */
 export type Paint = (style: "bold" | "red" | "yellow" | "cyan", text: string) => string;
@@ -35,7 +35,7 @@ export function reportText(
 
 function skippedFiles(files: readonly string[]): string[] {
   if (files.length === 0) return [];
-  const [verb, names] = [files.length === 1 ? "holds" : "hold", listed(files)];
+  const [verb, names] = [files.length === 1 ? "holds" : "hold", firstFew(files)];
   return [printable(`${counted(files.length, "file")} ${verb} no Kubernetes objects: ${names}`)];
 }
 

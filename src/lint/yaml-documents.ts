@@ -24,7 +24,7 @@ export interface ParsedDocument {
 type ParsedFile = { readonly documents: readonly ParsedDocument[] } | Unreadable;
 
 /** The positions of the fields below the path `at` of a document. */
-export function sourceOf(file: string, parsed: ParsedText, at = ""): Source {
+export function sourceAt(file: string, parsed: ParsedText, at = ""): Source {
   const full = (path: string): string => [at, path].filter((part) => part !== "").join(".");
   return {
     file,

@@ -4,7 +4,7 @@ import type { ManifestFile, Source } from "../manifest.ts";
 import { readManifests, type ReadManifests } from "../read-manifests.ts";
 import { joinPath, kustomizationNames, type FileTree } from "../repository/file-tree.ts";
 import type { Unreadable } from "../text-findings.ts";
-import { parseDocuments, sourceOf } from "../yaml-documents.ts";
+import { parseDocuments, sourceAt } from "../yaml-documents.ts";
 import { manifestOfTraced, textAt, traced, type Traced } from "./traced.ts";
 
 /** Something that a build needs and that is not built here. */
@@ -47,7 +47,7 @@ export function documentsOfFile({ name, text }: ManifestFile): readonly Traced[]
   const parsed = parseDocuments(text);
   if ("problem" in parsed) return parsed;
   const documents = parsed.documents.filter(({ json }) => json !== null);
-  return documents.map((one) => traced(one.json, sourceOf(name, one.parsed)));
+  return documents.map((one) => traced(one.json, sourceAt(name, one.parsed)));
 }
 
 /** The same for YAML that is the text of a field. Positions are those in the file of the field. */

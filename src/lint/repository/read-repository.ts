@@ -12,7 +12,7 @@ import {
   type Manifest,
   type ManifestFile,
 } from "../manifest.ts";
-import { listed } from "../note-text.ts";
+import { firstFew } from "../note-text.ts";
 import { looksOurs } from "../text-findings.ts";
 import { clustersOf, type ClusterFiles } from "./clusters.ts";
 import { isKustomization, treeOf, type FileTree } from "./file-tree.ts";
@@ -88,7 +88,7 @@ function withoutStrangers(unit: Unit): Unit {
 }
 
 function note(text: string, files: readonly ManifestFile[]): readonly string[] {
-  return files.length === 0 ? [] : [`${text}: ${listed(files.map(({ name }) => name))}`];
+  return files.length === 0 ? [] : [`${text}: ${firstFew(files.map(({ name }) => name))}`];
 }
 
 /** What has to do with MetalLB comes first. */
@@ -101,6 +101,6 @@ function gapNotes(gaps: readonly Gap[]): readonly string[] {
   const sorted = [...new Set(texts)].sort((a, b) => rank(a) - rank(b));
   if (sorted.length === 0) return [];
   return [
-    `not built, so not checked: ${listed(sorted)}; \`kustomize build FOLDER | metallb lint -\` checks all of a build`,
+    `not built, so not checked: ${firstFew(sorted)}; \`kustomize build FOLDER | metallb lint -\` checks all of a build`,
   ];
 }
