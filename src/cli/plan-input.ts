@@ -58,7 +58,7 @@ export async function readPlanInput(
   return only;
 }
 
-export function severalClusters(clusters: readonly { readonly name: string }[]): UnreadableError {
+function severalClusters(clusters: readonly { readonly name: string }[]): UnreadableError {
   const names = firstFew(
     clusters.map(({ name }) => name),
     10,
@@ -72,7 +72,7 @@ export function severalClusters(clusters: readonly { readonly name: string }[]):
  * Reads all sources, and returns an input for each cluster that they describe. If two objects have the same name, the
  * one from the later source counts; files count after the cluster. Throws `UnreadableError`.
  */
-export async function readPlanInputs(
+async function readPlanInputs(
   sources: readonly string[],
   options: InputOptions,
   env: NodeJS.ProcessEnv,
