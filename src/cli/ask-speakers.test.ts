@@ -41,13 +41,15 @@ cat ${folder}/$2
 
 describe("the speakers of a cluster", () => {
   let pods: object[];
+  let nodes: object[];
   let url: string;
   const kubeconfig = join(folder, "kubeconfig");
   const env = { PATH: [folder, process.env["PATH"]].join(delimiter), KUBECONFIG: kubeconfig };
   const server = createServer((request, response) => {
+    const isOfNodes = request.url?.startsWith("/api/v1/nodes?") === true;
     const isList = request.url === "/api/v1/namespaces/metallb-system/pods";
-    response.statusCode = isList ? 200 : 404;
-    response.end(JSON.stringify({ items: pods }));
+    response.statusCode = isList || isOfNodes ? 200 : 404;
+    response.end(JSON.stringify({ items: isOfNodes ? nodes : pods }));
   });
 
   before(async () => {
@@ -62,6 +64,7 @@ describe("the speakers of a cluster", () => {
   after(() => server.close());
   beforeEach(() => {
     pods = [pod("n2"), controller, pod("n1")];
+    nodes = [];
     writeFileSync(join(folder, "calls"), "");
     writeFileSync(join(folder, "forward"), "");
   });
@@ -86,6 +89,25 @@ describe("the speakers of a cluster", () => {
     const status = await verb([...argv, "--context", "lab"], env, output);
     return { status, out, err };
   };
+
+  it("ST-63: status names evacuated nodes, also one without a speaker, and ends with 0", async () => {
+    const labels = { "node.kubernetes.io/exclude-from-external-load-balancers": "" };
+    const annotations = { "metallb-ts/evacuated": "2026-01-02T03:04:05Z" };
+    nodes = ["n2", "off"].map((name) => ({ metadata: { name, labels, annotations } }));
+    nodes.push({ metadata: { name: "n1", labels } });
+    for (const self of ["n1", "n2"]) show(self, [{ self }]);
+    const { status, out } = await run(runStatus);
+    assert.equal(status, 0);
+    assert.match(
+      out,
+      /\n\nnode n2 is evacuated since 2026-.* metallb restore n2\nnode off is .*\n$/,
+    );
+    const views = JSON.parse((await run(runStatus, "-o", "json")).out);
+    assert.deepEqual(views, [
+      { self: "n1" },
+      { self: "n2", evacuatedSince: "2026-01-02T03:04:05Z" },
+    ]);
+  });
 
   it("are asked for their status by kubectl, and shown in a table, with details of those that have a problem", async () => {
     const protocols = [

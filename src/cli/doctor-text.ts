@@ -1,5 +1,5 @@
 /** The findings of `metallb doctor` as text for people. */
-import { printable, shortened } from "../kube/index.ts";
+import { printable, shortenedTo } from "../kube/index.ts";
 import type { Paint } from "../lint/index.ts";
 import type { SetupFinding, SkippedChecks } from "../doctor/index.ts";
 
@@ -7,14 +7,17 @@ export interface DoctorReport {
   readonly findings: readonly SetupFinding[];
   readonly skipped: readonly SkippedChecks[];
   readonly notes: readonly string[];
-  /** False: neither the cluster nor a node could be read. */
-  readonly isRead: boolean;
+  /** All that the user asked about was examined. */
+  readonly isComplete: boolean;
+  /** The only node that the user asked about. */
+  readonly node: string | undefined;
 }
 
-export function doctorText(
-  { findings, skipped, notes, isRead }: DoctorReport,
-  paint: Paint,
-): string {
+/** The errors of API servers and speakers have their cause at the end. */
+const longestEvidence = 600;
+
+export function doctorText(report: DoctorReport, paint: Paint): string {
+  const { findings, skipped, notes } = report;
   // A fault that many nodes have is shown once.
   const alike = Map.groupBy(findings, ({ object: _, ...rest }) => JSON.stringify(rest));
   const shown = [...alike.values()].flatMap((group) => [...findingLines(group, paint), ""]);
@@ -22,7 +25,7 @@ export function doctorText(
     ...shown,
     ...notes.flatMap((note) => [`note: ${printable(note)}`, ""]),
     ...skippedLines(skipped),
-    ...(isRead ? [summary(findings)] : []),
+    summary(report),
   ];
   return `${lines.join("\n")}\n`;
 }
@@ -35,7 +38,7 @@ function findingLines(group: readonly SetupFinding[], paint: Paint): readonly st
   const objects = named(group.map(({ object }) => object));
   return [
     `${paint("bold", `${printable(objects)}:`)} ${paint(colour, `${severity} ${code}`)}: ${printable(message)}`,
-    `  found: ${printable(shortened(evidence))}`,
+    `  found: ${printable(shortenedTo(longestEvidence, evidence))}`,
     `  ${paint("cyan", "fix:")} ${printable(fix)}`,
     ...(example === "" ? [] : example.trimEnd().split("\n")).map(
       (line) => `    ${printable(line)}`,
@@ -63,10 +66,15 @@ function skippedLines(skipped: readonly SkippedChecks[]): readonly string[] {
   return lines.length === 0 ? [] : [...lines, ""];
 }
 
-function summary(findings: readonly SetupFinding[]): string {
-  if (findings.length === 0) return "no faults found";
+function summary({ findings, isComplete, node }: DoctorReport): string {
+  if (findings.length === 0) {
+    if (!isComplete) return "no verdict: the checks named above could not be made";
+    return node === undefined
+      ? "no faults found"
+      : printable(`no faults found on node ${node}; the rest of the cluster was not examined`);
+  }
   const errors = findings.filter(({ severity }) => severity === "error").length;
   const counted = (count: number, what: string): string =>
     `${count} ${what}${count === 1 ? "" : "s"}`;
-  return `${counted(errors, "error")}, ${counted(findings.length - errors, "warning")}`;
+  return `${counted(errors, "error")}, ${counted(findings.length - errors, "warning")}${isComplete ? "" : "; not all could be examined"}`;
 }

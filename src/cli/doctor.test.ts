@@ -9,6 +9,7 @@ import { startMetallbCluster, type MetallbCluster } from "../../test/support/ind
 import { runDoctor } from "./doctor.ts";
 
 const settings = { arp_ignore: 0, rp_filter: 0, proxy_arp: 0 };
+/** It serves as the page /status too. */
 const page = (self: string, more: object = {}) => ({
   self,
   clockMs: Date.now(),
@@ -104,14 +105,56 @@ describe("metallb doctor, the command", () => {
     assert.deepEqual(await run([]), { status: 0, out: "no faults found\n", err: "" });
   });
 
-  it("says which checks it did not make, and makes the others", async () => {
+  it("ST-64: gives no verdict about a namespace without MetalLB, and names the right one", async () => {
+    const { status, out } = await run(["-n", "default"]);
+    assert.equal(status, 2);
+    assert.match(out, /no MetalLB was found there; it is in namespace metallb-system\)\n/);
+  });
+
+  it("ST-63: has the faults that the speakers report", async () => {
+    const checks = [{ service: "shop/web", port: "80/TCP", reached: "False", message: "refused" }];
+    const quiet = page("n1", { settings: { arp_ignore: 1 } });
+    answer("n1", JSON.stringify([{ ...quiet, ports: { counts: {}, checks } }]));
+    const { status, out } = await run([]);
+    answer("n1", JSON.stringify([quiet]));
+    assert.equal(status, 1);
+    assert.match(out, /^Service shop\/web: error DOC-25: .*\n {2}found: 80\/TCP: refused\n/);
+  });
+
+  it("DOC-28: finds webhooks that the API server does not reach, by a dry run that stores nothing", async () => {
+    const configurations = "/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations";
+    const pools = "/apis/metallb.io/v1beta1/namespaces/metallb-system/ipaddresspools";
+    assert.deepEqual((await cluster.request("GET", pools)).body.items, []);
+    const webhook = {
+      name: "pools.metallb.io",
+      admissionReviewVersions: ["v1"],
+      sideEffects: "None",
+      clientConfig: { url: "https://127.0.0.1:9/" },
+      rules: [
+        {
+          apiGroups: ["*"],
+          apiVersions: ["*"],
+          operations: ["CREATE"],
+          resources: ["ipaddresspools"],
+        },
+      ],
+    };
+    await create(configurations, { metadata: { name: "away" }, webhooks: [webhook] });
+    const { status, out } = await run([]);
+    await cluster.request("DELETE", `${configurations}/away`);
+    assert.equal(status, 1);
+    assert.match(out, /^Webhook pools\.metallb\.io: error DOC-28: /);
+  });
+
+  it("ST-64: says which checks it did not make, and gives no verdict", async () => {
     answer("n1", "{}");
     rmSync(join(folder, "speaker-n2"));
     const { status, out } = await run([]);
-    assert.equal(status, 0);
+    assert.equal(status, 2);
+    assert.equal(JSON.parse((await run(["-o", "json"])).out).result, "incomplete");
     assert.match(out, /^not checked: DOC-2, .* \(Node n1: its answer is not the page of a speaker/);
     assert.match(out, /\nnot checked: .* \(Node n2: its speaker is MetalLB's own, or an older one/);
-    assert.match(out, /\nno faults found\n$/);
+    assert.match(out, /\nno verdict: .*\n$/);
   });
 
   it("goes on with the rights of a speaker, which may not read all of the cluster", async () => {
@@ -139,7 +182,14 @@ describe("metallb doctor, the command", () => {
     const { status, out } = await run(["--url", url]);
     served = { ...served, config: { namespace: "x", generation: "modern", pools: [], peers: [] } };
     const withConfig = await run(["--url", url]);
+    served = page("n1", { settings: { arp_ignore: 1 } });
+    const calm = await run(["--url", url]);
     server.close();
+    assert.equal(calm.status, 0);
+    assert.match(
+      calm.out,
+      /\nno faults found on node n1; the rest of the cluster was not examined\n$/,
+    );
     assert.match(withConfig.out, /\nnot checked: DOC-1, DOC-10, DOC-12, DOC-13, DOC-17, DOC-18, /);
     assert.equal(status, 1);
     assert.match(out, /^Node n1: error DOC-2: /);

@@ -1,4 +1,4 @@
-/** `metallb doctor`: faults in the setup of a cluster and its nodes, each with the command that fixes it. */
+/** `metallb doctor`: faults of Services, speakers, the cluster and its nodes, each with the command that fixes it. */
 import { examineSetup, type SetupFinding, setupNotes } from "../doctor/index.ts";
 import { formatJson } from "../kube/index.ts";
 import { parseCommandLine, type CliValues } from "./command-line.ts";
@@ -7,17 +7,20 @@ import { painter, processOutput, type Output } from "./output.ts";
 import { namespaceFlag } from "./find-namespace.ts";
 import { kubeconfigFlags } from "./plan-flags.ts";
 import { findKubeconfig } from "./read-cluster.ts";
-import { readClusterSetup, readNodeSetup } from "./read-setup.ts";
+import { readClusterSetup, readNodeSetup, type ReadSetup } from "./read-setup.ts";
 import { pageAfterUrl, pageOfThisNode } from "./speaker-page.ts";
+import { statusFindings, statusNotes } from "./status-findings.ts";
 
 export const verb = {
   synopsis: "doctor [flags]",
-  about: `Looks for faults in the setup of the cluster and its nodes that keep clients from Services, such as
-kube-proxy without strictARP, a closed gossip port, or a pool with the address of the router. Each finding has
-what was read, and the command or edit that fixes it.
+  about: `Says whether all is well. It looks at the Services, at all that the speakers report (metallb status), and at the
+setup of the cluster and its nodes: a Service without an address or an endpoint, a port that is not reached, an
+address conflict, a BGP session that is down, kube-proxy without strictARP, a closed gossip port, and more. Each
+finding has what was read, and the command or edit that fixes it.
 With a kubeconfig it reads the cluster and asks all speakers through kubectl. Without one, as on a node, it
-checks that node. It changes nothing.
-Exit status 0: nothing was found; 1: there are findings; 2: nothing could be read.`,
+checks that node. It changes nothing: the webhooks are tried by a dry run.
+Exit status 0: all was examined, and nothing found; 1: there are findings; 2: there are none, but a part could
+not be examined.`,
   insteadOfWords: pageAfterUrl,
   flags: {
     url: {
@@ -49,27 +52,34 @@ export async function runDoctor(
     (parsed.exitCode === 0 ? output.out : output.err)(parsed.text);
     return parsed.exitCode;
   }
-  const { facts, skipped } = await readSetup(parsed.values, env);
-  const isRead = facts.cluster !== undefined || facts.nodes.length > 0;
-  const findings = examineSetup(facts);
-  const notes = setupNotes(facts);
-  const isJson = parsed.values.output === "json";
-  output[isRead || isJson ? "out" : "err"](
-    isJson
-      ? `${formatJson({ findings: findings.map(withAllKeys), skipped, notes })}\n`
-      : doctorText({ findings, skipped, notes, isRead }, painter(output)),
-  );
-  if (!isRead) return 2;
-  return findings.length > 0 ? 1 : 0;
+  return report(await readSetup(parsed.values, env), parsed.values, output);
 }
 
-function readSetup(flags: Flags, env: NodeJS.ProcessEnv): ReturnType<typeof readClusterSetup> {
+/** Returns the exit status. */
+function report({ facts, statuses, skipped }: ReadSetup, flags: Flags, output: Output): number {
+  const isRead = facts.cluster !== undefined || facts.nodes.length > 0;
+  const findings = examineSetup(facts, statuses.flatMap(statusFindings));
+  const notes = [...setupNotes(facts), ...statusNotes(statuses)];
+  // Who asks about one node does not miss the cluster.
+  const node = flags.url === undefined ? undefined : facts.nodes[0]?.self;
+  const isComplete = skipped.every(({ object }) => node !== undefined && object === "cluster");
+  const result = findings.length > 0 ? "faults" : isComplete ? "ok" : "incomplete";
+  const namespace = facts.cluster?.namespace ?? null;
+  const isJson = flags.output === "json";
+  output[isRead || isJson ? "out" : "err"](
+    isJson
+      ? `${formatJson({ result, namespace, findings: findings.map(withAllKeys), skipped, notes })}\n`
+      : doctorText({ findings, skipped, notes, isComplete, node }, painter(output)),
+  );
+  return { ok: 0, faults: 1, incomplete: 2 }[result];
+}
+
+function readSetup(flags: Flags, env: NodeJS.ProcessEnv): Promise<ReadSetup> {
   const { url, namespace, kubeconfig, context } = flags;
   const namesCluster = [namespace, kubeconfig, context].some(Boolean);
   const isForNode = url !== undefined || (!namesCluster && findKubeconfig(env) === undefined);
   if (isForNode) return readNodeSetup(url, env);
-  const place = { namespace: namespace || "metallb-system", kubeconfig, context };
-  return readClusterSetup(place, env);
+  return readClusterSetup(flags, env);
 }
 
 /** Scripts find every key in every finding. */

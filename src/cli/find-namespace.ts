@@ -57,7 +57,8 @@ export async function namespacesOfMetallb(client: KubeClient): Promise<readonly 
   return [];
 }
 
-function nothingIfRefused(error: unknown): { readonly items: readonly KubeObject[] } {
+/** For a list that the user may not read, or whose kind the cluster does not have. */
+export function nothingIfRefused(error: unknown): { readonly items: readonly never[] } {
   if (error instanceof KubeApiError && [403, 404].includes(error.status)) return { items: [] };
   throw error;
 }

@@ -10,15 +10,12 @@ export interface PortStatusView {
     readonly service: string;
     readonly port: string;
     readonly reached: string;
+    readonly reason?: string;
     readonly message: string;
   }[];
 }
 
 const mostShown = 30;
-
-export function hasPortTrouble(view: PortStatusView | undefined): boolean {
-  return view?.checks.some(({ reached }) => reached === "False") === true;
-}
 
 /** The number of ports by reason; empty without any. */
 export function portsText(view: PortStatusView | undefined): string {

@@ -131,7 +131,11 @@ describe("metallb prepare kube-proxy", () => {
     await cluster.request("DELETE", configMap);
     const { status, err } = await run("kube-proxy", "--apply");
     assert.equal(status, 2);
-    assert.match(err, /no ConfigMap kube-system\/kube-proxy, so nothing was checked: k3s has/);
+    assert.match(err, /no ConfigMap kube-system\/kube-proxy, so nothing was checked: only IPVS/);
+    const labels = { "microk8s.io/cluster": "true" };
+    await cluster.request("POST", "/api/v1/nodes", { metadata: { name: "micro", labels } });
+    assert.match((await run("kube-proxy")).err, /In IPVS mode: .*\/args\/kube-proxy on each/);
+    await cluster.request("DELETE", "/api/v1/nodes/micro");
     await configure("{}");
     assert.match((await run("kube-proxy")).err, /no configuration of kube-proxy under config.conf/);
     await configure("kind: KubeProxyConfiguration\nmode: ipvs\nipvs: &x {a: *x}\n");

@@ -5,6 +5,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import {
   answersForAll,
+  distributionOf,
+  kubeProxyFix,
   type KubeProxySetting,
   missingSettings,
   readKubeProxyConfig,
@@ -13,13 +15,13 @@ import {
   textDifference,
   withSetting,
 } from "../doctor/index.ts";
-import type { ConfigMap, KubeObject } from "../kube/index.ts";
+import type { ConfigMap, KubeObject, Node } from "../kube/index.ts";
 import { printable } from "../kube/index.ts";
 import { runsNodeFailover } from "../plan/index.ts";
 import { hasStatus, type KubeClient, monotonicMs, timestampOfSecond } from "../platform/index.ts";
 import { misused, parseCommandLine } from "./command-line.ts";
 import { processOutput, type Output } from "./output.ts";
-import { findPlace, namespaceFlag } from "./find-namespace.ts";
+import { findPlace, namespaceFlag, nothingIfRefused } from "./find-namespace.ts";
 import { kubeconfigFlags } from "./plan-flags.ts";
 import { type ClusterPlace, withCluster } from "./read-cluster.ts";
 import { UnreadableError } from "./read-files.ts";
@@ -152,10 +154,13 @@ interface Preparation {
 
 async function prepare(preparation: Preparation): Promise<number> {
   const { client, output, apply } = preparation;
-  const configMap = await readConfigMap(client);
+  const configMap = await readConfigMap(preparation);
   const text = configMap.data?.[key];
   const config = text === undefined ? undefined : readKubeProxyConfig(text);
-  if (text === undefined || config === undefined) throw new UnreadableError(notReadable);
+  if (text === undefined || config === undefined) {
+    const problem = `ConfigMap ${namespace}/${name} has no configuration of kube-proxy under ${key}, so kube-proxy is set up in another way`;
+    throw new UnreadableError(`${problem}: ${await otherWay(preparation)}`);
+  }
   const settings = missingSettings(config, preparation.hasNodeFailover);
   if (settings.length === 0) return resume(preparation, configMap, config.mode);
   const changed = settings.reduce(change, text);
@@ -236,17 +241,31 @@ function change(text: string, setting: KubeProxySetting): string {
   );
 }
 
-const otherWays =
-  "k3s has the setting in /etc/rancher/k3s/config.yaml (docs/kube-proxy.md); a cluster without kube-proxy needs none; for a managed cluster ask its provider";
-const notReadable = `ConfigMap ${namespace}/${name} has no configuration of kube-proxy under ${key}, so kube-proxy is set up in another way: ${otherWays}`;
+/** What the user has to do where kube-proxy has its settings in the files of a distribution. */
+async function otherWay({ client, hasNodeFailover }: Preparation): Promise<string> {
+  const nodes = { group: "", version: "v1", plural: "nodes" } as const;
+  const { items } = await client.list<Node>(nodes, { limit: 10 }).catch(nothingIfRefused);
+  const distribution = distributionOf(items);
+  const strictArp = kubeProxyFix(distribution, "strictArp");
+  if (strictArp === undefined) {
+    return "only IPVS mode needs strictARP, and a cluster without kube-proxy needs nothing; metallb doctor checks the nodes, and docs/kube-proxy.md has the places of the setting";
+  }
+  const quickSync = kubeProxyFix(distribution, "quickSync");
+  return [
+    `this is ${distribution}, whose kube-proxy needs no strictARP unless you chose IPVS mode; metallb doctor checks the nodes`,
+    `In IPVS mode: ${strictArp}`,
+    ...(hasNodeFailover ? [`In other modes, for node failover: ${quickSync}`] : []),
+  ].join(". ");
+}
 
-async function readConfigMap(client: KubeClient): Promise<ConfigMap> {
+async function readConfigMap(preparation: Preparation): Promise<ConfigMap> {
+  const { client } = preparation;
   try {
     return await client.get<ConfigMap>(configMaps, name);
   } catch (error) {
     if (!hasStatus(error, 404)) throw error;
     const problem = `this cluster has no ConfigMap ${namespace}/${name}, so nothing was checked`;
-    throw new UnreadableError(`${problem}: ${otherWays}`, { cause: error });
+    throw new UnreadableError(`${problem}: ${await otherWay(preparation)}`, { cause: error });
   }
 }
 
@@ -354,12 +373,9 @@ function kernelsLeft({ answering }: Kernels): string | undefined {
 }
 
 /** kube-proxy sets the kernel a moment after its start. Another program may have written the former text again. */
-async function verify(
-  { client, output, hasNodeFailover, askKernels }: Preparation,
-  wanted: string,
-  endMs: number,
-): Promise<number> {
-  const config = readKubeProxyConfig((await readConfigMap(client)).data?.[key] ?? "");
+async function verify(preparation: Preparation, wanted: string, endMs: number): Promise<number> {
+  const { output, hasNodeFailover, askKernels } = preparation;
+  const config = readKubeProxyConfig((await readConfigMap(preparation)).data?.[key] ?? "");
   if (config === undefined || missingSettings(config, hasNodeFailover).length > 0) {
     output.err(
       `metallb prepare: another program has removed ${wanted} from ConfigMap ${namespace}/${name}\nfix: change the setting there\n`,

@@ -3,43 +3,68 @@ import { hostname } from "node:os";
 import {
   asNodePage,
   clusterFacts,
-  k3sLabel,
+  type ClusterFacts,
+  hasMetallb,
   type NodeFacts,
+  rancherPrograms,
+  serviceLbLabel,
   type SetupFacts,
   type SetupSource,
   skippedChecks,
   type SkippedChecks,
   stillSkipped,
 } from "../doctor/index.ts";
-import type { ConfigMap, KubeObject } from "../kube/index.ts";
+import type { ConfigMap, KubeEvent, KubeObject } from "../kube/index.ts";
 import {
   hasStatus,
+  KubeApiError,
   type KubeClient,
   readNodeNetwork,
   type ResourceRef,
   type Selectors,
+  timestampMs,
 } from "../platform/index.ts";
-import { askSpeakers, type PageAnswer } from "./ask-speakers.ts";
+import { askSpeakers, type PageAnswer, type SpeakerChoice } from "./ask-speakers.ts";
+import {
+  findPlace,
+  type GivenPlace,
+  namespacesOfMetallb,
+  nothingIfRefused,
+} from "./find-namespace.ts";
 import { type ClusterPlace, readCluster, withCluster } from "./read-cluster.ts";
 import { UnreadableError } from "./read-files.ts";
+import { readStatus } from "./read-status.ts";
 import { pageOfThisNode, pagesIn } from "./speaker-page.ts";
+import type { SpeakerView } from "./status-text.ts";
+import { tryWebhooks } from "./try-webhooks.ts";
 
 export interface ReadSetup {
   readonly facts: SetupFacts;
+  /** What `metallb status` shows. */
+  readonly statuses: readonly SpeakerView[];
   readonly skipped: readonly SkippedChecks[];
 }
 
 /** Reads a whole cluster. What cannot be read is in `skipped`. */
 export async function readClusterSetup(
-  place: ClusterPlace,
+  given: GivenPlace,
   env: NodeJS.ProcessEnv,
 ): Promise<ReadSetup> {
   const skipped: SkippedChecks[] = [];
-  const [cluster, nodes] = await Promise.all([
+  const place = await orSkipped(skipped, "cluster", () => findPlace(given, env));
+  if (place === undefined)
+    return { facts: { cluster: undefined, nodes: [] }, statuses: [], skipped };
+  const readSpeakers = async () => {
+    const nodes = await readNodes(place, env, skipped);
+    // A speaker that gave no answer is not waited for a second time.
+    const choice = { ...place, urls: [], node: nodes.map(({ self }) => self) };
+    return { nodes, statuses: nodes.length === 0 ? [] : await readStatuses(choice, env, skipped) };
+  };
+  const [cluster, { nodes, statuses }] = await Promise.all([
     orSkipped(skipped, "cluster", () => readClusterFacts(place, env, skipped)),
-    readNodes(place, env, skipped),
+    readSpeakers(),
   ]);
-  return { facts: { cluster, nodes }, skipped: stillSkipped(skipped, nodes) };
+  return { facts: { cluster, nodes }, statuses, skipped: stillSkipped(skipped, nodes) };
 }
 
 /** Asks all speakers of a cluster. Adds those that do not answer to `skipped`. */
@@ -49,10 +74,28 @@ export async function readNodes(
   skipped: SkippedChecks[],
 ): Promise<readonly NodeFacts[]> {
   const choice = { ...place, urls: [], node: [] };
-  const ask = async (): Promise<readonly PageAnswer[]> =>
-    (await askSpeakers("node", choice, env)).answers;
-  const answers = await orSkipped(skipped, "node", ask);
-  return (answers ?? []).flatMap((answer) => nodeIn(answer, skipped));
+  const asked = await orSkipped(skipped, "node", () => askSpeakers("node", choice, env));
+  return onePerNode(asked?.answers ?? []).flatMap((answer) => nodeIn(answer, skipped));
+}
+
+/** An evicted or terminating pod may stand beside the speaker that runs. */
+function onePerNode(answers: readonly PageAnswer[]): readonly PageAnswer[] {
+  const byNode = Map.groupBy(answers, ({ node, from }) => node ?? from);
+  return [...byNode.values()].map((all) => all.find((one) => "text" in one) ?? all[0]!);
+}
+
+async function readStatuses(
+  choice: SpeakerChoice,
+  env: NodeJS.ProcessEnv,
+  skipped: SkippedChecks[],
+): Promise<readonly SpeakerView[]> {
+  const asked = await orSkipped(skipped, "status", () => askSpeakers("status", choice, env));
+  return onePerNode(asked?.answers ?? []).flatMap((answer) => {
+    const read = readStatus(answer);
+    if ("views" in read) return read.views;
+    skipped.push(skippedChecks("status", objectOf(answer), read.error));
+    return [];
+  });
 }
 
 /** Asks the speaker of this node. If there is none, this program reads the same. */
@@ -63,24 +106,28 @@ export async function readNodeSetup(
   const reason = url === undefined ? "there is no kubeconfig" : "--url asks for one node only";
   const skipped = [skippedChecks("otherNodes", "cluster", reason)];
   const choice = { node: [], namespace: undefined, kubeconfig: undefined, context: undefined };
-  const urls = [url ?? pageOfThisNode("node")];
-  const { answers } = await askSpeakers("node", { ...choice, urls }, env);
+  const page = url ?? pageOfThisNode("node");
+  const { answers } = await askSpeakers("node", { ...choice, urls: [page] }, env);
   const source = url === undefined ? "speaker" : "node";
   const asked = answers.flatMap((answer) => nodeIn(answer, skipped, source));
+  const statuses =
+    asked.length === 0
+      ? []
+      : await readStatuses({ ...choice, urls: [new URL("status", page).href] }, env, skipped);
   const nodes = asked.length === 0 && url === undefined ? readThisNode() : asked;
-  return { facts: { cluster: undefined, nodes }, skipped: stillSkipped(skipped, nodes) };
+  return { facts: { cluster: undefined, nodes }, statuses, skipped: stillSkipped(skipped, nodes) };
 }
 
 async function orSkipped<T>(
   skipped: SkippedChecks[],
-  source: "cluster" | "node",
+  source: "cluster" | "node" | "status",
   read: () => Promise<T>,
 ): Promise<T | undefined> {
   try {
     return await read();
   } catch (error) {
     if (!(error instanceof UnreadableError)) throw error;
-    const object = source === "node" ? "speakers" : "cluster";
+    const object = source === "cluster" ? "cluster" : "speakers";
     skipped.push(skippedChecks(source, object, error.message));
     return undefined;
   }
@@ -90,7 +137,7 @@ async function readClusterFacts(
   place: ClusterPlace,
   env: NodeJS.ProcessEnv,
   skipped: SkippedChecks[],
-): Promise<SetupFacts["cluster"]> {
+): Promise<ClusterFacts> {
   const objects = await readCluster(place, env);
   const { namespace } = place;
   return withCluster(place, env, async (client) => {
@@ -106,14 +153,54 @@ async function readClusterFacts(
       forbidden("loadBalancers", "controllers of other namespaces"),
     );
     const serviceNetworks = await readServiceNetworks(client);
-    return clusterFacts({
+    const cluster = clusterFacts({
       namespace,
       objects,
       kubeProxy,
       loadBalancers: loadBalancers ?? [],
       serviceNetworks,
     });
+    if (!hasMetallb(cluster)) skipped.push(await withoutMetallb(client, namespace));
+    return { ...cluster, ...(await readPrograms(client, cluster, skipped)) };
   });
+}
+
+async function withoutMetallb(client: KubeClient, namespace: string): Promise<SkippedChecks> {
+  const others = (await namespacesOfMetallb(client)).filter((one) => one !== namespace);
+  const fix =
+    others.length === 0
+      ? "install it, or name its namespace with -n"
+      : `it is in namespace ${others.join(", ")}`;
+  return skippedChecks("metallb", `Namespace ${namespace}`, `no MetalLB was found there; ${fix}`);
+}
+
+async function readPrograms(
+  client: KubeClient,
+  { namespace, speakers, config }: ClusterFacts,
+  skipped: SkippedChecks[],
+): Promise<Pick<ClusterFacts, "arePodsHidden" | "podRefusal" | "webhookFailure">> {
+  const core = { group: "", version: "v1", namespace };
+  const untried = (error: unknown): undefined => {
+    if (!(error instanceof KubeApiError)) throw error;
+    skipped.push(skippedChecks("webhooks", "webhooks", `a dry run failed: ${error.message}`));
+    return undefined;
+  };
+  const fieldSelector = `involvedObject.kind=DaemonSet,involvedObject.name=${speakers?.metadata.name}`;
+  const [arePodsHidden, events, webhookFailure] = await Promise.all([
+    client.list({ ...core, plural: "pods" }, { limit: 1 }).then(
+      () => false,
+      () => true,
+    ),
+    speakers &&
+      client
+        .list<KubeEvent>({ ...core, plural: "events" }, { fieldSelector })
+        .catch(nothingIfRefused),
+    config?.generation === "legacy" ? undefined : tryWebhooks(client, namespace).catch(untried),
+  ]);
+  const latest = events?.items
+    .filter(({ reason }) => reason === "FailedCreate")
+    .sort((a, b) => timestampMs(b.lastTimestamp) - timestampMs(a.lastTimestamp))[0];
+  return { arePodsHidden, podRefusal: latest?.message, webhookFailure };
 }
 
 async function readKubeProxy(client: KubeClient): Promise<string | undefined> {
@@ -144,15 +231,19 @@ async function readLoadBalancers(client: KubeClient): Promise<readonly KubeObjec
       read("Deployment", { ...apps, plural: "deployments" }, { labelSelector }),
     ),
   );
-  const ofK3s = await read(
-    "DaemonSet",
-    { ...apps, plural: "daemonsets" },
-    { labelSelector: k3sLabel },
+  const serviceLbs = await Promise.all(
+    rancherPrograms.map((program) =>
+      read(
+        "DaemonSet",
+        { ...apps, plural: "daemonsets" },
+        { labelSelector: serviceLbLabel(program) },
+      ),
+    ),
   );
   const byName = new Map(
     deployments.flat().map((one) => [`${one.metadata.namespace}/${one.metadata.name}`, one]),
   );
-  return [...byName.values(), ...ofK3s];
+  return [...byName.values(), ...serviceLbs.flat()];
 }
 
 /** Kubernetes 1.33 and later publish them. Without them, the cluster IPs themselves are checked. */
@@ -161,13 +252,12 @@ async function readServiceNetworks(client: KubeClient): Promise<readonly string[
     readonly spec?: { readonly cidrs?: readonly string[] };
   }
   const ref = { group: "networking.k8s.io", version: "v1", plural: "servicecidrs" } as const;
-  try {
-    const { items } = await client.list<ServiceCidr>(ref);
-    return items.flatMap(({ spec }) => spec?.cidrs ?? []);
-  } catch (error) {
-    if (hasStatus(error, 404) || hasStatus(error, 403)) return [];
-    throw error;
-  }
+  const { items } = await client.list<ServiceCidr>(ref).catch(nothingIfRefused);
+  return items.flatMap(({ spec }) => spec?.cidrs ?? []);
+}
+
+function objectOf({ node, from }: PageAnswer): string {
+  return node === undefined ? from : `Node ${node}`;
 }
 
 /** The answer is a page, or a list of pages as `metallb status -o json` prints it. */
@@ -176,9 +266,8 @@ function nodeIn(
   skipped: SkippedChecks[],
   source: SetupSource = "node",
 ): NodeFacts[] {
-  const object = answer.node === undefined ? answer.from : `Node ${answer.node}`;
   const skip = (reason: string): [] => {
-    skipped.push(skippedChecks(source, object, reason));
+    skipped.push(skippedChecks(source, objectOf(answer), reason));
     return [];
   };
   if ("error" in answer) return skip(reasonOf(answer.error));

@@ -1,4 +1,5 @@
 /** The work of a speaker on the LAN and with routers, as text for people. */
+import { command } from "../doctor/index.ts";
 import { printable } from "../kube/index.ts";
 import { bgpLines, type BgpStatusView, peerLines, sessionsText } from "./bgp-status-text.ts";
 import {
@@ -48,6 +49,8 @@ export interface SpeakerView {
   };
   /** Why the speaker is not Ready; absent if it is. */
   readonly unready?: string;
+  /** Present while the node is evacuated. */
+  readonly evacuatedSince?: string | undefined;
   readonly layer2?: Layer2View;
   readonly wire?: WireStatusView;
   /** Absent if port checks are off. */
@@ -79,8 +82,13 @@ export function statusText(view: SpeakerView): string {
   return `${lines.map(printable).join("\n")}\n`;
 }
 
-export function hasConfigurationTrouble({ configuration, unready }: SpeakerView): boolean {
-  return configuration?.errors !== undefined || unready !== undefined;
+/** One line for each node, by the time of its evacuation. */
+export function evacuationText(nodes: ReadonlyMap<string, string>): string {
+  const lines = [...nodes].map(
+    ([name, since]) =>
+      `node ${name} is evacuated${since && ` since ${since}`}, and takes no addresses until ${command`metallb restore ${name}`}`,
+  );
+  return lines.map((line) => `${printable(line)}\n`).join("");
 }
 
 function configurationLines({ configuration, unready }: SpeakerView): string[] {

@@ -1,19 +1,17 @@
 /** `metallb status`: what speakers do on the LAN and with routers, by their own reports. */
-import { hasBgpTrouble } from "./bgp-status-text.ts";
-import { hasFrrK8sTrouble, hasFrrTrouble } from "./frr-status-text.ts";
-import { askSpeakers, speakerChoiceFlags, type PageAnswer } from "./ask-speakers.ts";
+import { evacuatedSince } from "../doctor/index.ts";
+import { excludeLabel } from "../election/index.ts";
+import type { Node } from "../kube/index.ts";
+import { askSpeakers, speakerChoiceFlags } from "./ask-speakers.ts";
 import { parseCommandLine, type CliValues } from "./command-line.ts";
+import { nothingIfRefused } from "./find-namespace.ts";
 import { processOutput, type Output } from "./output.ts";
-import { hasPortTrouble } from "./port-status-text.ts";
+import { withCluster } from "./read-cluster.ts";
 import { UnreadableError } from "./read-files.ts";
-import { pageFailure, pageOfThisNode, pageAfterUrl, pagesIn } from "./speaker-page.ts";
-import {
-  hasConfigurationTrouble,
-  statusTable,
-  statusText,
-  type SpeakerView,
-} from "./status-text.ts";
-import { hasWireTrouble } from "./wire-status-text.ts";
+import { readStatus } from "./read-status.ts";
+import { pageFailure, pageOfThisNode, pageAfterUrl } from "./speaker-page.ts";
+import { statusFindings } from "./status-findings.ts";
+import { evacuationText, statusTable, statusText } from "./status-text.ts";
 
 export const verb = {
   synopsis: "status [--node NAME]... [--url URL]... [flags]",
@@ -22,6 +20,7 @@ for how many addresses, and which frames got no answer. It also shows the wire c
 address, the speaker that checks it, the machines that answer, and address conflicts. For each port that it
 checks it shows whether a pod answers, or where the connection ends.
 With BGP it shows each session: its state and for how long, the prefixes sent and accepted, and why it is down.
+It names the nodes that are evacuated.
 On a node with a speaker it asks that one. Elsewhere, or with a flag that names a cluster, it asks all speakers
 of the cluster through kubectl. A table shows them, with details of those that have a problem.
 Exit status 0; 1: a speaker is not ready, or refuses the configuration or a part of it, the responder in its kernel
@@ -70,42 +69,38 @@ export async function runStatus(
 async function showStatus(flags: Flags, env: NodeJS.ProcessEnv, output: Output): Promise<number> {
   const choice = { ...flags, urls: flags.url };
   const { answers, areOfCluster } = await askSpeakers("status", choice, env);
-  const read = answers.map(readAnswer);
-  const views = read.flatMap((answer) => ("views" in answer ? answer.views : []));
-  const troubled = views.filter(
-    (view) => hasConfigurationTrouble(view) || needsHelp(view) || hasPortTrouble(view.ports),
-  );
+  const read = answers.map(readStatus);
+  const evacuated = areOfCluster ? await readEvacuated(flags, env) : new Map<string, string>();
+  const views = read
+    .flatMap((answer) => ("views" in answer ? answer.views : []))
+    .map((view) => {
+      const { self = "", evacuatedSince: since = evacuated.get(self) } = view;
+      if (since !== undefined) evacuated.set(self, since);
+      return { ...view, evacuatedSince: since };
+    });
+  const troubled = views.filter((view) => statusFindings(view).length > 0);
   if (flags.output === "json") output.out(`${JSON.stringify(views, undefined, 2)}\n`);
   else if (areOfCluster && views.length > 1) {
     output.out([statusTable(views), ...troubled.map(statusText)].join("\n"));
   } else output.out(views.map(statusText).join("\n"));
+  if (flags.output !== "json" && evacuated.size > 0) output.out(`\n${evacuationText(evacuated)}`);
   const failures = read.flatMap((answer) => ("error" in answer ? answer : []));
   for (const failure of failures) output.err(pageFailure("status", failure));
   if (failures.length > 0) return 2;
   return troubled.length > 0 ? 1 : 0;
 }
 
-function needsHelp({ advice, layer2, wire, bgp, frr, frrK8s }: SpeakerView): boolean {
-  if (frrK8s !== undefined && hasFrrK8sTrouble(frrK8s)) return true;
-  if (frr !== undefined && hasFrrTrouble(frr)) return true;
-  if (advice !== undefined || (bgp !== undefined && hasBgpTrouble(bgp))) return true;
-  return layer2?.reason === "gave-up" || (wire !== undefined && hasWireTrouble(wire));
-}
-
-type Read =
-  | { readonly views: readonly SpeakerView[] }
-  | { readonly from: string; readonly error: string };
-
-function readAnswer(answer: PageAnswer): Read {
-  if ("error" in answer) return answer;
-  const { from } = answer;
-  try {
-    const views = pagesIn(answer.text) as readonly (SpeakerView | null)[];
-    const isView = (view: SpeakerView | null): view is SpeakerView => view?.self !== undefined;
-    return views.length > 0 && views.every(isView)
-      ? { views }
-      : { from, error: "the page is not a speaker's" };
-  } catch (error) {
-    return { from, error: (error as Error).message };
-  }
+/** By node, the time of its evacuation. Such a node is often switched off, so that its speaker cannot tell. */
+async function readEvacuated(flags: Flags, env: NodeJS.ProcessEnv): Promise<Map<string, string>> {
+  const ref = { group: "", version: "v1", plural: "nodes" };
+  const { items } = await withCluster({ ...flags, namespace: "" }, env, (client) =>
+    client.list<Node>(ref, { labelSelector: excludeLabel }).catch(nothingIfRefused),
+  );
+  return new Map(
+    items.flatMap((node) => {
+      const [{ name }, since] = [node.metadata, evacuatedSince(node)];
+      const isAsked = flags.node.length === 0 || flags.node.includes(name);
+      return since !== undefined && isAsked ? [[name, since] as const] : [];
+    }),
+  );
 }

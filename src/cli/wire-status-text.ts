@@ -13,6 +13,8 @@ interface CheckView {
   readonly why?: string;
   readonly answers: readonly AnswerView[];
   readonly strangers: readonly AnswerView[];
+  /** The Services with the address, if it has a problem. Absent in older speakers. */
+  readonly services?: readonly string[];
 }
 
 interface ConflictView extends AnswerView {
@@ -20,6 +22,7 @@ interface ConflictView extends AnswerView {
   readonly kind: string;
   /** The cause and the fix; absent if not known. */
   readonly cause?: string;
+  readonly services?: readonly string[];
 }
 
 /** The part `wire` of the page `/status`. */
@@ -32,6 +35,8 @@ export type WireStatusView =
       /** The addresses that this speaker announces, and the speakers that check them. */
       readonly askedByOthers: readonly { readonly ip: string; readonly asker: string }[];
       readonly conflicts: readonly ConflictView[];
+      /** Those that follow from the node's own addresses and interfaces. Absent in older speakers. */
+      readonly setupConflicts?: readonly { readonly service: string; readonly message: string }[];
     };
 
 /** Nobody reads thousands of lines; `-o json` has a thousand. */
@@ -43,10 +48,9 @@ const troubles: ReadonlySet<string> = new Set([
   "two",
 ] satisfies CheckView["seen"][]);
 
-/** Whether an address needs an operator, as far as this speaker knows. */
-export function hasWireTrouble(view: WireStatusView): boolean {
-  if ("off" in view) return false;
-  return view.conflicts.length > 0 || view.checks.some(({ seen }) => troubles.has(seen));
+/** Whether the address needs an operator. */
+export function isWireTrouble({ seen }: CheckView): boolean {
+  return troubles.has(seen);
 }
 
 /** The number of addresses by result, as a short text. */
@@ -54,13 +58,13 @@ export function seenText(view: WireStatusView): string {
   if ("off" in view) return `not looked at: ${view.off}`;
   const counts = Object.entries(view.seen).filter(([, count]) => count > 0);
   const shown = counts.map(([word, count]) => `${word} ${count}`);
-  const conflicts = view.conflicts.length;
+  const conflicts = view.conflicts.length + (view.setupConflicts?.length ?? 0);
   return [...shown, ...(conflicts > 0 ? [`conflicts ${conflicts}`] : [])].join(", ") || "-";
 }
 
 export function wireLines(self: string, view: WireStatusView): string[] {
   if ("off" in view) return [`  on the wire: not looked at: ${view.off}`];
-  const { seen, checks, askedByOthers, conflicts } = view;
+  const { seen, checks, askedByOthers, conflicts, setupConflicts = [] } = view;
   const counts = Object.entries(seen).filter(([, count]) => count > 0);
   const shown = counts.map(([word, count]) => `${word} ${count}`).join(", ");
   const rows = [
@@ -74,6 +78,7 @@ export function wireLines(self: string, view: WireStatusView): string[] {
     ...table.map((line) => `  ${line}`),
     ...(more > 0 ? [`  and ${more} more; see -o json`] : []),
     ...conflicts.slice(0, mostShown).map(conflictLine),
+    ...setupConflicts.slice(0, mostShown).map(({ message }) => `  conflict: ${message}`),
   ];
 }
 
@@ -85,7 +90,11 @@ function rowOf({ ip, owners, seen, why, answers, strangers }: CheckView): string
   return [ip, owners.join(", "), word, [...macs].join(", ")];
 }
 
-function conflictLine({ ip, mac, on, kind, cause }: ConflictView): string {
-  const why = cause === undefined ? "" : `: ${cause}`;
-  return `  conflict: ${mac} ${kind} ${ip} (heard on ${on})${why}`;
+function conflictLine(conflict: ConflictView): string {
+  const why = conflict.cause === undefined ? "" : `: ${conflict.cause}`;
+  return `  conflict: ${conflictText(conflict)}${why}`;
+}
+
+export function conflictText({ ip, mac, on, kind }: ConflictView): string {
+  return `${mac} ${kind} ${ip} (heard on ${on})`;
 }

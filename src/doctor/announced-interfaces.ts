@@ -1,12 +1,13 @@
 /** On which interfaces of a node the addresses of pools are announced. */
 import {
+  type Family,
   parseAddress,
   parsePrefix,
   prefixContains,
   prefixSize,
   type IpAddress,
 } from "../ip/index.ts";
-import type { InterfaceSetup } from "../layer2/index.ts";
+import { type DefaultRoute, type InterfaceSetup, isContainerInterface } from "../layer2/index.ts";
 import { configOf, type NodePool, sharedConfig } from "./node-config.ts";
 import type { ClusterFacts, NodeFacts, SetupFacts } from "./setup-finding.ts";
 
@@ -16,7 +17,7 @@ export function usesLayer2(facts: SetupFacts): boolean {
   return pools.length === 0 || pools.some(({ l2Advertisements }) => l2Advertisements.length > 0);
 }
 
-/** The pools with addresses that the node may announce on the interface. */
+/** The pools with addresses that the node may announce on the interface. No client is behind that of a pod. */
 export function poolsOn(
   cluster: ClusterFacts | undefined,
   node: NodeFacts,
@@ -25,9 +26,15 @@ export function poolsOn(
   if (!answers) return [];
   return (configOf(cluster, node)?.pools ?? []).filter(({ l2Advertisements }) =>
     l2Advertisements.some(
-      ({ nodes, interfaces }) => (nodes?.has(node.self) ?? true) && (interfaces?.has(name) ?? true),
+      ({ nodes, interfaces }) =>
+        (nodes?.has(node.self) ?? true) && (interfaces?.has(name) ?? !isOfPods(name)),
     ),
   );
+}
+
+/** Weave Net has a bridge and a device of Open vSwitch beside the interfaces of its pods. */
+function isOfPods(name: string): boolean {
+  return isContainerInterface(name) || name === "weave" || name === "datapath";
 }
 
 /** The first IPv4 address of each entry. */
@@ -46,10 +53,17 @@ export function hasSubnetOf({ subnets }: InterfaceSetup, address: IpAddress): bo
 }
 
 /** The interfaces by which the node itself would send to the address. */
-export function routesTo({ network }: NodeFacts, address: IpAddress): readonly string[] {
-  const direct = network.interfaces.filter((one) => hasSubnetOf(one, address));
+export function routesTo(node: NodeFacts, address: IpAddress): readonly string[] {
+  const direct = node.network.interfaces.filter((one) => hasSubnetOf(one, address));
   if (direct.length > 0) return direct.map(({ name }) => name);
-  return network.defaultRoutes
-    .filter(({ gateway }) => parseAddress(gateway)?.family === address.family)
-    .map((route) => route.interface);
+  return bestDefaultRoutes(node, address.family).map((route) => route.interface);
+}
+
+/** The kernel uses only those with the lowest metric. Older speakers report none, and have the best route first. */
+export function bestDefaultRoutes({ network }: NodeFacts, family: Family): readonly DefaultRoute[] {
+  const routes = network.defaultRoutes.filter(
+    ({ gateway }) => parseAddress(gateway)?.family === family,
+  );
+  const lowest = Math.min(...routes.map(({ metric }, place) => metric ?? place));
+  return routes.filter(({ metric }, place) => (metric ?? place) === lowest);
 }

@@ -1,27 +1,37 @@
 /** What keeps nodes from announcing, or makes announcements useless: labels, interfaces, other load balancers. */
-import { excludeLabel } from "../election/index.ts";
-import type { KubeObject } from "../kube/index.ts";
+import { excludeLabel, isEvacuated } from "../election/index.ts";
 import { usesLayer2, poolsOn } from "./announced-interfaces.ts";
+import {
+  inTalosConfig,
+  rancherPrograms,
+  runOnNode,
+  serviceLbLabel,
+  withoutServiceLb,
+} from "./distribution.ts";
 import { configOf } from "./node-config.ts";
 import {
+  distributionIn,
   listed,
   type ClusterFacts,
   type NodeFacts,
   type SetupFacts,
   type SetupFinding,
 } from "./setup-finding.ts";
+import { command } from "./shell-command.ts";
+import { classOf, type Workload } from "./workload.ts";
 
 export function announcementFindings(facts: SetupFacts): readonly SetupFinding[] {
   const { cluster, nodes } = facts;
   return [
     ...(cluster === undefined ? [] : [...excludedNodes(cluster), ...otherControllers(cluster)]),
-    ...(usesLayer2(facts) ? nodes.flatMap((node) => wirelessInterfaces(node, cluster)) : []),
+    ...(usesLayer2(facts) ? nodes.flatMap((node) => wirelessInterfaces(node, facts)) : []),
     ...bridgePorts(facts),
   ];
 }
 
 /** Pools whose addresses no node may announce, as all nodes that could do so have the label. */
-function excludedNodes({ view, config }: ClusterFacts): readonly SetupFinding[] {
+function excludedNodes(cluster: ClusterFacts): readonly SetupFinding[] {
+  const { view, config } = cluster;
   if (config?.generation !== "modern" || view.ignoresExcludeLabel === true) return [];
   const running = [...view.nodes.keys()].filter((name) => view.speakers?.has(name) ?? true);
   const isExcluded = (name: string): boolean =>
@@ -35,7 +45,6 @@ function excludedNodes({ view, config }: ClusterFacts): readonly SetupFinding[] 
   });
   if (silent.length === 0) return [];
   const nodes = [...new Set(silent.flatMap(({ candidates }) => candidates))];
-  const named = nodes.length === running.length ? "--all" : nodes.join(" ");
   return [
     {
       code: "DOC-10",
@@ -43,27 +52,21 @@ function excludedNodes({ view, config }: ClusterFacts): readonly SetupFinding[] 
       object: `Node ${listed(nodes)}`,
       evidence: `the label ${excludeLabel} is on every node that could announce`,
       message: `no node may announce addresses of ${silent.length === 1 ? "pool" : "pools"} ${listed(silent.map(({ name }) => `"${name}"`))}`,
-      fix: `kubectl label nodes ${named} ${excludeLabel}-`,
+      fix: inclusionFix(cluster, nodes),
     },
   ];
 }
 
-interface Workload extends KubeObject {
-  readonly spec?: {
-    readonly replicas?: number;
-    readonly template?: {
-      readonly spec?: {
-        readonly containers?: readonly {
-          readonly args?: readonly string[];
-          readonly command?: readonly string[];
-        }[];
-      };
-    };
-  };
+function inclusionFix({ view, distribution }: ClusterFacts, nodes: readonly string[]): string {
+  const evacuated = nodes.find((name) => isEvacuated(view.nodes.get(name)));
+  if (evacuated !== undefined) return command`metallb restore ${evacuated}`;
+  const named = nodes.length === view.nodes.size ? "--all" : nodes;
+  const removal =
+    distribution === "talos"
+      ? `${inTalosConfig("delete the label below machine.nodeLabels (or labels of KubeNodeConfig)")}, as Talos puts it back on the Node`
+      : command`kubectl label nodes ${named} ${excludeLabel}-`;
+  return `${removal}; or run the speakers with --ignore-exclude-lb (the chart's value speaker.ignoreExcludeLB: true)`;
 }
-
-/** k3s runs a DaemonSet with this label for each Service of type LoadBalancer without a class. */
-export const k3sLabel = "svccontroller.k8s.cattle.io/svcname";
 
 function otherControllers({ namespace, loadBalancers }: ClusterFacts): readonly SetupFinding[] {
   const controllers = loadBalancers.filter(
@@ -80,47 +83,32 @@ function otherControllers({ namespace, loadBalancers }: ClusterFacts): readonly 
     message: `two controllers serve ${which}, and each replaces the addresses that the other one gives`,
   } as const;
   const others = controllers.filter((one) => one !== own && classOf(one) === loadBalancerClass);
-  const ofK3s = loadBalancers.filter(
-    ({ kind, metadata }) => kind === "DaemonSet" && metadata.labels?.[k3sLabel] !== undefined,
-  );
-  const [first] = loadBalancerClass === "" ? ofK3s : [];
+  const serviceLbs = (loadBalancerClass === "" ? rancherPrograms : []).flatMap((program) => {
+    const all = loadBalancers.filter(
+      ({ kind, metadata }) =>
+        kind === "DaemonSet" && metadata.labels?.[serviceLbLabel(program)] !== undefined,
+    );
+    return all.slice(0, 1).map(({ metadata }) => ({
+      ...rival,
+      object: `DaemonSet ${metadata.namespace ?? ""}/${metadata.name}`,
+      evidence: `the load balancer of ${program} runs for ${all.length} of the Services`,
+      fix: withoutServiceLb[program],
+    }));
+  });
   return [
     ...others.map(({ metadata: { name, namespace: place = "" } }) => ({
       ...rival,
       object: `Deployment ${place}/${name}`,
       evidence: `it is a controller of MetalLB, as ${namespace}/${own.metadata.name} is, with the same --lb-class`,
-      fix: `kubectl delete deployment -n ${place} ${name}; or give one of them another --lb-class`,
+      fix: command`kubectl delete deployment -n ${place} ${name}; or give one of them another --lb-class`,
     })),
-    ...(first === undefined
-      ? []
-      : [
-          {
-            ...rival,
-            object: `DaemonSet ${first.metadata.namespace ?? ""}/${first.metadata.name}`,
-            evidence: `the load balancer of k3s runs for ${ofK3s.length} of the Services`,
-            fix: "write disable: [servicelb] to /etc/rancher/k3s/config.yaml on all servers, and restart k3s",
-          },
-        ]),
+    ...serviceLbs,
   ];
 }
 
-/** The value of the last `--lb-class`; empty: Services without a class. */
-function classOf({ spec }: Workload): string {
-  const words = (spec?.template?.spec?.containers ?? []).flatMap(({ command = [], args = [] }) => [
-    ...command,
-    ...args,
-  ]);
-  const at = words.findLastIndex((word) => /^--?lb-class(?:=|$)/.test(word));
-  const word = words[at];
-  if (word === undefined) return "";
-  return word.includes("=") ? word.slice(word.indexOf("=") + 1) : (words[at + 1] ?? "");
-}
-
 /** Many access points and cards lose broadcasts and multicasts, which ARP and NDP need. */
-function wirelessInterfaces(
-  node: NodeFacts,
-  cluster: ClusterFacts | undefined,
-): readonly SetupFinding[] {
+function wirelessInterfaces(node: NodeFacts, facts: SetupFacts): readonly SetupFinding[] {
+  const { cluster } = facts;
   return node.network.interfaces.flatMap((one) => {
     const { name, kind, answers, isPromiscuous, subnets } = one;
     if (kind !== "wifi" || isPromiscuous || subnets.length === 0) return [];
@@ -134,7 +122,7 @@ function wirelessInterfaces(
       evidence: `${name} is a Wi-Fi interface, and not in promiscuous mode`,
       message:
         "many Wi-Fi cards and access points do not pass on the questions of clients, so that they reach an address only now and then",
-      fix: `use a cable; or run on the node: ip link set ${name} promisc on`,
+      fix: `use a cable; or ${runOnNode(distributionIn(facts))}: ${command`ip link set ${name} promisc on`}`,
     } as const;
   });
 }
@@ -152,7 +140,7 @@ function bridgePorts({ cluster, nodes }: SetupFacts): readonly SetupFinding[] {
       object: `L2Advertisement ${place}`,
       evidence: `spec.interfaces names ${name}, which is a port of ${master} on ${listed(ports.map(({ self }) => self))}`,
       message: `addresses are not announced there, as ${master} receives the frames of its ports`,
-      fix: `kubectl edit l2advertisement -n ${place.replace("/", " ")}, and write ${master} in place of ${name} below spec.interfaces`,
+      fix: command`kubectl edit l2advertisement -n ${place.split("/")}, and write ${master} in place of ${name} below spec.interfaces`,
     } as const;
   });
 }

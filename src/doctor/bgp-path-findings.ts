@@ -1,15 +1,26 @@
 /** The paths between nodes and their BGP routers: routers of other racks, and answers that take another way than requests. */
 import { formatAddress, formatPrefix, type IpAddress, type Prefix } from "../ip/index.ts";
 import type { InterfaceSetup } from "../layer2/index.ts";
-import { hasSubnetOf } from "./announced-interfaces.ts";
+import { bestDefaultRoutes, hasSubnetOf } from "./announced-interfaces.ts";
+import { type Distribution, runOnNode, sysctlFix } from "./distribution.ts";
 import { greater, sysctlName } from "./kernel-findings.ts";
-import { configOf, type NodePeer } from "./node-config.ts";
-import { listed, type NodeFacts, type SetupFacts, type SetupFinding } from "./setup-finding.ts";
+import { configOf, missingPeers, type NodePeer } from "./node-config.ts";
+import {
+  distributionIn,
+  listed,
+  type NodeFacts,
+  type SetupFacts,
+  type SetupFinding,
+} from "./setup-finding.ts";
+import { command } from "./shell-command.ts";
 
 interface RouterPath {
   readonly node: NodeFacts;
   readonly peer: NodePeer;
   readonly router: IpAddress;
+  /** The session is down, and no other one of its group stands in. */
+  readonly isMissing: boolean;
+  readonly distribution: Distribution;
   /** The interface whose subnet has the router; undefined: it is further away. */
   readonly link: InterfaceSetup | undefined;
   /** The prefixes of the pools that the router may get routes into, in the family of its address. */
@@ -26,13 +37,13 @@ export function bgpPathFindings(facts: SetupFacts): readonly SetupFinding[] {
 }
 
 /** Advice that depends on routers and clients, which cannot be read. It does not count as a fault. */
-export function setupNotes(facts: SetupFacts): readonly string[] {
+export function bgpPathNotes(facts: SetupFacts): readonly string[] {
   const notes = routerPaths(facts).flatMap((path) => {
     const { link, router, prefixes } = path;
     if (link === undefined || prefixes.length === 0 || droppedRequests(path).length > 0) return [];
     const back = otherWayBack(path);
     if (back !== undefined) {
-      return `requests from ${formatAddress(router)} arrive on ${link.name}, and the default route uses ${back}. If answers are dropped as spoofed there, run on the nodes: ${routeCommands(path)}`;
+      return `requests from ${formatAddress(router)} arrive on ${link.name}, and the default route uses ${back}. If answers are dropped as spoofed there, ${runOnNode(path.distribution)}: ${routeCommands(path)}`;
     }
     const subnet = link.subnets.find((one) => hasSubnetOf({ ...link, subnets: [one] }, router));
     return `clients in ${subnet} send by the router ${formatAddress(router)}, and get answers past it. If it is a stateful firewall, their connections hang: put the nodes into a network of their own, or switch state tracking off for the pools`;
@@ -41,7 +52,9 @@ export function setupNotes(facts: SetupFacts): readonly string[] {
 }
 
 function routerPaths({ cluster, nodes }: SetupFacts): readonly RouterPath[] {
+  const distribution = distributionIn({ cluster, nodes });
   return nodes.flatMap((node) => {
+    const missing = new Set(missingPeers(cluster, node).map(({ name }) => name));
     const { peers = [], pools = [] } = configOf(cluster, node) ?? {};
     return peers.flatMap((peer) => {
       const { address: router, name, vrf } = peer;
@@ -53,16 +66,14 @@ function routerPaths({ cluster, nodes }: SetupFacts): readonly RouterPath[] {
         )
         .flatMap((pool) => pool.prefixes.filter(({ family }) => family === router.family));
       const link = node.network.interfaces.find((one) => hasSubnetOf(one, router));
-      return { node, peer, router, prefixes, link };
+      return { node, peer, router, prefixes, link, distribution, isMissing: missing.has(name) };
     });
   });
 }
 
 /** The interface of the default route, if that does not lead into the router's network. */
 function otherWayBack({ node, router, link }: RouterPath): string | undefined {
-  const ways = node.network.defaultRoutes.filter(
-    ({ gateway }) => gateway.includes(":") === (router.family === 6),
-  );
+  const ways = bestDefaultRoutes(node, router.family);
   return ways.some((way) => way.interface === link?.name) ? undefined : ways[0]?.interface;
 }
 
@@ -71,12 +82,14 @@ function otherWayBack({ node, router, link }: RouterPath): string | undefined {
  * the connection does.
  */
 function routeCommands({ router, link }: RouterPath): string {
-  const ip = `ip -${router.family}`;
-  const rules = `iifname "${link?.name}" ct state new ct mark set ${table}; ct direction reply ct mark ${table} meta mark set ${table};`;
+  const family = `-${router.family}`;
+  // nft has no escape for a quote in a name, but it has a wildcard.
+  const name = link?.name.replace(/".*/s, "*");
+  const rules = `iifname "${name}" ct state new ct mark set ${table}; ct direction reply ct mark ${table} meta mark set ${table};`;
   return [
-    `nft 'table inet bgp-return { chain answers { type filter hook prerouting priority mangle; ${rules} }; }'`,
-    `${ip} route add default via ${formatAddress(router)} table ${table}`,
-    `${ip} rule add fwmark ${table} table ${table}`,
+    command`nft ${`table inet bgp-return { chain answers { type filter hook prerouting priority mangle; ${rules} }; }`}`,
+    command`ip ${family} route add default via ${formatAddress(router)} table ${table}`,
+    command`ip ${family} rule add fwmark ${table} table ${table}`,
   ].join("; ");
 }
 
@@ -92,6 +105,12 @@ function droppedRequests(path: RouterPath): readonly SetupFinding[] {
   if (link === undefined || back === undefined || prefix === undefined || router.family !== 4)
     return [];
   if (greater(node.network.settings, link.settings, "rp_filter") !== 1) return [];
+  const { distribution } = path;
+  const setting = sysctlName(link.name, "rp_filter");
+  const loosened =
+    distribution === "talos"
+      ? `${sysctlFix(distribution, [[setting, 2]])}; and after each boot, ${runOnNode(distribution)}:`
+      : command`run on the node, also after each boot: sysctl -w ${`${setting}=2`};`;
   return [
     {
       code: "DOC-16",
@@ -99,7 +118,7 @@ function droppedRequests(path: RouterPath): readonly SetupFinding[] {
       object: `Node ${node.self}`,
       evidence: `BGPPeer "${peer.name}" is on ${link.name}, where rp_filter is 1, and the default route uses ${back}`,
       message: `clients behind this router do not reach ${formatPrefix(prefix)}: the kernel drops their packets`,
-      fix: `run on the node, also after each boot: sysctl -w ${sysctlName(link.name, "rp_filter")}=2; ${routeCommands(path)}`,
+      fix: `${loosened} ${routeCommands(path)}`,
     },
   ];
 }
@@ -109,7 +128,7 @@ function otherRacks(paths: readonly RouterPath[]): readonly SetupFinding[] {
   const isDown = ({ node, peer }: RouterPath): boolean =>
     node.peersDown?.includes(peer.name) === true;
   const near = paths.find((path) => path.link !== undefined && !isDown(path));
-  const far = paths.filter((path) => path.link === undefined && isDown(path));
+  const far = paths.filter((path) => path.link === undefined && path.isMissing);
   if (near === undefined || far.length === 0) return [];
   return [
     {

@@ -1,10 +1,12 @@
 /** Makes the facts of a cluster from its objects. */
 import { compileView, isSpeaker, viewCluster } from "../plan/index.ts";
+import { distributionOf } from "./distribution.ts";
 import type { ClusterFacts } from "./setup-finding.ts";
+import { classOf, ownControllers } from "./workload.ts";
 
-export type ClusterReading = Pick<
+export type ClusterReading = Omit<
   ClusterFacts,
-  "namespace" | "objects" | "kubeProxy" | "loadBalancers" | "serviceNetworks"
+  "view" | "config" | "speakers" | "loadBalancerClass" | "distribution"
 >;
 
 export function clusterFacts(reading: ClusterReading): ClusterFacts {
@@ -15,10 +17,13 @@ export function clusterFacts(reading: ClusterReading): ClusterFacts {
   const daemonSet = objects.find(
     ({ kind, metadata }) => kind === "DaemonSet" && isSpeaker(metadata.labels),
   );
+  const program = daemonSet ?? ownControllers(reading)[0];
   return {
     ...reading,
     view,
     config: speakers.kind === "accepted" ? speakers.config : undefined,
-    speakers: daemonSet?.metadata.name,
+    speakers: daemonSet,
+    loadBalancerClass: program === undefined ? "" : classOf(program),
+    distribution: distributionOf(view.nodes.values()),
   };
 }

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
+  named,
   namespace,
   addressOf,
   type Plain,
@@ -11,14 +12,11 @@ import {
   examine,
   proves,
 } from "../../test/support/doctor-world.ts";
-import { setupNotes } from "./bgp-path-findings.ts";
 import { clusterFacts } from "./cluster-facts.ts";
-import { examineSetup } from "./examine-setup.ts";
+import { examineSetup, setupNotes } from "./examine-setup.ts";
 import type { NodeFacts } from "./setup-finding.ts";
 
 const excluded = "node.kubernetes.io/exclude-from-external-load-balancers";
-const named = (world: World, kind: string, name: string): Plain =>
-  world.objects.find((one) => one.kind === kind && one.metadata.name === name);
 const eth0 = (world: World, node = 0): Plain => world.nodes[node].network.interfaces[1];
 
 /** A second interface of n1, in a network of its own. */
@@ -87,7 +85,7 @@ describe("metallb doctor", () => {
     );
   });
 
-  it("DOC-2: a kernel that answers for all Services, as kube-proxy did not restart, has left its device, or is k3s's", () => {
+  it("DOC-2: a kernel that answers for all Services, as kube-proxy did not restart, has left its device, or has no ConfigMap", () => {
     const device = { name: "kube-ipvs0", answers: false, subnets: [], settings: {} };
     const expected = {
       code: "DOC-2",
@@ -99,7 +97,7 @@ describe("metallb doctor", () => {
     for (const [kubeProxy, fix] of [
       ["kind: KubeProxyConfiguration\nmode: ipvs\nipvs: {strictARP: true}\n", /rollout restart/],
       ["kind: KubeProxyConfiguration\nmode: iptables\n", /ip link delete kube-ipvs0/],
-      [undefined, /ipvs-strict-arp=true/],
+      [undefined, /^set strictARP where/],
     ] as const) {
       proves(
         (world) => {
@@ -271,31 +269,35 @@ describe("metallb doctor", () => {
     );
   });
 
-  it("DOC-9: another BGP program on a node with a BGPPeer", () => {
+  it("DOC-9: another BGP program that has the session with the router of a BGPPeer", () => {
     proves(
       (world) => {
-        world.nodes[0].network.hasBgpListener = true;
+        world.nodes[0].network.otherBgpPeers = ["192.168.1.1"];
         world.nodes[0].peersDown = ["tor"];
       },
       {
         code: "DOC-9",
         severity: "warning",
         object: "Node n1",
-        evidence: "a program listens on TCP port 179",
+        evidence: "another program has a BGP connection with 192.168.1.1",
         message: /BGPPeer "tor"/,
-        fix: /ss -ltnp/,
+        fix: /^let the speaker connect from a second address/,
       },
       (world) => {
         const matchLabels = { rack: "n2" };
         named(world, "BGPPeer", "tor").spec.nodeSelectors = [{ matchLabels }];
       },
     );
-    const withOtherRouter = healthy();
-    withOtherRouter.nodes[0].network.hasBgpListener = true;
-    assert.deepEqual(examine(withOtherRouter), []);
+    const withCalico = healthy();
+    withCalico.nodes[0].peersDown = ["tor"];
+    Object.assign(withCalico.nodes[0].network, {
+      hasBgpListener: true,
+      otherBgpPeers: [addressOf(1)],
+    });
+    assert.deepEqual(examine(withCalico), []);
     const withFrr = healthy();
-    Object.assign(withFrr.nodes[0], { bgpType: "frr-k8s" });
-    withFrr.nodes[0].network.hasBgpListener = true;
+    Object.assign(withFrr.nodes[0], { bgpType: "frr-k8s", peersDown: ["tor"] });
+    withFrr.nodes[0].network.otherBgpPeers = ["192.168.1.1"];
     assert.deepEqual(examine(withFrr), []);
   });
 
@@ -337,7 +339,7 @@ describe("metallb doctor", () => {
         object: "Node n1",
         evidence: /exclude-from-external-load-balancers is on every node/,
         message: 'no node may announce addresses of pool "lan"',
-        fix: `kubectl label nodes n1 ${excluded}-`,
+        fix: new RegExp(`^kubectl label nodes n1 ${excluded}-; .*speaker.ignoreExcludeLB`),
       },
       (world) => delete named(world, "Node", "n1").metadata.labels[excluded],
     );
@@ -345,7 +347,7 @@ describe("metallb doctor", () => {
     label(partly, "n1");
     assert.deepEqual(examine(partly), []);
     for (const name of ["n2", "n3"]) label(partly, name);
-    assert.equal(examine(partly)[0]?.fix, `kubectl label nodes --all ${excluded}-`);
+    assert.match(examine(partly)[0]?.fix ?? "", /^kubectl label nodes --all /);
   });
 
   it("DOC-11: a pool with the default gateway", () => {
@@ -401,7 +403,7 @@ describe("metallb doctor", () => {
     }
   });
 
-  it("DOC-13: a second controller of the same class, or that of k3s", () => {
+  it("DOC-13: a second controller of the same class, or ServiceLB of k3s or RKE2", () => {
     const expected = {
       code: "DOC-13",
       severity: "error",
@@ -433,18 +435,30 @@ describe("metallb doctor", () => {
       },
       (world) => (world.loadBalancers[1] = controller("other")),
     );
-    const labels = { "svccontroller.k8s.cattle.io/svcname": "web" };
-    const metadata = { name: "svclb-web-1", namespace: "kube-system", labels };
-    proves(
-      (world) => void world.loadBalancers.push({ kind: "DaemonSet", metadata }),
-      {
-        ...expected,
-        object: "DaemonSet kube-system/svclb-web-1",
-        evidence: "the load balancer of k3s runs for 1 of the Services",
-        fix: /servicelb/,
-      },
-      (world) => void world.loadBalancers.pop(),
-    );
+    for (const [program, label, fix] of [
+      ["k3s", "svccontroller.k3s.cattle.io/svcname", /list disable in \/etc\/rancher\/k3s\//],
+      [
+        "rke2",
+        "svccontroller.rke2.cattle.io/svcname",
+        /enable-servicelb from \/etc\/rancher\/rke2\//,
+      ],
+    ] as const) {
+      const metadata = {
+        name: "svclb-web-1",
+        namespace: "kube-system",
+        labels: { [label]: "web" },
+      };
+      proves(
+        (world) => void world.loadBalancers.push({ kind: "DaemonSet", metadata }),
+        {
+          ...expected,
+          object: "DaemonSet kube-system/svclb-web-1",
+          evidence: `the load balancer of ${program} runs for 1 of the Services`,
+          fix,
+        },
+        (world) => void world.loadBalancers.pop(),
+      );
+    }
   });
 
   it("DOC-14: addresses that are announced by Wi-Fi", () => {
@@ -518,9 +532,10 @@ describe("metallb doctor", () => {
       const metadata = { name: "config", namespace };
       world.objects.push({ apiVersion: "v1", kind: "ConfigMap", metadata, data: { config } });
     };
+    named(world, "EndpointSlice", "web-1").endpoints[0].nodeName = "n1";
     pool("192.168.1.240/28");
     assert.deepEqual(examine(world), []);
-    pool("192.168.1.0/28");
+    pool("192.168.1.0/28, 192.168.1.240/28");
     const codes = examine(world).map(({ code, object }) => `${code} ${object}`);
     const nodes = ["n1", "n2", "n3"].map((name) => `HINT-4 Node ${name}`);
     assert.deepEqual(codes, ["DOC-11 ConfigMap metallb-system/config", ...nodes]);

@@ -1,5 +1,6 @@
 /** What delays the removal of a dead node's pods from Services. */
 import { runsNodeFailover } from "../plan/index.ts";
+import { kubeProxyFix } from "./distribution.ts";
 import { readKubeProxyConfig, syncsSlowly } from "./kube-proxy-config.ts";
 import type { SetupFacts, SetupFinding } from "./setup-finding.ts";
 
@@ -18,4 +19,16 @@ export function failoverFindings({ cluster }: SetupFacts): readonly SetupFinding
       fix: "metallb prepare kube-proxy --apply",
     },
   ];
+}
+
+/** Most distributions have no ConfigMap in which the period could be read. */
+export function failoverNotes({ cluster }: SetupFacts): readonly string[] {
+  if (cluster?.objects.some(runsNodeFailover) !== true || cluster.kubeProxy !== undefined)
+    return [];
+  const fix = kubeProxyFix(cluster.distribution, "quickSync");
+  return fix === undefined
+    ? []
+    : [
+        `node failover is up to 1 s slower with the default period of kube-proxy, whose settings were not examined: ${fix}`,
+      ];
 }

@@ -1,8 +1,7 @@
 /** Finds faults in the setup of a cluster and its nodes that keep clients from Services. */
-export { k3sLabel } from "./announcement-findings.ts";
-export { setupNotes } from "./bgp-path-findings.ts";
 export { clusterFacts, type ClusterReading } from "./cluster-facts.ts";
-export { examineSetup } from "./examine-setup.ts";
+export { distributionOf, kubeProxyFix, rancherPrograms, serviceLbLabel } from "./distribution.ts";
+export { examineSetup, setupNotes } from "./examine-setup.ts";
 export { answersForAll } from "./kernel-findings.ts";
 export {
   type KubeProxySetting,
@@ -19,7 +18,11 @@ export {
   type ReportedPool,
   type UnavailableFeature,
 } from "./node-page.ts";
-export type { NodeFacts, SetupFacts, SetupFinding } from "./setup-finding.ts";
+export type { ClusterFacts, NodeFacts, SetupFacts, SetupFinding } from "./setup-finding.ts";
+export { evacuatedSince, hasMetallb } from "./program-findings.ts";
+export { explainCommand } from "./service-findings.ts";
+export { command } from "./shell-command.ts";
+export { otherSourceFix } from "./speaker-findings.ts";
 export { textDifference } from "./text-difference.ts";
 export {
   type SetupSource,

@@ -1,12 +1,26 @@
 /** Settings of kube-proxy and of the nodes' kernels: who answers ARP, and which packets are dropped. */
 import { kernelAnswersOn, type Ipv4Settings } from "../layer2/index.ts";
-import { firstIpv4, hasSubnetOf, poolsOn, routesTo, usesLayer2 } from "./announced-interfaces.ts";
+import {
+  bestDefaultRoutes,
+  firstIpv4,
+  hasSubnetOf,
+  poolsOn,
+  routesTo,
+  usesLayer2,
+} from "./announced-interfaces.ts";
+import { type Distribution, kubeProxyFix, runOnNode, sysctlFix } from "./distribution.ts";
 import {
   answersEverywhere,
   readKubeProxyConfig,
   type KubeProxyConfig,
 } from "./kube-proxy-config.ts";
-import { listed, type NodeFacts, type SetupFacts, type SetupFinding } from "./setup-finding.ts";
+import {
+  distributionIn,
+  listed,
+  type NodeFacts,
+  type SetupFacts,
+  type SetupFinding,
+} from "./setup-finding.ts";
 
 export function kernelFindings({ cluster, nodes }: SetupFacts): readonly SetupFinding[] {
   if (!usesLayer2({ cluster, nodes })) return [];
@@ -19,7 +33,9 @@ export function kernelFindings({ cluster, nodes }: SetupFacts): readonly SetupFi
   const strictArp =
     kubeProxy !== undefined && answersEverywhere(kubeProxy)
       ? [withoutStrictArp(answering.map(({ node }) => node))]
-      : answering.map(({ node, on }) => answeringKernel(node, on, kubeProxy));
+      : answering.map(({ node, on }) =>
+          answeringKernel(node, on, fixOfKernel(distributionIn({ cluster, nodes }), kubeProxy)),
+        );
   return [
     ...strictArp,
     ...nodes.flatMap((node) => [
@@ -51,43 +67,42 @@ function withoutStrictArp(nodes: readonly string[]): SetupFinding {
   };
 }
 
-function answeringKernel(
-  node: string,
-  on: readonly string[],
-  kubeProxy: KubeProxyConfig | undefined,
-): SetupFinding {
+function answeringKernel(node: string, on: readonly string[], fix: string): SetupFinding {
   return {
     code: "DOC-2",
     severity: "error",
     object: `Node ${node}`,
     evidence: `kube-ipvs0 exists, and arp_ignore is 0 on ${listed(on)}`,
     message: "the node's kernel answers ARP for every Service, whichever node announces it",
-    fix: fixOfKernel(kubeProxy),
+    fix,
   };
 }
 
-function fixOfKernel(kubeProxy: KubeProxyConfig | undefined): string {
+function fixOfKernel(distribution: Distribution, kubeProxy: KubeProxyConfig | undefined): string {
   if (kubeProxy === undefined) {
-    return "set strictARP where kube-proxy has its settings, and restart it; k3s: write ipvs-strict-arp=true below kube-proxy-arg in /etc/rancher/k3s/config.yaml";
+    return (
+      kubeProxyFix(distribution, "strictArp") ??
+      "set strictARP where kube-proxy has its settings, and restart it; with a kubeconfig, metallb prepare kube-proxy does it or says how"
+    );
   }
   // The setting is right, but kube-proxy reads it only when it starts. Or it left the device from an earlier mode.
   return kubeProxy.mode === "ipvs"
     ? "kubectl rollout restart daemonset -n kube-system kube-proxy"
-    : "run on the node: ip link delete kube-ipvs0";
+    : `${runOnNode(distribution)}: ip link delete kube-ipvs0`;
 }
 
 /**
  * Strict `rp_filter` drops what arrives on another interface than that of the route back. Clients of other networks are
  * reached by the default route.
  */
-function droppedPackets({ cluster }: SetupFacts, node: NodeFacts): readonly SetupFinding[] {
-  const { interfaces, settings, defaultRoutes } = node.network;
-  const ways = defaultRoutes.filter(({ gateway }) => !gateway.includes(":"));
+function droppedPackets(facts: SetupFacts, node: NodeFacts): readonly SetupFinding[] {
+  const { interfaces, settings } = node.network;
+  const ways = bestDefaultRoutes(node, 4);
   return interfaces.flatMap((one) => {
     const isStrict = greater(settings, one.settings, "rp_filter") === 1;
     const isWayBack = ways.length === 0 || ways.some((way) => way.interface === one.name);
     if (!isStrict || isWayBack) return [];
-    const pool = poolsOn(cluster, node, one).find((candidate) =>
+    const pool = poolsOn(facts.cluster, node, one).find((candidate) =>
       firstIpv4(candidate).some((address) => hasSubnetOf(one, address)),
     );
     if (pool === undefined) return [];
@@ -98,31 +113,31 @@ function droppedPackets({ cluster }: SetupFacts, node: NodeFacts): readonly Setu
       object: `Node ${node.self}`,
       evidence: `rp_filter is 1 on ${one.name}, and the default route uses ${back}`,
       message: `clients of other networks do not reach addresses of pool "${pool.name}": the kernel drops their packets, which arrive on ${one.name}`,
-      fix: `run on the node, and write it to /etc/sysctl.d/: sysctl -w ${sysctlName(one.name, "rp_filter")}=2`,
+      fix: sysctlFix(distributionIn(facts), [[sysctlName(one.name, "rp_filter"), 2]]),
     } as const;
   });
 }
 
 /** With proxy ARP the kernel answers for every address to which it has a route by another interface. */
-function proxyArp({ cluster }: SetupFacts, node: NodeFacts): readonly SetupFinding[] {
+function proxyArp(facts: SetupFacts, node: NodeFacts): readonly SetupFinding[] {
   const { interfaces, settings } = node.network;
   return interfaces.flatMap((one) => {
     if (greater(settings, one.settings, "proxy_arp") !== 1) return [];
-    const pool = poolsOn(cluster, node, one).find((candidate) =>
+    const pool = poolsOn(facts.cluster, node, one).find((candidate) =>
       firstIpv4(candidate).some((address) =>
         routesTo(node, address).some((name) => name !== one.name),
       ),
     );
     if (pool === undefined) return [];
     const set = [...(settings.proxy_arp === 1 ? ["all"] : []), one.name];
-    const changes = set.map((name) => `${sysctlName(name, "proxy_arp")}=0`).join(" ");
+    const changes = set.map((name) => [sysctlName(name, "proxy_arp"), 0] as const);
     return {
       code: "DOC-4",
       severity: "warning",
       object: `Node ${node.self}`,
       evidence: `proxy_arp is 1 on ${one.name}`,
       message: `the node's kernel answers ARP on ${one.name} for all addresses of pool "${pool.name}", whichever node announces them`,
-      fix: `run on the node, and write it to /etc/sysctl.d/: sysctl -w ${changes}`,
+      fix: sysctlFix(distributionIn(facts), changes),
     } as const;
   });
 }

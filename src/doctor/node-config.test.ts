@@ -24,7 +24,7 @@ const faults: Readonly<Record<string, (world: World) => void>> = {
   },
   "DOC-4": (world) => addInterface(world, { settings: { proxy_arp: 1 } }),
   "DOC-9": ({ nodes: [node] }) => {
-    node.network.hasBgpListener = true;
+    node.network.otherBgpPeers = ["192.168.1.1"];
     node.peersDown = ["tor"];
   },
   "DOC-15": (world) => {

@@ -1,6 +1,7 @@
 /** The pools and peers that the checks of a node need: from the cluster, or else from the page of the node's speaker. */
 import {
   matchesAnySelector,
+  missingSessions,
   type BgpAdvertisement,
   type Config,
   type Layer2Advertisement,
@@ -16,7 +17,7 @@ export interface NodePool extends Pick<Pool, "name" | "prefixes"> {
   readonly bgpAdvertisements: readonly Pick<BgpAdvertisement, "peers">[];
 }
 
-export type NodePeer = Pick<Peer, "name" | "address" | "vrf">;
+export type NodePeer = Pick<Peer, "name" | "address" | "vrf" | "group">;
 
 export interface NodeConfig extends Pick<Config, "generation"> {
   readonly namespace: string;
@@ -39,6 +40,15 @@ export function configOf(
     pools: [...config.pools.values()],
     peers: config.peers.filter(({ nodeSelectors }) => matchesAnySelector(nodeSelectors, labels)),
   };
+}
+
+/** The node's peers without a session, unless another peer of their group has one. */
+export function missingPeers(
+  cluster: ClusterFacts | undefined,
+  node: NodeFacts,
+): readonly NodePeer[] {
+  const { peers = [] } = configOf(cluster, node) ?? {};
+  return missingSessions(peers, ({ name }) => node.peersDown?.includes(name) !== true);
 }
 
 /** For checks in which the node does not matter: all speakers have the same pools. */

@@ -18,6 +18,8 @@ export interface NodePage {
   readonly config?: ReportedConfig;
   /** Absent in older speakers. */
   readonly unavailable?: readonly UnavailableFeature[];
+  /** Present while the node is evacuated. */
+  readonly evacuatedSince?: string;
 }
 
 /** A feature that the speaker was asked to use, and cannot. */
@@ -37,6 +39,7 @@ export interface ReportedConfig {
     readonly name: string;
     readonly address?: string;
     readonly vrf?: string;
+    readonly group?: string;
   }[];
 }
 

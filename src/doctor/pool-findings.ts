@@ -5,14 +5,15 @@ import {
   parseAddress,
   parsePrefix,
   prefixAround,
-  prefixLast,
   type IpAddress,
   type Prefix,
 } from "../ip/index.ts";
 import type { Node } from "../kube/index.ts";
 import { withoutPrefix } from "./address-entry-edit.ts";
+import { overlap } from "./interface-findings.ts";
 import { type NodeConfig, type NodePool, sharedConfig } from "./node-config.ts";
 import { listed, type ClusterFacts, type SetupFacts, type SetupFinding } from "./setup-finding.ts";
+import { command } from "./shell-command.ts";
 
 /** Addresses that are in use, and their use as the beginning of a sentence about them. */
 interface UsedNetwork {
@@ -81,13 +82,9 @@ function overlapping(
       fix:
         edit === undefined
           ? `take ${shown} out of the addresses of pool "${pool.name}"`
-          : `kubectl edit ipaddresspool -n ${namespace} ${pool.name}, and ${edit} below spec.addresses`,
+          : `${command`kubectl edit ipaddresspool -n ${namespace} ${pool.name}`}, and ${edit} below spec.addresses`,
     },
   ];
-}
-
-function overlap(a: Prefix, b: Prefix): boolean {
-  return a.family === b.family && a.first <= prefixLast(b) && b.first <= prefixLast(a);
 }
 
 function single(address: IpAddress | undefined, use: string): readonly UsedNetwork[] {

@@ -2,7 +2,9 @@
 import type { Config } from "../config/index.ts";
 import type { KubeObject } from "../kube/index.ts";
 import type { ClusterView } from "../plan/index.ts";
+import type { Distribution } from "./distribution.ts";
 import type { NodePage } from "./node-page.ts";
+import type { Workload } from "./workload.ts";
 
 export interface SetupFinding {
   /** Scripts can rely on it. */
@@ -29,8 +31,17 @@ export interface ClusterFacts {
   readonly view: ClusterView;
   /** Undefined while there is none, or it is refused. */
   readonly config: Config | undefined;
-  /** The name of the DaemonSet that runs the speakers. */
-  readonly speakers: string | undefined;
+  /** The DaemonSet that runs the speakers. */
+  readonly speakers: Workload | undefined;
+  /** `--lb-class` of the programs; empty: they serve Services without a class. */
+  readonly loadBalancerClass: string;
+  readonly distribution: Distribution;
+  /** The user may not list the pods of the namespace. */
+  readonly arePodsHidden?: boolean;
+  /** Why Kubernetes last failed to create a pod for the speakers. */
+  readonly podRefusal?: string | undefined;
+  /** The API server's error, if it does not reach the webhooks. */
+  readonly webhookFailure?: string | undefined;
   /** `config.conf` of kube-proxy; undefined: there is none, or it was not read. */
   readonly kubeProxy: string | undefined;
   /** Deployments and DaemonSets of all namespaces that give addresses to Services. */
@@ -49,6 +60,11 @@ export interface SetupFacts {
   /** Undefined: only the nodes are known. */
   readonly cluster: ClusterFacts | undefined;
   readonly nodes: readonly NodeFacts[];
+}
+
+/** A node alone does not show it. */
+export function distributionIn({ cluster }: SetupFacts): Distribution {
+  return cluster?.distribution ?? "other";
 }
 
 /** Several names as one text, without end in large clusters. */

@@ -21,7 +21,16 @@ const ofCluster = [
   "DOC-16",
   "DOC-17",
   "DOC-18",
+  "DOC-19",
+  "DOC-21",
+  "DOC-22",
+  "DOC-23",
+  "DOC-27",
+  "DOC-28",
+  "DOC-29",
+  "DOC-30",
 ] as const;
+const ofStatus = ["DOC-20", "DOC-24", "DOC-25", "DOC-26"] as const;
 const ofSpeaker = ["DOC-5", "DOC-6", "DOC-7", "DOC-8"] as const;
 
 /** By what `metallb doctor` reads. Without the cluster, the findings of `metallb lint` are missing too. */
@@ -30,7 +39,12 @@ const codesOf = {
   /** Only one node was asked. */
   otherNodes: [...ofCluster, "DOC-5", "DOC-7"],
   kubeProxy: ["DOC-1", "DOC-18"],
-  loadBalancers: ["DOC-13"],
+  loadBalancers: ["DOC-13", "DOC-19"],
+  webhooks: ["DOC-28"],
+  /** The namespace has no MetalLB. */
+  metallb: ["DOC-19", "DOC-21", "DOC-22", "DOC-23", "DOC-29"],
+  /** The page `/status` of a speaker. */
+  status: ofStatus,
   node: [
     "DOC-2",
     "DOC-3",
@@ -42,9 +56,11 @@ const codesOf = {
     "DOC-15",
     "DOC-16",
     "DOC-17",
+    ...ofStatus,
+    "DOC-30",
   ],
   /** The node was read without its speaker. */
-  speaker: ofSpeaker,
+  speaker: [...ofSpeaker, ...ofStatus],
 } as const satisfies Readonly<Record<string, readonly string[]>>;
 
 export type SetupSource = keyof typeof codesOf;
@@ -61,6 +77,7 @@ const ofReportedConfig: ReadonlySet<string> = new Set([
   "DOC-11",
   "DOC-15",
   "DOC-16",
+  "DOC-30",
 ]);
 
 /** Takes the checks out of the cluster's entry that the pages of all these nodes have made possible. */

@@ -1,19 +1,23 @@
 /** What keeps speakers from hearing each other or from answering: ports, keys, clocks, capabilities, other programs. */
-import { configOf } from "./node-config.ts";
+import { formatAddress } from "../ip/index.ts";
+import { clockFix, type Distribution, openPortFix } from "./distribution.ts";
+import { missingPeers } from "./node-config.ts";
 import type { GossipSetup } from "./node-page.ts";
 import {
+  distributionIn,
   listed,
   type ClusterFacts,
   type NodeFacts,
   type SetupFacts,
   type SetupFinding,
 } from "./setup-finding.ts";
+import { command } from "./shell-command.ts";
 
 export function speakerFindings({ cluster, nodes }: SetupFacts): readonly SetupFinding[] {
   return [
     ...otherKeys(nodes, cluster),
     ...closedPorts(nodes, cluster),
-    ...wrongClocks(nodes),
+    ...wrongClocks(nodes, distributionIn({ cluster, nodes })),
     ...nodes.flatMap((node) => [
       ...withoutPacketSockets(node),
       ...unavailableFeatures(node),
@@ -37,7 +41,7 @@ function otherKeys(
   const [usual, ...others] = [...byKey].sort(([, a], [, b]) => b.length - a.length);
   if (usual === undefined) return [];
   const [usualKey, majority] = usual;
-  const restart = `kubectl rollout restart daemonset -n ${cluster?.namespace ?? "metallb-system"} ${cluster?.speakers ?? "speaker"}`;
+  const restart = command`kubectl rollout restart daemonset -n ${cluster?.namespace ?? "metallb-system"} ${cluster?.speakers?.metadata.name ?? "speaker"}`;
   return others.map(([key, deviating]) => ({
     code: "DOC-5",
     severity: "error",
@@ -63,23 +67,31 @@ function closedPorts(
       const isKnown = other === undefined ? cluster === undefined : isSameKey(other.gossip, gossip);
       if (!isKnown || (udp && tcp)) return [];
       const protocols = [...(udp ? [] : ["UDP"]), ...(tcp ? [] : ["TCP"])].join(" and ");
-      return [{ from: self, text: `${self} to ${other?.self ?? address} by ${protocols}` }];
+      return [{ from: self, to: other?.self ?? address, protocols }];
     }),
   );
-  const [first] = closed;
-  if (first === undefined) return [];
+  if (closed.length === 0) return [];
+  const paths = closed.map(({ from, to, protocols }) => `${from} to ${to} by ${protocols}`);
   const port = speakers[0]?.gossip.port ?? 7946;
   return [
     {
       code: "DOC-6",
       severity: "error",
-      object: `Node ${listed([...new Set(closed.map(({ from }) => from))])}`,
-      evidence: `no answer on port ${port}: ${listed(closed.map(({ text }) => text))}`,
+      object: `Node ${listed(blockedNodes(closed))}`,
+      evidence: `no answer on port ${port}: ${listed(paths)}`,
       message:
         "gossip between these speakers is blocked, so they may take each other for dead and announce the same address",
-      fix: `open port ${port}, TCP and UDP, between all nodes; firewalld: firewall-cmd --permanent --add-port=${port}/tcp --add-port=${port}/udp && firewall-cmd --reload; ufw: ufw allow ${port}`,
+      fix: openPortFix(distributionIn({ cluster, nodes }), port),
     },
   ];
+}
+
+/** The one node that all closed paths have in common. Otherwise those that do not answer, as firewalls mostly filter what arrives. */
+function blockedNodes(closed: readonly { from: string; to: string }[]): readonly string[] {
+  const common = [closed[0]?.from ?? "", closed[0]?.to ?? ""].filter((node) =>
+    closed.every(({ from, to }) => from === node || to === node),
+  );
+  return common.length === 1 ? common : [...new Set(closed.map(({ to }) => to))].sort();
 }
 
 function isSameKey(a: GossipSetup, b: GossipSetup): boolean {
@@ -90,7 +102,10 @@ function isSameKey(a: GossipSetup, b: GossipSetup): boolean {
 const mostAheadMs = 5000;
 
 /** A clock is wrong if it differs from most others, one of which is that of this machine. */
-function wrongClocks(nodes: readonly NodeFacts[]): readonly SetupFinding[] {
+function wrongClocks(
+  nodes: readonly NodeFacts[],
+  distribution: Distribution,
+): readonly SetupFinding[] {
   if (nodes.length < 2) return [];
   const middle = ([least, most]: NodeFacts["clockAheadMs"]): number => (least + most) / 2;
   const clocks = [0, ...nodes.map(({ clockAheadMs }) => middle(clockAheadMs))];
@@ -106,7 +121,7 @@ function wrongClocks(nodes: readonly NodeFacts[]): readonly SetupFinding[] {
       evidence: `its clock is ${seconds} s ${ahead > 0 ? "ahead of" : "behind"} the others`,
       message:
         "certificates and address probes fail if clocks differ by minutes, and the times of logs and events do not fit",
-      fix: "run on the node: timedatectl set-ntp true",
+      fix: clockFix(distribution),
     } as const;
   });
 }
@@ -140,26 +155,30 @@ function unavailableFeatures({ self, unavailable = [] }: NodeFacts): readonly Se
   }));
 }
 
+/** The other program may carry the pod network, as Calico's BIRD does, so it must not be stopped. */
+export const otherSourceFix =
+  "let the speaker connect from a second address of the node (the annotation metallb-ts/source of the BGPPeer), and add that neighbour at the router; or let the other program announce the pools, and keep the node out of the BGPPeer with spec.nodeSelectors";
+
 /**
- * A router takes one session from an address. While all of ours are up, the other program has its own routers. With frr-k8s, or an FRR in the pod, the
- * listener is that one.
+ * A router takes one session from an address. A program that only listens, or talks to other routers, is not in the way. With
+ * frr-k8s, or an FRR in the pod, the program is that one.
  */
 function otherBgpSpeaker(
   node: NodeFacts,
   cluster: ClusterFacts | undefined,
 ): readonly SetupFinding[] {
-  const { self, bgpType, peersDown = [], network } = node;
-  if (!network.hasBgpListener || bgpType !== "native") return [];
-  const peer = configOf(cluster, node)?.peers.find(({ name }) => peersDown.includes(name));
-  if (peer === undefined) return [];
-  return [
-    {
+  const { self, bgpType, network } = node;
+  if (bgpType !== "native") return [];
+  return missingPeers(cluster, node).flatMap(({ name, address }) => {
+    const router = address && formatAddress(address);
+    if (router === undefined || network.otherBgpPeers?.includes(router) !== true) return [];
+    return {
       code: "DOC-9",
       severity: "warning",
       object: `Node ${self}`,
-      evidence: "a program listens on TCP port 179",
-      message: `another BGP program runs on the node, and the speaker has no session with BGPPeer "${peer.name}": a router takes one session from each node`,
-      fix: "find the program on the node with ss -ltnp 'sport = :179', and stop it; or keep the node out of the BGPPeer with spec.nodeSelectors",
-    },
-  ];
+      evidence: `another program has a BGP connection with ${router}`,
+      message: `the speaker has no session with BGPPeer "${name}": a router takes one session from each address`,
+      fix: otherSourceFix,
+    } as const;
+  });
 }

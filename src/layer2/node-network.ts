@@ -17,12 +17,16 @@ export interface InterfaceSetup {
   /** IFF_PROMISC. The interface receives frames for other machines too. */
   readonly isPromiscuous: boolean;
   readonly subnets: readonly string[];
+  /** The networks that the main table routes by it, if it has no IPv4 address; at most 100. */
+  readonly routes?: readonly string[];
   readonly settings: Ipv4Settings;
 }
 
 export interface DefaultRoute {
   readonly gateway: string;
   readonly interface: string;
+  /** Absent in older speakers. */
+  readonly metric?: number;
 }
 
 export interface NodeNetwork {
@@ -32,6 +36,8 @@ export interface NodeNetwork {
   readonly defaultRoutes: readonly DefaultRoute[];
   /** A program listens on TCP port 179. */
   readonly hasBgpListener: boolean;
+  /** The addresses with which other programs have a connection on TCP port 179. Absent in older speakers. */
+  readonly otherBgpPeers?: readonly string[];
   /** Why the speaker cannot open packet sockets, as an error code; absent: it can, or this is unknown. */
   readonly packetSocketError?: string;
 }

@@ -149,8 +149,9 @@ export class KubeClient {
     return this.#json<T>({ method: "GET", path: resourcePath(ref, name) });
   }
 
-  async create<T>(ref: ResourceRef, body: T): Promise<T> {
-    return this.#json<T>({ method: "POST", path: resourcePath(ref), body });
+  /** With `dryRun` the API server checks the object, also by its webhooks, and stores nothing. */
+  async create<T>(ref: ResourceRef, body: T, query: { readonly dryRun?: "All" } = {}): Promise<T> {
+    return this.#json<T>({ method: "POST", path: resourcePath(ref), query, body });
   }
 
   /** Creates an object through a subresource, such as the `token` of a service account, and returns it. */

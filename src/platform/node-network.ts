@@ -1,10 +1,9 @@
 /** Reads the setup of this machine's network for `metallb doctor`: settings of the kernel, kinds of interfaces, routes. */
 
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { join } from "node:path";
 import { addressFromBytes, formatAddress } from "../ip/index.ts";
 import {
-  type DefaultRoute,
   type InterfaceSetup,
   type Ipv4Settings,
   type NetworkInterface,
@@ -22,22 +21,36 @@ const promiscuousFlag = 0x100;
 /** 179 in hexadecimal, as in /proc/net/tcp, and the state TCP_LISTEN. */
 const bgpListener = /^ *\d+: [0-9A-F]+:00B3 [0-9A-F]+:0000 0A /m;
 
+/** The page must stay small on a node with a full routing table. */
+const mostRoutes = 100;
+
 /** `exclusion` matches the names of interfaces that the speaker does not use. Throws on other systems than Linux. */
-export function readNodeNetwork(exclusion?: RegExp): NodeNetwork {
-  const interfaces = scanNetworkInterfaces();
+export function readNodeNetwork(
+  exclusion?: RegExp,
+  interfaces: readonly NetworkInterface[] = scanNetworkInterfaces(),
+): NodeNetwork {
   const { arp, ndp } = planInterfaces(interfaces, exclusion);
   const answering = new Set([...arp, ...ndp].map(({ name }) => name));
   const packetSocketError = findPacketSocketError();
+  const routes = [
+    ...ipv4Routes(readOrNothing("/proc/net/route")),
+    ...ipv6Routes(readOrNothing("/proc/net/ipv6_route")),
+  ];
+  const byInterface = Map.groupBy(routes, (route) => route.interface);
+  const sockets = ["tcp", "tcp6"].map((table) => readOrNothing(`/proc/net/${table}`)).join("");
   return {
-    interfaces: interfaces.map((one) => setupOf(one, interfaces, answering)),
+    interfaces: interfaces.map((one) => {
+      const hasIpv4 = one.addresses.some((address) => !address.includes(":"));
+      const own = hasIpv4 ? [] : (byInterface.get(one.name) ?? []).slice(0, mostRoutes);
+      const networks = own.length > 0 && { routes: own.map(({ to }) => to) };
+      return { ...setupOf(one, interfaces, answering), ...networks };
+    }),
     settings: readSettings("all"),
-    defaultRoutes: [
-      ...ipv4DefaultRoutes(readOrNothing("/proc/net/route")),
-      ...ipv6DefaultRoutes(readOrNothing("/proc/net/ipv6_route")),
-    ],
-    hasBgpListener: ["tcp", "tcp6"].some((table) =>
-      bgpListener.test(readOrNothing(`/proc/net/${table}`)),
+    defaultRoutes: routes.flatMap(({ to, gateway, ...route }) =>
+      to.endsWith("/0") && gateway !== undefined ? { gateway, ...route } : [],
     ),
+    hasBgpListener: bgpListener.test(sockets),
+    otherBgpPeers: bgpPeersIn(sockets, ownSockets()),
     ...(packetSocketError !== undefined && { packetSocketError }),
   };
 }
@@ -84,27 +97,73 @@ function readSettings(name: string): Ipv4Settings {
   );
 }
 
-/** Columns: interface, destination, gateway, flags, 3 counts, mask. Numbers are in the byte order of the machine. */
-export function ipv4DefaultRoutes(table: string): readonly DefaultRoute[] {
-  const line = /^(\S+)\t0{8}\t([0-9A-F]{8})\t\S+\t\S+\t\S+\t\S+\t0{8}\t/gm;
-  return [...table.matchAll(line)].flatMap(([, name = "", digits = ""]) =>
-    routeBy(name, Buffer.from(digits, "hex").reverse()),
+interface Route {
+  readonly to: string;
+  readonly gateway: string | undefined;
+  readonly interface: string;
+  readonly metric: number;
+}
+
+/** Columns: interface, destination, gateway, flags, 2 counts, metric, mask. */
+export function ipv4Routes(table: string): readonly Route[] {
+  const line = /^(\S+)\t([0-9A-F]{8})\t([0-9A-F]{8})\t\S+\t\S+\t\S+\t(\S+)\t([0-9A-F]{8})\t/gm;
+  return [...table.matchAll(line)].map(([, name = "", to = "", via = "", metric, mask = ""]) => ({
+    to: `${addressOfWords(to)}/${Number.parseInt(mask, 16).toString(2).replaceAll("0", "").length}`,
+    gateway: /^0+$/.test(via) ? undefined : addressOfWords(via),
+    interface: name,
+    metric: Number(metric) >>> 0,
+  }));
+}
+
+/** Columns: destination and its length, source and its length, gateway, metric, 3 numbers, interface. */
+function ipv6Routes(table: string): readonly Route[] {
+  // Every interface has routes for its link and for multicast.
+  const line = /^(?!fe80|ff)(\w{32}) (\w+) \S+ \S+ (\w{32}) (\w+) \S+ \S+ \S+ +(\S+)$/gm;
+  return [...table.matchAll(line)].map(
+    ([, to = "", bits = "", via = "", metric = "", name = ""]) => ({
+      to: `${addressText(Buffer.from(to, "hex"))}/${Number.parseInt(bits, 16)}`,
+      gateway: /^0+$/.test(via) ? undefined : addressText(Buffer.from(via, "hex")),
+      interface: name,
+      metric: Number.parseInt(metric, 16),
+    }),
   );
 }
 
-/** Columns: destination and its length, source and its length, gateway, 4 numbers, interface. */
-function ipv6DefaultRoutes(table: string): readonly DefaultRoute[] {
-  const line = /^0{32} 00 \S+ \S+ ([0-9a-f]{32}) \S+ \S+ \S+ \S+ +(\S+)$/gm;
-  return [...table.matchAll(line)].flatMap(([, digits = "", name = ""]) =>
-    routeBy(name, Buffer.from(digits, "hex")),
+/**
+ * The other ends of established connections from or to port 179, without those of `own` inodes. Columns: number, local and
+ * remote address, state, 5 others, inode.
+ */
+export function bgpPeersIn(table: string, own: ReadonlySet<string>): readonly string[] {
+  const line = /^ *\d+: \w+:(\w{4}) (\w+):(\w{4}) 01(?: +\S+){5} +(\d+)/gm;
+  const peers = [...table.matchAll(line)].flatMap(([, port, remote = "", remotePort, inode = ""]) =>
+    [port, remotePort].includes("00B3") && !own.has(inode)
+      ? // A socket for both families shows an IPv4 address inside an IPv6 one.
+        addressOfWords(remote.replace(/^0{16}FFFF0000/, ""))
+      : [],
   );
+  return [...new Set(peers)];
 }
 
-/** A route without a gateway has the address zero. */
-function routeBy(name: string, bytes: Uint8Array): DefaultRoute[] {
+function ownSockets(): ReadonlySet<string> {
+  const inodes = readdirSync("/proc/self/fd").flatMap((descriptor) => {
+    try {
+      return /^socket:\[(\d+)\]$/.exec(readlinkSync(`/proc/self/fd/${descriptor}`))?.[1] ?? [];
+    } catch {
+      // It was closed meanwhile.
+      return [];
+    }
+  });
+  return new Set(inodes);
+}
+
+/** These tables have an address as numbers of 32 bits, in the byte order of the machine. */
+function addressOfWords(digits: string): string {
+  return addressText(Buffer.from(digits, "hex").swap32());
+}
+
+function addressText(bytes: Uint8Array): string {
   const address = addressFromBytes(bytes);
-  if (address === undefined || address.value === 0n) return [];
-  return [{ gateway: formatAddress(address), interface: name }];
+  return address === undefined ? "" : formatAddress(address);
 }
 
 /** Without these sockets the speaker answers nothing. They need the capability NET_RAW, and CONFIG_PACKET in the kernel. */

@@ -20,6 +20,8 @@ export interface World {
   loadBalancers: Plain[];
   serviceNetworks: string[];
   nodes: Plain[];
+  podRefusal?: string;
+  webhookFailure?: string | undefined;
 }
 
 export const own = (kind: string, name: string, spec: object, version = "v1beta1"): Plain => ({
@@ -72,6 +74,7 @@ export function healthy(): World {
         kind: "Service",
         metadata: { name: "web", namespace: "default" },
         spec: { type: "LoadBalancer", clusterIPs: ["10.96.3.4"], clusterIP: "10.96.3.4" },
+        status: { loadBalancer: { ingress: [{ ip: "192.168.1.240" }] } },
       },
       {
         apiVersion: "discovery.k8s.io/v1",
@@ -135,7 +138,13 @@ export function examineAlone(world: World, index = 0): readonly SetupFinding[] {
   return examineSetup({ cluster: undefined, nodes: [JSON.parse(page)] });
 }
 
-/** Produces a fault, expects it as the only finding, fixes it as the finding says, and expects none. */
+export const named = (world: World, kind: string, name: string): Plain =>
+  world.objects.find((one) => one.kind === kind && one.metadata.name === name);
+
+/** Many faults of the setup also cost a Service its address or its announcement. */
+const effects = ["DOC-21", "DOC-23"];
+
+/** Produces a fault, expects it as the only finding beside its effects, fixes it as the finding says, and expects none. */
 export function proves(
   produce: (world: World) => void,
   expected: Readonly<Record<Exclude<keyof SetupFinding, "example">, string | RegExp>>,
@@ -143,7 +152,9 @@ export function proves(
 ): void {
   const world = healthy();
   produce(world);
-  const findings = examine(world);
+  const findings = examine(world).filter(
+    ({ code }) => code === expected.code || !effects.includes(code),
+  );
   assert.deepEqual(
     findings.map(({ code }) => code),
     [expected.code],

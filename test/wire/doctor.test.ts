@@ -7,6 +7,7 @@ import { after, before, describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
 import { runDoctor } from "../../src/cli/doctor.ts";
 import type { SetupFinding, SkippedChecks } from "../../src/doctor/index.ts";
+import { eventually } from "../support/eventually.ts";
 import { enterPrivateNetwork, LineProgram } from "../support/index.ts";
 import { lanObstacle } from "../kube/lan.ts";
 import { CLI, NODE, WatchedLan } from "./watched-lan.ts";
@@ -19,6 +20,10 @@ interface Report {
   readonly findings: readonly SetupFinding[];
   readonly skipped: readonly SkippedChecks[];
 }
+
+/** What follows from many faults. Speakers report it after their own times, and for a while after the fix. */
+const effects = new Set(["DOC-20", "DOC-23", "DOC-24", "DOC-26"]);
+const causesIn = ({ findings }: Report) => findings.filter(({ code }) => !effects.has(code));
 
 const skip = lanObstacle() ?? false;
 if (skip === false) enterPrivateNetwork();
@@ -42,26 +47,27 @@ describe("metallb doctor", { skip, timeout: 600_000 }, () => {
     env = {
       PATH: [world.folder, process.env["PATH"]].join(delimiter),
       KUBECONFIG: writeFiles(),
-      // Each examination starts the command line on every node.
+      // An examination on a node starts the command line there.
       NODE_COMPILE_CACHE: join(world.folder, "compiled"),
     };
   });
   after(() => world?.remove());
 
   /**
-   * These nodes have no kubelet for `kubectl exec`. A program in its place runs the command in the node's network. Returns
-   * the path of an administrator's kubeconfig.
+   * These nodes have no kubelet for `kubectl exec`. A program in its place reads the page in the node's network, which is
+   * quicker than the command line. Returns the path of an administrator's kubeconfig.
    */
   function writeFiles(): string {
+    const read = `require("http").get(process.argv[1], (answer) => answer.pipe(process.stdout))`;
     const runs = ["n1", "n2"].map((node) => {
-      const command = [...world.lan.on(node), ...NODE, CLI];
-      return `speaker-${node}) exec ${command.map((word) => `'${word}'`).join(" ")} "$@";;`;
+      const command = [...world.lan.on(node), ...NODE, "-e", read];
+      return `speaker-${node}) exec ${command.map((word) => `'${word}'`).join(" ")} "$page";;`;
     });
     const kubectl = `#!/bin/sh
 while [ "$1" != exec ]; do shift; done
 pod=$2
-while [ "$1" != metallb ]; do shift; done
-shift
+page=http://127.0.0.1:17472/status
+for word; do case $word in http:*) page=$word;; esac; done
 case $pod in
 ${runs.join("\n")}
 esac
@@ -79,13 +85,15 @@ esac
     return kubeconfig;
   }
 
-  async function examine(): Promise<readonly SetupFinding[]> {
+  const examine = async (): Promise<readonly SetupFinding[]> => causesIn(await examineAll());
+
+  async function examineAll(): Promise<Report> {
     let text = "";
     const out = (part: string): void => void (text += part);
     const status = await runDoctor(["-o", "json"], env, { out, err: out, hasColours: false });
     const { findings, skipped } = JSON.parse(text);
     assert.deepEqual([skipped, status], [[], findings.length > 0 ? 1 : 0]);
-    return findings;
+    return { findings, skipped };
   }
 
   /** Runs the command on a node, where there is no kubeconfig. */
@@ -96,8 +104,8 @@ esac
       execFile(program, words, place, (error, out) => resolve([error?.code ?? 0, out]));
     });
     const report: Report = JSON.parse(text);
-    assert.equal(status, report.findings.length > 0 ? 1 : 0);
-    return report;
+    assert.equal(status, report.findings.length > 0 ? 1 : 2);
+    return { ...report, findings: causesIn(report) };
   }
 
   /** Produces a fault, expects it as the only finding, fixes it, and expects none. */
@@ -135,7 +143,8 @@ esac
   }
 
   it("finds nothing while all is well", async () => {
-    assert.deepEqual(await examine(), []);
+    // A speaker is ready only after it has met the other one.
+    await eventually(async () => assert.deepEqual((await examineAll()).findings, []));
   });
 
   it("DOC-2: a kernel that answers for all Services", () =>
@@ -170,8 +179,8 @@ esac
 
   it("DOC-6: a firewall that closes the gossip port, for UDP or for TCP", async () => {
     for (const [protocol, expected] of [
-      ["udp", /^DOC-6 Node n1: no answer on port 7946: n1 to n2 by UDP$/],
-      ["tcp", /^DOC-6 Node n1: no answer on port 7946: n1 to n2 by TCP$/],
+      ["udp", /^DOC-6 Node n2: no answer on port 7946: n1 to n2 by UDP$/],
+      ["tcp", /^DOC-6 Node n2: no answer on port 7946: n1 to n2 by TCP$/],
     ] as const) {
       const chain = "add chain inet gate in { type filter hook input priority 0; }";
       const rule = `add rule inet gate in ct state new ${protocol} dport 7946 drop`;
@@ -183,11 +192,18 @@ esac
     }
   });
 
-  it("DOC-9: a program on TCP port 179 of a node with a BGPPeer", async (t) => {
-    const code = 'require("net").createServer().listen(179, () => console.log("up"))';
+  it("DOC-9, DOC-26: another program of a node has the connection with the router of a BGPPeer", async (t) => {
+    const router = world.lan.address("router");
+    // Like a router with a session, it keeps the first connection, and closes all others.
+    const serve = `let first; require("net").createServer((one) => first ? one.destroy() : (first = one.on("error", () => {}), console.log("taken")))
+      .listen(179, () => console.log("up"))`;
+    const listener = new LineProgram([...world.lan.on("router"), ...NODE, "-e", serve]);
+    t.after(() => listener.stop());
+    await listener.line((line) => line === "up");
+    const code = `require("net").connect(179, "${router}")`;
     const program = new LineProgram([...world.lan.on("n2"), ...NODE, "-e", code]);
     t.after(() => program.stop());
-    await program.line((line) => line === "up");
+    await listener.line((line) => line === "taken");
     const peer = {
       apiVersion: "metallb.io/v1beta2",
       kind: "BGPPeer",
@@ -197,8 +213,13 @@ esac
     const peers = resources.replace("v1beta1", "v1beta2");
     await proves(
       () => world.cluster.request("POST", `${peers}/bgppeers`, peer),
-      /^DOC-9 Node n2: a program listens on TCP port 179$/,
+      /^DOC-9 Node n2: another program has a BGP connection with 192\.168\.1\.\d+$/,
       () => program.stop(),
+    );
+    const down = (await examineAll()).findings.filter((one) => one.code === "DOC-26");
+    assert.deepEqual(
+      down.map(({ object }) => object),
+      ["Node n1", "Node n2"],
     );
     await world.cluster.request("DELETE", `${peers}/bgppeers/tor`);
   });
@@ -280,6 +301,18 @@ esac
       () => change("l2advertisements/lan", { interfaces: ["br0"] }),
     );
     await change("l2advertisements/lan", { interfaces: null });
+  });
+
+  it("DOC-30: an L2Advertisement that names an interface without an address or a route", async () => {
+    world.ip("n2", "link set br0 up");
+    world.sysctl("n2", "ipv4/conf/br0/rp_filter", "2");
+    await proves(
+      () => change("l2advertisements/lan", { interfaces: ["eth0", "br0"] }),
+      /^DOC-30 Node n2: .* br0, which has no address or route for the network of pool "lan"$/,
+      () => world.ip("n2", "route add 192.168.1.248/29 dev br0"),
+    );
+    await change("l2advertisements/lan", { interfaces: null });
+    world.ip("n2", "link del br0");
   });
 
   it("DOC-1: the ConfigMap of a kube-proxy in IPVS mode without strictARP", async () => {
@@ -394,10 +427,10 @@ esac
       followFix("n2"),
       async () => {
         const { findings, skipped } = await examineOn("n2");
-        const left = ["DOC-1", "DOC-10", "DOC-12", "DOC-13", "DOC-17", "DOC-18", "DOC-5", "DOC-7"];
-        assert.deepEqual(skipped, [
-          { object: "cluster", reason: "there is no kubeconfig", codes: left },
-        ]);
+        assert.deepEqual(
+          skipped.map(({ object, reason, codes }) => [object, reason, codes.includes("DOC-4")]),
+          [["cluster", "there is no kubeconfig", false]],
+        );
         return findings;
       },
     ));

@@ -1,15 +1,18 @@
-/** Follows the configuration for the page `/node`, so that `metallb doctor` can check a node without a kubeconfig. */
+/** Follows the configuration, the node and its interfaces for the page `/node`, so that `metallb doctor` can check a node without a kubeconfig. */
 import { matchesAnySelector, type Config, type Pool } from "../../config/index.ts";
-import type { ReportedConfig, ReportedPool } from "../../doctor/index.ts";
+import { evacuatedSince, type ReportedConfig, type ReportedPool } from "../../doctor/index.ts";
 import { formatAddress, formatPrefix } from "../../ip/index.ts";
 import type { Node } from "../../kube/index.ts";
+import type { InterfacePlan, NetworkInterface } from "../../layer2/index.ts";
 import type { SpeakerObserver } from "../speaker-observer.ts";
 
 export class NodePageConfig implements SpeakerObserver {
   readonly #nodeName: string;
   readonly #namespace: string;
   #config: Config | undefined;
-  #labels: Node["metadata"]["labels"];
+  #node: Node | undefined;
+  /** Those with which the speaker works. */
+  interfaces: readonly NetworkInterface[] | undefined;
 
   constructor(nodeName: string, namespace: string) {
     this.#nodeName = nodeName;
@@ -21,7 +24,15 @@ export class NodePageConfig implements SpeakerObserver {
   }
 
   setNode(name: string, node: Node | undefined): void {
-    if (name === this.#nodeName) this.#labels = node?.metadata.labels;
+    if (name === this.#nodeName) this.#node = node;
+  }
+
+  setInterfaces({ all }: InterfacePlan): void {
+    this.interfaces = all;
+  }
+
+  get evacuatedSince(): string | undefined {
+    return evacuatedSince(this.#node);
   }
 
   /** Undefined before the first configuration. Each field is copied by name, as peers have passwords. */
@@ -33,11 +44,14 @@ export class NodePageConfig implements SpeakerObserver {
       generation,
       pools: [...pools.values()].map((pool) => this.#showPool(pool)),
       peers: peers
-        .filter(({ nodeSelectors }) => matchesAnySelector(nodeSelectors, this.#labels ?? {}))
-        .map(({ name, address, vrf }) => ({
+        .filter(({ nodeSelectors }) =>
+          matchesAnySelector(nodeSelectors, this.#node?.metadata.labels ?? {}),
+        )
+        .map(({ name, address, vrf, group }) => ({
           name,
           ...(address && { address: formatAddress(address) }),
           ...(vrf && { vrf }),
+          ...(group && { group }),
         })),
     };
   }

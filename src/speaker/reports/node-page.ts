@@ -1,13 +1,9 @@
 /** Makes the page `/node`, for `metallb doctor`. */
 
 import { createHmac } from "node:crypto";
-import type {
-  GossipSetup,
-  NodePage,
-  ReportedConfig,
-  UnavailableFeature,
-} from "../../doctor/index.ts";
+import type { GossipSetup, NodePage, UnavailableFeature } from "../../doctor/index.ts";
 import { readNodeNetwork } from "../../platform/index.ts";
+import type { NodePageConfig } from "./node-page-config.ts";
 
 export interface NodePageSources {
   readonly nodeName: string;
@@ -21,7 +17,7 @@ export interface NodePageSources {
   /** Undefined if gossip is off. */
   readonly checkReach: (() => Promise<Omit<GossipSetup, "keyMark">>) | undefined;
   /** The pools and peers, for the checks that run without a kubeconfig. */
-  readonly config?: { show(): ReportedConfig | undefined };
+  readonly config?: NodePageConfig;
   /** The features that the speaker was asked to use, and cannot. */
   readonly unavailable?: () => readonly UnavailableFeature[];
 }
@@ -36,15 +32,17 @@ export function nodePage(sources: NodePageSources): () => Promise<NodePage> {
     });
     const gossip = await running;
     const config = sources.config?.show();
+    const { interfaces, evacuatedSince } = sources.config ?? {};
     return {
       self: nodeName,
       clockMs: Date.now(),
       bgpType,
       ...(peersDown !== undefined && { peersDown: peersDown() }),
-      network: readNodeNetwork(exclusion),
+      network: readNodeNetwork(exclusion, interfaces),
       ...(gossip !== undefined && { gossip: { ...gossip, keyMark: keyMark(secret()) } }),
       ...(config !== undefined && { config }),
       ...(unavailable !== undefined && { unavailable: unavailable() }),
+      ...(evacuatedSince !== undefined && { evacuatedSince }),
     };
   };
 }

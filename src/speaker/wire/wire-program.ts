@@ -248,12 +248,20 @@ export class WireProgram {
     const checks = [...this.#check.show()].sort(
       (a, b) => Number(isTrouble(b)) - Number(isTrouble(a)),
     );
+    const withServices = <T extends { readonly ip: string }>(one: T) => ({
+      ...one,
+      services: assignments.servicesWith(one.ip).map(({ service }) => service),
+    });
+    const setupConflicts = [...assignments.ownedServices()].flatMap((one) =>
+      this.#setup.of(one).map((conflict) => ({ service: one.service, ...conflict })),
+    );
     return {
       node,
       seen: this.#check.counts(),
-      checks: checks.slice(0, maxShown),
+      checks: checks.slice(0, maxShown).map((one) => (isTrouble(one) ? withServices(one) : one)),
       askedByOthers: owned.slice(0, maxShown).map(([ip, asker]) => ({ ip, asker })),
-      conflicts: this.#conflicts.show(),
+      conflicts: this.#conflicts.show().map(withServices),
+      setupConflicts: setupConflicts.slice(0, maxShown),
     };
   }
 

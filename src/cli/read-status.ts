@@ -1,0 +1,22 @@
+/** Reads the page `/status` from the answer of a speaker. */
+import type { PageAnswer } from "./ask-speakers.ts";
+import { pagesIn } from "./speaker-page.ts";
+import type { SpeakerView } from "./status-text.ts";
+
+export type ReadStatus =
+  | { readonly views: readonly SpeakerView[] }
+  | { readonly from: string; readonly error: string };
+
+export function readStatus(answer: PageAnswer): ReadStatus {
+  if ("error" in answer) return answer;
+  const { from } = answer;
+  try {
+    const views = pagesIn(answer.text) as readonly (SpeakerView | null)[];
+    const isView = (view: SpeakerView | null): view is SpeakerView => view?.self !== undefined;
+    return views.length > 0 && views.every(isView)
+      ? { views }
+      : { from, error: "the page is not a speaker's" };
+  } catch (error) {
+    return { from, error: (error as Error).message };
+  }
+}

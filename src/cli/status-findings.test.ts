@@ -1,0 +1,45 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { statusFindings } from "./status-findings.ts";
+
+const lines = (view: object): string[] =>
+  statusFindings({ self: "n1", ...view }).map(
+    ({ code, object, evidence }) => `${code} ${object}: ${evidence}`,
+  );
+
+describe("the faults that a speaker reports", () => {
+  it("DOC-20: a refused configuration once, although the speaker is not ready for it", () => {
+    const configuration = { state: "refused", effect: "none is in force", errors: ["no ASN"] };
+    assert.deepEqual(lines({ configuration, unready: "refused" }), ["DOC-20 Node n1: no ASN"]);
+    assert.deepEqual(lines({ unready: "joining" }), ["DOC-20 Node n1: joining"]);
+  });
+
+  it("DOC-24: conflicts with their Services, and addresses that nobody answers for", () => {
+    const check = { owners: ["n2"], answers: [], strangers: [] };
+    const conflict = { ip: "192.0.2.1", mac: "02:00:00:00:00:09", on: "eth0", kind: "answers" };
+    const wire = {
+      checks: [
+        { ...check, ip: "192.0.2.1", seen: "two" },
+        { ...check, ip: "192.0.2.2", seen: "nobody" },
+        { ...check, ip: "192.0.2.3", seen: "yes" },
+      ],
+      conflicts: [{ ...conflict, services: ["shop/web"] }],
+      setupConflicts: [{ service: "shop/db", message: "two interfaces" }],
+    };
+    assert.deepEqual(lines({ wire }), [
+      "DOC-24 Address 192.0.2.1 of shop/web: n1 reports: 02:00:00:00:00:09 answers 192.0.2.1 (heard on eth0)",
+      "DOC-24 Address 192.0.2.2: n2 announces it, and n1 gets no answer to ARP or NDP",
+      "DOC-24 Service shop/db: two interfaces",
+    ]);
+  });
+
+  it("DOC-26: sessions that are down, unless their group has one that is up", () => {
+    const down = { peer: "192.0.2.1:179", state: "idle", lastError: "refused" };
+    const bgp = {
+      a: { ...down, group: "tor" },
+      b: { state: "established", group: "tor" },
+      c: down,
+    };
+    assert.deepEqual(lines({ bgp }), ["DOC-26 Node n1: 192.0.2.1:179: refused"]);
+  });
+});

@@ -1,0 +1,169 @@
+/** The faults that a speaker reports on its page `/status`. They decide the exit status of `status`, and `doctor` shows them. */
+import { missingSessions } from "../config/index.ts";
+import { explainCommand, otherSourceFix, type SetupFinding } from "../doctor/index.ts";
+import { hasBgpTrouble } from "./bgp-status-text.ts";
+import { hasFrrK8sTrouble, hasFrrTrouble } from "./frr-status-text.ts";
+import type { SpeakerView } from "./status-text.ts";
+import { conflictText, isWireTrouble, type WireStatusView } from "./wire-status-text.ts";
+
+export function statusFindings(view: SpeakerView): readonly SetupFinding[] {
+  const { self = "?", wire, ports } = view;
+  const unreached = (ports?.checks ?? []).filter(({ reached }) => reached === "False");
+  return [
+    ...[...ofSpeaker(view), ...ofKernel(view), ...ofSessions(view)].map((one) => ({
+      ...one,
+      object: `Node ${self}`,
+    })),
+    ...(wire === undefined || "off" in wire ? [] : ofWire(self, wire)),
+    ...unreached.map(({ service, port, message, reason = "" }) => ({
+      code: "DOC-25",
+      severity: "error" as const,
+      object: `Service ${service}`,
+      evidence: `${port}: ${message}`,
+      message: `clients do not reach port ${port}`,
+      fix: portFixes[reason] ?? explainCommand(service),
+    })),
+  ];
+}
+
+/** What the speakers cannot check, although they announce addresses. */
+export function statusNotes(views: readonly SpeakerView[]): readonly string[] {
+  const announces = views.some(({ layer2 }) => layer2?.protocols.some((one) => one.addresses > 0));
+  const off = (what: string, flag: string): string =>
+    `${what} were not examined, as the speakers run with ${flag}=false or are too old for that`;
+  const isFrr = views.some(({ frr, frrK8s }) => frr !== undefined || (frrK8s && !frrK8s.sessions));
+  const hasWire = views.some(({ wire }) => wire !== undefined && !("off" in wire));
+  const hasPorts = views.some(({ ports }) => ports !== undefined);
+  return [
+    ...(announces && !hasWire ? [off("address conflicts and ports", "--wire-check")] : []),
+    ...(announces && hasWire && !hasPorts ? [off("ports", "--port-check")] : []),
+    ...(isFrr ? ["FRR has the BGP sessions, and their states were not examined"] : []),
+  ];
+}
+
+type NodeFault = Omit<SetupFinding, "object">;
+
+function ofSpeaker({ configuration, unready }: SpeakerView): readonly NodeFault[] {
+  const fault = { code: "DOC-20", severity: "error" } as const;
+  if (configuration?.errors !== undefined) {
+    const { state, effect, errors } = configuration;
+    const message = `the configuration is ${state.replace("-", " ")}: ${effect}`;
+    const fix = "correct the objects that the errors name";
+    return [{ ...fault, evidence: errors.join("; "), message, fix }];
+  }
+  if (unready === undefined) return [];
+  const fix = "if it stays so, read the speaker's log";
+  return [{ ...fault, evidence: unready, message: "the speaker is not ready", fix }];
+}
+
+function ofKernel({ advice, layer2 }: SpeakerView): readonly NodeFault[] {
+  const faults: NodeFault[] = [];
+  if (advice !== undefined) {
+    faults.push({
+      code: "DOC-2",
+      severity: "error",
+      evidence: advice,
+      message: "the node's kernel answers ARP for every Service",
+      fix: "metallb prepare kube-proxy",
+    });
+  }
+  if (layer2?.reason === "gave-up") {
+    faults.push({
+      code: "DOC-8",
+      severity: "warning",
+      evidence: layer2.explanation,
+      message: "the responder in the kernel has failed, and the speaker answers by packet sockets",
+      fix: "read the speaker's log, and restart it",
+    });
+  }
+  return faults;
+}
+
+function ofWire(self: string, wire: Exclude<WireStatusView, { off: string }>): SetupFinding[] {
+  const fault = { code: "DOC-24", severity: "error" } as const;
+  const stranger = "give that machine another address, or take this one out of the pool";
+  const conflict = { ...fault, message: "address conflict: another machine uses the address" };
+  const about = (ip: string, services: readonly string[] = []): string =>
+    `Address ${ip}${services.length === 0 ? "" : ` of ${services.join(", ")}`}`;
+  const known = new Set(wire.conflicts.map(({ ip }) => ip));
+  const checks = wire.checks.filter((one) => isWireTrouble(one) && !known.has(one.ip));
+  return [
+    ...wire.conflicts.map((one) => ({
+      ...conflict,
+      object: about(one.ip, one.services),
+      evidence: `${self} reports: ${conflictText(one)}`,
+      fix: one.cause ?? stranger,
+    })),
+    ...checks.map(({ ip, services, owners, seen, strangers }) => {
+      const asked = { object: about(ip, services) };
+      const owner = `${owners.join(", ")} announces it`;
+      const macs = strangers.map(({ mac }) => mac).join(", ") || "another machine";
+      return seen === "nobody"
+        ? {
+            ...fault,
+            ...asked,
+            evidence: `${owner}, and ${self} gets no answer to ARP or NDP`,
+            message: "the address is not seen on the network",
+            fix: "allow the address on the node's port of the switch or hypervisor (port security, spoofing protection), and read the log of the node's speaker",
+          }
+        : {
+            ...conflict,
+            ...asked,
+            evidence: `${owner}, and ${macs} answers ${self}`,
+            fix: stranger,
+          };
+    }),
+    ...(wire.setupConflicts ?? []).map(({ service, message }) => ({
+      ...fault,
+      object: `Service ${service}`,
+      evidence: message,
+      message: "address conflict: the setup of a node makes two interfaces answer for its address",
+      fix: "change the pool or the L2Advertisement, as the line above says",
+    })),
+  ];
+}
+
+/** By the reason of the condition `Reached`. */
+const portFixes: Readonly<Record<string, string>> = {
+  Refused: "let the pods listen on the targetPort, or correct it in the Service",
+  NoEndpoint: "give the pods a container port with the name of the targetPort, or correct that",
+  PodSilent: "allow the connection in NetworkPolicies, and check the pod network between the nodes",
+  ReversePathFilter: "set rp_filter to 2 on the interface on which clients arrive",
+};
+
+function ofSessions({ bgp = {}, frr, frrK8s }: SpeakerView): readonly NodeFault[] {
+  const fault = { code: "DOC-26", severity: "error" } as const;
+  const native = Object.entries(hasBgpTrouble(bgp) ? bgp : {}).map(([name, one]) => ({
+    ...one,
+    name,
+  }));
+  const down = [
+    ...missingSessions(native, ({ state }) => state === "established").map((one) => ({
+      name: `BGPPeer "${one.name}"`,
+      evidence: [`${one.peer}: ${one.lastError ?? one.state}`, one.bfdProblem ?? []]
+        .flat()
+        .join("; "),
+    })),
+    ...missingSessions(
+      frrK8s && hasFrrK8sTrouble(frrK8s) ? (frrK8s.sessions ?? []) : [],
+      ({ state }) => state === "Established",
+    ).map(({ peer, state }) => ({ name: peer, evidence: `frr-k8s reports the state ${state}` })),
+  ];
+  const refused = {
+    ...fault,
+    evidence: frr?.error ?? `its load at ${frr?.at} failed`,
+    message: "the FRR in the speaker's pod does not have the current configuration",
+    fix: "read the log of the container reloader in the speaker's pod",
+  };
+  return [
+    ...down.map(({ name, evidence }) => ({
+      ...fault,
+      evidence,
+      message: `the BGP session with ${name} is down, so that router has no routes to the node`,
+      fix: /another BGP speaker|collision/i.test(evidence)
+        ? otherSourceFix
+        : "compare address, AS numbers and password with the router's neighbour for this node, and let TCP port 179 through",
+    })),
+    ...(frr !== undefined && hasFrrTrouble(frr) ? [refused] : []),
+  ];
+}
