@@ -68,6 +68,7 @@ describe("metallb migrate with the values of a chart", () => {
   const forms: Record<string, [text: string, namespace: string]> = {
     "a values file": [`speaker: {}\n${values}`, "metallb-system"],
     "values of a dependency": [below("metallb", values), "metallb-system"],
+    "lines that end with CR": [values.replaceAll("\n", "\r"), "metallb-system"],
     "a text": [below("configInline: |", document), "metallb-system"],
     "an alias": [`${below("mine: &mine |", document)}configInline: *mine`, "metallb-system"],
     "a HelmRelease": [head("HelmRelease") + below("spec.values", values), "ops"],

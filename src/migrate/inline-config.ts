@@ -21,11 +21,14 @@ const readOptions = { merge: true, uniqueKeys: false, logLevel: "error" } as con
  */
 export function findInlineConfigs(text: string): InlineConfig[] {
   if (!text.includes(key) || findDeepNesting(text) !== undefined) return [];
-  return [...parseAllDocuments(text, readOptions)].flatMap((document) => {
-    const content = contentOf(document);
-    const namespace = targetOf(content);
-    return inside(content, [], new Set()).map((one) => ({ ...one, namespace }));
-  });
+  // Helm takes a carriage return alone for the end of a line.
+  return [...parseAllDocuments(text.replaceAll(/\r\n?/g, "\n"), readOptions)].flatMap(
+    (document) => {
+      const content = contentOf(document);
+      const namespace = targetOf(content);
+      return inside(content, [], new Set()).map((one) => ({ ...one, namespace }));
+    },
+  );
 }
 
 function contentOf(document: Document): unknown {

@@ -57,6 +57,19 @@ export function helmCases(cluster: RealCluster): void {
     await isServed(cluster, "web");
   });
 
+  it("INS-63, INS-64: takes the pool over into its values, and the Service keeps its address", async () => {
+    const address = await cluster.addressOf("web");
+    const ipAddressPools = [{ name: "lan", spec: { addresses: ["192.168.1.240-192.168.1.250"] } }];
+    const values = `--set-json='configuration=${JSON.stringify({ ipAddressPools })}'`;
+    await follow(
+      cluster,
+      `helm upgrade metallb dist/release/*-chart.tgz -n metallb-system ${values}`,
+    );
+    const words = ["get", "ipaddresspools", "--selector=metallb-ts/release=metallb", "-o=yaml"];
+    assert.match(await cluster.kubectl("-n", "metallb-system", ...words), /192\.168\.1\.250/);
+    assert.equal(await cluster.addressOf("web"), address);
+  });
+
   it("INS-51: leaves definitions, pools and the Services' addresses when Helm removes it", async () => {
     const address = await cluster.addressOf("web");
     await follow(cluster, "helm uninstall metallb -n metallb-system");
