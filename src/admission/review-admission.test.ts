@@ -218,6 +218,26 @@ describe("admission", () => {
     assert.equal(review(spec, { kind: "IPAddressPool", existing }).warnings, undefined);
   });
 
+  it("HINT-7: warns of a second peer for one router, whichever name comes first", () => {
+    for (const name of ["a", "z"]) {
+      const existing = { peers: [objectOf(name, goodPeer)] };
+      const { allowed, warnings } = review(goodPeer, {
+        kind: "BGPPeer",
+        bgpType: "native",
+        existing,
+      });
+      assert.equal(allowed, true);
+      assert.match(warnings?.join() ?? "", new RegExp(`BGPPeer "${name}" is for the same router`));
+    }
+  });
+
+  it("OWN-20: allows a BGPAdvertisement with a wrong annotation, and says what is wrong", () => {
+    const annotations = { "metallb-ts/as-path-prepend": "64512", "metallb-ts/mde": "5" };
+    const { allowed, warnings = [] } = review({}, { kind: "BGPAdvertisement", annotations });
+    assert.equal(allowed, true);
+    assert.match(warnings.join("\n"), /write metallb-ts\/med\n.*"64512" is no whole number/);
+  });
+
   it("CFG-27: warns once of a setting that MetalLB's native mode refuses", () => {
     const spec = { ...goodPeer, enableGracefulRestart: true };
     const native = { kind: "BGPPeer", bgpType: "native" };

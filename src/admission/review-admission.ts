@@ -134,7 +134,11 @@ function reviewWithExisting(
   options: AdmissionOptions,
 ): AdmissionResponse {
   const resources = withoutTransient(withSubmitted(webhook, object, existing));
-  const { findings } = compileResources(resources, { ...options, scope: "everything" });
+  const { findings } = compileResources(resources, {
+    ...options,
+    scope: "everything",
+    reviewed: object,
+  });
   const errors = findings.filter(isError).map(refusalText);
   if (errors.length === 0) {
     const { name, namespace } = object.metadata;
