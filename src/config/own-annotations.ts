@@ -81,10 +81,10 @@ export function warnOfUnknown(
   }
 }
 
-export type Explanation = Pick<Problem, "message" | "fix">;
+export type ProblemText = Pick<Problem, "message" | "fix">;
 
 /** What to say of an annotation on a kind that does not take it; undefined if no kind takes it. */
-export function misplacedAnnotation(name: string): Explanation | undefined {
+export function misplacedAnnotation(name: string): ProblemText | undefined {
   if (!Object.hasOwn(userAnnotations, name)) return undefined;
   const kinds = userAnnotations[name as UserAnnotation].on.replaceAll(", ", " or ");
   const message = `the annotation "${name}" has no effect on this kind of object`;
@@ -95,7 +95,7 @@ function unknownName(
   name: string,
   known: readonly string[],
   meant = meantName(name, known),
-): Explanation {
+): ProblemText {
   const otherwise = known.length === 0 ? "remove it" : `write one of ${known.join(", ")}`;
   return {
     message: `the annotation "${shortened(name)}" is unknown here and has no effect`,
@@ -113,7 +113,7 @@ function meantName(name: string, known: readonly string[]): string | undefined {
 }
 
 /** Users write `metallb.io/med` out of habit. */
-function wrongPrefix(name: string, known: readonly string[]): Explanation | undefined {
+function wrongPrefix(name: string, known: readonly string[]): ProblemText | undefined {
   const meant = name.replace(/^metal-?lb[^/]*\//i, prefix);
   return known.includes(meant) ? unknownName(name, known, meant) : undefined;
 }

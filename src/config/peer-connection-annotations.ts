@@ -3,7 +3,7 @@ import { parseAddress, parsePrefix } from "../ip/index.ts";
 import type { BGPPeer } from "../kube/index.ts";
 import type { Peer, PeerSource } from "./config.ts";
 import { hasFrr } from "./frr-limits.ts";
-import { type Explanation, ownAnnotations, warnOfNoEffect } from "./own-annotations.ts";
+import { type ProblemText, ownAnnotations, warnOfNoEffect } from "./own-annotations.ts";
 import type { Fields } from "./resource-fields.ts";
 
 const ttlSecurityAnnotation = "metallb-ts/ttl-security";
@@ -72,7 +72,7 @@ function readSource(text: string): PeerSource | undefined {
   return isName ? { interface: text } : undefined;
 }
 
-function unreadable(value: unknown): Explanation {
+function unreadable(value: unknown): ProblemText {
   const isAddress = typeof value === "string" && parseAddress(value) !== undefined;
   return {
     message: `${JSON.stringify(value)} is neither an interface nor a subnet`,
@@ -82,7 +82,7 @@ function unreadable(value: unknown): Explanation {
   };
 }
 
-function sourceConflict(source: PeerSource, spec: Fields): Explanation | undefined {
+function sourceConflict(source: PeerSource, spec: Fields): ProblemText | undefined {
   if (spec.text("sourceAddress") !== "") {
     return { message: "sourceAddress is given too", fix: "remove one of the two" };
   }
