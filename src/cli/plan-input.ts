@@ -21,7 +21,7 @@ import { diskTree } from "./read-tree.ts";
 export const bgpTypes = ["native", "frr", "frr-k8s", "metallb-native"] as const;
 
 export interface PlanInput {
-  /** The folder of the cluster if the files describe several; else empty. */
+  /** The folder by which users know the cluster. */
   readonly name: string;
   /** The namespace of MetalLB. */
   readonly namespace: string;
@@ -89,7 +89,7 @@ async function readPlanInputs(
     throw severalClusters(forked.clusters);
   return (forked?.clusters ?? [undefined]).map((chosen) => {
     const clusters = parts.flatMap((part) => (part === forked && chosen ? chosen : part.clusters));
-    return inputOf({ name: chosen?.name ?? "", parts, clusters, stored }, options);
+    return inputOf({ name: (chosen ?? clusters[0])?.name ?? "", parts, clusters, stored }, options);
   });
 }
 

@@ -139,6 +139,12 @@ const rows: readonly (readonly [
     false,
   ],
   [
+    "an annotation that a JSON patch adds to an object without any",
+    overlay(operations('{"op": "add", "path": "/metadata/annotations/a~1b", "value": "c"}')),
+    "IPAddressPool.metadata.annotations",
+    { "a/b": "c" },
+  ],
+  [
     "a component",
     overlay("components: [../part]", {
       "part/kustomization.yaml": kustomization("kind: Component", "patches: [{path: p.yaml}]"),

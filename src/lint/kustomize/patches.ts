@@ -5,7 +5,7 @@ import { applyOperation } from "./json-patch.ts";
 import { builtinMergeKeys, mergePatch } from "./merge-patch.ts";
 import { changed, isSameId, resourceIdOf, selectorOf, type Resource } from "./resource.ts";
 import type { Resources, StepContext } from "./step.ts";
-import { itemsAt, partAt, textAt, withoutPart, withPart, type Traced } from "./traced.ts";
+import { itemsAt, partAt, textAt, valued, withoutPart, withPart, type Traced } from "./traced.ts";
 
 /** Applies one entry: a path, a patch as text, or a mapping with one of them and a target. */
 export function applyPatch(all: Resources, entry: Traced, context: StepContext): Resources {
@@ -65,12 +65,17 @@ function namedBy(patch: Traced, all: Resources, context: StepContext): (one: Res
   return (one) => one === found;
 }
 
+const annotations = ["metadata", "annotations"];
+
 /** Copies can double an object with each operation. */
 const maxCopied = 1_000_000;
 
 function withOperations(resource: Resource, patch: Traced, context: StepContext): Resource {
   const { kind, name } = resource.id;
-  let { node } = resource;
+  // Kustomize keeps annotations of its own on each object, so a patch can always add one.
+  const hasAnnotations = Boolean(partAt(resource.node, ...annotations)?.json);
+  const isAnnotating = !hasAnnotations && textAt(patch).includes("/metadata/annotations");
+  let node = isAnnotating ? withPart(resource.node, annotations, valued(patch, {})) : resource.node;
   for (const operation of itemsAt(patch)) {
     context.spend(10);
     const result = applyOperation(node, operation);

@@ -246,6 +246,16 @@ describe("Flux and Argo CD", () => {
     }
   });
 
+  it("REPO-8: a copy of the first application of a cluster makes no second cluster", () => {
+    const first = flux("all", "path: ./flux");
+    const folder = {
+      "flux/a.yaml": first + flux("lb", "path: lb"),
+      "setup/a.yaml": first,
+      "lb/a.yaml": good,
+    };
+    assert.deepEqual(clustersIn(folder), { flux: "192.0.2.0/24" });
+  });
+
   it("REPO-8: applications that apply each other end", () => {
     const folder = { "a/b.yaml": flux("b", "path: b") + good, "b/a.yaml": flux("a", "path: a") };
     assert.deepEqual(found(folder), []);

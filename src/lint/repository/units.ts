@@ -36,6 +36,8 @@ export class Units {
   readonly #kustomized = new Map<string, boolean>();
   readonly #taken = new Set<ManifestFile>();
   readonly #applied = new Set<string>();
+  /** The folders of applications that apply themselves. */
+  readonly #entries = new Set<string>();
 
   constructor(given: readonly ManifestFile[], building: Building) {
     this.#building = building;
@@ -173,7 +175,9 @@ export class Units {
     const { name, file, folder, destination, variables } = application;
     const root = parent?.root ?? folder;
     const key = [root, name, folder, destination].join("\n");
-    if (parent?.folder === folder && parent.isBuilt) return;
+    // Copies of the first application of a cluster serve to set it up, and lead to the same cluster.
+    if (this.#entries.has(folder) || (parent?.folder === folder && parent.isBuilt)) return;
+    if (parent === undefined) this.#entries.add(folder);
     if (this.#applied.size === this.#applied.add(key).size) return;
     const built = this.#guarded(file, () => buildApplication(application, this.#building));
     const way =
