@@ -92,7 +92,8 @@ async function explain(service: NamedService, { flags, env, output }: Question):
   const sources = flags.file.length > 0 ? flags.file : [clusterWord];
   const isFromCluster = sources.includes(clusterWord);
   const given = await planOptions(flags, env);
-  const { key, own, input, isOldFlag } = await findService({
+  const mayFind = !isFromCluster && !flags["metallb-namespace"];
+  const { key, input, isOldFlag } = await findService({
     service,
     namespace: flags.namespace || undefined,
     own: flags["metallb-namespace"] || undefined,
@@ -101,10 +102,13 @@ async function explain(service: NamedService, { flags, env, output }: Question):
         ? (await findPlace({ ...flags, namespace: undefined }, env)).namespace
         : usualNamespace,
     usual: () => usualNamespaces(given, env, isFromCluster),
-    read: (namespace) => readPlanInput(sources, { ...given, namespace }, env),
+    read: (namespace) => {
+      const findsNamespace = mayFind && namespace === usualNamespace;
+      return readPlanInput(sources, { ...given, namespace, findsNamespace }, env);
+    },
   });
   if (isOldFlag) output.err(`metallb explain: ${oldFlagNotice}\n`);
-  const options = { ...given, namespace: own };
+  const options = { ...given, namespace: input.namespace };
   const found = explainService(input.view, key, options);
   const object = input.view.services.get(key);
   if (found === undefined || object === undefined) {

@@ -58,7 +58,7 @@ export async function readPlanInput(
   return only;
 }
 
-function severalClusters(clusters: readonly { readonly name: string }[]): UnreadableError {
+export function severalClusters(clusters: readonly { readonly name: string }[]): UnreadableError {
   const names = firstFew(
     clusters.map(({ name }) => name),
     10,
@@ -72,7 +72,7 @@ function severalClusters(clusters: readonly { readonly name: string }[]): Unread
  * Reads all sources, and returns an input for each cluster that they describe. If two objects have the same name, the
  * one from the later source counts; files count after the cluster. Throws `UnreadableError`.
  */
-async function readPlanInputs(
+export async function readPlanInputs(
   sources: readonly string[],
   options: InputOptions,
   env: NodeJS.ProcessEnv,

@@ -5,10 +5,11 @@
 import { formatJson } from "../kube/index.ts";
 import type { Plan, PlanChange, PlanFinding } from "../plan/index.ts";
 
-/** One JSON object with `services`, `findings`, and `changes` if two plans were compared. */
+/** One JSON object with `services`, `findings`, and `changes` if two plans were compared. `more` has further members as text. */
 export function* planJson(
   { services, pools, findings }: Plan,
   changes: readonly PlanChange[] | undefined,
+  more: readonly string[] = [],
 ): Iterable<string> {
   yield '{"services": {';
   let separator = "\n";
@@ -19,6 +20,7 @@ export function* planJson(
   yield `\n},\n"findings": ${formatJson(findings.map(findingRow))}`;
   if (pools !== undefined) yield `,\n"pools": ${JSON.stringify(pools)}`;
   if (changes !== undefined) yield `,\n"changes": ${JSON.stringify(changes)}`;
+  for (const member of more) yield `,\n${member}`;
   yield "}\n";
 }
 

@@ -2,6 +2,7 @@
  * `metallb plan`: which address each Service would get, which nodes would announce it, and what a change would break.
  */
 import { isError } from "../config/index.ts";
+import { printable } from "../kube/index.ts";
 import {
   changeView,
   countUnnamed,
@@ -10,12 +11,14 @@ import {
   withNodesOf,
   type Plan,
   type PlanChange,
+  type PlanOptions,
 } from "../plan/index.ts";
 import { misused, parseCommandLine, type CliValues } from "./command-line.ts";
 import { kubeconfigFlags, planFlags, planOptions } from "./plan-flags.ts";
 import { findPlace } from "./find-namespace.ts";
-import { processOutput, type Output } from "./output.ts";
-import { clusterWord, readPlanInput, withInputFindings } from "./plan-input.ts";
+import { painter, processOutput, type Output } from "./output.ts";
+import { readPlanCases, type PlanCase } from "./plan-clusters.ts";
+import { clusterWord, withInputFindings } from "./plan-input.ts";
 import { planJson } from "./plan-json.ts";
 import { planText } from "./plan-text.ts";
 import { UnreadableError } from "./read-files.ts";
@@ -76,9 +79,9 @@ export async function runPlan(
     return answer.exitCode;
   }
   try {
-    const outcome = await work(answer.values, env);
-    print(outcome, answer.values, output);
-    return exitStatus(outcome);
+    const outcomes = await work(answer.values, env);
+    (answer.values.output === "json" ? printJson : printText)(outcomes, output);
+    return exitStatus(outcomes);
   } catch (error) {
     if (!(error instanceof UnreadableError)) throw error;
     output.err(`metallb plan: ${error.message}\n`);
@@ -87,6 +90,9 @@ export async function runPlan(
 }
 
 interface Outcome {
+  /** The folder of the cluster. */
+  readonly name: string;
+  readonly notes: readonly string[];
   readonly plan: Plan;
   /** Undefined without `--against`. */
   readonly changes: readonly PlanChange[] | undefined;
@@ -99,16 +105,22 @@ function findMisuse({ file }: Flags, words: readonly string[]): string | undefin
   return file.length === 0 ? "what to plan is missing: give -f PATH or -f cluster" : undefined;
 }
 
-async function work(flags: Flags, env: NodeJS.ProcessEnv): Promise<Outcome> {
+async function work(flags: Flags, env: NodeJS.ProcessEnv): Promise<readonly Outcome[]> {
   const order = orders.find((known) => known === flags.order) ?? "name";
   const readsCluster = [...flags.file, flags.against].includes(clusterWord);
   const { namespace } = readsCluster ? await findPlace(flags, env) : flags;
   const options = { ...(await planOptions({ ...flags, namespace }, env)), order };
-  const given = await readPlanInput(flags.file, options, env);
-  if (flags.against === undefined) {
-    return { plan: withInputFindings(planCluster(given.view, options), given), changes: undefined };
+  const findsNamespace = namespace === undefined;
+  const cases = await readPlanCases(flags, { ...options, findsNamespace }, env);
+  return cases.map((one) => outcomeOf(one, flags, { ...options, namespace: one.given.namespace }));
+}
+
+function outcomeOf({ given, before }: PlanCase, flags: Flags, options: PlanOptions): Outcome {
+  const { name, notes } = given;
+  if (before === undefined) {
+    const plan = withInputFindings(planCluster(given.view, options), given);
+    return { name, notes, plan, changes: undefined };
   }
-  const before = await readPlanInput([flags.against], options, env);
   const old = planCluster(withNodesOf(before.view, given.view), options);
   const change = { prunes: flags.prune, isPartial: flags.against === clusterWord };
   const view = changeView(before.view, old, given.view, change);
@@ -117,17 +129,39 @@ async function work(flags: Flags, env: NodeJS.ProcessEnv): Promise<Outcome> {
     placed: (finding) => before.placed(given.placed(finding)),
   });
   const staying = flags.prune ? 0 : countUnnamed(before.view, given.view);
-  return { plan, changes: comparePlans(old, plan), staying };
+  return { name, notes, plan, changes: comparePlans(old, plan), staying };
 }
 
-function print(outcome: Outcome, { output: form }: Flags, output: Output): void {
-  const { plan, changes, staying = 0 } = outcome;
-  if (form !== "json") {
+function printText(outcomes: readonly Outcome[], output: Output): void {
+  const shown = new Set<string>();
+  for (const [index, { name, notes, plan, changes, staying = 0 }] of outcomes.entries()) {
+    const heading = painter(output)("bold", `Cluster ${printable(name)}`);
+    if (outcomes.length > 1) output.out(`${index === 0 ? "" : "\n"}${heading}\n`);
+    for (const note of notes.filter((one) => !shown.has(one))) {
+      shown.add(note);
+      output.out(`note: ${printable(note)}\n`);
+    }
     output.out(planText(plan, changes, output));
     if (staying > 0) output.out(stayingText(staying));
+  }
+}
+
+/** Several clusters are below `clusters`. The top then has all findings and changes, and no Services. */
+function printJson(outcomes: readonly Outcome[], output: Output): void {
+  const piecesOf = ({ plan, changes, notes }: Outcome): Iterable<string> =>
+    planJson(plan, changes, notes.length > 0 ? [`"notes": ${JSON.stringify(notes)}`] : []);
+  const [first] = outcomes;
+  if (first !== undefined && outcomes.length === 1) {
+    for (const piece of piecesOf(first)) output.out(piece);
     return;
   }
-  for (const piece of planJson(plan, changes)) output.out(piece);
+  const clusters = outcomes.map(
+    (one) => `${JSON.stringify(one.name)}: ${[...piecesOf(one)].join("")}`,
+  );
+  const plan = { services: {}, findings: outcomes.flatMap((one) => one.plan.findings) };
+  const changes = first?.changes && outcomes.flatMap((one) => one.changes ?? []);
+  for (const piece of planJson(plan, changes, [`"clusters": {${clusters.join(",")}}`]))
+    output.out(piece);
 }
 
 function stayingText(count: number): string {
@@ -138,7 +172,7 @@ function stayingText(count: number): string {
   return `${count} ${what}, as kubectl apply leaves them; --prune plans without.\n`;
 }
 
-function exitStatus({ plan, changes }: Outcome): number {
-  if (plan.findings.some(isError)) return 1;
-  return changes?.some(({ isLoss }) => isLoss) ? 3 : 0;
+function exitStatus(outcomes: readonly Outcome[]): number {
+  if (outcomes.some(({ plan }) => plan.findings.some(isError))) return 1;
+  return outcomes.some(({ changes }) => changes?.some(({ isLoss }) => isLoss)) ? 3 : 0;
 }
