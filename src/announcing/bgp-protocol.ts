@@ -18,6 +18,7 @@ import {
   unfitness,
   legacyBgpAdvertisementsFor,
 } from "../election/index.ts";
+import type { Family } from "../ip/index.ts";
 import type { Node } from "../kube/index.ts";
 import type { AnnounceableService, AnnouncementDecision, Protocol, Review } from "./protocol.ts";
 import type { KnownService } from "./known-service.ts";
@@ -45,6 +46,8 @@ export class BgpProtocol implements Protocol {
   #node: Node | undefined;
   /** Peers with which this node has a session. */
   #peers: readonly Peer[] = noPeers;
+  /** Derived from them when it is first needed. */
+  #sessions: readonly Session[] | undefined;
   #bfdProfiles = noProfiles;
   #bgpExtras = "";
   #standbyPrepends: Config["standbyPrepends"];
@@ -109,6 +112,7 @@ export class BgpProtocol implements Protocol {
       bgpExtras === this.#bgpExtras;
     if (!isSame) this.#peers = peers;
     if (!isSame) this.#limits.setPeers(peers);
+    this.#sessions = undefined;
     this.#bfdProfiles = bfdProfiles;
     this.#bgpExtras = bgpExtras;
   }
@@ -171,7 +175,7 @@ export class BgpProtocol implements Protocol {
   /** Returns the routes by the name of the peer, or the reason why this node announces nothing. */
   #routesTo(service: AnnounceableService): ReadonlyMap<string, readonly BgpPath[]> | Withdrawal {
     const { generation, service: known, pool, endpoints, ips } = service;
-    const { nodeName, ignoresExcludeLabel, bgpType } = this.#options;
+    const { nodeName, ignoresExcludeLabel } = this.#options;
     const candidacy = { service: known.view, pool, endpoints, ignoresExcludeLabel };
     const isLegacy = generation === "legacy";
     const found = isLegacy
@@ -193,24 +197,44 @@ export class BgpProtocol implements Protocol {
       : undefined;
     // Peers share their lists of paths, as most get the same and there may be hundreds.
     const shared = new Map<string, readonly BgpPath[]>();
-    for (const peer of this.#peers) {
-      const carried = spoken.filter(({ family }) => carriesFamily(peer, family, bgpType));
-      const forPeer = found.filter(({ peers }) => peers?.has(peer.name) ?? true);
-      const families = carried.map(({ family }) => family).join();
-      const isLast = isLastResort(peer, this.#node);
-      const isInternal = isInternalPeer(peer);
-      const standbyPrepends = this.#standbyPrepends?.get(peer.name);
-      const indexes = forPeer.map((one) => found.indexOf(one)).join();
-      const key = `${families} ${indexes} ${isLast} ${isInternal} ${standbyPrepends}`;
-      const paths =
-        shared.get(key) ??
-        bgpPaths(carried, forPeer, generation, { isInternal, standbyPrepends, localEndpoints });
-      const shown = shared.has(key) || !isLast ? paths : paths.map(lastResort);
-      shared.set(key, shown);
-      if (paths.length > 0) routes.set(peer.name, shown);
+    const namesPeers = found.some(({ peers }) => peers !== undefined);
+    for (const session of (this.#sessions ??= this.#peers.map((one) => this.#sessionWith(one)))) {
+      const { peer, kind, families, isLast, isInternal, standbyPrepends } = session;
+      const forPeer = namesPeers ? found.filter(({ peers }) => peers?.has(peer) ?? true) : found;
+      const key = namesPeers ? `${kind} ${forPeer.map((one) => found.indexOf(one)).join()}` : kind;
+      let paths = shared.get(key);
+      if (paths === undefined) {
+        const carried = spoken.filter(({ family }) => families.includes(family));
+        const context = { isInternal, standbyPrepends, localEndpoints };
+        paths = bgpPaths(carried, forPeer, generation, context);
+        if (isLast) paths = paths.map(lastResort);
+        shared.set(key, paths);
+      }
+      if (paths.length > 0) routes.set(peer, paths);
     }
     return routes;
   }
+
+  #sessionWith(peer: Peer): Session {
+    const facts = {
+      families: ([4, 6] as const).filter((one) => carriesFamily(peer, one, this.#options.bgpType)),
+      isLast: isLastResort(peer, this.#node),
+      isInternal: isInternalPeer(peer),
+      standbyPrepends: this.#standbyPrepends?.get(peer.name),
+    };
+    return { ...facts, peer: peer.name, kind: JSON.stringify(facts) };
+  }
+}
+
+/** What the routes for a peer depend on, apart from the Service. */
+interface Session {
+  readonly peer: string;
+  /** Equal for peers that have the same facts below. */
+  readonly kind: string;
+  readonly families: readonly Family[];
+  readonly isLast: boolean;
+  readonly isInternal: boolean;
+  readonly standbyPrepends: number | undefined;
 }
 
 /** The routes of a Service for each peer, with the inputs from which they were computed. */

@@ -44,6 +44,10 @@ export function bgpPaths(
   generation: Generation,
   context: PathContext = {},
 ): readonly BgpPath[] {
+  const [only] = advertisements;
+  // The usual case has nothing to unite.
+  if (only !== undefined && advertisements.length === 1 && ips.length === 1)
+    return ips.map((ip) => pathOf(ip, only, context));
   const paths = new Map<string, BgpPath>();
   for (const ip of ips) {
     for (const advertisement of advertisements) {
@@ -134,12 +138,14 @@ function either(a: number | undefined, b: number | undefined, choose: Choice): n
   return a === undefined || b === undefined ? (a ?? b) : choose(a, b);
 }
 
-function sortedCommunities(communities: readonly number[]): number[] {
+function sortedCommunities(communities: readonly number[]): readonly number[] {
+  if (communities.length < 2) return communities;
   return [...new Set(communities)].sort((a, b) => a - b);
 }
 
 /** Compares the three parts as numbers (BGP-34). */
-function sortedLargeCommunities(communities: readonly string[]): string[] {
+function sortedLargeCommunities(communities: readonly string[]): readonly string[] {
+  if (communities.length < 2) return communities;
   return [...new Set(communities)].sort((a, b) => {
     const [partsA, partsB] = [a.split(":"), b.split(":")];
     const differing = partsA.findIndex((part, index) => part !== partsB[index]);
