@@ -14,7 +14,9 @@ const listOfKind: Readonly<Record<string, string>> = {
 export function chartValuesOf(objects: readonly (KubeObject & { spec?: object })[]): string {
   const configuration: Record<string, object[]> = {};
   for (const { kind = "", metadata, spec = {} } of objects) {
-    (configuration[listOfKind[kind]!] ??= []).push({ name: metadata.name, spec });
+    // MetalLB's converter writes an empty one for each peer.
+    const { passwordSecret: _, ...given } = spec as { passwordSecret?: object };
+    (configuration[listOfKind[kind]!] ??= []).push({ name: metadata.name, spec: given });
   }
   return goYaml({ configuration });
 }

@@ -1,7 +1,8 @@
 /** The chart in Helm 3 and 4: its objects compared with the manifest, and the refusals with their messages. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { parseAllDocuments } from "yaml";
@@ -133,6 +134,32 @@ describe("the chart", { skip: missing("helm3", "helm4") }, () => {
   it("is the same by Helm 3 and 4", () => {
     const [one, other] = helms.map((helm) => render({}, { helm }));
     assert.deepEqual(one, other);
+  });
+});
+
+describe("the chart with objects in its values", { skip: missing("helm3") }, () => {
+  const jobsOf = (objects: readonly Manifest[]): Manifest[] =>
+    objects.filter(({ kind }) => kind === "Job");
+  const configuration = { ipAddressPools: [] };
+
+  it("INS-63: has a Job only if a list is set, which Argo CD runs beside all other objects", () => {
+    assert.deepEqual(jobsOf(render({})), []);
+    const hooks = jobsOf(render({ configuration })).map(({ metadata }) => metadata.annotations);
+    assert.deepEqual(
+      hooks.map((one) => one?.["argocd.argoproj.io/hook"]),
+      ["Sync"],
+    );
+  });
+
+  it("INS-63: as a dependency has a second Job that is no hook, as Helm may wait for addresses", (context) => {
+    const parent = mkdtempSync(join(tmpdir(), "parent-"));
+    context.after(() => rmSync(parent, { recursive: true }));
+    cpSync(chartFolder, join(parent, "charts/metallb-ts"), { recursive: true });
+    writeFileSync(join(parent, "Chart.yaml"), "{apiVersion: v2, name: parent, version: 1.0.0}");
+    const values = { "metallb-ts": { enabled: true, configuration, crds: { enabled: false } } };
+    const found = jobsOf(render(values, { chart: parent }));
+    const areHooks = found.map(({ metadata }) => "helm.sh/hook" in metadata.annotations!);
+    assert.deepEqual(areHooks, [false, true]);
   });
 });
 

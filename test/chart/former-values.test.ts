@@ -20,7 +20,7 @@ const copied = {
   },
   controller: {
     image: { repository: "quay.io/metallb/controller", tag: null },
-    tlsMinVersion: "VersionTLS12",
+    tlsCipherSuites: "TLS_RSA_WITH_RC4_128_SHA, TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256",
     labels: { tier: 1 },
   },
   speaker: {
@@ -49,7 +49,13 @@ describe("values of MetalLB's earlier charts", { skip: missing("helm3", "helm4")
     const [controller, speaker] = [podOf(objects, "Deployment"), podOf(objects, "DaemonSet")];
     assert.equal(controller.metadata.labels.tier, "1");
     assert.equal(controller.spec.containers[0].image, imageReference("controller"));
-    assert.ok(controller.spec.containers[0].args.includes("--tls-min-version=VersionTLS12"));
+    assert.deepEqual(
+      controller.spec.containers[0].args.filter((flag: string) => flag.startsWith("--tls")),
+      [
+        "--tls-cipher-suites=TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256",
+        "--tls-min-version=VersionTLS12",
+      ],
+    );
     const [own, frr] = speaker.spec.containers;
     assert.equal(own.image, imageReference("speaker"));
     assert.match(frr.image, /^quay\.io\/frrouting\/frr:10\./);

@@ -14,7 +14,7 @@ import { systemNamespace, TestCluster } from "../kube/cluster.ts";
 import { inSystem } from "../kube/native-cluster.ts";
 
 const inGroup = (group: string): string => `/apis/${group}/v1/namespaces/${systemNamespace}`;
-export const jobs = `${inGroup("batch")}/jobs`;
+const jobs = `${inGroup("batch")}/jobs`;
 const serviceRange = "10.96.0.0/12";
 
 type Program = ReturnType<TestCluster["run"]>;
@@ -91,8 +91,13 @@ export class ReleaseRig {
     }
   }
 
+  /** A server that has just started may put a list off. */
+  async #list(path: string): Promise<Json[]> {
+    return (await this.cluster.api.get(path)).body.items ?? [];
+  }
+
   async #runJobs(): Promise<void> {
-    for (const job of (await this.cluster.api.get(jobs)).body.items as Json[]) {
+    for (const job of await this.#list(jobs)) {
       const { uid, name } = job.metadata;
       const program = this.#jobs.get(uid);
       if (program === undefined) {
@@ -116,7 +121,7 @@ export class ReleaseRig {
     const { api } = this.cluster;
     for (const plural of ["deployments", "daemonsets"]) {
       const path = `${inGroup("apps")}/${plural}`;
-      for (const { metadata, status } of (await api.get(path)).body.items as Json[]) {
+      for (const { metadata, status } of await this.#list(path)) {
         if (status.observedGeneration === metadata.generation) continue;
         const counts = plural === "deployments" ? readyDeployment : readyDaemonSet;
         const ready = { ...counts, observedGeneration: metadata.generation };

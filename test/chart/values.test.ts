@@ -17,7 +17,7 @@ const withoutEffect = ["frrk8s", "frr-k8s"];
 const ofDefinitions = ["crds.enabled", "crds.keep"];
 /** Has an effect only with APIs of a cluster, which renders here lack (speaker-policy.test.ts). */
 const ofPolicy = "speaker.admissionPolicy";
-/** configuration.test.ts has these. */
+/** configured-release.test.ts has these. */
 const ofObjects = "configuration";
 /** The values are merged in this order. A list replaces the earlier one. */
 const merged = (one: unknown, other: unknown): unknown => {

@@ -8,6 +8,7 @@ is collected in .Values.notes, for NOTES.txt.
 {{- $_ := set .Values "notes" list }}
 {{- include "metallb.settleImages" . }}
 {{- include "metallb.settleFormerNames" . }}
+{{- include "metallb.settleControllerTls" . }}
 {{- include "metallb.settleTypes" . }}
 {{- include "metallb.settleProbes" . }}
 {{- include "metallb.noteIdleValues" . }}
@@ -65,6 +66,28 @@ nor the probes of this chart.
 {{- end }}
 {{- if eq (int $prometheus.metricsPort) 7472 }}
 {{- include "metallb.note" (list . "prometheus.metricsPort=7472 serves HTTPS and asks for a token, as in MetalLB since 0.16. The monitors of this chart know that; change a scrape configuration of your own.") }}
+{{- end }}
+{{- end }}
+
+{{/* Until 0.15 the controller began at TLS 1.2, and took versions and suites with which it would not start today. */}}
+{{- define "metallb.settleControllerTls" -}}
+{{- $own := .Values.controller }}
+{{- if has $own.tlsMinVersion (list "VersionTLS10" "VersionTLS11") }}
+{{- include "metallb.note" (list . (printf "controller.tlsMinVersion=%s counts as VersionTLS12, the oldest version that is served." $own.tlsMinVersion)) }}
+{{- $_ := set $own "tlsMinVersion" "VersionTLS12" }}
+{{- end }}
+{{- with $own.tlsCipherSuites }}
+{{- $_ := set $own "tlsMinVersion" ($own.tlsMinVersion | default "VersionTLS12") }}
+{{- $hasSuites := eq ($.Values.tls.minVersion | default $own.tlsMinVersion) "VersionTLS12" }}
+{{- $served := list }}
+{{- range nospace . | splitList "," | compact }}
+{{- if and $hasSuites (regexMatch "^TLS_ECDHE_(ECDSA|RSA)_WITH_(AES_(128|256)_(GCM_SHA\\d+|CBC_SHA)|CHACHA20_POLY1305_SHA256)$" .) }}
+{{- $served = append $served . }}
+{{- else }}
+{{- include "metallb.note" (list $ (printf "%s in controller.tlsCipherSuites has no effect: only secure suites of TLS 1.2 can be chosen." .)) }}
+{{- end }}
+{{- end }}
+{{- $_ := set $own "tlsCipherSuites" (join "," $served) }}
 {{- end }}
 {{- end }}
 

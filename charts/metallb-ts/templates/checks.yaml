@@ -25,6 +25,13 @@
 {{- fail (printf "The upgrade would remove the frr-k8s of this release, and with it your FRRConfiguration %s/%s: this chart installs no frr-k8s. Delete the object if you do not need it. Else move frr-k8s to a release of its own chart first, and set frrk8s.external=true and frrk8s.namespace." .metadata.namespace .metadata.name) }}
 {{- end }}
 {{- end }}
+{{- if not (or $.Values.frrk8s.external $.Values.speaker.frr.enabled) }}
+{{- range (lookup "metallb.io/v1beta2" "BGPPeer" $.Release.Namespace "").items }}
+{{- if dig "spec" "disableMP" false . }}
+{{- fail (printf "The upgrade replaces frr-k8s by the speakers' own BGP, which would leave out the BGPPeer %s for its spec.disableMP. Remove that field first: it is deprecated and has no effect." .metadata.name) }}
+{{- end }}
+{{- end }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- end }}
