@@ -72,7 +72,7 @@ spec:
                   description: Whether echo packets are used; single-hop IPv4 only.
                 minimumTtl:
                   type: integer
-                  description: "Multi-hop: the lowest TTL of packets that are accepted (254)."
+                  description: "Multi-hop: the lowest TTL of packets that are accepted (any)."
                   format: int32
                   minimum: 1
                   maximum: 254

@@ -14,7 +14,7 @@ const spec = record("Timers and modes of BFD sessions.", {
   }),
   echoInterval: int32("Least time between echo packets, in milliseconds (50).", milliseconds),
   echoMode: flagField("Whether echo packets are used; single-hop IPv4 only."),
-  minimumTtl: int32("Multi-hop: the lowest TTL of packets that are accepted (254).", {
+  minimumTtl: int32("Multi-hop: the lowest TTL of packets that are accepted (any).", {
     minimum: 1,
     maximum: 254,
   }),
