@@ -238,6 +238,26 @@ describe("admission", () => {
     assert.match(warnings.join("\n"), /write metallb-ts\/med\n.*"64512" is no whole number/);
   });
 
+  it("WH-24: lets a faulty object be marked as outgoing, but not be changed with the mark", () => {
+    const oldObject = pool("old", "192.0.2.0/33");
+    const metadata = { ...oldObject.metadata, labels: { "metallb-ts/outgoing": "true" } };
+    const isAllowed = (object: typeof oldObject): boolean => {
+      const request = {
+        uid: "u",
+        kind: "IPAddressPool",
+        operation: "UPDATE",
+        namespace,
+        object,
+        oldObject,
+      };
+      const options = { namespace, bgpType: "native" };
+      return reviewAdmission(webhookFor("IPAddressPool"), request, emptyResourceSet, options)
+        .allowed;
+    };
+    assert.equal(isAllowed({ ...oldObject, metadata }), true);
+    assert.equal(isAllowed({ ...pool("old", "192.0.2.0/34"), metadata }), false);
+  });
+
   it("CFG-27: warns once of a setting that MetalLB's native mode refuses", () => {
     const spec = { ...goodPeer, enableGracefulRestart: true };
     const native = { kind: "BGPPeer", bgpType: "native" };
