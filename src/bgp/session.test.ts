@@ -310,7 +310,7 @@ describe("a BGP session", () => {
     assert.deepEqual(said(), []);
   });
 
-  it("BGP-59: End-of-RIB goes out for every agreed family, if one side knows graceful restart", () => {
+  it("BGP-59: End-of-RIB goes out for every agreed family, with graceful restart only", () => {
     const gracefulRestart = {
       isRestarted: false,
       isKeptAfterNotification: false,
@@ -321,7 +321,7 @@ describe("a BGP session", () => {
       [{ restartSeconds: 120, families: [4] }, {}, 2],
       [{ restartSeconds: 120 }, { families: [6] }, 1],
       [{ restartSeconds: 120 }, { families: [] }, 1],
-      [{}, { gracefulRestart }, 2],
+      [{}, { gracefulRestart }, 0],
       [{}, {}, 0],
     ] as const) {
       const { establish, said, step } = talk(ours);

@@ -375,9 +375,8 @@ export class Session {
       this.#areAllKnown && !this.#isEndMarked && !this.#isEndDelayed && this.#isWritable;
     if (!isDue || this.#state !== "established") return;
     this.#isEndMarked = true;
-    // A router that knows graceful restart may wait for it after its own start, whatever this side offers.
-    const isKnown = this.#peer?.capabilities.gracefulRestart !== undefined;
-    if (this.#options.restartSeconds === undefined && !isKnown) return;
+    // A restarting FRR 8 would take it for the end of its recovery, and drop the routes of neighbours that are not back yet.
+    if (this.#options.restartSeconds === undefined) return;
     for (const message of this.#routes.endOfRib()) this.#update(message);
   }
 

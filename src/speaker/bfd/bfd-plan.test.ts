@@ -117,7 +117,7 @@ describe("sessions of BFD", () => {
   it("BFD-7: come from the address of the BGP session, and so do their echo packets", () => {
     const found = plan([]);
     const annotated = peer("192.0.2.1", { source: { interface: "eth0" } });
-    found.add(annotated, echo);
+    found.add(annotated, echo, { router: undefined, source: undefined });
     assert.equal(found.tasks.size, 0);
     found.add(annotated, echo, { router: undefined, source: parseAddress("192.0.2.201") });
     const [task] = found.tasks.values();

@@ -61,8 +61,9 @@ export class BfdPlan {
   add(peer: Peer, profile: BfdProfile, ends?: ConnectionEnds): void {
     const { address, sourceAddress } = addressesOf(peer, ends);
     if (address === undefined) return;
-    if (peer.source !== undefined && peer.address !== undefined && sourceAddress === undefined)
-      return;
+    // A session from any address would have to be replaced, and routers may end BGP for that.
+    const awaitsSource = ends !== undefined && peer.address !== undefined;
+    if (awaitsSource && sourceAddress === undefined) return;
     // The BGP session reports a missing VRF.
     if (peer.vrf !== undefined && this.#vrfOf(peer) === undefined) return;
     const task = this.#taskFor(

@@ -93,15 +93,16 @@ export class RunningSession {
     this.#step({ kind: "start" });
   }
 
-  /** Sends AdminDown for this time, and then closes the socket. */
-  stop(adminDownMs: number): void {
+  /** Sends AdminDown until `close`. */
+  stop(): void {
     clearTimeout(this.#bindTimer);
     this.#step({ kind: "stop" });
     this.#echoSocket?.close();
-    setTimeout(() => {
-      this.#timers.cancelAll();
-      this.#socket?.close();
-    }, adminDownMs);
+  }
+
+  close(): void {
+    this.#timers.cancelAll();
+    this.#socket?.close();
   }
 
   /** After a pause of this thread, packets that came in time may still wait in the socket: they are read first. */

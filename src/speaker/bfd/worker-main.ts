@@ -6,7 +6,7 @@ import { randomInt } from "node:crypto";
 import { parentPort } from "node:worker_threads";
 import { decodeControlPacket } from "../../bfd/index.ts";
 import { type IpAddress, parseAddress } from "../../ip/index.ts";
-import { BfdListener, type BfdSource } from "../../platform/index.ts";
+import { BfdListener, type BfdSource, NamedTimers } from "../../platform/index.ts";
 import type { BfdNews, BfdOrder, BfdTask } from "./bfd-messages.ts";
 import { ports, RunningSession } from "./running-session.ts";
 
@@ -20,6 +20,10 @@ const running = new Map<string, RunningSession>();
 /** A packet finds its session by the local discriminator. The first packets lack it, so their source decides. */
 const byDiscriminator = new Map<number, RunningSession>();
 const byOrigin = new Map<string, RunningSession>();
+
+/** The sessions that still send AdminDown, by the task's name. */
+const stopping = new Map<string, RunningSession>();
+const stopTimers = new NamedTimers(release);
 
 const listeners = new Map<string, BfdListener>();
 
@@ -42,6 +46,8 @@ function follow(tasks: readonly BfdTask[]): void {
 }
 
 function begin(task: BfdTask): void {
+  // The AdminDown of a peer that was deleted and created again would end its new session.
+  release(task.id);
   let discriminator = 0;
   while (discriminator === 0 || byDiscriminator.has(discriminator)) {
     discriminator = randomInt(1, 2 ** 32);
@@ -57,7 +63,15 @@ function end(id: string, session: RunningSession): void {
   byDiscriminator.delete(session.discriminator);
   const origin = originOf(session.task);
   if (byOrigin.get(origin) === session) byOrigin.delete(origin);
-  session.stop(adminDownMs);
+  session.stop();
+  stopping.set(id, session);
+  stopTimers.set(id, adminDownMs);
+}
+
+function release(id: string): void {
+  stopTimers.cancel(id);
+  stopping.get(id)?.close();
+  stopping.delete(id);
 }
 
 /** One socket serves all sessions of a family, kind and VRF. */
