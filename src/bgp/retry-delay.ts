@@ -7,6 +7,8 @@
 export type AttemptFailure = "silent" | "refused" | "denied";
 
 const shortLifeMs = 10_000;
+/** A session that ends sooner was as good as refused. */
+const noLifeMs = 2000;
 /** The speaker does not listen, so a router that is back cannot call. It waits for the next attempt. */
 const longestForAbsentMs = 2000;
 const longestForDenyingMs = 3000;
@@ -19,6 +21,8 @@ export class RetryDelay {
   /** Between 0 and 1. */
   readonly #random: () => number;
   #nextMs = 0;
+  /** The number of sessions in a row that the peer ended at once. */
+  #flaps = 0;
   /** Since when the peer refuses every attempt, or ends every session early. */
   #deniedSinceMs: number | undefined;
 
@@ -31,21 +35,28 @@ export class RetryDelay {
    * will end the next one. Each of these sessions makes routes flap in the network.
    */
   afterSession(livedMs: number, nowMs: number, areRoutesRefused: boolean): number {
+    this.#nextMs = 1000;
     if (livedMs >= shortLifeMs) {
-      this.#deniedSinceMs = undefined;
-      this.#nextMs = 0;
-      return this.#take(longestForAbsentMs);
+      this.#forgetRefusals();
+      return 0;
     }
-    this.#nextMs = Math.max(this.#nextMs, 1000);
+    if (livedMs >= noLifeMs && !areRoutesRefused) this.#forgetRefusals();
     const mostMs = this.#longestWhileDenied(nowMs);
-    return this.#take(areRoutesRefused ? patientMs : mostMs);
+    const ms = Math.min(1000 * 2 ** this.#flaps, areRoutesRefused ? patientMs : mostMs);
+    if (livedMs < noLifeMs || areRoutesRefused) this.#flaps += 1;
+    return this.#withJitter(ms);
   }
 
   /** `tookMs`: how long the attempt lasted. Waiting for an answer counts as a part of the delay. */
   afterFailure(failure: AttemptFailure, tookMs: number, nowMs: number): number {
     if (failure === "denied") return this.#take(this.#longestWhileDenied(nowMs));
-    this.#deniedSinceMs = undefined;
+    this.#forgetRefusals();
     return Math.max(0, this.#take(longestForAbsentMs) - tookMs);
+  }
+
+  #forgetRefusals(): void {
+    this.#deniedSinceMs = undefined;
+    this.#flaps = 0;
   }
 
   #longestWhileDenied(nowMs: number): number {
@@ -56,7 +67,11 @@ export class RetryDelay {
   #take(mostMs: number): number {
     const delayMs = Math.min(this.#nextMs, mostMs);
     this.#nextMs = delayMs === 0 ? 1000 : 2 * delayMs;
-    // The jitter keeps many nodes from connecting to one router at the same moment.
-    return delayMs * (0.75 + this.#random() / 2);
+    return this.#withJitter(delayMs);
+  }
+
+  /** It keeps many nodes from connecting to one router at the same moment. */
+  #withJitter(ms: number): number {
+    return ms * (0.75 + this.#random() / 2);
   }
 }

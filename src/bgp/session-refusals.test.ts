@@ -235,6 +235,16 @@ describe("a router that restarts", () => {
     assert.equal(one.connects() - before, 10, "an attempt that timed out is followed at once");
   });
 
+  it("BGP-45: is not taken for a flapping one when it restarts several times in a row", () => {
+    const one = talk();
+    const waitMs = longestWaitMs(one, 60_000, () => {
+      one.establish();
+      one.pass(4000);
+      one.receive(encodeNotification(notice(6, 2)));
+    });
+    assert.equal(waitMs, 1000);
+  });
+
   it("BGP-45: gets routes that it refuses ever more seldom", () => {
     const one = talk();
     const waitMs = longestWaitMs(one, 60_000, () => {
