@@ -20,9 +20,13 @@ export type JsonOfYaml =
 const readsPerCharacter = 10;
 const maxDepth = 200;
 
-/** Resolves aliases and merge keys. Integers above 2^53 become bigints. */
-export function jsonOfYaml(document: Document.Parsed, textLength: number): JsonOfYaml {
-  const reader = new JsonReader(document, 1000 + textLength * readsPerCharacter);
+/** Resolves aliases and merge keys. Integers above 2^53 become bigints. With `keepsWords`, `yes` and `no` are texts. */
+export function jsonOfYaml(
+  document: Document.Parsed,
+  textLength: number,
+  keepsWords: boolean,
+): JsonOfYaml {
+  const reader = new JsonReader(document, 1000 + textLength * readsPerCharacter, keepsWords);
   const json = reader.read(document.contents, 0);
   const { fault, repeats } = reader;
   return fault === undefined ? { ok: true, json, repeats } : { ok: false, ...fault };
@@ -34,9 +38,11 @@ class JsonReader {
   /** The offsets of keys that their mapping has already. kubectl takes the last value. */
   readonly repeats: number[] = [];
   readonly #targets: AliasTargets;
+  readonly #keepsWords: boolean;
   #readsLeft: number;
 
-  constructor(document: Document.Parsed, readsLeft: number) {
+  constructor(document: Document.Parsed, readsLeft: number, keepsWords: boolean) {
+    this.#keepsWords = keepsWords;
     this.#targets = new AliasTargets(document);
     this.#readsLeft = readsLeft;
   }
@@ -51,7 +57,7 @@ class JsonReader {
     if (isAlias(node)) return this.#readAlias(node as Parameters<AliasTargets["follow"]>[0], depth);
     if (isMap(node)) return this.#readMap(node, depth);
     if (isSeq(node)) return node.items.map((item) => this.read(item, depth + 1));
-    return isScalar(node) ? scalarValue(node) : null;
+    return isScalar(node) ? scalarValue(node, this.#keepsWords) : null;
   }
 
   #readAlias(alias: Parameters<AliasTargets["follow"]>[0], depth: number): Json {
@@ -105,7 +111,7 @@ function keyText(key: Json): string {
   return typeof key === "object" ? JSON.stringify(key) : String(key);
 }
 
-function scalarValue({ value, source = "", type }: Scalar): Json {
+function scalarValue({ value, source = "", type }: Scalar, keepsWords: boolean): Json {
   switch (typeof value) {
     case "bigint": {
       const number = Number(value);
@@ -114,7 +120,7 @@ function scalarValue({ value, source = "", type }: Scalar): Json {
     case "string":
       return type === "PLAIN" && /^0o[0-7]{1,15}$/.test(value) ? Number(value) : value;
     case "boolean":
-      return value;
+      return keepsWords && source.length < 4 ? source : value;
     case "number":
       // The library takes `e5` and `.` for numbers.
       return Number.isFinite(value) ? value : source;

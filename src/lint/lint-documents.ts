@@ -6,6 +6,7 @@ import { withLaterSecrets } from "./later-secrets.ts";
 import { asWarning, reportOf, type LintFinding, type LintReport } from "./lint-finding.ts";
 import { lintManifests, type LintOptions } from "./lint-manifests.ts";
 import {
+  isConfiguration,
   isOfMetalLb,
   metadataOf,
   objectTitle,
@@ -42,10 +43,15 @@ export function lintDocuments(
     clusters.map(({ name }) => name),
     10,
   );
+  const isEmpty =
+    files.some(({ isFound }) => isFound) &&
+    !findings.some(isError) &&
+    !clusters.some(({ manifests }) => manifests.some(isConfiguration));
   const notes = new Set([
     ...(clusters.length > 1
       ? [`${clusters.length} clusters are checked, each for itself: ${names}`]
       : []),
+    ...(isEmpty ? ["no configuration of MetalLB was found, so at most Services were checked"] : []),
     ...repository.notes,
     ...checked.flatMap((one) => [...one.assumptions, ...one.advice]),
   ]);

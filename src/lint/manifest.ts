@@ -14,6 +14,8 @@ export interface ManifestFile {
   readonly isForeign?: boolean;
   /** The file lies directly in a folder that the user named. */
   readonly isAtTop?: boolean;
+  /** Kustomize reads the file. Unlike kubectl it takes `yes` and `no` for texts, and refuses a key that is given twice. */
+  readonly isKustomized?: boolean;
 }
 
 /** Lines and columns are counted from 1. */

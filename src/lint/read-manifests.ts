@@ -41,7 +41,7 @@ export function readManifests(files: readonly ManifestFile[]): ReadManifests {
 function readFile(file: ManifestFile): ReadManifests {
   const { name, isFound = false } = file;
   if (file.isForeign) return { manifests: [], findings: [foreign(file)], passedOver: [] };
-  const parsed = parseDocuments(file.text);
+  const parsed = parseDocuments(file.text, file.isKustomized);
   if ("problem" in parsed) return broken(file, parsed);
   if (!isFound && parsed.documents.every(({ json }) => json === null)) {
     return { manifests: [], findings: [nothing(name)], passedOver: [] };
@@ -77,7 +77,7 @@ function objectsIn(documents: readonly ParsedDocument[], file: ManifestFile): Re
       else others.push({ json: one, finding: noObject(one, name, source.positionOf("")) });
     }
     if (repeats.length > 0 && manifests.slice(first).some(isChecked)) {
-      findings.push(...repeats.slice(0, 10).map((position) => repeatedKey(name, position)));
+      findings.push(...repeats.slice(0, 10).map((position) => repeatedKey(file, position)));
     }
   }
   const reported = others.filter(({ json }) => !isFound || isMeantForUs(json));

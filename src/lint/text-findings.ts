@@ -100,9 +100,10 @@ export function looksChecked(text: string): boolean {
   return looksOurs(text) || serviceHead.test(text);
 }
 
-export function repeatedKey(file: string, position: Position): LintFinding {
-  const message = "a key is given twice: kubectl takes the last value, and Kustomize refuses it";
-  return aboutText({ file, ...position }, "warning", message, "keep one of the two");
+export function repeatedKey({ name, isKustomized }: ManifestFile, position: Position): LintFinding {
+  const effect = isKustomized ? "which Kustomize refuses" : "and kubectl takes the last value";
+  const [place, message] = [{ file: name, ...position }, `a key is given twice, ${effect}`];
+  return aboutText(place, isKustomized ? "error" : "warning", message, "keep one of the two");
 }
 
 export function unreadable(file: string, fault: Unreadable, isUnrendered: boolean): LintFinding {

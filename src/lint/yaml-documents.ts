@@ -1,4 +1,5 @@
 /** Splits a text into documents with their values and positions. */
+import { isMap } from "yaml";
 import {
   explainYamlFault,
   findControlCharacter,
@@ -34,9 +35,9 @@ export function sourceAt(file: string, parsed: ParsedText, at = ""): Source {
 }
 
 /** The documents of a YAML or JSON text, or its first fault. */
-export function parseDocuments(raw: string): ParsedFile {
+export function parseDocuments(raw: string, isKustomized = false): ParsedFile {
   const text = sourceText(raw);
-  const whole = parsePart(text, { line: 1, column: 1 });
+  const whole = parsePart(text, { line: 1, column: 1 }, isKustomized);
   if (!("problem" in whole) || !/^\s*\{/.test(text)) return whole;
   const starts = jsonStreamStarts(text);
   if (starts.length < 2) return whole;
@@ -58,7 +59,7 @@ export function parseDocuments(raw: string): ParsedFile {
 }
 
 /** `origin` is the position of the text in its file. */
-function parsePart(text: string, origin: Position): ParsedFile {
+function parsePart(text: string, origin: Position, isKustomized = false): ParsedFile {
   const deep = findDeepNesting(text);
   if (deep !== undefined) {
     const line = text.slice(0, deep).split("\n").length;
@@ -75,7 +76,8 @@ function parsePart(text: string, origin: Position): ParsedFile {
   }
   const read: ParsedDocument[] = [];
   for (const document of documents) {
-    const value = jsonOfYaml(document, text.length);
+    // A list is a JSON patch, which Kustomize reads like kubectl.
+    const value = jsonOfYaml(document, text.length, isKustomized && isMap(document.contents));
     if (!value.ok) return refuse(value);
     const parsed = { document, lines, text, origin };
     const repeats = value.repeats.map((offset) => placeOf(parsed, offset));

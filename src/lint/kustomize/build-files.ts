@@ -22,6 +22,7 @@ export class BuildFiles {
   readonly findings: LintFinding[] = [];
   readonly gaps: Gap[] = [];
   readonly #read = new Map<ManifestFile, ReadManifests>();
+  readonly #kustomized = new Set<ManifestFile>();
 
   constructor(tree: FileTree) {
     this.tree = tree;
@@ -31,6 +32,17 @@ export class BuildFiles {
     const read = this.#read.get(file) ?? readManifests([file]);
     this.#read.set(file, read);
     return read;
+  }
+
+  /** Reads the file as Kustomize does, which also counts for its findings from now on. */
+  readKustomized(file: ManifestFile): ReadManifests {
+    if (this.#kustomized.has(file)) return this.read(file);
+    this.#kustomized.add(file);
+    const isAlike =
+      this.#read.get(file)?.findings.length === 0 &&
+      !/[\s,[](?:y|n|yes|no|on|off)[\s,:\]}]/i.test(`${file.text}\n`);
+    if (!isAlike) this.#read.set(file, readManifests([{ ...file, isKustomized: true }]));
+    return this.read(file);
   }
 
   kustomizationIn(folder: string): ManifestFile | undefined {
@@ -43,8 +55,12 @@ export class BuildFiles {
 }
 
 /** The documents of a file that are not empty. */
-export function documentsOfFile({ name, text }: ManifestFile): readonly Traced[] | Unreadable {
-  const parsed = parseDocuments(text);
+export function documentsOfFile({
+  name,
+  text,
+  isKustomized,
+}: ManifestFile): readonly Traced[] | Unreadable {
+  const parsed = parseDocuments(text, isKustomized);
   if ("problem" in parsed) return parsed;
   const documents = parsed.documents.filter(({ json }) => json !== null);
   return documents.map((one) => traced(one.json, sourceAt(name, one.parsed)));
@@ -53,7 +69,7 @@ export function documentsOfFile({ name, text }: ManifestFile): readonly Traced[]
 /** The same for YAML that is the text of a field. Positions are those in the file of the field. */
 export function documentsOfField(field: Traced): readonly Traced[] | Unreadable {
   const outer = manifestOfTraced(field);
-  const documents = documentsOfFile({ name: outer.file, text: textAt(field) });
+  const documents = documentsOfFile({ name: outer.file, text: textAt(field), isKustomized: true });
   if ("problem" in documents) return { ...documents, ...outer.positionInside("", documents) };
   return documents.map(({ json, source: inner }) => {
     const source: Source = {

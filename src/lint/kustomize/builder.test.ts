@@ -145,6 +145,28 @@ const rows: readonly (readonly [
     { "a/b": "c" },
   ],
   [
+    "fields in any capitalization",
+    overlay("nameprefix: a-"),
+    "IPAddressPool.metadata.name",
+    "a-lan",
+  ],
+  [
+    "texts for `yes` and for numbers in annotations",
+    overlay("", {
+      "base/a.yaml": objectText("v1", "Service", "name: a, labels: {b: yes}, annotations: {c: 1}"),
+    }),
+    "Service.metadata",
+    { name: "a", labels: { b: "yes" }, annotations: { c: "1" } },
+  ],
+  [
+    "a list of patches",
+    overlay("patches: [{path: p.yaml}]", {
+      "site/p.yaml": `kind: List\nitems:\n-${pool("10.2.0.0/24").slice(3).replaceAll("\n", "\n  ")}`,
+    }),
+    addresses,
+    ["10.2.0.0/24"],
+  ],
+  [
     "a component",
     overlay("components: [../part]", {
       "part/kustomization.yaml": kustomization("kind: Component", "patches: [{path: p.yaml}]"),
@@ -280,6 +302,8 @@ describe("a build that fails", () => {
       "bases: [../base]",
       "components: [.]",
       "namepsace: edge",
+      "kind: Kustomisation",
+      "patches: [{target: {name: lan}, patch: 'spec: {autoAssign: false}'}]",
       "patches: {path: p.yaml}",
       operations('{"op": "remove", "path": "/spec/autoAssign"}'),
       "replacements: [{source: {kind: ConfigMap}, targets: []}]",
@@ -294,6 +318,12 @@ describe("a build that fails", () => {
       "site/p.yaml": pool("10.2.0.0/24", "lna"),
     });
     assert.deepEqual(found(stray), ["error REPO-7 site/p.yaml:4"]);
+  });
+
+  it("REPO-1: is an error at a key that is given twice", () => {
+    assert.deepEqual(found({ ...base, "base/a.yaml": advertisement("spec: {}\nspec: {}") }), [
+      "error YAML base/a.yaml:6",
+    ]);
   });
 
   it("REPO-7: is a warning for another product", () => {

@@ -73,10 +73,10 @@ export class Builder {
       throw new BuildLimitError(`more than ${maxDepth} kustomizations include each other`);
     this.spend(10 * file.text.length);
     const layer = new Layer(this.#files, folderOf(file.name), this.spend);
-    const [spec] = layer.readable(file.name, documentsOfFile(file));
+    const [written] = layer.readable(file.name, documentsOfFile(file));
+    const spec = written && layer.checkedFields(written, base !== undefined);
     this.#open.push(file);
     try {
-      if (spec !== undefined) layer.checkFields(spec);
       const start = base ?? nothingBuilt;
       const built =
         spec === undefined ? { ...start, isPartial: true } : this.#apply(spec, start, layer);
@@ -100,9 +100,11 @@ export class Builder {
   }
 
   /** The objects of a file, which counts as applied from now on. */
-  objectsOf(file: ManifestFile): Built {
+  objectsOf(file: ManifestFile, isKustomized = true): Built {
     this.#files.included.add(file);
-    const { manifests, findings, passedOver } = this.#files.read(file);
+    const { manifests, findings, passedOver } = isKustomized
+      ? this.#files.readKustomized(file)
+      : this.#files.read(file);
     const resources = manifests.map((one) => resourceOf(traced(one.object, one)));
     const isPartial = manifests.length === 0 && findings.length + passedOver.length > 0;
     return { ...nothingBuilt, resources, isPartial };

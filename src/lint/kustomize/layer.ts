@@ -7,7 +7,15 @@ import { joinPath } from "../repository/file-tree.ts";
 import { isOwnKind, unreadable, type Unreadable } from "../text-findings.ts";
 import { documentsOfField, documentsOfFile, type BuildFiles } from "./build-files.ts";
 import type { BuildFault, Resources, StepContext } from "./step.ts";
-import { manifestOfTraced, partsOf, placeOfPart, textAt, type Traced } from "./traced.ts";
+import {
+  manifestOfTraced,
+  partsOf,
+  placeOfPart,
+  textAt,
+  valued,
+  withFields,
+  type Traced,
+} from "./traced.ts";
 
 const knownFields = new Set(
   `apiVersion kind metadata openapi namePrefix nameSuffix namespace commonLabels labels commonAnnotations
@@ -43,7 +51,8 @@ export class Layer implements StepContext {
 
   documentsIn(field: Traced): readonly Traced[] {
     const file = this.file(textAt(field));
-    if (file !== undefined) return this.readable(file.name, documentsOfFile(file));
+    if (file !== undefined)
+      return this.readable(file.name, documentsOfFile({ ...file, isKustomized: true }));
     this.absent(field);
     return [];
   }
@@ -82,20 +91,34 @@ export class Layer implements StepContext {
     }
   }
 
-  /** Kustomize refuses a field that it does not know, in any capitalization. */
-  checkFields(spec: Traced): void {
+  /** The fields under their usual names. Kustomize takes them in any capitalization, and refuses all others. */
+  checkedFields(spec: Traced, isComponent: boolean): Traced {
+    const fields = new Map<string, Traced>();
     for (const [key, at] of partsOf(spec)) {
       const near = knownFields.has(key) ? key : nearestName(key, knownFields);
       if (near?.toLowerCase() !== key.toLowerCase()) {
-        this.fault({
-          at,
-          message: `unknown field ${quoted(key)}`,
-          fix: near ? `write ${near}` : "remove it",
-        });
+        const fix = near === undefined ? "remove it" : `write ${near}`;
+        this.fault({ at, message: `unknown field ${quoted(key)}`, fix });
       } else if (listFields.test(key) && at.json !== null && !Array.isArray(at.json)) {
         this.fault({ at, message: `${key} is not a list`, fix: "begin each entry with `- `" });
-      }
+      } else fields.set(near, at);
     }
+    this.#checkKind(fields.get("kind") ?? valued(spec, ""), isComponent);
+    return withFields(spec, fields);
+  }
+
+  #checkKind(at: Traced, isComponent: boolean): void {
+    const [kind, wanted] = [
+      textAt(at) || "Kustomization",
+      isComponent ? "Component" : "Kustomization",
+    ];
+    if (kind === wanted) return;
+    const message = `its kind is ${quoted(kind)}, and it is used as a ${wanted}`;
+    this.fault({
+      at,
+      message,
+      fix: `write \`kind: ${wanted}\`, or move its entry between resources and components`,
+    });
   }
 
   fault({ at, message, fix, kind }: BuildFault): void {

@@ -12,7 +12,7 @@ export function applyPatch(all: Resources, entry: Traced, context: StepContext):
   const target = partAt(entry, "target");
   const selects = target?.json ? selectorOf(target) : undefined;
   let resources = all;
-  for (const patch of patchesOf(entry, context)) {
+  for (const patch of patchesOf(entry, context).flatMap(unlisted)) {
     context.spend(resources.length);
     const isJsonPatch = Array.isArray(patch.json);
     if (isJsonPatch && selects === undefined) {
@@ -23,6 +23,10 @@ export function applyPatch(all: Resources, entry: Traced, context: StepContext):
       });
       continue;
     }
+    if (!isJsonPatch && !(textAt(patch, "kind") && textAt(patch, "metadata", "name"))) {
+      const fix = "give it both; beside a target any name will do";
+      context.fault({ at: patch, message: "the patch has no kind or no metadata.name", fix });
+    }
     const isChosen = selects ?? namedBy(patch, resources, context);
     resources = resources.flatMap((one) => {
       if (!isChosen(one)) return one;
@@ -30,6 +34,10 @@ export function applyPatch(all: Resources, entry: Traced, context: StepContext):
     });
   }
   return resources;
+}
+
+function unlisted(patch: Traced): readonly Traced[] {
+  return textAt(patch, "kind").endsWith("List") ? itemsAt(patch, "items") : [patch];
 }
 
 function patchesOf(entry: Traced, context: StepContext): readonly Traced[] {

@@ -71,7 +71,8 @@ export function expand(
   if (step === undefined) return node !== undefined || creates ? [[]] : [];
   const [, field, wanted] = /^\[(.*?)=(.*)\]$/.exec(step) ?? [];
   const fits = ([, item]: readonly [string, Traced]): boolean =>
-    field === undefined || (field === "" ? textAt(item) : textAt(item, field)) === wanted;
+    field === undefined ||
+    (field === "" ? textAt(item) : textAt(item, field)).includes(wanted ?? "");
   const isSearch = step === "*" || field !== undefined;
   const keys = isSearch ? [...partsOf(node)].filter(fits).map(([key]) => key) : [step];
   return keys.flatMap((key) =>

@@ -21,7 +21,19 @@ export function transform(all: Resources, spec: Traced, context: StepContext): R
   const merged = each("patches", applyPatch, each("patchesStrategicMerge", applyPatch, all));
   context.spend(merged.length);
   const named = merged.map((one) => withMetadata(one, spec));
-  return each("replacements", applyReplacements, each("patchesJson6902", applyPatch, named));
+  const patched = each("patchesJson6902", applyPatch, named);
+  return each("replacements", applyReplacements, patched).map(withTextAnnotations);
+}
+
+/** Kustomize writes each annotation as a text, also a number without quotes. */
+function withTextAnnotations(resource: Resource): Resource {
+  const keys = ["metadata", "annotations"];
+  let { node } = resource;
+  for (const [key, value] of partsOf(partAt(node, ...keys))) {
+    if (typeof value.json !== "string")
+      node = withPart(node, [...keys, key], valued(value, textAt(value)));
+  }
+  return node === resource.node ? resource : changed(resource, node);
 }
 
 function withMetadata(resource: Resource, spec: Traced): Resource {

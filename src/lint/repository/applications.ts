@@ -98,7 +98,10 @@ export interface Building {
 
 export function buildApplication(application: Application, building: Building): Built {
   const { folder, overlay, namespace, isRecursive } = application;
-  const base = buildFolder(folder, isRecursive ? maxFolderDepth : 0, building);
+  const base = buildFolder(folder, isRecursive ? maxFolderDepth : 0, {
+    ...building,
+    isKustomized: overlay !== undefined,
+  });
   const built = overlay === undefined ? base : building.builder.customize(base, overlay, folder);
   const resources: Resources = finishBuild(built.resources, built).map((one) =>
     textAt(one.node, "metadata", "namespace") === "" && one.id.kind !== "Namespace"
@@ -110,7 +113,11 @@ export function buildApplication(application: Application, building: Building): 
 
 const maxFolderDepth = 20;
 
-function buildFolder(folder: string, depth: number, building: Building): Built {
+function buildFolder(
+  folder: string,
+  depth: number,
+  building: Building & { readonly isKustomized: boolean },
+): Built {
   const { files, builder } = building;
   const kustomization = files.kustomizationIn(folder);
   if (kustomization !== undefined) {
@@ -121,7 +128,8 @@ function buildFolder(folder: string, depth: number, building: Building): Built {
     const path = joinPath(folder, name);
     builder.spend(1000);
     const file = /\.(?:ya?ml|json)$/.test(name) ? files.tree.file(path) : undefined;
-    if (file !== undefined) return files.inputs.has(file) ? nothingBuilt : builder.objectsOf(file);
+    if (file !== undefined)
+      return files.inputs.has(file) ? nothingBuilt : builder.objectsOf(file, building.isKustomized);
     return depth > 0 && files.tree.names(path)
       ? buildFolder(path, depth - 1, building)
       : nothingBuilt;

@@ -3,7 +3,7 @@
  * clusters. A cluster takes one branch of each fork, and all units that lie on no other branch.
  */
 import { isConfiguration, metadataOf, type Manifest } from "../manifest.ts";
-import { startsWith } from "./file-tree.ts";
+import { segmentsOf, startsWith } from "./file-tree.ts";
 import type { Unit } from "./units.ts";
 
 export interface ClusterFiles {
@@ -34,7 +34,7 @@ function sharedLength({ trail }: Unit, other: Unit): number {
 
 interface Candidate {
   readonly unit: Unit;
-  /** Kind and name of its configuration. */
+  /** See `keysOf`. Empty if it has no configuration of MetalLB. */
   readonly keys: ReadonlySet<string>;
   /** The branch that the unit lies on, for each fork on its way. */
   readonly branches: ReadonlyMap<string, string>;
@@ -79,12 +79,16 @@ function clusterOf(name: string, units: readonly Unit[]): ClusterFiles {
   return { name, manifests: units.flatMap(({ manifests }) => manifests), isPartial };
 }
 
-function keysOf({ manifests }: Unit): ReadonlySet<string> {
-  return new Set(
-    manifests
-      .filter(isConfiguration)
-      .map(({ kind, object }) => `${kind} ${metadataOf(object).name}`),
-  );
+/** What a cluster can have only once. */
+function keysOf({ manifests, isBuilt, trail, folder }: Unit): ReadonlySet<string> {
+  const own = manifests.filter(isConfiguration);
+  const keys = new Set(own.map(({ kind, object }) => `${kind} ${metadataOf(object).name}`));
+  // An application says itself where it goes.
+  if (!isBuilt || trail.length > segmentsOf(folder).length) return keys;
+  // Overlays may give the objects of their base different names.
+  for (const { file, kind } of own) keys.add(`${kind} of ${file}`);
+  const has = (ending: string): boolean => own.some(({ kind }) => kind.endsWith(ending));
+  return has("Pool") && has("Advertisement") ? keys.add("whole configuration") : keys;
 }
 
 function wayTo({ trail }: Unit, depth: number): string {

@@ -58,6 +58,7 @@ describe("files of other products", () => {
   it("REPO-1: a template of MetalLB is named as not checked", () => {
     const { found, notes } = lintFolder({ "a.yaml": pool("{{ .Values.range }}") });
     assert.deepEqual(found, []);
+    assert.match(notes, /no configuration of MetalLB was found/);
     assert.match(notes, /rendered first: a\.yaml/);
   });
 
@@ -291,6 +292,23 @@ describe("several clusters", () => {
       };
       assert.deepEqual(found(folder), []);
     }
+  });
+
+  it("REPO-9: are known by overlays that rename their base, and by whole builds", () => {
+    const renamed = {
+      "base/kustomization.yaml": kustomization("resources: [a.yaml]"),
+      "base/a.yaml": pool("10.0.0.0/24"),
+      "a/kustomization.yaml": kustomization("resources: [../base]", "namePrefix: a-"),
+      "b/kustomization.yaml": kustomization("resources: [../base]", "namePrefix: b-"),
+    };
+    const whole = {
+      "a/kustomization.yaml": kustomization("resources: [a.yaml]"),
+      "a/a.yaml": good,
+      "b/kustomization.yaml": kustomization("resources: [b.yaml]", "namePrefix: b-"),
+      "b/b.yaml": good,
+    };
+    for (const folder of [renamed, whole])
+      assert.deepEqual(Object.keys(clustersIn(folder)), ["a", "b"]);
   });
 
   it("REPO-9, CFG-12: other folders are one cluster", () => {
