@@ -18,6 +18,18 @@ describe("manifests", () => {
     assert.deepEqual(manifests[1]?.positionOf("metadata.name"), { line: 12, column: 18 });
   });
 
+  it("INS-63: are the objects in the ConfigMap of the rendered chart too", () => {
+    const objects = [{ apiVersion: "metallb.io/v1beta1", kind: "IPAddressPool" }];
+    const kindsWith = (content: object): string[] => {
+      const data = { "configuration.json": JSON.stringify(content) };
+      const { manifests } = read(JSON.stringify({ apiVersion: "v1", kind: "ConfigMap", data }));
+      return manifests.map(({ kind }) => kind);
+    };
+    const ofChart = { protectAddressesInUse: true, objects };
+    assert.deepEqual(kindsWith(ofChart), ["ConfigMap", "IPAddressPool"]);
+    assert.deepEqual(kindsWith({ objects }), ["ConfigMap"]);
+  });
+
   it("are the items of lists, in YAML and JSON", () => {
     const item = { apiVersion: "v1", kind: "Service", metadata: { name: "a" } };
     const text = JSON.stringify(

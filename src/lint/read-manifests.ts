@@ -1,5 +1,5 @@
 /** Reads the objects of YAML and JSON files like kubectl does, and keeps their positions. */
-import { isRecord, type Json } from "../schema/index.ts";
+import { isRecord, type Json, type JsonObject } from "../schema/index.ts";
 import type { LintFinding } from "./lint-finding.ts";
 import { isChecked, type Manifest, type ManifestFile, type Source } from "./manifest.ts";
 import {
@@ -99,6 +99,10 @@ function objectsOf(
   if (json === null) return [];
   if (!isRecord(json)) return [{ at, json }];
   const { apiVersion, kind, items } = json;
+  if (kind === "ConfigMap") {
+    const inside = objectsOfValues(json).map((one) => ({ at: `${at}${at && "."}data`, json: one }));
+    return [{ at, json }, ...inside];
+  }
   if (typeof kind !== "string" || !kind.endsWith("List")) return [{ at, json }];
   if (!Array.isArray(items)) return items === null ? [] : [{ at, json }];
   // The API server leaves kind and version out of the items of a list such as `ServiceList`.
@@ -107,6 +111,17 @@ function objectsOf(
     const whole = head && isRecord(item) ? { ...head, ...item } : item;
     return objectsOf(whole, `${at}${at && "."}items[${index}]`);
   });
+}
+
+/** INS-63: the rendered chart has the pools and peers of its values in a ConfigMap, from which a Job writes them. */
+function objectsOfValues({ data, metadata }: JsonObject): readonly Json[] {
+  // An export of a cluster has the objects themselves.
+  if (isRecord(metadata) && "uid" in metadata) return [];
+  const text = isRecord(data) ? data["configuration.json"] : undefined;
+  if (typeof text !== "string" || !text.includes('"protectAddressesInUse"')) return [];
+  const parsed = parseDocuments(text);
+  const json = "problem" in parsed ? undefined : parsed.documents[0]?.json;
+  return isRecord(json) && Array.isArray(json["objects"]) ? json["objects"] : [];
 }
 
 function manifestOf(json: Json, source: Source, isFound: boolean): Manifest | undefined {
