@@ -96,6 +96,19 @@ describe("a repository on disk", () => {
     assert.match(said, /note: not checked or planned.*\$\{RANGE\}/);
   });
 
+  it("REPO-9: plan does not take endpoints that were written by hand for those of the cluster", async () => {
+    const spec = "spec: {type: LoadBalancer, selector: {a: b}, ports: [{port: 80}]}";
+    const text =
+      objectText("v1", "Service", "name: web", spec) + objectText("v1", "Endpoints", "name: nas");
+    const { said } = await run(
+      runPlan,
+      "-f",
+      repository("by-hand", "10.0.2.1/32", { "shop/web.yaml": text }),
+    );
+    assert.match(said, /web +10\.0\.1\.1/);
+    assert.doesNotMatch(said, /nobody/);
+  });
+
   it("REPO-6: lint reads the base of an overlay from outside of the given folder", async () => {
     const folder = repository("outside", "10.0.2.1/32", {
       "base/all.yaml": pool("") + advertisement("spec: {x: 1}"),

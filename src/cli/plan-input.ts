@@ -3,6 +3,7 @@ import {
   isChecked,
   isLoadBalancer,
   lintCluster,
+  fieldAt,
   firstFew,
   metadataOf,
   objectTitle,
@@ -109,7 +110,9 @@ function inputOf({ name, parts, clusters, stored }: Sources, options: InputOptio
   };
   const given = options.findsNamespace ? undefined : options.namespace;
   const { namespace, ...checked } = lintCluster(cluster, { ...options, namespace: given });
-  const manifests = checked.manifests.filter((one) => isPlanned(one, namespace));
+  const manifests = withoutWrittenEndpoints(checked.manifests).filter((one) =>
+    isPlanned(one, namespace),
+  );
   const written = manifests.map(({ object }) => object as unknown as KubeObject);
   const { view, findings } = viewCluster([...(stored ?? []), ...written], {
     ...options,
@@ -143,6 +146,27 @@ function isPlanned(one: Manifest, namespace: string): boolean {
   const { name, namespace: own } = metadataOf(one.object);
   if (one.kind === "Secret") return (own ?? namespace) === namespace;
   return !one.isFound || own === namespace || isChecked(one) || name === "bgpextras";
+}
+
+/**
+ * A repository has endpoints only for Services without a selector. A plan would conclude from them that all other
+ * Services have none.
+ */
+function withoutWrittenEndpoints(all: readonly Manifest[]): readonly Manifest[] {
+  const isEndpoints = ({ kind, isFound }: Manifest): boolean =>
+    isFound === true && kind.startsWith("Endpoint");
+  const selecting = all.filter(
+    (one) => one.isFound && isLoadBalancer(one) && fieldAt(one.object, "spec", "selector"),
+  );
+  const names = new Set<unknown>(selecting.map(({ object }) => metadataOf(object).name));
+  const isOfCluster = ({ object }: Manifest): boolean =>
+    fieldAt(object, "metadata", "uid") !== undefined ||
+    names.has(
+      fieldAt(object, "metadata", "labels", "kubernetes.io/service-name") ??
+        metadataOf(object).name,
+    );
+  if (names.size === 0 || all.filter(isEndpoints).some(isOfCluster)) return all;
+  return all.filter((one) => !isEndpoints(one));
 }
 
 /** Overlays of an application often have the same Service. */

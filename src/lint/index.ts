@@ -10,7 +10,7 @@ export { kustomizationNames, type FileTree } from "./repository/file-tree.ts";
 export { readRepository, type Repository } from "./repository/read-repository.ts";
 export type { LintFinding, LintReport } from "./lint-finding.ts";
 export { nodeHints } from "./node-hints.ts";
-export { isChecked, isLoadBalancer, metadataOf, objectTitle } from "./manifest.ts";
+export { fieldAt, isChecked, isLoadBalancer, metadataOf, objectTitle } from "./manifest.ts";
 export type { Manifest, ManifestFile, Position } from "./manifest.ts";
 export { readManifests, type ReadManifests } from "./read-manifests.ts";
 export { reportJson } from "./report-json.ts";

@@ -51,21 +51,19 @@ function dataOf({ kind, entry }: Generator, context: StepContext): ReadonlyMap<s
     const [, key, value = ""] = /^\s*([^#=\s][^=]*)=(.*)$/s.exec(line) ?? [];
     if (key !== undefined) data.set(key, valued(at, value));
   };
-  const open = (at: Traced, path: string): ManifestFile | undefined => {
-    const file = context.file(path);
-    if (file === undefined && kind === "ConfigMap") context.skip(at, `the missing file ${path}`);
-    return file;
-  };
   for (const at of [...itemsAt(entry, "envs"), partAt(entry, "env")]) {
     if (at === undefined) continue;
-    const text = open(at, textAt(at))?.text ?? (kind === "Secret" ? "password=" : "");
+    const text = context.file(textAt(at))?.text ?? (kind === "Secret" ? "password=" : "");
+    if (text === "") context.skip(at, "a file of variables that is missing or empty");
     for (const line of text.split(/\r?\n/)) set(at, line);
   }
   for (const at of itemsAt(entry, "literals"))
     set(at, textAt(at).replace(/=(["'])(.*)\1$/s, "=$2"));
   for (const at of itemsAt(entry, "files")) {
     const [path = "", key = path.replace(/.*\//, "")] = textAt(at).split("=").reverse();
-    const file = open(at, path);
+    const file = context.file(path);
+    if (file === undefined && kind === "ConfigMap" && key === "config")
+      context.skip(at, "a missing file");
     data.set(key, file === undefined ? valued(at, "") : traced(file.text, wholeFile(file)));
   }
   return data;
