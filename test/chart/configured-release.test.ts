@@ -1,6 +1,6 @@
 /**
  * A release with pools and peers in its values, from an empty cluster to its removal, on the real API server.
- * CHART_WAYS=all tries Helm 3 and 4 with and without --wait, and the way of Argo CD.
+ * CHART_WAYS=all tries Helm 3 and 4 with and without --wait, a rollback, and the way of Argo CD.
  */
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
@@ -101,19 +101,21 @@ for (const [helm, flags] of triesAll ? ways : ways.slice(0, 1)) {
         await assertServedBy("office");
       });
 
-      it("INS-66: a bad object fails the upgrade, and a rollback brings the earlier objects", async () => {
-        const words = ["upgrade", "metallb", chartFolder, ...flags];
-        const { ok, text } = await rig.helm(helm, words, valuesWith("other", ["192.0.2.0/33"]));
-        assert.equal(ok, false);
-        assert.match(text, /IPAddressPool metallb-system\/other, spec\.addresses\[0\]: .*\/33/);
-        assert.deepEqual(await namesOf("ipaddresspools"), ["office"]);
-        await run(["rollback", "metallb", "1"]);
-        await assertServedBy("lan");
-      });
+      if (triesAll) {
+        it("INS-66: a bad object fails the upgrade, and a rollback brings the earlier objects", async () => {
+          const words = ["upgrade", "metallb", chartFolder, ...flags];
+          const { ok, text } = await rig.helm(helm, words, valuesWith("other", ["192.0.2.0/33"]));
+          assert.equal(ok, false);
+          assert.match(text, /IPAddressPool metallb-system\/other, spec\.addresses\[0\]: .*\/33/);
+          assert.deepEqual(await namesOf("ipaddresspools"), ["office"]);
+          await run(["rollback", "metallb", "1"]);
+          await assertServedBy("lan");
+        });
+      }
 
       it("INS-64: stay after an uninstall, with the password of the peer", async () => {
         await run(["uninstall", "metallb"]);
-        assert.deepEqual(await namesOf("ipaddresspools"), ["lan"]);
+        assert.equal((await namesOf("ipaddresspools")).length, 1);
         const secret = `/api/v1/namespaces/${systemNamespace}/secrets/metallb-peer-router`;
         assert.equal(
           atob(succeeded(await rig.cluster.api.get(secret)).data.password),

@@ -213,7 +213,7 @@ export function metallbCases({ api }: ServerUnderTest): void {
     const spec = { myASN: 1, connectTime: "soon" };
     const reply = await make("BGPPeer", "wrong", { spec }, "v1beta2");
     const why =
-      /spec.connectTime: Invalid value: "string": type conversion error .* evaluating rule: must be/;
+      /spec.connectTime: Invalid value: "string": type conversion error .* evaluating rule: connect time/;
     refused(reply, 422, "Invalid", why);
   });
 
