@@ -161,7 +161,9 @@ async function readClusterFacts(
       serviceNetworks,
     });
     if (!hasMetallb(cluster)) skipped.push(await withoutMetallb(client, namespace));
-    return { ...cluster, ...(await readPrograms(client, cluster, skipped)) };
+    const programs = await readPrograms(client, cluster, skipped);
+    const areProgramsHidden = programs.areProgramsHidden === true || loadBalancers === undefined;
+    return { ...cluster, ...programs, areProgramsHidden };
   });
 }
 
@@ -178,7 +180,7 @@ async function readPrograms(
   client: KubeClient,
   { namespace, speakers, config }: ClusterFacts,
   skipped: SkippedChecks[],
-): Promise<Pick<ClusterFacts, "arePodsHidden" | "podRefusal" | "webhookFailure">> {
+): Promise<Pick<ClusterFacts, "areProgramsHidden" | "podRefusal" | "webhookFailure">> {
   const core = { group: "", version: "v1", namespace };
   const untried = (error: unknown): undefined => {
     if (!(error instanceof KubeApiError)) throw error;
@@ -186,7 +188,7 @@ async function readPrograms(
     return undefined;
   };
   const fieldSelector = `involvedObject.kind=DaemonSet,involvedObject.name=${speakers?.metadata.name}`;
-  const [arePodsHidden, events, webhookFailure] = await Promise.all([
+  const [areProgramsHidden, events, webhookFailure] = await Promise.all([
     client.list({ ...core, plural: "pods" }, { limit: 1 }).then(
       () => false,
       () => true,
@@ -200,7 +202,7 @@ async function readPrograms(
   const latest = events?.items
     .filter(({ reason }) => reason === "FailedCreate")
     .sort((a, b) => timestampMs(b.lastTimestamp) - timestampMs(a.lastTimestamp))[0];
-  return { arePodsHidden, podRefusal: latest?.message, webhookFailure };
+  return { areProgramsHidden, podRefusal: latest?.message, webhookFailure };
 }
 
 async function readKubeProxy(client: KubeClient): Promise<string | undefined> {

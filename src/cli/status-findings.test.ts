@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { statusFindings } from "./status-findings.ts";
+import { statusFindings, statusNotes } from "./status-findings.ts";
 
 const lines = (view: object): string[] =>
   statusFindings({ self: "n1", ...view }).map(
@@ -33,6 +33,19 @@ describe("the faults that a speaker reports", () => {
     ]);
   });
 
+  it("ST-64: notes what the speakers cannot check", () => {
+    const notes = (view: object): string => statusNotes([view]).join("\n");
+    const layer2 = { protocols: [{ addresses: 1 }] };
+    const wire = { checks: [{ ip: "192.0.2.1", seen: "unknown" }] };
+    assert.match(
+      notes({ layer2, wire, ports: {} }),
+      /^no other speaker can check 192\.0\.2\.1 .*$/,
+    );
+    assert.match(notes({ layer2, wire: { checks: [] } }), /^ports were not examined.*$/);
+    assert.match(notes({ layer2, wire: { off: "no" } }), /^address conflicts and ports .*$/);
+    assert.match(notes({ frr: {} }), /^FRR has the BGP sessions/);
+  });
+
   it("DOC-26: sessions that are down, unless their group has one that is up", () => {
     const down = { peer: "192.0.2.1:179", state: "idle", lastError: "refused" };
     const bgp = {
@@ -40,6 +53,6 @@ describe("the faults that a speaker reports", () => {
       b: { state: "established", group: "tor" },
       c: down,
     };
-    assert.deepEqual(lines({ bgp }), ["DOC-26 Node n1: 192.0.2.1:179: refused"]);
+    assert.deepEqual(lines({ bgp }), ["DOC-26 Node n1: refused"]);
   });
 });

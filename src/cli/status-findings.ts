@@ -1,6 +1,6 @@
 /** The faults that a speaker reports on its page `/status`. They decide the exit status of `status`, and `doctor` shows them. */
 import { missingSessions } from "../config/index.ts";
-import { explainCommand, otherSourceFix, type SetupFinding } from "../doctor/index.ts";
+import { explainCommand, listed, otherSourceFix, type SetupFinding } from "../doctor/index.ts";
 import { hasBgpTrouble } from "./bgp-status-text.ts";
 import { hasFrrK8sTrouble, hasFrrTrouble } from "./frr-status-text.ts";
 import type { SpeakerView } from "./status-text.ts";
@@ -34,7 +34,14 @@ export function statusNotes(views: readonly SpeakerView[]): readonly string[] {
   const isFrr = views.some(({ frr, frrK8s }) => frr !== undefined || (frrK8s && !frrK8s.sessions));
   const hasWire = views.some(({ wire }) => wire !== undefined && !("off" in wire));
   const hasPorts = views.some(({ ports }) => ports !== undefined);
+  const unchecked = views.flatMap(({ wire }) =>
+    wire === undefined || "off" in wire ? [] : wire.checks.filter(({ seen }) => seen === "unknown"),
+  );
+  const addresses = listed([...new Set(unchecked.map(({ ip }) => ip))]);
   return [
+    ...(addresses === ""
+      ? []
+      : [`no other speaker can check ${addresses} from the network: test the ports from a client`]),
     ...(announces && !hasWire ? [off("address conflicts and ports", "--wire-check")] : []),
     ...(announces && hasWire && !hasPorts ? [off("ports", "--port-check")] : []),
     ...(isFrr ? ["FRR has the BGP sessions, and their states were not examined"] : []),
@@ -140,7 +147,10 @@ function ofSessions({ bgp = {}, frr, frrK8s }: SpeakerView): readonly NodeFault[
   const down = [
     ...missingSessions(native, ({ state }) => state === "established").map((one) => ({
       name: `BGPPeer "${one.name}"`,
-      evidence: [`${one.peer}: ${one.lastError ?? one.state}`, one.bfdProblem ?? []]
+      evidence: [
+        one.lastError ?? `the session with ${one.peer} is ${one.state}`,
+        one.bfdProblem ?? [],
+      ]
         .flat()
         .join("; "),
     })),

@@ -84,7 +84,8 @@ export const verbs: Readonly<Record<string, Verb>> = {
     define: async () => (await import("./status.ts")).verb,
   },
   doctor: {
-    summary: "find faults in the setup of the cluster and its nodes, each with its fix",
+    summary:
+      "say whether all is well with Services, speakers and nodes, and how to fix what is not",
     load: async () => (await import("./doctor.ts")).runDoctor,
     define: async () => (await import("./doctor.ts")).verb,
   },

@@ -18,7 +18,13 @@ export {
   type ReportedPool,
   type UnavailableFeature,
 } from "./node-page.ts";
-export type { ClusterFacts, NodeFacts, SetupFacts, SetupFinding } from "./setup-finding.ts";
+export {
+  type ClusterFacts,
+  listed,
+  type NodeFacts,
+  type SetupFacts,
+  type SetupFinding,
+} from "./setup-finding.ts";
 export { evacuatedSince, hasMetallb } from "./program-findings.ts";
 export { explainCommand } from "./service-findings.ts";
 export { command } from "./shell-command.ts";

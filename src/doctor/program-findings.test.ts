@@ -58,6 +58,18 @@ describe("metallb doctor and the programs", () => {
     );
   });
 
+  it("DOC-19: speakers without any controller", () => {
+    const world = { ...healthy(), loadBalancers: [] };
+    assert.match(lines(world).join("\n"), /^DOC-19 Namespace metallb-system: .*$/);
+    const labels = { "app.kubernetes.io/component": "controller" };
+    world.objects.push({
+      apiVersion: "v1",
+      kind: "Pod",
+      metadata: { name: "lb", namespace, labels },
+    });
+    assert.deepEqual(lines(world), []);
+  });
+
   it("DOC-27: an evacuated node, and not one that only has the label", () => {
     const labels = { "node.kubernetes.io/exclude-from-external-load-balancers": "" };
     const annotations = { "metallb-ts/evacuated": "2026-01-02T03:04:05Z" };

@@ -26,6 +26,7 @@ export function programFindings({ cluster, nodes }: SetupFacts): readonly SetupF
   return [
     ...missingPods(cluster),
     ...deadSpeakers(cluster, nodes),
+    ...missingController(cluster),
     ...stoppedController(cluster),
     ...unreachedWebhooks(cluster),
     ...[...cluster.view.nodes].flatMap(([name, node]) => evacuation(name, evacuatedSince(node))),
@@ -45,7 +46,7 @@ export function hasMetallb(cluster: ClusterFacts): boolean {
 function missingPods(cluster: ClusterFacts): readonly SetupFinding[] {
   const { namespace, speakers, podRefusal } = cluster;
   // Without the right to list pods there seem to be none.
-  if (speakers === undefined || cluster.arePodsHidden === true) return [];
+  if (speakers === undefined || cluster.areProgramsHidden === true) return [];
   const count = speakerPods(cluster).length;
   const { desiredNumberScheduled: wanted = 0 } = speakers.status ?? {};
   if (count > 0 && count >= wanted) return [];
@@ -116,6 +117,29 @@ function silence({ status }: Pod, nodes: readonly NodeFacts[]): string | undefin
     : undefined;
 }
 
+const withoutController = "no controller runs, so new Services get no address";
+
+/** A chart with `nameOverride` has other labels on its Deployment, but its pods have the component. */
+function missingController(cluster: ClusterFacts): readonly SetupFinding[] {
+  const hasPod = cluster.objects.some(
+    ({ kind, metadata: { labels = {} } }) =>
+      kind === "Pod" &&
+      [labels["component"], labels["app.kubernetes.io/component"]].includes("controller"),
+  );
+  const mayRun = hasPod || ownControllers(cluster).length > 0 || cluster.areProgramsHidden === true;
+  if (mayRun || !hasMetallb(cluster)) return [];
+  return [
+    {
+      code: "DOC-19",
+      severity: "error",
+      object: `Namespace ${cluster.namespace}`,
+      evidence: "it has speakers, and neither a Deployment nor a pod of the controller",
+      message: withoutController,
+      fix: "apply the manifest or the chart again",
+    },
+  ];
+}
+
 function stoppedController(cluster: ClusterFacts): readonly SetupFinding[] {
   const controllers = ownControllers(cluster);
   const [first] = controllers;
@@ -132,7 +156,7 @@ function stoppedController(cluster: ClusterFacts): readonly SetupFinding[] {
       severity: "error",
       object: `Deployment ${cluster.namespace}/${first.metadata.name}`,
       evidence: isScaledDown ? "spec.replicas is 0" : "none of its pods is available",
-      message: "no controller runs, so new Services get no address",
+      message: withoutController,
       fix: isScaledDown
         ? command`kubectl scale deployment ${place} --replicas=1`
         : command`see why: kubectl describe deployment ${place}; kubectl get pods -n ${cluster.namespace}`,

@@ -36,8 +36,8 @@ export interface ClusterFacts {
   /** `--lb-class` of the programs; empty: they serve Services without a class. */
   readonly loadBalancerClass: string;
   readonly distribution: Distribution;
-  /** The user may not list the pods of the namespace. */
-  readonly arePodsHidden?: boolean;
+  /** The user may not list the pods of the namespace, or Deployments. */
+  readonly areProgramsHidden?: boolean;
   /** Why Kubernetes last failed to create a pod for the speakers. */
   readonly podRefusal?: string | undefined;
   /** The API server's error, if it does not reach the webhooks. */
