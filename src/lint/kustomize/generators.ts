@@ -44,29 +44,38 @@ export function generate(all: Resources, generator: Generator, context: StepCont
   return [...all, { ...resourceOf(withPart(head, [field], withFields(entry, data))), needsHash }];
 }
 
-/** Files with secrets are often not committed. Then the Secret is taken to have a password. */
+type Entry = readonly [key: string, value: Traced];
+
 function dataOf({ kind, entry }: Generator, context: StepContext): ReadonlyMap<string, Traced> {
-  const data = new Map<string, Traced>();
-  const set = (at: Traced, line: string): void => {
-    const [, key, value = ""] = /^\s*([^#=\s][^=]*)=(.*)$/s.exec(line) ?? [];
-    if (key !== undefined) data.set(key, valued(at, value));
-  };
-  for (const at of [...itemsAt(entry, "envs"), partAt(entry, "env")]) {
-    if (at === undefined) continue;
-    const text = context.file(textAt(at))?.text ?? (kind === "Secret" ? "password=" : "");
-    if (text === "") context.skip(at, "a file of variables that is missing or empty");
-    for (const line of text.split(/\r?\n/)) set(at, line);
-  }
-  for (const at of itemsAt(entry, "literals"))
-    set(at, textAt(at).replace(/=(["'])(.*)\1$/s, "=$2"));
-  for (const at of itemsAt(entry, "files")) {
-    const [path = "", key = path.replace(/.*\//, "")] = textAt(at).split("=").reverse();
-    const file = context.file(path);
-    if (file === undefined && kind === "ConfigMap" && key === "config")
-      context.skip(at, "a missing file");
-    data.set(key, file === undefined ? valued(at, "") : traced(file.text, wholeFile(file)));
-  }
-  return data;
+  const envs = [...itemsAt(entry, "envs"), partAt(entry, "env") ?? []].flat();
+  const fromEnvs = envs.flatMap((at) => {
+    // Files with secrets are often not committed. Then the Secret is taken to have a password.
+    const text = context.file(textAt(at))?.text ?? (kind === "Secret" ? "password=" : undefined);
+    if (text === undefined) context.skip(at, "a missing file of variables");
+    return (text ?? "").split(/\r?\n/).flatMap((line) => assignment(at, line));
+  });
+  const literals = itemsAt(entry, "literals").flatMap((at) =>
+    assignment(at, textAt(at).replace(/=(["'])(.*)\1$/s, "=$2")),
+  );
+  return new Map([
+    ...fromEnvs,
+    ...literals,
+    ...itemsAt(entry, "files").map((at) => fileEntry(at, context)),
+  ]);
+}
+
+/** `KEY=value`; nothing for a comment. */
+function assignment(at: Traced, line: string): readonly Entry[] {
+  const [, key, value = ""] = /^\s*([^#=\s][^=]*)=(.*)$/s.exec(line) ?? [];
+  return key === undefined ? [] : [[key, valued(at, value)]];
+}
+
+/** `PATH` or `KEY=PATH`. Only the key `config` can be MetalLB's document. */
+function fileEntry(at: Traced, context: StepContext): Entry {
+  const [path = "", key = path.replace(/.*\//, "")] = textAt(at).split("=").reverse();
+  const file = context.file(path);
+  if (file === undefined && key === "config") context.skip(at, "a missing file");
+  return [key, file === undefined ? valued(at, "") : traced(file.text, wholeFile(file))];
 }
 
 function wholeFile({ name }: ManifestFile): Source {
