@@ -1,7 +1,7 @@
 /** Creates a bundle: programs in TypeScript become files that Node can run, each with a table of source lines. */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
-import { build, type OutputChunk } from "rolldown";
+import { build, type OutputChunk, type Plugin } from "rolldown";
 import { tableEnding } from "../src/platform/source-lines.ts";
 import { sourceLineTable } from "./source-lines.ts";
 
@@ -11,6 +11,22 @@ const root = dirname(import.meta.dirname);
 export function isChunk(file: string): boolean {
   return /-[0-9a-f]{12}\.mjs(?:\.lines)?$/.test(file);
 }
+
+/**
+ * The YAML parser asks the environment at each token whether to print it. That takes a tenth of the time of a large
+ * file, and would print passwords.
+ */
+const withoutYamlTraces: Plugin = {
+  name: "without-yaml-traces",
+  transform: {
+    filter: { id: /node_modules\/yaml\/.*\/(?:parser|composer)\.js$/ },
+    // No line moves, so the tables of source lines stay right.
+    handler: (code) => ({
+      code: code.replace(/\w+\.env\.LOG_(?:TOKENS|STREAM)/g, "false"),
+      map: null,
+    }),
+  },
+};
 
 /** Bundles programs, which are given by the names of their bundles. `define` replaces expressions by JSON. */
 export async function bundle(
@@ -27,6 +43,7 @@ export async function bundle(
     external: [/^@koromix\//, "playwright-core"],
     // The oldest version of Node for the verbs that need no network, see bin/metallb.mjs.
     transform: { target: "node22", define },
+    plugins: [withoutYamlTraces],
     output: {
       dir: folder,
       sourcemap: "hidden",

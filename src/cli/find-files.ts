@@ -1,43 +1,52 @@
 /** Finds the configuration files below a folder, and returns each once, even if several links lead to it. */
-import { readdir, stat } from "node:fs/promises";
+import { readdirSync, statSync, type Stats } from "node:fs";
 import { join } from "node:path";
 import { kustomizationNames } from "../lint/index.ts";
 
 /** The paths of all `.yaml`, `.yml` and `.json` files, by their identity on disk. */
-export async function findFiles(folder: string): Promise<ReadonlyMap<string, string>> {
+export function findFiles(folder: string): ReadonlyMap<string, string> {
   const found = new Map<string, string>();
   const entered = new Set<string>();
   // Links are read last, so that a file is reported under the name of its real location.
   const links: string[] = [];
-  const enter = async (path: string): Promise<void> => {
-    const identity = await identityOf(path);
+  const enter = (path: string): void => {
+    const identity = identityOf(path);
     if (entered.has(identity)) return;
     entered.add(identity);
-    for (const entry of await readdir(path, { withFileTypes: true })) {
+    for (const entry of readdirSync(path, { withFileTypes: true })) {
       const inner = join(path, entry.name);
       if (isSkipped(entry.name)) continue;
-      if (entry.isDirectory()) await enter(inner);
+      if (entry.isDirectory()) enter(inner);
       else if (entry.isSymbolicLink()) links.push(inner);
-      else if (isWanted(entry.name)) await add(inner);
+      else if (isWanted(entry.name)) add(inner);
     }
   };
-  const add = async (path: string): Promise<void> => {
-    const identity = await identityOf(path);
+  const add = (path: string): void => {
+    const identity = identityOf(path);
     if (!found.has(identity)) found.set(identity, path);
   };
-  await enter(folder);
+  enter(folder);
   // The list grows while the loop enters folders behind links.
   for (const link of links) {
-    const target = await stat(link).catch(() => undefined);
-    if (target?.isDirectory()) await enter(link);
-    else if (target !== undefined && isWanted(link)) await add(link);
+    const target = targetOf(link);
+    if (target?.isDirectory()) enter(link);
+    else if (target?.isFile() && isWanted(link)) add(link);
   }
   return found;
 }
 
+/** Undefined for a link that leads nowhere. */
+function targetOf(link: string): Stats | undefined {
+  try {
+    return statSync(link);
+  } catch {
+    return undefined;
+  }
+}
+
 /** Equal for all names of one file or folder. */
-export async function identityOf(path: string): Promise<string> {
-  const { dev, ino } = await stat(path, { bigint: true });
+export function identityOf(path: string): string {
+  const { dev, ino } = statSync(path, { bigint: true });
   return `${dev}:${ino}`;
 }
 

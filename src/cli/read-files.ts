@@ -1,6 +1,7 @@
 /** Reads the files that are named on a command line. */
+import { readFileSync } from "node:fs";
 import { readFile, stat } from "node:fs/promises";
-import { dirname, relative } from "node:path";
+import { dirname, join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { getSystemErrorMap } from "node:util";
 import { printable } from "../kube/index.ts";
@@ -33,17 +34,16 @@ async function readPath(path: string, seen: Set<string>): Promise<readonly Manif
   const isNew = (identity: string): boolean => seen.size < seen.add(identity).size;
   try {
     if (!(await stat(path)).isDirectory()) {
-      return isNew(await identityOf(path)) ? [namedFile(path, await readFile(path))] : [];
+      return isNew(identityOf(path)) ? [namedFile(path, await readFile(path))] : [];
     }
-    const found = await findFiles(path);
+    const found = findFiles(path);
     if (found.size > 0) {
+      const top = dirname(join(path, "file"));
       const paths = [...found].filter(([identity]) => isNew(identity)).map(([, one]) => one);
-      return await Promise.all(
-        paths.sort().map(async (one) => {
-          const isAtTop = relative(path, dirname(one)) === "";
-          return { ...foundFile(one, await readFile(one)), isAtTop };
-        }),
-      );
+      // One after the other, as a repository may have more files than a process may open.
+      return paths
+        .sort()
+        .map((one) => ({ ...foundFile(one, readFileSync(one)), isAtTop: dirname(one) === top }));
     }
   } catch (error) {
     if (error instanceof UnreadableError) throw error;
