@@ -109,6 +109,19 @@ describe("a repository on disk", () => {
     assert.doesNotMatch(said, /nobody/);
   });
 
+  it("REPO-6: lint builds the kustomization of a patch that the user names", async () => {
+    const patch = pool("").replace(/spec.*/, "spec: {autoAssign: false}");
+    const more = {
+      "base/all.yaml": pool("10.0.0.0/24") + advertisement(),
+      "west/pool.yaml": patch,
+    };
+    const { status, said } = await run(
+      runLint,
+      join(repository("named", "", more), "west/pool.yaml"),
+    );
+    assert.equal(status, 0, said);
+  });
+
   it("REPO-6: lint reads the base of an overlay from outside of the given folder", async () => {
     const folder = repository("outside", "10.0.2.1/32", {
       "base/all.yaml": pool("") + advertisement("spec: {x: 1}"),

@@ -110,12 +110,13 @@ export function lintCluster(
     const isOpen = !named.has(one.file ?? "") && variableOf(one) !== undefined;
     return isOpen || isEncrypted(one.value) ? "unknown" : "known";
   });
-  const isPartial = cluster.isPartial || plain.isPartial;
+  // The missing object may be among those that could not be built or decrypted.
+  const mayExist = ({ isTransient = false, code }: LintFinding): boolean =>
+    isTransient && (cluster.isPartial || (plain.hidesSome && code === "CFG-23"));
   return {
     namespace,
     manifests: withoutObjectsOf(unknown, manifests, namespace),
-    // The missing object may be among those that could not be built.
-    findings: known.map((one) => (isPartial && one.isTransient ? asWarning(one) : one)),
+    findings: known.map((one) => (mayExist(one) ? asWarning(one) : one)),
     assumptions: [...(note === undefined ? [] : [note]), ...variableNotes(unknown)],
     advice: report.notes ?? [],
   };

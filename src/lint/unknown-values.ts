@@ -23,8 +23,8 @@ export function isEncrypted(value: unknown): boolean {
 interface WithoutSops {
   readonly manifests: readonly Manifest[];
   readonly findings: readonly LintFinding[];
-  /** Some objects are encrypted so far that they are left out. */
-  readonly isPartial: boolean;
+  /** Some objects are encrypted so far that they are left out. They may be Secrets. */
+  readonly hidesSome: boolean;
 }
 
 /** Removes what SOPS has added, and warns of objects whose encrypted values matter. Passwords do not. */
@@ -41,7 +41,7 @@ export function withoutSops(all: readonly Manifest[]): WithoutSops {
     if (matters && one.kind !== "Secret") findings.push(encrypted(one));
     return isHidden ? [] : [plain];
   });
-  return { manifests, findings, isPartial: manifests.length < all.length };
+  return { manifests, findings, hidesSome: manifests.length < all.length };
 }
 
 function withPlainPasswords(object: JsonObject): JsonObject {

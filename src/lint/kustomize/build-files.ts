@@ -80,3 +80,12 @@ export function documentsOfField(field: Traced): readonly Traced[] | Unreadable 
     return traced(json, source);
   });
 }
+
+/** The source of a value that is the whole text of a file. */
+export function wholeFile({ name }: ManifestFile): Source {
+  return {
+    file: name,
+    positionOf: () => ({ line: 1, column: 1 }),
+    positionInside: (_path, inner) => inner,
+  };
+}

@@ -326,6 +326,12 @@ describe("a build that fails", () => {
     ]);
   });
 
+  it("REPO-7: is an error for an empty kustomization", () => {
+    assert.deepEqual(found({ ...base, "base/kustomization.yaml": "# later\n" }), [
+      "error REPO-7 base/kustomization.yaml:1",
+    ]);
+  });
+
   it("REPO-7: is a warning for another product", () => {
     const folder = { ...base, "shop/kustomization.yaml": "resources: [gone.yaml]" };
     assert.deepEqual(found(folder), ["warning REPO-7 shop/kustomization.yaml:1"]);

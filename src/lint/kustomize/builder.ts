@@ -3,7 +3,7 @@ import { quoted } from "../../kube/index.ts";
 import { isChecked, type ManifestFile } from "../manifest.ts";
 import { folderOf, joinPath } from "../repository/file-tree.ts";
 import { looksOurs } from "../text-findings.ts";
-import { documentsOfFile, type BuildFiles } from "./build-files.ts";
+import type { BuildFiles } from "./build-files.ts";
 import { generate } from "./generators.ts";
 import { hasConfiguration, Layer } from "./layer.ts";
 import type { References } from "./references.ts";
@@ -73,8 +73,7 @@ export class Builder {
       throw new BuildLimitError(`more than ${maxDepth} kustomizations include each other`);
     this.spend(10 * file.text.length);
     const layer = new Layer(this.#files, folderOf(file.name), this.spend);
-    const [written] = layer.readable(file.name, documentsOfFile(file));
-    const spec = written && layer.checkedFields(written, base !== undefined);
+    const spec = layer.fieldsOf(file, base !== undefined);
     this.#open.push(file);
     try {
       const start = base ?? nothingBuilt;

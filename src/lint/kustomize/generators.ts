@@ -1,5 +1,5 @@
 /** The fields `configMapGenerator` and `secretGenerator`. */
-import type { ManifestFile, Source } from "../manifest.ts";
+import { wholeFile } from "./build-files.ts";
 import { changed, resourceOf } from "./resource.ts";
 import type { Resources, StepContext } from "./step.ts";
 import {
@@ -76,12 +76,4 @@ function fileEntry(at: Traced, context: StepContext): Entry {
   const file = context.file(path);
   if (file === undefined && key === "config") context.skip(at, "a missing file");
   return [key, file === undefined ? valued(at, "") : traced(file.text, wholeFile(file))];
-}
-
-function wholeFile({ name }: ManifestFile): Source {
-  return {
-    file: name,
-    positionOf: () => ({ line: 1, column: 1 }),
-    positionInside: (_path, inner) => inner,
-  };
 }

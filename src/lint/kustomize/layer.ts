@@ -1,17 +1,19 @@
 /** One kustomization while it is built: the files that it reads, and its faults (REPO-7). */
 import { nearestName } from "../../config/index.ts";
 import { quoted } from "../../kube/index.ts";
+import { isRecord } from "../../schema/index.ts";
 import type { LintFinding } from "../lint-finding.ts";
 import { isConfiguration, type ManifestFile } from "../manifest.ts";
 import { joinPath } from "../repository/file-tree.ts";
 import { isOwnKind, unreadable, type Unreadable } from "../text-findings.ts";
-import { documentsOfField, documentsOfFile, type BuildFiles } from "./build-files.ts";
+import { documentsOfField, documentsOfFile, wholeFile, type BuildFiles } from "./build-files.ts";
 import type { BuildFault, Resources, StepContext } from "./step.ts";
 import {
   manifestOfTraced,
   partsOf,
   placeOfPart,
   textAt,
+  traced,
   valued,
   withFields,
   type Traced,
@@ -52,16 +54,16 @@ export class Layer implements StepContext {
   documentsIn(field: Traced): readonly Traced[] {
     const file = this.file(textAt(field));
     if (file !== undefined)
-      return this.readable(file.name, documentsOfFile({ ...file, isKustomized: true }));
+      return this.#readable(file.name, documentsOfFile({ ...file, isKustomized: true }));
     this.absent(field);
     return [];
   }
 
   documentsOf(field: Traced): readonly Traced[] {
-    return this.readable(placeOfPart(field).file, documentsOfField(field));
+    return this.#readable(placeOfPart(field).file, documentsOfField(field));
   }
 
-  readable(file: string, documents: readonly Traced[] | Unreadable): readonly Traced[] {
+  #readable(file: string, documents: readonly Traced[] | Unreadable): readonly Traced[] {
     if (!("problem" in documents)) return documents;
     this.#faults.push({ finding: unreadable(file, documents, false) });
     return [];
@@ -92,7 +94,17 @@ export class Layer implements StepContext {
   }
 
   /** The fields under their usual names. Kustomize takes them in any capitalization, and refuses all others. */
-  checkedFields(spec: Traced, isComponent: boolean): Traced {
+  fieldsOf(file: ManifestFile, isComponent: boolean): Traced | undefined {
+    const documents = documentsOfFile(file);
+    const [spec] = this.#readable(file.name, documents);
+    if (spec !== undefined && isRecord(spec.json)) return this.#checkedFields(spec, isComponent);
+    const at = traced(null, wholeFile(file));
+    const fix = "write `resources:` with its files, or delete it";
+    if (!("problem" in documents)) this.fault({ at, message: "the file has no fields", fix });
+    return undefined;
+  }
+
+  #checkedFields(spec: Traced, isComponent: boolean): Traced {
     const fields = new Map<string, Traced>();
     for (const [key, at] of partsOf(spec)) {
       const near = knownFields.has(key) ? key : nearestName(key, knownFields);

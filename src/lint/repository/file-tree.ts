@@ -42,6 +42,13 @@ export function isBelow(path: string, folder: string): boolean {
   return startsWith(segmentsOf(path), segmentsOf(folder));
 }
 
+/** The same for any of many folders. */
+export function isBelowAny(path: string, folders: ReadonlySet<string>): boolean {
+  let at = joinPath(path, "");
+  for (let left = segmentsOf(at).length; left > 0 && !folders.has(at); left -= 1) at = folderOf(at);
+  return folders.has(at);
+}
+
 export function startsWith(all: readonly string[], first: readonly string[]): boolean {
   return first.every((one, index) => one === all[index]);
 }

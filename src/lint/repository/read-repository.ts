@@ -1,7 +1,7 @@
 /** Reads files as the clusters would get them: kustomizations are built, and the objects are sorted by cluster. */
 import { shortenedTo } from "../../kube/index.ts";
 import { BuildFiles, type Gap } from "../kustomize/build-files.ts";
-import { Builder } from "../kustomize/builder.ts";
+import { Builder, BuildLimitError } from "../kustomize/builder.ts";
 import { placeOfPart } from "../kustomize/traced.ts";
 import { asWarning, type LintFinding } from "../lint-finding.ts";
 import {
@@ -15,7 +15,7 @@ import {
 import { firstFew } from "../note-text.ts";
 import { looksOurs } from "../text-findings.ts";
 import { clustersOf, type ClusterFiles } from "./clusters.ts";
-import { isKustomization, treeOf, type FileTree } from "./file-tree.ts";
+import { folderOf, isKustomization, treeOf, type FileTree } from "./file-tree.ts";
 import { Units, type Unit } from "./units.ts";
 import { withVariables } from "./variables.ts";
 
@@ -40,7 +40,10 @@ export function readRepository(
   tree: FileTree = treeOf(given),
 ): Repository {
   const files = new BuildFiles(tree);
-  const units = new Units(given, { files, builder: new Builder(files) });
+  const units = new Units([...new Set([...given, ...patchedBy(given, tree)])], {
+    files,
+    builder: new Builder(files),
+  });
   const { clusters, elsewhere } = clustersOf(withVariables(units.all).map(withoutStrangers));
   const unused = new Set(units.unused);
   const texts = [...new Set([...given, ...files.included])].filter(
@@ -68,6 +71,23 @@ export function readRepository(
     passedOver: passedOver.map(({ name }) => name),
     notes,
   };
+}
+
+/** A patch means nothing alone. If the user names one, the kustomization beside it is built. */
+function patchedBy(given: readonly ManifestFile[], tree: FileTree): readonly ManifestFile[] {
+  const files = new BuildFiles(tree);
+  const builder = new Builder(files);
+  return given.flatMap((file) => {
+    const isNamed = !file.isFound && file.name !== "-";
+    const beside = isNamed ? files.kustomizationIn(folderOf(file.name)) : undefined;
+    if (beside === undefined || !beside.text.includes("patch")) return [];
+    try {
+      builder.build(beside);
+    } catch (error) {
+      if (!(error instanceof BuildLimitError)) throw error;
+    }
+    return files.inputs.has(file) ? [beside] : [];
+  });
 }
 
 function matters(one: Manifest): boolean {

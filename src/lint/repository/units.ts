@@ -4,6 +4,7 @@ import { hasConfiguration } from "../kustomize/layer.ts";
 import { finishBuild } from "../kustomize/references.ts";
 import { manifestOfTraced, type Traced } from "../kustomize/traced.ts";
 import { isConfiguration, type Manifest, type ManifestFile } from "../manifest.ts";
+import { looksOurs } from "../text-findings.ts";
 import {
   applicationsOf,
   buildApplication,
@@ -11,7 +12,7 @@ import {
   type Application,
   type Building,
 } from "./applications.ts";
-import { folderOf, isBelow, isKustomization, segmentsOf } from "./file-tree.ts";
+import { folderOf, isBelow, isBelowAny, isKustomization, segmentsOf } from "./file-tree.ts";
 
 export interface Unit {
   readonly folder: string;
@@ -26,6 +27,8 @@ export interface Unit {
   /** Flux's `postBuild`. */
   readonly variables?: Traced | undefined;
 }
+
+const maxTrail = 500;
 
 export class Units {
   readonly all: Unit[] = [];
@@ -62,14 +65,12 @@ export class Units {
       .sort((a, b) => a.folder.length - b.folder.length)) {
       if (!this.all.some(({ folder }) => folder === one.folder)) this.#apply(one, undefined);
     }
-    const targets = [...new Set(applications.map(({ folder }) => folder))];
-    const isTop = ({ name }: ManifestFile): boolean =>
-      !targets.some((folder) => isBelow(name, folder));
+    // Applications and components take their folders themselves, if anything leads to them.
+    const targets = new Set(applications.map(({ folder }) => folder));
     const components = kustomizations.filter(isComponent);
-    const isFree = (file: ManifestFile): boolean =>
-      !components.some(({ name }) => isBelow(file.name, folderOf(name)));
-    this.#addRoots(whole.filter(isTop));
-    this.#addFolders(plain.filter((one) => isTop(one) && isFree(one)));
+    const claimed = new Set([...targets, ...components.map(({ name }) => folderOf(name))]);
+    this.#addRoots(whole.filter(({ name }) => !isBelowAny(name, targets)));
+    this.#addFolders(plain.filter(({ name }) => !isBelowAny(name, claimed)));
     this.#addRoots(whole);
     this.#addComponents(components);
     this.#addFolders(plain);
@@ -153,7 +154,11 @@ export class Units {
         const objects = files.read(file).manifests;
         const hasOwn = this.#kustomized.get(folder);
         // Many install MetalLB by a kustomization, and apply the pools beside it once its kinds exist.
-        if (hasOwn === undefined || (!hasOwn && objects.some(isConfiguration))) return objects;
+        if (
+          hasOwn === undefined ||
+          (!hasOwn && (objects.some(isConfiguration) || looksOurs(file.text)))
+        )
+          return objects;
         this.unused.push(file);
         return [];
       });
@@ -179,7 +184,11 @@ export class Units {
     if (this.#entries.has(folder) || (parent?.folder === folder && parent.isBuilt)) return;
     if (parent === undefined) this.#entries.add(folder);
     if (this.#applied.size === this.#applied.add(key).size) return;
-    const built = this.#guarded(file, () => buildApplication(application, this.#building));
+    const built = this.#guarded(file, () => {
+      if ((parent?.trail.length ?? 0) > maxTrail)
+        throw new BuildLimitError("too many applications apply each other");
+      return buildApplication(application, this.#building);
+    });
     const way =
       destination === undefined
         ? parent
