@@ -167,7 +167,7 @@ async function run(start: SpeakerStart): Promise<number> {
   const setup = { bgpType, exclusion, secret: () => secrets.current, config, unavailable };
   const node = openNodePage(start, { ...bgp, ...setup, ring });
   const sources = { program, announcer, bgp, wire, ports, ring: ring ?? gossip, node, draining };
-  const morePages = pagesAbout(start, sources);
+  const morePages = pagesAbout(start, { ...sources, config });
   const pages = await openSpeakerPages(start, { ...shared, morePages, probes, secrets, program });
   logger.info({ op: "shutdown", signal: await stopped, msg: "stopping" });
   await stopAll({ ring, secrets, program, ownEvents, pages, client });
@@ -240,12 +240,13 @@ interface PageSources {
   readonly ring: RingProgram | ReturnType<typeof gossipSettings>;
   readonly node: () => Promise<NodePage>;
   readonly draining: DrainingProgram;
+  readonly config: NodePageConfig;
 }
 
 /** JSON pages about the speaker's state, for the verbs of `metallb` that ask speakers. */
 function pagesAbout(
   { flags }: SpeakerStart,
-  { program, announcer, bgp, wire, ports, ring, node, draining }: PageSources,
+  { program, announcer, bgp, wire, ports, ring, node, draining, config }: PageSources,
 ): JsonPages {
   const wirePage = () => wire?.show() ?? { off: "--wire-check is false" };
   return {
@@ -263,7 +264,14 @@ function pagesAbout(
       const status = speakerStatus(flags["node-name"], announcer, wirePage(), advice);
       const { readiness } = program;
       const state = { configuration: readiness.configuration, unready: readiness.whyUnready() };
-      return { ...status, ...state, ...(ports && { ports: ports.show() }), ...bgp.show() };
+      const { evacuatedSince } = config;
+      return {
+        ...status,
+        ...state,
+        evacuatedSince,
+        ...(ports && { ports: ports.show() }),
+        ...bgp.show(),
+      };
     },
     "/members": () =>
       ring instanceof RingProgram ? ring.members() : { off: "off" in ring ? ring.off : "" },
