@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { bgpLines, type BgpStatusView, hasBgpTrouble } from "./bgp-status-text.ts";
-import { frrK8sLines, type FrrK8sStatusView, hasFrrK8sTrouble } from "./frr-status-text.ts";
+import { bgpLines, type BgpStatusView, missingBgpSessions } from "./bgp-status-text.ts";
+import { frrK8sLines, type FrrK8sStatusView, missingFrrK8sSessions } from "./frr-status-text.ts";
 
 /** Each session is written as its group, if any, and `+` for up or `-` for down. */
 function viewsOf(text: string): readonly [BgpStatusView, FrrK8sStatusView] {
@@ -32,7 +32,11 @@ describe("sessions in redundancy groups", () => {
     };
     for (const [text, wanted] of Object.entries(isTrouble)) {
       const [native, frrK8s] = viewsOf(text);
-      assert.deepEqual([hasBgpTrouble(native), hasFrrK8sTrouble(frrK8s)], [wanted, wanted], text);
+      assert.deepEqual(
+        [missingBgpSessions(native), missingFrrK8sSessions(frrK8s)].map(({ length }) => length > 0),
+        [wanted, wanted],
+        text,
+      );
     }
   });
 

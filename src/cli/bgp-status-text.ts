@@ -28,8 +28,14 @@ export type BgpStatusView = Readonly<Record<string, BgpSessionView>>;
 
 const isUp = ({ state }: BgpSessionView): boolean => state === "established";
 
-export function hasBgpTrouble(view: BgpStatusView): boolean {
-  return missingSessions(Object.values(view), isUp).length > 0;
+/** Those that are down, and that no other one of their group stands in for. */
+export function missingBgpSessions(
+  view: BgpStatusView,
+): readonly (BgpSessionView & { readonly name: string })[] {
+  return missingSessions(
+    Object.entries(view).map(([name, one]) => ({ ...one, name })),
+    isUp,
+  );
 }
 
 /** A line for each redundancy group with a session that is down, as the table does not show whether that is a fault. */

@@ -39,8 +39,10 @@ export interface FrrK8sStatusView {
 
 const isUp = ({ state }: { readonly state: string }): boolean => state === "Established";
 
-export function hasFrrK8sTrouble({ sessions = [] }: FrrK8sStatusView): boolean {
-  return missingSessions(sessions, isUp).length > 0;
+export function missingFrrK8sSessions({
+  sessions = [],
+}: FrrK8sStatusView): NonNullable<FrrK8sStatusView["sessions"]> {
+  return missingSessions(sessions, isUp);
 }
 
 export function frrK8sLines({ sessions }: FrrK8sStatusView): string[] {

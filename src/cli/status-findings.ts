@@ -1,8 +1,7 @@
 /** The faults that a speaker reports on its page `/status`. They decide the exit status of `status`, and `doctor` shows them. */
-import { missingSessions } from "../config/index.ts";
 import { explainCommand, listed, otherSourceFix, type SetupFinding } from "../doctor/index.ts";
-import { hasBgpTrouble } from "./bgp-status-text.ts";
-import { hasFrrK8sTrouble, hasFrrTrouble } from "./frr-status-text.ts";
+import { missingBgpSessions } from "./bgp-status-text.ts";
+import { missingFrrK8sSessions, hasFrrTrouble } from "./frr-status-text.ts";
 import type { SpeakerView } from "./status-text.ts";
 import { conflictText, isWireTrouble, type WireStatusView } from "./wire-status-text.ts";
 
@@ -138,26 +137,19 @@ const portFixes: Readonly<Record<string, string>> = {
   ReversePathFilter: "set rp_filter to 2 on the interface on which clients arrive",
 };
 
-function ofSessions({ bgp = {}, frr, frrK8s }: SpeakerView): readonly NodeFault[] {
+function ofSessions({ bgp = {}, frr, frrK8s = {} }: SpeakerView): readonly NodeFault[] {
   const fault = { code: "DOC-26", severity: "error" } as const;
-  const native = Object.entries(hasBgpTrouble(bgp) ? bgp : {}).map(([name, one]) => ({
-    ...one,
-    name,
-  }));
   const down = [
-    ...missingSessions(native, ({ state }) => state === "established").map((one) => ({
-      name: `BGPPeer "${one.name}"`,
-      evidence: [
-        one.lastError ?? `the session with ${one.peer} is ${one.state}`,
-        one.bfdProblem ?? [],
-      ]
+    ...missingBgpSessions(bgp).map(({ name, peer, state, lastError, bfdProblem }) => ({
+      name: `BGPPeer "${name}"`,
+      evidence: [lastError ?? `the session with ${peer} is ${state}`, bfdProblem ?? []]
         .flat()
         .join("; "),
     })),
-    ...missingSessions(
-      frrK8s && hasFrrK8sTrouble(frrK8s) ? (frrK8s.sessions ?? []) : [],
-      ({ state }) => state === "Established",
-    ).map(({ peer, state }) => ({ name: peer, evidence: `frr-k8s reports the state ${state}` })),
+    ...missingFrrK8sSessions(frrK8s).map(({ peer, state }) => ({
+      name: peer,
+      evidence: `frr-k8s reports the state ${state}`,
+    })),
   ];
   const refused = {
     ...fault,
