@@ -1,6 +1,7 @@
 /** BGP as a protocol: each node with a matching advertisement sends its peers routes to the addresses of a Service. */
 import {
   type BfdProfile,
+  type BgpAdvertisement,
   type Config,
   isInternalPeer,
   matchesAnySelector,
@@ -188,28 +189,38 @@ export class BgpProtocol implements Protocol {
     }
     // OLD-3: v0.9.5 announces only IPv4 addresses by BGP.
     const spoken = isLegacy ? ips.filter(({ family }) => family === 4) : ips;
-    const routes = new Map<string, readonly BgpPath[]>();
     // With the policy Cluster every node spreads its traffic over all endpoints, so all nodes are worth the same.
     const isWeighted =
       known.view.externalTrafficPolicy === "Local" && found.some((one) => one.isWeighted);
     const localEndpoints = isWeighted
       ? endpoints.filter((one) => one.nodeName === nodeName)
       : undefined;
-    // Peers share their lists of paths, as most get the same and there may be hundreds.
-    const shared = new Map<string, readonly BgpPath[]>();
-    const namesPeers = found.some(({ peers }) => peers !== undefined);
-    for (const session of (this.#sessions ??= this.#peers.map((one) => this.#sessionWith(one)))) {
-      const { peer, kind, families, isLast, isInternal, standbyPrepends } = session;
-      const forPeer = namesPeers ? found.filter(({ peers }) => peers?.has(peer) ?? true) : found;
-      const key = namesPeers ? `${kind} ${forPeer.map((one) => found.indexOf(one)).join()}` : kind;
-      let paths = shared.get(key);
-      if (paths === undefined) {
+    return this.#routesByPeer(
+      found,
+      (forPeer, { families, isLast, isInternal, standbyPrepends }) => {
         const carried = spoken.filter(({ family }) => families.includes(family));
         const context = { isInternal, standbyPrepends, localEndpoints };
-        paths = bgpPaths(carried, forPeer, generation, context);
-        if (isLast) paths = paths.map(lastResort);
-        shared.set(key, paths);
-      }
+        const paths = bgpPaths(carried, forPeer, generation, context);
+        return isLast ? paths.map(lastResort) : paths;
+      },
+    );
+  }
+
+  /** Peers share their lists of paths, as most get the same and there may be hundreds. */
+  #routesByPeer(
+    found: readonly BgpAdvertisement[],
+    pathsFor: (forPeer: readonly BgpAdvertisement[], session: Session) => readonly BgpPath[],
+  ): ReadonlyMap<string, readonly BgpPath[]> {
+    const routes = new Map<string, readonly BgpPath[]>();
+    this.#sessions ??= this.#peers.map((one) => this.#sessionWith(one));
+    const shared = new Map<string, readonly BgpPath[]>();
+    const namesPeers = found.some(({ peers }) => peers !== undefined);
+    for (const session of this.#sessions) {
+      const { peer, kind } = session;
+      const forPeer = namesPeers ? found.filter(({ peers }) => peers?.has(peer) ?? true) : found;
+      const key = namesPeers ? `${kind} ${forPeer.map((one) => found.indexOf(one)).join()}` : kind;
+      const paths = shared.get(key) ?? pathsFor(forPeer, session);
+      shared.set(key, paths);
       if (paths.length > 0) routes.set(peer, paths);
     }
     return routes;

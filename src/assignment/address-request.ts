@@ -1,7 +1,7 @@
 /** The request by which a Service asks the allocator for addresses (IPAM-6). */
 import type { Assignment, AddressRequest, ExternalUse } from "../allocator/index.ts";
 import { parseAddress } from "../ip/index.ts";
-import { type Service, type ServiceView, viewService } from "../kube/index.ts";
+import { podsOf, type Service, type ServiceView, viewService } from "../kube/index.ts";
 
 export function addressRequestOf(view: ServiceView, sharingKey: string): AddressRequest {
   return {
@@ -16,16 +16,8 @@ export function addressRequestOf(view: ServiceView, sharingKey: string): Address
 }
 
 /** With `externalTrafficPolicy: Local`, only Services that send to the same pods may share an address. */
-function backendKey(view: ServiceView): string {
-  return view.externalTrafficPolicy === "Local" ? selectorText(view) : "";
-}
-
-function podsOf(view: ServiceView): string {
-  const selector = selectorText(view);
-  return selector === "" ? "" : `${view.namespace}/${selector}`;
-}
-
-function selectorText({ selector }: ServiceView): string {
+function backendKey({ externalTrafficPolicy, selector }: ServiceView): string {
+  if (externalTrafficPolicy !== "Local") return "";
   const pairs = Object.entries(selector).map(([key, value]) => `${key}=${value}`);
   return pairs.sort().join();
 }

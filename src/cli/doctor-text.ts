@@ -9,6 +9,8 @@ export interface DoctorReport {
   readonly notes: readonly string[];
   /** All that the user asked about was examined. */
   readonly isComplete: boolean;
+  /** Notes name checks that the speakers cannot make here, or that are switched off. */
+  readonly isLimited: boolean;
   /** The only node that the user asked about. */
   readonly node: string | undefined;
 }
@@ -66,11 +68,11 @@ function skippedLines(skipped: readonly SkippedChecks[]): readonly string[] {
   return lines.length === 0 ? [] : [...lines, ""];
 }
 
-function summary({ findings, isComplete, node }: DoctorReport): string {
+function summary({ findings, isComplete, isLimited, node }: DoctorReport): string {
   if (findings.length === 0) {
     if (!isComplete) return "no verdict: the checks named above could not be made";
     return node === undefined
-      ? "no faults found"
+      ? `no faults found${isLimited ? " in what the speakers check; see the notes" : ""}`
       : printable(`no faults found on node ${node}; the rest of the cluster was not examined`);
   }
   const errors = findings.filter(({ severity }) => severity === "error").length;

@@ -9,7 +9,7 @@ import { kubeconfigFlags } from "./plan-flags.ts";
 import { findKubeconfig } from "./read-cluster.ts";
 import { readClusterSetup, readNodeSetup, type ReadSetup } from "./read-setup.ts";
 import { pageAfterUrl, pageOfThisNode } from "./speaker-page.ts";
-import { statusFindings, statusNotes } from "./status-findings.ts";
+import { statusFindings, statusNotes, unseenSessions } from "./status-findings.ts";
 
 export const verb = {
   synopsis: "doctor [flags]",
@@ -56,10 +56,12 @@ export async function runDoctor(
 }
 
 /** Returns the exit status. */
-function report({ facts, statuses, skipped }: ReadSetup, flags: Flags, output: Output): number {
+function report({ facts, statuses, ...read }: ReadSetup, flags: Flags, output: Output): number {
+  const skipped = [...read.skipped, ...unseenSessions(statuses, facts.nodes)];
   const isRead = facts.cluster !== undefined || facts.nodes.length > 0;
   const findings = examineSetup(facts, statuses.flatMap(statusFindings));
-  const notes = [...setupNotes(facts), ...statusNotes(statuses)];
+  const limits = statusNotes(statuses);
+  const notes = [...setupNotes(facts), ...limits];
   // Who asks about one node does not miss the cluster.
   const node = flags.url === undefined ? undefined : facts.nodes[0]?.self;
   const isComplete = skipped.every(({ object }) => node !== undefined && object === "cluster");
@@ -69,7 +71,10 @@ function report({ facts, statuses, skipped }: ReadSetup, flags: Flags, output: O
   output[isRead || isJson ? "out" : "err"](
     isJson
       ? `${formatJson({ result, namespace, findings: findings.map(withAllKeys), skipped, notes })}\n`
-      : doctorText({ findings, skipped, notes, isComplete, node }, painter(output)),
+      : doctorText(
+          { findings, skipped, notes, isComplete, node, isLimited: limits.length > 0 },
+          painter(output),
+        ),
   );
   return { ok: 0, faults: 1, incomplete: 2 }[result];
 }

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { statusFindings, statusNotes } from "./status-findings.ts";
+import { statusFindings, statusNotes, unseenSessions } from "./status-findings.ts";
 
 const lines = (view: object): string[] =>
   statusFindings({ self: "n1", ...view }).map(
@@ -43,7 +43,22 @@ describe("the faults that a speaker reports", () => {
     );
     assert.match(notes({ layer2, wire: { checks: [] } }), /^ports were not examined.*$/);
     assert.match(notes({ layer2, wire: { off: "no" } }), /^address conflicts and ports .*$/);
-    assert.match(notes({ frr: {} }), /^FRR has the BGP sessions/);
+  });
+
+  it("ST-64: gives no verdict on sessions that FRR has, unless the node has no peers", () => {
+    const views = [
+      { self: "n1", frr: {} },
+      { self: "n2", frrK8s: {} },
+      { self: "n3", frr: {} },
+      { self: "n4", frrK8s: { sessions: [] } },
+    ];
+    const skipped = unseenSessions(views as never, [
+      { self: "n3", config: { pools: [], peers: [] } as never },
+    ]);
+    assert.deepEqual(
+      skipped.map(({ object }) => object),
+      ["Node n1", "Node n2"],
+    );
   });
 
   it("DOC-26: sessions that are down, unless their group has one that is up", () => {

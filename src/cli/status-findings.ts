@@ -1,5 +1,12 @@
 /** The faults that a speaker reports on its page `/status`. They decide the exit status of `status`, and `doctor` shows them. */
-import { explainCommand, listed, otherSourceFix, type SetupFinding } from "../doctor/index.ts";
+import {
+  explainCommand,
+  listed,
+  type NodePage,
+  otherSourceFix,
+  type SetupFinding,
+  type SkippedChecks,
+} from "../doctor/index.ts";
 import { missingBgpSessions } from "./bgp-status-text.ts";
 import { missingFrrK8sSessions, hasFrrTrouble } from "./frr-status-text.ts";
 import type { SpeakerView } from "./status-text.ts";
@@ -30,7 +37,6 @@ export function statusNotes(views: readonly SpeakerView[]): readonly string[] {
   const announces = views.some(({ layer2 }) => layer2?.protocols.some((one) => one.addresses > 0));
   const off = (what: string, flag: string): string =>
     `${what} were not examined, as the speakers run with ${flag}=false or are too old for that`;
-  const isFrr = views.some(({ frr, frrK8s }) => frr !== undefined || (frrK8s && !frrK8s.sessions));
   const hasWire = views.some(({ wire }) => wire !== undefined && !("off" in wire));
   const hasPorts = views.some(({ ports }) => ports !== undefined);
   const unchecked = views.flatMap(({ wire }) =>
@@ -43,8 +49,22 @@ export function statusNotes(views: readonly SpeakerView[]): readonly string[] {
       : [`no other speaker can check ${addresses} from the network: test the ports from a client`]),
     ...(announces && !hasWire ? [off("address conflicts and ports", "--wire-check")] : []),
     ...(announces && hasWire && !hasPorts ? [off("ports", "--port-check")] : []),
-    ...(isFrr ? ["FRR has the BGP sessions, and their states were not examined"] : []),
   ];
+}
+
+/** A speaker does not know the sessions of the FRR in its pod, nor those of a frr-k8s that does not report them. */
+export function unseenSessions(
+  views: readonly SpeakerView[],
+  nodes: readonly Pick<NodePage, "self" | "config">[],
+): readonly SkippedChecks[] {
+  const withoutPeers = new Set(
+    nodes.flatMap(({ self, config }) => (config?.peers.length === 0 ? self : [])),
+  );
+  const reason = "FRR has its BGP sessions; ask it by vtysh -c 'show bgp summary'";
+  return views
+    .filter(({ frr, frrK8s }) => frr !== undefined || (frrK8s && !frrK8s.sessions))
+    .filter(({ self = "?" }) => !withoutPeers.has(self))
+    .map(({ self = "?" }) => ({ object: `Node ${self}`, reason, codes: ["DOC-26"] }));
 }
 
 type NodeFault = Omit<SetupFinding, "object">;

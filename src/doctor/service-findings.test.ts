@@ -82,5 +82,9 @@ describe("metallb doctor and Services", () => {
     assert.deepEqual(lines(world), [`error ${evidence}`]);
     other.spec = { ...spec, ports: [{ port: 53 }] };
     assert.deepEqual(lines(world), [`warning ${evidence}`]);
+    const selector = { app: "web" };
+    other.metadata.namespace = web(world).metadata.namespace ?? "";
+    for (const one of [web(world), other]) Object.assign(one.spec, { selector });
+    assert.deepEqual(lines(world), []);
   });
 });

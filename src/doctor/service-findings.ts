@@ -2,7 +2,7 @@
 import { poolContaining } from "../config/index.ts";
 import { endpointsOfObject, endpointsOfSlices } from "../election/index.ts";
 import { formatAddress, parseAddress } from "../ip/index.ts";
-import type { Service } from "../kube/index.ts";
+import { podsOf, type Service, viewService } from "../kube/index.ts";
 import { type ClusterView, planCluster, type ServicePlan } from "../plan/index.ts";
 import { listed, type ClusterFacts, type SetupFinding } from "./setup-finding.ts";
 import { command } from "./shell-command.ts";
@@ -116,6 +116,12 @@ function unannounced({ unannounced: evidence }: ServicePlan): Fault | undefined 
   return { code: "DOC-23", severity: "error", evidence, message };
 }
 
+/** Then it does not matter which of the two gets a connection (IPAM-81). */
+function haveSamePods(a: Service, b: Service): boolean {
+  const [pods, others] = [a, b].map((one) => podsOf(viewService(one)));
+  return pods !== "" && pods === others;
+}
+
 /** kube-proxy forwards `externalIPs` like the addresses of load balancers, and has one rule for an address and port. */
 function takenAddresses(
   view: ClusterView,
@@ -123,7 +129,7 @@ function takenAddresses(
 ): readonly SetupFinding[] {
   const claims = [...view.services].flatMap(([key, service]) =>
     // Services that share the address were checked by the controller.
-    canonical((service.spec as { externalIPs?: string[] }).externalIPs ?? [])
+    canonical(service.spec.externalIPs ?? [])
       .filter((ip) => !addressesOf(service).includes(ip))
       .map((ip) => ({ ip, key, service })),
   );
@@ -133,6 +139,7 @@ function takenAddresses(
   return services.flatMap(([key, service]) =>
     addressesOf(service)
       .flatMap((ip) => byAddress.get(ip) ?? [])
+      .filter((other) => !haveSamePods(service, other.service))
       .map((other) => {
         const common = portsOf(service).filter((port) => portsOf(other.service).includes(port));
         const { name, namespace = "" } = other.service.metadata;

@@ -69,3 +69,9 @@ export function viewService(service: Service): ServiceView {
     ingress: status?.loadBalancer?.ingress ?? [],
   };
 }
+
+/** Equal for Services that select the same pods; empty without a selector. */
+export function podsOf({ namespace, selector }: ServiceView): string {
+  const pairs = Object.entries(selector).map(([key, value]) => `${key}=${value}`);
+  return pairs.length === 0 ? "" : `${namespace}/${pairs.sort().join()}`;
+}

@@ -85,7 +85,7 @@ export function serviceCases(cluster: RealCluster): void {
     );
     await cluster.kubectl("-n", "metallb-system", "delete", "l2advertisement", "second");
     const { stdout, stderr } = await cluster.shell("bin/metallb.mjs doctor");
-    assert.match(stdout, /^no faults found$/m, stdout + stderr);
+    assert.match(stdout, /^no faults found/m, stdout + stderr);
     assert.doesNotMatch(stdout, /not checked.*Node/);
   });
 
