@@ -86,9 +86,13 @@ export const situations: readonly Situation[] = [
     title: "a session that the operator resets",
     cannot: { exabgp: "ExaBGP has no command for that" },
     run: async (scene) => {
-      await scene.speaker.established("external");
+      // The session may be back before the next report, which then shows that it is younger.
+      const before = await scene.speaker.until(
+        ({ state, forSeconds }) => state === "established" && forSeconds > 1,
+        "external",
+      );
       await scene.router.reset(neighbour("external"));
-      await scene.speaker.until(({ state }) => state !== "established", "external");
+      await scene.speaker.until(({ forSeconds }) => forSeconds < before.forSeconds, "external");
       await scene.speaker.established("external");
       await scene.has(prefixOf("external"));
     },
@@ -151,11 +155,11 @@ export const situations: readonly Situation[] = [
     run: async (scene) => {
       const { wire } = scene;
       // The kernel forgets the connections of the killed speaker, and no word of that reaches the router: it goes to nobody.
-      wire.configure("node", "ipv4/tcp_orphan_retries", "1");
       const router = `${routerAddresses[4]} dev eth0`;
       wire.ip("node", `neigh replace ${router} lladdr 02:00:00:00:00:99 nud permanent`);
       await scene.speaker.stop();
       await eventually(() => {
+        wire.run("node", ["ss", "--kill", "--tcp", "dport", "=", ":179"]);
         const { stdout } = wire.run("node", ["cat", "/proc/net/tcp"]);
         // Those in TIME_WAIT say nothing any more.
         assert.equal(/:00B3 (?!06)/.test(stdout), false);
