@@ -2,7 +2,12 @@
 import type { LintFinding } from "../lint-finding.ts";
 import type { ManifestFile, Source } from "../manifest.ts";
 import { readManifests, type ReadManifests } from "../read-manifests.ts";
-import { joinPath, kustomizationNames, type FileTree } from "../repository/file-tree.ts";
+import {
+  isKustomization,
+  joinPath,
+  kustomizationNames,
+  type FileTree,
+} from "../repository/file-tree.ts";
 import type { Unreadable } from "../text-findings.ts";
 import { parseDocuments, sourceAt } from "../yaml-documents.ts";
 import { manifestOfTraced, textAt, traced, type Traced } from "./traced.ts";
@@ -48,7 +53,7 @@ export class BuildFiles {
   kustomizationIn(folder: string): ManifestFile | undefined {
     for (const name of kustomizationNames) {
       const file = this.tree.file(joinPath(folder, name));
-      if (file !== undefined) return file;
+      if (file !== undefined && isKustomization({ ...file, name })) return file;
     }
     return undefined;
   }

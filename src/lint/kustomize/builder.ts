@@ -71,7 +71,7 @@ export class Builder {
     if (known !== undefined) return known;
     if (this.#open.length >= maxDepth)
       throw new BuildLimitError(`more than ${maxDepth} kustomizations include each other`);
-    this.spend(10 * file.text.length);
+    this.spend(2000 + 10 * file.text.length);
     const layer = new Layer(this.#files, folderOf(file.name), this.spend);
     const spec = layer.fieldsOf(file, base !== undefined);
     this.#open.push(file);

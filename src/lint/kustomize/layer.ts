@@ -5,7 +5,7 @@ import { isRecord } from "../../schema/index.ts";
 import type { LintFinding } from "../lint-finding.ts";
 import { isConfiguration, type ManifestFile } from "../manifest.ts";
 import { joinPath } from "../repository/file-tree.ts";
-import { isOwnKind, unreadable, type Unreadable } from "../text-findings.ts";
+import { isOwnKind, isTemplate, unreadable, type Unreadable } from "../text-findings.ts";
 import { documentsOfField, documentsOfFile, wholeFile, type BuildFiles } from "./build-files.ts";
 import type { BuildFault, Resources, StepContext } from "./step.ts";
 import {
@@ -96,9 +96,13 @@ export class Layer implements StepContext {
   /** The fields under their usual names. Kustomize takes them in any capitalization, and refuses all others. */
   fieldsOf(file: ManifestFile, isComponent: boolean): Traced | undefined {
     const documents = documentsOfFile(file);
+    const at = traced(null, wholeFile(file));
+    if ("problem" in documents && isTemplate(file.text, documents.line)) {
+      this.skip(at, "a kustomization that is a template");
+      return undefined;
+    }
     const [spec] = this.#readable(file.name, documents);
     if (spec !== undefined && isRecord(spec.json)) return this.#checkedFields(spec, isComponent);
-    const at = traced(null, wholeFile(file));
     const fix = "write `resources:` with its files, or delete it";
     if (!("problem" in documents)) this.fault({ at, message: "the file has no fields", fix });
     return undefined;

@@ -5,7 +5,7 @@ import { finishBuild } from "../kustomize/references.ts";
 import type { Resources } from "../kustomize/step.ts";
 import { itemsAt, partAt, textAt, traced, withFields, type Traced } from "../kustomize/traced.ts";
 import { withNamespace } from "../kustomize/transformers.ts";
-import type { Manifest } from "../manifest.ts";
+import type { Manifest, ManifestFile } from "../manifest.ts";
 import { isBelow, joinPath, segmentsOf, type FileTree } from "./file-tree.ts";
 
 export interface Application {
@@ -98,10 +98,8 @@ export interface Building {
 
 export function buildApplication(application: Application, building: Building): Built {
   const { folder, overlay, namespace, isRecursive } = application;
-  const base = buildFolder(folder, isRecursive ? maxFolderDepth : 0, {
-    ...building,
-    isKustomized: overlay !== undefined,
-  });
+  const walk = { ...building, isKustomized: overlay !== undefined, seen: new Set<ManifestFile>() };
+  const base = buildFolder(folder, isRecursive ? maxFolderDepth : 0, walk);
   const built = overlay === undefined ? base : building.builder.customize(base, overlay, folder);
   const resources: Resources = finishBuild(built.resources, built).map((one) =>
     textAt(one.node, "metadata", "namespace") === "" && one.id.kind !== "Namespace"
@@ -113,23 +111,28 @@ export function buildApplication(application: Application, building: Building): 
 
 const maxFolderDepth = 20;
 
-function buildFolder(
-  folder: string,
-  depth: number,
-  building: Building & { readonly isKustomized: boolean },
-): Built {
-  const { files, builder } = building;
+interface Walk extends Building {
+  readonly isKustomized: boolean;
+  /** Links may lead to a file again. */
+  readonly seen: Set<ManifestFile>;
+}
+
+function buildFolder(folder: string, depth: number, building: Walk): Built {
+  const { files, builder, seen } = building;
+  const isNew = (file: ManifestFile): boolean => seen.size < seen.add(file).size;
   const kustomization = files.kustomizationIn(folder);
   if (kustomization !== undefined) {
     files.included.add(kustomization);
-    return builder.build(kustomization);
+    return isNew(kustomization) ? builder.build(kustomization) : nothingBuilt;
   }
   const parts = (files.tree.names(folder) ?? []).toSorted().map((name) => {
     const path = joinPath(folder, name);
     builder.spend(1000);
     const file = /\.(?:ya?ml|json)$/.test(name) ? files.tree.file(path) : undefined;
     if (file !== undefined)
-      return files.inputs.has(file) ? nothingBuilt : builder.objectsOf(file, building.isKustomized);
+      return files.inputs.has(file) || !isNew(file)
+        ? nothingBuilt
+        : builder.objectsOf(file, building.isKustomized);
     return depth > 0 && files.tree.names(path)
       ? buildFolder(path, depth - 1, building)
       : nothingBuilt;

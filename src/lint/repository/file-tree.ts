@@ -16,8 +16,10 @@ export const kustomizationNames: readonly string[] = [
   "Kustomization",
 ];
 
-export function isKustomization({ name }: ManifestFile): boolean {
-  return kustomizationNames.includes(segmentsOf(name).at(-1) ?? "");
+/** Some give this name to a file with the object of Flux. */
+export function isKustomization({ name, text }: ManifestFile): boolean {
+  const isNamed = kustomizationNames.includes(segmentsOf(name).at(-1) ?? "");
+  return isNamed && !/^apiVersion: *["']?kustomize\.toolkit\./m.test(text);
 }
 
 export function segmentsOf(path: string): readonly string[] {

@@ -257,6 +257,17 @@ describe("Flux and Argo CD", () => {
     assert.deepEqual(clustersIn(folder), { flux: "192.0.2.0/24" });
   });
 
+  it("REPO-8: an object of Flux, or a template, may be named like a kustomization", () => {
+    const folder = {
+      "metallb/kustomization.yaml": flux("metallb", "path: lb, targetNamespace: lb"),
+      "lb/a.yaml": good,
+      "t/kustomization.yaml": "namespace: {{ metallb }}",
+    };
+    const { found, notes } = lintFolder(folder);
+    assert.deepEqual(found, []);
+    assert.match(notes, /is a template.*taken to be lb/s);
+  });
+
   it("REPO-8: applications that apply each other end", () => {
     const folder = { "a/b.yaml": flux("b", "path: b") + good, "b/a.yaml": flux("a", "path: a") };
     assert.deepEqual(found(folder), []);

@@ -58,7 +58,7 @@ export function readRepository(
   const notes = [
     ...gapNotes(files.gaps),
     ...note(
-      "not checked, as a template has to be rendered first",
+      "not checked, as templates and values have to be rendered first",
       passedOver.filter(({ text }) => looksOurs(text)),
     ),
     ...note("not applied, as the kustomization does not name it", unapplied),

@@ -41,6 +41,7 @@ export class Units {
   readonly #applied = new Set<string>();
   /** The folders of applications that apply themselves. */
   readonly #entries = new Set<string>();
+  #isOverLimit = false;
 
   constructor(given: readonly ManifestFile[], building: Building) {
     this.#building = building;
@@ -81,6 +82,9 @@ export class Units {
       return build();
     } catch (error) {
       if (!(error instanceof BuildLimitError)) throw error;
+      // All that includes the build fails too.
+      if (this.#isOverLimit) return { ...nothingBuilt, isPartial: true };
+      this.#isOverLimit = true;
       const place = { object: "", path: "", file, line: 1, column: 1 };
       const fix = "check smaller parts, or the output of `kustomize build`";
       const message = `not built, as ${error.message}`;
