@@ -51,11 +51,15 @@ export function comparePlans(before: Plan, after: Plan): readonly PlanChange[] {
   return [...ofServices, ...comparePools(before, after)];
 }
 
-/** Where the input has no Services, a pool that stays stands for those that it serves. */
-function comparePools({ pools: before = {} }: Plan, { pools: after = {} }: Plan): PlanChange[] {
+/** Charts make Services that the input does not have. So a pool without any stands for those. */
+function comparePools(
+  { pools: before = {}, services }: Plan,
+  { pools: after = {} }: Plan,
+): PlanChange[] {
+  const used = new Set(Object.values(services).map(({ pool }) => pool));
   return Object.entries(before).flatMap(([subject, old]) => {
     const now = Object.hasOwn(after, subject) ? after[subject] : undefined;
-    if (now === undefined) return [];
+    if (now === undefined || used.has(subject)) return [];
     const service = `every Service of pool ${subject}`;
     const route = (peer: string): string => `to ${peer}`;
     const changes = [

@@ -13,7 +13,7 @@ export function planCluster(view: ClusterView, options: PlanOptions): Plan {
   const services = assigned.map(([key, one]) => [key, planService(outlook, key, one)] as const);
   const plan = { services: Object.fromEntries(services), findings: outlook.findings };
   const { speakers } = outlook.configuration;
-  if (services.length > 0 || view.nodes.size > 0 || speakers.kind !== "accepted") return plan;
+  if (view.nodes.size > 0 || speakers.kind !== "accepted") return plan;
   return { ...plan, pools: poolPlans(speakers.config, outlook.bgpType) };
 }
 

@@ -5,7 +5,7 @@ import type { ProtocolDecisions } from "./protocol-decisions.ts";
 export interface Plan {
   /** By `namespace/name`. Contains only Services of type LoadBalancer. */
   readonly services: Readonly<Record<string, ServicePlan>>;
-  /** By name. Only if the input has neither Nodes nor such Services. */
+  /** By name. Only if the input has no Nodes. */
   readonly pools?: Readonly<Record<string, PoolPlan>>;
   readonly findings: readonly PlanFinding[];
 }

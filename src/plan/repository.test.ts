@@ -123,6 +123,13 @@ describe("a plan without Nodes", () => {
     assert.deepEqual(changesOf([lan], [lan, layer2]), ["node-gained"]);
   });
 
+  it("PLAN-1: judges a pool without Services beside one that has some", () => {
+    const both = [lan, ours("IPAddressPool", "other", { addresses: ["198.51.100.0/24"] }), web];
+    const narrow = ours("L2Advertisement", "all", { ipAddressPools: ["lan"] });
+    assert.deepEqual(changesOf([...both, layer2], [...both, narrow]), ["node-lost!"]);
+    assert.deepEqual(changesOf([...both, layer2, node], [...both, narrow]), []);
+  });
+
   it("PLAN-1: does not take Nodes that the change brings for a loss", () => {
     const files = [lan, bgp, peer("a"), web];
     assert.deepEqual(changesOf(files, [...files, node]), []);
