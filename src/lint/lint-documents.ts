@@ -16,7 +16,7 @@ import {
 import { firstFew } from "./note-text.ts";
 import { findOwnNamespace } from "./own-namespace.ts";
 import type { ClusterFiles } from "./repository/clusters.ts";
-import type { FileTree } from "./repository/file-tree.ts";
+import { isBelow, type FileTree } from "./repository/file-tree.ts";
 import { readRepository, type Repository } from "./repository/read-repository.ts";
 import { isEncrypted, variableIn, withoutSops } from "./unknown-values.ts";
 
@@ -35,9 +35,12 @@ export function lintDocuments(
   const { clusters } = repository;
   const checked = clusters.map((one) => lintCluster(one, options));
   const findings = [
-    ...repository.findings,
-    ...checked.flatMap((one) => one.findings),
-    ...findingsOutside(repository, options),
+    ...withoutRepeats(repository.findings),
+    ...withClusters(
+      checked.map((one) => one.findings),
+      clusters,
+    ),
+    ...withoutRepeats(findingsOutside(repository, options)),
   ];
   const names = firstFew(
     clusters.map(({ name }) => name),
@@ -55,7 +58,7 @@ export function lintDocuments(
     ...repository.notes,
     ...checked.flatMap((one) => [...one.assumptions, ...one.advice]),
   ]);
-  const report = reportOf(withoutRepeats(findings), repository.passedOver);
+  const report = reportOf(findings, repository.passedOver);
   return { ...report, ...(notes.size > 0 && { notes: [...notes] }) };
 }
 
@@ -70,13 +73,41 @@ function findingsOutside(
   return [...alone(elsewhere), ...faults.map(asWarning)];
 }
 
-/** A fault in a base is in each overlay, and is reported once. */
-function withoutRepeats(findings: readonly LintFinding[]): readonly LintFinding[] {
-  const seen = new Set<string>();
-  return findings.filter(({ file, line, column, severity, code, path, message, object }) => {
-    const key = [file ?? object, line, column, severity, code, path, message].join("\n");
-    return seen.size < seen.add(key).size;
+/** A fault in a shared file is reported once. If only some clusters have it, the message names them. */
+function withClusters(
+  lists: readonly (readonly LintFinding[])[],
+  clusters: readonly ClusterFiles[],
+): readonly LintFinding[] {
+  const all = clusters.flatMap(({ name }, index) =>
+    (lists[index] ?? []).map((finding) => ({ name, finding })),
+  );
+  return [...Map.groupBy(all, ({ finding }) => findingKey(finding)).values()].flatMap((same) => {
+    const names = [...new Set(same.map(({ name }) => name))];
+    return same.slice(0, 1).map(({ name, finding }) => {
+      const isClear = names.length === clusters.length || isBelow(finding.file ?? "", name);
+      return isClear
+        ? finding
+        : { ...finding, message: `${finding.message} (for ${firstFew(names)})` };
+    });
   });
+}
+
+/** A component is built again for each overlay. */
+function withoutRepeats(findings: readonly LintFinding[]): readonly LintFinding[] {
+  return [...new Map(findings.map((one) => [findingKey(one), one])).values()];
+}
+
+function findingKey({
+  file,
+  line,
+  column,
+  severity,
+  code,
+  path,
+  message,
+  object,
+}: LintFinding): string {
+  return [file ?? object, line, column, severity, code, path, message].join("\n");
 }
 
 export interface CheckedCluster {

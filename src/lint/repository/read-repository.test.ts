@@ -206,6 +206,11 @@ describe("Flux and Argo CD", () => {
       "clusters/c": "10.0.3.0/24",
     });
     assert.deepEqual(found(folder), ["error CFG-10 lb/pool.yaml:5"]);
+    const { findings } = lintDocuments(filesOf(folder), {
+      bgpType: undefined,
+      namespace: undefined,
+    });
+    assert.match(findings[0]?.message ?? "", /\(for clusters\/b\)$/);
   });
 
   it("REPO-5: a variable without a value, or from a Secret, is a note and hides no other fault", () => {
