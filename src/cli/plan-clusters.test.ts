@@ -122,6 +122,19 @@ describe("a repository on disk", () => {
     assert.equal(status, 0, said);
   });
 
+  it("LOG-3: lint shows no credentials of a remote base", async () => {
+    for (const url of [
+      "https://me:hunter2@git.example/lb",
+      "me:hunter2@git.example/lb",
+      "https://git.example/lb?token=hunter2",
+    ]) {
+      const more = { "west/kustomization.yaml": kustomization(`resources: [gone.yaml, "${url}"]`) };
+      const { said } = await run(runLint, repository("remote", "10.0.2.1/32", more));
+      assert.match(said, /REPO-7.*gone\.yaml.*remote resource/s);
+      assert.doesNotMatch(said, /hunter2/);
+    }
+  });
+
   it("REPO-6: lint reads the base of an overlay from outside of the given folder", async () => {
     const folder = repository("outside", "10.0.2.1/32", {
       "base/all.yaml": pool("") + advertisement("spec: {x: 1}"),

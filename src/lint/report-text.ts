@@ -84,6 +84,8 @@ interface ShownText {
 }
 
 const secretWord = /pass|secret/i;
+/** A URL with a user or with a token, as remote bases have them. */
+const secretUrl = /:\/\/[^\s/@]{1,500}@|:[^\s/@:]{1,500}@|[?&]\w{0,20}(?:token|key|sig)\w{0,20}=/i;
 const secretField = /pass[^.]*$/i;
 
 /** `key: ...` or `- key: ...`, also in quotes. */
@@ -97,7 +99,10 @@ function shownText(text: string): ShownText {
   let isAfterSecret = false;
   const lines = text.split(/\r\n?|\n/).map((line) => {
     isAfterSecret = secretWord.test(line) || (isAfterSecret && !beginsWithKey.test(line));
-    return { text: line.replace(/^\ufeff/, ""), mayHoldSecret: isAfterSecret };
+    return {
+      text: line.replace(/^\ufeff/, ""),
+      mayHoldSecret: isAfterSecret || secretUrl.test(line),
+    };
   });
   return { lines, hasSecret: secretWord.test(text) };
 }

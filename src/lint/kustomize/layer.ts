@@ -73,7 +73,7 @@ export class Layer implements StepContext {
   absent(field: Traced): void {
     const path = textAt(field);
     if (
-      /^(?:[a-z+]+::?\/\/|git::|[\w.-]+@|[\w-]+(?:\.[\w-]+)*\.(?:com|org|io|net)[/:])|\?(?:ref|version)=|\.git(?:\/|$)/.test(
+      /^(?:[a-z+]+::?\/\/|git::|[\w.:-]+@|[\w-]+(?:\.[\w-]+)*\.(?:com|org|io|net)[/:])|\?(?:ref|version)=|\.git(?:\/|$)/.test(
         path,
       )
     ) {
