@@ -5,11 +5,12 @@ import {
   LineCounter,
   parseAllDocuments,
   Parser,
-  type CST,
+  CST,
   type Document,
   type Tags,
   type YAMLError,
 } from "yaml";
+import type { YamlFault } from "../config/index.ts";
 
 interface ParsedYaml {
   readonly documents: readonly Document.Parsed[];
@@ -46,13 +47,37 @@ function firstError(documents: readonly Document.Parsed[], text: string): YAMLEr
   return documents.flatMap(({ errors }) => errors).find((one) => !isTaken(one));
 }
 
+const marks: ReadonlySet<string> = new Set([CST.DOCUMENT, CST.FLOW_END, CST.SCALAR]);
+const depthChanges: Readonly<Record<string, number>> = { "[": 1, "{": 1, "]": -1, "}": -1 };
+
+/** The first place that the specification allows and kubectl refuses: a directive, or a tab at the start of a line or an item. */
+export function findBeyondKubectl(text: string): YamlFault | undefined {
+  if (!/^(?:%|\t| *-\t)/m.test(text)) return undefined;
+  let [offset, depth, previous] = [0, 0, "\n"];
+  for (const lexeme of generousLexer().lex(text)) {
+    const type = previous === CST.SCALAR ? "scalar" : CST.tokenType(lexeme);
+    if (type === "directive-line") {
+      return { offset, problem: "kubectl reads no YAML directives", fix: "remove the line" };
+    }
+    const isAtStart = previous === "-" || offset === 0 || text[offset - 1] === "\n";
+    if (type === "space" && depth === 0 && isAtStart && lexeme.startsWith("\t")) {
+      const problem = "kubectl takes no tab (U+0009) here";
+      return { offset, problem, fix: "remove it, or write a plain space instead" };
+    }
+    if (type?.startsWith("flow-")) depth = Math.max(0, depth + (depthChanges[lexeme] ?? 0));
+    if (!marks.has(lexeme)) offset += lexeme.length;
+    previous = lexeme;
+  }
+  return undefined;
+}
+
 type LexerStep = (this: { indentNext: number }) => Generator<string, unknown>;
 
 /**
  * Between quotes and brackets kubectl ignores the indentation. The library has no option for that, so two steps of its
  * lexer run without a least indentation.
  */
-function* generousTokens(text: string): Generator<CST.Token> {
+function generousLexer(): Lexer {
   const lexer = new Lexer();
   const steps = lexer as unknown as Record<"parseQuotedScalar" | "parseFlowCollection", LexerStep>;
   for (const name of ["parseQuotedScalar", "parseFlowCollection"] as const) {
@@ -65,8 +90,12 @@ function* generousTokens(text: string): Generator<CST.Token> {
       return next;
     };
   }
+  return lexer;
+}
+
+function* generousTokens(text: string): Generator<CST.Token> {
   const parser = new Parser();
-  for (const lexeme of lexer.lex(text)) yield* parser.next(lexeme);
+  for (const lexeme of generousLexer().lex(text)) yield* parser.next(lexeme);
   yield* parser.end();
 }
 

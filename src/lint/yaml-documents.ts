@@ -10,7 +10,7 @@ import {
 import type { Json } from "../schema/index.ts";
 import { jsonOfYaml } from "./json-of-yaml.ts";
 import { jsonStreamStarts } from "./json-stream.ts";
-import { parseLikeKubectl } from "./kubectl-yaml.ts";
+import { findBeyondKubectl, parseLikeKubectl } from "./kubectl-yaml.ts";
 import type { Position, Source } from "./manifest.ts";
 import type { Unreadable } from "./text-findings.ts";
 import { placeOf, positionInside, positionOf, type ParsedText } from "./yaml-position.ts";
@@ -74,6 +74,9 @@ function parsePart(text: string, origin: Position, isKustomized = false): Parsed
   if (error !== undefined) {
     return refuse(explainYamlFault(text, error.pos[0], yamlProblem(error.message)));
   }
+  // Kustomize has a parser of its own.
+  const beyond = isKustomized ? undefined : findBeyondKubectl(text);
+  if (beyond !== undefined) return refuse(beyond);
   const read: ParsedDocument[] = [];
   for (const document of documents) {
     // A list is a JSON patch, which Kustomize reads like kubectl.
