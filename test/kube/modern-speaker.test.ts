@@ -155,4 +155,19 @@ describe("speakers of v0.16 on a real API server", { skip, timeout: 280_000 }, (
     await new Promise((resolve) => setTimeout(resolve, 3000));
     assert.deepEqual(cluster.writesOf("speaker").slice(before), []);
   });
+
+  it("L2-240: when every node is excluded, the Service has a Warning that names the label", async () => {
+    const labels = { "node.kubernetes.io/exclude-from-external-load-balancers": "" };
+    for (const node of nodes)
+      await cluster.merge(`/api/v1/nodes/${node}`, { metadata: { labels } });
+    const selector = "reason=NotAnnounced,involvedObject.name=shop";
+    const { body } = await eventually(
+      () =>
+        cluster.api.get(
+          `/api/v1/namespaces/default/events?fieldSelector=${encodeURIComponent(selector)}`,
+        ),
+      ({ body: { items } }) => items.length > 0,
+    );
+    assert.match(body.items[0].message, /192\.168\.1\.240: node1, node2: .*exclude-from-external/);
+  });
 });
