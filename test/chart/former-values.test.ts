@@ -92,6 +92,20 @@ describe("values of MetalLB's earlier charts", { skip: missing("helm3", "helm4")
     assert.match(notesOf(values), /so MetalLB's speaker runs.* frrk8s\.enabled has no effect/);
   });
 
+  it("INS-62: run our version if they pin only the tag of MetalLB's image", () => {
+    const values = { speaker: { image: { tag: "v0.14.9" } } };
+    const { containers } = podOf(render(values), "DaemonSet").spec;
+    assert.equal(containers[0].image, imageReference("speaker"));
+    assert.match(notesOf(values), /speaker\.image\.tag=v0\.14\.9 is a version of MetalLB/);
+  });
+
+  it("INS-61: may have a key with nothing below it, or hear what to do", () => {
+    const parts = ["crds", "tls", "frrk8s", "networkpolicies", "configuration"];
+    const { stdout, stderr } = helmTemplate(Object.fromEntries(parts.map((key) => [key, null])));
+    assert.ok(stdout === helmTemplate({}).stdout, stderr);
+    assert.match(helmTemplate({ speaker: null }).stderr, /speaker has nothing below it/);
+  });
+
   it("INS-61: are refused with a typo", () => {
     assert.match(helmTemplate({ psp: { craete: true } }).stderr, /'craete' not allowed/);
   });

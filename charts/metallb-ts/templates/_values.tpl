@@ -6,6 +6,7 @@ is collected in .Values.notes, for NOTES.txt.
 {{- define "metallb.settle" -}}
 {{- if not (hasKey .Values "notes") }}
 {{- $_ := set .Values "notes" list }}
+{{- include "metallb.settleEmptyParts" . }}
 {{- include "metallb.settleImages" . }}
 {{- include "metallb.settleFormerNames" . }}
 {{- include "metallb.settleControllerTls" . }}
@@ -19,6 +20,22 @@ is collected in .Values.notes, for NOTES.txt.
 {{- define "metallb.note" -}}
 {{- $values := (first .).Values }}
 {{- $_ := set $values "notes" (append $values.notes (last .)) }}
+{{- end }}
+
+{{/*
+A key with nothing below it is null, and Helm then drops its defaults. MetalLB's chart takes that for crds, which was a chart of its
+own, and for keys that its older versions did not have.
+*/}}
+{{- define "metallb.settleEmptyParts" -}}
+{{- $crds := dict "enabled" true "validationFailurePolicy" "Fail" }}
+{{- range $key, $default := dict "crds" $crds "tls" dict "frrk8s" dict "networkpolicies" dict "configuration" dict }}
+{{- if not (get $.Values $key) }}{{ $_ := set $.Values $key $default }}{{ end }}
+{{- end }}
+{{- range $key := list "controller" "speaker" "prometheus" "rbac" }}
+{{- if not (kindIs "map" (get $.Values $key)) }}
+{{- fail (printf "%s has nothing below it in your values, which makes Helm drop all its defaults: remove the line, or write %s: {}." $key $key) }}
+{{- end }}
+{{- end }}
 {{- end }}
 
 {{/* "true" if this repository is MetalLB's, or a mirror of it. Called with (list $ "speaker"). */}}
@@ -37,8 +54,12 @@ nor the probes of this chart.
 {{- range $component := list "controller" "speaker" }}
 {{- $image := (get $.Values $component).image }}
 {{- $tag := $image.tag | default "" | toString }}
-{{- if and (include "metallb.isImageOfMetalLB" (list $ $component)) (ne $tag $.Chart.AppVersion) }}
 {{- $ours := (get $defaults $component).repository }}
+{{- /* A pinned tag alone meets our repository, which has no such version. */}}
+{{- if and (eq $image.repository $ours) (regexMatch "^v?0\\.1[3-6]\\.\\d+(@.*)?$" $tag) (not (regexMatch "^v?(0\\.(1[3-9]|[2-9]\\d)|[1-9])" $.Chart.AppVersion)) }}
+{{- include "metallb.note" (list $ (printf "%s.image.tag=%s is a version of MetalLB, and has no effect: %s:%s runs. Remove the value." $component $tag $ours $.Chart.AppVersion)) }}
+{{- $_ := set $image "tag" "" }}
+{{- else if and (include "metallb.isImageOfMetalLB" (list $ $component)) (ne $tag $.Chart.AppVersion) }}
 {{- if regexMatch "^(v?0\\.(9|1[0-5])([.@-].*)?)?$" $tag }}
 {{- include "metallb.note" (list $ (printf "%s.image names MetalLB's image %s, %s. %s:%s runs in its place. If the nodes cannot pull that, copy it to your registry and name it there." $component $image.repository (ternary "without a tag" (printf "whose tag %s is too old for this chart" $tag) (eq $tag "")) $ours $.Chart.AppVersion)) }}
 {{- $_ := set $image "repository" $ours }}{{ $_ := set $image "tag" "" }}

@@ -1,3 +1,4 @@
+{{- include "metallb.settle" . }}
 {{/* Templates, not Helm's folder crds/, so that `helm upgrade` brings new fields, as MetalLB's chart does. */}}
 {{- if .Values.crds.enabled }}
 {{- range $path, $_ := .Files.Glob "files/crds/*.yaml" }}

@@ -1,3 +1,4 @@
+{{- include "metallb.settle" . }}
 {{/* Without somebody who answers, a registration would refuse everything that is applied. */}}
 {{- if include "metallb.hasWebhooks" . }}
 apiVersion: admissionregistration.k8s.io/v1
