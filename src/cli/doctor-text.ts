@@ -17,11 +17,14 @@ export interface DoctorReport {
 
 /** The errors of API servers and speakers have their cause at the end. */
 const longestEvidence = 600;
+const mostEvidence = 5;
 
 export function doctorText(report: DoctorReport, paint: Paint): string {
   const { findings, skipped, notes } = report;
-  // A fault that many nodes have is shown once.
-  const alike = Map.groupBy(findings, ({ object: _, ...rest }) => JSON.stringify(rest));
+  // A fault that many nodes have is shown once, also if each one names its own address in the evidence.
+  const alike = Map.groupBy(findings, ({ object, evidence, ...rest }) =>
+    JSON.stringify([rest, object.startsWith("Node ") || evidence]),
+  );
   const shown = [...alike.values()].flatMap((group) => [...findingLines(group, paint), ""]);
   const lines = [
     ...shown,
@@ -35,17 +38,27 @@ export function doctorText(report: DoctorReport, paint: Paint): string {
 function findingLines(group: readonly SetupFinding[], paint: Paint): readonly string[] {
   const [first] = group;
   if (first === undefined) return [];
-  const { code, severity, evidence, message, fix, example = "" } = first;
+  const { code, severity, message, fix, example = "" } = first;
   const colour = severity === "error" ? "red" : "yellow";
-  const objects = named(group.map(({ object }) => object));
+  const objects = named([...new Set(group.map(({ object }) => object))]);
   return [
     `${paint("bold", `${printable(objects)}:`)} ${paint(colour, `${severity} ${code}`)}: ${printable(message)}`,
-    `  found: ${printable(shortenedTo(longestEvidence, evidence))}`,
+    ...evidenceLines(group),
     `  ${paint("cyan", "fix:")} ${printable(fix)}`,
     ...(example === "" ? [] : example.trimEnd().split("\n")).map(
       (line) => `    ${printable(line)}`,
     ),
   ];
+}
+
+function evidenceLines(group: readonly SetupFinding[]): readonly string[] {
+  const alike = [...Map.groupBy(group, ({ evidence }) => evidence)];
+  const lines = alike.slice(0, mostEvidence).map(([evidence, findings]) => {
+    const where = alike.length > 1 ? `${named(findings.map(({ object }) => object))}: ` : "";
+    return `  found: ${printable(where + shortenedTo(longestEvidence, evidence))}`;
+  });
+  const more = alike.length - mostEvidence;
+  return [...lines, ...(more > 0 ? [`  and ${more} more; see -o json`] : [])];
 }
 
 /** `Node n1, n2` */

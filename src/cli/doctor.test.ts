@@ -121,6 +121,30 @@ describe("metallb doctor, the command", () => {
     assert.match(out, /^Service shop\/web: error DOC-25: .*\n {2}found: 80\/TCP: refused\n/);
   });
 
+  it("ST-64: gives no verdict while the failure of a port is not certain", async () => {
+    const undecided = [{ service: "shop/web", failure: "Refused" }];
+    const quiet = page("n1", { settings: { arp_ignore: 1 } });
+    answer("n1", JSON.stringify([{ ...quiet, ports: { counts: {}, checks: [], undecided } }]));
+    const { status, out } = await run([]);
+    answer("n1", JSON.stringify([quiet]));
+    assert.equal(status, 2);
+    assert.match(out, /^not checked: DOC-25 \(Service shop\/web: the last check of a port failed/);
+  });
+
+  it("DOC-26: shows a router that all nodes miss once, with the error of each", async () => {
+    const quiet = (name: string) => page(name, { settings: { arp_ignore: 1 } });
+    for (const name of ["n1", "n2"]) {
+      const bgp = { tor: { state: "active", lastError: `silent for ${name}` } };
+      answer(name, JSON.stringify([{ ...quiet(name), bgp }]));
+    }
+    const { out } = await run([]);
+    for (const name of ["n1", "n2"]) answer(name, JSON.stringify([quiet(name)]));
+    assert.match(
+      out,
+      /^Node n1, n2: error DOC-26: .*\n {2}found: Node n1: silent for n1\n {2}found: Node n2: .*\n {2}fix: .*\n\n2 errors/,
+    );
+  });
+
   it("DOC-28: finds webhooks that the API server does not reach, by a dry run that stores nothing", async () => {
     const configurations = "/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations";
     const pools = "/apis/metallb.io/v1beta1/namespaces/metallb-system/ipaddresspools";

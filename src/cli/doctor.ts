@@ -9,7 +9,7 @@ import { kubeconfigFlags } from "./plan-flags.ts";
 import { findKubeconfig } from "./read-cluster.ts";
 import { readClusterSetup, readNodeSetup, type ReadSetup } from "./read-setup.ts";
 import { pageAfterUrl, pageOfThisNode } from "./speaker-page.ts";
-import { statusFindings, statusNotes, unseenSessions } from "./status-findings.ts";
+import { statusFindings, statusNotes, undecidedPorts, unseenSessions } from "./status-findings.ts";
 
 export const verb = {
   synopsis: "doctor [flags]",
@@ -57,7 +57,11 @@ export async function runDoctor(
 
 /** Returns the exit status. */
 function report({ facts, statuses, ...read }: ReadSetup, flags: Flags, output: Output): number {
-  const skipped = [...read.skipped, ...unseenSessions(statuses, facts.nodes)];
+  const skipped = [
+    ...read.skipped,
+    ...unseenSessions(statuses, facts.nodes),
+    ...undecidedPorts(statuses),
+  ];
   const isRead = facts.cluster !== undefined || facts.nodes.length > 0;
   const findings = examineSetup(facts, statuses.flatMap(statusFindings));
   const limits = statusNotes(statuses);

@@ -13,6 +13,8 @@ export interface PortStatusView {
     readonly reason?: string;
     readonly message: string;
   }[];
+  /** Ports without a certain result, with the reason if the last check failed. Absent in older speakers. */
+  readonly undecided?: readonly { readonly service: string; readonly failure?: string }[];
 }
 
 const mostShown = 30;

@@ -1,11 +1,13 @@
 /** Reads what `metallb doctor` checks: the objects of a cluster, and the setup of its nodes. */
 import { hostname } from "node:os";
+import { setTimeout as sleep } from "node:timers/promises";
 import {
   asNodePage,
   clusterFacts,
   type ClusterFacts,
   hasMetallb,
   type NodeFacts,
+  nodesInRollOut,
   rancherPrograms,
   serviceLbLabel,
   type SetupFacts,
@@ -60,11 +62,19 @@ export async function readClusterSetup(
     const choice = { ...place, urls: [], node: nodes.map(({ self }) => self) };
     return { nodes, statuses: nodes.length === 0 ? [] : await readStatuses(choice, env, skipped) };
   };
-  const [cluster, { nodes, statuses }] = await Promise.all([
+  const [cluster, answered] = await Promise.all([
     orSkipped(skipped, "cluster", () => readClusterFacts(place, env, skipped)),
     readSpeakers(),
   ]);
-  return { facts: { cluster, nodes }, statuses, skipped: stillSkipped(skipped, nodes) };
+  // What a speaker reports while it starts or stops, such as a session that is not up yet, is no fault.
+  const replaced = cluster === undefined ? new Set<string>() : nodesInRollOut(cluster);
+  const isSettled = ({ self = "" }: { readonly self?: string }): boolean => !replaced.has(self);
+  const [nodes, statuses] = [answered.nodes.filter(isSettled), answered.statuses.filter(isSettled)];
+  const reason = "Kubernetes is starting or replacing its speaker; run this again in a minute";
+  const later = [...replaced].map((node) => skippedChecks("node", `Node ${node}`, reason));
+  const others = skipped.filter(({ object }) => !later.some((one) => one.object === object));
+  const missed = stillSkipped([...others, ...later], nodes);
+  return { facts: { cluster, nodes }, statuses, skipped: missed };
 }
 
 /** Asks all speakers of a cluster. Adds those that do not answer to `skipped`. */
@@ -84,18 +94,30 @@ function onePerNode(answers: readonly PageAnswer[]): readonly PageAnswer[] {
   return [...byNode.values()].map((all) => all.find((one) => "text" in one) ?? all[0]!);
 }
 
+/** A port that works has its first result by then. */
+const firstCheckMs = 3000;
+
 async function readStatuses(
   choice: SpeakerChoice,
   env: NodeJS.ProcessEnv,
   skipped: SkippedChecks[],
+  mayWait = true,
 ): Promise<readonly SpeakerView[]> {
-  const asked = await orSkipped(skipped, "status", () => askSpeakers("status", choice, env));
-  return onePerNode(asked?.answers ?? []).flatMap((answer) => {
+  const missed: SkippedChecks[] = [];
+  const asked = await orSkipped(missed, "status", () => askSpeakers("status", choice, env));
+  const views = onePerNode(asked?.answers ?? []).flatMap((answer) => {
     const read = readStatus(answer);
     if ("views" in read) return read.views;
-    skipped.push(skippedChecks("status", objectOf(answer), read.error));
+    missed.push(skippedChecks("status", objectOf(answer), read.error));
     return [];
   });
+  const isEarly = views.some(({ ports }) => ports?.undecided?.some(({ failure }) => !failure));
+  if (mayWait && isEarly && missed.length === 0) {
+    await sleep(firstCheckMs);
+    return readStatuses(choice, env, skipped, false);
+  }
+  skipped.push(...missed);
+  return views;
 }
 
 /** Asks the speaker of this node. If there is none, this program reads the same. */
@@ -139,6 +161,7 @@ async function readClusterFacts(
   skipped: SkippedChecks[],
 ): Promise<ClusterFacts> {
   const objects = await readCluster(place, env);
+  const readAtMs = Date.now();
   const { namespace } = place;
   return withCluster(place, env, async (client) => {
     const forbidden = (source: "kubeProxy" | "loadBalancers", what: string) => (error: unknown) => {
@@ -159,6 +182,7 @@ async function readClusterFacts(
       kubeProxy,
       loadBalancers: loadBalancers ?? [],
       serviceNetworks,
+      ageMs: (timestamp) => readAtMs - timestampMs(timestamp),
     });
     if (!hasMetallb(cluster)) skipped.push(await withoutMetallb(client, namespace));
     const programs = await readPrograms(client, cluster, skipped);
@@ -285,6 +309,9 @@ function nodeIn(
 
 /** MetalLB's own image has no program `metallb`. */
 function reasonOf(error: string): string {
+  // Without the name of the pod, the reason is the same for all nodes.
+  if (/forbidden.*pods\/exec/.test(error))
+    return "this user may not ask the speaker; grant create on pods/portforward in its namespace";
   const isOther = /executable file not found|no such file or directory|status 404/i.test(error);
   return isOther ? `its speaker is MetalLB's own, or an older one (${error})` : error;
 }

@@ -42,6 +42,9 @@ describe("the faults that a speaker reports", () => {
       /^no other speaker can check 192\.0\.2\.1 .*$/,
     );
     assert.match(notes({ layer2, wire: { checks: [] } }), /^ports were not examined.*$/);
+    const udp = { checks: [{ service: "shop/dns", reason: "NotTcp" }] };
+    assert.match(notes({ ports: udp }), /^some ports of shop\/dns are not checked .*$/);
+    assert.match(notes({ bgp: { a: { prefixesWanted: 1 } } }), /^.* only BGP announces .*$/);
     assert.match(notes({ layer2, wire: { off: "no" } }), /^address conflicts and ports .*$/);
   });
 
@@ -52,7 +55,7 @@ describe("the faults that a speaker reports", () => {
       { self: "n3", frr: {} },
       { self: "n4", frrK8s: { sessions: [] } },
     ];
-    const skipped = unseenSessions(views as never, [
+    const skipped = unseenSessions(views, [
       { self: "n3", config: { pools: [], peers: [] } as never },
     ]);
     assert.deepEqual(

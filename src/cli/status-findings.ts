@@ -43,13 +43,46 @@ export function statusNotes(views: readonly SpeakerView[]): readonly string[] {
     wire === undefined || "off" in wire ? [] : wire.checks.filter(({ seen }) => seen === "unknown"),
   );
   const addresses = listed([...new Set(unchecked.map(({ ip }) => ip))]);
+  const unchecking = new Set(
+    views
+      .flatMap(({ ports }) => ports?.checks ?? [])
+      .flatMap(({ service, reason = "" }) => (neverChecked.has(reason) ? service : [])),
+  );
+  const hasRoutes = views.some(({ bgp = {} }) =>
+    Object.values(bgp).some(({ prefixesWanted }) => prefixesWanted > 0),
+  );
   return [
     ...(addresses === ""
       ? []
       : [`no other speaker can check ${addresses} from the network: test the ports from a client`]),
     ...(announces && !hasWire ? [off("address conflicts and ports", "--wire-check")] : []),
     ...(announces && hasWire && !hasPorts ? [off("ports", "--port-check")] : []),
+    ...(unchecking.size === 0
+      ? []
+      : [
+          `some ports of ${listed([...unchecking])} are not checked (not TCP, opted out, or closed to the nodes): test them from a client`,
+        ]),
+    ...(hasRoutes
+      ? ["the ports of addresses that only BGP announces are not checked: test them from a client"]
+      : []),
   ];
+}
+
+const neverChecked: ReadonlySet<string> = new Set(["NotTcp", "OptedOut", "SourceRanges"]);
+
+/** A failure is reported only after 20 s (PORT-4), and people ask right after they have applied a Service. */
+export function undecidedPorts(views: readonly SpeakerView[]): readonly SkippedChecks[] {
+  const undecided = views.flatMap(({ ports }) => ports?.undecided ?? []);
+  return [...Map.groupBy(undecided, ({ service }) => service)].map(([service, ports]) => {
+    const state = ports.some(({ failure }) => failure !== undefined)
+      ? "the last check of a port failed, which counts as a fault after 20 s"
+      : "the first check of a port has not ended";
+    return {
+      object: `Service ${service}`,
+      reason: `${state}; run this again in 30 s`,
+      codes: ["DOC-25"],
+    };
+  });
 }
 
 /** A speaker does not know the sessions of the FRR in its pod, nor those of a frr-k8s that does not report them. */
@@ -118,7 +151,7 @@ function ofWire(self: string, wire: Exclude<WireStatusView, { off: string }>): S
       ...conflict,
       object: about(one.ip, one.services),
       evidence: `${self} reports: ${conflictText(one)}`,
-      fix: one.cause ?? stranger,
+      fix: `${one.cause ?? stranger}. This finding stays until that machine has been silent for three minutes`,
     })),
     ...checks.map(({ ip, services, owners, seen, strangers }) => {
       const asked = { object: about(ip, services) };
@@ -152,7 +185,7 @@ function ofWire(self: string, wire: Exclude<WireStatusView, { off: string }>): S
 /** By the reason of the condition `Reached`. */
 const portFixes: Readonly<Record<string, string>> = {
   Refused: "let the pods listen on the targetPort, or correct it in the Service",
-  NoEndpoint: "give the pods a container port with the name of the targetPort, or correct that",
+  NoEndpoint: "give a container port of the pods the name in targetPort, or correct targetPort",
   PodSilent: "allow the connection in NetworkPolicies, and check the pod network between the nodes",
   ReversePathFilter: "set rp_filter to 2 on the interface on which clients arrive",
 };
@@ -184,7 +217,9 @@ function ofSessions({ bgp = {}, frr, frrK8s = {} }: SpeakerView): readonly NodeF
       message: `the BGP session with ${name} is down, so that router has no routes to the node`,
       fix: /another BGP speaker|collision/i.test(evidence)
         ? otherSourceFix
-        : "compare address, AS numbers and password with the router's neighbour for this node, and let TCP port 179 through",
+        : evidence.includes("nothing listens")
+          ? "correct peerAddress or peerPort, or switch BGP on at the router, with a neighbour for each node"
+          : "compare address, AS numbers and password with the router's neighbour for this node, and let TCP port 179 through",
     })),
     ...(frr !== undefined && hasFrrTrouble(frr) ? [refused] : []),
   ];

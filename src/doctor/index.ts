@@ -25,7 +25,7 @@ export {
   type SetupFacts,
   type SetupFinding,
 } from "./setup-finding.ts";
-export { evacuatedSince, hasMetallb } from "./program-findings.ts";
+export { evacuatedSince, hasMetallb, nodesInRollOut } from "./program-findings.ts";
 export { explainCommand } from "./service-findings.ts";
 export { command } from "./shell-command.ts";
 export { otherSourceFix } from "./speaker-findings.ts";

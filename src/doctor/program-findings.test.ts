@@ -37,6 +37,8 @@ describe("metallb doctor and the programs", () => {
     for (const { gossip } of world.nodes)
       Object.assign(gossip.speakers[1], { udp: false, tcp: false });
     assert.match(lines(world).join("\n"), /^DOC-19 Node n3: .* nor the other speakers$/);
+    status.containerStatuses = [{ state: { terminated: { reason: "OOMKilled", exitCode: 137 } } }];
+    assert.match(lines(world).join("\n"), /^DOC-19 Node n3: .* status 137 \(OOMKilled\)$/);
     status.containerStatuses = [{ state: { waiting: { reason: "CrashLoopBackOff" } } }];
     assert.deepEqual(lines(world), ["DOC-19 Node n3: its pod is CrashLoopBackOff"]);
     named(world, "Node", "n3").status.conditions = [{ type: "Ready", status: "Unknown" }];
@@ -56,6 +58,37 @@ describe("metallb doctor and the programs", () => {
       },
       (world) => (world.loadBalancers[0].status.availableReplicas = 1),
     );
+  });
+
+  it("DOC-19: not a speaker that a roll-out replaces, unless it is stuck or fails", () => {
+    const since = "2026-01-02T03:04:05Z";
+    const world = healthy();
+    world.nodes.pop();
+    const metadata = { name: "speaker", namespace, labels: { component: "speaker" } };
+    const status = { observedGeneration: 2 };
+    world.objects.push({ apiVersion: "apps/v1", kind: "DaemonSet", metadata, status });
+    const after = (seconds: number) =>
+      lines({
+        ...world,
+        ageMs: (time: string) => (time === since ? seconds * 1000 : Number.NaN),
+      } as World);
+    const pod = named(world, "Pod", "speaker-n3");
+    pod.metadata.deletionTimestamp = since;
+    assert.deepEqual([after(5), after(90)], [[], ["DOC-19 Node n3: its pod is Terminating"]]);
+    Object.assign(pod.metadata, { deletionTimestamp: undefined, creationTimestamp: since });
+    const waiting = { reason: "ContainerCreating" };
+    pod.status = { phase: "Pending", containerStatuses: [{ state: { waiting } }] };
+    assert.deepEqual([after(5), after(90)], [[], ["DOC-19 Node n3: its pod is ContainerCreating"]]);
+    waiting.reason = "ErrImagePull";
+    assert.deepEqual(after(5), ["DOC-19 Node n3: its pod is ErrImagePull"]);
+  });
+
+  it("DOC-19, DOC-28: a stopped controller and its webhooks are one fault", () => {
+    const webhookFailure = 'failed calling webhook "a.metallb.io": no endpoints available';
+    const world = { ...healthy(), webhookFailure };
+    world.loadBalancers[0].status = { observedGeneration: 1 };
+    const found = examine(world).map(({ code, message }) => `${code} ${message}`);
+    assert.match(found.join("\n"), /^DOC-19 no controller runs, .* without its webhooks .*$/);
   });
 
   it("DOC-19: speakers without any controller", () => {

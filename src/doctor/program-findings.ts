@@ -11,10 +11,16 @@ interface Pod extends KubeObject {
   readonly status?: {
     readonly phase?: string;
     readonly podIP?: string;
-    readonly conditions?: readonly { readonly type: string; readonly message?: string }[];
+    readonly conditions?: readonly {
+      readonly type: string;
+      readonly status?: string;
+      readonly message?: string;
+    }[];
     readonly containerStatuses?: readonly {
+      readonly restartCount?: number;
       readonly state?: {
         readonly waiting?: { readonly reason?: string; readonly message?: string };
+        readonly terminated?: { readonly reason?: string; readonly exitCode?: number };
       };
     }[];
   };
@@ -26,9 +32,7 @@ export function programFindings({ cluster, nodes }: SetupFacts): readonly SetupF
   return [
     ...missingPods(cluster),
     ...deadSpeakers(cluster, nodes),
-    ...missingController(cluster),
-    ...stoppedController(cluster),
-    ...unreachedWebhooks(cluster),
+    ...controllerFindings(cluster),
     ...[...cluster.view.nodes].flatMap(([name, node]) => evacuation(name, evacuatedSince(node))),
   ];
 }
@@ -69,9 +73,34 @@ function missingPods(cluster: ClusterFacts): readonly SetupFinding[] {
   ];
 }
 
+/** A pod that takes longer to start or to stop is stuck. */
+const longestChangeMs = 60_000;
+
+/** The nodes on which the DaemonSet is starting or stopping the speaker, with no sign of trouble so far. */
+export function nodesInRollOut(cluster: ClusterFacts): ReadonlySet<string> {
+  const { ageMs, speakers, view } = cluster;
+  if (ageMs === undefined || !speakers?.status?.observedGeneration) return new Set();
+  const isRecent = (time = ""): boolean => Math.abs(ageMs(time)) < longestChangeMs;
+  const changing = speakerPods(cluster).filter(({ metadata, status = {} }) => {
+    if (metadata.deletionTimestamp !== undefined) return isRecent(metadata.deletionTimestamp);
+    const isReady = status.conditions?.some((one) => one.type === "Ready" && one.status === "True");
+    const hasFailed = status.containerStatuses?.some(
+      ({ restartCount, state: { waiting } = {} }) =>
+        restartCount ||
+        (waiting && !/^(ContainerCreating|PodInitializing)$/.test(waiting.reason ?? "")),
+    );
+    return isRecent(metadata.creationTimestamp) && !isReady && !hasFailed;
+  });
+  const isUp = (name: string): boolean => {
+    const node = view.nodes.get(name);
+    return node !== undefined && !isNotReady(node);
+  };
+  return new Set(changing.map(({ spec }) => spec?.nodeName ?? "").filter(isUp));
+}
+
 /** A node may have an old pod beside the one that runs. */
 function deadSpeakers(cluster: ClusterFacts, nodes: readonly NodeFacts[]): readonly SetupFinding[] {
-  const answered = new Set(nodes.map(({ self }) => self));
+  const alive = new Set([...nodes.map(({ self }) => self), ...nodesInRollOut(cluster)]);
   const byNode = Map.groupBy(speakerPods(cluster), ({ spec, metadata }) =>
     spec?.nodeName ? `Node ${spec.nodeName}` : `Pod ${cluster.namespace}/${metadata.name}`,
   );
@@ -83,7 +112,7 @@ function deadSpeakers(cluster: ClusterFacts, nodes: readonly NodeFacts[]): reado
     const evidence = isNodeDown
       ? "the node is not Ready"
       : (podTrouble(pod) ?? silence(pod, nodes));
-    if (answered.has(node) || evidence === undefined) return [];
+    if (alive.has(node) || evidence === undefined) return [];
     return {
       code: "DOC-19",
       severity: "error",
@@ -101,7 +130,10 @@ function podTrouble({ metadata, status = {} }: Pod): string | undefined {
   if (metadata.deletionTimestamp !== undefined) return "its pod is Terminating";
   const { phase = "Unknown", containerStatuses = [], conditions = [] } = status;
   const [waiting] = containerStatuses.flatMap(({ state }) => state?.waiting ?? []);
-  if (phase === "Running" && waiting === undefined) return undefined;
+  if (phase === "Running" && waiting === undefined) {
+    const [ended] = containerStatuses.flatMap(({ state }) => state?.terminated ?? []);
+    return ended && `its container has ended with status ${ended.exitCode} (${ended.reason})`;
+  }
   const unscheduled = conditions.find(({ type }) => type === "PodScheduled");
   const words = waiting ? [waiting.reason, waiting.message] : [phase, unscheduled?.message];
   return `its pod is ${words.filter(Boolean).join(": ")}`;
@@ -115,6 +147,17 @@ function silence({ status }: Pod, nodes: readonly NodeFacts[]): string | undefin
   return tries.length > 0 && tries.every(({ udp, tcp }) => !udp && !tcp)
     ? "its pod is Running, and answers neither this command nor the other speakers"
     : undefined;
+}
+
+/** The controller serves the webhooks, so without it their failure is no second fault. */
+function controllerFindings(cluster: ClusterFacts): readonly SetupFinding[] {
+  const absent = [...missingController(cluster), ...stoppedController(cluster)];
+  const isEffect = /metallb\.io".*(no endpoints|connection refused)/s.test(
+    cluster.webhookFailure ?? "",
+  );
+  if (absent.length === 0 || !isEffect) return [...absent, ...unreachedWebhooks(cluster)];
+  const more = "and without its webhooks the configuration cannot be changed";
+  return absent.map((one) => ({ ...one, message: `${one.message}, ${more}` }));
 }
 
 const withoutController = "no controller runs, so new Services get no address";

@@ -85,7 +85,7 @@ function withoutAddress(
     ...fault,
     message,
     evidence: `pool "${plan.pool}" has an address for it, which the controller has not given`,
-    fix: `if it stays so, see its events, and the log of the controller in namespace ${namespace}`,
+    fix: `bring the controller in namespace ${namespace} to Ready; if it is, see its log and the events of the Service`,
   };
 }
 

@@ -36,6 +36,8 @@ export interface ClusterFacts {
   /** `--lb-class` of the programs; empty: they serve Services without a class. */
   readonly loadBalancerClass: string;
   readonly distribution: Distribution;
+  /** How long before the reading a timestamp of an object lies, by this machine's clock. */
+  readonly ageMs?: (timestamp: string) => number;
   /** The user may not list the pods of the namespace, or Deployments. */
   readonly areProgramsHidden?: boolean;
   /** Why Kubernetes last failed to create a pod for the speakers. */

@@ -78,6 +78,18 @@ describe("port checks", () => {
     );
   });
 
+  it("ST-64: count a port as undecided before its first result, and while a failure is not certain", () => {
+    const checks = new Checks();
+    const after = (seconds: number, reason: PortReason): number => {
+      checks.pass(seconds, () => reason);
+      return checks.check.undecided().length;
+    };
+    assert.deepEqual(
+      [after(0, "PodAnswers"), after(2, "PodAnswers"), after(65, "Refused"), after(30, "Refused")],
+      [1, 0, 1, 0],
+    );
+  });
+
   it("PORT-4: raise no alarm for a pod that starts, or for a day on which each tenth connection fails", () => {
     const checks = new Checks();
     assert.deepEqual(

@@ -71,6 +71,16 @@ export class PortCheck {
     return this.#services.keys();
   }
 
+  /** The ports that have no result yet, or whose answer later failures have put in doubt. */
+  undecided(): readonly CheckedPort[] {
+    return [...this.#services.values()]
+      .flat()
+      .filter(
+        ({ result, failures }) =>
+          result === undefined || (failures !== undefined && statusOfPort(result) === "True"),
+      );
+  }
+
   /** Takes the ports of a Service that this node checks; none: it does not check it. Returns whether any changed. */
   setPorts(service: string, ports: readonly AnnouncedPort[], nowMs: number): boolean {
     const before = this.portsOf(service);

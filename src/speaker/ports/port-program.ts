@@ -108,7 +108,7 @@ export class PortProgram implements SpeakerObserver {
   }
 
   /** The data for the page `/status`. Ports with a problem come first. */
-  show(): { readonly counts: Record<string, number>; readonly checks: readonly ShownPort[] } {
+  show(): ShownPorts {
     const counts: Record<string, number> = {};
     const checks: ShownPort[] = [];
     for (const service of this.#check.services()) {
@@ -129,6 +129,10 @@ export class PortProgram implements SpeakerObserver {
     return {
       counts,
       checks: checks.sort((a, b) => severityOrder(a) - severityOrder(b)).slice(0, maxShown),
+      undecided: this.#check
+        .undecided()
+        .slice(0, maxShown)
+        .map(({ port, failures }) => ({ service: port.service, failure: failures?.reason })),
     };
   }
 
@@ -235,6 +239,12 @@ const eventReasons = {
   False: "PortNotReached",
   Unknown: "PortRestricted",
 } as const;
+
+interface ShownPorts {
+  readonly counts: Record<string, number>;
+  readonly checks: readonly ShownPort[];
+  readonly undecided: readonly { readonly service: string; readonly failure: string | undefined }[];
+}
 
 interface ShownPort extends Pick<PortResult, "reason"> {
   readonly service: string;
