@@ -1,6 +1,7 @@
 /** One fault in the setup of a cluster or its nodes, and the facts in which it is looked for. */
 import type { Config } from "../config/index.ts";
 import type { KubeObject } from "../kube/index.ts";
+import { firstFew } from "../lint/index.ts";
 import type { ClusterView } from "../plan/index.ts";
 import type { Distribution } from "./distribution.ts";
 import type { NodePage } from "./node-page.ts";
@@ -71,8 +72,7 @@ export function distributionIn({ cluster }: SetupFacts): Distribution {
 
 /** Several names as one text, without end in large clusters. */
 export function listed(names: readonly string[]): string {
-  const [shown, more] = [names.slice(0, mostListed), names.length - mostListed];
-  return [...shown, ...(more > 0 ? [`${more} more`] : [])].join(", ");
+  return firstFew(names, mostListed);
 }
 
 const mostListed = 10;
