@@ -1,6 +1,7 @@
 /** Reads the page `/status` from the answer of a speaker. */
 import type { PageAnswer } from "./ask-speakers.ts";
 import { pagesIn } from "./speaker-page.ts";
+import { statusFindings, statusNotes } from "./status-findings.ts";
 import type { SpeakerView } from "./status-text.ts";
 
 export type ReadStatus =
@@ -12,11 +13,22 @@ export function readStatus(answer: PageAnswer): ReadStatus {
   const { from } = answer;
   try {
     const views = pagesIn(answer.text) as readonly (SpeakerView | null)[];
-    const isView = (view: SpeakerView | null): view is SpeakerView => view?.self !== undefined;
     return views.length > 0 && views.every(isView)
       ? { views }
       : { from, error: "the page is not a speaker's" };
   } catch (error) {
     return { from, error: (error as Error).message };
+  }
+}
+
+/** A page that lacks parts costs its own node only. */
+function isView(view: SpeakerView | null): view is SpeakerView {
+  if (view?.self === undefined) return false;
+  try {
+    statusFindings(view);
+    statusNotes([view]);
+    return true;
+  } catch {
+    return false;
   }
 }

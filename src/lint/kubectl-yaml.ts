@@ -59,8 +59,7 @@ export function findBeyondKubectl(text: string): YamlFault | undefined {
     if (type === "directive-line") {
       return { offset, problem: "kubectl reads no YAML directives", fix: "remove the line" };
     }
-    const isAtStart = previous === "-" || offset === 0 || text[offset - 1] === "\n";
-    if (type === "space" && depth === 0 && isAtStart && lexeme.startsWith("\t")) {
+    if (type === "space" && depth === 0 && isLeadingTab(text, offset, previous)) {
       const problem = "kubectl takes no tab (U+0009) here";
       return { offset, problem, fix: "remove it, or write a plain space instead" };
     }
@@ -69,6 +68,10 @@ export function findBeyondKubectl(text: string): YamlFault | undefined {
     previous = lexeme;
   }
   return undefined;
+}
+
+function isLeadingTab(text: string, offset: number, previous: string): boolean {
+  return text[offset] === "\t" && (previous === "-" || (text[offset - 1] ?? "\n") === "\n");
 }
 
 type LexerStep = (this: { indentNext: number }) => Generator<string, unknown>;

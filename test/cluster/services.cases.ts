@@ -84,7 +84,11 @@ export function serviceCases(cluster: RealCluster): void {
       /second: warning HINT-2.*\n0 errors, 1 warning/s,
     );
     await cluster.kubectl("-n", "metallb-system", "delete", "l2advertisement", "second");
-    const { stdout, stderr } = await cluster.shell("bin/metallb.mjs doctor");
+    // It gives no verdict until each port has had its first check.
+    const { stdout, stderr } = await eventually(
+      () => cluster.shell("bin/metallb.mjs doctor"),
+      (result) => !result.stdout.includes("not checked: DOC-25"),
+    );
     assert.match(stdout, /^no faults found/m, stdout + stderr);
     assert.doesNotMatch(stdout, /not checked.*Node/);
   });
