@@ -36,12 +36,16 @@ export function tutorialCases(cluster: RealCluster): void {
     await cluster.kubectl("-n", "monitoring", "wait", address, "service/grafana", "--timeout=30s");
     const page = await answer(cluster.lab, "http://192.168.1.240:3000/");
     assert.match(page, /^pod=grafana-/);
+    await cluster.eventSays(/IPAllocated +service\/grafana/, "monitoring");
     await cluster.eventSays(/nodeAssigned +service\/grafana/, "monitoring");
     const described = await cluster.kubectl("-n", "monitoring", "describe", "service", "grafana");
-    assert.match(
-      described,
-      /LoadBalancer Ingress: +192\.168\.1\.240.* IPAllocated .* nodeAssigned /s,
-    );
+    // Two programs write the events, so they come in any order.
+    for (const part of [
+      /LoadBalancer Ingress: +192\.168\.1\.240/,
+      / IPAllocated /,
+      / nodeAssigned /,
+    ])
+      assert.match(described, part);
   });
 
   it("EVAC-1: loses no connection when the node that announces Grafana is evacuated and restored", () =>
