@@ -112,7 +112,7 @@ function meantName(name: string, known: readonly string[]): string | undefined {
   return meant && `${prefix}${meant}`;
 }
 
-/** Users write `metallb.io/med` out of habit. */
+/** Users write MetalLB's prefix out of habit. */
 function wrongPrefix(name: string, known: readonly string[]): ProblemText | undefined {
   const meant = name.replace(/^metal-?lb[^/]*\//i, prefix);
   return known.includes(meant) ? unknownName(name, known, meant) : undefined;

@@ -218,6 +218,20 @@ export const programAnnotations = {
     effect: "`metallb prepare` changed kube-proxy's settings and has not restarted its pods yet.",
     page: "kube-proxy.md#set-it",
   },
+  "metallb-ts/release": {
+    on: "all six kinds of the configuration (label)",
+    values: "the name of a Helm release",
+    effect:
+      "The object stands in the values of that release, which deletes it when it no longer does.",
+    page: "install.md#pools-in-the-values-of-the-chart",
+  },
+  "metallb-ts/outgoing": {
+    on: "all six kinds of the configuration (label)",
+    values: "`true`",
+    effect:
+      "The object is about to be replaced, so the webhooks leave it out. Users may set it too.",
+    page: "webhooks.md",
+  },
   "metallb.io/node": {
     on: "ServiceL2Status (label)",
     values: "the name of a node",
