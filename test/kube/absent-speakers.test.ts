@@ -24,6 +24,11 @@ describe("a node whose speaker or link fails", { skip, timeout: 240_000 }, () =>
     probe = new LanProbe(speakers.lan.on("client"));
     for (const node of nodes) await speakers.startSpeaker(node);
     await speakers.settled();
+    // A speaker may have the right addresses before it knows all members, and announces them again for each that joins.
+    await eventually(
+      () => nodes.filter(hasPassedWithAll),
+      ({ length }) => length === nodes.length,
+    );
   });
   after(async () => {
     probe?.stop();
@@ -32,6 +37,14 @@ describe("a node whose speaker or link fails", { skip, timeout: 240_000 }, () =>
 
   const othersThan = (node: string) => nodes.filter((one) => one !== node);
   const logOf = (node: string) => speakers.running.get(node)?.log() ?? "";
+
+  /** Whether the speaker knows all members, and has announced its addresses since the last one joined. */
+  function hasPassedWithAll(node: string): boolean {
+    const parts = logOf(node).split('"NodeJoin"');
+    const own = addresses.filter((address) => speakers.ownerOf(address) === node);
+    const announced = parts.at(-1)!.split("serviceAnnounced").length - 1;
+    return parts.length > nodes.length && announced >= own.length;
+  }
 
   /** Returns a function that counts the lines with this text that the nodes log from now on. */
   function counter(among: readonly string[], text: string): () => number {
