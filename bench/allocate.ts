@@ -3,10 +3,10 @@
  * change of the pools.
  */
 import { spawnSync } from "node:child_process";
-import { Allocator, type AddressRequest } from "../src/allocator/index.ts";
-import type { Pool } from "../src/config/index.ts";
-import { parsePrefix, prefixLast, type IpAddress, type Prefix } from "../src/ip/index.ts";
-import { percentile, printRow } from "./lib-numbers.ts";
+import { Allocator, type AddressRequest } from "../src/ipam/allocator/index.ts";
+import type { Pool } from "../src/model/config/index.ts";
+import { parsePrefix, prefixLast, type IpAddress, type Prefix } from "../src/protocols/ip/index.ts";
+import { percentile, printRow } from "./rigs/numbers.ts";
 
 /** The inputs are those of MetalLB's benchmark. */
 const poolsOfOne = [

@@ -2,10 +2,16 @@
  * Row `api-restart`: the API server is away for some seconds. A Service is created as soon as it is ready again. The
  * row shows the time until the address is in its status. `--trials N` (10), `--away S` (10), `--who NAME,NAME`.
  */
-import type { Service } from "../src/kube/index.ts";
-import { contenders, type Contender } from "./lib-contenders.ts";
-import { numberFlag, percentile, printRow } from "./lib-numbers.ts";
-import { enterPrivateNetwork, openStage, plainService, services, type Stage } from "./lib-stage.ts";
+import type { Service } from "../src/model/kube/index.ts";
+import { contenders, type Contender } from "./rigs/contenders.ts";
+import { numberFlag, percentile, printRow } from "./rigs/numbers.ts";
+import {
+  enterPrivateNetwork,
+  openStage,
+  plainService,
+  services,
+  type Stage,
+} from "./rigs/stage.ts";
 
 const longestMs = 120_000;
 

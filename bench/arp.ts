@@ -16,16 +16,16 @@ import {
   createNodes,
   deleteAnnounced,
   deleteNodes,
-} from "./lib-announced.ts";
-import { Asker } from "./lib-asker.ts";
-import { type Contender, contenders } from "./lib-contenders.ts";
-import { buildGoProgram } from "./lib-go-program.ts";
-import { apiServerAddress, BenchLan, layManagement } from "./lib-lan.ts";
-import { listFlag, numberFlag, printRow } from "./lib-numbers.ts";
-import { cpuMs, memoryMib, settled } from "./lib-processes.ts";
-import { SpeakerRing } from "./lib-ring.ts";
-import { openStage, type Stage } from "./lib-stage.ts";
-import { enterPrivateWorld } from "./lib-world.ts";
+} from "./rigs/announced.ts";
+import { Asker } from "./rigs/asker.ts";
+import { type Contender, contenders } from "./rigs/contenders.ts";
+import { buildGoProgram } from "./rigs/go-program.ts";
+import { apiServerAddress, BenchLan, layManagement } from "./rigs/lan.ts";
+import { listFlag, numberFlag, printRow } from "./rigs/numbers.ts";
+import { cpuMs, memoryMib, settled } from "./rigs/processes.ts";
+import { SpeakerRing } from "./rigs/ring.ts";
+import { openStage, type Stage } from "./rigs/stage.ts";
+import { enterPrivateWorld } from "./rigs/world.ts";
 
 const roundTrips = 5000;
 const restSeconds = 10;

@@ -13,14 +13,14 @@ import { setTimeout as pause } from "node:timers/promises";
 import { eventually } from "../test/support/eventually.ts";
 import { Frr } from "../test/bgp/routers.ts";
 import { CabledNamespaces, LineProgram } from "../test/support/index.ts";
-import { FrrShell } from "./lib-frr-shell.ts";
-import { listFlag, numberFlag, percentile, printRow } from "./lib-numbers.ts";
-import { enterPrivateWorld } from "./lib-world.ts";
+import { FrrShell } from "./rigs/frr-shell.ts";
+import { listFlag, numberFlag, percentile, printRow } from "./rigs/numbers.ts";
+import { enterPrivateWorld } from "./rigs/world.ts";
 
 const routerAddress = "10.99.0.1";
 const nodeAddress = "10.99.0.10";
 const node = [process.execPath, "--disable-warning=ExperimentalWarning"];
-const programOf = (name: string): string => `${import.meta.dirname}/lib-bfd-${name}-program.ts`;
+const programOf = (name: string): string => `${import.meta.dirname}/rigs/bfd-${name}-program.ts`;
 const contenders = ["ours", "frr"] as const;
 type Who = (typeof contenders)[number];
 

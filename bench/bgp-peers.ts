@@ -5,13 +5,13 @@
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { CabledNamespaces, LineProgram } from "../test/support/index.ts";
-import { manySessions, nodeAddress, type Sender } from "./lib-bgp-senders.ts";
-import { listFlag, numberFlag, percentile, printRow } from "./lib-numbers.ts";
-import { memoryMib, runTime } from "./lib-processes.ts";
-import { enterPrivateWorld } from "./lib-world.ts";
+import { manySessions, nodeAddress, type Sender } from "./rigs/bgp-senders.ts";
+import { listFlag, numberFlag, percentile, printRow } from "./rigs/numbers.ts";
+import { memoryMib, runTime } from "./rigs/processes.ts";
+import { enterPrivateWorld } from "./rigs/world.ts";
 
 const firstRouter = "10.99.1.0";
-const program = `${import.meta.dirname}/lib-bgp-routers-program.ts`;
+const program = `${import.meta.dirname}/rigs/bgp-routers-program.ts`;
 const calmMs = 2000;
 
 interface Found {

@@ -3,22 +3,22 @@
  * gave it, while this speaker is stopped (`term`) or killed (`kill`) and starts again at once. `--services N` (1000) have
  * addresses, `--trials N` (5). Ours has graceful restart on, which MetalLB's native mode does not know.
  */
-import type { KubeObject } from "../src/kube/index.ts";
+import type { KubeObject } from "../src/model/kube/index.ts";
 import { Frr } from "../test/bgp/routers.ts";
 import { LineProgram } from "../test/support/index.ts";
-import { announcedRanges, createAnnounced, createNodes } from "./lib-announced.ts";
-import { type Contender, contenders } from "./lib-contenders.ts";
-import { FrrShell } from "./lib-frr-shell.ts";
-import { apiServerAddress, BenchLan, layManagement } from "./lib-lan.ts";
-import { numberFlag, percentile, printRow } from "./lib-numbers.ts";
-import { SpeakerRing } from "./lib-ring.ts";
-import { metallbKind, openStage, type Stage } from "./lib-stage.ts";
-import { enterPrivateWorld } from "./lib-world.ts";
+import { announcedRanges, createAnnounced, createNodes } from "./rigs/announced.ts";
+import { type Contender, contenders } from "./rigs/contenders.ts";
+import { FrrShell } from "./rigs/frr-shell.ts";
+import { apiServerAddress, BenchLan, layManagement } from "./rigs/lan.ts";
+import { numberFlag, percentile, printRow } from "./rigs/numbers.ts";
+import { SpeakerRing } from "./rigs/ring.ts";
+import { metallbKind, openStage, type Stage } from "./rigs/stage.ts";
+import { enterPrivateWorld } from "./rigs/world.ts";
 import { eventually } from "../test/support/eventually.ts";
 
 const ends = ["term", "kill"] as const;
 const routerAddress = "192.168.1.200";
-const traffic = `${import.meta.dirname}/lib-traffic-program.ts`;
+const traffic = `${import.meta.dirname}/rigs/traffic-program.ts`;
 const withinMs = 120_000;
 
 interface Count {

@@ -9,11 +9,11 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { Frr } from "../test/bgp/routers.ts";
 import { CabledNamespaces } from "../test/support/index.ts";
-import { nodeAddress, type Sender, senders } from "./lib-bgp-senders.ts";
-import { FrrShell } from "./lib-frr-shell.ts";
-import { listFlag, numberFlag, percentile, printRow } from "./lib-numbers.ts";
-import { memoryMib, runTime } from "./lib-processes.ts";
-import { enterPrivateWorld } from "./lib-world.ts";
+import { nodeAddress, type Sender, senders } from "./rigs/bgp-senders.ts";
+import { FrrShell } from "./rigs/frr-shell.ts";
+import { listFlag, numberFlag, percentile, printRow } from "./rigs/numbers.ts";
+import { memoryMib, runTime } from "./rigs/processes.ts";
+import { enterPrivateWorld } from "./rigs/world.ts";
 
 const pollMs = 2;
 const limitMs = 120_000;

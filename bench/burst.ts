@@ -3,11 +3,11 @@
  * then the use at rest. `--services N` (1000), `--who NAME,NAME`; `--limit S`: stop each after this number of seconds,
  * and report how many Services had their address.
  */
-import type { Service } from "../src/kube/index.ts";
-import { Informer } from "../src/platform/index.ts";
-import { contenders, type Contender } from "./lib-contenders.ts";
-import { numberFlag, percentile, printRow } from "./lib-numbers.ts";
-import { cpuMs, memoryMib, settled } from "./lib-processes.ts";
+import type { Service } from "../src/model/kube/index.ts";
+import { Informer } from "../src/platform/kube/index.ts";
+import { contenders, type Contender } from "./rigs/contenders.ts";
+import { numberFlag, percentile, printRow } from "./rigs/numbers.ts";
+import { cpuMs, memoryMib, settled } from "./rigs/processes.ts";
 import {
   enterPrivateNetwork,
   eachAtOnce,
@@ -15,7 +15,7 @@ import {
   plainService,
   services,
   type Stage,
-} from "./lib-stage.ts";
+} from "./rigs/stage.ts";
 
 export async function run(args: string[]): Promise<void> {
   const count = numberFlag(args, "services", 1000);

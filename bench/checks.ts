@@ -7,14 +7,14 @@ import { readFileSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
 import { eventually } from "../test/support/eventually.ts";
 import { LineProgram } from "../test/support/index.ts";
-import { announcedRanges, createAnnounced, createNodes } from "./lib-announced.ts";
-import { contenders } from "./lib-contenders.ts";
-import { apiServerAddress, BenchLan, layManagement } from "./lib-lan.ts";
-import { numberFlag, percentile, printRow } from "./lib-numbers.ts";
-import { memoryMib, runTime } from "./lib-processes.ts";
-import { SpeakerRing } from "./lib-ring.ts";
-import { openStage, type Stage } from "./lib-stage.ts";
-import { enterPrivateWorld } from "./lib-world.ts";
+import { announcedRanges, createAnnounced, createNodes } from "./rigs/announced.ts";
+import { contenders } from "./rigs/contenders.ts";
+import { apiServerAddress, BenchLan, layManagement } from "./rigs/lan.ts";
+import { numberFlag, percentile, printRow } from "./rigs/numbers.ts";
+import { memoryMib, runTime } from "./rigs/processes.ts";
+import { SpeakerRing } from "./rigs/ring.ts";
+import { openStage, type Stage } from "./rigs/stage.ts";
+import { enterPrivateWorld } from "./rigs/world.ts";
 
 const redirect =
   "table ip proxy { chain c { type nat hook prerouting priority -100; tcp dport 80 redirect; }; }";

@@ -6,9 +6,9 @@ import {
   ConfigSource,
   emptyResourceSet,
   type ResourceSet,
-} from "../src/config/index.ts";
-import type { BGPAdvertisement, IPAddressPool, L2Advertisement } from "../src/kube/index.ts";
-import { percentile, printRow } from "./lib-numbers.ts";
+} from "../src/model/config/index.ts";
+import type { BGPAdvertisement, IPAddressPool, L2Advertisement } from "../src/model/kube/index.ts";
+import { percentile, printRow } from "./rigs/numbers.ts";
 
 const options = { bgpType: undefined, namespace: "metallb-system", scope: "everything" } as const;
 const protocols = ["layer2", "bgp"] as const;

@@ -11,9 +11,9 @@ import { setTimeout as pass } from "node:timers/promises";
 import { cableOf } from "../sandbox/lab/topology.ts";
 import type { RealCluster } from "../test/cluster/real-cluster.ts";
 import { eventually } from "../test/support/eventually.ts";
-import type { Connection } from "./lib-connections-program.ts";
-import { listFlag, numberFlag, printRow } from "./lib-numbers.ts";
-import { onRealCluster } from "./lib-real-cluster.ts";
+import type { Connection } from "./rigs/connections-program.ts";
+import { listFlag, numberFlag, printRow } from "./rigs/numbers.ts";
+import { onRealCluster } from "./rigs/real-cluster.ts";
 
 /** Shell commands that cause a fault and end it. `$PID` are the node's processes whose command line matches `of`. */
 interface Fault {
@@ -102,7 +102,7 @@ async function measure(
   const argv = [
     process.execPath,
     "--no-warnings",
-    `${import.meta.dirname}/lib-connections-program.ts`,
+    `${import.meta.dirname}/rigs/connections-program.ts`,
     url,
     String(firstPort),
   ];

@@ -2,14 +2,18 @@
  * Row `election`: elects the owners of 10,000 Services, first without earlier results, and then after a node has left.
  */
 import { spawnSync } from "node:child_process";
-import type { Config } from "../src/config/index.ts";
-import { Electorate, ModernElection, type ServiceEndpoint } from "../src/election/index.ts";
-import { parsePrefix } from "../src/ip/index.ts";
-import type { Node, Service } from "../src/kube/index.ts";
-import type { Speaker } from "../src/announcing/index.ts";
+import type { Config } from "../src/model/config/index.ts";
+import {
+  Electorate,
+  ModernElection,
+  type ServiceEndpoint,
+} from "../src/announce/election/index.ts";
+import { parsePrefix } from "../src/protocols/ip/index.ts";
+import type { Node, Service } from "../src/model/kube/index.ts";
+import type { Speaker } from "../src/announce/announcing/index.ts";
 import { layer2Speaker } from "../test/support/layer2-speaker.ts";
-import { knownService } from "../src/announcing/known-service.ts";
-import { numberFlag, printRow } from "./lib-numbers.ts";
+import { knownService } from "../src/announce/announcing/known-service.ts";
+import { numberFlag, printRow } from "./rigs/numbers.ts";
 
 const sizes = [3, 100, 1000];
 

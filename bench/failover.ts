@@ -17,16 +17,16 @@ import {
   createNodes,
   deleteAnnounced,
   deleteNodes,
-} from "./lib-announced.ts";
-import { type Contender, contenders } from "./lib-contenders.ts";
-import { calmOwner, runTrial, type TrialResult, type TrialStage } from "./lib-failover-trial.ts";
-import { type FaultName, faultNames } from "./lib-faults.ts";
-import { apiServerAddress, BenchLan, layManagement } from "./lib-lan.ts";
-import { listFlag, numberFlag, percentile, printRow } from "./lib-numbers.ts";
+} from "./rigs/announced.ts";
+import { type Contender, contenders } from "./rigs/contenders.ts";
+import { calmOwner, runTrial, type TrialResult, type TrialStage } from "./rigs/failover-trial.ts";
+import { type FaultName, faultNames } from "./rigs/faults.ts";
+import { apiServerAddress, BenchLan, layManagement } from "./rigs/lan.ts";
+import { listFlag, numberFlag, percentile, printRow } from "./rigs/numbers.ts";
 import { LanProbe } from "../test/support/index.ts";
-import { SpeakerRing } from "./lib-ring.ts";
-import { openStage, type Stage } from "./lib-stage.ts";
-import { enterPrivateWorld } from "./lib-world.ts";
+import { SpeakerRing } from "./rigs/ring.ts";
+import { openStage, type Stage } from "./rigs/stage.ts";
+import { enterPrivateWorld } from "./rigs/world.ts";
 
 /** Several Services, so that the owner is not always the same node. */
 const addressCount = 4;

@@ -8,11 +8,11 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as pause } from "node:timers/promises";
-import { defaultHeartbeatMs } from "../src/ring/index.ts";
-import { buildGoProgram } from "./lib-go-program.ts";
-import { listFlag, numberFlag, percentile, printRow } from "./lib-numbers.ts";
-import { cpuMs, memoryMib } from "./lib-processes.ts";
-import { enterPrivateNetwork } from "./lib-stage.ts";
+import { defaultHeartbeatMs } from "../src/protocols/ring/index.ts";
+import { buildGoProgram } from "./rigs/go-program.ts";
+import { listFlag, numberFlag, percentile, printRow } from "./rigs/numbers.ts";
+import { cpuMs, memoryMib } from "./rigs/processes.ts";
+import { enterPrivateNetwork } from "./rigs/stage.ts";
 
 /** This number of members have their own processes and are measured. The others share processes. */
 const measuredCount = 3;
@@ -39,7 +39,7 @@ export async function run(args: string[]): Promise<void> {
 }
 
 function ourKinds(): Kind[] {
-  const program = join(import.meta.dirname, "lib-gossip-member.ts");
+  const program = join(import.meta.dirname, "rigs/gossip-member.ts");
   const node = [process.execPath, "--disable-warning=ExperimentalWarning", program];
   const kind = (who: string, heartbeatMs: number): Kind => ({
     who,

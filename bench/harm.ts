@@ -8,8 +8,8 @@ import { type ClusterParts, clusterParts } from "../test/cluster/cluster-parts.t
 import { faultNodes, faults, type Outcome, Stage } from "../test/cluster/faults.ts";
 import { installs } from "../test/cluster/installs.ts";
 import { RealCluster } from "../test/cluster/real-cluster.ts";
-import { type Contender, harmTable, type HarmRow, isBroken } from "./lib-harm-table.ts";
-import { listFlag, printRow } from "./lib-numbers.ts";
+import { type Contender, harmTable, type HarmRow, isBroken } from "./rigs/harm-table.ts";
+import { listFlag, printRow } from "./rigs/numbers.ts";
 
 /** Those keys of `all` that the flag names, in the order of `all`. */
 function chosen<Name extends string>(

@@ -2,10 +2,10 @@
  * Rows `start-up` and `idle`: the time from the start to a served health or metrics page, and then memory and CPU at
  * rest. `--services N`: with this number of Services, which first get addresses from the controller.
  */
-import { contenders, type Contender, type ProgramName } from "./lib-contenders.ts";
-import { cpuMs, memoryMib, settled } from "./lib-processes.ts";
-import { numberFlag, percentile, printRow } from "./lib-numbers.ts";
-import { createServices, enterPrivateNetwork, openStage, type Stage } from "./lib-stage.ts";
+import { contenders, type Contender, type ProgramName } from "./rigs/contenders.ts";
+import { cpuMs, memoryMib, settled } from "./rigs/processes.ts";
+import { numberFlag, percentile, printRow } from "./rigs/numbers.ts";
+import { createServices, enterPrivateNetwork, openStage, type Stage } from "./rigs/stage.ts";
 
 const restSeconds = 10;
 

@@ -1,9 +1,15 @@
 /** Row `latency`: creates one Service on a real API server, and measures the time until its status has the address. */
-import type { Service } from "../src/kube/index.ts";
-import { Informer } from "../src/platform/index.ts";
-import { contenders, type Contender } from "./lib-contenders.ts";
-import { numberFlag, percentile, printRow } from "./lib-numbers.ts";
-import { enterPrivateNetwork, openStage, plainService, services, type Stage } from "./lib-stage.ts";
+import type { Service } from "../src/model/kube/index.ts";
+import { Informer } from "../src/platform/kube/index.ts";
+import { contenders, type Contender } from "./rigs/contenders.ts";
+import { numberFlag, percentile, printRow } from "./rigs/numbers.ts";
+import {
+  enterPrivateNetwork,
+  openStage,
+  plainService,
+  services,
+  type Stage,
+} from "./rigs/stage.ts";
 
 /** The contenders take turns after a few trials, so that a slow minute of the machine affects all of them. */
 const trialsPerTurn = 10;

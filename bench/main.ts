@@ -6,7 +6,7 @@ interface Benchmark {
 }
 
 const names = readdirSync(import.meta.dirname)
-  .filter((file) => file.endsWith(".ts") && file !== "main.ts" && !file.startsWith("lib-"))
+  .filter((file) => file.endsWith(".ts") && file !== "main.ts")
   .map((file) => file.slice(0, -".ts".length))
   .sort();
 

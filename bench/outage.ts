@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { measureOutage, startLab, type Lab } from "../sandbox/lab/index.ts";
-import { numberFlag, percentile, printRow } from "./lib-numbers.ts";
+import { numberFlag, percentile, printRow } from "./rigs/numbers.ts";
 
 const address = "192.168.1.240";
 const announcer = /announcing from node "([^"]+)"/;

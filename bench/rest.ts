@@ -11,14 +11,14 @@ import {
   createNodes,
   deleteAnnounced,
   deleteNodes,
-} from "./lib-announced.ts";
-import { type Contender, contenders } from "./lib-contenders.ts";
-import { apiServerAddress, BenchLan, layManagement } from "./lib-lan.ts";
-import { numberFlag, percentile, printRow } from "./lib-numbers.ts";
-import { memoryMib, runTime } from "./lib-processes.ts";
-import { SpeakerRing } from "./lib-ring.ts";
-import { openStage, type Stage } from "./lib-stage.ts";
-import { enterPrivateWorld } from "./lib-world.ts";
+} from "./rigs/announced.ts";
+import { type Contender, contenders } from "./rigs/contenders.ts";
+import { apiServerAddress, BenchLan, layManagement } from "./rigs/lan.ts";
+import { numberFlag, percentile, printRow } from "./rigs/numbers.ts";
+import { memoryMib, runTime } from "./rigs/processes.ts";
+import { SpeakerRing } from "./rigs/ring.ts";
+import { openStage, type Stage } from "./rigs/stage.ts";
+import { enterPrivateWorld } from "./rigs/world.ts";
 
 const addressCount = 4;
 const wholeLimitMs = 60_000;

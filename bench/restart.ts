@@ -2,11 +2,11 @@
  * Row `restart`: the controller starts with many Services that have addresses and one that waits. Another one is
  * created 3 s later. `--services N` (1000), `--trials N` (1), `--who NAME,NAME`.
  */
-import type { Service } from "../src/kube/index.ts";
-import { Informer } from "../src/platform/index.ts";
-import { contenders, type Contender } from "./lib-contenders.ts";
-import { numberFlag, printRow } from "./lib-numbers.ts";
-import { memoryMib, settled } from "./lib-processes.ts";
+import type { Service } from "../src/model/kube/index.ts";
+import { Informer } from "../src/platform/kube/index.ts";
+import { contenders, type Contender } from "./rigs/contenders.ts";
+import { numberFlag, printRow } from "./rigs/numbers.ts";
+import { memoryMib, settled } from "./rigs/processes.ts";
 import {
   eachAtOnce,
   enterPrivateNetwork,
@@ -14,7 +14,7 @@ import {
   plainService,
   services,
   type Stage,
-} from "./lib-stage.ts";
+} from "./rigs/stage.ts";
 
 export async function run(args: string[]): Promise<void> {
   const count = numberFlag(args, "services", 1000);

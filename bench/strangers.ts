@@ -9,11 +9,11 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { setTimeout as pass } from "node:timers/promises";
 import type { RealCluster } from "../test/cluster/real-cluster.ts";
-import { onRealCluster } from "./lib-real-cluster.ts";
-import type { CallerSettings, Waits } from "./lib-callers-program.ts";
-import { numberFlag, percentile, printRow } from "./lib-numbers.ts";
-import { memoryMib } from "./lib-processes.ts";
-import type { StrangerSettings } from "./lib-strangers-program.ts";
+import { onRealCluster } from "./rigs/real-cluster.ts";
+import type { CallerSettings, Waits } from "./rigs/callers-program.ts";
+import { numberFlag, percentile, printRow } from "./rigs/numbers.ts";
+import { memoryMib } from "./rigs/processes.ts";
+import type { StrangerSettings } from "./rigs/strangers-program.ts";
 
 const quiet = "--disable-warning=ExperimentalWarning";
 const inSystem = ["-n", "metallb-system"];
@@ -36,7 +36,7 @@ export async function run(args: string[]): Promise<void> {
   await onRealCluster(async (cluster) => {
     const places = await install(cluster);
     await measure(cluster, { phase: "alone", minutes: calm, places });
-    const strangers = startProgram(cluster, "client", "lib-strangers-program.ts", {
+    const strangers = startProgram(cluster, "client", "rigs/strangers-program.ts", {
       ...places,
       kubeconfig: cluster.lab.kubeconfig,
     } satisfies StrangerSettings);
@@ -72,7 +72,7 @@ interface Phase {
 
 async function measure(cluster: RealCluster, { phase, minutes, places }: Phase): Promise<void> {
   const secret = ["get", "secret", "memberlist", "-o=jsonpath={.data.secretkey}"];
-  const callers = startProgram(cluster, "lan", "lib-callers-program.ts", {
+  const callers = startProgram(cluster, "lan", "rigs/callers-program.ts", {
     ...places,
     kubeconfig: cluster.lab.kubeconfig,
     token: (await cluster.kubectl("create", "token", "default", "--duration=1h")).trim(),

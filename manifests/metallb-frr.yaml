@@ -1,4 +1,4 @@
-# Written by tools/manifests.ts from src/crds and manifests/native.
+# Written by tools/manifests.ts from src/model/crds and manifests/native.
 # The speaker needs the node's network, which the pod security levels below "privileged" forbid.
 apiVersion: v1
 kind: Namespace

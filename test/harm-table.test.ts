@@ -1,7 +1,7 @@
 /** The verdicts of `npm run bench -- harm`. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { harmTable, type HarmRow, isBroken, verdictOf } from "../bench/lib-harm-table.ts";
+import { harmTable, type HarmRow, isBroken, verdictOf } from "../bench/rigs/harm-table.ts";
 
 const none = { delayed: 0, failed: 0, reset: 0, hung: 0, longestWaitMs: 5 };
 const row = (outcomes: HarmRow["outcomes"], address: "stays" | "returns" = "stays"): HarmRow => ({

@@ -3,19 +3,24 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { convertBgpPeer } from "../src/admission/bgp-peer-conversion.ts";
-import { reviewAdmission, validatingWebhooks } from "../src/admission/index.ts";
+import { convertBgpPeer } from "../src/model/admission/bgp-peer-conversion.ts";
+import { reviewAdmission, validatingWebhooks } from "../src/model/admission/index.ts";
 import {
   ConfigSource,
   emptyResourceSet,
   type ConfigInput,
   type ConfigKind,
   type ResourceSet,
-} from "../src/config/index.ts";
-import { customResourceDefinitions } from "../src/crds/index.ts";
-import type { ConfigMap, KubeObject, Labels, Secret } from "../src/kube/index.ts";
-import { lintDocuments, readManifests, type LintReport, type Manifest } from "../src/lint/index.ts";
-import { objectFaults, type JsonObject } from "../src/schema/index.ts";
+} from "../src/model/config/index.ts";
+import { customResourceDefinitions } from "../src/model/crds/index.ts";
+import type { ConfigMap, KubeObject, Labels, Secret } from "../src/model/kube/index.ts";
+import {
+  lintDocuments,
+  readManifests,
+  type LintReport,
+  type Manifest,
+} from "../src/inspect/lint/index.ts";
+import { objectFaults, type JsonObject } from "../src/model/schema/index.ts";
 
 const folder = join(import.meta.dirname, "lint-corpus");
 const namespace = "metallb-system";

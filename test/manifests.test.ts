@@ -4,7 +4,8 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { parseAllDocuments } from "yaml";
-import { Metrics, serveMetrics } from "../src/platform/index.ts";
+import { Metrics } from "../src/platform/metrics/index.ts";
+import { serveMetrics } from "../src/platform/http/index.ts";
 
 interface Manifest {
   apiVersion: string;

@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { globSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { describe, it } from "node:test";
-import { findingCodes } from "../src/config/index.ts";
-import { programAnnotations, userAnnotations } from "../src/kube/annotations.ts";
+import { findingCodes } from "../src/model/config/index.ts";
+import { programAnnotations, userAnnotations } from "../src/model/kube/annotations.ts";
 import { referencePage, variables } from "../tools/reference.ts";
 
 const root = dirname(import.meta.dirname);
@@ -13,8 +13,8 @@ const read = (path: string): string => readFileSync(join(root, path), "utf8");
 /** The source of the programs and the command line, without the tables that are compared with it. */
 const notOurs = [
   "src/**/*.test.ts",
-  "src/crds/**",
-  "src/{config/finding-codes,kube/annotations}.ts",
+  "src/model/crds/**",
+  "src/model/{config/finding-codes,kube/annotations}.ts",
 ];
 const code = globSync("src/**/*.ts", { cwd: root, exclude: notOurs }).map(read).join("\n");
 

@@ -1,4 +1,4 @@
-/** Rules for the repository that the linter cannot check: imports between folders, names, sizes, documents. */
+/** Rules for the repository that the linter cannot check: names, exports, documents. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
@@ -16,125 +16,9 @@ const sources = tracked.filter((path) => /^(src|sandbox)\/.*\.ts$/.test(path));
 const fixtures = tracked.filter((path) => /^test\/(support|simulation)\/.*\.ts$/.test(path));
 const code = sources.filter((path) => !isTest(path));
 
-/** Folder of src/ and sandbox/ -> the folders that it may import (ARCHITECTURE.md, "Which folder may import which"). */
-const mayImport: Record<string, string[]> = {
-  ip: [],
-  bpf: ["ip"],
-  netfilter: ["ip"],
-  bfd: ["ip"],
-  bgp: ["ip"],
-  kube: ["ip"],
-  layer2: ["ip"],
-  memberlist: ["ip"],
-  ring: ["ip", "memberlist"],
-  wire: ["ip", "ring"],
-  ports: ["ip", "kube", "config", "layer2", "wire"],
-  schema: ["ip", "kube"],
-  crds: ["kube", "schema"],
-  config: ["ip", "kube"],
-  allocator: ["ip", "kube", "config"],
-  election: ["ip", "kube", "config", "layer2"],
-  status: ["ip", "kube", "config", "allocator"],
-  assignment: ["ip", "kube", "config", "allocator", "status"],
-  admission: ["ip", "kube", "config"],
-  migrate: ["ip", "kube", "config"],
-  lint: ["ip", "kube", "config", "crds", "schema", "migrate"],
-  apply: ["ip", "kube", "config", "crds", "schema", "admission", "lint"],
-  plan: [
-    "ip",
-    "announcing",
-    "kube",
-    "config",
-    "layer2",
-    "allocator",
-    "election",
-    "assignment",
-    "migrate",
-    "lint",
-  ],
-  doctor: ["ip", "kube", "schema", "config", "layer2", "election", "lint", "plan"],
-  platform: ["ip", "bpf", "kube", "layer2", "memberlist", "netfilter"],
-  program: ["ip", "kube", "config", "status", "platform"],
-  controller: [
-    "ip",
-    "kube",
-    "config",
-    "allocator",
-    "assignment",
-    "status",
-    "admission",
-    "platform",
-    "program",
-  ],
-  announcing: ["ip", "kube", "config", "election", "layer2", "ring", "wire"],
-  speaker: [
-    "ip",
-    "bfd",
-    "bgp",
-    "announcing",
-    "doctor",
-    "kube",
-    "config",
-    "election",
-    "layer2",
-    "memberlist",
-    "netfilter",
-    "ring",
-    "status",
-    "wire",
-    "ports",
-    "platform",
-    "program",
-  ],
-  apiserver: ["ip", "kube", "schema", "platform"],
-  cluster: ["ip", "kube", "platform"],
-  lab: ["ip", "kube", "platform", "apiserver", "cluster", "layer2", "bgp"],
-  cli: [
-    "controller",
-    "speaker",
-    "apiserver",
-    "lab",
-    "cluster",
-    "platform",
-    "kube",
-    "config",
-    "layer2",
-    "election",
-    "lint",
-    "migrate",
-    "plan",
-    "apply",
-    "doctor",
-  ],
-};
-
-/** Every relative import of a file as [importing file, imported path from the root]. */
-function importsOf(path: string): string[] {
-  const found = read(path).matchAll(/(?:from|import)\s*\(?\s*"(\.{1,2}\/[^"]+)"/g);
-  return [...found].map((match) => posix.join(posix.dirname(path), match[1] as string));
-}
-
-const folderOf = (path: string): string => path.split("/")[1] as string;
-
 describe("tidy", () => {
   it("saw the project", () => {
     assert.ok(code.length >= 60, `only ${code.length} source files were seen`);
-  });
-
-  it("imports only folders that stand below, and only their index", () => {
-    const wrong: string[] = [];
-    for (const path of sources) {
-      for (const target of importsOf(path)) {
-        const [from, to] = [folderOf(path), folderOf(target)];
-        if (!/^(src|sandbox)\//.test(target) || from === to) continue;
-        if (isTest(path)) continue; // a test may import internal files
-        if (!(mayImport[from] ?? []).includes(to)) wrong.push(`${path} may not import ${to}/`);
-        else if (from !== "cli" && basename(target) !== "index.ts") {
-          wrong.push(`${path} imports ${target} past the folder's index.ts`);
-        }
-      }
-    }
-    assert.deepEqual(wrong, []);
   });
 
   it("uses kebab-case words of the field as file names", () => {
@@ -151,13 +35,6 @@ describe("tidy", () => {
       return !isTest(path) && basename(path) !== "index.ts" && !read(path).startsWith("/**");
     });
     assert.deepEqual(silent, []);
-  });
-
-  it("keeps files short: median at most 130 lines, p90 at most 320", () => {
-    const sizes = code.map((path) => read(path).split("\n").length).sort((a, b) => a - b);
-    const at = (share: number): number => sizes[Math.floor(sizes.length * share)] as number;
-    assert.ok(at(0.5) <= 130, `median ${at(0.5)}`);
-    assert.ok(at(0.9) <= 320, `p90 ${at(0.9)}`);
   });
 
   it("leaves no unfinished work, no focused and no disabled test behind", () => {

@@ -2,7 +2,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import { build, type OutputChunk, type Plugin } from "rolldown";
-import { tableEnding } from "../src/platform/source-lines.ts";
+import { tableEnding } from "../src/platform/process/source-lines.ts";
 import { sourceLineTable } from "./source-lines.ts";
 
 const root = dirname(import.meta.dirname);

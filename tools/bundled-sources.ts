@@ -1,6 +1,6 @@
 /** Lists the sources of bundled files, from their tables of source lines. */
 import { readFileSync } from "node:fs";
-import { tableEnding } from "../src/platform/source-lines.ts";
+import { tableEnding } from "../src/platform/process/source-lines.ts";
 
 /** The source files in one bundled file, as paths from the root. */
 export function sourcesOf(path: string): readonly string[] {

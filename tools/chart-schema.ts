@@ -1,6 +1,6 @@
-/** The part of the chart's values.schema.json that comes from src/crds, so that Helm refuses a mistyped field of a pool. */
-import { configurationKinds } from "../src/apply/index.ts";
-import type { Schema } from "../src/schema/index.ts";
+/** The part of the chart's values.schema.json that comes from src/model/crds, so that Helm refuses a mistyped field of a pool. */
+import { configurationKinds } from "../src/inspect/apply/index.ts";
+import type { Schema } from "../src/model/schema/index.ts";
 
 /** Writes the line of each kind in `$defs` again. */
 export function withObjectSchemas(text: string): string {

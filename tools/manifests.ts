@@ -4,7 +4,7 @@
  *   node tools/manifests.ts               # in place
  *   node tools/manifests.ts --to DIR      # what a release publishes, as files below DIR
  *
- * What people edit: src/crds, manifests/native, manifests/monitoring, manifests/metallb.yaml and charts/metallb-ts but for
+ * What people edit: src/model/crds, manifests/native, manifests/monitoring, manifests/metallb.yaml and charts/metallb-ts but for
  * its folder files/ and the six kinds in values.schema.json. Wherever a file names one of our images or the version, this program puts in what tools/image-names.ts
  * says. A test fails while the files differ from what would be written.
  */
@@ -12,7 +12,7 @@ import { existsSync, mkdirSync, readFileSync, readdirSync, writeFileSync } from 
 import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
 import { parse, parseAllDocuments, stringify } from "yaml";
-import { customResourceDefinitions } from "../src/crds/index.ts";
+import { customResourceDefinitions } from "../src/model/crds/index.ts";
 import { withObjectSchemas } from "./chart-schema.ts";
 import { withFrr } from "./frr-manifest.ts";
 import { imageHome, imageReference, releaseVersion, type ImageName } from "./image-names.ts";
@@ -60,8 +60,8 @@ function generatedFiles(): Map<string, string> {
       ...["access", "webhooks"].map(part),
       workloads,
     ].join("---\n");
-  const source = `${origin} from src/crds and manifests/native.\n`;
-  const fromCrds = `${origin} from src/crds.\n`;
+  const source = `${origin} from src/model/crds and manifests/native.\n`;
+  const fromCrds = `${origin} from src/model/crds.\n`;
   return new Map([
     ...crds.map(({ name, text }) => [`manifests/${name}`, fromCrds + text] as const),
     ["manifests/metallb-native.yaml", source + whole(part("workloads"))],

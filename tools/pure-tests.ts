@@ -4,14 +4,14 @@
  */
 import { globSync } from "node:fs";
 import { dirname } from "node:path";
+import { pureFolders } from "./folders.ts";
 
 const root = dirname(import.meta.dirname);
 const beside = [
-  "src/{ip,bpf,kube,schema,crds,config,allocator,election,layer2,memberlist,ring}/**/*.test.ts",
-  "src/{status,assignment,admission,apply,migrate,lint,plan,wire,ports}/**/*.test.ts",
+  ...pureFolders.map((folder) => `${folder}/**/*.test.ts`),
   "src/controller/*.test.ts",
   "src/speaker/*.test.ts",
-  "test/{links,rules,tidy}.test.ts",
+  "test/{layout,links,rules,tidy}.test.ts",
 ];
 // These tests start servers and whole programs.
 const without = [

@@ -11,19 +11,20 @@ import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { parseCommandLine } from "../src/cli/command-line.ts";
 import { verbs } from "../src/cli/verbs.ts";
-import { findingCodes } from "../src/config/index.ts";
+import { findingCodes } from "../src/model/config/index.ts";
 import { controllerFlags, parseControllerFlags, webhookFlags } from "../src/controller/flags.ts";
-import { programAnnotations, userAnnotations } from "../src/kube/annotations.ts";
-import { eventReasons } from "../src/kube/event-reasons.ts";
-import { type FlagSpecs, Metrics, modernFlags, modernOnly } from "../src/platform/index.ts";
+import { programAnnotations, userAnnotations } from "../src/model/kube/annotations.ts";
+import { eventReasons } from "../src/model/kube/event-reasons.ts";
+import { type FlagSpecs, modernFlags, modernOnly } from "../src/platform/process/index.ts";
+import { Metrics } from "../src/platform/metrics/index.ts";
 import { frrSeries } from "../src/speaker/frr-metrics/frr-series.ts";
-import type { MetricOptions } from "../src/platform/metric.ts";
+import type { MetricOptions } from "../src/platform/metrics/metric.ts";
 import { modernSpeakerFlags, parseSpeakerFlags, speakerFlags } from "../src/speaker/flags.ts";
 import {
   configurationConditions,
   configurationReasons,
-} from "../src/status/configuration-state.ts";
-import { wireConditions } from "../src/wire/condition-reasons.ts";
+} from "../src/model/status/configuration-state.ts";
+import { wireConditions } from "../src/announce/wire-checks/condition-reasons.ts";
 
 import { readRuleBook } from "./rule-book.ts";
 

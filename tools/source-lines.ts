@@ -1,9 +1,9 @@
 /**
- * Converts the source map of a bundled file to the table that src/platform/source-lines.ts reads, which is three times
+ * Converts the source map of a bundled file to the table that src/platform/process/source-lines.ts reads, which is three times
  * smaller.
  */
 import { decode } from "@jridgewell/sourcemap-codec";
-import { entryBytes } from "../src/platform/source-lines.ts";
+import { entryBytes } from "../src/platform/process/source-lines.ts";
 
 const largest = 0xffff;
 

@@ -1,5 +1,5 @@
 /** Errors with the exact form of the real server's: HTTP code, reason, message and causes of a Status object. */
-import type { Cause, Json, JsonObject } from "../../src/schema/index.ts";
+import type { Cause, Json, JsonObject } from "../../src/model/schema/index.ts";
 
 /** The objects that an error is about: `plural` of the API group `group`, and the kind for messages about content. */
 export interface Subject {

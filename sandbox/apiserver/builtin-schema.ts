@@ -1,7 +1,7 @@
 /**
  * Schemas of the built-in kinds, made from the table of their types. They have the form of custom resources' schemas.
  */
-import type { Json, Schema } from "../../src/schema/index.ts";
+import type { Json, Schema } from "../../src/model/schema/index.ts";
 import { BUILTIN_TYPES } from "./builtin-fields.ts";
 
 const SCALARS: Record<string, Schema> = {

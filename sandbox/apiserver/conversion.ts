@@ -9,7 +9,7 @@ import {
   textOf,
   type Json,
   type JsonObject,
-} from "../../src/schema/index.ts";
+} from "../../src/model/schema/index.ts";
 import { ApiError } from "./api-error.ts";
 import type { ApiObject } from "./api-object.ts";
 import { groupVersion, type Resource } from "./resource.ts";

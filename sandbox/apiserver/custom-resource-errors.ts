@@ -6,7 +6,7 @@ import {
   unless,
   unlessOneOf,
   unlessSame,
-} from "../../src/schema/index.ts";
+} from "../../src/model/schema/index.ts";
 import type { ApiObject } from "./api-object.ts";
 import type { Column } from "./resource.ts";
 

@@ -1,5 +1,5 @@
 /** CustomResourceDefinitions: validates them, and adds and removes their resources. */
-import type { Json, Schema } from "../../src/schema/index.ts";
+import type { Json, Schema } from "../../src/model/schema/index.ts";
 import type { ApiObject } from "./api-object.ts";
 import type { DefinitionVersion } from "./custom-resource-errors.ts";
 import { typeSchema } from "./builtin-schema.ts";

@@ -1,5 +1,11 @@
 /** Deletion: preconditions, grace periods, finalizers, and the effect on dependents. */
-import { type Json, type JsonObject, equal, fieldError, isRecord } from "../../src/schema/index.ts";
+import {
+  type Json,
+  type JsonObject,
+  equal,
+  fieldError,
+  isRecord,
+} from "../../src/model/schema/index.ts";
 import { conflict, forbidden, invalidOptions, notFound } from "./api-error.ts";
 import { type ApiObject, type Metadata } from "./api-object.ts";
 import { storageOf, type Resource } from "./resource.ts";

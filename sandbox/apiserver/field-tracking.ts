@@ -1,7 +1,7 @@
 /**
  * Updates managedFields after a plain write: the writer owns the fields that it changed, and other managers lose them.
  */
-import { equal } from "../../src/schema/index.ts";
+import { equal } from "../../src/model/schema/index.ts";
 import { type ApiObject, type ManagedFieldsEntry } from "./api-object.ts";
 import { fieldsOf, fromFieldsV1, toFieldsV1, type Fields } from "./field-set.ts";
 import { groupVersion, type Resource } from "./resource.ts";

@@ -6,7 +6,7 @@ import {
   equal,
   isRecord,
   textOf,
-} from "../../src/schema/index.ts";
+} from "../../src/model/schema/index.ts";
 import { ApiError, badRequest } from "./api-error.ts";
 
 /** RFC 7396: null removes a key, maps are merged, and other values replace the old one. Returns a new value. */

@@ -1,6 +1,6 @@
 /** The rules for `metadata`: which fields clients may set, which ones the server sets, and which names are valid. */
 import { randomInt, randomUUID } from "node:crypto";
-import { type Cause, fieldError, unless, unlessSame } from "../../src/schema/index.ts";
+import { type Cause, fieldError, unless, unlessSame } from "../../src/model/schema/index.ts";
 import type { ApiObject, Metadata } from "./api-object.ts";
 import type { Resource } from "./resource.ts";
 

@@ -1,5 +1,5 @@
 /** Swagger 2.0 in the protobuf format of gnostic. kubectl before 1.24 reads no other. */
-import type { Schema } from "../../src/schema/index.ts";
+import type { Schema } from "../../src/model/schema/index.ts";
 import { kindSchemas, PATCH_PARAMETERS, type KindSchema } from "./openapi.ts";
 import type { Registry } from "./resource.ts";
 

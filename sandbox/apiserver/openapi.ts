@@ -1,6 +1,6 @@
 /** The part of OpenAPI that kubectl needs: schemas for validation and patches, and the query parameters of PATCH. */
 import { createHash } from "node:crypto";
-import type { JsonObject, Schema } from "../../src/schema/index.ts";
+import type { JsonObject, Schema } from "../../src/model/schema/index.ts";
 import { PATCH_TYPES, STRATEGIC_PATCH } from "./patch.ts";
 import { ALL_VERBS, groupVersion, type Registry, type Resource } from "./resource.ts";
 

@@ -6,8 +6,8 @@
 import type { ChildProcess } from "node:child_process";
 import type { IncomingMessage } from "node:http";
 import type { Duplex } from "node:stream";
-import { formatJson } from "../../src/kube/index.ts";
-import type { JsonObject } from "../../src/schema/index.ts";
+import { formatJson } from "../../src/model/kube/index.ts";
+import type { JsonObject } from "../../src/model/schema/index.ts";
 import { ApiError, badRequest } from "./api-error.ts";
 import { targetOf } from "./request.ts";
 import type { ServerState } from "./server-state.ts";

@@ -1,5 +1,5 @@
 /** Get and list: the rules for resourceVersion, selectors, and pages that all show the same revision. */
-import { fieldError } from "../../src/schema/index.ts";
+import { fieldError } from "../../src/model/schema/index.ts";
 import {
   ApiError,
   badRequest,

@@ -1,5 +1,5 @@
 /** The properties of a kind: names, scope, subresources, schema, columns. */
-import type { Schema } from "../../src/schema/index.ts";
+import type { Schema } from "../../src/model/schema/index.ts";
 import type { Subject } from "./api-error.ts";
 import type { ApiObject } from "./api-object.ts";
 import { toEventsV1 } from "./event-versions.ts";

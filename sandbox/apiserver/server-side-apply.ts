@@ -1,5 +1,5 @@
 /** Server-side apply: merges the fields that one manager wants into the existing object, by field ownership. */
-import { formatJson } from "../../src/kube/index.ts";
+import { formatJson } from "../../src/model/kube/index.ts";
 import {
   type Json,
   type JsonObject,
@@ -9,7 +9,7 @@ import {
   fieldError,
   fieldSchema,
   isRecord,
-} from "../../src/schema/index.ts";
+} from "../../src/model/schema/index.ts";
 import { ApiError, badRequest, invalidOptions } from "./api-error.ts";
 import { type ApiObject, type ManagedFieldsEntry } from "./api-object.ts";
 import { decode } from "./decode.ts";

@@ -1,5 +1,5 @@
 /** Assigns ClusterIPs and node ports. */
-import { type Cause, fieldError, unless } from "../../src/schema/index.ts";
+import { type Cause, fieldError, unless } from "../../src/model/schema/index.ts";
 import { invalid } from "./api-error.ts";
 import type { ApiObject } from "./api-object.ts";
 import {
@@ -10,7 +10,7 @@ import {
   prefixContains,
   prefixSize,
   type Prefix,
-} from "../../src/ip/index.ts";
+} from "../../src/protocols/ip/index.ts";
 import type { Resource } from "./resource.ts";
 import { needsHealthCheckPort } from "./service-rules.ts";
 import type { Store } from "./store.ts";

@@ -1,5 +1,5 @@
 /** Rules for Services: defaults, the effects of a changed type, and validation. */
-import { parseAddress, parsePrefix } from "../../src/ip/index.ts";
+import { parseAddress, parsePrefix } from "../../src/protocols/ip/index.ts";
 import {
   type Cause,
   equal,
@@ -7,7 +7,7 @@ import {
   unless,
   unlessOneOf,
   unlessSame,
-} from "../../src/schema/index.ts";
+} from "../../src/model/schema/index.ts";
 import { type ApiObject } from "./api-object.ts";
 import { LABEL_1123 } from "./object-metadata.ts";
 

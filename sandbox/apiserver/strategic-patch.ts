@@ -9,7 +9,7 @@ import {
   equal,
   fieldSchema,
   isRecord,
-} from "../../src/schema/index.ts";
+} from "../../src/model/schema/index.ts";
 import { ApiError, badRequest } from "./api-error.ts";
 
 const ORDER = "$setElementOrder/";

@@ -1,6 +1,6 @@
 /** Validates a whole object: its metadata, its schema, and the rules of its kind. */
-import { parseAddress } from "../../src/ip/index.ts";
-import { matchesLabels } from "../../src/kube/index.ts";
+import { parseAddress } from "../../src/protocols/ip/index.ts";
+import { matchesLabels } from "../../src/model/kube/index.ts";
 import {
   type Cause,
   equal,
@@ -11,7 +11,7 @@ import {
   type Schema,
   unless,
   unlessSame,
-} from "../../src/schema/index.ts";
+} from "../../src/model/schema/index.ts";
 import { invalid } from "./api-error.ts";
 import { type ApiObject } from "./api-object.ts";
 import { definitionErrors } from "./custom-resource-errors.ts";

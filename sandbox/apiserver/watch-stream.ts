@@ -1,7 +1,7 @@
 /** A watch over HTTP, with one event in each line, in the requested version and format. */
 import type { ServerResponse } from "node:http";
-import { formatJson } from "../../src/kube/index.ts";
-import type { JsonObject } from "../../src/schema/index.ts";
+import { formatJson } from "../../src/model/kube/index.ts";
+import type { JsonObject } from "../../src/model/schema/index.ts";
 import { ApiError } from "./api-error.ts";
 import type { ApiObject } from "./api-object.ts";
 import { conversionWebhook, converted } from "./conversion.ts";

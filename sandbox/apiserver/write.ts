@@ -1,5 +1,5 @@
 /** Create, update and patch: one path from the client's data to the stored object. */
-import { type Json, equal } from "../../src/schema/index.ts";
+import { type Json, equal } from "../../src/model/schema/index.ts";
 import {
   ApiError,
   STALE,

@@ -7,7 +7,7 @@ import {
   textOf,
   type Json,
   type Schema,
-} from "../../src/schema/index.ts";
+} from "../../src/model/schema/index.ts";
 
 /** The first field with a wrong JSON type, in the words of Go's JSON decoder; undefined if there is none. */
 export function wrongType(value: Json, schema: Schema, path: string): string | undefined {

@@ -1,8 +1,8 @@
 /** A write that a controller requests, as a plain value. */
 import { isDeepStrictEqual } from "node:util";
 import { createHash } from "node:crypto";
-import type { KubeObject, OwnerReference } from "../../src/kube/index.ts";
-import type { KubeClient, ResourceRef } from "../../src/platform/index.ts";
+import type { KubeObject, OwnerReference } from "../../src/model/kube/index.ts";
+import type { KubeClient, ResourceRef } from "../../src/platform/kube/index.ts";
 
 export interface Action {
   readonly verb: "create" | "delete" | "patch";

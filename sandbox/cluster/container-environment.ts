@@ -1,5 +1,5 @@
 /** The environment and arguments of a container, from its pod and the objects that it refers to. Has no effects. */
-import type { ConfigMap, Secret } from "../../src/kube/index.ts";
+import type { ConfigMap, Secret } from "../../src/model/kube/index.ts";
 import type { Container, EnvVar, KeySelector, Pod } from "./objects.ts";
 
 /** The ConfigMaps and Secrets of the pod's namespace. */

@@ -5,14 +5,15 @@
  * queues and a separate loop for each controller.
  */
 import { randomBytes } from "node:crypto";
-import type { Endpoints, EndpointSlice, KubeObject, Node, Service } from "../../src/kube/index.ts";
-import {
-  hasStatus,
-  Informer,
-  type KubeClient,
-  type Logger,
-  monotonicMs,
-} from "../../src/platform/index.ts";
+import type {
+  Endpoints,
+  EndpointSlice,
+  KubeObject,
+  Node,
+  Service,
+} from "../../src/model/kube/index.ts";
+import { hasStatus, Informer, type KubeClient } from "../../src/platform/kube/index.ts";
+import { type Logger, monotonicMs } from "../../src/platform/process/index.ts";
 import { refOf, write, type Action } from "./actions.ts";
 import { planEndpoints } from "./endpoints.ts";
 import { NodeMonitor } from "./node-monitor.ts";

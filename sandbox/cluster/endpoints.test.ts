@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { Endpoints, EndpointSlice, KubeObject, Service } from "../../src/kube/index.ts";
+import type { Endpoints, EndpointSlice, KubeObject, Service } from "../../src/model/kube/index.ts";
 import { planEndpoints } from "./endpoints.ts";
 import { NodeMonitor } from "./node-monitor.ts";
 import type { Pod } from "./objects.ts";

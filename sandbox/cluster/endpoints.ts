@@ -13,7 +13,7 @@ import {
   type ObjectMeta,
   type Service,
   type ServicePort,
-} from "../../src/kube/index.ts";
+} from "../../src/model/kube/index.ts";
 import { create, ownedBy, setFields, type Action } from "./actions.ts";
 import type { Pod } from "./objects.ts";
 

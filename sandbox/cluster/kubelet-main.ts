@@ -1,6 +1,7 @@
 /** The program of a lab node: `kubelet-main.ts OPTIONS.json`. It is the first process of its node. */
 import { readFileSync } from "node:fs";
-import { KubeClient, traceSources } from "../../src/platform/index.ts";
+import { KubeClient } from "../../src/platform/kube/index.ts";
+import { traceSources } from "../../src/platform/process/index.ts";
 import { runKubelet } from "./kubelet.ts";
 import type { KubeletOptions } from "./pod-worker.ts";
 

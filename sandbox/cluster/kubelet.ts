@@ -6,14 +6,14 @@
  * limits, DNS, taking running pods over after a restart.
  */
 import { release } from "node:os";
-import { isReady, type Node } from "../../src/kube/index.ts";
+import { isReady, type Node } from "../../src/model/kube/index.ts";
 import {
   EventRecorder,
   hasStatus,
   Informer,
-  silentLogger,
   type KubeClient,
-} from "../../src/platform/index.ts";
+} from "../../src/platform/kube/index.ts";
+import { silentLogger } from "../../src/platform/process/index.ts";
 import { refOf } from "./actions.ts";
 import type { Lease, Pod } from "./objects.ts";
 import { PodNetworks } from "./pod-network.ts";

@@ -5,7 +5,7 @@
  * Any change of a lease counts as a heartbeat, so the clocks of the nodes are never compared. Left out: taints and
  * eviction of the pods, zones. Real clusters wait for 40 s; here the time is an option.
  */
-import type { Node, NodeCondition } from "../../src/kube/index.ts";
+import type { Node, NodeCondition } from "../../src/model/kube/index.ts";
 import { setStatus, type Action } from "./actions.ts";
 import type { Lease, Pod } from "./objects.ts";
 

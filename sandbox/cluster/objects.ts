@@ -1,5 +1,5 @@
 /** The fields of workloads, pods and leases that the lab's cluster uses, with their names in the API. */
-import type { KubeObject, Labels, NodeCondition, ObjectMeta } from "../../src/kube/index.ts";
+import type { KubeObject, Labels, NodeCondition, ObjectMeta } from "../../src/model/kube/index.ts";
 
 export interface Probe {
   httpGet?: { path?: string; port: number | string; host?: string; scheme?: string };

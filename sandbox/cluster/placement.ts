@@ -4,7 +4,7 @@
  * Left out: resources, affinity, preemption, spread constraints, a scheduler of its own (controllers
  * write `spec.nodeName` themselves; pods made by hand must name their node).
  */
-import { isReady, matchesLabels, type Node } from "../../src/kube/index.ts";
+import { isReady, matchesLabels, type Node } from "../../src/model/kube/index.ts";
 import type { Pod, PodSpec, Toleration } from "./objects.ts";
 
 /** Checks node selector, taints (NoSchedule, NoExecute) and cordon. */

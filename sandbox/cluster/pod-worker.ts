@@ -6,13 +6,13 @@ import {
   type ConfigMap,
   type NodeCondition,
   type Secret,
-} from "../../src/kube/index.ts";
+} from "../../src/model/kube/index.ts";
 import {
   hasStatus,
   referenceTo,
   type EventRecorder,
   type KubeClient,
-} from "../../src/platform/index.ts";
+} from "../../src/platform/kube/index.ts";
 import { refOf } from "./actions.ts";
 import { containerCommand } from "./container-command.ts";
 import {

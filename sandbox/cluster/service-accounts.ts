@@ -1,5 +1,5 @@
 /** Creates the ServiceAccount `default` in each namespace. The API server issues the tokens. */
-import type { KubeObject } from "../../src/kube/index.ts";
+import type { KubeObject } from "../../src/model/kube/index.ts";
 import { create, type Action } from "./actions.ts";
 
 export function planServiceAccounts(view: {

@@ -17,8 +17,9 @@ import {
   type EndpointSlice,
   type KubeObject,
   type Service,
-} from "../../src/kube/index.ts";
-import { createLogger, Informer, KubeClient, traceSources } from "../../src/platform/index.ts";
+} from "../../src/model/kube/index.ts";
+import { createLogger, traceSources } from "../../src/platform/process/index.ts";
+import { Informer, KubeClient } from "../../src/platform/kube/index.ts";
 import { refOf } from "./actions.ts";
 import { proxyRules, serviceAddresses } from "./service-rules.ts";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { EndpointSlice, Service } from "../../src/kube/index.ts";
+import type { EndpointSlice, Service } from "../../src/model/kube/index.ts";
 import { proxyRules, serviceAddresses } from "./service-rules.ts";
 
 const service: Service = {

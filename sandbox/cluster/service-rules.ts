@@ -7,7 +7,7 @@ import {
   type EndpointSlice,
   type Service,
   type ServicePort,
-} from "../../src/kube/index.ts";
+} from "../../src/model/kube/index.ts";
 
 export interface ProxyView {
   readonly nodeName: string;

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { Node } from "../../src/kube/index.ts";
+import type { Node } from "../../src/model/kube/index.ts";
 import type { Action } from "./actions.ts";
 import { chooseNode, mayRunOn } from "./placement.ts";
 import type { Pod, PodSpec, Workload } from "./objects.ts";

@@ -6,7 +6,7 @@
  * time), revision history, pause, OnDelete, progress deadline, StatefulSets, Jobs, garbage collection
  * (the API server does it), eviction of pods from dead nodes (real clusters: 5 minutes).
  */
-import { isReady, type Node } from "../../src/kube/index.ts";
+import { isReady, type Node } from "../../src/model/kube/index.ts";
 import {
   type Action,
   create,

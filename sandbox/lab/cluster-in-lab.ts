@@ -14,8 +14,9 @@ import {
   refOf,
   type Workload,
 } from "../cluster/index.ts";
-import { isReady, type Node } from "../../src/kube/index.ts";
-import { createLogger, KubeClient } from "../../src/platform/index.ts";
+import { isReady, type Node } from "../../src/model/kube/index.ts";
+import { createLogger } from "../../src/platform/process/index.ts";
+import { KubeClient } from "../../src/platform/kube/index.ts";
 import { makeCertificate } from "./certificates.ts";
 import type { HolderOptions } from "./holder-main.ts";
 import { everything, home, mounted, mountPoint, ownProgram, quickProgram } from "./own-files.ts";

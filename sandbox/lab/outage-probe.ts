@@ -4,9 +4,14 @@
  */
 import { readFileSync } from "node:fs";
 import { connect } from "node:net";
-import { addressBytes, formatMac, type IpAddress, parseAddress } from "../../src/ip/index.ts";
-import { ETHERTYPE_ARP, ETHERTYPE_IPV6 } from "../../src/layer2/index.ts";
-import { PacketSocket } from "../../src/platform/index.ts";
+import {
+  addressBytes,
+  formatMac,
+  type IpAddress,
+  parseAddress,
+} from "../../src/protocols/ip/index.ts";
+import { ETHERTYPE_ARP, ETHERTYPE_IPV6 } from "../../src/protocols/layer2/index.ts";
+import { PacketSocket } from "../../src/platform/linux/index.ts";
 
 export interface Sighting {
   /** Date.now() at that time. */

@@ -5,9 +5,14 @@
 import { execFile } from "node:child_process";
 import { createServer, type Socket } from "node:net";
 import { promisify } from "node:util";
-import { decodeUpdate, MessageReader, Session, type SessionTimer } from "../../src/bgp/index.ts";
-import { formatPrefix, parseAddress, type Prefix } from "../../src/ip/index.ts";
-import { monotonicMs, NamedTimers } from "../../src/platform/index.ts";
+import {
+  decodeUpdate,
+  MessageReader,
+  Session,
+  type SessionTimer,
+} from "../../src/protocols/bgp/index.ts";
+import { formatPrefix, parseAddress, type Prefix } from "../../src/protocols/ip/index.ts";
+import { monotonicMs, NamedTimers } from "../../src/platform/process/index.ts";
 import { LearnedRoutes } from "./learned-routes.ts";
 
 const [listenAddress = "", asn = ""] = process.argv.slice(2);

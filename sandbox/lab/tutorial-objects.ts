@@ -1,8 +1,8 @@
 /** The objects that the tutorial expects in a cluster: those of kube-proxy, and Grafana behind a NodePort. */
 import { readFileSync } from "node:fs";
 import { parseAllDocuments } from "yaml";
-import { hasStatus, type KubeClient, type ResourceRef } from "../../src/platform/index.ts";
-import type { KubeObject } from "../../src/kube/index.ts";
+import { hasStatus, type KubeClient, type ResourceRef } from "../../src/platform/kube/index.ts";
+import type { KubeObject } from "../../src/model/kube/index.ts";
 import { tutorialFile } from "./own-files.ts";
 
 /** Every lab has kube-proxy. Grafana exists only in that of the tutorial. */

@@ -8,20 +8,20 @@ import {
   type ClusterState,
   type ConfigResource,
   type Write,
-} from "../apply/index.ts";
-import { printable, type ConfigMap, type KubeObject, type Service } from "../kube/index.ts";
+} from "../inspect/apply/index.ts";
+import { printable, type ConfigMap, type KubeObject, type Service } from "../model/kube/index.ts";
 import {
   hasStatus,
   KubeApiError,
-  monotonicMs,
   type KubeClient,
   type ResourceRef,
-} from "../platform/index.ts";
+} from "../platform/kube/index.ts";
+import { monotonicMs } from "../platform/process/index.ts";
 import { misused, parseCommandLine } from "./command-line.ts";
 import { processOutput, type Output } from "./output.ts";
-import { kubeconfigFlags, planFlags } from "./plan-flags.ts";
-import { withCluster } from "./read-cluster.ts";
-import { UnreadableError } from "./read-files.ts";
+import { kubeconfigFlags, planFlags } from "./plan/plan-flags.ts";
+import { withCluster } from "./cluster/read-cluster.ts";
+import { UnreadableError } from "./files/read-files.ts";
 
 export const verb = {
   synopsis: "apply-values CONFIGMAP [flags]",

@@ -8,11 +8,11 @@ import {
   type FileTree,
   type LintReport,
   type ManifestFile,
-} from "../lint/index.ts";
+} from "../inspect/lint/index.ts";
 import { misused, parseCommandLine, type CliValues } from "./command-line.ts";
 import { painter, processOutput, type Output } from "./output.ts";
-import { readFiles, UnreadableError } from "./read-files.ts";
-import { diskTree } from "./read-tree.ts";
+import { readFiles, UnreadableError } from "./files/read-files.ts";
+import { diskTree } from "./files/read-tree.ts";
 
 export const verb = {
   synopsis: "lint PATH... [flags]",

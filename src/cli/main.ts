@@ -1,9 +1,9 @@
 /** The entry point of the bundle: `metallb VERB ...`. */
 import { basename } from "node:path";
 import { getSystemErrorMap } from "node:util";
-import { quoted } from "../kube/user-text.ts";
-import { traceSources } from "../platform/source-lines.ts";
-import { nearestName } from "../config/index.ts";
+import { quoted } from "../model/kube/user-text.ts";
+import { traceSources } from "../platform/process/source-lines.ts";
+import { nearestName } from "../model/config/index.ts";
 import { endWithoutOutput } from "./output.ts";
 import { type Verb, verbs } from "./verbs.ts";
 
@@ -20,7 +20,8 @@ async function runCli(argv: string[], env: NodeJS.ProcessEnv): Promise<number> {
   const [name = "", ...rest] = verbFirst(argv);
   const verb = Object.hasOwn(verbs, name) ? verbs[name] : undefined;
   if (!verb?.isService) endWithoutOutput();
-  if (name === "__complete") return (await import("./completion.ts")).runComplete(rest, env);
+  if (name === "__complete")
+    return (await import("./completion/completion.ts")).runComplete(rest, env);
   if (verb !== undefined) return runVerb(name, verb, { argv: rest, env });
   if (["-h", "--help", "help"].includes(name)) {
     process.stdout.write(usage());

@@ -14,19 +14,20 @@ import {
   type SkippedChecks,
   textDifference,
   withSetting,
-} from "../doctor/index.ts";
-import type { ConfigMap, KubeObject, Node } from "../kube/index.ts";
-import { printable } from "../kube/index.ts";
-import { runsNodeFailover } from "../plan/index.ts";
-import { hasStatus, type KubeClient, monotonicMs, timestampOfSecond } from "../platform/index.ts";
+} from "../inspect/doctor/index.ts";
+import type { ConfigMap, KubeObject, Node } from "../model/kube/index.ts";
+import { printable } from "../model/kube/index.ts";
+import { runsNodeFailover } from "../inspect/plan/index.ts";
+import { hasStatus, type KubeClient } from "../platform/kube/index.ts";
+import { monotonicMs, timestampOfSecond } from "../platform/process/index.ts";
 import { misused, parseCommandLine } from "./command-line.ts";
 import { processOutput, type Output } from "./output.ts";
-import { findPlace, namespaceFlag, nothingIfRefused } from "./find-namespace.ts";
-import { kubeconfigFlags } from "./plan-flags.ts";
-import { type ClusterPlace, withCluster } from "./read-cluster.ts";
-import { UnreadableError } from "./read-files.ts";
-import { readNodes } from "./read-setup.ts";
-import { listSpeakerPods } from "./speaker-pods.ts";
+import { findPlace, namespaceFlag, nothingIfRefused } from "./cluster/find-namespace.ts";
+import { kubeconfigFlags } from "./plan/plan-flags.ts";
+import { type ClusterPlace, withCluster } from "./cluster/read-cluster.ts";
+import { UnreadableError } from "./files/read-files.ts";
+import { readNodes } from "./doctor/read-setup.ts";
+import { listSpeakerPods } from "./cluster/speaker-pods.ts";
 
 export const verb = {
   synopsis: "prepare kube-proxy [--apply] [flags]",

@@ -55,49 +55,49 @@ export const verbs: Readonly<Record<string, Verb>> = {
   },
   migrate: {
     summary: "convert a ConfigMap to custom resources, and show which Services would be affected",
-    load: async () => (await import("./migrate.ts")).runMigrate,
-    define: async () => (await import("./migrate.ts")).verb,
+    load: async () => (await import("./migrate/migrate.ts")).runMigrate,
+    define: async () => (await import("./migrate/migrate.ts")).verb,
   },
   configmaptocrs: {
     summary: "the same with the flags and files of MetalLB's own converter",
-    load: async () => (await import("./configmaptocrs.ts")).runConfigMapToCrs,
+    load: async () => (await import("./migrate/configmaptocrs.ts")).runConfigMapToCrs,
   },
   plan: {
     summary:
       "show which address each Service would have and which node would announce it, and what a change would break",
-    load: async () => (await import("./plan.ts")).runPlan,
-    define: async () => (await import("./plan.ts")).verb,
+    load: async () => (await import("./plan/plan.ts")).runPlan,
+    define: async () => (await import("./plan/plan.ts")).verb,
   },
   explain: {
     summary: "explain why a Service has its address or none, and why each node announces it or not",
-    load: async () => (await import("./explain.ts")).runExplain,
-    define: async () => (await import("./explain.ts")).verb,
+    load: async () => (await import("./explain/explain.ts")).runExplain,
+    define: async () => (await import("./explain/explain.ts")).verb,
   },
   members: {
     summary: "show which speakers are alive, as each speaker sees it",
-    load: async () => (await import("./members.ts")).runMembers,
-    define: async () => (await import("./members.ts")).verb,
+    load: async () => (await import("./members/members.ts")).runMembers,
+    define: async () => (await import("./members/members.ts")).verb,
   },
   status: {
     summary: "show how speakers answer ARP and NDP, their wire checks and BGP sessions",
-    load: async () => (await import("./status.ts")).runStatus,
-    define: async () => (await import("./status.ts")).verb,
+    load: async () => (await import("./status/status.ts")).runStatus,
+    define: async () => (await import("./status/status.ts")).verb,
   },
   doctor: {
     summary:
       "say whether all is well with Services, speakers and nodes, and how to fix what is not",
-    load: async () => (await import("./doctor.ts")).runDoctor,
-    define: async () => (await import("./doctor.ts")).verb,
+    load: async () => (await import("./doctor/doctor.ts")).runDoctor,
+    define: async () => (await import("./doctor/doctor.ts")).verb,
   },
   evacuate: {
     summary: "take all addresses away from a node before its maintenance",
-    load: async () => (await import("./evacuate.ts")).runEvacuate,
-    define: async () => (await import("./evacuate.ts")).evacuateVerb,
+    load: async () => (await import("./evacuate/evacuate.ts")).runEvacuate,
+    define: async () => (await import("./evacuate/evacuate.ts")).evacuateVerb,
   },
   restore: {
     summary: "let a node announce addresses again",
-    load: async () => (await import("./evacuate.ts")).runRestore,
-    define: async () => (await import("./evacuate.ts")).restoreVerb,
+    load: async () => (await import("./evacuate/evacuate.ts")).runRestore,
+    define: async () => (await import("./evacuate/evacuate.ts")).restoreVerb,
   },
   prepare: {
     summary: "set what kube-proxy needs, such as strictARP, and restart its pods",
@@ -111,7 +111,7 @@ export const verbs: Readonly<Record<string, Verb>> = {
   },
   completion: {
     summary: "print a script that completes command lines in bash, zsh or fish",
-    load: async () => (await import("./completion.ts")).runCompletion,
-    define: async () => (await import("./completion.ts")).verb,
+    load: async () => (await import("./completion/completion.ts")).runCompletion,
+    define: async () => (await import("./completion/completion.ts")).verb,
   },
 };

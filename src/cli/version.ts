@@ -1,5 +1,5 @@
 /** `metallb version`: the build, in the words of the programs' first log line. */
-import { buildInfo } from "../platform/build-stamp.ts";
+import { buildInfo } from "../platform/process/build-stamp.ts";
 import { parseCommandLine } from "./command-line.ts";
 import { processOutput, type Output } from "./output.ts";
 

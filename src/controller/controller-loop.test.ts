@@ -1,8 +1,10 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { startApiServer, type RunningApiServer } from "../../sandbox/apiserver/index.ts";
-import { Reconciler, type EvaluateService } from "../assignment/index.ts";
-import { createLogger, KubeClient, Metrics, type Logger } from "../platform/index.ts";
+import { Reconciler, type EvaluateService } from "../ipam/assignment/index.ts";
+import { createLogger, type Logger } from "../platform/process/index.ts";
+import { KubeClient } from "../platform/kube/index.ts";
+import { Metrics } from "../platform/metrics/index.ts";
 import { ControllerLoop, untilStopped } from "./controller-loop.ts";
 
 describe("ControllerLoop", () => {

@@ -6,22 +6,18 @@ import type {
   Reconciler,
   ReconcilerCommand,
   ReconcilerEvent,
-} from "../assignment/index.ts";
-import { ConfigSource, type ConfigOutcome } from "../config/index.ts";
-import type { EventNote, Failure, KubeObject, Service } from "../kube/index.ts";
+} from "../ipam/assignment/index.ts";
+import { ConfigSource, type ConfigOutcome } from "../model/config/index.ts";
+import type { EventNote, Failure, KubeObject, Service } from "../model/kube/index.ts";
+import { EventRecorder, Informer, referenceTo, type KubeClient } from "../platform/kube/index.ts";
 import {
-  EventRecorder,
-  Informer,
   monotonicMs,
   NamedTimers,
-  referenceTo,
-  type ClientMetrics,
-  type KubeClient,
   type Logger,
-  type Metric,
   type ProcessInterface,
-} from "../platform/index.ts";
-import { ConfigWatch, type ConfigurationStateWriter } from "../program/index.ts";
+} from "../platform/process/index.ts";
+import type { ClientMetrics, Metric } from "../platform/metrics/index.ts";
+import { ConfigWatch, type ConfigurationStateWriter } from "../daemon/index.ts";
 import { PoolStatusWriter } from "./pool-status-writer.ts";
 import { type ManagedObject, rivalNote, statusWriterOf } from "./rival-writer.ts";
 import { StatusWrites, type UntilWritable } from "./status-writes.ts";

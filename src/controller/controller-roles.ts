@@ -1,7 +1,7 @@
 /** Runs the controller's loop that fits its role: the one that allocates, or the one of a standby. */
 
-import type { PoolUsage } from "../allocator/index.ts";
-import { Reconciler, type ControllerRole } from "../assignment/index.ts";
+import type { PoolUsage } from "../model/status/index.ts";
+import { Reconciler, type ControllerRole } from "../ipam/assignment/index.ts";
 import type { ControllerLoop } from "./controller-loop.ts";
 
 export class ControllerRoles {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { modernFlags, modernOnly } from "../platform/index.ts";
+import { modernFlags, modernOnly } from "../platform/process/index.ts";
 import {
   findBadControllerFlag,
   parseControllerFlags,

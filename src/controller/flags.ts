@@ -1,7 +1,7 @@
 /** The controller's flags: those of v0.9.5 and v0.16, and those to run outside a pod (LC-40, LC-41, INS-3). */
 
+import { clusterFlags } from "../platform/kube/index.ts";
 import {
-  clusterFlags,
   modernFlags,
   parseGoFlags,
   parseTlsFlags,
@@ -10,7 +10,7 @@ import {
   type FlagResult,
   type FlagSpecs,
   type FlagValues,
-} from "../platform/index.ts";
+} from "../platform/process/index.ts";
 
 /** Flags that only the controller of v0.16 has. They have no effect together with `--config`. */
 export const webhookFlags = {

@@ -11,7 +11,7 @@ import {
   startMetallbCluster,
   type MetallbCluster,
 } from "../../test/support/index.ts";
-import type { Service } from "../kube/index.ts";
+import type { Service } from "../model/kube/index.ts";
 
 const system = "namespaces/metallb-system";
 const lease = `/apis/coordination.k8s.io/v1/${system}/leases/metallb-controller`;

@@ -8,18 +8,10 @@ import {
   type LeaseAnswer,
   type LeaseRequest,
   type ControllerRole,
-} from "../assignment/index.ts";
-import type { KubeObject } from "../kube/index.ts";
-import {
-  hasStatus,
-  Informer,
-  monotonicMs,
-  NamedTimers,
-  timestamp,
-  type KubeClient,
-  type Logger,
-  type ResourceRef,
-} from "../platform/index.ts";
+} from "../ipam/assignment/index.ts";
+import type { KubeObject } from "../model/kube/index.ts";
+import { hasStatus, Informer, type KubeClient, type ResourceRef } from "../platform/kube/index.ts";
+import { monotonicMs, NamedTimers, timestamp, type Logger } from "../platform/process/index.ts";
 
 export interface LeaseOptions {
   readonly client: KubeClient;

@@ -6,8 +6,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { startApiServer, type RunningApiServer } from "../../sandbox/apiserver/index.ts";
-import type { KubeEvent, Service } from "../kube/index.ts";
-import { KubeClient } from "../platform/index.ts";
+import type { KubeEvent, Service } from "../model/kube/index.ts";
+import { KubeClient } from "../platform/kube/index.ts";
 import { ControllerProcess } from "../../test/support/index.ts";
 import { runController } from "./main.ts";
 

@@ -2,28 +2,27 @@
 
 import { randomBytes } from "node:crypto";
 import { hostname } from "node:os";
-import type { KubeObject } from "../kube/index.ts";
+import type { KubeObject } from "../model/kube/index.ts";
+import { keepHeapSmall } from "../platform/linux/index.ts";
+import { Metrics } from "../platform/metrics/index.ts";
 import {
-  keepHeapSmall,
-  Metrics,
   modernFlags,
-  openCluster,
   parseTlsFlags,
   standardStreams,
   startProgram,
   stopSignal,
-  TlsPoster,
-  type KubeClient,
   type Logger,
   type ProgramOutput,
   type ProcessInterface,
-} from "../platform/index.ts";
+} from "../platform/process/index.ts";
+import { openCluster, type KubeClient } from "../platform/kube/index.ts";
+import { TlsPoster } from "../platform/http/index.ts";
 import {
   ConfigurationStateWriter,
   openPages,
   retryWhileUnready,
   readOwnPod,
-} from "../program/index.ts";
+} from "../daemon/index.ts";
 import { ControllerLoop, untilStopped } from "./controller-loop.ts";
 import { ControllerRoles } from "./controller-roles.ts";
 import {

@@ -3,8 +3,8 @@ import { once } from "node:events";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { afterEach, beforeEach, describe, it } from "node:test";
-import type { Secret } from "../kube/index.ts";
-import { KubeClient } from "../platform/index.ts";
+import type { Secret } from "../model/kube/index.ts";
+import { KubeClient } from "../platform/kube/index.ts";
 import { ensureMemberlistSecret, memberlistSecret } from "./memberlist-secret.ts";
 
 const wish = { namespace: "metallb-system", name: "memberlist", deployment: "controller" };

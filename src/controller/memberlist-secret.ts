@@ -1,7 +1,7 @@
 /** Creates the Secret that encrypts the speakers' gossip, if `--ml-secret-name` names one (FL-5). */
 
-import type { KubeObject, Secret } from "../kube/index.ts";
-import { hasStatus, type KubeClient, type ResourceRef } from "../platform/index.ts";
+import type { KubeObject, Secret } from "../model/kube/index.ts";
+import { hasStatus, type KubeClient, type ResourceRef } from "../platform/kube/index.ts";
 
 export interface MemberlistSecretOptions {
   readonly namespace: string;

@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, beforeEach, describe, it } from "node:test";
-import type { PoolUsageChange } from "../assignment/index.ts";
-import type { IPAddressPool } from "../kube/index.ts";
-import { Informer, KubeClient, silentLogger } from "../platform/index.ts";
-import { poolCounters } from "../status/index.ts";
+import type { PoolUsageChange } from "../ipam/assignment/index.ts";
+import type { IPAddressPool } from "../model/kube/index.ts";
+import { Informer, KubeClient } from "../platform/kube/index.ts";
+import { silentLogger } from "../platform/process/index.ts";
+import { poolCounters } from "../model/status/index.ts";
 import { eventually } from "../../test/support/eventually.ts";
 import { startMetallbCluster, type MetallbCluster } from "../../test/support/index.ts";
 import { PoolStatusWriter } from "./pool-status-writer.ts";

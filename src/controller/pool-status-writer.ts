@@ -1,10 +1,11 @@
 /** Keeps the numbers of assigned and available addresses in the status of each IPAddressPool up to date (ST-1 to ST-3). */
 
-import { isOlderVersion, type IPAddressPool, type KubeObject } from "../kube/index.ts";
-import type { KubeClient, Logger } from "../platform/index.ts";
-import { ApiFailures, ObjectKeeper } from "../program/index.ts";
-import { poolStatusOf, showsPoolStatus, type PoolStatus } from "../status/index.ts";
-import type { PoolUsageChange } from "../assignment/index.ts";
+import { isOlderVersion, type IPAddressPool, type KubeObject } from "../model/kube/index.ts";
+import type { KubeClient } from "../platform/kube/index.ts";
+import type { Logger } from "../platform/process/index.ts";
+import { ApiFailures, ObjectKeeper } from "../daemon/index.ts";
+import { poolStatusOf, showsPoolStatus, type PoolStatus } from "../model/status/index.ts";
+import type { PoolUsageChange } from "../ipam/assignment/index.ts";
 
 /** The number of pools whose status is written at the same time. */
 const writesAtOnce = 8;

@@ -1,5 +1,5 @@
 /** Finds the name of another program that writes the status of a Service, for an event. */
-import { type EventNote, type KubeObject, type Service, shortened } from "../kube/index.ts";
+import { type EventNote, type KubeObject, type Service, shortened } from "../model/kube/index.ts";
 
 export interface ManagedObject {
   readonly metadata: KubeObject["metadata"] & {

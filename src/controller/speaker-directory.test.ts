@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { KubeClient } from "../platform/index.ts";
+import type { KubeClient } from "../platform/kube/index.ts";
 import { findSpeakers } from "./speaker-directory.ts";
 
 const encoded = (text: string): string => Buffer.from(text).toString("base64");

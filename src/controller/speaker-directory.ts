@@ -1,8 +1,8 @@
 /** Finds the speakers' pods, and the key that authenticates the controller to them, which comes from the gossip secret. */
 
-import { isReady, type KubeObject, type Secret } from "../kube/index.ts";
-import type { KubeClient } from "../platform/index.ts";
-import { probeKey } from "../program/index.ts";
+import { isReady, type KubeObject, type Secret } from "../model/kube/index.ts";
+import type { KubeClient } from "../platform/kube/index.ts";
+import { probeKey } from "../daemon/index.ts";
 
 export interface SpeakerAddress {
   /** Name of the pod. */

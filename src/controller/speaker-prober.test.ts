@@ -6,7 +6,7 @@ import {
   type ProbeRequest,
   sealReply,
   type SpeakerAnswer,
-} from "../program/index.ts";
+} from "../daemon/index.ts";
 import type { SpeakerAccess } from "./speaker-directory.ts";
 import { SpeakerProber } from "./speaker-prober.ts";
 

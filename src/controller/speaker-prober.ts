@@ -5,9 +5,10 @@
 
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { ProbeAnswer } from "../assignment/index.ts";
-import { formatPrefix, parseAddress, prefixAround } from "../ip/index.ts";
-import { monotonicMs, type PostAnswer } from "../platform/index.ts";
+import type { ProbeAnswer } from "../ipam/assignment/index.ts";
+import { formatPrefix, parseAddress, prefixAround } from "../protocols/ip/index.ts";
+import { monotonicMs } from "../platform/process/index.ts";
+import type { PostAnswer } from "../platform/http/index.ts";
 import {
   maxProbeAddresses,
   openReply,
@@ -16,7 +17,7 @@ import {
   type ProbeRequest,
   sealRequest,
   type SpeakerAnswer,
-} from "../program/index.ts";
+} from "../daemon/index.ts";
 import type { AddressProber } from "./controller-loop.ts";
 import type { SpeakerAccess, SpeakerAddress } from "./speaker-directory.ts";
 

@@ -3,8 +3,8 @@ import { once } from "node:events";
 import { createServer, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { afterEach, beforeEach, describe, it } from "node:test";
-import type { ReconcilerEvent } from "../assignment/index.ts";
-import { KubeClient } from "../platform/index.ts";
+import type { ReconcilerEvent } from "../ipam/assignment/index.ts";
+import { KubeClient } from "../platform/kube/index.ts";
 import { eventually } from "../../test/support/eventually.ts";
 import { StatusWrites } from "./status-writes.ts";
 

@@ -1,8 +1,8 @@
 /** Writes the status of Services, several at a time, and returns the results to the state machine. */
 
-import type { ReconcilerEvent } from "../assignment/index.ts";
-import type { Service } from "../kube/index.ts";
-import type { KubeClient, ResourceRef } from "../platform/index.ts";
+import type { ReconcilerEvent } from "../ipam/assignment/index.ts";
+import type { Service } from "../model/kube/index.ts";
+import type { KubeClient, ResourceRef } from "../platform/kube/index.ts";
 
 export interface StatusWrite {
   readonly key: string;

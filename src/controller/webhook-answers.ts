@@ -1,4 +1,4 @@
-/** The HTTP part of the webhooks. The decisions are made in src/admission. */
+/** The HTTP part of the webhooks. The decisions are made in src/model/admission. */
 
 import {
   conversionPath,
@@ -10,15 +10,15 @@ import {
   writeAdmissionReview,
   type AdmissionOptions,
   type ValidatingWebhook,
-} from "../admission/index.ts";
-import type { ConfigKind, ResourceSet } from "../config/index.ts";
+} from "../model/admission/index.ts";
+import type { ConfigKind, ResourceSet } from "../model/config/index.ts";
 import {
   type FairTurns,
   type HttpsAnswer,
   type HttpsRequest,
   RequestRefused,
   TurnRefused,
-} from "../platform/index.ts";
+} from "../platform/http/index.ts";
 
 export interface AnswerOptions extends AdmissionOptions {
   /** Limits the reviews of each client. A review is expensive, and clients are not authenticated. */

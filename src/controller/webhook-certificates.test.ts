@@ -2,16 +2,14 @@ import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { inspect } from "node:util";
-import type { KubeObject, Secret } from "../kube/index.ts";
+import type { KubeObject, Secret } from "../model/kube/index.ts";
+import { createLogger } from "../platform/process/index.ts";
+import { Informer, KubeClient, type ResourceRef } from "../platform/kube/index.ts";
 import {
-  createLogger,
-  Informer,
-  KubeClient,
   makeCertificateAuthority,
   makeServerCertificate,
   type KeyPair,
-  type ResourceRef,
-} from "../platform/index.ts";
+} from "../platform/tls/index.ts";
 import { eventually } from "../../test/support/eventually.ts";
 import { startMetallbCluster, type MetallbCluster } from "../../test/support/index.ts";
 import { WebhookCertificates } from "./webhook-certificates.ts";

@@ -13,16 +13,12 @@ import {
   podsThatNeedKeys,
   type SecretUser,
   type WebhookSecretTexts,
-} from "../admission/index.ts";
-import { isOlderVersion, type KubeObject, type Secret } from "../kube/index.ts";
-import {
-  Informer,
-  type KeyPair,
-  type KubeClient,
-  type Logger,
-  type ResourceRef,
-} from "../platform/index.ts";
-import { ApiFailures, ObjectKeeper } from "../program/index.ts";
+} from "../model/admission/index.ts";
+import { isOlderVersion, type KubeObject, type Secret } from "../model/kube/index.ts";
+import { Informer, type KubeClient, type ResourceRef } from "../platform/kube/index.ts";
+import type { KeyPair } from "../platform/tls/index.ts";
+import type { Logger } from "../platform/process/index.ts";
+import { ApiFailures, ObjectKeeper } from "../daemon/index.ts";
 import { makeTexts, textsOf, toBase64, withoutKeys, withTexts } from "./webhook-secret.ts";
 
 export interface CertificateOptions {

@@ -1,9 +1,9 @@
 /** Reads the existing objects for a review directly from the API server, as a cache could be out of date (WH-4). */
 
-import { emptyResourceSet, type ConfigKind, type ResourceSet } from "../config/index.ts";
-import type { BGPPeer, KubeObject, Labels } from "../kube/index.ts";
-import type { KubeClient, ResourceRef } from "../platform/index.ts";
-import { configKinds } from "../program/index.ts";
+import { emptyResourceSet, type ConfigKind, type ResourceSet } from "../model/config/index.ts";
+import type { BGPPeer, KubeObject, Labels } from "../model/kube/index.ts";
+import type { KubeClient, ResourceRef } from "../platform/kube/index.ts";
+import { configKinds } from "../daemon/index.ts";
 import { SharedRead } from "./shared-read.ts";
 
 const fieldOf = {

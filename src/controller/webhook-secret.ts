@@ -1,8 +1,8 @@
 /** Reads and creates the four files in the Secret of the webhooks (WH-9). */
 
-import { ownOrganization, type WebhookSecretTexts } from "../admission/index.ts";
-import type { Secret } from "../kube/index.ts";
-import { makeCertificateAuthority, makeServerCertificate } from "../platform/index.ts";
+import { ownOrganization, type WebhookSecretTexts } from "../model/admission/index.ts";
+import type { Secret } from "../model/kube/index.ts";
+import { makeCertificateAuthority, makeServerCertificate } from "../platform/tls/index.ts";
 
 const authorityDays = 3650;
 const serverDays = 365;

@@ -1,16 +1,9 @@
 /** The server of the controller's webhooks, which starts as soon as there are certificates (WH-1, WH-9, WH-10). */
 
-import {
-  FairTurns,
-  followKeyPair,
-  serveHttps,
-  type FlagValues,
-  type HttpsServer,
-  type KeyPair,
-  type KubeClient,
-  type Logger,
-  type TlsOptions,
-} from "../platform/index.ts";
+import { FairTurns, serveHttps, type HttpsServer } from "../platform/http/index.ts";
+import { followKeyPair, type KeyPair, type TlsOptions } from "../platform/tls/index.ts";
+import type { FlagValues, Logger } from "../platform/process/index.ts";
+import type { KubeClient } from "../platform/kube/index.ts";
 import type { webhookFlags } from "./flags.ts";
 import { answerWebhook } from "./webhook-answers.ts";
 import { WebhookCertificates } from "./webhook-certificates.ts";

@@ -1,5 +1,5 @@
 /** The Services of this load balancer on all nodes, for the parts of the speaker that write rules of nftables. */
-import type { KnownService } from "../announcing/index.ts";
+import type { KnownService } from "../announce/announcing/index.ts";
 import type { KnownSlice } from "./endpoint-index.ts";
 
 export interface ClusterServices {

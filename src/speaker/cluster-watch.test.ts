@@ -1,13 +1,14 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { type RunningApiServer, startApiServer } from "../../sandbox/apiserver/index.ts";
-import { isNotReady } from "../election/index.ts";
-import type { KubeObject, Labels } from "../kube/index.ts";
-import { KubeClient, type ResourceRef, silentLogger } from "../platform/index.ts";
+import { isNotReady } from "../announce/election/index.ts";
+import type { KubeObject, Labels } from "../model/kube/index.ts";
+import { KubeClient, type ResourceRef } from "../platform/kube/index.ts";
+import { silentLogger } from "../platform/process/index.ts";
 import { eventually } from "../../test/support/eventually.ts";
 import { type ApiGate, openApiGate } from "../../test/support/index.ts";
 import { ClusterWatch } from "./cluster-watch.ts";
-import type { SpeakerEvent } from "../announcing/index.ts";
+import type { SpeakerEvent } from "../announce/announcing/index.ts";
 
 const core = (plural: string, namespace?: string): ResourceRef => ({
   group: "",

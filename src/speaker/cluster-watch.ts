@@ -1,19 +1,18 @@
 /** Watches the objects that a speaker needs, and turns their changes into the speaker's events. */
 
-import { endpointsOfObject } from "../election/index.ts";
-import type { Endpoints, EndpointSlice, KubeObject, Node, Service } from "../kube/index.ts";
+import { endpointsOfObject } from "../announce/election/index.ts";
+import type { Endpoints, EndpointSlice, KubeObject, Node, Service } from "../model/kube/index.ts";
 import {
   Informer,
   type InformerOptions,
   type KubeClient,
-  type Logger,
-  NamedTimers,
   type ResourceRef,
-} from "../platform/index.ts";
-import { type ConfigWatch, findServed, OptionalInformer } from "../program/index.ts";
+} from "../platform/kube/index.ts";
+import { type Logger, NamedTimers } from "../platform/process/index.ts";
+import { type ConfigWatch, findServed, OptionalInformer } from "../daemon/index.ts";
 import { EndpointIndex } from "./endpoint-index.ts";
 import { projectService } from "./projections.ts";
-import type { SpeakerEvent } from "../announcing/index.ts";
+import type { SpeakerEvent } from "../announce/announcing/index.ts";
 
 const SERVICES: ResourceRef = { group: "", version: "v1", plural: "services" };
 const NODES: ResourceRef = { group: "", version: "v1", plural: "nodes" };

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { EndpointSlice } from "../kube/index.ts";
+import type { EndpointSlice } from "../model/kube/index.ts";
 import { EndpointIndex } from "./endpoint-index.ts";
 
 function slice(service: string | undefined, ...nodes: string[]): EndpointSlice {

@@ -2,9 +2,13 @@
  * Endpoints by Service, collected from EndpointSlices: a Service can have many, and each can be added or deleted alone.
  */
 
-import { endpointsOfSlice, type ServiceEndpoint, serviceOfSlice } from "../election/index.ts";
-import type { Family } from "../ip/index.ts";
-import type { EndpointSlice } from "../kube/index.ts";
+import {
+  endpointsOfSlice,
+  type ServiceEndpoint,
+  serviceOfSlice,
+} from "../announce/election/index.ts";
+import type { Family } from "../protocols/ip/index.ts";
+import type { EndpointSlice } from "../model/kube/index.ts";
 
 export interface EndpointChange {
   readonly key: string;

@@ -1,8 +1,8 @@
 /** The speaker's command line: v0.9.5's flags, those to run outside a pod, and v0.16's (LC-40, LC-41, INS-3). */
 
-import { durationFix, goDuration, parseDuration } from "../config/index.ts";
+import { durationFix, goDuration, parseDuration } from "../model/config/index.ts";
+import { clusterFlags } from "../platform/kube/index.ts";
 import {
-  clusterFlags,
   type FlagResult,
   type FlagSpecs,
   type FlagValues,
@@ -11,7 +11,7 @@ import {
   parseTlsFlags,
   switchFlag,
   textFlag,
-} from "../platform/index.ts";
+} from "../platform/process/index.ts";
 import { responderChoices } from "./layer2/layer2-responder.ts";
 
 /** The speaker's own flags of v0.16 that have no effect with a ConfigMap. */

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { describe, it } from "node:test";
-import { parseAddress } from "../ip/index.ts";
-import { type NetworkInterface, planInterfaces } from "../layer2/index.ts";
+import { parseAddress } from "../protocols/ip/index.ts";
+import { type NetworkInterface, planInterfaces } from "../protocols/layer2/index.ts";
 import { FakeNode, link } from "../../test/support/fake-announcer-sockets.ts";
 import { InterfacePace } from "./interface-pace.ts";
 

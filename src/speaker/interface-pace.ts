@@ -3,8 +3,12 @@
  * gratuitous frames for every address, and a node that starts its pods gets hundreds at once (L2-260).
  */
 import { isDeepStrictEqual } from "node:util";
-import { isLinkLocal, parseAddress } from "../ip/index.ts";
-import { type InterfacePlan, type NetworkInterface, planInterfaces } from "../layer2/index.ts";
+import { isLinkLocal, parseAddress } from "../protocols/ip/index.ts";
+import {
+  type InterfacePlan,
+  type NetworkInterface,
+  planInterfaces,
+} from "../protocols/layer2/index.ts";
 
 const changesPerStep = 4;
 

@@ -3,32 +3,32 @@
  * stop.
  */
 
-import { BgpProtocol, Layer2Protocol } from "../announcing/index.ts";
-import type { NodePage } from "../doctor/index.ts";
-import type { KubeObject } from "../kube/index.ts";
-import { strictArpAdvice } from "../layer2/index.ts";
+import { BgpProtocol, Layer2Protocol } from "../announce/announcing/index.ts";
+import type { NodePage } from "../inspect/doctor/index.ts";
+import type { KubeObject } from "../model/kube/index.ts";
+import { strictArpAdvice } from "../protocols/layer2/index.ts";
+import { EventRecorder, type KubeClient, openCluster } from "../platform/kube/index.ts";
+import type { JsonPages } from "../platform/http/index.ts";
 import {
-  EventRecorder,
-  type JsonPages,
-  type KubeClient,
   type Logger,
-  Metrics,
-  keepHeapSmall,
-  keepReturningMemory,
   modernFlags,
-  openCluster,
   type ProgramOutput,
   type ProcessInterface,
   standardStreams,
-  readArpIgnore,
-  scanNetworkInterfaces,
   startProgram,
   stopSignal,
-} from "../platform/index.ts";
+} from "../platform/process/index.ts";
+import { Metrics } from "../platform/metrics/index.ts";
+import {
+  keepHeapSmall,
+  keepReturningMemory,
+  readArpIgnore,
+  scanNetworkInterfaces,
+} from "../platform/linux/index.ts";
 import type { AnnouncementsPage } from "./reports/announcements-page.ts";
-import type { AbsenceTimes, ClaimChanges } from "../ring/index.ts";
-import { openPages, retryWhileUnready, readOwnPod } from "../program/index.ts";
-import { serviceBgpStatuses, serviceL2Statuses } from "../status/index.ts";
+import type { AbsenceTimes, ClaimChanges } from "../protocols/ring/index.ts";
+import { openPages, retryWhileUnready, readOwnPod } from "../daemon/index.ts";
+import { serviceBgpStatuses, serviceL2Statuses } from "../model/status/index.ts";
 import { BgpEdge } from "./bgp/bgp-edge.ts";
 import { behindKubeProxy } from "./bgp/kube-proxy-gate.ts";
 import { clusterServices } from "./cluster-services.ts";
@@ -37,8 +37,8 @@ import { type NodeFailover, openNodeFailover } from "./dead-nodes/open-node-fail
 import { DrainingProgram } from "./draining/draining-program.ts";
 import { openFrr } from "./frr/open-frr.ts";
 import { FrrK8sEdge } from "./frr-k8s/frr-k8s-edge.ts";
-import { ConditionWriter } from "./wire/condition-writer.ts";
-import { PortProgram } from "./ports/port-program.ts";
+import { ConditionWriter } from "./wire-checks/condition-writer.ts";
+import { PortProgram } from "./port-checks/port-program.ts";
 import { readExcludedInterfaces } from "./layer2/excluded-interfaces.ts";
 import { gossipSettings } from "./ring/gossip-settings.ts";
 import {
@@ -67,7 +67,7 @@ import { unavailableFeatures } from "./reports/unavailable-features.ts";
 import { UnannouncedWatch } from "./reports/unannounced-watch.ts";
 import { speakerStatus } from "./reports/speaker-status.ts";
 import { readTimingsFile } from "./ring/timings-file.ts";
-import { WireProgram } from "./wire/wire-program.ts";
+import { WireProgram } from "./wire-checks/wire-program.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 

@@ -1,7 +1,7 @@
 /** Files that manifests mount from ConfigMaps: optional, and read once at the start. */
 
 import { readFileSync } from "node:fs";
-import { textOfBytes } from "../platform/index.ts";
+import { textOfBytes } from "../platform/process/index.ts";
 
 /** The result of `read`; undefined without the file. Throws an error with the file, the fault and `fix`. */
 export function readMountedFile<T>(

@@ -1,6 +1,6 @@
 /** Whether somebody works on the node, and how long the speaker may take to leave it. */
-import { isEvacuated, isNotReady, unfitness } from "../election/index.ts";
-import type { KubeObject, Node } from "../kube/index.ts";
+import { isEvacuated, isNotReady, unfitness } from "../announce/election/index.ts";
+import type { KubeObject, Node } from "../model/kube/index.ts";
 
 /** Routers need a moment to find other ways; networks with many of them need longer. */
 const longestMs = 10_000;

@@ -3,9 +3,9 @@
  * memory.
  */
 
-import { portCheckSetting, preemptAnnotation } from "../config/index.ts";
-import type { ObjectMeta, Service, ServiceL2Status } from "../kube/index.ts";
-import type { ServiceStatus } from "../status/index.ts";
+import { portCheckSetting, preemptAnnotation } from "../model/config/index.ts";
+import type { ObjectMeta, Service, ServiceL2Status } from "../model/kube/index.ts";
+import type { ServiceStatus } from "../model/status/index.ts";
 
 /** Annotations that a speaker reads; all others are dropped. */
 const READ_ANNOTATIONS = [

@@ -1,6 +1,6 @@
 /** Carries out on the network what a protocol in `announcing` decided. */
-import type { Announcement } from "../announcing/index.ts";
-import type { BfdProfile, Peer } from "../config/index.ts";
+import type { Announcement } from "../announce/announcing/index.ts";
+import type { BfdProfile, Peer } from "../model/config/index.ts";
 import type { SpeakerObserver } from "./speaker-observer.ts";
 
 export interface ProtocolEdge extends SpeakerObserver {

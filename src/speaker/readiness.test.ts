@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { ResourceSet } from "../config/index.ts";
+import type { ResourceSet } from "../model/config/index.ts";
 import { FedSource } from "../../test/support/fed-source.ts";
 import { bgp, l2, peer, pool } from "../../test/support/resources.ts";
 import { SpeakerReadiness } from "./readiness.ts";

@@ -5,7 +5,7 @@ import {
   costText,
   findingText,
   isError,
-} from "../config/index.ts";
+} from "../model/config/index.ts";
 
 /** The part `configuration` of the page `/status`. */
 export interface ConfigurationStatus {

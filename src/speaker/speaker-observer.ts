@@ -2,12 +2,12 @@
  * A part of the speaker that follows the cluster and this node, and has no say in what is announced: the wire check,
  * address probes, the check of dead nodes, connection draining. It has the methods for the changes that it needs.
  */
-import type { SpeakerCommand } from "../announcing/index.ts";
-import type { Config } from "../config/index.ts";
-import type { AddressMove } from "../election/index.ts";
-import type { MacAddress } from "../ip/index.ts";
-import type { Node } from "../kube/index.ts";
-import type { AnsweringAbility, InterfacePlan } from "../layer2/index.ts";
+import type { SpeakerCommand } from "../announce/announcing/index.ts";
+import type { Config } from "../model/config/index.ts";
+import type { AddressMove } from "../announce/election/index.ts";
+import type { MacAddress } from "../protocols/ip/index.ts";
+import type { Node } from "../model/kube/index.ts";
+import type { AnsweringAbility, InterfacePlan } from "../protocols/layer2/index.ts";
 
 export interface SpeakerObserver {
   /** Takes each configuration that was accepted. */

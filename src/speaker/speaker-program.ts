@@ -1,22 +1,15 @@
 /** The speaker's state machine with the parts that carry out its commands. */
 
-import { type Config, type ConfigOutcome, ConfigSource } from "../config/index.ts";
-import { formatAddress } from "../ip/index.ts";
-import type { KubeObject, Node } from "../kube/index.ts";
-import { type NetworkInterface, planInterfaces } from "../layer2/index.ts";
-import {
-  type ClientMetrics,
-  EventRecorder,
-  type KubeClient,
-  type Logger,
-  monotonicMs,
-  NamedTimers,
-  type SpeakerMetrics,
-  timestamp,
-  watchNetworkInterfaces,
-} from "../platform/index.ts";
-import type { ClaimedAddressUse, ClaimChanges } from "../ring/index.ts";
-import { ConfigurationStateWriter, ConfigWatch } from "../program/index.ts";
+import { type Config, type ConfigOutcome, ConfigSource } from "../model/config/index.ts";
+import { formatAddress } from "../protocols/ip/index.ts";
+import type { KubeObject, Node } from "../model/kube/index.ts";
+import { type NetworkInterface, planInterfaces } from "../protocols/layer2/index.ts";
+import type { ClientMetrics, SpeakerMetrics } from "../platform/metrics/index.ts";
+import { EventRecorder, type KubeClient } from "../platform/kube/index.ts";
+import { type Logger, monotonicMs, NamedTimers, timestamp } from "../platform/process/index.ts";
+import { watchNetworkInterfaces } from "../platform/linux/index.ts";
+import type { ClaimedAddressUse, ClaimChanges } from "../protocols/ring/index.ts";
+import { ConfigurationStateWriter, ConfigWatch } from "../daemon/index.ts";
 import { ClusterWatch } from "./cluster-watch.ts";
 import { InterfacePace } from "./interface-pace.ts";
 import { addressesIn, MoveEvents } from "./reports/move-events.ts";
@@ -31,8 +24,8 @@ import {
   type KnownService,
   Speaker,
   type SpeakerOptions,
-} from "../announcing/index.ts";
-import type { SpeakerCommand, SpeakerEvent } from "../announcing/index.ts";
+} from "../announce/announcing/index.ts";
+import type { SpeakerCommand, SpeakerEvent } from "../announce/announcing/index.ts";
 import type { SpeakerObserver } from "./speaker-observer.ts";
 
 export interface ProgramParts extends Omit<SpeakerOptions, "configName"> {

@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import * as fc from "fast-check";
-import { MessageReader, Session, type SessionCommand } from "../../src/bgp/index.ts";
-import { encodeBgpMessage } from "../../src/bgp/message.ts";
-import { decodeOpen, encodeOpen, isNotice } from "../../src/bgp/open-message.ts";
-import type { Config, Peer, ResourceSet } from "../../src/config/index.ts";
-import { bgpPaths, lastResort } from "../../src/election/index.ts";
+import { MessageReader, Session, type SessionCommand } from "../../src/protocols/bgp/index.ts";
+import { encodeBgpMessage } from "../../src/protocols/bgp/message.ts";
+import { decodeOpen, encodeOpen, isNotice } from "../../src/protocols/bgp/open-message.ts";
+import type { Config, Peer, ResourceSet } from "../../src/model/config/index.ts";
+import { bgpPaths, lastResort } from "../../src/announce/routes/index.ts";
 import { ip } from "../support/bgp-talk.ts";
 import { FedSource } from "../support/fed-source.ts";
 import { bfd, bgp, community, l2, peer, pool } from "../support/resources.ts";

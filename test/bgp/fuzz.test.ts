@@ -4,14 +4,18 @@
  */
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { decodeControlPacket, decodeEchoFrame, encodeEchoFrame } from "../../src/bfd/index.ts";
+import {
+  decodeControlPacket,
+  decodeEchoFrame,
+  encodeEchoFrame,
+} from "../../src/protocols/bfd/index.ts";
 import {
   encodeBgpMessage,
   encodeNotification,
   headerBytes,
   notice,
-} from "../../src/bgp/message.ts";
-import { encodeRoutes, encodeWithdrawals } from "../../src/bgp/update-message.ts";
+} from "../../src/protocols/bgp/message.ts";
+import { encodeRoutes, encodeWithdrawals } from "../../src/protocols/bgp/update-message.ts";
 import { seededRandom } from "../simulation/seeded-random.ts";
 import { routeTo } from "../support/bgp-session.ts";
 import { ip, peerOpen, talk } from "../support/bgp-talk.ts";

@@ -1,7 +1,7 @@
 /** Which of two nodes a router without any filter puts into its kernel, and with which weights. */
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import type { BgpPath } from "../../src/election/index.ts";
+import type { BgpPath } from "../../src/announce/routes/index.ts";
 import { eventually } from "../support/eventually.ts";
 import { whyNoNamespaces } from "../support/index.ts";
 import { BgpSpeaker } from "./bgp-speaker.ts";

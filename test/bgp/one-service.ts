@@ -1,6 +1,6 @@
 /** A cluster with one Service, one peer and one node, for speakers with real routers: by custom resources. */
 import type { CabledNamespaces } from "../support/index.ts";
-import { customResourceDefinitions } from "../../src/crds/index.ts";
+import { customResourceDefinitions } from "../../src/model/crds/index.ts";
 import { callApi } from "./node-end.ts";
 
 export const system = "metallb-system";

@@ -6,7 +6,7 @@ import { execFileSync } from "node:child_process";
 import { copyFileSync, readFileSync } from "node:fs";
 import { isIP } from "node:net";
 import { join } from "node:path";
-import type { Family } from "../../src/ip/index.ts";
+import type { Family } from "../../src/protocols/ip/index.ts";
 import type { LabNode } from "../../sandbox/lab/topology.ts";
 import {
   clusterApiServerFlags,

@@ -9,7 +9,7 @@ import { readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import type { Family } from "../../src/ip/index.ts";
+import type { Family } from "../../src/protocols/ip/index.ts";
 import { type CommandResult, type Lab, startLab } from "../../sandbox/lab/index.ts";
 import { identify, isAlive } from "../../sandbox/lab/state-folder.ts";
 import { eventually } from "../support/eventually.ts";

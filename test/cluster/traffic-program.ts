@@ -5,9 +5,9 @@
  */
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
-import { type MacAddress, parseAddress } from "../../src/ip/index.ts";
-import { planInterfaces } from "../../src/layer2/index.ts";
-import { PacketSocket, scanNetworkInterfaces } from "../../src/platform/index.ts";
+import { type MacAddress, parseAddress } from "../../src/protocols/ip/index.ts";
+import { planInterfaces } from "../../src/protocols/layer2/index.ts";
+import { PacketSocket, scanNetworkInterfaces } from "../../src/platform/linux/index.ts";
 import { eventually } from "../support/eventually.ts";
 import { arpQuestions } from "../support/lan-questions.ts";
 import { heldConnections, type Seen } from "./traffic.ts";

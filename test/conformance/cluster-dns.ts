@@ -3,8 +3,8 @@
  * by their names. A cluster has CoreDNS for that; this knows nothing but Services.
  */
 import { createSocket } from "node:dgram";
-import { addressBytes, parseAddress } from "../../src/ip/index.ts";
-import { hasStatus, KubeClient } from "../../src/platform/index.ts";
+import { addressBytes, parseAddress } from "../../src/protocols/ip/index.ts";
+import { hasStatus, KubeClient } from "../../src/platform/kube/index.ts";
 
 const services = { group: "", version: "v1", plural: "services" };
 const headerLength = 12;

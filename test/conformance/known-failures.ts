@@ -1,5 +1,5 @@
 /** Tests that fail with every load balancer, or that test something else. They run only on request. */
-import type { Family } from "../../src/ip/index.ts";
+import type { Family } from "../../src/protocols/ip/index.ts";
 
 interface KnownFailure {
   readonly test: string;

@@ -5,7 +5,7 @@
 import { once } from "node:events";
 import { mkdirSync, openSync, readFileSync, rmSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
-import type { Family } from "../../src/ip/index.ts";
+import type { Family } from "../../src/protocols/ip/index.ts";
 import {
   clusterComponents,
   realkubeBinaries,

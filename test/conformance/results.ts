@@ -1,5 +1,5 @@
 /** The results of the tests, from the reports of Kubernetes' test runner. Has no effects. */
-import type { Family } from "../../src/ip/index.ts";
+import type { Family } from "../../src/protocols/ip/index.ts";
 import { knownFailure } from "./known-failures.ts";
 
 /** The part of ginkgo's JSON report that is used here. All other tests of Kubernetes are in it too, as skipped. */

@@ -11,7 +11,7 @@ import {
   type Message,
   type PacketMessage,
   StreamReader,
-} from "../../src/memberlist/wire/index.ts";
+} from "../../src/protocols/memberlist/codec/index.ts";
 import { anyPacketMessage } from "../support/memberlist-messages.ts";
 import { type GoAnswer, type GoCodec, startGoCodec, whyNoGoCodec } from "./go-codec.ts";
 

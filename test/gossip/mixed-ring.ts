@@ -1,7 +1,7 @@
 /**
  * A ring of real processes on one bridge: metallb-ts members and members with the real library, each on its own host.
  */
-import { defaultHeartbeatMs } from "../../src/ring/index.ts";
+import { defaultHeartbeatMs } from "../../src/protocols/ring/index.ts";
 import { eventually } from "../support/eventually.ts";
 import { LineProgram } from "../support/line-program.ts";
 import type { MemberLine, MemberSettings } from "../support/ring-member.ts";

@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { type Lab, startLab, stopLab } from "../../sandbox/lab/index.ts";
-import { excludeLabel } from "../../src/election/index.ts";
+import { excludeLabel } from "../../src/announce/election/index.ts";
 import { whoHas } from "../support/index.ts";
 import { realkubeBinaries } from "../../tools/realkube/index.ts";
 import { EmulatedNodes } from "./emulated-nodes.ts";

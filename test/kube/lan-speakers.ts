@@ -1,8 +1,8 @@
 /** metallb-ts speakers on a LAN of network namespaces, with Services that they announce, on a real kube-apiserver. */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { electionKey, electionOrder } from "../../src/election/layer2-election.ts";
-import { type IpAddress, parseAddress } from "../../src/ip/index.ts";
+import { electionKey, electionOrder } from "../../src/announce/election/layer2-election.ts";
+import { type IpAddress, parseAddress } from "../../src/protocols/ip/index.ts";
 import { eventually } from "../support/eventually.ts";
 import type { Daemon } from "../../tools/realkube/index.ts";
 import { systemNamespace, TestCluster } from "./cluster.ts";

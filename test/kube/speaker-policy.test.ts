@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, before, describe, it } from "node:test";
 import { parseAllDocuments } from "yaml";
-import { KubeClient } from "../../src/platform/index.ts";
+import { KubeClient } from "../../src/platform/kube/index.ts";
 import { markPodsNotReady, restorePods } from "../../src/speaker/dead-nodes/dead-node-pods.ts";
 import { setEndpointsServing } from "../../src/speaker/dead-nodes/dead-node-slices.ts";
 import { type ApiClient, type Json, type Reply, succeeded } from "../kube-api/api-client.ts";

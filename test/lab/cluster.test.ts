@@ -4,7 +4,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import type { Service } from "../../src/kube/index.ts";
+import type { Service } from "../../src/model/kube/index.ts";
 import { type Lab, startLab, stopLab } from "../../sandbox/lab/index.ts";
 import { eventually } from "../support/eventually.ts";
 

@@ -12,7 +12,7 @@ const folder = mkdtempSync(join(tmpdir(), "metallb-bundle-"));
 after(() => rmSync(folder, { recursive: true }));
 
 // The line numbers below refer to this text. The bundle has the whole chain of calls on one line.
-const program = `import { createLogger, traceSources } from "${join(root, "src/platform/index.ts")}";
+const program = `import { createLogger, traceSources } from "${join(root, "src/platform/process/index.ts")}";
 interface Bundled { readonly value: number }
 
 traceSources();

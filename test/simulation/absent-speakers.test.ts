@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { memberToPushPull } from "../../src/memberlist/member.ts";
-import { splitAbsences, withAbsences } from "../../src/ring/absence-state.ts";
+import { memberToPushPull } from "../../src/protocols/memberlist/member.ts";
+import { splitAbsences, withAbsences } from "../../src/protocols/ring/absence-state.ts";
 import { RingSimulation, type SimulationOptions } from "./ring-simulation.ts";
 
 const absence = { failoverMs: 500, graceMs: 20_000 };

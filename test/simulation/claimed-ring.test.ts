@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { Config } from "../../src/config/index.ts";
+import type { Config } from "../../src/model/config/index.ts";
 import { advertisement, configOf, poolOf } from "../support/layer2-config.ts";
 import { takeoverMs } from "./ring-bounds.ts";
 import { RingSimulation, type SimulationOptions } from "./ring-simulation.ts";

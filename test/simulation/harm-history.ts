@@ -4,9 +4,9 @@
  * the return of a node that comes earlier in the order.
  */
 
-import { electionKey, electionOrder } from "../../src/election/layer2-election.ts";
-import { parseAddress } from "../../src/ip/index.ts";
-import type { AbsenceTimes, Ring } from "../../src/ring/index.ts";
+import { electionKey, electionOrder } from "../../src/announce/election/layer2-election.ts";
+import { parseAddress } from "../../src/protocols/ip/index.ts";
+import type { AbsenceTimes, Ring } from "../../src/protocols/ring/index.ts";
 import type { HistoryOutcome } from "./ring-history.ts";
 import { RingSimulation, type SimulationObserver } from "./ring-simulation.ts";
 import { seededRandom } from "./seeded-random.ts";

@@ -3,7 +3,7 @@
  * after the node has ended.
  */
 
-import type { PacketMessage, SocketAddress } from "../../src/memberlist/index.ts";
+import type { PacketMessage, SocketAddress } from "../../src/protocols/memberlist/index.ts";
 
 export interface RecordedPacket {
   readonly from: SocketAddress;

@@ -4,11 +4,11 @@ import {
   firstHeartbeat,
   minSilenceLimitMs,
   silenceLimitMs,
-} from "../../src/ring/heartbeat-record.ts";
+} from "../../src/protocols/ring/detector/heartbeat-record.ts";
 import type { FaultPlan } from "./fault-plan.ts";
-import { defaultHeartbeatMs } from "../../src/ring/index.ts";
-import { answerTimeoutMs } from "../../src/ring/inquiry.ts";
-import { watcherCount } from "../../src/ring/watchers.ts";
+import { defaultHeartbeatMs } from "../../src/protocols/ring/index.ts";
+import { answerTimeoutMs } from "../../src/protocols/ring/detector/inquiry.ts";
+import { watcherCount } from "../../src/protocols/ring/watchers.ts";
 
 /**
  * From the fault to the new owner, in a ring of metallb-ts speakers on a network that loses little. It is the silence

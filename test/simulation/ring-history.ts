@@ -1,8 +1,8 @@
 /** Runs a planned history of faults in a simulated ring, and reports what went wrong. */
 
-import { lanTimings } from "../../src/memberlist/index.ts";
-import type { Ring } from "../../src/ring/index.ts";
-import { linkHoldMs } from "../../src/layer2/index.ts";
+import { lanTimings } from "../../src/protocols/memberlist/index.ts";
+import type { Ring } from "../../src/protocols/ring/index.ts";
+import { linkHoldMs } from "../../src/protocols/layer2/index.ts";
 import {
   describePlan,
   type Fault,

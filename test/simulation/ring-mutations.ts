@@ -5,19 +5,19 @@
 
 import { registerHooks } from "node:module";
 import { join } from "node:path";
-import type { Ring } from "../../src/ring/index.ts";
+import type { Ring } from "../../src/protocols/ring/index.ts";
 import type { PlanWishes } from "./fault-plan.ts";
 
 export interface RingMutation {
   readonly name: string;
-  /** The path of the file under src, the text to replace, and its replacement. */
+  /** The path of the file under src/protocols, the text to replace, and its replacement. */
   readonly edits: readonly (readonly [file: string, from: string, to: string])[];
   /** The kind of histories that show the bug. */
   readonly wishes: PlanWishes;
 }
 
 const membership = "memberlist/membership.ts";
-const detector = "ring/detector.ts";
+const detector = "ring/detector/detector.ts";
 
 export const ringMutations: readonly RingMutation[] = [
   {
@@ -86,24 +86,34 @@ export const ringMutations: readonly RingMutation[] = [
     name: "a silent member is declared dead without an inquiry",
     edits: [
       [
-        "ring/inquiry.ts",
+        "ring/detector/inquiry.ts",
         "return Math.max(notBeforeMs, earliestMs, startedMs + durationMs(inquiry));",
         "return inquiry.startedMs;",
       ],
-      ["ring/inquiry.ts", "asked.size === 0 || unreachableFrom.size > 0", "asked.size >= 0"],
+      [
+        "ring/detector/inquiry.ts",
+        "asked.size === 0 || unreachableFrom.size > 0",
+        "asked.size >= 0",
+      ],
     ],
     wishes: { kind: "ours" },
   },
   {
     name: "an isolated speaker declares all others dead",
-    edits: [["ring/inquiry.ts", "asked.size === 0 || unreachableFrom.size > 0", "asked.size >= 0"]],
+    edits: [
+      [
+        "ring/detector/inquiry.ts",
+        "asked.size === 0 || unreachableFrom.size > 0",
+        "asked.size >= 0",
+      ],
+    ],
     wishes: { kind: "ours", faults: ["partition"] },
   },
   {
     name: "speakers disagree about the watchers of a member",
     edits: [
       [
-        "ring/watched-members.ts",
+        "ring/detector/watched-members.ts",
         "return isWatcher(this.#tools.name, name, heartbeatSenders(members))",
         'return isWatcher(this.#tools.name, name + "-", heartbeatSenders(members))',
       ],
@@ -114,7 +124,7 @@ export const ringMutations: readonly RingMutation[] = [
     name: "heartbeats end with the first change of the members",
     edits: [
       [
-        "ring/heartbeat-sender.ts",
+        "ring/detector/heartbeat-sender.ts",
         "this.#watchers = watchersOf(name,",
         "this.#watchers = before.length > 1 ? [] : watchersOf(name,",
       ],
@@ -125,7 +135,7 @@ export const ringMutations: readonly RingMutation[] = [
     name: "no speaker tries to reach dead members again",
     edits: [
       [
-        "ring/dead-members.ts",
+        "ring/detector/dead-members.ts",
         "if (attempts.length === maxAttemptsPerHeartbeat) break;",
         "if (attempts.length >= 0) break;",
       ],
@@ -201,7 +211,11 @@ export const ringMutations: readonly RingMutation[] = [
   {
     name: "a heartbeat counts whatever its number is",
     edits: [
-      ["ring/heartbeat-record.ts", "steps > 0 && steps <= maxSteps;", "steps <= maxSteps * 1e9;"],
+      [
+        "ring/detector/heartbeat-record.ts",
+        "steps > 0 && steps <= maxSteps;",
+        "steps <= maxSteps * 1e9;",
+      ],
     ],
     wishes: { kind: "ours", faults: ["replay"] },
   },
@@ -209,7 +223,7 @@ export const ringMutations: readonly RingMutation[] = [
     name: "heartbeats of an earlier process with a later clock count",
     edits: [
       [
-        "ring/heartbeat-record.ts",
+        "ring/detector/heartbeat-record.ts",
         "steps > 0 && steps <= maxSteps;",
         "steps > 0 && steps < 0x8000_0000 * Math.min(1, maxSteps);",
       ],
@@ -219,7 +233,11 @@ export const ringMutations: readonly RingMutation[] = [
   {
     name: "repeated heartbeats count just after the member answered a ping",
     edits: [
-      ["ring/watched-members.ts", " || isRepeated(record, seq)) return false;", ") return false;"],
+      [
+        "ring/detector/watched-members.ts",
+        " || isRepeated(record, seq)) return false;",
+        ") return false;",
+      ],
     ],
     wishes: { kind: "ours", nodes: 3, loss: 0.3, faults: ["replay"] },
   },
@@ -227,7 +245,7 @@ export const ringMutations: readonly RingMutation[] = [
     name: "heartbeats of a member that restarts with a clock set back do not count",
     edits: [
       [
-        "ring/watched-members.ts",
+        "ring/detector/watched-members.ts",
         "watch.restartableUntilMs = nowMs + 2 * watch.record.heartbeatMs;",
         "watch.restartableUntilMs = 0 * nowMs;",
       ],
@@ -248,7 +266,11 @@ export const ringMutations: readonly RingMutation[] = [
   {
     name: "an answer of a MetalLB speaker counts as a failed indirect ping",
     edits: [
-      ["ring/inquiries.ts", "hasRelays: !asked.every(sendsHeartbeats),", "hasRelays: false,"],
+      [
+        "ring/detector/inquiries.ts",
+        "hasRelays: !asked.every(sendsHeartbeats),",
+        "hasRelays: false,",
+      ],
     ],
     wishes: { kind: "mixed", nodes: 5, loss: 0.1, delayMs: [1, 30], faults: ["one-way"] },
   },
@@ -299,8 +321,12 @@ export const harmMutations: readonly Omit<RingMutation, "wishes">[] = [
   {
     name: "a member is declared dead before the failover time",
     edits: [
-      ["ring/inquiry.ts", "Math.max(notBeforeMs, earliestMs,", "Math.max(notBeforeMs,"],
-      ["ring/watched-members.ts", "const inquiryShareMs = 60;", "const inquiryShareMs = 1e6;"],
+      ["ring/detector/inquiry.ts", "Math.max(notBeforeMs, earliestMs,", "Math.max(notBeforeMs,"],
+      [
+        "ring/detector/watched-members.ts",
+        "const inquiryShareMs = 60;",
+        "const inquiryShareMs = 1e6;",
+      ],
     ],
   },
   {
@@ -312,8 +338,8 @@ export const harmMutations: readonly Omit<RingMutation, "wishes">[] = [
 ];
 
 const query = "?mutation=";
-const mutatedFolders = /\/src\/(memberlist|ring)\//;
-const product = join(import.meta.dirname, "../../src");
+const mutatedFolders = /\/src\/protocols\/(memberlist|ring)\//;
+const product = join(import.meta.dirname, "../../src/protocols");
 
 /** The ring with the bug. Other imports of the ring are not affected. */
 export async function mutatedRing({
@@ -335,7 +361,7 @@ export async function mutatedRing({
       let source = Buffer.from(loaded.source as Uint8Array).toString();
       for (const edit of edits) {
         const [file, from, to] = edit;
-        if (!url.includes(`/src/${file}?`)) continue;
+        if (!url.includes(`/src/protocols/${file}?`)) continue;
         if (!source.includes(from)) throw new Error(`${file} no longer has "${from}"`);
         source = source.replace(from, () => to);
         left.delete(edit);

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { minSilenceLimitMs } from "../../src/ring/heartbeat-record.ts";
-import { defaultHeartbeatMs } from "../../src/ring/index.ts";
-import { watcherCount } from "../../src/ring/watchers.ts";
+import { minSilenceLimitMs } from "../../src/protocols/ring/detector/heartbeat-record.ts";
+import { defaultHeartbeatMs } from "../../src/protocols/ring/index.ts";
+import { watcherCount } from "../../src/protocols/ring/watchers.ts";
 import { planFaults } from "./fault-plan.ts";
 import { planHarm, runHarm } from "./harm-history.ts";
 import { bounds, takeoverMs } from "./ring-bounds.ts";

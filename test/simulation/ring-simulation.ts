@@ -8,7 +8,7 @@ import {
   lanTimings,
   type SocketAddress,
   type Timings,
-} from "../../src/memberlist/index.ts";
+} from "../../src/protocols/memberlist/index.ts";
 import {
   type AbsenceTimes,
   defaultHeartbeatMs,
@@ -16,8 +16,8 @@ import {
   type RingCommand,
   type RingEvent,
   waitField,
-} from "../../src/ring/index.ts";
-import { memberToPushPull } from "../../src/memberlist/member.ts";
+} from "../../src/protocols/ring/index.ts";
+import { memberToPushPull } from "../../src/protocols/memberlist/member.ts";
 import { EventHeap } from "./event-heap.ts";
 import { type RecordedPacket, RecordedPackets } from "./recorded-packets.ts";
 import { seededRandom } from "./seeded-random.ts";

@@ -1,9 +1,14 @@
 /** Which node of a simulated ring answers for which address, by the product's election and responders. */
 
-import type { Pool } from "../../src/config/index.ts";
-import { Electorate, ModernElection } from "../../src/election/index.ts";
-import { formatMac, type IpAddress, type MacAddress, parseAddress } from "../../src/ip/index.ts";
-import { viewService } from "../../src/kube/index.ts";
+import type { Pool } from "../../src/model/config/index.ts";
+import { Electorate, ModernElection } from "../../src/announce/election/index.ts";
+import {
+  formatMac,
+  type IpAddress,
+  type MacAddress,
+  parseAddress,
+} from "../../src/protocols/ip/index.ts";
+import { viewService } from "../../src/model/kube/index.ts";
 import {
   type AnsweringAbility,
   AnnouncedAddresses,
@@ -12,11 +17,11 @@ import {
   ETHERTYPE_IPV6,
   ndp,
   type NdpInterface,
-} from "../../src/layer2/index.ts";
-import { ARP_REQUEST, encodeArpPacket } from "../../src/layer2/arp-packet.ts";
-import { BROADCAST_MAC, encodeEthernetFrame } from "../../src/layer2/ethernet-frame.ts";
-import { multicastMac, solicitedNodeGroup } from "../../src/layer2/multicast-address.ts";
-import { encodeNeighborSolicitation } from "../../src/layer2/ndp-packet.ts";
+} from "../../src/protocols/layer2/index.ts";
+import { ARP_REQUEST, encodeArpPacket } from "../../src/protocols/layer2/arp-packet.ts";
+import { BROADCAST_MAC, encodeEthernetFrame } from "../../src/protocols/layer2/ethernet-frame.ts";
+import { multicastMac, solicitedNodeGroup } from "../../src/protocols/layer2/multicast-address.ts";
+import { encodeNeighborSolicitation } from "../../src/protocols/layer2/ndp-packet.ts";
 import type { RingSimulation } from "./ring-simulation.ts";
 import type { SimulatedLinks } from "./simulated-links.ts";
 import { addressOf, type SimulatedNode } from "./simulated-node.ts";

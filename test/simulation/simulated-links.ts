@@ -5,7 +5,7 @@ import {
   LinkWatch,
   parseAbility,
   planInterfaces,
-} from "../../src/layer2/index.ts";
+} from "../../src/protocols/layer2/index.ts";
 import type { RingSimulation } from "./ring-simulation.ts";
 import type { SimulatedNode } from "./simulated-node.ts";
 

@@ -1,6 +1,6 @@
 /** The machines under simulated speakers. A machine answers while it has power, whatever its speaker does. */
 
-import type { RingCommand } from "../../src/ring/index.ts";
+import type { RingCommand } from "../../src/protocols/ring/index.ts";
 import type { RingSimulation } from "./ring-simulation.ts";
 import { addressOfText, type SimulatedNode } from "./simulated-node.ts";
 

@@ -1,7 +1,7 @@
 /** A node of a simulated ring: its state machine, its timers, and whether it runs. */
 
-import type { SocketAddress } from "../../src/memberlist/index.ts";
-import type { Ring } from "../../src/ring/index.ts";
+import type { SocketAddress } from "../../src/protocols/memberlist/index.ts";
+import type { Ring } from "../../src/protocols/ring/index.ts";
 
 export const gossipPort = 7946;
 

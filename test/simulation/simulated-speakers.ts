@@ -1,10 +1,10 @@
 /** The speaker's decisions on every node of a simulated ring, with Services that all speakers know. */
 
-import type { Config } from "../../src/config/index.ts";
-import type { Node, Service } from "../../src/kube/index.ts";
-import type { Speaker } from "../../src/announcing/index.ts";
+import type { Config } from "../../src/model/config/index.ts";
+import type { Node, Service } from "../../src/model/kube/index.ts";
+import type { Speaker } from "../../src/announce/announcing/index.ts";
 import { layer2Speaker } from "../support/layer2-speaker.ts";
-import type { SpeakerCommand, SpeakerEvent } from "../../src/announcing/index.ts";
+import type { SpeakerCommand, SpeakerEvent } from "../../src/announce/announcing/index.ts";
 import type { RingSimulation, SimulationObserver } from "./ring-simulation.ts";
 import type { SimulatedNode } from "./simulated-node.ts";
 

@@ -3,9 +3,9 @@
  * TARGET`.
  */
 
-import { addressBytes, parseAddress } from "../../src/ip/index.ts";
-import { RingNeighbors } from "../../src/layer2/index.ts";
-import { scanNetworkInterfaces, sendFrame } from "../../src/platform/index.ts";
+import { addressBytes, parseAddress } from "../../src/protocols/ip/index.ts";
+import { RingNeighbors } from "../../src/protocols/layer2/index.ts";
+import { scanNetworkInterfaces, sendFrame } from "../../src/platform/linux/index.ts";
 
 const [own = "", target = ""] = process.argv.slice(2);
 const address = parseAddress(own);

@@ -1,5 +1,5 @@
 /** Creates BGP advertisements directly, for tests of their effects. */
-import type { BgpAdvertisement } from "../../src/config/index.ts";
+import type { BgpAdvertisement } from "../../src/model/config/index.ts";
 
 export function bgpAdvertisement(more: Partial<BgpAdvertisement> = {}): BgpAdvertisement {
   return {

@@ -3,16 +3,13 @@
  * each time that it changes.
  */
 import { createInterface } from "node:readline";
-import type { BfdProfile, Peer } from "../../src/config/index.ts";
-import type { BgpPath } from "../../src/election/index.ts";
-import { parseAddress, parsePrefix, type Prefix } from "../../src/ip/index.ts";
-import { planInterfaces } from "../../src/layer2/index.ts";
-import {
-  createLogger,
-  Metrics,
-  scanNetworkInterfaces,
-  watchNetworkInterfaces,
-} from "../../src/platform/index.ts";
+import type { BfdProfile, Peer } from "../../src/model/config/index.ts";
+import type { BgpPath } from "../../src/announce/routes/index.ts";
+import { parseAddress, parsePrefix, type Prefix } from "../../src/protocols/ip/index.ts";
+import { planInterfaces } from "../../src/protocols/layer2/index.ts";
+import { createLogger } from "../../src/platform/process/index.ts";
+import { Metrics } from "../../src/platform/metrics/index.ts";
+import { scanNetworkInterfaces, watchNetworkInterfaces } from "../../src/platform/linux/index.ts";
 import { BgpEdge, type PeerStatus } from "../../src/speaker/bgp/bgp-edge.ts";
 
 /** Of one Service; prefixes with their communities. */

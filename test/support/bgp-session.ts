@@ -1,6 +1,6 @@
 /** A BGP session as tests of its state machine open it, and routes for it. */
-import type { Route, SessionOptions } from "../../src/bgp/index.ts";
-import { parsePrefix, type Prefix } from "../../src/ip/index.ts";
+import type { Route, SessionOptions } from "../../src/protocols/bgp/index.ts";
+import { parsePrefix, type Prefix } from "../../src/protocols/ip/index.ts";
 
 export const sessionOptions: SessionOptions = {
   peer: "192.0.2.1",

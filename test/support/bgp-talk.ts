@@ -1,21 +1,31 @@
 /** A BGP session against a peer that follows a script: time passes when the test says so. */
 import assert from "node:assert/strict";
-import type { Capabilities } from "../../src/bgp/capabilities.ts";
+import type { Capabilities } from "../../src/protocols/bgp/capabilities.ts";
 import {
   decodeNotification,
   encodeBgpMessage,
   headerBytes,
   MessageReader,
-} from "../../src/bgp/message.ts";
-import { decodeOpen, encodeOpen, isNotice, type Open } from "../../src/bgp/open-message.ts";
-import { Session } from "../../src/bgp/session.ts";
+} from "../../src/protocols/bgp/message.ts";
+import {
+  decodeOpen,
+  encodeOpen,
+  isNotice,
+  type Open,
+} from "../../src/protocols/bgp/open-message.ts";
+import { Session } from "../../src/protocols/bgp/session.ts";
 import type {
   SessionCommand,
   SessionEvent,
   SessionOptions,
-} from "../../src/bgp/session-messages.ts";
-import { decodeUpdate } from "../../src/bgp/update-message.ts";
-import { formatPrefix, type IpAddress, parseAddress, type Prefix } from "../../src/ip/index.ts";
+} from "../../src/protocols/bgp/session-messages.ts";
+import { decodeUpdate } from "../../src/protocols/bgp/update-message.ts";
+import {
+  formatPrefix,
+  type IpAddress,
+  parseAddress,
+  type Prefix,
+} from "../../src/protocols/ip/index.ts";
 import { sessionOptions } from "./bgp-session.ts";
 
 export const ip = (text: string) => parseAddress(text) as IpAddress;

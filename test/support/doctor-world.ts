@@ -5,7 +5,7 @@ import {
   examineSetup,
   type NodeFacts,
   type SetupFinding,
-} from "../../src/doctor/index.ts";
+} from "../../src/inspect/doctor/index.ts";
 import { NodePageConfig } from "../../src/speaker/reports/node-page-config.ts";
 
 export const namespace = "metallb-system";

@@ -1,8 +1,8 @@
 /** Echo requests (ping: ICMP, RFC 792 and RFC 4443) as frames in hex, for machines without a ping program. */
-import { addressBytes, type IpAddress, type MacAddress } from "../../src/ip/index.ts";
-import { ETHERTYPE_IPV6 } from "../../src/layer2/index.ts";
-import { encodeEthernetFrame } from "../../src/layer2/ethernet-frame.ts";
-import { encodeIcmpv6Packet } from "../../src/layer2/ipv6-packet.ts";
+import { addressBytes, type IpAddress, type MacAddress } from "../../src/protocols/ip/index.ts";
+import { ETHERTYPE_IPV6 } from "../../src/protocols/layer2/index.ts";
+import { encodeEthernetFrame } from "../../src/protocols/layer2/ethernet-frame.ts";
+import { encodeIcmpv6Packet } from "../../src/protocols/layer2/ipv6-packet.ts";
 
 const ETHERTYPE_IPV4 = 0x0800;
 

@@ -3,19 +3,19 @@
  * kernel.
  */
 
-import { formatAddress, type IpAddress } from "../../src/ip/index.ts";
+import { formatAddress, type IpAddress } from "../../src/protocols/ip/index.ts";
 import {
   type InterfaceSet,
   type NetworkInterface,
   planInterfaces,
-} from "../../src/layer2/index.ts";
+} from "../../src/protocols/layer2/index.ts";
 import {
   type AnsweringLink,
-  createLogger,
   type InterfaceTrouble,
   MapFullError,
-  type PacketSocketOptions,
-} from "../../src/platform/index.ts";
+} from "../../src/platform/bpf/index.ts";
+import { createLogger } from "../../src/platform/process/index.ts";
+import type { PacketSocketOptions } from "../../src/platform/linux/index.ts";
 import type { KernelTable } from "../../src/speaker/layer2/layer2-responder.ts";
 import {
   type AnnouncerOptions,

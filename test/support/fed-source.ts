@@ -7,7 +7,7 @@ import {
   type ConfigSourceOptions,
   emptyResourceSet,
   type ResourceSet,
-} from "../../src/config/index.ts";
+} from "../../src/model/config/index.ts";
 
 const lists = [
   ["IPAddressPool", "pools"],

@@ -3,8 +3,9 @@
  * for the addresses in its arguments with changing senders, and malformed frames of both protocols.
  */
 import { setImmediate } from "node:timers/promises";
-import { parseAddress } from "../../src/ip/index.ts";
-import { PacketSocket, scanNetworkInterfaces, stopSignal } from "../../src/platform/index.ts";
+import { parseAddress } from "../../src/protocols/ip/index.ts";
+import { PacketSocket, scanNetworkInterfaces } from "../../src/platform/linux/index.ts";
+import { stopSignal } from "../../src/platform/process/index.ts";
 import { arpQuestions, ndpQuestions } from "./lan-questions.ts";
 
 const ETHERTYPE_ALL = 0x0003;

@@ -5,13 +5,13 @@
  */
 
 import { createInterface } from "node:readline";
-import { ETHERTYPE_ARP, ETHERTYPE_IPV6 } from "../../src/layer2/index.ts";
+import { ETHERTYPE_ARP, ETHERTYPE_IPV6 } from "../../src/protocols/layer2/index.ts";
 import {
   ARP_REQUEST_FILTER,
   NEIGHBOR_SOLICITATION_FILTER,
   PacketSocket,
   scanNetworkInterfaces,
-} from "../../src/platform/index.ts";
+} from "../../src/platform/linux/index.ts";
 
 const everything = [[0x06, 0, 0, 0xffff]] as const;
 const ports = new Map([

@@ -1,6 +1,6 @@
 /** Prints the interfaces of its network namespace, with one line of JSON from netlink and one from a scan. */
 
-import { scanNetworkInterfaces, watchNetworkInterfaces } from "../../src/platform/index.ts";
+import { scanNetworkInterfaces, watchNetworkInterfaces } from "../../src/platform/linux/index.ts";
 
 const watch = watchNetworkInterfaces({
   onChange: (interfaces) => {

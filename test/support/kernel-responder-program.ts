@@ -3,8 +3,9 @@
  * milliseconds, and the addresses. Prints `ready`, or the reason why it cannot answer.
  */
 
-import { parseAddress } from "../../src/ip/index.ts";
-import { KernelResponder, scanNetworkInterfaces } from "../../src/platform/index.ts";
+import { parseAddress } from "../../src/protocols/ip/index.ts";
+import { KernelResponder } from "../../src/platform/bpf/index.ts";
+import { scanNetworkInterfaces } from "../../src/platform/linux/index.ts";
 
 const [limit = "3000", ...texts] = process.argv.slice(2);
 const eth0 = scanNetworkInterfaces().find(({ name }) => name === "eth0");

@@ -5,8 +5,8 @@
  */
 import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
-import { type IpAddress, parseAddress } from "../../src/ip/index.ts";
-import { PacketSocket } from "../../src/platform/index.ts";
+import { type IpAddress, parseAddress } from "../../src/protocols/ip/index.ts";
+import { PacketSocket } from "../../src/platform/linux/index.ts";
 import { arpQuestions, type Heard, ndpQuestions, type Questions } from "./lan-questions.ts";
 
 export type ProbeOrder =

@@ -1,11 +1,20 @@
 /** The ARP and NDP requests of the probe, and the decoding of the answers. */
 import { readFileSync } from "node:fs";
-import { addressBytes, formatMac, type IpAddress, type MacAddress } from "../../src/ip/index.ts";
-import { ETHERTYPE_ARP, ETHERTYPE_IPV6, solicitedNodeGroup } from "../../src/layer2/index.ts";
-import { ARP_REPLY } from "../../src/layer2/arp-packet.ts";
-import { encodeEthernetFrame } from "../../src/layer2/ethernet-frame.ts";
-import { multicastMac } from "../../src/layer2/multicast-address.ts";
-import { encodeNeighborSolicitation } from "../../src/layer2/ndp-packet.ts";
+import {
+  addressBytes,
+  formatMac,
+  type IpAddress,
+  type MacAddress,
+} from "../../src/protocols/ip/index.ts";
+import {
+  ETHERTYPE_ARP,
+  ETHERTYPE_IPV6,
+  solicitedNodeGroup,
+} from "../../src/protocols/layer2/index.ts";
+import { ARP_REPLY } from "../../src/protocols/layer2/arp-packet.ts";
+import { encodeEthernetFrame } from "../../src/protocols/layer2/ethernet-frame.ts";
+import { multicastMac } from "../../src/protocols/layer2/multicast-address.ts";
+import { encodeNeighborSolicitation } from "../../src/protocols/layer2/ndp-packet.ts";
 
 export interface Heard {
   readonly mac: MacAddress;

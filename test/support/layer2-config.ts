@@ -1,6 +1,6 @@
 /** Creates compiled configurations of layer 2 pools directly, for tests of their effects. */
-import type { Config, Layer2Advertisement, Pool } from "../../src/config/index.ts";
-import { parsePrefix } from "../../src/ip/index.ts";
+import type { Config, Layer2Advertisement, Pool } from "../../src/model/config/index.ts";
+import { parsePrefix } from "../../src/protocols/ip/index.ts";
 
 export function advertisement(more: Partial<Layer2Advertisement> = {}): Layer2Advertisement {
   const all = { nodes: undefined, interfaces: undefined };

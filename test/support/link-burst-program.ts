@@ -1,7 +1,7 @@
 /** Makes more links than netlink can queue while it does not read, then one more. Ends when the watch has shown that one. */
 
 import { execFileSync } from "node:child_process";
-import { watchNetworkInterfaces } from "../../src/platform/index.ts";
+import { watchNetworkInterfaces } from "../../src/platform/linux/index.ts";
 
 const add = (names: readonly string[]): void => {
   const input = names.map((name) => `link add ${name}a type veth peer name ${name}b\n`).join("");

@@ -1,6 +1,6 @@
 /** Arbitrary messages of memberlist for fast-check, in the form that decoding returns. */
 import * as fc from "fast-check";
-import type { PacketMessage, StreamMessage } from "../../src/memberlist/wire/index.ts";
+import type { PacketMessage, StreamMessage } from "../../src/protocols/memberlist/codec/index.ts";
 
 const plain = { noNullPrototype: true } as const;
 const anyU32 = fc.oneof(fc.nat(300), fc.nat(0xffff_ffff), fc.constant(0xffff_ffff));

@@ -1,7 +1,7 @@
 /** Short functions that create pools and Services for tests of the allocator. */
-import type { Pool, ServiceAllocation } from "../../src/config/index.ts";
-import { parsePrefix, type Prefix } from "../../src/ip/index.ts";
-import type { LoadBalancerIngress, Service } from "../../src/kube/index.ts";
+import type { Pool, ServiceAllocation } from "../../src/model/config/index.ts";
+import { parsePrefix, type Prefix } from "../../src/protocols/ip/index.ts";
+import type { LoadBalancerIngress, Service } from "../../src/model/kube/index.ts";
 
 /** `pool("lan", "192.0.2.0/24 2001:db8::/64")` */
 export function pool(name: string, prefixes: string, rest: Partial<Pool> = {}): Pool {

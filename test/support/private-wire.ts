@@ -9,7 +9,7 @@ import {
   PacketSocket,
   type PacketSocketOptions,
   watchNetworkInterfaces,
-} from "../../src/platform/index.ts";
+} from "../../src/platform/linux/index.ts";
 import { eventually } from "./eventually.ts";
 
 const ETHERTYPE_ALL = 0x0003;

@@ -1,5 +1,5 @@
 /** Small repositories in memory, for tests of how lint and plan read folders. */
-import { lintDocuments, type ManifestFile } from "../../src/lint/index.ts";
+import { lintDocuments, type ManifestFile } from "../../src/inspect/lint/index.ts";
 
 /** Texts by their paths. */
 export type Folder = Readonly<Record<string, string>>;

@@ -8,7 +8,7 @@ import {
   type Config,
   type Finding,
   type ResourceSet,
-} from "../../src/config/index.ts";
+} from "../../src/model/config/index.ts";
 import type {
   BFDProfile,
   BGPAdvertisement,
@@ -18,7 +18,7 @@ import type {
   KubeObject,
   L2Advertisement,
   Labels,
-} from "../../src/kube/index.ts";
+} from "../../src/model/kube/index.ts";
 
 const meta = (name: string, labels?: Labels) => ({
   metadata: { name, namespace: "metallb-system", ...(labels && { labels }) },

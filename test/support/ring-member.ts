@@ -4,11 +4,11 @@
  */
 
 import { createInterface } from "node:readline";
-import { addressBytes, parseAddress } from "../../src/ip/index.ts";
-import { lanTimings, type SocketAddress } from "../../src/memberlist/index.ts";
-import { monotonicMs, NamedTimers, restartNumber } from "../../src/platform/clock.ts";
-import { GossipSockets } from "../../src/platform/gossip-sockets.ts";
-import { Ring, type RingCommand, type RingEvent } from "../../src/ring/index.ts";
+import { addressBytes, parseAddress } from "../../src/protocols/ip/index.ts";
+import { lanTimings, type SocketAddress } from "../../src/protocols/memberlist/index.ts";
+import { monotonicMs, NamedTimers, restartNumber } from "../../src/platform/process/clock.ts";
+import { GossipSockets } from "../../src/platform/gossip/gossip-sockets.ts";
+import { Ring, type RingCommand, type RingEvent } from "../../src/protocols/ring/index.ts";
 
 export interface MemberSettings {
   readonly name: string;

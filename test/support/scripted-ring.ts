@@ -4,22 +4,26 @@
  * are too slow to interfere.
  */
 
-import { lanTimings, type PacketMessage, type SocketAddress } from "../../src/memberlist/index.ts";
-import { ourVersions } from "../../src/memberlist/member.ts";
+import {
+  lanTimings,
+  type PacketMessage,
+  type SocketAddress,
+} from "../../src/protocols/memberlist/index.ts";
+import { ourVersions } from "../../src/protocols/memberlist/member.ts";
 import {
   type DetectorMessage,
   decodeDetectorMessage,
   encodeDetectorMessage,
-} from "../../src/ring/detector-messages.ts";
+} from "../../src/protocols/ring/detector/detector-messages.ts";
 import {
   defaultHeartbeatMs,
   encodeSpeakerMeta,
   type NodeAnswer,
   Ring,
   type RingCommand,
-} from "../../src/ring/index.ts";
+} from "../../src/protocols/ring/index.ts";
 import { seededRandom } from "../simulation/seeded-random.ts";
-import { watchersOf } from "../../src/ring/watchers.ts";
+import { watchersOf } from "../../src/protocols/ring/watchers.ts";
 
 type Send = Extract<RingCommand, { kind: "send" }>;
 

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { createServer, type Server, type Socket } from "node:net";
 import type { AddressInfo } from "node:net";
-import { encodeBgpMessage, MessageReader } from "../../src/bgp/message.ts";
-import { parseAddress } from "../../src/ip/index.ts";
+import { encodeBgpMessage, MessageReader } from "../../src/protocols/bgp/message.ts";
+import { parseAddress } from "../../src/protocols/ip/index.ts";
 import { eventually } from "./eventually.ts";
 import { peerOpen, wordsOf } from "./bgp-talk.ts";
 

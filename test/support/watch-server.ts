@@ -3,7 +3,7 @@
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
-import type { KubeObject, WatchEvent } from "../../src/kube/index.ts";
+import type { KubeObject, WatchEvent } from "../../src/model/kube/index.ts";
 
 export class WatchServer {
   readonly objects = new Map<string, KubeObject>();

@@ -3,9 +3,9 @@
  * address and the MAC address of each answer. Gratuitous frames do not count. `first` ends as soon as each address has
  * an answer.
  */
-import { parseAddress } from "../../src/ip/index.ts";
-import { planInterfaces } from "../../src/layer2/index.ts";
-import { PacketSocket, scanNetworkInterfaces } from "../../src/platform/index.ts";
+import { parseAddress } from "../../src/protocols/ip/index.ts";
+import { planInterfaces } from "../../src/protocols/layer2/index.ts";
+import { PacketSocket, scanNetworkInterfaces } from "../../src/platform/linux/index.ts";
 import { arpQuestions, ndpQuestions } from "./lan-questions.ts";
 
 const rounds = 3;

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
-import { parseAddress } from "../../src/ip/index.ts";
+import { parseAddress } from "../../src/protocols/ip/index.ts";
 import { echoRequest } from "../support/echo-frames.ts";
 import { eventually } from "../support/eventually.ts";
 import { CabledNamespaces, LineProgram, whyNoNamespaces } from "../support/index.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
-import type { NetworkInterface } from "../../src/layer2/index.ts";
+import type { NetworkInterface } from "../../src/protocols/layer2/index.ts";
 import { eventually } from "../support/eventually.ts";
 import { CabledNamespaces, whyNoNamespaces } from "../support/index.ts";
 

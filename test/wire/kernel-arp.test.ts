@@ -2,11 +2,16 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import * as fc from "fast-check";
-import type { KernelDropReason } from "../../src/bpf/index.ts";
-import { parseAddress } from "../../src/ip/index.ts";
-import { AnnouncedAddresses, ETHERTYPE_ARP, type InterfaceSet } from "../../src/layer2/index.ts";
-import { answerArp } from "../../src/layer2/arp-responder.ts";
-import { ARP_REQUEST_FILTER, KernelResponder, PacketSocket } from "../../src/platform/index.ts";
+import type { KernelDropReason } from "../../src/protocols/bpf/index.ts";
+import { parseAddress } from "../../src/protocols/ip/index.ts";
+import {
+  AnnouncedAddresses,
+  ETHERTYPE_ARP,
+  type InterfaceSet,
+} from "../../src/protocols/layer2/index.ts";
+import { answerArp } from "../../src/protocols/layer2/arp-responder.ts";
+import { ARP_REQUEST_FILTER, PacketSocket } from "../../src/platform/linux/index.ts";
+import { KernelResponder } from "../../src/platform/bpf/index.ts";
 import { enterPrivateNetwork } from "../support/index.ts";
 import { requireKernelPrograms } from "../support/kernel-rights.ts";
 import { PrivateWire, stayOnOneProcessor } from "../support/private-wire.ts";

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
-import { addressBytes, type IpAddress, parseAddress } from "../../src/ip/index.ts";
-import { questionFrame } from "../../src/layer2/index.ts";
+import { addressBytes, type IpAddress, parseAddress } from "../../src/protocols/ip/index.ts";
+import { questionFrame } from "../../src/protocols/layer2/index.ts";
 import { eventually } from "../support/eventually.ts";
 import { CabledNamespaces, LineProgram } from "../support/index.ts";
 import { requireKernelPrograms } from "../support/kernel-rights.ts";

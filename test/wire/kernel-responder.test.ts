@@ -6,18 +6,27 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { readdirSync, readlinkSync } from "node:fs";
 import { afterEach, before, beforeEach, describe, it } from "node:test";
-import { assemble } from "../../src/bpf/assembler.ts";
-import { at, atomicAdd, exit, loadMapValue, move, r0, r1, r2 } from "../../src/bpf/instruction.ts";
-import { addressBytes, formatAddress, parseAddress } from "../../src/ip/index.ts";
-import { questionFrame } from "../../src/layer2/index.ts";
-import { BpfMap } from "../../src/platform/bpf-map.ts";
-import { attachToIngress, loadProgram } from "../../src/platform/bpf-program.ts";
+import { assemble } from "../../src/protocols/bpf/assembler.ts";
+import {
+  at,
+  atomicAdd,
+  exit,
+  loadMapValue,
+  move,
+  r0,
+  r1,
+  r2,
+} from "../../src/protocols/bpf/instruction.ts";
+import { addressBytes, formatAddress, parseAddress } from "../../src/protocols/ip/index.ts";
+import { questionFrame } from "../../src/protocols/layer2/index.ts";
+import { BpfMap } from "../../src/platform/bpf/bpf-map.ts";
+import { attachToIngress, loadProgram } from "../../src/platform/bpf/bpf-program.ts";
 import {
   KernelResponder,
   type KernelResponderOptions,
   MapFullError,
-} from "../../src/platform/index.ts";
-import { libc } from "../../src/platform/libc.ts";
+} from "../../src/platform/bpf/index.ts";
+import { libc } from "../../src/platform/linux/libc.ts";
 import { eventually } from "../support/eventually.ts";
 import { enterPrivateNetwork } from "../support/index.ts";
 import { requireKernelPrograms } from "../support/kernel-rights.ts";

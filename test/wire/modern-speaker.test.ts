@@ -12,7 +12,7 @@ import type { Json } from "./watched-lan.ts";
 const API = "http://127.0.0.1:16443";
 const NODE = [process.execPath, "--disable-warning=ExperimentalWarning"];
 const CLI = fileURLToPath(new URL("../../src/cli/main.ts", import.meta.url));
-const CRDS = fileURLToPath(new URL("../../src/crds/index.ts", import.meta.url));
+const CRDS = fileURLToPath(new URL("../../src/model/crds/index.ts", import.meta.url));
 const SYSTEM = "/api/v1/namespaces/metallb-system";
 const METALLB = "/apis/metallb.io/v1beta1/namespaces/metallb-system";
 const SERVICES = "/api/v1/namespaces/default/services";

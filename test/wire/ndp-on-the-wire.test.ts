@@ -2,13 +2,22 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, beforeEach, describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
-import { addressBytes, formatAddress, type IpAddress, parseAddress } from "../../src/ip/index.ts";
-import { encodeEthernetFrame } from "../../src/layer2/ethernet-frame.ts";
-import { ALL_NODES, multicastMac, solicitedNodeGroup } from "../../src/layer2/multicast-address.ts";
+import {
+  addressBytes,
+  formatAddress,
+  type IpAddress,
+  parseAddress,
+} from "../../src/protocols/ip/index.ts";
+import { encodeEthernetFrame } from "../../src/protocols/layer2/ethernet-frame.ts";
+import {
+  ALL_NODES,
+  multicastMac,
+  solicitedNodeGroup,
+} from "../../src/protocols/layer2/multicast-address.ts";
 import {
   encodeNeighborAdvertisement,
   encodeNeighborSolicitation,
-} from "../../src/layer2/ndp-packet.ts";
+} from "../../src/protocols/layer2/ndp-packet.ts";
 import { eventually } from "../support/eventually.ts";
 import { CabledNamespaces, LineProgram, whyNoNamespaces } from "../support/index.ts";
 import { requireKernelPrograms } from "../support/kernel-rights.ts";

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import { ETHERTYPE_ARP, ETHERTYPE_IPV6 } from "../../src/layer2/index.ts";
+import { ETHERTYPE_ARP, ETHERTYPE_IPV6 } from "../../src/protocols/layer2/index.ts";
 import {
   ARP_REQUEST_FILTER,
   arpSightingFilter,
   NEIGHBOR_SOLICITATION_FILTER,
   PacketSocket,
-} from "../../src/platform/index.ts";
+} from "../../src/platform/linux/index.ts";
 import { enterPrivateNetwork, whyNoPrivateNetwork } from "../support/index.ts";
 import { PrivateWire, stayOnOneProcessor } from "../support/private-wire.ts";
 

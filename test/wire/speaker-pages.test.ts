@@ -4,14 +4,10 @@ import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { get, type IncomingMessage } from "node:http";
 import { before, describe, it, type TestContext } from "node:test";
-import {
-  createLogger,
-  type KubeClient,
-  Metrics,
-  modernFlags,
-  parseGoFlags,
-} from "../../src/platform/index.ts";
-import { openPages } from "../../src/program/index.ts";
+import { createLogger, modernFlags, parseGoFlags } from "../../src/platform/process/index.ts";
+import type { KubeClient } from "../../src/platform/kube/index.ts";
+import { Metrics } from "../../src/platform/metrics/index.ts";
+import { openPages } from "../../src/daemon/index.ts";
 import { enterPrivateNetwork, whyNoPrivateNetwork } from "../support/private-network.ts";
 
 const [node, otherHost, port] = ["192.0.2.1", "192.0.2.2", 7472];

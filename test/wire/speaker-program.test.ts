@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { after, afterEach, before, beforeEach, describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
 import { CabledNamespaces, LineProgram, whyNoNamespaces } from "../support/index.ts";
-import type { SpeakerView } from "../../src/cli/status-text.ts";
+import type { SpeakerView } from "../../src/cli/status/status-text.ts";
 import { requireKernelPrograms } from "../support/kernel-rights.ts";
 
 const API = "http://127.0.0.1:16443";

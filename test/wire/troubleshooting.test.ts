@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, afterEach, before, describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
-import { parseAddress } from "../../src/ip/index.ts";
+import { parseAddress } from "../../src/protocols/ip/index.ts";
 import { echoRequest, isEchoReply } from "../support/echo-frames.ts";
 import { eventually } from "../support/eventually.ts";
 import { enterPrivateNetwork, LineProgram } from "../support/index.ts";

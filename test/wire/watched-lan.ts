@@ -8,7 +8,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import type { KubeEvent } from "../../src/kube/index.ts";
+import type { KubeEvent } from "../../src/model/kube/index.ts";
 import { eventually } from "../support/eventually.ts";
 import { LineProgram, type MetallbCluster, startMetallbCluster } from "../support/index.ts";
 import { Lan, managementAddress } from "../kube/lan.ts";

@@ -1,7 +1,7 @@
 /** Finds the files of the bundle that an image needs: those that its programs load, without the sandbox. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { tableEnding } from "../../src/platform/source-lines.ts";
+import { tableEnding } from "../../src/platform/process/source-lines.ts";
 import { packagesIn, sourcesOf } from "../bundled-sources.ts";
 
 /** Verbs that need a whole machine: the embedded API server and the lab. */

@@ -7,12 +7,12 @@ import { findAll, JsonFields } from "./json-fields.ts";
 
 /** `call` is the beginning of the call whose first argument is printed at `path`. */
 const printed: readonly (readonly [verb: string, path: string, file: string, call: string])[] = [
-  ["doctor", "", "src/cli/doctor.ts", "formatJson("],
-  ["explain", "", "src/cli/explain.ts", "formatJson("],
-  ["lint", "", "src/lint/report-json.ts", "formatJson("],
-  ["plan", ".services{}", "src/cli/plan-json.ts", "JSON.stringify(service"],
-  ["plan", ".findings", "src/cli/plan-json.ts", "formatJson(findings"],
-  ["plan", ".changes", "src/cli/plan-json.ts", "JSON.stringify(changes"],
+  ["doctor", "", "src/cli/doctor/doctor.ts", "formatJson("],
+  ["explain", "", "src/cli/explain/explain.ts", "formatJson("],
+  ["lint", "", "src/inspect/lint/report/report-json.ts", "formatJson("],
+  ["plan", ".services{}", "src/cli/plan/plan-json.ts", "JSON.stringify(service"],
+  ["plan", ".findings", "src/cli/plan/plan-json.ts", "formatJson(findings"],
+  ["plan", ".changes", "src/cli/plan/plan-json.ts", "JSON.stringify(changes"],
   ["version", "", "src/cli/version.ts", "JSON.stringify("],
 ];
 

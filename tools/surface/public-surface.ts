@@ -3,17 +3,17 @@ import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
 import { verbs } from "../../src/cli/verbs.ts";
-import { findingCodes } from "../../src/config/index.ts";
+import { findingCodes } from "../../src/model/config/index.ts";
 import { controllerFlags } from "../../src/controller/flags.ts";
-import { programAnnotations, userAnnotations } from "../../src/kube/annotations.ts";
-import { eventReasons } from "../../src/kube/event-reasons.ts";
-import type { FlagSpecs } from "../../src/platform/index.ts";
+import { programAnnotations, userAnnotations } from "../../src/model/kube/annotations.ts";
+import { eventReasons } from "../../src/model/kube/event-reasons.ts";
+import type { FlagSpecs } from "../../src/platform/process/index.ts";
 import { speakerFlags } from "../../src/speaker/flags.ts";
 import {
   configurationConditions,
   configurationReasons,
-} from "../../src/status/configuration-state.ts";
-import { wireConditions } from "../../src/wire/condition-reasons.ts";
+} from "../../src/model/status/configuration-state.ts";
+import { wireConditions } from "../../src/announce/wire-checks/condition-reasons.ts";
 import { allMetrics, usageOf, variables } from "../reference.ts";
 import { jsonSurface } from "./json-outputs.ts";
 

@@ -1,5 +1,5 @@
 /** The messages between the speaker and its BFD thread. */
-import type { BfdSettings, BfdState } from "../../bfd/index.ts";
+import type { BfdSettings, BfdState } from "../../protocols/bfd/index.ts";
 
 /** One session (BFD-7). */
 export interface BfdTask {

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { BfdProfile, Peer } from "../../config/index.ts";
-import { type IpAddress, parseAddress } from "../../ip/index.ts";
-import type { NetworkInterface } from "../../layer2/index.ts";
+import type { BfdProfile, Peer } from "../../model/config/index.ts";
+import { type IpAddress, parseAddress } from "../../protocols/ip/index.ts";
+import type { NetworkInterface } from "../../protocols/layer2/index.ts";
 import { BfdPlan } from "./bfd-plan.ts";
 
 const eth0: NetworkInterface = {

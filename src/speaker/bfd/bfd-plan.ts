@@ -1,13 +1,13 @@
 /** Which BFD sessions the peers of this node need, and of which kind (BFD-7, BFD-18). */
-import type { BfdProfile, Peer } from "../../config/index.ts";
+import type { BfdProfile, Peer } from "../../model/config/index.ts";
 import {
   formatAddress,
   type IpAddress,
   parseAddress,
   parsePrefix,
   prefixContains,
-} from "../../ip/index.ts";
-import type { NetworkInterface } from "../../layer2/index.ts";
+} from "../../protocols/ip/index.ts";
+import type { NetworkInterface } from "../../protocols/layer2/index.ts";
 import type { BfdTask, EchoLink } from "./bfd-messages.ts";
 
 /** What FRR uses for a session of MetalLB. Routers may send multihop packets with any TTL: BIRD takes 64. */

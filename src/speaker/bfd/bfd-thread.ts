@@ -1,9 +1,10 @@
 /** The speaker's end of its BFD thread, which starts with the first peer that has a BFD profile. */
 import { Worker } from "node:worker_threads";
-import { type BfdState, diagnostics } from "../../bfd/index.ts";
-import type { BfdProfile, Peer } from "../../config/index.ts";
-import type { NetworkInterface } from "../../layer2/index.ts";
-import { type Logger, readForwarding } from "../../platform/index.ts";
+import { type BfdState, diagnostics } from "../../protocols/bfd/index.ts";
+import type { BfdProfile, Peer } from "../../model/config/index.ts";
+import type { NetworkInterface } from "../../protocols/layer2/index.ts";
+import type { Logger } from "../../platform/process/index.ts";
+import { readForwarding } from "../../platform/linux/index.ts";
 import {
   type BfdCounts,
   type BfdNews,

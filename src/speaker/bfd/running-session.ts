@@ -9,15 +9,15 @@ import {
   decodeEchoFrame,
   echoPort,
   encodeEchoFrame,
-} from "../../bfd/index.ts";
-import { addressBytes, type IpAddress, parseAddress, parseMac } from "../../ip/index.ts";
+} from "../../protocols/bfd/index.ts";
+import { addressBytes, type IpAddress, parseAddress, parseMac } from "../../protocols/ip/index.ts";
+import { NamedTimers } from "../../platform/process/index.ts";
 import {
-  NamedTimers,
   neighborMac,
   openBfdSender,
   openEchoSocket,
   type PacketSocket,
-} from "../../platform/index.ts";
+} from "../../platform/linux/index.ts";
 import { type BfdNews, type BfdTask, type EchoLink, SharedCounts } from "./bfd-messages.ts";
 
 export const ports = { singleHop: 3784, multihop: 4784 } as const;

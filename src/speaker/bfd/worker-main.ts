@@ -4,9 +4,10 @@
  */
 import { randomInt } from "node:crypto";
 import { parentPort } from "node:worker_threads";
-import { decodeControlPacket } from "../../bfd/index.ts";
-import { type IpAddress, parseAddress } from "../../ip/index.ts";
-import { BfdListener, type BfdSource, NamedTimers } from "../../platform/index.ts";
+import { decodeControlPacket } from "../../protocols/bfd/index.ts";
+import { type IpAddress, parseAddress } from "../../protocols/ip/index.ts";
+import { BfdListener, type BfdSource } from "../../platform/linux/index.ts";
+import { NamedTimers } from "../../platform/process/index.ts";
 import type { BfdNews, BfdOrder, BfdTask } from "./bfd-messages.ts";
 import { ports, RunningSession } from "./running-session.ts";
 

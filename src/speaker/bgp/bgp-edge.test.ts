@@ -2,9 +2,10 @@
 import assert from "node:assert/strict";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { afterEach, beforeEach, describe, it } from "node:test";
-import type { BfdProfile, Peer } from "../../config/index.ts";
-import { parsePrefix, type Prefix } from "../../ip/index.ts";
-import { Metrics, silentLogger } from "../../platform/index.ts";
+import type { BfdProfile, Peer } from "../../model/config/index.ts";
+import { parsePrefix, type Prefix } from "../../protocols/ip/index.ts";
+import { Metrics } from "../../platform/metrics/index.ts";
+import { silentLogger } from "../../platform/process/index.ts";
 import { eventually } from "../../../test/support/eventually.ts";
 import { loopback, ScriptedRouter } from "../../../test/support/scripted-router.ts";
 import { ip } from "../../../test/support/bgp-talk.ts";

@@ -1,24 +1,21 @@
 /** Carries BGP announcements out: a session with each peer of this node, and all routes of Services in it. */
 import { setTimeout as delay } from "node:timers/promises";
-import type { Announcement } from "../../announcing/index.ts";
+import type { Announcement } from "../../announce/announcing/index.ts";
 import {
   capabilityWords,
   notice,
   type Notice,
   type SessionStatus,
   shutdownData,
-} from "../../bgp/index.ts";
-import type { BfdState } from "../../bfd/index.ts";
-import type { BfdProfile, Peer } from "../../config/index.ts";
-import type { Labels, Node } from "../../kube/index.ts";
-import type { InterfacePlan } from "../../layer2/index.ts";
-import { lastResort } from "../../election/index.ts";
-import {
-  type BgpMetrics,
-  type EventRecorder,
-  type Logger,
-  monotonicMs,
-} from "../../platform/index.ts";
+} from "../../protocols/bgp/index.ts";
+import type { BfdState } from "../../protocols/bfd/index.ts";
+import type { BfdProfile, Peer } from "../../model/config/index.ts";
+import type { Labels, Node } from "../../model/kube/index.ts";
+import type { InterfacePlan } from "../../protocols/layer2/index.ts";
+import { lastResort } from "../../announce/routes/index.ts";
+import type { BgpMetrics } from "../../platform/metrics/index.ts";
+import type { EventRecorder } from "../../platform/kube/index.ts";
+import { type Logger, monotonicMs } from "../../platform/process/index.ts";
 import type { ConnectionEnds } from "../bfd/bfd-plan.ts";
 import { BfdThread } from "../bfd/bfd-thread.ts";
 import type { ProtocolEdge } from "../protocol-edge.ts";

@@ -3,9 +3,10 @@
  * rules (BGP-89). Both learn of the node's first pod at the same time, and until kube-proxy is done it drops the packets.
  */
 import { setTimeout as delay } from "node:timers/promises";
-import type { Announcement } from "../../announcing/index.ts";
-import type { Node } from "../../kube/index.ts";
-import { fetchText, monotonicMs } from "../../platform/index.ts";
+import type { Announcement } from "../../announce/announcing/index.ts";
+import type { Node } from "../../model/kube/index.ts";
+import { fetchText } from "../../platform/http/index.ts";
+import { monotonicMs } from "../../platform/process/index.ts";
 import type { ProtocolEdge } from "../protocol-edge.ts";
 
 export interface KubeProxyGateOptions {

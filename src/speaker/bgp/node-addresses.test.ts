@@ -7,8 +7,8 @@ import {
   parseAddress,
   parsePrefix,
   type Prefix,
-} from "../../ip/index.ts";
-import type { NetworkInterface } from "../../layer2/index.ts";
+} from "../../protocols/ip/index.ts";
+import type { NetworkInterface } from "../../protocols/layer2/index.ts";
 import { chooseSource, localEnd, otherAddresses } from "./node-addresses.ts";
 
 const ip = (text: string) => parseAddress(text) as IpAddress;

@@ -1,6 +1,6 @@
 /** Finds addresses of this node for BGP sessions. */
-import type { LocalEnd } from "../../bgp/index.ts";
-import type { PeerSource } from "../../config/index.ts";
+import type { LocalEnd } from "../../protocols/bgp/index.ts";
+import type { PeerSource } from "../../model/config/index.ts";
 import {
   type Family,
   formatAddress,
@@ -9,8 +9,8 @@ import {
   isLinkLocal,
   parseAddress,
   prefixContains,
-} from "../../ip/index.ts";
-import type { AddressLifetime, NetworkInterface } from "../../layer2/index.ts";
+} from "../../protocols/ip/index.ts";
+import type { AddressLifetime, NetworkInterface } from "../../protocols/layer2/index.ts";
 
 export type Interfaces = readonly NetworkInterface[];
 

@@ -10,9 +10,10 @@ import {
   type SessionCounts,
   type SessionStatus,
   type SessionTimer,
-} from "../../bgp/index.ts";
-import type { Peer } from "../../config/index.ts";
-import { type EventRecorder, type Logger, monotonicMs, NamedTimers } from "../../platform/index.ts";
+} from "../../protocols/bgp/index.ts";
+import type { Peer } from "../../model/config/index.ts";
+import type { EventRecorder } from "../../platform/kube/index.ts";
+import { type Logger, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
 import type { ConnectionEnds } from "../bfd/bfd-plan.ts";
 import { chooseSource, type Interfaces, linkOf, localEnd } from "./node-addresses.ts";
 import { PeerDial, wordsOf } from "./peer-dial.ts";

@@ -1,8 +1,8 @@
 /** Opens the connection with a peer. First it finds what depends on the node: the router on a link, the source address. */
 import type { Socket } from "node:net";
-import type { Peer } from "../../config/index.ts";
-import { formatAddress, type IpAddress } from "../../ip/index.ts";
-import { type Dial, type DialEvents, dialTcp, findRouter } from "../../platform/index.ts";
+import type { Peer } from "../../model/config/index.ts";
+import { formatAddress, type IpAddress } from "../../protocols/ip/index.ts";
+import { type Dial, type DialEvents, dialTcp, findRouter } from "../../platform/linux/index.ts";
 import { holdSecondsOf } from "./peer-settings.ts";
 import { chooseSource, type Interfaces, otherAddresses } from "./node-addresses.ts";
 

@@ -1,7 +1,7 @@
 /** Which session an edited BGPPeer continues, and when this node resets it if it must (BGP-20, BGP-125). */
 import { isDeepStrictEqual } from "node:util";
-import { matchesAnySelector, type Peer } from "../../config/index.ts";
-import type { Labels } from "../../kube/index.ts";
+import { matchesAnySelector, type Peer } from "../../model/config/index.ts";
+import type { Labels } from "../../model/kube/index.ts";
 import { keepsSocket, peerText, settingsOf } from "./peer-settings.ts";
 import { routerOf } from "./shared-sessions.ts";
 

@@ -1,9 +1,9 @@
 /** What a BGPPeer means for its session and for its socket. */
 import { isDeepStrictEqual } from "node:util";
-import type { SessionSettings } from "../../bgp/index.ts";
-import type { Peer } from "../../config/index.ts";
-import { carriesFamily } from "../../election/index.ts";
-import { formatAddress, type IpAddress, prefixContains } from "../../ip/index.ts";
+import type { SessionSettings } from "../../protocols/bgp/index.ts";
+import type { Peer } from "../../model/config/index.ts";
+import { carriesFamily } from "../../announce/routes/index.ts";
+import { formatAddress, type IpAddress, prefixContains } from "../../protocols/ip/index.ts";
 import { type Interfaces, linkOf } from "./node-addresses.ts";
 
 const defaultHoldSeconds = 90;

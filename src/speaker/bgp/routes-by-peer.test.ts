@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import * as fc from "fast-check";
-import { type BgpPath } from "../../election/index.ts";
-import { formatPrefix, parsePrefix, type Prefix } from "../../ip/index.ts";
+import type { BgpPath } from "../../announce/routes/index.ts";
+import { formatPrefix, parsePrefix, type Prefix } from "../../protocols/ip/index.ts";
 import { RoutesByPeer } from "./routes-by-peer.ts";
 
 const path = (last: number, community: number): BgpPath => {

@@ -1,7 +1,7 @@
 /** Gathers the routes for each peer of this node from the Services. */
-import type { RouteTable } from "../../bgp/index.ts";
-import { type BgpPath, lastResort } from "../../election/index.ts";
-import { formatPrefix } from "../../ip/index.ts";
+import type { RouteTable } from "../../protocols/bgp/index.ts";
+import { type BgpPath, lastResort } from "../../announce/routes/index.ts";
+import { formatPrefix } from "../../protocols/ip/index.ts";
 import { PeerRoutes } from "./peer-routes.ts";
 
 /** By the name of the BGPPeer. */

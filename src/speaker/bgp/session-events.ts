@@ -1,5 +1,5 @@
 /** Events on the Node about one BGP session: each reason why it is down once, and its return (BGP-90). */
-import { type EventNote, nodeReference } from "../../kube/index.ts";
+import { type EventNote, nodeReference } from "../../model/kube/index.ts";
 import { EventBudget } from "../reports/event-budget.ts";
 
 /** A session that flaps causes five warnings at once, then one in ten minutes. */

@@ -1,7 +1,7 @@
 /** Several BGPPeers may name one router, which takes one session from an address: they share it (BGP-10). */
-import type { Peer } from "../../config/index.ts";
-import { type BgpPath, uniteAttributes } from "../../election/index.ts";
-import { formatAddress, formatPrefix } from "../../ip/index.ts";
+import type { Peer } from "../../model/config/index.ts";
+import { type BgpPath, uniteAttributes } from "../../announce/routes/index.ts";
+import { formatAddress, formatPrefix } from "../../protocols/ip/index.ts";
 
 export class SharedSessions {
   /** The peers that use a session, by the name of the one that has it. */

@@ -1,7 +1,7 @@
 /** Functions stand in for the API server here. test/kube/speaker-policy.test.ts has a real one. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { KubeApiError } from "../../platform/index.ts";
+import { KubeApiError } from "../../platform/kube/index.ts";
 import { markPodsNotReady, restorePods } from "./dead-node-pods.ts";
 
 const named = (name: string, choice?: string, namespace?: string) => ({

@@ -3,13 +3,9 @@
  * take the pods out of the endpoints of all Services. A kubelet that lives after all corrects the condition only in a pass
  * every 10 s, so speakers take their mark back themselves.
  */
-import type { Condition, KubeObject, UserAnnotation } from "../../kube/index.ts";
-import {
-  hasStatus,
-  type KubeClient,
-  type Logger,
-  timestampOfSecond,
-} from "../../platform/index.ts";
+import type { Condition, KubeObject, UserAnnotation } from "../../model/kube/index.ts";
+import { hasStatus, type KubeClient } from "../../platform/kube/index.ts";
+import { type Logger, timestampOfSecond } from "../../platform/process/index.ts";
 import { writeInParallel } from "./in-parallel.ts";
 
 interface Pod extends KubeObject {

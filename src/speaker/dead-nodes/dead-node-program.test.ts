@@ -6,8 +6,10 @@ import { after, before, describe, it, type TestContext } from "node:test";
 import { Lan, lanObstacle } from "../../../test/kube/lan.ts";
 import { eventually } from "../../../test/support/eventually.ts";
 import { enterPrivateNetwork, whyNoNamespaces } from "../../../test/support/index.ts";
-import { planInterfaces } from "../../layer2/index.ts";
-import { KubeApiError, Metrics, watchNetworkInterfaces } from "../../platform/index.ts";
+import { planInterfaces } from "../../protocols/layer2/index.ts";
+import { KubeApiError } from "../../platform/kube/index.ts";
+import { Metrics } from "../../platform/metrics/index.ts";
+import { watchNetworkInterfaces } from "../../platform/linux/index.ts";
 import { type DeadNodeOptions, DeadNodeProgram } from "./dead-node-program.ts";
 
 const skip = lanObstacle() ?? whyNoNamespaces("nft") ?? false;

@@ -1,19 +1,13 @@
 /** Checks nodes whose speakers died, takes the pods of dead nodes out of all endpoints, and puts them back. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { isNotReady } from "../../election/index.ts";
-import type { IpAddress } from "../../ip/index.ts";
-import { internalAddresses, type Node, nodeReference, shortened } from "../../kube/index.ts";
-import type { InterfacePlan } from "../../layer2/index.ts";
-import {
-  type EventRecorder,
-  hasStatus,
-  type KubeClient,
-  type Logger,
-  type Metric,
-  monotonicMs,
-  NamedTimers,
-} from "../../platform/index.ts";
-import { type NodeAnswer, type RingCommand, watchersOf } from "../../ring/index.ts";
+import { isNotReady } from "../../announce/election/index.ts";
+import type { IpAddress } from "../../protocols/ip/index.ts";
+import { internalAddresses, type Node, nodeReference, shortened } from "../../model/kube/index.ts";
+import type { InterfacePlan } from "../../protocols/layer2/index.ts";
+import { type EventRecorder, hasStatus, type KubeClient } from "../../platform/kube/index.ts";
+import { type Logger, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
+import type { Metric } from "../../platform/metrics/index.ts";
+import { type NodeAnswer, type RingCommand, watchersOf } from "../../protocols/ring/index.ts";
 import { markPodsNotReady, restorePods } from "./dead-node-pods.ts";
 import { setEndpointsServing } from "./dead-node-slices.ts";
 import type { SpeakerObserver } from "../speaker-observer.ts";

@@ -1,7 +1,7 @@
 /** Functions stand in for the API server here. test/cluster has the same with a real one. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { KubeApiError } from "../../platform/index.ts";
+import { KubeApiError } from "../../platform/kube/index.ts";
 import { setEndpointsServing } from "./dead-node-slices.ts";
 
 const conflict = new KubeApiError("", { code: "ERR_KUBE_CONFLICT", status: 409, reason: "" });

@@ -3,8 +3,8 @@
  * for a second if pods of a Service change in quick succession, writes 20 slices a second, and may have run on the dead
  * node. The same holds for restored pods (NODE-9). It checks each slice that another program has changed, so the pods still decide.
  */
-import type { EndpointSlice, KubeObject } from "../../kube/index.ts";
-import { hasStatus, type KubeClient } from "../../platform/index.ts";
+import type { EndpointSlice, KubeObject } from "../../model/kube/index.ts";
+import { hasStatus, type KubeClient } from "../../platform/kube/index.ts";
 import { writeInParallel } from "./in-parallel.ts";
 
 type Client = Pick<KubeClient, "get" | "patch">;

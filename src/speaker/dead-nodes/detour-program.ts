@@ -2,9 +2,16 @@
  * Sends new connections past the pods of nodes that do not answer this one (NODE-7). It changes only what this node does
  * itself, so it needs neither a majority nor the API server.
  */
-import type { Family } from "../../ip/index.ts";
-import { type Detour, detourElements, detourRules, detourTable } from "../../netfilter/index.ts";
-import { type Metric, NamedTimers, type NetfilterProblem, NftTable } from "../../platform/index.ts";
+import type { Family } from "../../protocols/ip/index.ts";
+import {
+  type Detour,
+  detourElements,
+  detourRules,
+  detourTable,
+} from "../../protocols/netfilter/index.ts";
+import type { Metric } from "../../platform/metrics/index.ts";
+import { NamedTimers } from "../../platform/process/index.ts";
+import { type NetfilterProblem, NftTable } from "../../platform/linux/index.ts";
 import { type ClusterServices, tableName } from "../cluster-services.ts";
 import type { SpeakerObserver } from "../speaker-observer.ts";
 import { detoursOf, podsOnSilentNodes } from "./detour-plan.ts";

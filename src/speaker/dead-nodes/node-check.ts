@@ -4,12 +4,13 @@
  */
 import type { Socket } from "node:net";
 import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promises";
-import { formatAddress, type IpAddress } from "../../ip/index.ts";
-import type { AskingInterface } from "../../layer2/index.ts";
-import { defaultRouteOf, type Logger, routeTo } from "../../platform/index.ts";
-import type { NodeAnswer } from "../../ring/index.ts";
+import { formatAddress, type IpAddress } from "../../protocols/ip/index.ts";
+import type { AskingInterface } from "../../protocols/layer2/index.ts";
+import { defaultRouteOf, routeTo } from "../../platform/linux/index.ts";
+import type { Logger } from "../../platform/process/index.ts";
+import type { NodeAnswer } from "../../protocols/ring/index.ts";
 import { knock } from "../ring/node-asker.ts";
-import { WireSockets } from "../wire/wire-sockets.ts";
+import { WireSockets } from "../wire-checks/wire-sockets.ts";
 
 /** The wait after each round of questions, as a single lost packet must not decide. An answer mostly takes a millisecond. */
 const waitsMs = [20, 30, 50, 100];

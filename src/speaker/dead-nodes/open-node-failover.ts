@@ -1,6 +1,6 @@
 /** Opens the two parts of `--node-failover`: one marks the pods of dead nodes, the other makes detours meanwhile. */
-import { nodeReference, shortened } from "../../kube/index.ts";
-import type { Metrics } from "../../platform/index.ts";
+import { nodeReference, shortened } from "../../model/kube/index.ts";
+import type { Metrics } from "../../platform/metrics/index.ts";
 import type { ClusterServices } from "../cluster-services.ts";
 import { type DeadNodeOptions, DeadNodeProgram } from "./dead-node-program.ts";
 import { DetourProgram } from "./detour-program.ts";

@@ -1,7 +1,7 @@
 /** Finds out whether the speaker of a node runs, before the ring knows it. If so, the node's kubelet has started its pods. */
 import { once } from "node:events";
 import { connect } from "node:net";
-import { formatAddress, type IpAddress } from "../../ip/index.ts";
+import { formatAddress, type IpAddress } from "../../protocols/ip/index.ts";
 
 const answerMs = 200;
 

@@ -1,6 +1,6 @@
 /** The page `/draining` of a speaker, by which `metallb evacuate` follows open connections. */
-import type { Family } from "../../ip/index.ts";
-import type { NetfilterProblem } from "../../platform/index.ts";
+import type { Family } from "../../protocols/ip/index.ts";
+import type { NetfilterProblem } from "../../platform/linux/index.ts";
 
 export interface DrainingPage {
   /** The name of its node. */

@@ -11,11 +11,11 @@ import { after, before, describe, it, type TestContext } from "node:test";
 import { Lan, lanObstacle, managementAddress } from "../../../test/kube/lan.ts";
 import { eventually } from "../../../test/support/eventually.ts";
 import { enterPrivateNetwork, LineProgram, whyNoNamespaces } from "../../../test/support/index.ts";
-import { knownService } from "../../announcing/known-service.ts";
-import { parseAddress } from "../../ip/index.ts";
-import { CheckSocket } from "../../platform/index.ts";
-import { NetfilterSocket } from "../../platform/netfilter-socket.ts";
-import { ACK, encodeTcpPacket } from "../../ports/index.ts";
+import { knownService } from "../../announce/announcing/known-service.ts";
+import { parseAddress } from "../../protocols/ip/index.ts";
+import { CheckSocket } from "../../platform/linux/index.ts";
+import { NetfilterSocket } from "../../platform/linux/netfilter-socket.ts";
+import { ACK, encodeTcpPacket } from "../../announce/port-checks/index.ts";
 import { projectService } from "../projections.ts";
 import { DrainingProgram } from "./draining-program.ts";
 

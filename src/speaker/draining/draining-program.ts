@@ -1,7 +1,7 @@
 /** Connection draining: while a node is evacuated, open connections go on through the node where they began. */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
-import type { AddressMove } from "../../election/index.ts";
+import type { AddressMove } from "../../announce/election/index.ts";
 import {
   type Family,
   formatAddress,
@@ -9,26 +9,24 @@ import {
   parseAddress,
   parsePrefix,
   type Prefix,
-} from "../../ip/index.ts";
-import type { Node } from "../../kube/index.ts";
-import type { InterfacePlan } from "../../layer2/index.ts";
+} from "../../protocols/ip/index.ts";
+import type { Node } from "../../model/kube/index.ts";
+import type { InterfacePlan } from "../../protocols/layer2/index.ts";
 import {
   type AddressAndPort,
   addressElement,
   drainingRules,
   drainingTable,
-} from "../../netfilter/index.ts";
+} from "../../protocols/netfilter/index.ts";
 import {
   checkNetfilter,
   isConntrackLoose,
-  type Logger,
-  monotonicMs,
-  NamedTimers,
   type NetfilterProblem,
   netfilterProblem,
   NftTable,
   readOpenConnections,
-} from "../../platform/index.ts";
+} from "../../platform/linux/index.ts";
+import { type Logger, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
 import { type ClusterServices, tableName } from "../cluster-services.ts";
 import type { SpeakerObserver } from "../speaker-observer.ts";
 import type { DrainingPage, ForwardingObstacle, OpenAddress } from "./draining-page.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { formatAddress, parseAddress, parsePrefix } from "../../ip/index.ts";
+import { formatAddress, parseAddress, parsePrefix } from "../../protocols/ip/index.ts";
 import {
   type DrainingNode,
   drainingNode,

@@ -1,5 +1,5 @@
 /** Decides to which nodes this one forwards the segments of connections that it does not know (EVAC-6). */
-import { evacuatingAnnotation, isEvacuated, isNotReady } from "../../election/index.ts";
+import { evacuatingAnnotation, isEvacuated, isNotReady } from "../../announce/election/index.ts";
 import {
   compareAddresses,
   type Family,
@@ -7,9 +7,9 @@ import {
   parsePrefix,
   type Prefix,
   prefixContains,
-} from "../../ip/index.ts";
-import { internalAddresses, type Node } from "../../kube/index.ts";
-import { type ForwardingPath, mostForwardingNodes } from "../../netfilter/index.ts";
+} from "../../protocols/ip/index.ts";
+import { internalAddresses, type Node } from "../../model/kube/index.ts";
+import { type ForwardingPath, mostForwardingNodes } from "../../protocols/netfilter/index.ts";
 
 export interface DrainingNode {
   readonly addresses: readonly IpAddress[];

@@ -1,10 +1,15 @@
 /** Finds out whether this node can forward segments, before an address moves to it (EVAC-9). */
 import { randomInt } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Family, type IpAddress, type MacAddress, parseAddress } from "../../ip/index.ts";
-import { type AddressAndPort, trialRules, trialTable } from "../../netfilter/index.ts";
-import { CheckSocket, NftTable } from "../../platform/index.ts";
-import { ACK, encodeTcpPacket } from "../../ports/index.ts";
+import {
+  type Family,
+  type IpAddress,
+  type MacAddress,
+  parseAddress,
+} from "../../protocols/ip/index.ts";
+import { type AddressAndPort, trialRules, trialTable } from "../../protocols/netfilter/index.ts";
+import { CheckSocket, NftTable } from "../../platform/linux/index.ts";
+import { ACK, encodeTcpPacket } from "../../announce/port-checks/index.ts";
 import type { ForwardingObstacle } from "./draining-page.ts";
 
 /** Addresses for documentation. */

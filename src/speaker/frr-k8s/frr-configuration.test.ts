@@ -1,9 +1,14 @@
 /** The object for frr-k8s, compared as a whole with what MetalLB writes. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { BfdProfile, Peer } from "../../config/index.ts";
-import type { BgpPath } from "../../election/index.ts";
-import { parseAddress, parsePrefix, type IpAddress, type Prefix } from "../../ip/index.ts";
+import type { BfdProfile, Peer } from "../../model/config/index.ts";
+import type { BgpPath } from "../../announce/routes/index.ts";
+import {
+  parseAddress,
+  parsePrefix,
+  type IpAddress,
+  type Prefix,
+} from "../../protocols/ip/index.ts";
 import { frrProblem, frrSpec, withoutEmpty } from "./frr-configuration.ts";
 
 const ip = (text: string) => parseAddress(text) as IpAddress;

@@ -1,8 +1,8 @@
 /** Builds the FRRConfiguration of one node for frr-k8s (FRK-1 to FRK-9). */
-import { type BfdProfile, goDuration, type Peer } from "../../config/index.ts";
-import type { BgpPath } from "../../election/index.ts";
-import { formatAddress, formatPrefix } from "../../ip/index.ts";
-import type { KubeObject } from "../../kube/index.ts";
+import { type BfdProfile, goDuration, type Peer } from "../../model/config/index.ts";
+import type { BgpPath } from "../../announce/routes/index.ts";
+import { formatAddress, formatPrefix } from "../../protocols/ip/index.ts";
+import type { KubeObject } from "../../model/kube/index.ts";
 import {
   byCommunity,
   byLocalPref,

@@ -1,10 +1,16 @@
 /** What a speaker keeps for frr-k8s in the API server. */
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it } from "node:test";
-import type { Peer } from "../../config/index.ts";
-import { parseAddress, parsePrefix, type IpAddress, type Prefix } from "../../ip/index.ts";
-import type { KubeObject } from "../../kube/index.ts";
-import { createLogger, KubeClient } from "../../platform/index.ts";
+import type { Peer } from "../../model/config/index.ts";
+import {
+  parseAddress,
+  parsePrefix,
+  type IpAddress,
+  type Prefix,
+} from "../../protocols/ip/index.ts";
+import type { KubeObject } from "../../model/kube/index.ts";
+import { createLogger } from "../../platform/process/index.ts";
+import { KubeClient } from "../../platform/kube/index.ts";
 import { type MetallbCluster, startMetallbCluster } from "../../../test/support/index.ts";
 import { eventually } from "../../../test/support/eventually.ts";
 import { FrrK8sEdge } from "./frr-k8s-edge.ts";

@@ -1,9 +1,10 @@
 /** Carries BGP announcements out by frr-k8s: keeps the FRRConfiguration of this node up to date. */
 import { isDeepStrictEqual } from "node:util";
-import type { Announcement } from "../../announcing/index.ts";
-import type { BfdProfile, Peer } from "../../config/index.ts";
-import { Informer, type KubeClient, type Logger, type ResourceRef } from "../../platform/index.ts";
-import { ApiFailures, ObjectKeeper } from "../../program/index.ts";
+import type { Announcement } from "../../announce/announcing/index.ts";
+import type { BfdProfile, Peer } from "../../model/config/index.ts";
+import { Informer, type KubeClient, type ResourceRef } from "../../platform/kube/index.ts";
+import type { Logger } from "../../platform/process/index.ts";
+import { ApiFailures, ObjectKeeper } from "../../daemon/index.ts";
 import { PacedAnnouncements } from "../frr/paced-announcements.ts";
 import type { ProtocolEdge } from "../protocol-edge.ts";
 import {

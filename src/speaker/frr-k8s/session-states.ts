@@ -1,9 +1,10 @@
 /** Follows the BGPSessionState objects in which frr-k8s reports the sessions of this node (FRK-10). */
-import type { Peer } from "../../config/index.ts";
-import { formatAddress, parseAddress } from "../../ip/index.ts";
-import type { KubeObject } from "../../kube/index.ts";
-import type { KubeClient, Logger } from "../../platform/index.ts";
-import { OptionalInformer } from "../../program/index.ts";
+import type { Peer } from "../../model/config/index.ts";
+import { formatAddress, parseAddress } from "../../protocols/ip/index.ts";
+import type { KubeObject } from "../../model/kube/index.ts";
+import type { KubeClient } from "../../platform/kube/index.ts";
+import type { Logger } from "../../platform/process/index.ts";
+import { OptionalInformer } from "../../daemon/index.ts";
 import { neighborName } from "../frr/groups.ts";
 
 interface BgpSessionState extends KubeObject {

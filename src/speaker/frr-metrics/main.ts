@@ -3,23 +3,23 @@
  * MetalLB's exporter (BGP-106 to BGP-112).
  */
 import { basename, dirname } from "node:path";
-import { serveSecureMetrics } from "../../program/index.ts";
+import { serveSecureMetrics } from "../../daemon/index.ts";
 import {
   createLogger,
   type FlagSpecs,
   type FlagValues,
-  type HttpsAnswer,
-  KubeClient,
-  keepHeapSmall,
   type Logger,
-  Metrics,
   type ProgramOutput,
   parseGoFlags,
-  parseTlsOptions,
   standardStreams,
   stopSignal,
   textFlag,
-} from "../../platform/index.ts";
+} from "../../platform/process/index.ts";
+import type { HttpsAnswer } from "../../platform/http/index.ts";
+import { KubeClient } from "../../platform/kube/index.ts";
+import { keepHeapSmall } from "../../platform/linux/index.ts";
+import { Metrics } from "../../platform/metrics/index.ts";
+import { parseTlsOptions } from "../../platform/tls/index.ts";
 import {
   bfdSamples,
   bgpSamples,

@@ -1,9 +1,14 @@
 /** The text of frr.conf, by the examples E48 to E57 of docs/rules/bgp-examples.md. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { BfdProfile, Peer } from "../../config/index.ts";
-import type { BgpPath } from "../../election/index.ts";
-import { parseAddress, parsePrefix, type IpAddress, type Prefix } from "../../ip/index.ts";
+import type { BfdProfile, Peer } from "../../model/config/index.ts";
+import type { BgpPath } from "../../announce/routes/index.ts";
+import {
+  parseAddress,
+  parsePrefix,
+  type IpAddress,
+  type Prefix,
+} from "../../protocols/ip/index.ts";
 import { frrConf, type FrrConfNeeds, frrLogLevel } from "./frr-conf.ts";
 
 const ip = (text: string) => parseAddress(text) as IpAddress;

@@ -2,10 +2,10 @@
  * Writes frr.conf for the FRR in the speaker's pod: sessions, filters, prefixes and BFD profiles (FRR-1 to FRR-13). It has the
  * same lines as MetalLB's, so replacing the speaker changes nothing in FRR.
  */
-import type { BfdProfile, Peer } from "../../config/index.ts";
-import { type BgpPath, carriesFamily } from "../../election/index.ts";
-import type { Family } from "../../ip/index.ts";
-import { formatAddress } from "../../ip/index.ts";
+import type { BfdProfile, Peer } from "../../model/config/index.ts";
+import { type BgpPath, carriesFamily } from "../../announce/routes/index.ts";
+import type { Family } from "../../protocols/ip/index.ts";
+import { formatAddress } from "../../protocols/ip/index.ts";
 import {
   byCommunity,
   byLocalPref,

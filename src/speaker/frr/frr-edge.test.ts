@@ -4,9 +4,14 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
-import type { Peer } from "../../config/index.ts";
-import { parseAddress, parsePrefix, type IpAddress, type Prefix } from "../../ip/index.ts";
-import { createLogger, silentLogger } from "../../platform/index.ts";
+import type { Peer } from "../../model/config/index.ts";
+import {
+  parseAddress,
+  parsePrefix,
+  type IpAddress,
+  type Prefix,
+} from "../../protocols/ip/index.ts";
+import { createLogger, silentLogger } from "../../platform/process/index.ts";
 import { LineProgram } from "../../../test/support/index.ts";
 import { eventually } from "../../../test/support/eventually.ts";
 import { parseSpeakerFlags } from "../flags.ts";

@@ -1,8 +1,8 @@
 /** Announces by BGP through the FRR in the speaker's pod: writes its configuration and lets the reloader load it. */
 import { hostname } from "node:os";
-import type { Announcement } from "../../announcing/index.ts";
-import type { BfdProfile, Peer } from "../../config/index.ts";
-import { type Logger, NamedTimers } from "../../platform/index.ts";
+import type { Announcement } from "../../announce/announcing/index.ts";
+import type { BfdProfile, Peer } from "../../model/config/index.ts";
+import { type Logger, NamedTimers } from "../../platform/process/index.ts";
 import type { ProtocolEdge } from "../protocol-edge.ts";
 import { frrConf } from "./frr-conf.ts";
 import { PacedAnnouncements } from "./paced-announcements.ts";

@@ -1,7 +1,7 @@
 /** Groups peers by router, and routes by local preference and community. The configurations for FRR and for frr-k8s share this. */
-import { formatCommunity, type Peer } from "../../config/index.ts";
-import type { BgpPath } from "../../election/index.ts";
-import { formatAddress, formatPrefix } from "../../ip/index.ts";
+import { formatCommunity, type Peer } from "../../model/config/index.ts";
+import type { BgpPath } from "../../announce/routes/index.ts";
+import { formatAddress, formatPrefix } from "../../protocols/ip/index.ts";
 
 /** The peers of each router. A router has one AS number, one router ID and one VRF. */
 export function routersOf(peers: readonly Peer[]): Peer[][] {

@@ -1,5 +1,5 @@
 /** Decides whether an FRR in the speaker's pod has the BGP sessions, and opens the connection to it. */
-import type { Logger } from "../../platform/index.ts";
+import type { Logger } from "../../platform/process/index.ts";
 import type { SpeakerFlags } from "../flags.ts";
 import { frrLogLevel } from "./frr-conf.ts";
 import { FrrEdge } from "./frr-edge.ts";

@@ -2,10 +2,10 @@
  * Collects what this node announces by BGP, for the modes with FRR. FRR loads its whole configuration after each change, so
  * changes are passed on together.
  */
-import type { Announcement } from "../../announcing/index.ts";
-import type { BfdProfile, Peer } from "../../config/index.ts";
-import type { BgpPath } from "../../election/index.ts";
-import { monotonicMs, NamedTimers } from "../../platform/index.ts";
+import type { Announcement } from "../../announce/announcing/index.ts";
+import type { BfdProfile, Peer } from "../../model/config/index.ts";
+import type { BgpPath } from "../../announce/routes/index.ts";
+import { monotonicMs, NamedTimers } from "../../platform/process/index.ts";
 import { RoutesByPeer } from "../bgp/routes-by-peer.ts";
 
 /** How long the first change waits for others, as many changes often come together. */

@@ -1,7 +1,7 @@
 /** Interfaces that the speaker does not use: the file that v0.16's manifest mounts (INS-26, L2-85). */
 
 import { parse } from "yaml";
-import { compileExclusion } from "../../layer2/index.ts";
+import { compileExclusion } from "../../protocols/layer2/index.ts";
 import { readMountedFile } from "../mounted-file.ts";
 import { fromRe2 } from "./re2-expression.ts";
 

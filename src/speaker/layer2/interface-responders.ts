@@ -1,6 +1,6 @@
 /** The responders of one protocol, ARP or NDP: opens and closes one on each interface that needs it (L2-83, L2-87). */
 
-import { formatAddress, type IpAddress } from "../../ip/index.ts";
+import { formatAddress, type IpAddress } from "../../protocols/ip/index.ts";
 import type {
   AnnouncedAddresses,
   ArpInterface,
@@ -8,8 +8,9 @@ import type {
   ReceivedFrame,
   Reply,
   ResolutionProtocol,
-} from "../../layer2/index.ts";
-import type { FilterInstruction, Logger, PacketSocketOptions } from "../../platform/index.ts";
+} from "../../protocols/layer2/index.ts";
+import type { FilterInstruction, PacketSocketOptions } from "../../platform/linux/index.ts";
+import type { Logger } from "../../platform/process/index.ts";
 import { type GroupMemberships, SolicitedNodeGroups } from "./solicited-node-groups.ts";
 
 /** Time for joining multicast groups before other events are handled. */

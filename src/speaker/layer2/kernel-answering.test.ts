@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it, mock } from "node:test";
-import { parseAddress } from "../../ip/index.ts";
-import { BpfError } from "../../platform/index.ts";
+import { parseAddress } from "../../protocols/ip/index.ts";
+import { BpfError } from "../../platform/bpf/index.ts";
 import { FakeKernel, FakeNode, link } from "../../../test/support/fake-announcer-sockets.ts";
 
 const VIP = "192.0.2.1";

@@ -3,14 +3,10 @@
  * kernel cannot answer.
  */
 
-import { formatAddress, type IpAddress } from "../../ip/index.ts";
-import type { AnnouncedAddresses, InterfacePlan } from "../../layer2/index.ts";
-import {
-  HEARTBEAT_LIMIT_MS,
-  type Logger,
-  MapFullError,
-  NamedTimers,
-} from "../../platform/index.ts";
+import { formatAddress, type IpAddress } from "../../protocols/ip/index.ts";
+import type { AnnouncedAddresses, InterfacePlan } from "../../protocols/layer2/index.ts";
+import { HEARTBEAT_LIMIT_MS, MapFullError } from "../../platform/bpf/index.ts";
+import { type Logger, NamedTimers } from "../../platform/process/index.ts";
 import type { KernelTable } from "./layer2-responder.ts";
 
 /** Part of a heartbeat's validity after which a timer wakes the process, unless it ran before. */

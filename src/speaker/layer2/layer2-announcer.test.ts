@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it, mock } from "node:test";
-import { formatAddress, parseAddress } from "../../ip/index.ts";
-import type { NetworkInterface } from "../../layer2/index.ts";
+import { formatAddress, parseAddress } from "../../protocols/ip/index.ts";
+import type { NetworkInterface } from "../../protocols/layer2/index.ts";
 import { type FakeSocket, FakeNode, link } from "../../../test/support/fake-announcer-sockets.ts";
 
 interface Wire {

@@ -1,6 +1,6 @@
 /** Carries out layer 2 announcements: responders for ARP and NDP on every suitable interface, and gratuitous frames. */
 
-import { formatAddress, type IpAddress } from "../../ip/index.ts";
+import { formatAddress, type IpAddress } from "../../protocols/ip/index.ts";
 import {
   AnnouncedAddresses,
   arp,
@@ -14,17 +14,15 @@ import {
   PACE_INTERVAL_MS,
   type ResolutionProtocol,
   REPEAT_INTERVAL_MS,
-} from "../../layer2/index.ts";
+} from "../../protocols/layer2/index.ts";
 import {
   ARP_REQUEST_FILTER,
-  type Logger,
-  monotonicMs,
   MulticastMemberships,
-  NamedTimers,
   NEIGHBOR_SOLICITATION_FILTER,
   PacketSocket,
   type PacketSocketOptions,
-} from "../../platform/index.ts";
+} from "../../platform/linux/index.ts";
+import { type Logger, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
 import { type FrameSocket, InterfaceResponders } from "./interface-responders.ts";
 import { KernelAnswering, type KernelCounts, type KernelStatus } from "./kernel-answering.ts";
 import {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { parseAddress } from "../../ip/index.ts";
-import { Metrics } from "../../platform/index.ts";
+import { parseAddress } from "../../protocols/ip/index.ts";
+import { Metrics } from "../../platform/metrics/index.ts";
 import { FakeKernel, FakeNode, link } from "../../../test/support/fake-announcer-sockets.ts";
 import { showLayer2Counts } from "./layer2-counts.ts";
 

@@ -1,6 +1,7 @@
 /** Carries layer 2 announcements out, and warns if the kernel answers for addresses by itself. */
-import { type NetworkInterface, strictArpAdvice } from "../../layer2/index.ts";
-import { type Logger, readArpIgnore } from "../../platform/index.ts";
+import { type NetworkInterface, strictArpAdvice } from "../../protocols/layer2/index.ts";
+import type { Logger } from "../../platform/process/index.ts";
+import { readArpIgnore } from "../../platform/linux/index.ts";
 import type { ProtocolEdge } from "../protocol-edge.ts";
 import type { Layer2Announcer } from "./layer2-announcer.ts";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { BpfError } from "../../platform/index.ts";
+import { BpfError } from "../../platform/bpf/index.ts";
 import { FakeKernel } from "../../../test/support/fake-announcer-sockets.ts";
 import { chooseResponder } from "./layer2-responder.ts";
 

@@ -1,6 +1,6 @@
 /** Chooses at the start what answers ARP and NDP: the kernel together with packet sockets, or packet sockets alone. */
 
-import { BpfError, KernelResponder } from "../../platform/index.ts";
+import { BpfError, KernelResponder } from "../../platform/bpf/index.ts";
 
 /** Values of `--layer2-responder`. */
 export const responderChoices: readonly string[] = ["auto", "kernel", "packet"];

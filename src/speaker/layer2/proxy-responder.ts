@@ -2,8 +2,8 @@
  * Answers ARP and NDP for the addresses of nodes whose speaker is absent, with the MAC addresses of those nodes (L2-231).
  * It sends nothing unasked, and has sockets only while there is such a node.
  */
-import type { ProxiedInterface, SpeakerCommand } from "../../announcing/index.ts";
-import { formatAddress, type IpAddress, type MacAddress } from "../../ip/index.ts";
+import type { ProxiedInterface, SpeakerCommand } from "../../announce/announcing/index.ts";
+import { formatAddress, type IpAddress, type MacAddress } from "../../protocols/ip/index.ts";
 import {
   AnnouncedAddresses,
   arp,
@@ -12,18 +12,16 @@ import {
   ndp,
   type NdpInterface,
   type ResolutionProtocol,
-} from "../../layer2/index.ts";
+} from "../../protocols/layer2/index.ts";
 import {
   ARP_REQUEST_FILTER,
-  type Logger,
-  monotonicMs,
   MulticastMemberships,
-  NamedTimers,
   NEIGHBOR_SOLICITATION_FILTER,
   PacketSocket,
   type PacketSocketOptions,
-} from "../../platform/index.ts";
-import type { OwnedService } from "../../wire/index.ts";
+} from "../../platform/linux/index.ts";
+import { type Logger, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
+import type { OwnedService } from "../../announce/wire-checks/index.ts";
 import type { SpeakerObserver } from "../speaker-observer.ts";
 import { InterfaceResponders } from "./interface-responders.ts";
 

@@ -2,8 +2,8 @@
  * The solicited-node groups that one interface has joined, each for as long as an announced address needs it (L2-111).
  */
 
-import { formatAddress, type IpAddress } from "../../ip/index.ts";
-import { solicitedNodeGroup } from "../../layer2/index.ts";
+import { formatAddress, type IpAddress } from "../../protocols/ip/index.ts";
+import { solicitedNodeGroup } from "../../protocols/layer2/index.ts";
 
 /** Group memberships of one interface. `join` throws if the kernel refuses. */
 export interface GroupMemberships {

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { formatAddress } from "../../ip/index.ts";
-import { RequestRefused } from "../../platform/index.ts";
-import { openReply, probeKey, sealRequest } from "../../program/index.ts";
+import { formatAddress } from "../../protocols/ip/index.ts";
+import { RequestRefused } from "../../platform/http/index.ts";
+import { openReply, probeKey, sealRequest } from "../../daemon/index.ts";
 import { probePage } from "./probe-page.ts";
 
 const key = probeKey("the secret of this test") as Uint8Array;

@@ -1,14 +1,14 @@
 /** The page through which the controller requests address probes. */
 
-import { formatAddress, parseAddress } from "../../ip/index.ts";
-import { RequestRefused } from "../../platform/index.ts";
+import { formatAddress, parseAddress } from "../../protocols/ip/index.ts";
+import { RequestRefused } from "../../platform/http/index.ts";
 import {
   openRequest,
   invalidProofText,
   probeKey,
   sealReply,
   type SpeakerAnswer,
-} from "../../program/index.ts";
+} from "../../daemon/index.ts";
 import type { ProbeProgram } from "./probe-program.ts";
 
 export interface ProbePageOptions {

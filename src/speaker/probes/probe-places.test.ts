@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type IpAddress, parseAddress } from "../../ip/index.ts";
-import { type NetworkInterface, planInterfaces } from "../../layer2/index.ts";
+import { type IpAddress, parseAddress } from "../../protocols/ip/index.ts";
+import { type NetworkInterface, planInterfaces } from "../../protocols/layer2/index.ts";
 import { link } from "../../../test/support/fake-announcer-sockets.ts";
 import { bgp, configOf, l2, pool } from "../../../test/support/resources.ts";
 import { type ProbeContext, probePlace } from "./probe-places.ts";

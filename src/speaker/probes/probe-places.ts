@@ -1,13 +1,13 @@
 /** Decides on which interfaces this node can probe an address. Has no effects. */
 
-import { type Config, poolContaining } from "../../config/index.ts";
-import { type IpAddress, parsePrefix, prefixContains } from "../../ip/index.ts";
+import { type Config, poolContaining } from "../../model/config/index.ts";
+import { type IpAddress, parsePrefix, prefixContains } from "../../protocols/ip/index.ts";
 import {
   canAsk,
   hasCarrier,
   type InterfacePlan,
   type NetworkInterface,
-} from "../../layer2/index.ts";
+} from "../../protocols/layer2/index.ts";
 
 export interface ProbeContext {
   /** The accepted configuration; undefined: none yet. */

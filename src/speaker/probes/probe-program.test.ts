@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { afterEach, describe, it } from "node:test";
-import { formatAddress, type IpAddress, parseAddress } from "../../ip/index.ts";
-import { type NetworkInterface, planInterfaces } from "../../layer2/index.ts";
-import { createLogger, Metrics } from "../../platform/index.ts";
+import { formatAddress, type IpAddress, parseAddress } from "../../protocols/ip/index.ts";
+import { type NetworkInterface, planInterfaces } from "../../protocols/layer2/index.ts";
+import { createLogger } from "../../platform/process/index.ts";
+import { Metrics } from "../../platform/metrics/index.ts";
 import { FakeSocket, link } from "../../../test/support/fake-announcer-sockets.ts";
 import { configOf, l2, pool } from "../../../test/support/resources.ts";
 import { ProbeProgram } from "./probe-program.ts";

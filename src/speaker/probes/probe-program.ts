@@ -1,27 +1,27 @@
 /** Probes addresses before the controller gives them to Services: sockets, timers and group memberships. */
 
-import type { Config } from "../../config/index.ts";
-import { formatAddress, type IpAddress, type MacAddress } from "../../ip/index.ts";
+import type { Config } from "../../model/config/index.ts";
+import { formatAddress, type IpAddress, type MacAddress } from "../../protocols/ip/index.ts";
 import {
   type AskingInterface,
   type InterfacePlan,
   planInterfaces,
   type Sighting,
-} from "../../layer2/index.ts";
+} from "../../protocols/layer2/index.ts";
+import { type Logger, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
+import type { Metric } from "../../platform/metrics/index.ts";
+import { MulticastMemberships } from "../../platform/linux/index.ts";
+import type { SpeakerAnswer } from "../../daemon/index.ts";
 import {
-  type Logger,
-  type Metric,
-  monotonicMs,
-  MulticastMemberships,
-  NamedTimers,
-} from "../../platform/index.ts";
-import type { SpeakerAnswer } from "../../program/index.ts";
-import { type ProbeStep, type WireProbeResult, WireProbes } from "../../wire/index.ts";
-import { KnownMacs } from "../wire/known-macs.ts";
+  type ProbeStep,
+  type WireProbeResult,
+  WireProbes,
+} from "../../announce/wire-checks/index.ts";
+import { KnownMacs } from "../wire-checks/known-macs.ts";
 import { ownInterface, probePlace } from "./probe-places.ts";
 import { type GroupMemberships, SolicitedNodeGroups } from "../layer2/solicited-node-groups.ts";
-import { watchedRanges } from "../wire/watched-ranges.ts";
-import { WireSockets, type WireSocketsOptions } from "../wire/wire-sockets.ts";
+import { watchedRanges } from "../wire-checks/watched-ranges.ts";
+import { WireSockets, type WireSocketsOptions } from "../wire-checks/wire-sockets.ts";
 
 export interface ProbeProgramOptions {
   readonly nodeName: string;

@@ -3,7 +3,7 @@
  * a limited rate.
  */
 
-import { WorkQueue } from "../../kube/index.ts";
+import { WorkQueue } from "../../model/kube/index.ts";
 import { EventBudget } from "./event-budget.ts";
 
 export interface GatheringOptions {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type AddressMove, parseMove } from "../../election/index.ts";
+import { type AddressMove, parseMove } from "../../announce/election/index.ts";
 import { MoveEvents } from "./move-events.ts";
 import type { MoveGroup, ReportedMove } from "./move-log.ts";
 

@@ -7,8 +7,8 @@ import {
   moveAnnotation,
   moveText,
   whyMoved,
-} from "../../election/index.ts";
-import { type EventNote, nodeReference } from "../../kube/index.ts";
+} from "../../announce/election/index.ts";
+import { type EventNote, nodeReference } from "../../model/kube/index.ts";
 import { EventBudget } from "./event-budget.ts";
 import type { MoveGroup, ReportedMove } from "./move-log.ts";
 

@@ -1,9 +1,13 @@
 /** Follows the configuration, the node and its interfaces for the page `/node`, so that `metallb doctor` can check a node without a kubeconfig. */
-import { matchesAnySelector, type Config, type Pool } from "../../config/index.ts";
-import { evacuatedSince, type ReportedConfig, type ReportedPool } from "../../doctor/index.ts";
-import { formatAddress, formatPrefix } from "../../ip/index.ts";
-import type { Node } from "../../kube/index.ts";
-import type { InterfacePlan, NetworkInterface } from "../../layer2/index.ts";
+import { matchesAnySelector, type Config, type Pool } from "../../model/config/index.ts";
+import {
+  evacuatedSince,
+  type ReportedConfig,
+  type ReportedPool,
+} from "../../inspect/doctor/index.ts";
+import { formatAddress, formatPrefix } from "../../protocols/ip/index.ts";
+import type { Node } from "../../model/kube/index.ts";
+import type { InterfacePlan, NetworkInterface } from "../../protocols/layer2/index.ts";
 import type { SpeakerObserver } from "../speaker-observer.ts";
 
 export class NodePageConfig implements SpeakerObserver {

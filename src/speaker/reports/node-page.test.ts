@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { configOfSpeaker, healthy, own } from "../../../test/support/doctor-world.ts";
-import { asNodePage } from "../../doctor/index.ts";
+import { asNodePage } from "../../inspect/doctor/index.ts";
 import { keyMark, nodePage } from "./node-page.ts";
 
 describe("the page /node", () => {

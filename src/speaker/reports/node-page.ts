@@ -1,8 +1,8 @@
 /** Makes the page `/node`, for `metallb doctor`. */
 
 import { createHmac } from "node:crypto";
-import type { GossipSetup, NodePage, UnavailableFeature } from "../../doctor/index.ts";
-import { readNodeNetwork } from "../../platform/index.ts";
+import type { GossipSetup, NodePage, UnavailableFeature } from "../../inspect/doctor/index.ts";
+import { readNodeNetwork } from "../../platform/linux/index.ts";
 import type { NodePageConfig } from "./node-page-config.ts";
 
 export interface NodePageSources {

@@ -1,12 +1,13 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it } from "node:test";
-import type { KubeObject, ServiceL2Status } from "../../kube/index.ts";
-import { KubeClient, silentLogger } from "../../platform/index.ts";
+import type { KubeObject, ServiceL2Status } from "../../model/kube/index.ts";
+import { KubeClient } from "../../platform/kube/index.ts";
+import { silentLogger } from "../../platform/process/index.ts";
 import {
   serviceBgpStatuses,
   serviceL2Statuses,
   type ServiceStatusKind,
-} from "../../status/index.ts";
+} from "../../model/status/index.ts";
 import { eventually } from "../../../test/support/eventually.ts";
 import { type MetallbCluster, startMetallbCluster } from "../../../test/support/index.ts";
 import { seen } from "../../../test/support/wire-conditions.ts";

@@ -1,15 +1,14 @@
 /** Keeps the ServiceL2Status and ServiceBGPStatus objects of this node up to date (ST-20, ST-21). */
 
-import { WorkQueue, isOlderVersion } from "../../kube/index.ts";
+import { WorkQueue, isOlderVersion } from "../../model/kube/index.ts";
 import {
   hasStatus,
   Informer,
   type KubeClient,
-  type Logger,
   type ResourceRef,
-  timestampOfSecond,
-} from "../../platform/index.ts";
-import { ApiFailures, ObjectKeeper } from "../../program/index.ts";
+} from "../../platform/kube/index.ts";
+import { type Logger, timestampOfSecond } from "../../platform/process/index.ts";
+import { ApiFailures, ObjectKeeper } from "../../daemon/index.ts";
 import {
   mergeConditions,
   nextStatusAction,
@@ -21,8 +20,8 @@ import {
   statusesOfNode,
   statusesOfOthers,
   type StatusWriter,
-} from "../../status/index.ts";
-import type { WireCondition } from "../../wire/index.ts";
+} from "../../model/status/index.ts";
+import type { WireCondition } from "../../announce/wire-checks/index.ts";
 import { GatheringQueue } from "./gathering-queue.ts";
 import { projectServiceStatus } from "../projections.ts";
 

@@ -1,10 +1,15 @@
 import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
-import { BgpProtocol, Layer2Protocol, Speaker, type SpeakerEvent } from "../../announcing/index.ts";
-import { type ConfigKind, ConfigSource } from "../../config/index.ts";
-import { excludeLabel } from "../../election/index.ts";
-import type { EventNote, Labels } from "../../kube/index.ts";
-import { Metrics } from "../../platform/index.ts";
+import {
+  BgpProtocol,
+  Layer2Protocol,
+  Speaker,
+  type SpeakerEvent,
+} from "../../announce/announcing/index.ts";
+import { type ConfigKind, ConfigSource } from "../../model/config/index.ts";
+import { excludeLabel } from "../../announce/election/index.ts";
+import type { EventNote, Labels } from "../../model/kube/index.ts";
+import { Metrics } from "../../platform/metrics/index.ts";
 import { UnannouncedWatch } from "./unannounced-watch.ts";
 
 const namespace = "metallb-system";

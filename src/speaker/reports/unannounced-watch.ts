@@ -7,11 +7,13 @@ import {
   type Unannounced,
   UnannouncedServices,
   whyUnannounced,
-} from "../../announcing/index.ts";
-import type { Config } from "../../config/index.ts";
-import { isEvacuated, speakerNotAlive, unfitness } from "../../election/index.ts";
-import type { Node } from "../../kube/index.ts";
-import { type EventRecorder, type Metric, monotonicMs, NamedTimers } from "../../platform/index.ts";
+} from "../../announce/announcing/index.ts";
+import type { Config } from "../../model/config/index.ts";
+import { isEvacuated, speakerNotAlive, unfitness } from "../../announce/election/index.ts";
+import type { Node } from "../../model/kube/index.ts";
+import type { EventRecorder } from "../../platform/kube/index.ts";
+import type { Metric } from "../../platform/metrics/index.ts";
+import { monotonicMs, NamedTimers } from "../../platform/process/index.ts";
 import type { SpeakerObserver } from "../speaker-observer.ts";
 import { EventBudget } from "./event-budget.ts";
 

@@ -1,6 +1,6 @@
 /** What a speaker was asked to use and cannot, for `metallb doctor` (DOC-8). */
-import type { UnavailableFeature } from "../../doctor/index.ts";
-import type { NetfilterProblem } from "../../platform/index.ts";
+import type { UnavailableFeature } from "../../inspect/doctor/index.ts";
+import type { NetfilterProblem } from "../../platform/linux/index.ts";
 import type { ResponderInUse } from "../layer2/layer2-responder.ts";
 
 /** A responder that has used packet sockets from its start is no fault: `--layer2-responder=auto` allows that. */

@@ -1,6 +1,6 @@
 /** Log lines about the results of the failure detector. */
 
-import type { DetectorNews } from "../../ring/index.ts";
+import type { DetectorNews } from "../../protocols/ring/index.ts";
 import type { Pauses } from "./pause-log.ts";
 
 export interface DetectorLogLine {

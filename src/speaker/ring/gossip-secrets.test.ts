@@ -5,7 +5,8 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { eventually } from "../../../test/support/eventually.ts";
 import { startMetallbCluster } from "../../../test/support/index.ts";
-import { createLogger, KubeClient } from "../../platform/index.ts";
+import { createLogger } from "../../platform/process/index.ts";
+import { KubeClient } from "../../platform/kube/index.ts";
 import { GossipSecrets } from "./gossip-secrets.ts";
 
 describe("the secrets of gossip in a cluster", { timeout: 120_000 }, () => {

@@ -1,9 +1,10 @@
 /** Follows the memberlist Secret while the speaker runs, and keeps the keys of gossip up to date (ML-190 to ML-193). */
 
-import type { KubeObject, Secret } from "../../kube/index.ts";
-import { gossipKeys, Keyring } from "../../memberlist/index.ts";
-import { type KubeClient, type Logger, monotonicMs } from "../../platform/index.ts";
-import { OptionalInformer } from "../../program/index.ts";
+import type { KubeObject, Secret } from "../../model/kube/index.ts";
+import { gossipKeys, Keyring } from "../../protocols/memberlist/index.ts";
+import type { KubeClient } from "../../platform/kube/index.ts";
+import { type Logger, monotonicMs } from "../../platform/process/index.ts";
+import { OptionalInformer } from "../../daemon/index.ts";
 import { KnownSecrets } from "./known-secrets.ts";
 import {
   mountedSecretName,

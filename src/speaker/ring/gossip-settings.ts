@@ -1,9 +1,14 @@
 /** Derives the gossip settings from flags, files and the machine's addresses (ML-130, ML-150 to ML-152). */
 
 import { networkInterfaces } from "node:os";
-import { addressBytes, parseAddress } from "../../ip/index.ts";
-import { type Keyring, lanTimings, type Timings, wanTimings } from "../../memberlist/index.ts";
-import { defaultHeartbeatMs } from "../../ring/index.ts";
+import { addressBytes, parseAddress } from "../../protocols/ip/index.ts";
+import {
+  type Keyring,
+  lanTimings,
+  type Timings,
+  wanTimings,
+} from "../../protocols/memberlist/index.ts";
+import { defaultHeartbeatMs } from "../../protocols/ring/index.ts";
 import type { SpeakerFlags } from "../flags.ts";
 
 export interface GossipSettings {

@@ -3,7 +3,8 @@
  * It leaves layer 2 to them until they have the key or are gone (ML-194).
  */
 
-import type { KeyAnswer, Logger } from "../../platform/index.ts";
+import type { KeyAnswer } from "../../platform/gossip/index.ts";
+import type { Logger } from "../../platform/process/index.ts";
 
 export interface KeyWaitOptions {
   readonly logger: Logger;

@@ -1,7 +1,11 @@
 /** Publishes in the gossip what the interfaces of this node can answer, whenever it changes. */
 
-import { type InterfacePlan, isContainerInterface, LinkWatch } from "../../layer2/index.ts";
-import { type Logger, monotonicMs, NamedTimers } from "../../platform/index.ts";
+import {
+  type InterfacePlan,
+  isContainerInterface,
+  LinkWatch,
+} from "../../protocols/layer2/index.ts";
+import { type Logger, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
 import { interfacesText, macsText } from "./member-macs.ts";
 
 export interface LinkReportOptions {

@@ -1,7 +1,7 @@
 /** What the metallb-ts speakers publish about their interfaces. */
 
-import { type AnsweringAbility, parseAbility } from "../../layer2/index.ts";
-import type { Ring } from "../../ring/index.ts";
+import { type AnsweringAbility, parseAbility } from "../../protocols/layer2/index.ts";
+import type { Ring } from "../../protocols/ring/index.ts";
 
 /** The field of a member's metadata that holds it. */
 export const abilityField = "l2";

@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { EventNote } from "../../kube/index.ts";
-import type { Member, MemberState } from "../../memberlist/index.ts";
-import { createLogger, Metrics } from "../../platform/index.ts";
-import { encodeSpeakerMeta } from "../../ring/index.ts";
+import type { EventNote } from "../../model/kube/index.ts";
+import type { Member, MemberState } from "../../protocols/memberlist/index.ts";
+import { createLogger } from "../../platform/process/index.ts";
+import { Metrics } from "../../platform/metrics/index.ts";
+import { encodeSpeakerMeta } from "../../protocols/ring/index.ts";
 import { MemberChanges } from "./member-changes.ts";
 import { MoveLog } from "../reports/move-log.ts";
 import { RingHistory } from "./ring-history.ts";

@@ -3,19 +3,16 @@
  * addresses.
  */
 
-import { isUsable, type Member } from "../../memberlist/index.ts";
-import {
-  type EventRecorder,
-  type Logger,
-  monotonicMs,
-  type RingMetrics,
-} from "../../platform/index.ts";
+import { isUsable, type Member } from "../../protocols/memberlist/index.ts";
+import type { EventRecorder } from "../../platform/kube/index.ts";
+import { type Logger, monotonicMs } from "../../platform/process/index.ts";
+import type { RingMetrics } from "../../platform/metrics/index.ts";
 import {
   type AbsenceNews,
   type DetectorNews,
   decodeSpeakerMeta,
   type RingCommand,
-} from "../../ring/index.ts";
+} from "../../protocols/ring/index.ts";
 import { MemberEvents, type MemberEvent, whyChanged } from "./member-events.ts";
 import type { MoveLog } from "../reports/move-log.ts";
 import type { RingHistory } from "./ring-history.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { watchersOf } from "../../ring/index.ts";
+import { watchersOf } from "../../protocols/ring/index.ts";
 import { MemberEvents, type MemberEvent } from "./member-events.ts";
 
 const dead: MemberEvent = {

@@ -3,9 +3,9 @@
  * node` shows them beside those of the kubelet. One speaker writes them for all.
  */
 
-import { duration } from "../../election/index.ts";
-import { type EventNote, nodeReference } from "../../kube/index.ts";
-import { watchersOf } from "../../ring/index.ts";
+import { duration } from "../../announce/election/index.ts";
+import { type EventNote, nodeReference } from "../../model/kube/index.ts";
+import { watchersOf } from "../../protocols/ring/index.ts";
 import { EventBudget } from "../reports/event-budget.ts";
 
 /** A member that died, left or returned. Times are in milliseconds; undefined: not known here. */

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { planInterfaces } from "../../layer2/index.ts";
-import { silentLogger } from "../../platform/index.ts";
-import { encodeSpeakerMeta, decodeSpeakerMeta } from "../../ring/index.ts";
+import { planInterfaces } from "../../protocols/layer2/index.ts";
+import { silentLogger } from "../../platform/process/index.ts";
+import { encodeSpeakerMeta, decodeSpeakerMeta } from "../../protocols/ring/index.ts";
 import { link } from "../../../test/support/fake-announcer-sockets.ts";
 import { LinkReport } from "./link-report.ts";
 import { interfaceMacs, interfacesText, macsText, macField, memberMacs } from "./member-macs.ts";

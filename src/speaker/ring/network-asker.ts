@@ -8,16 +8,17 @@ import {
   parseAddress,
   parsePrefix,
   prefixContains,
-} from "../../ip/index.ts";
+} from "../../protocols/ip/index.ts";
 import {
   type AskingInterface,
   hasCarrier,
   type InterfacePlan,
   isContainerInterface,
   type Sighting,
-} from "../../layer2/index.ts";
-import { defaultRouteOf, type Logger, NamedTimers } from "../../platform/index.ts";
-import { WireSockets } from "../wire/wire-sockets.ts";
+} from "../../protocols/layer2/index.ts";
+import { defaultRouteOf } from "../../platform/linux/index.ts";
+import { type Logger, NamedTimers } from "../../platform/process/index.ts";
+import { WireSockets } from "../wire-checks/wire-sockets.ts";
 
 export interface NetworkAskerOptions {
   readonly logger: Logger;

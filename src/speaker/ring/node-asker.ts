@@ -3,8 +3,8 @@
  * not do, as virtual switches and EVPN answer it for machines that are off.
  */
 import { connect, type Socket } from "node:net";
-import type { Node } from "../../kube/index.ts";
-import type { AskedMember } from "../../ring/index.ts";
+import type { Node } from "../../model/kube/index.ts";
+import type { AskedMember } from "../../protocols/ring/index.ts";
 
 const defaultKubeletPort = 10_250;
 /** The ring asks again sooner than TCP would. */

@@ -3,11 +3,17 @@ import {
   type AbsentNode,
   type ProxiedInterface,
   proxiedInterfaces,
-} from "../../announcing/index.ts";
-import { goDuration } from "../../config/index.ts";
-import { type Node, nodeReference } from "../../kube/index.ts";
-import { type AnsweringAbility, type InterfacePlan, unknownAbility } from "../../layer2/index.ts";
-import { type EventRecorder, type Logger, type Metric, monotonicMs } from "../../platform/index.ts";
+} from "../../announce/announcing/index.ts";
+import { goDuration } from "../../model/config/index.ts";
+import { type Node, nodeReference } from "../../model/kube/index.ts";
+import {
+  type AnsweringAbility,
+  type InterfacePlan,
+  unknownAbility,
+} from "../../protocols/layer2/index.ts";
+import type { EventRecorder } from "../../platform/kube/index.ts";
+import { type Logger, monotonicMs } from "../../platform/process/index.ts";
+import type { Metric } from "../../platform/metrics/index.ts";
 import {
   type AbsenceNews,
   type AskedMember,
@@ -15,7 +21,7 @@ import {
   type RingCommand,
   type RingEvent,
   watchersOf,
-} from "../../ring/index.ts";
+} from "../../protocols/ring/index.ts";
 import { isEnding } from "../node-maintenance.ts";
 import { interfaceMacs, memberMacs } from "./member-macs.ts";
 import { NetworkAsker } from "./network-asker.ts";

@@ -1,8 +1,8 @@
 /** Finds out, when a speaker is told to stop, whether another one follows on its node or the node shuts down (L2-232). */
 import { setTimeout as delay } from "node:timers/promises";
-import { formatAddress } from "../../ip/index.ts";
-import { internalAddresses, type KubeObject, type Node } from "../../kube/index.ts";
-import type { KubeClient } from "../../platform/index.ts";
+import { formatAddress } from "../../protocols/ip/index.ts";
+import { internalAddresses, type KubeObject, type Node } from "../../model/kube/index.ts";
+import type { KubeClient } from "../../platform/kube/index.ts";
 import { isEnding } from "../node-maintenance.ts";
 import { knock, kubeletPortOf } from "./node-asker.ts";
 

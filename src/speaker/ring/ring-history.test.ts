@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { lanTimings } from "../../memberlist/index.ts";
-import { Ring } from "../../ring/index.ts";
+import { lanTimings } from "../../protocols/memberlist/index.ts";
+import { Ring } from "../../protocols/ring/index.ts";
 import { RingHistory } from "./ring-history.ts";
 
 describe("the changes of the ring", () => {

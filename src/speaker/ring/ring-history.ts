@@ -1,8 +1,9 @@
 /** The latest changes in the ring with their reasons, for `metallb members`. Holds no key. */
 
-import type { Member, MemberChange } from "../../memberlist/index.ts";
-import { type DetectorNews, decodeSpeakerMeta, type Ring } from "../../ring/index.ts";
-import { ofOtherSecrets, timestamp } from "../../platform/index.ts";
+import type { Member, MemberChange } from "../../protocols/memberlist/index.ts";
+import { type DetectorNews, decodeSpeakerMeta, type Ring } from "../../protocols/ring/index.ts";
+import { ofOtherSecrets } from "../../platform/gossip/index.ts";
+import { timestamp } from "../../platform/process/index.ts";
 
 interface Change {
   readonly change: MemberChange;

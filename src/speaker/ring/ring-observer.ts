@@ -1,6 +1,6 @@
 /** Passes changes of the nodes and of this machine's interfaces to the ring, which publishes its links and MAC addresses. */
-import type { Logger } from "../../platform/index.ts";
-import { waitField } from "../../ring/index.ts";
+import type { Logger } from "../../platform/process/index.ts";
+import { waitField } from "../../protocols/ring/index.ts";
 import { durationOf, type SpeakerFlags } from "../flags.ts";
 import type { SpeakerObserver } from "../speaker-observer.ts";
 import { LinkReport } from "./link-report.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { silentLogger } from "../../platform/index.ts";
+import { silentLogger } from "../../platform/process/index.ts";
 import { RingPeers } from "./ring-peers.ts";
 
 type Pod = { readonly metadata: object; readonly status?: { readonly podIP?: string } };

@@ -3,8 +3,9 @@
  * missing (ML-152 to ML-160).
  */
 
-import type { KubeObject } from "../../kube/index.ts";
-import { type KubeClient, type Logger, NamedTimers } from "../../platform/index.ts";
+import type { KubeObject } from "../../model/kube/index.ts";
+import type { KubeClient } from "../../platform/kube/index.ts";
+import { type Logger, NamedTimers } from "../../platform/process/index.ts";
 
 export interface RingPeersOptions {
   readonly client: Pick<KubeClient, "list">;

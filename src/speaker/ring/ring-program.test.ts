@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { afterEach, describe, it } from "node:test";
-import type { EventNote } from "../../kube/index.ts";
-import { gossipKeys, Keyring, lanTimings } from "../../memberlist/index.ts";
-import { createLogger, Metrics } from "../../platform/index.ts";
-import { defaultHeartbeatMs } from "../../ring/index.ts";
+import type { EventNote } from "../../model/kube/index.ts";
+import { gossipKeys, Keyring, lanTimings } from "../../protocols/memberlist/index.ts";
+import { createLogger } from "../../platform/process/index.ts";
+import { Metrics } from "../../platform/metrics/index.ts";
+import { defaultHeartbeatMs } from "../../protocols/ring/index.ts";
 import { eventually, type Patience } from "../../../test/support/eventually.ts";
 import { MoveLog } from "../reports/move-log.ts";
 import { RingProgram } from "./ring-program.ts";

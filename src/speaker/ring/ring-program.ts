@@ -1,24 +1,34 @@
 /** The ring with the parts that carry out its commands: sockets, timers, the pod list, log lines. */
 
-import type { ProxiedInterface } from "../../announcing/index.ts";
-import { addressFromBytes, formatAddress, type MacAddress, parseAddress } from "../../ip/index.ts";
-import type { Node } from "../../kube/index.ts";
-import { type AnsweringAbility, type InterfacePlan, RingNeighbors } from "../../layer2/index.ts";
+import type { ProxiedInterface } from "../../announce/announcing/index.ts";
+import {
+  addressFromBytes,
+  formatAddress,
+  type MacAddress,
+  parseAddress,
+} from "../../protocols/ip/index.ts";
+import type { Node } from "../../model/kube/index.ts";
+import {
+  type AnsweringAbility,
+  type InterfacePlan,
+  RingNeighbors,
+} from "../../protocols/layer2/index.ts";
 import {
   checkGossipKey,
   checkGossipReach,
-  type EventRecorder,
   GossipSockets,
-  type KubeClient,
+  ofOtherSecrets,
+  type ReachedSpeaker,
+} from "../../platform/gossip/index.ts";
+import type { EventRecorder, KubeClient } from "../../platform/kube/index.ts";
+import {
   type Logger,
   monotonicMs,
   NamedTimers,
-  ofOtherSecrets,
-  type ReachedSpeaker,
   restartNumber,
-  type RingMetrics,
-  sendFrame,
-} from "../../platform/index.ts";
+} from "../../platform/process/index.ts";
+import type { RingMetrics } from "../../platform/metrics/index.ts";
+import { sendFrame } from "../../platform/linux/index.ts";
 import {
   type AbsenceTimes,
   type ClaimedAddressUse,
@@ -29,9 +39,9 @@ import {
   type RingCommand,
   type RingEvent,
   minSilenceLimitMs,
-} from "../../ring/index.ts";
+} from "../../protocols/ring/index.ts";
 import type { DeadNodeProgram } from "../dead-nodes/dead-node-program.ts";
-import type { GossipReach } from "../wire/conflict-cause.ts";
+import type { GossipReach } from "../wire-checks/conflict-cause.ts";
 import { detectorLogLine, type DetectorLogLine, pauseLogLine } from "./detector-log.ts";
 import type { GossipSettings } from "./gossip-settings.ts";
 import { KeyWait, keyWaitField } from "./key-wait.ts";

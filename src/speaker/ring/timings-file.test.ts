@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
-import { lanTimings } from "../../memberlist/index.ts";
+import { lanTimings } from "../../protocols/memberlist/index.ts";
 import { parseTimings, readTimingsFile } from "./timings-file.ts";
 
 const complete = {

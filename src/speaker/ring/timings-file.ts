@@ -1,7 +1,7 @@
 /** The file that sets memberlist's timings: ConfigMap metallb-memberlist-config, mounted (ML-131). */
 
-import { parseDuration } from "../../config/index.ts";
-import type { Timings } from "../../memberlist/index.ts";
+import { parseDuration } from "../../model/config/index.ts";
+import type { Timings } from "../../protocols/memberlist/index.ts";
 import { readMountedFile } from "../mounted-file.ts";
 
 const FILE = "/etc/metallb/memberlist/config.json";

@@ -1,4 +1,4 @@
-# Written by tools/manifests.ts from src/crds.
+# Written by tools/manifests.ts from src/model/crds.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:

@@ -1,0 +1,52 @@
+/**
+ * The speaker's BGP with one session, or with so many at consecutive addresses. Each line on its input is a number of /32
+ * prefixes that all peers are to have.
+ */
+import { createInterface } from "node:readline";
+import type { Peer } from "../../src/model/config/index.ts";
+import { type IpAddress, parseAddress, prefixAround } from "../../src/protocols/ip/index.ts";
+import { createLogger } from "../../src/platform/process/index.ts";
+import { Metrics } from "../../src/platform/metrics/index.ts";
+import { BgpEdge } from "../../src/speaker/bgp/bgp-edge.ts";
+
+const [first = "", peerCount = "1", peerAsn = "64513", routerId = "10.99.0.10"] =
+  process.argv.slice(2);
+const firstPeer = parseAddress(first) as IpAddress;
+const write = (line: string): void => void process.stderr.write(line);
+const edge = new BgpEdge({
+  nodeName: "n1",
+  logger: createLogger({ form: "modern", write }),
+  metrics: new Metrics().bgp(),
+});
+const peers = Array.from({ length: Number(peerCount) }, (_, at): Peer => ({
+  name: `tor${at}`,
+  address: { family: 4, value: firstPeer.value + BigInt(at) },
+  port: 179,
+  localAsn: 64512,
+  peerAsn: Number(peerAsn),
+  routerId: parseAddress(routerId) as IpAddress,
+  connectTimeSeconds: 1,
+  nodeSelectors: [[]],
+  password: "",
+  ebgpMultiHop: false,
+}));
+edge.setPeers(peers, new Map());
+
+const firstPrefix = 198n * 2n ** 24n + 18n * 2n ** 16n;
+const attributes = { localPref: 0, communities: [], largeCommunities: [] };
+let count = 0;
+
+/** Each prefix is that of another Service, as in a cluster. */
+function setCount(wanted: number): void {
+  for (; count < wanted; count++) {
+    const ip: IpAddress = { family: 4, value: firstPrefix + BigInt(count) };
+    const path = { prefix: prefixAround(ip, 32), ...attributes };
+    const paths = [path];
+    const routes = new Map(peers.map(({ name }) => [name, paths]));
+    const announcement = { ips: [ip], pool: "lan", protocol: "bgp", interfaces: undefined, routes };
+    edge.announce(`default/s${count}`, announcement);
+  }
+  for (; count > wanted; count--) edge.withdraw(`default/s${count - 1}`);
+}
+
+createInterface(process.stdin).on("line", (line) => setCount(Number(line)));

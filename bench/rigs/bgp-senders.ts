@@ -1,0 +1,130 @@
+/** Who sends routes to a router: the speaker's BGP, that of MetalLB, GoBGP and FRR, each with one session. */
+import { readFileSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
+import { Frr } from "../../test/bgp/routers.ts";
+import { type CabledNamespaces, LineProgram } from "../../test/support/index.ts";
+import { builtGoProgram } from "../../tools/go-programs.ts";
+import { buildGoProgram } from "./go-program.ts";
+
+export const routerAddress = "10.99.0.1";
+export const nodeAddress = "10.99.0.10";
+
+export interface RunningSender {
+  readonly pid: number;
+  /** So many prefixes the router is to have from now on. */
+  readonly setCount?: (count: number) => void;
+  stop(): Promise<void>;
+}
+
+export interface Sender {
+  readonly who: string;
+  /** With so many prefixes before the router takes a session. Without `setCount` they stay as many. */
+  start(wire: CabledNamespaces, count: number): Promise<RunningSender>;
+}
+
+const node = [process.execPath, "--disable-warning=ExperimentalWarning"];
+const ownProgram = join(import.meta.dirname, "bgp-sender-program.ts");
+
+/** The senders of these names. What is missing is built, before the network becomes private. */
+export function senders(names: readonly string[]): readonly Sender[] {
+  const makers: Readonly<Record<string, () => Sender>> = {
+    ours: () => byLines("ours", [...node, ownProgram, routerAddress]),
+    "metallb-0.16.1": () => {
+      return byLines("metallb-0.16.1", [buildGoProgram("go-bgp"), "-peer", routerAddress]);
+    },
+    gobgp: () => {
+      const program = builtGoProgram("gobgpd");
+      return { who: "gobgp", start: (wire, count) => startGoBgp(wire, program, count) };
+    },
+    frr: () => ({ who: "frr", start: startFrr }),
+  };
+  return names.map((name) => {
+    const make = makers[name];
+    if (make === undefined) {
+      throw new Error(`--who: unknown "${name}"; one or more of ${Object.keys(makers).join()}`);
+    }
+    return make();
+  });
+}
+
+/** The speaker's BGP and that of MetalLB with sessions to so many routers, which have consecutive addresses. */
+export function manySessions(first: string, routers: number): readonly Sender[] {
+  const count = String(routers);
+  const theirs = [buildGoProgram("go-bgp"), "-peer", first, "-peers", count];
+  return [byLines("ours", [...node, ownProgram, first, count]), byLines("metallb-0.16.1", theirs)];
+}
+
+/** A program that reads the number of prefixes from its input. */
+function byLines(who: string, command: readonly string[]): Sender {
+  return {
+    who,
+    start: async (wire, count) => {
+      const program = new LineProgram(wire.at("node", command));
+      const setCount = (wanted: number): void => program.write(String(wanted));
+      setCount(count);
+      return { pid: program.pid, setCount, stop: async () => void (await program.stop("SIGKILL")) };
+    },
+  };
+}
+
+const goBgpConfig = `
+[global.config]
+  as = 64512
+  router-id = "${nodeAddress}"
+[[neighbors]]
+  [neighbors.config]
+    neighbor-address = "${routerAddress}"
+    peer-as = 64513
+[[neighbors]]
+  [neighbors.config]
+    neighbor-address = "${nodeAddress}"
+    peer-as = 64512
+  [neighbors.transport.config]
+    passive-mode = true
+`;
+
+/** It has its routes from a session with our sender, as its own command line takes one at a time. */
+async function startGoBgp(
+  wire: CabledNamespaces,
+  command: string,
+  count: number,
+): Promise<RunningSender> {
+  const file = join(tmpdir(), "gobgp.toml");
+  writeFileSync(file, goBgpConfig);
+  const program = new LineProgram(
+    wire.at("node", [command, "-t", "toml", "-f", file, "--pprof-disable"]),
+  );
+  const words = [nodeAddress, "1", "64512", "10.99.0.9"];
+  const feeder = new LineProgram(wire.at("node", [...node, ownProgram, ...words]));
+  feeder.write(String(count));
+  await pause(3000);
+  return {
+    pid: program.pid,
+    stop: async () => {
+      await feeder.stop("SIGKILL");
+      await program.stop("SIGKILL");
+    },
+  };
+}
+
+async function startFrr(wire: CabledNamespaces, count: number): Promise<RunningSender> {
+  const networks = Array.from({ length: count }, (_, at) => {
+    return `  network 198.${18 + (at >> 16)}.${(at >> 8) & 255}.${at & 255}/32`;
+  });
+  const config = `
+router bgp 64512
+ bgp router-id ${nodeAddress}
+ no bgp ebgp-requires-policy
+ no bgp network import-check
+ neighbor ${routerAddress} remote-as 64513
+ neighbor ${routerAddress} timers connect 1
+ address-family ipv4 unicast
+${networks.join("\n")}
+ exit-address-family
+`;
+  const frr = await Frr.start(wire, config, "node");
+  const pid = Number(readFileSync(join(frr.folder, "bgpd.pid"), "utf8"));
+  return { pid, stop: () => frr.stop() };
+}

@@ -1,0 +1,78 @@
+/** What the speaker of any node announces by BGP. Each node gets its own `BgpProtocol` when it is first asked about. */
+import type { Config } from "../../model/config/index.ts";
+import type { BgpPath } from "../routes/index.ts";
+import { whyNoLocalEndpoints } from "../election/index.ts";
+import type { Node } from "../../model/kube/index.ts";
+import { type BgpOptions, BgpProtocol } from "./bgp-protocol.ts";
+import type { AnnounceableService, AnnouncementDecision } from "./protocol.ts";
+import { type ProtocolInput, startProtocol } from "./start-protocol.ts";
+
+export interface BgpNodesInput
+  extends Omit<BgpOptions, "nodeName">, Pick<ProtocolInput, "services"> {
+  readonly config: Config;
+  readonly nodes: ReadonlyMap<string, Node>;
+}
+
+export interface NodeRoutes {
+  /** By the name of the peer; empty if the node does not announce the Service. */
+  readonly routes: ReadonlyMap<string, readonly BgpPath[]>;
+  /** Why there are no routes: the word of the speaker's log, and a sentence. */
+  readonly refusal?: { readonly reason: string; readonly detail: string };
+  /** A sentence for each peer that gets no route because of its limit of prefixes. */
+  readonly heldBack: readonly string[];
+}
+
+const noRoutes: NodeRoutes["routes"] = new Map();
+
+export class BgpNodes {
+  readonly #input: BgpNodesInput;
+  readonly #protocols = new Map<string, BgpProtocol>();
+
+  constructor(input: BgpNodesInput) {
+    this.#input = input;
+  }
+
+  routesOf(nodeName: string, service: AnnounceableService): NodeRoutes {
+    const decision = this.#protocolOf(nodeName).decide(service);
+    const heldBack = (decision.commands ?? []).flatMap((command) =>
+      command.kind === "record-event" ? command.note.message : [],
+    );
+    const { routes = noRoutes } = decision.kind === "announce" ? decision : {};
+    if (routes.size > 0) return { routes, heldBack };
+    return { routes, heldBack, refusal: refusalIn(decision, service, heldBack) };
+  }
+
+  #protocolOf(nodeName: string): BgpProtocol {
+    const known = this.#protocols.get(nodeName);
+    if (known !== undefined) return known;
+    const { config, nodes, services, ...options } = this.#input;
+    // BGP-25: other nodes do not matter to it, and all of them would take quadratic time.
+    const node = nodes.get(nodeName);
+    const input = {
+      config,
+      services,
+      nodes: node === undefined ? [] : [[nodeName, node] as const],
+    };
+    const protocol = startProtocol(new BgpProtocol({ ...options, nodeName }), input);
+    this.#protocols.set(nodeName, protocol);
+    return protocol;
+  }
+}
+
+function refusalIn(
+  decision: AnnouncementDecision,
+  { generation, ips, endpoints }: AnnounceableService,
+  heldBack: readonly string[],
+): NonNullable<NodeRoutes["refusal"]> {
+  if (decision.kind === "withdraw") {
+    const { reason, detail = heldBack.join("; ") } = decision;
+    const cause = reason === "noLocalEndpoints" ? whyNoLocalEndpoints(endpoints) : undefined;
+    return { reason, detail: cause ?? detail };
+  }
+  if (generation === "legacy" && ips.every(({ family }) => family === 6)) {
+    return { reason: "notSupported", detail: "BGP of v0.9.5 advertises IPv4 only" };
+  }
+  const detail =
+    "no BGP peer that the advertisements name has a session with this node for these addresses";
+  return { reason: "noPeer", detail };
+}

@@ -1,0 +1,259 @@
+/** BGP as a protocol: each node with a matching advertisement sends its peers routes to the addresses of a Service. */
+import {
+  type BfdProfile,
+  type BgpAdvertisement,
+  type Config,
+  isInternalPeer,
+  matchesAnySelector,
+  type Peer,
+} from "../../model/config/index.ts";
+import {
+  type BgpPath,
+  bgpAdvertisementsFor,
+  bgpPaths,
+  carriesFamily,
+  isBgpRefusal,
+  isLastResort,
+  lastResort,
+  legacyBgpAdvertisementsFor,
+} from "../routes/index.ts";
+import { isEvacuated, unfitness } from "../election/index.ts";
+import type { Family } from "../../protocols/ip/index.ts";
+import type { Node } from "../../model/kube/index.ts";
+import type { AnnounceableService, AnnouncementDecision, Protocol, Review } from "./protocol.ts";
+import type { KnownService } from "./known-service.ts";
+import { PrefixLimits, type WantedRoutes } from "./prefix-limits.ts";
+import { prefixLimitReached } from "./service-events.ts";
+import type { SpeakerCommand, SpeakerEvent } from "./speaker-messages.ts";
+
+export interface BgpOptions {
+  readonly nodeName: string;
+  /** `--ignore-exclude-lb` */
+  readonly ignoresExcludeLabel: boolean;
+  /** The BGP implementation, which decides the families of a session. Default: `native`. */
+  readonly bgpType?: string;
+}
+
+const noPeers: readonly Peer[] = [];
+const noConfig = { peers: noPeers };
+const noRoutes: ReadonlyMap<string, readonly BgpPath[]> = new Map();
+const noProfiles: ReadonlyMap<string, BfdProfile> = new Map();
+
+export class BgpProtocol implements Protocol {
+  readonly name = "bgp";
+  readonly #options: BgpOptions;
+  /** This node's object; undefined until it was listed. */
+  #node: Node | undefined;
+  /** Peers with which this node has a session. */
+  #peers: readonly Peer[] = noPeers;
+  /** Derived from them when it is first needed. */
+  #sessions: readonly Session[] | undefined;
+  #bfdProfiles = noProfiles;
+  #bgpExtras = "";
+  #standbyPrepends: Config["standbyPrepends"];
+  #reported: readonly Peer[] = noPeers;
+  readonly #limits = new PrefixLimits();
+  #isCompared = false;
+  #wanted = new WeakMap<KnownService, Comparison>();
+
+  constructor(options: BgpOptions) {
+    this.#options = options;
+  }
+
+  /** BGP-25: of all Node objects only that of this node matters. */
+  take(event: SpeakerEvent, config: Config | undefined): Review | undefined {
+    if (["service", "endpoints", "synced"].includes(event.kind)) this.#isCompared = false;
+    if (event.kind === "config") {
+      this.#forget();
+      this.#follow(config);
+      this.#standbyPrepends = config?.standbyPrepends;
+    }
+    if (event.kind !== "node" || event.name !== this.#options.nodeName) return undefined;
+    const before = this.#nodeFacts();
+    this.#node = event.node;
+    this.#follow(config);
+    // Most changes of a Node object are heartbeats.
+    const now = this.#nodeFacts();
+    if (now.every((one, at) => one === before[at])) return undefined;
+    this.#forget();
+    return { services: "all", cause: "node" };
+  }
+
+  /** Drops the cached routes, as those of any Service may have changed. */
+  #forget(): void {
+    this.#isCompared = false;
+    this.#wanted = new WeakMap();
+  }
+
+  /** All that decisions take from the Node object. */
+  #nodeFacts(): readonly unknown[] {
+    const node = this.#node;
+    const obstacle = node && unfitness(node, this.#options.ignoresExcludeLabel);
+    return [obstacle, isEvacuated(node), this.#peers, this.#isDrained()];
+  }
+
+  /** Whether the node is cordoned and a peer drains on that. */
+  #isDrained(): boolean {
+    return this.#peers.some((peer) => isLastResort(peer, this.#node));
+  }
+
+  #follow({
+    peers: all,
+    bfdProfiles = noProfiles,
+    bgpExtras = "",
+  }: Pick<Config, "peers" | "bfdProfiles" | "bgpExtras"> = noConfig) {
+    // BGP-9: while the Node object is not known, the node counts as having no labels.
+    const labels = this.#node?.metadata.labels ?? {};
+    const peers = all.filter(({ nodeSelectors }) => matchesAnySelector(nodeSelectors, labels));
+    const isSame =
+      peers.length === this.#peers.length &&
+      peers.every((one, at) => one === this.#peers[at]) &&
+      bfdProfiles === this.#bfdProfiles &&
+      bgpExtras === this.#bgpExtras;
+    if (!isSame) this.#peers = peers;
+    if (!isSame) this.#limits.setPeers(peers);
+    this.#sessions = undefined;
+    this.#bfdProfiles = bfdProfiles;
+    this.#bgpExtras = bgpExtras;
+  }
+
+  report(): readonly SpeakerCommand[] {
+    if (this.#reported === this.#peers) return [];
+    this.#reported = this.#peers;
+    const [bfdProfiles, bgpExtras] = [this.#bfdProfiles, this.#bgpExtras];
+    return [{ kind: "peers", peers: this.#peers, bfdProfiles, bgpExtras }];
+  }
+
+  /** Which Services a router with a limit gets depends on all of them. */
+  get decidesTogether(): boolean {
+    return this.#limits.areSet;
+  }
+
+  compare(services: () => Iterable<AnnounceableService>): Iterable<string> {
+    if (this.#isCompared) return [];
+    this.#isCompared = true;
+    const all = this.#limits.areSet ? [...services()] : [];
+    return this.#limits.compare(all.map((one) => this.#wantedBy(one)));
+  }
+
+  /** The result is cached, as most Services have not changed since the last comparison. */
+  #wantedBy(one: AnnounceableService): WantedRoutes {
+    const { key, service, endpoints, pool } = one;
+    const known = this.#wanted.get(service);
+    if (known?.endpoints === endpoints && known.pool === pool) return known.wanted;
+    const routes = this.#routesTo(one);
+    const wanted = {
+      key,
+      createdAt: service.createdAt,
+      routes: "reason" in routes ? noRoutes : routes,
+    };
+    this.#wanted.set(service, { endpoints, pool, wanted });
+    return wanted;
+  }
+
+  decide(service: AnnounceableService): AnnouncementDecision {
+    const wanted = this.#routesTo(service);
+    if ("reason" in wanted) return { kind: "withdraw", ...wanted };
+    const { key, service: known } = service;
+    const routes = new Map<string, readonly BgpPath[]>();
+    const commands: SpeakerCommand[] = [];
+    for (const [peer, paths] of wanted) {
+      const limit = this.#limits.limitFor(key, peer);
+      if (limit === undefined) {
+        routes.set(peer, paths);
+        continue;
+      }
+      const at = { node: this.#options.nodeName, peer, limit };
+      commands.push({ kind: "record-event", note: prefixLimitReached(known.reference, at) });
+    }
+    const isKept = routes.size === 0 && commands.length > 0;
+    return isKept
+      ? { kind: "withdraw", reason: "prefixLimitReached", commands }
+      : { kind: "announce", routes, commands };
+  }
+
+  /** Returns the routes by the name of the peer, or the reason why this node announces nothing. */
+  #routesTo(service: AnnounceableService): ReadonlyMap<string, readonly BgpPath[]> | Withdrawal {
+    const { generation, service: known, pool, endpoints, ips } = service;
+    const { nodeName, ignoresExcludeLabel } = this.#options;
+    const candidacy = { service: known.view, pool, endpoints, ignoresExcludeLabel };
+    const isLegacy = generation === "legacy";
+    const found = isLegacy
+      ? legacyBgpAdvertisementsFor(candidacy, nodeName, this.#node)
+      : bgpAdvertisementsFor(candidacy, nodeName, this.#node);
+    if (isBgpRefusal(found)) {
+      const { reason, text: detail } = found;
+      // Users set that label before they work on a node: clients have time to use others.
+      return { reason, detail, isHandedOver: reason === "nodeLabeledExcludeBalancers" };
+    }
+    // OLD-3: v0.9.5 announces only IPv4 addresses by BGP.
+    const spoken = isLegacy ? ips.filter(({ family }) => family === 4) : ips;
+    // With the policy Cluster every node spreads its traffic over all endpoints, so all nodes are worth the same.
+    const isWeighted =
+      known.view.externalTrafficPolicy === "Local" && found.some((one) => one.isWeighted);
+    const localEndpoints = isWeighted
+      ? endpoints.filter((one) => one.nodeName === nodeName)
+      : undefined;
+    return this.#routesByPeer(
+      found,
+      (forPeer, { families, isLast, isInternal, standbyPrepends }) => {
+        const carried = spoken.filter(({ family }) => families.includes(family));
+        const context = { isInternal, standbyPrepends, localEndpoints };
+        const paths = bgpPaths(carried, forPeer, generation, context);
+        return isLast ? paths.map(lastResort) : paths;
+      },
+    );
+  }
+
+  /** Peers share their lists of paths, as most get the same and there may be hundreds. */
+  #routesByPeer(
+    found: readonly BgpAdvertisement[],
+    pathsFor: (forPeer: readonly BgpAdvertisement[], session: Session) => readonly BgpPath[],
+  ): ReadonlyMap<string, readonly BgpPath[]> {
+    const routes = new Map<string, readonly BgpPath[]>();
+    this.#sessions ??= this.#peers.map((one) => this.#sessionWith(one));
+    const shared = new Map<string, readonly BgpPath[]>();
+    const namesPeers = found.some(({ peers }) => peers !== undefined);
+    for (const session of this.#sessions) {
+      const { peer, kind } = session;
+      const forPeer = namesPeers ? found.filter(({ peers }) => peers?.has(peer) ?? true) : found;
+      const key = namesPeers ? `${kind} ${forPeer.map((one) => found.indexOf(one)).join()}` : kind;
+      const paths = shared.get(key) ?? pathsFor(forPeer, session);
+      shared.set(key, paths);
+      if (paths.length > 0) routes.set(peer, paths);
+    }
+    return routes;
+  }
+
+  #sessionWith(peer: Peer): Session {
+    const facts = {
+      families: ([4, 6] as const).filter((one) => carriesFamily(peer, one, this.#options.bgpType)),
+      isLast: isLastResort(peer, this.#node),
+      isInternal: isInternalPeer(peer),
+      standbyPrepends: this.#standbyPrepends?.get(peer.name),
+    };
+    return { ...facts, peer: peer.name, kind: JSON.stringify(facts) };
+  }
+}
+
+/** What the routes for a peer depend on, apart from the Service. */
+interface Session {
+  readonly peer: string;
+  /** Equal for peers that have the same facts below. */
+  readonly kind: string;
+  readonly families: readonly Family[];
+  readonly isLast: boolean;
+  readonly isInternal: boolean;
+  readonly standbyPrepends: number | undefined;
+}
+
+/** The routes of a Service for each peer, with the inputs from which they were computed. */
+interface Comparison extends Pick<AnnounceableService, "endpoints" | "pool"> {
+  readonly wanted: WantedRoutes;
+}
+
+interface Withdrawal {
+  readonly reason: string;
+  readonly detail: string;
+  readonly isHandedOver: boolean;
+}

@@ -1,0 +1,101 @@
+/**
+ * The data that the speaker keeps of a Service, and whether it has addresses that this speaker may announce
+ * (L2-1..L2-6, L2-11).
+ */
+import {
+  type Config,
+  type Generation,
+  type Pool,
+  poolContaining,
+} from "../../model/config/index.ts";
+import type { ServiceEndpoint } from "../election/index.ts";
+import { type IpAddress, parseAddress } from "../../protocols/ip/index.ts";
+import {
+  type ObjectReference,
+  type Service,
+  type ServiceView,
+  viewService,
+} from "../../model/kube/index.ts";
+import type { AnnounceableService } from "./protocol.ts";
+
+/** Data for events and for the rules; computed once for each version of the object. */
+export interface KnownService {
+  readonly reference: ObjectReference;
+  readonly view: ServiceView;
+  /** As text of the API. A Service that is not stored yet has `~`, which sorts last. */
+  readonly createdAt: string;
+  /** Addresses in the status; undefined if one is invalid, or is only a host name (L2-5). */
+  readonly ips: readonly IpAddress[] | undefined;
+}
+
+export function knownService(object: Service): KnownService {
+  const view = viewService(object);
+  const ips = view.ingress.map(({ ip = "" }) => parseAddress(ip));
+  const { namespace = "", name, uid, creationTimestamp: createdAt = "~" } = object.metadata;
+  const reference = { kind: "Service", apiVersion: "v1", namespace, name, ...(uid && { uid }) };
+  return { reference, view, createdAt, ips: ips.every((ip) => ip !== undefined) ? ips : undefined };
+}
+
+/** Why a Service has nothing to announce, as `reason` in the log. */
+export type NothingToAnnounce =
+  | "serviceDeleted"
+  | "notLoadBalancer"
+  | "noIPAllocated"
+  | "invalidIP"
+  | "ipNotAllowed"
+  /** The Service belongs to another load balancer. */
+  | "otherLoadBalancerClass";
+
+export interface ServiceQuestion {
+  readonly key: string;
+  readonly service: KnownService | undefined;
+  /** Undefined: the Service has no Endpoints object and no slices. */
+  readonly endpoints: readonly ServiceEndpoint[] | undefined;
+  readonly config: Config | undefined;
+  /** `--lb-class`; empty: this speaker serves only Services without a class (L2-13). */
+  readonly lbClass: string;
+}
+
+const noEndpoints: readonly ServiceEndpoint[] = [];
+
+/** Undefined: there is no configuration yet, so no decision is possible. */
+export function announceable({
+  key,
+  service,
+  endpoints,
+  config,
+  lbClass,
+}: ServiceQuestion): AnnounceableService | NothingToAnnounce | undefined {
+  // For v0.9.5 a Service without Endpoints counts as deleted (L2-11, K8S-8).
+  const isForgotten = endpoints === undefined && config?.generation === "legacy";
+  if (service === undefined || isForgotten) return "serviceDeleted";
+  if (service.view.type !== "LoadBalancer") return "notLoadBalancer";
+  if (config === undefined) return undefined;
+  const { generation } = config;
+  const refusal = refusalOf(service, generation, lbClass);
+  if (refusal !== undefined) return refusal;
+  const { ips = [] } = service;
+  const pool = commonPool(config, ips);
+  if (pool === undefined) return "ipNotAllowed";
+  return { key, service, ips, pool, generation, endpoints: endpoints ?? noEndpoints };
+}
+
+/** v0.9.5 serves one address and ignores classes; later releases serve any number of addresses (L2-4, L2-5). */
+function refusalOf(
+  { view, ips }: KnownService,
+  generation: Generation,
+  lbClass: string,
+): NothingToAnnounce | undefined {
+  const isOurs = generation === "legacy" || (view.loadBalancerClass ?? "") === lbClass;
+  if (!isOurs) return "otherLoadBalancerClass";
+  const { length } = view.ingress;
+  const isCountRight = generation === "legacy" ? length === 1 : length > 0;
+  if (!isCountRight) return "noIPAllocated";
+  return ips === undefined ? "invalidIP" : undefined;
+}
+
+/** The one pool that contains all addresses (L2-6). */
+function commonPool(config: Config, ips: readonly IpAddress[]): Pool | undefined {
+  const [pool, ...others] = ips.map((ip) => poolContaining(config, ip));
+  return others.every((other) => other === pool) ? pool : undefined;
+}

@@ -1,0 +1,85 @@
+/** Events and commands of the speaker's state machine. */
+
+import type { BfdProfile, ConfigOutcome, Peer } from "../../model/config/index.ts";
+import type { AddressMove, ServiceEndpoint } from "../election/index.ts";
+import type { AnsweringAbility } from "../../protocols/layer2/index.ts";
+import type { EventNote, Node, ObjectReference, Service } from "../../model/kube/index.ts";
+import type { ClaimedAddressUse, ClaimChanges } from "../../protocols/ring/index.ts";
+import type { OwnedService } from "../wire-checks/index.ts";
+import type { Announcement } from "./protocol.ts";
+
+export type SpeakerEvent =
+  | { readonly kind: "service"; readonly key: string; readonly service: Service | undefined }
+  | {
+      readonly kind: "endpoints";
+      readonly key: string;
+      readonly endpoints: readonly ServiceEndpoint[] | undefined;
+    }
+  /** Undefined: the node was deleted. */
+  | { readonly kind: "node"; readonly name: string; readonly node: Node | undefined }
+  /** Members of the ring that are alive, after each change. Absent if gossip is off. */
+  | {
+      readonly kind: "members";
+      readonly alive: ReadonlySet<string>;
+      /** The members that are MetalLB speakers. Default: none. */
+      readonly metallbSpeakers?: ReadonlySet<string>;
+      /** What the interfaces of metallb-ts speakers can answer, by name of the member. Default: not known. */
+      readonly abilities?: ReadonlyMap<string, AnsweringAbility>;
+    }
+  /** Claims of other speakers that changed. */
+  | { readonly kind: "claims"; readonly claims: ClaimChanges }
+  /** The result of reading the configuration. */
+  | { readonly kind: "config"; readonly outcome: ConfigOutcome }
+  /** Names of this node's interfaces that an advertisement may list (L2-81). */
+  | { readonly kind: "interfaces"; readonly names: ReadonlySet<string> }
+  /** All Services, endpoints and nodes were listed, so announcing may begin. */
+  | { readonly kind: "synced" }
+  | { readonly kind: "continue" };
+
+export type SpeakerCommand =
+  /** Answer for the addresses and send gratuitous frames, also if they are announced already (L2-130). */
+  | {
+      readonly kind: "announce";
+      readonly service: string;
+      readonly announcement: Announcement;
+      /** This node has at least one of the interfaces that the announcement names. */
+      readonly isReachable: boolean;
+    }
+  | {
+      readonly kind: "withdraw";
+      readonly service: string;
+      readonly announcement: Announcement;
+      /** Another node owns it now, and needs a moment to begin. */
+      readonly isHandedOver: boolean;
+    }
+  /** The address moved here from another node, or from here to one that just joined the ring. */
+  | { readonly kind: "moved"; readonly move: AddressMove; readonly object: ObjectReference }
+  /** The Service has another owner, other addresses or other interfaces; `owned` is absent without an owner. */
+  | {
+      readonly kind: "owner-changed";
+      readonly service: string;
+      readonly object?: ObjectReference;
+      readonly owned?: OwnedService;
+    }
+  /** This node's use of an address with a claimed owner has changed. */
+  | { readonly kind: "use"; readonly use: ClaimedAddressUse }
+  /** BGP: the peers with which this node is to have a session have changed. */
+  | {
+      readonly kind: "peers";
+      readonly peers: readonly Peer[];
+      readonly bfdProfiles: ReadonlyMap<string, BfdProfile>;
+      /** Free text for FRR. */
+      readonly bgpExtras: string;
+    }
+  | { readonly kind: "record-event"; readonly note: EventNote }
+  | { readonly kind: "config-state"; readonly isStale: boolean }
+  | { readonly kind: "count-update"; readonly hasFailed: boolean }
+  /** A pass over Services is not complete: send the event `continue` after other events were handled. */
+  | { readonly kind: "continue" }
+  /** A pass over all Services is complete, so all announcements of this node are known. */
+  | { readonly kind: "passed-all" }
+  | {
+      readonly kind: "log";
+      readonly level: "info" | "warn" | "error";
+      readonly fields: Readonly<Record<string, unknown>>;
+    };

@@ -1,0 +1,408 @@
+/**
+ * The speaker as a state machine. Its input are events of the API server and of the ring, its output are commands to
+ * announce and withdraw. It knows Services and their addresses; protocols decide which of them this node announces.
+ */
+import type { Config, HeldAddress } from "../../model/config/index.ts";
+import type { AddressMove, ServiceEndpoint } from "../election/index.ts";
+import { compareAddresses, formatAddress, type IpAddress } from "../../protocols/ip/index.ts";
+import { AnnouncementTable } from "./announcement-table.ts";
+import { reportOutcome } from "./config-report.ts";
+import { announceable, type KnownService, knownService } from "./known-service.ts";
+import type {
+  AnnounceableService,
+  Announcement,
+  AnnouncementDecision,
+  Occasion,
+  PassCause,
+  Protocol,
+  Review,
+} from "./protocol.ts";
+import { nodeAssigned } from "./service-events.ts";
+import type { SpeakerCommand, SpeakerEvent } from "./speaker-messages.ts";
+
+export interface SpeakerOptions {
+  readonly nodeName: string;
+  /** The ConfigMap's `namespace/name`, for messages. */
+  readonly configName: string;
+  /** `--lb-class`; empty: services without a class. */
+  readonly lbClass: string;
+  /** `--ignore-exclude-lb` */
+  readonly ignoresExcludeLabel: boolean;
+  /**
+   * Gossip is on. No decision is made before the members are known, since this node alone would announce every address.
+   */
+  readonly awaitsMembers: boolean;
+  readonly protocols: readonly Protocol[];
+}
+
+/**
+ * Limits how long ARP requests wait during a pass over thousands of Services. Each Service may need one digest for each
+ * node.
+ */
+const servicesPerStep = 20;
+const digestsPerStep = 4000;
+
+export class Speaker {
+  readonly #options: SpeakerOptions;
+  readonly #protocols: readonly Protocol[];
+  readonly #services = new Map<string, KnownService>();
+  readonly #endpoints = new Map<string, readonly ServiceEndpoint[]>();
+  readonly #announced = new AnnouncementTable();
+  /** Names of nodes and of members. */
+  readonly #nodes = new Set<string>();
+  /** Services that wait for a decision, each with its cause. The cause is the ring only if no other cause applies. */
+  readonly #queued = new Map<string, PassCause>();
+  #config: Config | undefined;
+  #isPassingAll = false;
+  #isSynced = false;
+  #areMembersKnown: boolean;
+
+  constructor(options: SpeakerOptions) {
+    this.#options = options;
+    this.#areMembersKnown = !options.awaitsMembers;
+    this.#protocols = options.protocols;
+  }
+
+  /** This node's announcements: by key of the Service, then by protocol. */
+  get announced(): ReadonlyMap<string, ReadonlyMap<string, Announcement>> {
+    return this.#announced.byService;
+  }
+
+  serviceOf(key: string): KnownService | undefined {
+    return this.#services.get(key);
+  }
+
+  /** Undefined if the Service has no address that speakers may announce. Missing Endpoints count as empty ones. */
+  announceable(key: string): AnnounceableService | undefined {
+    const found = this.#announceableService(key, []);
+    return typeof found === "object" ? found : undefined;
+  }
+
+  services(): Iterable<string> {
+    return this.#services.keys();
+  }
+
+  /** The addresses in use. A new configuration must not remove their pools (LC-29, CFG-53). */
+  held(): IterableIterator<HeldAddress> {
+    return this.#announced.held();
+  }
+
+  step(event: SpeakerEvent): SpeakerCommand[] {
+    const commands = this.#take(event);
+    const last = commands.at(-1);
+    const reports = this.#protocols.flatMap((protocol) => protocol.report?.() ?? []);
+    if (reports.length === 0) return commands;
+    if (last?.kind === "continue") return [...reports, ...commands];
+    // The end of a pass says that all is known. Without the peers FRR would load a configuration that ends its sessions.
+    if (last?.kind === "passed-all") return [...commands.slice(0, -1), ...reports, last];
+    return [...commands, ...reports];
+  }
+
+  #take(event: SpeakerEvent): SpeakerCommand[] {
+    switch (event.kind) {
+      case "service":
+        return this.#takeService(event);
+      case "endpoints":
+        return this.#takeEndpoints(event);
+      case "node":
+        return this.#takeNode(event);
+      case "members":
+        for (const name of event.alive) this.#nodes.add(name);
+        this.#areMembersKnown = true;
+        return this.#passAfter(this.#notifyProtocols(event));
+      case "config":
+        return this.#takeConfig(event);
+      case "synced":
+        this.#isSynced = true;
+        this.#notifyProtocols(event);
+        return this.#passAll("configuration");
+      case "continue":
+        return this.#passNext();
+      default:
+        return this.#passAfter(this.#notifyProtocols(event));
+    }
+  }
+
+  #notifyProtocols(event: SpeakerEvent): readonly Review[] {
+    return this.#protocols.flatMap((protocol) => protocol.take?.(event, this.#config) ?? []);
+  }
+
+  #takeService(event: Extract<SpeakerEvent, { kind: "service" }>): SpeakerCommand[] {
+    const { key, service } = event;
+    setOrDelete(this.#services, key, service && knownService(service));
+    this.#notifyProtocols(event);
+    return this.#handleOne(key, "service");
+  }
+
+  /** Endpoints are often written without a change that matters to an election. Such events are ignored. */
+  #takeEndpoints(event: Extract<SpeakerEvent, { kind: "endpoints" }>): SpeakerCommand[] {
+    const { key, endpoints } = event;
+    if (JSON.stringify(this.#endpoints.get(key)) === JSON.stringify(endpoints)) return [];
+    setOrDelete(this.#endpoints, key, endpoints);
+    this.#notifyProtocols(event);
+    return this.#handleOne(key, "endpoints");
+  }
+
+  /**
+   * A node that may announce now, or not any more, causes a pass over all Services. Kubelet heartbeats cause none
+   * (L2-58, L2-60).
+   */
+  #takeNode(event: Extract<SpeakerEvent, { kind: "node" }>): SpeakerCommand[] {
+    if (event.node === undefined) this.#nodes.delete(event.name);
+    else this.#nodes.add(event.name);
+    const reviews = this.#notifyProtocols(event);
+    if (reviews.length === 0 || !this.#mayDecide()) return [];
+    const fields = { event: "nodeChanged", msg: "node event - forcing sync" };
+    return [{ kind: "log", level: "info", fields }, countUpdate, ...this.#passAll("node")];
+  }
+
+  #takeConfig(event: Extract<SpeakerEvent, { kind: "config" }>): SpeakerCommand[] {
+    const { outcome } = event;
+    const report = reportOutcome(outcome, this.#options.configName);
+    if (outcome.kind !== "accepted") return report;
+    this.#config = outcome.config;
+    this.#notifyProtocols(event);
+    return [...report, ...this.#passAll("configuration")];
+  }
+
+  #mayDecide(): boolean {
+    return this.#isSynced && this.#areMembersKnown;
+  }
+
+  /**
+   * An event of the ring causes a pass over all Services, even if no owner changes: after a network failure the owners'
+   * gratuitous frames correct the clients' tables (L2-57, L2-138). Services that other nodes announce come first.
+   */
+  #passAfter(reviews: readonly Review[]): SpeakerCommand[] {
+    if (reviews.length === 0) return [];
+    const [ofAll] = reviews.filter(({ services }) => services === "all");
+    for (const { services, cause } of reviews) {
+      if (services !== "all") this.#queueServices(services, cause);
+    }
+    if (ofAll === undefined) return this.#mayDecide() ? this.#passNext() : [];
+    const keys = [...this.#services.keys()];
+    this.#queueServices(
+      keys.filter((key) => !this.#announced.byService.has(key)),
+      ofAll.cause,
+    );
+    this.#queueServices(keys, ofAll.cause);
+    return this.#passAll(ofAll.cause);
+  }
+
+  /**
+   * Begins a pass over all Services without a rate limit (L2-59), but in several steps. Services with the most
+   * addresses come first (L2-15).
+   */
+  #passAll(cause: PassCause): SpeakerCommand[] {
+    if (this.#config === undefined || !this.#mayDecide()) return [];
+    const isOfRing = cause === "ring" || cause === "link";
+    const isToAdd = (key: string): boolean => !isOfRing || !this.#queued.has(key);
+    const count = (key: string): number => this.#services.get(key)?.view.ingress.length ?? 0;
+    const keys = [...this.#services.keys()].filter(isToAdd).sort((a, b) => count(b) - count(a));
+    for (const key of keys) this.#queued.set(key, cause);
+    this.#isPassingAll = true;
+    return this.#passNext();
+  }
+
+  /** Decides the next Services of a pass. Each counts as an update in v0.9.5 only. */
+  #passNext(): SpeakerCommand[] {
+    this.#compare();
+    const commands: SpeakerCommand[] = [];
+    const isCounted = this.#config?.generation === "legacy";
+    const digests = Math.max(1, this.#nodes.size);
+    let left = Math.max(1, Math.min(servicesPerStep, Math.floor(digestsPerStep / digests)));
+    for (const [key, cause] of this.#queued) {
+      if (left-- === 0) return [...commands, { kind: "continue" }];
+      if (isCounted) commands.push(countUpdate);
+      commands.push(...this.#decideService(key, cause));
+    }
+    if (this.#isPassingAll) commands.push({ kind: "passed-all" });
+    this.#isPassingAll = false;
+    return commands;
+  }
+
+  #handleOne(key: string, cause: PassCause): SpeakerCommand[] {
+    if (!this.#mayDecide()) return [];
+    const isWaiting = this.#protocols.some(({ decidesTogether }) => decidesTogether === true);
+    if (!isWaiting) return [countUpdate, ...this.#decideService(key, cause)];
+    this.#queued.set(key, cause);
+    return [countUpdate, { kind: "continue" }];
+  }
+
+  /** Lets protocols with dependent decisions compare all Services. */
+  #compare(): void {
+    if (this.#config === undefined || !this.#mayDecide()) return;
+    const services = () => this.#announceable();
+    for (const protocol of this.#protocols) {
+      this.#queueServices(protocol.compare?.(services) ?? [], "claims");
+    }
+  }
+
+  *#announceable(): IterableIterator<AnnounceableService> {
+    for (const key of this.#services.keys()) {
+      const one = this.#announceableService(key);
+      if (typeof one === "object") yield one;
+    }
+  }
+
+  #announceableService(
+    key: string,
+    ifMissing?: readonly ServiceEndpoint[],
+  ): ReturnType<typeof announceable> {
+    return announceable({
+      key,
+      service: this.#services.get(key),
+      endpoints: this.#endpoints.get(key) ?? ifMissing,
+      config: this.#config,
+      lbClass: this.#options.lbClass,
+    });
+  }
+
+  /** Adds Services to the pass. Those that wait already keep their place and cause. */
+  #queueServices(keys: Iterable<string>, cause: PassCause): void {
+    for (const key of keys) if (!this.#queued.has(key)) this.#queued.set(key, cause);
+  }
+
+  #decideService(key: string, cause: PassCause): SpeakerCommand[] {
+    this.#queued.delete(key);
+    const found = this.#announceableService(key);
+    // Without a configuration no decision is possible.
+    if (found === undefined) return [];
+    if (typeof found === "string") {
+      return this.#protocols.flatMap((protocol) => this.#release(protocol, key, found));
+    }
+    const commands = this.#protocols.flatMap((one) => this.#decide(one, found, cause));
+    const { protocol } = found.pool;
+    const isSupported =
+      protocol === undefined || this.#protocols.some(({ name }) => name === protocol);
+    const isAnnounced = commands.some(({ kind }) => kind === "withdraw");
+    return isSupported || isAnnounced ? commands : [...commands, notSupportedLog(key)];
+  }
+
+  #decide(protocol: Protocol, service: AnnounceableService, cause: PassCause): SpeakerCommand[] {
+    const { key, ips, pool } = service;
+    const announced = this.#announced.get(key, protocol.name);
+    // A ConfigMap gives each pool one protocol (L2-7).
+    if (pool.protocol !== undefined && pool.protocol !== protocol.name) {
+      return this.#release(protocol, key, "protocolChanged");
+    }
+    const isChanged = announced !== undefined && !isSameSet(announced.ips, ips);
+    const occasion = { cause, announced, isChanged };
+    const decision = protocol.decide(service, occasion);
+    const { commands = [] } = decision;
+    // A change of another node's links is no reason to repeat gratuitous frames.
+    const isRepeated = decision.kind === "announce" && announced !== undefined && !isChanged;
+    if (cause === "link" && isRepeated) return [...commands];
+    return [...this.#carryOut(protocol, service, { decision, occasion }), ...commands];
+  }
+
+  #release(protocol: Protocol, key: string, reason: string): SpeakerCommand[] {
+    const commands = protocol.release?.(key, reason) ?? [];
+    return [...this.#withdraw(protocol, key, { reason }), ...commands];
+  }
+
+  #carryOut(
+    protocol: Protocol,
+    service: AnnounceableService,
+    {
+      decision,
+      occasion,
+    }: { readonly decision: AnnouncementDecision; readonly occasion: Occasion },
+  ): SpeakerCommand[] {
+    const { key } = service;
+    const { move } = decision;
+    const moved = move === undefined ? [] : [movedCommand(move, service)];
+    const changed = occasion.isChanged ? "loadBalancerIPChanged" : undefined;
+    if (decision.kind === "withdraw") {
+      const reason = changed ?? decision.reason;
+      return [...this.#withdraw(protocol, key, { ...decision, reason }), ...moved];
+    }
+    const withdrawn =
+      changed === undefined ? [] : this.#withdraw(protocol, key, { reason: changed });
+    return [...withdrawn, ...this.#announce(protocol, service, { decision, moved })];
+  }
+
+  #announce(
+    protocol: Protocol,
+    { key, service, ips, pool, generation }: AnnounceableService,
+    { decision, moved }: { readonly decision: Announce; readonly moved: readonly SpeakerCommand[] },
+  ): SpeakerCommand[] {
+    const { interfaces, isReachable = true, notes = [], routes } = decision;
+    const announcement = {
+      ips,
+      pool: pool.name,
+      protocol: protocol.name,
+      interfaces,
+      ...(routes && { routes }),
+    };
+    this.#announced.set(key, announcement);
+    const fields = { event: "serviceAnnounced", msg: "service has IP, announcing" };
+    const assigned = nodeAssigned(service.reference, this.#options.nodeName, {
+      protocol: protocol.name,
+      generation,
+    });
+    return [
+      { kind: "announce", service: key, announcement, isReachable },
+      // The move comes directly after the announcement, since its time is measured here.
+      ...moved,
+      { kind: "log", level: "info", fields: { ...fields, ...logFields(key, announcement) } },
+      // Events are repeated with every pass; the recorder combines repetitions (L2-150).
+      ...[...notes, assigned].map((note) => ({ kind: "record-event", note }) as const),
+    ];
+  }
+
+  #withdraw(
+    { name }: Protocol,
+    key: string,
+    { reason, isHandedOver = false }: Withdrawal,
+  ): SpeakerCommand[] {
+    const announcement = this.#announced.get(key, name);
+    if (announcement === undefined) return [];
+    this.#announced.delete(key, name);
+    const fields = { event: "serviceWithdrawn", reason, msg: "withdrawing service announcement" };
+    return [
+      { kind: "withdraw", service: key, announcement, isHandedOver },
+      { kind: "log", level: "info", fields: { ...fields, ...logFields(key, announcement) } },
+    ];
+  }
+}
+
+type Announce = Extract<AnnouncementDecision, { kind: "announce" }>;
+
+interface Withdrawal {
+  readonly reason: string;
+  readonly isHandedOver?: boolean;
+}
+
+function movedCommand(move: AddressMove, { service }: AnnounceableService): SpeakerCommand {
+  return { kind: "moved", move, object: service.reference };
+}
+
+const countUpdate: SpeakerCommand = { kind: "count-update", hasFailed: false };
+
+function isSameSet(a: readonly IpAddress[], b: readonly IpAddress[]): boolean {
+  const isIn = (ip: IpAddress): boolean => b.some((other) => compareAddresses(ip, other) === 0);
+  return a === b || (a.length === b.length && a.every(isIn));
+}
+
+function setOrDelete<V>(map: Map<string, V>, key: string, value: V | undefined): void {
+  if (value === undefined) map.delete(key);
+  else map.set(key, value);
+}
+
+/** One address is logged as in v0.9.5, several as in later releases. */
+function logFields(
+  service: string,
+  { ips, pool, protocol }: Announcement,
+): Readonly<Record<string, unknown>> {
+  const texts = ips.map(formatAddress);
+  const addresses = texts.length === 1 ? { ip: texts[0] } : { ips: texts };
+  return { service, ...addresses, pool, protocol };
+}
+
+function notSupportedLog(service: string): SpeakerCommand {
+  const msg =
+    "not announced: this speaker announces addresses of pools with protocol layer2; " +
+    "give the service an address of such a pool";
+  return { kind: "log", level: "warn", fields: { op: "setBalancer", service, msg } };
+}

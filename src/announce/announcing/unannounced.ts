@@ -1,0 +1,82 @@
+/** Why no node may announce a Service by any protocol, and what the user can do about it (L2-240). */
+import { excludeLabel, type Layer2Candidate } from "../election/index.ts";
+import { quoted } from "../../model/kube/index.ts";
+import type { NodeRoutes } from "./bgp-nodes.ts";
+import type { AnnounceableService } from "./protocol.ts";
+
+export interface Unannounced {
+  /** The label of the metric. */
+  readonly reason: "no_advertisement" | "no_endpoints" | "no_node" | "no_peer";
+  /** The cause and its fix. */
+  readonly message: string;
+  /** The different causes that nodes have. */
+  readonly causes: readonly string[];
+}
+
+/** What each protocol decides. They are asked only if the pool has their advertisements, and only as far as needed. */
+interface NodeAnswers {
+  layer2(): readonly Layer2Candidate[];
+  bgp(): Iterable<readonly [node: string, Pick<NodeRoutes, "refusal">]>;
+}
+
+/** More of them would hide the fix. */
+const maxCauses = 4;
+const maxNames = 3;
+
+/** Undefined if some node announces the Service. */
+export function whyUnannounced(
+  service: AnnounceableService,
+  answers: NodeAnswers,
+): Unannounced | undefined {
+  const plain = withoutNodes(service);
+  if (plain !== undefined) return plain;
+  const { l2Advertisements, bgpAdvertisements } = service.pool;
+  const causes: [node: string, cause: string][] = [];
+  for (const { node, rank, reason } of l2Advertisements.length > 0 ? answers.layer2() : []) {
+    if (rank === 1) return undefined;
+    causes.push([node, reason]);
+  }
+  let lacksPeer = false;
+  for (const [node, { refusal }] of bgpAdvertisements.length > 0 ? answers.bgp() : []) {
+    if (refusal === undefined) return undefined;
+    lacksPeer ||= refusal.reason === "noPeer";
+    causes.push([node, refusal.detail]);
+  }
+  const distinct = [...new Set(causes.map(([, cause]) => cause))];
+  const message = `${listed(causes)}${lacksPeer ? peerFix : fixFor(distinct)}`;
+  return { reason: lacksPeer ? "no_peer" : "no_node", message, causes: distinct };
+}
+
+/** Causes that do not depend on any node. */
+function withoutNodes({ pool, endpoints }: AnnounceableService): Unannounced | undefined {
+  if (pool.l2Advertisements.length + pool.bgpAdvertisements.length === 0) {
+    const message = `no L2Advertisement or BGPAdvertisement selects pool ${quoted(pool.name)}; create one, or add the pool to the ipAddressPools of one`;
+    return { reason: "no_advertisement", message, causes: [] };
+  }
+  if (endpoints.some(({ canServe }) => canServe)) return undefined;
+  const message =
+    endpoints.length === 0
+      ? "the Service has no endpoints; start its pods, or correct its selector"
+      : "no endpoint of the Service is ready; see why its pods are not Ready";
+  return { reason: "no_endpoints", message, causes: [] };
+}
+
+/** Each cause once, with the nodes that have it. */
+function listed(causes: readonly (readonly [node: string, cause: string])[]): string {
+  if (causes.length === 0) return "no node with a speaker is known";
+  const groups = [...Map.groupBy(causes, ([, cause]) => cause)];
+  const sentences = groups.slice(0, maxCauses).map(([cause, all]) => {
+    const nodes = [...new Set(all.map(([node]) => node))].sort();
+    const more = nodes.length > maxNames ? ` and ${nodes.length - maxNames} more` : "";
+    return `${nodes.slice(0, maxNames).join(", ")}${more}: ${cause}`;
+  });
+  return [...sentences, ...(groups.length > maxCauses ? ["and other causes"] : [])].join("; ");
+}
+
+const peerFix =
+  "; create a BGPPeer of the address's family, or correct its nodeSelectors or the peers of the BGPAdvertisement";
+
+function fixFor(causes: readonly string[]): string {
+  if (!causes.some((cause) => cause.includes(excludeLabel))) return "";
+  return "; remove the label, or start the speakers with --ignore-exclude-lb (in the chart: speaker.ignoreExcludeLB)";
+}

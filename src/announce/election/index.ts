@@ -1,0 +1,45 @@
+/** Elections: which nodes are candidates for an address, in which order, and which one is the owner. */
+export { notReadyBy } from "./advertised-readiness.ts";
+export {
+  addressesAnnotation,
+  addressesMoved,
+  addressMoved,
+  type AddressMove,
+  duration,
+  moveAnnotation,
+  moveText,
+  parseMove,
+  whyMoved,
+} from "./move-report.ts";
+export { AddressClaims } from "./address-claims.ts";
+export {
+  type ElectionRefusal,
+  type ElectionSubject,
+  objectionOf,
+  refusalOf,
+  type ServiceObjection,
+} from "./election-outcome.ts";
+export {
+  evacuatingAnnotation,
+  evacuationAnnotation,
+  excludeLabel,
+  isEvacuated,
+  isNotReady,
+  unfitness,
+} from "./eligible-nodes.ts";
+export { Electorate, type NodeObjection } from "./electorate.ts";
+export { interfacesOn } from "./layer2-advertisements.ts";
+export { layer2Candidates, type Layer2Candidate, speakerNotAlive } from "./layer2-candidates.ts";
+export { LegacyElection } from "./legacy-election.ts";
+export { ModernElection } from "./modern-election.ts";
+export { type OwnerStanding, standingWords } from "./owner-standing.ts";
+export { preemptProblem } from "./ownership.ts";
+export {
+  endpointsOfObject,
+  endpointsOfSlice,
+  endpointsOfSlices,
+  type ServiceEndpoint,
+  serviceOfSlice,
+  whyNoLocalEndpoints,
+} from "./service-endpoints.ts";
+export { evacuatedReason } from "./eligible-nodes.ts";

@@ -1,0 +1,63 @@
+/** The endpoints of a Service in one form, from Endpoints or EndpointSlices. */
+import type { Endpoints, EndpointSlice } from "../../model/kube/index.ts";
+
+const SERVICE_NAME_LABEL = "kubernetes.io/service-name";
+
+export interface ServiceEndpoint {
+  /** Absent if the endpoint belongs to no node. */
+  readonly nodeName?: string;
+  readonly isReady: boolean;
+  /** The endpoint is ready, or is terminating and still serves (L2-26, K8S-5). */
+  readonly canServe: boolean;
+  /** It is from a slice of IPv6 addresses. A pod of a dual-stack Service is an endpoint of each family. */
+  readonly isIpv6?: true;
+}
+
+/** The key `namespace/name` of the Service that a slice belongs to. Undefined without the label (K8S-5). */
+export function serviceOfSlice({ metadata }: EndpointSlice): string | undefined {
+  const name = metadata.labels?.[SERVICE_NAME_LABEL];
+  return name === undefined || name === "" ? undefined : `${metadata.namespace ?? ""}/${name}`;
+}
+
+export function endpointsOfSlices(slices: Iterable<EndpointSlice>): ServiceEndpoint[] {
+  return [...slices].flatMap(endpointsOfSlice);
+}
+
+/** `endpoints` may be absent, because the API server omits an empty list. */
+export function endpointsOfSlice({ endpoints, addressType }: EndpointSlice): ServiceEndpoint[] {
+  return (endpoints ?? []).map(({ nodeName, conditions }) => {
+    const isReady = conditions?.ready ?? true;
+    const canServe = isReady || conditions?.serving === true;
+    const one = nodeName ? { nodeName, isReady, canServe } : { isReady, canServe };
+    return addressType === "IPv6" ? { ...one, isIpv6: true } : one;
+  });
+}
+
+/** The names of the nodes with an endpoint that can serve (L2-26, L2-27). */
+export function servingNodes(endpoints: readonly ServiceEndpoint[]): ReadonlySet<string> {
+  const nodes = new Set<string>();
+  for (const { nodeName, canServe } of endpoints) {
+    if (canServe && nodeName !== undefined) nodes.add(nodeName);
+  }
+  return nodes;
+}
+
+/** Some gateways write such endpoints for a proxy that runs on every node. Undefined if that is not the cause. */
+export function whyNoLocalEndpoints(endpoints: readonly ServiceEndpoint[]): string | undefined {
+  const serving = endpoints.filter(({ canServe }) => canServe);
+  if (serving.length === 0 || serving.some(({ nodeName }) => nodeName !== undefined))
+    return undefined;
+  return "externalTrafficPolicy is Local, and the endpoints name no node (nodeName); use the policy Cluster";
+}
+
+/** One entry for each address of an Endpoints object. Those in `notReadyAddresses` never serve (L2-28). */
+export function endpointsOfObject({ subsets }: Endpoints): ServiceEndpoint[] {
+  return (subsets ?? []).flatMap(({ addresses, notReadyAddresses }) => [
+    ...(addresses ?? []).map(({ nodeName }) => endpoint(nodeName, true)),
+    ...(notReadyAddresses ?? []).map(({ nodeName }) => endpoint(nodeName, false)),
+  ]);
+}
+
+function endpoint(nodeName: string | undefined, isReady: boolean): ServiceEndpoint {
+  return nodeName ? { nodeName, isReady, canServe: isReady } : { isReady, canServe: isReady };
+}

@@ -1,0 +1,89 @@
+/** Questions whose answers are being collected, some of which are repeated meanwhile. */
+import { formatAddress, type IpAddress } from "../../protocols/ip/index.ts";
+import type { AddressAnswer } from "./check-result.ts";
+
+/** More machines answer for one address only if answers are forged. */
+const maxAnswers = 8;
+/**
+ * Interval and number of repetitions after an unexpected result. With 10 % packet loss, six questions in a row are lost
+ * twice a day.
+ */
+const againMs = 200;
+const timesAgain = 4;
+
+interface Open {
+  readonly endMs: number;
+  readonly answers: AddressAnswer[];
+  /** Addresses to ask for again; empty after the last repetition. */
+  again: readonly IpAddress[];
+  timesLeft: number;
+  nextMs: number;
+}
+
+export class OpenQuestions {
+  readonly #windowMs: number;
+  /** By address, the oldest question first. */
+  readonly #open = new Map<string, Open>();
+
+  /** `windowMs`: time in which answers are collected. */
+  constructor(windowMs: number) {
+    this.#windowMs = windowMs;
+  }
+
+  /** `again`: addresses to ask for again, at most four times. */
+  add(ip: IpAddress, again: readonly IpAddress[], nowMs: number): void {
+    this.#open.set(formatAddress(ip), {
+      endMs: nowMs + this.#windowMs,
+      answers: [],
+      again,
+      timesLeft: timesAgain,
+      nextMs: nowMs + againMs,
+    });
+  }
+
+  addAnswer(ip: string, { mac, on }: AddressAnswer): void {
+    const answers = this.#open.get(ip)?.answers;
+    if (answers === undefined || answers.length >= maxAnswers) return;
+    if (answers.every((one) => one.mac !== mac || one.on !== on)) answers.push({ mac, on });
+  }
+
+  remove(ip: string): void {
+    this.#open.delete(ip);
+  }
+
+  /** Removes and returns the questions whose time is over, with their answers. */
+  takeClosed(nowMs: number): [ip: string, answers: readonly AddressAnswer[]][] {
+    const closed: [string, readonly AddressAnswer[]][] = [];
+    for (const [ip, { endMs, answers }] of this.#open) {
+      if (endMs > nowMs) break;
+      this.#open.delete(ip);
+      closed.push([ip, answers]);
+    }
+    return closed;
+  }
+
+  /** The addresses to ask for again now, of questions for which `isWorthIt` is true. */
+  takeAgain(
+    nowMs: number,
+    isWorthIt: (ip: string, answers: readonly AddressAnswer[]) => boolean,
+  ): IpAddress[] {
+    const asked: IpAddress[] = [];
+    for (const [ip, open] of this.#open) {
+      if (open.again.length === 0 || open.nextMs > nowMs) continue;
+      if (isWorthIt(ip, open.answers)) asked.push(...open.again);
+      if (--open.timesLeft === 0) open.again = [];
+      open.nextMs = nowMs + againMs;
+    }
+    return asked;
+  }
+
+  /** When the next question ends or is repeated; Infinity: none is open. */
+  nextMs(): number {
+    const [first] = this.#open.values();
+    let nextMs = first?.endMs ?? Number.POSITIVE_INFINITY;
+    for (const open of this.#open.values()) {
+      if (open.again.length > 0) nextMs = Math.min(nextMs, open.nextMs);
+    }
+    return nextMs;
+  }
+}

@@ -1,0 +1,262 @@
+import assert from "node:assert/strict";
+import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createServer, type RequestListener } from "node:http";
+import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { delimiter, join } from "node:path";
+import { after, before, beforeEach, describe, it, type TestContext } from "node:test";
+import { eventually } from "../../../test/support/eventually.ts";
+import { askSpeakers } from "./ask-speakers.ts";
+import { runMembers } from "../members/members.ts";
+import { readRing } from "./read-ring.ts";
+import { readSessions } from "./read-sessions.ts";
+import { runStatus } from "../status/status.ts";
+
+const folder = mkdtempSync(join(tmpdir(), "metallb-speakers-"));
+after(() => rmSync(folder, { recursive: true }));
+
+const pod = (node: string, phase = "Running", args: string[] = []) => ({
+  metadata: { name: `speaker-${node}`, labels: { component: "speaker" } },
+  spec: { nodeName: node, containers: [{ name: "speaker", args }] },
+  status: { phase, hostIP: "192.0.2.1" },
+});
+const controller = { metadata: { name: "controller", labels: { component: "controller" } } };
+
+/**
+ * Replaces kubectl, and records its arguments. As `exec` it prints the file with the name of the pod. As `port-forward` it
+ * names the port in the file `forward`, and is forbidden without one.
+ */
+const kubectl = `#!/bin/sh
+echo "$*" >> ${folder}/calls
+echo 'E1223 13:48:24.795258 memcache.go:265] "Unhandled Error"' >&2
+case "$*" in *port-forward*)
+  [ -s ${folder}/forward ] || { echo 'error: pods "speaker" is forbidden' >&2; exit 1; }
+  echo $$ > ${folder}/pid
+  echo "Forwarding from 127.0.0.1:$(cat ${folder}/forward) -> 17472"
+  exec sleep 60
+esac
+while [ "$1" != exec ]; do shift; done
+cat ${folder}/$2
+`;
+
+describe("the speakers of a cluster", () => {
+  let pods: object[];
+  let nodes: object[];
+  let url: string;
+  const kubeconfig = join(folder, "kubeconfig");
+  const env = { PATH: [folder, process.env["PATH"]].join(delimiter), KUBECONFIG: kubeconfig };
+  const server = createServer((request, response) => {
+    const isOfNodes = request.url?.startsWith("/api/v1/nodes?") === true;
+    const isList = request.url === "/api/v1/namespaces/metallb-system/pods";
+    response.statusCode = isList || isOfNodes ? 200 : 404;
+    response.end(JSON.stringify({ items: isOfNodes ? nodes : pods }));
+  });
+
+  before(async () => {
+    writeFileSync(join(folder, "kubectl"), kubectl);
+    chmodSync(join(folder, "kubectl"), 0o755);
+    await new Promise<void>((listening) => server.listen(0, "127.0.0.1", listening));
+    url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const contexts = [{ name: "lab", context: { cluster: "lab" } }];
+    const clusters = [{ name: "lab", cluster: { server: url } }];
+    writeFileSync(kubeconfig, JSON.stringify({ "current-context": "lab", contexts, clusters }));
+  });
+  after(() => server.close());
+  beforeEach(() => {
+    pods = [pod("n2"), controller, pod("n1")];
+    nodes = [];
+    writeFileSync(join(folder, "calls"), "");
+    writeFileSync(join(folder, "forward"), "");
+  });
+
+  const calls = () => readFileSync(join(folder, "calls"), "utf8").trim().split("\n");
+  /** Makes `port-forward` lead to a server that answers so. */
+  const forwardTo = async (context: TestContext, answer: RequestListener): Promise<void> => {
+    const speaker = createServer(answer);
+    await new Promise<void>((listening) => speaker.listen(0, "127.0.0.1", listening));
+    context.after(() => void speaker.close());
+    writeFileSync(join(folder, "forward"), String((speaker.address() as AddressInfo).port));
+  };
+  const show = (node: string, page: unknown) =>
+    writeFileSync(join(folder, `speaker-${node}`), JSON.stringify(page));
+  const run = async (verb: typeof runStatus, ...argv: string[]) => {
+    let [out, err] = ["", ""];
+    const output = {
+      out: (text: string) => void (out += text),
+      err: (text: string) => void (err += text),
+      hasColours: false,
+    };
+    const status = await verb([...argv, "--context", "lab"], env, output);
+    return { status, out, err };
+  };
+
+  it("ST-63: status names evacuated nodes, also one without a speaker, and ends with 0", async () => {
+    const labels = { "node.kubernetes.io/exclude-from-external-load-balancers": "" };
+    const annotations = { "metallb-ts/evacuated": "2026-01-02T03:04:05Z" };
+    nodes = ["n2", "off"].map((name) => ({ metadata: { name, labels, annotations } }));
+    nodes.push({ metadata: { name: "n1", labels } });
+    for (const self of ["n1", "n2"]) show(self, [{ self }]);
+    const { status, out } = await run(runStatus);
+    assert.equal(status, 0);
+    assert.match(
+      out,
+      /\n\nnode n2 is evacuated since 2026-.* metallb restore n2\nnode off is .*\n$/,
+    );
+    const views = JSON.parse((await run(runStatus, "-o", "json")).out);
+    assert.deepEqual(views, [
+      { self: "n1" },
+      { self: "n2", evacuatedSince: "2026-01-02T03:04:05Z" },
+    ]);
+  });
+
+  it("are asked for their status by kubectl, and shown in a table, with details of those that have a problem", async () => {
+    const protocols = [
+      { protocol: "arp", interfaces: ["eth0"], addresses: 2, answers: 7, drops: {} },
+    ];
+    const layer2 = { way: "packet", reason: "chosen", explanation: "it was chosen", protocols };
+    const wire = { off: "no" };
+    show("n1", [{ self: "n1", layer2, wire }]);
+    show("n2", [{ self: "n2", layer2, wire }]);
+    const calm = await run(runStatus);
+    assert.deepEqual([calm.status, calm.err], [0, ""]);
+    assert.match(calm.out, /^NODE .*\nn1 +packet sockets +2 +7 +not looked at: no\nn2 .*\n$/);
+    show("n2", [{ self: "n2", advice: "set strictARP", layer2, wire }]);
+    const troubled = await run(runStatus);
+    assert.equal(troubled.status, 1);
+    assert.match(troubled.out, /\n\nspeaker of node n2\n {2}set strictARP\n/);
+    assert.match((await run(runStatus, "--node", "n1")).out, /^speaker of node n1\n/);
+    const json = await run(runStatus, "-o", "json");
+    assert.deepEqual(
+      JSON.parse(json.out).map(({ self }: { self: string }) => self),
+      ["n1", "n2"],
+    );
+  });
+
+  it("ST-60: are asked through a forwarded port, each on its own, and nothing starts in their pods", async (context) => {
+    await forwardTo(context, (request, response) =>
+      response.end(JSON.stringify({ self: request.url })),
+    );
+    const args = [[], ["--config", "config", "--port", "7473"], ["--health-probe-port=9000"]];
+    pods = args.map((words, index) => pod(`n${index}`, "Running", words));
+    const { status, out } = await run(runStatus, "-o=json");
+    assert.deepEqual([status, JSON.parse(out)], [0, args.map(() => ({ self: "/status" }))]);
+    assert.deepEqual(
+      calls()
+        .map((call) => call.replace(/.* port-forward --address=127.0.0.1 /, ""))
+        .sort(),
+      ["pod/speaker-n0 :17472", "pod/speaker-n1 :7473", "pod/speaker-n2 :9000"],
+    );
+    const pid = readFileSync(join(folder, "pid"), "utf8").trim();
+    await eventually(
+      () => existsSync(`/proc/${pid}`),
+      (isRunning) => !isRunning,
+    );
+  });
+
+  it("ST-60: get no second process if they are reached and refuse", async (context) => {
+    await forwardTo(context, (_request, response) => response.writeHead(404).end("no such page"));
+    const { status, err } = await run(runStatus, "--node=n1");
+    assert.deepEqual([status, calls().length], [2, 1]);
+    assert.match(err, /pod speaker-n1: status 404/);
+  });
+
+  it("ST-60: are asked by exec if nothing listens behind the forwarded port", async (context) => {
+    await forwardTo(context, (request) => request.socket.destroy());
+    show("n1", [{ self: "n1" }]);
+    const { status, out } = await run(runStatus, "--node=n1");
+    assert.deepEqual([status, out], [0, "speaker of node n1\n"]);
+  });
+
+  it("are compared in what they see of the ring", async () => {
+    const member = (name: string, state = "alive") => ({ name, state });
+    show("n1", { self: "n1", members: [member("n1"), member("n2"), member("n3", "dead")] });
+    show("n2", { self: "n2", fastFailover: true, members: [member("n2")] });
+    const { status, out } = await run(runMembers);
+    assert.equal(status, 1);
+    assert.match(out, /\nn1 +2 +off +n3 \(dead\)\nn2 +1 +on +n1 \(unknown\)\n$/);
+    const ring = join(folder, "ring.json");
+    writeFileSync(ring, (await run(runMembers, "-o=json")).out);
+    assert.deepEqual((await readRing(ring))?.alive, new Set(["n1", "n2"]));
+  });
+
+  it("are asked for the ring through the cluster if a URL names their node, as the page is only for the node itself", async () => {
+    const members = ["n1", "n2"].map((name) => ({ name, state: "alive" }));
+    pods = [{ ...pod("n1"), status: { phase: "Running", hostIP: "127.0.0.1" } }];
+    show("n1", { self: "n1", members });
+    const place = { kubeconfig, context: undefined, namespace: "metallb-system" };
+    const ring = await readRing(`${url}/members`, place, env);
+    assert.deepEqual(ring?.alive, new Set(["n1", "n2"]));
+    pods = [pod("n1")];
+    await assert.rejects(readRing(`${url}/members`, place, env), /\/members: .*404/);
+  });
+
+  it("are listed with the reason if one cannot be asked, and the status is 2", async () => {
+    pods = [pod("n1", "Pending"), pod("n2"), pod("n3")];
+    show("n2", [{ self: "n2" }]);
+    const { status, out, err } = await run(runStatus);
+    assert.deepEqual([status, out], [2, "speaker of node n2\n"]);
+    assert.match(err, /^metallb status: speaker of node n1, pod speaker-n1: its pod is Pending\n/);
+    assert.match(err, /\nmetallb status: speaker of node n3, pod speaker-n3: .*No such file.*\n$/);
+    const unknown = await run(runStatus, "--node", "n9");
+    assert.match(
+      unknown.err,
+      /no speaker to ask in namespace metallb-system \(nodes: n1, n2, n3\)/,
+    );
+  });
+
+  it("are asked where this node has none, each where its pages are", async () => {
+    pods = [pod("n1", "Running", ["--port=7473", "--config=config"])];
+    show("n1", [{ self: "n1" }]);
+    const choice = { urls: [], node: [], namespace: "", kubeconfig: "", context: "" };
+    const { answers, areOfCluster } = await askSpeakers("status", choice, env, `${url}/status`);
+    assert.deepEqual([answers.length, areOfCluster], [1, true]);
+    const [, call] = calls();
+    const words = "exec speaker-n1 --container speaker -- metallb status --output json";
+    const expected = `--namespace metallb-system ${words} --url http://192.0.2.1:7473/status`;
+    assert.equal(call, expected);
+  });
+
+  it("are compared for each BGP peer, so that the nodes without a session stand out", async () => {
+    const up = { peer: "192.0.2.1:179", state: "established", forSeconds: 60, prefixesTaken: 0 };
+    const down = { ...up, state: "active", lastError: "it closes the connection at once" };
+    pods = [pod("n1"), pod("n2"), pod("n3")];
+    for (const [node, tor] of [
+      ["n1", up],
+      ["n2", down],
+      ["n3", up],
+    ] as const) {
+      show(node, [{ self: node, wire: { off: "no" }, bgp: { tor } }]);
+    }
+    const { out } = await run(runStatus);
+    assert.match(
+      out,
+      /^BGPPeer tor: 2 of 3 nodes have a session; not n2 \(it closes the connection at once\)$/m,
+    );
+  });
+
+  it("report what became of each planned BGP route", async () => {
+    const session = { peer: "192.0.2.1:179", state: "established", forSeconds: 60 };
+    const routes = { sent: ["10.0.0.1/32", "10.0.0.2/32"], taken: ["10.0.0.1/32"] };
+    const down = { state: "active", forSeconds: 9, lastError: "no answer", sent: [], taken: [] };
+    show("n1", [{ self: "n1", sessions: { tor: { ...session, ...routes }, attic: down } }]);
+    show("n2", [{ self: "n2", off: "FRR has the sessions" }]);
+    const planned = [
+      ["n1", "tor", "10.0.0.1/32"],
+      ["n1", "tor", "10.0.0.2/32"],
+      ["n1", "attic", "10.0.0.1/32"],
+      ["n2", "tor", "10.0.0.1/32"],
+    ].map(([node = "", peer = "", prefix = ""]) => ({ node, peer, prefix }));
+    const place = { kubeconfig, context: "lab", namespace: "metallb-system" };
+    const found = await readSessions(planned, place, env);
+    assert.deepEqual(
+      found.map((one) => [one.session, one.isSent, one.isTaken, one.reason]),
+      [
+        ["up", true, true, null],
+        ["up", true, null, null],
+        ["down", false, null, "no answer"],
+        ["unknown", false, null, "FRR has the sessions"],
+      ],
+    );
+    assert.match(readFileSync(join(folder, "calls"), "utf8"), /--url \S+:17472\/bgp/);
+  });
+});

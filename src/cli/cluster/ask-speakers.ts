@@ -1,0 +1,173 @@
+/** Requests a page from speakers: from given URLs, from the speaker of this node, or from all speakers of a cluster. */
+import { execFile } from "node:child_process";
+import { findPlace, namespaceFlag } from "./find-namespace.ts";
+import { kubeconfigFlags } from "../plan/plan-flags.ts";
+import { type ForwardedPage, type Kubectl, readForwarded } from "./port-forward.ts";
+import { findKubeconfig } from "./read-cluster.ts";
+import { UnreadableError } from "../files/read-files.ts";
+import { fetchPage, pageOfThisNode } from "./speaker-page.ts";
+import { listSpeakerPods, speakerContainer, type SpeakerPod } from "./speaker-pods.ts";
+
+export type PageAnswer =
+  | {
+      readonly from: string;
+      /** The node of the speaker; only set for speakers of a cluster. */
+      readonly node?: string;
+      readonly text: string;
+      /** When the question was sent and the answer received, by this machine's clock. */
+      readonly askedMs: readonly [from: number, to: number];
+    }
+  | { readonly from: string; readonly node?: string; readonly error: string };
+
+export interface AskedSpeakers {
+  readonly answers: readonly PageAnswer[];
+  readonly areOfCluster: boolean;
+}
+
+/** The flags of the verbs that ask speakers. */
+export const speakerChoiceFlags = {
+  node: {
+    type: "string",
+    multiple: true,
+    value: "NAME",
+    help: "ask the speaker on this node of the cluster; may be repeated",
+  },
+  namespace: namespaceFlag,
+  ...kubeconfigFlags,
+} as const;
+
+export interface SpeakerChoice {
+  readonly urls: readonly string[];
+  readonly node: readonly string[];
+  readonly namespace: string | undefined;
+  readonly kubeconfig: string | undefined;
+  readonly context: string | undefined;
+}
+
+/**
+ * Without a URL and without flags for a cluster, it asks the speaker of this node. If there is none, as on a
+ * workstation, it asks all speakers in the cluster of the kubeconfig. Throws `UnreadableError` if the cluster cannot be
+ * asked.
+ */
+export async function askSpeakers(
+  page: "members" | "status" | "node" | "bgp" | "announcements" | "draining",
+  choice: SpeakerChoice,
+  env: NodeJS.ProcessEnv,
+  here: string = pageOfThisNode(page),
+): Promise<AskedSpeakers> {
+  const { urls, node, namespace, kubeconfig, context } = choice;
+  if (urls.length > 0) return { answers: await Promise.all(urls.map(askUrl)), areOfCluster: false };
+  const namesCluster = node.length > 0 || [namespace, kubeconfig, context].some(Boolean);
+  if (!namesCluster) {
+    const own = await askUrl(here);
+    if ("text" in own || findKubeconfig(env) === undefined) {
+      return { answers: [own], areOfCluster: false };
+    }
+  }
+  return { answers: await askCluster(page, choice, env), areOfCluster: true };
+}
+
+async function askUrl(url: string): Promise<PageAnswer> {
+  const sentMs = Date.now();
+  try {
+    const text = await fetchPage(url);
+    return { from: url, text, askedMs: [sentMs, Date.now()] };
+  } catch (error) {
+    return { from: url, error: (error as Error).message };
+  }
+}
+
+/** The number of kubectl processes that run at the same time. */
+const mostAtOnce = 8;
+
+async function askCluster(
+  page: string,
+  choice: SpeakerChoice,
+  env: NodeJS.ProcessEnv,
+): Promise<PageAnswer[]> {
+  const { node, kubeconfig, context } = choice;
+  const { namespace } = await findPlace(choice, env);
+  const all = await listSpeakerPods({ kubeconfig, context, namespace }, env);
+  const pods = all.filter((pod) => node.length === 0 || node.includes(pod.node));
+  if (pods.length === 0) {
+    const known = all.map((pod) => pod.node).join(", ") || "none; name MetalLB's namespace with -n";
+    throw new UnreadableError(`no speaker to ask in namespace ${namespace} (nodes: ${known})`);
+  }
+  const place = [
+    ...(kubeconfig ? ["--kubeconfig", kubeconfig] : []),
+    ...(context ? ["--context", context] : []),
+    "--namespace",
+    namespace,
+  ];
+  const answers: PageAnswer[] = [];
+  const waiting = pods.entries();
+  const kubectl = { place, env, mayForward: true };
+  const askOneByOne = async (): Promise<void> => {
+    for (const [index, pod] of waiting) answers[index] = await askPod(page, pod, kubectl);
+  };
+  await Promise.all(Array.from({ length: mostAtOnce }, askOneByOne));
+  return answers;
+}
+
+const timeout = 30_000;
+const maxBuffer = 64 * 1024 * 1024;
+
+/**
+ * The pages are for the speaker's own node, so the API server's proxy cannot read them, and a forwarded port can. A speaker
+ * that is reached so and does not answer may be short of processor time, and gets no second process beside it (ST-60).
+ */
+async function askPod(
+  page: string,
+  pod: SpeakerPod,
+  kubectl: Kubectl & { mayForward: boolean },
+): Promise<PageAnswer> {
+  const of = { from: `speaker of node ${pod.node}, pod ${pod.name}`, node: pod.node };
+  if (pod.trouble !== undefined) return { ...of, error: pod.trouble };
+  if (kubectl.mayForward) {
+    const port = new URL(pod.pagesAt ?? pageOfThisNode(page)).port || "80";
+    const forwarded = await readForwarded(pod.name, { port, page }, kubectl);
+    if (!("unreached" in forwarded)) return { ...of, ...forwarded };
+    if (forwarded.unreached === "forbidden") kubectl.mayForward = false;
+  }
+  return { ...of, ...(await readByExec(page, pod, kubectl)) };
+}
+
+/**
+ * Starts the command line of the speaker's image. This is for users who may not forward ports, and for earlier speakers
+ * with `--config`, which listen on the node's address alone.
+ */
+function readByExec(
+  page: string,
+  pod: SpeakerPod,
+  { place, env }: Kubectl,
+): Promise<Exclude<ForwardedPage, { unreached: string }>> {
+  const command = ["metallb", ...wordsFor(page, pod)];
+  const words = [...place, "exec", pod.name, "--container", speakerContainer, "--", ...command];
+  const sentMs = Date.now();
+  return new Promise((resolve, reject) => {
+    execFile("kubectl", words, { env, timeout, maxBuffer }, (error, stdout, stderr) => {
+      // The program exits with status 1 if the speaker reports a problem, and kubectl does so if it reached no speaker.
+      const hasAnswer = stdout !== "" && (error === null || error.code === 1);
+      if (hasAnswer) resolve({ text: stdout, askedMs: [sentMs, Date.now()] });
+      else if (error?.code === "ENOENT") reject(new UnreadableError(withoutKubectl));
+      else resolve({ error: reasonIn(stderr) ?? error?.message ?? "no answer" });
+    });
+  });
+}
+
+/** The verb that prints the page. Some pages have none, and `metallb status` prints any page of a speaker. */
+function wordsFor(page: string, { pagesAt }: SpeakerPod): readonly string[] {
+  const json = ["--output", "json"];
+  if (page === "members" || page === "status") {
+    return [page, ...json, ...(pagesAt === undefined ? [] : ["--url", `${pagesAt}/${page}`])];
+  }
+  return ["status", ...json, "--url", pagesAt ? `${pagesAt}/${page}` : pageOfThisNode(page)];
+}
+
+const withoutKubectl =
+  "the speakers of a cluster are asked by kubectl: install it, or name the page of a speaker with --url";
+
+/** The first line that is not from kubectl's own log. */
+function reasonIn(stderr: string): string | undefined {
+  return stderr.split("\n").find((line) => line !== "" && !/^[EIW]\d{4} /.test(line));
+}

@@ -1,0 +1,118 @@
+/**
+ * Reads the ring of speakers for plan and explain, from the output of `metallb members -o json` or from a speaker's
+ * page.
+ */
+import { readFile } from "node:fs/promises";
+import { parseAbility } from "../../protocols/layer2/index.ts";
+import { fetchText } from "../../platform/http/index.ts";
+import type { PlanOptions } from "../../inspect/plan/index.ts";
+import type { MemberRow, RingView } from "../members/members-text.ts";
+import { findPlace, type GivenPlace } from "./find-namespace.ts";
+import { UnreadableError } from "../files/read-files.ts";
+import { listSpeakerPods } from "./speaker-pods.ts";
+import { pagesIn } from "./speaker-page.ts";
+
+const timeoutMs = 5000;
+
+/**
+ * `source` is a file or an http URL; undefined: the ring is not known. `place` is the cluster to which the node of the
+ * URL may belong. Throws UnreadableError.
+ */
+export async function readRing(
+  source: string | undefined,
+  place?: GivenPlace,
+  env: NodeJS.ProcessEnv = {},
+): Promise<PlanOptions["ring"]> {
+  if (source === undefined) return undefined;
+  const view = await readView(source, async () => place && askNode(source, place, env));
+  if (!Array.isArray(view.members)) {
+    const why =
+      view.off === undefined ? "it holds no list of members" : `gossip is off: ${view.off}`;
+    throw new UnreadableError(
+      `--ring ${source}: ${why}; give it what metallb members -o json prints`,
+    );
+  }
+  return ringOf(view.members, view.absent);
+}
+
+/** `absent` nodes keep their addresses without a speaker, and so take part in elections (L2-230). */
+export function ringOf(
+  members: readonly MemberRow[],
+  absent: RingView["absent"] = [],
+): NonNullable<PlanOptions["ring"]> {
+  const kept = new Set(absent.map(({ name }) => name));
+  const there = members.filter(
+    ({ name, state }) => state === "alive" || state === "suspect" || kept.has(name),
+  );
+  return {
+    alive: new Set([...there.map(({ name }) => name), ...kept]),
+    metallbSpeakers: new Set(there.flatMap(({ name, isOurs }) => (isOurs ? [] : name))),
+    abilities: new Map(there.flatMap(abilityIn)),
+  };
+}
+
+function abilityIn({ name, says }: MemberRow): [string, ReturnType<typeof parseAbility>][] {
+  const text = says?.["l2"];
+  return typeof text === "string" ? [[name, parseAbility(text)]] : [];
+}
+
+/**
+ * The answer of the speaker on the node in the URL. Undefined if the URL names no node, or if no speaker can be asked.
+ */
+async function askNode(
+  url: string,
+  given: GivenPlace,
+  env: NodeJS.ProcessEnv,
+): Promise<string | undefined> {
+  try {
+    const host = new URL(url).hostname.replace(/^\[|\]$/g, "");
+    const place = await findPlace(given, env);
+    const pods = await listSpeakerPods(place, env);
+    const node = pods.find((pod) => pod.node === host || pod.address === host)?.node;
+    if (node === undefined) return undefined;
+    const { askSpeakers } = await import("./ask-speakers.ts");
+    const { answers } = await askSpeakers("members", { ...place, urls: [], node: [node] }, env);
+    return answers.flatMap((one) => ("text" in one ? one.text : []))[0];
+  } catch {
+    return undefined;
+  }
+}
+
+/**
+ * A speaker shows its page only to its own node, unless it runs as v0.9.5. From other machines the page is read through
+ * the cluster.
+ */
+async function readUrl(
+  url: string,
+  askElsewhere: () => Promise<string | undefined>,
+): Promise<string> {
+  try {
+    return await fetchText(url, timeoutMs);
+  } catch (error) {
+    const text = await askElsewhere();
+    if (text === undefined) throw error;
+    return text;
+  }
+}
+
+async function readView(
+  source: string,
+  askElsewhere: () => Promise<string | undefined>,
+): Promise<RingView> {
+  try {
+    const isUrl = /^https?:\/\//.test(source);
+    const text = isUrl ? await readUrl(source, askElsewhere) : await readFile(source, "utf8");
+    const views = pagesIn(text).map((view): RingView => view ?? {});
+    // Chooses the view with the most members, as the other speakers may be cut off.
+    return views.reduce(
+      (best, view) => (countAlive(view) > countAlive(best) ? view : best),
+      views[0] ?? {},
+    );
+  } catch (error) {
+    throw new UnreadableError(`--ring ${source}: ${(error as Error).message}`);
+  }
+}
+
+function countAlive({ members }: RingView): number {
+  return Array.isArray(members) ? members.filter(({ state }) => state === "alive").length : 0;
+}

@@ -1,0 +1,102 @@
+/** Reads from the speakers what became of a Service's BGP routes: whether each router was sent the route, and took it. */
+import { askSpeakers } from "./ask-speakers.ts";
+import type { BgpSessionView } from "../status/bgp-status-text.ts";
+import type { ClusterPlace } from "./read-cluster.ts";
+import { UnreadableError } from "../files/read-files.ts";
+import { pagesIn } from "./speaker-page.ts";
+
+/** The page `/bgp` of a speaker. `off`: it has no sessions itself. */
+interface BgpPage {
+  readonly self?: string;
+  readonly off?: string;
+  readonly sessions?: Readonly<Record<string, SessionWithRoutes>>;
+}
+
+interface SessionWithRoutes extends BgpSessionView {
+  readonly sent: readonly string[];
+  /** Those that the router sent back, as FRR does with routes that it took. */
+  readonly taken: readonly string[];
+}
+
+interface PlannedRoute {
+  readonly node: string;
+  readonly peer: string;
+  readonly prefix: string;
+}
+
+/** One planned route, as the speaker of its node reports it. */
+export interface RouteReport extends PlannedRoute {
+  readonly session: "up" | "down" | "unknown";
+  readonly forSeconds: number | null;
+  readonly isSent: boolean;
+  /** Null: the router does not say. */
+  readonly isTaken: true | null;
+  /** Why the session is down, or why nothing is known. */
+  readonly reason: string | null;
+}
+
+/** More prefixes or nodes would make the answer slow, and hide the rest of it. */
+const mostNodes = 16;
+
+/** In the order of the routes, of at most 16 nodes. */
+export async function readSessions(
+  routes: readonly PlannedRoute[],
+  place: ClusterPlace,
+  env: NodeJS.ProcessEnv,
+): Promise<readonly RouteReport[]> {
+  const node = [...new Set(routes.map((one) => one.node))].slice(0, mostNodes);
+  if (node.length === 0) return [];
+  const pages = new Map<string, BgpPage | string>();
+  try {
+    const { answers } = await askSpeakers("bgp", { ...place, urls: [], node }, env);
+    for (const answer of answers) {
+      const of = answer.node ?? "";
+      pages.set(of, "error" in answer ? answer.error : pageIn(answer.text));
+    }
+  } catch (error) {
+    if (!(error instanceof UnreadableError)) throw error;
+    for (const one of node) pages.set(one, error.message);
+  }
+  return routes.flatMap((route) => {
+    const page = pages.get(route.node);
+    return node.includes(route.node) ? reportOf(route, page ?? "no speaker runs there") : [];
+  });
+}
+
+function pageIn(text: string): BgpPage | string {
+  try {
+    const [page] = pagesIn(text) as readonly (BgpPage | null)[];
+    return page ?? "the page is not a speaker's";
+  } catch {
+    return "the speaker has no page about its routes, as in earlier versions";
+  }
+}
+
+/** An evacuation asks about thousands of prefixes, so each list becomes a set once. */
+const sets = new WeakMap<readonly string[], ReadonlySet<string>>();
+
+function setOf(prefixes: readonly string[]): ReadonlySet<string> {
+  const set = sets.get(prefixes) ?? new Set(prefixes);
+  sets.set(prefixes, set);
+  return set;
+}
+
+function reportOf({ node, peer, prefix }: PlannedRoute, page: BgpPage | string): RouteReport {
+  const route = { node, peer, prefix };
+  const nothing = { forSeconds: null, isSent: false, isTaken: null };
+  if (typeof page === "string") return { ...route, ...nothing, session: "unknown", reason: page };
+  const session = page.sessions?.[peer];
+  if (session === undefined) {
+    const reason = page.off ?? "the speaker has no session with this peer";
+    return { ...route, ...nothing, session: "unknown", reason };
+  }
+  const isUp = session.state === "established";
+  return {
+    ...route,
+    session: isUp ? "up" : "down",
+    forSeconds: session.forSeconds,
+    isSent: setOf(session.sent).has(prefix),
+    isTaken: setOf(session.taken).has(prefix) || null,
+    reason: isUp ? (session.notSent ?? null) : (session.lastError ?? null),
+  };
+}

@@ -1,0 +1,95 @@
+/** The findings of `metallb doctor` as text for people. */
+import { printable, shortenedTo } from "../../model/kube/index.ts";
+import type { Paint } from "../../inspect/lint/index.ts";
+import type { SetupFinding, SkippedChecks } from "../../inspect/doctor/index.ts";
+
+export interface DoctorReport {
+  readonly findings: readonly SetupFinding[];
+  readonly skipped: readonly SkippedChecks[];
+  readonly notes: readonly string[];
+  /** All that the user asked about was examined. */
+  readonly isComplete: boolean;
+  /** Notes name checks that the speakers cannot make here, or that are switched off. */
+  readonly isLimited: boolean;
+  /** The only node that the user asked about. */
+  readonly node: string | undefined;
+}
+
+/** The errors of API servers and speakers have their cause at the end. */
+const longestEvidence = 600;
+const mostEvidence = 5;
+
+export function doctorText(report: DoctorReport, paint: Paint): string {
+  const { findings, skipped, notes } = report;
+  // A fault that many nodes have is shown once, also if each one names its own address in the evidence.
+  const alike = Map.groupBy(findings, ({ object, evidence, ...rest }) =>
+    JSON.stringify([rest, object.startsWith("Node ") || evidence]),
+  );
+  const shown = [...alike.values()].flatMap((group) => [...findingLines(group, paint), ""]);
+  const lines = [
+    ...shown,
+    ...notes.flatMap((note) => [`note: ${printable(note)}`, ""]),
+    ...skippedLines(skipped),
+    summary(report),
+  ];
+  return `${lines.join("\n")}\n`;
+}
+
+function findingLines(group: readonly SetupFinding[], paint: Paint): readonly string[] {
+  const [first] = group;
+  if (first === undefined) return [];
+  const { code, severity, message, fix, example = "" } = first;
+  const colour = severity === "error" ? "red" : "yellow";
+  const objects = named([...new Set(group.map(({ object }) => object))]);
+  return [
+    `${paint("bold", `${printable(objects)}:`)} ${paint(colour, `${severity} ${code}`)}: ${printable(message)}`,
+    ...evidenceLines(group),
+    `  ${paint("cyan", "fix:")} ${printable(fix)}`,
+    ...(example === "" ? [] : example.trimEnd().split("\n")).map(
+      (line) => `    ${printable(line)}`,
+    ),
+  ];
+}
+
+function evidenceLines(group: readonly SetupFinding[]): readonly string[] {
+  const alike = [...Map.groupBy(group, ({ evidence }) => evidence)];
+  const lines = alike.slice(0, mostEvidence).map(([evidence, findings]) => {
+    const where = alike.length > 1 ? `${named(findings.map(({ object }) => object))}: ` : "";
+    return `  found: ${printable(where + shortenedTo(longestEvidence, evidence))}`;
+  });
+  const more = alike.length - mostEvidence;
+  return [...lines, ...(more > 0 ? [`  and ${more} more; see -o json`] : [])];
+}
+
+/** `Node n1, n2` */
+function named(objects: readonly string[]): string {
+  const [first = "", ...others] = objects;
+  const kind = first.slice(0, first.indexOf(" ") + 1);
+  const rest = others.map((one) => (one.startsWith(kind) ? one.slice(kind.length) : one));
+  const [shown, more] = [rest.slice(0, 9), rest.length - 9];
+  return [first, ...shown, ...(more > 0 ? [`${more} more`] : [])].join(", ");
+}
+
+function skippedLines(skipped: readonly SkippedChecks[]): readonly string[] {
+  const alike = Map.groupBy(skipped, ({ reason, codes }) => JSON.stringify([reason, codes]));
+  const lines = [...alike.values()].flatMap((group) => {
+    const [first] = group;
+    if (first === undefined) return [];
+    const objects = named(group.map(({ object }) => object));
+    return `not checked: ${first.codes.join(", ")} (${printable(`${objects}: ${first.reason}`)})`;
+  });
+  return lines.length === 0 ? [] : [...lines, ""];
+}
+
+function summary({ findings, isComplete, isLimited, node }: DoctorReport): string {
+  if (findings.length === 0) {
+    if (!isComplete) return "no verdict: the checks named above could not be made";
+    return node === undefined
+      ? `no faults found${isLimited ? " in what the speakers check; see the notes" : ""}`
+      : printable(`no faults found on node ${node}; the rest of the cluster was not examined`);
+  }
+  const errors = findings.filter(({ severity }) => severity === "error").length;
+  const counted = (count: number, what: string): string =>
+    `${count} ${what}${count === 1 ? "" : "s"}`;
+  return `${counted(errors, "error")}, ${counted(findings.length - errors, "warning")}${isComplete ? "" : "; not all could be examined"}`;
+}

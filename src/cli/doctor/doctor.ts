@@ -1,0 +1,103 @@
+/** `metallb doctor`: faults of Services, speakers, the cluster and its nodes, each with the command that fixes it. */
+import { examineSetup, type SetupFinding, setupNotes } from "../../inspect/doctor/index.ts";
+import { formatJson } from "../../model/kube/index.ts";
+import { parseCommandLine, type CliValues } from "../command-line.ts";
+import { doctorText } from "./doctor-text.ts";
+import { painter, processOutput, type Output } from "../output.ts";
+import { namespaceFlag } from "../cluster/find-namespace.ts";
+import { kubeconfigFlags } from "../plan/plan-flags.ts";
+import { findKubeconfig } from "../cluster/read-cluster.ts";
+import { readClusterSetup, readNodeSetup, type ReadSetup } from "./read-setup.ts";
+import { pageAfterUrl, pageOfThisNode } from "../cluster/speaker-page.ts";
+import {
+  statusFindings,
+  statusNotes,
+  undecidedPorts,
+  unseenSessions,
+} from "../status/status-findings.ts";
+
+export const verb = {
+  synopsis: "doctor [flags]",
+  about: `Says whether all is well. It looks at the Services, at all that the speakers report (metallb status), and at the
+setup of the cluster and its nodes: a Service without an address or an endpoint, a port that is not reached, an
+address conflict, a BGP session that is down, kube-proxy without strictARP, a closed gossip port, and more. Each
+finding has what was read, and the command or edit that fixes it.
+With a kubeconfig it reads the cluster and asks all speakers through kubectl. Without one, as on a node, it
+checks that node. It changes nothing: the webhooks are tried by a dry run.
+Exit status 0: all was examined, and nothing found; 1: there are findings; 2: there are none, but a part could
+not be examined.`,
+  insteadOfWords: pageAfterUrl,
+  flags: {
+    url: {
+      type: "string",
+      value: "URL",
+      help: `check the node of this speaker only; its page, such as ${pageOfThisNode("node")}`,
+    },
+    namespace: namespaceFlag,
+    ...kubeconfigFlags,
+    output: {
+      type: "string",
+      short: "o",
+      choices: ["text", "json"],
+      help: "output format; default: text",
+    },
+  },
+} as const;
+
+type Flags = CliValues<typeof verb.flags>;
+
+/** Returns the exit status. */
+export async function runDoctor(
+  argv: readonly string[],
+  env: NodeJS.ProcessEnv,
+  output: Output = processOutput(env),
+): Promise<number> {
+  const parsed = parseCommandLine(verb, argv);
+  if (!parsed.ok) {
+    (parsed.exitCode === 0 ? output.out : output.err)(parsed.text);
+    return parsed.exitCode;
+  }
+  return report(await readSetup(parsed.values, env), parsed.values, output);
+}
+
+/** Returns the exit status. */
+function report({ facts, statuses, ...read }: ReadSetup, flags: Flags, output: Output): number {
+  const skipped = [
+    ...read.skipped,
+    ...unseenSessions(statuses, facts.nodes),
+    ...undecidedPorts(statuses),
+  ];
+  const isRead = facts.cluster !== undefined || facts.nodes.length > 0;
+  const findings = examineSetup(facts, statuses.flatMap(statusFindings));
+  const limits = statusNotes(statuses);
+  const notes = [...setupNotes(facts), ...limits];
+  // Who asks about one node does not miss the cluster.
+  const node = flags.url === undefined ? undefined : facts.nodes[0]?.self;
+  const isComplete = skipped.every(({ object }) => node !== undefined && object === "cluster");
+  const result = findings.length > 0 ? "faults" : isComplete ? "ok" : "incomplete";
+  const namespace = facts.cluster?.namespace ?? null;
+  const isJson = flags.output === "json";
+  output[isRead || isJson ? "out" : "err"](
+    isJson
+      ? `${formatJson({ result, namespace, findings: findings.map(withAllKeys), skipped, notes })}\n`
+      : doctorText(
+          { findings, skipped, notes, isComplete, node, isLimited: limits.length > 0 },
+          painter(output),
+        ),
+  );
+  return { ok: 0, faults: 1, incomplete: 2 }[result];
+}
+
+function readSetup(flags: Flags, env: NodeJS.ProcessEnv): Promise<ReadSetup> {
+  const { url, namespace, kubeconfig, context } = flags;
+  const namesCluster = [namespace, kubeconfig, context].some(Boolean);
+  const isForNode = url !== undefined || (!namesCluster && findKubeconfig(env) === undefined);
+  if (isForNode) return readNodeSetup(url, env);
+  return readClusterSetup(flags, env);
+}
+
+/** Scripts find every key in every finding. */
+function withAllKeys(finding: SetupFinding): Readonly<Record<keyof SetupFinding, string | null>> {
+  const { code, severity, object, evidence, message, fix, example = null } = finding;
+  return { code, severity, object, evidence, message, fix, example };
+}

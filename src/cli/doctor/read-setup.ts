@@ -1,0 +1,329 @@
+/** Reads what `metallb doctor` checks: the objects of a cluster, and the setup of its nodes. */
+import { hostname } from "node:os";
+import { setTimeout as sleep } from "node:timers/promises";
+import {
+  asNodePage,
+  clusterFacts,
+  type ClusterFacts,
+  hasMetallb,
+  type NodeFacts,
+  nodesInRollOut,
+  rancherPrograms,
+  serviceLbLabel,
+  type SetupFacts,
+  type SetupSource,
+  skippedChecks,
+  type SkippedChecks,
+  stillSkipped,
+} from "../../inspect/doctor/index.ts";
+import type { ConfigMap, KubeEvent, KubeObject } from "../../model/kube/index.ts";
+import {
+  hasStatus,
+  KubeApiError,
+  type KubeClient,
+  type ResourceRef,
+  type Selectors,
+} from "../../platform/kube/index.ts";
+import { readNodeNetwork } from "../../platform/linux/index.ts";
+import { timestampMs } from "../../platform/process/index.ts";
+import { askSpeakers, type PageAnswer, type SpeakerChoice } from "../cluster/ask-speakers.ts";
+import {
+  findPlace,
+  type GivenPlace,
+  namespacesOfMetallb,
+  nothingIfRefused,
+} from "../cluster/find-namespace.ts";
+import { type ClusterPlace, readCluster, withCluster } from "../cluster/read-cluster.ts";
+import { UnreadableError } from "../files/read-files.ts";
+import { readStatus } from "../status/read-status.ts";
+import { pageOfThisNode, pagesIn } from "../cluster/speaker-page.ts";
+import type { SpeakerView } from "../status/status-text.ts";
+import { tryWebhooks } from "./try-webhooks.ts";
+
+export interface ReadSetup {
+  readonly facts: SetupFacts;
+  /** What `metallb status` shows. */
+  readonly statuses: readonly SpeakerView[];
+  readonly skipped: readonly SkippedChecks[];
+}
+
+/** Reads a whole cluster. What cannot be read is in `skipped`. */
+export async function readClusterSetup(
+  given: GivenPlace,
+  env: NodeJS.ProcessEnv,
+): Promise<ReadSetup> {
+  const skipped: SkippedChecks[] = [];
+  const place = await orSkipped(skipped, "cluster", () => findPlace(given, env));
+  if (place === undefined)
+    return { facts: { cluster: undefined, nodes: [] }, statuses: [], skipped };
+  const readSpeakers = async () => {
+    const nodes = await readNodes(place, env, skipped);
+    // A speaker that gave no answer is not waited for a second time.
+    const choice = { ...place, urls: [], node: nodes.map(({ self }) => self) };
+    return { nodes, statuses: nodes.length === 0 ? [] : await readStatuses(choice, env, skipped) };
+  };
+  const [cluster, answered] = await Promise.all([
+    orSkipped(skipped, "cluster", () => readClusterFacts(place, env, skipped)),
+    readSpeakers(),
+  ]);
+  // What a speaker reports while it starts or stops, such as a session that is not up yet, is no fault.
+  const replaced = cluster === undefined ? new Set<string>() : nodesInRollOut(cluster);
+  const isSettled = ({ self = "" }: { readonly self?: string }): boolean => !replaced.has(self);
+  const [nodes, statuses] = [answered.nodes.filter(isSettled), answered.statuses.filter(isSettled)];
+  const reason = "Kubernetes is starting or replacing its speaker; run this again in a minute";
+  const later = [...replaced].map((node) => skippedChecks("node", `Node ${node}`, reason));
+  const others = skipped.filter(({ object }) => !later.some((one) => one.object === object));
+  const missed = stillSkipped([...others, ...later], nodes);
+  return { facts: { cluster, nodes }, statuses, skipped: missed };
+}
+
+/** Asks all speakers of a cluster. Adds those that do not answer to `skipped`. */
+export async function readNodes(
+  place: ClusterPlace,
+  env: NodeJS.ProcessEnv,
+  skipped: SkippedChecks[],
+): Promise<readonly NodeFacts[]> {
+  const choice = { ...place, urls: [], node: [] };
+  const asked = await orSkipped(skipped, "node", () => askSpeakers("node", choice, env));
+  return onePerNode(asked?.answers ?? []).flatMap((answer) => nodeIn(answer, skipped));
+}
+
+/** An evicted or terminating pod may stand beside the speaker that runs. */
+function onePerNode(answers: readonly PageAnswer[]): readonly PageAnswer[] {
+  const byNode = Map.groupBy(answers, ({ node, from }) => node ?? from);
+  return [...byNode.values()].map((all) => all.find((one) => "text" in one) ?? all[0]!);
+}
+
+/** A port that works has its first result by then. */
+const firstCheckMs = 3000;
+
+async function readStatuses(
+  choice: SpeakerChoice,
+  env: NodeJS.ProcessEnv,
+  skipped: SkippedChecks[],
+  mayWait = true,
+): Promise<readonly SpeakerView[]> {
+  const missed: SkippedChecks[] = [];
+  const asked = await orSkipped(missed, "status", () => askSpeakers("status", choice, env));
+  const views = onePerNode(asked?.answers ?? []).flatMap((answer) => {
+    const read = readStatus(answer);
+    if ("views" in read) return read.views;
+    missed.push(skippedChecks("status", objectOf(answer), read.error));
+    return [];
+  });
+  const isEarly = views.some(({ ports }) => ports?.undecided?.some(({ failure }) => !failure));
+  if (mayWait && isEarly && missed.length === 0) {
+    await sleep(firstCheckMs);
+    return readStatuses(choice, env, skipped, false);
+  }
+  skipped.push(...missed);
+  return views;
+}
+
+/** Asks the speaker of this node. If there is none, this program reads the same. */
+export async function readNodeSetup(
+  url: string | undefined,
+  env: NodeJS.ProcessEnv,
+): Promise<ReadSetup> {
+  const reason = url === undefined ? "there is no kubeconfig" : "--url asks for one node only";
+  const skipped = [skippedChecks("otherNodes", "cluster", reason)];
+  const choice = { node: [], namespace: undefined, kubeconfig: undefined, context: undefined };
+  const page = url ?? pageOfThisNode("node");
+  const { answers } = await askSpeakers("node", { ...choice, urls: [page] }, env);
+  const source = url === undefined ? "speaker" : "node";
+  const asked = answers.flatMap((answer) => nodeIn(answer, skipped, source));
+  const statuses =
+    asked.length === 0
+      ? []
+      : await readStatuses({ ...choice, urls: [new URL("status", page).href] }, env, skipped);
+  const nodes = asked.length === 0 && url === undefined ? readThisNode() : asked;
+  return { facts: { cluster: undefined, nodes }, statuses, skipped: stillSkipped(skipped, nodes) };
+}
+
+async function orSkipped<T>(
+  skipped: SkippedChecks[],
+  source: "cluster" | "node" | "status",
+  read: () => Promise<T>,
+): Promise<T | undefined> {
+  try {
+    return await read();
+  } catch (error) {
+    if (!(error instanceof UnreadableError)) throw error;
+    const object = source === "cluster" ? "cluster" : "speakers";
+    skipped.push(skippedChecks(source, object, error.message));
+    return undefined;
+  }
+}
+
+async function readClusterFacts(
+  place: ClusterPlace,
+  env: NodeJS.ProcessEnv,
+  skipped: SkippedChecks[],
+): Promise<ClusterFacts> {
+  const objects = await readCluster(place, env);
+  const readAtMs = Date.now();
+  const { namespace } = place;
+  return withCluster(place, env, async (client) => {
+    const forbidden = (source: "kubeProxy" | "loadBalancers", what: string) => (error: unknown) => {
+      if (!hasStatus(error, 403)) throw error;
+      skipped.push(skippedChecks(source, what, (error as Error).message));
+      return undefined;
+    };
+    const kubeProxy = await readKubeProxy(client).catch(
+      forbidden("kubeProxy", "ConfigMap kube-system/kube-proxy"),
+    );
+    const loadBalancers = await readLoadBalancers(client).catch(
+      forbidden("loadBalancers", "controllers of other namespaces"),
+    );
+    const serviceNetworks = await readServiceNetworks(client);
+    const cluster = clusterFacts({
+      namespace,
+      objects,
+      kubeProxy,
+      loadBalancers: loadBalancers ?? [],
+      serviceNetworks,
+      ageMs: (timestamp) => readAtMs - timestampMs(timestamp),
+    });
+    if (!hasMetallb(cluster)) skipped.push(await withoutMetallb(client, namespace));
+    const programs = await readPrograms(client, cluster, skipped);
+    const areProgramsHidden = programs.areProgramsHidden === true || loadBalancers === undefined;
+    return { ...cluster, ...programs, areProgramsHidden };
+  });
+}
+
+async function withoutMetallb(client: KubeClient, namespace: string): Promise<SkippedChecks> {
+  const others = (await namespacesOfMetallb(client)).filter((one) => one !== namespace);
+  const fix =
+    others.length === 0
+      ? "install it, or name its namespace with -n"
+      : `it is in namespace ${others.join(", ")}`;
+  return skippedChecks("metallb", `Namespace ${namespace}`, `no MetalLB was found there; ${fix}`);
+}
+
+async function readPrograms(
+  client: KubeClient,
+  { namespace, speakers, config }: ClusterFacts,
+  skipped: SkippedChecks[],
+): Promise<Pick<ClusterFacts, "areProgramsHidden" | "podRefusal" | "webhookFailure">> {
+  const core = { group: "", version: "v1", namespace };
+  const untried = (error: unknown): undefined => {
+    if (!(error instanceof KubeApiError)) throw error;
+    skipped.push(skippedChecks("webhooks", "webhooks", `a dry run failed: ${error.message}`));
+    return undefined;
+  };
+  const fieldSelector = `involvedObject.kind=DaemonSet,involvedObject.name=${speakers?.metadata.name}`;
+  const [areProgramsHidden, events, webhookFailure] = await Promise.all([
+    client.list({ ...core, plural: "pods" }, { limit: 1 }).then(
+      () => false,
+      () => true,
+    ),
+    speakers &&
+      client
+        .list<KubeEvent>({ ...core, plural: "events" }, { fieldSelector })
+        .catch(nothingIfRefused),
+    config?.generation === "legacy" ? undefined : tryWebhooks(client, namespace).catch(untried),
+  ]);
+  const latest = events?.items
+    .filter(({ reason }) => reason === "FailedCreate")
+    .sort((a, b) => timestampMs(b.lastTimestamp) - timestampMs(a.lastTimestamp))[0];
+  return { areProgramsHidden, podRefusal: latest?.message, webhookFailure };
+}
+
+async function readKubeProxy(client: KubeClient): Promise<string | undefined> {
+  const ref = { group: "", version: "v1", plural: "configmaps", namespace: "kube-system" };
+  try {
+    return (await client.get<ConfigMap>(ref, "kube-proxy")).data?.["config.conf"];
+  } catch (error) {
+    if (hasStatus(error, 404)) return undefined;
+    throw error;
+  }
+}
+
+/** The labels of MetalLB's manifests, and of the charts. */
+const controllerLabels = [
+  "app=metallb,component=controller",
+  "app.kubernetes.io/name in (metallb,metallb-ts),app.kubernetes.io/component=controller",
+];
+
+async function readLoadBalancers(client: KubeClient): Promise<readonly KubeObject[]> {
+  const apps = { group: "apps", version: "v1" } as const;
+  const read = async (kind: string, ref: ResourceRef, selectors: Selectors) => {
+    const { items } = await client.list<KubeObject>(ref, selectors);
+    // A list has the kind of its items once, and the items do not repeat it.
+    return items.map((item) => ({ ...item, kind }));
+  };
+  const deployments = await Promise.all(
+    controllerLabels.map((labelSelector) =>
+      read("Deployment", { ...apps, plural: "deployments" }, { labelSelector }),
+    ),
+  );
+  const serviceLbs = await Promise.all(
+    rancherPrograms.map((program) =>
+      read(
+        "DaemonSet",
+        { ...apps, plural: "daemonsets" },
+        { labelSelector: serviceLbLabel(program) },
+      ),
+    ),
+  );
+  const byName = new Map(
+    deployments.flat().map((one) => [`${one.metadata.namespace}/${one.metadata.name}`, one]),
+  );
+  return [...byName.values(), ...serviceLbs.flat()];
+}
+
+/** Kubernetes 1.33 and later publish them. Without them, the cluster IPs themselves are checked. */
+async function readServiceNetworks(client: KubeClient): Promise<readonly string[]> {
+  interface ServiceCidr extends KubeObject {
+    readonly spec?: { readonly cidrs?: readonly string[] };
+  }
+  const ref = { group: "networking.k8s.io", version: "v1", plural: "servicecidrs" } as const;
+  const { items } = await client.list<ServiceCidr>(ref).catch(nothingIfRefused);
+  return items.flatMap(({ spec }) => spec?.cidrs ?? []);
+}
+
+function objectOf({ node, from }: PageAnswer): string {
+  return node === undefined ? from : `Node ${node}`;
+}
+
+/** The answer is a page, or a list of pages as `metallb status -o json` prints it. */
+function nodeIn(
+  answer: PageAnswer,
+  skipped: SkippedChecks[],
+  source: SetupSource = "node",
+): NodeFacts[] {
+  const skip = (reason: string): [] => {
+    skipped.push(skippedChecks(source, objectOf(answer), reason));
+    return [];
+  };
+  if ("error" in answer) return skip(reasonOf(answer.error));
+  const [sentMs, receivedMs] = answer.askedMs;
+  try {
+    const page = pagesIn(answer.text).map(asNodePage)[0];
+    if (page === undefined) return skip("its answer is not the page of a speaker");
+    return [{ ...page, clockAheadMs: [page.clockMs - receivedMs, page.clockMs - sentMs] }];
+  } catch (error) {
+    return skip((error as Error).message);
+  }
+}
+
+/** MetalLB's own image has no program `metallb`. */
+function reasonOf(error: string): string {
+  // Without the name of the pod, the reason is the same for all nodes.
+  if (/forbidden.*pods\/exec/.test(error))
+    return "this user may not ask the speaker; grant create on pods/portforward in its namespace";
+  const isOther = /executable file not found|no such file or directory|status 404/i.test(error);
+  return isOther ? `its speaker is MetalLB's own, or an older one (${error})` : error;
+}
+
+/** Whether this program may open packet sockets says nothing about a speaker. */
+function readThisNode(): readonly NodeFacts[] {
+  try {
+    const { packetSocketError: _, ...network } = readNodeNetwork();
+    const self = hostname();
+    return [{ self, clockMs: Date.now(), clockAheadMs: [0, 0], bgpType: "native", network }];
+  } catch {
+    // Only Linux has these files.
+    return [];
+  }
+}

@@ -1,0 +1,316 @@
+/**
+ * `metallb evacuate NODE` and `metallb restore NODE`: take all addresses away from a node before its maintenance, and
+ * let it announce again. The node's exclude label does it, which MetalLB's own speakers follow too.
+ */
+import { setTimeout as sleep } from "node:timers/promises";
+import {
+  evacuatingAnnotation,
+  evacuationAnnotation,
+  excludeLabel,
+  isEvacuated,
+} from "../../announce/election/index.ts";
+import type { Node } from "../../model/kube/index.ts";
+import { hasStatus, type KubeClient } from "../../platform/kube/index.ts";
+import { monotonicMs, timestampOfSecond } from "../../platform/process/index.ts";
+import { type EvacuatedAddress, planEvacuation } from "../../inspect/plan/index.ts";
+import { misused, parseCommandLine, type CliValues } from "../command-line.ts";
+import {
+  type ConnectionRisk,
+  connectionRisks,
+  type DrainingPages,
+  type OpenAddresses,
+  readDraining,
+  risksText,
+  successorsOf,
+  untilClosed,
+  untilForwarding,
+} from "./evacuation-connections.ts";
+import { readAnnouncements, type Announcements } from "./evacuation-progress.ts";
+import { withSentRoutes } from "./evacuation-routes.ts";
+import { askAboutEvacuation, type ClusterAccess } from "./evacuation-speakers.ts";
+import {
+  closingText,
+  notMovedText,
+  previewText,
+  quietText,
+  stuckText,
+  waitingText,
+} from "./evacuation-text.ts";
+import { processOutput, type Output } from "../output.ts";
+import { findPlace, namespaceFlag } from "../cluster/find-namespace.ts";
+import { kubeconfigFlags } from "../plan/plan-flags.ts";
+import { clusterWord, readPlanInput } from "../plan/plan-input.ts";
+import { withCluster } from "../cluster/read-cluster.ts";
+import { UnreadableError } from "../files/read-files.ts";
+import { readSessions } from "../cluster/read-sessions.ts";
+
+const wasExcludedAnnotation = "metallb-ts/was-excluded";
+
+const commonFlags = {
+  namespace: namespaceFlag,
+  ...kubeconfigFlags,
+} as const;
+
+export const evacuateVerb = {
+  synopsis: "evacuate NODE [--dry-run] [flags]",
+  about: `Takes all addresses away from a node before its maintenance. It shows where each address goes, sets
+the label ${excludeLabel} on the node, waits until other nodes
+announce them, and says when the node may be switched off. Speakers with the capability NET_ADMIN keep open
+TCP connections alive, and the command waits for their end too. The label stays through kubectl drain and a
+reboot, until metallb restore NODE removes it.
+Exit status 0: the node announces nothing any more; 1: an address would be announced by no node, and nothing
+was changed, or the node still announces something; 2: the cluster cannot be read or changed.`,
+  flags: {
+    "dry-run": { type: "boolean", help: "show where the addresses go, and change nothing" },
+    force: { type: "boolean", help: "also if an address is announced by no node afterwards" },
+    timeout: { type: "string", value: "SECONDS", help: "how long to wait in all; default: 60" },
+    ...commonFlags,
+  },
+} as const;
+
+export const restoreVerb = {
+  synopsis: "restore NODE [flags]",
+  about: `Ends metallb evacuate NODE: the node may announce addresses again.
+Exit status 0; 1: another program or person excluded the node; 2: the cluster cannot be read or changed.`,
+  flags: commonFlags,
+} as const;
+
+type EvacuateFlags = CliValues<typeof evacuateVerb.flags>;
+
+/** Returns the exit status. */
+export async function runEvacuate(
+  argv: readonly string[],
+  env: NodeJS.ProcessEnv,
+  output: Output = processOutput(env),
+): Promise<number> {
+  const parsed = parseCommandLine(evacuateVerb, argv);
+  const wrong = parsed.ok ? findMisuse(parsed.words, parsed.values.timeout) : undefined;
+  const line = wrong === undefined ? parsed : misused(evacuateVerb, wrong);
+  if (!line.ok) {
+    (line.exitCode === 0 ? output.out : output.err)(line.text);
+    return line.exitCode;
+  }
+  const [name = ""] = line.words;
+  return explained("evacuate", output, () => evacuate(name, line.values, { env, output }));
+}
+
+/** Returns the exit status. */
+export async function runRestore(
+  argv: readonly string[],
+  env: NodeJS.ProcessEnv,
+  output: Output = processOutput(env),
+): Promise<number> {
+  const parsed = parseCommandLine(restoreVerb, argv);
+  const wrong = parsed.ok ? findMisuse(parsed.words) : undefined;
+  const line = wrong === undefined ? parsed : misused(restoreVerb, wrong);
+  if (!line.ok) {
+    (line.exitCode === 0 ? output.out : output.err)(line.text);
+    return line.exitCode;
+  }
+  const [name = ""] = line.words;
+  // Nodes are in no namespace.
+  const place = { ...line.values, namespace: "" };
+  return explained("restore", output, () =>
+    withCluster(place, env, (client) => restore(name, client, output)),
+  );
+}
+
+function findMisuse(words: readonly string[], timeout = "60"): string | undefined {
+  if (words.length !== 1) return "name one node, as in kubectl get nodes";
+  return /^[1-9]\d{0,4}$/.test(timeout)
+    ? undefined
+    : `--timeout ${JSON.stringify(timeout)} is no number of seconds, such as 60`;
+}
+
+async function explained(
+  verb: string,
+  output: Output,
+  work: () => Promise<number>,
+): Promise<number> {
+  try {
+    return await work();
+  } catch (error) {
+    if (!(error instanceof UnreadableError)) throw error;
+    output.err(`metallb ${verb}: ${error.message}\n`);
+    return 2;
+  }
+}
+
+interface Setting {
+  readonly env: NodeJS.ProcessEnv;
+  readonly output: Output;
+}
+
+async function evacuate(
+  name: string,
+  flags: EvacuateFlags,
+  { env, output }: Setting,
+): Promise<number> {
+  const place = await findPlace(flags, env);
+  const options = { ...place, bgpType: undefined };
+  const { view } = await readPlanInput([clusterWord], options, env);
+  const node = view.nodes.get(name);
+  if (node === undefined) throw new UnreadableError(unknownNode(name, view.nodes.keys()));
+  const isLegacy = view.configMap !== undefined && view.resources.pools.length === 0;
+  const isLabelEnough = !isLegacy && view.ignoresExcludeLabel !== true;
+  const speakers = isLabelEnough
+    ? undefined
+    : await askAboutEvacuation(name, { place, env, isLegacy });
+  const planned = planEvacuation(view, name, { ...options, ring: speakers?.ring });
+  const routes = planned.flatMap((one) => one.routes ?? []);
+  const addresses = withSentRoutes(planned, await readSessions(routes, place, env));
+  output.out(previewText(name, addresses));
+  const stuck = addresses.filter(({ to }) => to.length === 0);
+  if (stuck.length > 0 && !flags.force) {
+    output.err(stuckText(name, stuck.length, flags["dry-run"]));
+    return 1;
+  }
+  const cluster = { place, env };
+  const successors = await readDraining(successorsOf(addresses), cluster);
+  const risks = connectionRisks(name, addresses, successors);
+  output.out(risksText(risks));
+  if (flags["dry-run"]) return 0;
+  const endMs = monotonicMs() + Number(flags.timeout ?? 60) * 1000;
+  return withCluster(place, env, async (client) => {
+    const move = { name, addresses, cluster, output, endMs };
+    const lateRisks = await prepareSpeakers(client, move, { successors, risks });
+    await exclude(client, node);
+    const read = speakers?.read ?? (() => readAnnouncements(client, place.namespace));
+    const left = await untilMoved(move, read);
+    if (left.length > 0) output.err(notMovedText(name, left));
+    else await drain(move, lateRisks);
+    return left.length === 0 ? 0 : 1;
+  });
+}
+
+interface Move {
+  readonly name: string;
+  readonly addresses: readonly EvacuatedAddress[];
+  readonly cluster: ClusterAccess;
+  readonly output: Output;
+  readonly endMs: number;
+}
+
+/** EVAC-7. Returns the risks that remain: a kernel may refuse the rules only now. */
+async function prepareSpeakers(
+  client: KubeClient,
+  { name, addresses, cluster, output, endMs }: Move,
+  { successors, risks }: { successors: DrainingPages; risks: readonly ConnectionRisk[] },
+): Promise<readonly ConnectionRisk[]> {
+  if (successors.values().every((page) => typeof page === "object" && page.failure)) return risks;
+  const annotations = { [evacuatingAnnotation]: timestampOfSecond() };
+  await client.patch(nodes, name, { metadata: { annotations } }, { type: "merge" });
+  const read = (): Promise<DrainingPages> => readDraining([...successors.keys()], cluster);
+  const now = connectionRisks(name, addresses, await untilForwarding(read, endMs));
+  const known = new Set(risks.map(({ reason }) => reason));
+  output.out(risksText(now.filter(({ reason }) => !known.has(reason))));
+  return now;
+}
+
+/** EVAC-8 */
+async function drain(
+  { name, cluster, output, endMs }: Move,
+  risks: readonly ConnectionRisk[],
+): Promise<void> {
+  let quiet: OpenAddresses = [];
+  const left = await untilClosed({
+    read: async () => {
+      const page = (await readDraining([name], cluster)).get(name);
+      if (typeof page === "object") quiet = page.quiet ?? [];
+      return page;
+    },
+    // BGP names the prefix of an address.
+    broken: new Set(risks.map(({ address }) => address.replace(/\/.*/, ""))),
+    onWait: (open) => output.out(waitingText(name, open)),
+    endMs,
+  });
+  output.out(quietText(name, quiet) + closingText(name, left));
+}
+
+function unknownNode(name: string, known: Iterable<string>): string {
+  return `there is no node ${JSON.stringify(name)} (nodes: ${[...known].slice(0, 20).join(", ") || "none"})`;
+}
+
+/** kubeadm gives the nodes of the control plane the label, and they must have it again afterwards. */
+async function exclude(client: KubeClient, node: Node): Promise<void> {
+  if (isEvacuated(node)) return;
+  const { name, labels = {} } = node.metadata;
+  const patch = {
+    metadata: {
+      labels: { [excludeLabel]: labels[excludeLabel] ?? "" },
+      annotations: {
+        [evacuatingAnnotation]: null,
+        [evacuationAnnotation]: timestampOfSecond(),
+        [wasExcludedAnnotation]: Object.hasOwn(labels, excludeLabel) ? "true" : null,
+      },
+    },
+  };
+  await client.patch(nodes, name, patch, { type: "merge" });
+}
+
+const nodes = { group: "", version: "v1", plural: "nodes" } as const;
+const pauseMs = 300;
+
+/** Returns what is left to do, as sentences. Empty: other nodes announce all that has another node. */
+async function untilMoved(
+  { name, addresses, endMs }: Move,
+  read: () => Promise<Announcements>,
+): Promise<readonly string[]> {
+  const expected = new Set(
+    addresses.flatMap(({ service, protocol, to }) =>
+      protocol === "layer2" && to.length > 0 ? service : [],
+    ),
+  );
+  for (;;) {
+    const now = await read();
+    const left = [
+      ...[...(now.byNode.get(name) ?? [])].map((service) => `${name} still announces ${service}`),
+      ...[...expected].flatMap((service) => now.problemOf(service) ?? []),
+    ];
+    if (left.length === 0 || monotonicMs() >= endMs) return left;
+    await sleep(pauseMs);
+  }
+}
+
+async function restore(name: string, client: KubeClient, output: Output): Promise<number> {
+  const node = await nodeNamed(client, name);
+  const { labels = {}, annotations = {} } = node.metadata;
+  const isExcluded = Object.hasOwn(labels, excludeLabel);
+  const isOurs = Object.hasOwn(annotations, evacuationAnnotation);
+  const keepsLabel = isExcluded && (!isOurs || Object.hasOwn(annotations, wasExcludedAnnotation));
+  const patch = {
+    metadata: {
+      ...(!keepsLabel && { labels: { [excludeLabel]: null } }),
+      annotations: {
+        [evacuatingAnnotation]: null,
+        [evacuationAnnotation]: null,
+        [wasExcludedAnnotation]: null,
+      },
+    },
+  };
+  // An evacuation may have been interrupted before it excluded the node.
+  if (isOurs || Object.hasOwn(annotations, evacuatingAnnotation)) {
+    await client.patch(nodes, name, patch, { type: "merge" });
+  } else if (isExcluded) {
+    output.err(
+      `metallb restore: ${name} was not excluded by metallb evacuate\nfix: if it may announce again, run kubectl label node ${name} ${excludeLabel}-\n`,
+    );
+    return 1;
+  }
+  output.out(
+    keepsLabel
+      ? `${name} is as before its evacuation: it keeps the label ${excludeLabel}.\n`
+      : `${name} may announce addresses.\n`,
+  );
+  return 0;
+}
+
+async function nodeNamed(client: KubeClient, name: string): Promise<Node> {
+  try {
+    return await client.get<Node>(nodes, name);
+  } catch (error) {
+    if (!hasStatus(error, 404)) throw error;
+    const known = (await client.list<Node>(nodes)).items.map(({ metadata }) => metadata.name);
+    throw new UnreadableError(unknownNode(name, known), { cause: error });
+  }
+}

@@ -1,0 +1,77 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import type { DrainingPage } from "../../speaker/index.ts";
+import {
+  connectionRisks,
+  risksText,
+  untilClosed,
+  untilForwarding,
+} from "./evacuation-connections.ts";
+
+const page: DrainingPage = { self: "n2", isForwarding: true, neighbors: { 4: ["n1"], 6: [] } };
+const failure = { problem: "it may not", fix: "allow it" };
+
+describe("EVAC-7: the warnings about open connections", () => {
+  const textOf = (pages: Record<string, DrainingPage | string>, ...ips: string[]): string => {
+    const to = Object.keys(pages);
+    const moves = ips.map((address) => ({ service: "a/b", address, protocol: "bgp", to }) as const);
+    return risksText(connectionRisks("n1", moves, new Map(Object.entries(pages))));
+  };
+
+  it("are none if a node that takes over is in the same subnet", () => {
+    assert.equal(
+      textOf({ n2: page, n3: { ...page, neighbors: { 4: [], 6: [] } } }, "10.0.0.1"),
+      "",
+    );
+    assert.equal(textOf({}, "10.0.0.1"), "");
+  });
+
+  it("EVAC-9: name only the family whose trial has failed", () => {
+    const dual = { ...page, neighbors: { 4: ["n1"], 6: ["n1"] } };
+    const obstacles = { 6: { ...failure, isCertain: false } };
+    assert.equal(
+      textOf({ n2: { ...dual, obstacles } }, "10.0.0.1", "fd00::1"),
+      "warning: open connections to fd00::1 may break, as on n2 it may not\nfix: allow it\n",
+    );
+  });
+
+  it("name addresses, node, reason and fix", () => {
+    assert.equal(
+      textOf({ n2: page, n3: { ...page, failure } }, "10.0.0.1", "10.0.0.2"),
+      "warning: open connections to 10.0.0.1, 10.0.0.2 break, as on n3 it may not\nfix: allow it\n",
+    );
+    assert.match(
+      textOf({ n2: page }, "10.0.0.1", "fd00::1"),
+      /to fd00::1 break, .* IPv6 InternalIP/,
+    );
+    assert.match(textOf({ n2: "forbidden" }, "10.0.0.1"), /may break, .* on n2 .*\(forbidden\)/);
+  });
+});
+
+describe("the waits of an evacuation", () => {
+  const endMs = Number.POSITIVE_INFINITY;
+
+  it("EVAC-7: last until each speaker forwards or has failed", async () => {
+    const idle = { ...page, isForwarding: false };
+    const answers = [idle, page, idle];
+    const read = async () =>
+      new Map<string, DrainingPage>([
+        ["n2", answers.shift()!],
+        ["n3", { ...idle, failure }],
+      ]);
+    await untilForwarding(read, endMs);
+    assert.equal(answers.length, 1);
+  });
+
+  it("EVAC-8: go on while a speaker is silent, but not for connections that are broken", async () => {
+    const at = (...ips: string[]) => ({
+      ...page,
+      open: ips.map((address) => ({ address, services: [], connections: 1 })),
+    });
+    const answers = [at("kept", "broken"), "no answer", at("broken")];
+    const wait = { broken: new Set(["broken"]), onWait: () => undefined, endMs };
+    assert.deepEqual(await untilClosed({ ...wait, read: async () => answers.shift() }), []);
+    assert.deepEqual(answers, []);
+    assert.equal(await untilClosed({ ...wait, read: async () => "no answer" }), undefined);
+  });
+});

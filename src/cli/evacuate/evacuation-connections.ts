@@ -1,0 +1,130 @@
+/** Follows the open connections of an evacuation by the speakers' pages `/draining` (EVAC-7, EVAC-8). */
+import { setTimeout as sleep } from "node:timers/promises";
+import { shortened } from "../../model/kube/index.ts";
+import type { EvacuatedAddress } from "../../inspect/plan/index.ts";
+import { monotonicMs } from "../../platform/process/index.ts";
+import type { DrainingPage } from "../../speaker/index.ts";
+import { askForPages, type ClusterAccess } from "./evacuation-speakers.ts";
+import { UnreadableError } from "../files/read-files.ts";
+
+/** By node: its page, or why there is none. */
+export type DrainingPages = ReadonlyMap<string, DrainingPage | string>;
+export type OpenAddresses = NonNullable<DrainingPage["open"]>;
+
+/** Each question starts a program in a pod. The other speakers get the same news from the API server meanwhile. */
+const mostNodes = 16;
+const pauseMs = 1000;
+
+export function successorsOf(addresses: readonly EvacuatedAddress[]): string[] {
+  return [...new Set(addresses.flatMap(({ to }) => to))].slice(0, mostNodes);
+}
+
+export async function readDraining(
+  nodes: readonly string[],
+  cluster: ClusterAccess,
+): Promise<DrainingPages> {
+  if (nodes.length === 0) return new Map();
+  try {
+    const { pages, errors } = await askForPages<DrainingPage>("draining", nodes, cluster);
+    const pageOf = (node: string): DrainingPage | string => {
+      const page = pages.get(node);
+      return page?.neighbors ? page : (errors.get(node) ?? "no metallb-ts speaker shows it");
+    };
+    return new Map(nodes.map((node) => [node, pageOf(node)]));
+  } catch (error) {
+    if (!(error instanceof UnreadableError)) throw error;
+    return new Map(nodes.map((node) => [node, error.message]));
+  }
+}
+
+export interface ConnectionRisk {
+  readonly address: string;
+  /** Otherwise it is not known whether the connections break. */
+  readonly isCertain: boolean;
+  readonly reason: string;
+  readonly fix?: string;
+}
+
+/** The addresses whose open connections do not go on after they have left the node. */
+export function connectionRisks(
+  node: string,
+  addresses: readonly EvacuatedAddress[],
+  pages: DrainingPages,
+): ConnectionRisk[] {
+  return addresses.flatMap(({ address, to }): ConnectionRisk | [] => {
+    const family = address.includes(":") ? 6 : 4;
+    const asked = to.flatMap((name) => (pages.has(name) ? { name, page: pages.get(name)! } : []));
+    for (const { name, page } of asked) {
+      if (typeof page === "string") {
+        const reason = `the speaker on ${name} does not say whether it forwards them (${page})`;
+        return { address, isCertain: false, reason };
+      }
+      const obstacle = page.failure
+        ? { ...page.failure, isCertain: true }
+        : page.obstacles?.[family];
+      if (obstacle === undefined) continue;
+      const { problem, fix, isCertain } = obstacle;
+      return { address, isCertain, reason: `on ${name} ${problem}`, fix };
+    }
+    // With BGP the router of the node's own subnet picks one of its other nodes.
+    const isNear = asked.some(({ page }) =>
+      (page as DrainingPage).neighbors[family].includes(node),
+    );
+    if (isNear || asked.length === 0) return [];
+    const reason = `no node that takes over sees ${node} alive with an IPv${family} InternalIP in its own subnet`;
+    return { address, isCertain: true, reason };
+  });
+}
+
+/** One warning for each reason, and each fix once. */
+export function risksText(risks: readonly ConnectionRisk[]): string {
+  const warnings = [...Map.groupBy(risks, ({ reason }) => reason)].map(([reason, same]) => {
+    const addresses = shortened([...new Set(same.map(({ address }) => address))].join(", "));
+    const breaks = same[0]?.isCertain ? "break" : "may break";
+    return `warning: open connections to ${addresses} ${breaks}, as ${reason}\n`;
+  });
+  const fixes = new Set(risks.flatMap(({ fix }) => (fix === undefined ? [] : `fix: ${fix}\n`)));
+  return [...warnings, ...fixes].join("");
+}
+
+/** Waits until all these speakers forward that can. Those that cannot be asked get a second for it. */
+export async function untilForwarding(
+  read: () => Promise<DrainingPages>,
+  endMs: number,
+): Promise<DrainingPages> {
+  for (;;) {
+    const pages = await read();
+    const all = [...pages.values()];
+    const isPending = all.some(
+      (one) => typeof one === "object" && !one.isForwarding && !one.failure,
+    );
+    if (isPending || all.some((one) => typeof one === "string")) await sleep(pauseMs);
+    if (!isPending || monotonicMs() >= endMs) return pages;
+  }
+}
+
+interface ClosingWait {
+  readonly read: () => Promise<DrainingPage | string | undefined>;
+  /** The connections of these addresses may be broken, and then the node never sees their end. */
+  readonly broken: ReadonlySet<string>;
+  readonly onWait: (open: OpenAddresses) => void;
+  readonly endMs: number;
+}
+
+/** Returns the connections that are still open at the end; undefined: the node's speaker does not count them. */
+export async function untilClosed({
+  read,
+  broken,
+  onWait,
+  endMs,
+}: ClosingWait): Promise<OpenAddresses | undefined> {
+  let open: OpenAddresses | undefined;
+  for (let round = 0; ; round++) {
+    const page = await read();
+    // A speaker that falls silent counts as having the connections that it had before.
+    if (typeof page === "object") open = page.open?.filter(({ address }) => !broken.has(address));
+    if (open === undefined || open.length === 0 || monotonicMs() >= endMs) return open;
+    if (round === 0) onWait(open);
+    await sleep(pauseMs);
+  }
+}

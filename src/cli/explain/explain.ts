@@ -1,0 +1,172 @@
+/** `metallb explain service NAME`: why the Service has its address or none, and why each node announces it or not. */
+import { formatJson, printable, type KubeObject } from "../../model/kube/index.ts";
+import { explainService, type Explanation, reservedFor } from "../../inspect/plan/index.ts";
+import { misused, parseCommandLine, type CliValues } from "../command-line.ts";
+import { explainText, type ClusterReport } from "./explain-text.ts";
+import { findPlace, usualNamespace } from "../cluster/find-namespace.ts";
+import { absenceText, findService, namedService, type NamedService } from "./find-service.ts";
+import { processOutput, type Output } from "../output.ts";
+import { kubeconfigFlags, planFlags, planOptions } from "../plan/plan-flags.ts";
+import { clusterWord, readPlanInput, withInputFindings } from "../plan/plan-input.ts";
+import { findingRow } from "../plan/plan-json.ts";
+import { namespaceOfContext, type ClusterPlace } from "../cluster/read-cluster.ts";
+import { UnreadableError } from "../files/read-files.ts";
+import { readMoves } from "../cluster/read-moves.ts";
+import { readSessions } from "../cluster/read-sessions.ts";
+import { readWire } from "../cluster/read-wire.ts";
+
+export const verb = {
+  synopsis: "explain service NAME [-n NAMESPACE] [-f PATH...] [flags]",
+  about: `Explains why the Service has its address or none: its request, the result of each pool, and the Services
+that share the address. For every node it says why that announces the address or not. In a cluster it also
+shows the results of the speakers' wire checks, and when and why the address moved.
+The Service is named as in kubectl: service web, svc/web -n shop, or service shop/web.
+Reads the cluster, or the files of -f. Exit status 0; 2: something cannot be read, or the Service does not
+exist.`,
+  flags: {
+    file: {
+      type: "string",
+      short: "f",
+      multiple: true,
+      value: "PATH",
+      help: "file, folder, - or cluster; may be repeated",
+    },
+    output: {
+      type: "string",
+      short: "o",
+      choices: ["text", "json"],
+      help: "output format; default: text",
+    },
+    ...planFlags,
+    namespace: {
+      type: "string",
+      short: "n",
+      value: "NAMESPACE",
+      help: "namespace of the Service; default: that of the kubeconfig's context",
+    },
+    "metallb-namespace": {
+      type: "string",
+      value: "NAMESPACE",
+      help: "namespace of MetalLB; default: the one in which its speakers run",
+    },
+    ...kubeconfigFlags,
+  },
+} as const;
+
+/** Returns the exit status. */
+export async function runExplain(
+  argv: readonly string[],
+  env: NodeJS.ProcessEnv,
+  output: Output = processOutput(env),
+): Promise<number> {
+  const parsed = parseCommandLine(verb, argv);
+  const service = parsed.ok ? namedService(parsed.words) : undefined;
+  if (!parsed.ok || service === undefined) {
+    const answer = parsed.ok ? misused(verb, missingKind(parsed.words)) : parsed;
+    (answer.exitCode === 0 ? output.out : output.err)(answer.text);
+    return answer.exitCode;
+  }
+  try {
+    return await explain(service, { flags: parsed.values, env, output });
+  } catch (error) {
+    if (!(error instanceof UnreadableError)) throw error;
+    output.err(`metallb explain: ${error.message}\n`);
+    return 2;
+  }
+}
+
+/** Other kinds have no addresses. */
+function missingKind(words: readonly string[]): string {
+  const [only = "", ...more] = words;
+  const isName = more.length === 0 && /^[\w.-]+(?:\/[\w.-]+)?$/.test(only) && only !== "service";
+  return `name what to explain: service ${isName ? only : "NAME"}`;
+}
+
+interface Question {
+  readonly flags: CliValues<typeof verb.flags>;
+  readonly env: NodeJS.ProcessEnv;
+  readonly output: Output;
+}
+
+async function explain(service: NamedService, { flags, env, output }: Question): Promise<number> {
+  const sources = flags.file.length > 0 ? flags.file : [clusterWord];
+  const isFromCluster = sources.includes(clusterWord);
+  const given = await planOptions(flags, env);
+  const mayFind = !isFromCluster && !flags["metallb-namespace"];
+  const { key, input, isOldFlag } = await findService({
+    service,
+    namespace: flags.namespace || undefined,
+    own: flags["metallb-namespace"] || undefined,
+    findOwn: async () =>
+      isFromCluster
+        ? (await findPlace({ ...flags, namespace: undefined }, env)).namespace
+        : usualNamespace,
+    usual: () => usualNamespaces(given, env, isFromCluster),
+    read: (namespace) => {
+      const findsNamespace = mayFind && namespace === usualNamespace;
+      return readPlanInput(sources, { ...given, namespace, findsNamespace }, env);
+    },
+  });
+  if (isOldFlag) output.err(`metallb explain: ${oldFlagNotice}\n`);
+  const options = { ...given, namespace: input.namespace };
+  const found = explainService(input.view, key, options);
+  const object = input.view.services.get(key);
+  if (found === undefined || object === undefined) {
+    const kept = reservedFor(input.view, key, options).map(
+      ({ pool, ip }) => `${ip} of pool ${pool}`,
+    );
+    const note = kept.length === 0 ? "" : `; ${kept.join(" and ")} is reserved for it`;
+    output.err(`metallb explain: ${absenceText(key, input.view)}${printable(note)}\n`);
+    return 2;
+  }
+  const { findings } = withInputFindings({ services: {}, findings: found.findings }, input);
+  const report = isFromCluster
+    ? await readReport(object, found, { place: options, env })
+    : undefined;
+  const isJson = flags.output === "json";
+  output.out(
+    isJson
+      ? explainJson({ ...found, findings }, report)
+      : explainText({ ...found, findings }, report, output),
+  );
+  return 0;
+}
+
+function explainJson(found: Explanation, report: ClusterReport | undefined): string {
+  const moves = report !== undefined && "moves" in report.moves ? report.moves.moves : null;
+  const wire = report !== undefined && "conditions" in report.wire ? report.wire : null;
+  const routes = report?.routes ?? null;
+  return `${formatJson({ ...found, wire, moves, routes, findings: found.findings.map(findingRow) })}\n`;
+}
+
+const oldFlagNotice =
+  "--namespace is taken for MetalLB's own, as before; give that with --metallb-namespace, as --namespace is the Service's";
+
+/**
+ * Without `-n` this is the namespace of the context. Objects in files may have no namespace, which means the default
+ * one.
+ */
+function usualNamespaces(
+  place: ClusterPlace,
+  env: NodeJS.ProcessEnv,
+  isFromCluster: boolean,
+): string[] {
+  try {
+    const namespace = namespaceOfContext(place, env) ?? "default";
+    return isFromCluster ? [namespace] : [namespace, "default"];
+  } catch (error) {
+    // Files can be explained without a kubeconfig.
+    if (isFromCluster || !(error instanceof UnreadableError)) throw error;
+    return ["default"];
+  }
+}
+
+async function readReport(
+  service: KubeObject,
+  { bgp }: Explanation,
+  { place, env }: { readonly place: ClusterPlace; readonly env: NodeJS.ProcessEnv },
+): Promise<ClusterReport> {
+  const wire = await readWire(service, place, env);
+  const moves = await readMoves(service, place, env);
+  return { wire, moves, routes: await readSessions(bgp, place, env) };
+}

@@ -1,0 +1,60 @@
+/** Finds the configuration files below a folder, and returns each once, even if several links lead to it. */
+import { readdirSync, statSync, type Stats } from "node:fs";
+import { join } from "node:path";
+import { kustomizationNames } from "../../inspect/lint/index.ts";
+
+/** The paths of all `.yaml`, `.yml` and `.json` files, by their identity on disk. */
+export function findFiles(folder: string): ReadonlyMap<string, string> {
+  const found = new Map<string, string>();
+  const entered = new Set<string>();
+  // Links are read last, so that a file is reported under the name of its real location.
+  const links: string[] = [];
+  const enter = (path: string): void => {
+    const identity = identityOf(path);
+    if (entered.has(identity)) return;
+    entered.add(identity);
+    for (const entry of readdirSync(path, { withFileTypes: true })) {
+      const inner = join(path, entry.name);
+      if (isSkipped(entry.name)) continue;
+      if (entry.isDirectory()) enter(inner);
+      else if (entry.isSymbolicLink()) links.push(inner);
+      else if (isWanted(entry.name)) add(inner);
+    }
+  };
+  const add = (path: string): void => {
+    const identity = identityOf(path);
+    if (!found.has(identity)) found.set(identity, path);
+  };
+  enter(folder);
+  // The list grows while the loop enters folders behind links.
+  for (const link of links) {
+    const target = targetOf(link);
+    if (target?.isDirectory()) enter(link);
+    else if (target?.isFile() && isWanted(link)) add(link);
+  }
+  return found;
+}
+
+/** Undefined for a link that leads nowhere. */
+function targetOf(link: string): Stats | undefined {
+  try {
+    return statSync(link);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Equal for all names of one file or folder. */
+export function identityOf(path: string): string {
+  const { dev, ino } = statSync(path, { bigint: true });
+  return `${dev}:${ino}`;
+}
+
+/** Kubernetes stores the versions of a mounted ConfigMap in folders that begin with `..`, and puts links beside them. */
+export function isSkipped(name: string): boolean {
+  return name.startsWith("..") || name === ".git" || name === "node_modules";
+}
+
+function isWanted(name: string): boolean {
+  return /\.(?:ya?ml|json)$/.test(name) || kustomizationNames.includes(name);
+}

@@ -1,0 +1,57 @@
+/** Reads the further files that kustomizations and applications name, at the moment when a build asks for them. */
+import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
+import { dirname, isAbsolute, join, relative, resolve } from "node:path";
+import type { FileTree, ManifestFile } from "../../inspect/lint/index.ts";
+import { isSkipped } from "./find-files.ts";
+import { foundFile } from "./read-files.ts";
+
+const maxBytes = 64 * 2 ** 20;
+
+export interface DiskTree extends FileTree {
+  /** The given files, and those that were read since. */
+  readonly files: () => readonly ManifestFile[];
+}
+
+/** `paths` are those of the command line, and `given` the files that were read for them. */
+export function diskTree(paths: readonly string[], given: readonly ManifestFile[]): DiskTree {
+  const further: ManifestFile[] = [];
+  const byName = new Map(given.map((one) => [one.name, one]));
+  let byRealPath: Map<string | undefined, ManifestFile> | undefined;
+  const read = (path: string): ManifestFile | undefined => {
+    const stats = statSync(path);
+    // A device or a pipe would never end.
+    if (!stats.isFile() || stats.size > maxBytes) return undefined;
+    byRealPath ??= new Map(given.map((one) => [orNone(() => realpathSync.native(one.name)), one]));
+    const real = realpathSync.native(path);
+    const known = byRealPath.get(real);
+    if (known !== undefined) return known;
+    const file = foundFile(isAbsolute(path) ? real : relative(".", real), readFileSync(path));
+    byRealPath.set(real, file);
+    if (/\.(?:ya?ml|json)$/.test(path)) further.push(file);
+    return file;
+  };
+  return {
+    file: (path) => byName.get(path) ?? (existsSync(path) ? orNone(() => read(path)) : undefined),
+    names: (folder) => orNone(() => readdirSync(folder).filter((name) => !isSkipped(name))),
+    tops: (file) => topsOf(file, paths),
+    files: () => [...given, ...further],
+  };
+}
+
+function orNone<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch {
+    return undefined;
+  }
+}
+
+/** The checkout of git that has the file, then the folders that the user named, then the current one. */
+function topsOf(file: string, paths: readonly string[]): readonly string[] {
+  const isAround = (folder: string): boolean => !relative(folder, file).startsWith("..");
+  const others = [...paths, "."].filter(isAround);
+  for (let folder = dirname(file); ; folder = join(folder, "..")) {
+    if (existsSync(join(folder, ".git"))) return [folder, ...others];
+    if (resolve(folder) === resolve(folder, "..")) return others;
+  }
+}

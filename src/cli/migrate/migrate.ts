@@ -1,0 +1,269 @@
+/** `metallb migrate`: converts a ConfigMap to custom resources, and checks that no Service is affected. */
+import { writeFile } from "node:fs/promises";
+import { findingText, isError } from "../../model/config/index.ts";
+import { printable, quoted, type ConfigMap, type KubeObject } from "../../model/kube/index.ts";
+import {
+  documentOf,
+  lintManifests,
+  readManifests,
+  type ManifestFile,
+} from "../../inspect/lint/index.ts";
+import {
+  chartValuesOf,
+  findInlineConfigs,
+  migrate,
+  type Migration,
+} from "../../inspect/migrate/index.ts";
+import {
+  changeView,
+  comparePlans,
+  planCluster,
+  viewCluster,
+  type Plan,
+  type PlanChange,
+} from "../../inspect/plan/index.ts";
+import { misused, parseCommandLine, type CliValues } from "../command-line.ts";
+import { isReferenceCall, runConfigMapToCrs } from "./configmaptocrs.ts";
+import { inlineName, migrationFaults, titleOf } from "./migration-faults.ts";
+import { processOutput, type Output } from "../output.ts";
+import { kubeconfigFlags, planFlags } from "../plan/plan-flags.ts";
+import { clusterWord, readPlanInput, type InputOptions } from "../plan/plan-input.ts";
+import { readCluster } from "../cluster/read-cluster.ts";
+import { readFiles, UnreadableError } from "../files/read-files.ts";
+
+export const verb = {
+  synopsis: "migrate FILE|- [flags]",
+  about: `Converts the ConfigMap that MetalLB read until 0.12 to custom resources. It changes nothing in the cluster.
+FILE may also have the chart's value configInline: a values file, a HelmRelease of Flux, an Application of Argo CD.
+With --from-cluster or --against it reports which Services would be affected.
+Apply the resources after metallb-native.yaml, when all speakers are replaced. Older speakers still use the
+ConfigMap, and the two kinds choose owners differently, so some addresses could have no owner for a while.
+Exit status 0: converted; 1: cannot be converted; 2: something cannot be read; 3: nothing is written, because
+a Service would lose or change its address, or lose its owner.
+The flags of MetalLB's converter work too: -source FILE -only-data -stdout.`,
+  flags: {
+    output: {
+      type: "string",
+      short: "o",
+      value: "FILE",
+      help: "write to this file; default: standard output",
+    },
+    "only-data": {
+      type: "boolean",
+      help: "the file is only the document of the ConfigMap",
+    },
+    "as-values": {
+      type: "boolean",
+      help: "write the chart's value configuration instead of a manifest",
+    },
+    "from-cluster": {
+      type: "boolean",
+      help: "read the ConfigMap and the Services from the cluster",
+    },
+    against: {
+      type: "string",
+      multiple: true,
+      value: "PATH|cluster",
+      help: "read Services, Nodes and endpoints from here; may be repeated",
+    },
+    mode: planFlags.mode,
+    namespace: planFlags.namespace,
+    ...kubeconfigFlags,
+  },
+} as const;
+
+type Values = CliValues<typeof verb.flags>;
+
+/** Returns the exit status. */
+export async function runMigrate(
+  argv: readonly string[],
+  env: NodeJS.ProcessEnv,
+  output: Output = processOutput(env),
+): Promise<number> {
+  if (isReferenceCall(argv)) return runConfigMapToCrs(argv, env, output);
+  const parsed = parseCommandLine(verb, argv.flatMap(asOurs));
+  const wrong = parsed.ok ? findMisuse(parsed.values, parsed.words) : undefined;
+  const line = wrong === undefined ? parsed : misused(verb, wrong);
+  if (!line.ok) {
+    (line.exitCode === 0 ? output.out : output.err)(line.text);
+    return line.exitCode;
+  }
+  try {
+    return await work(line.words, line.values, { env, output });
+  } catch (error) {
+    if (!(error instanceof UnreadableError)) throw error;
+    output.err(`metallb migrate: ${error.message}\n`);
+    return 2;
+  }
+}
+
+/** The flags of MetalLB's converter have one dash. Without a file for it, all output goes to standard output anyway. */
+function asOurs(word: string): string | string[] {
+  return /^--?stdout(?:=|$)/.test(word) ? [] : word.replace(/^-only-data/, "--only-data");
+}
+
+function findMisuse(values: Values, words: readonly string[]): string | undefined {
+  if (values.output === "json") return "the resources are YAML: give -o yaml, or ./json for a file";
+  if (words.length > 1) return "one ConfigMap at a time";
+  const isFromCluster = values["from-cluster"];
+  if (isFromCluster && words.length > 0) return "give a file or --from-cluster, not both";
+  return isFromCluster || words.length > 0 ? undefined : "no file is given, nor --from-cluster";
+}
+
+interface Surroundings {
+  readonly env: NodeJS.ProcessEnv;
+  readonly output: Output;
+}
+
+async function work(
+  words: readonly string[],
+  values: Values,
+  { env, output }: Surroundings,
+): Promise<number> {
+  const options = optionsOf(values);
+  const objects = values["from-cluster"]
+    ? await readCluster(options, env)
+    : await readObjects(words, values, options);
+  const configMap = findConfigMap(objects as readonly KubeObject[], options.namespace);
+  const migration = migrate(configMap.data?.["config"] ?? "", titleOf(configMap));
+  const { refused, text } = migrationFaults(migration, configMap, options);
+  output.err(text);
+  if (refused || !migration.ok) return 1;
+  for (const { kind, from, to } of migration.renamings) {
+    const more = kind === "IPAddressPool" ? "; change it in annotations of Services too" : "";
+    output.err(`${kind} ${quoted(from)} is named ${quoted(to)} now${more}\n`);
+  }
+  const sources = [...(values["from-cluster"] ? [clusterWord] : []), ...values.against];
+  const proof = await prove(migration, configMap, { sources, options, env });
+  output.err(proof.text);
+  if (proof.hasLoss) return 3;
+  await write(migration, values, output);
+  return 0;
+}
+
+async function write(
+  migration: Migration & { readonly ok: true },
+  values: Values,
+  output: Output,
+): Promise<void> {
+  const result = values["as-values"] ? chartValuesOf(migration.objects) : migration.text;
+  // Users of kubectl expect `-o yaml`.
+  if (values.output === undefined || values.output === "yaml") output.out(result);
+  else await writeFile(values.output, result);
+}
+
+async function readObjects(paths: readonly string[], values: Values, options: InputOptions) {
+  const files = await readFiles(paths);
+  if (!values["only-data"]) {
+    const read = readManifests(files);
+    const objects = read.manifests.map(({ object }) => object);
+    const hasDocument = read.manifests.some(
+      ({ kind, object }) => kind === "ConfigMap" && documentOf(object)?.text,
+    );
+    const inline = hasDocument ? undefined : configMapOfValues(files, values.namespace);
+    if (inline !== undefined) return [inline];
+    if (read.manifests.some(({ kind }) => kind === "ConfigMap")) return objects;
+    // The ConfigMap may be there under a mistyped name.
+    const { findings } = lintManifests(read, options);
+    const fault = findings.find(({ code, path }) => code === "YAML" || path === "kind");
+    if (fault === undefined) return objects;
+    const { file, line, column, message, fix } = fault;
+    throw new UnreadableError(`${file}:${line}:${column}: ${message}; ${fix}`);
+  }
+  const metadata = { name: "config" };
+  return files.map(({ text }) => ({ kind: "ConfigMap", metadata, data: { config: text } }));
+}
+
+/** The ConfigMap that the chart made of `configInline`. Throws UnreadableError. */
+function configMapOfValues(
+  files: readonly ManifestFile[],
+  namespace: string | undefined,
+): ConfigMap | undefined {
+  const found = files.flatMap(({ name, text }) =>
+    findInlineConfigs(text).map((one) => ({ ...one, place: `${name}, ${one.path}` })),
+  );
+  const [only, second] = found;
+  if (only === undefined) return undefined;
+  if (second !== undefined) {
+    const places = printable(`${only.place}; ${second.place}`);
+    throw new UnreadableError(`configInline is there more than once (${places}): give one of them`);
+  }
+  const metadata = { name: inlineName, namespace: namespace ?? only.namespace ?? "metallb-system" };
+  return { kind: "ConfigMap", metadata, data: { config: only.text } };
+}
+
+function optionsOf(values: Values): InputOptions {
+  return {
+    bgpType: values.mode as InputOptions["bgpType"],
+    namespace: values.namespace ?? "metallb-system",
+    kubeconfig: values.kubeconfig,
+    context: values.context,
+  };
+}
+
+/** The ConfigMap with a document. If there are several, it is that in MetalLB's namespace. Throws UnreadableError. */
+function findConfigMap(objects: readonly KubeObject[], namespace: string): ConfigMap {
+  const found = objects.flatMap((one) => {
+    const text = one.kind === "ConfigMap" ? documentOf(one)?.text : undefined;
+    // The programs read only this key, so the document moves to it.
+    return text ? [{ ...one, data: { config: text } }] : [];
+  });
+  const own = found.filter(({ metadata }) => (metadata.namespace ?? namespace) === namespace);
+  const [only, ...more] = own.length > 0 ? own : found;
+  if (only === undefined)
+    throw new UnreadableError(
+      'there is no ConfigMap with the key "config", nor the value configInline',
+    );
+  if (more.length > 0) throw new UnreadableError("there is more than one ConfigMap: give one file");
+  return only;
+}
+
+interface Proof {
+  readonly text: string;
+  readonly hasLoss: boolean;
+}
+
+interface ProofSources {
+  /** Paths, or the word `cluster`. */
+  readonly sources: readonly string[];
+  readonly options: InputOptions;
+  readonly env: NodeJS.ProcessEnv;
+}
+
+/** Plans with the ConfigMap and with the custom resources, and compares both plans. */
+async function prove(
+  migration: Migration & { readonly ok: true },
+  configMap: ConfigMap,
+  { sources, options, env }: ProofSources,
+): Promise<Proof> {
+  if (sources.length === 0) {
+    const text = "no Services were given: --against PATH|cluster shows what they would notice\n";
+    return { text, hasLoss: false };
+  }
+  const { view } = await readPlanInput(sources, options, env);
+  const now = { ...view, configMap };
+  const before = planCluster(now, options);
+  const refused = before.findings.find(isError);
+  if (refused !== undefined) {
+    return { text: `nothing can be shown: ${printable(findingText(refused))}\n`, hasLoss: false };
+  }
+  const namespace = titleOf(configMap).namespace;
+  const resources = viewCluster(migration.objects, { namespace }).view;
+  const next = changeView(now, before, resources, { prunes: false, isPartial: true });
+  const after = planCluster({ ...next, configMap: undefined }, options);
+  return proofOf(comparePlans(before, after), after);
+}
+
+function proofOf(changes: readonly PlanChange[], after: Plan): Proof {
+  const lines = [
+    ...after.findings.filter(isError).map(findingText),
+    ...changes.map(({ service, kind, from, to }) => {
+      return `${service}: ${kind}: ${from ?? "none"} -> ${to ?? "none"}`;
+    }),
+  ];
+  const hasLoss = changes.some(({ isLoss }) => isLoss);
+  const services = Object.keys(after.services).length;
+  if (hasLoss) lines.push("nothing is written: Services would lose something");
+  else lines.push(`no Service loses its address or its announcement (looked at ${services})`);
+  return { text: lines.map((line) => `${printable(line)}\n`).join(""), hasLoss };
+}

@@ -1,0 +1,235 @@
+/** The input of a plan: objects from files or from a cluster, and all faults in them. */
+import {
+  isChecked,
+  isLoadBalancer,
+  lintCluster,
+  fieldAt,
+  firstFew,
+  metadataOf,
+  objectTitle,
+  readRepository,
+  type ClusterFiles,
+  type LintFinding,
+  type Manifest,
+  type Repository,
+} from "../../inspect/lint/index.ts";
+import type { KubeObject } from "../../model/kube/index.ts";
+import {
+  viewCluster,
+  type ClusterView,
+  type Plan,
+  type PlanFinding,
+} from "../../inspect/plan/index.ts";
+import { readCluster, type ClusterPlace } from "../cluster/read-cluster.ts";
+import { readFiles, UnreadableError } from "../files/read-files.ts";
+import { diskTree } from "../files/read-tree.ts";
+
+export const bgpTypes = ["native", "frr", "frr-k8s", "metallb-native"] as const;
+
+export interface PlanInput {
+  /** The folder by which users know the cluster. */
+  readonly name: string;
+  /** The namespace of MetalLB. */
+  readonly namespace: string;
+  /** What was assumed about the files, or left out. */
+  readonly notes: readonly string[];
+  readonly view: ClusterView;
+  /** Findings about files with their positions: syntax, schema, and the configuration as a whole. */
+  readonly findings: readonly PlanFinding[];
+  /** The same for a part of a cluster. Objects that are missing here may exist in the cluster. */
+  readonly findingsOfPart: readonly PlanFinding[];
+  /** Adds the position in the files to a finding, if they contain its object. */
+  readonly placed: (finding: PlanFinding) => PlanFinding;
+}
+
+export interface InputOptions extends ClusterPlace {
+  /** Undefined: the input decides. */
+  readonly bgpType: (typeof bgpTypes)[number] | undefined;
+  /** The files decide in which namespace MetalLB runs, instead of `namespace`. */
+  readonly findsNamespace?: boolean;
+}
+
+/** The word that stands for the cluster in a list of paths. */
+export const clusterWord = "cluster";
+
+/** Like `readPlanInputs`, for sources that must describe one cluster. */
+export async function readPlanInput(
+  sources: readonly string[],
+  options: InputOptions,
+  env: NodeJS.ProcessEnv,
+): Promise<PlanInput> {
+  const inputs = await readPlanInputs(sources, options, env);
+  const [only] = inputs;
+  if (only === undefined || inputs.length > 1) throw severalClusters(inputs);
+  return only;
+}
+
+export function severalClusters(clusters: readonly { readonly name: string }[]): UnreadableError {
+  const names = firstFew(
+    clusters.map(({ name }) => name),
+    10,
+  );
+  return new UnreadableError(
+    `the files are for ${clusters.length} clusters (${names}): give the folders of one`,
+  );
+}
+
+/**
+ * Reads all sources, and returns an input for each cluster that they describe. If two objects have the same name, the
+ * one from the later source counts; files count after the cluster. Throws `UnreadableError`.
+ */
+export async function readPlanInputs(
+  sources: readonly string[],
+  options: InputOptions,
+  env: NodeJS.ProcessEnv,
+): Promise<readonly PlanInput[]> {
+  const paths = sources.filter((source) => source !== clusterWord);
+  const stored = paths.length < sources.length ? await readCluster(options, env) : undefined;
+  const parts: Repository[] = [];
+  for (const path of paths) {
+    const files = await readFiles([path]);
+    parts.push(readRepository(files, diskTree([path], files)));
+  }
+  const [forked, ...more] = parts.filter(({ clusters }) => clusters.length > 1);
+  if (forked !== undefined && (more.length > 0 || stored !== undefined))
+    throw severalClusters(forked.clusters);
+  return (forked?.clusters ?? [undefined]).map((chosen) => {
+    const clusters = parts.flatMap((part) => (part === forked && chosen ? chosen : part.clusters));
+    return inputOf({ name: (chosen ?? clusters[0])?.name ?? "", parts, clusters, stored }, options);
+  });
+}
+
+interface Sources {
+  readonly name: string;
+  readonly parts: readonly Repository[];
+  /** What each of the parts has for this cluster. */
+  readonly clusters: readonly ClusterFiles[];
+  /** The objects of the API server, if it is a source. */
+  readonly stored: readonly KubeObject[] | undefined;
+}
+
+function inputOf({ name, parts, clusters, stored }: Sources, options: InputOptions): PlanInput {
+  const cluster = {
+    manifests: withoutReplaced(clusters, options.namespace),
+    isPartial: clusters.some(({ isPartial }) => isPartial),
+  };
+  const given = options.findsNamespace ? undefined : options.namespace;
+  const { namespace, ...checked } = lintCluster(cluster, { ...options, namespace: given });
+  const manifests = withoutWrittenEndpoints(checked.manifests).filter((one) =>
+    isPlanned(one, namespace),
+  );
+  const written = manifests.map(({ object }) => object as unknown as KubeObject);
+  const { view, findings } = viewCluster([...(stored ?? []), ...written], {
+    ...options,
+    namespace,
+  });
+  const linted = [
+    ...parts.flatMap((part) => part.findings),
+    ...checked.findings.filter(({ code }) => code !== "HINT-3"),
+  ];
+  const placed = placer(manifests, namespace);
+  const malformed = findings.map(placed);
+  const findingsOfPart = [...linted.filter(isAboutOneObject), ...malformed];
+  return {
+    name,
+    namespace,
+    notes: [
+      ...parts.flatMap(({ notes }) => notes),
+      ...checked.assumptions,
+      ...repeatNotes(manifests),
+    ],
+    view,
+    findings: stored === undefined ? [...linted, ...malformed] : findingsOfPart,
+    findingsOfPart,
+    placed,
+  };
+}
+
+/** The Secrets and ConfigMaps of other products say nothing about those of MetalLB. */
+function isPlanned(one: Manifest, namespace: string): boolean {
+  if (one.kind !== "Secret" && one.kind !== "ConfigMap") return true;
+  const { name, namespace: own } = metadataOf(one.object);
+  if (one.kind === "Secret") return (own ?? namespace) === namespace;
+  return !one.isFound || own === namespace || isChecked(one) || name === "bgpextras";
+}
+
+/**
+ * A repository has endpoints only for Services without a selector. A plan would conclude from them that all other
+ * Services have none.
+ */
+function withoutWrittenEndpoints(all: readonly Manifest[]): readonly Manifest[] {
+  const isEndpoints = ({ kind, isFound }: Manifest): boolean =>
+    isFound === true && kind.startsWith("Endpoint");
+  const selecting = all.filter(
+    (one) => one.isFound && isLoadBalancer(one) && fieldAt(one.object, "spec", "selector"),
+  );
+  const names = new Set<unknown>(selecting.map(({ object }) => metadataOf(object).name));
+  const isOfCluster = ({ object }: Manifest): boolean =>
+    fieldAt(object, "metadata", "uid") !== undefined ||
+    names.has(
+      fieldAt(object, "metadata", "labels", "kubernetes.io/service-name") ??
+        metadataOf(object).name,
+    );
+  if (names.size === 0 || all.filter(isEndpoints).some(isOfCluster)) return all;
+  return all.filter((one) => !isEndpoints(one));
+}
+
+/** Overlays of an application often have the same Service. */
+function repeatNotes(manifests: readonly Manifest[]): readonly string[] {
+  const services = manifests.filter((one) => one.isFound && isLoadBalancer(one));
+  const repeated = [...Map.groupBy(services, (one) => objectTitle(one, "default"))].filter(
+    ([, all]) => all.length > 1,
+  );
+  if (repeated.length === 0) return [];
+  return [
+    `the last of several versions is planned of ${firstFew(repeated.map(([title]) => title))}`,
+  ];
+}
+
+/** An object replaces that of an earlier source. Two objects with one name in the same source are a fault. */
+function withoutReplaced(parts: readonly ClusterFiles[], namespace: string): readonly Manifest[] {
+  if (parts.length === 1) return parts[0]?.manifests ?? [];
+  const later = new Set<string>();
+  const kept = parts.toReversed().map(({ manifests }) => {
+    const keys = manifests.map((one) => objectTitle(one, homeOf(one, namespace)));
+    const rest = manifests.filter((_, index) => !later.has(keys[index] ?? ""));
+    for (const key of keys) later.add(key);
+    return rest;
+  });
+  return kept.toReversed().flat();
+}
+
+/** The namespace of objects that do not name one. */
+function homeOf({ kind }: Manifest, namespace: string): string {
+  return ["Service", "EndpointSlice", "Endpoints"].includes(kind) ? "default" : namespace;
+}
+
+function placer(manifests: readonly Manifest[], namespace: string): PlanInput["placed"] {
+  const homes = new Map<string, Manifest>();
+  for (const one of manifests) {
+    const title = objectTitle(one, homeOf(one, namespace));
+    homes.set(title, one);
+    // Findings about objects of a wrong shape contain no namespace.
+    homes.set(title.replace(/ .*\//, " "), one);
+  }
+  return (finding) => {
+    const home = finding.file === undefined ? homes.get(finding.object) : undefined;
+    return home === undefined || finding.line !== undefined
+      ? finding
+      : { ...finding, file: home.file, ...home.positionOf(finding.path) };
+  };
+}
+
+/** The plan with the findings about its input. A fault that both report appears once, with its position. */
+export function withInputFindings(
+  plan: Plan,
+  { findings, placed }: Pick<PlanInput, "findings" | "placed">,
+): Plan {
+  const reported = new Set(findings.map(({ code, object }) => `${code} ${object}`));
+  const rest = plan.findings.filter(({ code, object }) => !reported.has(`${code} ${object}`));
+  return { ...plan, findings: [...findings, ...rest.map(placed)] };
+}
+
+function isAboutOneObject({ code }: LintFinding): boolean {
+  return /^(?:CRD-|YAML$|REPO-7$|WH-3$|HINT-5$)/.test(code);
+}

@@ -1,0 +1,178 @@
+/**
+ * `metallb plan`: which address each Service would get, which nodes would announce it, and what a change would break.
+ */
+import { isError } from "../../model/config/index.ts";
+import { printable } from "../../model/kube/index.ts";
+import {
+  changeView,
+  countUnnamed,
+  comparePlans,
+  planCluster,
+  withNodesOf,
+  type Plan,
+  type PlanChange,
+  type PlanOptions,
+} from "../../inspect/plan/index.ts";
+import { misused, parseCommandLine, type CliValues } from "../command-line.ts";
+import { kubeconfigFlags, planFlags, planOptions } from "./plan-flags.ts";
+import { findPlace } from "../cluster/find-namespace.ts";
+import { painter, processOutput, type Output } from "../output.ts";
+import { readPlanCases, type PlanCase } from "./plan-clusters.ts";
+import { clusterWord, withInputFindings } from "./plan-input.ts";
+import { planJson } from "./plan-json.ts";
+import { planText } from "./plan-text.ts";
+import { UnreadableError } from "../files/read-files.ts";
+
+const orders = ["name", "creation", "file"] as const;
+
+export const verb = {
+  synopsis: "plan -f PATH... [--against PATH|cluster] [flags]",
+  about: `Shows which address each Service of type LoadBalancer would have after a restart of MetalLB, and which
+nodes would announce it by layer 2 or BGP. It reads Services, Nodes, EndpointSlices, Namespaces, Secrets and
+the configuration, and writes nothing. PATH is a file, a folder, - for standard input, or the word cluster.
+With --against it shows what kubectl apply of the files in -f would change there. Objects that -f does not
+contain stay, unless --prune is given, and Services keep their addresses.
+Exit status 0: nothing is lost; 1: the configuration has errors; 2: something cannot be read;
+3: a Service would lose or change its address, or lose its announcing node or a BGP peer.`,
+  flags: {
+    file: {
+      type: "string",
+      short: "f",
+      multiple: true,
+      value: "PATH",
+      help: "file, folder, - or cluster; may be repeated",
+    },
+    against: { type: "string", value: "PATH|cluster", help: "compare with this state" },
+    prune: {
+      type: "boolean",
+      help: "with --against: remove objects that -f does not contain, of the kinds that it has",
+    },
+    order: {
+      type: "string",
+      choices: orders,
+      help: "order in which Services get addresses; default: name",
+    },
+    output: {
+      type: "string",
+      short: "o",
+      choices: ["text", "json"],
+      help: "output format; default: text",
+    },
+    ...planFlags,
+    ...kubeconfigFlags,
+  },
+} as const;
+
+type Flags = CliValues<typeof verb.flags>;
+
+/** Returns the exit status. */
+export async function runPlan(
+  argv: readonly string[],
+  env: NodeJS.ProcessEnv,
+  output: Output = processOutput(env),
+): Promise<number> {
+  const parsed = parseCommandLine(verb, argv);
+  const wrong = parsed.ok ? findMisuse(parsed.values, parsed.words) : undefined;
+  const answer = wrong === undefined ? parsed : misused(verb, wrong);
+  if (!answer.ok) {
+    (answer.exitCode === 0 ? output.out : output.err)(answer.text);
+    return answer.exitCode;
+  }
+  try {
+    const outcomes = await work(answer.values, env);
+    (answer.values.output === "json" ? printJson : printText)(outcomes, output);
+    return exitStatus(outcomes);
+  } catch (error) {
+    if (!(error instanceof UnreadableError)) throw error;
+    output.err(`metallb plan: ${error.message}\n`);
+    return 2;
+  }
+}
+
+interface Outcome {
+  /** The folder of the cluster. */
+  readonly name: string;
+  readonly notes: readonly string[];
+  readonly plan: Plan;
+  /** Undefined without `--against`. */
+  readonly changes: readonly PlanChange[] | undefined;
+  /** Objects of the configuration that stay because the files of `-f` do not contain them. */
+  readonly staying?: number;
+}
+
+function findMisuse({ file }: Flags, words: readonly string[]): string | undefined {
+  if (words.length > 0) return `${JSON.stringify(words[0])} is no flag: name paths with -f`;
+  return file.length === 0 ? "what to plan is missing: give -f PATH or -f cluster" : undefined;
+}
+
+async function work(flags: Flags, env: NodeJS.ProcessEnv): Promise<readonly Outcome[]> {
+  const order = orders.find((known) => known === flags.order) ?? "name";
+  const readsCluster = [...flags.file, flags.against].includes(clusterWord);
+  const { namespace } = readsCluster ? await findPlace(flags, env) : flags;
+  const options = { ...(await planOptions({ ...flags, namespace }, env)), order };
+  const findsNamespace = namespace === undefined;
+  const cases = await readPlanCases(flags, { ...options, findsNamespace }, env);
+  return cases.map((one) => outcomeOf(one, flags, { ...options, namespace: one.given.namespace }));
+}
+
+function outcomeOf({ given, before }: PlanCase, flags: Flags, options: PlanOptions): Outcome {
+  const { name, notes } = given;
+  if (before === undefined) {
+    const plan = withInputFindings(planCluster(given.view, options), given);
+    return { name, notes, plan, changes: undefined };
+  }
+  const old = planCluster(withNodesOf(before.view, given.view), options);
+  const change = { prunes: flags.prune, isPartial: flags.against === clusterWord };
+  const view = changeView(before.view, old, given.view, change);
+  const plan = withInputFindings(planCluster(view, options), {
+    findings: flags.prune ? given.findings : given.findingsOfPart,
+    placed: (finding) => before.placed(given.placed(finding)),
+  });
+  const staying = flags.prune ? 0 : countUnnamed(before.view, given.view);
+  return { name, notes, plan, changes: comparePlans(old, plan), staying };
+}
+
+function printText(outcomes: readonly Outcome[], output: Output): void {
+  const shown = new Set<string>();
+  for (const [index, { name, notes, plan, changes, staying = 0 }] of outcomes.entries()) {
+    const heading = painter(output)("bold", `Cluster ${printable(name)}`);
+    if (outcomes.length > 1) output.out(`${index === 0 ? "" : "\n"}${heading}\n`);
+    for (const note of notes.filter((one) => !shown.has(one))) {
+      shown.add(note);
+      output.out(`note: ${printable(note)}\n`);
+    }
+    output.out(planText(plan, changes, output));
+    if (staying > 0) output.out(stayingText(staying));
+  }
+}
+
+/** Several clusters are below `clusters`. The top then has all findings and changes, and no Services. */
+function printJson(outcomes: readonly Outcome[], output: Output): void {
+  const piecesOf = ({ plan, changes, notes }: Outcome): Iterable<string> =>
+    planJson(plan, changes, notes.length > 0 ? [`"notes": ${JSON.stringify(notes)}`] : []);
+  const [first] = outcomes;
+  if (first !== undefined && outcomes.length === 1) {
+    for (const piece of piecesOf(first)) output.out(piece);
+    return;
+  }
+  const clusters = outcomes.map(
+    (one) => `${JSON.stringify(one.name)}: ${[...piecesOf(one)].join("")}`,
+  );
+  const plan = { services: {}, findings: outcomes.flatMap((one) => one.plan.findings) };
+  const changes = first?.changes && outcomes.flatMap((one) => one.changes ?? []);
+  for (const piece of planJson(plan, changes, [`"clusters": {${clusters.join(",")}}`]))
+    output.out(piece);
+}
+
+function stayingText(count: number): string {
+  const what =
+    count === 1
+      ? "object of the configuration that -f does not name stays"
+      : "objects of the configuration that -f does not name stay";
+  return `${count} ${what}, as kubectl apply leaves them; --prune plans without.\n`;
+}
+
+function exitStatus(outcomes: readonly Outcome[]): number {
+  if (outcomes.some(({ plan }) => plan.findings.some(isError))) return 1;
+  return outcomes.some(({ changes }) => changes?.some(({ isLoss }) => isLoss)) ? 3 : 0;
+}

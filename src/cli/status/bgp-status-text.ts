@@ -1,0 +1,132 @@
+/** The BGP sessions of a speaker, as text for people. */
+import { missingSessions } from "../../model/config/index.ts";
+import { textTable } from "../text-table.ts";
+
+/** One session in the part `bgp` of the page `/status`, with the name of its BGPPeer. */
+export interface BgpSessionView {
+  /** Address and port. */
+  readonly peer: string;
+  readonly state: string;
+  /** How long it has been up or down. */
+  readonly forSeconds: number;
+  readonly lastError?: string;
+  readonly prefixesWanted: number;
+  readonly prefixesSent: number;
+  /** How many of them the router sent back. FRR does that with routes that it took, other routers do not. */
+  readonly prefixesTaken: number;
+  /** Why the router does not get all prefixes, in words. */
+  readonly notSent?: string;
+  /** The capabilities of the router, in words. */
+  readonly offers?: readonly string[];
+  readonly bfd?: string;
+  readonly bfdProblem?: string;
+  /** The redundancy group of its BGPPeer. */
+  readonly group?: string;
+}
+
+export type BgpStatusView = Readonly<Record<string, BgpSessionView>>;
+
+const isUp = ({ state }: BgpSessionView): boolean => state === "established";
+
+/** Those that are down, and that no other one of their group stands in for. */
+export function missingBgpSessions(
+  view: BgpStatusView,
+): readonly (BgpSessionView & { readonly name: string })[] {
+  return missingSessions(
+    Object.entries(view).map(([name, one]) => ({ ...one, name })),
+    isUp,
+  );
+}
+
+/** A line for each redundancy group with a session that is down, as the table does not show whether that is a fault. */
+export function groupLines<T extends { readonly group?: string }>(
+  sessions: readonly T[],
+  isEstablished: (session: T) => boolean,
+): string[] {
+  return [...Map.groupBy(sessions, ({ group }) => group)].flatMap(([group, all]) => {
+    const up = all.filter(isEstablished).length;
+    if (group === undefined || up === all.length) return [];
+    const verdict = up > 0 ? "which is enough" : "and one is needed";
+    return `group ${group}: ${up} of ${all.length} sessions up, ${verdict}`;
+  });
+}
+
+/** How many sessions are up, as a short text. */
+export function sessionsText(view: BgpStatusView): string {
+  const sessions = Object.values(view);
+  if (sessions.length === 0) return "-";
+  return `${sessions.filter(isUp).length} of ${sessions.length} up`;
+}
+
+/** The nodes without a session of each peer, if other nodes have one: what these nodes have in common is the cause. */
+export function peerLines(
+  views: readonly { readonly self?: string; readonly bgp?: BgpStatusView }[],
+): string[] {
+  const sessions = views.flatMap(({ self = "?", bgp = {} }) =>
+    Object.entries(bgp).map(([peer, session]) => ({ node: self, peer, session })),
+  );
+  return [...Map.groupBy(sessions, ({ peer }) => peer)].flatMap(([peer, all]) => {
+    const down = all.filter(({ session }) => !isUp(session));
+    if (down.length === 0 || all.length === 1) return [];
+    const shown = down.slice(0, mostNodes).map(({ node, session }) => {
+      return `${node} (${session.lastError ?? "not yet"})`;
+    });
+    const more = down.length > mostNodes ? `, and ${down.length - mostNodes} more` : "";
+    const count = `${all.length - down.length} of ${all.length} nodes have a session`;
+    return `BGPPeer ${peer}: ${count}; not ${shown.join(", ")}${more}`;
+  });
+}
+
+const mostNodes = 5;
+
+export function bgpLines(view: BgpStatusView): string[] {
+  const sessions = Object.entries(view);
+  if (sessions.length === 0) return [];
+  const notes = sessions.flatMap(([name, session]) => noteOf(name, session));
+  return [
+    `  BGP: sessions ${sessionsText(view)}`,
+    ...textTable([heading, ...sessions.map(rowOf)]).map((line) => `  ${line}`),
+    ...[...notes, ...groupLines(Object.values(view), isUp)].map((note) => `  ${note}`),
+  ];
+}
+
+const heading = ["PEER", "ADDRESS", "SESSION", "FOR", "PREFIXES SENT", "TAKEN", "BFD"];
+
+function rowOf([name, session]: readonly [string, BgpSessionView]): string[] {
+  const { peer, forSeconds, prefixesWanted, prefixesSent, prefixesTaken, bfd } = session;
+  const sent = `${prefixesSent} of ${prefixesWanted}`;
+  const taken = prefixesTaken === 0 ? "?" : String(prefixesTaken);
+  return [name, peer, isUp(session) ? "up" : "down", timeText(forSeconds), sent, taken, bfd ?? "-"];
+}
+
+const unconfirmed =
+  "the router has confirmed no route. Most routers never do; if it is an FRR, it needs a route map or prefix list for the pools, or `no bgp ebgp-requires-policy`";
+
+function noteOf(name: string, session: BgpSessionView): string[] {
+  const { lastError, offers = [], notSent, bfdProblem, prefixesSent, prefixesTaken } = session;
+  const named = (...notes: (string | undefined)[]): string[] =>
+    notes.flatMap((note) => (note === undefined ? [] : `${name}: ${note}`));
+  if (!isUp(session)) return named(lastError, bfdProblem);
+  return [
+    ...(offers.length === 0 ? [] : [`${name} offers ${offers.join(", ")}`]),
+    ...named(
+      notSent,
+      prefixesSent > 0 && prefixesTaken === 0 ? unconfirmed : undefined,
+      bfdProblem,
+    ),
+  ];
+}
+
+/** The two largest units, such as `2h5m`. */
+export function timeText(seconds: number): string {
+  const parts = [
+    [Math.floor(seconds / 86_400), "d"],
+    [Math.floor(seconds / 3600) % 24, "h"],
+    [Math.floor(seconds / 60) % 60, "m"],
+    [seconds % 60, "s"],
+  ] as const;
+  const first = parts.findIndex(([count]) => count > 0);
+  if (first < 0) return "0s";
+  const shown = parts.slice(first, first + 2).filter(([count]) => count > 0);
+  return shown.map(([count, unit]) => `${count}${unit}`).join("");
+}

@@ -1,0 +1,59 @@
+/** Describes an FRR that has the sessions, in the speaker's pod or in frr-k8s, for `metallb status`. */
+import { missingSessions } from "../../model/config/index.ts";
+import { groupLines } from "./bgp-status-text.ts";
+import { textTable } from "../text-table.ts";
+
+/** The part `frr` of the page `/status`. */
+export interface FrrStatusView {
+  readonly lastLoad?: string;
+  readonly at?: string;
+  readonly error?: string;
+}
+
+export function hasFrrTrouble({ lastLoad, error }: FrrStatusView): boolean {
+  return lastLoad === "failure" || error !== undefined;
+}
+
+export function frrLines({ lastLoad, at, error }: FrrStatusView): string[] {
+  const loads: Readonly<Record<string, string>> = {
+    success: `accepted its configuration at ${at}`,
+    failure: `refused its configuration at ${at}: the log of the container reloader shows the reason`,
+  };
+  return [
+    "  BGP: the FRR in this pod has the sessions",
+    `  FRR ${loads[lastLoad ?? ""] ?? "has not loaded a configuration yet"}`,
+    ...(error === undefined ? [] : [`  FRR cannot get its configuration: ${error}`]),
+  ];
+}
+
+/** Absent: frr-k8s does not report its sessions, or the speaker may not read them. */
+export interface FrrK8sStatusView {
+  readonly sessions?: readonly {
+    readonly peer: string;
+    readonly vrf?: string;
+    readonly state: string;
+    readonly bfd: string;
+    readonly group?: string;
+  }[];
+}
+
+const isUp = ({ state }: { readonly state: string }): boolean => state === "Established";
+
+export function missingFrrK8sSessions({
+  sessions = [],
+}: FrrK8sStatusView): NonNullable<FrrK8sStatusView["sessions"]> {
+  return missingSessions(sessions, isUp);
+}
+
+export function frrK8sLines({ sessions }: FrrK8sStatusView): string[] {
+  if (sessions === undefined) {
+    return ["  BGP: frr-k8s has the sessions; see kubectl get bgpsessionstates -A"];
+  }
+  if (sessions.length === 0) return ["  BGP: frr-k8s reports no session of this node"];
+  const rows = sessions.map(({ peer, vrf, state, bfd }) => [peer, vrf ?? "-", state, bfd]);
+  const table = textTable([["PEER", "VRF", "SESSION", "BFD"], ...rows]);
+  return [
+    "  BGP: frr-k8s has the sessions",
+    ...[...table, ...groupLines(sessions, isUp)].map((line) => `  ${line}`),
+  ];
+}

@@ -1,0 +1,226 @@
+/** The faults that a speaker reports on its page `/status`. They decide the exit status of `status`, and `doctor` shows them. */
+import {
+  explainCommand,
+  listed,
+  type NodePage,
+  otherSourceFix,
+  type SetupFinding,
+  type SkippedChecks,
+} from "../../inspect/doctor/index.ts";
+import { missingBgpSessions } from "./bgp-status-text.ts";
+import { missingFrrK8sSessions, hasFrrTrouble } from "./frr-status-text.ts";
+import type { SpeakerView } from "./status-text.ts";
+import { conflictText, isWireTrouble, type WireStatusView } from "./wire-status-text.ts";
+
+export function statusFindings(view: SpeakerView): readonly SetupFinding[] {
+  const { self = "?", wire, ports } = view;
+  const unreached = (ports?.checks ?? []).filter(({ reached }) => reached === "False");
+  return [
+    ...[...ofSpeaker(view), ...ofKernel(view), ...ofSessions(view)].map((one) => ({
+      ...one,
+      object: `Node ${self}`,
+    })),
+    ...(wire === undefined || "off" in wire ? [] : ofWire(self, wire)),
+    ...unreached.map(({ service, port, message, reason = "" }) => ({
+      code: "DOC-25",
+      severity: "error" as const,
+      object: `Service ${service}`,
+      evidence: `${port}: ${message}`,
+      message: `clients do not reach port ${port}`,
+      fix: portFixes[reason] ?? explainCommand(service),
+    })),
+  ];
+}
+
+/** What the speakers cannot check, although they announce addresses. */
+export function statusNotes(views: readonly SpeakerView[]): readonly string[] {
+  const announces = views.some(({ layer2 }) => layer2?.protocols.some((one) => one.addresses > 0));
+  const off = (what: string, flag: string): string =>
+    `${what} were not examined, as the speakers run with ${flag}=false or are too old for that`;
+  const hasWire = views.some(({ wire }) => wire !== undefined && !("off" in wire));
+  const hasPorts = views.some(({ ports }) => ports !== undefined);
+  const unchecked = views.flatMap(({ wire }) =>
+    wire === undefined || "off" in wire ? [] : wire.checks.filter(({ seen }) => seen === "unknown"),
+  );
+  const addresses = listed([...new Set(unchecked.map(({ ip }) => ip))]);
+  const unchecking = new Set(
+    views
+      .flatMap(({ ports }) => ports?.checks ?? [])
+      .flatMap(({ service, reason = "" }) => (neverChecked.has(reason) ? service : [])),
+  );
+  const hasRoutes = views.some(({ bgp = {} }) =>
+    Object.values(bgp).some(({ prefixesWanted }) => prefixesWanted > 0),
+  );
+  return [
+    ...(addresses === ""
+      ? []
+      : [`no other speaker can check ${addresses} from the network: test the ports from a client`]),
+    ...(announces && !hasWire ? [off("address conflicts and ports", "--wire-check")] : []),
+    ...(announces && hasWire && !hasPorts ? [off("ports", "--port-check")] : []),
+    ...(unchecking.size === 0
+      ? []
+      : [
+          `some ports of ${listed([...unchecking])} are not checked (not TCP, opted out, or closed to the nodes): test them from a client`,
+        ]),
+    ...(hasRoutes
+      ? ["the ports of addresses that only BGP announces are not checked: test them from a client"]
+      : []),
+  ];
+}
+
+const neverChecked: ReadonlySet<string> = new Set(["NotTcp", "OptedOut", "SourceRanges"]);
+
+/** A failure is reported only after 20 s (PORT-4), and people ask right after they have applied a Service. */
+export function undecidedPorts(views: readonly SpeakerView[]): readonly SkippedChecks[] {
+  const undecided = views.flatMap(({ ports }) => ports?.undecided ?? []);
+  return [...Map.groupBy(undecided, ({ service }) => service)].map(([service, ports]) => {
+    const state = ports.some(({ failure }) => failure !== undefined)
+      ? "the last check of a port failed, which counts as a fault after 20 s"
+      : "the first check of a port has not ended";
+    return {
+      object: `Service ${service}`,
+      reason: `${state}; run this again in 30 s`,
+      codes: ["DOC-25"],
+    };
+  });
+}
+
+/** A speaker does not know the sessions of the FRR in its pod, nor those of a frr-k8s that does not report them. */
+export function unseenSessions(
+  views: readonly SpeakerView[],
+  nodes: readonly Pick<NodePage, "self" | "config">[],
+): readonly SkippedChecks[] {
+  const withoutPeers = new Set(
+    nodes.flatMap(({ self, config }) => (config?.peers.length === 0 ? self : [])),
+  );
+  const reason = "FRR has its BGP sessions; ask it by vtysh -c 'show bgp summary'";
+  return views
+    .filter(({ frr, frrK8s }) => frr !== undefined || (frrK8s && !frrK8s.sessions))
+    .filter(({ self = "?" }) => !withoutPeers.has(self))
+    .map(({ self = "?" }) => ({ object: `Node ${self}`, reason, codes: ["DOC-26"] }));
+}
+
+type NodeFault = Omit<SetupFinding, "object">;
+
+function ofSpeaker({ configuration, unready }: SpeakerView): readonly NodeFault[] {
+  const fault = { code: "DOC-20", severity: "error" } as const;
+  if (configuration?.errors !== undefined) {
+    const { state, effect, errors } = configuration;
+    const message = `the configuration is ${state.replace("-", " ")}: ${effect}`;
+    const fix = "correct the objects that the errors name";
+    return [{ ...fault, evidence: errors.join("; "), message, fix }];
+  }
+  if (unready === undefined) return [];
+  const fix = "if it stays so, read the speaker's log";
+  return [{ ...fault, evidence: unready, message: "the speaker is not ready", fix }];
+}
+
+function ofKernel({ advice, layer2 }: SpeakerView): readonly NodeFault[] {
+  const faults: NodeFault[] = [];
+  if (advice !== undefined) {
+    faults.push({
+      code: "DOC-2",
+      severity: "error",
+      evidence: advice,
+      message: "the node's kernel answers ARP for every Service",
+      fix: "metallb prepare kube-proxy",
+    });
+  }
+  if (layer2?.reason === "gave-up") {
+    faults.push({
+      code: "DOC-8",
+      severity: "warning",
+      evidence: layer2.explanation,
+      message: "the responder in the kernel has failed, and the speaker answers by packet sockets",
+      fix: "read the speaker's log, and restart it",
+    });
+  }
+  return faults;
+}
+
+function ofWire(self: string, wire: Exclude<WireStatusView, { off: string }>): SetupFinding[] {
+  const fault = { code: "DOC-24", severity: "error" } as const;
+  const stranger = "give that machine another address, or take this one out of the pool";
+  const conflict = { ...fault, message: "address conflict: another machine uses the address" };
+  const about = (ip: string, services: readonly string[] = []): string =>
+    `Address ${ip}${services.length === 0 ? "" : ` of ${services.join(", ")}`}`;
+  const known = new Set(wire.conflicts.map(({ ip }) => ip));
+  const checks = wire.checks.filter((one) => isWireTrouble(one) && !known.has(one.ip));
+  return [
+    ...wire.conflicts.map((one) => ({
+      ...conflict,
+      object: about(one.ip, one.services),
+      evidence: `${self} reports: ${conflictText(one)}`,
+      fix: `${one.cause ?? stranger}. This finding stays until that machine has been silent for three minutes`,
+    })),
+    ...checks.map(({ ip, services, owners, seen, strangers }) => {
+      const asked = { object: about(ip, services) };
+      const owner = `${owners.join(", ")} announces it`;
+      const macs = strangers.map(({ mac }) => mac).join(", ") || "another machine";
+      return seen === "nobody"
+        ? {
+            ...fault,
+            ...asked,
+            evidence: `${owner}, and ${self} gets no answer to ARP or NDP`,
+            message: "the address is not seen on the network",
+            fix: "allow the address on the node's port of the switch or hypervisor (port security, spoofing protection), and read the log of the node's speaker",
+          }
+        : {
+            ...conflict,
+            ...asked,
+            evidence: `${owner}, and ${macs} answers ${self}`,
+            fix: stranger,
+          };
+    }),
+    ...(wire.setupConflicts ?? []).map(({ service, message }) => ({
+      ...fault,
+      object: `Service ${service}`,
+      evidence: message,
+      message: "address conflict: the setup of a node makes two interfaces answer for its address",
+      fix: "change the pool or the L2Advertisement, as the line above says",
+    })),
+  ];
+}
+
+/** By the reason of the condition `Reached`. */
+const portFixes: Readonly<Record<string, string>> = {
+  Refused: "let the pods listen on the targetPort, or correct it in the Service",
+  NoEndpoint: "give a container port of the pods the name in targetPort, or correct targetPort",
+  PodSilent: "allow the connection in NetworkPolicies, and check the pod network between the nodes",
+  ReversePathFilter: "set rp_filter to 2 on the interface on which clients arrive",
+};
+
+function ofSessions({ bgp = {}, frr, frrK8s = {} }: SpeakerView): readonly NodeFault[] {
+  const fault = { code: "DOC-26", severity: "error" } as const;
+  const down = [
+    ...missingBgpSessions(bgp).map(({ name, peer, state, lastError, bfdProblem }) => ({
+      name: `BGPPeer "${name}"`,
+      evidence: [lastError ?? `the session with ${peer} is ${state}`, bfdProblem ?? []]
+        .flat()
+        .join("; "),
+    })),
+    ...missingFrrK8sSessions(frrK8s).map(({ peer, state }) => ({
+      name: peer,
+      evidence: `frr-k8s reports the state ${state}`,
+    })),
+  ];
+  const refused = {
+    ...fault,
+    evidence: frr?.error ?? `its load at ${frr?.at} failed`,
+    message: "the FRR in the speaker's pod does not have the current configuration",
+    fix: "read the log of the container reloader in the speaker's pod",
+  };
+  return [
+    ...down.map(({ name, evidence }) => ({
+      ...fault,
+      evidence,
+      message: `the BGP session with ${name} is down, so that router has no routes to the node`,
+      fix: /another BGP speaker|collision/i.test(evidence)
+        ? otherSourceFix
+        : evidence.includes("nothing listens")
+          ? "correct peerAddress or peerPort, or switch BGP on at the router, with a neighbour for each node"
+          : "compare address, AS numbers and password with the router's neighbour for this node, and let TCP port 179 through",
+    })),
+    ...(frr !== undefined && hasFrrTrouble(frr) ? [refused] : []),
+  ];
+}

@@ -1,0 +1,100 @@
+/** The results of a speaker's wire checks, as text for people. */
+import { textTable } from "../text-table.ts";
+
+interface AnswerView {
+  readonly mac: string;
+  readonly on: string;
+}
+
+interface CheckView {
+  readonly ip: string;
+  readonly owners: readonly string[];
+  readonly seen: "yes" | "nobody" | "wrong" | "two" | "unknown";
+  readonly why?: string;
+  readonly answers: readonly AnswerView[];
+  readonly strangers: readonly AnswerView[];
+  /** The Services with the address, if it has a problem. Absent in older speakers. */
+  readonly services?: readonly string[];
+}
+
+interface ConflictView extends AnswerView {
+  readonly ip: string;
+  readonly kind: string;
+  /** The cause and the fix; absent if not known. */
+  readonly cause?: string;
+  readonly services?: readonly string[];
+}
+
+/** The part `wire` of the page `/status`. */
+export type WireStatusView =
+  | { readonly off: string }
+  | {
+      readonly seen: Readonly<Record<CheckView["seen"], number>>;
+      /** Addresses with problems come first. */
+      readonly checks: readonly CheckView[];
+      /** The addresses that this speaker announces, and the speakers that check them. */
+      readonly askedByOthers: readonly { readonly ip: string; readonly asker: string }[];
+      readonly conflicts: readonly ConflictView[];
+      /** Those that follow from the node's own addresses and interfaces. Absent in older speakers. */
+      readonly setupConflicts?: readonly { readonly service: string; readonly message: string }[];
+    };
+
+/** Nobody reads thousands of lines; `-o json` has a thousand. */
+const mostShown = 30;
+
+const troubles: ReadonlySet<string> = new Set([
+  "nobody",
+  "wrong",
+  "two",
+] satisfies CheckView["seen"][]);
+
+/** Whether the address needs an operator. */
+export function isWireTrouble({ seen }: CheckView): boolean {
+  return troubles.has(seen);
+}
+
+/** The number of addresses by result, as a short text. */
+export function seenText(view: WireStatusView): string {
+  if ("off" in view) return `not looked at: ${view.off}`;
+  const counts = Object.entries(view.seen).filter(([, count]) => count > 0);
+  const shown = counts.map(([word, count]) => `${word} ${count}`);
+  const conflicts = view.conflicts.length + (view.setupConflicts?.length ?? 0);
+  return [...shown, ...(conflicts > 0 ? [`conflicts ${conflicts}`] : [])].join(", ") || "-";
+}
+
+export function wireLines(self: string, view: WireStatusView): string[] {
+  if ("off" in view) return [`  on the wire: not looked at: ${view.off}`];
+  const { seen, checks, askedByOthers, conflicts, setupConflicts = [] } = view;
+  const counts = Object.entries(seen).filter(([, count]) => count > 0);
+  const shown = counts.map(([word, count]) => `${word} ${count}`).join(", ");
+  const rows = [
+    ...checks.map(rowOf),
+    ...askedByOthers.map(({ ip, asker }) => [ip, self, `asked for by ${asker}`, ""]),
+  ];
+  const more = rows.length - mostShown;
+  const table = rows.length === 0 ? [] : textTable([heading, ...rows.slice(0, mostShown)]);
+  return [
+    `  on the wire: ${shown === "" ? "this speaker asks for no address" : `seen of those it asks for: ${shown}`}`,
+    ...table.map((line) => `  ${line}`),
+    ...(more > 0 ? [`  and ${more} more; see -o json`] : []),
+    ...conflicts.slice(0, mostShown).map(conflictLine),
+    ...setupConflicts.slice(0, mostShown).map(({ message }) => `  conflict: ${message}`),
+  ];
+}
+
+const heading = ["ADDRESS", "ANNOUNCED BY", "SEEN", "ANSWERED BY"];
+
+function rowOf({ ip, owners, seen, why, answers, strangers }: CheckView): string[] {
+  const macs = new Set([...answers, ...strangers].map(({ mac }) => mac));
+  const word = why === undefined ? seen : `${seen} (${why})`;
+  return [ip, owners.join(", "), word, [...macs].join(", ")];
+}
+
+function conflictLine(conflict: ConflictView): string {
+  const why = conflict.cause === undefined ? "" : `: ${conflict.cause}`;
+  return `  conflict: ${conflictText(conflict)}${why}`;
+}
+
+export function conflictText({ ip, mac, on, kind }: ConflictView): string {
+  return `${mac} ${kind} ${ip} (heard on ${on})`;
+}

@@ -1,0 +1,123 @@
+/** The HTTP servers of a program for metrics, health and profiles. They depend on the version that it runs as. */
+
+import {
+  parseTlsFlags,
+  type Logger,
+  type modernFlags,
+  type FlagValues,
+  type ProcessInterface,
+} from "../platform/process/index.ts";
+import {
+  serveHealth,
+  serveMetrics,
+  serveProfiles,
+  type HttpServer,
+  type JsonPages,
+  type Unreadiness,
+} from "../platform/http/index.ts";
+import type { KubeClient } from "../platform/kube/index.ts";
+import { Metrics } from "../platform/metrics/index.ts";
+import { serveSecureMetrics } from "./secure-metrics.ts";
+
+export interface PagesOptions {
+  readonly processInterface: ProcessInterface;
+  readonly flags: FlagValues<typeof modernFlags> & {
+    readonly port: number;
+    readonly "remote-pages"?: boolean;
+  };
+  readonly metrics: Metrics;
+  readonly client: KubeClient;
+  readonly logger: Logger;
+  /** The address on which metrics are served by plain HTTP (LC-42); absent or empty: all addresses. */
+  readonly metricsHost?: string;
+  /** The address on which health is served (MET-2); absent: all addresses. */
+  readonly healthHost?: string;
+  /** Further pages by path. The health server has them, and as v0.9.5 the metrics server. */
+  readonly morePages?: JsonPages;
+  /**
+   * Returns the answer to the body of a POST to `/probe`, on the HTTPS server of the metrics. Absent: there is no such page.
+   */
+  readonly probePage?: ((text: string) => Promise<string>) | undefined;
+  /** Decides about `/readyz`. Absent: always ready, and as v0.9.5 there are no health pages. */
+  readonly whyUnready?: Unreadiness;
+}
+
+export type WaitingPageOptions = Pick<
+  PagesOptions,
+  "processInterface" | "flags" | "metricsHost" | "healthHost"
+>;
+
+/**
+ * Opens the server that a liveness probe asks, for a program that waits for the API server (FL-20). Undefined if there is
+ * none, or if its port is taken, which `openPages` reports later.
+ */
+export async function openWaitingPage(
+  options: WaitingPageOptions,
+): Promise<HttpServer | undefined> {
+  const metrics = new Metrics();
+  return healthServer({
+    ...options,
+    metrics,
+    whyUnready: () => "waiting for the API server",
+  })?.catch(() => undefined);
+}
+
+/** Opens all servers. If one fails, that is logged, and the program goes on, as addresses matter more than monitoring. */
+export async function openPages(options: PagesOptions): Promise<{ close(): Promise<void> }> {
+  const opening = pagesOf(options).map(async (page) => {
+    try {
+      return await page;
+    } catch (error) {
+      options.logger.error({ op: "startup", error, msg: "going on without this page" });
+      return undefined;
+    }
+  });
+  const opened = (await Promise.all(opening)).filter((page) => page !== undefined);
+  const ports = [...new Set(opened.map(({ port }) => port))];
+  options.logger.info({ op: "startup", ports, msg: "serving" });
+  return {
+    close: async () => {
+      for (const page of opened) await page.close();
+    },
+  };
+}
+
+/** The server with the health pages. As v0.9.5 it is that of the metrics. */
+function healthServer(
+  options: Omit<PagesOptions, "client" | "logger">,
+): Promise<HttpServer> | undefined {
+  const { flags, metrics, metricsHost = "", healthHost = "", morePages, whyUnready } = options;
+  if (options.processInterface === "legacy") {
+    const remotePaths = flags["remote-pages"] ? ["/members", "/status", "/wire"] : [];
+    const address = { port: flags.port, host: metricsHost, remotePaths };
+    return serveMetrics(metrics, address, morePages, whyUnready);
+  }
+  const port = flags["health-probe-port"];
+  return port === 0 ? undefined : serveHealth({ port, host: healthHost }, morePages, whyUnready);
+}
+
+/** `kubectl port-forward` connects to the loopback address, which a server on the node's address does not have (ST-60). */
+function loopbackServer(options: PagesOptions): Promise<HttpServer>[] {
+  const { flags, metrics, metricsHost = "", morePages, whyUnready } = options;
+  const isCovered = /^(?:|0\.0\.0\.0|::|::1|127\..*|localhost)$/.test(metricsHost);
+  if (isCovered || morePages === undefined || flags.port === 0) return [];
+  return [serveMetrics(metrics, { port: flags.port, host: "127.0.0.1" }, morePages, whyUnready)];
+}
+
+function pagesOf(options: PagesOptions): Promise<HttpServer>[] {
+  const { processInterface, flags, metrics, client, logger, probePage } = options;
+  const { port } = flags;
+  const pages: Promise<HttpServer>[] = [];
+  const profiler = flags["pprof-bind-address"];
+  if (profiler !== "") pages.push(serveProfiles(profiler));
+  const health = healthServer(options);
+  if (health !== undefined) pages.push(health);
+  if (processInterface === "legacy") return [...pages, ...loopbackServer(options)];
+  const tls = parseTlsFlags(flags);
+  if (port !== 0 && tls.ok) {
+    const certDir = flags["metrics-cert-dir"];
+    const secure = { metrics, client, logger, port, tls: tls.options, certDir, probePage };
+    pages.push(serveSecureMetrics(secure));
+  }
+  return pages;
+}

@@ -1,0 +1,173 @@
+/** What keeps nodes from announcing, or makes announcements useless: labels, interfaces, other load balancers. */
+import { excludeLabel, isEvacuated } from "../../announce/election/index.ts";
+import { usesLayer2, poolsOn } from "./announced-interfaces.ts";
+import {
+  inTalosConfig,
+  rancherPrograms,
+  runOnNode,
+  serviceLbLabel,
+  withoutServiceLb,
+} from "./distribution.ts";
+import { configOf } from "./node-config.ts";
+import {
+  distributionIn,
+  listed,
+  type ClusterFacts,
+  type NodeFacts,
+  type SetupFacts,
+  type SetupFinding,
+} from "./setup-finding.ts";
+import { command } from "./shell-command.ts";
+import { classOf, type Workload } from "./workload.ts";
+
+export function announcementFindings(facts: SetupFacts): readonly SetupFinding[] {
+  const { cluster, nodes } = facts;
+  return [
+    ...(cluster === undefined ? [] : [...excludedNodes(cluster), ...otherControllers(cluster)]),
+    ...(usesLayer2(facts) ? nodes.flatMap((node) => wirelessInterfaces(node, facts)) : []),
+    ...bridgePorts(facts),
+  ];
+}
+
+/** Pools whose addresses no node may announce, as all nodes that could do so have the label. */
+function excludedNodes(cluster: ClusterFacts): readonly SetupFinding[] {
+  const { view, config } = cluster;
+  if (config?.generation !== "modern" || view.ignoresExcludeLabel === true) return [];
+  const running = [...view.nodes.keys()].filter((name) => view.speakers?.has(name) ?? true);
+  const isExcluded = (name: string): boolean =>
+    Object.hasOwn(view.nodes.get(name)?.metadata.labels ?? {}, excludeLabel);
+  const silent = [...config.pools.values()].flatMap(({ name, ...pool }) => {
+    const advertisements = [...pool.l2Advertisements, ...pool.bgpAdvertisements];
+    const candidates = running.filter((node) =>
+      advertisements.some(({ nodes }) => nodes?.has(node) ?? true),
+    );
+    return candidates.length > 0 && candidates.every(isExcluded) ? [{ name, candidates }] : [];
+  });
+  if (silent.length === 0) return [];
+  const nodes = [...new Set(silent.flatMap(({ candidates }) => candidates))];
+  return [
+    {
+      code: "DOC-10",
+      severity: "error",
+      object: `Node ${listed(nodes)}`,
+      evidence: `the label ${excludeLabel} is on every node that could announce`,
+      message: `no node may announce addresses of ${silent.length === 1 ? "pool" : "pools"} ${listed(silent.map(({ name }) => `"${name}"`))}`,
+      fix: inclusionFix(cluster, nodes),
+    },
+  ];
+}
+
+function inclusionFix({ view, distribution }: ClusterFacts, nodes: readonly string[]): string {
+  const evacuated = nodes.find((name) => isEvacuated(view.nodes.get(name)));
+  if (evacuated !== undefined) return command`metallb restore ${evacuated}`;
+  const named = nodes.length === view.nodes.size ? "--all" : nodes;
+  const removal =
+    distribution === "talos"
+      ? `${inTalosConfig("delete the label below machine.nodeLabels (or labels of KubeNodeConfig)")}, as Talos puts it back on the Node`
+      : command`kubectl label nodes ${named} ${excludeLabel}-`;
+  return `${removal}; or run the speakers with --ignore-exclude-lb (the chart's value speaker.ignoreExcludeLB: true)`;
+}
+
+function otherControllers({ namespace, loadBalancers }: ClusterFacts): readonly SetupFinding[] {
+  const controllers = loadBalancers.filter(
+    (one: Workload) => one.kind === "Deployment" && one.spec?.replicas !== 0,
+  );
+  const own = controllers.find(({ metadata }) => metadata.namespace === namespace);
+  if (own === undefined) return [];
+  const loadBalancerClass = classOf(own);
+  const which =
+    loadBalancerClass === "" ? "Services without a class" : `class ${loadBalancerClass}`;
+  const rival = {
+    code: "DOC-13",
+    severity: "error",
+    message: `two controllers serve ${which}, and each replaces the addresses that the other one gives`,
+  } as const;
+  const others = controllers.filter((one) => one !== own && classOf(one) === loadBalancerClass);
+  const serviceLbs = (loadBalancerClass === "" ? rancherPrograms : []).flatMap((program) => {
+    const all = loadBalancers.filter(
+      ({ kind, metadata }) =>
+        kind === "DaemonSet" && metadata.labels?.[serviceLbLabel(program)] !== undefined,
+    );
+    return all.slice(0, 1).map(({ metadata }) => ({
+      ...rival,
+      object: `DaemonSet ${metadata.namespace ?? ""}/${metadata.name}`,
+      evidence: `the load balancer of ${program} runs for ${all.length} of the Services`,
+      fix: withoutServiceLb[program],
+    }));
+  });
+  return [
+    ...others.map(({ metadata: { name, namespace: place = "" } }) => ({
+      ...rival,
+      object: `Deployment ${place}/${name}`,
+      evidence: `it is a controller of MetalLB, as ${namespace}/${own.metadata.name} is, with the same --lb-class`,
+      fix: command`kubectl delete deployment -n ${place} ${name}; or give one of them another --lb-class`,
+    })),
+    ...serviceLbs,
+  ];
+}
+
+/** Many access points and cards lose broadcasts and multicasts, which ARP and NDP need. */
+function wirelessInterfaces(node: NodeFacts, facts: SetupFacts): readonly SetupFinding[] {
+  const { cluster } = facts;
+  return node.network.interfaces.flatMap((one) => {
+    const { name, kind, answers, isPromiscuous, subnets } = one;
+    if (kind !== "wifi" || isPromiscuous || subnets.length === 0) return [];
+    const isUsed =
+      configOf(cluster, node) === undefined ? answers : poolsOn(cluster, node, one).length > 0;
+    if (!isUsed) return [];
+    return {
+      code: "DOC-14",
+      severity: "warning",
+      object: `Node ${node.self}`,
+      evidence: `${name} is a Wi-Fi interface, and not in promiscuous mode`,
+      message:
+        "many Wi-Fi cards and access points do not pass on the questions of clients, so that they reach an address only now and then",
+      fix: `use a cable; or ${runOnNode(distributionIn(facts))}: ${command`ip link set ${name} promisc on`}`,
+    } as const;
+  });
+}
+
+/** The kernel hands frames of a port to the bridge, so that the speaker answers there alone. */
+function bridgePorts({ cluster, nodes }: SetupFacts): readonly SetupFinding[] {
+  const all = nodes.flatMap((node) => namedPorts(node, cluster));
+  return [...Map.groupBy(all, ({ place }) => place)].flatMap(([place, ports]) => {
+    const [first] = ports;
+    if (first === undefined) return [];
+    const { name, master } = first;
+    return {
+      code: "DOC-15",
+      severity: "error",
+      object: `L2Advertisement ${place}`,
+      evidence: `spec.interfaces names ${name}, which is a port of ${master} on ${listed(ports.map(({ self }) => self))}`,
+      message: `addresses are not announced there, as ${master} receives the frames of its ports`,
+      fix: command`kubectl edit l2advertisement -n ${place.split("/")}, and write ${master} in place of ${name} below spec.interfaces`,
+    } as const;
+  });
+}
+
+interface NamedPort {
+  /** Namespace and name of the L2Advertisement. */
+  readonly place: string;
+  readonly self: string;
+  readonly name: string;
+  readonly master: string;
+}
+
+/** The node's ports that an advertisement names without their bridge. */
+function namedPorts(node: NodeFacts, cluster: ClusterFacts | undefined): readonly NamedPort[] {
+  const { self, network } = node;
+  const { namespace = "", pools = [] } = configOf(cluster, node) ?? {};
+  const advertisements = new Map(
+    pools.flatMap(({ l2Advertisements }) =>
+      l2Advertisements.map((one) => [one.name, one] as const),
+    ),
+  );
+  return [...advertisements].flatMap(([advertisement, { nodes, interfaces }]) => {
+    if (interfaces === undefined || nodes?.has(self) === false) return [];
+    return network.interfaces.flatMap(({ name, master }) =>
+      master !== undefined && interfaces.has(name) && !interfaces.has(master)
+        ? [{ place: `${namespace}/${advertisement}`, self, name, master }]
+        : [],
+    );
+  });
+}

@@ -1,0 +1,148 @@
+/** The paths between nodes and their BGP routers: routers of other racks, and answers that take another way than requests. */
+import {
+  formatAddress,
+  formatPrefix,
+  type IpAddress,
+  type Prefix,
+} from "../../protocols/ip/index.ts";
+import type { InterfaceSetup } from "../../protocols/layer2/index.ts";
+import { bestDefaultRoutes, hasSubnetOf } from "./announced-interfaces.ts";
+import { type Distribution, runOnNode, sysctlFix } from "./distribution.ts";
+import { greater, sysctlName } from "./kernel-findings.ts";
+import { configOf, missingPeers, type NodePeer } from "./node-config.ts";
+import {
+  distributionIn,
+  listed,
+  type NodeFacts,
+  type SetupFacts,
+  type SetupFinding,
+} from "./setup-finding.ts";
+import { command } from "./shell-command.ts";
+
+interface RouterPath {
+  readonly node: NodeFacts;
+  readonly peer: NodePeer;
+  readonly router: IpAddress;
+  /** The session is down, and no other one of its group stands in. */
+  readonly isMissing: boolean;
+  readonly distribution: Distribution;
+  /** The interface whose subnet has the router; undefined: it is further away. */
+  readonly link: InterfaceSetup | undefined;
+  /** The prefixes of the pools that the router may get routes into, in the family of its address. */
+  readonly prefixes: readonly Prefix[];
+}
+
+/** The number of the routing table in fixes. */
+const table = 179;
+
+export function bgpPathFindings(facts: SetupFacts): readonly SetupFinding[] {
+  const paths = routerPaths(facts);
+  const byPeer = Map.groupBy(paths, ({ peer }) => peer.name);
+  return [...paths.flatMap(droppedRequests), ...[...byPeer.values()].flatMap(otherRacks)];
+}
+
+/** Advice that depends on routers and clients, which cannot be read. It does not count as a fault. */
+export function bgpPathNotes(facts: SetupFacts): readonly string[] {
+  const notes = routerPaths(facts).flatMap((path) => {
+    const { link, router, prefixes } = path;
+    if (link === undefined || prefixes.length === 0 || droppedRequests(path).length > 0) return [];
+    const back = otherWayBack(path);
+    if (back !== undefined) {
+      return `requests from ${formatAddress(router)} arrive on ${link.name}, and the default route uses ${back}. If answers are dropped as spoofed there, ${runOnNode(path.distribution)}: ${routeCommands(path)}`;
+    }
+    const subnet = link.subnets.find((one) => hasSubnetOf({ ...link, subnets: [one] }, router));
+    return `clients in ${subnet} send by the router ${formatAddress(router)}, and get answers past it. If it is a stateful firewall, their connections hang: put the nodes into a network of their own, or switch state tracking off for the pools`;
+  });
+  return [...new Set(notes)];
+}
+
+function routerPaths({ cluster, nodes }: SetupFacts): readonly RouterPath[] {
+  const distribution = distributionIn({ cluster, nodes });
+  return nodes.flatMap((node) => {
+    const missing = new Set(missingPeers(cluster, node).map(({ name }) => name));
+    const { peers = [], pools = [] } = configOf(cluster, node) ?? {};
+    return peers.flatMap((peer) => {
+      const { address: router, name, vrf } = peer;
+      // A VRF has routes of its own, which nodes do not report.
+      if (router === undefined || vrf) return [];
+      const prefixes = pools
+        .filter(({ bgpAdvertisements }) =>
+          bgpAdvertisements.some((one) => one.peers?.has(name) ?? true),
+        )
+        .flatMap((pool) => pool.prefixes.filter(({ family }) => family === router.family));
+      const link = node.network.interfaces.find((one) => hasSubnetOf(one, router));
+      return { node, peer, router, prefixes, link, distribution, isMissing: missing.has(name) };
+    });
+  });
+}
+
+/** The interface of the default route, if that does not lead into the router's network. */
+function otherWayBack({ node, router, link }: RouterPath): string | undefined {
+  const ways = bestDefaultRoutes(node, router.family);
+  return ways.some((way) => way.interface === link?.name) ? undefined : ways[0]?.interface;
+}
+
+/**
+ * An answer still has the pod's address when it is routed, so a rule for the pool's addresses would not match. A mark of
+ * the connection does.
+ */
+function routeCommands({ router, link }: RouterPath): string {
+  const family = `-${router.family}`;
+  // nft has no escape for a quote in a name, but it has a wildcard.
+  const name = link?.name.replace(/".*/s, "*");
+  const rules = `iifname "${name}" ct state new ct mark set ${table}; ct direction reply ct mark ${table} meta mark set ${table};`;
+  return [
+    command`nft ${`table inet bgp-return { chain answers { type filter hook prerouting priority mangle; ${rules} }; }`}`,
+    command`ip ${family} route add default via ${formatAddress(router)} table ${table}`,
+    command`ip ${family} rule add fwmark ${table} table ${table}`,
+  ].join("; ");
+}
+
+function droppedRequests(path: RouterPath): readonly SetupFinding[] {
+  const {
+    node,
+    peer,
+    router,
+    link,
+    prefixes: [prefix],
+  } = path;
+  const back = otherWayBack(path);
+  if (link === undefined || back === undefined || prefix === undefined || router.family !== 4)
+    return [];
+  if (greater(node.network.settings, link.settings, "rp_filter") !== 1) return [];
+  const { distribution } = path;
+  const setting = sysctlName(link.name, "rp_filter");
+  const loosened =
+    distribution === "talos"
+      ? `${sysctlFix(distribution, [[setting, 2]])}; and after each boot, ${runOnNode(distribution)}:`
+      : command`run on the node, also after each boot: sysctl -w ${`${setting}=2`};`;
+  return [
+    {
+      code: "DOC-16",
+      severity: "warning",
+      object: `Node ${node.self}`,
+      evidence: `BGPPeer "${peer.name}" is on ${link.name}, where rp_filter is 1, and the default route uses ${back}`,
+      message: `clients behind this router do not reach ${formatPrefix(prefix)}: the kernel drops their packets`,
+      fix: `${loosened} ${routeCommands(path)}`,
+    },
+  ];
+}
+
+/** `paths`: those of one peer. */
+function otherRacks(paths: readonly RouterPath[]): readonly SetupFinding[] {
+  const isDown = ({ node, peer }: RouterPath): boolean =>
+    node.peersDown?.includes(peer.name) === true;
+  const near = paths.find((path) => path.link !== undefined && !isDown(path));
+  const far = paths.filter((path) => path.link === undefined && path.isMissing);
+  if (near === undefined || far.length === 0) return [];
+  return [
+    {
+      code: "DOC-17",
+      severity: "warning",
+      object: `BGPPeer ${near.peer.name}`,
+      evidence: `${formatAddress(near.router)} is in no subnet of ${listed(far.map(({ node }) => node.self))}`,
+      message: "the peer selects nodes of other networks, whose sessions stay down",
+      fix: `give it spec.nodeSelectors for the nodes in the router's network, such as ${near.node.self}`,
+    },
+  ];
+}

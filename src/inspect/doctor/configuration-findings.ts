@@ -1,0 +1,50 @@
+/** The faults that `metallb lint` finds, in the objects that the API server has. */
+import { lintManifests, nodeHints, type Manifest } from "../lint/index.ts";
+import type { KubeObject } from "../../model/kube/index.ts";
+import type { JsonObject } from "../../model/schema/index.ts";
+import type { ClusterFacts, SetupFinding } from "./setup-finding.ts";
+
+const ownGroup = /^metallb\.io\//;
+/** Other kinds are not checked, or only let other objects be checked. */
+const checked: ReadonlySet<string> = new Set([
+  "Service",
+  "Node",
+  "Namespace",
+  "ConfigMap",
+  "Secret",
+  "DaemonSet",
+]);
+
+export function configurationFindings({
+  objects,
+  namespace,
+  config,
+}: ClusterFacts): readonly SetupFinding[] {
+  const manifests = objects
+    .filter(({ apiVersion = "", kind = "" }) => ownGroup.test(apiVersion) || checked.has(kind))
+    .map(manifestOf);
+  const read = { manifests, findings: [], passedOver: [] };
+  const { findings } = lintManifests(read, { bgpType: undefined, namespace });
+  // Lint knows no pools of a ConfigMap beside other objects.
+  const ofConfigMap = config?.generation === "legacy" ? nodeHints({ all: manifests, config }) : [];
+  return [...findings, ...ofConfigMap].map((finding) => {
+    const { code, severity, object, path, value, message, fix, example } = finding;
+    const evidence = value === undefined ? path : `${path}: ${JSON.stringify(value)}`;
+    const copied = example !== undefined && { example };
+    return { code, severity, object, evidence, message, fix, ...copied };
+  });
+}
+
+/** These objects come from no file. */
+function manifestOf(object: KubeObject): Manifest {
+  const { apiVersion = "", kind = "" } = object;
+  const nowhere = { line: 1, column: 1 };
+  return {
+    file: "cluster",
+    apiVersion,
+    kind,
+    object: object as unknown as JsonObject,
+    positionOf: () => nowhere,
+    positionInside: () => nowhere,
+  };
+}

@@ -1,0 +1,115 @@
+/** Whether the interfaces that advertisements name can serve their pools, and whether nodes are in the pools' networks. */
+import { parsePrefix, prefixLast, type Prefix } from "../../protocols/ip/index.ts";
+import type { InterfaceSetup } from "../../protocols/layer2/index.ts";
+import { poolsOn } from "./announced-interfaces.ts";
+import { runOnNode } from "./distribution.ts";
+import { greater } from "./kernel-findings.ts";
+import { configOf, type NodePool } from "./node-config.ts";
+import {
+  distributionIn,
+  listed,
+  type NodeFacts,
+  type SetupFacts,
+  type SetupFinding,
+} from "./setup-finding.ts";
+import { command } from "./shell-command.ts";
+
+export function interfaceFindings(facts: SetupFacts): readonly SetupFinding[] {
+  return [
+    ...missingInterfaces(facts),
+    ...facts.nodes.flatMap((node) => withoutAddress(facts, node)),
+  ];
+}
+
+export function overlap(a: Prefix, b: Prefix): boolean {
+  return a.family === b.family && a.first <= prefixLast(b) && b.first <= prefixLast(a);
+}
+
+function leadsTo(networks: readonly string[], { prefixes }: NodePool): boolean {
+  return networks
+    .flatMap((text) => parsePrefix(text) ?? [])
+    .some((network) => prefixes.some((prefix) => overlap(network, prefix)));
+}
+
+/** The advertisements of the pool that select the node. */
+function advertisementsOn({ self }: NodeFacts, pool: NodePool): NodePool["l2Advertisements"] {
+  return pool.l2Advertisements.filter(({ nodes }) => nodes?.has(self) ?? true);
+}
+
+/** Nodes often differ in the names of their interfaces, and one that lacks them leaves the address to another. */
+function missingInterfaces({ cluster, nodes }: SetupFacts): readonly SetupFinding[] {
+  const uses = nodes.flatMap((node) =>
+    (configOf(cluster, node)?.pools ?? []).flatMap((pool) =>
+      advertisementsOn(node, pool).map((advertisement) => ({ node, pool, advertisement })),
+    ),
+  );
+  return [...Map.groupBy(uses, ({ pool }) => pool.name)].flatMap(([pool, all]) => {
+    const exists = all.some(
+      ({ node, advertisement: { interfaces } }) =>
+        interfaces === undefined ||
+        node.network.interfaces.some(({ name }) => interfaces.has(name)),
+    );
+    if (exists) return [];
+    const { node, advertisement } = all[0]!;
+    const { namespace = "" } = configOf(cluster, node) ?? {};
+    const usable = node.network.interfaces.filter(({ answers }) => answers).map(({ name }) => name);
+    const without = listed([...new Set(all.map((one) => one.node.self))]);
+    return {
+      code: "DOC-30",
+      // A node that was not examined may have it.
+      severity: nodes.length === cluster?.view.speakers?.size ? "error" : "warning",
+      object: `L2Advertisement ${namespace}/${advertisement.name}`,
+      evidence: `spec.interfaces names ${listed([...(advertisement.interfaces ?? [])])}; ${node.self} has ${listed(usable) || "none that answers"}`,
+      message: `pool "${pool}" is not announced by ${without}, as the named interfaces do not exist there`,
+      fix: command`kubectl edit l2advertisement -n ${namespace} ${advertisement.name}, and correct or remove spec.interfaces`,
+    } as const;
+  });
+}
+
+function withoutAddress(facts: SetupFacts, node: NodeFacts): readonly SetupFinding[] {
+  return node.network.interfaces.flatMap((one) => {
+    const pool = poolsOn(facts.cluster, node, one).find(
+      (candidate) =>
+        advertisementsOn(node, candidate).some(({ interfaces }) => interfaces?.has(one.name)) &&
+        !canServe(node, one, candidate),
+    );
+    if (pool === undefined) return [];
+    const add = command`ip address add ADDRESS/LENGTH dev ${one.name}`;
+    return {
+      code: "DOC-30",
+      severity: "warning",
+      object: `Node ${node.self}`,
+      evidence: `an L2Advertisement names ${one.name}, which has no address or route for the network of pool "${pool.name}"`,
+      message: `the speaker answers ARP and NDP on ${one.name}, but the packets of connections are dropped there, or their answers leave by another interface`,
+      fix: `name an interface in the clients' network, or give this one a lasting address in it; to try that, ${runOnNode(distributionIn(facts))}: ${add}`,
+    } as const;
+  });
+}
+
+/** Any `rp_filter`, loose too, drops what arrives on an interface without an address from a network of another one. */
+function canServe({ network }: NodeFacts, one: InterfaceSetup, pool: NodePool): boolean {
+  const families = new Set(pool.prefixes.map(({ family }) => family));
+  const hasAddress = one.subnets.some(
+    (text) => !/^(?:fe80:|169\.254\.)/.test(text) && families.has(text.includes(":") ? 6 : 4),
+  );
+  if (hasAddress || leadsTo(one.routes ?? [], pool)) return true;
+  const isFiltered = Boolean(greater(network.settings, one.settings, "rp_filter"));
+  return (
+    !isFiltered && network.interfaces.some((other) => other.answers && leadsTo(other.subnets, pool))
+  );
+}
+
+/** A router may have a route for such a pool, which cannot be read, so this is no finding. */
+export function subnetNotes({ cluster, nodes }: SetupFacts): readonly string[] {
+  const uses = nodes.flatMap((node) =>
+    node.network.interfaces.flatMap((one) =>
+      poolsOn(cluster, node, one).map((pool) => ({ pool, isNear: leadsTo(one.subnets, pool) })),
+    ),
+  );
+  return [...Map.groupBy(uses, ({ pool }) => pool.name)]
+    .filter(([, all]) => all.every(({ pool, isNear }) => !isNear && !pool.bgpAdvertisements.length))
+    .map(
+      ([pool]) =>
+        `pool "${pool}" is in no subnet of the interfaces that announce it. Clients reach it only if they or their router have a route for it to the nodes' link; otherwise choose addresses of the nodes' subnet`,
+    );
+}

@@ -1,0 +1,146 @@
+/** Pools with addresses that the network or the cluster uses for something else. */
+import { poolContaining } from "../../model/config/index.ts";
+import {
+  formatPrefix,
+  parseAddress,
+  parsePrefix,
+  prefixAround,
+  type IpAddress,
+  type Prefix,
+} from "../../protocols/ip/index.ts";
+import type { Node } from "../../model/kube/index.ts";
+import { withoutPrefix } from "./address-entry-edit.ts";
+import { overlap } from "./interface-findings.ts";
+import { type NodeConfig, type NodePool, sharedConfig } from "./node-config.ts";
+import { listed, type ClusterFacts, type SetupFacts, type SetupFinding } from "./setup-finding.ts";
+import { command } from "./shell-command.ts";
+
+/** Addresses that are in use, and their use as the beginning of a sentence about them. */
+interface UsedNetwork {
+  readonly prefix: Prefix;
+  readonly use: string;
+}
+
+export function poolFindings({ cluster, nodes }: SetupFacts): readonly SetupFinding[] {
+  const config = sharedConfig({ cluster, nodes });
+  if (config === undefined || config.pools.length === 0) return [];
+  const source = { ...config, cluster };
+  const gateways = Map.groupBy(
+    nodes.flatMap(({ self, network }) =>
+      network.defaultRoutes.map(({ gateway }) => ({ gateway, self })),
+    ),
+    ({ gateway }) => gateway,
+  );
+  const routers = [...gateways].flatMap(([gateway, users]) =>
+    single(
+      parseAddress(gateway),
+      `the default gateway of ${listed(users.map(({ self }) => self))}`,
+    ),
+  );
+  const inner = cluster === undefined ? [] : innerNetworks(cluster);
+  return config.pools.flatMap((pool) => [
+    ...overlapping(source, pool, routers).map((found) => ({
+      code: "DOC-11",
+      severity: "error" as const,
+      ...found,
+      message:
+        "a Service that gets this address cuts the nodes and their clients off from other networks",
+    })),
+    ...overlapping(source, pool, inner).map((found) => ({
+      code: "DOC-12",
+      severity: "error" as const,
+      ...found,
+      message:
+        "a Service that gets such an address takes it from a pod or a Service inside the cluster",
+    })),
+  ]);
+}
+
+/** Where pools are written. Only the cluster has their entries as the user wrote them. */
+type PoolSource = Pick<NodeConfig, "namespace" | "generation"> & Pick<SetupFacts, "cluster">;
+
+/** One finding for each pool, with the first network that it overlaps. */
+function overlapping(
+  { namespace, generation, cluster }: PoolSource,
+  pool: NodePool,
+  networks: readonly UsedNetwork[],
+): readonly Pick<SetupFinding, "object" | "evidence" | "fix">[] {
+  const found = networks.find(({ prefix }) => pool.prefixes.some((own) => overlap(own, prefix)));
+  if (found === undefined) return [];
+  const written = cluster?.view.resources.pools.find(({ metadata }) => metadata.name === pool.name);
+  const { addresses = [] } =
+    (written as { spec?: { addresses?: string[] } } | undefined)?.spec ?? {};
+  const shown = formatPrefix(found.prefix).replace(/\/(?:32|128)$/, "");
+  const edit = withoutPrefix(addresses, found.prefix);
+  return [
+    {
+      object:
+        generation === "legacy"
+          ? `ConfigMap ${namespace}/config`
+          : `IPAddressPool ${namespace}/${pool.name}`,
+      evidence: `pool "${pool.name}" contains ${shown}, ${found.use}`,
+      fix:
+        edit === undefined
+          ? `take ${shown} out of the addresses of pool "${pool.name}"`
+          : `${command`kubectl edit ipaddresspool -n ${namespace} ${pool.name}`}, and ${edit} below spec.addresses`,
+    },
+  ];
+}
+
+function single(address: IpAddress | undefined, use: string): readonly UsedNetwork[] {
+  return address === undefined
+    ? []
+    : [{ prefix: prefixAround(address, address.family === 4 ? 32 : 128), use }];
+}
+
+function innerNetworks(cluster: ClusterFacts): readonly UsedNetwork[] {
+  const { view, serviceNetworks } = cluster;
+  const nodes = [...view.nodes.values()];
+  const inUse = (texts: readonly string[], use: string): readonly UsedNetwork[] =>
+    texts.flatMap((text) => {
+      const prefix = parsePrefix(text);
+      return prefix === undefined ? [] : [{ prefix, use }];
+    });
+  return [
+    ...nodes.flatMap((node) =>
+      inUse(podNetworksOf(node), `the network of pods on ${node.metadata.name}`),
+    ),
+    ...inUse(serviceNetworks, "the network of cluster IPs"),
+    ...usedAddresses(cluster, new Set(nodes.flatMap(addressesOf))),
+  ];
+}
+
+function podNetworksOf({ spec }: Node): readonly string[] {
+  const { podCIDRs = [] } = (spec ?? {}) as { readonly podCIDRs?: readonly string[] };
+  return podCIDRs;
+}
+
+function addressesOf({ status }: Node): readonly string[] {
+  return (status?.addresses ?? []).map(({ address }) => address);
+}
+
+/**
+ * Many clusters do not publish their networks, but the addresses in them. Pods in the network of their node have its
+ * address.
+ */
+function usedAddresses(
+  { view, config }: ClusterFacts,
+  ofNodes: ReadonlySet<string>,
+): readonly UsedNetwork[] {
+  const inPool = (ip: string, use: string): readonly UsedNetwork[] => {
+    const address = parseAddress(ip);
+    const isInPool = address && config && poolContaining(config, address) !== undefined;
+    return isInPool ? single(address, use) : [];
+  };
+  const clusterIps = [...view.services].flatMap(([key, { spec }]) =>
+    (spec.clusterIPs ?? []).flatMap((ip) => inPool(ip, `the cluster IP of ${key}`)),
+  );
+  const pods = [...view.slices].flatMap(([key, slices]) =>
+    slices
+      .flatMap(({ endpoints }) => endpoints ?? [])
+      .filter(({ targetRef }) => targetRef?.kind === "Pod")
+      .flatMap(({ addresses }) => addresses.filter((ip) => !ofNodes.has(ip)))
+      .flatMap((ip) => inPool(ip, `the address of a pod of ${key}`)),
+  );
+  return [...clusterIps, ...pods];
+}

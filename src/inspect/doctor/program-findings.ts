@@ -1,0 +1,266 @@
+/** Whether speakers, controller and webhooks run at all, and on which nodes the speakers are out of service. */
+import { evacuationAnnotation, isEvacuated, isNotReady } from "../../announce/election/index.ts";
+import type { KubeObject, Node } from "../../model/kube/index.ts";
+import { isSpeaker } from "../plan/index.ts";
+import type { ClusterFacts, NodeFacts, SetupFacts, SetupFinding } from "./setup-finding.ts";
+import { command } from "./shell-command.ts";
+import { ownControllers } from "./workload.ts";
+
+interface Pod extends KubeObject {
+  readonly spec?: { readonly nodeName?: string };
+  readonly status?: {
+    readonly phase?: string;
+    readonly podIP?: string;
+    readonly conditions?: readonly {
+      readonly type: string;
+      readonly status?: string;
+      readonly message?: string;
+    }[];
+    readonly containerStatuses?: readonly {
+      readonly restartCount?: number;
+      readonly state?: {
+        readonly waiting?: { readonly reason?: string; readonly message?: string };
+        readonly terminated?: { readonly reason?: string; readonly exitCode?: number };
+      };
+    }[];
+  };
+}
+
+export function programFindings({ cluster, nodes }: SetupFacts): readonly SetupFinding[] {
+  if (cluster === undefined)
+    return nodes.flatMap((one) => evacuation(one.self, one.evacuatedSince));
+  return [
+    ...missingPods(cluster),
+    ...deadSpeakers(cluster, nodes),
+    ...controllerFindings(cluster),
+    ...[...cluster.view.nodes].flatMap(([name, node]) => evacuation(name, evacuatedSince(node))),
+  ];
+}
+
+function speakerPods({ objects }: ClusterFacts): readonly Pod[] {
+  return objects.filter(({ kind, metadata }) => kind === "Pod" && isSpeaker(metadata.labels));
+}
+
+/** Whether the namespace has a speaker or a controller, running or not. */
+export function hasMetallb(cluster: ClusterFacts): boolean {
+  const others = speakerPods(cluster).length + ownControllers(cluster).length;
+  return cluster.speakers !== undefined || others > 0;
+}
+
+function missingPods(cluster: ClusterFacts): readonly SetupFinding[] {
+  const { namespace, speakers, podRefusal } = cluster;
+  // Without the right to list pods there seem to be none.
+  if (speakers === undefined || cluster.areProgramsHidden === true) return [];
+  const count = speakerPods(cluster).length;
+  const { desiredNumberScheduled: wanted = 0 } = speakers.status ?? {};
+  if (count > 0 && count >= wanted) return [];
+  const { name } = speakers.metadata;
+  const isPodSecurity = podRefusal?.includes("violates PodSecurity") === true;
+  return [
+    {
+      code: "DOC-19",
+      severity: "error",
+      object: `DaemonSet ${namespace}/${name}`,
+      evidence: podRefusal ?? (count === 0 ? "it has no pod" : `it has ${count} of ${wanted} pods`),
+      message:
+        count === 0
+          ? "no speaker runs, so no address is announced"
+          : "some nodes have no speaker, and announce nothing",
+      fix: isPodSecurity
+        ? command`kubectl label --overwrite namespace ${namespace} pod-security.kubernetes.io/enforce=privileged && kubectl rollout restart daemonset -n ${namespace} ${name}`
+        : command`see its events, nodeSelector and tolerations: kubectl describe daemonset -n ${namespace} ${name}`,
+    },
+  ];
+}
+
+/** A pod that takes longer to start or to stop is stuck. */
+const longestChangeMs = 60_000;
+
+/** The nodes on which the DaemonSet is starting or stopping the speaker, with no sign of trouble so far. */
+export function nodesInRollOut(cluster: ClusterFacts): ReadonlySet<string> {
+  const { ageMs, speakers, view } = cluster;
+  if (ageMs === undefined || !speakers?.status?.observedGeneration) return new Set();
+  const isRecent = (time = ""): boolean => Math.abs(ageMs(time)) < longestChangeMs;
+  const changing = speakerPods(cluster).filter(({ metadata, status = {} }) => {
+    if (metadata.deletionTimestamp !== undefined) return isRecent(metadata.deletionTimestamp);
+    const isReady = status.conditions?.some((one) => one.type === "Ready" && one.status === "True");
+    const hasFailed = status.containerStatuses?.some(
+      ({ restartCount, state: { waiting } = {} }) =>
+        restartCount ||
+        (waiting && !/^(ContainerCreating|PodInitializing)$/.test(waiting.reason ?? "")),
+    );
+    return isRecent(metadata.creationTimestamp) && !isReady && !hasFailed;
+  });
+  const isUp = (name: string): boolean => {
+    const node = view.nodes.get(name);
+    return node !== undefined && !isNotReady(node);
+  };
+  return new Set(changing.map(({ spec }) => spec?.nodeName ?? "").filter(isUp));
+}
+
+/** A node may have an old pod beside the one that runs. */
+function deadSpeakers(cluster: ClusterFacts, nodes: readonly NodeFacts[]): readonly SetupFinding[] {
+  const alive = new Set([...nodes.map(({ self }) => self), ...nodesInRollOut(cluster)]);
+  const byNode = Map.groupBy(speakerPods(cluster), ({ spec, metadata }) =>
+    spec?.nodeName ? `Node ${spec.nodeName}` : `Pod ${cluster.namespace}/${metadata.name}`,
+  );
+  return [...byNode].flatMap(([object, pods]) => {
+    const pod = pods.find(({ status }) => status?.phase === "Running") ?? pods[0]!;
+    const node = pod.spec?.nodeName ?? "";
+    const known = cluster.view.nodes.get(node);
+    const isNodeDown = known !== undefined && isNotReady(known);
+    const evidence = isNodeDown
+      ? "the node is not Ready"
+      : (podTrouble(pod) ?? silence(pod, nodes));
+    if (alive.has(node) || evidence === undefined) return [];
+    return {
+      code: "DOC-19",
+      severity: "error",
+      object,
+      evidence,
+      message: "the speaker is dead or absent, so the node takes no addresses",
+      fix: isNodeDown
+        ? command`bring the node back, or delete it: kubectl describe node ${node}`
+        : command`see why: kubectl describe pod -n ${cluster.namespace} ${pod.metadata.name}`,
+    } as const;
+  });
+}
+
+function podTrouble({ metadata, status = {} }: Pod): string | undefined {
+  if (metadata.deletionTimestamp !== undefined) return "its pod is Terminating";
+  const { phase = "Unknown", containerStatuses = [], conditions = [] } = status;
+  const [waiting] = containerStatuses.flatMap(({ state }) => state?.waiting ?? []);
+  if (phase === "Running" && waiting === undefined) {
+    const [ended] = containerStatuses.flatMap(({ state }) => state?.terminated ?? []);
+    return ended && `its container has ended with status ${ended.exitCode} (${ended.reason})`;
+  }
+  const unscheduled = conditions.find(({ type }) => type === "PodScheduled");
+  const words = waiting ? [waiting.reason, waiting.message] : [phase, unscheduled?.message];
+  return `its pod is ${words.filter(Boolean).join(": ")}`;
+}
+
+/** MetalLB's speakers have no page, but they answer gossip. */
+function silence({ status }: Pod, nodes: readonly NodeFacts[]): string | undefined {
+  const tries = nodes
+    .flatMap(({ gossip }) => gossip?.speakers ?? [])
+    .filter(({ address }) => address === status?.podIP);
+  return tries.length > 0 && tries.every(({ udp, tcp }) => !udp && !tcp)
+    ? "its pod is Running, and answers neither this command nor the other speakers"
+    : undefined;
+}
+
+/** The controller serves the webhooks, so without it their failure is no second fault. */
+function controllerFindings(cluster: ClusterFacts): readonly SetupFinding[] {
+  const absent = [...missingController(cluster), ...stoppedController(cluster)];
+  const isEffect = /metallb\.io".*(no endpoints|connection refused)/s.test(
+    cluster.webhookFailure ?? "",
+  );
+  if (absent.length === 0 || !isEffect) return [...absent, ...unreachedWebhooks(cluster)];
+  const more = "and without its webhooks the configuration cannot be changed";
+  return absent.map((one) => ({ ...one, message: `${one.message}, ${more}` }));
+}
+
+const withoutController = "no controller runs, so new Services get no address";
+
+/** A chart with `nameOverride` has other labels on its Deployment, but its pods have the component. */
+function missingController(cluster: ClusterFacts): readonly SetupFinding[] {
+  const hasPod = cluster.objects.some(
+    ({ kind, metadata: { labels = {} } }) =>
+      kind === "Pod" &&
+      [labels["component"], labels["app.kubernetes.io/component"]].includes("controller"),
+  );
+  const mayRun = hasPod || ownControllers(cluster).length > 0 || cluster.areProgramsHidden === true;
+  if (mayRun || !hasMetallb(cluster)) return [];
+  return [
+    {
+      code: "DOC-19",
+      severity: "error",
+      object: `Namespace ${cluster.namespace}`,
+      evidence: "it has speakers, and neither a Deployment nor a pod of the controller",
+      message: withoutController,
+      fix: "apply the manifest or the chart again",
+    },
+  ];
+}
+
+function stoppedController(cluster: ClusterFacts): readonly SetupFinding[] {
+  const controllers = ownControllers(cluster);
+  const [first] = controllers;
+  const isStopped = controllers.every(
+    ({ spec, status }) =>
+      spec?.replicas === 0 || (Boolean(status?.observedGeneration) && !status?.availableReplicas),
+  );
+  if (first === undefined || !isStopped) return [];
+  const place = ["-n", cluster.namespace, first.metadata.name];
+  const isScaledDown = first.spec?.replicas === 0;
+  return [
+    {
+      code: "DOC-19",
+      severity: "error",
+      object: `Deployment ${cluster.namespace}/${first.metadata.name}`,
+      evidence: isScaledDown ? "spec.replicas is 0" : "none of its pods is available",
+      message: withoutController,
+      fix: isScaledDown
+        ? command`kubectl scale deployment ${place} --replicas=1`
+        : command`see why: kubectl describe deployment ${place}; kubectl get pods -n ${cluster.namespace}`,
+    },
+  ];
+}
+
+/** By the words of the API server's error. */
+const webhookFixes: readonly (readonly [RegExp, string])[] = [
+  [
+    /service "[^"]*" not found/,
+    "apply the manifest or the chart again; if the webhook is left from an earlier installation, delete its ValidatingWebhookConfiguration",
+  ],
+  [
+    /x509|certificate/,
+    "restart the controller, which writes its authority to caBundle of the ValidatingWebhookConfiguration, and keep other programs, such as Argo CD, from replacing that field",
+  ],
+  [/no endpoints|connection refused/, "bring a pod of the controller to Ready"],
+  [
+    /(?:)/,
+    "let the API server reach TCP port 9443 of the controller's pod: check firewalls, NetworkPolicies and the pod network between their nodes, and that NO_PROXY of the API server has .svc",
+  ],
+];
+
+function unreachedWebhooks({ webhookFailure }: ClusterFacts): readonly SetupFinding[] {
+  if (webhookFailure === undefined) return [];
+  const [, name = "", why = webhookFailure] =
+    /failed calling webhook "([^"]*)": (?:failed to call webhook: )?(?:Post "[^"]*": )?(.*)/s.exec(
+      webhookFailure,
+    ) ?? [];
+  const isOurs = name === "" || name.endsWith("metallb.io");
+  return [
+    {
+      code: "DOC-28",
+      severity: "error",
+      object: `Webhook ${name || "of IPAddressPools"}`,
+      evidence: `a dry run of a new pool fails: ${why}`,
+      message: "the API server does not reach the webhook, so the configuration cannot be changed",
+      fix: isOurs
+        ? webhookFixes.find(([words]) => words.test(why))![1]
+        : "repair or remove this webhook, which is not MetalLB's",
+    },
+  ];
+}
+
+/** Empty unless `since` is set. */
+function evacuation(node: string, since: string | undefined): readonly SetupFinding[] {
+  if (since === undefined) return [];
+  return [
+    {
+      code: "DOC-27",
+      severity: "warning",
+      object: `Node ${node}`,
+      evidence: `metallb evacuate marked it${since && ` at ${since}`}`,
+      message: "the node is evacuated, and takes no addresses",
+      fix: command`after its maintenance: metallb restore ${node}`,
+    },
+  ];
+}
+
+/** The time that `metallb evacuate` wrote. Undefined if the node is not evacuated. */
+export function evacuatedSince(node: Node | undefined): string | undefined {
+  return isEvacuated(node) ? node?.metadata.annotations?.[evacuationAnnotation] : undefined;
+}

@@ -1,0 +1,159 @@
+/** Services that clients cannot reach, by what the cluster's objects show: no address, no endpoint, no node that announces. */
+import { poolContaining } from "../../model/config/index.ts";
+import { endpointsOfObject, endpointsOfSlices } from "../../announce/election/index.ts";
+import { formatAddress, parseAddress } from "../../protocols/ip/index.ts";
+import { podsOf, type Service, viewService } from "../../model/kube/index.ts";
+import { type ClusterView, planCluster, type ServicePlan } from "../plan/index.ts";
+import { listed, type ClusterFacts, type SetupFinding } from "./setup-finding.ts";
+import { command } from "./shell-command.ts";
+
+export function brokenServices(cluster: ClusterFacts): readonly SetupFinding[] {
+  const { view, namespace, loadBalancerClass } = cluster;
+  const services = balanced(view).filter(([, one]) => classOf(one) === loadBalancerClass);
+  const plans = planCluster(view, { namespace, loadBalancerClass }).services;
+  const found = services.flatMap(([key, service]) => {
+    const plan = plans[key];
+    if (plan === undefined) return [];
+    const fault =
+      withoutAddress(cluster, service, plan) ??
+      withoutEndpoints(view, key, service) ??
+      unannounced(plan);
+    if (fault === undefined) return [];
+    return { fix: explainCommand(key), ...fault, object: `Service ${key}` };
+  });
+  return [...found, ...takenAddresses(view, services)];
+}
+
+/** Pending Services of other classes, which may be misspelt. */
+export function classNotes({ view, loadBalancerClass }: ClusterFacts): readonly string[] {
+  const pending = balanced(view).filter(
+    ([, one]) => classOf(one) !== loadBalancerClass && !one.status?.loadBalancer?.ingress?.length,
+  );
+  const named = (name: string): string => (name === "" ? "no class" : `the class "${name}"`);
+  return [...Map.groupBy(pending, ([, one]) => classOf(one))].map(
+    ([name, group]) =>
+      `pending with ${named(name)}: ${listed(group.map(([key]) => key))}. This MetalLB serves Services with ${named(loadBalancerClass)}`,
+  );
+}
+
+export function explainCommand(service: string): string {
+  return command`see metallb explain service ${service}`;
+}
+
+function balanced({ services }: ClusterView): readonly (readonly [string, Service])[] {
+  return [...services].filter(
+    ([, { spec, metadata }]) =>
+      spec.type === "LoadBalancer" && metadata.deletionTimestamp === undefined,
+  );
+}
+
+function classOf({ spec }: Service): string {
+  return spec.loadBalancerClass ?? "";
+}
+
+function addressesOf({ status }: Service): readonly string[] {
+  return canonical((status?.loadBalancer?.ingress ?? []).map(({ ip = "" }) => ip));
+}
+
+function canonical(texts: readonly string[]): readonly string[] {
+  return texts.flatMap((text) => parseAddress(text) ?? []).map(formatAddress);
+}
+
+/** Without a fix, `metallb explain` has it. */
+type Fault = Omit<SetupFinding, "object" | "fix"> & { readonly fix?: string };
+
+function withoutAddress(
+  { config, namespace }: ClusterFacts,
+  service: Service,
+  plan: ServicePlan,
+): Fault | undefined {
+  const fault = { code: "DOC-21", severity: "error" } as const;
+  const shown = addressesOf(service);
+  if (shown.length > 0) {
+    const strange = config && shown.find((ip) => !poolContaining(config, parseAddress(ip)!));
+    if (strange === undefined) return undefined;
+    return {
+      ...fault,
+      evidence: `its status has ${strange}`,
+      message: "its address is in no pool, so no speaker announces it",
+      fix: "if another load balancer gave it, give that one or MetalLB a loadBalancerClass; otherwise add the address to a pool",
+    };
+  }
+  const message = "the Service is pending: it has no address";
+  if (plan.ips.length === 0) return { ...fault, message, evidence: plan.reason };
+  return {
+    ...fault,
+    message,
+    evidence: `pool "${plan.pool}" has an address for it, which the controller has not given`,
+    fix: `bring the controller in namespace ${namespace} to Ready; if it is, see its log and the events of the Service`,
+  };
+}
+
+/** A warning, as a workload may be scaled to zero on purpose. */
+function withoutEndpoints(view: ClusterView, key: string, service: Service): Fault | undefined {
+  const [slices, object] = [view.slices.get(key), view.endpoints.get(key)];
+  const endpoints = slices ? endpointsOfSlices(slices) : object ? endpointsOfObject(object) : [];
+  if (endpoints.some(({ canServe }) => canServe)) return undefined;
+  const { metadata, spec } = service;
+  const selector = Object.entries(spec.selector ?? {})
+    .map(([name, value]) => `${name}=${value}`)
+    .join(",");
+  const none = selector ? `its selector ${selector} matches no running pod` : "it has no selector";
+  return {
+    code: "DOC-22",
+    severity: "warning",
+    evidence: endpoints.length === 0 ? none : `0 of its ${endpoints.length} endpoints are ready`,
+    message: "the Service has no ready endpoint, so no node announces its address",
+    fix: selector
+      ? command`start its pods, or correct spec.selector: kubectl get pods -n ${metadata.namespace ?? ""} -l ${selector}`
+      : "give it a selector, or an EndpointSlice with a ready endpoint",
+  };
+}
+
+function unannounced({ unannounced: evidence }: ServicePlan): Fault | undefined {
+  if (evidence === undefined) return undefined;
+  const message = "no node announces the Service's address";
+  return { code: "DOC-23", severity: "error", evidence, message };
+}
+
+/** Then it does not matter which of the two gets a connection (IPAM-81). */
+function haveSamePods(a: Service, b: Service): boolean {
+  const [pods, others] = [a, b].map((one) => podsOf(viewService(one)));
+  return pods !== "" && pods === others;
+}
+
+/** kube-proxy forwards `externalIPs` like the addresses of load balancers, and has one rule for an address and port. */
+function takenAddresses(
+  view: ClusterView,
+  services: readonly (readonly [string, Service])[],
+): readonly SetupFinding[] {
+  const claims = [...view.services].flatMap(([key, service]) =>
+    // Services that share the address were checked by the controller.
+    canonical(service.spec.externalIPs ?? [])
+      .filter((ip) => !addressesOf(service).includes(ip))
+      .map((ip) => ({ ip, key, service })),
+  );
+  const byAddress = Map.groupBy(claims, ({ ip }) => ip);
+  const portsOf = ({ spec }: Service): readonly string[] =>
+    (spec.ports ?? []).map(({ port, protocol = "TCP" }) => `${protocol}/${port}`);
+  return services.flatMap(([key, service]) =>
+    addressesOf(service)
+      .flatMap((ip) => byAddress.get(ip) ?? [])
+      .filter((other) => !haveSamePods(service, other.service))
+      .map((other) => {
+        const common = portsOf(service).filter((port) => portsOf(other.service).includes(port));
+        const { name, namespace = "" } = other.service.metadata;
+        return {
+          code: "DOC-29",
+          severity: common.length > 0 ? "error" : "warning",
+          object: `Service ${key}`,
+          evidence: `${other.ip} is in spec.externalIPs of Service ${other.key} too`,
+          message:
+            common.length > 0
+              ? `clients of ${listed(common)} may reach the pods of either Service`
+              : "the other Service is reached only while this one has the address and is announced",
+          fix: command`give this Service another address, or take it out of the other one: kubectl edit service -n ${namespace} ${name}`,
+        } as const;
+      }),
+  );
+}

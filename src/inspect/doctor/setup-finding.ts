@@ -1,0 +1,78 @@
+/** One fault in the setup of a cluster or its nodes, and the facts in which it is looked for. */
+import type { Config } from "../../model/config/index.ts";
+import type { KubeObject } from "../../model/kube/index.ts";
+import { firstFew } from "../lint/index.ts";
+import type { ClusterView } from "../plan/index.ts";
+import type { Distribution } from "./distribution.ts";
+import type { NodePage } from "./node-page.ts";
+import type { Workload } from "./workload.ts";
+
+export interface SetupFinding {
+  /** Scripts can rely on it. */
+  readonly code: string;
+  readonly severity: "error" | "warning";
+  /** Kind, then namespace and name: `Node n1`, `IPAddressPool metallb-system/lan`. */
+  readonly object: string;
+  /** What was read, with its value. */
+  readonly evidence: string;
+  /** What is wrong, and what clients notice of it. */
+  readonly message: string;
+  /** The command or the edit that fixes it. */
+  readonly fix: string;
+  /** YAML of objects that the user can copy, if the fix needs some. */
+  readonly example?: string;
+}
+
+/** What the API server knows. */
+export interface ClusterFacts {
+  /** The namespace of MetalLB. */
+  readonly namespace: string;
+  /** Those that matter for addresses and announcements. */
+  readonly objects: readonly KubeObject[];
+  readonly view: ClusterView;
+  /** Undefined while there is none, or it is refused. */
+  readonly config: Config | undefined;
+  /** The DaemonSet that runs the speakers. */
+  readonly speakers: Workload | undefined;
+  /** `--lb-class` of the programs; empty: they serve Services without a class. */
+  readonly loadBalancerClass: string;
+  readonly distribution: Distribution;
+  /** How long before the reading a timestamp of an object lies, by this machine's clock. */
+  readonly ageMs?: (timestamp: string) => number;
+  /** The user may not list the pods of the namespace, or Deployments. */
+  readonly areProgramsHidden?: boolean;
+  /** Why Kubernetes last failed to create a pod for the speakers. */
+  readonly podRefusal?: string | undefined;
+  /** The API server's error, if it does not reach the webhooks. */
+  readonly webhookFailure?: string | undefined;
+  /** `config.conf` of kube-proxy; undefined: there is none, or it was not read. */
+  readonly kubeProxy: string | undefined;
+  /** Deployments and DaemonSets of all namespaces that give addresses to Services. */
+  readonly loadBalancers: readonly KubeObject[];
+  /** The networks of cluster IPs; empty: the API server does not publish them. */
+  readonly serviceNetworks: readonly string[];
+}
+
+/** What the speaker of a node reported. */
+export interface NodeFacts extends NodePage {
+  /** By how much its clock is ahead of ours: between these two, as the answer took some time. */
+  readonly clockAheadMs: readonly [least: number, most: number];
+}
+
+export interface SetupFacts {
+  /** Undefined: only the nodes are known. */
+  readonly cluster: ClusterFacts | undefined;
+  readonly nodes: readonly NodeFacts[];
+}
+
+/** A node alone does not show it. */
+export function distributionIn({ cluster }: SetupFacts): Distribution {
+  return cluster?.distribution ?? "other";
+}
+
+/** Several names as one text, without end in large clusters. */
+export function listed(names: readonly string[]): string {
+  return firstFew(names, mostListed);
+}
+
+const mostListed = 10;

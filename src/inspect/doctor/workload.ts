@@ -1,0 +1,46 @@
+/** The Deployments and DaemonSets of load balancers, and the Services that each one serves. */
+import type { KubeObject } from "../../model/kube/index.ts";
+import type { ClusterFacts } from "./setup-finding.ts";
+
+export interface Workload extends KubeObject {
+  readonly spec?: {
+    readonly replicas?: number;
+    readonly template?: {
+      readonly spec?: {
+        readonly containers?: readonly {
+          readonly args?: readonly string[];
+          readonly command?: readonly string[];
+        }[];
+      };
+    };
+  };
+  readonly status?: {
+    /** Absent until Kubernetes has processed the object. */
+    readonly observedGeneration?: number;
+    readonly availableReplicas?: number;
+    readonly desiredNumberScheduled?: number;
+    readonly currentNumberScheduled?: number;
+  };
+}
+
+/** The controllers in the namespace of MetalLB, also those without replicas. */
+export function ownControllers({
+  loadBalancers,
+  namespace,
+}: Pick<ClusterFacts, "loadBalancers" | "namespace">): readonly Workload[] {
+  return loadBalancers.filter(
+    ({ kind, metadata }) => kind === "Deployment" && metadata.namespace === namespace,
+  );
+}
+
+/** The value of the last `--lb-class`; empty: Services without a class. */
+export function classOf({ spec }: Workload): string {
+  const words = (spec?.template?.spec?.containers ?? []).flatMap(({ command = [], args = [] }) => [
+    ...command,
+    ...args,
+  ]);
+  const at = words.findLastIndex((word) => /^--?lb-class(?:=|$)/.test(word));
+  const word = words[at];
+  if (word === undefined) return "";
+  return word.includes("=") ? word.slice(word.indexOf("=") + 1) : (words[at + 1] ?? "");
+}

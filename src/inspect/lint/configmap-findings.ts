@@ -1,0 +1,81 @@
+/** Checks the ConfigMap with the rules of 0.9.5, or of the last release that had a ConfigMap. */
+import { compileConfigMap, type Finding } from "../../model/config/index.ts";
+import { shortened } from "../../model/kube/index.ts";
+import { isRecord } from "../../model/schema/index.ts";
+import { placed, type LintFinding } from "./lint-finding.ts";
+import { metadataOf, objectTitle, type Manifest } from "./manifest.ts";
+
+/** Path, line and column of the findings refer to the document inside the ConfigMap. */
+export function configMapFindings(
+  manifest: Manifest,
+  namespace: string,
+  legacyVersion: "0.9.5" | undefined,
+): readonly Finding[] {
+  const { name } = metadataOf(manifest.object);
+  const { text } = documentOf(manifest.object) ?? { text: "" };
+  const options = { name: `${namespace}/${name}` };
+  const strict = compileConfigMap(text, options);
+  if (legacyVersion === "0.9.5" || strict.ok) {
+    return strict.ok ? strict.warnings : strict.findings;
+  }
+  const late = compileConfigMap(text, { ...options, generation: "late" });
+  return late.ok ? [...strict.findings.map(asHint), ...late.warnings] : late.findings;
+}
+
+/**
+ * The document; undefined if there is none. `--from-file` stores it under the name of the file, which is accepted too.
+ */
+export function documentOf(configMap: object): ConfigMapDocument | undefined {
+  const { data } = configMap as { data?: unknown };
+  const entries = Object.entries(isRecord(data) ? data : {});
+  const [key, text] =
+    entries.find(([name]) => name === "config") ??
+    entries.find(([, one]) => typeof one === "string" && /^address-pools:/m.test(one)) ??
+    [];
+  return key !== undefined && typeof text === "string" ? { key, text } : undefined;
+}
+
+export interface ConfigMapDocument {
+  readonly key: string;
+  readonly text: string;
+}
+
+/** LC-1: the programs read only this key. */
+export function keyFindings(manifest: Manifest, title: string): readonly LintFinding[] {
+  const { key = "config" } = documentOf(manifest.object) ?? {};
+  if (key === "config") return [];
+  const path = `data.${key}`;
+  const finding: Finding = {
+    code: "LC-1",
+    severity: "warning",
+    object: title,
+    path,
+    message: `not read: MetalLB reads the key "config", and this one is ${JSON.stringify(shortened(key))}`,
+    fix: 'name the key "config", as `kubectl create configmap config --from-file=config=FILE` does',
+  };
+  return [placed(finding, manifest.file, manifest.positionOf(path))];
+}
+
+/** LC-1: the API server accepts only text. Without the `|` the document is a mapping. */
+export function textlessFindings(manifest: Manifest, namespace: string): readonly LintFinding[] {
+  const { data } = manifest.object;
+  const document = isRecord(data) ? (data["config"] ?? "") : "";
+  const hasNoData = data === undefined || data === null || isRecord(data);
+  if (hasNoData && typeof document === "string") return [];
+  const path = hasNoData ? "data.config" : "data";
+  const finding: Finding = {
+    code: "LC-1",
+    severity: "error",
+    object: objectTitle(manifest, namespace),
+    path,
+    message: hasNoData ? "the document is not text" : "the data is not a mapping of keys to texts",
+    fix: "write `config: |` below `data:`, and indent the document below that",
+  };
+  return [placed(finding, manifest.file, manifest.positionOf(path))];
+}
+
+/** Valid for 0.12, but not for every release that reads a ConfigMap. */
+function asHint(finding: Finding): Finding {
+  const message = `${finding.message} (0.9.5 refuses it)`;
+  return { ...finding, severity: "warning", message };
+}

@@ -1,0 +1,187 @@
+/** Warnings about configuration that MetalLB accepts but that is probably a mistake. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { lintDocuments } from "../lint-documents.ts";
+
+const options = { bgpType: undefined, namespace: "metallb-system" };
+
+/** `code path: message; fix` of each finding. All must be warnings. */
+function hintsOf(...documents: string[]): string[] {
+  const { findings } = lintDocuments([{ name: "a", text: documents.join("---\n") }], options);
+  assert.deepEqual(new Set(findings.map(({ severity }) => severity)).has("error"), false);
+  return findings.map(({ code, path, message, fix }) => `${code} ${path}: ${message}; ${fix}`);
+}
+
+const object = (kind: string, name: string, spec: string, version = "metallb.io/v1beta1") =>
+  `apiVersion: ${version}\nkind: ${kind}\nmetadata: {name: ${name}, namespace: metallb-system}\nspec: ${spec}\n`;
+const lan = object("IPAddressPool", "lan", "{addresses: [10.0.0.0/24]}");
+const wan = object("IPAddressPool", "wan", "{addresses: [10.0.1.0/24]}");
+const toLan = object("L2Advertisement", "lan", "{ipAddressPools: [lan]}");
+const service = (annotation: string) =>
+  `apiVersion: v1\nkind: Service\nmetadata: {name: web, annotations: {${annotation}: lan}}\n`;
+
+describe("a hint", () => {
+  it("HINT-1: reports pools that no advertisement selects, with an example of one", () => {
+    assert.deepEqual(hintsOf(lan, wan, toLan, object("BGPAdvertisement", "all", "{}")), []);
+    assert.match(hintsOf(lan, wan)[0] ?? "", /^HINT-1 .* takes pool "lan" \(and 1 more\)/);
+    const { findings } = lintDocuments(
+      [{ name: "a", text: `${lan}---\n${wan}---\n${toLan}` }],
+      options,
+    );
+    const [{ example = "" } = {}, ...more] = findings;
+    assert.deepEqual(more, []);
+    assert.match(example, /^kind: L2Advertisement$[^]*^ {4}- wan$/m);
+    assert.deepEqual(hintsOf(lan, toLan, wan, example), []);
+  });
+
+  it("HINT-2: suggests the intended pool or peer, once", () => {
+    const typo = object("L2Advertisement", "lan", "{ipAddressPools: [lna]}");
+    assert.deepEqual(hintsOf(lan, typo), [
+      'HINT-2 spec.ipAddressPools[0]: no IPAddressPool is named "lna"; did you mean "lan"?; write lan',
+    ]);
+    const tor = object(
+      "BGPPeer",
+      "tor-1",
+      "{myASN: 1, peerASN: 2, peerAddress: 192.0.2.1}",
+      "metallb.io/v1beta2",
+    );
+    const bgp = object("BGPAdvertisement", "lan", "{peers: [tor1]}");
+    assert.match(hintsOf(lan, bgp, tor).join(), /^HINT-2 spec\.peers\[0\]: .*; write tor-1$/);
+    const byAddress = object("BGPAdvertisement", "lan", "{peers: [192.0.2.1]}");
+    assert.match(hintsOf(lan, byAddress, tor).join(), /did you mean "tor-1"\?; write tor-1$/);
+    const asking = service("metallb.io/address-pool").replace(": lan}", ": lam}");
+    assert.match(hintsOf(lan, toLan, asking).join(), /^HINT-2 metadata\.annotations.*; write lan$/);
+    // The pool may exist in the cluster.
+    assert.deepEqual(hintsOf(typo), []);
+  });
+
+  it("HINT-3: reports a missing namespace once for each file", () => {
+    const text = `${lan}---\n${toLan}`.replaceAll(", namespace: metallb-system", "");
+    const [only = "", ...more] = hintsOf(text);
+    assert.deepEqual(more, []);
+    assert.match(
+      only,
+      /^HINT-3 .*\(and 1 more in this file\).*; write `namespace: metallb-system`/,
+    );
+  });
+
+  it("HINT-4: reports a node whose own address is in a pool", () => {
+    const node = (address: string) =>
+      `apiVersion: v1\nkind: Node\nmetadata: {name: n1}\nstatus: {addresses: [{type: InternalIP, address: ${address}}]}\n`;
+    assert.match(
+      hintsOf(lan, toLan, node("10.0.0.9")).join(),
+      /^HINT-4 .* pool "lan" holds 10\.0\.0\.9/,
+    );
+    assert.deepEqual(hintsOf(lan, toLan, node("10.0.9.9")), []);
+  });
+
+  it("HINT-6: suggests the intended address", () => {
+    const wishing = (value: string) =>
+      service("metallb.io/loadBalancerIPs").replace(": lan}", `: "${value}"}`);
+    for (const [given = "", meant] of [
+      ["10.0.0.9/32", "10.0.0.9"],
+      ["10.0.0.9-10.0.0.12", "10.0.0.9"],
+      ["10.0.0.9 fd00::1", "10.0.0.9,fd00::1"],
+      ["10.0.0.9,10.0.0.10", "10.0.0.9"],
+      ["web.example.com", "an address of a pool, such as 192.0.2.10"],
+    ]) {
+      assert.match(hintsOf(wishing(given)).join(), new RegExp(`^HINT-6 .*; write ${meant}$`));
+    }
+    for (const right of ["", "10.0.0.9", "10.0.0.9, fd00::1"]) {
+      assert.deepEqual(hintsOf(wishing(right)), []);
+    }
+  });
+
+  it("HINT-5: suggests the intended annotation", () => {
+    for (const [given = "", meant] of [
+      ["metallb.io/loadBalancerIP", "metallb.io/loadBalancerIPs"],
+      ["metallb.universe.tf/allow-shared", "metallb.io/allow-shared-ip"],
+      ["metallb.universe.tf/pool-name", "metallb.io/address-pool"],
+      ["metalb.io/address-pool", "metallb.io/address-pool"],
+      ["metallb-ts/preemt", "metallb-ts/preempt"],
+      ["metallb.io.address-pool", "metallb.io/address-pool"],
+      ["loadBalancerIPs", "metallb.io/loadBalancerIPs"],
+    ]) {
+      assert.match(hintsOf(service(given)).join(), new RegExp(`^HINT-5 .*; write ${meant}$`));
+    }
+    for (const right of ["metallb.universe.tf/address-pool", "example.com/pool", "note"]) {
+      assert.deepEqual(hintsOf(service(right)), []);
+    }
+  });
+
+  it("OWN-15: reports a wrong value of the annotation for port checks, and a wrong name", () => {
+    assert.match(hintsOf(service("metallb-ts/port-check")).join(), /^OWN-15 .*"lan" is neither/);
+    assert.match(hintsOf(service("metallb-ts/portcheck")).join(), /write metallb-ts\/port-check$/);
+  });
+
+  it("HINT-7: tells of two peers for one router of which it uses one", () => {
+    const peer = (name: string, asn: number, rack?: string) => {
+      const nodes = rack === undefined ? "" : `, nodeSelectors: [{matchLabels: {rack: ${rack}}}]`;
+      const spec = `{myASN: ${asn}, peerASN: 64513, peerAddress: 192.0.2.1${nodes}}`;
+      return object("BGPPeer", name, spec, "metallb.io/v1beta2");
+    };
+    assert.match(hintsOf(peer("a", 64512), peer("b", 64512, "b")).join(), /^HINT-7 .*same nodes/);
+    assert.match(
+      hintsOf(peer("a", 64512, "a"), peer("b", 64514, "b")).join(),
+      /^HINT-7 spec\.myASN: .*; write 64512, or set/,
+    );
+    assert.deepEqual(hintsOf(peer("a", 64512, "a"), peer("b", 64512, "b")), []);
+  });
+
+  it("HINT-8: tells of Services with the policy Local in an aggregate", () => {
+    const local = (policy: string) =>
+      `apiVersion: v1\nkind: Service\nmetadata: {name: web, namespace: shop}\nspec: {type: LoadBalancer, externalTrafficPolicy: ${policy}, ports: [{port: 80}]}\n`;
+    const bgp = (length: number) =>
+      object("BGPAdvertisement", "lan", `{aggregationLength: ${length}}`);
+    assert.match(
+      hintsOf(lan, bgp(24), local("Local")).join(),
+      /^HINT-8 spec\.externalTrafficPolicy: pool "lan" is announced as \/24/,
+    );
+    assert.deepEqual(hintsOf(lan, bgp(24), local("Cluster")), []);
+    assert.deepEqual(hintsOf(lan, bgp(32), local("Local")), []);
+  });
+
+  it("HINT-10: reports an advertisement whose nodes have no peer", () => {
+    const inRack = (rack: string) => `nodeSelectors: [{matchLabels: {rack: ${rack}}}]`;
+    const nodes = ["a", "b"].map(
+      (rack) => `apiVersion: v1\nkind: Node\nmetadata: {name: n${rack}, labels: {rack: ${rack}}}\n`,
+    );
+    const peer = object(
+      "BGPPeer",
+      "tor",
+      `{myASN: 1, peerASN: 2, peerAddress: 192.0.2.1, ${inRack("a")}}`,
+      "metallb.io/v1beta2",
+    );
+    const from = (rack: string) =>
+      hintsOf(lan, peer, ...nodes, object("BGPAdvertisement", "lan", `{${inRack(rack)}}`));
+    assert.match(from("b").join(), /^HINT-10 spec.nodeSelectors: .* such as nb, .*"tor"/);
+    assert.deepEqual(from("a"), []);
+  });
+
+  it("is only a note for iBGP and for the AS number of the examples", () => {
+    const notesOf = (numbers: string) => {
+      const text = object(
+        "BGPPeer",
+        "tor",
+        `{${numbers}, peerAddress: 192.0.2.1}`,
+        "metallb.io/v1beta2",
+      );
+      assert.deepEqual(hintsOf(text), []);
+      return lintDocuments([{ name: "a", text }], options).notes?.join() ?? "";
+    };
+    assert.match(notesOf("myASN: 7, peerASN: 7"), /route reflector$/);
+    assert.match(notesOf("myASN: 64512, peerASN: 7"), /as-override/);
+    assert.equal(notesOf("myASN: 65001, peerASN: 7"), "");
+  });
+
+  it("HINT-9: tells of a router ID that several nodes would have", () => {
+    const spec = "{myASN: 1, peerASN: 2, peerAddress: 192.0.2.1, routerID: 10.0.0.1}";
+    const peer = object("BGPPeer", "tor", spec, "metallb.io/v1beta2");
+    const node = (name: string) => `apiVersion: v1\nkind: Node\nmetadata: {name: ${name}}\n`;
+    assert.match(
+      hintsOf(peer, node("n1"), node("n2")).join(),
+      /^HINT-9 spec\.routerID: the nodes n1 and n2 .*; remove routerID/,
+    );
+    assert.deepEqual(hintsOf(peer, node("n1")), []);
+  });
+});

@@ -1,0 +1,95 @@
+/**
+ * HINT-2: finds names of pools and peers that do not exist. MetalLB ignores them, as the object may be created later.
+ */
+import { nearestName } from "../../../model/config/index.ts";
+import { isRecord, type Json } from "../../../model/schema/index.ts";
+import { hint, type LintFinding } from "../lint-finding.ts";
+import { metadataOf, type Manifest } from "../manifest.ts";
+
+/** Limits the search for similar names, which would take minutes for thousands of wrong names. */
+const mostGuesses = 50;
+const mostCompared = 500;
+
+interface Reference {
+  readonly by: Manifest;
+  readonly path: string;
+  readonly value: Json | undefined;
+  /** The kind of the named object. */
+  readonly target: "IPAddressPool" | "BGPPeer";
+}
+
+interface Objects {
+  /** The custom resources of MetalLB's namespace. */
+  readonly own: readonly Manifest[];
+  readonly all: readonly Manifest[];
+  readonly namespace: string;
+}
+
+/** Also suggests the intended name. If the input has no object of a kind, references to this kind are not checked. */
+export function referenceHints({ own, all, namespace }: Objects): {
+  readonly findings: readonly LintFinding[];
+  readonly meant: ReadonlySet<string>;
+} {
+  const names = new Map<string, Set<string>>();
+  for (const { kind, object } of own) {
+    const known = names.get(kind) ?? new Set<string>();
+    names.set(kind, known.add(metadataOf(object).name));
+  }
+  const peers = peersByAddress(own);
+  const meant = new Set<string>();
+  let guessesLeft = mostGuesses;
+  const references = [...own.flatMap(namedBySpec), ...all.flatMap(namedByAnnotation)];
+  const findings = references.flatMap(({ by, path, value, target }) => {
+    const known = names.get(target);
+    if (typeof value !== "string" || known === undefined || known.has(value)) return [];
+    guessesLeft -= 1;
+    const peer = target === "BGPPeer" ? peers.get(value) : undefined;
+    const close =
+      guessesLeft < 0 ? undefined : (peer ?? nearestName(value, [...known].slice(0, mostCompared)));
+    if (close !== undefined) meant.add(close);
+    const question = close === undefined ? "" : `; did you mean "${close}"?`;
+    const message = `no ${target} is named ${JSON.stringify(value)}${question}`;
+    const fix = close === undefined ? `correct the name, or add the ${target}` : `write ${close}`;
+    const home = by.kind === "Service" ? "default" : namespace;
+    return [hint(by, home, { code: "HINT-2", path, value, message, fix })];
+  });
+  return { findings, meant };
+}
+
+/** Some write the address of a router where the name of its BGPPeer belongs. */
+function peersByAddress(own: readonly Manifest[]): ReadonlyMap<string, string> {
+  return new Map(
+    own.flatMap(({ kind, object }) => {
+      const { spec } = object;
+      const address = kind === "BGPPeer" && isRecord(spec) ? spec["peerAddress"] : undefined;
+      return typeof address === "string" ? [[address, metadataOf(object).name]] : [];
+    }),
+  );
+}
+
+const fieldsOf: Readonly<Record<string, readonly (readonly [string, Reference["target"]])[]>> = {
+  L2Advertisement: [["ipAddressPools", "IPAddressPool"]],
+  BGPAdvertisement: [
+    ["ipAddressPools", "IPAddressPool"],
+    ["peers", "BGPPeer"],
+  ],
+};
+
+function namedBySpec(by: Manifest): readonly Reference[] {
+  const { spec } = by.object;
+  return (fieldsOf[by.kind] ?? []).flatMap(([field, target]) => {
+    const list = isRecord(spec) ? spec[field] : undefined;
+    const items = Array.isArray(list) ? list : [];
+    return items.map((value, index) => ({ by, path: `spec.${field}[${index}]`, value, target }));
+  });
+}
+
+function namedByAnnotation(by: Manifest): readonly Reference[] {
+  const { metadata } = by.object;
+  const annotations = isRecord(metadata) ? metadata["annotations"] : undefined;
+  if (by.kind !== "Service" || !isRecord(annotations)) return [];
+  return ["metallb.io/address-pool", "metallb.universe.tf/address-pool"].map((key) => {
+    const path = `metadata.annotations.${key}`;
+    return { by, path, value: annotations[key], target: "IPAddressPool" };
+  });
+}

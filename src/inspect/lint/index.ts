@@ -1,0 +1,19 @@
+/** Checks configuration files without a cluster. */
+export { bgpTypeIn } from "./bgp-type.ts";
+export { documentOf } from "./configmap-findings.ts";
+export { lintCluster, lintDocuments } from "./lint-documents.ts";
+export { lintManifests, type LintOptions } from "./lint-manifests.ts";
+export { firstFew } from "./note-text.ts";
+export { findOwnNamespace } from "./own-namespace.ts";
+export type { ClusterFiles } from "./repository/clusters.ts";
+export { kustomizationNames, type FileTree } from "./repository/file-tree.ts";
+export { readRepository, type Repository } from "./repository/read-repository.ts";
+export type { LintFinding, LintReport } from "./lint-finding.ts";
+export { nodeHints } from "./hints/node-hints.ts";
+export { fieldAt, isChecked, isLoadBalancer, metadataOf, objectTitle } from "./manifest.ts";
+export type { Manifest, ManifestFile, Position } from "./manifest.ts";
+export { readManifests, type ReadManifests } from "./read-manifests.ts";
+export { reportJson } from "./report/report-json.ts";
+export { asStored, withoutValues } from "./resource-set-of.ts";
+export { reportSarif } from "./report/report-sarif.ts";
+export { exampleLines, reportText, type Paint } from "./report/report-text.ts";

@@ -1,0 +1,231 @@
+/** Builds kustomizations from local files, as `kustomize build` does for the fields that the checks read (REPO-6). */
+import { quoted } from "../../../model/kube/index.ts";
+import { isChecked, type ManifestFile } from "../manifest.ts";
+import { folderOf, joinPath } from "../repository/file-tree.ts";
+import { looksOurs } from "../text-findings.ts";
+import type { BuildFiles } from "./build-files.ts";
+import { generate } from "./generators.ts";
+import { hasConfiguration, Layer } from "./layer.ts";
+import type { References } from "./references.ts";
+import { resourceOf, type Resource } from "./resource.ts";
+import type { Resources } from "./step.ts";
+import { itemsAt, manifestOfTraced, partAt, textAt, traced, type Traced } from "./traced.ts";
+import { applyBuiltin, transform } from "./transformers.ts";
+
+export interface Built extends References {
+  readonly resources: Resources;
+  /** Some objects are missing, because a part could not be built. */
+  readonly isPartial: boolean;
+}
+
+export const nothingBuilt: Built = {
+  resources: [],
+  isPartial: false,
+  nameReferences: [],
+  vars: [],
+};
+
+export function joinBuilt(parts: readonly Built[]): Built {
+  return {
+    resources: parts.flatMap(({ resources }) => resources),
+    isPartial: parts.some(({ isPartial }) => isPartial),
+    nameReferences: [...new Set(parts.flatMap(({ nameReferences }) => nameReferences))],
+    vars: [...new Set(parts.flatMap(({ vars }) => vars))],
+  };
+}
+
+const maxDepth = 100;
+/** Bases that include each other twice double their objects with each level. */
+const maxObjects = 100_000;
+/** A step is about one comparison of an object with a target. */
+const maxSteps = 100_000_000;
+const stepsPerObject = 100;
+
+/** The builds of a repository have reached a limit. */
+export class BuildLimitError extends Error {
+  override readonly name = "BuildLimitError";
+}
+
+export class Builder {
+  readonly #files: BuildFiles;
+  readonly #built = new Map<ManifestFile, Built>();
+  /** The kustomizations that are being built, the outermost first. */
+  readonly #open: ManifestFile[] = [];
+  /** Those of them that include themselves, with the layers that close the circles. */
+  readonly #circles = new Map<ManifestFile, Layer>();
+  #stepsLeft = maxSteps;
+
+  constructor(files: BuildFiles) {
+    this.#files = files;
+  }
+
+  /** Throws BuildLimitError. */
+  readonly spend = (steps: number): void => {
+    this.#stepsLeft -= steps;
+    if (this.#stepsLeft < 0) throw new BuildLimitError("the builds take too much work");
+  };
+
+  /** Builds a kustomization, or a component on top of the objects so far. Throws BuildLimitError. */
+  build(file: ManifestFile, base?: Built): Built {
+    const known = base === undefined ? this.#built.get(file) : undefined;
+    if (known !== undefined) return known;
+    if (this.#open.length >= maxDepth)
+      throw new BuildLimitError(`more than ${maxDepth} kustomizations include each other`);
+    this.spend(2000 + 10 * file.text.length);
+    const layer = new Layer(this.#files, folderOf(file.name), this.spend);
+    const spec = layer.fieldsOf(file, base !== undefined);
+    this.#open.push(file);
+    try {
+      const start = base ?? nothingBuilt;
+      const built =
+        spec === undefined ? { ...start, isPartial: true } : this.#apply(spec, start, layer);
+      const isOurs = (): boolean => hasConfiguration(built.resources) || this.#seemsOurs(file);
+      layer.close(isOurs);
+      this.#circles.get(file)?.close(isOurs);
+      if (base === undefined) this.#built.set(file, built);
+      return built;
+    } finally {
+      this.#open.pop();
+      this.#circles.delete(file);
+    }
+  }
+
+  /** Applies the fields of a kustomization that an application of Flux or Argo CD has. */
+  customize(base: Built, spec: Traced, folder: string): Built {
+    const layer = new Layer(this.#files, folder, this.spend);
+    const built = this.#apply(spec, base, layer);
+    layer.close(() => hasConfiguration(built.resources));
+    return built;
+  }
+
+  /** The objects of a file, which counts as applied from now on. */
+  objectsOf(file: ManifestFile, isKustomized = true): Built {
+    this.#files.included.add(file);
+    const { manifests, findings, passedOver } = isKustomized
+      ? this.#files.readKustomized(file)
+      : this.#files.read(file);
+    const resources = manifests.map((one) => resourceOf(traced(one.object, one)));
+    const isPartial = manifests.length === 0 && findings.length + passedOver.length > 0;
+    return { ...nothingBuilt, resources, isPartial };
+  }
+
+  /** For a build that fails before it has an object of MetalLB. */
+  #seemsOurs({ name, text, isFound, isAtTop }: ManifestFile): boolean {
+    if (!isFound || isAtTop || /metal-?lb/i.test(text)) return true;
+    const { tree } = this.#files;
+    const beside = (tree.names(folderOf(name)) ?? []).filter((one) => /\.ya?ml$/.test(one));
+    return beside.some((one) => looksOurs(tree.file(joinPath(folderOf(name), one))?.text ?? ""));
+  }
+
+  #apply(spec: Traced, base: Built, layer: Layer): Built {
+    const entries = [...itemsAt(spec, "resources"), ...itemsAt(spec, "bases")];
+    let built = this.#gather(base, entries, layer);
+    built = { ...built, resources: generateAll(built.resources, spec, layer) };
+    for (const entry of itemsAt(spec, "components")) {
+      built =
+        this.#include(entry, layer, { ...built, isPartial: built.isPartial || layer.isPartial }) ??
+        built;
+    }
+    layer.isPartial ||= built.isPartial;
+    let resources = transform(built.resources, spec, layer);
+    for (const plugin of itemsAt(spec, "transformers").flatMap((one) =>
+      this.#plugins(one, layer),
+    )) {
+      const transformed = applyBuiltin(resources, plugin, layer);
+      if (transformed === undefined) layer.skip(plugin, `the plugin ${textAt(plugin, "kind")}`);
+      resources = transformed ?? resources;
+    }
+    for (const entry of itemsAt(spec, "generators")) {
+      for (const plugin of this.#plugins(entry, layer))
+        layer.skip(plugin, `the plugin ${textAt(plugin, "kind")}`);
+    }
+    const configurations = itemsAt(spec, "configurations").flatMap((one) => layer.documentsIn(one));
+    return {
+      resources,
+      isPartial: layer.isPartial,
+      nameReferences: [
+        ...built.nameReferences,
+        ...configurations.flatMap((one) => itemsAt(one, "nameReference")),
+      ],
+      vars: [...built.vars, ...itemsAt(spec, "vars")],
+    };
+  }
+
+  #gather(base: Built, entries: readonly Traced[], layer: Layer): Built {
+    const seen = new Set<string>();
+    let count = base.resources.length;
+    const parts = entries.map((at) => {
+      const file = this.#files.tree.file(joinPath(layer.folder, textAt(at)));
+      const part = (file ? this.objectsOf(file) : this.#include(at, layer)) ?? nothingBuilt;
+      count += part.resources.length;
+      if (count > maxObjects)
+        throw new BuildLimitError(`a build has more than ${maxObjects} objects`);
+      this.spend(stepsPerObject * part.resources.length);
+      return {
+        ...part,
+        resources: part.resources.filter((one) => isNew(one, { at, seen }, layer)),
+      };
+    });
+    return joinBuilt([base, ...parts]);
+  }
+
+  /** Builds the folder that the entry names. */
+  #include(entry: Traced, layer: Layer, base?: Built): Built | undefined {
+    const file = this.#files.kustomizationIn(joinPath(layer.folder, textAt(entry)));
+    if (file === undefined) layer.absent(entry);
+    else if (this.#open.includes(file)) {
+      const circle = this.#circles.get(file) ?? new Layer(this.#files, layer.folder, this.spend);
+      const message = `${quoted(textAt(entry))} leads in a cycle back to ${file.name}`;
+      circle.fault({ at: entry, message, fix: "remove the entry" });
+      this.#circles.set(file, circle);
+      layer.isPartial = true;
+    } else {
+      this.#files.included.add(file);
+      return this.build(file, base);
+    }
+    return undefined;
+  }
+
+  /** The configurations of plugins are in a text, a file, or a folder that is built. */
+  #plugins(entry: Traced, layer: Layer): readonly Traced[] {
+    if (textAt(entry).includes("\n")) return layer.documentsOf(entry);
+    if (layer.file(textAt(entry)) !== undefined) return layer.documentsIn(entry);
+    return this.#include(entry, layer)?.resources.map(({ node }) => node) ?? [];
+  }
+}
+
+interface Gathering {
+  readonly at: Traced;
+  readonly seen: Set<string>;
+}
+
+function isNew({ id, node }: Resource, { at, seen }: Gathering, layer: Layer): boolean {
+  const title = `${id.kind} ${id.namespace}/${id.name}`;
+  if (seen.size < seen.add(`${id.group}/${id.version} ${title}`).size) return true;
+  if (!isChecked(manifestOfTraced(node))) return true;
+  const message = `${quoted(title)} is among the resources twice`;
+  layer.fault({ at, message, fix: "keep one, or make the second a patch", kind: id.kind });
+  return false;
+}
+
+function generateAll(all: Resources, spec: Traced, layer: Layer): Resources {
+  const options = partAt(spec, "generatorOptions");
+  let resources = all;
+  for (const [field, kind] of [
+    ["configMapGenerator", "ConfigMap"],
+    ["secretGenerator", "Secret"],
+  ] as const) {
+    for (const entry of itemsAt(spec, field))
+      resources = generate(resources, { kind, entry, options }, layer);
+  }
+  for (const chart of [
+    ...itemsAt(spec, "helmCharts"),
+    ...itemsAt(spec, "helmChartInflationGenerator"),
+  ]) {
+    layer.skip(
+      chart,
+      `the chart ${textAt(chart, "name") || textAt(chart, "chartName")} of helmCharts`,
+    );
+  }
+  return resources;
+}

@@ -1,0 +1,191 @@
+/** Checks files as they are: it finds out which clusters they describe, and checks the objects of each. */
+import { isError } from "../../model/config/index.ts";
+import { shortened } from "../../model/kube/index.ts";
+import { isRecord } from "../../model/schema/index.ts";
+import { withLaterSecrets } from "./later-secrets.ts";
+import { asWarning, reportOf, type LintFinding, type LintReport } from "./lint-finding.ts";
+import { lintManifests, type LintOptions } from "./lint-manifests.ts";
+import {
+  isConfiguration,
+  isOfMetalLb,
+  metadataOf,
+  objectTitle,
+  type Manifest,
+  type ManifestFile,
+} from "./manifest.ts";
+import { firstFew } from "./note-text.ts";
+import { findOwnNamespace } from "./own-namespace.ts";
+import type { ClusterFiles } from "./repository/clusters.ts";
+import { isBelow, type FileTree } from "./repository/file-tree.ts";
+import { readRepository, type Repository } from "./repository/read-repository.ts";
+import { isEncrypted, variableIn, withoutSops } from "./unknown-values.ts";
+
+export interface FileOptions extends Omit<LintOptions, "namespace"> {
+  /** The namespace of MetalLB; undefined: taken from the objects. */
+  readonly namespace: string | undefined;
+}
+
+/** Finds all faults in the files. `tree` has the further files that they may name. Never throws. */
+export function lintDocuments(
+  files: readonly ManifestFile[],
+  options: FileOptions,
+  tree?: FileTree,
+): LintReport {
+  const repository = readRepository(files, tree);
+  const { clusters } = repository;
+  const checked = clusters.map((one) => lintCluster(one, options));
+  const findings = [
+    ...withoutRepeats(repository.findings),
+    ...withClusters(
+      checked.map((one) => one.findings),
+      clusters,
+    ),
+    ...withoutRepeats(findingsOutside(repository, options)),
+  ];
+  const names = firstFew(
+    clusters.map(({ name }) => name),
+    10,
+  );
+  const isEmpty =
+    files.some(({ isFound }) => isFound) &&
+    !findings.some(isError) &&
+    !clusters.some(({ manifests }) => manifests.some(isConfiguration));
+  const notes = new Set([
+    ...(clusters.length > 1
+      ? [`${clusters.length} clusters are checked, each for itself: ${names}`]
+      : []),
+    ...(isEmpty ? ["no configuration of MetalLB was found, so at most Services were checked"] : []),
+    ...repository.notes,
+    ...checked.flatMap((one) => [...one.assumptions, ...one.advice]),
+  ]);
+  const report = reportOf(findings, repository.passedOver);
+  return { ...report, ...(notes.size > 0 && { notes: [...notes] }) };
+}
+
+/** Objects that belong to no cluster with MetalLB. Those that nothing applies cannot break one. */
+function findingsOutside(
+  { elsewhere, unused }: Repository,
+  options: FileOptions,
+): readonly LintFinding[] {
+  const alone = (manifests: readonly Manifest[]): readonly LintFinding[] =>
+    lintCluster({ manifests, isPartial: true }, options).findings;
+  const faults = unused.flatMap((manifests) => alone(manifests).filter(isError));
+  return [...alone(elsewhere), ...faults.map(asWarning)];
+}
+
+/** A fault in a shared file is reported once. If only some clusters have it, the message names them. */
+function withClusters(
+  lists: readonly (readonly LintFinding[])[],
+  clusters: readonly ClusterFiles[],
+): readonly LintFinding[] {
+  const all = clusters.flatMap(({ name }, index) =>
+    (lists[index] ?? []).map((finding) => ({ name, finding })),
+  );
+  return [...Map.groupBy(all, ({ finding }) => findingKey(finding)).values()].flatMap((same) => {
+    const names = [...new Set(same.map(({ name }) => name))];
+    return same.slice(0, 1).map(({ name, finding }) => {
+      const isClear = names.length === clusters.length || isBelow(finding.file ?? "", name);
+      return isClear
+        ? finding
+        : { ...finding, message: `${finding.message} (for ${firstFew(names)})` };
+    });
+  });
+}
+
+/** A component is built again for each overlay. */
+function withoutRepeats(findings: readonly LintFinding[]): readonly LintFinding[] {
+  return [...new Map(findings.map((one) => [findingKey(one), one])).values()];
+}
+
+function findingKey({
+  file,
+  line,
+  column,
+  severity,
+  code,
+  path,
+  message,
+  object,
+}: LintFinding): string {
+  return [file ?? object, line, column, severity, code, path, message].join("\n");
+}
+
+export interface CheckedCluster {
+  /** The namespace of MetalLB. */
+  readonly namespace: string;
+  /** The objects as the cluster would get them, without those whose values are not known. */
+  readonly manifests: readonly Manifest[];
+  readonly findings: readonly LintFinding[];
+  /** What was assumed or not examined. */
+  readonly assumptions: readonly string[];
+  /** Advice about BGP peers. */
+  readonly advice: readonly string[];
+}
+
+/** Checks the objects of one cluster. */
+export function lintCluster(
+  cluster: Omit<ClusterFiles, "name">,
+  options: FileOptions,
+): CheckedCluster {
+  const plain = withoutSops(cluster.manifests);
+  const { namespace, note } =
+    options.namespace === undefined
+      ? findOwnNamespace(plain.manifests.map(({ object }) => object))
+      : { namespace: options.namespace, note: undefined };
+  const settled = plain.manifests.map((one) => withKnownNamespace(one, namespace));
+  const manifests = withLaterSecrets(settled, namespace);
+  const read = { manifests, findings: plain.findings, passedOver: [] };
+  const report = lintManifests(read, { ...options, namespace });
+  const named = new Set(manifests.filter(({ isFound }) => !isFound).map(({ file }) => file));
+  const { known = [], unknown = [] } = Object.groupBy(report.findings, (one) => {
+    const isOpen = !named.has(one.file ?? "") && variableOf(one) !== undefined;
+    return isOpen || isEncrypted(one.value) ? "unknown" : "known";
+  });
+  // The missing object may be among those that could not be built or decrypted.
+  const mayExist = ({ isTransient = false, code }: LintFinding): boolean =>
+    isTransient && (cluster.isPartial || (plain.hidesSome && code === "CFG-23"));
+  return {
+    namespace,
+    manifests: withoutObjectsOf(unknown, manifests, namespace),
+    findings: known.map((one) => (mayExist(one) ? asWarning(one) : one)),
+    assumptions: [...(note === undefined ? [] : [note]), ...variableNotes(unknown)],
+    advice: report.notes ?? [],
+  };
+}
+
+function variableOf({ value, message }: LintFinding): string | undefined {
+  return variableIn(value ?? message);
+}
+
+/** A template names the namespace by a placeholder. It is taken for the right one, so that the rest is checked. */
+function withKnownNamespace(one: Manifest, namespace: string): Manifest {
+  if (!isOfMetalLb(one)) return one;
+  const { metadata } = one.object;
+  const given = metadataOf(one.object).namespace;
+  const isUnknown = isEncrypted(given) || (one.isFound && variableIn(given) !== undefined);
+  if (!isUnknown || !isRecord(metadata)) return one;
+  return { ...one, object: { ...one.object, metadata: { ...metadata, namespace } } };
+}
+
+function withoutObjectsOf(
+  findings: readonly LintFinding[],
+  manifests: readonly Manifest[],
+  namespace: string,
+): readonly Manifest[] {
+  if (findings.length === 0) return manifests;
+  const titles = new Set(findings.map(({ object }) => object));
+  return manifests.filter(
+    (one) => !titles.has(objectTitle(one, one.kind === "Service" ? "default" : namespace)),
+  );
+}
+
+function variableNotes(findings: readonly LintFinding[]): readonly string[] {
+  const places = findings.flatMap((one) => {
+    const name = variableOf(one);
+    return name === undefined ? [] : [`${shortened(name)} in ${one.file}:${one.line}`];
+  });
+  if (places.length === 0) return [];
+  return [
+    `not checked or planned, as the files have no value for it: ${firstFew([...new Set(places)])}`,
+  ];
+}

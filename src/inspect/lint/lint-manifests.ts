@@ -1,0 +1,220 @@
+/** Runs all checks on files: those of the API server, of the webhooks and of the programs. */
+import { compileResources, type Config, type Finding } from "../../model/config/index.ts";
+import { bgpTypeIn } from "./bgp-type.ts";
+import {
+  configMapFindings,
+  documentOf,
+  keyFindings,
+  textlessFindings,
+} from "./configmap-findings.ts";
+import { bgpNotes } from "./hints/bgp-hints.ts";
+import { hints } from "./hints/hints.ts";
+import { meantKind, type MeantKind } from "./kind-findings.ts";
+import { asWarning, placed, reportOf, type LintFinding, type LintReport } from "./lint-finding.ts";
+import { findingHomes } from "./finding-homes.ts";
+import {
+  isChecked,
+  isConfiguration,
+  isOfMetalLb,
+  metadataOf,
+  objectTitle,
+  type Manifest,
+} from "./manifest.ts";
+import { objectFindings } from "./object-findings.ts";
+import type { ReadManifests } from "./read-manifests.ts";
+import { serviceFindings } from "./service-findings.ts";
+import { resourceSetOf } from "./resource-set-of.ts";
+
+export interface LintOptions {
+  /**
+   * The BGP implementation whose limits apply, as in METALLB_BGP_TYPE (CFG-26..29). Undefined: taken from the objects,
+   * else native.
+   */
+  readonly bgpType: string | undefined;
+  /** The namespace of MetalLB. */
+  readonly namespace: string;
+  /** The release whose rules apply to the ConfigMap; undefined: the last one that had a ConfigMap. */
+  readonly legacyVersion?: "0.9.5" | undefined;
+}
+
+/**
+ * Finds all faults in the objects of one cluster, in the order in which MetalLB would show them: the text, each object
+ * alone, then all objects together. Never throws.
+ */
+export function lintManifests(read: ReadManifests, options: LintOptions): LintReport {
+  const { namespace } = options;
+  const meant = read.manifests.map((one) => meantKind(one, namespace));
+  const manifests = meant.map(({ manifest }) => manifest);
+  const own = manifests.filter((one) => isOfMetalLb(one) && isInside(one, namespace));
+  const single = new Map<Manifest, readonly LintFinding[]>();
+  for (const one of meant) {
+    const found = singleFindings(one, namespace);
+    if (found.length > 0) single.set(one.manifest, found);
+  }
+  const configMaps = manifests.filter((one) => isConfigMap(one, namespace));
+  const compiled = together(single, { own, all: manifests, options });
+  const findings = [
+    ...read.findings,
+    ...[...single.values()].flat(),
+    ...compiled.findings,
+    ...configMaps.flatMap((one) => [
+      ...textlessFindings(one, namespace),
+      ...keyFindings(one, objectTitle(one, namespace)),
+      ...(documentOf(one.object)?.text ? legacy(one, options) : []),
+      ...(documentOf(one.object)?.text ? bothPresent(one, own, namespace) : []),
+    ]),
+    ...hints({ own, configMaps, all: manifests, config: compiled.config, namespace }),
+  ];
+  const notes = compiled.config === undefined ? [] : bgpNotes(compiled.config);
+  return { ...reportOf(findings, read.passedOver), ...(notes.length > 0 && { notes }) };
+}
+
+/** REPO-1: objects of other products are ignored in a folder, and cause warnings in a file that the user named. */
+function singleFindings(
+  { manifest, problems }: MeantKind,
+  namespace: string,
+): readonly LintFinding[] {
+  const isOthers = !isChecked(manifest) && !isConfigMap(manifest, namespace);
+  if (isOthers && manifest.isFound) return foreignFindings(manifest, namespace);
+  const faults = schemaFindings(manifest, namespace);
+  return [
+    ...problems.map((one) => place({ ...one, object: objectTitle(manifest, namespace) }, manifest)),
+    ...(isOthers ? faults.map(asWarning) : faults),
+    ...annotationFindings(manifest),
+    ...foreignFindings(manifest, namespace),
+  ];
+}
+
+function place(finding: Finding, manifest: Manifest): LintFinding {
+  return placed(finding, manifest.file, manifest.positionOf(finding.path));
+}
+
+function isInside({ object }: Manifest, namespace: string): boolean {
+  return (metadataOf(object).namespace ?? namespace) === namespace;
+}
+
+function isConfigMap(manifest: Manifest, namespace: string): boolean {
+  const isNamed = manifest.kind === "ConfigMap" && metadataOf(manifest.object).name === "config";
+  // In a folder a ConfigMap "config" without a namespace may be that of any product.
+  const isUnsure = manifest.isFound && metadataOf(manifest.object).namespace === undefined;
+  return isNamed && isInside(manifest, namespace) && (!isUnsure || isConfiguration(manifest));
+}
+
+/** WH-3: MetalLB does not read objects in other namespaces, and its webhooks refuse them. */
+function foreignFindings(manifest: Manifest, namespace: string): readonly LintFinding[] {
+  const isResource = isOfMetalLb(manifest);
+  const mayBeMeant = documentOf(manifest.object)?.text.includes("address-pools") ?? false;
+  if (isInside(manifest, namespace)) {
+    const isRead = isResource || !mayBeMeant || isConfigMap(manifest, namespace);
+    return isRead ? [] : [otherName(manifest, namespace)];
+  }
+  if (!isResource && !mayBeMeant) return [];
+  const path = "metadata.namespace";
+  const finding: Finding = {
+    code: isResource ? "WH-3" : "LC-1",
+    severity: isResource ? "error" : "warning",
+    object: objectTitle(manifest, namespace),
+    path,
+    value: metadataOf(manifest.object).namespace,
+    message: isResource ? `resource must be created in ${namespace} namespace` : "not read there",
+    fix: `put it into namespace ${namespace}, or say --namespace if MetalLB runs in another one`,
+  };
+  return [placed(finding, manifest.file, manifest.positionOf(path))];
+}
+
+/** LC-1: charts name the ConfigMap after the release, and pass this name to the programs. */
+function otherName(manifest: Manifest, namespace: string): LintFinding {
+  const path = "metadata.name";
+  const finding: Finding = {
+    code: "LC-1",
+    severity: "warning",
+    object: objectTitle(manifest, namespace),
+    path,
+    value: metadataOf(manifest.object).name,
+    message:
+      'not read: the programs read the ConfigMap "config", unless --config names another one',
+    fix: 'name it "config"; the check passes over any other',
+  };
+  return placed(finding, manifest.file, manifest.positionOf(path));
+}
+
+function schemaFindings(manifest: Manifest, namespace: string): readonly LintFinding[] {
+  const title = objectTitle(manifest, isOfMetalLb(manifest) ? namespace : "default");
+  return objectFindings(manifest, title).map((one) => place(one, manifest));
+}
+
+function annotationFindings(manifest: Manifest): readonly LintFinding[] {
+  const findings = serviceFindings(manifest, objectTitle(manifest, "default"));
+  return findings.map((one) => place(one, manifest));
+}
+
+interface Everything {
+  /** The custom resources of MetalLB's namespace. */
+  readonly own: readonly Manifest[];
+  readonly all: readonly Manifest[];
+  readonly options: LintOptions;
+}
+
+/** Compiles all custom resources to one configuration. `reported` are the findings about single objects. */
+function together(
+  reported: ReadonlyMap<Manifest, readonly LintFinding[]>,
+  { own, all, options: { bgpType: given, namespace } }: Everything,
+): { readonly config: Config | undefined; readonly findings: readonly LintFinding[] } {
+  const { resources, knowsSecrets } = resourceSetOf(own, all, namespace);
+  const known = given ?? bgpTypeIn(all.map(({ object }) => object));
+  const bgpType = known ?? "native";
+  const options = { bgpType, namespace, scope: "everything", knowsSecrets } as const;
+  const { config, findings } = compileResources(resources, options);
+  const placedFindings = findingHomes(findings, own, namespace).flatMap(({ home, ...rest }) => {
+    const finding = known === undefined ? withModeFix(rest.finding) : rest.finding;
+    if (home === undefined) return [finding];
+    return isReported(finding, reported.get(home) ?? []) ? [] : [place(finding, home)];
+  });
+  return { config, findings: placedFindings };
+}
+
+/** CFG-27..29: native BGP was assumed, so the fix also names the flag for speakers that use another implementation. */
+function withModeFix(finding: Finding): Finding {
+  if (!/^CFG-2[789]$/.test(finding.code)) return finding;
+  return { ...finding, fix: `${finding.fix}; if they do, say --mode frr-k8s` };
+}
+
+/** Whether an earlier check of the object has reported the fault. */
+function isReported({ path }: Finding, reported: readonly LintFinding[]): boolean {
+  const isSame = (other: string) => path.startsWith(other) || other.startsWith(path || "/");
+  return reported.some(
+    (one) => isSame(one.path) || (one.meant !== undefined && path.startsWith(one.meant)),
+  );
+}
+
+/** Positions refer to the document, which begins somewhere inside the file. */
+function legacy(
+  manifest: Manifest,
+  { namespace, legacyVersion }: LintOptions,
+): readonly LintFinding[] {
+  const { key = "config" } = documentOf(manifest.object) ?? {};
+  return configMapFindings(manifest, namespace, legacyVersion).map((finding) => {
+    const { line = 1, column = 1 } = finding;
+    const position = manifest.positionInside(`data.${key}`, { line, column });
+    return placed(finding, manifest.file, position);
+  });
+}
+
+/** If both exist, MetalLB ignores the ConfigMap without a message, which is probably not intended. */
+function bothPresent(
+  manifest: Manifest,
+  own: readonly Manifest[],
+  namespace: string,
+): readonly LintFinding[] {
+  const pool = own.find(({ kind }) => kind === "IPAddressPool");
+  if (pool === undefined || documentOf(manifest.object)?.key !== "config") return [];
+  const finding: Finding = {
+    code: "INS-46",
+    severity: "error",
+    object: objectTitle(manifest, namespace),
+    path: "data.config",
+    message: `the ConfigMap and ${objectTitle(pool, namespace)} both configure MetalLB; the ConfigMap is not used`,
+    fix: "delete the ConfigMap; `metallb migrate` makes resources of it",
+  };
+  return [placed(finding, manifest.file, manifest.positionOf("metadata.name"))];
+}

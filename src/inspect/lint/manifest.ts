@@ -1,0 +1,93 @@
+/** One object of a file, with the position of each field. */
+import { isRecord, textOf, type Json, type JsonObject } from "../../model/schema/index.ts";
+
+export interface ManifestFile {
+  /** A path, or another name by which users recognize the text. */
+  readonly name: string;
+  readonly text: string;
+  /**
+   * True for files that were found in a folder, where files of other programs are normal; false for files that the user
+   * named.
+   */
+  readonly isFound?: boolean;
+  /** The file is not valid UTF-8, so `text` was decoded as Latin-1. */
+  readonly isForeign?: boolean;
+  /** The file lies directly in a folder that the user named. */
+  readonly isAtTop?: boolean;
+  /** Kustomize reads the file. Unlike kubectl it takes `yes` and `no` for texts, and refuses a key that is given twice. */
+  readonly isKustomized?: boolean;
+}
+
+/** Lines and columns are counted from 1. */
+export interface Position {
+  readonly line: number;
+  readonly column: number;
+}
+
+/** Where the fields of a value were written. A position names its own file if that is another one, such as a patch. */
+export interface Source {
+  readonly file: string;
+  /** The position of the field, or of the nearest existing field around it: `spec.addresses[1]`. */
+  readonly positionOf: (path: string) => Position & { readonly file?: string };
+  /** Converts a position in the text of a field to a position in the file. */
+  readonly positionInside: (path: string, inner: Position) => Position & { readonly file?: string };
+}
+
+export interface Manifest extends Source {
+  readonly apiVersion: string;
+  readonly kind: string;
+  readonly object: JsonObject;
+  /** The document had no ConfigMap, so one was created around it. */
+  readonly isBare?: true;
+  /** The user did not name the file: it was found in a folder, or a kustomization names it. */
+  readonly isFound?: boolean;
+}
+
+type Head = Pick<Manifest, "apiVersion" | "kind">;
+
+export function isOfMetalLb({ apiVersion }: Head): boolean {
+  return apiVersion.startsWith("metallb.io/");
+}
+
+export function isService({ apiVersion, kind }: Head): boolean {
+  return apiVersion === "v1" && kind === "Service";
+}
+
+export function isLoadBalancer(one: Manifest): boolean {
+  return isService(one) && fieldAt(one.object, "spec", "type") === "LoadBalancer";
+}
+
+/** Whether the object is part of MetalLB's configuration: a custom resource, or the ConfigMap of older releases. */
+export function isConfiguration(one: Head & Pick<Manifest, "object">): boolean {
+  if (isOfMetalLb(one)) return !/^MetalLB$|Status$|State$/.test(one.kind);
+  if (one.kind !== "ConfigMap" || metadataOf(one.object).name !== "config") return false;
+  const text = fieldAt(one.object, "data", "config");
+  return typeof text === "string" && /address-pools|peer-asn/.test(text);
+}
+
+/** Whether faults of the object are errors. */
+export function isChecked(one: Head & Pick<Manifest, "object">): boolean {
+  return isService(one) || isOfMetalLb(one) || isConfiguration(one);
+}
+
+/** The value below the keys, in an object of any shape. */
+export function fieldAt(json: Json | undefined, ...keys: readonly string[]): Json | undefined {
+  let value = json;
+  for (const key of keys) value = isRecord(value) ? value[key] : undefined;
+  return value;
+}
+
+/** `Kind namespace/name`, as in findings. Objects without a namespace get that of MetalLB. */
+export function objectTitle({ kind, object }: Manifest, namespace: string): string {
+  const { name, namespace: own } = metadataOf(object);
+  return `${kind} ${own ?? namespace}/${name}`;
+}
+
+/** The name and namespace of an object of any shape. */
+export function metadataOf({ metadata }: JsonObject): {
+  name: string;
+  namespace: string | undefined;
+} {
+  const { name = "", namespace = "" } = isRecord(metadata) ? metadata : {};
+  return { name: textOf(name), namespace: textOf(namespace) || undefined };
+}

@@ -1,0 +1,174 @@
+/** Finds what the API server would refuse in one object of the group `metallb.io` (CRD-1, CRD-10..CRD-22). */
+import {
+  findOddCharacter,
+  hasPlaceholder,
+  placeholderFix,
+  withPlainCharacters,
+  type Finding,
+} from "../../model/config/index.ts";
+import { customResourceDefinitions } from "../../model/crds/index.ts";
+import {
+  isRecord,
+  metadataFaults,
+  metadataSchema,
+  objectFaults,
+  type Fault,
+  type Schema,
+} from "../../model/schema/index.ts";
+import { unknownFieldFix } from "./field-fix.ts";
+import type { LintFinding } from "./lint-finding.ts";
+import { isService, metadataOf, type Manifest } from "./manifest.ts";
+import { serviceSchema } from "./service-schema.ts";
+import { isScalar, valueFix } from "./value-fix.ts";
+
+/** The rule that defines the fields of a kind. */
+const ruleOfKind: Readonly<Record<string, string>> = {
+  IPAddressPool: "CRD-10",
+  L2Advertisement: "CRD-11",
+  BGPAdvertisement: "CRD-12",
+  BGPPeer: "CRD-13",
+  BFDProfile: "CRD-17",
+  Community: "CRD-17",
+  ServiceL2Status: "CRD-20",
+  ServiceBGPStatus: "CRD-21",
+  ConfigurationState: "CRD-22",
+};
+
+/** Whether the API server makes the name, from `generateName`. */
+function isNamedLater({ object: { metadata } }: Manifest): boolean {
+  return isRecord(metadata) && typeof metadata["generateName"] === "string";
+}
+
+/** Returns all faults of the object; none if it can be applied. `title` names the object in findings. */
+export function objectFindings(manifest: Manifest, title: string): readonly LintFinding[] {
+  const ofKind = schemaOf(manifest);
+  // For kinds of other projects only the fields that all objects share are known.
+  const schema: Schema = {
+    ...ofKind,
+    properties: { ...ofKind?.properties, metadata: metadataSchema },
+  };
+  const faults = [
+    ...metadataFaults(manifest.object),
+    ...(ofKind === undefined ? [] : objectFaults(manifest.object, ofKind)),
+  ];
+  const code = ruleOfKind[manifest.kind] ?? "CRD-1";
+  const fixes = new Map(
+    faults
+      .filter(({ reason }) => reason === "UnknownField")
+      .map((one) => [one, unknownFieldFix(one, schema)] as const),
+  );
+  // A field with a wrong name or parent is not reported as missing too, and neither is its parent.
+  const meant = [...fixes.values()].flatMap((one) => one.meant ?? []);
+  const isMissing = ({ path }: Fault): boolean =>
+    !meant.some((one) => `${one}.`.startsWith(`${path}.`));
+  const isNamed = ofKind === undefined || isNamedLater(manifest) || meant.includes("metadata");
+  const isStrange = (one: Fault): boolean =>
+    isService(manifest) && !isMetadata(one) && fixes.has(one) && !fixes.get(one)?.meant;
+  return [
+    ...(isNamed ? [] : nameFindings(manifest, title)),
+    ...faults
+      .filter((one) => one.reason !== "FieldValueRequired" || isMissing(one))
+      .filter((one) => !isStrange(one))
+      .map((one) => {
+        const rule = meaningRule(manifest.kind, one) ?? (isMetadata(one) ? "CRD-1" : code);
+        const better = fixes.get(one);
+        const finding = schemaFinding(rule, title, { ...one, ...better });
+        return better?.meant === undefined ? finding : { ...finding, meant: better.meant };
+      }),
+  ];
+}
+
+function isMetadata({ path }: Fault): boolean {
+  return /^metadata(?:\.|$)/.test(path);
+}
+
+/** The rule of the compilation that the schema repeats. Its message is better than the schema's list of fields. */
+function meaningRule(kind: string, { reason, message }: Fault): string | undefined {
+  if (reason !== "FieldValueInvalid") return undefined;
+  if (kind === "BFDProfile" && message.includes("in body should be")) return "CFG-36";
+  return kind === "BGPAdvertisement" && message.includes("serviceSelectors") ? "CFG-33" : undefined;
+}
+
+function schemaOf(manifest: Manifest): Schema | undefined {
+  if (isService(manifest)) return serviceSchema;
+  const { apiVersion, kind } = manifest;
+  const definition = customResourceDefinitions.find(({ spec }) => spec.names.kind === kind);
+  const version = definition?.spec.versions.find(({ name }) => `metallb.io/${name}` === apiVersion);
+  return version?.schema.openAPIV3Schema;
+}
+
+function schemaFinding(
+  code: string,
+  title: string,
+  { path, message, value, reason, fix: better }: Fault & { readonly fix?: string },
+): Finding {
+  const isUnknown = reason === "UnknownField";
+  const shown = isUnknown ? undefined : value;
+  // For a whole object the API server reports the value as "object", which does not help users.
+  const text = message.replace(/^Invalid value: "object": /, "");
+  const fix =
+    better ??
+    valueFix({
+      path,
+      message,
+      value,
+      reason,
+      isRule: text !== message && !message.includes("must be of type"),
+    });
+  return fault(code, title, {
+    path,
+    message: typeWords(text),
+    fix,
+    ...(isScalar(shown) && { value: shown }),
+  });
+}
+
+const typeNames: Readonly<Record<string, string>> = {
+  array: "a list",
+  boolean: "true or false",
+  integer: "a whole number",
+  null: "empty",
+  number: "a number",
+  object: "a mapping",
+  string: "a text",
+};
+
+/** The API server puts the JSON type in place of the value. */
+function typeWords(message: string): string {
+  const [, wanted = "", given = ""] = /must be of type (\w+): "(\w+)"$/.exec(message) ?? [];
+  if (typeNames[wanted] === undefined || typeNames[given] === undefined) return message;
+  return `the value must be ${typeNames[wanted]}, and is ${typeNames[given]}`;
+}
+
+const namePattern = /^[a-z0-9](?:[-a-z0-9]*[a-z0-9])?(?:\.[a-z0-9](?:[-a-z0-9]*[a-z0-9])?)*$/;
+
+/** Kubernetes' rule for names of custom resources: a DNS subdomain (RFC 1123). */
+function nameFindings({ object }: Manifest, title: string): readonly Finding[] {
+  const { name } = metadataOf(object);
+  if (isName(name)) return [];
+  const path = "metadata.name";
+  const rule =
+    "use at most 253 lower case letters, digits, - and ., with a letter or digit at both ends";
+  if (name === "")
+    return [fault("CRD-1", title, { path, message: "the object has no name", fix: rule })];
+  const odd = findOddCharacter(name);
+  const message = `not a name for an object${odd === undefined ? "" : `: it holds ${odd.name}`}`;
+  const meant = withPlainCharacters(name.slice(0, 300))
+    .normalize("NFD")
+    .replace(/\p{M}/gu, "")
+    .toLowerCase()
+    .replace(/[^a-z0-9.-]+/g, "-")
+    .replace(/^[.-]+|[.-]+$/g, "");
+  const fix = hasPlaceholder(name) ? placeholderFix : isName(meant) ? `write ${meant}` : rule;
+  return [fault("CRD-1", title, { path, value: name, message, fix })];
+}
+
+function isName(name: string): boolean {
+  return name.length <= 253 && namePattern.test(name);
+}
+
+type FaultFields = Pick<Finding, "path" | "message" | "fix"> & { readonly value?: unknown };
+
+function fault(code: string, object: string, fields: FaultFields): Finding {
+  return { code, severity: "error", object, ...fields };
+}

@@ -1,0 +1,119 @@
+/** The report for people in the format of compilers: position, problem, line and fix. */
+import { isError } from "../../../model/config/index.ts";
+import { printable } from "../../../model/kube/index.ts";
+import type { LintFinding, LintReport } from "../lint-finding.ts";
+import type { ManifestFile, Position } from "../manifest.ts";
+import { firstFew } from "../note-text.ts";
+
+/** Adds the escape codes of a terminal to a text, or returns it unchanged. */
+export type Paint = (style: "bold" | "red" | "yellow" | "cyan", text: string) => string;
+
+/** All findings, and one line with their number. */
+export function reportText(
+  { findings, passedOver, notes = [] }: LintReport,
+  files: readonly ManifestFile[],
+  paint: Paint,
+): string {
+  const texts = new Map(files.map(({ name, text }) => [name, text]));
+  const shown = new Map<string, ShownText>();
+  const shownOf = (file: string): ShownText => {
+    const one = shown.get(file) ?? shownText(texts.get(file) ?? "");
+    shown.set(file, one);
+    return one;
+  };
+  const lines = findings.flatMap((one) => [
+    ...findingLines(one, shownOf(one.file ?? ""), paint),
+    "",
+  ]);
+  const sum = [
+    ...notes.map((note) => `note: ${printable(note)}`),
+    ...skippedFiles(passedOver),
+    summary(findings, files.length),
+  ];
+  return `${[...lines, ...sum].join("\n")}\n`;
+}
+
+function skippedFiles(files: readonly string[]): string[] {
+  if (files.length === 0) return [];
+  const [verb, names] = [files.length === 1 ? "holds" : "hold", firstFew(files)];
+  return [printable(`${counted(files.length, "file")} ${verb} no Kubernetes objects: ${names}`)];
+}
+
+function summary(findings: readonly LintFinding[], files: number): string {
+  const errors = findings.filter(isError).length;
+  const counts = [counted(errors, "error"), counted(findings.length - errors, "warning")];
+  return `${counts.join(", ")} in ${counted(files, "file")}`;
+}
+
+function counted(count: number, what: string): string {
+  return `${count} ${what}${count === 1 ? "" : "s"}`;
+}
+
+function findingLines(finding: LintFinding, shown: ShownText, paint: Paint): string[] {
+  const { code, severity, object, path, message, fix, file, line, column = 1 } = finding;
+  const place = [file, line, line && column].filter((part) => part !== undefined).join(":");
+  const colour = severity === "error" ? "red" : "yellow";
+  const where = [object, path].filter((part) => part !== "").join(" ");
+  const head = `${paint(colour, `${severity} ${code}`)}: ${printable(message)}`;
+  const source = line === undefined ? undefined : shown.lines[line - 1];
+  // If the text has a syntax error, any line may contain the password.
+  const isSecret = path === "" ? shown.hasSecret : secretField.test(path);
+  const isHidden = source === undefined || source.mayHoldSecret || isSecret;
+  return [
+    `${paint("bold", `${printable(place)}:`)} ${head}`,
+    ...(isHidden ? [] : sourceLines(source.text, { line: line ?? 1, column }, paint)),
+    ...(where === "" ? [] : [`  in ${printable(where)}`]),
+    `  ${paint("cyan", "fix:")} ${printable(fix)}`,
+    ...exampleLines(finding),
+  ];
+}
+
+/** The example objects of a finding, with one item for each line. */
+export function exampleLines({ example = "" }: LintFinding): string[] {
+  const lines = example === "" ? [] : example.trimEnd().split("\n");
+  return lines.map((line) => `    ${printable(line)}`);
+}
+
+interface ShownText {
+  readonly lines: readonly {
+    readonly text: string;
+    /** LOG-3: such a line is not shown. */
+    readonly mayHoldSecret: boolean;
+  }[];
+  readonly hasSecret: boolean;
+}
+
+const secretWord = /pass|secret/i;
+/** A URL with a user or with a token, as remote bases have them. */
+const secretUrl = /:\/\/[^\s/@]{1,500}@|:[^\s/@:]{1,500}@|[?&]\w{0,20}(?:token|key|sig)\w{0,20}=/i;
+const secretField = /pass[^.]*$/i;
+
+/** `key: ...` or `- key: ...`, also in quotes. */
+const beginsWithKey = /^[\s-]*(?:"[^"]*"|'[^']*'|[^\s"'{}[\],:#]+)\s*:(?:\s|$)/;
+
+/**
+ * A password may be on a line below its key. So the lines after a key with that word count as well, up to the next key.
+ * The file is split into lines once, because many findings may need their line.
+ */
+function shownText(text: string): ShownText {
+  let isAfterSecret = false;
+  const lines = text.split(/\r\n?|\n/).map((line) => {
+    isAfterSecret = secretWord.test(line) || (isAfterSecret && !beginsWithKey.test(line));
+    return {
+      text: line.replace(/^\ufeff/, ""),
+      mayHoldSecret: isAfterSecret || secretUrl.test(line),
+    };
+  });
+  return { lines, hasSecret: secretWord.test(text) };
+}
+
+const maxShown = 160;
+
+/** The line, with a caret below the value. */
+function sourceLines(source: string, { line, column }: Position, paint: Paint): string[] {
+  const shown = printable(source.slice(0, maxShown).replaceAll("\t", " "));
+  const before = printable(source.slice(0, column - 1).replaceAll("\t", " ")).length;
+  const gutter = `  ${line} | `;
+  if (column > maxShown) return [gutter + shown];
+  return [gutter + shown, " ".repeat(gutter.length + before) + paint("red", "^")];
+}

@@ -1,0 +1,88 @@
+/** Finds faults in the annotations of Services, which neither the API server nor a webhook checks. */
+import {
+  lastAddressesAnnotation,
+  misplacedAnnotation,
+  nearestName,
+  type Finding,
+  ownAnnotations,
+  portCheckSetting,
+  preempt,
+  settingProblem,
+} from "../../model/config/index.ts";
+import { type KubeObject, shortened } from "../../model/kube/index.ts";
+import { isRecord } from "../../model/schema/index.ts";
+import { wishFindings } from "./address-wish.ts";
+import type { Manifest } from "./manifest.ts";
+
+const settings = [preempt, portCheckSetting];
+const settingNames = settings.map(({ name }) => name);
+
+/** `title` names the object in findings. */
+export function serviceFindings({ kind, object }: Manifest, title: string): readonly Finding[] {
+  if (kind !== "Service") return [];
+  const own = ownAnnotations(object as unknown as KubeObject);
+  const problems = settings.flatMap((one) => settingProblem(one, own[one.name]) ?? []);
+  const { metadata } = object;
+  const annotations = isRecord(metadata) ? metadata["annotations"] : undefined;
+  const keys = Object.keys(isRecord(annotations) ? annotations : {});
+  return [
+    ...problems.map((problem) => ({ severity: "warning", ...problem, object: title }) as const),
+    ...keys.flatMap((key) => unknownAnnotation(key, title)),
+    ...wishFindings(object, title),
+  ];
+}
+
+const names = ["address-pool", "loadBalancerIPs", "allow-shared-ip"];
+const known = new Set([
+  // The controller writes this annotation itself.
+  ...[...names, "ip-allocated-from-pool"].flatMap((name) => [
+    `metallb.io/${name}`,
+    `metallb.universe.tf/${name}`,
+  ]),
+  ...settingNames,
+  lastAddressesAnnotation,
+]);
+
+/** HINT-5: a key that is only similar to one of MetalLB's has no effect. */
+function unknownAnnotation(key: string, object: string): readonly Finding[] {
+  if (known.has(key) || !isLikeOurs(key)) return [];
+  const at = {
+    code: "HINT-5",
+    severity: "warning",
+    object,
+    path: `metadata.annotations.${key}`,
+  } as const;
+  const misplaced = misplacedAnnotation(key);
+  if (misplaced !== undefined) return [{ ...at, ...misplaced }];
+  const meant = meantAnnotation(key);
+  const question = meant === undefined ? "" : `; did you mean "${meant}"?`;
+  const listed = names.map((one) => `metallb.io/${one}`).join(", ");
+  return [
+    {
+      ...at,
+      message: `the annotation "${shortened(key)}" is unknown and has no effect${question}`,
+      fix: meant === undefined ? `write one of ${listed}, or remove it` : `write ${meant}`,
+    },
+  ];
+}
+
+/** Only few annotations reach this slow comparison. */
+function isLikeOurs(key: string): boolean {
+  const [prefix = ""] = key.split("/", 1);
+  if (/metal-?lb/i.test(prefix) || names.includes(key)) return true;
+  return /metal|lb/i.test(prefix) && nearestName(prefix, ["metallb.io"]) !== undefined;
+}
+
+function meantAnnotation(key: string): string | undefined {
+  if (key.startsWith("metallb-ts/")) return nearestName(key, settingNames);
+  // The key may have a dot instead of the slash, or no prefix at all.
+  const name = key.replace(/^[^/]*\/|^metallb\.(?:io|universe\.tf)\./i, "");
+  const close = nearestName(name, names) ?? names.find((one) => sharesWord(one, name));
+  return close && `metallb.io/${close}`;
+}
+
+/** Users write `pool-name` for `address-pool`, and `sharing` for `allow-shared-ip`. */
+function sharesWord(one: string, other: string): boolean {
+  const words = other.toLowerCase().split(/[-_.]/);
+  return one.split("-").some((word) => words.some((given) => given.startsWith(word.slice(0, 4))));
+}

@@ -1,0 +1,70 @@
+/** Values that the files do not have: those that SOPS has encrypted, and placeholders (REPO-4, REPO-5). */
+import { tcpAoKeys } from "../../model/config/index.ts";
+import { formatJson } from "../../model/kube/index.ts";
+import { isRecord, type Json, type JsonObject } from "../../model/schema/index.ts";
+import type { LintFinding } from "./lint-finding.ts";
+import { fieldAt, isChecked, metadataOf, type Manifest } from "./manifest.ts";
+import { aboutText } from "./text-findings.ts";
+
+const cipher = "ENC[AES256_GCM,";
+
+/** What Flux, envsubst, Helm, Ansible and the Vault plugin of Argo CD replace. */
+const variable = /\$\{[^}]*\}|\$\(?[A-Z_][A-Z\d_]+\)?|\{\{.*?\}\}|<path:[^>]*>/;
+
+/** The first placeholder in a value. */
+export function variableIn(value: unknown): string | undefined {
+  return typeof value === "string" ? variable.exec(value.slice(0, 1000))?.[0] : undefined;
+}
+
+export function isEncrypted(value: unknown): boolean {
+  return typeof value === "string" && value.startsWith(cipher);
+}
+
+interface WithoutSops {
+  readonly manifests: readonly Manifest[];
+  readonly findings: readonly LintFinding[];
+  /** Some objects are encrypted so far that they are left out. They may be Secrets. */
+  readonly hidesSome: boolean;
+}
+
+/** Removes what SOPS has added, and warns of objects whose encrypted values matter. Passwords do not. */
+export function withoutSops(all: readonly Manifest[]): WithoutSops {
+  const findings: LintFinding[] = [];
+  const manifests = all.flatMap((one) => {
+    if (one.object["sops"] === undefined || !isRecord(one.object["sops"])) return [one];
+    const { sops: _sops, ...object } = one.object;
+    const plain = { ...one, object: withPlainPasswords(object) };
+    const isHidden = isEncrypted(one.kind) || isEncrypted(fieldAt(object, "data", "config"));
+    const matters = isHidden
+      ? !one.isFound || /metal-?lb|pool|bgp/i.test(`${one.file} ${metadataOf(object).namespace}`)
+      : isChecked(one) && formatJson(plain.object).includes(cipher);
+    if (matters && one.kind !== "Secret") findings.push(encrypted(one));
+    return isHidden ? [] : [plain];
+  });
+  return { manifests, findings, hidesSome: manifests.length < all.length };
+}
+
+function withPlainPasswords(object: JsonObject): JsonObject {
+  const { kind, spec, type } = object;
+  if (isRecord(spec) && isEncrypted(spec["password"])) {
+    return { ...object, spec: { ...spec, password: "encrypted" } };
+  }
+  if (kind !== "Secret") return object;
+  // The settings of TCP-AO are the only values of a Secret that the checks read.
+  const readable = (json: Json | undefined): JsonObject => {
+    const entries = Object.entries(isRecord(json) ? json : {});
+    return Object.fromEntries(entries.filter(([key]) => !tcpAoKeys.some((one) => one === key)));
+  };
+  return {
+    ...object,
+    ...(isEncrypted(type) && { type: "kubernetes.io/basic-auth" }),
+    data: readable(object["data"]),
+    stringData: readable(object["stringData"]),
+  };
+}
+
+function encrypted({ file, positionOf }: Manifest): LintFinding {
+  const message = "SOPS has encrypted values of the object, so they are not checked";
+  const fix = "decrypt it first, as in `sops -d FILE | metallb lint -`";
+  return aboutText({ file, ...positionOf("") }, "warning", message, fix);
+}

@@ -1,0 +1,99 @@
+/** Splits a text into documents with their values and positions. */
+import { isMap } from "yaml";
+import {
+  explainYamlFault,
+  findControlCharacter,
+  findDeepNesting,
+  yamlProblem,
+  type YamlFault,
+} from "../../../model/config/index.ts";
+import type { Json } from "../../../model/schema/index.ts";
+import { jsonOfYaml } from "./json-of-yaml.ts";
+import { jsonStreamStarts } from "./json-stream.ts";
+import { findBeyondKubectl, parseLikeKubectl } from "./kubectl-yaml.ts";
+import type { Position, Source } from "../manifest.ts";
+import type { Unreadable } from "../text-findings.ts";
+import { placeOf, positionInside, positionOf, type ParsedText } from "./yaml-position.ts";
+
+export interface ParsedDocument {
+  readonly json: Json;
+  readonly parsed: ParsedText;
+  /** The positions of keys that their mapping has already. */
+  readonly repeats: readonly Position[];
+}
+
+type ParsedFile = { readonly documents: readonly ParsedDocument[] } | Unreadable;
+
+/** The positions of the fields below the path `at` of a document. */
+export function sourceAt(file: string, parsed: ParsedText, at = ""): Source {
+  const full = (path: string): string => [at, path].filter((part) => part !== "").join(".");
+  return {
+    file,
+    positionOf: (path) => positionOf(parsed, full(path)),
+    positionInside: (path, inner) => positionInside(parsed, full(path), inner),
+  };
+}
+
+/** The documents of a YAML or JSON text, or its first fault. */
+export function parseDocuments(raw: string, isKustomized = false): ParsedFile {
+  const text = sourceText(raw);
+  const whole = parsePart(text, { line: 1, column: 1 }, isKustomized);
+  if (!("problem" in whole) || !/^\s*\{/.test(text)) return whole;
+  const starts = jsonStreamStarts(text);
+  if (starts.length < 2) return whole;
+  const documents: ParsedDocument[] = [];
+  let [line, lineStart] = [1, 0];
+  for (const [index, start] of starts.entries()) {
+    for (let end = text.indexOf("\n", lineStart); end !== -1 && end < start;) {
+      [line, lineStart] = [line + 1, end + 1];
+      end = text.indexOf("\n", lineStart);
+    }
+    const part = parsePart(text.slice(start, starts[index + 1]), {
+      line,
+      column: start - lineStart + 1,
+    });
+    if ("problem" in part) return part;
+    documents.push(...part.documents);
+  }
+  return { documents };
+}
+
+/** `origin` is the position of the text in its file. */
+function parsePart(text: string, origin: Position, isKustomized = false): ParsedFile {
+  const deep = findDeepNesting(text);
+  if (deep !== undefined) {
+    const line = text.slice(0, deep).split("\n").length;
+    const fix = "correct the brackets and the indentation";
+    return { problem: "nested too deeply", fix, line: origin.line + line - 1, column: 1 };
+  }
+  const { documents, lines, error: fault } = parseLikeKubectl(text);
+  const refuse = ({ problem, fix, offset }: YamlFault): Unreadable => {
+    return { problem, fix, ...placeOf({ lines, origin }, offset) };
+  };
+  const error = findControlCharacter(text) ?? fault;
+  if (error !== undefined) {
+    return refuse(explainYamlFault(text, error.pos[0], yamlProblem(error.message)));
+  }
+  // Kustomize has a parser of its own.
+  const beyond = isKustomized ? undefined : findBeyondKubectl(text);
+  if (beyond !== undefined) return refuse(beyond);
+  const read: ParsedDocument[] = [];
+  for (const document of documents) {
+    // A list is a JSON patch, which Kustomize reads like kubectl.
+    const value = jsonOfYaml(document, text.length, isKustomized && isMap(document.contents));
+    if (!value.ok) return refuse(value);
+    const parsed = { document, lines, text, origin };
+    const repeats = value.repeats.map((offset) => placeOf(parsed, offset));
+    read.push({ json: value.json, parsed, repeats });
+  }
+  return { documents: read };
+}
+
+/**
+ * Removes byte-order marks, which stay inside when files are joined. A carriage return alone ends a line (YAML 1.2,
+ * 5.4).
+ */
+function sourceText(text: string): string {
+  const plain = text.includes("\r") ? text.replace(/\r(?!\n)/g, "\n") : text;
+  return plain.includes("\ufeff") ? plain.replace(/^\ufeff+/gm, "") : plain;
+}

@@ -1,0 +1,22 @@
+/** Writes migrated resources as the value `configuration` of the chart (MIG-21). */
+import type { KubeObject } from "../../model/kube/index.ts";
+import { goYaml } from "./go-yaml.ts";
+
+const listOfKind: Readonly<Record<string, string>> = {
+  IPAddressPool: "ipAddressPools",
+  L2Advertisement: "l2Advertisements",
+  BGPAdvertisement: "bgpAdvertisements",
+  BGPPeer: "bgpPeers",
+  Community: "communities",
+  BFDProfile: "bfdProfiles",
+};
+
+export function chartValuesOf(objects: readonly (KubeObject & { spec?: object })[]): string {
+  const configuration: Record<string, object[]> = {};
+  for (const { kind = "", metadata, spec = {} } of objects) {
+    // MetalLB's converter writes an empty one for each peer.
+    const { passwordSecret: _, ...given } = spec as { passwordSecret?: object };
+    (configuration[listOfKind[kind]!] ??= []).push({ name: metadata.name, spec: given });
+  }
+  return goYaml({ configuration });
+}

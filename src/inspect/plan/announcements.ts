@@ -1,0 +1,98 @@
+/** What the speakers would announce. Their own protocol objects decide it. */
+import {
+  announceable,
+  type AnnounceableService,
+  knownService,
+  whyUnannounced,
+} from "../../announce/announcing/index.ts";
+import type { Config } from "../../model/config/index.ts";
+import { endpointsOfObject } from "../../announce/election/index.ts";
+import { legacyBgpEndpoints } from "../../announce/routes/index.ts";
+import type { Assigned } from "./assign-addresses.ts";
+import { assumedCluster } from "./assumed-node.ts";
+import { type BgpNodePlan, BgpPreview } from "./bgp-preview.ts";
+import { endpointsOf, type ClusterView } from "./cluster-view.ts";
+import { layer2Plans, Layer2Preview, type RingState } from "./layer2-preview.ts";
+import type { ServicePlan } from "./plan.ts";
+import { decisionsOf, type ProtocolOnNode } from "./protocol-decisions.ts";
+
+export interface SpeakerSettings {
+  /** `native`, `frr` or `frr-k8s`; undefined: as the input says, else native. */
+  readonly bgpType?: string | undefined;
+  /** `--lb-class` of both programs; empty: services without a class. */
+  readonly loadBalancerClass?: string;
+  /** `--ignore-exclude-lb` of the speaker. */
+  readonly ignoresExcludeLabel?: boolean;
+  /** Who of the speakers is there, and what they can answer; absent: Node objects say who is there. */
+  readonly ring?: RingState | undefined;
+  /** The protocols of the speakers besides layer 2 and BGP. */
+  readonly protocols?: readonly ProtocolOnNode[];
+}
+
+export type Announced = Pick<ServicePlan, "l2" | "bgp" | "protocols" | "unannounced">;
+
+export interface PlannedAnnouncements {
+  of(key: string): Announced;
+  /** All nodes, if the pool has BGP advertisements. */
+  bgpNodesOf(key: string): readonly BgpNodePlan[];
+}
+
+export interface Scene {
+  readonly view: ClusterView;
+  readonly assigned: ReadonlyMap<string, Assigned>;
+  readonly isShared: (key: string) => boolean;
+}
+
+const nothing: Announced = { l2: {}, bgp: [] };
+
+/** While their configuration is refused, speakers announce nothing. */
+export const noAnnouncements: PlannedAnnouncements = { of: () => nothing, bgpNodesOf: () => [] };
+
+export function announcements(
+  { view, assigned, isShared }: Scene,
+  compiled: Config,
+  settings: SpeakerSettings & { readonly bgpType: string },
+): PlannedAnnouncements {
+  const { bgpType, ring, protocols = [], loadBalancerClass: lbClass = "" } = settings;
+  const { config, nodes, endpointsFor } = assumedCluster(view, compiled, ring !== undefined);
+  const serviceOf = (key: string): AnnounceableService | undefined => {
+    const { service, pool: name } = assigned.get(key) ?? {};
+    const pool = name === undefined ? undefined : config.pools.get(name);
+    if (service === undefined || pool === undefined) return undefined;
+    const fromObject = pool.protocol === "bgp" ? legacyBgpEndpoints : endpointsOfObject;
+    const endpoints = endpointsFor(endpointsOf(view, key, fromObject));
+    const found = announceable({ key, service: knownService(service), endpoints, config, lbClass });
+    return typeof found === "object" ? found : undefined;
+  };
+  let all: readonly AnnounceableService[] | undefined;
+  const services = (): readonly AnnounceableService[] =>
+    (all ??= [...assigned.keys()].sort().flatMap((key) => serviceOf(key) ?? []));
+  const ignoresExcludeLabel = settings.ignoresExcludeLabel === true || !!view.ignoresExcludeLabel;
+  const input = { config, nodes, services, ignoresExcludeLabel, speakers: view.speakers };
+  const layer2 = new Layer2Preview({ ...input, ring, announcers: view.announcers });
+  const bgp = new BgpPreview({ ...input, bgpType, isShared });
+  const decide = decisionsOf(protocols, input);
+  return {
+    bgpNodesOf: (key) => {
+      const service = serviceOf(key);
+      return service === undefined ? [] : bgp.nodesOf(service);
+    },
+    of: (key) => {
+      const service = serviceOf(key);
+      if (service === undefined) return nothing;
+      const [candidates, routes] = [layer2.candidatesFor(service), bgp.routesOf(service)];
+      const others = decide(service);
+      const isAnnounced =
+        routes.length > 0 ||
+        Object.values(others).some((some) => some.some((one) => one.announces));
+      const answers = { layer2: () => candidates, bgp: () => bgp.decisionsOn(service) };
+      const why = isAnnounced ? undefined : whyUnannounced(service, answers);
+      return {
+        l2: layer2Plans(candidates, service.ips),
+        bgp: routes,
+        ...(protocols.length > 0 && { protocols: others }),
+        ...(why !== undefined && { unannounced: why.message }),
+      };
+    },
+  };
+}

@@ -1,0 +1,271 @@
+/** A cluster as its objects describe it: everything that matters for addresses and their owners. */
+import {
+  emptyResourceSet,
+  type ConfigKind,
+  type Finding,
+  type ResourceSet,
+} from "../../model/config/index.ts";
+import {
+  endpointsOfSlices,
+  serviceOfSlice,
+  type ServiceEndpoint,
+} from "../../announce/election/index.ts";
+import {
+  objectKey,
+  type ConfigMap,
+  type Endpoints,
+  type EndpointSlice,
+  type KubeObject,
+  type Labels,
+  type Node,
+  type Secret,
+  type Service,
+} from "../../model/kube/index.ts";
+import { asStored, bgpTypeIn, withoutValues } from "../lint/index.ts";
+import { findMalformed } from "./object-shape.ts";
+import { ignoresExcludeLabelBy, runningSpeakers, tellsOfSpeakers } from "./running-speakers.ts";
+
+export interface ClusterView {
+  /** All Services by key, in the order given. If two have the same key, the last one counts. */
+  readonly services: ReadonlyMap<string, Service>;
+  readonly nodes: ReadonlyMap<string, Node>;
+  /** By the key of the Service. Both maps are empty if the input has no such objects. */
+  readonly slices: ReadonlyMap<string, readonly EndpointSlice[]>;
+  readonly endpoints: ReadonlyMap<string, Endpoints>;
+  /** The current layer 2 owner by the key of the Service, for Services with a report of their speaker (ST-10). */
+  readonly announcers: ReadonlyMap<string, string>;
+  /** Nodes with a running speaker; absent if the input does not show it. */
+  readonly speakers?: ReadonlySet<string> | undefined;
+  readonly resources: ResourceSet;
+  /** The ConfigMap with the configuration, and the one with text for FRR. */
+  readonly configMap: ConfigMap | undefined;
+  readonly bgpExtras: ConfigMap | undefined;
+  /** False if the input has no Secrets. Then there are no findings about them. */
+  readonly hasSecrets: boolean;
+  /** METALLB_BGP_TYPE of the speakers; undefined if the input does not show it. */
+  readonly bgpType?: string | undefined;
+  /** The speakers run with `--ignore-exclude-lb`; undefined if the input does not tell. */
+  readonly ignoresExcludeLabel?: boolean | undefined;
+}
+
+export interface ViewOptions {
+  /** The namespace of MetalLB. Configuration in other namespaces is not read (CRD-2). */
+  readonly namespace: string;
+  /** The name of the ConfigMap; `config` if absent. */
+  readonly configName?: string;
+}
+
+const resourceLists = {
+  IPAddressPool: "pools",
+  L2Advertisement: "l2Advertisements",
+  BGPAdvertisement: "bgpAdvertisements",
+  BGPPeer: "peers",
+  BFDProfile: "bfdProfiles",
+  Community: "communities",
+} as const satisfies Record<ConfigKind, keyof ResourceSet>;
+
+/**
+ * Sorts objects of all kinds into a view, and ignores kinds that do not matter. Objects without the shape of their kind
+ * are left out with a finding. Never throws.
+ */
+export function viewCluster(
+  objects: Iterable<KubeObject>,
+  options: ViewOptions,
+): { readonly view: ClusterView; readonly findings: readonly Finding[] } {
+  const findings: Finding[] = [];
+  /** Kind -> key -> object. */
+  const kinds = new Map<string, Map<string, KubeObject>>();
+  let bgpType: string | undefined;
+  let ignoresExcludeLabel: boolean | undefined;
+  const speakers: KubeObject[] = [];
+  for (const object of objects) {
+    bgpType = bgpTypeIn([object]) ?? bgpType;
+    ignoresExcludeLabel = ignoresExcludeLabelBy(object) ?? ignoresExcludeLabel;
+    if (tellsOfSpeakers(object)) speakers.push(object);
+    const kind = kindOf(object);
+    if (kind === undefined) continue;
+    const malformed = findMalformed(object);
+    if (malformed !== undefined) {
+      findings.push(malformed);
+      continue;
+    }
+    const byKey = kinds.get(kind) ?? new Map<string, KubeObject>();
+    kinds.set(kind, byKey.set(keyOf(object, options.namespace), object));
+  }
+  const all = <T extends KubeObject>(kind: string): ReadonlyMap<string, T> =>
+    (kinds.get(kind) ?? new Map()) as ReadonlyMap<string, T>;
+  const configName = options.configName ?? "config";
+  const services = withDefaults(all<Service>("Service"));
+  const configMaps = all<ConfigMap>("ConfigMap");
+  const secrets = all<Secret>("Secret");
+  const running = runningSpeakers(speakers, options.namespace);
+  const view: ClusterView = {
+    services,
+    nodes: all<Node>("Node"),
+    slices: slicesByService(all<EndpointSlice>("EndpointSlice").values()),
+    endpoints: all<Endpoints>("Endpoints"),
+    announcers: announcersOf(all<KubeObject>("ServiceL2Status").values(), running),
+    speakers: running,
+    resources: {
+      ...emptyResourceSet,
+      ...configuration(kinds, options.namespace),
+      namespaces: namespacesOf(all<KubeObject>("Namespace"), services.values()),
+      nodes: new Map([...all<Node>("Node")].map(([name, node]) => [name, labelsOf(node)])),
+      secrets: new Map(
+        [...inNamespace(secrets, options.namespace)].map(([name, one]) => [
+          name,
+          withoutValues(one),
+        ]),
+      ),
+    },
+    configMap: configMaps.get(`${options.namespace}/${configName}`),
+    bgpExtras: configMaps.get(`${options.namespace}/bgpextras`),
+    hasSecrets: secrets.size > 0,
+    bgpType,
+    ignoresExcludeLabel,
+  };
+  return { view, findings };
+}
+
+/**
+ * The endpoints of a Service, from its EndpointSlices if it has any, else from its Endpoints; empty if it has neither.
+ */
+export function endpointsOf(
+  view: ClusterView,
+  key: string,
+  fromObject: (endpoints: Endpoints) => readonly ServiceEndpoint[],
+): readonly ServiceEndpoint[] {
+  const slices = view.slices.get(key);
+  if (slices !== undefined) return endpointsOfSlices(slices);
+  const endpoints = view.endpoints.get(key);
+  return endpoints === undefined ? [] : fromObject(endpoints);
+}
+
+const clusterWide = new Set(["Node", "Namespace"]);
+
+const groupOfKind: Readonly<Record<string, string>> = {
+  Service: "",
+  Node: "",
+  Namespace: "",
+  Endpoints: "",
+  EndpointSlice: "discovery.k8s.io",
+  ConfigMap: "",
+  Secret: "",
+  ServiceL2Status: "metallb.io",
+  ...Object.fromEntries(Object.keys(resourceLists).map((kind) => [kind, "metallb.io"])),
+};
+
+/** The kind, if the view uses it. Another group may have a kind with the same name. */
+function kindOf({ apiVersion = "", kind = "" }: KubeObject): string | undefined {
+  const slash = apiVersion.indexOf("/");
+  const group = slash < 0 ? "" : apiVersion.slice(0, slash);
+  return Object.hasOwn(groupOfKind, kind) && groupOfKind[kind] === group ? kind : undefined;
+}
+
+/** Like in kubectl, an object without a namespace is in the default one; MetalLB's objects are in that of MetalLB. */
+function keyOf({ kind = "", metadata }: KubeObject, ownNamespace: string): string {
+  if (clusterWide.has(kind)) return metadata.name;
+  const isOurs = Object.hasOwn(resourceLists, kind) || kind === "ConfigMap" || kind === "Secret";
+  return objectKey({ namespace: isOurs ? ownNamespace : "default", ...metadata });
+}
+
+/** Whether the object has all fields that the rules need. */
+function withDefaults(services: ReadonlyMap<string, Service>): ReadonlyMap<string, Service> {
+  return new Map(
+    [...services].map(([key, service]) => {
+      const metadata = { namespace: "default", ...withoutNulls(service.metadata) };
+      return [key, { ...service, metadata, spec: withoutNulls(service.spec ?? {}) }];
+    }),
+  );
+}
+
+/** A field with the value null is absent. */
+function withoutNulls<T extends object>(fields: T): T {
+  return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== null)) as T;
+}
+
+function configuration(
+  kinds: ReadonlyMap<string, ReadonlyMap<string, KubeObject>>,
+  namespace: string,
+): Partial<ResourceSet> {
+  return Object.fromEntries(
+    Object.entries(resourceLists).map(([kind, list]) => {
+      const objects = inNamespace(kinds.get(kind) ?? new Map<string, KubeObject>(), namespace);
+      return [list, [...objects].map(([, object]) => stored(object, namespace))];
+    }),
+  );
+}
+
+function stored(object: KubeObject, namespace: string): KubeObject {
+  return asStored(
+    object as unknown as Parameters<typeof asStored>[0],
+    namespace,
+  ) as unknown as KubeObject;
+}
+
+/** The name and object of those in the namespace. */
+function* inNamespace<T extends KubeObject>(
+  objects: ReadonlyMap<string, T>,
+  namespace: string,
+): Iterable<readonly [string, T]> {
+  for (const [key, object] of objects) {
+    if (key === `${namespace}/${object.metadata.name}`) yield [object.metadata.name, object];
+  }
+}
+
+/** A namespace that is not in the input has only the label that every namespace has. */
+function namespacesOf(
+  namespaces: ReadonlyMap<string, KubeObject>,
+  services: Iterable<Service>,
+): ReadonlyMap<string, Labels> {
+  const labels = new Map([...namespaces].map(([name, one]) => [name, labelsOf(one)]));
+  for (const { metadata } of services) {
+    const name = metadata.namespace ?? "";
+    if (!labels.has(name)) labels.set(name, { "kubernetes.io/metadata.name": name });
+  }
+  return labels;
+}
+
+/**
+ * The node that announces each Service, from the labels of the status objects. Those of a speaker that does not run still
+ * hold while its node keeps its addresses (L2-230), which ends when another node reports one of them.
+ */
+function announcersOf(
+  statuses: Iterable<KubeObject>,
+  running: ReadonlySet<string> | undefined,
+): ReadonlyMap<string, string> {
+  const reports = [...statuses].flatMap((status) => {
+    const {
+      "metallb.io/node": node,
+      "metallb.io/service-name": name,
+      "metallb.io/service-namespace": namespace = "",
+    } = labelsOf(status);
+    return node === undefined || name === undefined
+      ? []
+      : { service: `${namespace}/${name}`, node };
+  });
+  const runs = ({ node }: { readonly node: string }): boolean => running?.has(node) ?? true;
+  const served = new Set(reports.filter(runs).map(({ service }) => service));
+  const replaced = new Set(
+    reports.filter((one) => !runs(one) && served.has(one.service)).map(({ node }) => node),
+  );
+  return new Map(
+    reports.filter(({ node }) => !replaced.has(node)).map(({ service, node }) => [service, node]),
+  );
+}
+
+function labelsOf({ metadata }: KubeObject): Labels {
+  return metadata.labels ?? {};
+}
+
+function slicesByService(slices: Iterable<EndpointSlice>): Map<string, EndpointSlice[]> {
+  const byService = new Map<string, EndpointSlice[]>();
+  for (const slice of slices) {
+    const key = serviceOfSlice({ ...slice, metadata: { namespace: "default", ...slice.metadata } });
+    if (key === undefined) continue;
+    const known = byService.get(key);
+    if (known === undefined) byService.set(key, [slice]);
+    else known.push(slice);
+  }
+  return byService;
+}

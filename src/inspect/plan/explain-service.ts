@@ -1,0 +1,148 @@
+/** Explains why a Service has its addresses or none, and why each node announces them or not. */
+import { tryPools, type PoolTrial } from "../../ipam/assignment/index.ts";
+import { type Finding, isInternalPeer } from "../../model/config/index.ts";
+import { compareAddresses, formatAddress } from "../../protocols/ip/index.ts";
+import { viewService, type Service } from "../../model/kube/index.ts";
+import type { BgpNodePlan } from "./bgp-preview.ts";
+import type { ClusterView } from "./cluster-view.ts";
+import { lookAhead, reasonIn, type Outlook, type PlanOptions } from "./outlook.ts";
+import type { ServicePlan } from "./plan.ts";
+import { poolRulesFor, type PoolRules } from "./pool-rules.ts";
+
+export interface Explanation extends ServicePlan, PoolRules {
+  /** `namespace/name` */
+  readonly service: string;
+  /** The addresses in its status. */
+  readonly shown: readonly string[];
+  readonly request: ServiceRequest;
+  /**
+   * The pools in the order in which they are tried. Each result is computed as if the Service had no address and asked
+   * for this pool by name.
+   */
+  readonly pools: readonly PoolTrial[];
+  /** If the Service has no address: the Services that use the addresses of the tried pools. The list is limited. */
+  readonly holders: readonly Holder[];
+  /** Other Services that use one of its addresses. */
+  readonly sharesWith: readonly string[];
+  /** All nodes, if the pool has BGP advertisements. */
+  readonly bgpNodes: readonly BgpNodePlan[];
+  /** The BGP peers in another AS, which are not sent `localPref`. */
+  readonly externalPeers: readonly string[];
+  readonly findings: readonly Finding[];
+}
+
+export interface Holder {
+  readonly pool: string;
+  readonly ip: string;
+  /** `namespace/name` */
+  readonly service: string;
+}
+
+/** A longer list would hide the rest of the answer. */
+const mostHolders = 20;
+
+/** The fields of the Service that matter, unchanged. */
+export interface ServiceRequest {
+  readonly type: string;
+  readonly loadBalancerClass: string | null;
+  readonly clusterIPs: readonly string[];
+  readonly ipFamilyPolicy: string;
+  readonly loadBalancerIP: string | null;
+  readonly externalTrafficPolicy: string;
+  /** Annotations with a prefix of MetalLB or metallb-ts. */
+  readonly annotations: Readonly<Record<string, string>>;
+}
+
+/** Undefined if the view does not contain the Service. Never throws. */
+export function explainService(
+  view: ClusterView,
+  key: string,
+  options: PlanOptions,
+): Explanation | undefined {
+  const given = view.services.get(key);
+  if (given === undefined) return undefined;
+  const outlook = lookAhead(view, options);
+  const assigned = outlook.assigned.get(key);
+  const request = requestOf(given);
+  const shown = (given.status?.loadBalancer?.ingress ?? []).map(
+    ({ ip, hostname }) => ip ?? hostname ?? "",
+  );
+  const rules = poolRulesFor(outlook.configuration.controller, key);
+  const { findings, configuration } = outlook;
+  const { peers = [] } =
+    configuration.speakers.kind === "accepted" ? configuration.speakers.config : {};
+  const externalPeers = peers.filter((peer) => !isInternalPeer(peer)).map(({ name }) => name);
+  const base = { service: key, shown, request, externalPeers, findings, ...rules };
+  if (assigned === undefined) {
+    const reason = `the Service is of type ${request.type}; only LoadBalancer gets an address`;
+    const nothing = {
+      ips: [],
+      pool: null,
+      l2: {},
+      bgp: [],
+      pools: [],
+      holders: [],
+      sharesWith: [],
+      bgpNodes: [],
+    };
+    return { ...base, ...nothing, reason };
+  }
+  const pools = trialsOf(outlook, key, options);
+  return {
+    ...base,
+    ips: assigned.ips.map(formatAddress),
+    pool: assigned.pool ?? null,
+    reason: reasonIn(outlook, assigned),
+    pools,
+    holders: assigned.ips.length === 0 ? holdersOf(outlook, pools) : [],
+    sharesWith: outlook.sharersOf(key),
+    ...outlook.announcements.of(key),
+    bgpNodes: outlook.announcements.bgpNodesOf(key),
+  };
+}
+
+function requestOf(service: Service): ServiceRequest {
+  const view = viewService(service);
+  const isOurs = (name: string): boolean => /^metallb(?:\.io|\.universe\.tf|-ts)\//.test(name);
+  return {
+    type: view.type,
+    loadBalancerClass: view.loadBalancerClass ?? null,
+    clusterIPs: view.clusterIps,
+    ipFamilyPolicy: view.ipFamilyPolicy,
+    loadBalancerIP: view.loadBalancerIp || null,
+    externalTrafficPolicy: view.externalTrafficPolicy,
+    annotations: Object.fromEntries(
+      Object.entries(view.annotations).filter(([name]) => isOurs(name)),
+    ),
+  };
+}
+
+/** Sorted by pool, then by address. */
+function holdersOf({ assigned }: Outlook, pools: readonly PoolTrial[]): readonly Holder[] {
+  const tried = new Map(pools.map(({ pool }, index) => [pool, index]));
+  return [...assigned]
+    .flatMap(([service, { ips, pool = "" }]) =>
+      tried.has(pool) ? ips.map((address) => ({ service, pool, address })) : [],
+    )
+    .sort(
+      (a, b) =>
+        (tried.get(a.pool) ?? 0) - (tried.get(b.pool) ?? 0) ||
+        compareAddresses(a.address, b.address),
+    )
+    .slice(0, mostHolders)
+    .map(({ service, pool, address }) => ({ pool, ip: formatAddress(address), service }));
+}
+
+function trialsOf(
+  { configuration, assigned, others }: Outlook,
+  key: string,
+  { loadBalancerClass = "" }: PlanOptions,
+): readonly PoolTrial[] {
+  const { controller } = configuration;
+  const asking = assigned.get(key)?.service;
+  if (controller.kind !== "accepted" || asking === undefined) return [];
+  const all = [...[...assigned.values()].map(({ service }) => service), ...others];
+  const { config } = controller;
+  const rest = all.filter((service) => service !== asking);
+  return tryPools(asking, rest, { config, loadBalancerClass });
+}

@@ -1,0 +1,123 @@
+/** Who announces which address by layer 2. All speakers elect alike, so one `Layer2Protocol` decides for all nodes. */
+import {
+  type AnnounceableService,
+  Layer2Protocol,
+  type SpeakerEvent,
+  startProtocol,
+} from "../../announce/announcing/index.ts";
+import type { Config } from "../../model/config/index.ts";
+import {
+  isNotReady,
+  type Layer2Candidate,
+  speakerNotAlive,
+} from "../../announce/election/index.ts";
+import { formatAddress, type IpAddress } from "../../protocols/ip/index.ts";
+import type { Node } from "../../model/kube/index.ts";
+import type { AnsweringAbility } from "../../protocols/layer2/index.ts";
+import type { Layer2Plan } from "./plan.ts";
+import { noSpeaker } from "./running-speakers.ts";
+
+/** The ring of speakers as one of them sees it. */
+export interface RingState {
+  readonly alive: ReadonlySet<string>;
+  /** Those of them whose speaker is MetalLB's own. */
+  readonly metallbSpeakers: ReadonlySet<string>;
+  /** What the interfaces of our speakers' nodes can answer, by name. */
+  readonly abilities: ReadonlyMap<string, AnsweringAbility>;
+}
+
+export interface Layer2PreviewInput {
+  readonly config: Config;
+  readonly nodes: ReadonlyMap<string, Node>;
+  /** `--ignore-exclude-lb` */
+  readonly ignoresExcludeLabel: boolean;
+  /** Absent: pods and Node objects say who is there. */
+  readonly ring?: RingState | undefined;
+  /** Nodes on which speakers run; absent: on every node. */
+  readonly speakers?: ReadonlySet<string> | undefined;
+  readonly services: () => Iterable<AnnounceableService>;
+  /** The node that announces a Service now, if that is known. */
+  readonly announcers: ReadonlyMap<string, string>;
+}
+
+const keptWithoutSpeaker =
+  "its speaker does not run; the node keeps its addresses only until the restart grace is over (see metallb members)";
+
+export class Layer2Preview {
+  readonly #input: Layer2PreviewInput;
+  readonly #protocol: Layer2Protocol;
+  /** Nodes that still report Services although their speaker does not run (L2-230). */
+  readonly #absent = new Set<string>();
+
+  constructor(input: Layer2PreviewInput) {
+    this.#input = input;
+    const { ignoresExcludeLabel, announcers, speakers, services } = input;
+    const owners = new Map<string, string>();
+    for (const { key, ips } of announcers.size > 0 ? services() : []) {
+      const [node, ip] = [announcers.get(key), ips[0]];
+      if (node === undefined || ip === undefined) continue;
+      if ((speakers?.size ?? 0) > 0 && this.#isWithoutSpeaker(node)) this.#absent.add(node);
+      if (!owners.has(formatAddress(ip))) owners.set(formatAddress(ip), node);
+    }
+    const protocol = new Layer2Protocol({ nodeName: "", ignoresExcludeLabel, hasGossip: true });
+    const ring = [...this.#members(), claimsOf(owners)];
+    this.#protocol = startProtocol(protocol, { ...input, ring });
+  }
+
+  /** Every node's place for the addresses of a Service. Empty if its pool is for BGP alone. */
+  candidatesFor(service: AnnounceableService): readonly Layer2Candidate[] {
+    const { l2Advertisements, bgpAdvertisements } = service.pool;
+    if (l2Advertisements.length === 0 && bgpAdvertisements.length > 0) return [];
+    // A running speaker claims the address if that makes the shares even. The plan shows the owner after that.
+    const claim = this.#protocol.dueClaim(service);
+    if (claim !== undefined) this.#protocol.take(claimsOf([claim]), this.#input.config);
+    return this.#protocol.candidates(service, this.#input.ring !== undefined).map((one) => {
+      if (one.eligible && this.#absent.has(one.node)) return { ...one, reason: keptWithoutSpeaker };
+      const isMissing = one.reason === speakerNotAlive && this.#isWithoutSpeaker(one.node);
+      return isMissing ? { ...one, reason: noSpeaker } : one;
+    });
+  }
+
+  /** Without a ring, the nodes with a running speaker are taken as its members, if their Node objects are ready. */
+  #members(): SpeakerEvent[] {
+    const { ring, speakers, nodes } = this.#input;
+    if (ring !== undefined) return [{ kind: "members", ...ring }];
+    if (speakers === undefined) return [];
+    const isReady = (name: string): boolean => {
+      const node = nodes.get(name);
+      return node === undefined || !isNotReady(node);
+    };
+    return [{ kind: "members", alive: new Set([...speakers, ...this.#absent].filter(isReady)) }];
+  }
+
+  #isWithoutSpeaker(node: string): boolean {
+    const { ring, speakers } = this.#input;
+    return ring === undefined && speakers?.has(node) === false;
+  }
+}
+
+function claimsOf(owners: Iterable<readonly [address: string, owner: string]>): SpeakerEvent {
+  const news = [...owners].map(([address, owner]) => ({ address, owner, term: 1 }));
+  return { kind: "claims", claims: { news, forgotten: [] } };
+}
+
+/** The same candidates for each address: later releases elect by the first one for all of them (L2-41). */
+export function layer2Plans(
+  candidates: readonly Layer2Candidate[],
+  ips: readonly IpAddress[],
+): Record<string, Layer2Plan> {
+  if (candidates.length === 0) return {};
+  const winner = candidates.find(({ rank }) => rank === 1);
+  const plan: Layer2Plan = {
+    node: winner?.node ?? null,
+    interfaces: winner?.interfaces ?? [],
+    candidates: candidates.map(({ node, eligible, reason, rank = null, links }) => ({
+      node,
+      eligible,
+      reason,
+      rank,
+      ...(links !== undefined && { links }),
+    })),
+  };
+  return Object.fromEntries(ips.map((ip) => [formatAddress(ip), plan]));
+}

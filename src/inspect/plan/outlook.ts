@@ -1,0 +1,114 @@
+/** What would be, in full: the configuration as compiled, every service's addresses, and what decides who announces. */
+import type { Finding } from "../../model/config/index.ts";
+import { formatAddress } from "../../protocols/ip/index.ts";
+import type { Service } from "../../model/kube/index.ts";
+import {
+  type PlannedAnnouncements,
+  announcements,
+  noAnnouncements,
+  type SpeakerSettings,
+} from "./announcements.ts";
+import { assignAddresses, type Assigned } from "./assign-addresses.ts";
+import {
+  inOrder,
+  missingConfiguration,
+  missingEndpoints,
+  missingNodes,
+  withClusterIps,
+  type ServiceOrder,
+} from "./assumptions.ts";
+import type { ClusterView } from "./cluster-view.ts";
+import {
+  compileView,
+  firstError,
+  type Configuration,
+  type ConfigurationOptions,
+} from "./configuration.ts";
+
+export interface PlanOptions extends Omit<ConfigurationOptions, "bgpType">, SpeakerSettings {
+  /** In which order services ask for an address; `name` if absent. */
+  readonly order?: ServiceOrder;
+}
+
+export interface Outlook {
+  readonly configuration: Configuration;
+  readonly bgpType: string;
+  /** Services of type LoadBalancer, by key, in the order of asking. */
+  readonly assigned: ReadonlyMap<string, Assigned>;
+  /** Those of other types. */
+  readonly others: readonly Service[];
+  readonly announcements: PlannedAnnouncements;
+  /** Keys of the other services that hold one of its addresses. */
+  readonly sharersOf: (key: string) => readonly string[];
+  readonly findings: readonly Finding[];
+}
+
+/** Runs what decides in the two programs over a view, as after a restart of both. Never throws. */
+export function lookAhead(view: ClusterView, given: PlanOptions): Outlook {
+  const options = { ...given, bgpType: given.bgpType ?? view.bgpType ?? "native" };
+  const { order = "name", loadBalancerClass = "", bgpType } = options;
+  const configuration = compileView(view, options);
+  const { controller, speakers } = configuration;
+  const complete = withClusterIps(view.services, controller);
+  const services = inOrder(complete.services, order);
+  const assigned = assignAddresses(services, controller, loadBalancerClass);
+  const balanced = [...assigned].filter(([, { service }]) => isBalanced(service));
+  const sharersOf = sharersIn(assigned);
+  const scene = { view, assigned, isShared: (key: string) => sharersOf(key).length > 0 };
+  return {
+    announcements:
+      speakers.kind === "accepted"
+        ? announcements(scene, speakers.config, options)
+        : noAnnouncements,
+    configuration,
+    bgpType,
+    assigned: new Map(balanced),
+    others: [...services.values()].filter((one) => !isBalanced(one)),
+    sharersOf,
+    findings: [
+      ...configuration.findings,
+      ...missingConfiguration(view, options.namespace),
+      ...(balanced.length > 0 ? complete.findings : []),
+      ...missingNodes(view),
+      ...(balanced.length > 0 ? missingEndpoints(view) : []),
+    ],
+  };
+}
+
+/** A refused configuration is the reason for all that does not happen: no address, or no announcement of one. */
+export function reasonIn({ configuration }: Outlook, one: Assigned): string {
+  const { reason, ips } = one;
+  const { controller, speakers } = configuration;
+  const cause = ({ code, message }: Finding): string => `(${code}: ${message})`;
+  const error = firstError(controller);
+  if (error !== undefined) return `${reason} ${cause(error)}`;
+  const silencing = firstError(speakers);
+  if (ips.length === 0) return reason;
+  if (speakers.kind === "accepted" && speakers.partly !== undefined) {
+    const { leftOut, errors } = speakers.partly;
+    const why = errors.slice(0, 1).map(cause).join();
+    return `${reason}; speakers that start leave out ${leftOut.join(", ")} ${why}`;
+  }
+  if (silencing === undefined) return reason;
+  return `${reason}; but speakers that start refuse the configuration and announce nothing ${cause(silencing)}`;
+}
+
+function sharersIn(assigned: ReadonlyMap<string, Assigned>): (key: string) => readonly string[] {
+  const holders = new Map<string, string[]>();
+  const textsOf = (key: string): string[] => {
+    const { ips = [], pool } = assigned.get(key) ?? {};
+    return pool === undefined ? [] : ips.map(formatAddress);
+  };
+  for (const key of assigned.keys()) {
+    for (const ip of textsOf(key)) holders.set(ip, [...(holders.get(ip) ?? []), key]);
+  }
+  return (key) => {
+    const all = new Set(textsOf(key).flatMap((ip) => holders.get(ip) ?? []));
+    all.delete(key);
+    return [...all];
+  };
+}
+
+function isBalanced({ spec }: Service): boolean {
+  return spec.type === "LoadBalancer";
+}

@@ -1,0 +1,9 @@
+/** Which Service holds which address, and the choice of new ones. */
+export { Allocator, type Assignment, type AddressRequest, type Holding } from "./allocator.ts";
+export { isPinnedTo, orderPools } from "./choose-pool.ts";
+export { isMetBy } from "./host-part.ts";
+export { LowestFirst } from "./lowest-first.ts";
+export type { FamilyWishes } from "./pool-fitness.ts";
+export { refusalText, type Refusal, type RefusalReason } from "./refusal.ts";
+export type { SharingTerms } from "./sharing.ts";
+export type { ExternalUse } from "./external-addresses.ts";

@@ -1,0 +1,125 @@
+/** Whether two Services may share an address, and if not, why (IPAM-40..42). */
+import { formatAddress, type IpAddress } from "../../protocols/ip/index.ts";
+import type { Refusal } from "./refusal.ts";
+
+/** The properties of a Service that decide with which others it may share an address. */
+export interface SharingTerms {
+  /** The value of the annotation `allow-shared-ip`; empty if the Service does not share. */
+  readonly sharingKey: string;
+  /** The selector of a Service with `externalTrafficPolicy: Local`; empty for all others (IPAM-6). */
+  readonly backendKey: string;
+  /** Such as `TCP/80`. */
+  readonly ports: readonly string[];
+}
+
+export interface Sharer extends SharingTerms {
+  readonly service: string;
+}
+
+/** The holders of one address: a single Service without a sharing key, which is by far the most common case, or sharers. */
+export type AddressUse = Sharer | SharedUse;
+
+/** Services that share one address. All have the same keys, and no two use the same port. */
+export class SharedUse {
+  readonly #holders = new Map<string, Sharer>();
+  readonly #serviceOnPort = new Map<string, string>();
+
+  get isEmpty(): boolean {
+    return this.#holders.size === 0;
+  }
+
+  holders(): IterableIterator<Sharer> {
+    return this.#holders.values();
+  }
+
+  /** The ports in use, each with its Service. */
+  get ports(): ReadonlyMap<string, string> {
+    return this.#serviceOnPort;
+  }
+
+  /** The keys that another Service needs to join; undefined if no Service holds the address. */
+  get identity(): string | undefined {
+    const [any] = this.#holders.values();
+    return any && sharingIdentity(any);
+  }
+
+  add(holder: Sharer): void {
+    this.#holders.set(holder.service, holder);
+    for (const port of holder.ports) this.#serviceOnPort.set(port, holder.service);
+  }
+
+  remove(service: string): void {
+    for (const port of this.#holders.get(service)?.ports ?? []) this.#serviceOnPort.delete(port);
+    this.#holders.delete(service);
+  }
+}
+
+/**
+ * Why a Service may not hold the address beside its current holders; undefined if it may. If the Service is a holder itself,
+ * only the others count, so a single holder may change its keys and ports. The time for this depends on the number of
+ * requested ports, not on that of holders.
+ */
+export function refuseSharing(
+  request: Sharer,
+  use: AddressUse | undefined,
+  address: IpAddress,
+): Refusal | undefined {
+  const others = othersThan(request, use);
+  const { value: other } = others.next() as { value: Sharer | undefined };
+  if (other === undefined) return undefined;
+  if (!haveSameKeys(request, other)) return refuseKey(request, [other, ...others], address);
+  const ports = use instanceof SharedUse ? use.ports : new Map<string, string>();
+  for (const port of request.ports) {
+    const taker = ports.get(port);
+    if (taker === undefined || taker === request.service) continue;
+    const problem = `port ${port} is already in use on ${formatAddress(address)} by "${taker}"`;
+    return { reason: "port-in-use", problem, fix: "use another port or another address" };
+  }
+  return undefined;
+}
+
+function* othersThan(request: Sharer, use: AddressUse | undefined): Generator<Sharer> {
+  if (use === undefined) return;
+  const holders = use instanceof SharedUse ? use.holders() : [use];
+  for (const holder of holders) if (holder.service !== request.service) yield holder;
+}
+
+/** Why two Services with the same sharing key cannot share an address; undefined if they can. */
+export function whyNotShared(request: Sharer, holder: Sharer): string | undefined {
+  const name = `"${holder.service}", which has the same allow-shared-ip`;
+  if (request.backendKey !== holder.backendKey) {
+    const policyOf = ({ backendKey }: Sharer): string => (backendKey === "" ? "Cluster" : "Local");
+    const [here, there] = [policyOf(request), policyOf(holder)];
+    const why =
+      here === there
+        ? "both have externalTrafficPolicy: Local and other selectors"
+        : `externalTrafficPolicy is ${here} here and ${there} there`;
+    return `it cannot share with ${name}: ${why}`;
+  }
+  const port = request.ports.find((text) => holder.ports.includes(text));
+  return port === undefined ? undefined : `it cannot share with ${name}: both use port ${port}`;
+}
+
+/** Both keys as one text, which is equal for Services that may share; undefined if the Service does not share. */
+export function sharingIdentity({ sharingKey, backendKey }: SharingTerms): string | undefined {
+  return sharingKey === "" ? undefined : JSON.stringify([sharingKey, backendKey]);
+}
+
+function haveSameKeys(a: SharingTerms, b: SharingTerms): boolean {
+  return a.sharingKey !== "" && a.sharingKey === b.sharingKey && a.backendKey === b.backendKey;
+}
+
+const maxNames = 5;
+
+function refuseKey(request: Sharer, others: readonly Sharer[], address: IpAddress): Refusal {
+  const names = others.slice(0, maxNames).map(({ service }) => `"${service}"`);
+  if (others.length > maxNames) names.push(`and ${others.length - maxNames} more`);
+  const isSameKey = request.sharingKey !== "" && others[0]?.sharingKey === request.sharingKey;
+  const problem =
+    `can't change sharing key for "${request.service}", ` +
+    `address also in use by ${names.join(", ")} (${formatAddress(address)})`;
+  const fix = isSameKey
+    ? "give all of them externalTrafficPolicy: Cluster, or one and the same selector"
+    : "ask for another address, or give all of them the same allow-shared-ip annotation";
+  return { reason: "address-in-use", problem, fix };
+}

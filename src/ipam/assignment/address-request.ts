@@ -1,0 +1,38 @@
+/** The request by which a Service asks the allocator for addresses (IPAM-6). */
+import type { Assignment, AddressRequest, ExternalUse } from "../allocator/index.ts";
+import { parseAddress } from "../../protocols/ip/index.ts";
+import { podsOf, type Service, type ServiceView, viewService } from "../../model/kube/index.ts";
+
+export function addressRequestOf(view: ServiceView, sharingKey: string): AddressRequest {
+  return {
+    service: view.key,
+    namespace: view.namespace,
+    labels: view.labels,
+    ports: view.ports.map(({ protocol = "TCP", port }) => `${protocol}/${port}`),
+    sharingKey,
+    backendKey: backendKey(view),
+    pods: podsOf(view),
+  };
+}
+
+/** With `externalTrafficPolicy: Local`, only Services that send to the same pods may share an address. */
+function backendKey({ externalTrafficPolicy, selector }: ServiceView): string {
+  if (externalTrafficPolicy !== "Local") return "";
+  const pairs = Object.entries(selector).map(([key, value]) => `${key}=${value}`);
+  return pairs.sort().join();
+}
+
+/** What a Service of any type uses by `spec.externalIPs`; undefined if nothing (IPAM-80). */
+export function externalUseOf(service: Service | undefined): ExternalUse | undefined {
+  const addresses = service?.spec.externalIPs?.flatMap((text) => parseAddress(text) ?? []) ?? [];
+  if (service === undefined || addresses.length === 0) return undefined;
+  const { ports, pods = "" } = addressRequestOf(viewService(service), "");
+  return { addresses, ports, pods };
+}
+
+/** Names the field with the refused value at the beginning of the refusal. */
+export function nameField(field: string, assignment: Assignment): Assignment {
+  if (assignment.ok) return assignment;
+  const { refusal } = assignment;
+  return { ok: false, refusal: { ...refusal, problem: `${field}: ${refusal.problem}` } };
+}

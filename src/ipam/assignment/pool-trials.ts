@@ -1,0 +1,98 @@
+/** What each pool would give a Service that names it. `metallb explain` shows this. */
+import {
+  Allocator,
+  isPinnedTo,
+  orderPools,
+  refusalText,
+  type AddressRequest,
+  type FamilyWishes,
+} from "../allocator/index.ts";
+import type { Config, Pool } from "../../model/config/index.ts";
+import { formatAddress } from "../../protocols/ip/index.ts";
+import { objectKey, viewService, type Service } from "../../model/kube/index.ts";
+import { familyWishes, readAddresses } from "./address-families.ts";
+import { reconcileModern } from "./reconcile-modern.ts";
+import { reconcileService } from "./reconcile-service.ts";
+import { readAnnotation } from "./service-annotations.ts";
+import { addressRequestOf, externalUseOf } from "./address-request.ts";
+import { readConfigMapWish } from "./configmap-wish.ts";
+
+export interface PoolTrial {
+  readonly pool: string;
+  /** Whether the pool is tried for a service that names neither pool nor address (IPAM-20..22). */
+  readonly isAutomatic: boolean;
+  /** The addresses that the pool would give; empty if it would refuse. */
+  readonly offer: readonly string[];
+  /** The offer or the refusal as a sentence. */
+  readonly answer: string;
+}
+
+/**
+ * Tries each pool, in the order of an allocation; the pools that the Service would have to name come last. The Services
+ * `others` hold the addresses in their status. The result is empty if the Service has no cluster IP and so cannot get any
+ * address.
+ */
+export function tryPools(
+  service: Service,
+  others: Iterable<Service>,
+  { config, loadBalancerClass }: { readonly config: Config; readonly loadBalancerClass: string },
+): readonly PoolTrial[] {
+  const allocator = new Allocator();
+  allocator.setPools(config.pools);
+  const evaluate = config.generation === "legacy" ? reconcileService : reconcileModern;
+  for (const one of [service, ...others]) {
+    allocator.setExternal(objectKey(one.metadata), externalUseOf(one));
+    if (one !== service) evaluate(one, allocator, { mayAllocate: false, loadBalancerClass });
+  }
+  const asked = config.generation === "legacy" ? askLegacy(service) : askModern(service);
+  if (asked === undefined) return [];
+  const { request, wishes } = asked;
+  return inOrderOfTrial(config.pools, request).map(([pool, isAutomatic]) => {
+    const assignment = allocator.allocateFromPool(request, pool.name, wishes);
+    allocator.unassign(request.service);
+    const offer = assignment.ok ? assignment.holding.addresses.map(formatAddress) : [];
+    const outcome = assignment.ok
+      ? `would give ${offer.join(", ")}`
+      : refusalText(assignment.refusal);
+    const answer = isAutomatic ? outcome : `${outcome}; ${whyNotTried(pool)}`;
+    return { pool: pool.name, isAutomatic, offer, answer };
+  });
+}
+
+interface Asked {
+  readonly request: AddressRequest;
+  readonly wishes: FamilyWishes;
+}
+
+function askLegacy(service: Service): Asked | undefined {
+  const wish = readConfigMapWish(service);
+  if (typeof wish === "string") return undefined;
+  return { request: wish.request, wishes: [[wish.family]] };
+}
+
+function askModern(service: Service): Asked | undefined {
+  const view = viewService(service);
+  const clusterIps = readAddresses(view.clusterIps);
+  if (!clusterIps.ok) return undefined;
+  const request = addressRequestOf(view, readAnnotation(view, "allow-shared-ip").value);
+  return { request, wishes: familyWishes(view, clusterIps.addresses) };
+}
+
+function inOrderOfTrial(
+  pools: ReadonlyMap<string, Pool>,
+  request: AddressRequest,
+): (readonly [Pool, boolean])[] {
+  const { pinned, general } = orderPools(pools.values());
+  const tried = [...pinned.filter((pool) => isPinnedTo(pool, request)), ...general];
+  const rest = [...pools.values()].filter((pool) => !tried.includes(pool));
+  return [
+    ...tried.map((pool) => [pool, true] as const),
+    ...rest.map((pool) => [pool, false] as const),
+  ];
+}
+
+function whyNotTried({ autoAssign }: Pool): string {
+  if (!autoAssign)
+    return "autoAssign is false, so a Service must name the pool or an address of it";
+  return "its serviceAllocation is not meant for this Service";
+}

@@ -1,0 +1,182 @@
+/** The evaluation of one Service with a ConfigMap, as v0.9.5 does it: the Service keeps its address, gets one, or loses it. */
+import {
+  isMetBy,
+  refusalText,
+  type Allocator,
+  type Assignment,
+  type Refusal,
+} from "../allocator/index.ts";
+import {
+  formatAddress,
+  parseAddress,
+  type Family,
+  type IpAddress,
+} from "../../protocols/ip/index.ts";
+import { quoted, serviceKey, type Service } from "../../model/kube/index.ts";
+import { nameField } from "./address-request.ts";
+import type { EvaluationOptions } from "./reconciler-messages.ts";
+import { Journal, type ServiceOutcome } from "./service-outcome.ts";
+import { poolAnnotation, readConfigMapWish, type ConfigMapWish } from "./configmap-wish.ts";
+import { showAddresses } from "./shown-addresses.ts";
+
+/**
+ * Brings the allocator up to date, and returns the Service to store with events and log lines. When the outcome is stored
+ * and evaluated again, nothing changes (CTL-13). The steps are those of CTL-4, with the differences that
+ * docs/rules/configmap.md lists.
+ */
+export function reconcileService(
+  service: Service,
+  allocator: Allocator,
+  { mayAllocate }: Pick<EvaluationOptions, "mayAllocate">,
+): ServiceOutcome {
+  const journal = new Journal();
+  const key = serviceKey(service.metadata);
+  const wish = readConfigMapWish(service);
+  if (typeof wish === "string") {
+    // There is no event, and no other Service is evaluated (LC-25).
+    if (allocator.unassign(key) !== undefined) logCleared(journal, wish);
+    return journal.done(service, showAddresses(service, []));
+  }
+  const kept = keepAddress(service, wish, allocator, journal);
+  if (kept !== undefined) {
+    const isMoving = wishToMove(kept, wish, allocator) !== undefined;
+    if (isMoving && !mayAllocate) return journal.retry();
+    const address = isMoving ? moveOrStay(kept, wish, allocator, journal) : kept;
+    return journal.done(service, showAddresses(service, [address]));
+  }
+  allocator.unassign(key);
+  if (!mayAllocate) {
+    const error = "not all services were seen yet; will be tried again";
+    // This is normal after a start. v0.9.5 logs it as an error, thousands of times in a big cluster.
+    journal.log("debug", { op: "allocateIP", error, msg: "controller not synced" });
+    return journal.retry();
+  }
+  const given = allocateAddress(wish, allocator, journal);
+  return journal.done(service, showAddresses(service, given === undefined ? [] : [given]));
+}
+
+/** The address in the status if the Service may keep it. Otherwise undefined, and the journal has the reason. */
+function keepAddress(
+  service: Service,
+  wish: ConfigMapWish,
+  allocator: Allocator,
+  journal: Journal,
+): IpAddress | undefined {
+  const shown = shownAddress(service);
+  if (shown === undefined) return undefined;
+  if (shown.family !== wish.family) return logCleared(journal, "nolbIPsIPFamily");
+  const assignment = allocator.assign(wish.request, [shown]);
+  if (!assignment.ok) {
+    const error = refusalText(assignment.refusal);
+    const what = `current IP for "${wish.request.service}" not allowed by config`;
+    const message = `${what}, will attempt for new IP assignment: ${error}`;
+    journal.event("Normal", "ClearAssignment", message);
+    return logCleared(journal, "notAllowedByConfig", error);
+  }
+  return shown;
+}
+
+/**
+ * Why the Service must move: it asks for another address or pool than it holds. If it asks for an address, the requested
+ * pool does not count (LC-26).
+ */
+function wishToMove(
+  shown: IpAddress,
+  wish: ConfigMapWish,
+  allocator: Allocator,
+): "differentIPRequested" | "differentPoolRequested" | undefined {
+  const { addressText, pool, request } = wish;
+  if (addressText !== "") {
+    const asked = parseAddress(addressText);
+    const isSame = asked !== undefined && isMetBy(asked, shown);
+    return isSame ? undefined : "differentIPRequested";
+  }
+  const isThere = pool === "" || pool === allocator.holdingOf(request.service)?.pool;
+  return isThere ? undefined : "differentPoolRequested";
+}
+
+/** Moves the Service to what it asks for. If that is impossible, it keeps its address, and an event reports the reason. */
+function moveOrStay(
+  shown: IpAddress,
+  wish: ConfigMapWish,
+  allocator: Allocator,
+  journal: Journal,
+): IpAddress {
+  const reason = wishToMove(shown, wish, allocator);
+  if (reason === undefined) return shown;
+  if (wish.addressText !== "" && parseAddress(wish.addressText) === undefined) {
+    const error = refusalText(malformedAddress(wish.addressText, wish.family));
+    journal.event("Warning", "LoadBalancerFailed", `invalid requested loadbalancer IPs: ${error}`);
+    journal.log("error", { event: "loadbalancerIP", error, msg: "requested address is invalid" });
+    return shown;
+  }
+  const moved = allocateAddress(wish, allocator, journal, shown);
+  if (moved === undefined) return shown;
+  logCleared(journal, reason);
+  return moved;
+}
+
+/** The address in the status. There must be exactly one entry; otherwise the Service counts as one without address (LC-23). */
+function shownAddress(service: Service): IpAddress | undefined {
+  const ingress = service.status?.loadBalancer?.ingress ?? [];
+  return ingress.length === 1 ? parseAddress(ingress[0]?.ip ?? "") : undefined;
+}
+
+/**
+ * Allocates a new address, and reports it or the refusal in an event. `kept` is the address that the Service keeps otherwise.
+ */
+function allocateAddress(
+  wish: ConfigMapWish,
+  allocator: Allocator,
+  journal: Journal,
+  kept?: IpAddress,
+): IpAddress | undefined {
+  const given = allocate(wish, allocator);
+  const address = given.ok ? given.holding.addresses[0] : undefined;
+  if (!given.ok || address === undefined) {
+    const error = given.ok ? "the pool gave no address" : refusalText(given.refusal);
+    const message = `Failed to allocate IP for "${wish.request.service}": ${error}`;
+    const rest = kept === undefined ? "" : `; it keeps ${formatAddress(kept)}`;
+    journal.wait();
+    journal.event("Warning", "AllocationFailed", message + rest);
+    journal.log("error", { op: "allocateIP", error, msg: "IP allocation failed" });
+    return undefined;
+  }
+  const ip = formatAddress(address);
+  journal.event("Normal", "IPAllocated", `Assigned IP "${ip}"`);
+  const fields = { event: "ipAllocated", ip, pool: given.holding.pool };
+  journal.log("info", { ...fields, msg: "IP address assigned by controller" });
+  return address;
+}
+
+/** Allocates the requested address, else one of the requested pool, else one of any pool (LC-26). */
+function allocate(wish: ConfigMapWish, allocator: Allocator): Assignment {
+  const { request, family, addressText, pool } = wish;
+  const wishes = [[family]];
+  if (addressText !== "") {
+    const asked = parseAddress(addressText);
+    if (asked === undefined) return { ok: false, refusal: malformedAddress(addressText, family) };
+    if (asked.family !== family) return { ok: false, refusal: otherFamily(addressText, family) };
+    return nameField("spec.loadBalancerIP", allocator.assignAsked(request, [asked]));
+  }
+  if (pool === "") return allocator.allocate(request, wishes);
+  const field = `annotation ${poolAnnotation}`;
+  return nameField(field, allocator.allocateFromPool(request, pool, wishes));
+}
+
+function malformedAddress(text: string, family: Family): Refusal {
+  const problem = `spec.loadBalancerIP: ${quoted(text)} is not an IP address`;
+  const fix = `use an IPv${family} address of a pool, or remove the field`;
+  return { reason: "unfit-addresses", problem, fix };
+}
+
+function otherFamily(text: string, family: Family): Refusal {
+  const problem = `spec.loadBalancerIP: ${quoted(text)} is not of the family of spec.clusterIP`;
+  const fix = `use an IPv${family} address of a pool, or remove the field`;
+  return { reason: "unfit-addresses", problem, fix };
+}
+
+function logCleared(journal: Journal, reason: string, error?: string): undefined {
+  const fields = { event: "clearAssignment", reason, ...(error !== undefined && { error }) };
+  journal.log("info", { ...fields, msg: "address taken back from the service" });
+}

@@ -1,0 +1,86 @@
+/** The events that the controller's state machine takes, and the commands that it returns. */
+import type { Allocator } from "../allocator/index.ts";
+import type { PoolUsage } from "../../model/status/index.ts";
+import type { ConfigOutcome } from "../../model/config/index.ts";
+import type { Service } from "../../model/kube/index.ts";
+import type { ProbeAnswer } from "./probe-answer.ts";
+import type { ServiceLog, ServiceNote, ServiceOutcome } from "./service-outcome.ts";
+
+export type ReconcilerEvent =
+  /** The watch delivered a Service; undefined: it was deleted. */
+  | { readonly kind: "service"; readonly key: string; readonly service: Service | undefined }
+  /** All Services of the first list have been delivered. */
+  | { readonly kind: "servicesListed" }
+  /** The configuration was read. An accepted one is in force from now on. */
+  | { readonly kind: "config"; readonly outcome: ConfigOutcome }
+  /** The answer to `writeStatus`: the Service as it was stored, or the error. */
+  | { readonly kind: "written"; readonly key: string; readonly service: Service }
+  | { readonly kind: "writeFailed"; readonly key: string; readonly error: string }
+  | ProbedEvent
+  | { readonly kind: "wake" };
+
+/** The answer to `probe`. */
+export interface ProbedEvent {
+  readonly kind: "probed";
+  readonly address: string;
+  readonly answer: ProbeAnswer;
+}
+
+export type ReconcilerCommand =
+  /** Store metadata and status of `service` through the status subresource, and answer with `written` or `writeFailed`. */
+  | {
+      readonly kind: "writeStatus";
+      readonly key: string;
+      readonly service: Service;
+      /** The Service has no address in its status yet, so this write is urgent. */
+      readonly isAwaited: boolean;
+    }
+  /** Another program writes the status of this Service too. Find out which one, and report it in an event. */
+  | { readonly kind: "nameRival"; readonly service: Service }
+  | { readonly kind: "recordOnService"; readonly service: Service; readonly note: ServiceNote }
+  /** Record an event on the ConfigMap with the configuration. */
+  | { readonly kind: "recordOnConfig"; readonly note: ServiceNote }
+  | { readonly kind: "log"; readonly level: ServiceLogLevel; readonly fields: ServiceLogFields }
+  | { readonly kind: "count"; readonly what: "updates" | "updateErrors" }
+  | { readonly kind: "gauge"; readonly what: "configLoaded" | "configStale"; readonly value: 0 | 1 }
+  | PoolUsageChange
+  /** Probe the address, and answer with `probed` after two seconds at most, also without a result. */
+  | { readonly kind: "probe"; readonly address: string; readonly pool: string }
+  /** Prepare for probes of this pool, which may be needed soon. */
+  | { readonly kind: "prepareProbe"; readonly address: string; readonly pool: string }
+  /** Record an event on an IPAddressPool. */
+  | { readonly kind: "recordOnPool"; readonly pool: string; readonly note: ServiceNote }
+  | { readonly kind: "countProbe"; readonly answer: ProbeAnswer["kind"] }
+  /** Send `wake` after this time at the latest. A later `wakeAfter` replaces this one. */
+  | { readonly kind: "wakeAfter"; readonly ms: number };
+
+/** The pools whose usage changed, and the names of removed pools (ST-1, ST-3, MET-11). */
+export interface PoolUsageChange {
+  readonly kind: "poolUsage";
+  readonly pools: readonly PoolUsage[];
+  readonly removed: readonly string[];
+}
+
+export type ServiceLogLevel = ServiceLog["level"];
+export type ServiceLogFields = ServiceLog["fields"];
+
+/** Evaluates one Service by the rules of one configuration generation. */
+export type EvaluateService = (
+  service: Service,
+  allocator: Allocator,
+  options: EvaluationOptions,
+) => ServiceOutcome;
+
+export interface EvaluationOptions {
+  /**
+   * False until every Service with an address has taken it again after a start. Until then no Service gets a new address
+   * (LC-20, IPAM-53).
+   */
+  readonly mayAllocate: boolean;
+  /** Whether to wait for the Services that share its address, which may be about to change in the same way. */
+  readonly mayWaitForSharers?: boolean;
+  /** If there are no pools: the reason, and the fix. */
+  readonly whyNoPools?: string | undefined;
+  /** The class of the Services that this controller serves; empty: those without a class (IPAM-62). */
+  readonly loadBalancerClass: string;
+}

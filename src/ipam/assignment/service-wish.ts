@@ -1,0 +1,58 @@
+/** What a Service asks for when custom resources are in force: addresses, a pool, or neither (IPAM-12, IPAM-35). */
+import { type Holding, isMetBy, type Refusal } from "../allocator/index.ts";
+import type { IpAddress } from "../../protocols/ip/index.ts";
+import type { ServiceView } from "../../model/kube/index.ts";
+import { readAddresses } from "./address-families.ts";
+import { readAnnotation, type Annotation } from "./service-annotations.ts";
+
+export interface ServiceWish {
+  /** Present if the requested addresses cannot be read. */
+  readonly malformed?: Refusal;
+  /** The requested addresses in the order of the annotation; may be empty. */
+  readonly addresses: readonly IpAddress[];
+  /** The field or annotation that has the requested addresses. */
+  readonly addressField: string;
+  /** The value is empty if the Service names no pool. */
+  readonly pool: Annotation;
+}
+
+export function readWish(view: ServiceView): ServiceWish {
+  const pool = readAnnotation(view, "address-pool");
+  const listed = readAnnotation(view, "loadBalancerIPs");
+  const isListed = listed.value !== "";
+  const addressField = isListed ? `annotation ${listed.key}` : "spec.loadBalancerIP";
+  const nothing = { addresses: [], addressField, pool };
+  if (!isListed && view.loadBalancerIp === "") return nothing;
+  if (isListed && view.loadBalancerIp !== "") {
+    const problem = `service can not have both ${listed.key} and spec.loadBalancerIP`;
+    return { ...nothing, malformed: unfit(problem, "remove one of them") };
+  }
+  const texts = isListed
+    ? listed.value.split(",").map((text) => text.trim())
+    : [view.loadBalancerIp];
+  const read = readAddresses(texts);
+  if (read.ok) return { ...nothing, addresses: read.addresses };
+  const fix = "use one address of a pool, or one of each family";
+  return { ...nothing, malformed: unfit(`${addressField}: ${read.problem}`, fix) };
+}
+
+function unfit(problem: string, fix: string): Refusal {
+  return { reason: "unfit-addresses", problem, fix };
+}
+
+/** Why the Service must move: it asks for another pool or address than it holds. The log uses these names. */
+export function wishToMove(
+  { pool, addresses }: ServiceWish,
+  holding: Holding,
+): "differentPoolRequested" | "differentIPRequested" | undefined {
+  if (pool.value !== "" && pool.value !== holding.pool) return "differentPoolRequested";
+  const isAsked = addresses.length > 0;
+  return isAsked && !areMet(addresses, holding.addresses) ? "differentIPRequested" : undefined;
+}
+
+/** Whether the Service holds the requested addresses, in any order (IPAM-34). */
+function areMet(asked: readonly IpAddress[], held: readonly IpAddress[]): boolean {
+  return (
+    asked.length === held.length && asked.every((one) => held.some((other) => isMetBy(one, other)))
+  );
+}

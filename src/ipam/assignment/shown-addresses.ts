@@ -1,0 +1,49 @@
+/** The addresses in the status of a Service, and the annotation that names their pool. */
+import { formatAddress, type IpAddress } from "../../protocols/ip/index.ts";
+import type { LoadBalancerIngress, Service } from "../../model/kube/index.ts";
+
+/** The controller writes this annotation when custom resources are in force; users only read it (IPAM-72). */
+const allocatedPoolAnnotation = "metallb.io/ip-allocated-from-pool";
+
+/** A copy of the Service with these addresses in its status; `service` itself if it has them already. */
+export function showAddresses(service: Service, addresses: readonly IpAddress[]): Service {
+  const shown = service.status?.loadBalancer?.ingress ?? [];
+  const ips = addresses.map(formatAddress);
+  if (shown.length === ips.length && ips.every((ip, index) => isJust(shown[index], ip))) {
+    return service;
+  }
+  const loadBalancer = ips.length === 0 ? {} : { ingress: ips.map((ip) => ({ ip })) };
+  return { ...service, status: { ...service.status, loadBalancer } };
+}
+
+/** A copy of the Service whose annotation names this pool; `service` itself if it does already. Undefined: no pool. */
+export function showPool(service: Service, pool: string | undefined): Service {
+  const { metadata } = service;
+  if (metadata.annotations?.[allocatedPoolAnnotation] === pool) return service;
+  const { [allocatedPoolAnnotation]: _former, ...rest } = metadata.annotations ?? {};
+  const annotations = pool === undefined ? rest : { ...rest, [allocatedPoolAnnotation]: pool };
+  return { ...service, metadata: { ...metadata, annotations } };
+}
+
+/** The addresses in the status, separated by commas. */
+export function shownIn({ status }: Service): string {
+  return (status?.loadBalancer?.ingress ?? []).flatMap(({ ip }) => ip ?? []).join(",");
+}
+
+export function ingressCount(service: Service | undefined): number {
+  return service?.status?.loadBalancer?.ingress?.length ?? 0;
+}
+
+/** Whether both Services have the same status and pool annotation. Then a write would change nothing. */
+export function showsSame(a: Service, b: Service): boolean {
+  const shown = ({ metadata, status }: Service): string => {
+    const ingress = status?.loadBalancer?.ingress ?? [];
+    const entries = ingress.map(({ ip, hostname }) => [ip, hostname]);
+    return JSON.stringify([metadata.annotations?.[allocatedPoolAnnotation], entries]);
+  };
+  return shown(a) === shown(b);
+}
+
+function isJust(entry: LoadBalancerIngress | undefined, ip: string): boolean {
+  return entry?.ip === ip && !entry.hostname;
+}

@@ -1,0 +1,59 @@
+/** BGP communities in a ConfigMap: literals such as `65000:8`, and aliases that the document defines (LC-12). */
+import type { Faults } from "../config-error.ts";
+import { intendedCommunity } from "../intended-community.ts";
+import type { Located } from "../yaml/strict-yaml.ts";
+
+export type ConfigMapAliases = ReadonlyMap<string, number>;
+
+/** A community `A:B` as one number with A in its upper 16 bits (RFC 1997); undefined if the text is no such pair. */
+function parseCommunity(text: string): number | undefined {
+  const match = /^(\d+):(\d+)$/.exec(text);
+  const high = Number(match?.[1]);
+  const low = Number(match?.[2]);
+  return high <= 0xffff && low <= 0xffff ? high * 0x10000 + low : undefined;
+}
+
+/** The community as `A:B`. */
+export function formatCommunity(community: number): string {
+  return `${community >>> 16}:${community & 0xffff}`;
+}
+
+const fix = "write it as A:B with two numbers from 0 to 65535, such as 65000:8";
+
+/** Checks all aliases, also unused ones. */
+export function compileConfigMapAliases(
+  raw: ReadonlyMap<string, Located<string>>,
+  faults: Faults,
+): ConfigMapAliases {
+  const aliases = new Map<string, number>();
+  for (const [name, alias] of raw) {
+    const community = parseCommunity(alias.value);
+    if (community === undefined && !faults.isBroken(alias.location)) {
+      const problem = `alias "${name}" has no community value: "${alias.value}"`;
+      faults.add("bad-community", alias, problem, fix);
+    }
+    // A wrong alias is stored too, so that its uses are not reported as further errors.
+    aliases.set(name, community ?? 0);
+  }
+  return aliases;
+}
+
+/** The values of communities without repeats. An alias takes precedence over a literal. */
+export function compileConfigMapCommunities(
+  raw: readonly Located<string | undefined>[],
+  aliases: ConfigMapAliases,
+  faults: Faults,
+): number[] {
+  const communities = raw.map((one) => {
+    const text = one.value ?? "";
+    const community = aliases.get(text) ?? parseCommunity(text);
+    if (community === undefined) {
+      const problem = `"${text}" is neither an alias of bgp-communities nor a community`;
+      const meant = intendedCommunity(text);
+      const intended = meant === undefined ? `define the alias, or ${fix}` : `write ${meant}`;
+      faults.add("bad-community", one, problem, intended);
+    }
+    return community ?? 0;
+  });
+  return [...new Set(communities)];
+}

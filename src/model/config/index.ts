@@ -1,0 +1,84 @@
+/** Compiles a ConfigMap or custom resources to one validated configuration. */
+export {
+  isAvoided,
+  isBuggyAddress,
+  isInternalPeer,
+  poolContaining,
+  spreadsAddresses,
+  type BfdProfile,
+  type BgpAdvertisement,
+  type Config,
+  type Generation,
+  type Layer2Advertisement,
+  type NamespaceLimits,
+  type NodeNames,
+  type Peer,
+  type PeerSource,
+  type Pool,
+  type Reservation,
+  type ServiceAllocation,
+} from "./config.ts";
+export { costText, type PartialRefusal } from "./source/around-faults.ts";
+export { findingCodes } from "./finding-codes.ts";
+export { findingText, isError, type Finding } from "./finding.ts";
+export { AliasTargets, findControlCharacter, yamlProblem } from "./yaml/yaml-aliases.ts";
+export { findDeepNesting } from "./yaml/yaml-nesting.ts";
+export { explainYamlFault, type YamlFault } from "./yaml/yaml-fix.ts";
+export { nearestName } from "./nearest-name.ts";
+export { findOddCharacter, withPlainCharacters } from "./odd-character.ts";
+export { hasPlaceholder, placeholderFix } from "./placeholder.ts";
+export type { ConfigError, ConfigErrorCode } from "./config-error.ts";
+export {
+  compileConfigMap,
+  type CompileResult,
+  type ConfigMapGeneration,
+} from "./configmap/from-configmap.ts";
+export { readLegacyDocument, type LegacyDocument } from "./configmap/legacy-document.ts";
+export {
+  preempt,
+  preemptAnnotation,
+  spreadAnnotation,
+} from "./annotations/ownership-annotations.ts";
+export { limitAnnotation, limitOf } from "./annotations/namespace-limits.ts";
+export { reservedAnnotation } from "./annotations/reservations.ts";
+export { formatCommunity } from "./configmap/communities.ts";
+export { goDuration } from "./go-duration.ts";
+export { durationFix, parseDuration, parseDurationSeconds } from "./duration.ts";
+export { matchesAnySelector } from "./selector.ts";
+export {
+  findStrandedAddress,
+  type HeldAddress,
+  type TransitionRefusal,
+} from "./source/transitions.ts";
+export {
+  ConfigSource,
+  type ConfigInput,
+  type ConfigOutcome,
+  type ConfigSourceOptions,
+  type HeldAddresses,
+} from "./source/config-source.ts";
+export {
+  compileResources,
+  type CompiledResources,
+  type CompileOptions,
+  type CompileScope,
+} from "./resources/from-resources.ts";
+export type { ConfigObject } from "./source/resource-store.ts";
+export {
+  emptyResourceSet,
+  withoutTransient,
+  type ConfigKind,
+  type ResourceSet,
+} from "./resource-set.ts";
+export { tcpAoKeys } from "./resources/passwords.ts";
+export {
+  lastAddressesAnnotation,
+  misplacedAnnotation,
+  ownAnnotations,
+  portCheckSetting,
+  settingProblem,
+} from "./annotations/own-annotations.ts";
+export { prependSetting } from "./annotations/path-annotations.ts";
+export { missingSessions } from "./peer-groups.ts";
+export { peersByRouter } from "./resources/same-router.ts";
+export { beyondMetallbNative } from "./resources/native-limits.ts";

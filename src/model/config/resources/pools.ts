@@ -1,0 +1,234 @@
+/** Compiles IPAddressPools to pools without advertisements, which are attached later (CFG-10..CFG-15). */
+import { formatPrefix, type Family, type Prefix } from "../../../protocols/ip/index.ts";
+import type { IPAddressPool, Labels } from "../../kube/index.ts";
+import { parseAddressEntry } from "../address-entry.ts";
+import type { BgpAdvertisement, Layer2Advertisement, Pool, ServiceAllocation } from "../config.ts";
+import { nameOf, type FindingList, type ObjectReport } from "../finding-list.ts";
+import type { LabelIndex } from "../label-index.ts";
+import { limitAnnotation, readNamespaceLimits } from "../annotations/namespace-limits.ts";
+import {
+  type OwnSetting,
+  readSetting,
+  subnetAware,
+  warnOfUnknown,
+} from "../annotations/own-annotations.ts";
+import { spread } from "../annotations/ownership-annotations.ts";
+import { probe } from "../annotations/probe-annotation.ts";
+import type { PoolCache } from "./pool-cache.ts";
+import { findOverlaps } from "../prefix-overlap.ts";
+import { readReservations, reservedAnnotation } from "../annotations/reservations.ts";
+import { Fields, labelsOf, type Word } from "./fields.ts";
+import { SelectorList } from "./selectors.ts";
+
+const sharing: OwnSetting = {
+  name: "metallb-ts/sharing",
+  code: "OWN-6",
+  values: ["namespace"],
+  isNot: 'not "namespace"',
+  fix: 'write "namespace", so that Services share within their namespace only, or remove the annotation',
+};
+
+const ownSettings = [subnetAware, spread, probe, sharing].map(({ name }) => name);
+
+/** One entry of `spec.addresses`, with the prefixes that it consists of. */
+export interface PoolEntry {
+  readonly path: string;
+  readonly text: string;
+  readonly prefixes: readonly Prefix[];
+}
+
+/** The widest prefix of an entry. */
+interface Block {
+  readonly prefix: Prefix;
+  readonly entry: PoolEntry;
+}
+
+/** A pool while advertisements are attached to it. */
+export interface PoolDraft {
+  readonly object: IPAddressPool;
+  readonly name: string;
+  /** The labels of the object, by which advertisements select it. */
+  readonly labels: Labels;
+  readonly entries: readonly PoolEntry[];
+  /** For each family the entry whose widest prefix is the narrowest; undefined if the pool has no addresses of the family. */
+  readonly narrowest: Readonly<Record<Family, Block | undefined>>;
+  readonly report: ObjectReport;
+  /** Whether `metallb-ts/subnet-aware` applies to all L2Advertisements of the pool. */
+  readonly isSubnetAware: boolean;
+  /** The settings of the IPAddressPool object. */
+  readonly settings: Omit<Pool, "l2Advertisements" | "bgpAdvertisements">;
+  readonly l2Advertisements: Layer2Advertisement[];
+  readonly bgpAdvertisements: BgpAdvertisement[];
+}
+
+export interface PoolContext {
+  readonly namespaces: LabelIndex;
+  readonly cache: PoolCache;
+}
+
+/** The pools in the order of their names. Of several with the same name only the first counts. */
+export function compilePools(
+  objects: readonly IPAddressPool[],
+  context: PoolContext,
+  findings: FindingList,
+): ReadonlyMap<string, PoolDraft> {
+  const drafts = objects.map((object) =>
+    compilePool(object, context, findings.begin("IPAddressPool", object)),
+  );
+  const pools = new Map<string, PoolDraft>();
+  for (const draft of drafts) {
+    if (!pools.has(draft.name)) pools.set(draft.name, draft);
+    else refuseDuplicateName(draft);
+  }
+  const entries = drafts.map((draft) => draft.entries);
+  if (!context.cache.areDisjoint(entries)) {
+    const areApart = refuseOverlaps(drafts);
+    context.cache.setDisjoint(areApart ? entries : []);
+  }
+  return pools;
+}
+
+export function finishPool({ settings, l2Advertisements, bgpAdvertisements }: PoolDraft): Pool {
+  return { ...settings, l2Advertisements, bgpAdvertisements };
+}
+
+function narrowestBlocks(entries: readonly PoolEntry[]): Record<Family, Block | undefined> {
+  const narrowest: Record<Family, Block | undefined> = { 4: undefined, 6: undefined };
+  for (const entry of entries) {
+    const [first, ...rest] = entry.prefixes;
+    if (first === undefined) continue;
+    const prefix = rest.reduce((widest, one) => (one.bits < widest.bits ? one : widest), first);
+    const known = narrowest[prefix.family];
+    if (known === undefined || prefix.bits > known.prefix.bits) {
+      narrowest[prefix.family] = { prefix, entry };
+    }
+  }
+  return narrowest;
+}
+
+function compilePool(object: IPAddressPool, context: PoolContext, report: ObjectReport): PoolDraft {
+  const name = nameOf(object);
+  if (name === "") {
+    const at = { code: "CFG-10", path: "metadata.name" };
+    report.add({ ...at, message: "missing pool name", fix: "give the pool a name" });
+  }
+  const spec = new Fields(object?.spec, "spec", report, "CRD-10");
+  const entries = context.cache.validEntries(object) ?? readEntries(spec);
+  if (report.problems.length === 0) context.cache.setValidEntries(object, entries);
+  const serviceAllocation = compileAllocation(spec, context.namespaces);
+  const addresses = {
+    name,
+    prefixes: entries.flatMap(({ prefixes }) => prefixes),
+    avoidBuggyIps: spec.flag("avoidBuggyIPs"),
+  };
+  warnOfUnknown(object, [...ownSettings, reservedAnnotation, limitAnnotation], report);
+  const reserved = readReservations(object, addresses, report);
+  const namespaceLimits = readNamespaceLimits(object, report);
+  return {
+    object,
+    name,
+    labels: labelsOf(object),
+    entries,
+    narrowest: narrowestBlocks(entries),
+    report,
+    isSubnetAware: readSetting(object, subnetAware, report) === "true",
+    settings: {
+      ...addresses,
+      autoAssign: spec.flag("autoAssign", true),
+      ...(readSetting(object, spread, report) === "bounded" && { spread: "bounded" }),
+      ...(readSetting(object, probe, report) === "true" && { probe: true }),
+      ...(readSetting(object, sharing, report) === "namespace" && { sharing: "namespace" }),
+      ...(reserved.length > 0 && { reserved }),
+      ...(namespaceLimits && { namespaceLimits }),
+      ...(serviceAllocation && { serviceAllocation }),
+    },
+    l2Advertisements: [],
+    bgpAdvertisements: [],
+  };
+}
+
+/** Reads the entries. There must be at least one, and each must be a prefix or a range with addresses (CFG-10, CFG-11). */
+function readEntries(spec: Fields): readonly PoolEntry[] {
+  const before = spec.report.problems.length;
+  const words = spec.words("addresses");
+  // Entries of a wrong type have been reported already, and are not missing.
+  if (words.length === 0 && spec.report.problems.length === before) {
+    const fix = "list a prefix such as 192.0.2.0/24, or a range such as 192.0.2.10-192.0.2.20";
+    const message = "the pool has no prefixes defined";
+    spec.report.add({ code: "CFG-11", path: spec.pathOf("addresses"), message, fix });
+  }
+  return words.map((word) => ({ ...word, prefixes: readEntry(word, spec.report) }));
+}
+
+/** The prefixes of one entry. An invalid or empty entry has none, and is reported (CFG-10). */
+export function readEntry({ text, path }: Word, report: ObjectReport): readonly Prefix[] {
+  const entry = parseAddressEntry(text);
+  const at = { code: "CFG-10", path, value: text };
+  if (!entry.ok) {
+    report.add({ ...at, message: entry.problem, fix: entry.fix });
+    return [];
+  }
+  if (entry.empty !== undefined) {
+    report.add({ ...at, message: entry.empty.problem, fix: entry.empty.fix });
+  }
+  if (entry.warning !== undefined) {
+    const { problem: message, fix } = entry.warning;
+    report.add({ ...at, severity: "warning", message, fix });
+  }
+  return entry.prefixes;
+}
+
+/** The Services that the pool may serve; undefined: all Services (CFG-15). */
+function compileAllocation(pool: Fields, namespaces: LabelIndex): ServiceAllocation | undefined {
+  if (!pool.isSet("serviceAllocation")) return undefined;
+  const spec = pool.inner("serviceAllocation");
+  const names = spec.words("namespaces");
+  const listed = new Set<string>();
+  for (const { text, path } of names) {
+    if (listed.has(text)) {
+      const message = `the namespace "${text}" is listed twice`;
+      const fix = "remove one of the two";
+      spec.report.add({ code: "CFG-15", path, value: text, message, fix });
+    }
+    listed.add(text);
+  }
+  // The field is an int64. Large values are rounded.
+  const priority = spec.integer("priority", -(2 ** 63), 2 ** 63) ?? 0;
+  const ofNamespaces = new SelectorList(spec, "namespaceSelectors");
+  const ofServices = new SelectorList(spec, "serviceSelectors");
+  if (listed.size + ofNamespaces.length + ofServices.length === 0) {
+    return { priority, namespaces: listed, serviceSelectors: [[]] };
+  }
+  ofNamespaces.refuseRepeats();
+  ofServices.refuseRepeats();
+  const matching = [...namespaces.namesMatching(ofNamespaces.compile())].sort();
+  const serviceSelectors = ofServices.compile();
+  return { priority, namespaces: new Set([...listed, ...matching]), serviceSelectors };
+}
+
+/** Refuses a second pool of one name (CFG-13). It cannot come from the API server, but from files. */
+function refuseDuplicateName({ name, report }: PoolDraft): void {
+  if (name === "") return;
+  const message = `an earlier pool is named "${name}" too`;
+  const fix = "give each pool a name of its own";
+  report.add({ code: "CFG-13", path: "metadata.name", value: name, message, fix });
+}
+
+/** Reports for each entry its first overlap with an earlier one (CFG-12). Returns true if there is none. */
+function refuseOverlaps(drafts: readonly PoolDraft[]): boolean {
+  const placed = drafts.flatMap((draft) =>
+    draft.entries.flatMap((entry) => entry.prefixes.map((prefix) => ({ prefix, entry, draft }))),
+  );
+  const reported = new Set<PoolEntry>();
+  for (const { earlier, later } of findOverlaps(placed)) {
+    if (reported.has(later.entry)) continue;
+    reported.add(later.entry);
+    const { path, text } = later.entry;
+    const message =
+      `${formatPrefix(later.prefix)} of pool "${later.draft.name}" overlaps ` +
+      `${formatPrefix(earlier.prefix)} of pool "${earlier.draft.name}" (${earlier.entry.path})`;
+    const fix = "keep each address in one entry of one pool";
+    later.draft.report.add({ code: "CFG-12", path, value: text, message, fix });
+  }
+  return reported.size === 0;
+}

@@ -1,0 +1,77 @@
+import assert from "node:assert/strict";
+import { createSocket } from "node:dgram";
+import { createServer } from "node:net";
+import { afterEach, describe, it } from "node:test";
+import {
+  Gossip,
+  lanTimings,
+  type GossipCommand,
+  type GossipEvent,
+} from "../../protocols/memberlist/index.ts";
+import { checkGossipReach } from "./gossip-reach.ts";
+import { GossipSockets } from "./gossip-sockets.ts";
+
+const address = "127.0.0.1";
+const settings = { verifiesIncoming: true, verifiesOutgoing: true };
+const key = new Uint8Array(32).fill(7);
+
+describe("the check whether gossip reaches other speakers", { timeout: 60_000 }, () => {
+  const open: { close(): void }[] = [];
+  afterEach(() => {
+    for (const one of open.splice(0)) one.close();
+  });
+
+  /** A member that answers, without timers. Returns its port. */
+  async function startMember(keys: readonly Uint8Array[]): Promise<number> {
+    const addr = new Uint8Array([127, 0, 0, 1]);
+    const own = { name: "b", addr, port: 7946, timings: lanTimings, meta: new Uint8Array() };
+    const gossip = new Gossip({ ...own, isEncrypted: keys.length > 0, random: () => 0.5 });
+    const run = (command: GossipCommand): void => {
+      if (command.kind === "send") sockets.send(command);
+      if (command.kind === "answer") sockets.answer(command.stream, command.message);
+    };
+    const onEvent = (event: GossipEvent): void => {
+      for (const command of gossip.step(event, 0)) run(command);
+    };
+    const sockets = await GossipSockets.open({
+      ...settings,
+      address,
+      port: 0,
+      keys,
+      compresses: true,
+      tcpTimeoutMs: 5000,
+      onEvent,
+      onProblem: () => undefined,
+    });
+    open.push(sockets);
+    return sockets.port;
+  }
+  const check = (ports: readonly number[], withinMs?: number) =>
+    checkGossipReach(
+      ports.map((port) => ({ address, port })),
+      { ...settings, from: address, keys: [key], ...(withinMs !== undefined && { withinMs }) },
+    );
+
+  it("DOC-6: sees members that answer, each by UDP and by TCP", async () => {
+    const reached = { address, udp: true, tcp: true };
+    const ports = [await startMember([key]), await startMember([key])];
+    assert.deepEqual(await check(ports, 50_000), [reached, reached]);
+    assert.deepEqual(await check([]), []);
+  });
+
+  it("DOC-6: sees which of the two is closed, and that a member with another key gives no answer", async () => {
+    const server = createServer((socket) => socket.end());
+    await new Promise<void>((listening) => server.listen(0, address, listening));
+    open.push({ close: () => server.close() });
+    const { port: tcpOnly } = server.address() as { port: number };
+    const silent = createSocket("udp4");
+    await new Promise<void>((listening) => silent.bind(0, address, listening));
+    open.push({ close: () => silent.close() });
+    const other = await startMember([new Uint8Array(32).fill(8)]);
+    assert.deepEqual(await check([tcpOnly, silent.address().port, other], 600), [
+      { address, udp: false, tcp: true },
+      { address, udp: false, tcp: false },
+      { address, udp: false, tcp: true },
+    ]);
+  });
+});

@@ -1,0 +1,22 @@
+/** HTTP servers and clients, with limits for clients that are not authenticated. */
+export { FairTurns, TurnRefused } from "./fair-turns.ts";
+export { fetchText } from "./fetch-text.ts";
+export {
+  serveHealth,
+  serveMetrics,
+  type HttpServer,
+  type JsonPages,
+  type Unreadiness,
+} from "./http-server.ts";
+export {
+  RequestRefused,
+  serveHttps,
+  type HttpsAnswer,
+  type HttpsOptions,
+  type HttpsRequest,
+  type HttpsServer,
+} from "./https-server.ts";
+export { http, https } from "./node-http.ts";
+export { OpenConnections } from "./open-connections.ts";
+export { type PostAnswer, TlsPoster } from "./post-text.ts";
+export { serveProfiles } from "./profiler.ts";

@@ -1,0 +1,36 @@
+/** Reads files that other programs renew while this one runs: tokens, authorities and client certificates. */
+import { readFileSync } from "node:fs";
+import { monotonicMs } from "../process/index.ts";
+
+/** The current content. `renew` reads the files again, regardless of their age. */
+export type Renewed<T> = (options?: { readonly renew?: boolean }) => T;
+
+const longestAgeMs = 60_000;
+
+/**
+ * The contents of the files at these paths. All are read again after a minute. If a file cannot be read, its last
+ * content stays.
+ */
+export function renewedFiles<Name extends string>(
+  paths: Readonly<Record<Name, string>>,
+): Renewed<Partial<Record<Name, string>>> {
+  let texts: Partial<Record<Name, string>> = {};
+  let readAtMs = -Infinity;
+  return ({ renew = false } = {}) => {
+    if (renew || monotonicMs() - readAtMs >= longestAgeMs) {
+      const names = Object.keys(paths) as Name[];
+      const found = names.map((name) => [name, readIfThere(paths[name]) ?? texts[name]]);
+      texts = Object.fromEntries(found) as Partial<Record<Name, string>>;
+      readAtMs = monotonicMs();
+    }
+    return texts;
+  };
+}
+
+export function readIfThere(path: string): string | undefined {
+  try {
+    return readFileSync(path, "utf8");
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,90 @@
+/** Reads the TCP connections that the kernel tracks, by netlink, with the numbers of nfnetlink_conntrack.h. */
+import { readFileSync } from "node:fs";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { addressFromBytes, type IpAddress } from "../../protocols/ip/index.ts";
+import { conntrackRequest } from "../../protocols/netfilter/index.ts";
+import { attributeIn, bodyOf, NetfilterSocket } from "./netfilter-socket.ts";
+import { netlinkMessagesIn, parseAttributes } from "./netlink-messages.ts";
+
+/** A connection as its client sends it, before any NAT. */
+export interface TrackedConnection {
+  readonly source: IpAddress;
+  readonly destination: IpAddress;
+  /** The time since its last packet, up to a second too long. */
+  readonly idleMs: number;
+}
+
+const [CTA_TUPLE_ORIG, CTA_STATUS, CTA_PROTOINFO, CTA_TIMEOUT] = [1, 3, 4, 7];
+const IPS_SEEN_REPLY = 2;
+/** The states by their numbers in which the server has answered, and one side at least has not closed. */
+const openStates = { 2: "syn_recv", 3: "established", 4: "fin_wait", 5: "close_wait" };
+
+/** By state: the seconds that a packet may give a connection, in ascending order. */
+type Timeouts = ReadonlyMap<number, readonly number[]>;
+
+/** Whether a segment in the middle of an unknown connection begins a new one. The kernel's default is yes. */
+export function isConntrackLoose(): boolean {
+  return readSetting("loose") !== 0;
+}
+
+function readSetting(name: string): number | undefined {
+  try {
+    return Number(readFileSync(`/proc/sys/net/netfilter/nf_conntrack_tcp_${name}`, "utf8"));
+  } catch {
+    return undefined;
+  }
+}
+
+/** While data is not acknowledged, or is sent again and again, a shorter time than that of the state applies. */
+function readTimeouts(): Timeouts {
+  const shorter = ["unacknowledged", "max_retrans"].flatMap(
+    (name) => readSetting(`timeout_${name}`) ?? [],
+  );
+  return new Map(
+    Object.entries(openStates).map(([state, name]) => {
+      const usual = readSetting(`timeout_${name}`);
+      const all = usual === undefined ? [] : [usual, ...shorter.filter((one) => one < usual)];
+      return [Number(state), all.sort((a, b) => a - b)];
+    }),
+  );
+}
+
+/**
+ * Reports each open connection. A node may track a million, so the reading pauses after each datagram. Rejects with
+ * `SystemCallError`.
+ */
+export async function readOpenConnections(take: (one: TrackedConnection) => void): Promise<void> {
+  const timeouts = readTimeouts();
+  const socket = new NetfilterSocket();
+  try {
+    socket.send(conntrackRequest());
+    for (let datagram; (datagram = socket.receive()); await nextTurn()) {
+      for (const message of netlinkMessagesIn(datagram)) {
+        const connection = openConnectionIn(bodyOf(message), timeouts);
+        if (connection !== undefined) take(connection);
+      }
+    }
+  } finally {
+    socket.close();
+  }
+}
+
+function openConnectionIn(body: Buffer, timeouts: Timeouts): TrackedConnection | undefined {
+  const attributes = parseAttributes(body);
+  // CTA_PROTOINFO_TCP, and in it CTA_PROTOINFO_TCP_STATE.
+  const possible = timeouts.get(attributeIn(attributes.get(CTA_PROTOINFO), 1, 1)?.at(0) ?? 0);
+  const status = attributes.get(CTA_STATUS)?.readUInt32BE() ?? 0;
+  if (possible === undefined || (status & IPS_SEEN_REPLY) === 0) return undefined;
+  const idleMs = idleMsOf(attributes.get(CTA_TIMEOUT), possible);
+  // CTA_TUPLE_IP has source and destination, of either family.
+  const addresses = attributeIn(attributes.get(CTA_TUPLE_ORIG), 1) ?? Buffer.alloc(0);
+  const [source, destination] = parseAttributes(addresses).values().map(addressFromBytes);
+  return source && destination && { source, destination, idleMs };
+}
+
+/** The kernel keeps no time of the last packet, but each packet starts the timeout anew. 0 if that is not known. */
+function idleMsOf(timeout: Buffer | undefined, possible: readonly number[]): number {
+  const left = timeout?.readUInt32BE() ?? Number.POSITIVE_INFINITY;
+  const began = possible.find((seconds) => seconds >= left);
+  return began === undefined ? 0 : 1000 * (began - left);
+}

@@ -1,0 +1,39 @@
+/** System calls that Node does not offer: raw sockets, netlink, nftables, socket options. */
+export {
+  BfdListener,
+  type BfdSource,
+  neighborMac,
+  openBfdSender,
+  openEchoSocket,
+} from "./bfd-socket.ts";
+export { type CapturedPacket, CheckSocket, reserveTcpPort } from "./check-socket.ts";
+export { isConntrackLoose, readOpenConnections } from "./conntrack.ts";
+export { defaultRouteOf } from "./default-route.ts";
+export { type Dial, type DialEvents, type DialOptions, dialTcp } from "./dial-tcp.ts";
+export { findRouter } from "./find-router.ts";
+export { libc } from "./libc.ts";
+export { MulticastMemberships } from "./multicast-memberships.ts";
+export { checkNetfilter, type NetfilterProblem, netfilterProblem } from "./netfilter-socket.ts";
+export { routeTo } from "./netlink.ts";
+export {
+  readArpIgnore,
+  readForwarding,
+  scanNetworkInterfaces,
+  watchNetworkInterfaces,
+  type InterfaceWatchOptions,
+} from "./network-interfaces.ts";
+export { NftTable } from "./nft-table.ts";
+export { readNodeNetwork, readRpFilter } from "./node-network.ts";
+export { OwnedDescriptor } from "./owned-descriptor.ts";
+export {
+  ARP_REQUEST_FILTER,
+  arpSightingFilter,
+  type SenderRange,
+  NEIGHBOR_SIGHTING_FILTER,
+  NEIGHBOR_SOLICITATION_FILTER,
+  PacketSocket,
+  type FilterInstruction,
+  type PacketSocketOptions,
+} from "./packet-socket.ts";
+export { sendFrame } from "./send-frame.ts";
+export { keepHeapSmall, keepReturningMemory } from "./small-heap.ts";

@@ -1,0 +1,78 @@
+/** A netlink socket to the kernel's netfilter, and what its errors mean to a user. */
+import { getSystemErrorName } from "node:util";
+import { generationRequest } from "../../protocols/netfilter/index.ts";
+import { libc, SystemCallError } from "./libc.ts";
+import { parseAttributes, parseNetlink } from "./netlink-messages.ts";
+import { OwnedDescriptor } from "./owned-descriptor.ts";
+import { checked, openRawSocket } from "./readable-descriptor.ts";
+
+const [AF_NETLINK, NETLINK_NETFILTER] = [16, 12];
+const MSG_DONTWAIT = 0x40;
+/** The kernel writes datagrams of at most 32 KiB. */
+const DATAGRAM_BYTES = 32_768;
+
+/** Constructor and methods throw `SystemCallError`. */
+export class NetfilterSocket extends OwnedDescriptor {
+  readonly #datagram = Buffer.alloc(DATAGRAM_BYTES);
+
+  constructor() {
+    super(openRawSocket(AF_NETLINK, NETLINK_NETFILTER));
+  }
+
+  send(request: Uint8Array): void {
+    checked("send", libc().send(this.fd, request, request.length, 0));
+  }
+
+  /** The kernel writes each answer within the previous call. Undefined: there is none. The bytes are valid until the next call. */
+  receive(): Buffer | undefined {
+    const length = Number(libc().recv(this.fd, this.#datagram, DATAGRAM_BYTES, MSG_DONTWAIT));
+    if (length < 0 && libc().errorCode() === "EAGAIN") return undefined;
+    checked("recv", length);
+    const answer = this.#datagram.subarray(0, length);
+    const refusal = parseNetlink(answer).find((one) => one.kind === "error");
+    if (refusal === undefined) return answer;
+    throw new SystemCallError("netfilter", getSystemErrorName(-refusal.errno));
+  }
+}
+
+/** The attributes of a message, behind the headers of netlink and of netfilter. */
+export const bodyOf = (message: Buffer): Buffer => message.subarray(20);
+
+/** The value of an attribute that is nested in others, by their types from the outside in. */
+export function attributeIn(bytes: Buffer | undefined, ...types: number[]): Buffer | undefined {
+  return types.reduce((outer, type) => outer && parseAttributes(outer).get(type), bytes);
+}
+
+export interface NetfilterProblem {
+  readonly problem: string;
+  readonly fix: string;
+}
+
+export function netfilterProblem(error: unknown): NetfilterProblem {
+  const { code, message } = error as NodeJS.ErrnoException;
+  if (code === "EPERM" || code === "EACCES") {
+    return {
+      problem: "the speaker lacks the capability NET_ADMIN",
+      fix: "kubectl patch daemonset speaker -n metallb-system --type=json --patch-file=manifests/net-admin/speaker.yaml (in the chart: speaker.netAdmin=true)",
+    };
+  }
+  return {
+    problem: `the kernel refuses the speaker's rules (${message})`,
+    fix: "use Linux 5.12 or later, with nftables and connection tracking",
+  };
+}
+
+/** Why this process cannot use nftables. It changes nothing, so a kernel may still refuse a rule later. */
+export function checkNetfilter(): NetfilterProblem | undefined {
+  let socket: NetfilterSocket | undefined;
+  try {
+    socket = new NetfilterSocket();
+    socket.send(generationRequest());
+    socket.receive();
+    return undefined;
+  } catch (error) {
+    return netfilterProblem(error);
+  } finally {
+    socket?.close();
+  }
+}

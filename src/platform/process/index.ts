@@ -1,0 +1,38 @@
+/** This process: its flags, clocks, log, signals and start. */
+export {
+  atMostEvery,
+  monotonicMs,
+  NamedTimers,
+  restartNumber,
+  timestamp,
+  timestampMs,
+  timestampOfSecond,
+  monotonicNs,
+} from "./clock.ts";
+export {
+  parseGoFlags,
+  type FlagResult,
+  type FlagSpec,
+  type FlagSpecs,
+  type FlagValues,
+} from "./go-flags.ts";
+export {
+  createLogger,
+  logLevels,
+  silentLogger,
+  type LogFields,
+  type Logger,
+  type LoggerOptions,
+  type LogLevel,
+} from "./logger.ts";
+export { modernFlags, modernOnly, parseTlsFlags, switchFlag, textFlag } from "./modern-flags.ts";
+export {
+  standardStreams,
+  StoppedAtStart,
+  stopSignal,
+  type ProgramOutput,
+  type StopSignal,
+} from "./process.ts";
+export { traceSources } from "./source-lines.ts";
+export { startProgram, type ProcessInterface, type ProgramStart } from "./start-program.ts";
+export { textOfBytes } from "./text-of-bytes.ts";

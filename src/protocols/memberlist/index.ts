@@ -1,0 +1,27 @@
+/** Gossip between speakers: the protocol of hashicorp/memberlist as a state machine without side effects. */
+export { Gossip } from "./gossip.ts";
+export type { GossipOptions } from "./gossip-options.ts";
+export type {
+  FailedJoin,
+  GossipCommand,
+  GossipEvent,
+  MemberChange,
+  SuspicionExtension,
+} from "./gossip-messages.ts";
+export { isUsable, type Member, type MemberState, type SocketAddress } from "./member.ts";
+export { socketAddressOf } from "./packet-sender.ts";
+export { lanTimings, broadcastMs, type Timings, wanTimings } from "./timings.ts";
+export type { SuspectOrDead, PacketMessage, PushPull, StreamMessage } from "./codec/index.ts";
+export {
+  decodePacket,
+  encodeMessage,
+  encodePacket,
+  encodeStream,
+  gossipKey,
+  gossipKeys,
+  Keyring,
+  type SecretKeys,
+  type PacketProblem,
+  type ProblemReason,
+  StreamReader,
+} from "./codec/index.ts";

@@ -1,0 +1,248 @@
+/**
+ * Finds out whether a node died together with its speaker. A dead speaker proves nothing about its node, so each
+ * speaker asks the node itself, and sends the result to the watchers of the dead member. A node counts as dead if more
+ * than half of the ring get no answer.
+ */
+import {
+  type GossipCommand,
+  isUsable,
+  type Member,
+  type SocketAddress,
+  socketAddressOf,
+} from "../memberlist/index.ts";
+import { encodeDetectorMessage, type NodeMessage } from "./detector/detector-messages.ts";
+import type { CheckNodeCommand } from "./detector/detector-tools.ts";
+import { decodeSpeakerMeta } from "./speaker-meta.ts";
+import { watchersOf } from "./watchers.ts";
+
+export interface DeadNodesTools {
+  /** The name of this speaker's node. */
+  readonly name: string;
+  members(): ReadonlyMap<string, Member>;
+  user(to: SocketAddress, payload: Uint8Array): GossipCommand;
+}
+
+export type DeadNodeCommand =
+  | GossipCommand
+  | CheckNodeCommand
+  /** The node answers this speaker. Only one speaker gets this command. */
+  | { readonly kind: "node-alive"; readonly node: string }
+  /** The node is dead. Only one or two speakers get this command. */
+  | {
+      readonly kind: "node-dead";
+      readonly node: string;
+      /** The speakers that get no answer, of `speakers` in all. */
+      readonly silentFor: readonly string[];
+      readonly speakers: number;
+    }
+  /** So many nodes are silent at once that the network must be the reason. Nothing follows. */
+  | {
+      readonly kind: "network-fault";
+      readonly nodes: readonly string[];
+      readonly speakers: number;
+      /** This speaker may be the one that is cut off. Of a majority only one speaker gets this command. */
+      readonly isInMinority: boolean;
+    };
+
+const [markTimer, checkTimer] = ["dead-node ", "check-node "];
+/** A node may die after its speaker, and a vote may be lost. So the question is repeated, and old votes expire. */
+const checkAgainMs = 1000;
+const voteMs = 3000;
+/** The time for the first watcher before the second one acts, and for further deaths to become known. */
+const graceMs = 1500;
+
+/** What is known about the node of a dead member. */
+interface NodeCase {
+  /** The speakers that get no answer from it, with the time of their last vote. */
+  readonly votes: Map<string, number>;
+  /** The first watcher when this speaker last voted. */
+  votedTo?: string | undefined;
+  /** Whether it answered this speaker the last time. */
+  answers: boolean;
+  /** `waiting`: a majority agrees, and the timer runs. `closed`: this speaker does nothing more about it. */
+  state: "open" | "waiting" | "closed";
+  /** It is closed because the pods are marked. They are restored when the node answers, which opens it again. */
+  isMarked?: boolean;
+}
+
+export class DeadNodes {
+  readonly #tools: DeadNodesTools;
+  readonly #cases = new Map<string, NodeCase>();
+  #pods = 0;
+
+  constructor(tools: DeadNodesTools) {
+    this.#tools = tools;
+  }
+
+  /** The number of speaker pods, including those of dead nodes. */
+  setPods(count: number): void {
+    this.#pods = count;
+  }
+
+  onMember(change: "join" | "leave" | "update", { name }: Member): DeadNodeCommand[] {
+    if (change !== "leave") return this.#forget(name);
+    // Votes that went to this member are lost, so they are cast again.
+    const unheard = [...this.#cases].flatMap(([node, { votedTo, state }]) =>
+      state !== "closed" && votedTo === name ? node : [],
+    );
+    return [name, ...unheard]
+      .filter((node) => this.#isDead(node))
+      .map((node) => ({ kind: "check-node", node }));
+  }
+
+  /** Takes the result of this speaker's own question to the node (NODE-1). */
+  checked(node: string, isSilent: boolean, nowMs: number): DeadNodeCommand[] {
+    if (!this.#isDead(node)) return this.#forget(node);
+    const { name } = this.#tools;
+    const known = this.#caseOf(node);
+    const again = { kind: "set-timer", name: checkTimer + node, ms: checkAgainMs } as const;
+    const hadAnswered = known.answers;
+    known.answers = !isSilent;
+    if (isSilent) {
+      const fault = this.#networkFault();
+      if (fault !== undefined) return [again, ...fault];
+      const watchers = this.#watchers(node);
+      [known.votedTo] = watchers;
+      return [
+        again,
+        ...this.#sendTo(watchers, "node-silent", node),
+        ...this.#vote(node, name, nowMs),
+      ];
+    }
+    known.votes.delete(name);
+    const isNews = !hadAnswered && known.state === "open" && this.#watchers(node)[0] === name;
+    if (known.isMarked) this.#cases.set(node, { votes: new Map(), answers: true, state: "open" });
+    return isNews && !this.#isInMinority() ? [again, { kind: "node-alive", node }] : [again];
+  }
+
+  /** This speaker has marked the node's pods. The other watcher must not do it again, against the kubelet (NODE-4). */
+  marked(node: string): DeadNodeCommand[] {
+    return this.#sendTo(this.#watchers(node), "node-marked", node);
+  }
+
+  onMessage({ kind, name, about }: NodeMessage, nowMs: number): DeadNodeCommand[] {
+    const members = this.#tools.members();
+    const sender = members.get(name);
+    if (sender === undefined || !isUsable(sender) || !members.has(about)) return [];
+    if (kind === "node-silent") return this.#vote(about, name, nowMs);
+    if (this.#isDead(about)) this.#closeAsMarked(about);
+    return [];
+  }
+
+  /** Undefined if the timer belongs to another part of the speaker. */
+  onTimer(name: string, nowMs: number): DeadNodeCommand[] | undefined {
+    const prefix = [markTimer, checkTimer].find((one) => name.startsWith(one));
+    if (prefix === undefined) return undefined;
+    const node = name.slice(prefix.length);
+    if (!this.#isDead(node)) return this.#forget(node);
+    if (prefix === checkTimer) return [{ kind: "check-node", node }];
+    const known = this.#caseOf(node);
+    if (known.state !== "waiting") return [];
+    known.state = "open";
+    const silentFor = this.#majority(known, nowMs);
+    return silentFor === undefined ? [] : this.#declareDead(node, silentFor);
+  }
+
+  /** NODE-2. If two thirds have voted, no more than a third can be silent, so there is no need to wait. */
+  #vote(node: string, voter: string, nowMs: number): DeadNodeCommand[] {
+    const known = this.#caseOf(node);
+    known.votes.set(voter, nowMs);
+    if (known.state === "closed" || !this.#isDead(node)) return [];
+    const silentFor = this.#majority(known, nowMs);
+    if (silentFor === undefined) return [];
+    const place = this.#watchers(node).indexOf(this.#tools.name);
+    const isClear = 3 * silentFor.length >= 2 * this.#speakers();
+    if (place === 0 && isClear) return this.#declareDead(node, silentFor);
+    if (place < 0 || known.state === "waiting") return [];
+    known.state = "waiting";
+    const ms = (isClear ? place : place + 1) * graceMs;
+    return [{ kind: "set-timer", name: markTimer + node, ms }];
+  }
+
+  /** The speakers that get no answer, if they are more than half and this one is among them. */
+  #majority({ votes }: NodeCase, nowMs: number): string[] | undefined {
+    const names = [...votes].flatMap(([name, atMs]) => (nowMs - atMs <= voteMs ? name : []));
+    return names.includes(this.#tools.name) && 2 * names.length > this.#speakers()
+      ? names
+      : undefined;
+  }
+
+  #declareDead(node: string, silentFor: string[]): DeadNodeCommand[] {
+    const fault = this.#networkFault();
+    this.#closeAsMarked(node);
+    return (
+      fault ?? [
+        { kind: "node-dead", node, silentFor: silentFor.sort(), speakers: this.#speakers() },
+      ]
+    );
+  }
+
+  /** A case that a fault of the network has closed stays so. */
+  #closeAsMarked(node: string): void {
+    const known = this.#caseOf(node);
+    known.isMarked ||= known.state !== "closed";
+    known.state = "closed";
+  }
+
+  /**
+   * NODE-3. Undefined if there is no such fault. Its nodes are left to Kubernetes for good. Otherwise the last ones to
+   * return would count as dead.
+   */
+  #networkFault(): DeadNodeCommand[] | undefined {
+    const nodes = [...this.#tools.members().keys()].filter(
+      (name) => this.#isDead(name) && !this.#caseOf(name).answers,
+    );
+    const speakers = this.#speakers();
+    if (nodes.length < 2 || 3 * nodes.length <= speakers) return undefined;
+    const open = nodes.map((node) => this.#caseOf(node)).filter(({ state }) => state !== "closed");
+    for (const known of open) known.state = "closed";
+    const isInMinority = this.#isInMinority();
+    const isReporter = isInMinority || this.#watchers("")[0] === this.#tools.name;
+    if (open.length === 0 || !isReporter) return [];
+    return [{ kind: "network-fault", nodes: nodes.sort(), speakers, isInMinority }];
+  }
+
+  #isInMinority(): boolean {
+    return 2 * [...this.#tools.members().values()].filter(isUsable).length <= this.#speakers();
+  }
+
+  #sendTo(watchers: readonly string[], kind: NodeMessage["kind"], node: string): GossipCommand[] {
+    const payload = encodeDetectorMessage({ kind, name: this.#tools.name, about: node });
+    return watchers.flatMap((name) => {
+      const member = this.#tools.members().get(name);
+      const isOther = member !== undefined && name !== this.#tools.name;
+      return isOther ? this.#tools.user(socketAddressOf(member), payload) : [];
+    });
+  }
+
+  #caseOf(node: string): NodeCase {
+    const known = this.#cases.get(node) ?? { votes: new Map(), answers: false, state: "open" };
+    this.#cases.set(node, known);
+    return known;
+  }
+
+  /** All speakers that belong to the ring, dead ones too. So a small part of a divided ring has no majority. */
+  #speakers(): number {
+    const members = [...this.#tools.members().values()];
+    return Math.max(this.#pods, members.filter(({ state }) => state !== "left").length);
+  }
+
+  /** MetalLB speakers do not take part. */
+  #watchers(node: string): string[] {
+    const names = [...this.#tools.members().values()].flatMap((member) => {
+      const isMetallbTs =
+        member.name === this.#tools.name || decodeSpeakerMeta(member.meta) !== undefined;
+      return isMetallbTs && isUsable(member) ? member.name : [];
+    });
+    return watchersOf(node, names);
+  }
+
+  #isDead(node: string): boolean {
+    return node !== this.#tools.name && this.#tools.members().get(node)?.state === "dead";
+  }
+
+  #forget(node: string): DeadNodeCommand[] {
+    if (!this.#cases.delete(node)) return [];
+    return [markTimer, checkTimer].map((prefix) => ({ kind: "cancel-timer", name: prefix + node }));
+  }
+}

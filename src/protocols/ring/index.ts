@@ -1,0 +1,25 @@
+/**
+ * The ring of speakers: which members are alive, by memberlist's gossip and by heartbeats among metallb-ts speakers.
+ */
+export { minSilenceLimitMs } from "./detector/heartbeat-record.ts";
+export type { ClaimChanges } from "./claim-gossip.ts";
+export type { ClaimedAddressUse } from "./claims.ts";
+export type { DetectorNews } from "./detector/detector.ts";
+export type { AbsenceNews, AbsenceTimes } from "./absences.ts";
+export type { AskedMember } from "./node-questions.ts";
+export {
+  decodeSpeakerMeta,
+  encodeSpeakerMeta,
+  type SpeakerMeta,
+  waitField,
+} from "./speaker-meta.ts";
+export {
+  defaultHeartbeatMs,
+  Ring,
+  type RingCommand,
+  type RingEvent,
+  type RingOptions,
+} from "./ring.ts";
+export { watchersOf, watchesBefore } from "./watchers.ts";
+export type { WatchedMember } from "./detector/watched-members.ts";
+export type { NodeAnswer } from "./detector/detector-tools.ts";

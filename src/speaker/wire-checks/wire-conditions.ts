@@ -1,0 +1,94 @@
+/** Builds the conditions of a Service's status object from the results of wire checks and the known conflicts. */
+
+import { formatAddress, type IpAddress, type MacAddress } from "../../protocols/ip/index.ts";
+import {
+  announcedBy,
+  type Conflict,
+  namedMac,
+  seenWithoutOthers,
+  seenOfService,
+  type OwnedService,
+  type WireCheck,
+  type WireCondition,
+} from "../../announce/wire-checks/index.ts";
+import type { ConflictWatch } from "./conflict-watch.ts";
+import type { SetupConflicts } from "./setup-conflicts.ts";
+
+export interface WireConditionsOptions {
+  readonly self: string;
+  readonly check: Pick<WireCheck, "assignments" | "resultOf">;
+  readonly conflicts: Pick<ConflictWatch, "conflicts" | "causeOf" | "nodeWith">;
+  readonly setup: Pick<SetupConflicts, "of">;
+}
+
+/** It names no node, so that another speaker that takes over the check has nothing to write. */
+export const portChecksOff: WireCondition = {
+  type: "Reached",
+  status: "Unknown",
+  reason: "NotChecked",
+  message: "unknown, the speaker that checks the address has --port-check=false",
+};
+
+export class WireConditions {
+  readonly #options: WireConditionsOptions;
+
+  constructor(options: WireConditionsOptions) {
+    this.#options = options;
+  }
+
+  /** Undefined: not all addresses were checked yet. */
+  seenOf({ ips, owner }: OwnedService): WireCondition | undefined {
+    const { check, conflicts } = this.#options;
+    const results = ips.map(formatAddress).flatMap((ip) => {
+      const result = check.resultOf(ip);
+      return result === undefined ? [] : [[ip, result] as const];
+    });
+    const nodeWith = (mac: MacAddress) => conflicts.nodeWith(mac);
+    const seen = results.length < ips.length ? undefined : seenOfService(owner, results, nodeWith);
+    const otherAnswers = new Set(
+      results.flatMap(([, one]) => one.otherAnswers.map(({ mac }) => mac)),
+    );
+    const causes = this.#reported(ips).filter(({ mac }) => otherAnswers.has(mac));
+    return seen && { ...seen, message: `${seen.message}${this.#causesOf(causes)}` };
+  }
+
+  /** Undefined: no other machine uses the addresses, and this node's setup causes no conflict. */
+  conflictOf(owned: OwnedService): WireCondition | undefined {
+    const { conflicts, setup } = this.#options;
+    const reported = this.#reported(owned.ips);
+    const faults = setup.of(owned);
+    const reason = reported.length > 0 ? "AnotherMachine" : faults[0]?.reason;
+    if (reason === undefined) return undefined;
+    const byCause = Map.groupBy(reported, (one) => this.#causesOf([one]));
+    const others = [...byCause].map(([cause, all]) => {
+      const uses = all.map(
+        ({ mac, kind, ip }) => `${namedMac(mac, conflicts.nodeWith(mac))} ${kind} ${ip}`,
+      );
+      return `${uses.join("; ")}${cause}`;
+    });
+    const message = [...others, ...faults.map((fault) => fault.message)].join("; ");
+    return { type: "Conflict", status: "True", reason, message };
+  }
+
+  #reported(ips: readonly IpAddress[]): Conflict[] {
+    const { conflicts } = this.#options.conflicts;
+    return ips.flatMap((ip) => [...conflicts.reportedFor(formatAddress(ip))]);
+  }
+
+  /** The known causes, each once. */
+  #causesOf(reported: readonly Conflict[]): string {
+    const found = reported.map((one) => this.#options.conflicts.causeOf(one));
+    const texts = found.flatMap(({ isFound, fix }) => (isFound ? `: ${fix}` : []));
+    return [...new Set(texts)].join("");
+  }
+
+  /** The conditions that this node, as the owner, knows before any check. They are part of the Service's first status. */
+  first(service: string): readonly WireCondition[] {
+    const { self, check } = this.#options;
+    const owned = check.assignments.ownedService(service);
+    if (owned === undefined || owned.owner !== self) return [];
+    const isAlone = check.assignments.askerOf(service) === self;
+    const reported = [isAlone ? seenWithoutOthers(owned) : undefined, this.conflictOf(owned)];
+    return [announcedBy(owned), ...reported.filter((one) => one !== undefined)];
+  }
+}

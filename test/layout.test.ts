@@ -1,0 +1,93 @@
+/** The folders and their imports are what tools/folders.ts and ARCHITECTURE.md say. */
+import assert from "node:assert/strict";
+import { globSync, readdirSync, readFileSync } from "node:fs";
+import { basename, dirname, join, posix } from "node:path";
+import { describe, it } from "node:test";
+import { folders, pureFolders } from "../tools/folders.ts";
+
+const root = dirname(import.meta.dirname);
+const read = (path: string): string => readFileSync(join(root, path), "utf8");
+const code = globSync("{src,sandbox}/**/*.ts", { cwd: root, exclude: ["**/*.test.ts"] });
+
+/** Imports of types and imports at run time count too. */
+const imports = code.flatMap((from) =>
+  [...read(from).matchAll(/(?:from|import)\s*\(?\s*"(\.{1,2}\/[^"]+\.ts)"/g)].map((match) => ({
+    from,
+    to: posix.join(dirname(from), match[1] as string),
+  })),
+);
+
+const first = (path: string, parts: number): string => path.split("/").slice(0, parts).join("/");
+const folderOf = (path: string): string => first(path, 2);
+const moduleOf = (path: string): string => first(path, folders[folderOf(path)]?.hasModules ? 3 : 2);
+
+function circles(edges: readonly { from: string; to: string }[]): string[] {
+  const next = Map.groupBy(edges, ({ from }) => from);
+  const done = new Set<string>();
+  const found = new Set<string>();
+  const visit = (node: string, path: readonly string[]): void => {
+    if (path.includes(node)) found.add([...path.slice(path.indexOf(node)), node].join(" -> "));
+    else if (!done.has(node)) {
+      for (const { to } of next.get(node) ?? []) visit(to, [...path, node]);
+      done.add(node);
+    }
+  };
+  for (const node of next.keys()) visit(node, []);
+  return [...found];
+}
+
+describe("layout", () => {
+  it("has at most twelve folders in src, all of them in the table", () => {
+    const names = readdirSync(join(root, "src"));
+    assert.ok(names.length <= 12, names.join(" "));
+    assert.deepEqual(
+      [...new Set(code.map(folderOf))].filter((path) => !(path in folders)),
+      [],
+    );
+  });
+
+  it("has at most 25 source files in a folder of src, beside its index", () => {
+    const files = code.filter((path) => path.startsWith("src/") && basename(path) !== "index.ts");
+    const crowded = [...Map.groupBy(files, dirname)].filter(([, inside]) => inside.length > 25);
+    assert.deepEqual(
+      crowded.map(([folder]) => folder),
+      [],
+    );
+  });
+
+  it("imports only folders that stand below", () => {
+    assert.ok(imports.length > 1000, `only ${imports.length} imports were seen`);
+    const upward = imports.filter(
+      ({ from, to }) =>
+        folderOf(from) !== folderOf(to) &&
+        !folders[folderOf(from)]?.imports.includes(basename(folderOf(to))),
+    );
+    assert.deepEqual(upward, []);
+  });
+
+  it("imports another module only by its index", () => {
+    const past = imports.filter(
+      ({ from, to }) => moduleOf(from) !== moduleOf(to) && basename(to) !== "index.ts",
+    );
+    // Each verb of the command line loads only the files that it needs.
+    assert.deepEqual(
+      past.filter(({ from }) => folderOf(from) !== "src/cli"),
+      [],
+    );
+  });
+
+  it("has no modules that import each other in a circle", () => {
+    const edges = imports.map(({ from, to }) => ({ from: moduleOf(from), to: moduleOf(to) }));
+    assert.deepEqual(circles(edges.filter(({ from, to }) => from !== to)), []);
+  });
+
+  it("lets the linter refuse effects in exactly the pure folders", () => {
+    const { overrides } = JSON.parse(read(".oxlintrc.json")) as {
+      overrides: { files: string[] }[];
+    };
+    assert.deepEqual(
+      overrides[0]?.files,
+      pureFolders.map((path) => `${path}/**`),
+    );
+  });
+});
