@@ -4,7 +4,7 @@
  * answers counted with each window.
  *
  * From start to the first answer; memory and processor time at rest; round trips one after the other; answers a second
- * with 64, 256 or 1024 questions under way (`window` is the one that gives most); round trips, a millisecond apart,
+ * with 64, 256 or 1024 requests under way (`window` is the one that gives most); round trips, a millisecond apart,
  * while the API server starts anew and the speaker lists everything again; and how long a stopped process is answered
  * for. The first row, `kernel`, is the bar for answers in the kernel: the node's own kernel, asked for its own address.
  *

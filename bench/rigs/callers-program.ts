@@ -75,8 +75,8 @@ const addressPool = {
 
 async function review(): Promise<void> {
   const kind = { group: "metallb.io", version: "v1beta1", kind: "IPAddressPool" };
-  const question = { uid: "1", kind, operation: "CREATE", object: addressPool };
-  const body = { apiVersion: "admission.k8s.io/v1", kind: "AdmissionReview", request: question };
+  const review = { uid: "1", kind, operation: "CREATE", object: addressPool };
+  const body = { apiVersion: "admission.k8s.io/v1", kind: "AdmissionReview", request: review };
   const path = "/validate-metallb-io-v1beta1-ipaddresspool";
   const text = await fetchPage(settings.controller, path, JSON.stringify(body));
   if (!text.includes('"allowed":true')) throw new Error(text);

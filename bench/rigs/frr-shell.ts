@@ -1,4 +1,4 @@
-/** One open connection to a daemon of FRR, for questions that come too often for a new `vtysh` each time. */
+/** One open connection to a daemon of FRR, for requests that come too often for a new `vtysh` each time. */
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 

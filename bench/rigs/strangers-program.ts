@@ -11,7 +11,7 @@ import { parseAddress } from "../../src/protocols/ip/index.ts";
 import type { Service } from "../../src/model/kube/index.ts";
 import { KubeClient, loadKubeConnection, type ResourceRef } from "../../src/platform/kube/index.ts";
 import { PacketSocket, scanNetworkInterfaces } from "../../src/platform/linux/index.ts";
-import { arpQuestions } from "../../test/support/lan-questions.ts";
+import { arpRequests } from "../../test/support/lan-questions.ts";
 import type { CallerSettings } from "./callers-program.ts";
 
 export type StrangerSettings = Omit<CallerSettings, "token" | "secret">;
@@ -111,17 +111,17 @@ often(10, () => {
 const eth0 = scanNetworkInterfaces().find(({ name }) => name === "eth0");
 const target = parseAddress(service);
 if (eth0?.mac === undefined || target === undefined) throw new Error("no eth0, or no address");
-const questions = arpQuestions(target, eth0.mac);
+const requests = arpRequests(target, eth0.mac);
 const frames = new PacketSocket({
   interfaceIndex: eth0.index,
-  etherType: questions.etherType,
+  etherType: requests.etherType,
   filter: [[0x06, 0, 0, 0]],
   onFrame: () => undefined,
   onFailure: (error) => process.stderr.write(`${error.message}\n`),
 });
 let asked = 0;
 often(100, () => {
-  for (let index = 0; index < 20; index++) frames.send(questions.ask(asked++ % 65_535));
+  for (let index = 0; index < 20; index++) frames.send(requests.ask(asked++ % 65_535));
 });
 
 /** A user with the right to create Services: sixty wait forever, and one of them changes all the time. */

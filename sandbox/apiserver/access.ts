@@ -11,8 +11,8 @@ import type { Admission } from "./server-state.ts";
 import type { ServiceAccountTokens } from "./service-account-tokens.ts";
 import type { Store } from "./store.ts";
 
-const ADMIN: User = { name: "admin", groups: ["system:masters", "system:authenticated"] };
-const ANONYMOUS: User = { name: "system:anonymous", groups: ["system:unauthenticated"] };
+const admin: User = { name: "admin", groups: ["system:masters", "system:authenticated"] };
+const anonymous: User = { name: "system:anonymous", groups: ["system:unauthenticated"] };
 
 export interface AccessOptions {
   tokens: Readonly<Record<string, User>> | undefined;
@@ -34,9 +34,9 @@ export class Access {
     const token = /^Bearer (.+)$/i.exec(authorization ?? "")?.[1];
     const user = token ? this.userOf(token) : undefined;
     if (user) return user;
-    if (!tokens) return ADMIN;
+    if (!tokens) return admin;
     if (token || authorization) throw unauthorized();
-    return ANONYMOUS;
+    return anonymous;
   }
 
   /** The user of a static token or of a service account's token; undefined if the token is not valid. */
@@ -58,7 +58,7 @@ export class Access {
   /** The reason why the user may do it; undefined if the user may not. */
   reason(user: User, act: Act): string | undefined {
     const isOpen = act.path !== undefined && /^\/(healthz|readyz|livez|version)/.test(act.path);
-    if (!this.#options.rbac) return user === ANONYMOUS && !isOpen ? undefined : "RBAC is off";
+    if (!this.#options.rbac) return user === anonymous && !isOpen ? undefined : "RBAC is off";
     return rbac.allowedBecause(this.#options.store, user, act);
   }
 

@@ -66,7 +66,7 @@ export function conflict(subject: Subject, name: string, why: string): ApiError 
   return new ApiError(409, "Conflict", message, about(subject, name));
 }
 
-export const STALE =
+export const stale =
   "the object has been modified; please apply your changes to the latest version and try again";
 
 export function badRequest(message: string): ApiError {

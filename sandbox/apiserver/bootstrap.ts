@@ -4,15 +4,15 @@ import { storageOf } from "./resource.ts";
 import type { ServerState } from "./server-state.ts";
 import { create, ownContext } from "./write.ts";
 
-const NAMESPACES = ["default", "kube-system", "kube-public", "kube-node-lease"];
+const namespaces = ["default", "kube-system", "kube-public", "kube-node-lease"];
 
 /** `kubernetesIp` is the first address of the service range. */
 export async function bootstrap(state: ServerState, kubernetesIp: string): Promise<void> {
-  for (const name of NAMESPACES) {
+  for (const name of namespaces) {
     await ensure(state, "v1", "Namespace", { metadata: { name } });
     await ensure(state, "v1", "ServiceAccount", { metadata: { name: "default", namespace: name } });
   }
-  for (const role of ROLES) await ensureRole(state, role);
+  for (const role of roles) await ensureRole(state, role);
   const labels = { component: "apiserver", provider: "kubernetes" };
   await ensure(state, "v1", "Service", {
     metadata: { name: "kubernetes", namespace: "default", labels } as never,
@@ -26,8 +26,8 @@ interface BootstrapRole {
   rules: Json[];
 }
 
-const OPEN_PATHS = ["/healthz", "/livez", "/readyz", "/version", "/version/"];
-const DISCOVERY_PATHS = ["/api", "/api/*", "/apis", "/apis/*", "/openapi", "/openapi/*"];
+const openPaths = ["/healthz", "/livez", "/readyz", "/version", "/version/"];
+const discoveryPaths = ["/api", "/api/*", "/apis", "/apis/*", "/openapi", "/openapi/*"];
 
 function mayCreate(group: string, ...resources: string[]): Json {
   return { verbs: ["create"], apiGroups: [group], resources };
@@ -38,7 +38,7 @@ function mayGet(nonResourceURLs: string[]): Json {
 }
 
 /** The cluster roles that all users need, each bound to its groups. */
-const ROLES: readonly BootstrapRole[] = [
+const roles: readonly BootstrapRole[] = [
   {
     name: "cluster-admin",
     groups: ["system:masters"],
@@ -58,12 +58,12 @@ const ROLES: readonly BootstrapRole[] = [
   {
     name: "system:discovery",
     groups: ["system:authenticated"],
-    rules: [mayGet([...DISCOVERY_PATHS, ...OPEN_PATHS])],
+    rules: [mayGet([...discoveryPaths, ...openPaths])],
   },
   {
     name: "system:public-info-viewer",
     groups: ["system:authenticated", "system:unauthenticated"],
-    rules: [mayGet(OPEN_PATHS)],
+    rules: [mayGet(openPaths)],
   },
 ];
 

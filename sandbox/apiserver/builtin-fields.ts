@@ -6,7 +6,7 @@
  * tag (a.b for fields that protobuf nests and JSON does not), ! required, @ strategic merge by key, ~ retainKeys,
  * % list map keys, + set, ^ atomic.
  */
-export const BUILTIN_TYPES = `
+export const builtinTypes = `
 Namespace> metadata:ObjectMeta#1 spec:NamespaceSpec#2 status:NamespaceStatus#3
 ObjectMeta> name:s#1 generateName:s#2 namespace:s#3 selfLink:s#4 uid:s#5 resourceVersion:s#6
   generation:l#7 creationTimestamp:t#8 deletionTimestamp:t#9 deletionGracePeriodSeconds:l#10

@@ -1,9 +1,9 @@
 /** The built-in kinds that this server has, one in each line. */
-import { ALL_VERBS, type Resource } from "./resource.ts";
+import { allVerbs, type Resource } from "./resource.ts";
 import { builtinSchema } from "./builtin-schema.ts";
 
 // group/version: Kind plural scope [short names] {subresources} (categories)
-const KINDS = `
+const kinds = `
 v1: Namespace namespaces cluster [ns] {status,finalize}
 v1: Node nodes cluster [no] {status}
 v1: Service services namespaced [svc] {status} (all)
@@ -36,7 +36,7 @@ authorization.k8s.io/v1: SelfSubjectRulesReview selfsubjectrulesreviews cluster
 authorization.k8s.io/v1: LocalSubjectAccessReview localsubjectaccessreviews namespaced
 `;
 
-const LINE =
+const linePattern =
   /^(?:([^/: ]+)\/)?(\w+): (\w+) (\w+) (\w+)(?: \[([^\]]*)\])?(?: \{([^}]*)\})?(?: \((.*)\))?$/;
 
 /** Kinds that are only answered and never stored. */
@@ -45,11 +45,11 @@ export function isReview(resource: Resource): boolean {
 }
 
 export function builtinResources(): Resource[] {
-  return KINDS.trim().split("\n").map(resourceOf);
+  return kinds.trim().split("\n").map(resourceOf);
 }
 
 function resourceOf(line: string): Resource {
-  const match = LINE.exec(line);
+  const match = linePattern.exec(line);
   if (!match) throw new Error(`unreadable line in the table of kinds: ${line}`);
   const [, group = "", version = "", kind = "", plural = "", scope] = match;
   const words = (text: string | undefined) => (text ? text.split(",") : []);
@@ -66,6 +66,6 @@ function resourceOf(line: string): Resource {
     schema: builtinSchema(group, kind),
     storageVersion: version,
     custom: false,
-    verbs: kind.endsWith("Review") ? ["create"] : ALL_VERBS,
+    verbs: kind.endsWith("Review") ? ["create"] : allVerbs,
   };
 }

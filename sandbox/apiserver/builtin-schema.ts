@@ -2,9 +2,9 @@
  * Schemas of the built-in kinds, made from the table of their types. They have the form of custom resources' schemas.
  */
 import type { Json, Schema } from "../../src/model/schema/index.ts";
-import { BUILTIN_TYPES } from "./builtin-fields.ts";
+import { builtinTypes } from "./builtin-fields.ts";
 
-const SCALARS: Record<string, Schema> = {
+const scalars: Record<string, Schema> = {
   s: { type: "string" },
   i: { type: "integer", format: "int32" },
   l: { type: "integer", format: "int64" },
@@ -18,7 +18,7 @@ const SCALARS: Record<string, Schema> = {
   j: { "x-kubernetes-preserve-unknown-fields": true },
 };
 
-const FIELD =
+const field =
   /^(\w+):([^#!@~%+^=]+)(?:#([\d.]+))?(!)?(?:@(\w*))?(~)?(?:%([\w,]+))?(\+)?(\^)?(?:=(.*))?$/;
 
 const paragraphs = readParagraphs();
@@ -26,7 +26,7 @@ const built = new Map<string, Schema>();
 
 function readParagraphs(): Map<string, string[]> {
   const types = new Map<string, string[]>();
-  for (const paragraph of BUILTIN_TYPES.trim().split(/\n(?=\w)/)) {
+  for (const paragraph of builtinTypes.trim().split(/\n(?=\w)/)) {
     const [name = "", fields = ""] = paragraph.split(">");
     types.set(name, fields.split(/\s+/).filter(Boolean));
   }
@@ -51,7 +51,7 @@ function objectSchema(fields: readonly string[]): Schema {
   const properties: Record<string, Schema> = {};
   const required: string[] = [];
   for (const text of fields) {
-    const match = FIELD.exec(text);
+    const match = field.exec(text);
     if (!match) throw new Error(`unreadable field in the table of built-in types: ${text}`);
     properties[match[1]!] = fieldOf(match);
     if (match[4]) required.push(match[1]!);
@@ -83,7 +83,7 @@ function typeOf(type: string): Schema {
   const inner = type.slice(1, -1);
   if (type.startsWith("[")) return { type: "array", items: typeOf(inner) };
   if (type.startsWith("{")) return { type: "object", additionalProperties: typeOf(inner) };
-  const schema = SCALARS[type] ?? typeSchema(type);
+  const schema = scalars[type] ?? typeSchema(type);
   if (!schema) throw new Error(`the table of built-in types does not have ${type}`);
   return schema;
 }

@@ -17,8 +17,8 @@ import type { ServerState } from "./server-state.ts";
 import type { ClientConfig } from "./webhook-address.ts";
 import { callWebhook } from "./webhook-call.ts";
 
-const DEFINITIONS = "apiextensions.k8s.io/customresourcedefinitions";
-const TIMEOUT_SECONDS = 30;
+const definitions = "apiextensions.k8s.io/customresourcedefinitions";
+const timeoutSeconds = 30;
 
 interface ConversionWebhook {
   clientConfig: ClientConfig;
@@ -31,7 +31,7 @@ export function conversionWebhook(
   { custom, group, plural }: Resource,
 ): ConversionWebhook | undefined {
   if (!custom) return undefined;
-  const definition = state.store.get(DEFINITIONS, undefined, `${plural}.${group}`);
+  const definition = state.store.get(definitions, undefined, `${plural}.${group}`);
   const { strategy, webhook } = definition?.spec.conversion ?? {};
   return strategy === "Webhook" ? webhook : undefined;
 }
@@ -94,7 +94,7 @@ async function ask(
   };
   const from = objects[0]!.apiVersion;
   try {
-    return answered(await callWebhook(state.store, clientConfig, review, TIMEOUT_SECONDS), objects);
+    return answered(await callWebhook(state.store, clientConfig, review, timeoutSeconds), objects);
   } catch (error) {
     const what = `conversion webhook for ${from}, Kind=${resource.kind} failed`;
     throw new ApiError(500, "", `${what}: ${(error as Error).message}`);

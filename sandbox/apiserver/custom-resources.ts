@@ -3,18 +3,18 @@ import type { Json, Schema } from "../../src/model/schema/index.ts";
 import type { ApiObject } from "./api-object.ts";
 import type { DefinitionVersion } from "./custom-resource-errors.ts";
 import { typeSchema } from "./builtin-schema.ts";
-import { ALL_VERBS, storageOf, type Resource } from "./resource.ts";
+import { allVerbs, storageOf, type Resource } from "./resource.ts";
 import { timestamp, type ServerState } from "./server-state.ts";
 import { discard } from "./delete.ts";
 
-const STORAGE = "apiextensions.k8s.io/customresourcedefinitions";
-const CLEANUP = "customresourcecleanup.apiextensions.k8s.io";
+const storageKey = "apiextensions.k8s.io/customresourcedefinitions";
+const cleanup = "customresourcecleanup.apiextensions.k8s.io";
 
 /** Keeps the registry equal to the stored definitions. Calling the result stops that. */
 export function serveCustomResources(state: ServerState): () => void {
-  for (const definition of state.store.list(STORAGE)) register(state, definition);
+  for (const definition of state.store.list(storageKey)) register(state, definition);
   return state.store.subscribe(({ resource, type, object }) => {
-    if (resource !== STORAGE) {
+    if (resource !== storageKey) {
       finishIfEmpty(state, resource);
       return;
     }
@@ -52,7 +52,7 @@ function resourceOf(definition: ApiObject, version: DefinitionVersion): Resource
     custom: true,
     ...(version.deprecated ? { deprecation: deprecationOf(definition, version) } : {}),
     ...(version.additionalPrinterColumns ? { columns: version.additionalPrinterColumns } : {}),
-    verbs: ALL_VERBS,
+    verbs: allVerbs,
   };
 }
 
@@ -81,15 +81,15 @@ function establish(state: ServerState, definition: ApiObject): void {
   const storedVersions = earlier.includes(stored) ? earlier : [...earlier, stored];
   const finalizers = definition.metadata.finalizers ?? [];
   const done =
-    definition.status?.conditions && storedVersions === earlier && finalizers.includes(CLEANUP);
+    definition.status?.conditions && storedVersions === earlier && finalizers.includes(cleanup);
   if (done && JSON.stringify(definition.status.acceptedNames) === JSON.stringify(names)) return;
   const conditions = definition.status?.conditions ?? [
     condition("NamesAccepted", "NoConflicts", "no conflicts found", now),
     condition("Established", "InitialNamesAccepted", "the initial names have been accepted", now),
   ];
-  state.store.put(STORAGE, {
+  state.store.put(storageKey, {
     ...definition,
-    metadata: { ...definition.metadata, finalizers: [...new Set([...finalizers, CLEANUP])] },
+    metadata: { ...definition.metadata, finalizers: [...new Set([...finalizers, cleanup])] },
     status: { conditions, acceptedNames: names, storedVersions },
   });
 }
@@ -108,11 +108,11 @@ function removeAll(state: ServerState, definition: ApiObject): void {
 
 function finishIfEmpty(state: ServerState, storage: string): void {
   const definition = state.store
-    .list(STORAGE)
+    .list(storageKey)
     .find(({ spec }) => storageOf({ group: spec.group, plural: spec.names.plural }) === storage);
   if (!definition?.metadata.deletionTimestamp || state.store.list(storage).length > 0) return;
-  const finalizers = (definition.metadata.finalizers ?? []).filter((one) => one !== CLEANUP);
+  const finalizers = (definition.metadata.finalizers ?? []).filter((one) => one !== cleanup);
   const released = { ...definition, metadata: { ...definition.metadata, finalizers } };
-  if (finalizers.length > 0) state.store.put(STORAGE, released);
-  else state.store.remove(STORAGE, released);
+  if (finalizers.length > 0) state.store.put(storageKey, released);
+  else state.store.remove(storageKey, released);
 }

@@ -15,7 +15,7 @@ export function withDefaults(object: ApiObject, resource: Resource, old?: ApiObj
     const updated = old ? serviceUpdate(filled, old) : filled;
     return serviceDefaults(updated);
   }
-  const fill = FILLS[resource.kind];
+  const fill = fills[resource.kind];
   return fill ? fill(filled, old) : filled;
 }
 
@@ -27,7 +27,7 @@ function filledBySchema(object: ApiObject, { schema, custom }: Resource): ApiObj
   return applyDefaults(tidy, schema) as unknown as ApiObject;
 }
 
-const FILLS: Record<string, Fill> = {
+const fills: Record<string, Fill> = {
   Namespace(object, old) {
     const labels = {
       ...object.metadata.labels,

@@ -12,8 +12,8 @@ import { storageOf, type Resource } from "./resource.ts";
 import { timestamp, type Admission, type ServerState } from "./server-state.ts";
 import { isHeld, ownContext, type WriteContext } from "./write.ts";
 
-const POLICIES = ["Background", "Foreground", "Orphan"];
-const KEPT_NAMESPACES = new Set(["default", "kube-system", "kube-public"]);
+const policies = ["Background", "Foreground", "Orphan"];
+const keptNamespaces = new Set(["default", "kube-system", "kube-public"]);
 
 export interface DeleteOptions {
   gracePeriodSeconds?: number;
@@ -29,8 +29,8 @@ export function deleteOptions(body: Json | undefined, query: URLSearchParams): D
   const policy = query.get("propagationPolicy");
   if (policy) options.propagationPolicy = policy;
   const given = options.propagationPolicy;
-  if (given !== undefined && !POLICIES.includes(given)) {
-    const cause = fieldError.notSupported("propagationPolicy", given, POLICIES);
+  if (given !== undefined && !policies.includes(given)) {
+    const cause = fieldError.notSupported("propagationPolicy", given, policies);
     throw invalidOptions("DeleteOptions", cause);
   }
   const orphan =
@@ -58,7 +58,7 @@ export async function remove(
   const { state, resource, namespace, name = "" } = context;
   const current = state.store.get(storageOf(resource), namespace, name);
   if (!current) throw notFound(resource, name);
-  if (resource.kind === "Namespace" && KEPT_NAMESPACES.has(name)) {
+  if (resource.kind === "Namespace" && keptNamespaces.has(name)) {
     throw forbidden(resource, name, "this namespace may not be deleted");
   }
   checkPreconditions(current, resource, options);

@@ -2,7 +2,7 @@
 import type { Json, JsonObject } from "../../src/model/schema/index.ts";
 import { groupVersion, type Registry, type Resource } from "./resource.ts";
 
-export const VERSION = {
+export const serverVersion = {
   major: "1",
   minor: "36",
   gitVersion: "v1.36.0+metallb-ts",
@@ -14,13 +14,13 @@ export const VERSION = {
   platform: "node",
 };
 
-const AGGREGATED =
+const aggregatedType =
   /application\/json;g=apidiscovery\.k8s\.io;v=(v2(?:beta1)?);as=APIGroupDiscoveryList/;
 
 /** The answer for a discovery path; undefined for other paths. */
 export function discover(registry: Registry, path: string, accept: string): JsonObject | undefined {
   const parts = path.split("/").filter(Boolean);
-  const aggregated = AGGREGATED.exec(accept)?.[1];
+  const aggregated = aggregatedType.exec(accept)?.[1];
   if (path === "/api") return aggregated ? aggregate(registry, aggregated, true) : coreVersions();
   if (path === "/apis")
     return aggregated ? aggregate(registry, aggregated, false) : groupList(registry);
@@ -33,7 +33,8 @@ export function discover(registry: Registry, path: string, accept: string): Json
 
 /** The content type of an aggregated answer. */
 export function discoveryContentType(path: string, accept: string): string {
-  const version = path === "/api" || path === "/apis" ? AGGREGATED.exec(accept)?.[1] : undefined;
+  const version =
+    path === "/api" || path === "/apis" ? aggregatedType.exec(accept)?.[1] : undefined;
   if (!version) return "application/json";
   return `application/json;g=apidiscovery.k8s.io;v=${version};as=APIGroupDiscoveryList`;
 }
@@ -69,7 +70,7 @@ function resourceList(registry: Registry, wanted: string): JsonObject | undefine
   const resources = found.flatMap(({ plural: name, singular, namespaced, kind, ...resource }) => [
     { name, singularName: singular, namespaced, kind, ...listsOf(resource) },
     ...resource.subresources.map((part) => {
-      const { verbs, ...reference } = SUBRESOURCES[part] ?? PLAIN;
+      const { verbs, ...reference } = subresourceEntries[part] ?? plain;
       return { name: `${name}/${part}`, singularName: "", namespaced, kind, ...reference, verbs };
     }),
   ]);
@@ -77,7 +78,7 @@ function resourceList(registry: Registry, wanted: string): JsonObject | undefine
 }
 
 /** The kind of a subresource's body, if it differs from that of the object, and the verbs that it allows. */
-const SUBRESOURCES: Record<string, { verbs: string[]; [field: string]: Json }> = {
+const subresourceEntries: Record<string, { verbs: string[]; [field: string]: Json }> = {
   scale: { group: "autoscaling", version: "v1", kind: "Scale", verbs: ["get", "patch", "update"] },
   token: {
     group: "authentication.k8s.io",
@@ -90,7 +91,7 @@ const SUBRESOURCES: Record<string, { verbs: string[]; [field: string]: Json }> =
   finalize: { verbs: ["update"] },
   log: { verbs: ["get"] },
 };
-const PLAIN = { verbs: ["get", "patch", "update"] };
+const plain = { verbs: ["get", "patch", "update"] };
 
 function listsOf({
   verbs,
@@ -120,7 +121,7 @@ function aggregate(registry: Registry, form: string, core: boolean): JsonObject 
 function aggregatedResource(resource: Resource): JsonObject {
   const { group, version, kind, plural, singular, namespaced } = resource;
   const subresources = resource.subresources.map((subresource) => {
-    const { verbs, ...reference } = SUBRESOURCES[subresource] ?? PLAIN;
+    const { verbs, ...reference } = subresourceEntries[subresource] ?? plain;
     return { subresource, responseKind: { group, version, kind, ...reference }, verbs };
   });
   return {

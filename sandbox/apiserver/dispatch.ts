@@ -11,7 +11,7 @@ import { fieldManagerOf, verbOf, type ApiRequest, type Target } from "./request.
 import { groupVersion, inVersion, type Resource } from "./resource.ts";
 import type { ServerState } from "./server-state.ts";
 import { answerReview } from "./reviews.ts";
-import { SUBRESOURCES, type Answer } from "./subresources.ts";
+import { subresources, type Answer } from "./subresources.ts";
 import { create, update, type WriteContext } from "./write.ts";
 
 /** Answers all requests except watches. Throws ApiError. */
@@ -25,7 +25,7 @@ export async function dispatch(
   const { subresource } = context;
   if (subresource && !resource.subresources.includes(subresource)) throw noSuchResource();
   const verb = verbOf(request, target);
-  const special = subresource && SUBRESOURCES[subresource];
+  const special = subresource && subresources[subresource];
   if (special) return special(request, context);
   if (!resource.verbs.includes(verb)) throw methodNotAllowed();
   if (isReview(resource)) {
@@ -87,13 +87,13 @@ function contextOf(
   };
 }
 
-const OPTION_KINDS: Record<string, string> = { POST: "Create", PUT: "Update", PATCH: "Patch" };
+const optionKinds: Record<string, string> = { POST: "Create", PUT: "Update", PATCH: "Patch" };
 
 function dryRunOf(query: URLSearchParams, method: string): boolean {
   const given = query.getAll("dryRun").filter(Boolean);
   if (given.length === 0) return false;
   if (given.every((value) => value === "All")) return true;
-  const kind = `${OPTION_KINDS[method] ?? "Delete"}Options`;
+  const kind = `${optionKinds[method] ?? "Delete"}Options`;
   throw invalidOptions(kind, fieldError.notSupported("dryRun", given, ["All"]));
 }
 
@@ -117,12 +117,12 @@ function listItem(item: ApiObject, resource: Resource): JsonObject {
 }
 
 /** Kinds whose deletion returns the deleted object. */
-const RETURNED = new Set(["Pod", "Service", "ServiceAccount"]);
+const returned = new Set(["Pod", "Service", "ServiceAccount"]);
 
 async function deleted(request: ApiRequest, context: WriteContext): Promise<Answer> {
   const { resource, name = "" } = context;
   const { object, gone } = await remove(context, deleteOptions(request.body, request.query));
-  if (!gone || (RETURNED.has(resource.kind) && !resource.custom)) {
+  if (!gone || (returned.has(resource.kind) && !resource.custom)) {
     const [seen = object] = await converted(context.state, [object], resource);
     return { code: 200, body: inVersion(seen, resource) };
   }

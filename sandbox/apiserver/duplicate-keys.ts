@@ -1,6 +1,6 @@
 /** Finds keys that occur twice in one object of a JSON text. JSON.parse ignores them. */
 
-const TOKEN = /"(?:[^"\\]|\\.)*"|[{}[\],:]/g;
+const tokenPattern = /"(?:[^"\\]|\\.)*"|[{}[\],:]/g;
 
 interface Level {
   /** The keys of an object so far; undefined for a list. */
@@ -15,7 +15,7 @@ export function duplicateKeys(text: string): string[] {
   const levels: Level[] = [];
   let path = "";
   let word = "";
-  for (const [token] of text.matchAll(TOKEN)) {
+  for (const [token] of text.matchAll(tokenPattern)) {
     const top = levels.at(-1);
     if (token.startsWith('"')) word = token;
     else if ("{[".includes(token)) levels.push(opened(token, top, path));

@@ -2,7 +2,7 @@
 import type { ApiObject } from "./api-object.ts";
 
 /** The names of core/v1 fields in events.k8s.io/v1. */
-const NAMES: readonly (readonly [string, string])[] = [
+const names: readonly (readonly [string, string])[] = [
   ["involvedObject", "regarding"],
   ["message", "note"],
   ["source", "deprecatedSource"],
@@ -14,7 +14,7 @@ const NAMES: readonly (readonly [string, string])[] = [
 
 function renamed(object: ApiObject, from: 0 | 1, apiVersion: string): ApiObject {
   const copy: ApiObject = { ...object, apiVersion };
-  for (const pair of NAMES) {
+  for (const pair of names) {
     const [old, fresh] = [pair[from], pair[1 - from]!];
     if (copy[old] === undefined) continue;
     copy[fresh] = copy[old];

@@ -14,10 +14,10 @@ import {
  */
 export type Fields = Map<string, Json | undefined>;
 
-const JOINT = "\n";
+const joint = "\n";
 
 /** Fields that only the server sets, so that no manager owns them. */
-const SERVER_METADATA = new Set(
+const serverMetadata = new Set(
   (
     "name namespace uid resourceVersion generation creationTimestamp selfLink deletionTimestamp " +
     "deletionGracePeriodSeconds managedFields"
@@ -38,25 +38,25 @@ export function fieldsOf(
   const fields: Fields = new Map();
   collect(object, schema, { path: "", fields, containers });
   for (const field of fields.keys()) {
-    const [top, second = ""] = field.split(JOINT, 2);
+    const [top, second = ""] = field.split(joint, 2);
     const isServers =
       top === "f:apiVersion" || top === "f:kind" || (top === "f:metadata" && !second);
-    if (isServers || (top === "f:metadata" && SERVER_METADATA.has(second))) fields.delete(field);
+    if (isServers || (top === "f:metadata" && serverMetadata.has(second))) fields.delete(field);
   }
   return fields;
 }
 
 export function joined(path: string, step: string): string {
-  return path ? path + JOINT + step : step;
+  return path ? path + joint + step : step;
 }
 
 export function stepsOf(field: string): string[] {
-  return field.split(JOINT);
+  return field.split(joint);
 }
 
 /** Whether `field` is `container` itself or is inside it. */
 export function isWithin(field: string, container: string): boolean {
-  return field === container || field.startsWith(container + JOINT);
+  return field === container || field.startsWith(container + joint);
 }
 
 interface Place {

@@ -13,7 +13,7 @@ interface Stored {
   object: ApiObject;
 }
 
-const NAMESPACES = "/namespaces";
+const namespaces = "/namespaces";
 
 function ownersOf({ metadata }: ApiObject): string[] {
   return (metadata.ownerReferences ?? []).map(({ uid }) => uid);
@@ -85,7 +85,7 @@ class Collector {
   #advance(owner: Stored): void {
     const { name, deletionTimestamp, finalizers = [] } = owner.object.metadata;
     if (!deletionTimestamp) return;
-    if (owner.storage === NAMESPACES) this.#empty(name);
+    if (owner.storage === namespaces) this.#empty(name);
     else if (finalizers.includes("orphan")) {
       for (const dependent of this.#dependentsOf(owner.object)) this.#release(dependent, owner);
       this.#unhold(owner, "orphan");
@@ -133,7 +133,7 @@ class Collector {
 
   #empty(namespace: string): void {
     const { store } = this.#state;
-    for (const storage of store.resources().filter((one) => one !== NAMESPACES)) {
+    for (const storage of store.resources().filter((one) => one !== namespaces)) {
       for (const object of store.list(storage, namespace)) this.#delete({ storage, object });
     }
     this.#finishNamespace(namespace);
@@ -141,12 +141,12 @@ class Collector {
 
   #finishNamespace(name: string): void {
     const { store } = this.#state;
-    const namespace = store.get(NAMESPACES, undefined, name);
+    const namespace = store.get(namespaces, undefined, name);
     if (!namespace?.metadata.deletionTimestamp || namespace.metadata.finalizers?.length) return;
     const isEmpty = store
       .resources()
-      .every((storage) => storage === NAMESPACES || store.list(storage, name).length === 0);
-    if (isEmpty) store.remove(NAMESPACES, namespace);
+      .every((storage) => storage === namespaces || store.list(storage, name).length === 0);
+    if (isEmpty) store.remove(namespaces, namespace);
   }
 
   #delete({ storage, object }: Stored): void {

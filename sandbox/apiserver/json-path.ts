@@ -1,15 +1,15 @@
 /** The JSON paths of additionalPrinterColumns: dots, quoted names, indexes, wildcards and equality filters. */
 import { type Json, isRecord, textOf } from "../../src/model/schema/index.ts";
 
-const STEP =
+const step =
   /\.([A-Za-z0-9_/-]+(?:\\\.[A-Za-z0-9_/-]+)*)|\['([^']+)'\]|\[(\d+|\*)\]|\[\?\(@\.(\w+)\s*==\s*["']([^"']*)["']\)\]/y;
 
 /** The value at `path`, such as ".status.conditions[?(@.type=='Ready')].status"; the first one if several match. */
 export function jsonPathValue(object: unknown, path: string): Json | undefined {
   let values = [object as Json];
-  STEP.lastIndex = 0;
-  while (STEP.lastIndex < path.length) {
-    const match = STEP.exec(path);
+  step.lastIndex = 0;
+  while (step.lastIndex < path.length) {
+    const match = step.exec(path);
     if (!match) return undefined;
     const [, plain, quoted, index, key, wanted] = match;
     const name = plain?.replaceAll("\\.", ".") ?? quoted;

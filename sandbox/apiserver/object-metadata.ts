@@ -6,39 +6,39 @@ import type { Resource } from "./resource.ts";
 
 const { invalid } = fieldError;
 
-const LABEL = "[a-z0-9]([-a-z0-9]*[a-z0-9])?";
-export const LABEL_1123 =
+const label = "[a-z0-9]([-a-z0-9]*[a-z0-9])?";
+export const label1123 =
   "a lowercase RFC 1123 label must consist of lower case alphanumeric characters or '-', and must start and end " +
-  `with an alphanumeric character (e.g. 'my-name',  or '123-abc', regex used for validation is '${LABEL}')`;
-const SUBDOMAIN_1123 =
+  `with an alphanumeric character (e.g. 'my-name',  or '123-abc', regex used for validation is '${label}')`;
+const subdomain1123 =
   "a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, '-' or '.', and must start and " +
-  `end with an alphanumeric character (e.g. 'example.com', regex used for validation is '${LABEL}(\\.${LABEL})*')`;
-const LABEL_VALUE =
+  `end with an alphanumeric character (e.g. 'example.com', regex used for validation is '${label}(\\.${label})*')`;
+const labelValue =
   "a valid label must be an empty string or consist of alphanumeric characters, '-', '_' or '.', and must start and " +
   "end with an alphanumeric character (e.g. 'MyValue',  or 'my_value',  or '12345', regex used for validation is " +
   "'(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])?')";
-const QUALIFIED_NAME =
+const qualifiedName =
   "name part must consist of alphanumeric characters, '-', '_' or '.', and must start and end with an alphanumeric " +
   "character (e.g. 'MyName',  or 'my.name',  or '123-abc', regex used for validation is " +
   "'([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]')";
 
-const UNQUALIFIED = "name is neither a standard finalizer name nor is it fully qualified";
+const unqualified = "name is neither a standard finalizer name nor is it fully qualified";
 
 /** Kinds whose names are DNS labels, and kinds whose names are any path segment. All others are DNS subdomains. */
-const LABEL_NAMES = new Set(["Service", "Namespace"]);
-const PATH_NAMES = new Set(["Role", "ClusterRole", "RoleBinding", "ClusterRoleBinding"]);
+const labelNames = new Set(["Service", "Namespace"]);
+const pathNames = new Set(["Role", "ClusterRole", "RoleBinding", "ClusterRoleBinding"]);
 
-const NAME_LETTERS = "bcdfghjklmnpqrstvwxz2456789";
+const nameLetters = "bcdfghjklmnpqrstvwxz2456789";
 
 /** "web-" becomes "web-x7k2p". */
 function generatedName(prefix: string): string {
   let name = prefix.slice(0, 58);
-  for (let letter = 0; letter < 5; letter++) name += NAME_LETTERS[randomInt(NAME_LETTERS.length)];
+  for (let letter = 0; letter < 5; letter++) name += nameLetters[randomInt(nameLetters.length)];
   return name;
 }
 
 /** Fields that clients cannot change. The server keeps them in every write. */
-const SERVER_FIELDS = [
+const serverFields = [
   "namespace",
   "generation",
   "deletionTimestamp",
@@ -58,7 +58,7 @@ export function newMetadata(
   now: string,
 ): Metadata {
   return {
-    ...without(given, SERVER_FIELDS),
+    ...without(given, serverFields),
     name: given.name || (given.generateName ? generatedName(given.generateName) : ""),
     ...(resource.namespaced && space ? { namespace: space } : {}),
     uid: randomUUID(),
@@ -70,7 +70,7 @@ export function newMetadata(
 
 /** The metadata after an update. The fields for identity and life cycle stay unchanged, whatever the client sent. */
 export function updatedMetadata(given: Metadata, old: Metadata): Metadata {
-  const fixed = [...SERVER_FIELDS, "name", "generateName", "resourceVersion", "creationTimestamp"];
+  const fixed = [...serverFields, "name", "generateName", "resourceVersion", "creationTimestamp"];
   const kept = Object.entries(old).filter(([field]) => fixed.includes(field));
   return {
     ...without(given, fixed as (keyof Metadata)[]),
@@ -79,7 +79,7 @@ export function updatedMetadata(given: Metadata, old: Metadata): Metadata {
   };
 }
 
-const WITHOUT_GENERATION = new Set(
+const withoutGeneration = new Set(
   (
     "Namespace Node Service Endpoints ConfigMap Secret ServiceAccount Event Lease " +
     "Role ClusterRole RoleBinding ClusterRoleBinding ControllerRevision"
@@ -88,7 +88,7 @@ const WITHOUT_GENERATION = new Set(
 
 /** Whether metadata.generation counts changes of the wanted state. */
 export function hasGeneration(resource: Resource): boolean {
-  return resource.custom || !WITHOUT_GENERATION.has(resource.kind);
+  return resource.custom || !withoutGeneration.has(resource.kind);
 }
 
 /** The field errors in the metadata of a new or changed object. */
@@ -108,7 +108,7 @@ export function metadataErrors(object: ApiObject, resource: Resource, old?: ApiO
   ];
 }
 
-const FINALIZERS = new Set([
+const standardFinalizers = new Set([
   "orphan",
   "foregroundDeletion",
   "kubernetes",
@@ -118,8 +118,8 @@ const FINALIZERS = new Set([
 function finalizerErrors({ finalizers = [] }: Metadata, old: Metadata | undefined): Cause[] {
   const field = "metadata.finalizers";
   const malformed = finalizers
-    .filter((one) => !FINALIZERS.has(one) && !/^[a-z0-9.-]+\/[A-Za-z0-9._-]+$/.test(one))
-    .map((one) => invalid(field, one, one.includes("/") ? QUALIFIED_NAME : UNQUALIFIED));
+    .filter((one) => !standardFinalizers.has(one) && !/^[a-z0-9.-]+\/[A-Za-z0-9._-]+$/.test(one))
+    .map((one) => invalid(field, one, one.includes("/") ? qualifiedName : unqualified));
   const late = old?.deletionTimestamp
     ? finalizers.filter((one) => !old.finalizers?.includes(one))
     : [];
@@ -132,12 +132,12 @@ function finalizerErrors({ finalizers = [] }: Metadata, old: Metadata | undefine
 function nameErrors(name: string, { kind, custom }: Resource): Cause[] {
   const field = "metadata.name";
   if (!name) return [fieldError.required(field, "name or generateName is required")];
-  if (PATH_NAMES.has(kind) && !custom) return pathNameErrors(field, name);
-  const isLabel = LABEL_NAMES.has(kind) && !custom;
-  const pattern = new RegExp(isLabel ? `^${LABEL}$` : `^${LABEL}(\\.${LABEL})*$`);
+  if (pathNames.has(kind) && !custom) return pathNameErrors(field, name);
+  const isLabel = labelNames.has(kind) && !custom;
+  const pattern = new RegExp(isLabel ? `^${label}$` : `^${label}(\\.${label})*$`);
   const limit = isLabel ? 63 : 253;
   return [
-    ...unless(pattern.test(name), invalid(field, name, isLabel ? LABEL_1123 : SUBDOMAIN_1123)),
+    ...unless(pattern.test(name), invalid(field, name, isLabel ? label1123 : subdomain1123)),
     ...unless(name.length <= limit, invalid(field, name, `must be no more than ${limit} bytes`)),
   ];
 }
@@ -148,20 +148,20 @@ function pathNameErrors(field: string, name: string): Cause[] {
   return unless(!bad, invalid(field, name, `may not contain '${bad}'`));
 }
 
-const NAME_PART = /^([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]$/;
+const namePart = /^([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]$/;
 
 function labelErrors(key: string, value: string): Cause[] {
   const field = "metadata.labels";
   return [
     ...keyErrors(field, key),
-    ...unless(value === "" || NAME_PART.test(value), invalid(field, value, LABEL_VALUE)),
+    ...unless(value === "" || namePart.test(value), invalid(field, value, labelValue)),
     ...unless(value.length <= 63, invalid(field, value, "must be no more than 63 bytes")),
   ];
 }
 
 function keyErrors(field: string, key: string): Cause[] {
   const name = key.slice(key.indexOf("/") + 1);
-  return unless(NAME_PART.test(name), invalid(field, key, QUALIFIED_NAME));
+  return unless(namePart.test(name), invalid(field, key, qualifiedName));
 }
 
 function ownerErrors({ ownerReferences = [] }: Metadata): Cause[] {

@@ -1,9 +1,9 @@
 /** Swagger 2.0 in the protobuf format of gnostic. kubectl before 1.24 reads no other. */
 import type { Schema } from "../../src/model/schema/index.ts";
-import { kindSchemas, PATCH_PARAMETERS, type KindSchema } from "./openapi.ts";
+import { kindSchemas, patchParameters, type KindSchema } from "./openapi.ts";
 import type { Registry } from "./resource.ts";
 
-export const OPENAPI_PROTOBUF = "application/com.github.proto-openapi.spec.v2@v1.0+protobuf";
+export const openapiProtobuf = "application/com.github.proto-openapi.spec.v2@v1.0+protobuf";
 
 function varint(value: number): Buffer {
   const bytes: number[] = [];
@@ -62,7 +62,7 @@ function pathItem(kind: KindSchema): Buffer {
   const parameter = (name: string) =>
     field(8, field(1, field(2, field(3, message(field(2, "query"), field(4, name))))));
   const patch = message(
-    ...PATCH_PARAMETERS.map(parameter),
+    ...patchParameters.map(parameter),
     extension(13, "x-kubernetes-group-version-kind", kind.gvk),
   );
   return field(2, message(field(1, kind.path), field(2, field(8, patch))));

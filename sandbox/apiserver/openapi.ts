@@ -1,11 +1,11 @@
 /** The part of OpenAPI that kubectl needs: schemas for validation and patches, and the query parameters of PATCH. */
 import { createHash } from "node:crypto";
 import type { JsonObject, Schema } from "../../src/model/schema/index.ts";
-import { PATCH_TYPES, STRATEGIC_PATCH } from "./patch.ts";
-import { ALL_VERBS, groupVersion, type Registry, type Resource } from "./resource.ts";
+import { patchTypes, strategicPatchType } from "./patch.ts";
+import { allVerbs, groupVersion, type Registry, type Resource } from "./resource.ts";
 
 /** The query parameters of PATCH by which kubectl detects the abilities of a server. */
-export const PATCH_PARAMETERS = ["dryRun", "fieldManager", "fieldValidation", "force"];
+export const patchParameters = ["dryRun", "fieldManager", "fieldValidation", "force"];
 
 /** One kind of one version, for both forms of OpenAPI. */
 export interface KindSchema {
@@ -21,7 +21,7 @@ export interface KindSchema {
 export function kindSchemas(registry: Registry): KindSchema[] {
   return registry
     .all()
-    .filter(({ verbs }) => verbs.length === ALL_VERBS.length)
+    .filter(({ verbs }) => verbs.length === allVerbs.length)
     .map(kindSchema);
 }
 
@@ -67,7 +67,7 @@ function published(schema: Schema): Schema {
   return copy;
 }
 
-const INFO = { title: "Kubernetes", version: "v1.36.0" };
+const documentInfo = { title: "Kubernetes", version: "v1.36.0" };
 
 function definitions(kinds: KindSchema[]): JsonObject {
   const all = kinds.map(({ name, schema, gvk }) => [
@@ -80,7 +80,7 @@ function definitions(kinds: KindSchema[]): JsonObject {
 /** Swagger 2.0, for old clients that accept JSON. */
 export function openApiV2(registry: Registry): JsonObject {
   const kinds = kindSchemas(registry);
-  const parameters = PATCH_PARAMETERS.map((name) => ({ name, in: "query", type: "string" }));
+  const parameters = patchParameters.map((name) => ({ name, in: "query", type: "string" }));
   const paths = kinds.map(({ path, gvk }) => [
     path,
     {
@@ -91,7 +91,7 @@ export function openApiV2(registry: Registry): JsonObject {
       },
     },
   ]);
-  const [swagger, info] = ["2.0", INFO];
+  const [swagger, info] = ["2.0", documentInfo];
   return { swagger, info, paths: Object.fromEntries(paths), definitions: definitions(kinds) };
 }
 
@@ -116,7 +116,7 @@ export function openApiV3(registry: Registry, root: string): JsonObject | undefi
   ]);
   return {
     openapi: "3.0.0",
-    info: INFO,
+    info: documentInfo,
     paths: Object.fromEntries(paths),
     components: { schemas: definitions(kinds) },
   };
@@ -133,7 +133,7 @@ function operation({ name, gvk }: KindSchema, action: string, parameters: string
 }
 
 function patchOperation(kind: KindSchema): JsonObject {
-  const types = PATCH_TYPES.filter((type) => !kind.custom || type !== STRATEGIC_PATCH);
+  const types = patchTypes.filter((type) => !kind.custom || type !== strategicPatchType);
   const content = Object.fromEntries(types.map((type) => [type, { schema: { type: "object" } }]));
-  return { ...operation(kind, "patch", PATCH_PARAMETERS), requestBody: { content } };
+  return { ...operation(kind, "patch", patchParameters), requestBody: { content } };
 }

@@ -11,12 +11,12 @@ import { inVersion } from "./resource.ts";
 import { strategicPatch } from "./strategic-patch.ts";
 import { change, type WriteContext } from "./write.ts";
 
-const JSON_PATCH = "application/json-patch+json";
-const MERGE_PATCH = "application/merge-patch+json";
-export const STRATEGIC_PATCH = "application/strategic-merge-patch+json";
-const APPLY_PATCH = "application/apply-patch+yaml";
+const jsonPatchType = "application/json-patch+json";
+const mergePatchType = "application/merge-patch+json";
+export const strategicPatchType = "application/strategic-merge-patch+json";
+const applyPatch = "application/apply-patch+yaml";
 
-export const PATCH_TYPES = [JSON_PATCH, MERGE_PATCH, STRATEGIC_PATCH, APPLY_PATCH];
+export const patchTypes = [jsonPatchType, mergePatchType, strategicPatchType, applyPatch];
 
 /** Applies a patch. A server-side apply creates the object if it does not exist. */
 export async function patch(
@@ -25,9 +25,9 @@ export async function patch(
 ): Promise<{ object: ApiObject; created: boolean }> {
   const { resource } = context;
   const { contentType, body = null } = request;
-  if (contentType === APPLY_PATCH)
+  if (contentType === applyPatch)
     return serverSideApply(context, body, request.query.get("force") === "true");
-  const supported = PATCH_TYPES.filter((type) => !resource.custom || type !== STRATEGIC_PATCH);
+  const supported = patchTypes.filter((type) => !resource.custom || type !== strategicPatchType);
   if (!supported.includes(contentType)) throw unsupportedPatch(contentType, supported);
   const object = await change(context, (current) => patched(current, contentType, body, context));
   return { object, created: false };
@@ -37,7 +37,7 @@ function unsupportedPatch(contentType: string, supported: string[]): ApiError {
   const accepted =
     "the body of the request was in an unknown format - accepted media types include: " +
     supported.join(", ");
-  return contentType === STRATEGIC_PATCH
+  return contentType === strategicPatchType
     ? new ApiError(415, "UnsupportedMediaType", accepted)
     : new ApiError(415, "UnsupportedMediaType", "415: Unsupported Media Type", {});
 }
@@ -50,15 +50,15 @@ function patched(
 ): ApiObject {
   const { resource } = context;
   const versioned = inVersion(current, resource) as unknown as JsonObject;
-  if (contentType !== JSON_PATCH && !isRecord(body)) {
+  if (contentType !== jsonPatchType && !isRecord(body)) {
     throw badRequest(
       "error decoding patch: json: cannot unmarshal array into Go value of type map[string]interface {}",
     );
   }
   const result =
-    contentType === JSON_PATCH
+    contentType === jsonPatchType
       ? jsonPatch(versioned, body)
-      : contentType === MERGE_PATCH
+      : contentType === mergePatchType
         ? mergePatch(versioned, body)
         : strategicPatch(versioned, body, resource.schema);
   const { object, warnings } = decodePatched(result, context);

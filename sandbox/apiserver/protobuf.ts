@@ -6,14 +6,14 @@ import type { Json, JsonObject, Schema } from "../../src/model/schema/index.ts";
 import { badRequest } from "./api-error.ts";
 import { builtinSchema, typeSchema } from "./builtin-schema.ts";
 
-const MAGIC = "k8s\0";
+const magic = "k8s\0";
 
 /** Wire values of one message, by tag: varints as bigint, everything else as bytes. */
 type Wire = Map<number, (bigint | Buffer)[]>;
 
 /** The object in a protobuf body. Throws 400 if it is invalid, or if its kind has no schema. */
 export function decodeProtobuf(body: Buffer): JsonObject {
-  if (body.toString("latin1", 0, 4) !== MAGIC) {
+  if (body.toString("latin1", 0, 4) !== magic) {
     throw badRequest(
       "provided data does not appear to be a protobuf message, expected prefix [107 56 115 0]",
     );

@@ -3,7 +3,7 @@ import type { ApiObject } from "./api-object.ts";
 import type { User } from "./request.ts";
 import type { Store } from "./store.ts";
 
-const GROUP = "rbac.authorization.k8s.io";
+const rbacGroup = "rbac.authorization.k8s.io";
 
 export interface PolicyRule {
   verbs?: string[];
@@ -48,8 +48,8 @@ export function grantedRules(
   user: User,
   namespace: string | undefined,
 ): GrantedRule[] {
-  const wide = store.list(`${GROUP}/clusterrolebindings`);
-  const narrow = namespace ? store.list(`${GROUP}/rolebindings`, namespace) : [];
+  const wide = store.list(`${rbacGroup}/clusterrolebindings`);
+  const narrow = namespace ? store.list(`${rbacGroup}/rolebindings`, namespace) : [];
   return [...wide, ...narrow].flatMap((binding) => {
     const subjects = (binding.subjects ?? []) as Subject[];
     if (!subjects.some((subject) => isSubject(subject, user, binding.metadata.namespace)))
@@ -67,8 +67,8 @@ export function rulesOf(store: Store, binding: ApiObject): PolicyRule[] {
   const { kind, name } = binding.roleRef;
   const role =
     kind === "ClusterRole"
-      ? store.get(`${GROUP}/clusterroles`, undefined, name)
-      : store.get(`${GROUP}/roles`, binding.metadata.namespace, name);
+      ? store.get(`${rbacGroup}/clusterroles`, undefined, name)
+      : store.get(`${rbacGroup}/roles`, binding.metadata.namespace, name);
   return (role?.rules ?? []) as PolicyRule[];
 }
 

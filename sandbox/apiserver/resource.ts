@@ -49,7 +49,7 @@ export function groupVersion(resource: { group: string; version: string }): stri
   return resource.group ? `${resource.group}/${resource.version}` : resource.version;
 }
 
-export const ALL_VERBS: readonly string[] =
+export const allVerbs: readonly string[] =
   "create delete deletecollection get list patch update watch".split(" ");
 
 /** The resources of this server: the built-in ones, and custom ones while their definitions exist. */

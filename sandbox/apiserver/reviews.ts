@@ -14,7 +14,7 @@ export function answerReview(
 ): JsonObject {
   const given: JsonObject = isRecord(request.body) ? request.body : {};
   const spec: JsonObject = isRecord(given.spec) ? given.spec : {};
-  const answer = ANSWERS[resource.kind] ?? accessReview;
+  const answer = answers[resource.kind] ?? accessReview;
   return {
     ...given,
     kind: resource.kind,
@@ -26,7 +26,7 @@ export function answerReview(
 
 type Answer = (state: ServerState, user: User, spec: JsonObject) => JsonObject;
 
-const ANSWERS: Record<string, Answer> = {
+const answers: Record<string, Answer> = {
   SelfSubjectReview: (_state, user) => ({ userInfo: userInfo(user) }),
   TokenReview: tokenStatus,
   SelfSubjectAccessReview: accessStatus,

@@ -7,10 +7,10 @@ import type { Resource } from "./resource.ts";
 type Test = (labels: Readonly<Record<string, string>>) => boolean;
 type Matcher = (object: ApiObject) => boolean;
 
-const SET = /^([^\s!=,()]+)\s+(in|notin)\s*\(([^)]*)\)$/;
-const EQUALITY = /^([^\s!=<>,()]+)\s*(==|=|!=|>|<)\s*([^\s!=<>,()]*)$/;
-const EXISTENCE = /^(!?)\s*([^\s!=<>,()]+)$/;
-const LABEL_KEY = /^([a-z0-9.-]{1,253}\/)?[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/;
+const setPattern = /^([^\s!=,()]+)\s+(in|notin)\s*\(([^)]*)\)$/;
+const equalityPattern = /^([^\s!=<>,()]+)\s*(==|=|!=|>|<)\s*([^\s!=<>,()]*)$/;
+const existencePattern = /^(!?)\s*([^\s!=<>,()]+)$/;
+const labelKeyPattern = /^([a-z0-9.-]{1,253}\/)?[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/;
 
 /** Commas outside of parentheses separate the requirements. */
 function requirements(text: string): string[] {
@@ -25,23 +25,23 @@ export function labelMatcher(text: string): Test {
 }
 
 function labelTest(text: string): Test {
-  const set = SET.exec(text);
+  const set = setPattern.exec(text);
   if (set) {
     const key = labelKey(set[1]!, text);
     const values = new Set(set[3]!.split(",").map((value) => value.trim()));
     if (set[2] === "in") return (labels) => labels[key] !== undefined && values.has(labels[key]);
     return (labels) => labels[key] === undefined || !values.has(labels[key]);
   }
-  const equality = EQUALITY.exec(text);
+  const equality = equalityPattern.exec(text);
   if (equality) return equalityTest(labelKey(equality[1]!, text), equality[2]!, equality[3]!);
-  const existence = EXISTENCE.exec(text);
+  const existence = existencePattern.exec(text);
   if (!existence) throw badRequest(`unable to parse requirement: found '${text}'`);
   const key = labelKey(existence[2]!, text);
   return existence[1] ? (labels) => labels[key] === undefined : (labels) => key in labels;
 }
 
 function labelKey(key: string, text: string): string {
-  if (LABEL_KEY.test(key)) return key;
+  if (labelKeyPattern.test(key)) return key;
   throw badRequest(`unable to parse requirement: invalid label key "${key}" in '${text}'`);
 }
 
@@ -59,7 +59,7 @@ function equalityTest(key: string, operator: string, value: string): Test {
 }
 
 /** The selectable fields of a kind, beside metadata.name and metadata.namespace. */
-const FIELDS: Record<string, string> = {
+const selectableFields: Record<string, string> = {
   Pod:
     "spec.nodeName spec.restartPolicy spec.schedulerName spec.serviceAccountName spec.hostNetwork " +
     "status.phase status.podIP status.nominatedNodeName",
@@ -93,7 +93,7 @@ function fieldTest(text: string, resource: Resource): Matcher {
 }
 
 function checkField(field: string, resource: Resource): void {
-  const names = (!resource.custom && FIELDS[resource.kind]?.split(" ")) || [];
+  const names = (!resource.custom && selectableFields[resource.kind]?.split(" ")) || [];
   const common = ["metadata.name", ...(resource.namespaced ? ["metadata.namespace"] : [])];
   if (common.includes(field) || names.includes(field)) return;
   if (resource.custom || names.length > 0) throw badRequest(`field label not supported: ${field}`);
@@ -104,11 +104,11 @@ function checkField(field: string, resource: Resource): void {
 function fieldValue(object: ApiObject, field: string): string {
   if (field === "source") return String(object.source?.component ?? "");
   const value = valueAt(object, field);
-  if (value === undefined && BOOLEAN_FIELDS.has(field)) return "false";
+  if (value === undefined && booleanFields.has(field)) return "false";
   return textOf(value);
 }
 
-const BOOLEAN_FIELDS = new Set(["spec.unschedulable", "spec.hostNetwork"]);
+const booleanFields = new Set(["spec.unschedulable", "spec.hostNetwork"]);
 
 /** Both selectors of a request as one function. */
 export function objectMatcher(

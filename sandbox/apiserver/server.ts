@@ -5,10 +5,10 @@ import { parse as parseYaml, stringify as stringifyYaml } from "yaml";
 import { formatJson, parseJson } from "../../src/model/kube/index.ts";
 import type { Json, JsonObject } from "../../src/model/schema/index.ts";
 import { ApiError, badRequest, noSuchResource } from "./api-error.ts";
-import { discover, discoveryContentType, VERSION } from "./discovery.ts";
+import { discover, discoveryContentType, serverVersion } from "./discovery.ts";
 import { duplicateKeys } from "./duplicate-keys.ts";
 import { dispatch } from "./dispatch.ts";
-import { OPENAPI_PROTOBUF, openApiV2Protobuf } from "./openapi-protobuf.ts";
+import { openapiProtobuf, openApiV2Protobuf } from "./openapi-protobuf.ts";
 import { openApiV2, openApiV3, openApiV3Index } from "./openapi.ts";
 import { decodeProtobuf } from "./protobuf.ts";
 import { targetOf, verbOf, type ApiRequest, type Target } from "./request.ts";
@@ -25,7 +25,7 @@ export interface Tls {
   ca?: string;
 }
 
-const BODY_LIMIT_BYTES = 3 * 1024 * 1024;
+const bodyLimitBytes = 3 * 1024 * 1024;
 
 /**
  * Go's clients reuse an idle connection for 90 s. If this server closed it at that moment, their request would fail.
@@ -131,8 +131,8 @@ class NoSuchPath extends ApiError {
 function sendNonResource(state: ServerState, request: ApiRequest, outgoing: ServerResponse): void {
   const { path, accept } = request;
   if (/^\/(health|ready|live)z(\/ping)?$/.test(path)) return sendText(outgoing, 200, "ok");
-  if (path === "/version") return send(outgoing, 200, VERSION, "");
-  if (path === "/openapi/v2" && accept.includes(OPENAPI_PROTOBUF)) {
+  if (path === "/version") return send(outgoing, 200, serverVersion, "");
+  if (path === "/openapi/v2" && accept.includes(openapiProtobuf)) {
     // This content type contains an "@", which newer versions of Go refuse.
     outgoing.writeHead(200, { "Content-Type": "application/octet-stream" });
     outgoing.end(openApiV2Protobuf(state.registry));
@@ -182,8 +182,8 @@ async function readBody(incoming: IncomingMessage): Promise<Buffer> {
   let size = 0;
   for await (const chunk of incoming) {
     size += (chunk as Buffer).length;
-    if (size > BODY_LIMIT_BYTES) {
-      const message = `Request entity too large: limit is ${BODY_LIMIT_BYTES}`;
+    if (size > bodyLimitBytes) {
+      const message = `Request entity too large: limit is ${bodyLimitBytes}`;
       throw new ApiError(413, "RequestEntityTooLarge", message);
     }
     chunks.push(chunk as Buffer);

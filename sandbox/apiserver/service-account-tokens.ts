@@ -8,9 +8,9 @@ import type { Resource } from "./resource.ts";
 import { timestamp } from "./server-state.ts";
 import type { Store } from "./store.ts";
 
-const ISSUER = "https://kubernetes.default.svc.cluster.local";
-const KEYS = "internal/signing-keys";
-const DEFAULT_SECONDS = 3600;
+const issuer = "https://kubernetes.default.svc.cluster.local";
+const keys = "internal/signing-keys";
+const defaultSeconds = 3600;
 
 interface Claims {
   aud: string[];
@@ -53,7 +53,7 @@ export class ServiceAccountTokens {
       aud: audiences,
       exp: now + seconds,
       iat: now,
-      iss: ISSUER,
+      iss: issuer,
       jti: randomUUID(),
       nbf: now,
       sub: `system:serviceaccount:${namespace}:${name}`,
@@ -88,7 +88,7 @@ export class ServiceAccountTokens {
    */
   userOf(token: string): User | undefined {
     const claims = this.#verified(token);
-    if (!claims || claims.exp * 1000 < this.#now().getTime() || !claims.aud.includes(ISSUER))
+    if (!claims || claims.exp * 1000 < this.#now().getTime() || !claims.aud.includes(issuer))
       return undefined;
     const { namespace, serviceaccount, pod } = claims["kubernetes.io"];
     const account = this.#store.get("/serviceaccounts", namespace, serviceaccount.name);
@@ -123,7 +123,7 @@ export class ServiceAccountTokens {
 }
 
 function lifetimeOf(spec: JsonObject): number {
-  const seconds = Number(spec.expirationSeconds ?? DEFAULT_SECONDS);
+  const seconds = Number(spec.expirationSeconds ?? defaultSeconds);
   if (seconds >= 600) return seconds;
   const why = "may not specify a duration less than 10 minutes";
   const subject = { group: "authentication.k8s.io", plural: "", kind: "TokenRequest" };
@@ -132,17 +132,17 @@ function lifetimeOf(spec: JsonObject): number {
 
 function audiencesOf(spec: JsonObject): string[] {
   const given = (spec.audiences ?? []) as string[];
-  return given.length > 0 ? given : [ISSUER];
+  return given.length > 0 ? given : [issuer];
 }
 
 /** The key is stored in the database, so that tokens are valid after a restart. */
 function signingKey(store: Store, now: () => Date): Buffer {
   const name = "service-accounts";
-  const found = store.get(KEYS, undefined, name);
+  const found = store.get(keys, undefined, name);
   if (found) return Buffer.from(found.key, "base64");
   const key = randomBytes(32);
   const creationTimestamp = timestamp(now());
   const metadata = { name, uid: randomUUID(), resourceVersion: "", creationTimestamp };
-  store.put(KEYS, { apiVersion: "internal", kind: "Key", metadata, key: key.toString("base64") });
+  store.put(keys, { apiVersion: "internal", kind: "Key", metadata, key: key.toString("base64") });
   return key;
 }

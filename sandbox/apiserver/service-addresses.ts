@@ -15,10 +15,10 @@ import type { Resource } from "./resource.ts";
 import { needsHealthCheckPort } from "./service-rules.ts";
 import type { Store } from "./store.ts";
 
-const FIRST_NODE_PORT = 30_000;
-const LAST_NODE_PORT = 32_767;
+const firstNodePort = 30_000;
+const lastNodePort = 32_767;
 /** Lower ports are kept for requests by number, as long as others are free. */
-const FIRST_DYNAMIC_NODE_PORT = 30_086;
+const firstDynamicNodePort = 30_086;
 
 type Spec = ApiObject["spec"];
 
@@ -27,7 +27,7 @@ export class ServiceAddresses {
   readonly #ranges: Prefix[];
   readonly #owners = new Map<string, string>();
   readonly #next = new Map<Prefix, bigint>();
-  #nextPort = FIRST_DYNAMIC_NODE_PORT;
+  #nextPort = firstDynamicNodePort;
 
   /** `cidrs` is one range, or one for each family with a comma between them. Throws if one is invalid. */
   constructor(cidrs: string, store: Store) {
@@ -178,8 +178,8 @@ export class ServiceAddresses {
   }
 
   #portErrors(port: number, protocol: string, field: string): Cause[] {
-    if (port < FIRST_NODE_PORT || port > LAST_NODE_PORT) {
-      const range = `The range of valid ports is ${FIRST_NODE_PORT}-${LAST_NODE_PORT}`;
+    if (port < firstNodePort || port > lastNodePort) {
+      const range = `The range of valid ports is ${firstNodePort}-${lastNodePort}`;
       return [fieldError.invalid(field, port, `provided port is not in the valid range. ${range}`)];
     }
     const isTaken = this.#owners.has(`${protocol}:${port}`);
@@ -187,14 +187,12 @@ export class ServiceAddresses {
   }
 
   #freePort(protocol: string, own: ReadonlySet<string>): number {
-    for (let tries = FIRST_NODE_PORT; tries <= LAST_NODE_PORT; tries++) {
+    for (let tries = firstNodePort; tries <= lastNodePort; tries++) {
       const port = this.#nextPort++;
-      if (this.#nextPort > LAST_NODE_PORT) this.#nextPort = FIRST_NODE_PORT;
+      if (this.#nextPort > lastNodePort) this.#nextPort = firstNodePort;
       if (!this.#owners.has(`${protocol}:${port}`) && !own.has(`${protocol}:${port}`)) return port;
     }
-    throw new Error(
-      `all node ports ${FIRST_NODE_PORT}-${LAST_NODE_PORT} are taken; delete a service`,
-    );
+    throw new Error(`all node ports ${firstNodePort}-${lastNodePort} are taken; delete a service`);
   }
 
   #take(service: ApiObject): void {

@@ -9,7 +9,7 @@ import {
   unlessSame,
 } from "../../src/model/schema/index.ts";
 import { type ApiObject } from "./api-object.ts";
-import { LABEL_1123 } from "./object-metadata.ts";
+import { label1123 } from "./object-metadata.ts";
 
 const { required, invalid, forbidden } = fieldError;
 
@@ -23,9 +23,9 @@ interface Port {
 
 type Spec = ApiObject["spec"];
 
-const TYPES = ["ClusterIP", "ExternalName", "LoadBalancer", "NodePort"];
-const ADDRESS_FIELDS = ["clusterIP", "clusterIPs", "ipFamilies", "ipFamilyPolicy"];
-const PROTOCOLS = ["SCTP", "TCP", "UDP"];
+const types = ["ClusterIP", "ExternalName", "LoadBalancer", "NodePort"];
+const addressFields = ["clusterIP", "clusterIPs", "ipFamilies", "ipFamilyPolicy"];
+const protocols = ["SCTP", "TCP", "UDP"];
 
 function isExternal(type: string): boolean {
   return type === "NodePort" || type === "LoadBalancer";
@@ -46,7 +46,7 @@ export function serviceDefaults(object: ApiObject): ApiObject {
 }
 
 function dropEmptyAddresses(spec: Spec): void {
-  for (const field of ADDRESS_FIELDS) if (!spec[field]?.length) delete spec[field];
+  for (const field of addressFields) if (!spec[field]?.length) delete spec[field];
 }
 
 function defaultAffinity(spec: Spec): void {
@@ -77,7 +77,7 @@ export function serviceUpdate(object: ApiObject, old: ApiObject): ApiObject {
   drop("allocateLoadBalancerNodePorts", ({ type }) => type === "LoadBalancer");
   drop("loadBalancerClass", ({ type }) => type === "LoadBalancer");
   drop("healthCheckNodePort", needsHealthCheckPort);
-  for (const field of [...ADDRESS_FIELDS, "internalTrafficPolicy"])
+  for (const field of [...addressFields, "internalTrafficPolicy"])
     drop(field, ({ type }) => type !== "ExternalName");
   if (isExternal(before.type) && !isExternal(spec.type) && Array.isArray(spec.ports)) {
     const numbers = new Set((before.ports ?? []).map((port: Port) => port.nodePort));
@@ -126,7 +126,7 @@ export function serviceErrors({ spec, status }: ApiObject, old?: ApiObject): Cau
   const isNameless = spec.type === "ExternalName" && !spec.externalName;
   return [
     ...portsErrors(spec),
-    ...unlessOneOf(TYPES, "spec.type", spec.type),
+    ...unlessOneOf(types, "spec.type", spec.type),
     ...unlessOneOf(["ClientIP", "None"], "spec.sessionAffinity", spec.sessionAffinity),
     ...unless(!isNameless, required("spec.externalName")),
     ...addressErrors(spec),
@@ -136,8 +136,8 @@ export function serviceErrors({ spec, status }: ApiObject, old?: ApiObject): Cau
   ];
 }
 
-const ADDRESS = "must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)";
-const RANGE = "must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)";
+const address = "must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)";
+const range = "must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)";
 
 function addressErrors(spec: Spec): Cause[] {
   const external: string[] = spec.externalIPs ?? [];
@@ -145,12 +145,12 @@ function addressErrors(spec: Spec): Cause[] {
   const ranges: string[] = (isBalanced && spec.loadBalancerSourceRanges) || [];
   return [
     ...external.flatMap((text, at) =>
-      unless(parseAddress(text), invalid(`spec.externalIPs[${at}]`, text, ADDRESS)),
+      unless(parseAddress(text), invalid(`spec.externalIPs[${at}]`, text, address)),
     ),
     ...ranges.flatMap((text, at) =>
       unless(
         parsePrefix(text.trim()),
-        invalid(`spec.LoadBalancerSourceRanges[${at}]`, text, RANGE),
+        invalid(`spec.LoadBalancerSourceRanges[${at}]`, text, range),
       ),
     ),
   ];
@@ -181,8 +181,8 @@ function shownPort({ name = "", protocol, port }: Port): unknown {
   return { Name: name, Protocol: protocol, AppProtocol: null, Port: port, ...internal };
 }
 
-const PORT_RANGE = "must be between 1 and 65535, inclusive";
-const PORT_LETTERS = "must contain only alpha-numeric characters (a-z, 0-9), and hyphens (-)";
+const portRange = "must be between 1 and 65535, inclusive";
+const portLetters = "must contain only alpha-numeric characters (a-z, 0-9), and hyphens (-)";
 
 function isPort(number: number): boolean {
   return number >= 1 && number <= 65_535;
@@ -196,14 +196,14 @@ function portErrors(port: Port, all: readonly Port[], path: string): Cause[] {
   const { name, protocol, targetPort = "" } = port;
   const isTarget =
     typeof targetPort === "number" ? isPort(targetPort) : !targetPort || isLabel(targetPort);
-  const why = typeof targetPort === "number" ? PORT_RANGE : PORT_LETTERS;
+  const why = typeof targetPort === "number" ? portRange : portLetters;
   const isFirst = all.find((one) => one.name === name) === port;
   return [
     ...unless(name || all.length === 1, required(`${path}.name`)),
-    ...unless(!name || isLabel(name), invalid(`${path}.name`, name, LABEL_1123)),
+    ...unless(!name || isLabel(name), invalid(`${path}.name`, name, label1123)),
     ...unless(!name || isFirst, fieldError.duplicate(`${path}.name`, name)),
-    ...unless(isPort(port.port), invalid(`${path}.port`, port.port, PORT_RANGE)),
-    ...unlessOneOf(PROTOCOLS, `${path}.protocol`, protocol),
+    ...unless(isPort(port.port), invalid(`${path}.port`, port.port, portRange)),
+    ...unlessOneOf(protocols, `${path}.protocol`, protocol),
     ...unless(isTarget, invalid(`${path}.targetPort`, targetPort, why)),
   ];
 }
@@ -244,6 +244,6 @@ function ingressErrors({ type }: Spec, ingress: { ip?: string }[]): Cause[] {
   const why = "may only be used when `spec.type` is 'LoadBalancer'";
   if (ingress.length > 0 && type !== "LoadBalancer") return [forbidden(field, why)];
   return ingress.flatMap(({ ip }, at) =>
-    unless(!ip || parseAddress(ip), invalid(`${field}[${at}].ip`, ip, ADDRESS)),
+    unless(!ip || parseAddress(ip), invalid(`${field}[${at}].ip`, ip, address)),
   );
 }

@@ -7,7 +7,7 @@ import { ApiError } from "./api-error.ts";
 import type { ApiObject } from "./api-object.ts";
 import { Store } from "./store.ts";
 
-const MAPS = "/configmaps";
+const maps = "/configmaps";
 
 function map(name: string, data: Record<string, string> = {}): ApiObject {
   const metadata = {
@@ -36,9 +36,9 @@ describe("the store", () => {
     store.subscribe(({ type, object, revision }) =>
       seen.push(`${type} ${object.metadata.name} ${revision}`),
     );
-    const first = store.put(MAPS, map("a"));
-    store.put(MAPS, map("a", { x: "1" }));
-    store.remove(MAPS, map("a"));
+    const first = store.put(maps, map("a"));
+    store.put(maps, map("a", { x: "1" }));
+    store.remove(maps, map("a"));
     assert.deepEqual(seen, []);
     await store.durable();
     assert.equal(first.metadata.resourceVersion, "2");
@@ -48,54 +48,54 @@ describe("the store", () => {
 
   it("shows the past at a revision, writes under way included", async () => {
     const store = new Store(":memory:", 10);
-    store.put(MAPS, map("a"));
+    store.put(maps, map("a"));
     await store.durable();
     const then = store.revision;
-    store.put(MAPS, map("b"));
+    store.put(maps, map("b"));
     await store.durable();
-    store.remove(MAPS, map("a"));
-    assert.deepEqual(names(store.listAt(MAPS, then)), ["a"]);
-    assert.deepEqual(names(store.list(MAPS)), ["b"]);
+    store.remove(maps, map("a"));
+    assert.deepEqual(names(store.listAt(maps, then)), ["a"]);
+    assert.deepEqual(names(store.list(maps)), ["b"]);
     store.close();
   });
 
   it("answers 410 for what it has forgotten, and never for the present", async () => {
     const store = new Store(":memory:", 2);
-    for (const name of ["a", "b", "c", "d"]) store.put(MAPS, map(name));
+    for (const name of ["a", "b", "c", "d"]) store.put(maps, map(name));
     await store.durable();
-    assert.equal(store.since(MAPS, store.revision - 2).length, 2);
-    assert.deepEqual(store.since(MAPS, store.revision), []);
-    assert.throws(() => store.since(MAPS, store.revision - 3), { code: 410, reason: "Expired" });
+    assert.equal(store.since(maps, store.revision - 2).length, 2);
+    assert.deepEqual(store.since(maps, store.revision), []);
+    assert.throws(() => store.since(maps, store.revision - 3), { code: 410, reason: "Expired" });
     store.close();
   });
 
   it("has all objects after a restart, but no history", () =>
     withFile(async (file) => {
       const before = new Store(file, 10);
-      before.put(MAPS, map("kept", { a: "1" }));
-      before.put(MAPS, map("gone"));
-      before.remove(MAPS, map("gone"));
+      before.put(maps, map("kept", { a: "1" }));
+      before.put(maps, map("gone"));
+      before.remove(maps, map("gone"));
       await before.durable();
       const { revision } = before;
       before.close();
       const after = new Store(file, 10);
-      assert.deepEqual(names(after.list(MAPS)), ["kept"]);
-      assert.deepEqual(after.get(MAPS, "default", "kept")?.data, { a: "1" });
+      assert.deepEqual(names(after.list(maps)), ["kept"]);
+      assert.deepEqual(after.get(maps, "default", "kept")?.data, { a: "1" });
       assert.equal(after.revision, revision);
-      assert.throws(() => after.since(MAPS, revision - 1), { code: 410 });
+      assert.throws(() => after.since(maps, revision - 1), { code: 410 });
       after.close();
     }));
 
   it("refuses writes on a full disk, goes on reading, and recovers when there is space", () =>
     withFile(async (file) => {
       const store = new Store(file, 10);
-      store.put(MAPS, map("before"));
+      store.put(maps, map("before"));
       await store.durable();
       store.database.exec("PRAGMA max_page_count = 4");
       const stored: string[] = [];
       store.subscribe(({ object }) => stored.push(object.metadata.name));
-      store.put(MAPS, map("large", { text: "x".repeat(100_000) }));
-      store.put(MAPS, map("before", { changed: "yes" }));
+      store.put(maps, map("large", { text: "x".repeat(100_000) }));
+      store.put(maps, map("before", { changed: "yes" }));
       await assert.rejects(store.durable(), (error: unknown) => {
         assert.ok(error instanceof ApiError);
         assert.equal(error.code, 507);
@@ -105,23 +105,23 @@ describe("the store", () => {
         );
         return true;
       });
-      assert.deepEqual(names(store.list(MAPS)), ["before"]);
-      assert.deepEqual(store.get(MAPS, "default", "before")?.data, {});
+      assert.deepEqual(names(store.list(maps)), ["before"]);
+      assert.deepEqual(store.get(maps, "default", "before")?.data, {});
       assert.deepEqual(stored, []);
       store.database.exec("PRAGMA max_page_count = 100000");
-      store.put(MAPS, map("later"));
+      store.put(maps, map("later"));
       await store.durable();
       assert.deepEqual(stored, ["later"]);
       store.close();
       const again = new Store(file, 10);
-      assert.deepEqual(names(again.list(MAPS)), ["before", "later"]);
+      assert.deepEqual(names(again.list(maps)), ["before", "later"]);
       again.close();
     }));
 
   it("lets no second server open its file", () =>
     withFile(async (file) => {
       const store = new Store(file, 10);
-      store.put(MAPS, map("a"));
+      store.put(maps, map("a"));
       await store.durable();
       assert.throws(() => new Store(file, 10), /locked/);
       store.close();

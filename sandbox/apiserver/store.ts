@@ -26,7 +26,7 @@ interface Waiter {
   reject: (error: Error) => void;
 }
 
-const SCHEMA = `
+const schema = `
   CREATE TABLE IF NOT EXISTS objects (
     resource TEXT NOT NULL, key TEXT NOT NULL, json TEXT NOT NULL, PRIMARY KEY (resource, key)
   ) WITHOUT ROWID;
@@ -65,7 +65,7 @@ export class Store {
     this.#db = new DatabaseSync(file);
     this.#db.exec("PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA busy_timeout = 0;");
     this.#db.exec("PRAGMA locking_mode = EXCLUSIVE;");
-    this.#db.exec(SCHEMA);
+    this.#db.exec(schema);
     this.#put = this.#db.prepare("INSERT OR REPLACE INTO objects VALUES (?, ?, ?)");
     this.#delete = this.#db.prepare("DELETE FROM objects WHERE resource = ? AND key = ?");
     this.#setRevision = this.#db.prepare("INSERT OR REPLACE INTO revision VALUES (1, ?)");

@@ -12,8 +12,8 @@ import {
 } from "../../src/model/schema/index.ts";
 import { ApiError, badRequest } from "./api-error.ts";
 
-const ORDER = "$setElementOrder/";
-const DELETIONS = "$deleteFromPrimitiveList/";
+const orderPrefix = "$setElementOrder/";
+const deletionsPrefix = "$deleteFromPrimitiveList/";
 
 /**
  * Merges `patch` into `original` by the merge keys of `schema`. Returns a new value. Throws 400 for an invalid patch.
@@ -47,7 +47,9 @@ function mergeMap(original: JsonObject, patch: JsonObject, schema?: Schema): Jso
 
 /** The field of a key in a patch, which may be the field itself or a directive for its list. */
 function fieldNamed(key: string): string {
-  return key.startsWith(ORDER) || key.startsWith(DELETIONS) ? key.slice(key.indexOf("/") + 1) : key;
+  return key.startsWith(orderPrefix) || key.startsWith(deletionsPrefix)
+    ? key.slice(key.indexOf("/") + 1)
+    : key;
 }
 
 interface ListRules {
@@ -56,8 +58,8 @@ interface ListRules {
 }
 
 function listRules(patch: JsonObject, key: string): ListRules {
-  const order = patch[ORDER + key];
-  const deletions = patch[DELETIONS + key];
+  const order = patch[orderPrefix + key];
+  const deletions = patch[deletionsPrefix + key];
   return {
     order: Array.isArray(order) ? order : undefined,
     deletions: Array.isArray(deletions) ? deletions : undefined,

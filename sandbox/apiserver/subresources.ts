@@ -1,6 +1,6 @@
 /** Subresources with their own content: scale, token, eviction, binding, log. */
 import { type Json, type JsonObject, fieldError, isRecord } from "../../src/model/schema/index.ts";
-import { ApiError, badRequest, conflict, invalid, methodNotAllowed, STALE } from "./api-error.ts";
+import { ApiError, badRequest, conflict, invalid, methodNotAllowed, stale } from "./api-error.ts";
 import { valueAt, type ApiObject } from "./api-object.ts";
 import { deleteOptions, remove } from "./delete.ts";
 import { jsonPatch, mergePatch } from "./json-patch.ts";
@@ -18,13 +18,13 @@ export interface Answer {
 
 type Subresource = (request: ApiRequest, context: WriteContext) => Promise<Answer>;
 
-const SUCCESS: Answer = {
+const success: Answer = {
   code: 201,
   body: { kind: "Status", apiVersion: "v1", metadata: {}, status: "Success" },
 };
 
 /** Functions by the name of the subresource. "status" and "finalize" are absent, because they are plain writes. */
-export const SUBRESOURCES: Record<string, Subresource> = { scale, token, eviction, binding, log };
+export const subresources: Record<string, Subresource> = { scale, token, eviction, binding, log };
 
 async function log(request: ApiRequest, context: WriteContext): Promise<Answer> {
   const pod = get(context);
@@ -46,7 +46,7 @@ async function eviction(request: ApiRequest, context: WriteContext): Promise<Ans
   const body = isRecord(request.body) ? request.body : {};
   const options = deleteOptions(body.deleteOptions, request.query);
   await remove({ ...context, subresource: undefined }, options);
-  return SUCCESS;
+  return success;
 }
 
 async function binding({ body }: ApiRequest, context: WriteContext): Promise<Answer> {
@@ -57,7 +57,7 @@ async function binding({ body }: ApiRequest, context: WriteContext): Promise<Ans
     const why = `pod ${context.name} is already assigned to node "${pod.spec.nodeName}"`;
     throw conflict(context.resource, context.name!, why);
   });
-  return SUCCESS;
+  return success;
 }
 
 async function scale(request: ApiRequest, context: WriteContext): Promise<Answer> {
@@ -74,7 +74,7 @@ async function scale(request: ApiRequest, context: WriteContext): Promise<Answer
   const version = request.method === "PUT" && valueAt(wanted, "metadata.resourceVersion");
   const scaled = await change({ ...context, subresource: undefined }, (object) => {
     const { metadata, spec } = object;
-    if (version && version !== metadata.resourceVersion) throw conflict(resource, name, STALE);
+    if (version && version !== metadata.resourceVersion) throw conflict(resource, name, stale);
     const unversioned = { ...metadata, resourceVersion: "" };
     return { ...object, spec: { ...spec, replicas }, metadata: unversioned };
   });

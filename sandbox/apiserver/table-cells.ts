@@ -7,12 +7,12 @@ import { fullAge } from "./table-age.ts";
 /** `now` in milliseconds since 1970, to compute ages. */
 export type Cell = (object: ApiObject, now: number) => Json;
 
-const NONE = "<none>";
+const none = "<none>";
 
 function listed(words: readonly unknown[], shown = words.length): string {
   const some = words.filter(Boolean).slice(0, shown).join(",");
   const more = words.length > shown ? ` + ${words.length - shown} more...` : "";
-  return some ? some + more : NONE;
+  return some ? some + more : none;
 }
 
 /** One field of every item in a list that may be absent. It can be any value, as each kind has its own fields. */
@@ -48,7 +48,7 @@ const containers =
     listed(each<Record<string, string>>(spec?.template?.spec?.containers, (one) => one[field]));
 
 function externalIp({ spec, status }: ApiObject): string {
-  if (spec.type === "ExternalName") return spec.externalName ?? NONE;
+  if (spec.type === "ExternalName") return spec.externalName ?? none;
   if (spec.type !== "LoadBalancer") return listed(spec.externalIPs ?? []);
   const ingress: { ip?: string; hostname?: string }[] = status?.loadBalancer?.ingress ?? [];
   const all = [...ingress.map(({ ip, hostname }) => ip || hostname), ...(spec.externalIPs ?? [])];
@@ -80,7 +80,7 @@ function nodeRoles({ metadata }: ApiObject): string {
 const nodeAddress =
   (type: string): Cell =>
   ({ status }) =>
-    status?.addresses?.find((one: { type: string }) => one.type === type)?.address ?? NONE;
+    status?.addresses?.find((one: { type: string }) => one.type === type)?.address ?? none;
 
 interface Subset {
   addresses?: { ip: string }[];
@@ -165,7 +165,7 @@ function containerWord({ state = {} }: ContainerStatus): string | undefined {
 
 const size = (map: unknown): number => Object.keys(map ?? {}).length;
 
-export const CELLS: Record<string, Cell> = {
+export const cells: Record<string, Cell> = {
   age: ({ metadata }, now) => fullAge(metadata.creationTimestamp, now),
   nodeState,
   nodeRoles,
@@ -199,5 +199,5 @@ export const CELLS: Record<string, Cell> = {
   containersReady,
   restarts,
   podState,
-  gates: ({ spec }) => (spec?.readinessGates ? `0/${spec.readinessGates.length}` : NONE),
+  gates: ({ spec }) => (spec?.readinessGates ? `0/${spec.readinessGates.length}` : none),
 };

@@ -7,13 +7,13 @@ import { valueAt } from "./api-object.ts";
 import { jsonPathValue } from "./json-path.ts";
 import type { Column, Resource } from "./resource.ts";
 import { fullAge } from "./table-age.ts";
-import { CELLS, type Cell } from "./table-cells.ts";
+import { cells, type Cell } from "./table-cells.ts";
 
 /**
  * `Kind: Column=field?fallback | ...`, behind the name of the object. "+" marks columns of `-o wide`, "#" integers;
  * "@" names a cell of table-cells.ts.
  */
-const TABLES = `
+const tables = `
 Namespace: Status=status.phase | Age=@age
 Node: Status=@nodeState | Roles=@nodeRoles | Age=@age | Version=status.nodeInfo.kubeletVersion
   | +Internal-IP=@internalIp | +External-IP=@externalAddress
@@ -60,10 +60,11 @@ export interface TableColumn {
   cell: Cell;
 }
 
-const NAME = builtinColumn("Name=metadata.name");
-const AGE = builtinColumn("Age=@age");
-const BUILTIN = new Map(
-  TABLES.trim()
+const nameColumn = builtinColumn("Name=metadata.name");
+const age = builtinColumn("Age=@age");
+const builtinColumns = new Map(
+  tables
+    .trim()
     .split(/\n(?=\w)/)
     .map(readLine),
 );
@@ -71,7 +72,7 @@ const BUILTIN = new Map(
 function readLine(line: string): [string, TableColumn[]] {
   const [kind = "", columns = ""] = line.split(/: (.*)/s);
   const own = columns.split("|").map((text) => builtinColumn(text.trim()));
-  return [kind, kind === "Event" ? own : [NAME, ...own]];
+  return [kind, kind === "Event" ? own : [nameColumn, ...own]];
 }
 
 function builtinColumn(text: string): TableColumn {
@@ -83,7 +84,7 @@ function builtinColumn(text: string): TableColumn {
   };
   const type = whole ? "integer" : name === "Created At" ? "date" : "string";
   const format = source === "metadata.name" ? "name" : "";
-  const cell = at ? CELLS[source]! : field;
+  const cell = at ? cells[source]! : field;
   return { name, type, format, description: name, priority: wide ? 1 : 0, cell };
 }
 
@@ -99,6 +100,6 @@ function customColumn({ name, type, format = "", priority = 0, ...column }: Colu
 
 /** The columns of a kind; name and age if nothing else is known. */
 export function columnsOf(resource: Resource): TableColumn[] {
-  const builtin = resource.custom ? undefined : BUILTIN.get(resource.kind);
-  return builtin ?? [NAME, ...(resource.columns?.map(customColumn) ?? [AGE])];
+  const builtin = resource.custom ? undefined : builtinColumns.get(resource.kind);
+  return builtin ?? [nameColumn, ...(resource.columns?.map(customColumn) ?? [age])];
 }

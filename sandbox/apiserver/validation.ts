@@ -28,22 +28,22 @@ type Check = (object: ApiObject, old?: ApiObject) => Cause[];
 export function validate(object: ApiObject, resource: Resource, old?: ApiObject): void {
   const own = resource.custom
     ? customErrors(object, resource.schema ?? {}, old)
-    : (CHECKS[resource.kind]?.(object, old) ?? []);
+    : (checks[resource.kind]?.(object, old) ?? []);
   const causes = [...metadataErrors(object, resource, old), ...own];
   if (causes.length > 0) throw invalid(resource, object.metadata.name, causes);
 }
 
-const UNCHECKED =
+const unchecked =
   "some validation rules were not checked because the object was invalid; " +
   "correct the existing errors to complete validation";
 
 function customErrors(object: ApiObject, schema: Schema, old?: ApiObject): Cause[] {
   const causes = validateObject(object, schema, "", old);
   const isUnchecked = causes.some(hidesRules) && hasRules(schema);
-  return isUnchecked ? [...causes, fieldError.invalid("<nil>", null, UNCHECKED)] : causes;
+  return isUnchecked ? [...causes, fieldError.invalid("<nil>", null, unchecked)] : causes;
 }
 
-const CHECKS: Record<string, Check> = {
+const checks: Record<string, Check> = {
   Service: serviceErrors,
   Pod: (object) => containerErrors(object.spec, "spec"),
   Deployment: workloadErrors,
@@ -94,13 +94,13 @@ function workloadErrors({ spec = {} }: ApiObject, old?: ApiObject): Cause[] {
   ];
 }
 
-const KEY =
+const keyPattern =
   "a valid config key must consist of alphanumeric characters, '-', '_' or '.' (e.g. 'key.name',  or 'KEY_NAME',  " +
   "or 'key-name', regex used for validation is '[-._a-zA-Z0-9]+')";
 
 function keyErrors(data: Record<string, unknown>, field: string): Cause[] {
   const wrong = Object.keys(data).filter((key) => !/^[-._a-zA-Z0-9]{1,253}$/.test(key));
-  return wrong.map((key) => fieldError.invalid(`${field}[${key}]`, key, KEY));
+  return wrong.map((key) => fieldError.invalid(`${field}[${key}]`, key, keyPattern));
 }
 
 /** The keys of ConfigMaps and Secrets. */
@@ -123,13 +123,13 @@ function frozenErrors(object: ApiObject, old?: ApiObject): Cause[] {
   return unless(equal(object.data, old.data), fieldError.forbidden("data", why));
 }
 
-const FAMILIES: Record<string, number> = { IPv4: 4, IPv6: 6 };
+const families: Record<string, number> = { IPv4: 4, IPv6: 6 };
 
 function sliceErrors({ addressType, endpoints = [] }: ApiObject, old?: ApiObject): Cause[] {
   if (!addressType) return [required("addressType")];
   if (old && old.addressType !== addressType)
     return unlessSame("addressType", addressType, old.addressType);
-  const family = FAMILIES[addressType];
+  const family = families[addressType];
   const isGood = (text: string) => family === undefined || parseAddress(text)?.family === family;
   const why = `must be a valid ${addressType} address`;
   return (endpoints as { addresses: string[] }[]).flatMap(({ addresses }, at) =>

@@ -11,7 +11,7 @@ import type { ServerState } from "./server-state.ts";
 import { inForm, wantedForm } from "./table.ts";
 import { startWatch, type WatchSink, type WatchType } from "./watch.ts";
 
-const BACKLOG_BYTES = 16 * 1024 * 1024;
+const backlogBytes = 16 * 1024 * 1024;
 
 /**
  * Streams events until the client disconnects, the time is over, or the client is too slow. Throws before anything is
@@ -79,7 +79,7 @@ class WatchStream implements WatchSink {
     const line = `${formatJson({ type, object: shown })}\n`;
     if (this.#held) this.#held.push(line);
     else if (!this.#ended) this.#outgoing.write(line);
-    return this.#outgoing.writableLength < BACKLOG_BYTES;
+    return this.#outgoing.writableLength < backlogBytes;
   }
 
   end(): void {

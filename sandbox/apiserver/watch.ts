@@ -16,7 +16,7 @@ export interface WatchSink {
   end(): void;
 }
 
-const BOOKMARK_EVERY_MS = 60_000;
+const bookmarkEveryMs = 60_000;
 
 interface Watch extends Scope {
   query: URLSearchParams;
@@ -58,7 +58,7 @@ export function startWatch(watch: Watch, sink: WatchSink): () => void {
   stops.push(state.store.subscribe((event) => event.revision > start.revision && deliver(event)));
   const bookmark = () => sink.send("BOOKMARK", bookmarkOf(resource, state.store.revision));
   if (isTrue(query.get("allowWatchBookmarks"))) {
-    const timer = setInterval(bookmark, BOOKMARK_EVERY_MS);
+    const timer = setInterval(bookmark, bookmarkEveryMs);
     stops.push(() => clearInterval(timer));
   }
   const seconds = Number(query.get("timeoutSeconds")) || 1800 + Math.floor(Math.random() * 1800);

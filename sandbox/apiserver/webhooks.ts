@@ -38,7 +38,7 @@ interface Response {
   warnings?: string[];
 }
 
-const GROUP = "admissionregistration.k8s.io";
+const admissionGroup = "admissionregistration.k8s.io";
 
 /** Calls every mutating webhook in turn, and returns the object with their changes. */
 export async function mutateByWebhooks(
@@ -71,8 +71,8 @@ interface Concern {
 
 function concerned(state: ServerState, plural: string, admission: Admission): Concern[] {
   // Webhooks are never called for webhook configurations, so that an invalid one can be removed.
-  if (admission.resource.group === GROUP) return [];
-  const configurations = state.store.list(`${GROUP}/${plural}`);
+  if (admission.resource.group === admissionGroup) return [];
+  const configurations = state.store.list(`${admissionGroup}/${plural}`);
   const webhooks = configurations.flatMap((one) => (one.webhooks ?? []) as Webhook[]);
   return webhooks.flatMap((webhook) => {
     const seen = seenVersion(state, webhook, admission);

@@ -8,7 +8,7 @@ export interface Message {
   readonly payload: Buffer;
 }
 
-const mostBytes = 3 * 1024 * 1024;
+const maxBytes = 3 * 1024 * 1024;
 
 /** The header value that shows the client that this server supports WebSocket. */
 export function acceptKey(key: string): string {
@@ -58,7 +58,7 @@ export class MessageReader {
     if (opcode >= opcodes.close) return { opcode, payload };
     const before = this.#begun ?? { opcode, payload: Buffer.alloc(0) };
     const whole = { opcode: before.opcode, payload: Buffer.concat([before.payload, payload]) };
-    if (whole.payload.length > mostBytes) throw new Error("the message is too long");
+    if (whole.payload.length > maxBytes) throw new Error("the message is too long");
     this.#begun = isLast ? undefined : whole;
     return isLast ? whole : undefined;
   }
@@ -75,7 +75,7 @@ function decodeFrame(bytes: Buffer): Frame | undefined {
   if (bytes.length < start) return undefined;
   const length =
     size === 0 ? short : size === 2 ? bytes.readUInt16BE(2) : Number(bytes.readBigUInt64BE(2));
-  if (length > mostBytes) throw new Error("the message is too long");
+  if (length > maxBytes) throw new Error("the message is too long");
   if (bytes.length < start + length) return undefined;
   const payload = Buffer.from(bytes.subarray(start, start + length));
   if (isMasked) {

@@ -2,7 +2,7 @@
 import { type Json, equal } from "../../src/model/schema/index.ts";
 import {
   ApiError,
-  STALE,
+  stale,
   alreadyExists,
   badRequest,
   conflict,
@@ -148,7 +148,7 @@ function namespaceMustLive(context: WriteContext, name: string): void {
   throw forbidden(resource, name, why, [cause]);
 }
 
-const RETRIES = 5;
+const retries = 5;
 
 /** Update and patch: builds the new version from the current one, and repeats that if another write came in between. */
 export async function change(
@@ -167,8 +167,8 @@ export async function change(
     const kept = await forStorage(state, object, resource);
     const isLatest = state.store.get(storageOf(resource), namespace, name) === current;
     if (isLatest) return commit(context, kept, current);
-    if (attempt === RETRIES || wanted.metadata.resourceVersion)
-      throw conflict(resource, name, STALE);
+    if (attempt === retries || wanted.metadata.resourceVersion)
+      throw conflict(resource, name, stale);
   }
 }
 
@@ -222,7 +222,7 @@ function checkIdentity(wanted: ApiObject, current: ApiObject, context: WriteCont
   }
   checkNamespace(wanted, context);
   if (metadata.resourceVersion && metadata.resourceVersion !== current.metadata.resourceVersion) {
-    throw conflict(resource, name, STALE);
+    throw conflict(resource, name, stale);
   }
 }
 
@@ -250,7 +250,7 @@ export async function update(context: WriteContext, body: Json | undefined): Pro
   const { uid, resourceVersion, ...metadata } = object.metadata;
   if (!metadata.name) throw misnamed("", name);
   const current = state.store.get(storageOf(resource), namespace, name);
-  if (!current && CREATE_ON_UPDATE.has(resource.kind) && !resource.custom && !subresource) {
+  if (!current && createOnUpdate.has(resource.kind) && !resource.custom && !subresource) {
     return create(context, { ...object, metadata: { ...metadata, uid } } as unknown as Json);
   }
   if (current && resource.custom && !resourceVersion) {
@@ -266,6 +266,6 @@ export async function update(context: WriteContext, body: Json | undefined): Pro
 }
 
 /** Kinds that PUT can create. */
-const CREATE_ON_UPDATE = new Set(
+const createOnUpdate = new Set(
   "Endpoints Event Lease Role ClusterRole RoleBinding ClusterRoleBinding".split(" "),
 );

@@ -41,12 +41,12 @@ function firstOf<T>(items: T[], find: (item: T) => string | undefined): string |
   return undefined;
 }
 
-const GO_TYPES: Record<string, string> = { boolean: "bool", integer: "int32", number: "float64" };
+const goTypes: Record<string, string> = { boolean: "bool", integer: "int32", number: "float64" };
 
-const GO_WORDS: Record<string, string> = { boolean: "bool", integer: "number" };
+const goWords: Record<string, string> = { boolean: "bool", integer: "number" };
 
 function mismatch(value: Json, { format, type = "value" }: Schema, path: string): string {
-  const given = GO_WORDS[jsonType(value)] ?? jsonType(value);
-  const wanted = format?.startsWith("int") ? format : (GO_TYPES[type] ?? type);
+  const given = goWords[jsonType(value)] ?? jsonType(value);
+  const wanted = format?.startsWith("int") ? format : (goTypes[type] ?? type);
   return `json: cannot unmarshal ${given} into Go struct field ${path} of type ${wanted}`;
 }

@@ -25,7 +25,7 @@ interface Watched {
 function start(
   script: string,
   parts: Partial<Container> = {},
-  trouble?: () => Error | undefined,
+  failure?: () => Error | undefined,
 ): Watched {
   const events = new EventEmitter();
   const log = join(folder, `${Math.random()}.log`);
@@ -33,7 +33,7 @@ function start(
     container: { name: "c", image: "i", ...parts },
     restarts: true,
     prepare: () => {
-      const error = trouble?.();
+      const error = failure?.();
       const launch = {
         argv: ["sh", "-c", script],
         env: { PATH: "/bin:/usr/bin" },

@@ -10,7 +10,7 @@ import {
   type IpAddress,
   parseAddress,
 } from "../../src/protocols/ip/index.ts";
-import { ETHERTYPE_ARP, ETHERTYPE_IPV6 } from "../../src/protocols/layer2/index.ts";
+import { ethertypeArp, ethertypeIpv6 } from "../../src/protocols/layer2/index.ts";
 import { PacketSocket } from "../../src/platform/linux/index.ts";
 
 export interface Sighting {
@@ -47,7 +47,7 @@ function watch(address: IpAddress): PacketSocket {
   const read = address.family === 4 ? gratuitousArp : unsolicitedAdvertisement;
   return new PacketSocket({
     interfaceIndex: Number(readFileSync("/sys/class/net/eth0/ifindex", "utf8")),
-    etherType: address.family === 4 ? ETHERTYPE_ARP : ETHERTYPE_IPV6,
+    etherType: address.family === 4 ? ethertypeArp : ethertypeIpv6,
     filter: acceptAll,
     onFrame: ({ bytes }) => {
       const mac = read(Buffer.from(bytes), wanted);

@@ -9,7 +9,7 @@ import { text } from "node:stream/consumers";
 import { after, describe, it } from "node:test";
 import { startApiServer } from "../../sandbox/apiserver/index.ts";
 
-const PROGRAM = `
+const program = `
   import { runApiServer } from ${JSON.stringify(join(import.meta.dirname, "apiserver.ts"))};
   process.exitCode = await runApiServer(process.argv.slice(1));
 `;
@@ -19,7 +19,7 @@ function run(...args: string[]): ChildProcess {
     "--disable-warning=ExperimentalWarning",
     "--input-type=module-typescript",
     "-e",
-    PROGRAM,
+    program,
   ];
   return spawn(process.execPath, [...flags, "--", ...args], { stdio: ["ignore", "pipe", "pipe"] });
 }

@@ -10,11 +10,11 @@ const folder = mkdtempSync(join(tmpdir(), "metallb-plugin-"));
 after(() => rmSync(folder, { recursive: true }));
 
 function kubectl(binFolder: string, ...argv: string[]) {
-  const PATH = [binFolder, process.env["PATH"]].join(delimiter);
+  const path = [binFolder, process.env["PATH"]].join(delimiter);
   return spawnSync("kubectl", ["metallb", ...argv], {
     cwd: root,
     encoding: "utf8",
-    env: { ...process.env, PATH },
+    env: { ...process.env, PATH: path },
   });
 }
 

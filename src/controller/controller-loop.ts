@@ -279,7 +279,7 @@ export class ControllerLoop {
   #connectionLogs(plural: string) {
     const { logger } = this.#options;
     return {
-      onTrouble: ({ message }: Failure) => {
+      onError: ({ message }: Failure) => {
         logger.error({ op: "watch", resource: plural, error: message, msg: "retrying" });
       },
       onRecovered: () => logger.info({ op: "watch", resource: plural, msg: "recovered" }),

@@ -171,7 +171,7 @@ export class LeaseKeeper {
         this.#work();
       },
       onSynced: () => watchWorks(true),
-      onTrouble: () => watchWorks(false),
+      onError: () => watchWorks(false),
       onRecovered: () => watchWorks(true),
     });
     informer.start();

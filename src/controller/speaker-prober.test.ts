@@ -31,7 +31,7 @@ function proberOf(speakers: Record<string, Speak>, changed: { key?: Uint8Array }
     /** Speakers that accept requests and never answer. */
     hanging: new Set<string>(),
     underWay: 0,
-    most: 0,
+    max: 0,
     found: undefined as { readonly why: string } | Promise<never> | undefined,
     key: changed.key ?? key,
     wallMs: () => 1000,
@@ -53,7 +53,7 @@ function proberOf(speakers: Record<string, Speak>, changed: { key?: Uint8Array }
       world.asked.push(`${node} ${what} ${addresses.join()}`);
       if (world.hanging.has(node)) return new Promise<never>(() => undefined);
       if (what === "probe") world.underWay += addresses.length;
-      world.most = Math.max(world.most, world.underWay);
+      world.max = Math.max(world.max, world.underWay);
       await new Promise((resolve) => setImmediate(resolve));
       if (what === "probe") world.underWay -= addresses.length;
       const answers = addresses.map((one) => [one, speakers[node]?.(what, one)] as const);
@@ -109,7 +109,7 @@ describe("SpeakerProber", () => {
     const many = Array.from({ length: 1000 }, (_, at) => `10.0.${at >> 6}.${at & 63}`);
     const answers = await Promise.all(many.map((ip) => prober.probe(ip, "lan")));
     assert.ok(answers.every(({ kind }) => kind === "free"));
-    assert.ok(world.most <= 128, `${world.most}`);
+    assert.ok(world.max <= 128, `${world.max}`);
   });
 
   it("asks another speaker where one does not answer", async () => {

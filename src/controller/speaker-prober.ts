@@ -288,8 +288,8 @@ export class SpeakerProber implements AddressProber {
     let waitTimer: NodeJS.Timeout | undefined;
     const askNext = async (): Promise<void> => {
       for (let speaker = left.shift(); speaker !== undefined; speaker = left.shift()) {
-        const question = { addresses: [sample], do: "where" } as const;
-        const asked = await this.#request(speaker, access.key, question);
+        const request = { addresses: [sample], do: "where" } as const;
+        const asked = await this.#request(speaker, access.key, request);
         const answer = "answers" in asked ? asked.answers[sample] : undefined;
         if (answer?.kind === "here") found.push(speaker);
         else if (answer?.kind === "elsewhere")
@@ -351,11 +351,11 @@ export class SpeakerProber implements AddressProber {
   async #request(
     { url }: SpeakerAddress,
     key: Uint8Array,
-    question: Pick<ProbeRequest, "addresses" | "do">,
+    request: Pick<ProbeRequest, "addresses" | "do">,
   ): Promise<ProbeReply | { readonly why: string }> {
     const nonce = randomBytes(16).toString("hex");
-    const body = sealRequest(key, { nonce, at: this.#options.wallMs(), ...question });
-    const timeoutMs = question.do === "where" ? whereTimeoutMs : probeTimeoutMs;
+    const body = sealRequest(key, { nonce, at: this.#options.wallMs(), ...request });
+    const timeoutMs = request.do === "where" ? whereTimeoutMs : probeTimeoutMs;
     try {
       const { status, text } = await this.#options.post(`${url}${probePath}`, body, timeoutMs);
       if (status !== 200) {

@@ -144,7 +144,7 @@ export class WebhookCertificates {
       fieldSelector: `metadata.name=${name}`,
       onChange: (_key, object) => take(object),
       onSynced: () => this.#check(),
-      onTrouble: ({ message }) =>
+      onError: ({ message }) =>
         logger.error({ op: "webhookCertificates", error: message, msg: `cannot watch ${name}` }),
       onRecovered: () => this.#keeper.start(),
     });

@@ -30,7 +30,7 @@ export interface Webhooks {
 const defaultPort = 9443;
 const listenRetryMs = 10_000;
 /** Limits for reviews at the same time. An API server sends one for each object that is being changed. */
-const reviewLimits = { most: 16, mostOfSource: 12, mostWaiting: 1000 };
+const reviewLimits = { maxConcurrent: 16, maxPerClient: 12, maxWaiting: 1000 };
 
 /** Returns at once. The server starts when it has a certificate. Failures are logged, and the start is repeated. */
 export function startWebhooks(options: WebhookOptions): Webhooks {
@@ -40,7 +40,7 @@ export function startWebhooks(options: WebhookOptions): Webhooks {
   // With rotation the files serve only until the API server trusts a certificate of this process.
   const files = followKeyPair(flags["cert-dir"], {
     onPair: (pair) => listener.use(pair),
-    onTrouble: (reason) => {
+    onError: (reason) => {
       const fields = { op: "webhooks", msg: "waiting for the webhook's certificate" };
       if (isRotating) logger.info(fields);
       else logger.error({ ...fields, reason });

@@ -67,7 +67,7 @@ export class OptionalInformer<T extends KubeObject> {
         this.#pauseMs = firstPauseMs;
         this.#settle("listed");
       },
-      onTrouble: ({ status, message }) => {
+      onError: ({ status, message }) => {
         if (!informer.isSynced && status === 404) this.#setUnavailable();
         else if (!informer.isSynced && status === 403) {
           informer.stop();

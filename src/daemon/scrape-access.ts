@@ -27,7 +27,7 @@ interface AccessReview {
 const allowedForMs = 60_000;
 const maxRemembered = 100;
 /** Limits the checks, so that a hostile client with invented tokens neither loads the API server nor delays other clients. */
-const reviewLimits = { most: 8, mostOfSource: 6, mostWaiting: 500 };
+const reviewLimits = { maxConcurrent: 8, maxPerClient: 6, maxWaiting: 500 };
 
 const tokenReviews: ResourceRef = {
   group: "authentication.k8s.io",

@@ -80,7 +80,7 @@ export async function serveSecureMetrics(options: SecureMetricsOptions): Promise
   if (certDir === "") return server;
   const following = followKeyPair(certDir, {
     onPair: (pair) => server.useCertificate(pair),
-    onTrouble: (error) => logger.warn({ op: "metrics", error, msg: "the old certificate stays" }),
+    onError: (error) => logger.warn({ op: "metrics", error, msg: "the old certificate stays" }),
   });
   return {
     port: server.port,

@@ -14,10 +14,10 @@ import { EndpointIndex } from "./endpoint-index.ts";
 import { projectService } from "./projections.ts";
 import type { SpeakerEvent } from "../announce/announcing/index.ts";
 
-const SERVICES: ResourceRef = { group: "", version: "v1", plural: "services" };
-const NODES: ResourceRef = { group: "", version: "v1", plural: "nodes" };
-const ENDPOINTS: ResourceRef = { group: "", version: "v1", plural: "endpoints" };
-const SLICES: ResourceRef = {
+const serviceResource: ResourceRef = { group: "", version: "v1", plural: "services" };
+const nodeResource: ResourceRef = { group: "", version: "v1", plural: "nodes" };
+const endpointsResource: ResourceRef = { group: "", version: "v1", plural: "endpoints" };
+const sliceResource: ResourceRef = {
   group: "discovery.k8s.io",
   version: "v1",
   plural: "endpointslices",
@@ -55,7 +55,7 @@ export class ClusterWatch {
   constructor(options: ClusterWatchOptions) {
     this.#options = options;
     this.#slicesAgainMs = options.slicesAgainMs ?? 30_000;
-    this.#slices = new OptionalInformer(options.client, SLICES, {
+    this.#slices = new OptionalInformer(options.client, sliceResource, {
       logger: options.logger,
       onChange: (key, slice) => this.#onSlice(key, slice),
       onSettled: (how) => (how === "listed" ? this.#leaveEndpoints() : this.#useEndpoints()),
@@ -80,7 +80,7 @@ export class ClusterWatch {
   }
 
   #watchServices(): void {
-    this.#watch<Service>(SERVICES, {
+    this.#watch<Service>(serviceResource, {
       project: projectService,
       onChange: (key, service) => this.#emit({ kind: "service", key, service }),
       onSynced: () => this.#synced("services"),
@@ -90,7 +90,7 @@ export class ClusterWatch {
   /** Kubelet heartbeats change Node objects all the time, so each receiver compares the fields that it uses (K8S-3). */
   #watchNodes(): void {
     const { config } = this.#options;
-    this.#watch<Node>(NODES, {
+    this.#watch<Node>(nodeResource, {
       onChange: (name, node) => {
         this.#emit({ kind: "node", name, node });
         config.setNode(name, node && (node.metadata.labels ?? {}));
@@ -113,7 +113,7 @@ export class ClusterWatch {
   #useEndpoints(): void {
     const msg = "endpointslices are not readable for this service account, watching endpoints";
     this.#options.logger.info({ op: "watch", msg });
-    this.#endpoints = this.#watch<Endpoints>(ENDPOINTS, {
+    this.#endpoints = this.#watch<Endpoints>(endpointsResource, {
       onChange: (key, object) => {
         this.#fromEndpointsObjects.add(key);
         this.#emit({ kind: "endpoints", key, endpoints: object && endpointsOfObject(object) });
@@ -148,7 +148,7 @@ export class ClusterWatch {
 
   #watch<T extends KubeObject>(ref: ResourceRef, options: InformerOptions<T>): Informer<T> {
     const informer = new Informer<T>(this.#options.client, ref, {
-      onTrouble: ({ message }) => this.#warn(ref, message),
+      onError: ({ message }) => this.#warn(ref, message),
       onRecovered: () => {
         this.#options.logger.info({ op: "watch", resource: ref.plural, msg: "watching again" });
       },

@@ -121,10 +121,10 @@ export function parseSpeakerFlags(
   const parsed = parseGoFlags("speaker", speakerFlags, argv, env);
   // Without --config the process has the interface of v0.16 (INS-36), including the port of its metrics.
   const isModern = parsed.ok && !parsed.given.has("config") && !parsed.given.has("port");
-  return isModern ? { ...parsed, values: { ...parsed.values, port: MODERN_PORT } } : parsed;
+  return isModern ? { ...parsed, values: { ...parsed.values, port: modernPort } } : parsed;
 }
 
-const MODERN_PORT = 9120;
+const modernPort = 9120;
 
 /** BGP-1: a variable that is set but empty is not one of these values. */
 const bgpTypes = ["native", "frr", "frr-k8s"];
@@ -140,10 +140,10 @@ export function durationOf(flags: SpeakerFlags, name: keyof typeof durationRange
   const given = `--${name}=${text} (${speakerFlags[name].env})`;
   const nanoseconds = parseDuration(text);
   if (nanoseconds === undefined) throw new Error(`${given} is no duration: ${durationFix(text)}`);
-  const [ms, [least, most]] = [Number(nanoseconds) / 1e6, durationRangesMs[name]];
-  if (ms >= least && ms <= most) return ms;
+  const [ms, [min, max]] = [Number(nanoseconds) / 1e6, durationRangesMs[name]];
+  if (ms >= min && ms <= max) return ms;
   throw new Error(
-    `${given}: it must be from ${goDuration(least / 1000)} to ${goDuration(most / 1000)}`,
+    `${given}: it must be from ${goDuration(min / 1000)} to ${goDuration(max / 1000)}`,
   );
 }
 

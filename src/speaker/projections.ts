@@ -8,7 +8,7 @@ import type { ObjectMeta, Service, ServiceL2Status } from "../model/kube/index.t
 import type { ServiceStatus } from "../model/status/index.ts";
 
 /** Annotations that a speaker reads; all others are dropped. */
-const READ_ANNOTATIONS = [
+const readAnnotations = [
   "metallb.io/allow-shared-ip",
   "metallb.universe.tf/allow-shared-ip",
   preemptAnnotation,
@@ -20,7 +20,7 @@ export function projectService({ metadata, spec, status }: Service): Service {
   const { type, externalTrafficPolicy, loadBalancerClass } = spec;
   const ingress = status?.loadBalancer?.ingress;
   const annotations = Object.entries(metadata.annotations ?? {}).filter(([key]) => {
-    return READ_ANNOTATIONS.includes(key);
+    return readAnnotations.includes(key);
   });
   return {
     metadata: {

@@ -12,10 +12,10 @@ export interface ProtocolEdge extends SpeakerObserver {
   /** The Service is to leave this node, which serves it for a moment more. Returns for how long; default: 300 ms. */
   handOver?(service: string): number | undefined;
   /**
-   * The speaker is about to stop. Resolves once clients had time to use other nodes, after `mostMs` at the latest.
+   * The speaker is about to stop. Resolves once clients had time to use other nodes, after `maxMs` at the latest.
    * `isNodeLeaving`: the node is cordoned or excluded, so this is no restart of the speaker alone.
    */
-  leave?(isNodeLeaving: boolean, mostMs: number): Promise<void>;
+  leave?(isNodeLeaving: boolean, maxMs: number): Promise<void>;
   /** BGP: the peers with which this node is to have a session, and free text for FRR. */
   setPeers?(
     peers: readonly Peer[],

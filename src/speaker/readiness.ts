@@ -16,7 +16,7 @@ export interface ConfigurationStatus {
 }
 
 /** The log and `metallb lint` have the others. */
-const mostErrors = 10;
+const maxErrors = 10;
 
 export class SpeakerReadiness {
   #config: Config | undefined;
@@ -46,11 +46,11 @@ export class SpeakerReadiness {
     } else if (outcome.kind === "refused") {
       const effect =
         this.#config === undefined ? "none is in force" : "the last one stays in force";
-      const errors = outcome.findings.filter(isError).slice(0, mostErrors).map(findingText);
+      const errors = outcome.findings.filter(isError).slice(0, maxErrors).map(findingText);
       this.#status = { state: "refused", effect, errors };
     } else {
       const { partly } = outcome;
-      const errors = partly?.errors.slice(0, mostErrors).map(findingText) ?? [];
+      const errors = partly?.errors.slice(0, maxErrors).map(findingText) ?? [];
       this.#hasLeftOut = (partly?.leftOut.length ?? 0) > 0;
       this.#status = partly
         ? { state: "partly-refused", effect: costText(partly), errors }

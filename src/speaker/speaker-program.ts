@@ -151,9 +151,9 @@ export class SpeakerProgram {
   async leave(): Promise<void> {
     const { ignoresExcludeLabel, pod } = this.#parts;
     const isLeaving = this.#node !== undefined && isOutOfService(this.#node, ignoresExcludeLabel);
-    const mostMs = drainMs(pod);
+    const maxMs = drainMs(pod);
     const edges = [...this.#edges.values()];
-    await Promise.all(edges.map(async (edge) => edge.leave?.(isLeaving, mostMs)));
+    await Promise.all(edges.map(async (edge) => edge.leave?.(isLeaving, maxMs)));
   }
 
   /** Sends nothing to clients: the next owner's gratuitous frames update their tables (L2-161). */

@@ -58,7 +58,7 @@ describe("one Service on three nodes", { skip, timeout: 170_000 }, () => {
       const hops = nodeNames.filter((name) => route.includes(`via ${networkOf(name)}.9 `));
       assert.deepEqual(hops, names);
     });
-  /** All questions from now on are answered, by these nodes. */
+  /** All requests from now on are answered, by these nodes. */
   const isServedBy = async (...names: readonly NodeName[]): Promise<void> => {
     const from = traffic();
     const answeredBy = ({ answers }: Traffic): string[] =>

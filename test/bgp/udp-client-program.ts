@@ -1,12 +1,12 @@
 /**
  * Asks a Service again and again, each time from another port: `udp-client-program.ts ADDRESS`. Prints a line of JSON ten times a
- * second: what has become of the questions.
+ * second: what has become of the requests.
  */
 import { createSocket } from "node:dgram";
 
 export interface Traffic {
   readonly sent: number;
-  /** All questions up to this one were answered or are lost. */
+  /** All requests up to this one were answered or are lost. */
   readonly settled: number;
   /** The last one that nobody answered. */
   readonly lastLost: number;
@@ -40,7 +40,7 @@ function ask(): void {
     answers[name.toString()] = (answers[name.toString()] ?? 0) + 1;
     settle();
   });
-  // No route, for a moment: that question is lost too.
+  // No route, for a moment: that request is lost too.
   socket.on("error", () => {});
   socket.send("who?", 7000, address, () => {});
 }

@@ -17,15 +17,15 @@ const promises: Record<Fault["address"], { words: string; moves: number }> = {
 
 export function assertHarm(outcome: Outcome, moves: number): void {
   const counts = { ...outcome, owners: outcome.nodes.length };
-  const most = {
+  const max = {
     owners: moves === 0 ? 1 : 2,
     reset: moves * heldConnections,
     hung: 0,
     failed: moves * failedByMove,
     unanswered: 0,
   };
-  const excess = Object.entries(most).flatMap(([name, limit]) => {
-    const count = counts[name as keyof typeof most];
+  const excess = Object.entries(max).flatMap(([name, limit]) => {
+    const count = counts[name as keyof typeof max];
     return count > limit ? `${name}: ${count}, at most ${limit}` : [];
   });
   assert.ok(excess.length === 0, [...excess, ...outcome.log].join("\n"));

@@ -13,7 +13,7 @@ const endsWithinMs = 10_000;
  * A move of an address interrupts the few connections that are open at that moment. More interruptions mean that
  * several nodes claim the address.
  */
-const mostCut = 20;
+const maxCut = 20;
 
 /**
  * Runs `act` while the client connects to each URL every 20 ms. Fails if a connection is lost. The client begins when
@@ -54,7 +54,7 @@ function lossText(urls: readonly string[], attempts: readonly Attempt[][]): stri
   const texts = attempts.map((tried, index) => {
     const lost = tried.filter(({ why }) => why !== undefined);
     const cut = tried.filter(({ cutAt }) => cutAt !== undefined);
-    if (cut.length > mostCut) return `${urls[index]}: ${cut.length} open connections were cut`;
+    if (cut.length > maxCut) return `${urls[index]}: ${cut.length} open connections were cut`;
     if (lost.length === 0) return [];
     const some = lost.slice(0, 5).map(({ at, why }) => `at ${at} ms (${why})`);
     const last = lost.length > 5 ? `, ..., the last at ${lost.at(-1)?.at} ms` : "";

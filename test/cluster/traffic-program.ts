@@ -9,7 +9,7 @@ import { type MacAddress, parseAddress } from "../../src/protocols/ip/index.ts";
 import { planInterfaces } from "../../src/protocols/layer2/index.ts";
 import { PacketSocket, scanNetworkInterfaces } from "../../src/platform/linux/index.ts";
 import { eventually } from "../support/eventually.ts";
-import { arpQuestions } from "../support/lan-questions.ts";
+import { arpRequests } from "../support/lan-questions.ts";
 import { heldConnections, type Seen } from "./traffic.ts";
 
 const everyMs = 50;
@@ -101,14 +101,14 @@ function endWait(): void {
 function arpClient(): () => void {
   const eth0 = planInterfaces(scanNetworkInterfaces()).asking.find(({ name }) => name === "eth0");
   const mac = "02:00:00:00:00:51" as MacAddress;
-  const questions = arpQuestions(parseAddress(host)!, mac, parseAddress("192.168.1.51"));
+  const requests = arpRequests(parseAddress(host)!, mac, parseAddress("192.168.1.51"));
   const socket = new PacketSocket({
     interfaceIndex: eth0!.index,
-    etherType: questions.etherType,
+    etherType: requests.etherType,
     filter: [[0x06, 0, 0, 0xffff]],
     onFrame: ({ bytes }) => {
       const frame = Buffer.from(bytes);
-      const heard = questions.read(frame);
+      const heard = requests.read(frame);
       if (heard === undefined) return;
       // A gratuitous frame moves clients as an answer does.
       if (!seen.macs.includes(heard.mac)) {
@@ -123,7 +123,7 @@ function arpClient(): () => void {
   });
   return () => {
     askedAt.push(performance.now());
-    socket.send(questions.ask(0));
+    socket.send(requests.ask(0));
   };
 }
 

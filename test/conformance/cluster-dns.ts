@@ -14,14 +14,14 @@ const recordTypes = new Map([
   [16, 28],
 ]);
 
-interface Question {
+interface Request {
   name: string;
   type: number;
   /** The end of the name in the packet. */
   end: number;
 }
 
-function questionIn(query: Buffer): Question {
+function requestIn(query: Buffer): Request {
   const labels: string[] = [];
   let at = headerLength;
   for (let length = query.readUInt8(at++); length > 0; length = query.readUInt8(at++)) {
@@ -31,12 +31,12 @@ function questionIn(query: Buffer): Question {
   return { name: labels.join(".").toLowerCase(), type: query.readUInt16BE(at), end: at + 4 };
 }
 
-/** The answer to a packet with one question. `addressesOf` returns undefined for a name that does not exist. */
+/** The answer to a packet with one request. `addressesOf` returns undefined for a name that does not exist. */
 export async function answerTo(
   query: Buffer,
   addressesOf: (name: string) => Promise<readonly string[] | undefined>,
 ): Promise<Buffer> {
-  const { name, type, end } = questionIn(query);
+  const { name, type, end } = requestIn(query);
   const addresses = await addressesOf(name);
   const records = (addresses ?? []).flatMap((text) => {
     const address = parseAddress(text);

@@ -216,7 +216,7 @@ async function whoAnnounces(): Promise<string[]> {
 
 /**
  * The nodes that answer the client. They are asked for their own addresses too, and a kernel answers in the order of the
- * questions: one that is silent then does not answer at all.
+ * requests: one that is silent then does not answer at all.
  */
 async function whoAnswers(): Promise<string[]> {
   const asked = [vip, ...machines.nodes.map(({ address }) => address)];

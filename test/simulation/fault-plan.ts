@@ -162,13 +162,13 @@ interface Draft {
 /** The members without a fault are always a majority. */
 function planEpisodes({ kind, nodes, lateFrom, random, faults: kinds }: Draft): PlannedFault[][] {
   const count = kind === "ours" ? 2 + below(3, random) : 1 + below(2, random);
-  const most = Math.floor((nodes - 1) / 2);
+  const max = Math.floor((nodes - 1) / 2);
   const down = new Set<number>();
   for (let index = lateFrom; index < nodes; index++) down.add(index);
   return Array.from({ length: count }, () => {
     const up = shuffledNumbers(nodes, random).filter((index) => !down.has(index));
     const back = [...down].filter(() => random() < 0.5);
-    const room = Math.max(0, most - down.size);
+    const room = Math.max(0, max - down.size);
     const victims = up.slice(0, Math.min(room, 1 + below(2, random)));
     const faults: PlannedFault[] = back.map((node) => {
       return { afterMs: random() * 500, fault: { kind: "start", node } };

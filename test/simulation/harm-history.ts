@@ -135,9 +135,9 @@ class HarmHistory implements SimulationObserver {
       this.#mayMove.set(node, [startMs + harmlessMs - lostMs, endMs + lateEffectMs]);
     }
     this.#carryOut(fault, endMs);
-    const mostMs = isOfSpeaker ? graceMs + failoverMs + 1000 : this.#takeoverMs(kind);
-    if (kind !== "throttle" && mostMs < ms) {
-      simulation.at(startMs + mostMs, () => this.#checkTakenOver(fault, mostMs));
+    const maxMs = isOfSpeaker ? graceMs + failoverMs + 1000 : this.#takeoverMs(kind);
+    if (kind !== "throttle" && maxMs < ms) {
+      simulation.at(startMs + maxMs, () => this.#checkTakenOver(fault, maxMs));
     }
   }
 
@@ -169,9 +169,9 @@ class HarmHistory implements SimulationObserver {
     }
   }
 
-  #checkTakenOver({ node, kind }: HarmFault, mostMs: number): void {
+  #checkTakenOver({ node, kind }: HarmFault, maxMs: number): void {
     if (!this.#addresses.some(({ target }) => target === node)) return;
-    this.#fail(`node${node} still has addresses ${mostMs} ms after "${kind}"`);
+    this.#fail(`node${node} still has addresses ${maxMs} ms after "${kind}"`);
   }
 
   onRunning({ index, isUp }: SimulatedNode): void {

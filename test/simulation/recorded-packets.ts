@@ -12,7 +12,7 @@ export interface RecordedPacket {
 }
 
 /** The last packets of each node. */
-const mostPackets = 300;
+const maxPackets = 300;
 
 export class RecordedPackets {
   readonly #byNode = new Map<number, RecordedPacket[]>();
@@ -26,7 +26,7 @@ export class RecordedPackets {
     const packets = this.#byNode.get(node);
     if (packets === undefined) return;
     packets.push(packet);
-    if (packets.length > mostPackets) packets.shift();
+    if (packets.length > maxPackets) packets.shift();
   }
 
   of(node: number): readonly RecordedPacket[] {

@@ -111,7 +111,7 @@ export function bounds({
   const record = { ...perfect, loss: missing * 1.5, jitterMs: delayMs[1] / 2 };
   const patienceMs = silenceLimitMs(record) - silenceLimitMs(perfect);
   const askingMs = answerTimeoutMs(3 * delayMs[1]) - answerTimeoutMs(0);
-  // A lost question is asked again.
+  // A lost request is asked again.
   const againMs = missing > 0 ? 1000 * missing + 100 : 0;
   const extraMs = patienceMs + askingMs + 2 * againMs;
   const losesTooMuch = missing > tolerableLoss;

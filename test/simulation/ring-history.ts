@@ -128,7 +128,7 @@ class History {
     simulation.network.duplicates = duplicates;
     simulation.network.late = late;
     simulation.run(1000 + spreadMs);
-    this.properties.checkMostMembers();
+    this.properties.checkMaxMembers();
     this.#overMs = 1000;
     this.#runAfterAll(this.#bounds.sameMembersMs);
     this.properties.checkOwners();

@@ -175,13 +175,13 @@ export class RingProperties implements SimulationObserver {
   }
 
   /** Most messages must have arrived by gossip. The others may wait for an exchange of tables. */
-  checkMostMembers(): void {
+  checkMaxMembers(): void {
     const running = this.#simulation.nodes.filter((node) => this.#runs(node));
     const missing = running.flatMap(({ ring }) =>
       running.filter(({ name }) => !ring.isAlive(name)),
     );
-    const most = this.#bounds.losesTooMuch ? maxMissingOnLoss : maxMissing;
-    if (missing.length <= most * running.length ** 2) return;
+    const max = this.#bounds.losesTooMuch ? maxMissingOnLoss : maxMissing;
+    if (missing.length <= max * running.length ** 2) return;
     this.fail(
       `${missing.length} of ${running.length} times ${running.length} news have not arrived`,
     );
@@ -191,9 +191,9 @@ export class RingProperties implements SimulationObserver {
   checkTraffic(packets: number, ms: number): void {
     const nodes = this.#simulation.nodes.filter((node) => this.#runs(node)).length;
     const perSecond = (packets / nodes / ms) * 1000;
-    const most = this.#bounds.packetsPerSecond;
-    if (perSecond <= most) return;
-    this.fail(`${perSecond.toFixed(1)} packets a node and second at rest, and ${most} are allowed`);
+    const max = this.#bounds.packetsPerSecond;
+    if (perSecond <= max) return;
+    this.fail(`${perSecond.toFixed(1)} packets a node and second at rest, and ${max} are allowed`);
   }
 
   /** Recorded packets that are sent again must not cause much traffic. */
@@ -206,8 +206,8 @@ export class RingProperties implements SimulationObserver {
   checkMoves(): void {
     for (const [subject, { gains }] of this.#holdings.entries()) {
       const { key } = this.#announcers.subjects[subject]!;
-      const most = this.#movesAllowed;
-      if (gains > most) this.fail(`${key} moved ${gains} times, and ${most} are explained`);
+      const max = this.#movesAllowed;
+      if (gains > max) this.fail(`${key} moved ${gains} times, and ${max} are explained`);
     }
   }
 
@@ -233,10 +233,10 @@ export class RingProperties implements SimulationObserver {
   ): void {
     const isAsked = news.kind === "cleared" || news.kind === "decided";
     if (!isAsked || !this.isQuiet || !this.#bounds.losesNothing) return;
-    const question = `${node.name} ${news.about}`;
+    const request = `${node.name} ${news.about}`;
     const { nowMs } = this.#simulation;
-    const askedMs = this.#askedAtRest.get(question) ?? nowMs;
-    this.#askedAtRest.set(question, askedMs);
+    const askedMs = this.#askedAtRest.get(request) ?? nowMs;
+    this.#askedAtRest.set(request, askedMs);
     if (nowMs - askedMs < momentMs) return;
     this.fail(`${node.name} asked about ${news.about} although nothing happened`);
   }
@@ -350,9 +350,9 @@ export class RingProperties implements SimulationObserver {
     const { nowMs } = this.#simulation;
     this.longestUnownedMs = Math.max(this.longestUnownedMs, unownedMs);
     const ms = nowMs - Math.max(unownedSinceMs, this.#lastFaultMs);
-    const mostMs = this.wasPartitioned ? this.#bounds.partitionTakeoverMs : this.#bounds.takeoverMs;
-    if (ms <= mostMs) return;
-    const most = `${mostMs.toFixed(0)} ms are allowed`;
-    this.fail(`${key} had no owner for ${unownedMs.toFixed(0)} ms, and ${most}`);
+    const maxMs = this.wasPartitioned ? this.#bounds.partitionTakeoverMs : this.#bounds.takeoverMs;
+    if (ms <= maxMs) return;
+    const max = `${maxMs.toFixed(0)} ms are allowed`;
+    this.fail(`${key} had no owner for ${unownedMs.toFixed(0)} ms, and ${max}`);
   }
 }

@@ -90,7 +90,7 @@ describe("a large ring", () => {
     simulation.kill(owner);
     simulation.run(500 + takeoverMs);
     properties.checkOwners();
-    properties.checkMostMembers();
+    properties.checkMaxMembers();
     assert.deepEqual(properties.failures, []);
     assert.equal(properties.deaths, 999);
     const { longestUnownedMs } = properties;

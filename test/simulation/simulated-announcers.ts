@@ -13,13 +13,13 @@ import {
   type AnsweringAbility,
   AnnouncedAddresses,
   arp,
-  ETHERTYPE_ARP,
-  ETHERTYPE_IPV6,
+  ethertypeArp,
+  ethertypeIpv6,
   ndp,
   type NdpInterface,
 } from "../../src/protocols/layer2/index.ts";
-import { ARP_REQUEST, encodeArpPacket } from "../../src/protocols/layer2/arp-packet.ts";
-import { BROADCAST_MAC, encodeEthernetFrame } from "../../src/protocols/layer2/ethernet-frame.ts";
+import { arpRequestOperation, encodeArpPacket } from "../../src/protocols/layer2/arp-packet.ts";
+import { broadcastMac, encodeEthernetFrame } from "../../src/protocols/layer2/ethernet-frame.ts";
 import { multicastMac, solicitedNodeGroup } from "../../src/protocols/layer2/multicast-address.ts";
 import { encodeNeighborSolicitation } from "../../src/protocols/layer2/ndp-packet.ts";
 import type { RingSimulation } from "./ring-simulation.ts";
@@ -159,20 +159,20 @@ function lanInterface(index: number): NdpInterface {
 
 function arpRequest(targetIp: IpAddress): Uint8Array {
   const payload = encodeArpPacket({
-    operation: ARP_REQUEST,
+    operation: arpRequestOperation,
     senderMac: client.mac,
     senderIp: client.ip4,
     targetMac: formatMac(new Uint8Array(6)),
     targetIp,
   });
-  return frameTo(BROADCAST_MAC, ETHERTYPE_ARP, payload);
+  return frameTo(broadcastMac, ethertypeArp, payload);
 }
 
 function solicitation(target: IpAddress): Uint8Array {
   const destination = solicitedNodeGroup(target);
   const ends = { source: client.ip6, sourceMac: client.mac, destination };
   const payload = encodeNeighborSolicitation({ ...ends, target });
-  return frameTo(multicastMac(destination), ETHERTYPE_IPV6, payload);
+  return frameTo(multicastMac(destination), ethertypeIpv6, payload);
 }
 
 function frameTo(destination: MacAddress, etherType: number, payload: Uint8Array): Uint8Array {

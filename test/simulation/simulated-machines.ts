@@ -4,7 +4,7 @@ import type { RingCommand } from "../../src/protocols/ring/index.ts";
 import type { RingSimulation } from "./ring-simulation.ts";
 import { addressOfText, type SimulatedNode } from "./simulated-node.ts";
 
-type Question = Extract<RingCommand, { kind: "ask-node" | "ask-network" }>;
+type Request = Extract<RingCommand, { kind: "ask-node" | "ask-network" }>;
 
 /** What a machine's link does. `cable`: it has no carrier. `switch`: it has one, and nothing passes. */
 export type LinkFault = "cable" | "switch" | "deaf" | "mute";
@@ -62,16 +62,16 @@ export class SimulatedMachines {
     queued.push({ atMs: this.#simulation.nowMs, send });
   }
 
-  ask(from: SimulatedNode, question: Question): void {
+  ask(from: SimulatedNode, request: Request): void {
     const simulation = this.#simulation;
     const { network, nodes } = simulation;
     const isOnLan = this.sends(from.index) && this.receives(from.index);
-    if (question.kind === "ask-network") {
+    if (request.kind === "ask-network") {
       const answers = this.hasGateway ? isOnLan : this.linkOf(from.index) !== "cable";
       if (answers) simulation.answer(from, { kind: "network-answered" });
       return;
     }
-    const { name, address } = question.member;
+    const { name, address } = request.member;
     const target = nodes.find((node) => node.address === addressOfText(address));
     if (target === undefined || !isOnLan || !this.works(target)) return;
     const passes =

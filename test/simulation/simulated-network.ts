@@ -73,8 +73,8 @@ export class SimulatedNetwork {
   }
 
   #delay(): number {
-    const [least, most] = this.#delayMs;
-    return least + this.#random() * (most - least);
+    const [min, max] = this.#delayMs;
+    return min + this.#random() * (max - min);
   }
 
   #happens(share: number): boolean {

@@ -1,10 +1,10 @@
 /** Echo requests (ping: ICMP, RFC 792 and RFC 4443) as frames in hex, for machines without a ping program. */
 import { addressBytes, type IpAddress, type MacAddress } from "../../src/protocols/ip/index.ts";
-import { ETHERTYPE_IPV6 } from "../../src/protocols/layer2/index.ts";
+import { ethertypeIpv6 } from "../../src/protocols/layer2/index.ts";
 import { encodeEthernetFrame } from "../../src/protocols/layer2/ethernet-frame.ts";
 import { encodeIcmpv6Packet } from "../../src/protocols/layer2/ipv6-packet.ts";
 
-const ETHERTYPE_IPV4 = 0x0800;
+const ethertypeIpv4 = 0x0800;
 
 interface Ends {
   readonly from: { readonly mac: MacAddress; readonly ip: IpAddress };
@@ -17,7 +17,7 @@ export function echoRequest({ from, to }: Ends): string {
     ? ipv4Echo(from.ip, to.ip)
     : encodeIcmpv6Packet(from.ip, to.ip, Uint8Array.of(128, 0, 0, 0, 0, 1, 0, 1), 64);
   const ends = { destination: to.mac, source: from.mac };
-  const etherType = isIpv4 ? ETHERTYPE_IPV4 : ETHERTYPE_IPV6;
+  const etherType = isIpv4 ? ethertypeIpv4 : ethertypeIpv6;
   return Buffer.from(encodeEthernetFrame({ ...ends, etherType, payload })).toString("hex");
 }
 

@@ -11,7 +11,7 @@ import {
 } from "../../src/protocols/layer2/index.ts";
 import {
   type AnsweringLink,
-  type InterfaceTrouble,
+  type InterfaceError,
   MapFullError,
 } from "../../src/platform/bpf/index.ts";
 import { createLogger } from "../../src/platform/process/index.ts";
@@ -87,12 +87,12 @@ export class FakeKernel implements KernelTable {
   /** An error that every call throws. */
   failure: Error | undefined;
   /** Interfaces on which it cannot answer. */
-  readonly troubles: InterfaceTrouble[] = [];
+  readonly errors: InterfaceError[] = [];
 
-  setInterfaces(links: readonly AnsweringLink[]): InterfaceTrouble[] {
+  setInterfaces(links: readonly AnsweringLink[]): InterfaceError[] {
     this.#called();
     this.links = links;
-    return this.troubles;
+    return this.errors;
   }
 
   announce(ip: IpAddress, interfaces: InterfaceSet): void {

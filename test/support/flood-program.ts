@@ -6,19 +6,19 @@ import { setImmediate } from "node:timers/promises";
 import { parseAddress } from "../../src/protocols/ip/index.ts";
 import { PacketSocket, scanNetworkInterfaces } from "../../src/platform/linux/index.ts";
 import { stopSignal } from "../../src/platform/process/index.ts";
-import { arpQuestions, ndpQuestions } from "./lan-questions.ts";
+import { arpRequests, ndpRequests } from "./lan-questions.ts";
 
-const ETHERTYPE_ALL = 0x0003;
+const ethertypeAll = 0x0003;
 /** The number of frames between two checks for signals. */
-const FRAMES_A_TURN = 500;
-const SENDERS = 250;
+const framesATurn = 500;
+const senders = 250;
 
 const eth0 = scanNetworkInterfaces().find(({ name }) => name === "eth0");
 if (eth0?.mac === undefined) throw new Error("no interface eth0");
 const { index, mac } = eth0;
 const socket = new PacketSocket({
   interfaceIndex: index,
-  etherType: ETHERTYPE_ALL,
+  etherType: ethertypeAll,
   filter: [[0x06, 0, 0, 0]],
   onFrame: () => undefined,
   onFailure: (error) => {
@@ -27,8 +27,8 @@ const socket = new PacketSocket({
 });
 const targets = process.argv.slice(2).flatMap((text) => parseAddress(text) ?? []);
 const good = targets.flatMap((target) =>
-  Array.from({ length: SENDERS }, (_, number) =>
-    (target.family === 4 ? arpQuestions(target, mac) : ndpQuestions(target, mac)).ask(number),
+  Array.from({ length: senders }, (_, number) =>
+    (target.family === 4 ? arpRequests(target, mac) : ndpRequests(target, mac)).ask(number),
   ),
 );
 /** One frame is too short, and one has a changed byte in the middle. */
@@ -44,7 +44,7 @@ void stopSignal().then(() => {
 });
 process.stdout.write("flooding\n");
 for (let next = 0; !flood.isOver; await setImmediate()) {
-  for (let sent = 0; sent < FRAMES_A_TURN; sent++) {
+  for (let sent = 0; sent < framesATurn; sent++) {
     const frame = frames[next++ % frames.length];
     if (frame !== undefined) socket.send(frame);
   }

@@ -5,21 +5,21 @@
  */
 
 import { createInterface } from "node:readline";
-import { ETHERTYPE_ARP, ETHERTYPE_IPV6 } from "../../src/protocols/layer2/index.ts";
+import { ethertypeArp, ethertypeIpv6 } from "../../src/protocols/layer2/index.ts";
 import {
-  ARP_REQUEST_FILTER,
-  NEIGHBOR_SOLICITATION_FILTER,
+  arpRequestFilter,
+  neighborSolicitationFilter,
   PacketSocket,
   scanNetworkInterfaces,
 } from "../../src/platform/linux/index.ts";
 
 const everything = [[0x06, 0, 0, 0xffff]] as const;
 const ports = new Map([
-  ["arp", { etherType: ETHERTYPE_ARP, filter: everything }],
-  ["arp-requests", { etherType: ETHERTYPE_ARP, filter: ARP_REQUEST_FILTER }],
+  ["arp", { etherType: ethertypeArp, filter: everything }],
+  ["arp-requests", { etherType: ethertypeArp, filter: arpRequestFilter }],
   ["ipv4", { etherType: 0x0800, filter: everything }],
-  ["ndp", { etherType: ETHERTYPE_IPV6, filter: everything }],
-  ["ndp-requests", { etherType: ETHERTYPE_IPV6, filter: NEIGHBOR_SOLICITATION_FILTER }],
+  ["ndp", { etherType: ethertypeIpv6, filter: everything }],
+  ["ndp-requests", { etherType: ethertypeIpv6, filter: neighborSolicitationFilter }],
 ]);
 
 const wanted = ports.get(process.argv[2] ?? "");

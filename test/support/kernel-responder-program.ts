@@ -14,13 +14,13 @@ try {
   const responder = KernelResponder.open({ heartbeatLimitMs: Number(limit) });
   // Only used as the source of advertisements. No packet is sent to it.
   const linkLocal = parseAddress("fe80::99");
-  const troubles = responder.setInterfaces([{ ...eth0, mac: eth0.mac, linkLocal }]);
+  const errors = responder.setInterfaces([{ ...eth0, mac: eth0.mac, linkLocal }]);
   for (const text of texts) {
     const ip = parseAddress(text);
     if (ip !== undefined) responder.announce(ip, "all");
   }
   setInterval(() => responder.beat(), Number(limit) / 5);
-  process.stdout.write(troubles[0]?.error.message ?? "ready\n");
+  process.stdout.write(errors[0]?.error.message ?? "ready\n");
 } catch (error) {
   process.stdout.write(`${(error as Error).message}\n`);
 }

@@ -7,18 +7,18 @@ import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { release } from "node:os";
 
-const CAP_NET_ADMIN = 12;
-const CAP_BPF = 39;
-const PROGRAMS = ["ip", "setpriv", "taskset", "tcpdump"];
+const capNetAdmin = 12;
+const capBpf = 39;
+const programs = ["ip", "setpriv", "taskset", "tcpdump"];
 
 /** Throws an error that names everything that is missing. */
 export function requireKernelPrograms(): void {
   const missing = [
     ...(process.getuid?.() === 0 ? [] : ["root"]),
-    ...(hasCapability(CAP_BPF) ? [] : ["the capability CAP_BPF"]),
-    ...(hasCapability(CAP_NET_ADMIN) ? [] : ["the capability CAP_NET_ADMIN"]),
+    ...(hasCapability(capBpf) ? [] : ["the capability CAP_BPF"]),
+    ...(hasCapability(capNetAdmin) ? [] : ["the capability CAP_NET_ADMIN"]),
     ...(hasTcx(release()) ? [] : [`Linux 6.6 or later (this is ${release()})`]),
-    ...PROGRAMS.filter((name) => spawnSync("sh", ["-c", `command -v ${name}`]).status !== 0),
+    ...programs.filter((name) => spawnSync("sh", ["-c", `command -v ${name}`]).status !== 0),
   ];
   if (missing.length === 0) return;
   throw new Error(`tests of programs in the kernel need ${missing.join(", ")}`);

@@ -7,7 +7,7 @@ import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { type IpAddress, parseAddress } from "../../src/protocols/ip/index.ts";
 import { PacketSocket } from "../../src/platform/linux/index.ts";
-import { arpQuestions, type Heard, ndpQuestions, type Questions } from "./lan-questions.ts";
+import { arpRequests, type Heard, ndpRequests, type Requests } from "./lan-questions.ts";
 
 export type ProbeOrder =
   | { readonly do: "watch"; readonly watch: number; readonly ip: string; readonly everyMs: number }
@@ -43,7 +43,7 @@ const acceptAll = [[0x06, 0, 0, 0xffff_ffff]] as const;
 const ownMac = readFileSync("/sys/class/net/eth0/address", "utf8").trim();
 const interfaceIndex = Number(readFileSync("/sys/class/net/eth0/ifindex", "utf8"));
 
-let questions: Questions | undefined;
+let requests: Requests | undefined;
 let wire: PacketSocket | undefined;
 let sentMs: number[] = [];
 let answered = new Set<number>();
@@ -62,7 +62,7 @@ function tell(line: ProbeLine): void {
 }
 
 function onFrame(frame: Uint8Array): void {
-  const reported = questions?.read(Buffer.from(frame));
+  const reported = requests?.read(Buffer.from(frame));
   if (reported === undefined) return;
   const at = nowMs();
   const { mac } = reported;
@@ -100,7 +100,7 @@ function ask(): void {
   if (sentMs.length >= 0xffff) return clearInterval(timer);
   const number = sentMs.length;
   sentMs.push(nowMs());
-  if (questions !== undefined) wire?.send(questions.ask(number));
+  if (requests !== undefined) wire?.send(requests.ask(number));
 }
 
 function obey(order: ProbeOrder): void {
@@ -115,13 +115,13 @@ function obey(order: ProbeOrder): void {
 }
 
 function listenFor(target: IpAddress): void {
-  const before = questions?.etherType;
-  questions = target.family === 4 ? arpQuestions(target, ownMac) : ndpQuestions(target, ownMac);
-  if (questions.etherType === before) return;
+  const before = requests?.etherType;
+  requests = target.family === 4 ? arpRequests(target, ownMac) : ndpRequests(target, ownMac);
+  if (requests.etherType === before) return;
   wire?.close();
   wire = new PacketSocket({
     interfaceIndex,
-    etherType: questions.etherType,
+    etherType: requests.etherType,
     filter: acceptAll,
     onFrame: ({ bytes }) => onFrame(bytes),
     onFailure: (error) => {

@@ -7,11 +7,11 @@ import {
   type MacAddress,
 } from "../../src/protocols/ip/index.ts";
 import {
-  ETHERTYPE_ARP,
-  ETHERTYPE_IPV6,
+  ethertypeArp,
+  ethertypeIpv6,
   solicitedNodeGroup,
 } from "../../src/protocols/layer2/index.ts";
-import { ARP_REPLY } from "../../src/protocols/layer2/arp-packet.ts";
+import { arpReplyOperation } from "../../src/protocols/layer2/arp-packet.ts";
 import { encodeEthernetFrame } from "../../src/protocols/layer2/ethernet-frame.ts";
 import { multicastMac } from "../../src/protocols/layer2/multicast-address.ts";
 import { encodeNeighborSolicitation } from "../../src/protocols/layer2/ndp-packet.ts";
@@ -24,7 +24,7 @@ export interface Heard {
   readonly number?: number;
 }
 
-export interface Questions {
+export interface Requests {
   readonly etherType: number;
   ask(number: number): Uint8Array;
   /** Undefined for other frames. */
@@ -35,11 +35,11 @@ export interface Questions {
  * Without a sender's address each request has its number there, up to 65,535, so that every answer belongs to one of
  * them. Kernels that check the source of packets (rp_filter) answer only real senders.
  */
-export function arpQuestions(target: IpAddress, ownMac: MacAddress, own?: IpAddress): Questions {
+export function arpRequests(target: IpAddress, ownMac: MacAddress, own?: IpAddress): Requests {
   const wanted = Buffer.from(addressBytes(target));
   const mac = Buffer.from(ownMac.replaceAll(":", ""), "hex");
   return {
-    etherType: ETHERTYPE_ARP,
+    etherType: ethertypeArp,
     ask(number) {
       const numbered = Uint8Array.of(10, 200, (number >> 8) & 0xff, number & 0xff);
       const sender = own === undefined ? numbered : addressBytes(own);
@@ -53,14 +53,14 @@ export function arpQuestions(target: IpAddress, ownMac: MacAddress, own?: IpAddr
       const found = formatMac(arp.subarray(8, 14));
       if (wanted.equals(arp.subarray(24, 28))) return { mac: found, isUnasked: true };
       // A machine that only asks for other addresses does not answer for this one.
-      if (arp.readUInt16BE(6) !== ARP_REPLY) return undefined;
+      if (arp.readUInt16BE(6) !== arpReplyOperation) return undefined;
       return { mac: found, isUnasked: false, number: arp.readUInt16BE(26) };
     },
   };
 }
 
 /** Asks from the client's own link-local address, because MetalLB's kernel resolves the client before it answers. */
-export function ndpQuestions(target: IpAddress, ownMac: MacAddress): Questions {
+export function ndpRequests(target: IpAddress, ownMac: MacAddress): Requests {
   const wanted = Buffer.from(addressBytes(target));
   const group = solicitedNodeGroup(target);
   const payload = encodeNeighborSolicitation({
@@ -70,10 +70,10 @@ export function ndpQuestions(target: IpAddress, ownMac: MacAddress): Questions {
     target,
   });
   const ends = { destination: multicastMac(group), source: ownMac };
-  const question = encodeEthernetFrame({ ...ends, etherType: ETHERTYPE_IPV6, payload });
+  const request = encodeEthernetFrame({ ...ends, etherType: ethertypeIpv6, payload });
   return {
-    etherType: ETHERTYPE_IPV6,
-    ask: () => question,
+    etherType: ethertypeIpv6,
+    ask: () => request,
     read(frame) {
       if (frame[54] !== 136 || !wanted.equals(frame.subarray(62, 78))) return undefined;
       const isUnasked = ((frame[58] ?? 0) & 0x40) === 0;

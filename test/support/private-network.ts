@@ -2,7 +2,7 @@
 import { execFileSync } from "node:child_process";
 import { createRequire } from "node:module";
 
-const CLONE_NEWNET = 0x40000000;
+const cloneNewnet = 0x40000000;
 
 /** The reason why this process cannot have its own network; undefined if it can. */
 export function whyNoPrivateNetwork(): string | undefined {
@@ -19,7 +19,6 @@ export function enterPrivateNetwork(): void {
     load(library: null): { func(name: string, result: string, parameters: string[]): unknown };
   };
   const unshare = koffi.load(null).func("unshare", "int", ["int"]) as (flags: number) => number;
-  if (unshare(CLONE_NEWNET) !== 0)
-    throw new Error("unshare: no network namespace for this process");
+  if (unshare(cloneNewnet) !== 0) throw new Error("unshare: no network namespace for this process");
   execFileSync("ip", ["link", "set", "lo", "up"]);
 }

@@ -12,7 +12,7 @@ import {
 } from "../../src/platform/linux/index.ts";
 import { eventually } from "./eventually.ts";
 
-const ETHERTYPE_ALL = 0x0003;
+const ethertypeAll = 0x0003;
 
 export interface WireEnd {
   readonly index: number;
@@ -130,7 +130,7 @@ export function wireEnd(name: string): WireEnd {
 export function openPort(on: WireEnd, onFrame: PacketSocketOptions["onFrame"]): PacketSocket {
   return new PacketSocket({
     interfaceIndex: on.index,
-    etherType: ETHERTYPE_ALL,
+    etherType: ethertypeAll,
     filter: [[0x06, 0, 0, 0xffff]],
     onFrame,
     onFailure: () => {},

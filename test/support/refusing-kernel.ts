@@ -7,12 +7,12 @@ import { createRequire } from "node:module";
 import { constants } from "node:os";
 
 const { EINVAL, EPERM, EAFNOSUPPORT, ENOPROTOOPT } = constants.errno;
-const SECCOMP_SET_MODE_FILTER = 1;
-const RETURN_ERRNO = 0x0005_0000;
-const RETURN_ALLOW = 0x7fff_0000;
+const seccompSetModeFilter = 1;
+const returnErrno = 0x0005_0000;
+const returnAllow = 0x7fff_0000;
 
 /** The numbers of system calls, by processor. */
-const CALLS = {
+const calls = {
   x64: { socket: 41, sendto: 44, setsockopt: 54, seccomp: 317, bpf: 321 },
   arm64: { socket: 198, sendto: 206, setsockopt: 208, seccomp: 277, bpf: 280 },
 }[process.arch as "x64" | "arm64"];
@@ -27,13 +27,13 @@ interface Refusal {
 
 const refusals: Readonly<Record<string, readonly Refusal[]>> = {
   /** BPF_LINK_CREATE: Linux before 6.6 does not have TCX. */
-  tcx: [{ call: CALLS.bpf, argument: 0, value: 28, errno: EINVAL }],
+  tcx: [{ call: calls.bpf, argument: 0, value: 28, errno: EINVAL }],
   /** PACKET_IGNORE_OUTGOING: Linux before 4.20 does not have it. */
-  outgoing: [{ call: CALLS.setsockopt, argument: 2, value: 23, errno: ENOPROTOOPT }],
+  outgoing: [{ call: calls.setsockopt, argument: 2, value: 23, errno: ENOPROTOOPT }],
   /** AF_INET6: a kernel without IPv6. */
-  ipv6: [{ call: CALLS.socket, argument: 0, value: 10, errno: EAFNOSUPPORT }],
+  ipv6: [{ call: calls.socket, argument: 0, value: 10, errno: EAFNOSUPPORT }],
   /** The frames of ARP have 60 bytes, those of NDP 86. */
-  frames: [60, 86].map((value) => ({ call: CALLS.sendto, argument: 2, value, errno: EPERM })),
+  frames: [60, 86].map((value) => ({ call: calls.sendto, argument: 2, value, errno: EPERM })),
 };
 
 /** A classic BPF program for `struct seccomp_data`. */
@@ -43,9 +43,9 @@ function filterOf(wanted: readonly Refusal[]): Buffer {
     [0x15, 0, 3, call],
     [0x20, 0, 0, 16 + 8 * argument],
     [0x15, 0, 1, value],
-    [0x06, 0, 0, RETURN_ERRNO + errno],
+    [0x06, 0, 0, returnErrno + errno],
   ]);
-  const all = [...steps, [0x06, 0, 0, RETURN_ALLOW]];
+  const all = [...steps, [0x06, 0, 0, returnAllow]];
   const bytes = Buffer.alloc(all.length * 8);
   for (const [index, [code = 0, jumpIfTrue = 0, jumpIfFalse = 0, operand = 0]] of all.entries()) {
     bytes.writeUInt16LE(code, index * 8);
@@ -71,6 +71,6 @@ const filter = filterOf(names.flatMap((name) => refusals[name] ?? []));
 const program = Buffer.alloc(16);
 program.writeUInt16LE(filter.length / 8, 0);
 program.writeBigUInt64LE(koffi.address(filter), 8);
-if (syscall(CALLS.seccomp, SECCOMP_SET_MODE_FILTER, 0, program) !== 0) {
+if (syscall(calls.seccomp, seccompSetModeFilter, 0, program) !== 0) {
   throw new Error("seccomp: the filter was not taken; it needs root");
 }

@@ -131,13 +131,13 @@ export class ScriptedRing {
     }
   }
 
-  /** Answers the last question that `name` got about `about`. */
+  /** Answers the last request that `name` got about `about`. */
   answer(name: string, about: string, isReachable: boolean): void {
     const id = this.#ids.get(`${name} ${about}`) ?? -1;
     this.hear({ kind: "answer", name, id, about, isReachable });
   }
 
-  /** The number of the last question that `name` got about `about`. */
+  /** The number of the last request that `name` got about `about`. */
   idOf(name: string, about: string): number {
     return this.#ids.get(`${name} ${about}`) ?? -1;
   }

@@ -6,13 +6,13 @@
 import { parseAddress } from "../../src/protocols/ip/index.ts";
 import { planInterfaces } from "../../src/protocols/layer2/index.ts";
 import { PacketSocket, scanNetworkInterfaces } from "../../src/platform/linux/index.ts";
-import { arpQuestions, ndpQuestions } from "./lan-questions.ts";
+import { arpRequests, ndpRequests } from "./lan-questions.ts";
 
 const rounds = 3;
 const roundMs = 300;
 /** The time after the last request. A machine that has not answered by then counts as silent. */
 const silenceMs = 1500;
-const ETHERTYPE_ALL = 0x0003;
+const ethertypeAll = 0x0003;
 
 const [wanted, ...texts] = process.argv.slice(2);
 const eth0 = planInterfaces(scanNetworkInterfaces()).asking.find(({ name }) => name === "eth0");
@@ -23,15 +23,14 @@ const ownMac = Buffer.from(mac.replaceAll(":", ""), "hex");
 const asked = texts.map((text) => {
   const target = parseAddress(text);
   if (target === undefined) throw new Error(`no address: ${text}`);
-  const questions =
-    target.family === 4 ? arpQuestions(target, mac, ipv4) : ndpQuestions(target, mac);
-  return { text, questions };
+  const requests = target.family === 4 ? arpRequests(target, mac, ipv4) : ndpRequests(target, mac);
+  return { text, requests };
 });
 const waiting = new Set(texts);
 
 const socket = new PacketSocket({
   interfaceIndex,
-  etherType: ETHERTYPE_ALL,
+  etherType: ethertypeAll,
   filter: [[0x06, 0, 0, 0xffff]],
   onFrame: ({ bytes }) => onFrame(Buffer.from(bytes)),
   onFailure: (error) => {
@@ -42,8 +41,8 @@ const socket = new PacketSocket({
 function onFrame(frame: Buffer): void {
   if (!ownMac.equals(frame.subarray(0, 6))) return;
   const etherType = frame.readUInt16BE(12);
-  for (const { text, questions } of asked) {
-    const heard = questions.etherType === etherType ? questions.read(frame) : undefined;
+  for (const { text, requests } of asked) {
+    const heard = requests.etherType === etherType ? requests.read(frame) : undefined;
     if (heard === undefined || heard.isUnasked) continue;
     process.stdout.write(`${text} ${heard.mac}\n`);
     waiting.delete(text);
@@ -54,7 +53,7 @@ function onFrame(frame: Buffer): void {
 let timer: NodeJS.Timeout | undefined;
 
 function ask(round: number): void {
-  for (const { questions } of asked) socket.send(questions.ask(round));
+  for (const { requests } of asked) socket.send(requests.ask(round));
   timer = round < rounds ? setTimeout(ask, roundMs, round + 1) : setTimeout(end, silenceMs);
 }
 

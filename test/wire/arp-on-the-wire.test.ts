@@ -4,10 +4,10 @@ import { fileURLToPath } from "node:url";
 import { CabledNamespaces, LineProgram, whyNoNamespaces } from "../support/index.ts";
 import { requireKernelPrograms } from "../support/kernel-rights.ts";
 
-const VIP = "10.99.0.240";
-const CLIENT_MAC = "020000000001";
-const PADDING = "00".repeat(18);
-const ALL_ONES = "ffffffffffff";
+const vip = "10.99.0.240";
+const clientMac = "020000000001";
+const padding = "00".repeat(18);
+const allOnes = "ffffffffffff";
 
 const program = (name: string) => [
   process.execPath,
@@ -16,12 +16,12 @@ const program = (name: string) => [
 ];
 const bare = (mac: string) => mac.replaceAll(":", "");
 /** Who has the address? Asked by a made-up station 10.99.0.7. */
-const requestFor = (ipHex = "0a6300f0", mac = CLIENT_MAC) =>
-  `${ALL_ONES}${mac}08060001080006040001${mac}0a630007000000000000${ipHex}`;
+const requestFor = (ipHex = "0a6300f0", mac = clientMac) =>
+  `${allOnes}${mac}08060001080006040001${mac}0a630007000000000000${ipHex}`;
 const replyOf = (mac: string) =>
-  `got ${CLIENT_MAC}${mac}08060001080006040002${mac}0a6300f0${CLIENT_MAC}0a630007${PADDING}`;
+  `got ${clientMac}${mac}08060001080006040002${mac}0a6300f0${clientMac}0a630007${padding}`;
 const gratuitous = (mac: string, operation: string) =>
-  `got ${ALL_ONES}${mac}08060001080006040${operation}${mac}0a6300f0${ALL_ONES}0a6300f0${PADDING}`;
+  `got ${allOnes}${mac}08060001080006040${operation}${mac}0a6300f0${allOnes}0a6300f0${padding}`;
 
 const suite = (way: string) => () => {
   let wire: CabledNamespaces;
@@ -43,8 +43,8 @@ const suite = (way: string) => () => {
   const responderMade = (line: string) => line.includes("created ARP responder for interface");
 
   async function announce(): Promise<void> {
-    speaker.write(`announce ${VIP}`);
-    await speaker.line((line) => line.includes(`announce ${VIP}`));
+    speaker.write(`announce ${vip}`);
+    await speaker.line((line) => line.includes(`announce ${vip}`));
   }
 
   before(() => {
@@ -64,10 +64,10 @@ const suite = (way: string) => () => {
     await announce();
     const monitor = new LineProgram(wire.at("client", ["ip", "monitor", "neigh"]));
     programs.push(monitor);
-    const resolved = `${VIP} dev eth0 lladdr ${wire.mac("node")} REACHABLE`;
-    // The monitor says nothing when it is ready, so the question may have to be put twice.
+    const resolved = `${vip} dev eth0 lladdr ${wire.mac("node")} REACHABLE`;
+    // The monitor says nothing when it is ready, so the request may have to be put twice.
     const ask = setInterval(
-      () => wire.run("client", ["bash", "-c", `echo > /dev/udp/${VIP}/9`]),
+      () => wire.run("client", ["bash", "-c", `echo > /dev/udp/${vip}/9`]),
       100,
     );
     await monitor.line((line) => line.includes(resolved)).finally(() => clearInterval(ask));
@@ -78,8 +78,8 @@ const suite = (way: string) => () => {
     const port = await openPort();
     port.write(requestFor());
     const reply = replyOf(bare(wire.mac("node")));
-    assert.equal(await port.line((line) => line.startsWith(`got ${CLIENT_MAC}`)), reply);
-    speaker.write(`counters ${VIP}`);
+    assert.equal(await port.line((line) => line.startsWith(`got ${clientMac}`)), reply);
+    speaker.write(`counters ${vip}`);
     const counters = await speaker.line((line) => line.includes('"counters":'));
     assert.match(counters, /"requestsReceived":1,"responsesSent":1/);
   });
@@ -90,7 +90,7 @@ const suite = (way: string) => () => {
     wire.ip("node", "neigh replace 10.99.0.7 dev eth0 lladdr 02:00:00:00:00:01 nud stale");
     await announce();
     const port = await openPort();
-    for (const mac of [CLIENT_MAC, "020000000002", "020000000002", CLIENT_MAC]) {
+    for (const mac of [clientMac, "020000000002", "020000000002", clientMac]) {
       const from = port.lines.length;
       port.write(requestFor(undefined, mac));
       await port.line((line) => line.startsWith(`got ${mac}`), from);
@@ -108,7 +108,7 @@ const suite = (way: string) => () => {
     const port = await openPort();
     speaker.write("announce 10.99.0.241");
     await speaker.line((line) => line.includes("announce 10.99.0.241"));
-    const answers = () => port.lines.filter((line) => line.startsWith(`got ${CLIENT_MAC}`));
+    const answers = () => port.lines.filter((line) => line.startsWith(`got ${clientMac}`));
     /**
      * Asks for the address, then for the other one, whose answer shows that both have been handled: with a priority tag,
      * as such a request is user space's in either way, where it waits behind the first.
@@ -120,8 +120,8 @@ const suite = (way: string) => () => {
     };
     await ask(0);
     await announce();
-    speaker.write(`withdraw ${VIP}`);
-    await speaker.line((line) => line.includes(`withdraw ${VIP}`));
+    speaker.write(`withdraw ${vip}`);
+    await speaker.line((line) => line.includes(`withdraw ${vip}`));
     await ask(1);
     assert.equal(answers().length, 2);
     assert.ok(answers().every((line) => line.includes("0a6300f1")));
@@ -144,12 +144,12 @@ const suite = (way: string) => () => {
     const tagged = (tag: string) => requestFor().replace("0806", `8100${tag}0806`);
     port.write(tagged("0064"));
     port.write(tagged("e000"));
-    await port.line((line) => line.startsWith(`got ${CLIENT_MAC}`));
+    await port.line((line) => line.startsWith(`got ${clientMac}`));
     port.write(requestFor());
     await port.line(
-      () => port.lines.filter((line) => line.startsWith(`got ${CLIENT_MAC}`)).length >= 2,
+      () => port.lines.filter((line) => line.startsWith(`got ${clientMac}`)).length >= 2,
     );
-    speaker.write(`counters ${VIP}`);
+    speaker.write(`counters ${vip}`);
     const counters = await speaker.line((line) => line.includes('"counters":'));
     assert.match(counters, /"requestsReceived":2,"responsesSent":2/);
   });
@@ -158,10 +158,10 @@ const suite = (way: string) => () => {
     await announce();
     const port = await openPort();
     for (let bytes = 14; bytes < 42; bytes++) port.write(requestFor().slice(0, bytes * 2));
-    port.write(requestFor().replace(ALL_ONES, "020000000099"));
+    port.write(requestFor().replace(allOnes, "020000000099"));
     port.write(requestFor());
     await port.line((line) => line === replyOf(bare(wire.mac("node"))));
-    speaker.write(`counters ${VIP}`);
+    speaker.write(`counters ${vip}`);
     const counters = await speaker.line((line) => line.includes('"counters":'));
     assert.match(counters, /"requestsReceived":1,/);
     speaker.write("drops");
@@ -177,7 +177,7 @@ const suite = (way: string) => () => {
     await port.line((line) => line === gratuitous(bare(mac), "002"));
     port.write(requestFor());
     assert.equal(
-      await port.line((line) => line.includes(`${CLIENT_MAC}0a630007`)),
+      await port.line((line) => line.includes(`${clientMac}0a630007`)),
       replyOf(bare(mac)),
     );
   });
@@ -230,7 +230,7 @@ const suite = (way: string) => () => {
     port.write(requestFor() + "aa".repeat(1400));
     port.write(requestFor());
     await picky.line((line) => line === `got ${requestFor()}`);
-    const own = (line: string) => line.includes(CLIENT_MAC);
+    const own = (line: string) => line.includes(clientMac);
     assert.deepEqual(
       picky.lines.filter(own).map((line) => line.length / 2 - 2),
       [1442, 42],
@@ -262,7 +262,7 @@ const suite = (way: string) => () => {
       line.includes("CAP_NET_RAW") && line.includes("ARP") && line.includes('"eth0"');
     const line = await poor.line(reported);
     assert.match(line, /securityContext\.capabilities\.add: \[\\"NET_RAW\\"\]/);
-    poor.write(`announce ${VIP}`);
+    poor.write(`announce ${vip}`);
     await poor.line((text) => text.includes("taken"));
     assert.equal(poor.lines.filter(reported).length, 1);
     wire.ip("node", "link set eth0 mtu 1400");

@@ -7,9 +7,9 @@ import { echoRequest } from "../support/echo-frames.ts";
 import { eventually } from "../support/eventually.ts";
 import { CabledNamespaces, LineProgram, whyNoNamespaces } from "../support/index.ts";
 
-const VIP = "10.99.0.240";
+const vip = "10.99.0.240";
 /** The route of the node to the client uses its second interface. */
-const CLIENT = "10.98.0.1";
+const client = "10.98.0.1";
 const program = (name: string) => [
   process.execPath,
   "--disable-warning=ExperimentalWarning",
@@ -36,7 +36,7 @@ describe("a node with two networks", { skip, timeout: 120_000 }, () => {
     wire.ip("node", "addr add 10.99.0.2/24 dev eth0");
     wire.ip("node", "addr add 10.98.0.2/24 dev eth1");
     // Replaces kube-proxy: accepts packets for the address.
-    wire.ip("node", `addr add ${VIP}/32 dev lo`);
+    wire.ip("node", `addr add ${vip}/32 dev lo`);
     wire.configure("node", "ipv4/conf/all/arp_ignore", "1");
   });
   after(async () => {
@@ -58,12 +58,12 @@ describe("a node with two networks", { skip, timeout: 120_000 }, () => {
 
   it("L2-186: strict rp_filter drops what asks for an address that is announced and answered; loose lets it pass", async () => {
     const announcer = await start("node", "announcer", "packet", '"eth0"');
-    announcer.write(`announce ${VIP}`);
-    await announcer.line((line) => line.includes(`"taken":"announce ${VIP}"`));
+    announcer.write(`announce ${vip}`);
+    await announcer.line((line) => line.includes(`"taken":"announce ${vip}"`));
     const port = await start("client", "frame-port", "ipv4", "ready");
     const echo = echoRequest({
-      from: { mac: wire.mac("client"), ip: parseAddress(CLIENT)! },
-      to: { mac: wire.mac("node"), ip: parseAddress(VIP)! },
+      from: { mac: wire.mac("client"), ip: parseAddress(client)! },
+      to: { mac: wire.mac("node"), ip: parseAddress(vip)! },
     });
 
     wire.configure("node", "ipv4/conf/eth0/rp_filter", "1");
@@ -72,7 +72,7 @@ describe("a node with two networks", { skip, timeout: 120_000 }, () => {
     await eventually(dropped, (now) => now === before[0] + 1);
     assert.equal(received(), before[1]);
     // Layer 2 works all the time, so an answer to ARP proves nothing about the rest.
-    assert.deepEqual(await wire.answered([VIP]), [VIP]);
+    assert.deepEqual(await wire.answered([vip]), [vip]);
 
     wire.configure("node", "ipv4/conf/eth0/rp_filter", "2");
     port.write(echo);

@@ -10,7 +10,7 @@ import type { SetupFinding, SkippedChecks } from "../../src/inspect/doctor/index
 import { eventually } from "../support/eventually.ts";
 import { enterPrivateNetwork, LineProgram } from "../support/index.ts";
 import { lanObstacle } from "../kube/lan.ts";
-import { CLI, NODE, WatchedLan } from "./watched-lan.ts";
+import { cli, nodeCommand, WatchedLan } from "./watched-lan.ts";
 
 const pathOf = (path: string) => fileURLToPath(new URL(`../../${path}`, import.meta.url));
 const resources = "/apis/metallb.io/v1beta1/namespaces/metallb-system";
@@ -60,7 +60,7 @@ describe("metallb doctor", { skip, timeout: 600_000 }, () => {
   function writeFiles(): string {
     const read = `require("http").get(process.argv[1], (answer) => answer.pipe(process.stdout))`;
     const runs = ["n1", "n2"].map((node) => {
-      const command = [...world.lan.on(node), ...NODE, "-e", read];
+      const command = [...world.lan.on(node), ...nodeCommand, "-e", read];
       return `speaker-${node}) exec ${command.map((word) => `'${word}'`).join(" ")} "$page";;`;
     });
     const kubectl = `#!/bin/sh
@@ -98,7 +98,14 @@ esac
 
   /** Runs the command on a node, where there is no kubeconfig. */
   async function examineOn(node: string): Promise<Report> {
-    const [program, ...words] = [...world.lan.on(node), ...NODE, CLI, "doctor", "-o", "json"];
+    const [program, ...words] = [
+      ...world.lan.on(node),
+      ...nodeCommand,
+      cli,
+      "doctor",
+      "-o",
+      "json",
+    ];
     const place = { env: { ...env, KUBECONFIG: "", HOME: world.folder } };
     const [status, text] = await new Promise<[unknown, string]>((resolve) => {
       execFile(program, words, place, (error, out) => resolve([error?.code ?? 0, out]));
@@ -197,11 +204,11 @@ esac
     // Like a router with a session, it keeps the first connection, and closes all others.
     const serve = `let first; require("net").createServer((one) => first ? one.destroy() : (first = one.on("error", () => {}), console.log("taken")))
       .listen(179, () => console.log("up"))`;
-    const listener = new LineProgram([...world.lan.on("router"), ...NODE, "-e", serve]);
+    const listener = new LineProgram([...world.lan.on("router"), ...nodeCommand, "-e", serve]);
     t.after(() => listener.stop());
     await listener.line((line) => line === "up");
     const code = `require("net").connect(179, "${router}")`;
-    const program = new LineProgram([...world.lan.on("n2"), ...NODE, "-e", code]);
+    const program = new LineProgram([...world.lan.on("n2"), ...nodeCommand, "-e", code]);
     t.after(() => program.stop());
     await listener.line((line) => line === "taken");
     const peer = {
@@ -256,7 +263,7 @@ esac
     // Nothing listens in the pod, so a refusal is its answer.
     const code = `require("net").connect({ host: "192.168.1.240", port: 80, localAddress: "198.51.100.9", timeout: 2000 })
       .on("error", ({ code }) => console.log(code)).on("timeout", process.exit)`;
-    const answer = () => world.on("dmz", ...NODE, "-e", code).trim();
+    const answer = () => world.on("dmz", ...nodeCommand, "-e", code).trim();
     const made = [
       ["v1beta2", "BGPPeer", { myASN: 1, peerASN: 2, peerAddress: "10.8.0.2" }],
       ["v1beta1", "BGPAdvertisement", {}],

@@ -11,7 +11,7 @@ import { lanObstacle } from "../kube/lan.ts";
 import { eventually } from "../support/eventually.ts";
 import { HeldConnections } from "../support/held-connections.ts";
 import { enterPrivateNetwork, LineProgram, whyNoNamespaces } from "../support/index.ts";
-import { CLI, NODE, WatchedLan } from "./watched-lan.ts";
+import { cli, nodeCommand, WatchedLan } from "./watched-lan.ts";
 
 const nodes = ["n1", "n2", "n3"];
 const [four, six] = ["192.168.1.240", "fd00:1::240"];
@@ -25,7 +25,7 @@ describe("open connections in an evacuation", { skip, timeout: 300_000 }, () => 
   const servers: LineProgram[] = [];
 
   const metallb = (...words: string[]): LineProgram =>
-    new LineProgram([...NODE, CLI, ...words], {
+    new LineProgram([...nodeCommand, cli, ...words], {
       KUBECONFIG: join(world.folder, "admin"),
       PATH: [world.folder, process.env["PATH"]].join(delimiter),
     });
@@ -57,7 +57,7 @@ describe("open connections in an evacuation", { skip, timeout: 300_000 }, () => 
       users: [{ name: "admin", user: { token: world.cluster.tokens.admin } }],
     };
     writeFileSync(join(world.folder, "admin"), JSON.stringify(config));
-    const command = [...world.lan.on("$node"), ...NODE, CLI].join(" ");
+    const command = [...world.lan.on("$node"), ...nodeCommand, cli].join(" ");
     const script = `#!/bin/sh\nnode=\${4#speaker-}; shift 8; exec ${command} "$@"\n`;
     writeFileSync(join(world.folder, "kubectl"), script, { mode: 0o755 });
   }
@@ -75,7 +75,7 @@ describe("open connections in an evacuation", { skip, timeout: 300_000 }, () => 
       const rules = `tcp dport 80 dnat ip to ${ips[0]}:3000; tcp dport 80 dnat ip6 to [${ips[1]}]:3000;`;
       const chain = `chain services { type nat hook prerouting priority -100; ${rules} };`;
       world.on(node, "nft", `table inet proxy { ${chain} }`);
-      servers.push(new LineProgram([...world.lan.on(node), ...NODE, webServer]));
+      servers.push(new LineProgram([...world.lan.on(node), ...nodeCommand, webServer]));
       await eventually(() => assert.match(world.on(node, "ss", "-tln"), /:3000/));
     }
     await world.addService("web", four);

@@ -6,11 +6,11 @@ import { eventually } from "../support/eventually.ts";
 import { enterPrivateNetwork, LineProgram } from "../support/index.ts";
 import { requireKernelPrograms } from "../support/kernel-rights.ts";
 import { lanObstacle } from "../kube/lan.ts";
-import { type Json, NODE, WatchedLan } from "./watched-lan.ts";
+import { type Json, nodeCommand, WatchedLan } from "./watched-lan.ts";
 
-const FLOOD = fileURLToPath(new URL("../support/flood-program.ts", import.meta.url));
+const floodProgram = fileURLToPath(new URL("../support/flood-program.ts", import.meta.url));
 /** Each speaker must have seen this number of frames without an answer before the flood may end. */
-const ENOUGH = 20_000;
+const enough = 20_000;
 const nodes = ["n1", "n2"];
 const services = { four: "192.168.1.240", six: "fd00:1::242" };
 /** An address that is announced during the flood. */
@@ -49,13 +49,18 @@ for (const way of ["packet", "kernel"]) {
 
     it("stops neither beats nor watches nor answers, and ends without a trace", async () => {
       const targets = [...Object.values(services), "192.168.1.200", "fd00:1::200"];
-      flood = new LineProgram([...world.lan.on("flooder"), ...NODE, FLOOD, ...targets]);
+      flood = new LineProgram([
+        ...world.lan.on("flooder"),
+        ...nodeCommand,
+        floodProgram,
+        ...targets,
+      ]);
       await flood.line((line) => line === "flooding");
       for (const node of nodes) {
         const before = dropsOf(node);
         await eventually(
           () => dropsOf(node),
-          (drops) => drops.every((count, index) => count >= (before[index] ?? 0) + ENOUGH),
+          (drops) => drops.every((count, index) => count >= (before[index] ?? 0) + enough),
         );
       }
       // The watch of the API server, timers and gossip must all work for this, and the address must be answered.

@@ -5,7 +5,9 @@ import type { NetworkInterface } from "../../src/protocols/layer2/index.ts";
 import { eventually } from "../support/eventually.ts";
 import { CabledNamespaces, whyNoNamespaces } from "../support/index.ts";
 
-const PROGRAM = fileURLToPath(new URL("../support/interfaces-program.ts", import.meta.url));
+const interfacesProgram = fileURLToPath(
+  new URL("../support/interfaces-program.ts", import.meta.url),
+);
 
 describe("network interfaces", { skip: whyNoNamespaces() }, () => {
   let wire: CabledNamespaces;
@@ -35,7 +37,7 @@ describe("network interfaces", { skip: whyNoNamespaces() }, () => {
       () => wire.ip("node", "link show br0"),
       (shown) => shown.includes("state UP"),
     );
-    const command = [process.execPath, "--disable-warning=ExperimentalWarning", PROGRAM];
+    const command = [process.execPath, "--disable-warning=ExperimentalWarning", interfacesProgram];
     const [netlink = "", scan = ""] = wire.run("node", command).stdout.split("\n");
     const byName = (a: NetworkInterface, b: NetworkInterface) => (a.name < b.name ? -1 : 1);
     fromNetlink = (JSON.parse(netlink) as NetworkInterface[]).sort(byName);
@@ -76,7 +78,7 @@ describe("network interfaces", { skip: whyNoNamespaces() }, () => {
   });
 
   it("L2-260: changes are followed also after more of them than the kernel could queue", () => {
-    const program = PROGRAM.replace("interfaces-program", "link-burst-program");
+    const program = interfacesProgram.replace("interfaces-program", "link-burst-program");
     const command = [process.execPath, "--disable-warning=ExperimentalWarning", program];
     assert.equal(wire.run("node", command).stdout, "200\n");
   });

@@ -6,24 +6,24 @@ import type { KernelDropReason } from "../../src/protocols/bpf/index.ts";
 import { parseAddress } from "../../src/protocols/ip/index.ts";
 import {
   AnnouncedAddresses,
-  ETHERTYPE_ARP,
+  ethertypeArp,
   type InterfaceSet,
 } from "../../src/protocols/layer2/index.ts";
 import { answerArp } from "../../src/protocols/layer2/arp-responder.ts";
-import { ARP_REQUEST_FILTER, PacketSocket } from "../../src/platform/linux/index.ts";
+import { arpRequestFilter, PacketSocket } from "../../src/platform/linux/index.ts";
 import { KernelResponder } from "../../src/platform/bpf/index.ts";
 import { enterPrivateNetwork } from "../support/index.ts";
 import { requireKernelPrograms } from "../support/kernel-rights.ts";
 import { PrivateWire, stayOnOneProcessor } from "../support/private-wire.ts";
 
-const MAC = "525400123456";
-const CLIENT = "001122334455";
-const ALL_ONES = "ffffffffffff";
-const VIP = "192.168.1.240";
+const ownMac = "525400123456";
+const client = "001122334455";
+const allOnes = "ffffffffffff";
+const vip = "192.168.1.240";
 /** Only announced on another interface. */
-const ELSEWHERE = "192.168.1.241";
+const elsewhere = "192.168.1.241";
 /** Only the process knows it, so its answer follows all earlier answers of the process. */
-const LAST = "192.168.1.250";
+const last = "192.168.1.250";
 
 /** A station that answers at the near end of its own cable. */
 class Station {
@@ -35,7 +35,7 @@ class Station {
   #asked = 0;
 
   static async open(name: string, kernel?: KernelResponder): Promise<Station> {
-    return new Station(await PrivateWire.lay(name, MAC.replace(/..(?=.)/g, "$&:")), kernel);
+    return new Station(await PrivateWire.lay(name, ownMac.replace(/..(?=.)/g, "$&:")), kernel);
   }
 
   private constructor(wire: PrivateWire, kernel?: KernelResponder) {
@@ -45,8 +45,8 @@ class Station {
     if (kernel !== undefined) assert.deepEqual(kernel.setInterfaces([near]), []);
     this.#socket = new PacketSocket({
       interfaceIndex: near.index,
-      etherType: ETHERTYPE_ARP,
-      filter: ARP_REQUEST_FILTER,
+      etherType: ethertypeArp,
+      filter: arpRequestFilter,
       onFrame: (frame) => {
         const outcome = answerArp(frame, near, this.#addresses);
         if (outcome.kind !== "reply") return;
@@ -55,9 +55,9 @@ class Station {
       },
       onFailure: (error) => assert.fail(error),
     });
-    this.announce(VIP, "all");
-    this.announce(ELSEWHERE, new Set(["another0"]));
-    this.#addresses.announce(LAST, parseAddress(LAST)!, "all");
+    this.announce(vip, "all");
+    this.announce(elsewhere, new Set(["another0"]));
+    this.#addresses.announce(last, parseAddress(last)!, "all");
   }
 
   announce(text: string, interfaces: InterfaceSet): void {
@@ -82,30 +82,30 @@ class Station {
   }
 }
 
-const FIELDS = {
-  destination: ALL_ONES,
-  source: CLIENT,
+const usualFields = {
+  destination: allOnes,
+  source: client,
   tags: "",
   etherType: "0806",
   hardwareType: "0001",
   protocolType: "0800",
   lengths: "0604",
   operation: "0001",
-  senderMac: CLIENT,
+  senderMac: client,
   senderIp: "c0a80132",
   targetMac: "000000000000",
   targetIp: "c0a801f0",
   padding: "",
 };
-type Fields = typeof FIELDS;
+type Fields = typeof usualFields;
 
 const request = (changed: Partial<Fields> = {}): string =>
-  Object.values({ ...FIELDS, ...changed }).join("");
+  Object.values({ ...usualFields, ...changed }).join("");
 
 const anyHex = (bytes: number) =>
   fc.uint8Array({ minLength: bytes, maxLength: bytes }).map((b) => Buffer.from(b).toString("hex"));
 const anyMac = fc.oneof(
-  fc.constantFrom(CLIENT, MAC, ALL_ONES, "000000000000", "01005e000001", "5254001234ff"),
+  fc.constantFrom(client, ownMac, allOnes, "000000000000", "01005e000001", "5254001234ff"),
   anyHex(6),
 );
 const anyTag = fc.constantFrom(
@@ -121,8 +121,8 @@ const often = <T>(usual: T, other: fc.Arbitrary<T>) =>
 
 /** Requests whose fields are mostly right. Each of them is arbitrary in one of five cases. */
 const anyRequest: fc.Arbitrary<Fields> = fc.record({
-  destination: fc.oneof(fc.constantFrom(ALL_ONES, MAC), anyMac),
-  source: often(CLIENT, anyMac),
+  destination: fc.oneof(fc.constantFrom(allOnes, ownMac), anyMac),
+  source: often(client, anyMac),
   tags: often(
     "",
     fc.array(anyTag, { maxLength: 3 }).map((tags) => tags.join("")),
@@ -181,7 +181,7 @@ describe("ARP answered in the kernel", () => {
     ["L2-207: without padding", request()],
     ["L2-99: with padding that is not zero", request({ padding: "a5".repeat(18) })],
     ["L2-206: much too long", request({ padding: "ff".repeat(1472) })],
-    ["L2-93: to the interface's own MAC", request({ destination: MAC })],
+    ["L2-93: to the interface's own MAC", request({ destination: ownMac })],
     [
       "L2-97: of another hardware and protocol",
       request({ hardwareType: "0006", protocolType: "86dd" }),
@@ -189,7 +189,7 @@ describe("ARP answered in the kernel", () => {
     ["L2-98: from another Ethernet source", request({ source: "0a0a0a0a0a0a" })],
     [
       "L2-98: with a broadcast sender inside",
-      request({ senderMac: ALL_ONES, senderIp: "c0a80133" }),
+      request({ senderMac: allOnes, senderIp: "c0a80133" }),
     ],
     [
       "L2-98: with a sender of zeros inside",
@@ -199,10 +199,10 @@ describe("ARP answered in the kernel", () => {
       "L2-98: with a group as sender inside",
       request({ senderMac: "01005e000001", senderIp: "c0a80135" }),
     ],
-    ["L2-97: with a broadcast target inside", request({ targetMac: ALL_ONES })],
+    ["L2-97: with a broadcast target inside", request({ targetMac: allOnes })],
     [
       "L2-98: that claims to come from ourselves inside",
-      request({ senderMac: MAC, senderIp: "c0a80136" }),
+      request({ senderMac: ownMac, senderIp: "c0a80136" }),
     ],
   ];
   for (const [what, frame] of answered) {
@@ -219,7 +219,7 @@ describe("ARP answered in the kernel", () => {
     ["ethernet-destination", "L2-93: to a group", request({ destination: "01005e000001" })],
     ["not-announced", "L2-94: another address", request({ targetIp: "c0a801f2" })],
     ["interface-not-matched", "L2-94: on other interfaces", request({ targetIp: "c0a801f1" })],
-    ["own-frame", "L2-201: from ourselves", request({ source: MAC })],
+    ["own-frame", "L2-201: from ourselves", request({ source: ownMac })],
     ["other-vlan", "L2-202: of a VLAN", request({ tags: "81000064" })],
     ["other-vlan", "L2-202: of a service VLAN", request({ tags: "88a80064" })],
   ];
@@ -257,7 +257,7 @@ describe("ARP answered in the kernel", () => {
   it("of a sender with another MAC address than before one request is left to user space, as the node's own table learns from it", async () => {
     const before = both.kernel!.drops()["sender-moved"];
     const ask = (senderMac: string) => compare(request({ senderIp: "c0a80140", senderMac }));
-    const moves = [CLIENT, "001122334456", CLIENT];
+    const moves = [client, "001122334456", client];
     for (const [times, mac] of moves.entries()) {
       assert.equal(await ask(mac), times === 0 ? "kernel" : "user space");
       for (let more = 0; more < 3; more++) assert.equal(await ask(mac), "kernel");
@@ -271,7 +271,7 @@ describe("ARP answered in the kernel", () => {
     assert.equal(await ask({}), "kernel");
     assert.equal(await ask({ source: "0a0a0a0a0a0a" }), "kernel");
     for (let byte = 0; byte < 6; byte++) {
-      const senderMac = CLIENT.slice(0, 2 * byte) + "ee" + CLIENT.slice(2 * byte + 2);
+      const senderMac = client.slice(0, 2 * byte) + "ee" + client.slice(2 * byte + 2);
       assert.equal(await ask({ senderMac }), "user space");
       assert.equal(await ask({}), "user space");
     }
@@ -280,7 +280,7 @@ describe("ARP answered in the kernel", () => {
   it("of what is not answered, and of probes, no sender is remembered", async () => {
     const senderIp = "c0a80142";
     const before = both.kernel!.drops()["sender-moved"];
-    for (const senderMac of [CLIENT, "001122334456"]) {
+    for (const senderMac of [client, "001122334456"]) {
       await compare(request({ senderMac, senderIp, targetIp: "c0a801f2" }));
       await compare(request({ senderMac, senderIp, targetIp: "c0a801f1" }));
       await compare(request({ senderMac, senderIp, destination: "525400aaaaaa" }));
@@ -292,13 +292,13 @@ describe("ARP answered in the kernel", () => {
   });
 
   it("more senders than it remembers are all answered by the kernel", async () => {
-    const before = both.kernel!.answers().get(VIP)!;
+    const before = both.kernel!.answers().get(vip)!;
     for (let number = 0; number < 10_000; number++) {
       both.wire.send(request({ senderIp: (0x0a63_0000 + number).toString(16).padStart(8, "0") }));
       if (number % 100 === 0) await both.ask(request());
     }
     await both.ask(request());
-    assert.equal(both.kernel!.answers().get(VIP), before + 10_101);
+    assert.equal(both.kernel!.answers().get(vip), before + 10_101);
   });
 
   it("L2-90..L2-100 L2-202: whatever arrives, user space would answer the same, byte for byte", async () => {
@@ -336,7 +336,7 @@ describe("ARP answered in the kernel", () => {
           const flipped = Buffer.from(request({ padding: "00".repeat(18) }), "hex");
           for (const [at, value] of flips) flipped[at] = value;
           await compare(flipped.toString("hex"));
-          await compare(`${ALL_ONES}${CLIENT}0806${Buffer.from(tail).toString("hex")}`);
+          await compare(`${allOnes}${client}0806${Buffer.from(tail).toString("hex")}`);
         },
       ),
       { numRuns: 500 },

@@ -10,40 +10,40 @@ import { enterPrivateNetwork } from "../support/index.ts";
 import { requireKernelPrograms } from "../support/kernel-rights.ts";
 import { PrivateWire, stayOnOneProcessor } from "../support/private-wire.ts";
 
-const MAC = "525400123456";
-const LINK_LOCAL = "fe80000000000000505400fffe123456";
-const CLIENT = "001122334455";
-const CLIENT_IP = "fe80000000000000021122fffe334455";
-const VIP = "fd000001000000000000000000000240";
-const GROUP = "ff0200000000000000000001ff000240";
-const ELSEWHERE = "fd000001000000000000000000000241";
-const UNSPECIFIED = "00".repeat(16);
+const ownMac = "525400123456";
+const ownLinkLocal = "fe80000000000000505400fffe123456";
+const client = "001122334455";
+const clientIp = "fe80000000000000021122fffe334455";
+const vip = "fd000001000000000000000000000240";
+const group = "ff0200000000000000000001ff000240";
+const elsewhere = "fd000001000000000000000000000241";
+const unspecified = "00".repeat(16);
 const ip = (text: string) => parseAddress(text)!;
 
-const FIELDS = {
+const usualFields = {
   destination: "3333ff000240",
-  source: CLIENT,
+  source: client,
   tags: "",
   etherType: "86dd",
   version: "60000000",
   payloadBytes: "0020",
   nextHeader: "3a",
   hopLimit: "ff",
-  sourceIp: CLIENT_IP,
-  destinationIp: GROUP,
+  sourceIp: clientIp,
+  destinationIp: group,
   type: "87",
   code: "00",
   /** `right` means the correct value. Any other text is used as it is. */
   checksum: "right",
   reserved: "00000000",
-  target: VIP,
-  option: `0101${CLIENT}`,
+  target: vip,
+  option: `0101${client}`,
   padding: "",
 };
-type Fields = typeof FIELDS;
+type Fields = typeof usualFields;
 
 function solicitation(changed: Partial<Fields> = {}): string {
-  const fields = { ...FIELDS, ...changed };
+  const fields = { ...usualFields, ...changed };
   if (fields.checksum === "right") {
     const { sourceIp, destinationIp, type, code, reserved, target, option } = fields;
     const message = type + code + "0000" + reserved + target + option;
@@ -65,9 +65,9 @@ function checksum(addresses: string, message: string): string {
 }
 
 function advertisement(to: { mac: string; ip: string; target: string }): string {
-  const head = `${to.mac}${MAC}86dd6000000000203aff${LINK_LOCAL}${to.ip}`;
-  const [start, rest] = ["8800", `40000000${to.target}0201${MAC}`];
-  return head + start + checksum(LINK_LOCAL + to.ip, `${start}0000${rest}`) + rest;
+  const head = `${to.mac}${ownMac}86dd6000000000203aff${ownLinkLocal}${to.ip}`;
+  const [start, rest] = ["8800", `40000000${to.target}0201${ownMac}`];
+  return head + start + checksum(ownLinkLocal + to.ip, `${start}0000${rest}`) + rest;
 }
 
 /** The correct answer of the kernel by the rules; undefined: none. It only reads the frame. */
@@ -77,12 +77,12 @@ function expectedAnswer(frame: string): string | undefined {
   const isWhole = frame.length >= 86 * 2 && at(12, 14) === "86dd" && frame[28] === "6";
   const isSolicitation =
     at(18, 22) === "00203aff" && at(54, 56) === "8700" && at(78, 80) === "0101";
-  const isFromAnother = at(6, 12) !== MAC && sourceIp !== LINK_LOCAL;
-  const isUnicast = sourceIp !== UNSPECIFIED && !sourceIp.startsWith("ff");
+  const isFromAnother = at(6, 12) !== ownMac && sourceIp !== ownLinkLocal;
+  const isUnicast = sourceIp !== unspecified && !sourceIp.startsWith("ff");
   const low = target.slice(26);
   const isToGroup =
     at(0, 6) === `3333ff${low}` && at(38, 54) === `ff0200000000000000000001ff${low}`;
-  const isToTarget = at(0, 6) === MAC && at(38, 54) === target;
+  const isToTarget = at(0, 6) === ownMac && at(38, 54) === target;
   const isRight = checksum(at(22, 54), `${at(54, 56)}0000${at(58, 86)}`) === at(56, 58);
   const wanted = [
     isWhole,
@@ -92,7 +92,7 @@ function expectedAnswer(frame: string): string | undefined {
     isToGroup || isToTarget,
     isRight,
   ];
-  if (target !== VIP || !wanted.every(Boolean)) return undefined;
+  if (target !== vip || !wanted.every(Boolean)) return undefined;
   return advertisement({ mac: sourceMac, ip: sourceIp, target });
 }
 
@@ -102,8 +102,14 @@ const often = <T>(usual: T, ...others: T[]) =>
   fc.oneof({ weight: 20, arbitrary: fc.constant(usual) }, fc.constantFrom(usual, ...others));
 
 const anySolicitation: fc.Arbitrary<Partial<Fields>> = fc.record({
-  destination: often(FIELDS.destination, MAC, "333300000001", "ffffffffffff", "5254001234ff"),
-  source: fc.oneof(often(CLIENT, MAC), anyHex(6)),
+  destination: often(
+    usualFields.destination,
+    ownMac,
+    "333300000001",
+    "ffffffffffff",
+    "5254001234ff",
+  ),
+  source: fc.oneof(often(client, ownMac), anyHex(6)),
   version: fc.oneof(
     often("60000000", "40000000"),
     fc.nat(0xfffff).map((n) => (0x6000_0000 + n).toString(16)),
@@ -111,20 +117,20 @@ const anySolicitation: fc.Arbitrary<Partial<Fields>> = fc.record({
   payloadBytes: often("0020", "0018", "0028", "0000", "ffff"),
   nextHeader: often("3a", "00", "06", "2c"),
   hopLimit: often("ff", "40", "fe", "00"),
-  sourceIp: fc.oneof(often(CLIENT_IP, LINK_LOCAL, UNSPECIFIED, GROUP, VIP), anyHex(16)),
-  destinationIp: often(GROUP, VIP, "ff020000000000000000000000000001", LINK_LOCAL),
+  sourceIp: fc.oneof(often(clientIp, ownLinkLocal, unspecified, group, vip), anyHex(16)),
+  destinationIp: often(group, vip, "ff020000000000000000000000000001", ownLinkLocal),
   type: often("87", "85", "86", "88", "80"),
   code: often("00", "01"),
   checksum: often("right", "0000", "ffff", "ab69"),
   reserved: fc.oneof(often("00000000"), anyHex(4)),
   target: often(
-    VIP,
-    ELSEWHERE,
+    vip,
+    elsewhere,
     "fd000001000000000000000000000242",
     "fd000002000000000000000000000240",
   ),
   option: fc.oneof(
-    often(FIELDS.option, "", `0201${CLIENT}`, `0102${CLIENT}${"00".repeat(8)}`),
+    often(usualFields.option, "", `0201${client}`, `0102${client}${"00".repeat(8)}`),
     anyHex(6).map((mac) => `0101${mac}`),
   ),
   padding: often("", "00", "ff".repeat(20), "a5".repeat(1400)),
@@ -140,7 +146,7 @@ describe("NDP answered in the kernel", () => {
     enterPrivateNetwork();
     stayOnOneProcessor();
     kernel = KernelResponder.open({ heartbeatLimitMs: 600_000 });
-    wire = await PrivateWire.lay("ndp0", MAC.replace(/..(?=.)/g, "$&:"));
+    wire = await PrivateWire.lay("ndp0", ownMac.replace(/..(?=.)/g, "$&:"));
     const linkLocal = ip("fe80::5054:ff:fe12:3456");
     assert.deepEqual(kernel.setInterfaces([{ ...wire.near, linkLocal }]), []);
     kernel.announce(ip("fd00:1::240"), "all");
@@ -156,7 +162,7 @@ describe("NDP answered in the kernel", () => {
   async function ask(frame: string): Promise<string[]> {
     const mark = (0x0b00_0000 + asked++).toString(16).padStart(8, "0");
     wire.send(frame);
-    wire.send(`ffffffffffff${CLIENT}08060001080006040001${CLIENT}${mark}0000000000000a000001`);
+    wire.send(`ffffffffffff${client}08060001080006040001${client}${mark}0000000000000a000001`);
     return await wire.until((arrived) => arrived.slice(76, 84) === mark);
   }
 
@@ -173,14 +179,14 @@ describe("NDP answered in the kernel", () => {
   });
 
   const answered: [what: string, changed: Partial<Fields>][] = [
-    ["L2-120: sent to the address itself", { destination: MAC, destinationIp: VIP }],
+    ["L2-120: sent to the address itself", { destination: ownMac, destinationIp: vip }],
     ["L2-123: with a flow label and a traffic class", { version: "6fffabcd" }],
     ["L2-207: with bytes behind the packet", { padding: "ff".repeat(700) }],
     ["L2-122: whose option names another MAC than its frame", { option: "01010a0a0a0a0a0a" }],
     ["L2-122: whose option names zero", { option: "0101000000000000" }],
     ["L2-122: whose option names everybody", { option: "0101ffffffffffff" }],
     ["L2-122: whose option names a group", { option: "0101333300000001" }],
-    ["L2-122: whose option names ourselves", { option: `0101${MAC}` }],
+    ["L2-122: whose option names ourselves", { option: `0101${ownMac}` }],
     ["L2-121: from a global address", { sourceIp: "fd000001000000000000000000000009" }],
     ["L2-113: with reserved bits", { reserved: "ffffffff" }],
   ];
@@ -195,7 +201,7 @@ describe("NDP answered in the kernel", () => {
     [
       "unusual-solicitation",
       "L2-118: a probe of duplicate address detection",
-      solicitation({ sourceIp: UNSPECIFIED, payloadBytes: "0018", option: "" }),
+      solicitation({ sourceIp: unspecified, payloadBytes: "0018", option: "" }),
     ],
     [
       "unusual-solicitation",
@@ -205,44 +211,44 @@ describe("NDP answered in the kernel", () => {
     [
       "unusual-solicitation",
       "L2-115: with an option of type 2 only",
-      solicitation({ option: `0201${CLIENT}` }),
+      solicitation({ option: `0201${client}` }),
     ],
     [
       "unusual-solicitation",
       "L2-115: with two options",
-      solicitation({ payloadBytes: "0028", option: `0e01000102030405${FIELDS.option}` }),
+      solicitation({ payloadBytes: "0028", option: `0e01000102030405${usualFields.option}` }),
     ],
     [
       "unusual-solicitation",
       "L2-113: from :: with an option",
-      solicitation({ sourceIp: UNSPECIFIED }),
+      solicitation({ sourceIp: unspecified }),
     ],
-    ["unusual-solicitation", "L2-113: from a group", solicitation({ sourceIp: GROUP })],
+    ["unusual-solicitation", "L2-113: from a group", solicitation({ sourceIp: group })],
     ["unusual-solicitation", "L2-113: of code 1", solicitation({ code: "01" })],
     ["unusual-solicitation", "L2-113: cut short", solicitation().slice(0, 160)],
     ["unusual-solicitation", "to all nodes", solicitation({ destination: "333300000001" })],
     [
       "unusual-solicitation",
       "to another group",
-      solicitation({ destinationIp: GROUP.replace("240", "241") }),
+      solicitation({ destinationIp: group.replace("240", "241") }),
     ],
     [
       "unusual-solicitation",
       "to a group that only ends as the target's",
-      solicitation({ destinationIp: GROUP.replace("1ff", "2ff") }),
+      solicitation({ destinationIp: group.replace("1ff", "2ff") }),
     ],
     [
       "unusual-solicitation",
       "to the address, at another MAC",
-      solicitation({ destinationIp: VIP }),
+      solicitation({ destinationIp: vip }),
     ],
     ["checksum", "L2-119: with a wrong checksum", solicitation({ checksum: "ab6a" })],
     ["hop-limit", "L2-119: that passed a router", solicitation({ hopLimit: "40" })],
-    ["own-frame", "L2-201: from ourselves", solicitation({ source: MAC })],
+    ["own-frame", "L2-201: from ourselves", solicitation({ source: ownMac })],
     [
       "own-frame",
       "L2-113: from our own link-local address",
-      solicitation({ sourceIp: LINK_LOCAL }),
+      solicitation({ sourceIp: ownLinkLocal }),
     ],
     ["other-vlan", "L2-202: of a VLAN", solicitation({ tags: "81000064" })],
     ["priority-tagged", "L2-202: with a priority tag", solicitation({ tags: "81000000" })],
@@ -250,9 +256,9 @@ describe("NDP answered in the kernel", () => {
       "interface-not-matched",
       "L2-116: for an address of other interfaces",
       solicitation({
-        target: ELSEWHERE,
+        target: elsewhere,
         destination: "3333ff000241",
-        destinationIp: GROUP.replace("240", "241"),
+        destinationIp: group.replace("240", "241"),
       }),
     ],
     [

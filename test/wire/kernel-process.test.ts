@@ -3,21 +3,21 @@ import assert from "node:assert/strict";
 import { after, afterEach, before, describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
 import { addressBytes, type IpAddress, parseAddress } from "../../src/protocols/ip/index.ts";
-import { questionFrame } from "../../src/protocols/layer2/index.ts";
+import { requestFrame } from "../../src/protocols/layer2/index.ts";
 import { eventually } from "../support/eventually.ts";
 import { CabledNamespaces, LineProgram } from "../support/index.ts";
 import { requireKernelPrograms } from "../support/kernel-rights.ts";
 
-const VIP = "10.99.0.240";
-const VIP6 = "fd00:99::240";
+const serviceAddress = "10.99.0.240";
+const vip6 = "fd00:99::240";
 /** The kernel answers for the node's own addresses, whether the speaker runs or not. */
 const families = [
-  { port: "arp", vip: VIP, own: "10.99.0.2" },
-  { port: "ndp", vip: VIP6, own: "fd00:99::2" },
+  { port: "arp", vip: serviceAddress, own: "10.99.0.2" },
+  { port: "ndp", vip: vip6, own: "fd00:99::2" },
 ] as const;
 type Family = (typeof families)[number];
-const CLIENT_MAC = "02:00:00:00:00:01";
-const LONG_MS = "600000";
+const clientMac = "02:00:00:00:00:01";
+const longMs = "600000";
 
 const program = (name: string, ...args: string[]) => [
   process.execPath,
@@ -55,7 +55,7 @@ describe("the process of the responder in the kernel", () => {
   });
 
   async function start(limitMs: string): Promise<LineProgram> {
-    const responder = run(program("kernel-responder", limitMs, VIP, VIP6));
+    const responder = run(program("kernel-responder", limitMs, serviceAddress, vip6));
     assert.equal(await responder.line(() => true), "ready");
     return responder;
   }
@@ -69,7 +69,7 @@ describe("the process of the responder in the kernel", () => {
   /** A second request is for the node's own address. If there is no answer before that one, there is none. */
   async function isAnswered(
     { port: name, vip, own }: Family,
-    { number = asked++ % 250, mac = CLIENT_MAC } = {},
+    { number = asked++ % 250, mac = clientMac } = {},
   ): Promise<boolean> {
     const port = ports.get(name) as LineProgram;
     const sender = name === "arp" ? `10.99.1.${number}` : `fe80::1:${number}`;
@@ -77,7 +77,7 @@ describe("the process of the responder in the kernel", () => {
     const from = port.lines.length;
     for (const target of [vip, own]) {
       const on = { ...asker, ipv4: address(sender), linkLocal: address(sender) };
-      const frame = questionFrame(on, address(target)) as Uint8Array;
+      const frame = requestFrame(on, address(target)) as Uint8Array;
       port.write(Buffer.from(frame).toString("hex"));
     }
     // The positions of the address and the receiver in an ARP reply, and in an advertisement with its IPv6 header.
@@ -92,7 +92,7 @@ describe("the process of the responder in the kernel", () => {
     const protocol = family.port.toUpperCase();
 
     it(`answers ${protocol} while the process is stopped`, async () => {
-      const responder = await start(LONG_MS);
+      const responder = await start(longMs);
       assert.ok(await isAnswered(family));
       responder.signal("SIGSTOP");
       for (let times = 0; times < 50; times++) assert.ok(await isAnswered(family));
@@ -112,14 +112,14 @@ describe("the process of the responder in the kernel", () => {
     });
 
     it(`L2-173: a process that is killed answers no ${protocol} more`, async () => {
-      const responder = await start(LONG_MS);
+      const responder = await start(longMs);
       assert.ok(await isAnswered(family));
       await responder.stop("SIGKILL");
       for (let times = 0; times < 50; times++) assert.ok(!(await isAnswered(family)));
     });
 
     it(`a process that is asked to end answers no more ${protocol}`, async () => {
-      const responder = await start(LONG_MS);
+      const responder = await start(longMs);
       assert.ok(await isAnswered(family));
       await responder.stop("SIGTERM");
       assert.ok(!(await isAnswered(family)));
@@ -127,7 +127,7 @@ describe("the process of the responder in the kernel", () => {
 
     it(`L2-163: CAP_BPF and CAP_NET_ADMIN are all the rights that it needs to answer ${protocol}`, async () => {
       const bounds = "--bounding-set=-all,+bpf,+net_admin";
-      const command = program("kernel-responder", LONG_MS, family.vip);
+      const command = program("kernel-responder", longMs, family.vip);
       const responder = run(["setpriv", bounds, "--", ...command]);
       assert.equal(await responder.line(() => true), "ready");
       assert.ok(await isAnswered(family));
@@ -136,7 +136,7 @@ describe("the process of the responder in the kernel", () => {
 
   it("while the process is stopped a client that moved to another MAC address is answered when it asks again", async () => {
     const [arp] = families;
-    const responder = await start(LONG_MS);
+    const responder = await start(longMs);
     assert.ok(await isAnswered(arp, { number: 251 }));
     responder.signal("SIGSTOP");
     assert.ok(await isAnswered(arp, { number: 251 }));
@@ -148,12 +148,12 @@ describe("the process of the responder in the kernel", () => {
   });
 
   it("L2-82 L2-121: the client's kernel resolves announced addresses of both families", async () => {
-    await start(LONG_MS);
+    await start(longMs);
     const monitor = new LineProgram(wire.at("client", ["ip", "monitor", "neigh"]));
     running.push(monitor);
-    for (const target of [VIP, VIP6]) {
+    for (const target of [serviceAddress, vip6]) {
       const resolved = `${target} dev eth0 lladdr ${wire.mac("node")} REACHABLE`;
-      // The monitor says nothing when it is ready, so the question may have to be put twice.
+      // The monitor says nothing when it is ready, so the request may have to be put twice.
       const command = ["bash", "-c", `echo > /dev/udp/${target}/9`];
       const ask = setInterval(() => wire.run("client", command), 100);
       await monitor.line((line) => line.includes(resolved)).finally(() => clearInterval(ask));

@@ -18,7 +18,7 @@ import {
   r2,
 } from "../../src/protocols/bpf/instruction.ts";
 import { addressBytes, formatAddress, parseAddress } from "../../src/protocols/ip/index.ts";
-import { questionFrame } from "../../src/protocols/layer2/index.ts";
+import { requestFrame } from "../../src/protocols/layer2/index.ts";
 import { BpfMap } from "../../src/platform/bpf/bpf-map.ts";
 import { attachToIngress, loadProgram } from "../../src/platform/bpf/bpf-program.ts";
 import {
@@ -38,8 +38,8 @@ import {
   wireEnd,
 } from "../support/private-wire.ts";
 
-const CLIENT = "001122334455";
-const MAC = "52:54:00:12:34:56";
+const clientMac = "001122334455";
+const ownMac = "52:54:00:12:34:56";
 /** Only used as the source of advertisements. */
 const linkLocal = parseAddress("fe80::99");
 const address = (text: string) => parseAddress(text)!;
@@ -48,16 +48,16 @@ const ipHex = (text: string) => Buffer.from(addressBytes(address(text))).toStrin
 const serve = (on: WireEnd) => ({ ...on, linkLocal });
 
 /** Who has the address? Both addresses are in hex. */
-function request(target: string, senderIp = "0a000009", client = CLIENT): string {
+function arpRequest(target: string, senderIp = "0a000009", client = clientMac): string {
   return `ffffffffffff${client}08060001080006040001${client}${senderIp}000000000000${target}`;
 }
 
 /** The same by ARP or NDP, depending on the address. */
-function question(target: string, client = CLIENT): string {
-  if (!target.includes(":")) return request(ipHex(target), undefined, client);
+function request(target: string, client = clientMac): string {
+  if (!target.includes(":")) return arpRequest(ipHex(target), undefined, client);
   const [mac, from] = [client.replace(/..(?=.)/g, "$&:"), address("fe80::9")];
   const on = { index: 0, name: "eth0", mac, linkLocal: from };
-  return Buffer.from(questionFrame(on, address(target)) ?? []).toString("hex");
+  return Buffer.from(requestFrame(on, address(target)) ?? []).toString("hex");
 }
 
 /** The MAC address in a reply or advertisement. */
@@ -79,8 +79,8 @@ const suite = (family: 4 | 6) => () => {
     family === 4
       ? ipv4
       : formatAddress({ family: 6, value: (0xfd00_0001n << 96n) | address(ipv4).value });
-  const VIP = name("192.168.1.240");
-  const OTHER_FAMILY = family === 4 ? "fd00::1" : "10.9.9.9";
+  const vip = name("192.168.1.240");
+  const otherFamily = family === 4 ? "fd00::1" : "10.9.9.9";
   let responder: KernelResponder;
   let first: Cable;
   const opened: { close(): void }[] = [];
@@ -97,14 +97,14 @@ const suite = (family: 4 | 6) => () => {
     first = await lay("wire0");
     responder = open();
     assert.deepEqual(responder.setInterfaces([serve(first.wire.near)]), []);
-    responder.announce(address(VIP), "all");
+    responder.announce(address(vip), "all");
   });
   afterEach(() => {
     for (const one of opened.splice(0)) one.close();
     for (const wire of wires) cut(wire);
   });
 
-  async function lay(name: string, mac = MAC, index?: number): Promise<Cable> {
+  async function lay(name: string, mac = ownMac, index?: number): Promise<Cable> {
     const wire = await PrivateWire.lay(name, mac, index);
     wires.add(wire);
     laid++;
@@ -129,8 +129,8 @@ const suite = (family: 4 | 6) => () => {
   async function answerers(target: string, { wire, network } = first): Promise<string[]> {
     // Few different senders, because the kernel stores a thousand of them and then answers no new one.
     const mark = `${network}00${(asked++ % 256).toString(16).padStart(2, "0")}`;
-    wire.send(question(target));
-    wire.send(request(`${network}fffe`, mark));
+    wire.send(request(target));
+    wire.send(arpRequest(`${network}fffe`, mark));
     const frames = await wire.until((frame) => frame.slice(76, 84) === mark);
     return frames.flatMap((frame) => answererIn(frame, target));
   }
@@ -139,31 +139,31 @@ const suite = (family: 4 | 6) => () => {
     (await answerers(target, on)).length === 1;
 
   it("L2-76 L2-94: answers for what is announced, until it is withdrawn", async () => {
-    assert.deepEqual(await answerers(VIP), [bare(MAC)]);
-    responder.withdraw(address(VIP));
-    assert.deepEqual(await answerers(VIP), []);
-    responder.withdraw(address(VIP));
-    responder.announce(address(VIP), "all");
-    assert.deepEqual(await answerers(VIP), [bare(MAC)]);
+    assert.deepEqual(await answerers(vip), [bare(ownMac)]);
+    responder.withdraw(address(vip));
+    assert.deepEqual(await answerers(vip), []);
+    responder.withdraw(address(vip));
+    responder.announce(address(vip), "all");
+    assert.deepEqual(await answerers(vip), [bare(ownMac)]);
   });
 
   it("L2-140 L2-141 L2-144: counts by address, also over withdrawals and other interfaces", async () => {
     const other = name("192.168.1.241");
     responder.announce(address(other), new Set(["wire0"]));
-    responder.announce(address(OTHER_FAMILY), "all");
-    for (const target of [VIP, other, other, name("192.168.1.242")]) await answerers(target);
+    responder.announce(address(otherFamily), "all");
+    for (const target of [vip, other, other, name("192.168.1.242")]) await answerers(target);
     const counted = () => Object.fromEntries(responder.answers());
-    assert.deepEqual(counted(), { [VIP]: 1, [other]: 2, [OTHER_FAMILY]: 0 });
+    assert.deepEqual(counted(), { [vip]: 1, [other]: 2, [otherFamily]: 0 });
     responder.announce(address(other), new Set(["wire0", "wire1"]));
     await answerers(other);
-    responder.withdraw(address(VIP));
-    await answerers(VIP);
-    assert.deepEqual(counted(), { [VIP]: 1, [other]: 3, [OTHER_FAMILY]: 0 });
-    responder.announce(address(VIP), new Set(["wire1"]));
-    await answerers(VIP);
-    responder.announce(address(VIP), "all");
-    await answerers(VIP);
-    assert.deepEqual(counted(), { [VIP]: 2, [other]: 3, [OTHER_FAMILY]: 0 });
+    responder.withdraw(address(vip));
+    await answerers(vip);
+    assert.deepEqual(counted(), { [vip]: 1, [other]: 3, [otherFamily]: 0 });
+    responder.announce(address(vip), new Set(["wire1"]));
+    await answerers(vip);
+    responder.announce(address(vip), "all");
+    await answerers(vip);
+    assert.deepEqual(counted(), { [vip]: 2, [other]: 3, [otherFamily]: 0 });
   });
 
   it("knows ten thousand addresses of each family, and counts all of them", async () => {
@@ -189,25 +189,25 @@ const suite = (family: 4 | 6) => () => {
     const second = await lay("wire1", "52:54:00:00:00:02");
     responder.setInterfaces([serve(first.wire.near), serve(second.wire.near)]);
     assert.deepEqual(await answerers(target, second), ["525400000002"]);
-    assert.deepEqual(await answerers(VIP, second), ["525400000002"]);
+    assert.deepEqual(await answerers(vip, second), ["525400000002"]);
     assert.ok(!(await isAnswered(target)));
     responder.setInterfaces([
       { ...serve(first.wire.near), name: "later0" },
       serve(second.wire.near),
     ]);
-    assert.deepEqual(await answerers(target), [bare(MAC)]);
+    assert.deepEqual(await answerers(target), [bare(ownMac)]);
     responder.setInterfaces([serve(first.wire.near)]);
     assert.ok(!(await isAnswered(target)));
     assert.ok(!(await isAnswered(target, second)));
-    assert.ok(await isAnswered(VIP));
+    assert.ok(await isAnswered(vip));
   });
 
   it("L2-74: an address announced while its interface could not be served is answered once it can", async () => {
     const target = name("192.168.1.241");
-    const absent = { index: 4321, name: "wire1", mac: MAC };
+    const absent = { index: 4321, name: "wire1", mac: ownMac };
     assert.equal(responder.setInterfaces([serve(first.wire.near), absent]).length, 1);
     responder.announce(address(target), new Set(["wire1"]));
-    const second = await lay("wire1", MAC, absent.index);
+    const second = await lay("wire1", ownMac, absent.index);
     assert.deepEqual(
       responder.setInterfaces([serve(first.wire.near), serve(second.wire.near)]),
       [],
@@ -222,34 +222,34 @@ const suite = (family: 4 | 6) => () => {
     const second = await lay("wire1");
     responder.setInterfaces([serve(second.wire.near)]);
     assert.ok(!(await isAnswered(name("192.168.1.241"), second)));
-    assert.ok(await isAnswered(VIP, second));
+    assert.ok(await isAnswered(vip, second));
   });
 
   it("L2-87 L2-100: another MAC address is answered with from then on", async () => {
     ip("link set wire0 address 52:54:00:00:00:99");
     responder.setInterfaces([serve(wireEnd("wire0"))]);
-    assert.deepEqual(await answerers(VIP), ["525400000099"]);
-    assert.deepEqual(responder.answers().get(VIP), 1);
+    assert.deepEqual(await answerers(vip), ["525400000099"]);
+    assert.deepEqual(responder.answers().get(vip), 1);
   });
 
   it("L2-87 L2-202: until it knows the new MAC address, frames to the old one count as frames for another host", async () => {
     ip("link set wire0 address 52:54:00:00:00:99");
-    first.wire.send(question(VIP).replace(/^.{12}/, bare(MAC)));
+    first.wire.send(request(vip).replace(/^.{12}/, bare(ownMac)));
     assert.deepEqual(await answerers(name("192.168.1.99")), []);
     assert.equal(responder.drops()["other-vlan"], 1);
-    assert.equal(responder.answers().get(VIP), 0);
+    assert.equal(responder.answers().get(vip), 0);
   });
 
   it("a sender that asks on two interfaces has a MAC address on each of them", async () => {
     const second = await lay("wire1", "52:54:00:00:00:02");
     responder.setInterfaces([serve(first.wire.near), serve(second.wire.near)]);
     for (let times = 0; times < 2; times++) {
-      first.wire.send(question(VIP));
-      second.wire.send(question(VIP, "001122334456"));
+      first.wire.send(request(vip));
+      second.wire.send(request(vip, "001122334456"));
       for (const on of [first, second]) await answerers(name("192.168.1.99"), on);
     }
     assert.equal(responder.drops()["sender-moved"], 0);
-    assert.equal(responder.answers().get(VIP), 4);
+    assert.equal(responder.answers().get(vip), 4);
   });
 
   it("L2-83 L2-205: an interface that vanishes under the program harms nothing, and comes back", async () => {
@@ -266,35 +266,35 @@ const suite = (family: 4 | 6) => () => {
   it("L2-205: is attached again to an interface with the index of a removed one", async () => {
     const { index } = first.wire.near;
     cut(first.wire);
-    first = await lay("wire0", MAC, index);
+    first = await lay("wire0", ownMac, index);
     assert.equal(first.wire.near.index, index);
-    assert.ok(!(await isAnswered(VIP)));
+    assert.ok(!(await isAnswered(vip)));
     assert.deepEqual(responder.setInterfaces([serve(first.wire.near)]), []);
-    assert.ok(await isAnswered(VIP));
+    assert.ok(await isAnswered(vip));
   });
 
   it("an interface that does not exist is named, and keeps the program from no other", async () => {
-    const missing = { index: 999_999, name: "missing0", mac: MAC };
-    const [trouble, ...others] = responder.setInterfaces([missing, serve(first.wire.near)]);
-    assert.deepEqual([trouble?.name, others], ["missing0", []]);
-    assert.match(trouble?.error.message ?? "", /interface missing0 \(index 999999\): ENODEV/);
-    assert.ok(await isAnswered(VIP));
+    const missing = { index: 999_999, name: "missing0", mac: ownMac };
+    const [error, ...others] = responder.setInterfaces([missing, serve(first.wire.near)]);
+    assert.deepEqual([error?.name, others], ["missing0", []]);
+    assert.match(error?.error.message ?? "", /interface missing0 \(index 999999\): ENODEV/);
+    assert.ok(await isAnswered(vip));
   });
 
   it("leaves interfaces beyond the 64th to the process, and reports them, however many came and went", async () => {
     for (let round = 0; round < 3; round++) {
       // These interfaces do not exist, so they need a place until the kernel reports that.
       const missing = Array.from({ length: 64 }, (_, number) => {
-        return { index: 900_000 + 100 * round + number, name: `missing${number}`, mac: MAC };
+        return { index: 900_000 + 100 * round + number, name: `missing${number}`, mac: ownMac };
       });
-      const troubles = responder.setInterfaces([serve(first.wire.near), ...missing]);
-      assert.equal(troubles.length, 64);
-      const beyond = troubles.filter(({ error }) => /64 interfaces at most: /.test(error.message));
+      const errors = responder.setInterfaces([serve(first.wire.near), ...missing]);
+      assert.equal(errors.length, 64);
+      const beyond = errors.filter(({ error }) => /64 interfaces at most: /.test(error.message));
       assert.deepEqual(
         beyond.map(({ name }) => name),
         ["missing63"],
       );
-      assert.ok(await isAnswered(VIP));
+      assert.ok(await isAnswered(vip));
     }
   });
 
@@ -311,7 +311,7 @@ const suite = (family: 4 | 6) => () => {
         error.message.startsWith(`${name("10.0.0.3")} is answered by user space only: `) &&
         error.message.includes(`l2_ipv${family} is full: it holds 2 entries`),
     );
-    small.announce(address(OTHER_FAMILY), "all");
+    small.announce(address(otherFamily), "all");
     small.announce(address(name("10.0.0.2")), new Set(["wire0"]));
     assert.ok(await isAnswered(name("10.0.0.1")));
     assert.ok(await isAnswered(name("10.0.0.2")));
@@ -325,16 +325,16 @@ const suite = (family: 4 | 6) => () => {
     const short = open({ heartbeatLimitMs: 200 });
     responder.close();
     short.setInterfaces([serve(first.wire.near)]);
-    short.announce(address(VIP), "all");
+    short.announce(address(vip), "all");
     const beat = async () => {
       short.beat();
-      return await isAnswered(VIP);
+      return await isAnswered(vip);
     };
     // On a busy machine the limit may pass between a heartbeat and the request.
     await eventually(beat, Boolean);
     const before = short.drops()["no-heartbeat"];
     await eventually(
-      () => isAnswered(VIP),
+      () => isAnswered(vip),
       (is) => !is,
     );
     assert.equal(short.drops()["no-heartbeat"], before + 1);
@@ -343,17 +343,17 @@ const suite = (family: 4 | 6) => () => {
 
   it("a beat may hold for less than the limit, and never for more", async () => {
     responder.beat(0);
-    assert.ok(!(await isAnswered(VIP)));
+    assert.ok(!(await isAnswered(vip)));
     assert.equal(responder.drops()["no-heartbeat"], 1);
     responder.beat(600_000);
-    assert.ok(await isAnswered(VIP));
+    assert.ok(await isAnswered(vip));
     const short = open({ heartbeatLimitMs: 1 });
     responder.close();
     short.setInterfaces([serve(first.wire.near)]);
-    short.announce(address(VIP), "all");
+    short.announce(address(vip), "all");
     short.beat(600_000);
     await eventually(
-      () => isAnswered(VIP),
+      () => isAnswered(vip),
       (is) => !is,
     );
     assert.ok(short.drops()["no-heartbeat"] > 0);
@@ -365,12 +365,12 @@ const suite = (family: 4 | 6) => () => {
     responder.setInterfaces([serve(first.wire.near)]);
     const behind = countingProgram(first.wire);
     assert.deepEqual([front(), behind()], [0, 0]);
-    assert.ok(await isAnswered(VIP));
+    assert.ok(await isAnswered(vip));
     assert.deepEqual([front(), behind()], [2, 1]);
     assert.ok(!(await isAnswered(name("192.168.1.99"))));
     assert.deepEqual([front(), behind()], [4, 3]);
-    first.wire.send(`525400123456${CLIENT}0800${"45".repeat(40)}`);
-    first.wire.send(`525400123456${CLIENT}86dd${"60".repeat(80)}`);
+    first.wire.send(`525400123456${clientMac}0800${"45".repeat(40)}`);
+    first.wire.send(`525400123456${clientMac}86dd${"60".repeat(80)}`);
     await isAnswered(name("192.168.1.99"));
     assert.deepEqual([front(), behind()], [8, 7]);
   });
@@ -378,7 +378,7 @@ const suite = (family: 4 | 6) => () => {
   it("after close nothing is answered, and everything reaches the programs behind", async () => {
     const behind = countingProgram(first.wire);
     responder.close();
-    assert.ok(!(await isAnswered(VIP)));
+    assert.ok(!(await isAnswered(vip)));
     assert.equal(behind(), 2);
   });
 
@@ -401,15 +401,15 @@ const suite = (family: 4 | 6) => () => {
     const ipv4 = "192.168.1.240";
     for (const target of [ipv4, "fd00:1::240"]) responder.announce(address(target), "all");
     const solicitation =
-      `3333ff000240${CLIENT}86dd6000000000203afffe80000000000000021122fffe334455` +
+      `3333ff000240${clientMac}86dd6000000000203afffe80000000000000021122fffe334455` +
       "ff0200000000000000000001ff0002408700ab6900000000fd000001000000000000000000000240" +
-      `0101${CLIENT}`;
+      `0101${clientMac}`;
     // Only a frame of more than a page is put together from pieces: 14 bytes first.
-    for (const frame of [question(ipv4), solicitation]) {
+    for (const frame of [request(ipv4), solicitation]) {
       sendInPieces(first.wire, frame + "00".repeat(5000));
     }
     const mark = `${first.network}7778`;
-    first.wire.send(request(`${first.network}fffe`, mark));
+    first.wire.send(arpRequest(`${first.network}fffe`, mark));
     const frames = await first.wire.until((frame) => frame.slice(76, 84) === mark);
     assert.deepEqual(
       frames.map((frame) => [frame.length / 2, frame.slice(24, 28)]),

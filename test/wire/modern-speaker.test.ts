@@ -9,17 +9,17 @@ import { CabledNamespaces, LineProgram, whyNoNamespaces } from "../support/index
 import { requireKernelPrograms } from "../support/kernel-rights.ts";
 import type { Json } from "./watched-lan.ts";
 
-const API = "http://127.0.0.1:16443";
-const NODE = [process.execPath, "--disable-warning=ExperimentalWarning"];
-const CLI = fileURLToPath(new URL("../../src/cli/main.ts", import.meta.url));
-const CRDS = fileURLToPath(new URL("../../src/model/crds/index.ts", import.meta.url));
-const SYSTEM = "/api/v1/namespaces/metallb-system";
-const METALLB = "/apis/metallb.io/v1beta1/namespaces/metallb-system";
-const SERVICES = "/api/v1/namespaces/default/services";
-const NODES = "/api/v1/nodes";
+const api = "http://127.0.0.1:16443";
+const nodeCommand = [process.execPath, "--disable-warning=ExperimentalWarning"];
+const cli = fileURLToPath(new URL("../../src/cli/main.ts", import.meta.url));
+const crds = fileURLToPath(new URL("../../src/model/crds/index.ts", import.meta.url));
+const system = "/api/v1/namespaces/metallb-system";
+const metallb = "/apis/metallb.io/v1beta1/namespaces/metallb-system";
+const services = "/api/v1/namespaces/default/services";
+const nodes = "/api/v1/nodes";
 /** The addresses of the dual-stack Service, and the pool that contains them. */
-const BOTH = ["10.99.0.240", "fd00:99::240"];
-const RANGES = ["10.99.0.240-10.99.0.250", "fd00:99::240-fd00:99::250"];
+const both = ["10.99.0.240", "fd00:99::240"];
+const poolRanges = ["10.99.0.240-10.99.0.250", "fd00:99::240-fd00:99::250"];
 
 const suite = (way: string) => () => {
   let wire: CabledNamespaces;
@@ -29,7 +29,12 @@ const suite = (way: string) => () => {
 
   /** Runs JavaScript in the node's namespace, and returns its output. */
   function inside(code: string): string {
-    const { status, stdout } = wire.run("node", [...NODE, "--input-type=module", "-e", code]);
+    const { status, stdout } = wire.run("node", [
+      ...nodeCommand,
+      "--input-type=module",
+      "-e",
+      code,
+    ]);
     assert.equal(status, 0, stdout);
     return stdout;
   }
@@ -37,7 +42,7 @@ const suite = (way: string) => () => {
   const send = `const send = async (method, path, body) => {
     const type = method === "PATCH" ? "application/merge-patch+json" : "application/json";
     const headers = { "content-type": type };
-    const reply = await fetch("${API}" + path, { method, headers, body: body && JSON.stringify(body) });
+    const reply = await fetch("${api}" + path, { method, headers, body: body && JSON.stringify(body) });
     const text = await reply.text();
     if (!reply.ok) throw new Error(method + " " + path + ": " + text);
     return text;
@@ -55,13 +60,13 @@ const suite = (way: string) => () => {
     const ready = { conditions: [{ type: "Ready", status: "True" }] };
     const objects: [path: string, body: object][] = [
       ["/api/v1/namespaces", meta("metallb-system")],
-      [NODES, { ...meta("n1"), status: ready }],
-      [NODES, { ...meta("n2"), status: { conditions: [{ type: "Ready", status: "Unknown" }] } }],
-      [`${SYSTEM}/pods`, { ...meta("speaker-x"), spec }],
-      [`${METALLB}/ipaddresspools`, { ...pool(...RANGES), ...meta("lan") }],
-      [`${METALLB}/l2advertisements`, { ...advertisement(), ...meta("lan") }],
+      [nodes, { ...meta("n1"), status: ready }],
+      [nodes, { ...meta("n2"), status: { conditions: [{ type: "Ready", status: "Unknown" }] } }],
+      [`${system}/pods`, { ...meta("speaker-x"), spec }],
+      [`${metallb}/ipaddresspools`, { ...pool(...poolRanges), ...meta("lan") }],
+      [`${metallb}/l2advertisements`, { ...advertisement(), ...meta("lan") }],
       [
-        SERVICES,
+        services,
         {
           ...meta("web"),
           spec: {
@@ -81,11 +86,11 @@ const suite = (way: string) => () => {
       ],
     ];
     inside(`${send}
-      const { customResourceDefinitions } = await import(${JSON.stringify(CRDS)});
+      const { customResourceDefinitions } = await import(${JSON.stringify(crds)});
       const definitions = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
       for (const one of customResourceDefinitions) await send("POST", definitions, one);
       for (const [path, body] of ${JSON.stringify(objects)}) await send("POST", path, body);
-      await send("PATCH", "${SERVICES}/web/status", ${JSON.stringify(ingress(...BOTH))});`);
+      await send("PATCH", "${services}/web/status", ${JSON.stringify(ingress(...both))});`);
   }
 
   const resource = (kind: string, spec: object) => ({
@@ -99,11 +104,11 @@ const suite = (way: string) => () => {
     status: { loadBalancer: { ingress: ips.map((ip) => ({ ip })) } },
   });
   const readvertise = (spec: object): void =>
-    kube("PATCH", `${METALLB}/l2advertisements/lan`, { spec });
+    kube("PATCH", `${metallb}/l2advertisements/lan`, { spec });
 
   function startSpeaker(env: Record<string, string> = {}): LineProgram {
     const place = ["--kubeconfig", join(folder, "kubeconfig"), "--namespace=metallb-system"];
-    const command = [...NODE, CLI, "speaker", `--layer2-responder=${way}`, ...place];
+    const command = [...nodeCommand, cli, "speaker", `--layer2-responder=${way}`, ...place];
     const own = { METALLB_NODE_NAME: "n1", METALLB_POD_NAME: "speaker-x" };
     return new LineProgram(wire.at("node", command), { ...process.env, ...own, ...env });
   }
@@ -116,7 +121,7 @@ const suite = (way: string) => () => {
   const untilFound = (path: string, fits: (body: Json) => boolean): Promise<Json> =>
     eventually(() => kube("GET", path), fits);
   const statuses = (fits: (items: Json[]) => boolean): Promise<Json> =>
-    untilFound(`${METALLB}/servicel2statuses`, ({ items }) => fits(items));
+    untilFound(`${metallb}/servicel2statuses`, ({ items }) => fits(items));
 
   before(() => {
     if (way === "kernel") requireKernelPrograms();
@@ -125,9 +130,9 @@ const suite = (way: string) => () => {
   after(() => wire?.remove());
   beforeEach(async () => {
     folder = mkdtempSync(join(tmpdir(), "l2t-"));
-    const flags = ["--data-file", join(folder, "db"), "--listen", API.slice("http://".length)];
+    const flags = ["--data-file", join(folder, "db"), "--listen", api.slice("http://".length)];
     const out = ["--kubeconfig-out", join(folder, "kubeconfig")];
-    server = new LineProgram(wire.at("node", [...NODE, CLI, "apiserver", ...flags, ...out]));
+    server = new LineProgram(wire.at("node", [...nodeCommand, cli, "apiserver", ...flags, ...out]));
     await server.line((line) => line.includes("serving on"));
     createWorld();
     speaker = startSpeaker();
@@ -141,7 +146,7 @@ const suite = (way: string) => () => {
   });
 
   it("L2-10 L2-23 L2-150 ST-10 ST-20 MET-1 MET-2: announces, answers, and reports in its objects and pages", async () => {
-    assert.deepEqual(await answered(...BOTH), BOTH);
+    assert.deepEqual(await answered(...both), both);
     const events = await untilFound(
       "/api/v1/namespaces/default/events",
       ({ items }) => items.length > 0,
@@ -161,7 +166,7 @@ const suite = (way: string) => () => {
     const { conditions: _, ...announcer } = status;
     assert.deepEqual(announcer, { node: "n1", serviceName: "web", serviceNamespace: "default" });
     await untilFound(
-      `${METALLB}/configurationstates`,
+      `${metallb}/configurationstates`,
       ({ items: [state] }) =>
         state?.metadata.name === "speaker-n1" &&
         state.status?.conditions?.[0]?.type === "configReconcilerValid" &&
@@ -180,7 +185,7 @@ const suite = (way: string) => () => {
     await speaker.line((line) => line.includes('"other0"'));
     readvertise({ interfaces: ["other0", "nowhere0"] });
     await speaker.line(() => announcements().length === 2);
-    assert.deepEqual(await answered(...BOTH), []);
+    assert.deepEqual(await answered(...both), []);
     const names = [{ name: "nowhere0" }, { name: "other0" }];
     await statuses(([one]) => JSON.stringify(one?.status?.interfaces) === JSON.stringify(names));
     readvertise({ interfaces: ["late0"] });
@@ -189,7 +194,7 @@ const suite = (way: string) => () => {
     const events = await untilFound("/api/v1/namespaces/default/events", ({ items }) =>
       items.some(({ reason }: Json) => reason === "announceFailed"),
     );
-    for (const ip of BOTH) assert.ok(JSON.stringify(events).includes(`LB IP \\"${ip}\\"`), ip);
+    for (const ip of both) assert.ok(JSON.stringify(events).includes(`LB IP \\"${ip}\\"`), ip);
     wire.ip("node", "link del other0");
     wire.ip("node", "link add late0 type bridge");
     await statuses((found) => found[0]?.status?.interfaces?.[0]?.name === "late0");
@@ -197,7 +202,7 @@ const suite = (way: string) => () => {
     readvertise({ interfaces: ["eth0"] });
     const before = announcements().length;
     await speaker.line(() => announcements().length > before);
-    assert.deepEqual(await answered(...BOTH), BOTH);
+    assert.deepEqual(await answered(...both), both);
   });
 
   it("ST-20 L2-154 L2-155: the new owner deletes the objects of a dead node, and keeps those of other programs", async () => {
@@ -214,9 +219,9 @@ const suite = (way: string) => () => {
         },
       },
     });
-    kube("POST", `${METALLB}/servicel2statuses`, left("l2-dead", "n2", "web"));
-    kube("POST", `${METALLB}/servicel2statuses`, left("l2-other", "n2", "api"));
-    kube("POST", `${METALLB}/servicel2statuses`, left("l2-stale", "n1", "api"));
+    kube("POST", `${metallb}/servicel2statuses`, left("l2-dead", "n2", "web"));
+    kube("POST", `${metallb}/servicel2statuses`, left("l2-other", "n2", "api"));
+    kube("POST", `${metallb}/servicel2statuses`, left("l2-stale", "n1", "api"));
     speaker = startSpeaker();
     const labels = ({ metadata }: Json): string =>
       `${metadata.labels["metallb.io/service-name"]} on ${metadata.labels["metallb.io/node"]}`;
@@ -226,11 +231,11 @@ const suite = (way: string) => () => {
   it("BGP-40 BGP-41: a peer is listed for the service before its session is up, and until it is gone", async () => {
     const names = ({ items }: Json): string => JSON.stringify(items[0]?.status?.peers);
     const peers = (wanted?: string[]): Promise<Json> =>
-      untilFound(`${METALLB}/servicebgpstatuses`, (list) => names(list) === JSON.stringify(wanted));
+      untilFound(`${metallb}/servicebgpstatuses`, (list) => names(list) === JSON.stringify(wanted));
     const peer = { myASN: 64512, peerASN: 64513, peerAddress: "10.99.0.2" };
     const router = { ...resource("BGPPeer", peer), apiVersion: "metallb.io/v1beta2" };
-    const bgp = METALLB.replace("v1beta1", "v1beta2");
-    kube("POST", `${METALLB}/bgpadvertisements`, {
+    const bgp = metallb.replace("v1beta1", "v1beta2");
+    kube("POST", `${metallb}/bgpadvertisements`, {
       ...resource("BGPAdvertisement", {}),
       metadata: { name: "all" },
     });
@@ -245,9 +250,9 @@ const suite = (way: string) => () => {
     assert.equal(items[0].metadata.labels["metallb.io/service-name"], "web");
     kube("DELETE", `${bgp}/bgppeers/attic`);
     await peers(["tor"]);
-    kube("DELETE", `${METALLB}/bgpadvertisements/all`);
+    kube("DELETE", `${metallb}/bgpadvertisements/all`);
     await peers();
-    assert.deepEqual(await answered(...BOTH), BOTH);
+    assert.deepEqual(await answered(...both), both);
   });
 
   if (way === "packet") {
@@ -263,23 +268,23 @@ const suite = (way: string) => () => {
       };
       const peer = { apiVersion: "metallb.io/v1beta2", kind: "BGPPeer", spec };
       await speaker.stop();
-      kube("POST", `${METALLB.replace("v1beta1", "v1beta2")}/bgppeers`, {
+      kube("POST", `${metallb.replace("v1beta1", "v1beta2")}/bgppeers`, {
         ...peer,
         metadata: { name: "tor" },
       });
-      kube("POST", `${METALLB}/ipaddresspools`, { ...pool("x"), metadata: { name: "bad" } });
+      kube("POST", `${metallb}/ipaddresspools`, { ...pool("x"), metadata: { name: "bad" } });
       speaker = startSpeaker();
       await eventually(readiness, (text) =>
         text.startsWith("not ready: the configuration is refused"),
       );
-      kube("DELETE", `${METALLB}/ipaddresspools/bad`);
+      kube("DELETE", `${metallb}/ipaddresspools/bad`);
       await speaker.line((line) =>
         line.includes("partly refused; left out: BGPPeer metallb-system/tor"),
       );
       await eventually(readiness, (text) => text === "ok");
-      assert.deepEqual(await answered(...BOTH), BOTH);
+      assert.deepEqual(await answered(...both), both);
       await untilFound(
-        `${METALLB}/configurationstates/speaker-n1`,
+        `${metallb}/configurationstates/speaker-n1`,
         ({ status }) => status?.result === "Invalid" && status.errorSummary.includes("left out"),
       );
     });
@@ -288,28 +293,28 @@ const suite = (way: string) => () => {
   it("CFG-53 L2-14: a pool is not taken away under an announced address, until the service was updated", async () => {
     const moved = ["10.99.0.100", "fd00:99::100"];
     const ranges = ["10.99.0.100-10.99.0.110", "fd00:99::100-fd00:99::110"];
-    kube("PATCH", `${METALLB}/ipaddresspools/lan`, { spec: pool(...ranges).spec });
+    kube("PATCH", `${metallb}/ipaddresspools/lan`, { spec: pool(...ranges).spec });
     const refused = (line: string): boolean => line.includes('"event":"configStale"');
     const line = await speaker.line(refused);
     assert.match(line, /10\.99\.0\.240/);
-    assert.deepEqual(await answered(...BOTH), BOTH);
-    kube("PATCH", `${SERVICES}/web/status`, ingress(...moved));
+    assert.deepEqual(await answered(...both), both);
+    kube("PATCH", `${services}/web/status`, ingress(...moved));
     await speaker.line((text) => text.includes("10.99.0.100") && text.includes("serviceAnnounced"));
-    assert.deepEqual(await answered(...moved, ...BOTH), moved);
+    assert.deepEqual(await answered(...moved, ...both), moved);
   });
 
   it("L2-24 L2-58: the label that excludes a node withdraws, and without it the address is back", async () => {
     const label = (value: string | null): void =>
-      kube("PATCH", `${NODES}/n1`, {
+      kube("PATCH", `${nodes}/n1`, {
         metadata: { labels: { "node.kubernetes.io/exclude-from-external-load-balancers": value } },
       });
     label("");
     await speaker.line((line) => line.includes('"event":"serviceWithdrawn"'));
-    assert.deepEqual(await answered(...BOTH), []);
+    assert.deepEqual(await answered(...both), []);
     await statuses((found) => found.length === 0);
     label(null);
     await speaker.line(() => announcements().length === 2);
-    assert.deepEqual(await answered(...BOTH), BOTH);
+    assert.deepEqual(await answered(...both), both);
   });
 
   it("FL-2 INS-34 ST-10: without its own pod the program ends with status 1 and says how to name it", async () => {
@@ -321,7 +326,7 @@ const suite = (way: string) => () => {
 
   it("FL-2 L2-161: SIGTERM ends the program with status 0", async () => {
     assert.equal(await speaker.stop(), 0);
-    assert.deepEqual(await answered(...BOTH), []);
+    assert.deepEqual(await answered(...both), []);
   });
 };
 

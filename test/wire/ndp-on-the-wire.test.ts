@@ -10,7 +10,7 @@ import {
 } from "../../src/protocols/ip/index.ts";
 import { encodeEthernetFrame } from "../../src/protocols/layer2/ethernet-frame.ts";
 import {
-  ALL_NODES,
+  allNodes,
   multicastMac,
   solicitedNodeGroup,
 } from "../../src/protocols/layer2/multicast-address.ts";
@@ -22,9 +22,9 @@ import { eventually } from "../support/eventually.ts";
 import { CabledNamespaces, LineProgram, whyNoNamespaces } from "../support/index.ts";
 import { requireKernelPrograms } from "../support/kernel-rights.ts";
 
-const VIP = "fd00:99::240";
+const vip = "fd00:99::240";
 /** A made-up station. */
-const STATION = { ip: "fd00:99::7", mac: "02:00:00:00:00:01" };
+const station = { ip: "fd00:99::7", mac: "02:00:00:00:00:01" };
 const ip = (text: string): IpAddress => parseAddress(text)!;
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
 const bare = (mac: string): string => mac.replaceAll(":", "");
@@ -35,7 +35,7 @@ const program = (name: string) => [
   fileURLToPath(new URL(`../support/${name}-program.ts`, import.meta.url)),
 ];
 
-interface Question {
+interface Request {
   readonly target?: string;
   readonly source?: string;
   readonly destination?: string;
@@ -44,34 +44,34 @@ interface Question {
 }
 
 /** Who has the address? As hex, asked by the station unless said otherwise. */
-function questionFor({ target = VIP, source = STATION.ip, ...more }: Question = {}): string {
+function requestFor({ target = vip, source = station.ip, ...more }: Request = {}): string {
   const group = solicitedNodeGroup(ip(target));
   const destination = more.destination === undefined ? group : ip(more.destination);
-  const { sourceMac = STATION.mac, to = multicastMac(group) } = more;
+  const { sourceMac = station.mac, to = multicastMac(group) } = more;
   const payload = encodeNeighborSolicitation({
     source: ip(source),
     destination,
     target: ip(target),
     ...(sourceMac !== null && { sourceMac }),
   });
-  const ends = { destination: to, source: STATION.mac };
+  const ends = { destination: to, source: station.mac };
   return hex(encodeEthernetFrame({ ...ends, etherType: 0x86dd, payload }));
 }
 
 /** What the port prints of an advertisement that a node sends for an address. */
 function advertisement(
   node: { readonly mac: string; readonly linkLocal: IpAddress },
-  { target = VIP, isUnasked = false } = {},
+  { target = vip, isUnasked = false } = {},
 ): string {
   const payload = encodeNeighborAdvertisement({
     source: node.linkLocal,
-    destination: isUnasked ? ALL_NODES : ip(STATION.ip),
+    destination: isUnasked ? allNodes : ip(station.ip),
     target: ip(target),
     targetMac: node.mac,
     isSolicited: !isUnasked,
     isOverriding: isUnasked,
   });
-  const destination = isUnasked ? multicastMac(ALL_NODES) : STATION.mac;
+  const destination = isUnasked ? multicastMac(allNodes) : station.mac;
   const frame = { destination, source: node.mac, etherType: 0x86dd, payload };
   return `got ${hex(encodeEthernetFrame(frame))}`;
 }
@@ -102,7 +102,7 @@ const suite = (way: string) => () => {
     speaker.write(words);
     await speaker.line((line) => line.includes(`"taken":"${words}"`), from);
   }
-  const announce = (address = VIP) => order(`announce ${address}`);
+  const announce = (address = vip) => order(`announce ${address}`);
 
   async function reported(words: string, key: string): Promise<Record<string, never>> {
     const from = speaker.lines.length;
@@ -110,7 +110,7 @@ const suite = (way: string) => () => {
     const line = await speaker.line((text) => text.includes(`"${key}":`), from);
     return (JSON.parse(line) as Record<string, Record<string, never>>)[key]!;
   }
-  const counters = (): Promise<Record<string, number>> => reported(`counters ${VIP}`, "counters");
+  const counters = (): Promise<Record<string, number>> => reported(`counters ${vip}`, "counters");
   const drops = async (): Promise<Record<string, number>> =>
     (await reported("drops", "drops"))["ndp"]!;
 
@@ -160,11 +160,11 @@ const suite = (way: string) => () => {
     wire.ip("client", "neigh flush dev eth0");
     wire.run("client", ["bash", "-c", `echo > /dev/udp/${address}/9`]);
   };
-  const reachable = () => `${VIP} dev eth0 lladdr ${wire.mac("node")} REACHABLE`;
+  const reachable = () => `${vip} dev eth0 lladdr ${wire.mac("node")} REACHABLE`;
 
   it("L2-117 L2-122 L2-82: the client's kernel resolves an announced address that no interface has", async () => {
     await announce();
-    await seenOnAsking(reachable(), () => touch(VIP));
+    await seenOnAsking(reachable(), () => touch(vip));
   });
 
   it("L2-120: a client that doubts asks us alone, by unicast, and is answered", async () => {
@@ -172,10 +172,10 @@ const suite = (way: string) => () => {
     const seen = run("node", [...program("frame-port"), "ndp-requests"]);
     await seen.line((line) => line === "ready");
     const mac = wire.mac("node");
-    const probe = `-6 neigh replace ${VIP} lladdr ${mac} dev eth0 nud probe`;
+    const probe = `-6 neigh replace ${vip} lladdr ${mac} dev eth0 nud probe`;
     await seenOnAsking(reachable(), () => wire.ip("client", probe));
-    const isAboutVip = new RegExp(`8700.{4}0{8}${hex(addressBytes(ip(VIP)))}`);
-    // Other programs on the node do not receive questions that the kernel answered.
+    const isAboutVip = new RegExp(`8700.{4}0{8}${hex(addressBytes(ip(vip)))}`);
+    // Other programs on the node do not receive requests that the kernel answered.
     if (way === "packet") await seen.line((line) => isAboutVip.test(line));
     const others = seen.lines.filter(
       (line) => isAboutVip.test(line) && !line.startsWith(`got ${bare(mac)}`),
@@ -187,8 +187,8 @@ const suite = (way: string) => () => {
   it("L2-121 L2-110 L2-209 L2-140 L2-141: the answer is right in every byte and counted", async () => {
     await announce();
     const port = await openPort();
-    port.write(questionFor());
-    const answered = (line: string) => line.startsWith(`got ${bare(STATION.mac)}`);
+    port.write(requestFor());
+    const answered = (line: string) => line.startsWith(`got ${bare(station.mac)}`);
     assert.equal(await port.line(answered), advertisement(here()));
     const { requestsReceived, responsesSent } = await counters();
     assert.deepEqual([requestsReceived, responsesSent], [1, 1]);
@@ -199,7 +199,7 @@ const suite = (way: string) => () => {
     const dump = run("client", ["tcpdump", "-l", "-n", "-vv", "-i", "eth0", "icmp6"]);
     await dump.complaint(/listening on/);
     await announce();
-    wire.run("client", ["ndisc6", "-r1", "-w1", "-n", VIP, "eth0"]);
+    wire.run("client", ["ndisc6", "-r1", "-w1", "-n", vip, "eth0"]);
     // The line break may be before or after the flags.
     const said = () => dump.lines.join("\n").split(/\n(?=\d\d:)/);
     const shows = (flags: string) => (text: string) =>
@@ -207,7 +207,7 @@ const suite = (way: string) => () => {
     for (const flags of ["override", "solicited"]) {
       await dump.line(() => said().some(shows(flags)));
       const text = said().find(shows(flags))!;
-      for (const fact of ["[icmp6 sum ok]", "hlim 255", `tgt is ${VIP}`]) {
+      for (const fact of ["[icmp6 sum ok]", "hlim 255", `tgt is ${vip}`]) {
         assert.ok(text.includes(fact), `${fact}: ${text}`);
       }
     }
@@ -216,22 +216,22 @@ const suite = (way: string) => () => {
   it("L2-116 L2-73 L2-111: nothing is answered before the announcement and after the withdrawal, and the group is left", async () => {
     const port = await openPort();
     await announce("fd00:99::241");
-    const answers = () => port.lines.filter((line) => line.startsWith(`got ${bare(STATION.mac)}`));
+    const answers = () => port.lines.filter((line) => line.startsWith(`got ${bare(station.mac)}`));
     /**
      * Asks for the address, then for the other one, whose answer shows that both have been handled: with a priority tag,
-     * as such a question is user space's in either way, where it waits behind the first.
+     * as such a request is user space's in either way, where it waits behind the first.
      */
     const ask = async (soFar: number) => {
-      const other = questionFor({ target: "fd00:99::241" });
-      port.write(questionFor());
+      const other = requestFor({ target: "fd00:99::241" });
+      port.write(requestFor());
       port.write(`${other.slice(0, 24)}8100e000${other.slice(24)}`);
       await port.line(() => answers().length > soFar);
     };
     await ask(0);
     await announce();
-    await groupsJoined(VIP);
-    await order(`withdraw ${VIP}`);
-    assert.ok(!groupsOf("eth0").includes(groupText(VIP)));
+    await groupsJoined(vip);
+    await order(`withdraw ${vip}`);
+    assert.ok(!groupsOf("eth0").includes(groupText(vip)));
     await ask(1);
     assert.deepEqual(answers(), Array(2).fill(advertisement(here(), { target: "fd00:99::241" })));
   });
@@ -247,20 +247,20 @@ const suite = (way: string) => () => {
   it("L2-118 L2-115: a host that wants the address for itself gets no answer, and is counted", async () => {
     const port = await openPort();
     await announce();
-    port.write(questionFor({ source: "::", sourceMac: null }));
-    port.write(questionFor({ sourceMac: null }));
-    port.write(questionFor());
+    port.write(requestFor({ source: "::", sourceMac: null }));
+    port.write(requestFor({ sourceMac: null }));
+    port.write(requestFor());
     await port.line((line) => line === advertisement(here()));
     assert.equal((await drops())["no-source-lla"], 2);
     // The client's kernel, in earnest; what is unasked it would take for a conflict, so that has to be over.
     const unasked = advertisement(here(), { isUnasked: true });
     await port.line(() => port.lines.filter((line) => line === unasked).length >= 5);
     wire.configure("client", "ipv6/conf/eth0/dad_transmits", "1");
-    wire.ip("client", `-6 addr add ${VIP}/128 dev eth0`);
-    const shown = () => wire.ip("client", `-6 addr show dev eth0 to ${VIP}`);
+    wire.ip("client", `-6 addr add ${vip}/128 dev eth0`);
+    const shown = () => wire.ip("client", `-6 addr show dev eth0 to ${vip}`);
     await eventually(shown, (text) => !text.includes("tentative"));
     assert.match(shown(), /240\/128 scope global\s*\n/, "detection ended without a conflict");
-    wire.ip("client", `-6 addr del ${VIP}/128 dev eth0`);
+    wire.ip("client", `-6 addr del ${vip}/128 dev eth0`);
     wire.configure("client", "ipv6/conf/eth0/dad_transmits", "0");
     assert.equal((await drops())["no-source-lla"], 3);
   });
@@ -269,14 +269,14 @@ const suite = (way: string) => () => {
     await announce();
     const port = await openPort();
     const tagged = (tag: string) => {
-      const question = questionFor();
-      return `${question.slice(0, 24)}8100${tag}${question.slice(24)}`;
+      const request = requestFor();
+      return `${request.slice(0, 24)}8100${tag}${request.slice(24)}`;
     };
     const answers = () => port.lines.filter((line) => line === advertisement(here())).length;
     port.write(tagged("0064"));
     port.write(tagged("e000"));
     await port.line(() => answers() >= 1);
-    port.write(questionFor());
+    port.write(requestFor());
     await port.line(() => answers() >= 2);
     assert.equal((await counters())["requestsReceived"], 2);
     assert.equal((await drops())["other-vlan"], 1);
@@ -285,14 +285,14 @@ const suite = (way: string) => () => {
   it("L2-113 L2-119 L2-93: truncated, forged and foreign frames leave the responder working and are counted", async () => {
     await announce();
     const port = await openPort();
-    const question = questionFor();
-    for (let bytes = 14; bytes < 86; bytes++) port.write(question.slice(0, bytes * 2));
+    const request = requestFor();
+    for (let bytes = 14; bytes < 86; bytes++) port.write(request.slice(0, bytes * 2));
     const at = (offset: number, byte: string) =>
-      question.slice(0, offset * 2) + byte + question.slice(offset * 2 + 2);
+      request.slice(0, offset * 2) + byte + request.slice(offset * 2 + 2);
     port.write(at(21, "40"));
-    port.write(at(57, question.slice(114, 116) === "00" ? "01" : "00"));
-    port.write(questionFor({ to: "02:00:00:00:00:99" }));
-    port.write(question);
+    port.write(at(57, request.slice(114, 116) === "00" ? "01" : "00"));
+    port.write(requestFor({ to: "02:00:00:00:00:99" }));
+    port.write(request);
     await port.line((line) => line === advertisement(here()));
     assert.equal((await counters())["requestsReceived"], 1);
     const counted = await drops();
@@ -307,14 +307,14 @@ const suite = (way: string) => () => {
     programs.push(picky);
     await picky.line((line) => line === "ready");
     const port = await openPort();
-    const question = questionFor();
-    port.write(question.replace("86dd", "0800"));
-    port.write(question.replace("3aff", "11ff"));
-    port.write(`${question.slice(0, 108)}88${question.slice(110)}`);
-    port.write(question + "aa".repeat(1300));
-    port.write(question);
-    await picky.line((line) => line === `got ${question}`);
-    const own = picky.lines.filter((line) => line.includes(bare(STATION.mac)));
+    const request = requestFor();
+    port.write(request.replace("86dd", "0800"));
+    port.write(request.replace("3aff", "11ff"));
+    port.write(`${request.slice(0, 108)}88${request.slice(110)}`);
+    port.write(request + "aa".repeat(1300));
+    port.write(request);
+    await picky.line((line) => line === `got ${request}`);
+    const own = picky.lines.filter((line) => line.includes(bare(station.mac)));
     assert.deepEqual(
       own.map((line) => line.length / 2 - 2),
       [1386, 86],
@@ -326,7 +326,7 @@ const suite = (way: string) => () => {
     const port = await openPort();
     wire.ip("node", "link set eth0 address 02:aa:bb:cc:dd:ee");
     await port.line((line) => line === advertisement(here(), { isUnasked: true }));
-    port.write(questionFor());
+    port.write(requestFor());
     await port.line((line) => line === advertisement(here()));
   });
 
@@ -339,8 +339,8 @@ const suite = (way: string) => () => {
     wire.ip("node", "link set eth0 up");
     await speaker.line(responderMade, from);
     await port.line((line) => line === advertisement(here(), { isUnasked: true }));
-    await groupsJoined(VIP);
-    port.write(questionFor());
+    await groupsJoined(vip);
+    port.write(requestFor());
     await port.line((line) => line === advertisement(here()));
   });
 
@@ -351,9 +351,9 @@ const suite = (way: string) => () => {
     await speaker.line(responderGone, from);
     wire.plug();
     await speaker.line(responderMade, from);
-    await groupsJoined(VIP);
+    await groupsJoined(vip);
     const port = await openPort();
-    port.write(questionFor());
+    port.write(requestFor());
     await port.line((line) => line === advertisement(here()));
   });
 
@@ -369,7 +369,7 @@ const suite = (way: string) => () => {
     await speaker.line((line) => responderMade(line) && line.includes('"br0"'), from);
     // The bridge learns its port after a moment: its burst tells that frames pass.
     await port.line((line) => line === advertisement(here("br0"), { isUnasked: true }));
-    port.write(questionFor());
+    port.write(requestFor());
     await port.line((line) => line === advertisement(here("br0")));
     wire.ip("node", "link del br0");
   });
@@ -388,7 +388,7 @@ const suite = (way: string) => () => {
     await speaker.line(responderMade, from);
     assert.equal(tentative(), "");
     await port.line((line) => line === advertisement(here(), { isUnasked: true }));
-    port.write(questionFor());
+    port.write(requestFor());
     await port.line((line) => line === advertisement(here()));
     assert.equal(formatAddress(here().linkLocal), "fe80::77");
     wire.configure("node", "ipv6/conf/eth0/dad_transmits", "0");
@@ -406,26 +406,26 @@ const suite = (way: string) => () => {
     wire.configure("node", "ipv6/conf/eth0/disable_ipv6", "0");
     await speaker.line(responderMade, from);
     const port = await openPort();
-    port.write(questionFor());
+    port.write(requestFor());
     await port.line((line) => line === advertisement(here()));
   });
 
   it("L2-196: the node's kernel does not answer for an address of another interface, so only we do", async () => {
     wire.ip("node", "link add svc0 type bridge");
-    wire.ip("node", `-6 addr add ${VIP}/128 dev svc0 nodad`);
+    wire.ip("node", `-6 addr add ${vip}/128 dev svc0 nodad`);
     wire.ip("node", "link set svc0 up");
     const port = await openPort();
     await announce("fd00:99::241");
-    port.write(questionFor());
-    port.write(questionFor({ target: "fd00:99::241" }));
+    port.write(requestFor());
+    port.write(requestFor({ target: "fd00:99::241" }));
     await port.line((line) => line === advertisement(here(), { target: "fd00:99::241" }));
     const aboutVip = port.lines.filter(
       (line) =>
-        line.startsWith(`got ${bare(STATION.mac)}`) && line.includes(hex(addressBytes(ip(VIP)))),
+        line.startsWith(`got ${bare(station.mac)}`) && line.includes(hex(addressBytes(ip(vip)))),
     );
     assert.deepEqual(aboutVip, []);
     await announce();
-    port.write(questionFor());
+    port.write(requestFor());
     await port.line((line) => line === advertisement(here()));
     wire.ip("node", "link del svc0");
   });
@@ -448,7 +448,7 @@ const suite = (way: string) => () => {
     // The port may have been too slow for some frames, which are repeated.
     const missed = new Set(unasked);
     await port.line((line) => missed.delete(line) && missed.size === 0);
-    port.write(questionFor({ target }));
+    port.write(requestFor({ target }));
     await port.line((line) => line === advertisement({ mac, linkLocal }, { target }));
     for (const address of addresses) speaker.write(`withdraw ${address}`);
     await speaker.line((line) => line.includes(`"taken":"withdraw ${target}"`));
@@ -466,7 +466,7 @@ const suite = (way: string) => () => {
       line.includes("CAP_NET_RAW") && line.includes("NDP") && line.includes('"eth0"');
     const line = await poor.line(isTold);
     assert.match(line, /securityContext\.capabilities\.add: \[\\"NET_RAW\\"\]/);
-    poor.write(`announce ${VIP}`);
+    poor.write(`announce ${vip}`);
     await poor.line((text) => text.includes("taken"));
     assert.equal(poor.lines.filter(isTold).length, 1);
     assert.equal(poor.exitCode, null);

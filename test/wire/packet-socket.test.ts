@@ -1,22 +1,22 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import { ETHERTYPE_ARP, ETHERTYPE_IPV6 } from "../../src/protocols/layer2/index.ts";
+import { ethertypeArp, ethertypeIpv6 } from "../../src/protocols/layer2/index.ts";
 import {
-  ARP_REQUEST_FILTER,
+  arpRequestFilter,
   arpSightingFilter,
-  NEIGHBOR_SOLICITATION_FILTER,
+  neighborSolicitationFilter,
   PacketSocket,
 } from "../../src/platform/linux/index.ts";
 import { enterPrivateNetwork, whyNoPrivateNetwork } from "../support/index.ts";
 import { PrivateWire, stayOnOneProcessor } from "../support/private-wire.ts";
 
-const REQUEST =
+const requestHex =
   "ffffffffffff02000000000108060001080006040001020000000001c0a80132000000000000c0a801f0";
-const SOLICITATION =
+const solicitation =
   "3333ff00024002000000000186dd60000000002" +
   "03afffe80000000000000021122fffe334455ff0200000000000000000001ff000240" +
   "8700ab6900000000fd0000010000000000000000000002400101001122334455";
-const FRAMES = 1000;
+const frameCount = 1000;
 
 describe("packet socket", { skip: whyNoPrivateNetwork() ?? false, timeout: 120_000 }, () => {
   let wire: PrivateWire;
@@ -33,8 +33,8 @@ describe("packet socket", { skip: whyNoPrivateNetwork() ?? false, timeout: 120_0
     const ofFirstTurn = await new Promise<number>((resolve) => {
       const socket = new PacketSocket({
         interfaceIndex: wire.near.index,
-        etherType: ETHERTYPE_ARP,
-        filter: ARP_REQUEST_FILTER,
+        etherType: ethertypeArp,
+        filter: arpRequestFilter,
         onFrame: () => {
           if (received === 0) {
             setImmediate(() => {
@@ -43,22 +43,22 @@ describe("packet socket", { skip: whyNoPrivateNetwork() ?? false, timeout: 120_0
             });
           }
           // The next frame arrives before this one is handled.
-          if (++received < FRAMES) wire.send(REQUEST);
+          if (++received < frameCount) wire.send(requestHex);
         },
         onFailure: assert.fail,
       });
-      wire.send(REQUEST);
+      wire.send(requestHex);
     });
     assert.equal(ofFirstTurn, 256);
   });
 
   for (const { name, etherType, filter, frame } of [
-    { name: "ARP", etherType: ETHERTYPE_ARP, filter: ARP_REQUEST_FILTER, frame: REQUEST },
+    { name: "ARP", etherType: ethertypeArp, filter: arpRequestFilter, frame: requestHex },
     {
       name: "NDP",
-      etherType: ETHERTYPE_IPV6,
-      filter: NEIGHBOR_SOLICITATION_FILTER,
-      frame: SOLICITATION,
+      etherType: ethertypeIpv6,
+      filter: neighborSolicitationFilter,
+      frame: solicitation,
     },
   ]) {
     it(`L2-208: ${name} frames that are lost to a full receive buffer are reported with their number`, async () => {
@@ -66,7 +66,7 @@ describe("packet socket", { skip: whyNoPrivateNetwork() ?? false, timeout: 120_0
       let lost = 0;
       await new Promise<void>((resolve) => {
         const endWhenAllAreKnown = () => {
-          if (received + lost < FRAMES) return;
+          if (received + lost < frameCount) return;
           socket.close();
           resolve();
         };
@@ -85,17 +85,17 @@ describe("packet socket", { skip: whyNoPrivateNetwork() ?? false, timeout: 120_0
           onFailure: assert.fail,
         });
         // The socket is not read meanwhile.
-        for (let sent = 0; sent < FRAMES; sent++) wire.send(frame);
+        for (let sent = 0; sent < frameCount; sent++) wire.send(frame);
       });
       assert.ok(lost > 0);
-      assert.equal(received + lost, FRAMES);
+      assert.equal(received + lost, frameCount);
     });
   }
 
   it("RFC 5227 section 2.4: of ordinary requests the kernel lets only those from watched addresses through", async () => {
     const request = (senderIp: string, targetIp = "c0a80101"): string =>
       `ffffffffffff02000000000108060001080006040001020000000001${senderIp}000000000000${targetIp}`;
-    const reply = REQUEST.replace("06040001", "06040002");
+    const reply = requestHex.replace("06040001", "06040002");
     const watched = ["c0a801f0", "c0a801ff", "0a000001"];
     const passed = [
       reply,
@@ -115,7 +115,7 @@ describe("packet socket", { skip: whyNoPrivateNetwork() ?? false, timeout: 120_0
       const frames: string[] = [];
       const socket = new PacketSocket({
         interfaceIndex: wire.near.index,
-        etherType: ETHERTYPE_ARP,
+        etherType: ethertypeArp,
         filter,
         onFrame: ({ bytes }) => {
           frames.push(Buffer.from(bytes).subarray(0, 42).toString("hex"));

@@ -7,7 +7,7 @@ import { after, before, describe, it } from "node:test";
 import { lanObstacle } from "../kube/lan.ts";
 import { eventually } from "../support/eventually.ts";
 import { enterPrivateNetwork, LineProgram, whyNoNamespaces } from "../support/index.ts";
-import { NODE, WatchedLan } from "./watched-lan.ts";
+import { nodeCommand, WatchedLan } from "./watched-lan.ts";
 
 const nodes = ["n1", "n2", "n3"];
 const server = `require("net").createServer((socket) => socket.on("error", () => {}).resume())
@@ -89,7 +89,7 @@ describe("port checks in a cluster that changes", { skip, timeout: 600_000 }, ()
     await restartWithoutChecks("n2");
     for (const node of nodes) {
       addProxy(node);
-      pods.push(new LineProgram([...world.lan.on(node), ...NODE, "-e", server]));
+      pods.push(new LineProgram([...world.lan.on(node), ...nodeCommand, "-e", server]));
     }
     for (const pod of pods) await pod.line((line) => line === "ready");
     // In a part of the ring other speakers would own and check the addresses.

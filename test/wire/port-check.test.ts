@@ -8,7 +8,7 @@ import { after, before, describe, it } from "node:test";
 import { promisify } from "node:util";
 import { lanObstacle } from "../kube/lan.ts";
 import { enterPrivateNetwork, LineProgram, whyNoNamespaces } from "../support/index.ts";
-import { CLI, METALLB, NODE, SLICES, WatchedLan } from "./watched-lan.ts";
+import { cli, metallb, nodeCommand, slices, WatchedLan } from "./watched-lan.ts";
 
 /** It prints each connection that it gets. */
 const server = `require("net").createServer((socket) => {
@@ -139,7 +139,7 @@ describe("port checks on a LAN", { skip, timeout: 600_000 }, () => {
   const nft = (host: string, ...commands: string[]) => world.on(host, "nft", commands.join("; "));
   const faultsOf = (host: string) => `${host === "switch" ? "bridge" : "inet"} faults`;
   const status = () =>
-    spawnSync("env", [...world.lan.on("n2"), ...NODE, CLI, "status"], { encoding: "utf8" });
+    spawnSync("env", [...world.lan.on("n2"), ...nodeCommand, cli, "status"], { encoding: "utf8" });
 
   /** The speaker asks the API server in this process about the token, so the request must not block it. */
   async function metricsPage(): Promise<string> {
@@ -149,7 +149,7 @@ describe("port checks on a LAN", { skip, timeout: 600_000 }, () => {
       const page = await fetch("https://127.0.0.1:9120/metrics", ${JSON.stringify({ headers })});
       if (!page.ok) throw new Error(await page.text());
       console.log(await page.text());`;
-    const command = [...world.lan.on("n2"), ...NODE, "--input-type=module", "-e", code];
+    const command = [...world.lan.on("n2"), ...nodeCommand, "--input-type=module", "-e", code];
     return (await promisify(execFile)("env", command)).stdout;
   }
 
@@ -252,10 +252,10 @@ describe("port checks on a LAN", { skip, timeout: 600_000 }, () => {
         addRules();
       },
     });
-    pod = new LineProgram([...world.lan.on("pod"), ...NODE, "-e", server]);
+    pod = new LineProgram([...world.lan.on("pod"), ...nodeCommand, "-e", server]);
     await pod.line((line) => line === "ready");
     const addresses = ["192.168.1.128/25", "10.71.0.100/32", "10.72.0.100/32", "fd00:1::240/124"];
-    await world.cluster.request("PATCH", `${METALLB}/ipaddresspools/lan`, { spec: { addresses } });
+    await world.cluster.request("PATCH", `${metallb}/ipaddresspools/lan`, { spec: { addresses } });
     for (const one of services) await addService(one.name, one, one.ip);
   });
   after(async () => {
@@ -320,7 +320,7 @@ describe("port checks on a LAN", { skip, timeout: 600_000 }, () => {
     for (const host of ["n1", "switch"]) nft(host, `delete table ${faultsOf(host)}`);
     world.ip("n1", "route add 10.71.0.0/24 dev eth1");
     world.ip("n1", "route add 10.72.0.0/24 dev eth0");
-    await world.cluster.request("PATCH", `${SLICES}/portless-1`, { ports: [{ port: 3000 }] });
+    await world.cluster.request("PATCH", `${slices}/portless-1`, { ports: [{ port: 3000 }] });
     for (const name of Object.keys(faults)) {
       await world.condition(name, "Reached", "PodAnswers");
       await world.event(name, "PortReached", "a pod answers");

@@ -6,11 +6,11 @@ import { CabledNamespaces, LineProgram, whyNoNamespaces } from "../support/index
 import { requireKernelPrograms } from "../support/kernel-rights.ts";
 
 const pathOf = (path: string) => fileURLToPath(new URL(`../../${path}`, import.meta.url));
-const NODE = [process.execPath, "--disable-warning=ExperimentalWarning"];
+const node = [process.execPath, "--disable-warning=ExperimentalWarning"];
 /** The first output of a program whose kernel refuses the calls in REFUSES. */
-const REFUSED_NODE = [...NODE, "--import", pathOf("test/support/refusing-kernel.ts")];
-const ANNOUNCER = pathOf("test/support/announcer-program.ts");
-const CLI = pathOf("src/cli/main.ts");
+const refusedNode = [...node, "--import", pathOf("test/support/refusing-kernel.ts")];
+const announcerProgram = pathOf("test/support/announcer-program.ts");
+const cli = pathOf("src/cli/main.ts");
 
 const families = [
   { protocol: "ARP", vip: "10.99.0.240", nft: "ether type arp" },
@@ -41,7 +41,7 @@ const suite = (way: string) => () => {
   }
 
   async function startAnnouncer(refuses: string): Promise<LineProgram> {
-    const announcer = run([...REFUSED_NODE, ANNOUNCER, way], refuses);
+    const announcer = run([...refusedNode, announcerProgram, way], refuses);
     for (const { protocol } of families) {
       await announcer.line((line) => line.includes(`created ${protocol} responder for interface`));
     }
@@ -124,7 +124,7 @@ const suite = (way: string) => () => {
   it("L2-83: on a kernel without IPv6 addresses of IPv4 are announced and answered, and nothing complains", async () => {
     wire.configure("node", "ipv6/conf/eth0/disable_ipv6", "1");
     wire.configure("node", "ipv6/conf/all/disable_ipv6", "1");
-    const announcer = run([...REFUSED_NODE, ANNOUNCER, way], "ipv6");
+    const announcer = run([...refusedNode, announcerProgram, way], "ipv6");
     await announcer.line((line) => line.includes("created ARP responder for interface"));
     await order(announcer, "announce 10.99.0.240");
     await order(announcer, "announce fd00:99::240");
@@ -146,7 +146,7 @@ const suite = (way: string) => () => {
   if (way === "kernel") {
     it("L2-163 FL-2: without TCX a speaker that must answer in the kernel ends, and names Linux 6.6", async () => {
       const flags = ["speaker", "--node-name=n1", "--layer2-responder=kernel"];
-      const speaker = run([...REFUSED_NODE, CLI, ...flags], "tcx");
+      const speaker = run([...refusedNode, cli, ...flags], "tcx");
       const line = await speaker.line((text) => text.includes("--layer2-responder=kernel: "));
       assert.match(
         line,
@@ -156,7 +156,7 @@ const suite = (way: string) => () => {
     });
 
     it("L2-163: without TCX auto answers by packet sockets", async () => {
-      const announcer = run([...REFUSED_NODE, ANNOUNCER, "auto"], "tcx");
+      const announcer = run([...refusedNode, announcerProgram, "auto"], "tcx");
       await announcer.line((line) => line.includes("created ARP responder for interface"));
       await announcer.line((line) => line.includes("created NDP responder for interface"));
       for (const { vip } of families) {

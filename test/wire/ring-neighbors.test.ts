@@ -3,7 +3,7 @@ import { after, before, describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
 import { CabledNamespaces, LineProgram, whyNoNamespaces } from "../support/index.ts";
 
-const PROGRAM = fileURLToPath(new URL("../support/ask-neighbor-program.ts", import.meta.url));
+const program = fileURLToPath(new URL("../support/ask-neighbor-program.ts", import.meta.url));
 
 describe("neighbours that the kernel waits for", { skip: whyNoNamespaces() }, () => {
   let wire: CabledNamespaces;
@@ -46,7 +46,7 @@ describe("neighbours that the kernel waits for", { skip: whyNoNamespaces() }, ()
       assert.match(state(), /INCOMPLETE/);
       wire.ip("client", `addr add ${target} dev eth0${options}`);
       assert.match(state(), /INCOMPLETE/);
-      const command = [process.execPath, "--disable-warning=ExperimentalWarning", PROGRAM];
+      const command = [process.execPath, "--disable-warning=ExperimentalWarning", program];
       const { status } = wire.run("node", [...command, own, target]);
       assert.equal(status, 0);
       const reachable = `${target} dev eth0 lladdr ${wire.mac("client")} REACHABLE`;

@@ -8,16 +8,16 @@ import { CabledNamespaces, LineProgram, whyNoNamespaces } from "../support/index
 import type { SpeakerView } from "../../src/cli/status/status-text.ts";
 import { requireKernelPrograms } from "../support/kernel-rights.ts";
 
-const API = "http://127.0.0.1:16443";
-const METRICS = "http://127.0.0.1:17472";
-const NODE = [process.execPath, "--disable-warning=ExperimentalWarning"];
-const CLI = fileURLToPath(new URL("../../src/cli/main.ts", import.meta.url));
-const SECRET = "correct-horse-battery-staple";
+const api = "http://127.0.0.1:16443";
+const metricsUrl = "http://127.0.0.1:17472";
+const node = [process.execPath, "--disable-warning=ExperimentalWarning"];
+const cli = fileURLToPath(new URL("../../src/cli/main.ts", import.meta.url));
+const secret = "correct-horse-battery-staple";
 /** A program that does not stop fails its test, and does not block the suite. */
 const limit = { timeout: 120_000 };
-const SERVICES = "/api/v1/namespaces/default/services";
+const services = "/api/v1/namespaces/default/services";
 /** Service -> its address; there is one of each family. */
-const ADDRESSES = { web: "10.99.0.240", "web-six": "fd00:99::240" };
+const serviceAddresses = { web: "10.99.0.240", "web-six": "fd00:99::240" };
 
 interface KubeEvent {
   reason: string;
@@ -41,17 +41,17 @@ const suite = (way: string) => () => {
       const type = method === "PATCH" ? "application/merge-patch+json" : "application/json";
       const r = await fetch(url, {method, headers: {"content-type": type}, body: body && JSON.stringify(body)});
       process.stdout.write(await r.text() + "\\n"); if (!r.ok) process.exit(1); }`;
-    const { status, stdout } = wire.run("node", [...NODE, "--input-type=module", "-e", code]);
+    const { status, stdout } = wire.run("node", [...node, "--input-type=module", "-e", code]);
     assert.equal(status, 0, `${JSON.stringify(requests)}: ${stdout}`);
     return stdout;
   }
-  const toKube = ([method, path, body]: Call): Call => [method, `${API}${path}`, body];
+  const toKube = ([method, path, body]: Call): Call => [method, `${api}${path}`, body];
   const kube = (...call: Call): unknown => JSON.parse(fetchInside(toKube(call)));
 
   async function startServer(): Promise<void> {
-    const flags = ["--data-file", join(folder, "db"), "--listen", API.slice("http://".length)];
+    const flags = ["--data-file", join(folder, "db"), "--listen", api.slice("http://".length)];
     const out = ["--kubeconfig-out", join(folder, "kubeconfig")];
-    server = new LineProgram(wire.at("node", [...NODE, CLI, "apiserver", ...flags, ...out]));
+    server = new LineProgram(wire.at("node", [...node, cli, "apiserver", ...flags, ...out]));
     await server.line((line) => line.includes("serving on"));
   }
 
@@ -61,8 +61,8 @@ const suite = (way: string) => () => {
     const flags = [`--layer2-responder=${responder}`, ...page, ...place];
     // Linux before 6.6 and most containers do not allow this, and then the kernel cannot answer.
     const poor = responder === "auto" ? ["setpriv", "--bounding-set=-bpf,-sys_admin", "--"] : [];
-    const command = [...poor, ...NODE, CLI, "speaker", ...flags];
-    const env = { METALLB_NODE_NAME: nodeName, METALLB_ML_SECRET_KEY: SECRET };
+    const command = [...poor, ...node, cli, "speaker", ...flags];
+    const env = { METALLB_NODE_NAME: nodeName, METALLB_ML_SECRET_KEY: secret };
     return new LineProgram(wire.at("node", command), { ...process.env, ...env });
   }
 
@@ -80,8 +80,8 @@ const suite = (way: string) => () => {
   }
   /** The Services whose address is answered. */
   async function answered(): Promise<string[]> {
-    const found = await wire.answered(Object.values(ADDRESSES));
-    return Object.entries(ADDRESSES).flatMap(([service, ip]) =>
+    const found = await wire.answered(Object.values(serviceAddresses));
+    return Object.entries(serviceAddresses).flatMap(([service, ip]) =>
       found.includes(ip) ? service : [],
     );
   }
@@ -100,7 +100,7 @@ const suite = (way: string) => () => {
         "/api/v1/namespaces/metallb-system/configmaps",
         { metadata: { name: "config" }, data: { config } },
       ],
-      ...Object.entries(ADDRESSES).flatMap(([name, ip]) => serviceRequests(name, ip)),
+      ...Object.entries(serviceAddresses).flatMap(([name, ip]) => serviceRequests(name, ip)),
     ];
     // In one process, because each start takes a while.
     fetchInside(...requests.map(toKube));
@@ -118,8 +118,8 @@ const suite = (way: string) => () => {
       endpoints: [{ addresses: ["10.1.0.1"], nodeName: "n1", conditions: { ready: true } }],
     };
     return [
-      ["POST", SERVICES, { metadata: { name }, spec }],
-      ["PATCH", `${SERVICES}/${name}/status`, { status: { loadBalancer: { ingress: [{ ip }] } } }],
+      ["POST", services, { metadata: { name }, spec }],
+      ["PATCH", `${services}/${name}/status`, { status: { loadBalancer: { ingress: [{ ip }] } } }],
       ["POST", "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices", slice],
     ];
   }
@@ -150,8 +150,8 @@ const suite = (way: string) => () => {
 
   it("L2-10 L2-143 L2-145 L2-150 LC-42: a Service is announced and answered, with an event and metrics", async () => {
     assert.deepEqual(await answered(), ["web", "web-six"]);
-    const metrics = fetchInside(["GET", `${METRICS}/metrics`]);
-    for (const [service, ip] of Object.entries(ADDRESSES)) {
+    const metrics = fetchInside(["GET", `${metricsUrl}/metrics`]);
+    for (const [service, ip] of Object.entries(serviceAddresses)) {
       const [event] = eventsOf(service);
       assert.equal(event?.reason, "nodeAssigned");
       assert.equal(event?.message, 'announcing from node "n1"');
@@ -174,7 +174,7 @@ const suite = (way: string) => () => {
     const first = JSON.parse(speaker.lines[0] ?? "") as Record<string, string>;
     assert.match(first["msg"] ?? "", /^MetalLB speaker starting/);
     for (const key of ["version", "commit", "branch", "goversion"]) assert.ok(first[key], key);
-    assert.ok(speaker.lines.every((line) => !line.includes(SECRET)));
+    assert.ok(speaker.lines.every((line) => !line.includes(secret)));
   });
 
   it("L2-140 L2-141: says which way answers and why, in the log, the metrics and metallb status, and counts its answers", async () => {
@@ -182,10 +182,10 @@ const suite = (way: string) => () => {
     const reported = speaker.lines.filter((line) => line.includes('"op":"layer2Responder"'));
     assert.equal(reported.length, 1);
     assert.match(reported[0] ?? "", new RegExp(`"way":"${way}","reason":"forced"`));
-    const metrics = fetchInside(["GET", `${METRICS}/metrics`]);
+    const metrics = fetchInside(["GET", `${metricsUrl}/metrics`]);
     const info = `metallb_speaker_layer2_responder_info{way="${way}",reason="forced"} 1`;
     assert.ok(metrics.includes(info), metrics);
-    const command = [...NODE, CLI, "status", "--url", `${METRICS}/status`, "-o", "json"];
+    const command = [...node, cli, "status", "--url", `${metricsUrl}/status`, "-o", "json"];
     const { status, stdout } = wire.run("node", command);
     assert.equal(status, 0);
     const [{ self, layer2 }] = JSON.parse(stdout) as [SpeakerView];
@@ -236,7 +236,7 @@ const suite = (way: string) => () => {
     assert.deepEqual(await answered(), ["web", "web-six"]);
     await startServer();
     for (const service of ["web", "web-six"]) {
-      kube("PATCH", `${SERVICES}/${service}`, { metadata: { annotations: { touched: "yes" } } });
+      kube("PATCH", `${services}/${service}`, { metadata: { annotations: { touched: "yes" } } });
     }
     await announced(2);
     // The only pass is that of the change, and the event shows the same: two passes in all.
@@ -245,13 +245,13 @@ const suite = (way: string) => () => {
   });
 
   it("L2-1 L2-143: a deleted service is silent at once and leaves the gauge, not the counters", async () => {
-    kube("DELETE", `${SERVICES}/web`);
-    kube("DELETE", `${SERVICES}/web-six`);
+    kube("DELETE", `${services}/web`);
+    kube("DELETE", `${services}/web-six`);
     await withdrawn();
     assert.deepEqual(await answered(), []);
-    const metrics = fetchInside(["GET", `${METRICS}/metrics`]);
+    const metrics = fetchInside(["GET", `${metricsUrl}/metrics`]);
     assert.ok(!metrics.includes("metallb_speaker_announced{"));
-    for (const ip of Object.values(ADDRESSES)) {
+    for (const ip of Object.values(serviceAddresses)) {
       assert.match(metrics, new RegExp(`metallb_layer2_gratuitous_sent\\{ip="${ip}"\\} [1-9]`));
     }
   });

@@ -9,12 +9,12 @@ import { echoRequest, isEchoReply } from "../support/echo-frames.ts";
 import { eventually } from "../support/eventually.ts";
 import { enterPrivateNetwork, LineProgram } from "../support/index.ts";
 import { lanObstacle } from "../kube/lan.ts";
-import { NODE, WatchedLan } from "./watched-lan.ts";
+import { nodeCommand, WatchedLan } from "./watched-lan.ts";
 
 const pathOf = (path: string) => fileURLToPath(new URL(`../../${path}`, import.meta.url));
 /** n1 is the first in the order for both addresses, and p0 is its port on the switch. */
-const OWNER = "n1";
-const OTHER = "n2";
+const owner = "n1";
+const other = "n2";
 const families = [
   { family: "IPv4", service: "four", vip: "192.168.1.240", port: "ipv4", length: 32 },
   { family: "IPv6", service: "six", vip: "fd00:1::242", port: "ndp", length: 128 },
@@ -43,7 +43,7 @@ describe("an address that clients do not reach", { skip, timeout: 600_000 }, () 
   before(async () => {
     world = await WatchedLan.start({
       prefix: "ts",
-      nodes: [OWNER, OTHER],
+      nodes: [owner, other],
       others: ["client", "deaf", "foreign"],
       services: Object.fromEntries(families.map(({ service, vip }) => [service, vip])),
       hasRing: true,
@@ -54,18 +54,18 @@ describe("an address that clients do not reach", { skip, timeout: 600_000 }, () 
   after(() => world?.remove());
   afterEach(async () => {
     for (const running of programs.splice(0)) await running.stop();
-    for (const host of ["switch", OWNER, "deaf"]) world.on(host, "nft", "flush", "ruleset");
+    for (const host of ["switch", owner, "deaf"]) world.on(host, "nft", "flush", "ruleset");
   });
 
   function start(host: string, ...command: string[]): LineProgram {
-    const started = new LineProgram([...world.lan.on(host), ...NODE, ...command]);
+    const started = new LineProgram([...world.lan.on(host), ...nodeCommand, ...command]);
     programs.push(started);
     return started;
   }
 
   function setExcluded(value: "" | null): Promise<unknown> {
     const labels = { "node.kubernetes.io/exclude-from-external-load-balancers": value };
-    return world.cluster.request("PATCH", `/api/v1/nodes/${OWNER}`, { metadata: { labels } });
+    return world.cluster.request("PATCH", `/api/v1/nodes/${owner}`, { metadata: { labels } });
   }
 
   /** From now on the switch drops packets by these rules. */
@@ -94,16 +94,16 @@ describe("an address that clients do not reach", { skip, timeout: 600_000 }, () 
   /** A second request is for the node's own address. If there is no answer before that one, there is none. */
   async function isEchoed(vip: string, port: string): Promise<boolean> {
     const isIpv4 = port === "ipv4";
-    const own = parseAddress(isIpv4 ? world.lan.address(OWNER) : "fd00:1::1")!;
+    const own = parseAddress(isIpv4 ? world.lan.address(owner) : "fd00:1::1")!;
     const from = parseAddress(isIpv4 ? world.lan.address("client") : "fd00:1::3")!;
     // The node must know the client's MAC address. Otherwise it asks for that first.
-    touch(OWNER, isIpv4 ? world.lan.address("client") : "fd00:1::3");
+    touch(owner, isIpv4 ? world.lan.address("client") : "fd00:1::3");
     const frames = start("client", pathOf("test/support/frame-port-program.ts"), port);
     await frames.line((line) => line === "ready");
     const ends = { from: { mac: mac("client"), ip: from } };
     const answer = (ip: typeof own) => (line: string) => isEchoReply(line.slice(4), ip);
     for (const ip of [parseAddress(vip)!, own]) {
-      frames.write(echoRequest({ ...ends, to: { mac: mac(OWNER), ip } }));
+      frames.write(echoRequest({ ...ends, to: { mac: mac(owner), ip } }));
     }
     await frames.line(answer(own));
     return frames.lines.some(answer(parseAddress(vip)!));
@@ -112,39 +112,39 @@ describe("an address that clients do not reach", { skip, timeout: 600_000 }, () 
   for (const { family, service, vip, port, length } of families) {
     describe(family, () => {
       it("L2-181: is answered by layer 2 and not by ping, as no machine has it, but for IPVS, which gives it to each", async () => {
-        await answeredBy(vip, OWNER);
+        await answeredBy(vip, owner);
         assert.equal(await isEchoed(vip, port), false);
-        world.ip(OWNER, "link add kube-ipvs0 type bridge");
-        world.ip(OWNER, "link set kube-ipvs0 arp off up");
-        world.ip(OWNER, `addr add ${vip}/${length} dev kube-ipvs0`);
+        world.ip(owner, "link add kube-ipvs0 type bridge");
+        world.ip(owner, "link set kube-ipvs0 arp off up");
+        world.ip(owner, `addr add ${vip}/${length} dev kube-ipvs0`);
         assert.equal(await isEchoed(vip, port), true);
-        world.ip(OWNER, "link del kube-ipvs0");
+        world.ip(owner, "link del kube-ipvs0");
       });
 
       it("L2-182 L2-184: a port that lets no answers of others through is seen, though the node itself reaches the address", async () => {
         // Replaces kube-proxy, which handles packets from processes on the node to the address.
         const [nft, own] =
-          family === "IPv4" ? ["ip", world.lan.address(OWNER)] : ["ip6", "[fd00:1::1]"];
+          family === "IPv4" ? ["ip", world.lan.address(owner)] : ["ip6", "[fd00:1::1]"];
         const to = `${nft} daddr ${vip} tcp dport 80 dnat to ${own}:8080`;
         const chain = `add chain ${nft} proxy out { type nat hook output priority -100; }`;
         const rules = [`add table ${nft} proxy`, chain, `add rule ${nft} proxy out ${to}`];
-        world.on(OWNER, "nft", rules.join("; "));
+        world.on(owner, "nft", rules.join("; "));
         const code =
           'require("http").createServer((q, r) => r.end("hello")).listen(8080, () => console.log("up"))';
-        await start(OWNER, "-e", code).line((line) => line === "up");
+        await start(owner, "-e", code).line((line) => line === "up");
         filterPort(filters.protected);
 
         const url = `http://${family === "IPv4" ? vip : `[${vip}]`}/`;
         const get = `fetch("${url}").then((r) => r.text()).then(console.log)`;
-        assert.equal(world.on(OWNER, ...NODE, "-e", get).trim(), "hello");
-        const asked = [vip, world.lan.address(OWNER)];
-        assert.deepEqual(await world.lan.whoHasEach("client", asked), [[], [mac(OWNER)]]);
+        assert.equal(world.on(owner, ...nodeCommand, "-e", get).trim(), "hello");
+        const asked = [vip, world.lan.address(owner)];
+        assert.deepEqual(await world.lan.whoHasEach("client", asked), [[], [mac(owner)]]);
         const seen = await world.condition(service, "Seen", "NobodyAnswers");
         assert.deepEqual(
           [seen.status, seen.message],
           [
             "False",
-            `nobody answers for ${vip}, though node "${OWNER}" answers for its own address`,
+            `nobody answers for ${vip}, though node "${owner}" answers for its own address`,
           ],
         );
         const reported = await world.event(service, "AddressNotSeen", vip);
@@ -173,10 +173,10 @@ describe("an address that clients do not reach", { skip, timeout: 600_000 }, () 
         );
         second.write(`announce ${vip}`);
         const two = await world.condition(service, "Seen", "TwoAnswer");
-        await answeredBy(vip, OWNER, "foreign");
+        await answeredBy(vip, owner, "foreign");
         assert.equal(
           two.message,
-          `${mac(OWNER)} of node "${OWNER}" answers for ${vip}, and so does ${mac("foreign")}`,
+          `${mac(owner)} of node "${owner}" answers for ${vip}, and so does ${mac("foreign")}`,
         );
         const conflict = await world.condition(service, "Conflict", "AnotherMachine");
         assert.match(conflict.message, new RegExp(mac("foreign")));
@@ -204,27 +204,27 @@ describe("an address that clients do not reach", { skip, timeout: 600_000 }, () 
           touch(host, vip);
           await eventually(
             () => neighbour(host, vip),
-            (entry) => entry.includes(mac(OWNER)),
+            (entry) => entry.includes(mac(owner)),
           );
         }
         await setExcluded("");
         await eventually(
           () => neighbour("client", vip),
-          (entry) => entry.includes(mac(OTHER)),
+          (entry) => entry.includes(mac(other)),
         );
         await eventually(
           () => world.on("deaf", "nft", "list", "ruleset"),
           (found) => /counter packets [1-9]/.test(found),
         );
-        assert.match(neighbour("deaf", vip), new RegExp(mac(OWNER)));
+        assert.match(neighbour("deaf", vip), new RegExp(mac(owner)));
         world.ip("deaf", `neigh del ${vip} dev eth0`);
         touch("deaf", vip);
         await eventually(
           () => neighbour("deaf", vip),
-          (entry) => entry.includes(mac(OTHER)),
+          (entry) => entry.includes(mac(other)),
         );
         await setExcluded(null);
-        await answeredBy(vip, OWNER);
+        await answeredBy(vip, owner);
         await world.condition(service, "Seen", "OwnerAnswers");
       });
     });
@@ -259,45 +259,45 @@ describe("an address that clients do not reach", { skip, timeout: 600_000 }, () 
       begin();
       await world.condition("four", "Seen", "TwoAnswer");
       await world.event("four", "AddressConflict", mend);
-      await answeredBy(vip, OWNER, "foreign");
+      await answeredBy(vip, owner, "foreign");
       end();
       await world.condition("four", "Seen", "OwnerAnswers");
-      await answeredBy(vip, OWNER);
+      await answeredBy(vip, owner);
     }
   });
 
   it("two interfaces of the owner in one network", async () => {
-    world.ip(OWNER, "link add wlan0 link eth0 type macvlan mode bridge");
-    world.ip(OWNER, "addr add 192.168.1.77/24 dev wlan0");
-    world.ip(OWNER, "link set wlan0 up");
+    world.ip(owner, "link add wlan0 link eth0 type macvlan mode bridge");
+    world.ip(owner, "addr add 192.168.1.77/24 dev wlan0");
+    world.ip(owner, "link set wlan0 up");
     const { message } = await world.event("four", "AddressConflict", "spec.interfaces");
     assert.match(message, /^eth0 \(.*\) and wlan0 \(.*\) of node "n1" are in one network/);
-    world.ip(OWNER, "link del wlan0");
+    world.ip(owner, "link del wlan0");
   });
 
   it("the port of gossip is closed, so that each speaker announces", async () => {
     const table = "table inet closed { chain in { type filter hook input priority 0; ";
     const rule = `${table} meta l4proto { tcp, udp } th dport 7946 drop; }; }`;
-    for (const node of [OWNER, OTHER]) world.on(node, "nft", rule);
+    for (const node of [owner, other]) world.on(node, "nft", rule);
     const { message } = await world.event("four", "AddressConflict", "port 7946");
     assert.match(
       message,
       /of node "n\d" .*the speakers do not hear each other \(not heard: 192\.168\.1\.1\d\)/,
     );
-    for (const node of [OWNER, OTHER]) world.on(node, "nft", "delete table inet closed");
+    for (const node of [owner, other]) world.on(node, "nft", "delete table inet closed");
     await world.condition("four", "Seen", "OwnerAnswers");
   });
 
   it("L2-194 L2-198: switched back, strictARP leaves its sysctls, and our warning goes by these", async () => {
-    const speaker = world.speakers.get(OWNER)!;
-    const arpIgnore = () => world.on(OWNER, "cat", "/proc/sys/net/ipv4/conf/all/arp_ignore").trim();
+    const speaker = world.speakers.get(owner)!;
+    const arpIgnore = () => world.on(owner, "cat", "/proc/sys/net/ipv4/conf/all/arp_ignore").trim();
     const warnings = () => speaker.lines.filter((line) => line.includes("ipvs.strictARP: true"));
     const runProxy = async (strictARP: boolean): Promise<void> => {
       const file = join(world.folder, "proxy.yaml");
-      const clientConnection = { kubeconfig: join(world.folder, OWNER) };
+      const clientConnection = { kubeconfig: join(world.folder, owner) };
       writeFileSync(file, JSON.stringify({ mode: "ipvs", ipvs: { strictARP }, clientConnection }));
       const proxy = start(
-        OWNER,
+        owner,
         pathOf("sandbox/cluster/service-proxy-main.ts"),
         `--config=${file}`,
       );
@@ -306,17 +306,17 @@ describe("an address that clients do not reach", { skip, timeout: 600_000 }, () 
     };
     /** Waits until the speaker has read the current interfaces. */
     const looked = async (name: string): Promise<void> => {
-      world.ip(OWNER, `link add ${name} type bridge`);
-      world.ip(OWNER, `link set ${name} up`);
+      world.ip(owner, `link add ${name} type bridge`);
+      world.ip(owner, `link set ${name} up`);
       await speaker.line((line) => line.includes("created ARP responder") && line.includes(name));
     };
-    world.sysctl(OWNER, "ipv4/conf/all/arp_ignore", "1");
+    world.sysctl(owner, "ipv4/conf/all/arp_ignore", "1");
     await runProxy(true);
     await runProxy(false);
     assert.equal(arpIgnore(), "1");
     await looked("look1");
     assert.deepEqual(warnings(), []);
-    world.sysctl(OWNER, "ipv4/conf/all/arp_ignore", "0");
+    world.sysctl(owner, "ipv4/conf/all/arp_ignore", "0");
     await looked("look2");
     await speaker.line(() => warnings().length === 1);
     assert.match(warnings()[0] ?? "", /kube-ipvs0 exists and arp_ignore is 0 on .*eth0/);

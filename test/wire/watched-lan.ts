@@ -13,12 +13,12 @@ import { eventually } from "../support/eventually.ts";
 import { LineProgram, type MetallbCluster, startMetallbCluster } from "../support/index.ts";
 import { Lan, managementAddress } from "../kube/lan.ts";
 
-export const NODE = [process.execPath, "--disable-warning=ExperimentalWarning"];
-export const CLI = fileURLToPath(new URL("../../src/cli/main.ts", import.meta.url));
-const SYSTEM = "/api/v1/namespaces/metallb-system";
-export const METALLB = "/apis/metallb.io/v1beta1/namespaces/metallb-system";
-export const SLICES = "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices";
-const SERVICES = "/api/v1/namespaces/default/services";
+export const nodeCommand = [process.execPath, "--disable-warning=ExperimentalWarning"];
+export const cli = fileURLToPath(new URL("../../src/cli/main.ts", import.meta.url));
+const system = "/api/v1/namespaces/metallb-system";
+export const metallb = "/apis/metallb.io/v1beta1/namespaces/metallb-system";
+export const slices = "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices";
+const servicesPath = "/api/v1/namespaces/default/services";
 
 // oxlint-disable-next-line typescript/no-explicit-any -- whatever the server says
 export type Json = any;
@@ -115,19 +115,19 @@ export class WatchedLan {
     const { nodes, services } = this.#options;
     const meta = { apiVersion: "metallb.io/v1beta1", metadata: { name: "lan" } };
     const spec = { addresses: ["192.168.1.240-192.168.1.250", "fd00:1::240-fd00:1::250"] };
-    await this.#make(`${METALLB}/ipaddresspools`, { ...meta, kind: "IPAddressPool", spec });
-    await this.#make(`${METALLB}/l2advertisements`, { ...meta, kind: "L2Advertisement", spec: {} });
+    await this.#make(`${metallb}/ipaddresspools`, { ...meta, kind: "IPAddressPool", spec });
+    await this.#make(`${metallb}/l2advertisements`, { ...meta, kind: "L2Advertisement", spec: {} });
     for (const name of nodes) {
       const address = this.lan.address(name);
       const conditions = [{ type: "Ready", status: "True" }];
       const addresses = [{ type: "InternalIP", address }];
       await this.#make("/api/v1/nodes", { metadata: { name }, status: { conditions, addresses } });
-      await this.#make(`${SYSTEM}/pods`, {
+      await this.#make(`${system}/pods`, {
         metadata: { name: `speaker-${name}`, labels: { app: "metallb", component: "speaker" } },
         spec: { nodeName: name, containers: [{ name: "speaker", image: "none" }] },
       });
       const status = { phase: "Running", podIP: address, podIPs: [{ ip: address }] };
-      await this.cluster.request("PATCH", `${SYSTEM}/pods/speaker-${name}/status`, { status });
+      await this.cluster.request("PATCH", `${system}/pods/speaker-${name}/status`, { status });
     }
     for (const [service, ip] of Object.entries(services)) await this.addService(service, ip);
   }
@@ -139,18 +139,18 @@ export class WatchedLan {
     more: Partial<Record<"metadata" | "spec" | "slice", object>> = {},
   ): Promise<void> {
     const spec = { type: "LoadBalancer", ports: [{ port: 80 }] };
-    await this.#make(SERVICES, {
+    await this.#make(servicesPath, {
       metadata: { name: service, ...more.metadata },
       spec: { ...spec, allocateLoadBalancerNodePorts: false, ...more.spec },
     });
-    await this.#make(SLICES, {
+    await this.#make(slices, {
       metadata: { name: `${service}-1`, labels: { "kubernetes.io/service-name": service } },
       addressType: "IPv4",
       endpoints: [{ addresses: ["10.1.0.1"] }],
       ...more.slice,
     });
     const status = { loadBalancer: { ingress: [{ ip }] } };
-    await this.cluster.request("PATCH", `${SERVICES}/${service}/status`, { status });
+    await this.cluster.request("PATCH", `${servicesPath}/${service}/status`, { status });
   }
 
   /** `prefix`: a further command before the launcher, for this start only. */
@@ -184,8 +184,8 @@ export class WatchedLan {
       ...this.lan.on(node),
       ...prefix,
       ...launcher,
-      ...NODE,
-      CLI,
+      ...nodeCommand,
+      cli,
       "speaker",
       ...place,
     ];
@@ -197,11 +197,11 @@ export class WatchedLan {
   /** The content of a speaker's page. */
   page(node: string, path: string): string {
     const code = `const r = await fetch("http://127.0.0.1:17472${path}"); console.log(await r.text())`;
-    return this.on(node, ...NODE, "--input-type=module", "-e", code);
+    return this.on(node, ...nodeCommand, "--input-type=module", "-e", code);
   }
 
   async #statusOf(service: string): Promise<Json> {
-    const { body } = await this.cluster.request("GET", `${METALLB}/servicel2statuses`);
+    const { body } = await this.cluster.request("GET", `${metallb}/servicel2statuses`);
     return body.items.find((one: Json) => one.status?.serviceName === service)?.status;
   }
 

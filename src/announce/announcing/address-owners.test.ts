@@ -9,7 +9,7 @@ import { advertisement, configOf, poolOf } from "../../../test/support/layer2-co
 import { layer2Speaker } from "../../../test/support/layer2-speaker.ts";
 import type { SpeakerCommand, SpeakerEvent } from "./speaker-messages.ts";
 
-const EXCLUDE = "node.kubernetes.io/exclude-from-external-load-balancers";
+const exclude = "node.kubernetes.io/exclude-from-external-load-balancers";
 const key = "shop/web";
 
 const nodeEvent = (name: string, labels = {}, ready = "True"): SpeakerEvent => {
@@ -168,16 +168,16 @@ describe("moves of addresses", () => {
 
   it("L2-24: name the label that excludes the old owner, and the node that takes over when it is removed", () => {
     const { moves } = started("knode1");
-    assert.deepEqual(moves(nodeEvent("knode2", { [EXCLUDE]: "" })).map(told), [
+    assert.deepEqual(moves(nodeEvent("knode2", { [exclude]: "" })).map(told), [
       [
         "knode2",
         "knode1",
         "node",
-        `node "knode2" may not announce it any more: the node has the label ${EXCLUDE}`,
+        `node "knode2" may not announce it any more: the node has the label ${exclude}`,
       ],
     ]);
     const { moves: ofFirst } = started("knode2");
-    assert.deepEqual(ofFirst(nodeEvent("knode2", { [EXCLUDE]: "" })), []);
+    assert.deepEqual(ofFirst(nodeEvent("knode2", { [exclude]: "" })), []);
     assert.deepEqual(ofFirst(nodeEvent("knode2")).map(told), [
       ["knode1", "knode2", "node", 'node "knode2" may announce again, and is first in the order'],
     ]);
@@ -268,7 +268,7 @@ describe("moves of addresses", () => {
   it("L2-2: do not include a Service that had another type meanwhile", () => {
     const { moves } = started("knode1");
     const other = serviceEvent(undefined, { type: "ClusterIP" });
-    assert.deepEqual(moves(other, nodeEvent("knode2", { [EXCLUDE]: "" }), serviceEvent()), []);
+    assert.deepEqual(moves(other, nodeEvent("knode2", { [exclude]: "" }), serviceEvent()), []);
   });
 
   it("name a changed traffic policy as the reason", () => {

@@ -11,7 +11,7 @@ import {
 import type { SpeakerCommand } from "./speaker-messages.ts";
 
 /** Further findings are only counted, to keep the log short. */
-const MAX_FINDINGS = 10;
+const maxFindings = 10;
 
 /** `configName` is the ConfigMap's `namespace/name`. */
 export function reportOutcome(outcome: ConfigOutcome, configName: string): SpeakerCommand[] {
@@ -62,15 +62,13 @@ function partlyRefused(partly: PartialRefusal | undefined): SpeakerCommand[] {
 function errorFields(findings: readonly Finding[]): Readonly<Record<string, unknown>> {
   const [error, ...others] = findings.filter(isError).map(findingText);
   if (others.length === 0) return { error };
-  const omitted = others.length - MAX_FINDINGS;
-  const shown = others.slice(0, MAX_FINDINGS);
+  const omitted = others.length - maxFindings;
+  const shown = others.slice(0, maxFindings);
   return { error, others: omitted > 0 ? [...shown, `and ${omitted} more`] : shown };
 }
 
 function warningLogs(warnings: readonly Finding[]): SpeakerCommand[] {
-  const shown = warnings
-    .slice(0, MAX_FINDINGS)
-    .map((one) => log("warn", { msg: findingText(one) }));
+  const shown = warnings.slice(0, maxFindings).map((one) => log("warn", { msg: findingText(one) }));
   const omitted = warnings.length - shown.length;
   return omitted > 0 ? [...shown, log("warn", { msg: `and ${omitted} more warnings` })] : shown;
 }

@@ -46,7 +46,7 @@ export type NothingToAnnounce =
   /** The Service belongs to another load balancer. */
   | "otherLoadBalancerClass";
 
-export interface ServiceQuestion {
+export interface ServiceQuery {
   readonly key: string;
   readonly service: KnownService | undefined;
   /** Undefined: the Service has no Endpoints object and no slices. */
@@ -65,7 +65,7 @@ export function announceable({
   endpoints,
   config,
   lbClass,
-}: ServiceQuestion): AnnounceableService | NothingToAnnounce | undefined {
+}: ServiceQuery): AnnounceableService | NothingToAnnounce | undefined {
   // For v0.9.5 a Service without Endpoints counts as deleted (L2-11, K8S-8).
   const isForgotten = endpoints === undefined && config?.generation === "legacy";
   if (service === undefined || isForgotten) return "serviceDeleted";

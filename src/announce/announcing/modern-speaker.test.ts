@@ -14,11 +14,11 @@ import type { SpeakerOptions } from "./speaker.ts";
 import { layer2Speaker } from "../../../test/support/layer2-speaker.ts";
 import type { SpeakerCommand, SpeakerEvent } from "./speaker-messages.ts";
 
-const EXCLUDE = "node.kubernetes.io/exclude-from-external-load-balancers";
+const exclude = "node.kubernetes.io/exclude-from-external-load-balancers";
 
-const LAN = ["192.168.1.0/24", "fd00:1::/64"];
+const lanPrefixes = ["192.168.1.0/24", "fd00:1::/64"];
 const lan = (...ads: Layer2Advertisement[]): Config =>
-  configOf(poolOf("lan", LAN, ads.length > 0 ? ads : [advertisement()]));
+  configOf(poolOf("lan", lanPrefixes, ads.length > 0 ? ads : [advertisement()]));
 
 interface Wish {
   readonly name?: string;
@@ -108,17 +108,17 @@ const claimsOf = (owner: string, term = 1): SpeakerEvent => {
 const membersOf = (alive: string[], metallbSpeakers: string[] = []): SpeakerEvent => {
   return { kind: "members", alive: new Set(alive), metallbSpeakers: new Set(metallbSpeakers) };
 };
-const ALL = ["kmaster", "knode1", "knode2"];
+const allNodes = ["kmaster", "knode1", "knode2"];
 const usesOf = (commands: SpeakerCommand[]) =>
   ofKind(commands, "use").map(({ use }) => `${use.address} ${use.isHeld ? "held" : "wanted"}`);
 
-const ANNOUNCED = ["announce 192.168.1.240"];
-const WITHDRAWN = ["withdraw 192.168.1.240"];
+const oneAnnouncement = ["announce 192.168.1.240"];
+const withdrawn = ["withdraw 192.168.1.240"];
 
 describe("speaker of later releases", () => {
   it("L2-10 L2-23 L2-41 L2-150: the first node of the address announces, without an endpoint of its own", () => {
     const { start } = speakerWith(lan(), [{}]);
-    assert.deepEqual(changes(start), ANNOUNCED);
+    assert.deepEqual(changes(start), oneAnnouncement);
     assert.deepEqual(notes(start), [
       'Normal nodeAssigned: announcing from node "knode2" with protocol "layer2"',
     ]);
@@ -131,20 +131,20 @@ describe("speaker of later releases", () => {
     const { step, start } = speakerWith(sticky, [{}], { awaitsMembers: true });
     assert.deepEqual(changes(start), []);
     step(claimsOf("knode1"));
-    const met = step(membersOf(ALL));
+    const met = step(membersOf(allNodes));
     assert.deepEqual([changes(met), usesOf(met)], [[], ["192.168.1.240 wanted"]]);
     const alone = step(membersOf(["kmaster", "knode2"]));
-    assert.deepEqual([changes(alone), usesOf(alone)], [ANNOUNCED, ["192.168.1.240 held"]]);
+    assert.deepEqual([changes(alone), usesOf(alone)], [oneAnnouncement, ["192.168.1.240 held"]]);
     // The node returns, and does not get the address back.
     step(claimsOf("knode2", 2));
-    assert.ok(!changes(step(membersOf(ALL))).includes(WITHDRAWN[0]!));
+    assert.ok(!changes(step(membersOf(allNodes))).includes(withdrawn[0]!));
     const lost = step(claimsOf("kmaster", 3));
-    assert.deepEqual([changes(lost), usesOf(lost)], [WITHDRAWN, ["192.168.1.240 wanted"]]);
+    assert.deepEqual([changes(lost), usesOf(lost)], [withdrawn, ["192.168.1.240 wanted"]]);
     assert.ok(ofKind(lost, "withdraw")[0]?.isHandedOver);
     const { step: plain } = speakerWith(lan(), [{}], { awaitsMembers: true });
     plain(claimsOf("knode1"));
-    const announced = plain(membersOf(ALL));
-    assert.deepEqual([changes(announced), usesOf(announced)], [ANNOUNCED, []]);
+    const announced = plain(membersOf(allNodes));
+    assert.deepEqual([changes(announced), usesOf(announced)], [oneAnnouncement, []]);
   });
 
   it("with a MetalLB speaker in the ring, or without gossip, the order decides, which one speaker reports once", () => {
@@ -152,21 +152,21 @@ describe("speaker of later releases", () => {
     const reason = "Warning OwnershipByOrderOnly";
     const { step } = speakerWith(sticky, [{}], { awaitsMembers: true });
     step(claimsOf("knode1"));
-    const told = step(membersOf(ALL, ["kmaster", "knode1"]));
-    assert.deepEqual(changes(told), ANNOUNCED);
+    const told = step(membersOf(allNodes, ["kmaster", "knode1"]));
+    assert.deepEqual(changes(told), oneAnnouncement);
     assert.equal(notes(told).filter((note) => note.startsWith(reason)).length, 2);
-    const again = step(membersOf(ALL, ["kmaster", "knode1"]));
+    const again = step(membersOf(allNodes, ["kmaster", "knode1"]));
     assert.deepEqual(
       notes(again).filter((note) => note.startsWith(reason)),
       [],
     );
-    const back = step(membersOf(ALL));
-    assert.deepEqual(changes(back), WITHDRAWN);
+    const back = step(membersOf(allNodes));
+    assert.deepEqual(changes(back), withdrawn);
     assert.ok(
       ofKind(back, "log").some(({ fields }) => /followed again/.test(String(fields["msg"]))),
     );
     const silent = speakerWith(sticky, [{}], { awaitsMembers: true });
-    const second = silent.step(membersOf(ALL, ["knode1"]));
+    const second = silent.step(membersOf(allNodes, ["knode1"]));
     assert.deepEqual(
       notes(second).filter((note) => note.startsWith(reason)),
       [],
@@ -174,7 +174,7 @@ describe("speaker of later releases", () => {
     assert.ok(ofKind(second, "log").some(({ fields }) => fields["node"] === "knode1"));
     const { start } = speakerWith(sticky, [{}]);
     assert.match(notes(start).join("\n"), /OwnershipByOrderOnly: gossip is off here/);
-    assert.deepEqual(changes(start), ANNOUNCED);
+    assert.deepEqual(changes(start), oneAnnouncement);
   });
 
   it("a misspelt annotation of a Service causes an event on it", () => {
@@ -208,7 +208,7 @@ describe("speaker of later releases", () => {
     const swapped = step(serviceEvent({ ips: ["fd00:1::9", "192.168.1.240"] }));
     assert.deepEqual(changes(swapped), ["announce fd00:1::9,192.168.1.240"]);
     const single = step(serviceEvent({}));
-    assert.deepEqual(changes(single), ["withdraw fd00:1::9,192.168.1.240", ...ANNOUNCED]);
+    assert.deepEqual(changes(single), ["withdraw fd00:1::9,192.168.1.240", ...oneAnnouncement]);
     assert.deepEqual(reasons(single), ["loadBalancerIPChanged"]);
   });
 
@@ -216,7 +216,7 @@ describe("speaker of later releases", () => {
     const sharing = { annotations: { "metallb.io/allow-shared-ip": "k" } };
     const services = ["a", "b", "c"].map((name) => ({ name, ...sharing }));
     const { start } = speakerWith(lan(), services);
-    assert.deepEqual(changes(start), [...ANNOUNCED, ...ANNOUNCED, ...ANNOUNCED]);
+    assert.deepEqual(changes(start), [...oneAnnouncement, ...oneAnnouncement, ...oneAnnouncement]);
   });
 
   it("L2-13 L2-223 IPAM-62: Services of another class are ignored, and one that changes to another class is withdrawn", () => {
@@ -224,11 +224,11 @@ describe("speaker of later releases", () => {
     assert.deepEqual(changes(speakerWith(lan(), [ours]).start), []);
     const lbClass = "example.com/metallb";
     const { start, step } = speakerWith(lan(), [ours], { lbClass });
-    assert.deepEqual(changes(start), ANNOUNCED);
-    assert.deepEqual(changes(step(serviceEvent({}))), WITHDRAWN);
-    assert.deepEqual(changes(step(serviceEvent(ours))), ANNOUNCED);
+    assert.deepEqual(changes(start), oneAnnouncement);
+    assert.deepEqual(changes(step(serviceEvent({}))), withdrawn);
+    assert.deepEqual(changes(step(serviceEvent(ours))), oneAnnouncement);
     const retyped = step(serviceEvent({ spec: { type: "ClusterIP" } }));
-    assert.deepEqual([changes(retyped), reasons(retyped)], [WITHDRAWN, ["notLoadBalancer"]]);
+    assert.deepEqual([changes(retyped), reasons(retyped)], [withdrawn, ["notLoadBalancer"]]);
   });
 
   it("L2-20 TV-87 K8S-5: without an endpoint that can serve the address is not announced; a terminating endpoint still serves", () => {
@@ -236,42 +236,42 @@ describe("speaker of later releases", () => {
     const key = "shop/web";
     const state = { nodeName: "knode1", isReady: false };
     const stopped = step({ kind: "endpoints", key, endpoints: [{ ...state, canServe: false }] });
-    assert.deepEqual([changes(stopped), reasons(stopped)], [WITHDRAWN, ["notOwner"]]);
+    assert.deepEqual([changes(stopped), reasons(stopped)], [withdrawn, ["notOwner"]]);
     const ending = step({ kind: "endpoints", key, endpoints: [{ ...state, canServe: true }] });
-    assert.deepEqual(changes(ending), ANNOUNCED);
+    assert.deepEqual(changes(ending), oneAnnouncement);
     const gone = step({ kind: "endpoints", key, endpoints: undefined });
-    assert.deepEqual([changes(gone), reasons(gone)], [WITHDRAWN, ["notOwner"]]);
+    assert.deepEqual([changes(gone), reasons(gone)], [withdrawn, ["notOwner"]]);
   });
 
   it("L2-23: with Local the address follows the endpoints", () => {
     const local = { spec: { externalTrafficPolicy: "Local" } };
     const { start, step } = speakerWith(lan(), [local]);
     assert.deepEqual(changes(start), []);
-    assert.deepEqual(changes(step(endpointsOn("web", "knode2"))), ANNOUNCED);
-    assert.deepEqual(changes(step(endpointsOn("web", "kmaster"))), WITHDRAWN);
+    assert.deepEqual(changes(step(endpointsOn("web", "knode2"))), oneAnnouncement);
+    assert.deepEqual(changes(step(endpointsOn("web", "kmaster"))), withdrawn);
   });
 
   for (const [rule, state] of [
     ["L2-22", nodeEvent("knode2", { Ready: "Unknown" })],
-    ["L2-24", nodeEvent("knode2", {}, { [EXCLUDE]: "" })],
+    ["L2-24", nodeEvent("knode2", {}, { [exclude]: "" })],
     ["L2-25", nodeEvent("knode2", { NetworkUnavailable: "True" })],
     ["L2-61", { kind: "node", name: "knode2", node: undefined }],
   ] as const) {
     it(`${rule} L2-58: a node that may not announce any more loses its addresses, and gets them back`, () => {
       const { step } = speakerWith(lan(), [{}]);
       const next = speakerWith(lan(), [{}], { nodeName: "knode1" });
-      assert.deepEqual(changes(step(state)), WITHDRAWN);
-      assert.deepEqual(changes(next.step(state)), ANNOUNCED);
-      assert.deepEqual(changes(step(nodeEvent("knode2"))), ANNOUNCED);
-      assert.deepEqual(changes(next.step(nodeEvent("knode2"))), WITHDRAWN);
+      assert.deepEqual(changes(step(state)), withdrawn);
+      assert.deepEqual(changes(next.step(state)), oneAnnouncement);
+      assert.deepEqual(changes(step(nodeEvent("knode2"))), oneAnnouncement);
+      assert.deepEqual(changes(next.step(nodeEvent("knode2"))), withdrawn);
     });
   }
 
   it("L2-187: if the only node has the exclude label, as kubeadm's control plane has, no node announces", () => {
     const { step } = speakerWith(lan(), [{}], {});
     for (const name of ["kmaster", "knode1"]) step({ kind: "node", name, node: undefined });
-    const commands = step(nodeEvent("knode2", {}, { [EXCLUDE]: "" }));
-    assert.deepEqual([changes(commands), reasons(commands)], [WITHDRAWN, ["notOwner"]]);
+    const commands = step(nodeEvent("knode2", {}, { [exclude]: "" }));
+    assert.deepEqual([changes(commands), reasons(commands)], [withdrawn, ["notOwner"]]);
   });
 
   it("L2-15: a pass over all Services begins with those with the most addresses", () => {
@@ -288,7 +288,7 @@ describe("speaker of later releases", () => {
 
   it("L2-24 L2-223: with --ignore-exclude-lb the label has no effect", () => {
     const { step } = speakerWith(lan(), [{}], { ignoresExcludeLabel: true });
-    assert.deepEqual(step(nodeEvent("knode2", {}, { [EXCLUDE]: "" })), []);
+    assert.deepEqual(step(nodeEvent("knode2", {}, { [exclude]: "" })), []);
   });
 
   it("K8S-3 L2-58: kubelet heartbeats, other conditions and other labels cause no pass", () => {
@@ -301,7 +301,7 @@ describe("speaker of later releases", () => {
     const elsewhere = step(accepted(lan(advertisement({ nodes: new Set(["knode1"]) }))));
     assert.deepEqual(
       [changes(elsewhere), reasons(elsewhere)],
-      [WITHDRAWN, ["noMatchingAdvertisement"]],
+      [withdrawn, ["noMatchingAdvertisement"]],
     );
     step(accepted(lan()), serviceEvent({ annotations: { "metallb.io/allow-shared-ip": "" } }));
     const selected = step(accepted(lan(advertisement({ serviceSelectors: [[]] }))));
@@ -313,22 +313,22 @@ describe("speaker of later releases", () => {
     const both = (...ads: Layer2Advertisement[]): Config =>
       configOf({ ...pool!, l2Advertisements: ads, bgpAdvertisements: [bgpAdvertisement()] });
     const { step, start } = speakerWith(both(advertisement()), [{}]);
-    assert.deepEqual([changes(start), reasons(start)], [ANNOUNCED, []]);
+    assert.deepEqual([changes(start), reasons(start)], [oneAnnouncement, []]);
     const alone = step(accepted(lan()));
-    assert.deepEqual([changes(alone), reasons(alone)], [ANNOUNCED, []]);
+    assert.deepEqual([changes(alone), reasons(alone)], [oneAnnouncement, []]);
     const ofBgpOnly = step(accepted(both()));
     assert.deepEqual(
       [changes(ofBgpOnly), reasons(ofBgpOnly)],
-      [WITHDRAWN, ["noMatchingAdvertisement"]],
+      [withdrawn, ["noMatchingAdvertisement"]],
     );
-    assert.deepEqual(changes(step(accepted(both(advertisement())))), ANNOUNCED);
+    assert.deepEqual(changes(step(accepted(both(advertisement())))), oneAnnouncement);
   });
 
   it("L2-44 CFG-37: a preferred node announces before the order of digests", () => {
     const preferring = lan(advertisement({ preference: new Map([["kmaster", 1]]) }));
     assert.deepEqual(changes(speakerWith(preferring, [{}]).start), []);
     const { start } = speakerWith(preferring, [{}], { nodeName: "kmaster" });
-    assert.deepEqual(changes(start), ANNOUNCED);
+    assert.deepEqual(changes(start), oneAnnouncement);
   });
 
   it("L2-75: the interfaces of all matching advertisements for this node are combined", () => {
@@ -432,7 +432,7 @@ describe("speaker of later releases", () => {
     const { step } = speakerWith(lan(), [{}]);
     step(endpointsOn("web", "knode2"));
     for (const config of [compiled.config, lan(), compiled.config]) {
-      assert.deepEqual(changes(step(accepted(config))), ANNOUNCED);
+      assert.deepEqual(changes(step(accepted(config))), oneAnnouncement);
     }
     assert.deepEqual(notes(step(accepted(compiled.config))), [
       'Normal nodeAssigned: announcing from node "knode2"',

@@ -67,8 +67,8 @@ describe("PrefixLimits", () => {
       fc.property(
         fc.integer({ min: 1, max: 8 }),
         fc.array(services, { maxLength: 5 }),
-        (most, rounds) => {
-          const limits = limitsOf(most);
+        (max, rounds) => {
+          const limits = limitsOf(max);
           let before = new Set<string>();
           for (const round of rounds) {
             const all = round.map(([key, age, hosts]) =>
@@ -83,10 +83,10 @@ describe("PrefixLimits", () => {
                 ),
               );
             const sent = prefixesOf(all.filter((one) => !isWaiting(one)));
-            assert.ok(sent.size <= most);
+            assert.ok(sent.size <= max);
             const now = new Set(all.filter(isWaiting).map(({ key }) => key));
             for (const one of all.filter(isWaiting)) {
-              assert.ok(new Set([...sent, ...prefixesOf([one])]).size > most, "it would fit");
+              assert.ok(new Set([...sent, ...prefixesOf([one])]).size > max, "it would fit");
             }
             assert.deepEqual(
               changed,

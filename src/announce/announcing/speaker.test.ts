@@ -13,9 +13,9 @@ import type { Speaker } from "./speaker.ts";
 import { layer2Speaker } from "../../../test/support/layer2-speaker.ts";
 import type { SpeakerCommand, SpeakerEvent } from "./speaker-messages.ts";
 
-const CONFIG =
+const configText =
   "address-pools: [{name: lan, protocol: layer2, addresses: [192.168.1.240-192.168.1.249]}]";
-const SMALLER =
+const smaller =
   "address-pools: [{name: other, protocol: layer2, addresses: [192.168.1.245-192.168.1.249]}]";
 
 function service(name: string, ip: string | undefined, resourceVersion = "1"): Service {
@@ -67,7 +67,7 @@ function newSpeaker(awaitsMembers = false): Speaker {
 }
 
 /** A speaker on node n1 that knows the given services, each with its endpoint on n1. */
-function speakerWith(services: Record<string, string>, config: string | undefined = CONFIG) {
+function speakerWith(services: Record<string, string>, config: string | undefined = configText) {
   const speaker = newSpeaker();
   const step = (...events: SpeakerEvent[]) => events.flatMap((event) => wholeStep(speaker, event));
   const configure = (text: string | undefined) =>
@@ -105,7 +105,7 @@ describe("speaker", () => {
       { kind: "synced" },
     ] as const;
     for (const event of before) assert.deepEqual(changes(speaker.step(event)), []);
-    const commands = speaker.step({ kind: "config", outcome: outcomeOf(CONFIG, speaker) });
+    const commands = speaker.step({ kind: "config", outcome: outcomeOf(configText, speaker) });
     assert.deepEqual(changes(commands), ["announce shop/web 192.168.1.240"]);
   });
 
@@ -114,7 +114,7 @@ describe("speaker", () => {
     const before = [
       { kind: "service", key: "shop/web", service: service("web", "192.168.1.240") },
       { kind: "endpoints", key: "shop/web", endpoints: on("n1", "n2") },
-      { kind: "config", outcome: outcomeOf(CONFIG, speaker) },
+      { kind: "config", outcome: outcomeOf(configText, speaker) },
       { kind: "synced" },
     ] as const;
     for (const event of before) assert.deepEqual(changes(speaker.step(event)), []);
@@ -137,7 +137,7 @@ describe("speaker", () => {
 
   it("L2-7: an address is withdrawn if its pool's protocol changed; one that only BGP could announce is logged", () => {
     const { step, configure } = speakerWith({ web: "192.168.1.240" });
-    const commands = configure(CONFIG.replace("layer2", "bgp"));
+    const commands = configure(configText.replace("layer2", "bgp"));
     assert.deepEqual(changes(commands), ["withdraw shop/web 192.168.1.240"]);
     assert.ok(logs(commands).some(({ reason }) => reason === "protocolChanged"));
     const again = step({
@@ -250,7 +250,7 @@ describe("speaker", () => {
       assert.deepEqual(changes(speaker.step({ kind: "service", key, service: one })), []);
       speaker.step({ kind: "endpoints", key, endpoints: on("n1") });
     }
-    speaker.step({ kind: "config", outcome: outcomeOf(CONFIG, speaker) });
+    speaker.step({ kind: "config", outcome: outcomeOf(configText, speaker) });
     const first = speaker.step({ kind: "synced" });
     const done = changes(first).length;
     assert.ok(done > 0 && done < names.length && first.at(-1)?.kind === "continue");
@@ -263,7 +263,7 @@ describe("speaker", () => {
 
   it("L2-160: with a configuration but an incomplete list nothing is announced either", () => {
     const speaker = newSpeaker();
-    speaker.step({ kind: "config", outcome: outcomeOf(CONFIG, speaker) });
+    speaker.step({ kind: "config", outcome: outcomeOf(configText, speaker) });
     speaker.step({ kind: "endpoints", key: "shop/web", endpoints: on("n1") });
     const web = service("web", "192.168.1.240");
     assert.deepEqual(speaker.step({ kind: "service", key: "shop/web", service: web }), []);
@@ -334,7 +334,7 @@ describe("speaker", () => {
 
   it("LC-29 L2-14: a configuration without a pool for an announced address is refused, the old one stays", () => {
     const { step, speaker, configure } = speakerWith({ web: "192.168.1.240" });
-    const refused = configure(SMALLER);
+    const refused = configure(smaller);
     assert.deepEqual(changes(refused), []);
     assert.deepEqual(ofKind(refused, "config-state"), [{ kind: "config-state", isStale: true }]);
     assert.equal(logs(refused)[0]?.["event"], "configStale");
@@ -348,7 +348,7 @@ describe("speaker", () => {
   it("LC-29: the same configuration is accepted when the address is not announced any more", () => {
     const { step, configure } = speakerWith({ web: "192.168.1.240" });
     step({ kind: "service", key: "shop/web", service: undefined });
-    const accepted = configure(SMALLER);
+    const accepted = configure(smaller);
     assert.deepEqual(ofKind(accepted, "config-state"), [{ kind: "config-state", isStale: false }]);
   });
 

@@ -144,9 +144,9 @@ describe("the spread of addresses", () => {
         const moved = addresses.filter(({ address, at }) => owners.get(address) !== at).length;
         const before = loadsOf(new Map(addresses.map(({ address, at }) => [address, at])));
         // As many nodes as possible keep one more than the others.
-        const least = Math.floor(addresses.length / names.length);
+        const min = Math.floor(addresses.length / names.length);
         const larger = addresses.length % names.length;
-        const above = before.map((load) => load - least).filter((load) => load > 0);
+        const above = before.map((load) => load - min).filter((load) => load > 0);
         const needed = above.reduce((sum, load) => sum + load, 0) - Math.min(larger, above.length);
         assert.equal(moved, needed);
       }),

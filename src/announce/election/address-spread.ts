@@ -68,12 +68,12 @@ class Balance {
    * gets the way to each node.
    */
   #search(donor: string, reached: Map<string, Step>): string | undefined {
-    const most = this.#load(donor) - 2;
+    const max = this.#load(donor) - 2;
     const asked = new Set<Group>();
     let front = [donor];
     while (front.length > 0) {
       const next = front.flatMap((from) => this.#reach(from, donor, { asked, reached }));
-      const fit = next.filter((name) => this.#load(name) <= most).sort();
+      const fit = next.filter((name) => this.#load(name) <= max).sort();
       if (fit.length > 0) return fit.reduce((a, b) => (this.#load(b) < this.#load(a) ? b : a));
       front = next;
     }

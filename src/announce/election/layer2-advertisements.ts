@@ -7,9 +7,9 @@ import {
 import type { Labels, ServiceView } from "../../model/kube/index.ts";
 import type { Scores } from "./layer2-election.ts";
 
-const SHARING_KEYS = ["metallb.io/allow-shared-ip", "metallb.universe.tf/allow-shared-ip"];
+const sharingKeys = ["metallb.io/allow-shared-ip", "metallb.universe.tf/allow-shared-ip"];
 
-const NO_SCORES: Scores = new Map();
+const noScores: Scores = new Map();
 
 /** By pool: lists of matching advertisements, so that Services with the same ones share a list object. */
 const selections = new WeakMap<Pool, Map<string, readonly Layer2Advertisement[]>>();
@@ -55,7 +55,7 @@ export function interfacesOn(
  * (L2-44, L2-45, CFG-37).
  */
 export function scoresOf(advertisements: readonly Layer2Advertisement[]): Scores {
-  if (advertisements.every(({ preference }) => preference.size === 0)) return NO_SCORES;
+  if (advertisements.every(({ preference }) => preference.size === 0)) return noScores;
   const scores = new Map<string, number>();
   for (const { preference } of advertisements) {
     for (const [node, score] of preference) scores.set(node, (scores.get(node) ?? 0) + score);
@@ -76,5 +76,5 @@ export function isSharedButSelected(
 
 /** Whether the Service may share its address with others. */
 export function isShared({ annotations }: Pick<ServiceView, "annotations">): boolean {
-  return SHARING_KEYS.some((key) => Object.hasOwn(annotations, key));
+  return sharingKeys.some((key) => Object.hasOwn(annotations, key));
 }

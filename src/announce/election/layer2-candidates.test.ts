@@ -12,7 +12,7 @@ import { LegacyElection } from "./legacy-election.ts";
 import { ModernElection } from "./modern-election.ts";
 import type { ServiceEndpoint } from "./service-endpoints.ts";
 
-const EXCLUDE = "node.kubernetes.io/exclude-from-external-load-balancers";
+const exclude = "node.kubernetes.io/exclude-from-external-load-balancers";
 
 function node(name: string, conditions: Record<string, string> = {}, labels: Labels = {}): Node {
   const list = Object.entries(conditions).map(([type, status]) => ({ type, status }));
@@ -48,7 +48,7 @@ const serving = (nodeName?: string): ServiceEndpoint => ({
   canServe: true,
 });
 const silent: ServiceEndpoint = { nodeName: "knode1", isReady: false, canServe: false };
-const NODES = new Map(["kmaster", "knode1", "knode2"].map((name) => [name, node(name)]));
+const threeNodes = new Map(["kmaster", "knode1", "knode2"].map((name) => [name, node(name)]));
 
 interface World extends Partial<ElectionSubject> {
   readonly nodes?: ReadonlyMap<string, Node>;
@@ -62,7 +62,7 @@ interface World extends Partial<ElectionSubject> {
 }
 
 function candidates(world: World = {}, wish: ServiceWish = {}) {
-  const { nodes = NODES, abilities, metallbSpeakers = new Set(), announcer } = world;
+  const { nodes = threeNodes, abilities, metallbSpeakers = new Set(), announcer } = world;
   const { speakers = abilities && new Set(nodes.keys()), generation = "modern", ...more } = world;
   const electorate = new Electorate(world.ignoresExcludeLabel ?? false);
   for (const [name, one] of nodes) electorate.setNode(name, one);
@@ -133,8 +133,8 @@ describe("candidates with custom resources", () => {
   });
 
   it("L2-24: must not have the exclude label, whatever its value, unless that is ignored", () => {
-    const nodes = new Map(NODES).set("knode1", node("knode1", {}, { [EXCLUDE]: "false" }));
-    nodes.set("knode2", node("knode2", {}, { [EXCLUDE]: "" }));
+    const nodes = new Map(threeNodes).set("knode1", node("knode1", {}, { [exclude]: "false" }));
+    nodes.set("knode2", node("knode2", {}, { [exclude]: "" }));
     const found = candidates({ nodes });
     assert.deepEqual(order(found), ["kmaster"]);
     assert.match(reasonOf(found, "knode1") ?? "", /exclude-from-external-load-balancers/);
@@ -142,7 +142,7 @@ describe("candidates with custom resources", () => {
   });
 
   it("L2-25: must not have the condition NetworkUnavailable with the value True", () => {
-    const nodes = new Map(NODES).set("knode1", node("knode1", { NetworkUnavailable: "True" }));
+    const nodes = new Map(threeNodes).set("knode1", node("knode1", { NetworkUnavailable: "True" }));
     nodes.set("knode2", node("knode2", { NetworkUnavailable: "Unknown" }));
     const found = candidates({ nodes });
     assert.deepEqual(order(found), ["knode2", "kmaster"]);
@@ -273,9 +273,9 @@ describe("candidates whose speakers report their interfaces", () => {
 
   it("have only the order while one is a MetalLB speaker, whatever the annotations say", () => {
     const pool = poolWith(advertisement({ preempt: false }));
-    const question = { pool, announcer: "kmaster" };
-    assert.deepEqual(order(candidates(question))[0], "kmaster");
-    const found = candidates({ ...question, metallbSpeakers: new Set(["knode1"]) });
+    const request = { pool, announcer: "kmaster" };
+    assert.deepEqual(order(candidates(request))[0], "kmaster");
+    const found = candidates({ ...request, metallbSpeakers: new Set(["knode1"]) });
     assert.deepEqual(order(found)[0], "knode2");
     assert.equal(
       reasonOf(found, "knode2"),
@@ -294,7 +294,7 @@ describe("candidates of v0.9.5", () => {
   const layer2 = { ...legacy, pool: { ...legacy.pool, protocol: "layer2" as const } };
 
   it("L2-40 L2-21 L2-51: are nodes with a ready endpoint in the order of the Service's name, whatever their labels", () => {
-    const nodes = new Map(NODES).set("knode1", node("knode1", {}, { [EXCLUDE]: "" }));
+    const nodes = new Map(threeNodes).set("knode1", node("knode1", {}, { [exclude]: "" }));
     const endpoints = [serving("knode1"), serving("knode2")];
     const found = candidates({ ...layer2, nodes, endpoints });
     assert.deepEqual(order(found), ["knode1", "knode2"]);

@@ -9,7 +9,7 @@ import {
   legacyElectionKey,
 } from "./layer2-election.ts";
 
-const NODES = ["kmaster", "knode1", "knode2"];
+const threeNodes = ["kmaster", "knode1", "knode2"];
 const anyNodes = fc.uniqueArray(fc.string({ minLength: 1, maxLength: 8 }), {
   minLength: 1,
   maxLength: 12,
@@ -17,7 +17,7 @@ const anyNodes = fc.uniqueArray(fc.string({ minLength: 1, maxLength: 8 }), {
 const ipKey = (text: string) => electionKey(parseAddress(text)!);
 
 /** The example of the specification: key, order, and the first 8 bytes of each digest. */
-const EXAMPLE = [
+const example = [
   {
     rule: "L2-41",
     key: ipKey("192.168.1.240"),
@@ -57,10 +57,10 @@ const EXAMPLE = [
 ] as const;
 
 describe("the order of the layer 2 election", () => {
-  for (const { rule, key, order } of EXAMPLE) {
+  for (const { rule, key, order } of example) {
     it(`${rule} L2-43: is that of the example for ${key}`, () => {
       const names = order.map(([name]) => name);
-      assert.deepEqual(electionOrder(NODES, key), names);
+      assert.deepEqual(electionOrder(threeNodes, key), names);
       for (const [name, firstBytes] of order) {
         assert.ok(electionDigest(name, key).startsWith(firstBytes));
       }
@@ -73,12 +73,12 @@ describe("the order of the layer 2 election", () => {
       ["kmaster", 150],
       ["knode1", 100],
     ]);
-    assert.deepEqual(electionOrder(NODES, key, scores), ["kmaster", "knode1", "knode2"]);
+    assert.deepEqual(electionOrder(threeNodes, key, scores), ["kmaster", "knode1", "knode2"]);
     const equal = new Map([
       ["kmaster", 5],
       ["knode1", 5],
     ]);
-    assert.deepEqual(electionOrder(NODES, key, equal), ["knode1", "kmaster", "knode2"]);
+    assert.deepEqual(electionOrder(threeNodes, key, equal), ["knode1", "kmaster", "knode2"]);
   });
 
   it("L2-47: compares node names byte for byte", () => {

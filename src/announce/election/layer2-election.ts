@@ -5,7 +5,7 @@ import { formatAddress, type IpAddress } from "../../protocols/ip/index.ts";
 /** The preference of each node by name. A node without an entry has 0 (L2-44). */
 export type Scores = ReadonlyMap<string, number>;
 
-const NO_SCORES: Scores = new Map();
+const noScores: Scores = new Map();
 
 /** v0.9.5 uses the name of the Service, so two Services with one address can have two owners (L2-40, L2-49). */
 export function legacyElectionKey(serviceKey: string): string {
@@ -26,7 +26,7 @@ export function electionKey(firstIngressIp: IpAddress): string {
 export function electionOrder(
   candidates: Iterable<string>,
   key: string,
-  scores: Scores = NO_SCORES,
+  scores: Scores = noScores,
 ): string[] {
   return [...new Set(candidates)]
     .map((node) => ({ node, score: scores.get(node) ?? 0, digest: electionDigest(node, key) }))

@@ -10,18 +10,18 @@ const on = (nodes: readonly string[]): ServiceEndpoint[] =>
 const without = (dead: readonly string[]) => (order: readonly string[]) =>
   order.filter((node) => !dead.includes(node));
 const allAlive = without([]);
-const NODES = ["kmaster", "knode1", "knode2"];
+const threeNodes = ["kmaster", "knode1", "knode2"];
 
 describe("the election of v0.9.5", () => {
   it("L2-40 L2-22 L2-48: has the next node as owner while the first is dead, and the first again afterwards", () => {
     const election = new LegacyElection();
-    const endpoints = on(NODES);
+    const endpoints = on(threeNodes);
     const winner = (...dead: string[]) =>
       election.elected("default/nginx", endpoints, without(dead));
     assert.equal(winner(), "knode1");
     assert.equal(winner("knode1"), "kmaster");
     assert.equal(winner("knode1", "kmaster"), "knode2");
-    assert.equal(winner(...NODES), undefined);
+    assert.equal(winner(...threeNodes), undefined);
     assert.equal(winner("knode2"), "knode1");
   });
 

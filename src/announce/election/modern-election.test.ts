@@ -16,8 +16,8 @@ import { electionKey, electionOrder } from "./layer2-election.ts";
 import { ModernElection } from "./modern-election.ts";
 import type { ServiceEndpoint } from "./service-endpoints.ts";
 
-const NAMES = Array.from({ length: 24 }, (_, index) => `n${index}`);
-const EXCLUDE = "node.kubernetes.io/exclude-from-external-load-balancers";
+const names = Array.from({ length: 24 }, (_, index) => `n${index}`);
+const exclude = "node.kubernetes.io/exclude-from-external-load-balancers";
 
 type State = "ready" | "unready" | "excluded" | "unreachable" | "gone";
 
@@ -27,11 +27,11 @@ function nodeIn(name: string, state: State): Node | undefined {
     { type: "Ready", status: state === "unready" ? "Unknown" : "True" },
     { type: "NetworkUnavailable", status: state === "unreachable" ? "True" : "False" },
   ];
-  const labels = state === "excluded" ? { [EXCLUDE]: "" } : {};
+  const labels = state === "excluded" ? { [exclude]: "" } : {};
   return { metadata: { name, labels }, status: { conditions } };
 }
 
-const anyName = fc.constantFrom(...NAMES);
+const anyName = fc.constantFrom(...names);
 const anyNames = fc.option(fc.uniqueArray(anyName, { maxLength: 20 }), { nil: undefined });
 const anySelectors = fc.constantFrom(
   [],
@@ -93,7 +93,7 @@ const anyState = fc.constantFrom<State>(
   "gone",
 );
 
-const LAN: InterfaceAbility[] = [
+const lan: InterfaceAbility[] = [
   { name: "eth0", link: "up", families: [4, 6], subnets: [parsePrefix("192.168.1.0/24")!] },
   { name: "mgmt", link: "up", families: [4, 6], subnets: [] },
 ];
@@ -104,10 +104,10 @@ const anyAbility = fc
     isInSubnet: fc.boolean(),
   })
   .map(({ eth0, mgmt, isInSubnet }): AnsweringAbility => {
-    const subnets = isInSubnet ? LAN[0]!.subnets : [];
+    const subnets = isInSubnet ? lan[0]!.subnets : [];
     const interfaces = [
-      { ...LAN[0]!, subnets, link: eth0 },
-      { ...LAN[1]!, link: mgmt },
+      { ...lan[0]!, subnets, link: eth0 },
+      { ...lan[1]!, link: mgmt },
     ];
     return {
       reportsLinks: true,
@@ -156,7 +156,7 @@ function ownerByRules(
     const isFit =
       node === undefined ||
       (conditionStatus(node, "NetworkUnavailable") !== "True" &&
-        !(EXCLUDE in node.metadata.labels!));
+        !(exclude in node.metadata.labels!));
     const isSelecting = advertisements.some((one) => one.nodes?.has(name) ?? true);
     const isServing = endpoints.some((one) => one.canServe && one.nodeName === name);
     return (
@@ -164,12 +164,12 @@ function ownerByRules(
     );
   };
   const scores = new Map(
-    NAMES.map((name) => {
+    names.map((name) => {
       const all = advertisements.map(({ preference }) => preference.get(name) ?? 0);
       return [name, all.reduce((sum, one) => sum + one, 0)];
     }),
   );
-  const order = electionOrder(NAMES.filter(isCandidate), electionKey(ip), scores);
+  const order = electionOrder(names.filter(isCandidate), electionKey(ip), scores);
   return electAnswering(
     () => order,
     { ip, advertisements },
@@ -190,7 +190,7 @@ describe("the election with custom resources", () => {
           else nodes.set(name, node);
           electorate.setNode(name, node);
         };
-        for (const name of NAMES.slice(0, 16)) setNode(name, "ready");
+        for (const name of names.slice(0, 16)) setNode(name, "ready");
         const endpoints: ServiceEndpoint[] = [{ nodeName: "n1", isReady: true, canServe: true }];
         let subject: ElectionSubject = { ...start, endpoints, pool: poolWith([]) };
         let abilities = new Map<string, AnsweringAbility>();
@@ -207,7 +207,7 @@ describe("the election with custom resources", () => {
           const first = ownerByRules(subject, { nodes, speakers, abilities });
           const outcome = election.elect(subject);
           assert.equal(outcome.owner, first);
-          const winners = NAMES.filter((name) => refusalOf(outcome, name) === undefined);
+          const winners = names.filter((name) => refusalOf(outcome, name) === undefined);
           assert.deepEqual(winners, first === undefined ? [] : [first]);
         }
       }),
@@ -217,7 +217,7 @@ describe("the election with custom resources", () => {
 
   const four = (): Electorate => {
     const electorate = new Electorate(false);
-    for (const name of NAMES.slice(0, 4)) electorate.setNode(name, nodeIn(name, "ready"));
+    for (const name of names.slice(0, 4)) electorate.setNode(name, nodeIn(name, "ready"));
     return electorate;
   };
   const service = viewService({
@@ -267,7 +267,7 @@ describe("the election with custom resources", () => {
 
   it("L2-48: finds the next node of the whole order after kept nodes left and a last one joined", () => {
     const everywhere = { ...subject, pool: poolWith([{ ...ad, nodes: undefined }]) };
-    const order = electionOrder(NAMES, electionKey(everywhere.ip));
+    const order = electionOrder(names, electionKey(everywhere.ip));
     const last = order.at(-1) ?? "";
     const electorate = new Electorate(false);
     for (const name of order.slice(0, -1)) electorate.setNode(name, nodeIn(name, "ready"));
@@ -283,9 +283,9 @@ describe("the election with custom resources", () => {
 
   it("L2-44: changes the order at once when preferences change", () => {
     const electorate = new Electorate(false);
-    for (const name of NAMES) electorate.setNode(name, nodeIn(name, "ready"));
+    for (const name of names) electorate.setNode(name, nodeIn(name, "ready"));
     const election = new ModernElection(electorate);
-    const order = electionOrder(NAMES, electionKey(subject.ip));
+    const order = electionOrder(names, electionKey(subject.ip));
     const preferred = order.at(-1) ?? "";
     const winner = (preference: ReadonlyMap<string, number>): string | undefined => {
       const pool = poolWith([{ ...ad, nodes: undefined, preference }]);

@@ -29,7 +29,7 @@ import type { SpreadAddress } from "./spread-groups.ts";
  * How many nodes of each order are kept. If none of them is a candidate any more, most nodes are dead or excluded, and
  * the few others are sorted again.
  */
-const KEPT_NODES = 8;
+const keptNodes = 8;
 
 type Advertisements = readonly Layer2Advertisement[];
 type Names = ReadonlySet<string>;
@@ -257,7 +257,7 @@ export class ModernElection {
     const base = this.#base(subject, advertisements);
     const scores = scoresOf(advertisements);
     const kept = known?.key === key ? this.#updateFront(known, base, scores) : undefined;
-    const front = kept ?? leadingNodes(base, key, scores, KEPT_NODES);
+    const front = kept ?? leadingNodes(base, key, scores, keptNodes);
     const ranking = { ...terms, scores, base, front };
     this.#rankings.set(subject.service.key, ranking);
     return ranking;
@@ -285,14 +285,14 @@ export class ModernElection {
    */
   #updateFront(known: Ranking, base: Names, scores: Scores): readonly string[] | undefined {
     if (known.base === base && known.scores === scores) return known.front;
-    if (known.scores.size > 0 || scores.size > 0 || known.front.length < KEPT_NODES / 2)
+    if (known.scores.size > 0 || scores.size > 0 || known.front.length < keptNodes / 2)
       return undefined;
     const kept = known.front.filter((name) => base.has(name));
     const last = kept.at(-1);
-    if (last === undefined || kept.length < KEPT_NODES / 2) return undefined;
+    if (last === undefined || kept.length < keptNodes / 2) return undefined;
     const added = this.#added(known.base, base);
     if (added.length === 0) return kept;
-    const front = leadingNodes([...kept, ...added], known.key, scores, KEPT_NODES);
+    const front = leadingNodes([...kept, ...added], known.key, scores, keptNodes);
     // After the last kept node there may be others that were never kept, so the list ends there.
     return front.includes(last) ? front.slice(0, front.indexOf(last) + 1) : front;
   }

@@ -1,7 +1,7 @@
 /** The endpoints of a Service in one form, from Endpoints or EndpointSlices. */
 import type { Endpoints, EndpointSlice } from "../../model/kube/index.ts";
 
-const SERVICE_NAME_LABEL = "kubernetes.io/service-name";
+const serviceNameLabel = "kubernetes.io/service-name";
 
 export interface ServiceEndpoint {
   /** Absent if the endpoint belongs to no node. */
@@ -15,7 +15,7 @@ export interface ServiceEndpoint {
 
 /** The key `namespace/name` of the Service that a slice belongs to. Undefined without the label (K8S-5). */
 export function serviceOfSlice({ metadata }: EndpointSlice): string | undefined {
-  const name = metadata.labels?.[SERVICE_NAME_LABEL];
+  const name = metadata.labels?.[serviceNameLabel];
   return name === undefined || name === "" ? undefined : `${metadata.namespace ?? ""}/${name}`;
 }
 

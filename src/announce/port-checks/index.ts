@@ -4,7 +4,7 @@ export {
   type ConnectionOutcome,
   type ConnectionStep,
 } from "./check-connection.ts";
-export { type DueCheck, mostOpenChecks, PortCheck, type PortNews } from "./port-check.ts";
+export { type DueCheck, maxOpenChecks, PortCheck, type PortNews } from "./port-check.ts";
 export {
   diagnosePort,
   type PortResult,

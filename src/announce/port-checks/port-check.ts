@@ -22,7 +22,7 @@ const paces = {
 
 /** A failure is reported when all checks failed for this long. Handovers and the starts of most pods take less. */
 const certainMs = 20_000;
-export const mostOpenChecks = 64;
+export const maxOpenChecks = 64;
 
 /** One port with its state. A changed port gets a new object, so the result of a check that is under way is ignored. */
 export interface CheckedPort {
@@ -105,7 +105,7 @@ export class PortCheck {
 
   /** When `takeDue` has something; infinite: not before the next call of `setPorts` or `finish`. */
   get nextMs(): number {
-    if (this.#open >= mostOpenChecks) return Number.POSITIVE_INFINITY;
+    if (this.#open >= maxOpenChecks) return Number.POSITIVE_INFINITY;
     return Math.min(...Object.values(this.#queues).map(({ nextMs }) => nextMs));
   }
 
@@ -116,7 +116,7 @@ export class PortCheck {
     return due
       .sort((a, b) => a.nextMs - b.nextMs)
       .flatMap((queue) => {
-        const checked = this.#open < mostOpenChecks ? queue.take(nowMs) : undefined;
+        const checked = this.#open < maxOpenChecks ? queue.take(nowMs) : undefined;
         const path = checked?.port.path;
         if (checked === undefined || typeof path !== "object") return [];
         this.#open++;

@@ -110,7 +110,7 @@ function whyNotForwarded(
 }
 
 /** A Service may have hundreds of ports. The message names the worst. */
-const mostInMessage = 10;
+const maxInMessage = 10;
 
 /** The condition Reached. Undefined while a port has no result yet and no other one has a problem. */
 export function reachedCondition(
@@ -123,8 +123,8 @@ export function reachedCondition(
   if (worst === undefined) return undefined;
   const status = statusOfPort(worst);
   if (known.length < ports.length && status !== "False") return undefined;
-  const lines = known.slice(0, mostInMessage).map(({ title, text }) => `${title}: ${text}`);
-  if (known.length > mostInMessage) lines.push(`${known.length - mostInMessage} more ports`);
+  const lines = known.slice(0, maxInMessage).map(({ title, text }) => `${title}: ${text}`);
+  if (known.length > maxInMessage) lines.push(`${known.length - maxInMessage} more ports`);
   return { type: "Reached", status, reason: worst.reason, message: lines.join("; ") };
 }
 

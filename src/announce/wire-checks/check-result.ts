@@ -1,4 +1,4 @@
-/** Determines from the answers to one question which machines answer for an address. */
+/** Determines from the answers to one request which machines answer for an address. */
 import type { MacAddress } from "../../protocols/ip/index.ts";
 
 /**
@@ -102,7 +102,7 @@ export function judge(evidence: Evidence): CheckResult {
 }
 
 /** Whether an operator has to act. */
-export function isTrouble({ seen }: Pick<CheckResult, "seen">): boolean {
+export function isFailure({ seen }: Pick<CheckResult, "seen">): boolean {
   return seen === "nobody" || seen === "wrong" || seen === "two";
 }
 

@@ -3,8 +3,8 @@ import { describe, it } from "node:test";
 import * as fc from "fast-check";
 import { type ForeignUse, type ConflictChange, Conflicts } from "./conflicts.ts";
 
-const FOREIGN = "02:00:00:00:00:99";
-const PERIOD_MS = 2000;
+const foreign = "02:00:00:00:00:99";
+const usualPeriodMs = 2000;
 
 for (const [family, VIP] of [
   ["IPv4", "192.168.1.240"],
@@ -13,7 +13,7 @@ for (const [family, VIP] of [
   describe(`conflicts, ${family}`, () => {
     const addUse = (nowMs: number, more: Partial<ForeignUse> = {}): ForeignUse => ({
       ip: VIP,
-      mac: FOREIGN,
+      mac: foreign,
       on: "eth0",
       kind: "claims",
       confirmed: "no",
@@ -30,18 +30,18 @@ for (const [family, VIP] of [
     it("RFC 5227 section 2.4: one use is reported within five seconds, once, and ends after three minutes", () => {
       const conflicts = owned();
       assert.deepEqual(conflicts.addUse(addUse(10_000)), []);
-      assert.deepEqual(conflicts.tick(12_000, PERIOD_MS), []);
-      const found = conflicts.tick(13_000, PERIOD_MS);
+      assert.deepEqual(conflicts.tick(12_000, usualPeriodMs), []);
+      const found = conflicts.tick(13_000, usualPeriodMs);
       assert.deepEqual(
         found.map(({ kind }) => kind),
         ["reported"],
       );
-      assert.equal(found[0]?.conflict.mac, FOREIGN);
+      assert.equal(found[0]?.conflict.mac, foreign);
       conflicts.addUse(addUse(14_000));
-      assert.deepEqual(conflicts.tick(18_000, PERIOD_MS), []);
-      assert.deepEqual(conflicts.tick(193_000, PERIOD_MS), []);
+      assert.deepEqual(conflicts.tick(18_000, usualPeriodMs), []);
+      assert.deepEqual(conflicts.tick(193_000, usualPeriodMs), []);
       assert.deepEqual(
-        conflicts.tick(194_000, PERIOD_MS).map(({ kind }) => kind),
+        conflicts.tick(194_000, usualPeriodMs).map(({ kind }) => kind),
         ["over"],
       );
       assert.equal(conflicts.isWaiting, false);
@@ -50,18 +50,18 @@ for (const [family, VIP] of [
     it("frames during a takeover are those of the previous owner, unless they go on", () => {
       const conflicts = owned();
       conflicts.addUse(addUse(2900));
-      assert.deepEqual(conflicts.tick(20_000, PERIOD_MS), []);
+      assert.deepEqual(conflicts.tick(20_000, usualPeriodMs), []);
       conflicts.addUse(addUse(20_000));
-      assert.deepEqual(conflicts.tick(22_999, PERIOD_MS), []);
-      assert.equal(conflicts.tick(23_000, PERIOD_MS).length, 1);
+      assert.deepEqual(conflicts.tick(22_999, usualPeriodMs), []);
+      assert.equal(conflicts.tick(23_000, usualPeriodMs).length, 1);
     });
 
     it("frames just before a withdrawal are those of the next owner", () => {
       const conflicts = owned();
       conflicts.addUse(addUse(10_000));
       conflicts.notOwned(VIP);
-      assert.deepEqual(conflicts.tick(13_000, PERIOD_MS), []);
-      assert.deepEqual(conflicts.tick(60_000, PERIOD_MS), []);
+      assert.deepEqual(conflicts.tick(13_000, usualPeriodMs), []);
+      assert.deepEqual(conflicts.tick(60_000, usualPeriodMs), []);
       assert.equal(conflicts.isWaiting, false);
     });
 
@@ -69,9 +69,9 @@ for (const [family, VIP] of [
       const conflicts = owned();
       conflicts.addUse(addUse(100));
       conflicts.addUse(addUse(20_000));
-      assert.deepEqual(conflicts.tick(20_500, PERIOD_MS), []);
+      assert.deepEqual(conflicts.tick(20_500, usualPeriodMs), []);
       conflicts.notOwned(VIP);
-      assert.deepEqual(conflicts.tick(60_000, PERIOD_MS), []);
+      assert.deepEqual(conflicts.tick(60_000, usualPeriodMs), []);
     });
 
     it("gratuitous frames of another metallb-ts speaker are no conflict, unless they go on for three seconds", () => {
@@ -79,12 +79,12 @@ for (const [family, VIP] of [
       for (const nowMs of [10_000, 11_000, 12_900]) {
         conflicts.addUse(addUse(nowMs, { isMember: true }));
       }
-      assert.deepEqual(conflicts.tick(42_899, PERIOD_MS), []);
-      conflicts.tick(42_900, PERIOD_MS);
+      assert.deepEqual(conflicts.tick(42_899, usualPeriodMs), []);
+      conflicts.tick(42_900, usualPeriodMs);
       assert.equal(conflicts.isWaiting, false);
       conflicts.addUse(addUse(50_000, { isMember: true }));
       conflicts.addUse(addUse(53_000, { isMember: true }));
-      assert.equal(conflicts.tick(53_000, PERIOD_MS).length, 1);
+      assert.equal(conflicts.tick(53_000, usualPeriodMs).length, 1);
     });
 
     it("a machine that answered the wire check twice is reported at once", () => {
@@ -97,7 +97,7 @@ for (const [family, VIP] of [
       assert.deepEqual(conflicts.addUse(addUse(6, { confirmed: "twice" })), []);
       assert.deepEqual(
         [...conflicts.reportedFor(VIP)].map(({ mac }) => mac),
-        [FOREIGN],
+        [foreign],
       );
     });
 
@@ -110,7 +110,7 @@ for (const [family, VIP] of [
         [...conflicts.reportedFor(VIP)].map(({ kind }) => kind),
         ["instead"],
       );
-      assert.equal(conflicts.tick(240_000, PERIOD_MS)[0]?.kind, "over");
+      assert.equal(conflicts.tick(240_000, usualPeriodMs)[0]?.kind, "over");
       assert.equal(conflicts.isWaiting, false);
     });
 
@@ -129,7 +129,7 @@ for (const [family, VIP] of [
       for (let index = 0; index < 10_000; index++) {
         conflicts.addUse(addUse(10_000, { mac: `02:00:00:00:00:${index}` }));
       }
-      assert.equal(conflicts.tick(13_000, PERIOD_MS).length, 8);
+      assert.equal(conflicts.tick(13_000, usualPeriodMs).length, 8);
       assert.equal(conflicts.overflow, 10_000 - 8);
     });
   });
@@ -159,7 +159,7 @@ describe("conflicts", () => {
         let nowMs = 0;
         for (const { ip, mac, afterMs, confirmed, what } of events) {
           nowMs += afterMs;
-          hear(conflicts.tick(nowMs, PERIOD_MS));
+          hear(conflicts.tick(nowMs, usualPeriodMs));
           if (what === "owned") conflicts.owned(ip, nowMs);
           if (what === "notOwned") conflicts.notOwned(ip);
           if (what === "forget") {
@@ -185,7 +185,7 @@ describe("conflicts", () => {
             found,
           );
         }
-        assert.equal(conflicts.tick(nowMs + 200_000, PERIOD_MS).length, found.size);
+        assert.equal(conflicts.tick(nowMs + 200_000, usualPeriodMs).length, found.size);
         assert.equal(conflicts.isWaiting, false);
       }),
     );

@@ -107,7 +107,7 @@ export class Conflicts {
 
   /**
    * Returns conflicts that began or ended. To be called at least once a second while `isWaiting`. `periodMs`: time
-   * between two checks of an address. A machine that only answers questions shows itself no more often.
+   * between two checks of an address. A machine that only answers requests shows itself no more often.
    */
   tick(nowMs: number, periodMs: number): ConflictChange[] {
     const silenceLimitMs = Math.max(silentMs, silentPeriods * periodMs);

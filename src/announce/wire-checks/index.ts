@@ -1,8 +1,8 @@
 /** Checks on the network: which machine answers for an address, address conflicts, and free addresses. */
 export { Assignments, type OwnedService } from "./assignments.ts";
 export { type ForeignUse, type Conflict, Conflicts, type ConflictChange } from "./conflicts.ts";
-export { type CheckResult, isAnsweredByOthers, isTrouble } from "./check-result.ts";
-export { identityFreshMs, IdentityQuestions, identityWindowMs } from "./identity-questions.ts";
+export { type CheckResult, isAnsweredByOthers, isFailure } from "./check-result.ts";
+export { identityFreshMs, IdentityRequests, identityWindowMs } from "./identity-requests.ts";
 export { wireConditions } from "./condition-reasons.ts";
 export { periodMs } from "./pace.ts";
 export { maxGossipedMacs } from "./gossiped-macs.ts";

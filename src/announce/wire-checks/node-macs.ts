@@ -14,7 +14,7 @@ type ByInterface = Map<string, Set<MacAddress>>;
 interface Known {
   readonly askedMs: number;
   readonly current: ByInterface;
-  /** The last answers to earlier questions, on each interface. */
+  /** The last answers to earlier requests, on each interface. */
   readonly before: ByInterface;
   /** Interfaces on which the node has ever answered. */
   readonly seenOn: Set<string>;
@@ -45,7 +45,7 @@ export class NodeMacs {
   }
 
   /**
-   * Takes an answer to an open question. Unsolicited messages do not count, since any machine could pretend to be the
+   * Takes an answer to an open request. Unsolicited messages do not count, since any machine could pretend to be the
    * node with them.
    */
   addAnswer(node: string, { on, mac }: AddressAnswer, nowMs: number): void {
@@ -62,7 +62,7 @@ export class NodeMacs {
     return this.#known.get(node)?.seenOn.has(on) ?? false;
   }
 
-  /** The MAC addresses that answer now. While answers are accepted, those to the previous question count too. */
+  /** The MAC addresses that answer now. While answers are accepted, those to the previous request count too. */
   of(node: string, on: string, nowMs: number): ReadonlySet<MacAddress> {
     const known = this.#known.get(node);
     if (known === undefined) return none;

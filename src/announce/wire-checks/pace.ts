@@ -1,9 +1,9 @@
-/** Limits the questions: few on a quiet network, and never many at once. */
+/** Limits the requests: few on a quiet network, and never many at once. */
 
-/** Questions of one node: ten at once, then 50 a second in any case. */
+/** Requests of one node: ten at once, then 50 a second in any case. */
 const atOnce = 10;
 const perMs = 50 / 1000;
-/** Questions of all speakers together without changes: 20 a second. */
+/** Requests of all speakers together without changes: 20 a second. */
 const togetherPerMs = 20 / 1000;
 /** The shortest time between two checks of an address. With few addresses a problem shows within five seconds. */
 const shortestPeriodMs = 2000;
@@ -13,13 +13,13 @@ export function periodMs(addresses: number): number {
   return Math.max(shortestPeriodMs, addresses / togetherPerMs);
 }
 
-/** A token bucket for the questions of one node. */
+/** A token bucket for the requests of one node. */
 export class Pace {
   #left = atOnce;
   #atMs: number | undefined;
 
   /**
-   * Whether a question may be sent now. Further questions that belong to it may take the budget below zero, which
+   * Whether a request may be sent now. Further requests that belong to it may take the budget below zero, which
    * delays later ones.
    */
   canAsk(nowMs: number): boolean {

@@ -13,9 +13,9 @@ import { seenOfService } from "./seen-condition.ts";
 import { WireCheck, type WireCommand, type WireEvent } from "./wire-check.ts";
 
 const ip = (text: string): IpAddress => parseAddress(text) as IpAddress;
-const OWNER = "02:00:00:00:00:01";
-const FOREIGN = "02:00:00:00:00:99";
-const SECOND = "02:00:00:00:00:98";
+const ownerMac = "02:00:00:00:00:01";
+const foreign = "02:00:00:00:00:99";
+const second = "02:00:00:00:00:98";
 
 type Unstamped<E> = E extends WireEvent ? Omit<E, "nowMs"> : never;
 
@@ -26,7 +26,7 @@ class Wire {
   readonly answers = new Map<string, string[]>();
   readonly asked: { atMs: number; ip: string }[] = [];
   readonly commands: WireCommand[] = [];
-  /** Whether the next packet, a question or an answer, is lost. */
+  /** Whether the next packet, a request or an answer, is lost. */
   loses: () => boolean = () => false;
   readonly #heard: { atMs: number; ip: string; mac: string }[] = [];
   #timerMs: number | undefined;
@@ -102,10 +102,10 @@ for (const [family, VIP, NODE] of [
 ] as const) {
   describe(`wire check, ${family}`, () => {
     /** n2 is the asker and n1 the owner, whose kernel answers for its own address. */
-    function cluster(answers: string[] = [OWNER]): Wire {
+    function cluster(answers: string[] = [ownerMac]): Wire {
       const wire = new Wire();
       wire.step({ kind: "node", name: "n1", addresses: [ip(NODE)] });
-      wire.answers.set(NODE, [OWNER]);
+      wire.answers.set(NODE, [ownerMac]);
       wire.answers.set(VIP, answers);
       wire.own(VIP);
       return wire;
@@ -148,7 +148,7 @@ for (const [family, VIP, NODE] of [
       wire.run(1600);
       wire.answers.set(VIP, []);
       wire.run(1000);
-      wire.answers.set(VIP, [OWNER]);
+      wire.answers.set(VIP, [ownerMac]);
       wire.run(5000);
       assert.deepEqual(wire.found(), [`${VIP} yes`]);
     });
@@ -159,15 +159,15 @@ for (const [family, VIP, NODE] of [
       wire.answers.set(VIP, []);
       wire.run(5000);
       assert.deepEqual(wire.found(), [`${VIP} yes`, `${VIP} nobody`]);
-      wire.answers.set(VIP, [OWNER]);
+      wire.answers.set(VIP, [ownerMac]);
       wire.run(5000);
       assert.deepEqual(wire.found().at(-1), `${VIP} yes`);
     });
 
     it("names a machine that answers instead of the owner, or beside it, within five seconds", () => {
       for (const [answers, seen, received] of [
-        [[FOREIGN], "wrong", `${VIP} ${FOREIGN} instead`],
-        [[FOREIGN, OWNER], "two", `${VIP} ${FOREIGN}`],
+        [[foreign], "wrong", `${VIP} ${foreign} instead`],
+        [[foreign, ownerMac], "two", `${VIP} ${foreign}`],
       ] as const) {
         const wire = cluster();
         wire.run(2600);
@@ -179,7 +179,7 @@ for (const [family, VIP, NODE] of [
     });
 
     it("reports a machine again if it returns or answers alone now, and not without a change", () => {
-      const wire = cluster([OWNER, FOREIGN]);
+      const wire = cluster([ownerMac, foreign]);
       const news = (): string[] =>
         wire.commands
           .splice(0)
@@ -190,12 +190,12 @@ for (const [family, VIP, NODE] of [
           );
       wire.run(20_000);
       assert.deepEqual(news(), ["too"]);
-      wire.answers.set(VIP, [FOREIGN]);
+      wire.answers.set(VIP, [foreign]);
       wire.run(20_000);
       assert.deepEqual(news(), ["instead"]);
-      wire.answers.set(VIP, [OWNER]);
+      wire.answers.set(VIP, [ownerMac]);
       wire.run(20_000);
-      wire.answers.set(VIP, [OWNER, FOREIGN]);
+      wire.answers.set(VIP, [ownerMac, foreign]);
       wire.run(20_000);
       assert.deepEqual(news(), ["too"]);
     });
@@ -206,15 +206,15 @@ for (const [family, VIP, NODE] of [
       wire.loses = () => random() < 0.05;
       wire.run(3_600_000);
       assert.deepEqual(wire.found(), [`${VIP} yes`]);
-      wire.answers.set(VIP, [OWNER, FOREIGN]);
+      wire.answers.set(VIP, [ownerMac, foreign]);
       wire.run(3_600_000);
       assert.deepEqual(wire.found(), [`${VIP} yes`, `${VIP} two`]);
     });
 
     it("reports nothing during a handover, in which both nodes answer", () => {
-      const wire = cluster([OWNER, SECOND]);
+      const wire = cluster([ownerMac, second]);
       wire.run(1000);
-      wire.answers.set(VIP, [OWNER]);
+      wire.answers.set(VIP, [ownerMac]);
       wire.run(6000);
       assert.deepEqual([wire.found(), wire.otherAnswers()], [[`${VIP} yes`], []]);
     });
@@ -229,10 +229,10 @@ for (const [family, VIP, NODE] of [
     it("L2-184: silence counts on an interface where the owner is known, even if a machine answers on another one", () => {
       for (const isSaid of [false, true]) {
         const { seen } = judge({
-          answers: [{ mac: SECOND, on: "eth1" }],
+          answers: [{ mac: second, on: "eth1" }],
           owners: ["n1"],
-          macsOf: (_, on) => new Set(on === "eth0" ? [OWNER] : []),
-          knownMacsOf: (_, on) => new Set(on === "eth0" ? [OWNER] : []),
+          macsOf: (_, on) => new Set(on === "eth0" ? [ownerMac] : []),
+          knownMacsOf: (_, on) => new Set(on === "eth0" ? [ownerMac] : []),
           isGossipedBy: () => isSaid,
           isExcludedBy: () => false,
           wasSeenOn: (_, on) => on === "eth0",
@@ -244,10 +244,10 @@ for (const [family, VIP, NODE] of [
 
     it("L2-183: silence on an interface where the owner was known has its own reason, even if it answers in another network", () => {
       const { seen, why } = judge({
-        answers: [{ mac: SECOND, on: "eth1" }],
+        answers: [{ mac: second, on: "eth1" }],
         owners: ["n1"],
         macsOf: () => new Set(),
-        knownMacsOf: (_, on) => new Set(on === "eth0" ? [OWNER] : []),
+        knownMacsOf: (_, on) => new Set(on === "eth0" ? [ownerMac] : []),
         isGossipedBy: () => true,
         isExcludedBy: () => false,
         wasSeenOn: (_, on) => on === "eth0",
@@ -257,7 +257,7 @@ for (const [family, VIP, NODE] of [
     });
 
     it("L2-183: if the owner's node does not answer for its own address either, the result is unknown, with the reason", () => {
-      const wire = cluster([OWNER]);
+      const wire = cluster([ownerMac]);
       wire.run(10_000);
       for (const silent of [VIP, NODE]) wire.answers.set(silent, []);
       wire.run(10_000);
@@ -265,44 +265,44 @@ for (const [family, VIP, NODE] of [
       const result = wire.check.resultOf(VIP)!;
       const condition = seenOfService("n1", [[VIP, result]]);
       assert.deepEqual([condition?.status, condition?.reason], ["Unknown", "OwnerSilent"]);
-      wire.answers.set(VIP, [OWNER]);
-      wire.answers.set(NODE, [OWNER]);
+      wire.answers.set(VIP, [ownerMac]);
+      wire.answers.set(NODE, [ownerMac]);
       wire.run(10_000);
       assert.equal(wire.found().at(-1), `${VIP} yes`);
     });
 
     it("only records answers on an interface where the owner's own address is not answered", () => {
-      const wire = cluster([FOREIGN]);
+      const wire = cluster([foreign]);
       wire.answers.set(NODE, []);
       wire.run(6000);
       assert.deepEqual([wire.found(), wire.otherAnswers()], [[`${VIP} unknown stranger`], []]);
     });
 
     it("L2-100 L2-191: an answer is the owner's if its own speaker publishes the MAC address, and not if another one does", () => {
-      for (const node of [[], [OWNER]]) {
-        const wire = cluster([SECOND, ...node]);
+      for (const node of [[], [ownerMac]]) {
+        const wire = cluster([second, ...node]);
         wire.answers.set(NODE, node);
-        const macs = [SECOND, OWNER].map((mac) => [mac, "n1"] as const);
+        const macs = [second, ownerMac].map((mac) => [mac, "n1"] as const);
         wire.step({ kind: "macs", macs: new Map(macs) });
         wire.run(6000);
         assert.deepEqual([wire.found(), wire.otherAnswers()], [[`${VIP} yes`], []]);
       }
-      const wire = cluster([SECOND, OWNER]);
-      wire.step({ kind: "macs", macs: new Map([[SECOND, "n3"]]) });
+      const wire = cluster([second, ownerMac]);
+      wire.step({ kind: "macs", macs: new Map([[second, "n3"]]) });
       wire.run(6000);
-      assert.deepEqual([wire.found(), wire.otherAnswers()], [[`${VIP} two`], [`${VIP} ${SECOND}`]]);
+      assert.deepEqual([wire.found(), wire.otherAnswers()], [[`${VIP} two`], [`${VIP} ${second}`]]);
     });
 
     it("a machine that answers for the node and its addresses alike (proxy ARP) is recognised, as the owner's speaker publishes its MAC addresses", () => {
-      const wire = cluster([OWNER, FOREIGN]);
-      wire.answers.set(NODE, [OWNER, FOREIGN]);
-      wire.step({ kind: "macs", macs: new Map([[OWNER, "n1"]]) });
+      const wire = cluster([ownerMac, foreign]);
+      wire.answers.set(NODE, [ownerMac, foreign]);
+      wire.step({ kind: "macs", macs: new Map([[ownerMac, "n1"]]) });
       wire.run(6000);
       assert.deepEqual(
         [wire.found(), wire.otherAnswers()],
-        [[`${VIP} two`], [`${VIP} ${FOREIGN}`]],
+        [[`${VIP} two`], [`${VIP} ${foreign}`]],
       );
-      assert.equal(wire.check.nodeWith(FOREIGN), undefined);
+      assert.equal(wire.check.nodeWith(foreign), undefined);
     });
 
     it("expects no answer on interfaces that the advertisements do not list", () => {
@@ -314,11 +314,11 @@ for (const [family, VIP, NODE] of [
 
     it("a single speaker reports an unknown result, but still finds other machines that answer", () => {
       const wire = new Wire("n1", ["n1"]);
-      wire.answers.set(VIP, [FOREIGN]);
+      wire.answers.set(VIP, [foreign]);
       wire.own(VIP);
       wire.run(5000);
       assert.deepEqual(wire.found(), [`${VIP} unknown alone`]);
-      assert.deepEqual(wire.otherAnswers(), [`${VIP} ${FOREIGN}`]);
+      assert.deepEqual(wire.otherAnswers(), [`${VIP} ${foreign}`]);
     });
 
     it("after a change of the owner the result is reported again, even if the answer is the same", () => {
@@ -334,8 +334,8 @@ for (const [family, VIP, NODE] of [
     it("a MAC address from an unsolicited message does not count as a node's", () => {
       const wire = cluster();
       wire.run(3000);
-      wire.step({ kind: "answer", ip: ip(NODE), on: "eth0", mac: FOREIGN });
-      wire.answers.set(VIP, [FOREIGN, OWNER]);
+      wire.step({ kind: "answer", ip: ip(NODE), on: "eth0", mac: foreign });
+      wire.answers.set(VIP, [foreign, ownerMac]);
       wire.run(5000);
       assert.deepEqual(wire.found().at(-1), `${VIP} two`);
     });
@@ -345,12 +345,12 @@ for (const [family, VIP, NODE] of [
       wire.run(10_000);
       for (let turn = 0; turn < 10; turn++) {
         wire.step({ kind: "node", name: "n1", addresses: [ip(NODE)] });
-        assert.equal(wire.check.nodeWith(OWNER), "n1");
+        assert.equal(wire.check.nodeWith(ownerMac), "n1");
         wire.run(4000);
       }
       assert.equal(wire.asked.filter((one) => one.ip === NODE).length, 1);
       wire.step({ kind: "node", name: "n1", addresses: [] });
-      assert.equal(wire.check.nodeWith(OWNER), undefined);
+      assert.equal(wire.check.nodeWith(ownerMac), undefined);
     });
 
     it("forged answers that change each time are reported once, and cause a limited number of questions", () => {
@@ -458,8 +458,8 @@ describe("wire check", () => {
   it("two services of v0.9.5 on one address have two owners, and both may answer (L2-49)", () => {
     const wire = new Wire("n3", ["n1", "n2", "n3"]);
     for (const [node, mac] of [
-      ["n1", OWNER],
-      ["n2", SECOND],
+      ["n1", ownerMac],
+      ["n2", second],
     ] as const) {
       const own = `192.168.1.${node.slice(1)}`;
       wire.step({ kind: "node", name: node, addresses: [ip(own)] });
@@ -468,28 +468,32 @@ describe("wire check", () => {
       wire.own("192.168.1.240", node, { service: `shop/${node}` });
     }
     wire.step({ kind: "speakers", names: new Set(["n3"]) });
-    wire.answers.set("192.168.1.240", [OWNER, SECOND]);
+    wire.answers.set("192.168.1.240", [ownerMac, second]);
     wire.run(5000);
     assert.deepEqual(wire.found().at(-1), "192.168.1.240 yes");
   });
 
   it("the condition of a Service has the worst result of its addresses and names all", () => {
-    const good = { seen: "yes", answers: [{ mac: OWNER, on: "eth0" }], otherAnswers: [] } as const;
-    const bad = { ...good, seen: "two", otherAnswers: [{ mac: FOREIGN, on: "eth0" }] } as const;
+    const good = {
+      seen: "yes",
+      answers: [{ mac: ownerMac, on: "eth0" }],
+      otherAnswers: [],
+    } as const;
+    const bad = { ...good, seen: "two", otherAnswers: [{ mac: foreign, on: "eth0" }] } as const;
     assert.deepEqual(seenOfService("n1", []), undefined);
     const both = [
       ["192.168.1.240", good],
       ["fd00::240", bad],
     ] as const;
-    const named = seenOfService("n1", both, (mac) => (mac === FOREIGN ? "n3" : undefined));
-    assert.match(named?.message ?? "", new RegExp(`and so does ${FOREIGN} of node "n3"$`));
+    const named = seenOfService("n1", both, (mac) => (mac === foreign ? "n3" : undefined));
+    assert.match(named?.message ?? "", new RegExp(`and so does ${foreign} of node "n3"$`));
     assert.deepEqual(seenOfService("n1", both), {
       type: "Seen",
       status: "False",
       reason: "TwoAnswer",
       message:
-        `192.168.1.240 is answered by ${OWNER}; ` +
-        `${OWNER} of node "n1" answers for fd00::240, and so does ${FOREIGN}`,
+        `192.168.1.240 is answered by ${ownerMac}; ` +
+        `${ownerMac} of node "n1" answers for fd00::240, and so does ${foreign}`,
     });
     const alone = { seen: "unknown", why: "alone", answers: [], otherAnswers: [] } as const;
     assert.equal(seenOfService("n1", [["192.168.1.240", alone]])?.reason, "NoOtherSpeaker");

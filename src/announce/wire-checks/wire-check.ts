@@ -17,15 +17,15 @@ import {
   isAnsweredByOthers,
   isAnsweredByOwner,
   isSameResult,
-  isTrouble,
+  isFailure,
   judge,
   type Seen,
 } from "./check-result.ts";
 import { Neighbours } from "./neighbours.ts";
 import { NodeMacs } from "./node-macs.ts";
-import { OpenQuestions } from "./open-questions.ts";
+import { OpenRequests } from "./open-requests.ts";
 import { Pace, periodMs } from "./pace.ts";
-import { Questions, type Urgency } from "./questions.ts";
+import { Requests, type Urgency } from "./requests.ts";
 import { GossipedMacs } from "./gossiped-macs.ts";
 
 /** Time in which answers are collected. */
@@ -60,7 +60,7 @@ export type WireEvent = { readonly nowMs: number } & (
 type EventOf<Kind extends WireEvent["kind"]> = Extract<WireEvent, { kind: Kind }>;
 
 export type WireCommand =
-  /** Send a question on every interface. */
+  /** Send a request on every interface. */
   | { readonly kind: "ask"; readonly ip: IpAddress }
   /** Send the event `timer` once after this time; replaces the previous timer. */
   | { readonly kind: "set-timer"; readonly ms: number }
@@ -98,13 +98,13 @@ export class WireCheck {
   readonly #nodes = new NodeMacs(windowMs);
   readonly #addressesOf = new Map<string, readonly IpAddress[]>();
   readonly #nodeWith = new Map<string, string>();
-  readonly #questions = new Questions();
+  readonly #requests = new Requests();
   readonly #pace = new Pace();
-  readonly #open = new OpenQuestions(windowMs);
+  readonly #open = new OpenRequests(windowMs);
   readonly #results = new Map<string, CheckResult>();
   /** Addresses with a bad result, which may come from a lost packet or a handover. They are checked again at once. */
   readonly #doubted = new Set<string>();
-  /** MAC addresses of other machines that answered the last question. */
+  /** MAC addresses of other machines that answered the last request. */
   readonly #otherAnswers = new Map<string, ReadonlySet<MacAddress>>();
   readonly #gossiped = new GossipedMacs();
   #interfaces: Readonly<Record<4 | 6, readonly string[]>> = { 4: [], 6: [] };
@@ -148,8 +148,8 @@ export class WireCheck {
   }
 
   /** Addresses with a problem that an operator has to solve. */
-  *troubles(): IterableIterator<readonly [ip: string, seen: Seen]> {
-    for (const [ip, result] of this.#results) if (isTrouble(result)) yield [ip, result.seen];
+  *failures(): IterableIterator<readonly [ip: string, seen: Seen]> {
+    for (const [ip, result] of this.#results) if (isFailure(result)) yield [ip, result.seen];
   }
 
   resultOf(ip: string): CheckResult | undefined {
@@ -236,12 +236,12 @@ export class WireCheck {
       const text = formatAddress(ip);
       if (!this.assignments.isCheckedHere(text)) continue;
       this.#forget(text);
-      this.#questions.add(text, urgency, nowMs);
+      this.#requests.add(text, urgency, nowMs);
     }
   }
 
   #forget(ip: string): void {
-    this.#questions.remove(ip);
+    this.#requests.remove(ip);
     this.#open.remove(ip);
     this.#results.delete(ip);
     this.#doubted.delete(ip);
@@ -259,7 +259,7 @@ export class WireCheck {
     const commands: WireCommand[] = [];
     const period = periodMs(this.assignments.addressCount);
     while (this.#pace.canAsk(nowMs)) {
-      const next = this.#questions.next(nowMs, period, commands.length > 0);
+      const next = this.#requests.next(nowMs, period, commands.length > 0);
       if (next === undefined || next.dueMs > nowMs) break;
       commands.push(...this.#ask(next.ip, nowMs));
     }
@@ -280,13 +280,13 @@ export class WireCheck {
       asked.push(...(this.#addressesOf.get(owner) ?? []));
     }
     asked.push(ip);
-    this.#questions.asked(text, nowMs);
+    this.#requests.asked(text, nowMs);
     this.#open.add(ip, isDoubted ? asked : [], nowMs);
     return this.#send(asked);
   }
 
   /**
-   * After an unexpected result questions are repeated, as a question or its answer may be lost once more. Many losses
+   * After an unexpected result requests are repeated, as a request or its answer may be lost once more. Many losses
    * at once have another cause.
    */
   #askAgain(nowMs: number): WireCommand[] {
@@ -336,7 +336,7 @@ export class WireCheck {
     const judged = judge(this.#evidence(ip, answers, nowMs));
     const isSecond = this.#doubted.delete(ip);
     const before = this.#results.get(ip);
-    // The other machine may have missed only this question.
+    // The other machine may have missed only this request.
     const isMissed = judged.seen === "yes" && isAnsweredByOthers(before);
     if (!isSecond && isMissed) return this.#checkAgain(ip, nowMs);
     const result = { ...judged, otherAnswers: this.#repeatedIn(ip, judged.otherAnswers) };
@@ -364,7 +364,7 @@ export class WireCheck {
     this.#results.set(ip, result);
     const isChanged = !isSameResult(before, result);
     const isInstead = result.seen === "wrong";
-    const isNewProblem = isChanged && isTrouble(result);
+    const isNewProblem = isChanged && isFailure(result);
     return [
       ...(isChanged ? [{ kind: "found", ip, result, before } as const] : []),
       ...result.otherAnswers.map(
@@ -375,7 +375,7 @@ export class WireCheck {
 
   #checkAgain(ip: string, nowMs: number): WireCommand[] {
     this.#doubted.add(ip);
-    this.#questions.add(ip, "doubted", nowMs);
+    this.#requests.add(ip, "doubted", nowMs);
     return [];
   }
 
@@ -388,7 +388,7 @@ export class WireCheck {
   }
 
   #wake(nowMs: number): WireCommand[] {
-    const next = this.#questions.next(nowMs, periodMs(this.assignments.addressCount));
+    const next = this.#requests.next(nowMs, periodMs(this.assignments.addressCount));
     const askMs = next === undefined ? Number.POSITIVE_INFINITY : this.#whenAsked(next, nowMs);
     const atMs = Math.min(this.#open.nextMs(), askMs);
     if (atMs >= this.#wakeMs) return [];

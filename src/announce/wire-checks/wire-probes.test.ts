@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { type IpAddress, parseAddress } from "../../protocols/ip/index.ts";
 import { type ProbeSighting, WireProbes } from "./wire-probes.ts";
 
-const FOREIGN = "02:00:00:00:00:99";
+const foreign = "02:00:00:00:00:99";
 const eth0 = new Set(["eth0"]);
 
 for (const [family, text] of [
@@ -14,7 +14,7 @@ for (const [family, text] of [
     const ip = parseAddress(text) as IpAddress;
     const sighting = (more: Partial<ProbeSighting> = {}): ProbeSighting => ({
       ip,
-      mac: FOREIGN,
+      mac: foreign,
       on: "eth0",
       kind: "answers",
       ...more,
@@ -44,7 +44,7 @@ for (const [family, text] of [
         probes.begin(ip, eth0, 0);
         assert.deepEqual(probes.takeSighting(sighting({ on: "eth1" })), [], "not asked there");
         assert.deepEqual(probes.takeSighting(sighting({ kind })), [
-          { kind: "result", ip, result: { kind: "used", mac: FOREIGN, on: "eth0", how } },
+          { kind: "result", ip, result: { kind: "used", mac: foreign, on: "eth0", how } },
         ]);
         assert.deepEqual(probes.takeSighting(sighting({ kind })), [], "once");
         assert.ok(probes.isIdle);

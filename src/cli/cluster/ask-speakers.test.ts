@@ -121,9 +121,9 @@ describe("the speakers of a cluster", () => {
     assert.deepEqual([calm.status, calm.err], [0, ""]);
     assert.match(calm.out, /^NODE .*\nn1 +packet sockets +2 +7 +not looked at: no\nn2 .*\n$/);
     show("n2", [{ self: "n2", advice: "set strictARP", layer2, wire }]);
-    const troubled = await run(runStatus);
-    assert.equal(troubled.status, 1);
-    assert.match(troubled.out, /\n\nspeaker of node n2\n {2}set strictARP\n/);
+    const withFindings = await run(runStatus);
+    assert.equal(withFindings.status, 1);
+    assert.match(withFindings.out, /\n\nspeaker of node n2\n {2}set strictARP\n/);
     assert.match((await run(runStatus, "--node", "n1")).out, /^speaker of node n1\n/);
     const json = await run(runStatus, "-o", "json");
     assert.deepEqual(

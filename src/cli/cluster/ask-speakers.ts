@@ -14,7 +14,7 @@ export type PageAnswer =
       /** The node of the speaker; only set for speakers of a cluster. */
       readonly node?: string;
       readonly text: string;
-      /** When the question was sent and the answer received, by this machine's clock. */
+      /** When the request was sent and the answer received, by this machine's clock. */
       readonly askedMs: readonly [from: number, to: number];
     }
   | { readonly from: string; readonly node?: string; readonly error: string };
@@ -78,7 +78,7 @@ async function askUrl(url: string): Promise<PageAnswer> {
 }
 
 /** The number of kubectl processes that run at the same time. */
-const mostAtOnce = 8;
+const maxAtOnce = 8;
 
 async function askCluster(
   page: string,
@@ -105,7 +105,7 @@ async function askCluster(
   const askOneByOne = async (): Promise<void> => {
     for (const [index, pod] of waiting) answers[index] = await askPod(page, pod, kubectl);
   };
-  await Promise.all(Array.from({ length: mostAtOnce }, askOneByOne));
+  await Promise.all(Array.from({ length: maxAtOnce }, askOneByOne));
   return answers;
 }
 
@@ -122,7 +122,7 @@ async function askPod(
   kubectl: Kubectl & { mayForward: boolean },
 ): Promise<PageAnswer> {
   const of = { from: `speaker of node ${pod.node}, pod ${pod.name}`, node: pod.node };
-  if (pod.trouble !== undefined) return { ...of, error: pod.trouble };
+  if (pod.error !== undefined) return { ...of, error: pod.error };
   if (kubectl.mayForward) {
     const port = new URL(pod.pagesAt ?? pageOfThisNode(page)).port || "80";
     const forwarded = await readForwarded(pod.name, { port, page }, kubectl);

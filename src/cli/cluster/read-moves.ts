@@ -11,7 +11,7 @@ export type MovesAnswer = { readonly moves: readonly PastMove[] } | { readonly u
 /** The namespace of events about Nodes, which have no namespace. */
 const namespaceOfNodes = "default";
 /** Covers the last hour, unless the API server is configured to keep events longer. */
-const mostEvents = 500;
+const maxEvents = 500;
 
 /** Throws `UnreadableError` if the cluster cannot be found. If the user may not read events, the result says so. */
 export function readMoves(
@@ -40,6 +40,6 @@ async function eventsIn(
   fieldSelector: string,
 ): Promise<KubeEvent[]> {
   const ref = { group: "", version: "v1", plural: "events", namespace };
-  const { items } = await client.list<KubeEvent>(ref, { fieldSelector, limit: mostEvents });
+  const { items } = await client.list<KubeEvent>(ref, { fieldSelector, limit: maxEvents });
   return items;
 }

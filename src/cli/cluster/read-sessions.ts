@@ -36,7 +36,7 @@ export interface RouteReport extends PlannedRoute {
 }
 
 /** More prefixes or nodes would make the answer slow, and hide the rest of it. */
-const mostNodes = 16;
+const maxNodes = 16;
 
 /** In the order of the routes, of at most 16 nodes. */
 export async function readSessions(
@@ -44,7 +44,7 @@ export async function readSessions(
   place: ClusterPlace,
   env: NodeJS.ProcessEnv,
 ): Promise<readonly RouteReport[]> {
-  const node = [...new Set(routes.map((one) => one.node))].slice(0, mostNodes);
+  const node = [...new Set(routes.map((one) => one.node))].slice(0, maxNodes);
   if (node.length === 0) return [];
   const pages = new Map<string, BgpPage | string>();
   try {

@@ -36,8 +36,8 @@ const reasons = [
   "AddressInUse",
 ];
 const order = ["Announced", "Seen", "Reached", "Conflict"];
-const mostEvents = 10;
-const mostRead = 500;
+const maxEvents = 10;
+const maxRead = 500;
 
 /**
  * Throws `UnreadableError` if the cluster cannot be found. If the user may not read some objects, the result says so.
@@ -83,10 +83,10 @@ async function eventsAbout(client: KubeClient, { metadata }: KubeObject): Promis
   const { namespace = "default", name, uid } = metadata;
   const ref = { group: "", version: "v1", plural: "events", namespace };
   const fieldSelector = `involvedObject.kind=Service,involvedObject.name=${name}`;
-  const { items } = await client.list<KubeEvent>(ref, { fieldSelector, limit: mostRead });
+  const { items } = await client.list<KubeEvent>(ref, { fieldSelector, limit: maxRead });
   return items
     .filter((one) => reasons.includes(one.reason) && (!uid || one.involvedObject.uid === uid))
     .map(({ lastTimestamp, reason, message }) => ({ at: lastTimestamp, reason, message }))
     .sort((a, b) => timestampMs(b.at) - timestampMs(a.at))
-    .slice(0, mostEvents);
+    .slice(0, maxEvents);
 }

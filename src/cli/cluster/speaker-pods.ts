@@ -9,7 +9,7 @@ export interface SpeakerPod {
   /** The name of the node. */
   readonly address: string | undefined;
   /** The reason why the speaker cannot be asked. */
-  readonly trouble?: string;
+  readonly error?: string;
   /** The address of the speaker's pages, if it is not the default. */
   readonly pagesAt?: string;
 }
@@ -48,7 +48,7 @@ function speakerIn(pod: Pod): SpeakerPod {
     name: metadata.name,
     node: spec?.nodeName ?? "(none)",
     address: status?.hostIP,
-    ...(state !== "Running" && { trouble: `its pod is ${state}` }),
+    ...(state !== "Running" && { error: `its pod is ${state}` }),
     ...(pagesAt !== undefined && { pagesAt }),
   };
 }

@@ -17,7 +17,7 @@ export interface DoctorReport {
 
 /** The errors of API servers and speakers have their cause at the end. */
 const longestEvidence = 600;
-const mostEvidence = 5;
+const maxEvidence = 5;
 
 export function doctorText(report: DoctorReport, paint: Paint): string {
   const { findings, skipped, notes } = report;
@@ -53,11 +53,11 @@ function findingLines(group: readonly SetupFinding[], paint: Paint): readonly st
 
 function evidenceLines(group: readonly SetupFinding[]): readonly string[] {
   const alike = [...Map.groupBy(group, ({ evidence }) => evidence)];
-  const lines = alike.slice(0, mostEvidence).map(([evidence, findings]) => {
+  const lines = alike.slice(0, maxEvidence).map(([evidence, findings]) => {
     const where = alike.length > 1 ? `${named(findings.map(({ object }) => object))}: ` : "";
     return `  found: ${printable(where + shortenedTo(longestEvidence, evidence))}`;
   });
-  const more = alike.length - mostEvidence;
+  const more = alike.length - maxEvidence;
   return [...lines, ...(more > 0 ? [`  and ${more} more; see -o json`] : [])];
 }
 

@@ -11,12 +11,12 @@ import { UnreadableError } from "../files/read-files.ts";
 export type DrainingPages = ReadonlyMap<string, DrainingPage | string>;
 export type OpenAddresses = NonNullable<DrainingPage["open"]>;
 
-/** Each question starts a program in a pod. The other speakers get the same news from the API server meanwhile. */
-const mostNodes = 16;
+/** Each request starts a program in a pod. The other speakers get the same news from the API server meanwhile. */
+const maxNodes = 16;
 const pauseMs = 1000;
 
 export function successorsOf(addresses: readonly EvacuatedAddress[]): string[] {
-  return [...new Set(addresses.flatMap(({ to }) => to))].slice(0, mostNodes);
+  return [...new Set(addresses.flatMap(({ to }) => to))].slice(0, maxNodes);
 }
 
 export async function readDraining(

@@ -82,13 +82,13 @@ function missingKind(words: readonly string[]): string {
   return `name what to explain: service ${isName ? only : "NAME"}`;
 }
 
-interface Question {
+interface Request {
   readonly flags: CliValues<typeof verb.flags>;
   readonly env: NodeJS.ProcessEnv;
   readonly output: Output;
 }
 
-async function explain(service: NamedService, { flags, env, output }: Question): Promise<number> {
+async function explain(service: NamedService, { flags, env, output }: Request): Promise<number> {
   const sources = flags.file.length > 0 ? flags.file : [clusterWord];
   const isFromCluster = sources.includes(clusterWord);
   const given = await planOptions(flags, env);

@@ -94,13 +94,13 @@ function hasConfiguration({ configMap, resources }: ClusterView): boolean {
   return configMap !== undefined || resources.pools.length > 0;
 }
 
-const mostNamed = 10;
+const maxNamed = 10;
 
 /** Reports that the Service does not exist, and suggests a similar name. */
 export function absenceText(key: string, { services }: ClusterView): string {
   const [namespace = "", name = ""] = key.split("/");
   const list = (keys: readonly string[]): string =>
-    keys.slice(0, mostNamed).map(shortened).join(", ");
+    keys.slice(0, maxNamed).map(shortened).join(", ");
   const all = [...services.keys()];
   const elsewhere = all.filter((one) => one.endsWith(`/${name}`));
   const beside = all.filter((one) => one.startsWith(`${namespace}/`));

@@ -38,7 +38,7 @@ export interface RingView {
   readonly moves?: readonly AddressMove[];
 }
 
-const mostChanges = 10;
+const maxChanges = 10;
 
 export function membersText(view: RingView): string {
   if (view.off !== undefined) return `gossip is off: ${printable(view.off)}\n`;
@@ -56,9 +56,9 @@ export function membersText(view: RingView): string {
     ...absentLines([view]),
     ...interfaceLines(members),
     ...(changes.length === 0 ? [] : ["", "lately:"]),
-    ...changes.slice(0, mostChanges).map(changeLine),
+    ...changes.slice(0, maxChanges).map(changeLine),
     ...(moves.length === 0 ? [] : ["", "moved lately:"]),
-    ...groupsOf(moves).slice(0, mostChanges).map(moveLine),
+    ...groupsOf(moves).slice(0, maxChanges).map(moveLine),
     "",
   ].join("\n");
 }
@@ -167,13 +167,13 @@ function isAlike(a: AddressMove, b: AddressMove): boolean {
   return a.from === b.from && a.to === b.to && a.because === b.because;
 }
 
-const mostNamed = 3;
+const maxNamed = 3;
 
 function moveLine([move, ...others]: Moves): string {
   const { at = "", service, from, to } = move;
   if (others.length === 0) return printable(`  ${at}  ${service}: ${moveText(move)}`);
-  const named = [service, ...others.slice(0, mostNamed - 1).map((one) => one.service)].join(", ");
-  const more = others.length < mostNamed ? "" : ` and ${others.length + 1 - mostNamed} more`;
+  const named = [service, ...others.slice(0, maxNamed - 1).map((one) => one.service)].join(", ");
+  const more = others.length < maxNamed ? "" : ` and ${others.length + 1 - maxNamed} more`;
   const why = `moved from node "${from}" to node "${to}": ${whyMoved(move)}`;
   return printable(`  ${at}  ${named}${more} ${why}`);
 }

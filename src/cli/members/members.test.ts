@@ -141,10 +141,10 @@ describe("metallb members", () => {
 
   it("prints the page unchanged with -o json, and has status 1 while a member is suspect or dead", async () => {
     const [first, ...rest] = calm.members;
-    const troubled = { ...calm, members: [first, { ...rest[0], state: "suspect" }] };
-    const { status, out } = await ask(troubled, "-o", "json");
+    const withFindings = { ...calm, members: [first, { ...rest[0], state: "suspect" }] };
+    const { status, out } = await ask(withFindings, "-o", "json");
     assert.equal(status, 1);
-    assert.deepEqual(JSON.parse(out), troubled);
+    assert.deepEqual(JSON.parse(out), withFindings);
   });
 
   it("says why gossip is off", async () => {

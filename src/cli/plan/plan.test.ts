@@ -291,10 +291,10 @@ describe("metallb explain", () => {
       row("n4", "eth0", "dead"),
     ];
     const ring = file("ring.json", JSON.stringify({ members }));
-    const question = ["service", "shop/web", "-f", path];
-    const without = await run(runExplain, question);
+    const request = ["service", "shop/web", "-f", path];
+    const without = await run(runExplain, request);
     assert.match(without.out, /is announced by n4\n/);
-    const { out } = await run(runExplain, [...question, "--ring", ring]);
+    const { out } = await run(runExplain, [...request, "--ring", ring]);
     assert.match(out, /is announced by n2\n/);
     assert.match(
       out,
@@ -305,7 +305,7 @@ describe("metallb explain", () => {
       /^ {4}2 +n3 +comes after n2, but its interface eth0 has no carrier +\[eth0!carrier:198\.18\.1\.0\/24 {2}mgmt\]$/m,
     );
     assert.match(out, /^ {4}- +n4 +the node's speaker is not alive$/m);
-    const json = await run(runExplain, [...question, "--ring", ring, "-o", "json"]);
+    const json = await run(runExplain, [...request, "--ring", ring, "-o", "json"]);
     const { l2 } = JSON.parse(json.out) as { l2: Record<string, { candidates: object[] }> };
     assert.partialDeepStrictEqual(Object.values(l2)[0]?.candidates, [
       { node: "n2", eligible: true, rank: 1, links: ["eth0:198.18.1.0/24", "mgmt"] },
@@ -317,7 +317,7 @@ describe("metallb explain", () => {
       [path, /--ring .*: /],
       [join(folder, "none.json"), /--ring .*none\.json: ENOENT/],
     ] as const) {
-      const wrong = await run(runExplain, [...question, "--ring", source]);
+      const wrong = await run(runExplain, [...request, "--ring", source]);
       assert.deepEqual([wrong.exit, why.test(wrong.err)], [2, true], wrong.err);
     }
   });

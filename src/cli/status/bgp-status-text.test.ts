@@ -21,7 +21,7 @@ function viewsOf(text: string): readonly [BgpStatusView, FrrK8sStatusView] {
 
 describe("sessions in redundancy groups", () => {
   it("BGP-146: one is needed in each group, and each one without a group", () => {
-    const isTrouble = {
+    const isFailure = {
       "a+ a-": false,
       "a- a+ +": false,
       "a- a-": true,
@@ -30,7 +30,7 @@ describe("sessions in redundancy groups", () => {
       "+ -": true,
       "a- +": true,
     };
-    for (const [text, wanted] of Object.entries(isTrouble)) {
+    for (const [text, wanted] of Object.entries(isFailure)) {
       const [native, frrK8s] = viewsOf(text);
       assert.deepEqual(
         [missingBgpSessions(native), missingFrrK8sSessions(frrK8s)].map(({ length }) => length > 0),

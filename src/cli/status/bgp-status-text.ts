@@ -68,16 +68,16 @@ export function peerLines(
   return [...Map.groupBy(sessions, ({ peer }) => peer)].flatMap(([peer, all]) => {
     const down = all.filter(({ session }) => !isUp(session));
     if (down.length === 0 || all.length === 1) return [];
-    const shown = down.slice(0, mostNodes).map(({ node, session }) => {
+    const shown = down.slice(0, maxNodes).map(({ node, session }) => {
       return `${node} (${session.lastError ?? "not yet"})`;
     });
-    const more = down.length > mostNodes ? `, and ${down.length - mostNodes} more` : "";
+    const more = down.length > maxNodes ? `, and ${down.length - maxNodes} more` : "";
     const count = `${all.length - down.length} of ${all.length} nodes have a session`;
     return `BGPPeer ${peer}: ${count}; not ${shown.join(", ")}${more}`;
   });
 }
 
-const mostNodes = 5;
+const maxNodes = 5;
 
 export function bgpLines(view: BgpStatusView): string[] {
   const sessions = Object.entries(view);

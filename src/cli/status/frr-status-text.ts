@@ -10,7 +10,7 @@ export interface FrrStatusView {
   readonly error?: string;
 }
 
-export function hasFrrTrouble({ lastLoad, error }: FrrStatusView): boolean {
+export function hasFrrProblem({ lastLoad, error }: FrrStatusView): boolean {
   return lastLoad === "failure" || error !== undefined;
 }
 

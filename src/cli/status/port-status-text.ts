@@ -17,7 +17,7 @@ export interface PortStatusView {
   readonly undecided?: readonly { readonly service: string; readonly failure?: string }[];
 }
 
-const mostShown = 30;
+const maxShown = 30;
 
 /** The number of ports by reason; empty without any. */
 export function portsText(view: PortStatusView | undefined): string {
@@ -29,9 +29,9 @@ export function portsText(view: PortStatusView | undefined): string {
 export function portLines(view: PortStatusView | undefined): string[] {
   if (view === undefined || view.checks.length === 0) return [];
   const rows = view.checks
-    .slice(0, mostShown)
+    .slice(0, maxShown)
     .map(({ service, port, message }) => [service, port, message]);
-  const more = view.checks.length - mostShown;
+  const more = view.checks.length - maxShown;
   return [
     "",
     `  ports that this speaker checks: ${portsText(view)}`,

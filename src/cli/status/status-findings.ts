@@ -8,9 +8,9 @@ import {
   type SkippedChecks,
 } from "../../inspect/doctor/index.ts";
 import { missingBgpSessions } from "./bgp-status-text.ts";
-import { missingFrrK8sSessions, hasFrrTrouble } from "./frr-status-text.ts";
+import { missingFrrK8sSessions, hasFrrProblem } from "./frr-status-text.ts";
 import type { SpeakerView } from "./status-text.ts";
-import { conflictText, isWireTrouble, type WireStatusView } from "./wire-status-text.ts";
+import { conflictText, isWireFailure, type WireStatusView } from "./wire-status-text.ts";
 
 export function statusFindings(view: SpeakerView): readonly SetupFinding[] {
   const { self = "?", wire, ports } = view;
@@ -145,7 +145,7 @@ function ofWire(self: string, wire: Exclude<WireStatusView, { off: string }>): S
   const about = (ip: string, services: readonly string[] = []): string =>
     `Address ${ip}${services.length === 0 ? "" : ` of ${services.join(", ")}`}`;
   const known = new Set(wire.conflicts.map(({ ip }) => ip));
-  const checks = wire.checks.filter((one) => isWireTrouble(one) && !known.has(one.ip));
+  const checks = wire.checks.filter((one) => isWireFailure(one) && !known.has(one.ip));
   return [
     ...wire.conflicts.map((one) => ({
       ...conflict,
@@ -221,6 +221,6 @@ function ofSessions({ bgp = {}, frr, frrK8s = {} }: SpeakerView): readonly NodeF
           ? "correct peerAddress or peerPort, or switch BGP on at the router, with a neighbour for each node"
           : "compare address, AS numbers and password with the router's neighbour for this node, and let TCP port 179 through",
     })),
-    ...(frr !== undefined && hasFrrTrouble(frr) ? [refused] : []),
+    ...(frr !== undefined && hasFrrProblem(frr) ? [refused] : []),
   ];
 }

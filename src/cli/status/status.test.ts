@@ -8,7 +8,7 @@ import { FakeKernel, FakeNode, link } from "../../../test/support/fake-announcer
 import { runStatus } from "./status.ts";
 
 const unwatched = { off: "--wire-check is false" };
-const QUESTION =
+const arpFrame =
   "ffffffffffff00112233445508060001080006040001001122334455c0000232000000000000c0000201";
 
 describe("metallb status", () => {
@@ -49,13 +49,13 @@ describe("metallb status", () => {
     const way = { way: "kernel", reason: "possible", explanation: "it can", kernel } as const;
     const node = new FakeNode({ responder: way, silenceLimitMs: () => 440 });
     nodes.push(node);
-    kernel.troubles.push({ name: "eth2", error: new Error("no such device") });
+    kernel.errors.push({ name: "eth2", error: new Error("no such device") });
     node.setInterfaces([link(1), link(2, { addresses: [] })]);
     for (const text of ["192.0.2.1", "192.0.2.2", "fd00:1::1"]) {
       node.announcer.announce("shop/web", parseAddress(text)!, "all");
     }
-    node.opened(1, 0x0806)[0]?.receive(QUESTION);
-    node.opened(1, 0x0806)[0]?.receive(QUESTION.replace("c0000201", "c0000209"));
+    node.opened(1, 0x0806)[0]?.receive(arpFrame);
+    node.opened(1, 0x0806)[0]?.receive(arpFrame.replace("c0000201", "c0000209"));
     kernel.answered.set("192.0.2.1", 41);
     kernel.passed["not-announced"] = 2;
     return node.announcer;
@@ -219,17 +219,17 @@ describe("metallb status", () => {
       "  192.0.2.1  n1            asked for by n2",
     ];
     assert.ok(calm.out.endsWith(`\n\n${lines.join("\n")}\n`), calm.out);
-    const trouble = await ask(
+    const failing = await ask(
       speakerStatus("n1", answering(), {
         ...wire,
         checks: [{ ...two, strangers: [stranger] }],
         conflicts: [{ ip: two.ip, kind: "answers", ...stranger }],
       }),
     );
-    assert.equal(trouble.status, 1);
-    assert.match(trouble.out, /192\.0\.2\.3 +n2 +two +02:00:00:00:00:02, 02:00:00:00:00:99\n/);
+    assert.equal(failing.status, 1);
+    assert.match(failing.out, /192\.0\.2\.3 +n2 +two +02:00:00:00:00:02, 02:00:00:00:00:99\n/);
     assert.match(
-      trouble.out,
+      failing.out,
       /conflict: 02:00:00:00:00:99 answers 192\.0\.2\.3 \(heard on eth0\)\n$/,
     );
     const many = Array.from({ length: 40 }, (_, at) => ({ ...yes, ip: `192.0.2.${at}`, answers }));

@@ -78,16 +78,16 @@ async function showStatus(flags: Flags, env: NodeJS.ProcessEnv, output: Output):
       if (since !== undefined) evacuated.set(self, since);
       return { ...view, evacuatedSince: since };
     });
-  const troubled = views.filter((view) => statusFindings(view).length > 0);
+  const withFindings = views.filter((view) => statusFindings(view).length > 0);
   if (flags.output === "json") output.out(`${JSON.stringify(views, undefined, 2)}\n`);
   else if (areOfCluster && views.length > 1) {
-    output.out([statusTable(views), ...troubled.map(statusText)].join("\n"));
+    output.out([statusTable(views), ...withFindings.map(statusText)].join("\n"));
   } else output.out(views.map(statusText).join("\n"));
   if (flags.output !== "json" && evacuated.size > 0) output.out(`\n${evacuationText(evacuated)}`);
   const failures = read.flatMap((answer) => ("error" in answer ? answer : []));
   for (const failure of failures) output.err(pageFailure("status", failure));
   if (failures.length > 0) return 2;
-  return troubled.length > 0 ? 1 : 0;
+  return withFindings.length > 0 ? 1 : 0;
 }
 
 /** By node, the time of its evacuation. Such a node is often switched off, so that its speaker cannot tell. */

@@ -40,17 +40,17 @@ export type WireStatusView =
     };
 
 /** Nobody reads thousands of lines; `-o json` has a thousand. */
-const mostShown = 30;
+const maxShown = 30;
 
-const troubles: ReadonlySet<string> = new Set([
+const failingResults: ReadonlySet<string> = new Set([
   "nobody",
   "wrong",
   "two",
 ] satisfies CheckView["seen"][]);
 
 /** Whether the address needs an operator. */
-export function isWireTrouble({ seen }: CheckView): boolean {
-  return troubles.has(seen);
+export function isWireFailure({ seen }: CheckView): boolean {
+  return failingResults.has(seen);
 }
 
 /** The number of addresses by result, as a short text. */
@@ -71,14 +71,14 @@ export function wireLines(self: string, view: WireStatusView): string[] {
     ...checks.map(rowOf),
     ...askedByOthers.map(({ ip, asker }) => [ip, self, `asked for by ${asker}`, ""]),
   ];
-  const more = rows.length - mostShown;
-  const table = rows.length === 0 ? [] : textTable([heading, ...rows.slice(0, mostShown)]);
+  const more = rows.length - maxShown;
+  const table = rows.length === 0 ? [] : textTable([heading, ...rows.slice(0, maxShown)]);
   return [
     `  on the wire: ${shown === "" ? "this speaker asks for no address" : `seen of those it asks for: ${shown}`}`,
     ...table.map((line) => `  ${line}`),
     ...(more > 0 ? [`  and ${more} more; see -o json`] : []),
-    ...conflicts.slice(0, mostShown).map(conflictLine),
-    ...setupConflicts.slice(0, mostShown).map(({ message }) => `  conflict: ${message}`),
+    ...conflicts.slice(0, maxShown).map(conflictLine),
+    ...setupConflicts.slice(0, maxShown).map(({ message }) => `  conflict: ${message}`),
   ];
 }
 

@@ -111,7 +111,7 @@ function deadSpeakers(cluster: ClusterFacts, nodes: readonly NodeFacts[]): reado
     const isNodeDown = known !== undefined && isNotReady(known);
     const evidence = isNodeDown
       ? "the node is not Ready"
-      : (podTrouble(pod) ?? silence(pod, nodes));
+      : (podProblem(pod) ?? silence(pod, nodes));
     if (alive.has(node) || evidence === undefined) return [];
     return {
       code: "DOC-19",
@@ -126,7 +126,7 @@ function deadSpeakers(cluster: ClusterFacts, nodes: readonly NodeFacts[]): reado
   });
 }
 
-function podTrouble({ metadata, status = {} }: Pod): string | undefined {
+function podProblem({ metadata, status = {} }: Pod): string | undefined {
   if (metadata.deletionTimestamp !== undefined) return "its pod is Terminating";
   const { phase = "Unknown", containerStatuses = [], conditions = [] } = status;
   const [waiting] = containerStatuses.flatMap(({ state }) => state?.waiting ?? []);

@@ -56,7 +56,7 @@ export interface ClusterFacts {
 /** What the speaker of a node reported. */
 export interface NodeFacts extends NodePage {
   /** By how much its clock is ahead of ours: between these two, as the answer took some time. */
-  readonly clockAheadMs: readonly [least: number, most: number];
+  readonly clockAheadMs: readonly [min: number, max: number];
 }
 
 export interface SetupFacts {
@@ -72,7 +72,7 @@ export function distributionIn({ cluster }: SetupFacts): Distribution {
 
 /** Several names as one text, without end in large clusters. */
 export function listed(names: readonly string[]): string {
-  return firstFew(names, mostListed);
+  return firstFew(names, maxListed);
 }
 
-const mostListed = 10;
+const maxListed = 10;

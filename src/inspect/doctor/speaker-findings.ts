@@ -99,7 +99,7 @@ function isSameKey(a: GossipSetup, b: GossipSetup): boolean {
 }
 
 /** NTP keeps clocks within milliseconds. */
-const mostAheadMs = 5000;
+const maxAheadMs = 5000;
 
 /** A clock is wrong if it differs from most others, one of which is that of this machine. */
 function wrongClocks(
@@ -107,12 +107,12 @@ function wrongClocks(
   distribution: Distribution,
 ): readonly SetupFinding[] {
   if (nodes.length < 2) return [];
-  const middle = ([least, most]: NodeFacts["clockAheadMs"]): number => (least + most) / 2;
+  const middle = ([min, max]: NodeFacts["clockAheadMs"]): number => (min + max) / 2;
   const clocks = [0, ...nodes.map(({ clockAheadMs }) => middle(clockAheadMs))];
   const usual = clocks.sort((a, b) => a - b)[Math.floor(clocks.length / 2)] ?? 0;
-  return nodes.flatMap(({ self, clockAheadMs: [least, most] }) => {
-    const ahead = Math.max(0, least - usual) - Math.max(0, usual - most);
-    if (Math.abs(ahead) < mostAheadMs) return [];
+  return nodes.flatMap(({ self, clockAheadMs: [min, max] }) => {
+    const ahead = Math.max(0, min - usual) - Math.max(0, usual - max);
+    if (Math.abs(ahead) < maxAheadMs) return [];
     const seconds = Math.round(Math.abs(ahead) / 1000);
     return {
       code: "DOC-7",

@@ -1,7 +1,7 @@
 /** Keeps notes about many things to one line. */
 
 /** The first texts, and how many more there are. */
-export function firstFew(texts: readonly string[], most = 3): string {
-  const more = texts.length - most;
-  return [...texts.slice(0, most), ...(more > 0 ? [`${more} more`] : [])].join(", ");
+export function firstFew(texts: readonly string[], max = 3): string {
+  const more = texts.length - max;
+  return [...texts.slice(0, max), ...(more > 0 ? [`${more} more`] : [])].join(", ");
 }

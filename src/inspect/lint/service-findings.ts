@@ -55,12 +55,12 @@ function unknownAnnotation(key: string, object: string): readonly Finding[] {
   const misplaced = misplacedAnnotation(key);
   if (misplaced !== undefined) return [{ ...at, ...misplaced }];
   const meant = meantAnnotation(key);
-  const question = meant === undefined ? "" : `; did you mean "${meant}"?`;
+  const request = meant === undefined ? "" : `; did you mean "${meant}"?`;
   const listed = names.map((one) => `metallb.io/${one}`).join(", ");
   return [
     {
       ...at,
-      message: `the annotation "${shortened(key)}" is unknown and has no effect${question}`,
+      message: `the annotation "${shortened(key)}" is unknown and has no effect${request}`,
       fix: meant === undefined ? `write one of ${listed}, or remove it` : `write ${meant}`,
     },
   ];

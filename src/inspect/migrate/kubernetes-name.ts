@@ -12,9 +12,9 @@ export function kubernetesName(name: string): string | undefined {
   return first === -1 ? undefined : text.slice(first);
 }
 
-/** The first `most` bytes in UTF-8, as MetalLB's converter cuts. Each byte of a cut character becomes U+FFFD. */
-function firstBytes(text: string, most: number): string {
-  let [kept, left] = ["", most];
+/** The first `max` bytes in UTF-8, as MetalLB's converter cuts. Each byte of a cut character becomes U+FFFD. */
+function firstBytes(text: string, max: number): string {
+  let [kept, left] = ["", max];
   for (const char of text) {
     const size = Buffer.byteLength(char);
     if (size > left) return kept + "\ufffd".repeat(left);

@@ -20,7 +20,7 @@ export interface PastMove extends AddressMove {
 }
 
 /** More moves would hide the important ones. */
-const mostMoves = 10;
+const maxMoves = 10;
 /** The maximum time between the first and the last announcement of a common move. */
 const longestPassMs = 30_000;
 const source = "metallb-speaker";
@@ -50,7 +50,7 @@ export function addressHistory(
     .filter((event) => isOfSpeaker(event) && event.reason === addressesMoved)
     .flatMap((event) => oneOfMany(event, own, areNear))
     .filter((one) => !moves.some((move) => isBetweenSame(move, one) && areNear(move.at, one.at)));
-  return [...moves, ...many].sort((a, b) => msOf(b.at) - msOf(a.at)).slice(0, mostMoves);
+  return [...moves, ...many].sort((a, b) => msOf(b.at) - msOf(a.at)).slice(0, maxMoves);
 }
 
 function isOfSpeaker(event: KubeEvent): boolean {

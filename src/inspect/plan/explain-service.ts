@@ -39,7 +39,7 @@ export interface Holder {
 }
 
 /** A longer list would hide the rest of the answer. */
-const mostHolders = 20;
+const maxHolders = 20;
 
 /** The fields of the Service that matter, unchanged. */
 export interface ServiceRequest {
@@ -129,7 +129,7 @@ function holdersOf({ assigned }: Outlook, pools: readonly PoolTrial[]): readonly
         (tried.get(a.pool) ?? 0) - (tried.get(b.pool) ?? 0) ||
         compareAddresses(a.address, b.address),
     )
-    .slice(0, mostHolders)
+    .slice(0, maxHolders)
     .map(({ service, pool, address }) => ({ pool, ip: formatAddress(address), service }));
 }
 

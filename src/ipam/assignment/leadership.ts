@@ -36,8 +36,8 @@ export type LeaseAnswer =
 
 const standbyAnnotation = "metallb-ts/standby";
 
-const leastSeconds = 3;
-const mostSeconds = 60;
+const minSeconds = 3;
+const maxSeconds = 60;
 /** The share of a Lease's duration in which its holder may begin writes. The rest is for them to arrive. */
 const writingShare = 2 / 3;
 const renewEveryMs = 1_000;
@@ -86,7 +86,7 @@ export class Leadership {
     return Math.min(Math.max(1_500, 2 * this.#lastRequestMs), 15_000);
   }
 
-  /** Whether a write to a Service may begin now. The question itself makes a holder at rest renew. */
+  /** Whether a write to a Service may begin now. The request itself makes a holder at rest renew. */
   mayWrite(nowMs: number): boolean {
     if (this.#role === "unguarded") return true;
     this.#isRenewalWanted = true;
@@ -161,7 +161,7 @@ export class Leadership {
     if (lease === undefined || !this.#isHolder()) return this.#freeAtMs;
     // A write has arrived whose answer was lost.
     if (this.#role !== "leader") return -Infinity;
-    const isLong = durationMsOf(lease) > leastSeconds * 1000;
+    const isLong = durationMsOf(lease) > minSeconds * 1000;
     const isNeeded = this.#isRenewalWanted || hasStandby(lease) || !this.#isWatched || isLong;
     return isNeeded ? this.#renewedMs + renewEveryMs : Infinity;
   }
@@ -170,7 +170,7 @@ export class Leadership {
     const { metadata, spec } = this.#lease ?? { metadata: { name: this.#name } };
     // With a slow API server a short Lease would have ended before its answer is here.
     const needed = Math.ceil((4 * this.#lastRequestMs) / 1000);
-    const seconds = Math.min(Math.max(leastSeconds, needed), mostSeconds);
+    const seconds = Math.min(Math.max(minSeconds, needed), maxSeconds);
     const taken = !this.#isHolder() && {
       holderIdentity: this.#identity,
       acquireTime: timestamp,
@@ -202,7 +202,7 @@ export class Leadership {
 }
 
 function durationMsOf({ spec }: Lease): number {
-  return (spec?.leaseDurationSeconds ?? leastSeconds) * 1000;
+  return (spec?.leaseDurationSeconds ?? minSeconds) * 1000;
 }
 
 function renewalOf(lease: Lease | undefined): string {

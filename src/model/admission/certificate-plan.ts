@@ -38,7 +38,7 @@ export const ownOrganization = "metallb-ts controller";
 /** The subject of the authority that MetalLB, and metallb-ts in earlier versions, keep in the Secret with its key. */
 const sharedSubject = "O=metallb\nCN=cert";
 /** The keys of ended processes exist nowhere, so the limit only keeps the bundle small. */
-const mostOtherAuthorities = 7;
+const maxOtherAuthorities = 7;
 
 /**
  * Whether the Secret has certificates of the user, which are served as they are. Without `ca.key` somebody else renews
@@ -78,7 +78,7 @@ export function bundleWith(
   if (all.some(({ raw }) => raw.equals(added.raw))) return undefined;
   const recent = all
     .filter((one) => podOf(one) !== undefined && one.subject !== added.subject)
-    .slice(-mostOtherAuthorities);
+    .slice(-maxOtherAuthorities);
   const kept = all.filter((one) => !mayRemove || podOf(one) === undefined || recent.includes(one));
   return [...kept, added].join("");
 }

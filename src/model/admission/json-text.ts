@@ -38,7 +38,7 @@ export function stringOrEmpty(value: unknown): string {
 }
 
 /** Brackets inside strings do not count. For a text that is no JSON the result has no meaning. */
-function isDeeperThan(text: string, most: number): boolean {
+function isDeeperThan(text: string, max: number): boolean {
   let depth = 0;
   let isInString = false;
   for (let at = 0; at < text.length; at += 1) {
@@ -47,7 +47,7 @@ function isDeeperThan(text: string, most: number): boolean {
     else if (isInString) at += char === "\\" ? 1 : 0;
     else if (char === "{" || char === "[") depth += 1;
     else if (char === "}" || char === "]") depth -= 1;
-    if (depth > most) return true;
+    if (depth > max) return true;
   }
   return false;
 }

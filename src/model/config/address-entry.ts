@@ -101,8 +101,8 @@ function aboveBounds(text: string): string {
   const octet = addresses.flatMap((one) => one.split(".")).find((one) => Number(one) > 255);
   if (octet !== undefined) return `: ${octet} is above 255`;
   const [, start = "", length = ""] = /^([^/]+)\/(\d{1,9})$/.exec(text.trim()) ?? [];
-  const most = parseAddress(start)?.family === 6 ? 128 : 32;
-  return parseAddress(start) && Number(length) > most ? `: ${length} is above ${most}` : "";
+  const max = parseAddress(start)?.family === 6 ? 128 : 32;
+  return parseAddress(start) && Number(length) > max ? `: ${length} is above ${max}` : "";
 }
 
 function whyEmpty(text: string, { first, last }: AddressRange): Fault | undefined {

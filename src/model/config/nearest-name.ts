@@ -4,11 +4,11 @@
 export function nearestName(given: string, known: Iterable<string>): string | undefined {
   let nearest: string | undefined;
   // At most one letter in three may be wrong, as otherwise the suggestion would be a guess.
-  let least = Math.ceil(given.length / 3) + 1;
+  let min = Math.ceil(given.length / 3) + 1;
   for (const name of known) {
-    if (Math.abs(name.length - given.length) >= least) continue;
+    if (Math.abs(name.length - given.length) >= min) continue;
     const count = typingErrors(given.toLowerCase(), name.toLowerCase());
-    if (count < least) [nearest, least] = [name, count];
+    if (count < min) [nearest, min] = [name, count];
   }
   return nearest;
 }

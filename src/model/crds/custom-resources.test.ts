@@ -60,7 +60,7 @@ const status = (kind: string): string[] => fieldsOf(schemaOf(kind).properties!.s
 const faults = (kind: string, fields: JsonObject, version?: string): string[] =>
   objectFaults({ metadata: {}, ...fields }, schemaOf(kind, version)).map(({ path }) => path);
 
-const AS = "int64 0..4294967295";
+const as = "int64 0..4294967295";
 
 describe("custom resources", () => {
   it("CRD-1: nine kinds of group metallb.io, namespaced, with status, and no other names", () => {
@@ -207,7 +207,7 @@ describe("custom resources", () => {
     "ebgpMultiHop: boolean",
     "holdTime: string",
     "keepaliveTime: string",
-    `myASN!: ${AS}`,
+    `myASN!: ${as}`,
     "password: string",
     "routerID: string",
     "sourceAddress: string",
@@ -226,7 +226,7 @@ describe("custom resources", () => {
       "passwordSecret.name: string",
       "passwordSecret.namespace: string",
       "passwordSecret: object",
-      `peerASN: ${AS}`,
+      `peerASN: ${as}`,
       "peerAddress: string",
       "peerPort: integer = 179 1..16384",
       "vrf: string",
@@ -255,7 +255,7 @@ describe("custom resources", () => {
   it("CRD-13: BGPPeer v1beta1 knows less, asks for more, and has selectors of its own", () => {
     const own = [
       "nodeSelectors: []old selector",
-      `peerASN!: ${AS}`,
+      `peerASN!: ${as}`,
       "peerAddress!: string",
       "peerPort: integer 0..16384",
     ];

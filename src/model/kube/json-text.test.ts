@@ -5,9 +5,9 @@ import { formatJson, parseJson } from "./json-text.ts";
 
 describe("JSON text", () => {
   it("ST-2: keeps every digit of an int64", () => {
-    const text = '{"availableIPv6":9223372036854775807,"least":-9223372036854775808}';
+    const text = '{"availableIPv6":9223372036854775807,"min":-9223372036854775808}';
     const value = parseJson(text);
-    assert.deepEqual(value, { availableIPv6: 2n ** 63n - 1n, least: -(2n ** 63n) });
+    assert.deepEqual(value, { availableIPv6: 2n ** 63n - 1n, min: -(2n ** 63n) });
     assert.equal(formatJson(value), text);
     check(
       property(bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }), (whole) => {

@@ -3,8 +3,8 @@
 /** `JSON.rawJSON` is new in ECMAScript 2026, and TypeScript's library does not have it yet. */
 const { rawJSON } = JSON as unknown as { rawJSON: (digits: string) => unknown };
 
-const MIN_INT64 = -(2n ** 63n);
-const MAX_INT64 = 2n ** 63n - 1n;
+const minInt64 = -(2n ** 63n);
+const maxInt64 = 2n ** 63n - 1n;
 
 /** Like `JSON.parse`, but integers that a number cannot represent exactly become bigints. */
 export function parseJson(text: string): unknown {
@@ -16,7 +16,7 @@ function exactInteger(_key: string, value: unknown, { source }: { source: string
   if (typeof value !== "number" || Number.isSafeInteger(value)) return value;
   if (!/^-?\d+$/.test(source)) return value;
   const whole = BigInt(source);
-  return whole >= MIN_INT64 && whole <= MAX_INT64 ? whole : value;
+  return whole >= minInt64 && whole <= maxInt64 ? whole : value;
 }
 
 /** Like `JSON.stringify`, but bigints are allowed, and written as numbers. */

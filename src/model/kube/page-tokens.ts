@@ -1,7 +1,7 @@
 /** The `continue` tokens of one list. A server or proxy that repeats one would keep its client listing for ever (K8S-20). */
 
 /** With the usual size of a page these are five million objects. */
-const mostPages = 10_000;
+const maxPages = 10_000;
 
 const fix = "check the API server, and any proxy in front of it";
 
@@ -14,7 +14,7 @@ export class PageTokens {
       return `the server repeats a continue token, so the list would never end: ${fix}`;
     }
     this.#seen.add(token);
-    if (this.#seen.size < mostPages) return undefined;
-    return `the list has not ended after ${mostPages} pages: ${fix}`;
+    if (this.#seen.size < maxPages) return undefined;
+    return `the list has not ended after ${maxPages} pages: ${fix}`;
   }
 }

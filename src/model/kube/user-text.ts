@@ -5,8 +5,8 @@ export function shortened(text: string): string {
   return shortenedTo(100, text);
 }
 
-export function shortenedTo(most: number, text: string): string {
-  return text.length <= most ? text : `${text.slice(0, most)}… (${text.length} characters)`;
+export function shortenedTo(max: number, text: string): string {
+  return text.length <= max ? text : `${text.slice(0, max)}… (${text.length} characters)`;
 }
 
 const escapes: Readonly<Record<string, string>> = { "\n": "\\n", "\r": "\\r", "\t": "\\t" };

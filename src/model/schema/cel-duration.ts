@@ -1,7 +1,7 @@
 /** Durations in CEL: `duration("1m30s")` is a number of nanoseconds, which functions convert to other units. */
 import type { Json } from "./json.ts";
 
-const NANOSECONDS: Record<string, number> = {
+const nanoseconds: Record<string, number> = {
   ns: 1,
   us: 1e3,
   µs: 1e3,
@@ -11,18 +11,18 @@ const NANOSECONDS: Record<string, number> = {
   h: 3600e9,
 };
 
-const PART = "(\\d+(?:\\.\\d*)?|\\.\\d+)(ns|us|µs|ms|s|m|h)";
-const WHOLE = new RegExp(`^[-+]?(${PART})+$`);
+const part = "(\\d+(?:\\.\\d*)?|\\.\\d+)(ns|us|µs|ms|s|m|h)";
+const whole = new RegExp(`^[-+]?(${part})+$`);
 
-const NO_DURATION = "type conversion error from 'string' to 'google.protobuf.Duration'";
+const noDuration = "type conversion error from 'string' to 'google.protobuf.Duration'";
 
 /** Throws if the text is no duration in Go's notation. */
 export function parseCelDuration(text: string): number {
   if (/^[-+]?0$/.test(text)) return 0;
-  if (!WHOLE.test(text)) throw new Error(NO_DURATION);
+  if (!whole.test(text)) throw new Error(noDuration);
   let total = 0;
-  for (const [, count, unit = ""] of text.matchAll(new RegExp(PART, "g"))) {
-    total += Number(count) * NANOSECONDS[unit]!;
+  for (const [, count, unit = ""] of text.matchAll(new RegExp(part, "g"))) {
+    total += Number(count) * nanoseconds[unit]!;
   }
   return text.startsWith("-") ? -total : total;
 }
@@ -38,6 +38,6 @@ export const durationFunctions: Record<string, (duration: Json) => Json> = {
 function inWhole(unit: string): (duration: Json) => Json {
   return (duration) => {
     if (typeof duration !== "number") throw new Error("no such overload: it is no duration");
-    return Math.trunc(duration / NANOSECONDS[unit]!);
+    return Math.trunc(duration / nanoseconds[unit]!);
   };
 }

@@ -30,15 +30,15 @@ function divided(left: number, right: number): number {
 
 type Operator<T> = Record<string, (left: T, right: T) => Json>;
 
-const COMPARISONS: Operator<number | string> = {
+const comparisons: Operator<number | string> = {
   "<": (left, right) => left < right,
   "<=": (left, right) => left <= right,
   ">": (left, right) => left > right,
   ">=": (left, right) => left >= right,
 };
 
-const NUMBERS: Operator<number> = {
-  ...COMPARISONS,
+const numbers: Operator<number> = {
+  ...comparisons,
   "+": (left, right) => left + right,
   "-": (left, right) => left - right,
   "*": (left, right) => left * right,
@@ -46,8 +46,8 @@ const NUMBERS: Operator<number> = {
   "%": (left, right) => left - right * divided(left, right),
 };
 
-const TEXTS: Operator<string> = { ...COMPARISONS, "+": (left, right) => left + right };
-const LISTS: Operator<Json[]> = { "+": (left, right) => [...left, ...right] };
+const texts: Operator<string> = { ...comparisons, "+": (left, right) => left + right };
+const lists: Operator<Json[]> = { "+": (left, right) => [...left, ...right] };
 
 /** Every binary operator except && and ||, which may need only one operand. */
 export function operated(op: string, left: Json, right: Json): Json {
@@ -57,11 +57,11 @@ export function operated(op: string, left: Json, right: Json): Json {
   if (op === "in") return fieldOf(right, textOf(left)) !== undefined;
   const both = (is: (value: Json) => boolean) => is(left) && is(right);
   const operators = both((value) => typeof value === "number")
-    ? NUMBERS
+    ? numbers
     : both((value) => typeof value === "string")
-      ? TEXTS
+      ? texts
       : both(Array.isArray)
-        ? LISTS
+        ? lists
         : {};
   const operator = (operators as Operator<Json>)[op];
   if (!operator) throw new Error(`no such overload: ${op}`);
@@ -76,7 +76,7 @@ function sizeOf(value: Json): number {
 }
 
 /** Functions with one value, or with a text and another value, written `f(x)`, `x.f()` or `x.f(y)`. */
-const FUNCTIONS: Record<string, (value: Json, other: string) => Json> = {
+const functions: Record<string, (value: Json, other: string) => Json> = {
   ...durationFunctions,
   duration: (text) => parseCelDuration(textOf(text)),
   size: sizeOf,
@@ -91,14 +91,14 @@ const FUNCTIONS: Record<string, (value: Json, other: string) => Json> = {
 };
 
 export function called(name: string, value: Json = null, other?: Json): Json {
-  const plain = Object.hasOwn(FUNCTIONS, name) ? FUNCTIONS[name] : undefined;
+  const plain = Object.hasOwn(functions, name) ? functions[name] : undefined;
   if (!plain || (other !== undefined && typeof value !== "string"))
     throw new Error(`unknown function ${name}`);
   return plain(value, textOf(other));
 }
 
 /** Functions over the items of a list or the keys of a map. `of` evaluates the body for one of them. */
-const MACROS: Record<string, (items: Json[], of: (item: Json) => Json) => Json> = {
+const macros: Record<string, (items: Json[], of: (item: Json) => Json) => Json> = {
   all: (items, of) => items.every((item) => truth(of(item))),
   exists: (items, of) => items.some((item) => truth(of(item))),
   exists_one: (items, of) => items.filter((item) => truth(of(item))).length === 1,
@@ -107,10 +107,10 @@ const MACROS: Record<string, (items: Json[], of: (item: Json) => Json) => Json> 
 };
 
 export function isMacro(name: string): boolean {
-  return Object.hasOwn(MACROS, name);
+  return Object.hasOwn(macros, name);
 }
 
 export function macro(name: string, range: Json, of: (item: Json) => Json): Json {
   const items = Array.isArray(range) ? range : Object.keys(isRecord(range) ? range : {});
-  return MACROS[name]!(items, of);
+  return macros[name]!(items, of);
 }

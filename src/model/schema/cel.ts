@@ -14,11 +14,11 @@ import {
 /** The value of an expression. Throws if a field is missing or a type is wrong, as CEL does. */
 export type Cel = (names: ReadonlyMap<string, Json>) => Json;
 
-const TOKEN =
+const tokenPattern =
   /\s*(\d+\.\d+|\d+|"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|[A-Za-z_]\w*|&&|\|\||[=!<>]=|[-+*/%<>!?:.,()[\]])/y;
 
 /** Operators in ascending order of precedence. */
-const LEVELS = [
+const levels = [
   ["||"],
   ["&&"],
   ["==", "!=", "<", "<=", ">", ">=", "in"],
@@ -34,8 +34,8 @@ export function parseCel(text: string): Cel {
 function tokensOf(text: string): string[] {
   const found: string[] = [];
   const end = text.trimEnd().length;
-  for (TOKEN.lastIndex = 0; TOKEN.lastIndex < end;) {
-    const match = TOKEN.exec(text);
+  for (tokenPattern.lastIndex = 0; tokenPattern.lastIndex < end;) {
+    const match = tokenPattern.exec(text);
     if (!match) throw new Error(`unreadable CEL: ${text}`);
     found.push(match[1]!);
   }
@@ -66,7 +66,7 @@ class Parser {
   }
 
   #binary(level: number): Cel {
-    const operators = LEVELS[level];
+    const operators = levels[level];
     if (!operators) return this.#unary();
     let value = this.#binary(level + 1);
     for (;;) {
@@ -191,12 +191,12 @@ function logical(decisive: boolean, left: Cel, right: Cel): Cel {
   };
 }
 
-const WORDS: Record<string, boolean | null> = { true: true, false: false, null: null };
-const ESCAPES: Record<string, string> = { n: "\n", t: "\t", r: "\r" };
+const words: Record<string, boolean | null> = { true: true, false: false, null: null };
+const escapes: Record<string, string> = { n: "\n", t: "\t", r: "\r" };
 
 function literal(token: string): Json | undefined {
   if (/^\d/.test(token)) return Number(token);
-  if (Object.hasOwn(WORDS, token)) return WORDS[token];
+  if (Object.hasOwn(words, token)) return words[token];
   if (!/^["']/.test(token)) return undefined;
-  return token.slice(1, -1).replace(/\\(.)/g, (_, letter: string) => ESCAPES[letter] ?? letter);
+  return token.slice(1, -1).replace(/\\(.)/g, (_, letter: string) => escapes[letter] ?? letter);
 }

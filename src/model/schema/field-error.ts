@@ -37,7 +37,7 @@ export const fieldError = {
   }),
 };
 
-const HIDING = new Set([
+const hiding = new Set([
   "FieldValueNotSupported",
   "FieldValueRequired",
   "FieldValueTooLong",
@@ -47,7 +47,7 @@ const HIDING = new Set([
 
 /** Whether this error prevents the evaluation of CEL rules for the object. */
 export function hidesRules({ reason }: Cause): boolean {
-  return HIDING.has(reason);
+  return hiding.has(reason);
 }
 
 /** The cause as a list, which is empty if there is no error. */

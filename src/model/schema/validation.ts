@@ -38,7 +38,7 @@ function wrongType(value: Json, schema: Schema, path: string): Cause {
   return { reason: "FieldValueTypeInvalid", message, field: path || "<nil>" };
 }
 
-const FORMATS: Record<string, (text: string) => boolean> = {
+const formats: Record<string, (text: string) => boolean> = {
   ipv4: (text) => parseAddress(text)?.family === 4,
   ipv6: (text) => parseAddress(text)?.family === 6,
   cidr: (text) =>
@@ -61,7 +61,7 @@ function textErrors(text: string, schema: Schema, path: string): Cause[] {
   const { maxLength = Infinity, minLength = 0, pattern, format = "" } = schema;
   const length = Array.from(text).length;
   const tooLong = `Too long: may not be more than ${maxLength} bytes`;
-  const hasFormat = FORMATS[format]?.(text) ?? true;
+  const hasFormat = formats[format]?.(text) ?? true;
   return [
     ...unless(length <= maxLength, { reason: "FieldValueTooLong", message: tooLong, field: path }),
     ...should(length >= minLength, text, path, `should be at least ${minLength} chars long`),
@@ -82,12 +82,12 @@ function numberErrors(value: Json, schema: Schema, path: string): Cause[] {
   if (typeof value !== "number" && typeof value !== "bigint") return [];
   const { minimum = -Infinity, maximum = Infinity, multipleOf } = schema;
   const { exclusiveMinimum: above, exclusiveMaximum: below } = schema;
-  const least = `should be greater than ${above ? "" : "or equal to "}${minimum}`;
-  const most = `should be less than ${below ? "" : "or equal to "}${maximum}`;
+  const min = `should be greater than ${above ? "" : "or equal to "}${minimum}`;
+  const max = `should be less than ${below ? "" : "or equal to "}${maximum}`;
   return [
     ...(schema.format === "int32" ? int32Errors(value, path) : []),
-    ...should(above ? value > minimum : value >= minimum, value, path, least),
-    ...should(below ? value < maximum : value <= maximum, value, path, most),
+    ...should(above ? value > minimum : value >= minimum, value, path, min),
+    ...should(below ? value < maximum : value <= maximum, value, path, max),
     ...should(
       !multipleOf || Number(value) % multipleOf === 0,
       value,
@@ -105,14 +105,14 @@ function int32Errors(value: number | bigint, path: string): Cause[] {
 
 function countErrors(
   count: number,
-  [least = 0, most = Infinity]: [number | undefined, number | undefined],
+  [min = 0, max = Infinity]: [number | undefined, number | undefined],
   path: string,
   what: string,
 ): Cause[] {
-  const message = `Too many: ${count}: must have at most ${most} items`;
+  const message = `Too many: ${count}: must have at most ${max} items`;
   return [
-    ...unless(count <= most, { reason: "FieldValueTooMany", message, field: path }),
-    ...should(count >= least, count, path, `should have at least ${least} ${what}`),
+    ...unless(count <= max, { reason: "FieldValueTooMany", message, field: path }),
+    ...should(count >= min, count, path, `should have at least ${min} ${what}`),
   ];
 }
 

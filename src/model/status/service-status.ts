@@ -7,9 +7,9 @@ import type {
   ServiceL2Status,
 } from "../kube/index.ts";
 
-const NODE_LABEL = "metallb.io/node";
-const NAME_LABEL = "metallb.io/service-name";
-const NAMESPACE_LABEL = "metallb.io/service-namespace";
+const nodeLabel = "metallb.io/node";
+const nameLabel = "metallb.io/service-name";
+const namespaceLabel = "metallb.io/service-namespace";
 
 export type ServiceStatus = ServiceL2Status | ServiceBGPStatus;
 
@@ -52,18 +52,14 @@ export interface StatusWriter {
 
 /** The Service that an object is about, as `namespace/name`. Undefined if one of the three labels is missing. */
 export function serviceOfStatus({ metadata }: KubeObject): string | undefined {
-  const {
-    [NODE_LABEL]: node,
-    [NAME_LABEL]: name,
-    [NAMESPACE_LABEL]: namespace,
-  } = labelsOf(metadata);
+  const { [nodeLabel]: node, [nameLabel]: name, [namespaceLabel]: namespace } = labelsOf(metadata);
   const isComplete = node !== undefined && name !== undefined && namespace !== undefined;
   return isComplete ? `${namespace}/${name}` : undefined;
 }
 
 /** Selects the objects of one node. */
 export function statusesOfNode(node: string): string {
-  return `${NODE_LABEL}=${node}`;
+  return `${nodeLabel}=${node}`;
 }
 
 /**
@@ -73,14 +69,14 @@ export function statusesOfNode(node: string): string {
 export function statusesAbout(services: readonly string[]): string {
   const parts = services.map((service) => service.split("/"));
   const [namespaces, names] = [0, 1].map((at) => listOf(parts.map((part) => part[at] ?? "")));
-  return `${NODE_LABEL},${NAME_LABEL} in (${names}),${NAMESPACE_LABEL} in (${namespaces})`;
+  return `${nodeLabel},${nameLabel} in (${names}),${namespaceLabel} in (${namespaces})`;
 }
 
 /** Selects the objects of all other nodes about Services with these names, in any namespace. Without names it selects all. */
 export function statusesOfOthers(node: string, serviceNames: readonly string[]): string {
-  const others = `${NODE_LABEL},${NODE_LABEL}!=${node}`;
+  const others = `${nodeLabel},${nodeLabel}!=${node}`;
   const names = listOf(serviceNames);
-  return names === "" ? others : `${others},${NAME_LABEL} in (${names})`;
+  return names === "" ? others : `${others},${nameLabel} in (${names})`;
 }
 
 function listOf(names: readonly string[]): string {
@@ -178,9 +174,9 @@ function newObject(
       generateName,
       namespace,
       labels: {
-        [NODE_LABEL]: node,
-        [NAME_LABEL]: serviceName,
-        [NAMESPACE_LABEL]: serviceNamespace,
+        [nodeLabel]: node,
+        [nameLabel]: serviceName,
+        [namespaceLabel]: serviceNamespace,
       },
       ownerReferences: [ownerOf(pod)],
     } as unknown as ServiceStatus["metadata"], // The API server generates the name.

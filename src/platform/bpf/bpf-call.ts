@@ -6,9 +6,9 @@
 import { libc } from "../linux/index.ts";
 
 /** `__NR_bpf` by processor. */
-const CALL_NUMBER: Partial<Record<string, number>> = { x64: 321, arm64: 280 };
+const callNumber: Partial<Record<string, number>> = { x64: 321, arm64: 280 };
 
-export const BPF_COMMAND = {
+export const bpfCommand = {
   mapCreate: 0,
   mapLookup: 1,
   mapUpdate: 2,
@@ -21,7 +21,7 @@ export const BPF_COMMAND = {
 } as const;
 
 /** The fix for an error, if there is one. */
-const FIXES: Partial<Record<string, string>> = {
+const fixes: Partial<Record<string, string>> = {
   EPERM:
     "the process lacks the capabilities CAP_BPF and CAP_NET_ADMIN; in the DaemonSet's container set " +
     'securityContext.capabilities.add: ["BPF", "NET_ADMIN", "NET_RAW"] and run as root',
@@ -35,7 +35,7 @@ export class BpfError extends Error {
   readonly code: string;
 
   /** `attempt` names the failed action, such as "load the program". */
-  constructor(attempt: string, code: string, explanation = FIXES[code]) {
+  constructor(attempt: string, code: string, explanation = fixes[code]) {
     super(`cannot ${attempt}: ${code}${explanation === undefined ? "" : `: ${explanation}`}`);
     this.name = "BpfError";
     this.code = code;
@@ -79,7 +79,7 @@ export class BpfAttributes {
 
   /** Makes the call. Returns its result (a descriptor or 0), or the symbolic errno. */
   run(command: number): number | string {
-    const number = CALL_NUMBER[process.arch];
+    const number = callNumber[process.arch];
     if (number === undefined) return "ENOSYS";
     inUse.push(this.#pointedTo);
     try {

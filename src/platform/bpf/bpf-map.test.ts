@@ -5,7 +5,7 @@ import { requireKernelPrograms } from "../../../test/support/kernel-rights.ts";
 import type { BpfError } from "./bpf-call.ts";
 import { BpfMap, type MapFullError } from "./bpf-map.ts";
 
-const SHAPE: MapShape = { name: "test_map", type: "hash", keyBytes: 4, valueBytes: 16 };
+const testShape: MapShape = { name: "test_map", type: "hash", keyBytes: 4, valueBytes: 16 };
 
 function key(number: number): Buffer {
   const bytes = Buffer.alloc(4);
@@ -33,7 +33,7 @@ describe("BPF map", () => {
   });
 
   it("gives back what was written, replaces it, and takes it out", () => {
-    const map = make(SHAPE, 8);
+    const map = make(testShape, 8);
     assert.equal(map.get(key(1)), undefined);
     map.set(key(1), value(7));
     map.set(key(2), value(8));
@@ -45,7 +45,7 @@ describe("BPF map", () => {
   });
 
   it("reads all entries, also more than fit one call, and none of an empty map", () => {
-    const map = make(SHAPE, 20_000);
+    const map = make(testShape, 20_000);
     assert.equal(read(map).size, 0);
     for (let number = 0; number < 20_000; number++) map.set(key(number), value(number % 256));
     const found = read(map);
@@ -54,7 +54,7 @@ describe("BPF map", () => {
   });
 
   it("says when it is full, and takes changes to what is in it", () => {
-    const map = make(SHAPE, 3);
+    const map = make(testShape, 3);
     for (const number of [1, 2, 3]) map.set(key(number), value(number));
     assert.throws(() => map.set(key(4), value(4)), {
       name: "Error",
@@ -66,7 +66,7 @@ describe("BPF map", () => {
   });
 
   it("an LRU hash is never full: what was not used for longest makes room", () => {
-    const map = make({ ...SHAPE, type: "lru" }, 1000);
+    const map = make({ ...testShape, type: "lru" }, 1000);
     for (let number = 0; number < 20_000; number++) map.set(key(number), value(7));
     const { size } = read(map);
     assert.ok(size > 0 && size <= 1000, `${size} entries`);
@@ -75,14 +75,14 @@ describe("BPF map", () => {
   });
 
   it("an array has its one element from the start", () => {
-    const map = make({ ...SHAPE, type: "array" }, 1);
+    const map = make({ ...testShape, type: "array" }, 1);
     assert.deepEqual(map.get(key(0)), value(0));
     map.set(key(0), value(5));
     assert.deepEqual(map.get(key(0)), value(5));
   });
 
   it("says which map the kernel does not make, and why", () => {
-    assert.throws(() => new BpfMap({ ...SHAPE, keyBytes: 0 }, 1), {
+    assert.throws(() => new BpfMap({ ...testShape, keyBytes: 0 }, 1), {
       name: "BpfError",
       code: "EINVAL",
       message: "cannot make the BPF map test_map: EINVAL",
@@ -90,10 +90,10 @@ describe("BPF map", () => {
   });
 
   it("after close it touches nothing, even if its descriptor number is in use again", () => {
-    const closed = new BpfMap(SHAPE, 4);
+    const closed = new BpfMap(testShape, 4);
     const { fd } = closed;
     closed.close();
-    const next = make(SHAPE, 4);
+    const next = make(testShape, 4);
     assert.equal(next.fd, fd);
     closed.close();
     assert.throws(() => closed.set(key(1), value(1)), { code: "EBADF" });

@@ -1,16 +1,16 @@
 /** A map in the kernel that is shared with a program. Entries are read and written by key. */
 
 import type { MapShape } from "../../protocols/bpf/index.ts";
-import { BPF_COMMAND, BpfAttributes, BpfError } from "./bpf-call.ts";
+import { bpfCommand, BpfAttributes, BpfError } from "./bpf-call.ts";
 import { OwnedDescriptor } from "../linux/index.ts";
 
-const MAP_TYPE = { hash: 1, array: 2, lru: 9 } as const;
+const mapType = { hash: 1, array: 2, lru: 9 } as const;
 /** The kernel allocates memory for each entry when it is written, not for all entries at once. */
-const NO_PREALLOCATION = 1;
+const noPreallocation = 1;
 /** The number of entries that one call reads. */
-const BATCH_ENTRIES = 4096;
+const batchEntries = 4096;
 /** The position at which a batch ended. The kernel writes fewer bytes. */
-const POSITION_BYTES = 16;
+const positionBytes = 16;
 
 /** The map is full; `code` is `ERR_MAP_FULL`. */
 export class MapFullError extends Error {
@@ -31,13 +31,13 @@ export class BpfMap {
     this.#shape = shape;
     this.#maxEntries = maxEntries;
     const fd = new BpfAttributes(72)
-      .number(0, MAP_TYPE[shape.type])
+      .number(0, mapType[shape.type])
       .number(4, shape.keyBytes)
       .number(8, shape.valueBytes)
       .number(12, maxEntries)
-      .number(16, shape.type === "hash" ? NO_PREALLOCATION : 0)
+      .number(16, shape.type === "hash" ? noPreallocation : 0)
       .text(28, shape.name)
-      .call(BPF_COMMAND.mapCreate, `make the BPF map ${shape.name}`);
+      .call(bpfCommand.mapCreate, `make the BPF map ${shape.name}`);
     this.#descriptor = new OwnedDescriptor(fd);
     this.#key = Buffer.alloc(shape.keyBytes);
     this.#value = Buffer.alloc(shape.valueBytes);
@@ -53,7 +53,7 @@ export class BpfMap {
   set(key: Uint8Array, value: Uint8Array): void {
     this.#key.set(key);
     this.#value.set(value);
-    const result = this.#run(BPF_COMMAND.mapUpdate);
+    const result = this.#run(bpfCommand.mapUpdate);
     if (result === "E2BIG") {
       const { name } = this.#shape;
       throw new MapFullError(`the BPF map ${name} is full: it holds ${this.#maxEntries} entries`);
@@ -64,13 +64,13 @@ export class BpfMap {
   /** The value, valid until the next call; undefined if there is no such entry. Throws `BpfError`. */
   get(key: Uint8Array): Uint8Array | undefined {
     this.#key.set(key);
-    return this.#ifFound(this.#run(BPF_COMMAND.mapLookup)) ? this.#value : undefined;
+    return this.#ifFound(this.#run(bpfCommand.mapLookup)) ? this.#value : undefined;
   }
 
   /** Removes an entry of a hash map and returns its last value, like `get`. */
   take(key: Uint8Array): Uint8Array | undefined {
     this.#key.set(key);
-    return this.#ifFound(this.#run(BPF_COMMAND.mapLookupAndDelete)) ? this.#value : undefined;
+    return this.#ifFound(this.#run(bpfCommand.mapLookupAndDelete)) ? this.#value : undefined;
   }
 
   /**
@@ -79,16 +79,16 @@ export class BpfMap {
    */
   visit(onEntry: (key: Buffer, value: Buffer) => void): void {
     const { keyBytes, valueBytes } = this.#shape;
-    const keys = Buffer.alloc(BATCH_ENTRIES * keyBytes);
-    const values = Buffer.alloc(BATCH_ENTRIES * valueBytes);
-    const position = Buffer.alloc(POSITION_BYTES);
+    const keys = Buffer.alloc(batchEntries * keyBytes);
+    const values = Buffer.alloc(batchEntries * valueBytes);
+    const position = Buffer.alloc(positionBytes);
     const batch = new BpfAttributes(56)
       .pointer(8, position)
       .pointer(16, keys)
       .pointer(24, values)
       .number(36, this.fd);
     for (;;) {
-      const result = batch.number(32, BATCH_ENTRIES).run(BPF_COMMAND.mapLookupBatch);
+      const result = batch.number(32, batchEntries).run(bpfCommand.mapLookupBatch);
       const isLast = result === "ENOENT";
       if (typeof result === "string" && !isLast) throw new BpfError(`read ${this.#what}`, result);
       const count = batch.read(32);

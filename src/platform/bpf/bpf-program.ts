@@ -1,16 +1,16 @@
 /** Loads a program into the kernel and attaches it to interfaces at tc ingress (TCX, Linux 6.6). */
 
-import { BPF_COMMAND, BpfAttributes, BpfError } from "./bpf-call.ts";
+import { bpfCommand, BpfAttributes, BpfError } from "./bpf-call.ts";
 import { OwnedDescriptor } from "../linux/index.ts";
 
-const SCHED_CLS = 3;
+const schedCls = 3;
 const TCX_INGRESS = 46;
 /** The verifier writes the reason at the end of its log. */
-const LOG_BYTES = 1 << 18;
-const LOG_LINES_SHOWN = 12;
-const MAX_LOAD_TRIES = 100;
+const logBytes = 1 << 18;
+const logLinesShown = 12;
+const maxLoadTries = 100;
 /** An interface index that does not exist. A kernel with TCX answers with ENODEV. */
-const NO_INTERFACE = 0x7fff_ffff;
+const noInterface = 0x7fff_ffff;
 
 export type BpfProgram = OwnedDescriptor;
 
@@ -28,7 +28,7 @@ export interface TcxLink {
 export function loadProgram(instructions: Uint8Array, name: string): BpfProgram {
   const attempt = `load the BPF program ${name}`;
   const load = new BpfAttributes(72)
-    .number(0, SCHED_CLS)
+    .number(0, schedCls)
     .number(4, instructions.length / 8)
     .pointer(8, instructions)
     .pointer(16, Buffer.from("Apache-2.0\0"))
@@ -36,8 +36,8 @@ export function loadProgram(instructions: Uint8Array, name: string): BpfProgram 
   let result = runAgain(load);
   if (result === "EPERM") throw new BpfError(attempt, result);
   if (typeof result === "string") {
-    const log = Buffer.alloc(LOG_BYTES);
-    load.number(24, 1).number(28, LOG_BYTES).pointer(32, log);
+    const log = Buffer.alloc(logBytes);
+    load.number(24, 1).number(28, logBytes).pointer(32, log);
     result = runAgain(load);
     if (typeof result === "string") throw new BpfError(attempt, result, endOfLog(log));
   }
@@ -50,8 +50,8 @@ export function loadProgram(instructions: Uint8Array, name: string): BpfProgram 
  */
 function runAgain(load: BpfAttributes): number | string {
   let result: number | string = "EAGAIN";
-  for (let tries = 0; result === "EAGAIN" && tries < MAX_LOAD_TRIES; tries++) {
-    result = load.run(BPF_COMMAND.programLoad);
+  for (let tries = 0; result === "EAGAIN" && tries < maxLoadTries; tries++) {
+    result = load.run(bpfCommand.programLoad);
   }
   return result;
 }
@@ -59,12 +59,12 @@ function runAgain(load: BpfAttributes): number | string {
 function endOfLog(log: Buffer): string | undefined {
   const text = log.toString("latin1").replace(/\0.*$/s, "").trim();
   if (text === "") return undefined;
-  return `the kernel's verifier says:\n${text.split("\n").slice(-LOG_LINES_SHOWN).join("\n")}`;
+  return `the kernel's verifier says:\n${text.split("\n").slice(-logLinesShown).join("\n")}`;
 }
 
 /** Throws `BpfError` if the kernel does not have TCX. */
 export function mustHaveTcx(program: BpfProgram): void {
-  const result = linkCreation(program, NO_INTERFACE).run(BPF_COMMAND.linkCreate);
+  const result = linkCreation(program, noInterface).run(bpfCommand.linkCreate);
   if (result === "ENODEV") return;
   const attempt = "attach BPF programs to network interfaces";
   if (result !== "EINVAL") throw new BpfError(attempt, String(result));
@@ -81,13 +81,13 @@ export function attachToIngress(
 ): TcxLink {
   const attempt = `attach the BPF program to the interface ${name} (index ${index})`;
   const descriptor = new OwnedDescriptor(
-    linkCreation(program, index).call(BPF_COMMAND.linkCreate, attempt),
+    linkCreation(program, index).call(bpfCommand.linkCreate, attempt),
   );
   const link = Buffer.alloc(64);
   const query = new BpfAttributes(16).number(0, descriptor.fd).pointer(8, link);
   return {
     isAttached: () => {
-      query.number(4, link.length).call(BPF_COMMAND.objectInfo, "ask about a BPF link");
+      query.number(4, link.length).call(bpfCommand.objectInfo, "ask about a BPF link");
       return link.readUInt32LE(16) === index;
     },
     close: () => descriptor.close(),

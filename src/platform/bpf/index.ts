@@ -2,9 +2,9 @@
 export { BpfError } from "./bpf-call.ts";
 export { MapFullError } from "./bpf-map.ts";
 export {
-  HEARTBEAT_LIMIT_MS,
+  defaultHeartbeatLimitMs,
   KernelResponder,
   type AnsweringLink,
-  type InterfaceTrouble,
+  type InterfaceError,
   type KernelResponderOptions,
 } from "./kernel-responder.ts";

@@ -10,12 +10,12 @@ import {
   answersOf,
   dropsOf,
   heartbeatValue,
-  INTERFACE_SLOTS,
+  interfaceSlots,
   interfaceKey,
   interfaceValue,
   type KernelDropReason,
   type KernelInterface,
-  MAP_SHAPES,
+  mapShapes,
   type MapUse,
   responderProgram,
 } from "../../protocols/bpf/index.ts";
@@ -32,15 +32,15 @@ import {
 import { monotonicNs } from "../process/index.ts";
 
 /** The maximum validity of a heartbeat. */
-export const HEARTBEAT_LIMIT_MS = 3000;
-const MAX_ADDRESSES = 65_536;
+export const defaultHeartbeatLimitMs = 3000;
+const defaultMaxAddresses = 65_536;
 /**
  * The number of clients whose MAC address is stored, which takes some 0.3 MB. A changed MAC address of further clients
  * is not noticed.
  */
-const MAX_SENDERS = 4096;
-const ONLY_ELEMENT = new Uint8Array(4);
-const ALL_BITS = (1n << BigInt(INTERFACE_SLOTS)) - 1n;
+const maxSenders = 4096;
+const onlyElement = new Uint8Array(4);
+const allBits = (1n << BigInt(interfaceSlots)) - 1n;
 
 export interface KernelResponderOptions {
   /** The maximum validity of a heartbeat; default 3000 ms. */
@@ -53,7 +53,7 @@ export interface KernelResponderOptions {
 export type AnsweringLink = KernelInterface & { readonly name: string };
 
 /** An interface on which the kernel cannot answer, so the process does. */
-export interface InterfaceTrouble {
+export interface InterfaceError {
   readonly name: string;
   readonly error: Error;
 }
@@ -103,8 +103,8 @@ export class KernelResponder {
 
   /** Throws `BpfError` if the kernel or the capabilities do not allow it. Then the process must answer alone. */
   static open(options: KernelResponderOptions = {}): KernelResponder {
-    const maps = openMaps(options.maxAddresses ?? MAX_ADDRESSES);
-    const { heartbeatLimitMs = HEARTBEAT_LIMIT_MS } = options;
+    const maps = openMaps(options.maxAddresses ?? defaultMaxAddresses);
+    const { heartbeatLimitMs = defaultHeartbeatLimitMs } = options;
     try {
       const program = openProgram(maps, heartbeatLimitMs);
       const responder = new KernelResponder(maps, program, heartbeatLimitMs);
@@ -124,22 +124,22 @@ export class KernelResponder {
     const missingMs = Math.max(0, this.#heartbeatLimitMs - holdsMs);
     // The program knows only the limit. A shorter validity is written as an earlier heartbeat.
     const beganNs = monotonicNs() - BigInt(Math.round(missingMs * 1e6));
-    this.#maps.heartbeat.set(ONLY_ELEMENT, heartbeatValue(beganNs));
+    this.#maps.heartbeat.set(onlyElement, heartbeatValue(beganNs));
   }
 
   /**
    * Takes the current interfaces, and applies all differences: new, removed and renamed interfaces, and changed MAC
    * addresses. Returns the interfaces on which the process must answer until the next call.
    */
-  setInterfaces(interfaces: readonly AnsweringLink[]): InterfaceTrouble[] {
+  setInterfaces(interfaces: readonly AnsweringLink[]): InterfaceError[] {
     const wanted = new Map(interfaces.map((on) => [on.index, on]));
     for (const [index, { link }] of this.#attachments) {
       if (!wanted.has(index) || link?.isAttached() !== true) this.#leave(index);
     }
     const withoutSlot = interfaces.filter((on) => !this.#takeSlot(on));
     this.#followSlots();
-    const troubles = interfaces.flatMap((on) => this.#attach(on) ?? []);
-    return [...troubles, ...withoutSlot.map(({ name }) => ({ name, error: noSlot() }))];
+    const errors = interfaces.flatMap((on) => this.#attach(on) ?? []);
+    return [...errors, ...withoutSlot.map(({ name }) => ({ name, error: noSlot() }))];
   }
 
   /**
@@ -193,7 +193,7 @@ export class KernelResponder {
 
   /** The number of ARP requests and solicitations that were passed on, by reason, since the responder was opened. */
   drops(): Readonly<Record<KernelDropReason, number>> {
-    const value = this.#maps.drops.get(ONLY_ELEMENT);
+    const value = this.#maps.drops.get(onlyElement);
     assert(value !== undefined, "an array has all its elements");
     return dropsOf(value);
   }
@@ -235,7 +235,7 @@ export class KernelResponder {
       return true;
     }
     const taken = new Set([...this.#attachments.values()].map(({ slot }) => slot));
-    for (let slot = 0; slot < INTERFACE_SLOTS; slot++) {
+    for (let slot = 0; slot < interfaceSlots; slot++) {
       if (taken.has(slot)) continue;
       this.#attachments.set(on.index, { on, slot });
       return true;
@@ -244,7 +244,7 @@ export class KernelResponder {
   }
 
   /** The entry is replaced atomically, so an answer contains the old or the new MAC address. */
-  #attach(on: AnsweringLink): InterfaceTrouble | undefined {
+  #attach(on: AnsweringLink): InterfaceError | undefined {
     const attachment = this.#attachments.get(on.index);
     if (attachment === undefined) return undefined;
     this.#maps.interfaces.set(interfaceKey(on.index), interfaceValue(on, attachment.slot));
@@ -258,7 +258,7 @@ export class KernelResponder {
   }
 
   #bitsOf(interfaces: InterfaceSet): bigint {
-    if (interfaces === "all") return ALL_BITS;
+    if (interfaces === "all") return allBits;
     let bits = 0n;
     for (const { on, slot } of this.#attachments.values()) {
       if (interfaces.has(on.name)) bits |= 1n << BigInt(slot);
@@ -273,17 +273,17 @@ export class KernelResponder {
 
 function openMaps(maxAddresses: number): Maps {
   const sizes: Record<MapUse, number> = {
-    interfaces: INTERFACE_SLOTS,
+    interfaces: interfaceSlots,
     ipv4: maxAddresses,
     ipv6: maxAddresses,
-    senders: MAX_SENDERS,
+    senders: maxSenders,
     drops: 1,
     heartbeat: 1,
   };
   const maps: Partial<Record<MapUse, BpfMap>> = {};
   try {
     for (const use of Object.keys(sizes) as MapUse[]) {
-      maps[use] = new BpfMap(MAP_SHAPES[use], sizes[use]);
+      maps[use] = new BpfMap(mapShapes[use], sizes[use]);
     }
   } catch (error) {
     closeMaps(maps);
@@ -323,7 +323,7 @@ function addTo(counts: Map<string, number>, text: string, more: number): void {
 
 function noSlot(): Error {
   return new Error(
-    `the kernel answers on ${INTERFACE_SLOTS} interfaces at most: exclude interfaces that lead to no ` +
+    `the kernel answers on ${interfaceSlots} interfaces at most: exclude interfaces that lead to no ` +
       "client (announcedInterfacesToExclude), or leave the rest to user space",
   );
 }

@@ -1,6 +1,6 @@
 /**
  * Asks other speakers directly whether gossip reaches them, over UDP and over TCP. The ring does not show this: a member
- * that answers only through other members counts as alive. The questions are pings of memberlist, which every speaker
+ * that answers only through other members counts as alive. The requests are pings of memberlist, which every speaker
  * answers, also MetalLB's.
  */
 

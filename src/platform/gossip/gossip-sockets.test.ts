@@ -87,10 +87,10 @@ describe("the sockets of gossip", { timeout: 120_000 }, () => {
 
   it("ML-3: ask for 2 MiB to receive into, and for half as much until the kernel gives it", () => {
     const asked: number[] = [];
-    const most = 300_000;
+    const max = 300_000;
     askForReceiveBuffer((bytes) => {
       asked.push(bytes);
-      if (bytes > most) throw new Error("no");
+      if (bytes > max) throw new Error("no");
     });
     assert.deepEqual(asked, [2_097_152, 1_048_576, 524_288, 262_144]);
     askForReceiveBuffer(() => {

@@ -38,13 +38,13 @@ type Send = Extract<GossipCommand, { kind: "send" }>;
 type Dial = Extract<GossipCommand, { kind: "dial" }>;
 
 const receiveBufferBytes = 2 * 1024 * 1024;
-const fewestBufferBytes = 64 * 1024;
+const minBufferBytes = 64 * 1024;
 /**
  * ML-77: limits connections whose first message shows that the client knows the key. Connections without a message yet
  * have their own limit.
  */
-const mostServed = 128;
-const mostSilent = 128;
+const maxServed = 128;
+const maxSilent = 128;
 const nonceBytes = 12;
 
 export class GossipSockets {
@@ -53,7 +53,7 @@ export class GossipSockets {
   readonly #udp: UdpSocket;
   readonly #tcp: Server;
   readonly #accepted = new Map<string, Socket>();
-  readonly #silent = new OpenConnections(mostSilent);
+  readonly #silent = new OpenConnections(maxSilent);
   readonly #dialled = new Set<Socket>();
   readonly #nonces = new NoncePool();
   /** The messages that were sent last, with their packets. */
@@ -195,7 +195,7 @@ export class GossipSockets {
     const { address, port } = this.#options;
     await new Promise<void>((listening, failed) => {
       this.#tcp.once("error", failed);
-      // While this process is paused, the questions of other speakers to its node wait in the backlog (L2-230).
+      // While this process is paused, the requests of other speakers to its node wait in the backlog (L2-230).
       this.#tcp.listen({ host: address, port, backlog: 4096 }, listening);
     });
     const tcpAddress = this.#tcp.address();
@@ -238,7 +238,7 @@ export class GossipSockets {
         return;
       }
       this.#silent.release(socket);
-      if (this.#accepted.size >= mostServed) {
+      if (this.#accepted.size >= maxServed) {
         socket.destroy();
         return;
       }
@@ -283,7 +283,7 @@ export class GossipSockets {
  * ML-3: requests smaller and smaller buffers until `ask` does not throw. Below 64 KiB the kernel's default has to do.
  */
 export function askForReceiveBuffer(ask: (bytes: number) => void): void {
-  for (let bytes = receiveBufferBytes; bytes >= fewestBufferBytes; bytes /= 2) {
+  for (let bytes = receiveBufferBytes; bytes >= minBufferBytes; bytes /= 2) {
     try {
       return ask(bytes);
     } catch {

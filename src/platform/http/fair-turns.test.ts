@@ -20,7 +20,9 @@ function works(turns: FairTurns) {
 
 describe("FairTurns", () => {
   it("gives an honest client the next turn, however many tasks of a hostile one wait", async () => {
-    const { begun, ask, end } = works(new FairTurns({ most: 2, mostOfSource: 2, mostWaiting: 50 }));
+    const { begun, ask, end } = works(
+      new FairTurns({ maxConcurrent: 2, maxPerClient: 2, maxWaiting: 50 }),
+    );
     for (let index = 0; index < 50; index++) void ask("stranger", `s${index}`);
     void ask("honest", "h");
     await end("none");
@@ -30,7 +32,9 @@ describe("FairTurns", () => {
   });
 
   it("leaves room for others, and refuses tasks at once if the queue of their source is full", async () => {
-    const { begun, ask } = works(new FairTurns({ most: 3, mostOfSource: 2, mostWaiting: 1 }));
+    const { begun, ask } = works(
+      new FairTurns({ maxConcurrent: 3, maxPerClient: 2, maxWaiting: 1 }),
+    );
     const asked = ["s0", "s1", "s2"].map((name) => ask("stranger", name));
     await assert.rejects(ask("stranger", "s3"), TurnRefused);
     void ask("honest", "h");
@@ -40,7 +44,7 @@ describe("FairTurns", () => {
   });
 
   it("goes on after work that fails", async () => {
-    const turns = new FairTurns({ most: 1, mostOfSource: 1, mostWaiting: 1 });
+    const turns = new FairTurns({ maxConcurrent: 1, maxPerClient: 1, maxWaiting: 1 });
     await assert.rejects(
       turns.run("a", () => Promise.reject(new Error("no"))),
       /no/,

@@ -5,10 +5,10 @@
 
 export interface FairTurnsOptions {
   /** The maximum number of running tasks, in total and for one source. */
-  readonly most: number;
-  readonly mostOfSource: number;
+  readonly maxConcurrent: number;
+  readonly maxPerClient: number;
   /** The maximum number of waiting tasks of one source. Further ones are refused at once. */
-  readonly mostWaiting: number;
+  readonly maxWaiting: number;
 }
 
 /** Too many tasks of this source are waiting. */
@@ -42,7 +42,7 @@ export class FairTurns {
   #turn(name: string): Promise<void> | undefined {
     const source = this.#sources.get(name) ?? { atWork: 0, waiting: [] };
     this.#sources.set(name, source);
-    if (source.waiting.length >= this.#options.mostWaiting) {
+    if (source.waiting.length >= this.#options.maxWaiting) {
       throw new TurnRefused("too many requests at once: try again later");
     }
     const turn = new Promise<void>((begin) => source.waiting.push(begin));
@@ -60,7 +60,7 @@ export class FairTurns {
   }
 
   #beginAll(): void {
-    while (this.#atWork < this.#options.most) {
+    while (this.#atWork < this.#options.maxConcurrent) {
       const next = this.#next();
       if (next === undefined) return;
       const [name, source] = next;
@@ -74,12 +74,12 @@ export class FairTurns {
 
   /** The next source: the one with the fewest running tasks, and of equal ones the one that has waited longest. */
   #next(): [string, Source] | undefined {
-    const { mostOfSource } = this.#options;
+    const { maxPerClient } = this.#options;
     let best: [string, Source] | undefined;
     for (const entry of this.#sources) {
       const { atWork, waiting } = entry[1];
-      const isReady = waiting.length > 0 && atWork < mostOfSource;
-      if (isReady && atWork < (best?.[1].atWork ?? mostOfSource)) best = entry;
+      const isReady = waiting.length > 0 && atWork < maxPerClient;
+      if (isReady && atWork < (best?.[1].atWork ?? maxPerClient)) best = entry;
     }
     return best;
   }

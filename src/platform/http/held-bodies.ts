@@ -3,9 +3,9 @@ import type { IncomingMessage } from "node:http";
 import { RequestRefused } from "./request-refused.ts";
 
 const mebibyte = 1024 * 1024;
-const mostTogether = 64 * mebibyte;
+const maxTogether = 64 * mebibyte;
 /** The share of one client, so that it cannot block others. */
-const mostOfSource = 16 * mebibyte;
+const maxPerClient = 16 * mebibyte;
 
 export interface HeldBody {
   readonly text: () => Promise<string>;
@@ -34,7 +34,7 @@ export class HeldBodies {
       if (bytes > this.#maxBytes) {
         throw new RequestRefused(413, `the body is larger than ${this.#maxBytes} bytes`);
       }
-      if (ofSource > mostOfSource || this.#together > mostTogether) {
+      if (ofSource > maxPerClient || this.#together > maxTogether) {
         throw new RequestRefused(503, "too many large requests at once: try again later");
       }
     };

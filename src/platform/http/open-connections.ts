@@ -12,22 +12,22 @@ interface Place {
 }
 
 export class OpenConnections {
-  readonly #most: number;
+  readonly #max: number;
   /**
    * By the client's address and port, which a connection and the TLS socket above it share, in the order of their
    * arrival.
    */
   readonly #places = new Map<string, Place>();
 
-  constructor(most: number) {
-    this.#most = most;
+  constructor(max: number) {
+    this.#max = max;
   }
 
   /** Adds a connection. If all places are taken, another connection is closed, or this one if all others are busy. */
   add(socket: Socket): void {
     const key = keyOf(socket);
     const source = socket.remoteAddress ?? "";
-    if (this.#places.size >= this.#most && !this.#makeRoom()) {
+    if (this.#places.size >= this.#max && !this.#makeRoom()) {
       socket.destroy();
       return;
     }
@@ -54,8 +54,8 @@ export class OpenConnections {
     const idle = [...this.#places].filter(([, { isBusy }]) => isBusy?.() !== true);
     const counts = new Map<string, number>();
     for (const [, { source }] of idle) counts.set(source, (counts.get(source) ?? 0) + 1);
-    const most = Math.max(...counts.values());
-    const oldest = idle.find(([, { source }]) => counts.get(source) === most);
+    const max = Math.max(...counts.values());
+    const oldest = idle.find(([, { source }]) => counts.get(source) === max);
     if (oldest === undefined) return false;
     const [key, { socket }] = oldest;
     this.#places.delete(key);

@@ -7,7 +7,7 @@ import { https } from "./node-http.ts";
 import { responseText } from "./response-text.ts";
 
 /** The maximum size of an answer. */
-const mostBytes = 1024 * 1024;
+const maxBytes = 1024 * 1024;
 
 export interface PostAnswer {
   readonly status: number;
@@ -28,7 +28,7 @@ export class TlsPoster {
         "content-length": Buffer.byteLength(body),
       };
       const request = https.request(url, { method: "POST", agent, headers }, (response) => {
-        responseText(request, response, mostBytes).then((text) => {
+        responseText(request, response, maxBytes).then((text) => {
           clearTimeout(timer);
           resolve({ status: response.statusCode ?? 0, text });
         }, reject);

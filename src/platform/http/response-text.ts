@@ -1,11 +1,11 @@
 /** Reads the text of an HTTP answer up to a limit. */
 import type { ClientRequest, IncomingMessage } from "node:http";
 
-/** Ends the request if the answer has more than `mostBytes`. The request then rejects. */
+/** Ends the request if the answer has more than `maxBytes`. The request then rejects. */
 export function responseText(
   request: ClientRequest,
   response: IncomingMessage,
-  mostBytes: number,
+  maxBytes: number,
 ): Promise<string> {
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];
@@ -13,7 +13,7 @@ export function responseText(
     response.on("data", (chunk: Buffer) => {
       size += chunk.length;
       chunks.push(chunk);
-      if (size > mostBytes) request.destroy(new Error(`more than ${mostBytes} bytes`));
+      if (size > maxBytes) request.destroy(new Error(`more than ${maxBytes} bytes`));
     });
     response.on("error", reject);
     response.on("end", () => resolve(Buffer.concat(chunks).toString("utf8")));

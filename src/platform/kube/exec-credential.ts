@@ -24,7 +24,7 @@ export interface ExecContext {
   readonly where: string;
   /** The description of the cluster for the program, if the kubeconfig requests that. */
   readonly cluster: Readonly<Record<string, unknown>>;
-  /** Whether a user at a terminal can answer questions of the program. */
+  /** Whether a user at a terminal can answer requests of the program. */
   readonly hasTerminal: boolean;
 }
 

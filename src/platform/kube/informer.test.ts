@@ -14,7 +14,7 @@ const services = { group: "", version: "v1", plural: "services" };
 class Listener {
   readonly changes: string[] = [];
   readonly objects = new Map<string, KubeObject>();
-  readonly troubles: Failure[] = [];
+  readonly errors: Failure[] = [];
   syncs = 0;
   #wake: () => void = () => undefined;
 
@@ -30,16 +30,16 @@ class Listener {
       this.syncs++;
       this.#wake();
     },
-    onTrouble: (failure: Failure): void => {
-      this.troubles.push(failure);
+    onError: (failure: Failure): void => {
+      this.errors.push(failure);
       this.#wake();
     },
   };
 
   /** Resolves as soon as `condition` is true after a call. */
   async until(condition: () => boolean): Promise<void> {
-    const { changes, troubles } = this;
-    await eventually(() => ({ changes, troubles, syncs: this.syncs }), condition, {
+    const { changes, errors } = this;
+    await eventually(() => ({ changes, errors, syncs: this.syncs }), condition, {
       wakeOn: (lookAgain) => (this.#wake = lookAgain),
     });
   }
@@ -118,15 +118,15 @@ describe("Informer", () => {
     server.objects.delete("a");
     server.sendRaw('{"type":"ERROR","object":{"kind":"Status","code":410,"reason":"Expired"}}\n');
     await listener.until(() => listener.changes.includes("-default/a"));
-    assert.deepEqual(listener.troubles, []);
+    assert.deepEqual(listener.errors, []);
   });
 
   it("survives a restart of the server on its port, and finds what happened meanwhile", async () => {
     await startWith("a");
     await server.stop();
     server.put("b");
-    await listener.until(() => listener.troubles.length > 0);
-    assert.match(listener.troubles[0]?.message ?? "", /cannot reach the Kubernetes API server/);
+    await listener.until(() => listener.errors.length > 0);
+    assert.match(listener.errors[0]?.message ?? "", /cannot reach the Kubernetes API server/);
     await server.start();
     await listener.until(() => listener.changes.length === 2);
     assert.deepEqual(listener.changes, ["+default/a", "+default/b"]);
@@ -135,13 +135,13 @@ describe("Informer", () => {
   it("an expired token is reported once, and a good one ends the trouble", async () => {
     server.acceptedToken = "better";
     informer.start();
-    await listener.until(() => listener.troubles.length > 0);
-    assert.equal(listener.troubles[0]?.status, 401);
+    await listener.until(() => listener.errors.length > 0);
+    assert.equal(listener.errors[0]?.status, 401);
     server.put("a");
     token = "better";
     await listener.until(() => listener.syncs === 1);
     assert.deepEqual(listener.changes, ["+default/a"]);
-    assert.equal(listener.troubles.length, 1);
+    assert.equal(listener.errors.length, 1);
   });
 
   it("an event cut in pieces, inside a character too, arrives whole", async () => {

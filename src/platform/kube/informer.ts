@@ -20,7 +20,7 @@ export interface InformerOptions<T> extends Selectors, Reading {
   /** All objects of the first list were passed to `onChange`. */
   readonly onSynced?: () => void;
   /** The informer cannot list or watch. Each kind of failure is reported once, and the informer retries by itself. */
-  readonly onTrouble?: (failure: Failure) => void;
+  readonly onError?: (failure: Failure) => void;
   readonly onRecovered?: () => void;
   /** Selects the fields to keep of an object; default: all except `managedFields`. */
   readonly project?: (object: T) => T;
@@ -121,7 +121,7 @@ export class Informer<T extends KubeObject> {
         this.#options.onSynced?.();
         return;
       case "report":
-        this.#options.onTrouble?.(news.failure);
+        this.#options.onError?.(news.failure);
         return;
       case "recovered":
         this.#options.onRecovered?.();

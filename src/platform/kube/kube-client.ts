@@ -77,7 +77,7 @@ interface Call {
 const longestParseMs = 2;
 const pageSize = 500;
 /** How many times a request is sent if the server asks to repeat it later. */
-const mostTries = 10;
+const maxTries = 10;
 /** If the server asks for a longer pause than this, the caller gets the error. */
 const longestPauseMs = 120_000;
 /** How long to wait for the answer to a readiness check. */
@@ -288,7 +288,7 @@ export class KubeClient {
       const { statusCode = 0 } = answer;
       if (statusCode < 300) return answer;
       const text = await readText(answer).catch(() => "");
-      const pauseMs = tries < mostTries ? askedPauseMs(answer) : undefined;
+      const pauseMs = tries < maxTries ? askedPauseMs(answer) : undefined;
       if (pauseMs === undefined) {
         throw KubeApiError.refused(`${call.method} ${call.path}`, statusCode, text);
       }

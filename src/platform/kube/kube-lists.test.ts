@@ -122,10 +122,10 @@ describe("a server whose continue tokens go in a circle", () => {
   it("K8S-20: makes an informer report it and begin again, without being synced", async (context) => {
     const asked: (string | null)[] = [];
     const client = await clientOf(context, (token) => (asked.push(token), circle(token)));
-    const troubles: string[] = [];
+    const errors: string[] = [];
     const informer = new Informer(client, nodes, {
       onChange: () => {},
-      onTrouble: ({ message }) => troubles.push(message),
+      onError: ({ message }) => errors.push(message),
     });
     context.after(() => informer.stop());
     informer.start();
@@ -134,7 +134,7 @@ describe("a server whose continue tokens go in a circle", () => {
       () => asked.length > 3,
     );
     assert.deepEqual(asked.slice(0, 4), [null, "a", "b", null]);
-    assert.match(troubles.join(), /^the server repeats a continue token/);
+    assert.match(errors.join(), /^the server repeats a continue token/);
     assert.equal(informer.isSynced, false);
   });
 });

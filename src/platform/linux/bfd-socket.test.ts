@@ -36,8 +36,8 @@ for (const [family, own, other] of [
       listener.close();
     });
 
-    const source = (address: string, leastHops: number): BfdSource => {
-      return { address: parseAddress(address) as IpAddress, leastHops };
+    const source = (address: string, minHops: number): BfdSource => {
+      return { address: parseAddress(address) as IpAddress, minHops };
     };
     const send = async (hops: number): Promise<void> => {
       sender.setTTL(hops);

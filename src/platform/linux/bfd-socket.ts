@@ -22,14 +22,14 @@ const networkHeader = 0xfff0_0000;
 const hopsAt: Readonly<Record<Family, number>> = { 4: 8, 6: 7 };
 const sourceAt: Readonly<Record<Family, number>> = { 4: 12, 6: 8 };
 /** The kernel refuses filters with more instructions. */
-const mostInstructions = 4096;
+const maxInstructions = 4096;
 const take: FilterInstruction = [0x06, 0, 0, 0xffff];
 const drop: FilterInstruction = [0x06, 0, 0, 0];
 
 /** A neighbour, and the lowest TTL that its packets may have. */
 export interface BfdSource {
   readonly address: IpAddress;
-  readonly leastHops: number;
+  readonly minHops: number;
 }
 
 export interface BfdBinding {
@@ -109,14 +109,14 @@ export class BfdListener {
 /** If the sources do not fit into one filter, it checks only the lowest TTL of them all. */
 function filterFor(family: Family, sources: readonly BfdSource[]): readonly FilterInstruction[] {
   const all = sources.flatMap((source) => takeFrom(family, source));
-  if (all.length < mostInstructions) return [...all, drop];
-  return enoughHops(family, Math.min(...sources.map(({ leastHops }) => leastHops)));
+  if (all.length < maxInstructions) return [...all, drop];
+  return enoughHops(family, Math.min(...sources.map(({ minHops }) => minHops)));
 }
 
-function takeFrom(family: Family, { address, leastHops }: BfdSource): FilterInstruction[] {
+function takeFrom(family: Family, { address, minHops }: BfdSource): FilterInstruction[] {
   const bytes = addressBytes(address);
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  const last = enoughHops(family, leastHops);
+  const last = enoughHops(family, minHops);
   const compared: FilterInstruction[] = [];
   for (let at = bytes.length - 4; at >= 0; at -= 4) {
     // A packet from another source skips the remaining instructions for this one.
@@ -129,8 +129,8 @@ function takeFrom(family: Family, { address, leastHops }: BfdSource): FilterInst
   return [...compared, ...last];
 }
 
-function enoughHops(family: Family, leastHops: number): FilterInstruction[] {
-  return [[0x30, 0, 0, networkHeader + hopsAt[family]], [0x35, 0, 1, leastHops], take, drop];
+function enoughHops(family: Family, minHops: number): FilterInstruction[] {
+  return [[0x30, 0, 0, networkHeader + hopsAt[family]], [0x35, 0, 1, minHops], take, drop];
 }
 
 export interface EchoSocketOptions {

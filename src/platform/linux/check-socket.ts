@@ -11,7 +11,7 @@ import { checked, ReadableDescriptor } from "./readable-descriptor.ts";
 import { AF_INET, AF_INET6, socketAddress } from "./socket-address.ts";
 
 const [SOCK_STREAM, SOCK_DGRAM] = [1, 2];
-const NONBLOCK_CLOEXEC = 0x800 | 0x80000;
+const nonblockCloexec = 0x800 | 0x80000;
 const PACKET_OUTGOING = 4;
 /** Only a socket for all protocols receives the packets that leave the machine. */
 const etherTypes = { 4: 0x0800, 6: 0x86dd, all: 0x0003 } as const;
@@ -110,7 +110,7 @@ function checkFilter(ids: readonly number[]): readonly FilterInstruction[] {
 export function reserveTcpPort(address: IpAddress): { readonly port: number; release(): void } {
   const local = socketAddress(address);
   const fd = openSocket(address.family === 4 ? AF_INET : AF_INET6, SOCK_STREAM, (made) => {
-    limitHops(made, { address, mostHops: 1 });
+    limitHops(made, { address, maxHops: 1 });
     checked("bind", libc().bind(made, local, local.length));
     checked("listen", libc().listen(made, 0));
     checked("getsockname", libc().getsockname(made, local, Buffer.from([local.length, 0, 0, 0])));
@@ -120,7 +120,7 @@ export function reserveTcpPort(address: IpAddress): { readonly port: number; rel
 
 /** Closes the socket again if `prepare` throws. */
 function openSocket(domain: number, type: number, prepare: (fd: number) => void): number {
-  const fd = libc().socket(domain, type | NONBLOCK_CLOEXEC, 0);
+  const fd = libc().socket(domain, type | nonblockCloexec, 0);
   checked("socket", fd);
   try {
     prepare(fd);

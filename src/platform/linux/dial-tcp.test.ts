@@ -66,7 +66,7 @@ describe("dialTcp", { timeout: 60_000 }, () => {
   it("BGP-71, BGP-77, BGP-85: sets the options that Node has no words for", async () => {
     const { port } = await listening("127.0.0.1");
     // Loopback answers with a hop limit of 64.
-    const options = { port, device: "lo", mostHops: 192 };
+    const options = { port, device: "lo", maxHops: 192 };
     const socket = await dial({ ...options, address: ip("127.0.0.1") });
     const { fd } = (socket as unknown as { _handle: { fd: number } })._handle;
     const read = (level: number, name: number): Buffer => {
@@ -74,8 +74,8 @@ describe("dialTcp", { timeout: 60_000 }, () => {
       assert.equal(libc().getsockopt(fd, level, name, value, length), 0);
       return value.subarray(0, length.readUInt32LE());
     };
-    const [ttl, leastTtl, device] = [read(0, 2), read(0, 21), read(1, 25)];
-    assert.deepEqual([ttl.readUInt32LE(), leastTtl.readUInt32LE()], [255, 64]);
+    const [ttl, minTtl, device] = [read(0, 2), read(0, 21), read(1, 25)];
+    assert.deepEqual([ttl.readUInt32LE(), minTtl.readUInt32LE()], [255, 64]);
     assert.equal(device.toString(), "lo\0");
     socket.destroy();
     await assert.rejects(dial({ ...options, address: ip("127.0.0.1"), device: "red" }), {

@@ -22,7 +22,7 @@ export interface DialOptions {
   /** Name of an interface, such as that of a VRF. */
   readonly device?: string | undefined;
   /** Packets that came over more routers are dropped (RFC 5082); 1: the peer is on the same link. */
-  readonly mostHops?: number | undefined;
+  readonly maxHops?: number | undefined;
   /**
    * The kernel probes the connection every few seconds, so that a peer that has rebooted resets it at once. It gives up
    * only after so many seconds without an answer. Undefined: no probes.
@@ -128,13 +128,13 @@ function prepare(fd: number, options: DialOptions): void {
 
 export function limitHops(
   fd: number,
-  { address, mostHops }: Pick<DialOptions, "address" | "mostHops">,
+  { address, maxHops }: Pick<DialOptions, "address" | "maxHops">,
 ): void {
   const isIpv4 = address.family === 4;
   const level = isIpv4 ? SOL_IP : SOL_IPV6;
   set(fd, [level, isIpv4 ? IP_TTL : IPV6_UNICAST_HOPS], int32(hopLimit));
-  if (mostHops === undefined) return;
-  set(fd, [level, isIpv4 ? IP_MINTTL : IPV6_MINHOPCOUNT], int32(hopLimit - mostHops + 1));
+  if (maxHops === undefined) return;
+  set(fd, [level, isIpv4 ? IP_MINTTL : IPV6_MINHOPCOUNT], int32(hopLimit - maxHops + 1));
 }
 
 function probe(fd: number, { probeForSeconds }: DialOptions): void {

@@ -36,7 +36,7 @@ const allRouters = parseAddress("ff02::2") as IpAddress;
 /** A router answers at once, or by RFC 4861 within half a second. */
 const advertisementMs = 1500;
 /** This many are remembered. Two already make the link ambiguous. */
-const mostSilent = 3;
+const maxSilent = 3;
 
 /** Advertisements that came over no router (hop limit 255), and echo replies. */
 const filter: readonly FilterInstruction[] = [
@@ -100,7 +100,7 @@ class RouterSearch {
       const address = addressOfSocket(from);
       if (address === undefined || !isLinkLocal(address)) continue;
       if (packet[0] === advertisement) this.#found(address);
-      else if (this.#silent.size < mostSilent) this.#silent.set(formatAddress(address), address);
+      else if (this.#silent.size < maxSilent) this.#silent.set(formatAddress(address), address);
     }
   }
 

@@ -26,11 +26,11 @@ export { NftTable } from "./nft-table.ts";
 export { readNodeNetwork, readRpFilter } from "./node-network.ts";
 export { OwnedDescriptor } from "./owned-descriptor.ts";
 export {
-  ARP_REQUEST_FILTER,
+  arpRequestFilter,
   arpSightingFilter,
   type SenderRange,
-  NEIGHBOR_SIGHTING_FILTER,
-  NEIGHBOR_SOLICITATION_FILTER,
+  neighborSightingFilter,
+  neighborSolicitationFilter,
   PacketSocket,
   type FilterInstruction,
   type PacketSocketOptions,

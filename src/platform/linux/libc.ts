@@ -62,7 +62,7 @@ interface Calls {
   malloc_trim(padding: number): number;
 }
 
-const SIGNATURES: Record<keyof Calls, [result: string, parameters: string[]]> = {
+const signatures: Record<keyof Calls, [result: string, parameters: string[]]> = {
   socket: ["int", ["int", "int", "int"]],
   bind: ["int", ["int", "void *", "uint32_t"]],
   connect: ["int", ["int", "void *", "uint32_t"]],
@@ -139,7 +139,7 @@ function loadKoffi(): Koffi {
 function bindCalls(koffi: Koffi): Libc {
   const library = koffi.load(null);
   const calls = Object.fromEntries(
-    Object.entries(SIGNATURES).map(([name, [result, parameters]]) => [
+    Object.entries(signatures).map(([name, [result, parameters]]) => [
       name,
       library.func(name, result, parameters),
     ]),

@@ -9,9 +9,9 @@ const IPPROTO_IPV6 = 41;
 const IPV6_JOIN_GROUP = 20;
 const IPV6_LEAVE_GROUP = 21;
 /** The kernel limits the memory for memberships by net.core.optmem_max. 20 KiB are enough for about 300. */
-const FULL = new Set(["ENOMEM", "ENOBUFS"]);
+const full = new Set(["ENOMEM", "ENOBUFS"]);
 /** When a socket is closed, the kernel leaves all its groups in one call, one after the other. */
-const MOST_GROUPS = 256;
+const maxGroups = 256;
 
 interface MemberSocket {
   readonly fd: number;
@@ -65,11 +65,11 @@ export class MulticastMemberships {
   #joinOn(socket: MemberSocket, group: IpAddress): boolean {
     if (this.#set(socket, IPV6_JOIN_GROUP, group) === 0) {
       socket.groups.add(formatAddress(group));
-      socket.isFull = socket.groups.size >= MOST_GROUPS;
+      socket.isFull = socket.groups.size >= maxGroups;
       return true;
     }
     const code = libc().errorCode();
-    if (!FULL.has(code)) {
+    if (!full.has(code)) {
       this.#closeIfEmpty(socket);
       throw new SystemCallError("setsockopt IPV6_JOIN_GROUP", code);
     }

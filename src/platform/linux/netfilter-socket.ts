@@ -9,11 +9,11 @@ import { checked, openRawSocket } from "./readable-descriptor.ts";
 const [AF_NETLINK, NETLINK_NETFILTER] = [16, 12];
 const MSG_DONTWAIT = 0x40;
 /** The kernel writes datagrams of at most 32 KiB. */
-const DATAGRAM_BYTES = 32_768;
+const datagramBytes = 32_768;
 
 /** Constructor and methods throw `SystemCallError`. */
 export class NetfilterSocket extends OwnedDescriptor {
-  readonly #datagram = Buffer.alloc(DATAGRAM_BYTES);
+  readonly #datagram = Buffer.alloc(datagramBytes);
 
   constructor() {
     super(openRawSocket(AF_NETLINK, NETLINK_NETFILTER));
@@ -25,7 +25,7 @@ export class NetfilterSocket extends OwnedDescriptor {
 
   /** The kernel writes each answer within the previous call. Undefined: there is none. The bytes are valid until the next call. */
   receive(): Buffer | undefined {
-    const length = Number(libc().recv(this.fd, this.#datagram, DATAGRAM_BYTES, MSG_DONTWAIT));
+    const length = Number(libc().recv(this.fd, this.#datagram, datagramBytes, MSG_DONTWAIT));
     if (length < 0 && libc().errorCode() === "EAGAIN") return undefined;
     checked("recv", length);
     const answer = this.#datagram.subarray(0, length);

@@ -5,7 +5,7 @@ import { InterfaceTable } from "./interface-table.ts";
 import { dumpRequest, type NetlinkMessage, parseNetlink, RTM_GETLINK } from "./netlink-messages.ts";
 
 /** Recorded on Linux 6.18. Of links only the attributes address, name, operstate, master and one more are kept. */
-const CAPTURED = {
+const captured = {
   lo: "4400000010000200000000008f24000000000403010000000800000000000000070003006c6f000008000d00e803000005001000020000000a0001000000000000000000",
   done: "1400000003000200000000008f24000000000000",
   linkDown:
@@ -45,7 +45,7 @@ function tableAfter(...hex: string[]): InterfaceTable {
 
 describe("netlink messages", () => {
   it("L2-211: a captured link is read with index, name, flags, MAC and state", () => {
-    assert.deepEqual(parse(CAPTURED.linkUp), [
+    assert.deepEqual(parse(captured.linkUp), [
       {
         kind: "link",
         link: {
@@ -60,9 +60,9 @@ describe("netlink messages", () => {
   });
 
   it("L2-81: membership in a bridge is read from the link itself, not from the bridge's own messages", () => {
-    const [link] = parse(CAPTURED.inBridge);
+    const [link] = parse(captured.inBridge);
     assert.equal(link?.kind === "link" && link.link.masterIndex, 4);
-    assert.deepEqual(parse(CAPTURED.bridgePort, CAPTURED.bridgePortGone), []);
+    assert.deepEqual(parse(captured.bridgePort, captured.bridgePortGone), []);
   });
 
   it("L2-183 L2-87: what a wireless driver says about a link leaves its MAC address and state as they were", () => {
@@ -71,20 +71,20 @@ describe("netlink messages", () => {
       "30000000100000000000000000000000000001000300000003100000000000000700030076300000" +
       "08000b00198b0000";
     assert.deepEqual(parse(scanned), []);
-    const [before, after] = [tableAfter(CAPTURED.linkUp), tableAfter(CAPTURED.linkUp, scanned)];
+    const [before, after] = [tableAfter(captured.linkUp), tableAfter(captured.linkUp, scanned)];
     assert.deepEqual(after.interfaces(), before.interfaces());
   });
 
   it("L2-211: captured addresses come and go", () => {
-    assert.deepEqual(parse(CAPTURED.address, CAPTURED.addressGone), [
+    assert.deepEqual(parse(captured.address, captured.addressGone), [
       { kind: "address", index: 3, address: "10.1.2.3", subnet: "10.1.2.0/24", isTentative: false },
       { kind: "address-gone", index: 3, address: "10.1.2.3", subnet: "10.1.2.0/24" },
     ]);
   });
 
   it("an address with a peer is in the subnet of the peer, as the kernel's route says", () => {
-    const withPeer = CAPTURED.address.replace("080001000a010203", "08000100c0a80501");
-    assert.notEqual(withPeer, CAPTURED.address);
+    const withPeer = captured.address.replace("080001000a010203", "08000100c0a80501");
+    assert.notEqual(withPeer, captured.address);
     assert.deepEqual(parse(withPeer), [
       {
         kind: "address",
@@ -98,7 +98,7 @@ describe("netlink messages", () => {
 
   it("L2-110 L2-87: an IPv6 address is not in use while it is tentative, or where it was found taken", () => {
     const address = "fe80::6c7a:8cff:fe42:9d3a";
-    const withFlags = (flags: string) => CAPTURED.linkLocal.replace("0a4080fd", `0a40${flags}fd`);
+    const withFlags = (flags: string) => captured.linkLocal.replace("0a4080fd", `0a40${flags}fd`);
     for (const [flags, isTentative] of [
       ["80", false],
       ["c0", true], // dumped during duplicate address detection
@@ -111,34 +111,34 @@ describe("netlink messages", () => {
       ]);
     }
     const addresses = (...hex: string[]) => tableAfter(...hex).interfaces()[0]?.addresses;
-    assert.deepEqual(addresses(CAPTURED.linkUp, withFlags("c0")), []);
-    assert.deepEqual(addresses(CAPTURED.linkUp, withFlags("c0"), CAPTURED.linkLocal), [address]);
-    assert.deepEqual(addresses(CAPTURED.linkUp, CAPTURED.linkLocal, withFlags("c8")), []);
+    assert.deepEqual(addresses(captured.linkUp, withFlags("c0")), []);
+    assert.deepEqual(addresses(captured.linkUp, withFlags("c0"), captured.linkLocal), [address]);
+    assert.deepEqual(addresses(captured.linkUp, captured.linkLocal, withFlags("c8")), []);
   });
 
   it("BGP-73: it is a change when an address becomes deprecated, and the table says how long each lasts", () => {
-    const table = tableAfter(CAPTURED.linkUp, CAPTURED.linkLocal);
+    const table = tableAfter(captured.linkUp, captured.linkLocal);
     for (const [flags, lifetime] of [
       ["00", "leased"],
       ["01", "temporary"],
       ["21", "deprecated"],
       ["80", undefined],
     ]) {
-      const [message] = parse(CAPTURED.linkLocal.replace("0a4080fd", `0a40${flags}fd`));
+      const [message] = parse(captured.linkLocal.replace("0a4080fd", `0a40${flags}fd`));
       assert.ok(message && isOfTable(message) && table.apply(message));
       assert.equal(table.interfaces()[0]?.lifetimes?.["fe80::6c7a:8cff:fe42:9d3a"], lifetime);
     }
   });
 
   it("L2-80: the end of a dump and a deleted link are read", () => {
-    assert.deepEqual(parse(CAPTURED.done), [{ kind: "done" }]);
-    const interrupted = CAPTURED.done.replace("03000200", "03001200");
+    assert.deepEqual(parse(captured.done), [{ kind: "done" }]);
+    const interrupted = captured.done.replace("03000200", "03001200");
     assert.deepEqual(parse(interrupted), [{ kind: "interrupted" }, { kind: "done" }]);
     // In a long dump the kernel marks the first message after the change, and not the last one.
-    const link = CAPTURED.linkUp.replace("4400000010000000", "4400000010001200");
-    const kinds = parse(link, CAPTURED.done).map(({ kind }) => kind);
+    const link = captured.linkUp.replace("4400000010000000", "4400000010001200");
+    const kinds = parse(link, captured.done).map(({ kind }) => kind);
     assert.deepEqual(kinds, ["interrupted", "link", "done"]);
-    assert.deepEqual(parse(CAPTURED.linkGone), [{ kind: "link-gone", index: 3 }]);
+    assert.deepEqual(parse(captured.linkGone), [{ kind: "link-gone", index: 3 }]);
   });
 
   it("L2-80: a dump request asks for everything", () => {
@@ -147,7 +147,7 @@ describe("netlink messages", () => {
   });
 
   it("L2-205: truncated and random bytes never throw", () => {
-    const whole = Buffer.from(Object.values(CAPTURED).join(""), "hex");
+    const whole = Buffer.from(Object.values(captured).join(""), "hex");
     for (let length = 0; length <= whole.length; length++) parseNetlink(whole.subarray(0, length));
     fc.assert(
       fc.property(
@@ -167,7 +167,7 @@ describe("netlink messages", () => {
 
 describe("interface table", () => {
   it("L2-81: has the properties that the checks of an interface need", () => {
-    const [lo, v0] = tableAfter(CAPTURED.lo, CAPTURED.linkUp, CAPTURED.address).interfaces();
+    const [lo, v0] = tableAfter(captured.lo, captured.linkUp, captured.address).interfaces();
     assert.deepEqual([lo?.name, lo?.canBroadcast, lo?.hasNoArp], ["lo", false, false]);
     assert.deepEqual(v0, {
       index: 3,
@@ -184,32 +184,32 @@ describe("interface table", () => {
 
   it("L2-87: follows links and addresses as they change and go", () => {
     const isUp = (...hex: string[]) => tableAfter(...hex).interfaces()[0]?.isUp;
-    assert.equal(isUp(CAPTURED.linkDown), false);
-    assert.equal(isUp(CAPTURED.linkDown, CAPTURED.linkUp), true);
-    const bridged = tableAfter(CAPTURED.linkUp, CAPTURED.inBridge).interfaces()[0];
+    assert.equal(isUp(captured.linkDown), false);
+    assert.equal(isUp(captured.linkDown, captured.linkUp), true);
+    const bridged = tableAfter(captured.linkUp, captured.inBridge).interfaces()[0];
     assert.equal(bridged?.masterIndex, 4);
-    const table = tableAfter(CAPTURED.linkUp, CAPTURED.address, CAPTURED.linkGone, CAPTURED.linkUp);
+    const table = tableAfter(captured.linkUp, captured.address, captured.linkGone, captured.linkUp);
     assert.deepEqual(table.interfaces()[0]?.addresses, []);
   });
 
   it("L2-87: an address with two prefixes stays when one of them is removed", () => {
     const ofOne = (hex: string) => hex.replace("02188000", "02208000");
-    const both = [CAPTURED.linkUp, CAPTURED.address, ofOne(CAPTURED.address)];
+    const both = [captured.linkUp, captured.address, ofOne(captured.address)];
     const addressesIn = (...hex: string[]) => {
       const [found] = tableAfter(...hex).interfaces();
       return [found?.addresses, found?.subnets];
     };
     assert.deepEqual(addressesIn(...both), [["10.1.2.3"], ["10.1.2.0/24", "10.1.2.3/32"]]);
-    assert.deepEqual(addressesIn(...both, ofOne(CAPTURED.addressGone)), [
+    assert.deepEqual(addressesIn(...both, ofOne(captured.addressGone)), [
       ["10.1.2.3"],
       ["10.1.2.0/24"],
     ]);
-    assert.deepEqual(addressesIn(...both, CAPTURED.addressGone), [["10.1.2.3"], ["10.1.2.3/32"]]);
+    assert.deepEqual(addressesIn(...both, captured.addressGone), [["10.1.2.3"], ["10.1.2.3/32"]]);
   });
 
   it("L2-87: a message that repeats what is known changes nothing", () => {
-    const table = tableAfter(CAPTURED.linkUp, CAPTURED.address);
-    for (const message of parse(CAPTURED.linkUp, CAPTURED.address)) {
+    const table = tableAfter(captured.linkUp, captured.address);
+    for (const message of parse(captured.linkUp, captured.address)) {
       if (isOfTable(message)) assert.equal(table.apply(message), false);
     }
   });

@@ -67,14 +67,14 @@ const RTM_DELADDR = 21;
 export const RTM_GETADDR = 22;
 const RTM_NEWROUTE = 24;
 const RTM_GETROUTE = 26;
-const ROUTE_BYTES = 12;
+const routeBytes = 12;
 const [RTA_DST, RTA_OIF, RTA_GATEWAY] = [1, 4, 5];
 const NLM_F_REQUEST = 0x1;
 const NLM_F_REQUEST_DUMP = 0x301;
 const NLM_F_DUMP_INTR = 0x10;
-const HEADER_BYTES = 16;
-const LINK_BYTES = 16;
-const ADDRESS_BYTES = 8;
+const headerBytes = 16;
+const linkBytes = 16;
+const addressHeaderBytes = 8;
 const AF_UNSPEC = 0;
 const IFLA_ADDRESS = 1;
 const IFLA_IFNAME = 3;
@@ -91,9 +91,9 @@ const IFA_F_DADFAILED = 0x08;
 const IFA_F_TEMPORARY = 0x01;
 const IFA_F_DEPRECATED = 0x20;
 const IFA_F_PERMANENT = 0x80;
-const MAC_BYTES = 6;
+const macBytes = 6;
 /** IF_OPER_* of RFC 2863. */
-const OPER_STATES = [
+const operStates = [
   "unknown",
   "notpresent",
   "down",
@@ -105,7 +105,7 @@ const OPER_STATES = [
 
 /** The request to list all links (`RTM_GETLINK`) or all addresses (`RTM_GETADDR`). */
 export function dumpRequest(type: number): Buffer {
-  const request = Buffer.alloc(HEADER_BYTES + LINK_BYTES);
+  const request = Buffer.alloc(headerBytes + linkBytes);
   request.writeUInt32LE(request.length, 0);
   request.writeUInt16LE(type, 4);
   request.writeUInt16LE(NLM_F_REQUEST_DUMP, 6);
@@ -115,12 +115,12 @@ export function dumpRequest(type: number): Buffer {
 /** The request for the route to an address, as of `ip route get`. */
 export function routeRequest(to: IpAddress): Buffer {
   const address = addressBytes(to);
-  const at = HEADER_BYTES + ROUTE_BYTES;
+  const at = headerBytes + routeBytes;
   const request = Buffer.concat([Buffer.alloc(at + 4), address]);
   request.writeUInt32LE(request.length, 0);
   request.writeUInt16LE(RTM_GETROUTE, 4);
   request.writeUInt16LE(NLM_F_REQUEST, 6);
-  request.set([to.family === 4 ? AF_INET : AF_INET6, address.length * 8], HEADER_BYTES);
+  request.set([to.family === 4 ? AF_INET : AF_INET6, address.length * 8], headerBytes);
   request.writeUInt16LE(4 + address.length, at);
   request.writeUInt16LE(RTA_DST, at + 2);
   return request;
@@ -134,8 +134,8 @@ export interface KernelRoute {
 
 /** Reads the answer to `routeRequest`; undefined: there is no route. */
 export function parseRoute(answer: Buffer): KernelRoute | undefined {
-  if (answer.length < HEADER_BYTES || answer.readUInt16LE(4) !== RTM_NEWROUTE) return undefined;
-  const attributes = parseAttributes(answer.subarray(HEADER_BYTES + ROUTE_BYTES));
+  if (answer.length < headerBytes || answer.readUInt16LE(4) !== RTM_NEWROUTE) return undefined;
+  const attributes = parseAttributes(answer.subarray(headerBytes + routeBytes));
   const [index, gateway] = [attributes.get(RTA_OIF), attributes.get(RTA_GATEWAY)];
   return (
     index && { interfaceIndex: index.readUInt32LE(), gateway: gateway && addressFromBytes(gateway) }
@@ -145,9 +145,9 @@ export function parseRoute(answer: Buffer): KernelRoute | undefined {
 /** The messages of one datagram, each with its header. They end before one that is cut short. */
 export function* netlinkMessagesIn(datagram: Buffer): Generator<Buffer> {
   let offset = 0;
-  while (offset + HEADER_BYTES <= datagram.length) {
+  while (offset + headerBytes <= datagram.length) {
     const length = datagram.readUInt32LE(offset);
-    if (length < HEADER_BYTES || offset + length > datagram.length) break;
+    if (length < headerBytes || offset + length > datagram.length) break;
     yield datagram.subarray(offset, offset + length);
     offset += aligned(length);
   }
@@ -165,7 +165,7 @@ export function parseNetlink(datagram: Buffer): NetlinkMessage[] {
 }
 
 function parseMessage(bytes: Buffer): NetlinkMessage | undefined {
-  const body = bytes.subarray(HEADER_BYTES);
+  const body = bytes.subarray(headerBytes);
   switch (bytes.readUInt16LE(4)) {
     case NLMSG_DONE:
       return { kind: "done" };
@@ -188,12 +188,12 @@ function parseMessage(bytes: Buffer): NetlinkMessage | undefined {
 
 /** Bridges report on their ports with messages of their own family, which contain nothing about the link itself. */
 function isOfBridge(body: Buffer): boolean {
-  return body.length < LINK_BYTES || body.readUInt8(0) !== AF_UNSPEC;
+  return body.length < linkBytes || body.readUInt8(0) !== AF_UNSPEC;
 }
 
 function parseLink(body: Buffer): NetlinkMessage | undefined {
   if (isOfBridge(body)) return undefined;
-  const attributes = parseAttributes(body.subarray(LINK_BYTES));
+  const attributes = parseAttributes(body.subarray(linkBytes));
   const name = attributes.get(IFLA_IFNAME);
   // Events of a wireless driver, such as the end of a scan, contain only the name. The link has not changed.
   if (name === undefined || attributes.has(IFLA_WIRELESS)) return undefined;
@@ -204,9 +204,9 @@ function parseLink(body: Buffer): NetlinkMessage | undefined {
     index: body.readInt32LE(4),
     name: name.toString("utf8").replace(/\0.*$/s, ""),
     flags: body.readUInt32LE(8),
-    ...(mac?.length === MAC_BYTES && { mac: formatMac(mac) }),
+    ...(mac?.length === macBytes && { mac: formatMac(mac) }),
     ...(master?.length === 4 && { masterIndex: master.readUInt32LE(0) }),
-    operState: OPER_STATES[operState] ?? "unknown",
+    operState: operStates[operState] ?? "unknown",
   };
   return { kind: "link", link };
 }
@@ -227,8 +227,8 @@ function parseNewAddress(body: Buffer): NetlinkMessage | undefined {
 function parseAddress(
   body: Buffer,
 ): { index: number; address: string; subnet: string } | undefined {
-  if (body.length < ADDRESS_BYTES) return undefined;
-  const attributes = parseAttributes(body.subarray(ADDRESS_BYTES));
+  if (body.length < addressHeaderBytes) return undefined;
+  const attributes = parseAttributes(body.subarray(addressHeaderBytes));
   // If an address has a peer, IFA_ADDRESS is the peer's address, which determines the subnet.
   const peerBytes = attributes.get(IFA_ADDRESS);
   const bytes = attributes.get(IFA_LOCAL) ?? peerBytes;

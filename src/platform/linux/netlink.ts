@@ -23,9 +23,9 @@ const RTMGRP_IPV4_IFADDR = 0x10;
 const RTMGRP_IPV6_IFADDR = 0x100;
 const MSG_DONTWAIT = 0x40;
 /** The kernel writes datagrams of at most 32 KiB. */
-const DATAGRAM_BYTES = 65_536;
+const datagramBytes = 65_536;
 /** Some hundred links. The descriptor stays readable, so the rest follows in the next turn. */
-const BYTES_PER_WAKE_UP = 128 * 1024;
+const bytesPerWakeUp = 128 * 1024;
 
 /** The route by which the kernel sends to an address; undefined: it has none. Throws `SystemCallError`. */
 export function routeTo(to: IpAddress): KernelRoute | undefined {
@@ -51,7 +51,7 @@ export interface NetlinkOptions {
 
 export class NetlinkWatcher {
   readonly #options: NetlinkOptions;
-  readonly #datagram = Buffer.alloc(DATAGRAM_BYTES);
+  readonly #datagram = Buffer.alloc(datagramBytes);
   readonly #descriptor: ReadableDescriptor;
   #table = new InterfaceTable();
   /** The requests of the current dump that the kernel has not finished. It accepts one at a time. */
@@ -96,9 +96,9 @@ export class NetlinkWatcher {
 
   #drain(): void {
     let hasChanged = false;
-    for (let bytes = 0; bytes < BYTES_PER_WAKE_UP && this.#descriptor.isOpen;) {
+    for (let bytes = 0; bytes < bytesPerWakeUp && this.#descriptor.isOpen;) {
       const length = Number(
-        libc().recv(this.#descriptor.fd, this.#datagram, DATAGRAM_BYTES, MSG_DONTWAIT),
+        libc().recv(this.#descriptor.fd, this.#datagram, datagramBytes, MSG_DONTWAIT),
       );
       if (length < 0) {
         const code = libc().errorCode();
@@ -125,7 +125,7 @@ export class NetlinkWatcher {
   /** Events from before the gap would bring back links that are gone, and leave no room for the dump. */
   #dumpAfterGap(): void {
     const { fd } = this.#descriptor;
-    while (libc().recv(fd, this.#datagram, DATAGRAM_BYTES, MSG_DONTWAIT) >= 0);
+    while (libc().recv(fd, this.#datagram, datagramBytes, MSG_DONTWAIT) >= 0);
     this.#dump();
   }
 

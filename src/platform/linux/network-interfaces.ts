@@ -16,10 +16,10 @@ import { interfaceOfFlags, lifetimesOf } from "./interface-table.ts";
 import { NetlinkWatcher } from "./netlink.ts";
 import { isTentative, lifetimeOf } from "./netlink-messages.ts";
 
-const SCAN_PERIOD_MS = 10_000;
-const SYSFS = "/sys/class/net";
+const scanPeriodMs = 10_000;
+const sysfs = "/sys/class/net";
 /** Unlike Node's own list, this one shows which addresses may be used already. */
-const IPV6_ADDRESSES = "/proc/net/if_inet6";
+const ipv6Addresses = "/proc/net/if_inet6";
 
 interface ScannedAddress {
   readonly address: string;
@@ -58,7 +58,7 @@ export function watchNetworkInterfaces(options: InterfaceWatchOptions): { close(
 
 function scanPeriodically(onScan: InterfaceWatchOptions["onChange"]): { close(): void } {
   const scan = (): void => onScan(scanNetworkInterfaces());
-  const timer = setInterval(scan, SCAN_PERIOD_MS);
+  const timer = setInterval(scan, scanPeriodMs);
   const first = setImmediate(scan);
   return {
     close: () => {
@@ -72,7 +72,7 @@ function scanPeriodically(onScan: InterfaceWatchOptions["onChange"]): { close():
 export function scanNetworkInterfaces(): NetworkInterface[] {
   const ipv4 = networkInterfaces();
   const ipv6 = readIpv6Addresses();
-  return readdirSync(SYSFS).flatMap((name) => {
+  return readdirSync(sysfs).flatMap((name) => {
     const known = ipv4[name]?.filter(({ family }) => family === "IPv4") ?? [];
     const addresses = known.map(({ cidr, address }) => ({
       address,
@@ -94,7 +94,7 @@ function readIpv6Addresses(): Map<string, ScannedAddress[]> {
   const byName = new Map<string, ScannedAddress[]>();
   let table: string;
   try {
-    table = readFileSync(IPV6_ADDRESSES, "utf8");
+    table = readFileSync(ipv6Addresses, "utf8");
   } catch {
     return byName;
   }
@@ -112,7 +112,7 @@ function readIpv6Addresses(): Map<string, ScannedAddress[]> {
 }
 
 function readInterface(name: string, addresses: readonly ScannedAddress[]): NetworkInterface {
-  const read = (file: string): string => readFileSync(join(SYSFS, name, file), "utf8").trim();
+  const read = (file: string): string => readFileSync(join(sysfs, name, file), "utf8").trim();
   const mac = parseMac(read("address"));
   const masterIndex = indexOfMaster(name);
   return {
@@ -137,12 +137,12 @@ function subnetOf({ cidr }: ScannedAddress): string[] {
 function indexOfMaster(name: string): number | undefined {
   let master: string;
   try {
-    master = basename(realpathSync(join(SYSFS, name, "master")));
+    master = basename(realpathSync(join(sysfs, name, "master")));
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
     throw error;
   }
-  return Number(readFileSync(join(SYSFS, master, "ifindex"), "utf8"));
+  return Number(readFileSync(join(sysfs, master, "ifindex"), "utf8"));
 }
 
 /** The kernel's setting `arp_ignore` of an interface or of `all`; undefined if it cannot be read. */

@@ -4,7 +4,7 @@
  */
 import {
   elementMessages,
-  mostElements,
+  maxElements,
   type NftRule,
   ruleMessages,
   rulesRequest,
@@ -144,7 +144,7 @@ export class NftTable {
 /** Takes as many changes as one message has room for, and counts them as written. */
 function takeChanges({ written, waiting }: KnownSet): Parameters<typeof elementMessages>[2] {
   const [deleted, added] = [[] as SetElement[], [] as SetElement[]];
-  for (const [key, { element, isWanted }] of waiting.entries().take(mostElements)) {
+  for (const [key, { element, isWanted }] of waiting.entries().take(maxElements)) {
     waiting.delete(key);
     const value = isWanted ? hex(element.value) : undefined;
     if (written.get(key) === value) continue;

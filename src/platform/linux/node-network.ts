@@ -22,7 +22,7 @@ const promiscuousFlag = 0x100;
 const bgpListener = /^ *\d+: [0-9A-F]+:00B3 [0-9A-F]+:0000 0A /m;
 
 /** The page must stay small on a node with a full routing table. */
-const mostRoutes = 100;
+const maxRoutes = 100;
 
 /** `exclusion` matches the names of interfaces that the speaker does not use. Throws on other systems than Linux. */
 export function readNodeNetwork(
@@ -41,7 +41,7 @@ export function readNodeNetwork(
   return {
     interfaces: interfaces.map((one) => {
       const hasIpv4 = one.addresses.some((address) => !address.includes(":"));
-      const own = hasIpv4 ? [] : (byInterface.get(one.name) ?? []).slice(0, mostRoutes);
+      const own = hasIpv4 ? [] : (byInterface.get(one.name) ?? []).slice(0, maxRoutes);
       const networks = own.length > 0 && { routes: own.map(({ to }) => to) };
       return { ...setupOf(one, interfaces, answering), ...networks };
     }),

@@ -2,7 +2,7 @@
 
 import { libc } from "./libc.ts";
 
-const CLOSED = -1;
+const closed = -1;
 
 export class OwnedDescriptor {
   #fd: number;
@@ -18,8 +18,8 @@ export class OwnedDescriptor {
 
   /** The second call does nothing. */
   close(): void {
-    if (this.#fd === CLOSED) return;
+    if (this.#fd === closed) return;
     libc().close(this.#fd);
-    this.#fd = CLOSED;
+    this.#fd = closed;
   }
 }

@@ -9,30 +9,30 @@ import { checked, openRawSocket, ReadableDescriptor } from "./readable-descripto
 export const AF_PACKET = 17;
 const SOL_SOCKET = 1;
 const SO_ATTACH_FILTER = 26;
-const PROGRAM_BYTES = 16;
+const programBytes = 16;
 const SOL_PACKET = 263;
 const PACKET_STATISTICS = 6;
 const PACKET_IGNORE_OUTGOING = 23;
 const MSG_DONTWAIT = 0x40;
-const SOCKADDR_LL_BYTES = 20;
-const PACKET_TYPE_OFFSET = 10;
+const sockaddrLlBytes = 20;
+const packetTypeOffset = 10;
 /** Longer frames are cut. ARP needs 42 bytes and two tags (L2-206), NDP needs 86 bytes and a few options. */
-const FRAME_BYTES = 2048;
+const frameBytes = 2048;
 /**
  * The number of frames that are read in one turn, so that timers are not delayed. The descriptor stays readable, so the
  * rest follows in the next turn.
  */
-const FRAMES_PER_WAKE_UP = 256;
+const framesPerWakeUp = 256;
 /**
  * A full receive buffer has more frames than this. After fewer, the kernel is not asked for lost frames unless the
  * caller needs their number.
  */
-const FRAMES_WITHOUT_LOSS = 16;
+const framesWithoutLoss = 16;
 /**
  * `struct tpacket_stats`: the number of frames that passed the filter, and how many of them were dropped because the
  * buffer was full.
  */
-const STATISTICS_BYTES = 8;
+const statisticsBytes = 8;
 
 /** One classic BPF instruction: code, jump if true, jump if false, operand. */
 export type FilterInstruction = readonly [code: number, jt: number, jf: number, k: number];
@@ -41,7 +41,7 @@ export type FilterInstruction = readonly [code: number, jt: number, jf: number, 
  * Accepts ARP requests only (L2-208), and frames that are too short to show their type, which are counted (L2-91). The
  * kernel has already removed VLAN tags from the bytes.
  */
-export const ARP_REQUEST_FILTER: readonly FilterInstruction[] = [
+export const arpRequestFilter: readonly FilterInstruction[] = [
   [0x28, 0, 0, 12],
   [0x15, 0, 5, 0x0806],
   [0x80, 0, 0, 0],
@@ -56,7 +56,7 @@ export const ARP_REQUEST_FILTER: readonly FilterInstruction[] = [
  * Accepts neighbour solicitations with any hop limit, and ICMPv6 packets that are too short to show their type. Invalid
  * ones are counted (L2-113, L2-119). The filter keeps all other IPv6 traffic of the interface in the kernel.
  */
-export const NEIGHBOR_SOLICITATION_FILTER: readonly FilterInstruction[] = [
+export const neighborSolicitationFilter: readonly FilterInstruction[] = [
   [0x28, 0, 0, 12],
   [0x15, 0, 9, 0x86dd],
   [0x80, 0, 0, 0],
@@ -115,7 +115,7 @@ export function arpSightingFilter(ranges: readonly SenderRange[]): readonly Filt
  * Accepts neighbour advertisements, and solicitations without a source, which are probes of duplicate address detection
  * (RFC 4862).
  */
-export const NEIGHBOR_SIGHTING_FILTER: readonly FilterInstruction[] = [
+export const neighborSightingFilter: readonly FilterInstruction[] = [
   [0x28, 0, 0, 12],
   [0x15, 0, 14, 0x86dd],
   [0x30, 0, 0, 20],
@@ -151,8 +151,8 @@ export interface PacketSocketOptions {
 
 export class PacketSocket {
   readonly #descriptor: ReadableDescriptor;
-  readonly #frame = Buffer.alloc(FRAME_BYTES);
-  readonly #sender = Buffer.alloc(SOCKADDR_LL_BYTES);
+  readonly #frame = Buffer.alloc(frameBytes);
+  readonly #sender = Buffer.alloc(sockaddrLlBytes);
   readonly #senderLength = Buffer.alloc(4);
   readonly #options: PacketSocketOptions;
 
@@ -187,8 +187,8 @@ export class PacketSocket {
   /** Reports frames that were lost until now. To be called before silence counts as an answer. */
   reportLost(): void {
     if (this.#options.onLost === undefined || !this.#descriptor.isOpen) return;
-    const statistics = Buffer.alloc(STATISTICS_BYTES);
-    const length = Buffer.from([STATISTICS_BYTES, 0, 0, 0]);
+    const statistics = Buffer.alloc(statisticsBytes);
+    const length = Buffer.from([statisticsBytes, 0, 0, 0]);
     // Reading resets the counters to zero.
     const { fd } = this.#descriptor;
     const result = libc().getsockopt(fd, SOL_PACKET, PACKET_STATISTICS, statistics, length);
@@ -203,25 +203,25 @@ export class PacketSocket {
 
   #drain(): void {
     let frames = 0;
-    for (; frames < FRAMES_PER_WAKE_UP && this.#descriptor.isOpen; frames++) {
+    for (; frames < framesPerWakeUp && this.#descriptor.isOpen; frames++) {
       const length = this.#receive();
       if (length < 0) {
         this.#stopUnlessDrained(libc().errorCode());
         break;
       }
-      const packetType = this.#sender.readUInt8(PACKET_TYPE_OFFSET);
+      const packetType = this.#sender.readUInt8(packetTypeOffset);
       this.#options.onFrame({ bytes: this.#frame.subarray(0, length), packetType });
     }
-    if (frames >= FRAMES_WITHOUT_LOSS) this.reportLost();
+    if (frames >= framesWithoutLoss) this.reportLost();
   }
 
   #receive(): number {
     // The kernel overwrites the length.
-    this.#senderLength.writeUInt32LE(SOCKADDR_LL_BYTES);
+    this.#senderLength.writeUInt32LE(sockaddrLlBytes);
     return libc().recvfrom(
       this.#descriptor.fd,
       this.#frame,
-      FRAME_BYTES,
+      frameBytes,
       MSG_DONTWAIT,
       this.#sender,
       this.#senderLength,
@@ -250,17 +250,17 @@ function closeInBackground(fd: number): void {
  * buffer from garbage collection.
  */
 export function attachFilter(fd: number, filter: readonly FilterInstruction[]): void {
-  const program = Buffer.alloc(PROGRAM_BYTES + filter.length * 8);
+  const program = Buffer.alloc(programBytes + filter.length * 8);
   for (const [index, [code, jt, jf, k]] of filter.entries()) {
-    const at = PROGRAM_BYTES + index * 8;
+    const at = programBytes + index * 8;
     program.writeUInt16LE(code, at);
     program.writeUInt8(jt, at + 2);
     program.writeUInt8(jf, at + 3);
     program.writeUInt32LE(k, at + 4);
   }
   program.writeUInt16LE(filter.length, 0);
-  program.writeBigUInt64LE(libc().address(program) + BigInt(PROGRAM_BYTES), 8);
-  const result = libc().setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, program, PROGRAM_BYTES);
+  program.writeBigUInt64LE(libc().address(program) + BigInt(programBytes), 8);
+  const result = libc().setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, program, programBytes);
   checked("setsockopt SO_ATTACH_FILTER", result);
 }
 
@@ -275,7 +275,7 @@ function ignoreOutgoing(fd: number): void {
 
 /** `struct sockaddr_ll` for binding. The protocol has network byte order (L2-200), and 0 receives nothing. */
 export function linkAddress(interfaceIndex: number, etherType: number): Buffer {
-  const address = Buffer.alloc(SOCKADDR_LL_BYTES);
+  const address = Buffer.alloc(sockaddrLlBytes);
   address.writeUInt16LE(AF_PACKET, 0);
   address.writeUInt16BE(etherType, 2);
   address.writeInt32LE(interfaceIndex, 4);

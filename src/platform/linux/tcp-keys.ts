@@ -6,7 +6,7 @@ export const [TCP_MD5SIG, TCP_AO_ADD_KEY] = [14, 38];
 
 /** `struct tcp_md5sig`: address 128, flags 1, prefix length 1, key length 2, interface 4, key 80. */
 const md5Bytes = 216;
-const [md5LengthAt, md5KeyAt, mostKeyBytes] = [130, 136, 80];
+const [md5LengthAt, md5KeyAt, maxKeyBytes] = [130, 136, 80];
 
 /** Those of RFC 5926, in the kernel's words. */
 const algorithms = {
@@ -51,6 +51,6 @@ export function aoKey(address: IpAddress, key: TcpAoOptions, password: string): 
 
 function keyOf(password: string): Buffer {
   const key = Buffer.from(password);
-  if (key.length <= mostKeyBytes) return key;
-  throw new Error(`the password is longer than ${mostKeyBytes} bytes`);
+  if (key.length <= maxKeyBytes) return key;
+  throw new Error(`the password is longer than ${maxKeyBytes} bytes`);
 }

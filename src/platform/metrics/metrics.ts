@@ -130,7 +130,7 @@ export class Metrics {
         "ARP frames and solicitations that the kernel left to user space, which answers or drops them",
         ["reason"],
       ),
-      kernelTroubles: this.#counter(
+      kernelErrors: this.#counter(
         "metallb_speaker_layer2_kernel_troubles_total",
         "What the kernel could not take over: no-room (an address), interface, gave-up (all)",
         ["kind"],
@@ -165,12 +165,12 @@ export class Metrics {
         "Addresses of other nodes that this one checks, by result: yes (the owner answers), nobody, wrong, two, unknown",
         ["seen"],
       ),
-      trouble: this.#gauge(
+      failing: this.#gauge(
         `${all}trouble`,
         "1 for a checked address with a problem: nobody, wrong, two",
         ["ip", "seen"],
       ),
-      questions: this.#counter(`${all}questions_total`, "Questions sent on each interface", [
+      requests: this.#counter(`${all}questions_total`, "Questions sent on each interface", [
         "protocol",
       ]),
       conflicts: this.#gauge(
@@ -370,7 +370,7 @@ export interface SpeakerMetrics {
   readonly responders: Metric;
   readonly wayInUse: Metric;
   readonly passedOn: Metric;
-  readonly kernelTroubles: Metric;
+  readonly kernelErrors: Metric;
 }
 
 export interface BgpMetrics {
@@ -392,9 +392,9 @@ export interface PortMetrics {
 }
 
 export interface WireMetrics {
-  readonly trouble: Metric;
+  readonly failing: Metric;
   readonly seen: Metric;
-  readonly questions: Metric;
+  readonly requests: Metric;
   readonly conflicts: Metric;
   readonly claims: Metric;
   readonly dropped: Metric;

@@ -42,7 +42,7 @@ const retracted = "<retracted>";
 /** Texts of users may have 200,000 letters. No text of the programs is longer than this limit. */
 const longestText = 10_000;
 /** Some 15,000 lines: more than a pass over thousands of Services writes ahead of a slow reader. */
-const mostUnreadBytes = 4 * 1024 * 1024;
+const maxUnreadBytes = 4 * 1024 * 1024;
 
 /** A logger. `caller` in each line has the file and line of the call. */
 export function createLogger(options: LoggerOptions): Logger {
@@ -53,7 +53,7 @@ export function createLogger(options: LoggerOptions): Logger {
     const emit = (level: LineLevel, fields: LogFields): void => {
       if (logLevels.indexOf(level) < lowest) return;
       // After a gap half of the room must be free, so that a slow reader gets more than notes about gaps.
-      if ((options.unreadBytes?.() ?? 0) > mostUnreadBytes / (dropped > 0 ? 2 : 1)) {
+      if ((options.unreadBytes?.() ?? 0) > maxUnreadBytes / (dropped > 0 ? 2 : 1)) {
         dropped++;
         return;
       }

@@ -12,9 +12,9 @@ class Reports {
   readonly #reports: (KeyPair | string)[] = [];
   #wake: () => void = () => undefined;
   readonly onPair = (pair: KeyPair): void => this.#tell(pair);
-  readonly onTrouble = (reason: string): void => this.#tell(reason);
+  readonly onError = (reason: string): void => this.#tell(reason);
 
-  async trouble(): Promise<string> {
+  async error(): Promise<string> {
     const reports = await this.next();
     assert.ok(typeof reports === "string", "a pair was told");
     return reports;
@@ -67,7 +67,7 @@ describe("files of a key pair", { timeout: 120_000 }, () => {
   it("WH-10: waits for the files, and sees them replaced as the kubelet does", async () => {
     const reports = new Reports();
     const following = followKeyPair(folder, reports);
-    assert.match(await reports.trouble(), /tls\.crt and tls\.key cannot be read \(ENOENT\)/);
+    assert.match(await reports.error(), /tls\.crt and tls\.key cannot be read \(ENOENT\)/);
     mount(first, "..1");
     assert.deepEqual(await reports.next(), first);
     mount(second, "..2");
@@ -82,7 +82,7 @@ describe("files of a key pair", { timeout: 120_000 }, () => {
     const following = followKeyPair(folder, reports);
     assert.deepEqual(await reports.next(), first);
     writeFileSync(join(folder, "tls.crt"), second.cert);
-    assert.match(await reports.trouble(), /tls\.key is not the key of tls\.crt/);
+    assert.match(await reports.error(), /tls\.key is not the key of tls\.crt/);
     writeFileSync(join(folder, "tls.key"), second.key);
     assert.deepEqual(await reports.next(), second);
     following.stop();

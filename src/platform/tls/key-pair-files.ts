@@ -13,7 +13,7 @@ export interface KeyPairListener {
   /** A certificate with its key that differs from the last report. */
   readonly onPair: (pair: KeyPair) => void;
   /** There is no valid pair. Each reason is reported once. */
-  readonly onTrouble: (reason: string) => void;
+  readonly onError: (reason: string) => void;
 }
 
 /** The two files may be written one after the other, so they are read after a short time. */
@@ -55,7 +55,7 @@ export function followKeyPair(folder: string, listener: KeyPairListener): { stop
     if (news === reported) return;
     reported = news;
     if (result.ok) listener.onPair(result.pair);
-    else listener.onTrouble(result.error);
+    else listener.onError(result.error);
   };
   const attend = (): void => {
     try {

@@ -20,7 +20,7 @@ export type EchoCommand =
   | { readonly kind: "echo-missing" };
 
 /** The first packet may wait for the peer's hardware address. */
-const leastFirstWaitMs = 3000;
+const minFirstWaitMs = 3000;
 
 export class EchoFunction {
   readonly #random: () => number;
@@ -68,6 +68,6 @@ export class EchoFunction {
   #awaitReturn({ intervalMs, multiplier }: EchoPace): EchoCommand {
     const ms = intervalMs * multiplier;
     const name = "echo-silence";
-    return { kind: "set-timer", name, ms: this.#isReturned ? ms : Math.max(ms, leastFirstWaitMs) };
+    return { kind: "set-timer", name, ms: this.#isReturned ? ms : Math.max(ms, minFirstWaitMs) };
   }
 }

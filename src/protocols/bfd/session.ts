@@ -249,8 +249,8 @@ export class BfdSession {
     this.#scheduledMicros = micros;
     if (micros === undefined) return this.#do({ kind: "cancel-timer", name: "transmit" });
     // The jitter keeps many sessions from sending at the same moment (BFD-12).
-    const least = this.#settings.detectMultiplier === 1 ? 0.1 : 0;
-    const share = 1 - (least + this.#random() * (0.25 - least));
+    const min = this.#settings.detectMultiplier === 1 ? 0.1 : 0;
+    const share = 1 - (min + this.#random() * (0.25 - min));
     return this.#do({ kind: "set-timer", name: "transmit", ms: (micros / 1000) * share });
   }
 

@@ -25,7 +25,7 @@ export interface Notice {
 }
 
 export const headerBytes = 19;
-export const mostMessageBytes = 4096;
+export const maxMessageBytes = 4096;
 const markerBytes = 16;
 const noData = new Uint8Array();
 
@@ -56,7 +56,7 @@ const typeNames = new Map(
   Object.entries(messageTypes).map(([name, number]) => [number as number, name as MessageType]),
 );
 /** Fewer bytes cannot hold the fixed fields. */
-const leastBytes: Readonly<Record<MessageType, number>> = {
+const minBytes: Readonly<Record<MessageType, number>> = {
   open: 29,
   update: 23,
   notification: 21,
@@ -93,8 +93,8 @@ function headerFault(bytes: Uint8Array, offset: number): Notice | undefined {
   const type = typeNames.get(bytes[offset + 18] ?? 0);
   if (type === undefined) return notice(1, 3, bytes.slice(offset + 18, offset + 19));
   const length = readUint16(bytes, offset + 16);
-  const isFit = type === "keepalive" ? length === headerBytes : length >= leastBytes[type];
-  if (isFit && length <= mostMessageBytes) return undefined;
+  const isFit = type === "keepalive" ? length === headerBytes : length >= minBytes[type];
+  if (isFit && length <= maxMessageBytes) return undefined;
   return notice(1, 2, bytes.slice(offset + 16, offset + 18));
 }
 

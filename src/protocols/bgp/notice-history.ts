@@ -3,7 +3,7 @@ import type { Notice } from "./message.ts";
 
 /** FRR's hold time. It stands for ours where that is 0. */
 const usualHoldSeconds = 180;
-const mostRemembered = 8;
+const maxRemembered = 8;
 
 export function isCease({ code, subcode }: Notice, ...subcodes: readonly number[]): boolean {
   return code === 6 && subcodes.includes(subcode);
@@ -18,7 +18,7 @@ export class NoticeHistory {
   add(received: Notice, text: string, nowMs: number): boolean {
     this.#collidesSinceMs = isCease(received, 7) ? (this.#collidesSinceMs ?? nowMs) : undefined;
     const isNew = !this.#texts.has(text);
-    if (this.#texts.size < mostRemembered) this.#texts.add(text);
+    if (this.#texts.size < maxRemembered) this.#texts.add(text);
     return isNew;
   }
 

@@ -41,8 +41,8 @@ export class RetryDelay {
       return 0;
     }
     if (livedMs >= noLifeMs && !areRoutesRefused) this.#forgetRefusals();
-    const mostMs = this.#longestWhileDenied(nowMs);
-    const ms = Math.min(1000 * 2 ** this.#flaps, areRoutesRefused ? patientMs : mostMs);
+    const maxMs = this.#longestWhileDenied(nowMs);
+    const ms = Math.min(1000 * 2 ** this.#flaps, areRoutesRefused ? patientMs : maxMs);
     if (livedMs < noLifeMs || areRoutesRefused) this.#flaps += 1;
     return this.#withJitter(ms);
   }
@@ -64,8 +64,8 @@ export class RetryDelay {
     return nowMs - this.#deniedSinceMs < patientAfterMs ? longestForDenyingMs : patientMs;
   }
 
-  #take(mostMs: number): number {
-    const delayMs = Math.min(this.#nextMs, mostMs);
+  #take(maxMs: number): number {
+    const delayMs = Math.min(this.#nextMs, maxMs);
     this.#nextMs = delayMs === 0 ? 1000 : 2 * delayMs;
     return this.#withJitter(delayMs);
   }

@@ -37,7 +37,7 @@ import type {
 /** The time limit for the TCP handshake and the exchange of OPENs together (BGP-43). */
 const openMs = 10_000;
 /** A peer that reads nothing for this long loses the session (send hold timer, RFC 9687). */
-const leastSendHoldMs = 8 * 60_000;
+const minSendHoldMs = 8 * 60_000;
 /**
  * The time between the routes and End-of-RIB for a router that has restarted. If both arrive together, FRR may remove the
  * old routes from its kernel before it has checked the next hop of the new ones.
@@ -443,7 +443,7 @@ export class Session {
       this.#advertise();
       return this.#markEnd();
     }
-    const ms = Math.max(leastSendHoldMs, 2000 * this.#holdSeconds);
+    const ms = Math.max(minSendHoldMs, 2000 * this.#holdSeconds);
     return this.#do({ kind: "set-timer", name: "send-hold", ms });
   }
 

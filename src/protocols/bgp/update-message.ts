@@ -10,7 +10,7 @@ import {
 } from "../ip/index.ts";
 import { ByteWriter, readUint16 } from "./byte-writer.ts";
 import { familyOf } from "./capabilities.ts";
-import { encodeBgpMessage, headerBytes, mostMessageBytes } from "./message.ts";
+import { encodeBgpMessage, headerBytes, maxMessageBytes } from "./message.ts";
 import { asTrans } from "./open-message.ts";
 
 /** A prefix with its path attributes. */
@@ -70,7 +70,7 @@ const origins = { igp: 0, incomplete: 2 } as const;
 const linkBandwidth = 0x0004;
 const bytesPerMegabit = 125_000;
 const unicast = 1;
-const roomInMessage = mostMessageBytes - headerBytes - 4;
+const roomInMessage = maxMessageBytes - headerBytes - 4;
 
 /** Routes with equal attributes share messages (BGP-61). Routes without a next hop are left out. */
 export function encodeRoutes(routes: Iterable<Route>, facts: SessionFacts): Uint8Array[] {
@@ -82,7 +82,7 @@ export function encodeRoutes(routes: Iterable<Route>, facts: SessionFacts): Uint
 }
 
 /** The longest header, other attributes and prefix of any session: IPv6 with two next hops, AS4_PATH and Only to Customer. */
-const mostOtherBytes = 116;
+const maxOtherBytes = 116;
 
 /**
  * Whether the communities leave room for the prefix. The configuration sees to that (CFG-64), but an aggregate may unite those
@@ -93,7 +93,7 @@ export function fitsMessage(route: Route): boolean {
   // A prepend may be in AS_PATH and in AS4_PATH.
   const others = 6 * prepends + (med === undefined ? 0 : 7) + (weight === undefined ? 0 : 11);
   const bytes = 4 * communities.length + 12 * largeCommunities.length + others;
-  return bytes <= mostMessageBytes - mostOtherBytes;
+  return bytes <= maxMessageBytes - maxOtherBytes;
 }
 
 export function hasSameAttributes(a: Route, b: Route): boolean {

@@ -1,4 +1,4 @@
-/** The steps that ARP and NDP share: whether a question is answered, and how the answer is sent. */
+/** The steps that ARP and NDP share: whether a request is answered, and how the answer is sent. */
 import {
   and,
   at,
@@ -26,8 +26,8 @@ import {
   subtract,
 } from "./instruction.ts";
 import { addressOf, answer, numberKey, packet } from "./frame-steps.ts";
-import { HELPER, PACKET, RECOMPUTE_CHECKSUM } from "./kernel-interface.ts";
-import { ADDRESS_VALUE, INTERFACE_VALUE, type MapUse } from "./map-layout.ts";
+import { helper, packetField, recomputeChecksum } from "./kernel-interface.ts";
+import { addressValueLayout, interfaceValueLayout, type MapUse } from "./map-layout.ts";
 
 /** The settings of the program. */
 export interface ResponderProgramOptions {
@@ -42,18 +42,18 @@ const interfaceValue: Register = r7;
 /** Set by `findAddress`: the map value of the address that the question is about. */
 const addressValue: Register = r8;
 
-export const ownMac: Memory = at(interfaceValue, INTERFACE_VALUE.mac);
-export const ownLinkLocal: Memory = at(interfaceValue, INTERFACE_VALUE.linkLocal);
+export const ownMac: Memory = at(interfaceValue, interfaceValueLayout.mac);
+export const ownLinkLocal: Memory = at(interfaceValue, interfaceValueLayout.linkLocal);
 
 /** Leaves a pointer to the map value in r0, or 0 if there is none. */
 export function lookUp(map: number, key: Memory): Step[] {
-  return [loadMap(r1, map), ...addressOf(r2, key), call(HELPER.mapLookup)];
+  return [loadMap(r1, map), ...addressOf(r2, key), call(helper.mapLookup)];
 }
 
 /** An interface may be missing for a moment, while the speaker attaches or detaches the program. */
 export function findInterface({ maps }: ResponderProgramOptions): Step[] {
   return [
-    load(r1, 32, at(packet, PACKET.interfaceIndex)),
+    load(r1, 32, at(packet, packetField.interfaceIndex)),
     store(32, numberKey, r1),
     ...lookUp(maps.interfaces, numberKey),
     jumpIf(r0, "==", 0, "interface-not-matched"),
@@ -67,8 +67,8 @@ export function findAddress(map: number, target: Memory): Step[] {
     ...lookUp(map, target),
     jumpIf(r0, "==", 0, "not-announced"),
     move(addressValue, r0),
-    load(r1, 64, at(addressValue, ADDRESS_VALUE.interfaces)),
-    load(r2, 64, at(interfaceValue, INTERFACE_VALUE.bit)),
+    load(r1, 64, at(addressValue, addressValueLayout.interfaces)),
+    load(r2, 64, at(interfaceValue, interfaceValueLayout.bit)),
     and(r1, r2),
     jumpIf(r1, "==", 0, "interface-not-matched"),
   ];
@@ -77,7 +77,7 @@ export function findAddress(map: number, target: Memory): Step[] {
 /** If the speaker hangs, another node takes over its addresses, so the program must stop to answer for them. */
 export function passWithoutHeartbeat(options: ResponderProgramOptions): Step[] {
   return [
-    call(HELPER.monotonicNs),
+    call(helper.monotonicNs),
     loadMapValue(r1, options.maps.heartbeat, 0),
     load(r1, 64, at(r1, 0)),
     // A heartbeat from the future, by another clock, results in a huge number, so it does not count.
@@ -96,20 +96,20 @@ export function sendAnswer(bytes: number): Step[] {
     move(r1, packet),
     move(r2, bytes),
     move(r3, 0),
-    call(HELPER.changeTail),
+    call(helper.changeTail),
     jumpIf(r0, "!=", 0, "no-memory"),
     move(r1, packet),
     move(r2, 0),
     ...addressOf(r3, answer(0)),
     move(r4, bytes),
-    move(r5, RECOMPUTE_CHECKSUM),
-    call(HELPER.storeBytes),
+    move(r5, recomputeChecksum),
+    call(helper.storeBytes),
     jumpIf(r0, "!=", 0, "no-memory"),
     move(r1, 1),
-    atomicAdd(at(addressValue, ADDRESS_VALUE.answers), r1),
-    load(r1, 32, at(packet, PACKET.interfaceIndex)),
+    atomicAdd(at(addressValue, addressValueLayout.answers), r1),
+    load(r1, 32, at(packet, packetField.interfaceIndex)),
     move(r2, 0),
-    call(HELPER.redirect),
+    call(helper.redirect),
     exit(),
   ];
 }

@@ -13,11 +13,11 @@ import {
   answer,
   after,
   copy,
-  ETHERNET,
+  ethernet,
   jumpIfDifferent,
   jumpIfSame,
   passTagged,
-  MAC_BYTES,
+  macBytes,
   numberKey,
   loadFrame,
   received,
@@ -42,10 +42,10 @@ import {
   type Step,
   store,
 } from "./instruction.ts";
-import { ETH_P_ARP, HELPER, wire16 } from "./kernel-interface.ts";
+import { ETH_P_ARP, helper, wire16 } from "./kernel-interface.ts";
 
 /** Offsets in a frame that carries ARP for IPv4 (RFC 826). */
-const ARP = {
+const arp = {
   hardwareType: 14,
   protocolType: 16,
   lengths: 18,
@@ -56,57 +56,57 @@ const ARP = {
   targetIp: 38,
   end: 42,
 } as const;
-const HARDWARE_ETHERNET = 1;
-const PROTOCOL_IPV4 = 0x0800;
+const hardwareEthernet = 1;
+const protocolIpv4 = 0x0800;
 /** Six bytes for a hardware address, and four for an IPv4 address. */
-const LENGTHS = 0x0604;
-const REQUEST = 1;
-const REPLY = 2;
-const IPV4_BYTES = 4;
-const INTERFACE_INDEX_BYTES = 4;
+const lengths = 0x0604;
+const request = 1;
+const reply = 2;
+const ipv4Bytes = 4;
+const interfaceIndexBytes = 4;
 /** BPF_ANY: writes a map entry whether it exists or not. */
-const ADD_OR_REPLACE = 0;
+const addOrReplace = 0;
 /** The minimum size of an Ethernet frame. The answer is padded with zeros (L2-99). */
-const FRAME_BYTES = 60;
+const frameBytes = 60;
 
 export function answerArpRequest(options: ResponderProgramOptions): Step[] {
   return [
-    ...loadFrame(ARP.end, "error"),
-    load(r1, 16, received(ETHERNET.etherType)),
+    ...loadFrame(arp.end, "error"),
+    load(r1, 16, received(ethernet.etherType)),
     jumpIf(r1, "!=", wire16(ETH_P_ARP), "pass"),
     ...findInterface(options),
     ...checkRequest(),
     ...checkDestination(),
     ...passTagged(),
-    ...findAddress(options.maps.ipv4, received(ARP.targetIp)),
+    ...findAddress(options.maps.ipv4, received(arp.targetIp)),
     ...passClaims(),
     ...passWithoutHeartbeat(options),
     ...passMovedSender(options),
     ...writeReply(),
-    ...sendAnswer(FRAME_BYTES),
+    ...sendAnswer(frameBytes),
   ];
 }
 
 function checkRequest(): Step[] {
-  const ownSource = { bytes: MAC_BYTES, to: "own-frame", elsewhere: "arp-of-another" };
+  const ownSource = { bytes: macBytes, to: "own-frame", elsewhere: "arp-of-another" };
   return [
-    ...jumpIfSame(received(ETHERNET.source), ownMac, ownSource),
-    load(r1, 16, received(ARP.lengths)),
-    jumpIf(r1, "!=", wire16(LENGTHS), "error"),
-    load(r1, 16, received(ARP.operation)),
-    jumpIf(r1, "!=", wire16(REQUEST), "not-a-request"),
+    ...jumpIfSame(received(ethernet.source), ownMac, ownSource),
+    load(r1, 16, received(arp.lengths)),
+    jumpIf(r1, "!=", wire16(lengths), "error"),
+    load(r1, 16, received(arp.operation)),
+    jumpIf(r1, "!=", wire16(request), "not-a-request"),
   ];
 }
 
 /** The request must be a broadcast, or sent to this interface (L2-93). */
 function checkDestination(): Step[] {
-  const words = [0, 2, 4].map((offset) => received(ETHERNET.destination + offset));
+  const words = [0, 2, 4].map((offset) => received(ethernet.destination + offset));
   return [
     ...words.flatMap((word) => [load(r1, 16, word), jumpIf(r1, "!=", 0xffff, "arp-unicast")]),
     jump("arp-for-us"),
     label("arp-unicast"),
-    ...jumpIfDifferent(received(ETHERNET.destination), ownMac, {
-      bytes: MAC_BYTES,
+    ...jumpIfDifferent(received(ethernet.destination), ownMac, {
+      bytes: macBytes,
       to: "ethernet-destination",
     }),
     label("arp-for-us"),
@@ -118,11 +118,11 @@ function checkDestination(): Step[] {
  * address (RFC 5227 sections 2.1.1 and 2.4). The speaker has to know that, so it gets the request and answers it.
  */
 function passClaims(): Step[] {
-  const own = { bytes: IPV4_BYTES, to: "claim", elsewhere: "arp-no-claim" };
+  const own = { bytes: ipv4Bytes, to: "claim", elsewhere: "arp-no-claim" };
   return [
-    ...jumpIfSame(received(ARP.senderIp), received(ARP.targetIp), own),
+    ...jumpIfSame(received(arp.senderIp), received(arp.targetIp), own),
     ...[0, 2].flatMap((offset) => [
-      load(r1, 16, received(ARP.senderIp + offset)),
+      load(r1, 16, received(arp.senderIp + offset)),
       jumpIf(r1, "!=", 0, "arp-with-sender"),
     ]),
     jump("claim"),
@@ -140,14 +140,14 @@ function passMovedSender({ maps: { senders } }: ResponderProgramOptions): Step[]
     loadMap(r1, senders),
     ...addressOf(r2, senderKey),
     ...addressOf(r3, senderValue),
-    move(r4, ADD_OR_REPLACE),
-    call(HELPER.mapUpdate),
+    move(r4, addOrReplace),
+    call(helper.mapUpdate),
   ];
   return [
-    ...copy(numberKey, senderKey, INTERFACE_INDEX_BYTES),
-    ...copy(received(ARP.senderIp), after(senderKey, INTERFACE_INDEX_BYTES), IPV4_BYTES),
+    ...copy(numberKey, senderKey, interfaceIndexBytes),
+    ...copy(received(arp.senderIp), after(senderKey, interfaceIndexBytes), ipv4Bytes),
     store(64, senderValue, 0),
-    ...copy(received(ARP.senderMac), senderValue, MAC_BYTES),
+    ...copy(received(arp.senderMac), senderValue, macBytes),
     ...lookUp(senders, senderKey),
     jumpIf(r0, "==", 0, "new-sender"),
     load(r1, 64, at(r0, 0)),
@@ -167,17 +167,17 @@ function passMovedSender({ maps: { senders } }: ResponderProgramOptions): Step[]
 function writeReply(): Step[] {
   return [
     // The reply goes to the sender that the request names, even if the frame came from another address (L2-98).
-    ...copy(received(ARP.senderMac), answer(ETHERNET.destination), MAC_BYTES),
-    ...copy(ownMac, answer(ETHERNET.source), MAC_BYTES),
-    store(16, answer(ETHERNET.etherType), wire16(ETH_P_ARP)),
-    store(16, answer(ARP.hardwareType), wire16(HARDWARE_ETHERNET)),
-    store(16, answer(ARP.protocolType), wire16(PROTOCOL_IPV4)),
-    store(16, answer(ARP.lengths), wire16(LENGTHS)),
-    store(16, answer(ARP.operation), wire16(REPLY)),
-    ...copy(ownMac, answer(ARP.senderMac), MAC_BYTES),
-    ...copy(received(ARP.targetIp), answer(ARP.senderIp), IPV4_BYTES),
-    ...copy(received(ARP.senderMac), answer(ARP.targetMac), MAC_BYTES),
-    ...copy(received(ARP.senderIp), answer(ARP.targetIp), IPV4_BYTES),
-    ...storeZeros(answer(ARP.end), FRAME_BYTES - ARP.end),
+    ...copy(received(arp.senderMac), answer(ethernet.destination), macBytes),
+    ...copy(ownMac, answer(ethernet.source), macBytes),
+    store(16, answer(ethernet.etherType), wire16(ETH_P_ARP)),
+    store(16, answer(arp.hardwareType), wire16(hardwareEthernet)),
+    store(16, answer(arp.protocolType), wire16(protocolIpv4)),
+    store(16, answer(arp.lengths), wire16(lengths)),
+    store(16, answer(arp.operation), wire16(reply)),
+    ...copy(ownMac, answer(arp.senderMac), macBytes),
+    ...copy(received(arp.targetIp), answer(arp.senderIp), ipv4Bytes),
+    ...copy(received(arp.senderMac), answer(arp.targetMac), macBytes),
+    ...copy(received(arp.senderIp), answer(arp.targetIp), ipv4Bytes),
+    ...storeZeros(answer(arp.end), frameBytes - arp.end),
   ];
 }

@@ -1,8 +1,8 @@
 /** Encodes eBPF instructions and labels as the bytes that the kernel loads. */
 import type { Instruction, Step } from "./instruction.ts";
 
-const SLOT_BYTES = 8;
-const FRAME_POINTER = 10;
+const slotBytes = 8;
+const framePointer = 10;
 
 /** The program is invalid. The message names the instruction and the problem. */
 export class AssemblyError extends Error {
@@ -21,7 +21,7 @@ export function assemble(steps: readonly Step[]): Uint8Array {
   const labels = placeLabels(steps);
   const instructions = steps.filter((step) => step.kind === "instruction");
   const slots = instructions.reduce((sum, { wide }) => sum + (wide === undefined ? 1 : 2), 0);
-  const bytes = new Uint8Array(slots * SLOT_BYTES);
+  const bytes = new Uint8Array(slots * slotBytes);
   let slot = 0;
   for (const [index, instruction] of instructions.entries()) {
     const where = `instruction ${index} (${instruction.name})`;
@@ -29,7 +29,7 @@ export function assemble(steps: readonly Step[]): Uint8Array {
     const offset = offsetOf(instruction, { slot, labels, where });
     checkFits(offset, 16, `${where}: offset`);
     checkFits(instruction.immediate, 32, `${where}: immediate`);
-    slot += encode(instruction, offset, new DataView(bytes.buffer, slot * SLOT_BYTES));
+    slot += encode(instruction, offset, new DataView(bytes.buffer, slot * slotBytes));
   }
   return bytes;
 }
@@ -58,11 +58,11 @@ function checkEnd(last: Step | undefined): void {
 
 function checkRegisters(instruction: Instruction, where: string): void {
   for (const { number } of [instruction.destination, instruction.source]) {
-    if (!Number.isInteger(number) || number < 0 || number > FRAME_POINTER) {
+    if (!Number.isInteger(number) || number < 0 || number > framePointer) {
       throw new AssemblyError(`${where}: there is no register r${number}`);
     }
   }
-  if (instruction.writesDestination && instruction.destination.number === FRAME_POINTER) {
+  if (instruction.writesDestination && instruction.destination.number === framePointer) {
     throw new AssemblyError(`${where}: r10, the frame pointer, cannot be written`);
   }
 }
@@ -95,6 +95,6 @@ function encode(instruction: Instruction, offset: number, view: DataView): 1 | 2
   view.setInt16(2, offset, true);
   view.setInt32(4, instruction.immediate, true);
   if (instruction.wide === undefined) return 1;
-  view.setInt32(SLOT_BYTES + 4, instruction.wide, true);
+  view.setInt32(slotBytes + 4, instruction.wide, true);
   return 2;
 }

@@ -8,7 +8,7 @@
  * answer such a frame either. If a frame has two reasons, it may report the other one. With the commented reasons it
  * may still answer.
  */
-export const KERNEL_DROP_REASONS = [
+export const kernelDropReasons = [
   "error",
   "own-frame",
   "not-a-request",
@@ -34,4 +34,4 @@ export const KERNEL_DROP_REASONS = [
   "no-memory",
 ] as const;
 
-export type KernelDropReason = (typeof KERNEL_DROP_REASONS)[number];
+export type KernelDropReason = (typeof kernelDropReasons)[number];

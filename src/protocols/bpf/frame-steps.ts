@@ -22,7 +22,7 @@ import {
   store,
   type Width,
 } from "./instruction.ts";
-import { HELPER, PACKET, PACKET_OTHERHOST } from "./kernel-interface.ts";
+import { helper, packetField, PACKET_OTHERHOST } from "./kernel-interface.ts";
 
 /** Holds the pointer to the packet's `struct __sk_buff` in the whole program. */
 export const packet: Register = r6;
@@ -31,27 +31,27 @@ export const packet: Register = r6;
  * Offsets on the stack. Both frames begin 2 bytes after a multiple of 8. So the data after the 14 bytes of the Ethernet
  * header is aligned, including IPv6 addresses. The longest frame has 86 bytes.
  */
-const RECEIVED_AT = -94;
-const ANSWER_AT = -190;
-const NUMBER_KEY_AT = -200;
-const SENDER_KEY_AT = -208;
-const SENDER_VALUE_AT = -216;
+const receivedAt = -94;
+const answerAt = -190;
+const numberKeyAt = -200;
+const senderKeyAt = -208;
+const senderValueAt = -216;
 /** The bits of the VLAN ID in a tag. */
-const VLAN_ID_BITS = 0xfff;
+const vlanIdBits = 0xfff;
 
 /** A byte of the received frame, after `loadFrame`. */
-export const received = (offset: number): Memory => at(framePointer, RECEIVED_AT + offset);
+export const received = (offset: number): Memory => at(framePointer, receivedAt + offset);
 /** A byte of the answer. */
-export const answer = (offset: number): Memory => at(framePointer, ANSWER_AT + offset);
+export const answer = (offset: number): Memory => at(framePointer, answerAt + offset);
 /** The 4 bytes of a lookup key. */
-export const numberKey: Memory = at(framePointer, NUMBER_KEY_AT);
+export const numberKey: Memory = at(framePointer, numberKeyAt);
 /** The 8 bytes of a key and of a value in the map `senders`. */
-export const senderKey: Memory = at(framePointer, SENDER_KEY_AT);
-export const senderValue: Memory = at(framePointer, SENDER_VALUE_AT);
+export const senderKey: Memory = at(framePointer, senderKeyAt);
+export const senderValue: Memory = at(framePointer, senderValueAt);
 
 /** Offsets in the Ethernet header. */
-export const ETHERNET = { destination: 0, source: 6, etherType: 12 } as const;
-export const MAC_BYTES = 6;
+export const ethernet = { destination: 0, source: 6, etherType: 12 } as const;
+export const macBytes = 6;
 
 /** Copies the first bytes of the packet to the stack, even if the packet is not contiguous in memory. */
 export function loadFrame(bytes: number, whenShorter: string): Step[] {
@@ -62,7 +62,7 @@ export function loadFrame(bytes: number, whenShorter: string): Step[] {
     move(r2, 0),
     ...addressOf(r3, received(0)),
     move(r4, bytes),
-    call(HELPER.loadBytes),
+    call(helper.loadBytes),
     jumpIf(r0, "!=", 0, whenShorter),
   ];
 }
@@ -111,12 +111,12 @@ export function jumpIfSame(
  */
 export function passTagged(): Step[] {
   return [
-    load(r1, 32, at(packet, PACKET.type)),
+    load(r1, 32, at(packet, packetField.type)),
     jumpIf(r1, "==", PACKET_OTHERHOST, "other-vlan"),
-    load(r1, 32, at(packet, PACKET.vlanTci)),
-    and(r1, VLAN_ID_BITS),
+    load(r1, 32, at(packet, packetField.vlanTci)),
+    and(r1, vlanIdBits),
     jumpIf(r1, "!=", 0, "other-vlan"),
-    load(r1, 32, at(packet, PACKET.vlanPresent)),
+    load(r1, 32, at(packet, packetField.vlanPresent)),
     jumpIf(r1, "!=", 0, "priority-tagged"),
   ];
 }

@@ -7,11 +7,11 @@ export {
   answersOf,
   dropsOf,
   heartbeatValue,
-  INTERFACE_SLOTS,
+  interfaceSlots,
   interfaceKey,
   interfaceValue,
   type KernelInterface,
-  MAP_SHAPES,
+  mapShapes,
   type MapShape,
   type MapUse,
 } from "./map-layout.ts";

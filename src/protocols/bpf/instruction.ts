@@ -55,12 +55,12 @@ export interface Label {
 export type Step = Instruction | Label;
 
 /** The opcode is made of these fields: RFC 9669 sections 3, 4 and 5. */
-const CLASS = { ld: 0x00, ldx: 0x01, st: 0x02, stx: 0x03, jmp: 0x05, alu64: 0x07 } as const;
-const FROM_REGISTER = 0x08;
-const MODE_MEMORY = 0x60;
-const MODE_ATOMIC = 0xc0;
-const SIZE = { 8: 0x10, 16: 0x08, 32: 0x00, 64: 0x18 } as const;
-const ARITHMETIC = {
+const classCodes = { ld: 0x00, ldx: 0x01, st: 0x02, stx: 0x03, jmp: 0x05, alu64: 0x07 } as const;
+const fromRegister = 0x08;
+const modeMemory = 0x60;
+const modeAtomic = 0xc0;
+const size = { 8: 0x10, 16: 0x08, 32: 0x00, 64: 0x18 } as const;
+const arithmeticCodes = {
   add: 0x00,
   subtract: 0x10,
   or: 0x40,
@@ -70,10 +70,17 @@ const ARITHMETIC = {
   move: 0xb0,
 } as const;
 /** Numbers are compared as unsigned 64-bit values. The sign of an immediate is extended. */
-const JUMP = { always: 0x00, "==": 0x10, ">": 0x20, "!=": 0x50, call: 0x80, exit: 0x90 } as const;
-const WIDE_NUMBER = 0;
-const WIDE_MAP = 1;
-const WIDE_MAP_VALUE = 2;
+const jumpCodes = {
+  always: 0x00,
+  "==": 0x10,
+  ">": 0x20,
+  "!=": 0x50,
+  call: 0x80,
+  exit: 0x90,
+} as const;
+const wideNumber = 0;
+const wideMap = 1;
+const wideMapValue = 2;
 
 type Parts = Partial<Omit<Instruction, "kind" | "name" | "opcode">>;
 
@@ -86,7 +93,7 @@ function instruction(name: string, opcode: number, parts: Parts): Instruction {
 function operand(value: Register | number): { mode: number; parts: Parts } {
   return typeof value === "number"
     ? { mode: 0, parts: { immediate: value } }
-    : { mode: FROM_REGISTER, parts: { source: value } };
+    : { mode: fromRegister, parts: { source: value } };
 }
 
 export function label(name: string): Label {
@@ -98,11 +105,11 @@ export function at(base: Register, offset: number): Memory {
 }
 
 function arithmetic(
-  name: keyof typeof ARITHMETIC,
+  name: keyof typeof arithmeticCodes,
 ): (destination: Register, value: Register | number) => Instruction {
   return (destination, value) => {
     const { mode, parts } = operand(value);
-    const opcode = ARITHMETIC[name] | mode | CLASS.alu64;
+    const opcode = arithmeticCodes[name] | mode | classCodes.alu64;
     return instruction(name, opcode, { ...parts, destination, writesDestination: true });
   };
 }
@@ -118,7 +125,7 @@ export const shiftRight = arithmetic("shiftRight");
 
 /** Reads memory, and sets the remaining bits of the register to zero. */
 export function load(destination: Register, width: Width, from: Memory): Instruction {
-  const opcode = MODE_MEMORY | SIZE[width] | CLASS.ldx;
+  const opcode = modeMemory | size[width] | classCodes.ldx;
   const { base: source, offset } = from;
   return instruction("load", opcode, { destination, source, offset, writesDestination: true });
 }
@@ -126,18 +133,19 @@ export function load(destination: Register, width: Width, from: Memory): Instruc
 /** Writes a register, or a number, to memory. */
 export function store(width: Width, to: Memory, value: Register | number): Instruction {
   const { parts } = operand(value);
-  const opcode = MODE_MEMORY | SIZE[width] | (typeof value === "number" ? CLASS.st : CLASS.stx);
+  const opcode =
+    modeMemory | size[width] | (typeof value === "number" ? classCodes.st : classCodes.stx);
   return instruction("store", opcode, { ...parts, destination: to.base, offset: to.offset });
 }
 
 /** Adds the register to 64 bits of memory as one atomic operation. */
 export function atomicAdd(to: Memory, source: Register): Instruction {
-  const opcode = MODE_ATOMIC | SIZE[64] | CLASS.stx;
+  const opcode = modeAtomic | size[64] | classCodes.stx;
   return instruction("atomicAdd", opcode, { destination: to.base, offset: to.offset, source });
 }
 
 export function jump(to: string): Instruction {
-  return instruction("jump", JUMP.always | CLASS.jmp, { jumpTo: to });
+  return instruction("jump", jumpCodes.always | classCodes.jmp, { jumpTo: to });
 }
 
 /** Jumps if the comparison is true. */
@@ -148,18 +156,18 @@ export function jumpIf(
   to: string,
 ): Instruction {
   const { mode, parts } = operand(right);
-  const opcode = JUMP[comparison] | mode | CLASS.jmp;
+  const opcode = jumpCodes[comparison] | mode | classCodes.jmp;
   return instruction("jumpIf", opcode, { ...parts, destination: left, jumpTo: to });
 }
 
 /** Calls a helper function of the kernel by its number. */
 export function call(helper: number): Instruction {
-  return instruction("call", JUMP.call | CLASS.jmp, { immediate: helper });
+  return instruction("call", jumpCodes.call | classCodes.jmp, { immediate: helper });
 }
 
 /** Ends the program with r0 as its result. */
 export function exit(): Instruction {
-  return instruction("exit", JUMP.exit | CLASS.jmp, {});
+  return instruction("exit", jumpCodes.exit | classCodes.jmp, {});
 }
 
 function wideLoad(
@@ -168,7 +176,7 @@ function wideLoad(
   meaning: number,
   value: { immediate: number; wide: number },
 ): Instruction {
-  const opcode = SIZE[64] | CLASS.ld;
+  const opcode = size[64] | classCodes.ld;
   const source = register(meaning);
   return instruction(name, opcode, { destination, source, writesDestination: true, ...value });
 }
@@ -179,15 +187,15 @@ export function loadNumber(destination: Register, value: bigint): Instruction {
     immediate: Number(BigInt.asIntN(32, value)),
     wide: Number(BigInt.asIntN(32, value >> 32n)),
   };
-  return wideLoad("loadNumber", destination, WIDE_NUMBER, halves);
+  return wideLoad("loadNumber", destination, wideNumber, halves);
 }
 
 /** A map, by its file descriptor, as the first parameter of a helper function. */
 export function loadMap(destination: Register, fd: number): Instruction {
-  return wideLoad("loadMap", destination, WIDE_MAP, { immediate: fd, wide: 0 });
+  return wideLoad("loadMap", destination, wideMap, { immediate: fd, wide: 0 });
 }
 
 /** A pointer into the value of an array map with one element. */
 export function loadMapValue(destination: Register, fd: number, offset: number): Instruction {
-  return wideLoad("loadMapValue", destination, WIDE_MAP_VALUE, { immediate: fd, wide: offset });
+  return wideLoad("loadMapValue", destination, wideMapValue, { immediate: fd, wide: offset });
 }

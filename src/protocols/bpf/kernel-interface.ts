@@ -1,7 +1,7 @@
 /** The kernel's interface for programs at tc ingress: helper functions, the description of a packet, and results. */
 
 /** Numbers of helper functions, see bpf-helpers(7). */
-export const HELPER = {
+export const helper = {
   mapLookup: 1,
   mapUpdate: 2,
   monotonicNs: 5,
@@ -13,7 +13,7 @@ export const HELPER = {
 } as const;
 
 /** Offsets in `struct __sk_buff`, the parameter of the program. */
-export const PACKET = {
+export const packetField = {
   type: 4,
   protocol: 16,
   vlanPresent: 20,
@@ -28,7 +28,7 @@ export const TCX_NEXT = -1;
 /** `sll_pkttype` of packet(7): for another host. */
 export const PACKET_OTHERHOST = 3;
 /** Updates the checksum that some network cards deliver with a packet. */
-export const RECOMPUTE_CHECKSUM = 1;
+export const recomputeChecksum = 1;
 
 export const ETH_P_ARP = 0x0806;
 export const ETH_P_IPV6 = 0x86dd;

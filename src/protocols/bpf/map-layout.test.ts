@@ -9,7 +9,7 @@ import {
   heartbeatValue,
   interfaceKey,
   interfaceValue,
-  MAP_SHAPES,
+  mapShapes,
 } from "./map-layout.ts";
 
 const ip = (text: string) => parseAddress(text)!;
@@ -40,7 +40,7 @@ describe("the maps of the program", () => {
   });
 
   it("counters are read by reason, also from the middle of a buffer", () => {
-    const bytes = Buffer.alloc(8 + MAP_SHAPES.drops.valueBytes);
+    const bytes = Buffer.alloc(8 + mapShapes.drops.valueBytes);
     bytes.writeBigUInt64LE(3n, 8);
     bytes.writeBigUInt64LE(7n, 8 + 5 * 8);
     const { error, "not-announced": notAnnounced, ...others } = dropsOf(bytes.subarray(8));
@@ -53,6 +53,6 @@ describe("the maps of the program", () => {
   });
 
   it("names are short enough for the kernel", () => {
-    for (const { name } of Object.values(MAP_SHAPES)) assert.ok(name.length <= 15, name);
+    for (const { name } of Object.values(mapShapes)) assert.ok(name.length <= 15, name);
   });
 });

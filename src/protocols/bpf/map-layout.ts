@@ -1,7 +1,7 @@
 /** The maps that the program shares with the speaker: their shapes, keys and values on a little-endian machine. */
 import assert from "node:assert";
 import { addressBytes, type IpAddress, type MacAddress, parseMac } from "../ip/index.ts";
-import { KERNEL_DROP_REASONS, type KernelDropReason } from "./drop-reasons.ts";
+import { kernelDropReasons, type KernelDropReason } from "./drop-reasons.ts";
 
 /** The properties that the kernel needs to create a map. */
 export interface MapShape {
@@ -17,15 +17,15 @@ export interface MapShape {
 }
 
 /** Each interface has one bit in the value of an address. */
-export const INTERFACE_SLOTS = 64;
+export const interfaceSlots = 64;
 
 /** Offsets in the value of an interface. */
-export const INTERFACE_VALUE = { mac: 0, linkLocal: 8, bit: 24 } as const;
+export const interfaceValueLayout = { mac: 0, linkLocal: 8, bit: 24 } as const;
 /** Offsets in the value of an address. */
-export const ADDRESS_VALUE = { interfaces: 0, answers: 8 } as const;
+export const addressValueLayout = { interfaces: 0, answers: 8 } as const;
 
 /** The maps by their use in the program. */
-export const MAP_SHAPES = {
+export const mapShapes = {
   /** Interface index -> MAC address, link-local address (zeros if it has none), and its bit. */
   interfaces: { name: "l2_interfaces", type: "hash", keyBytes: 4, valueBytes: 32 },
   /** IPv4 address -> the bits of its interfaces, and the number of answered requests. */
@@ -37,18 +37,18 @@ export const MAP_SHAPES = {
    * the program writes this map.
    */
   senders: { name: "l2_senders", type: "lru", keyBytes: 8, valueBytes: 8 },
-  /** A counter for each of `KERNEL_DROP_REASONS`. */
+  /** A counter for each of `kernelDropReasons`. */
   drops: {
     name: "l2_drops",
     type: "array",
     keyBytes: 4,
-    valueBytes: KERNEL_DROP_REASONS.length * 8,
+    valueBytes: kernelDropReasons.length * 8,
   },
   /** The time of the speaker's last heartbeat, in nanoseconds of CLOCK_MONOTONIC. */
   heartbeat: { name: "l2_heartbeat", type: "array", keyBytes: 4, valueBytes: 8 },
 } as const satisfies Record<string, MapShape>;
 
-export type MapUse = keyof typeof MAP_SHAPES;
+export type MapUse = keyof typeof mapShapes;
 
 /** An interface for the program. Without a link-local address it answers no solicitations (L2-110). */
 export interface KernelInterface {
@@ -58,19 +58,20 @@ export interface KernelInterface {
 }
 
 export function interfaceKey(index: number): Uint8Array {
-  const key = new Uint8Array(MAP_SHAPES.interfaces.keyBytes);
+  const key = new Uint8Array(mapShapes.interfaces.keyBytes);
   new DataView(key.buffer).setUint32(0, index, true);
   return key;
 }
 
 /** `slot` is from 0 to 63, and belongs to this interface alone. */
 export function interfaceValue(of: KernelInterface, slot: number): Uint8Array {
-  const value = new Uint8Array(MAP_SHAPES.interfaces.valueBytes);
+  const value = new Uint8Array(mapShapes.interfaces.valueBytes);
   const mac = parseMac(of.mac);
   assert(mac !== undefined, `interface ${of.index} has no MAC address: "${of.mac}"`);
-  value.set(mac, INTERFACE_VALUE.mac);
-  if (of.linkLocal?.family === 6) value.set(addressBytes(of.linkLocal), INTERFACE_VALUE.linkLocal);
-  new DataView(value.buffer).setBigUint64(INTERFACE_VALUE.bit, 1n << BigInt(slot), true);
+  value.set(mac, interfaceValueLayout.mac);
+  if (of.linkLocal?.family === 6)
+    value.set(addressBytes(of.linkLocal), interfaceValueLayout.linkLocal);
+  new DataView(value.buffer).setBigUint64(interfaceValueLayout.bit, 1n << BigInt(slot), true);
   return value;
 }
 
@@ -80,25 +81,25 @@ export function addressKey(ip: IpAddress): Uint8Array {
 
 /** `interfaces` has the bits of the interfaces on which the address is answered. The counter begins at 0. */
 export function addressValue(interfaces: bigint): Uint8Array {
-  const value = new Uint8Array(MAP_SHAPES.ipv4.valueBytes);
-  new DataView(value.buffer).setBigUint64(ADDRESS_VALUE.interfaces, interfaces, true);
+  const value = new Uint8Array(mapShapes.ipv4.valueBytes);
+  new DataView(value.buffer).setBigUint64(addressValueLayout.interfaces, interfaces, true);
   return value;
 }
 
-/** The number of answered questions for the address. */
+/** The number of answered requests for the address. */
 export function answersOf(value: Uint8Array): number {
-  return uint64At(value, ADDRESS_VALUE.answers);
+  return uint64At(value, addressValueLayout.answers);
 }
 
 /** The counters by reason. */
 export function dropsOf(value: Uint8Array): Record<KernelDropReason, number> {
-  const counts = KERNEL_DROP_REASONS.map((reason, index) => [reason, uint64At(value, index * 8)]);
+  const counts = kernelDropReasons.map((reason, index) => [reason, uint64At(value, index * 8)]);
   return Object.fromEntries(counts) as Record<KernelDropReason, number>;
 }
 
 /** A time of CLOCK_MONOTONIC in nanoseconds. */
 export function heartbeatValue(nowNs: bigint): Uint8Array {
-  const value = new Uint8Array(MAP_SHAPES.heartbeat.valueBytes);
+  const value = new Uint8Array(mapShapes.heartbeat.valueBytes);
   new DataView(value.buffer).setBigUint64(0, nowNs, true);
   return value;
 }

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { KERNEL_DROP_REASONS } from "./drop-reasons.ts";
-import { HELPER } from "./kernel-interface.ts";
-import { MAP_SHAPES } from "./map-layout.ts";
+import { kernelDropReasons } from "./drop-reasons.ts";
+import { helper } from "./kernel-interface.ts";
+import { mapShapes } from "./map-layout.ts";
 import { responderProgram } from "./responder-program.ts";
 
 const maps = { interfaces: 11, ipv4: 12, ipv6: 13, senders: 14, drops: 15, heartbeat: 16 };
@@ -41,7 +41,7 @@ const all = [...slots().values()];
 describe("the program that answers in the kernel", () => {
   it("calls only the helper functions that it needs", () => {
     const called = all.filter(({ opcode }) => opcode === 0x85).map(({ immediate }) => immediate);
-    const allowed: number[] = Object.values(HELPER);
+    const allowed: number[] = Object.values(helper);
     assert.deepEqual(
       [...new Set(called)].sort((a, b) => a - b),
       allowed,
@@ -77,8 +77,8 @@ describe("the program that answers in the kernel", () => {
   });
 
   it("has a counter for every reason", () => {
-    assert.equal(MAP_SHAPES.drops.valueBytes, KERNEL_DROP_REASONS.length * 8);
-    assert.equal(new Set(KERNEL_DROP_REASONS).size, KERNEL_DROP_REASONS.length);
+    assert.equal(mapShapes.drops.valueBytes, kernelDropReasons.length * 8);
+    assert.equal(new Set(kernelDropReasons).size, kernelDropReasons.length);
   });
 
   it("has little cost for other packets, which run only its first five instructions", () => {

@@ -2,7 +2,7 @@
 import { answerArpRequest } from "./arp-steps.ts";
 import type { ResponderProgramOptions } from "./answer-steps.ts";
 import { assemble } from "./assembler.ts";
-import { KERNEL_DROP_REASONS } from "./drop-reasons.ts";
+import { kernelDropReasons } from "./drop-reasons.ts";
 import { packet } from "./frame-steps.ts";
 import {
   at,
@@ -19,14 +19,14 @@ import {
   r2,
   type Step,
 } from "./instruction.ts";
-import { ETH_P_ARP, ETH_P_IPV6, PACKET, TCX_NEXT, wire16 } from "./kernel-interface.ts";
+import { ETH_P_ARP, ETH_P_IPV6, packetField, TCX_NEXT, wire16 } from "./kernel-interface.ts";
 import { answerSolicitation } from "./solicitation-steps.ts";
 
-/** The whole program, encoded for the kernel. Packet sockets do not receive the questions that it answers. */
+/** The whole program, encoded for the kernel. Packet sockets do not receive the requests that it answers. */
 export function responderProgram(options: ResponderProgramOptions): Uint8Array {
   return assemble([
     move(packet, r1),
-    load(r1, 32, at(packet, PACKET.protocol)),
+    load(r1, 32, at(packet, packetField.protocol)),
     jumpIf(r1, "==", wire16(ETH_P_ARP), "arp"),
     jumpIf(r1, "==", wire16(ETH_P_IPV6), "ipv6"),
     jump("pass"),
@@ -47,7 +47,7 @@ export function responderProgram(options: ResponderProgramOptions): Uint8Array {
  */
 function countDrop(drops: number): Step[] {
   return [
-    ...KERNEL_DROP_REASONS.flatMap((reason, index) => [
+    ...kernelDropReasons.flatMap((reason, index) => [
       label(reason),
       loadMapValue(r1, drops, index * 8),
       jump("count-drop"),

@@ -15,11 +15,11 @@ import {
   addressOf,
   answer,
   copy,
-  ETHERNET,
+  ethernet,
   jumpIfDifferent,
   jumpIfSame,
   passTagged,
-  MAC_BYTES,
+  macBytes,
   packet,
   loadFrame,
   received,
@@ -47,10 +47,10 @@ import {
   store,
   xor,
 } from "./instruction.ts";
-import { ETH_P_IPV6, HELPER, PACKET, wire16 } from "./kernel-interface.ts";
+import { ETH_P_IPV6, helper, packetField, wire16 } from "./kernel-interface.ts";
 
 /** Offsets in a frame with an IPv6 header, and a solicitation or advertisement with one option. */
-const IPV6 = {
+const ipv6 = {
   version: 14,
   payloadBytes: 18,
   nextHeader: 20,
@@ -58,7 +58,7 @@ const IPV6 = {
   source: 22,
   destination: 38,
 } as const;
-const ICMP = {
+const icmp = {
   type: 54,
   code: 55,
   checksum: 56,
@@ -68,36 +68,36 @@ const ICMP = {
   optionMac: 80,
   end: 86,
 } as const;
-const IPV6_BYTES = 16;
-const ICMPV6 = 58;
+const ipv6Bytes = 16;
+const icmpv6 = 58;
 /** A packet that passed a router has a lower hop limit, and does not come from a neighbour (RFC 4861 section 7.1.1). */
-const HOP_LIMIT = 255;
-const SOLICITATION = 135;
-const ADVERTISEMENT = 136;
+const hopLimit = 255;
+const solicitation = 135;
+const advertisement = 136;
 /** Type and length (in units of 8 bytes) of the two link-layer address options. */
-const SOURCE_LINK_LAYER = 0x0101;
-const TARGET_LINK_LAYER = 0x0201;
+const sourceLinkLayer = 0x0101;
+const targetLinkLayer = 0x0201;
 /** The answer to a solicitation, not from a router, and without override (L2-121). */
-const FLAG_SOLICITED = 0x4000;
-const MESSAGE_BYTES = ICMP.end - ICMP.type;
+const flagSolicited = 0x4000;
+const messageBytes = icmp.end - icmp.type;
 /** The checksum covers the addresses and the message, which are adjacent, and these two numbers (L2-123). */
-const PSEUDO_HEADER_SUM = wire16(MESSAGE_BYTES) + wire16(ICMPV6);
+const pseudoHeaderSum = wire16(messageBytes) + wire16(icmpv6);
 
 export function answerSolicitation(options: ResponderProgramOptions): Step[] {
   return [
     ...passUnlessSolicitation(),
-    ...loadFrame(ICMP.end, "unusual-solicitation"),
+    ...loadFrame(icmp.end, "unusual-solicitation"),
     ...checkShape(),
     ...passTagged(),
     ...findInterface(options),
     ...checkSource(),
     ...checkDestination(),
-    ...findAddress(options.maps.ipv6, received(ICMP.target)),
-    ...sumOf(received(IPV6.source)),
+    ...findAddress(options.maps.ipv6, received(icmp.target)),
+    ...sumOf(received(ipv6.source)),
     jumpIf(r0, "!=", 0xffff, "checksum"),
     ...passWithoutHeartbeat(options),
     ...writeAdvertisement(),
-    ...sendAnswer(ICMP.end),
+    ...sendAnswer(icmp.end),
   ];
 }
 
@@ -107,21 +107,21 @@ export function answerSolicitation(options: ResponderProgramOptions): Step[] {
  */
 function passUnlessSolicitation(): Step[] {
   const checks = (header: (offset: number) => Memory): Step[] => [
-    load(r1, 8, header(IPV6.nextHeader)),
-    jumpIf(r1, "!=", ICMPV6, "pass"),
-    load(r1, 8, header(ICMP.type)),
-    jumpIf(r1, "!=", SOLICITATION, "pass"),
+    load(r1, 8, header(ipv6.nextHeader)),
+    jumpIf(r1, "!=", icmpv6, "pass"),
+    load(r1, 8, header(icmp.type)),
+    jumpIf(r1, "!=", solicitation, "pass"),
   ];
   return [
-    load(r3, 32, at(packet, PACKET.data)),
-    load(r4, 32, at(packet, PACKET.dataEnd)),
+    load(r3, 32, at(packet, packetField.data)),
+    load(r4, 32, at(packet, packetField.dataEnd)),
     move(r5, r3),
-    add(r5, ICMP.code),
+    add(r5, icmp.code),
     jumpIf(r5, ">", r4, "in-pieces"),
     ...checks((offset) => at(r3, offset)),
     jump("solicitation"),
     label("in-pieces"),
-    ...loadFrame(ICMP.code, "pass"),
+    ...loadFrame(icmp.code, "pass"),
     ...checks(received),
     label("solicitation"),
   ];
@@ -129,19 +129,19 @@ function passUnlessSolicitation(): Step[] {
 
 function checkShape(): Step[] {
   return [
-    load(r1, 16, received(ETHERNET.etherType)),
+    load(r1, 16, received(ethernet.etherType)),
     jumpIf(r1, "!=", wire16(ETH_P_IPV6), "pass"),
-    load(r1, 8, received(IPV6.version)),
+    load(r1, 8, received(ipv6.version)),
     and(r1, 0xf0),
     jumpIf(r1, "!=", 0x60, "unusual-solicitation"),
-    load(r1, 16, received(IPV6.payloadBytes)),
-    jumpIf(r1, "!=", wire16(MESSAGE_BYTES), "unusual-solicitation"),
-    load(r1, 8, received(IPV6.hopLimit)),
-    jumpIf(r1, "!=", HOP_LIMIT, "hop-limit"),
-    load(r1, 8, received(ICMP.code)),
+    load(r1, 16, received(ipv6.payloadBytes)),
+    jumpIf(r1, "!=", wire16(messageBytes), "unusual-solicitation"),
+    load(r1, 8, received(ipv6.hopLimit)),
+    jumpIf(r1, "!=", hopLimit, "hop-limit"),
+    load(r1, 8, received(icmp.code)),
     jumpIf(r1, "!=", 0, "unusual-solicitation"),
-    load(r1, 16, received(ICMP.option)),
-    jumpIf(r1, "!=", wire16(SOURCE_LINK_LAYER), "unusual-solicitation"),
+    load(r1, 16, received(icmp.option)),
+    jumpIf(r1, "!=", wire16(sourceLinkLayer), "unusual-solicitation"),
   ];
 }
 
@@ -154,20 +154,20 @@ function checkSource(): Step[] {
     // Without a link-local address the interface answers no solicitations (L2-81, L2-110).
     load(r1, 8, ownLinkLocal),
     jumpIf(r1, "==", 0, "interface-not-matched"),
-    ...jumpIfSame(received(ETHERNET.source), ownMac, {
-      bytes: MAC_BYTES,
+    ...jumpIfSame(received(ethernet.source), ownMac, {
+      bytes: macBytes,
       to: "own-frame",
       elsewhere: "solicitation-of-another",
     }),
-    ...jumpIfSame(received(IPV6.source), ownLinkLocal, {
-      bytes: IPV6_BYTES,
+    ...jumpIfSame(received(ipv6.source), ownLinkLocal, {
+      bytes: ipv6Bytes,
       to: "own-frame",
       elsewhere: "solicitation-from-another",
     }),
-    load(r1, 8, received(IPV6.source)),
+    load(r1, 8, received(ipv6.source)),
     jumpIf(r1, "==", 0xff, "unusual-solicitation"),
-    load(r1, 64, received(IPV6.source)),
-    load(r2, 64, received(IPV6.source + 8)),
+    load(r1, 64, received(ipv6.source)),
+    load(r2, 64, received(ipv6.source + 8)),
     or(r1, r2),
     jumpIf(r1, "==", 0, "unusual-solicitation"),
   ];
@@ -178,25 +178,25 @@ function checkSource(): Step[] {
  * interface's MAC address (L2-120).
  */
 function checkDestination(): Step[] {
-  const toTarget = { bytes: IPV6_BYTES, to: "to-group" };
+  const toTarget = { bytes: ipv6Bytes, to: "to-group" };
   const unusual = "unusual-solicitation";
   return [
-    ...jumpIfDifferent(received(IPV6.destination), received(ICMP.target), toTarget),
-    ...jumpIfDifferent(received(ETHERNET.destination), ownMac, { bytes: MAC_BYTES, to: unusual }),
+    ...jumpIfDifferent(received(ipv6.destination), received(icmp.target), toTarget),
+    ...jumpIfDifferent(received(ethernet.destination), ownMac, { bytes: macBytes, to: unusual }),
     jump("to-us"),
     label("to-group"),
-    load(r1, 64, received(IPV6.destination)),
+    load(r1, 64, received(ipv6.destination)),
     jumpIf(r1, "!=", wire16(0xff02), unusual),
-    load(r1, 32, received(IPV6.destination + 8)),
+    load(r1, 32, received(ipv6.destination + 8)),
     jumpIf(r1, "!=", 0x0100_0000, unusual),
-    load(r1, 32, received(IPV6.destination + 12)),
-    load(r2, 32, received(ICMP.target + 12)),
+    load(r1, 32, received(ipv6.destination + 12)),
+    load(r2, 32, received(icmp.target + 12)),
     or(r2, 0xff),
     jumpIf(r1, "!=", r2, unusual),
     // The group's MAC address is 33:33 and the group's last four bytes (RFC 2464 section 7).
-    load(r1, 32, received(ETHERNET.destination + 2)),
+    load(r1, 32, received(ethernet.destination + 2)),
     jumpIf(r1, "!=", r2, unusual),
-    load(r1, 16, received(ETHERNET.destination)),
+    load(r1, 16, received(ethernet.destination)),
     jumpIf(r1, "!=", 0x3333, unusual),
     label("to-us"),
   ];
@@ -205,26 +205,26 @@ function checkDestination(): Step[] {
 function writeAdvertisement(): Step[] {
   return [
     // The answer goes to the MAC address in the option (L2-122).
-    ...copy(received(ICMP.optionMac), answer(ETHERNET.destination), MAC_BYTES),
-    ...copy(ownMac, answer(ETHERNET.source), MAC_BYTES),
-    store(16, answer(ETHERNET.etherType), wire16(ETH_P_IPV6)),
-    store(32, answer(IPV6.version), 0x60),
-    store(16, answer(IPV6.payloadBytes), wire16(MESSAGE_BYTES)),
-    store(8, answer(IPV6.nextHeader), ICMPV6),
-    store(8, answer(IPV6.hopLimit), HOP_LIMIT),
-    ...copy(ownLinkLocal, answer(IPV6.source), IPV6_BYTES),
-    ...copy(received(IPV6.source), answer(IPV6.destination), IPV6_BYTES),
-    store(8, answer(ICMP.type), ADVERTISEMENT),
-    store(8, answer(ICMP.code), 0),
-    store(16, answer(ICMP.checksum), 0),
-    store(16, answer(ICMP.flags), wire16(FLAG_SOLICITED)),
-    store(16, answer(ICMP.flags + 2), 0),
-    ...copy(received(ICMP.target), answer(ICMP.target), IPV6_BYTES),
-    store(16, answer(ICMP.option), wire16(TARGET_LINK_LAYER)),
-    ...copy(ownMac, answer(ICMP.optionMac), MAC_BYTES),
-    ...sumOf(answer(IPV6.source)),
+    ...copy(received(icmp.optionMac), answer(ethernet.destination), macBytes),
+    ...copy(ownMac, answer(ethernet.source), macBytes),
+    store(16, answer(ethernet.etherType), wire16(ETH_P_IPV6)),
+    store(32, answer(ipv6.version), 0x60),
+    store(16, answer(ipv6.payloadBytes), wire16(messageBytes)),
+    store(8, answer(ipv6.nextHeader), icmpv6),
+    store(8, answer(ipv6.hopLimit), hopLimit),
+    ...copy(ownLinkLocal, answer(ipv6.source), ipv6Bytes),
+    ...copy(received(ipv6.source), answer(ipv6.destination), ipv6Bytes),
+    store(8, answer(icmp.type), advertisement),
+    store(8, answer(icmp.code), 0),
+    store(16, answer(icmp.checksum), 0),
+    store(16, answer(icmp.flags), wire16(flagSolicited)),
+    store(16, answer(icmp.flags + 2), 0),
+    ...copy(received(icmp.target), answer(icmp.target), ipv6Bytes),
+    store(16, answer(icmp.option), wire16(targetLinkLayer)),
+    ...copy(ownMac, answer(icmp.optionMac), macBytes),
+    ...sumOf(answer(ipv6.source)),
     xor(r0, 0xffff),
-    store(16, answer(ICMP.checksum), r0),
+    store(16, answer(icmp.checksum), r0),
   ];
 }
 
@@ -238,9 +238,9 @@ function sumOf(addresses: Memory): Step[] {
     move(r1, 0),
     move(r2, 0),
     ...addressOf(r3, addresses),
-    move(r4, ICMP.end - IPV6.source),
-    move(r5, PSEUDO_HEADER_SUM),
-    call(HELPER.checksumDifference),
+    move(r4, icmp.end - ipv6.source),
+    move(r5, pseudoHeaderSum),
+    call(helper.checksumDifference),
     ...fold,
     ...fold,
   ];

@@ -30,8 +30,8 @@ export type AddressLookup =
   | { readonly found: true; readonly counters: AddressCounters }
   | { readonly found: false; readonly reason: "not-announced" | "interface-not-matched" };
 
-const NOT_ANNOUNCED: AddressLookup = { found: false, reason: "not-announced" };
-const NOT_MATCHED: AddressLookup = { found: false, reason: "interface-not-matched" };
+const notAnnounced: AddressLookup = { found: false, reason: "not-announced" };
+const notMatched: AddressLookup = { found: false, reason: "interface-not-matched" };
 
 /** The table of announced addresses (L2-70). A lookup takes the same time with one address and with ten thousand. */
 export class AnnouncedAddresses {
@@ -80,13 +80,13 @@ export class AnnouncedAddresses {
   /** Whether the address is answered on this interface. */
   lookup(ip: IpAddress, interfaceName: string): AddressLookup {
     const address = this.#byFamily[ip.family].get(ip.value);
-    if (address === undefined) return NOT_ANNOUNCED;
+    if (address === undefined) return notAnnounced;
     for (const { interfaces } of address.users) {
       if (interfaces === "all" || interfaces.has(interfaceName)) {
         return { found: true, counters: address.counters };
       }
     }
-    return NOT_MATCHED;
+    return notMatched;
   }
 
   /** The interfaces on which the address is answered for any of its Services. Undefined if there are none. */

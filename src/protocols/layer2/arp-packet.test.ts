@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import * as fc from "fast-check";
 import { formatMac } from "../ip/index.ts";
 import { decodeArpPacket, encodeArpPacket } from "./arp-packet.ts";
-import { decodeEthernetFrame, encodeEthernetFrame, ETHERTYPE_ARP } from "./ethernet-frame.ts";
+import { decodeEthernetFrame, encodeEthernetFrame, ethertypeArp } from "./ethernet-frame.ts";
 
 const anyMac = fc.uint8Array({ minLength: 6, maxLength: 6 }).map(formatMac);
 const anyIpv4 = fc.nat(0xffff_ffff).map((value) => ({ family: 4 as const, value: BigInt(value) }));
@@ -51,7 +51,7 @@ describe("Ethernet frame codec", () => {
     const anyPayload = fc.uint8Array({ maxLength: 100 });
     fc.assert(
       fc.property(anyMac, anyMac, anyPayload, (destination, source, payload) => {
-        const frame = { destination, source, etherType: ETHERTYPE_ARP, payload };
+        const frame = { destination, source, etherType: ethertypeArp, payload };
         const bytes = encodeEthernetFrame(frame);
         const read = decodeEthernetFrame(bytes);
         assert.ok(bytes.length >= 60);
@@ -70,7 +70,7 @@ describe("Ethernet frame codec", () => {
     const frame = decodeEthernetFrame(tagged);
     assert.ok(frame);
     assert.equal(frame.vlanId, 0x64);
-    assert.equal(frame.etherType, ETHERTYPE_ARP);
+    assert.equal(frame.etherType, ethertypeArp);
     assert.deepEqual(Buffer.from(frame.payload), Buffer.from([0xaa]));
   });
 

@@ -2,11 +2,11 @@
 import { formatMac, type IpAddress, type MacAddress } from "../ip/index.ts";
 import { uint16At, writeMac } from "./ethernet-frame.ts";
 
-export const ARP_REQUEST = 1;
-export const ARP_REPLY = 2;
-const PACKET_BYTES = 28;
-const HARDWARE_ADDRESS_BYTES = 6;
-const PROTOCOL_ADDRESS_BYTES = 4;
+export const arpRequestOperation = 1;
+export const arpReplyOperation = 2;
+const packetBytes = 28;
+const hardwareAddressBytes = 6;
+const protocolAddressBytes = 4;
 
 export interface ArpPacket {
   readonly operation: number;
@@ -21,8 +21,8 @@ export interface ArpPacket {
  * padding is ignored (L2-207), and so are hardware and protocol type (L2-97).
  */
 export function decodeArpPacket(bytes: Uint8Array): ArpPacket | undefined {
-  if (bytes.length < PACKET_BYTES) return undefined;
-  if (bytes[4] !== HARDWARE_ADDRESS_BYTES || bytes[5] !== PROTOCOL_ADDRESS_BYTES) return undefined;
+  if (bytes.length < packetBytes) return undefined;
+  if (bytes[4] !== hardwareAddressBytes || bytes[5] !== protocolAddressBytes) return undefined;
   return {
     operation: uint16At(bytes, 6),
     senderMac: formatMac(bytes.subarray(8, 14)),
@@ -36,11 +36,11 @@ export function decodeArpPacket(bytes: Uint8Array): ArpPacket | undefined {
 export function encodeArpPacket(packet: ArpPacket): Uint8Array {
   // Without a DataView. It would move the bytes of such a small array out of V8's heap, which takes longer than all the
   // rest.
-  const bytes = new Uint8Array(PACKET_BYTES);
+  const bytes = new Uint8Array(packetBytes);
   bytes[1] = 1;
   bytes[2] = 0x08;
-  bytes[4] = HARDWARE_ADDRESS_BYTES;
-  bytes[5] = PROTOCOL_ADDRESS_BYTES;
+  bytes[4] = hardwareAddressBytes;
+  bytes[5] = protocolAddressBytes;
   bytes[6] = packet.operation >> 8;
   bytes[7] = packet.operation;
   writeMac(bytes, 8, packet.senderMac);

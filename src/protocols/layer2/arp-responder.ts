@@ -1,17 +1,17 @@
 /** The ARP responder: returns the reply to a received frame, or the reason why there is none. */
 import type { AnnouncedAddresses } from "./announced-addresses.ts";
 import {
-  ARP_REPLY,
+  arpReplyOperation,
   type ArpPacket,
-  ARP_REQUEST,
+  arpRequestOperation,
   decodeArpPacket,
   encodeArpPacket,
 } from "./arp-packet.ts";
 import {
-  BROADCAST_MAC,
+  broadcastMac,
   decodeEthernetFrame,
   encodeEthernetFrame,
-  ETHERTYPE_ARP,
+  ethertypeArp,
 } from "./ethernet-frame.ts";
 import {
   type ReceivingInterface,
@@ -39,36 +39,36 @@ export function answerArp(
 ): ArpOutcome {
   const frame = decodeEthernetFrame(received.bytes);
   if (frame === undefined) return drop("error");
-  if (frame.etherType !== ETHERTYPE_ARP) return drop("not-arp");
+  if (frame.etherType !== ethertypeArp) return drop("not-arp");
   if (isOwn(received, frame, on.mac)) return drop("own-frame");
-  const request = decodeArpPacket(frame.payload);
-  if (request === undefined) return drop("error");
-  if (request.operation !== ARP_REQUEST) return drop("not-a-request");
-  if (frame.destination !== BROADCAST_MAC && frame.destination !== on.mac) {
+  const packet = decodeArpPacket(frame.payload);
+  if (packet === undefined) return drop("error");
+  if (packet.operation !== arpRequestOperation) return drop("not-a-request");
+  if (frame.destination !== broadcastMac && frame.destination !== on.mac) {
     return drop("ethernet-destination");
   }
   if (isOfAnotherVlan(received, frame)) return drop("other-vlan");
-  const { targetIp: target, senderIp, senderMac } = request;
+  const { targetIp: target, senderIp, senderMac } = packet;
   const address = addresses.lookup(target, on.name);
   if (!address.found) return { kind: "drop", reason: address.reason, target };
   const { counters } = address;
   counters.requestsReceived++;
-  const question = { target, senderIp, senderMac };
-  return { kind: "reply", frame: arpReply(request, on), question, counters };
+  const request = { target, senderIp, senderMac };
+  return { kind: "reply", frame: arpReply(packet, on), request, counters };
 }
 
 /** The reply goes to the sender that the request names, even if the frame came from another address (L2-98). */
-function arpReply(request: ArpPacket, { mac, macFor }: ReceivingInterface): Uint8Array {
+function arpReply(packet: ArpPacket, { mac, macFor }: ReceivingInterface): Uint8Array {
   return encodeEthernetFrame({
-    destination: request.senderMac,
+    destination: packet.senderMac,
     source: mac,
-    etherType: ETHERTYPE_ARP,
+    etherType: ethertypeArp,
     payload: encodeArpPacket({
-      operation: ARP_REPLY,
-      senderMac: macFor?.(request.targetIp) ?? mac,
-      senderIp: request.targetIp,
-      targetMac: request.senderMac,
-      targetIp: request.senderIp,
+      operation: arpReplyOperation,
+      senderMac: macFor?.(packet.targetIp) ?? mac,
+      senderIp: packet.targetIp,
+      targetMac: packet.senderMac,
+      targetIp: packet.senderIp,
     }),
   });
 }

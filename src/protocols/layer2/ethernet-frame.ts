@@ -1,14 +1,14 @@
 /** Ethernet II frames: a header of 14 bytes, and up to two VLAN tags, which are skipped. */
 import { formatMac, type MacAddress } from "../ip/index.ts";
 
-export const ETHERTYPE_ARP = 0x0806;
-export const ETHERTYPE_IPV6 = 0x86dd;
-export const BROADCAST_MAC: MacAddress = "ff:ff:ff:ff:ff:ff";
+export const ethertypeArp = 0x0806;
+export const ethertypeIpv6 = 0x86dd;
+export const broadcastMac: MacAddress = "ff:ff:ff:ff:ff:ff";
 /** The smallest frame on the wire, without the checksum. */
-const MINIMUM_FRAME_BYTES = 60;
-const HEADER_BYTES = 14;
-const TAG_BYTES = 4;
-const TAG_ETHERTYPES: ReadonlySet<number> = new Set([0x8100, 0x88a8]);
+const minimumFrameBytes = 60;
+const headerBytes = 14;
+const tagBytes = 4;
+const tagEthertypes: ReadonlySet<number> = new Set([0x8100, 0x88a8]);
 
 export interface EthernetFrame {
   readonly destination: MacAddress;
@@ -21,15 +21,15 @@ export interface EthernetFrame {
 
 /** Undefined if the frame is shorter than its header (L2-90, L2-91). */
 export function decodeEthernetFrame(bytes: Uint8Array): EthernetFrame | undefined {
-  if (bytes.length < HEADER_BYTES) return undefined;
-  let offset = HEADER_BYTES;
+  if (bytes.length < headerBytes) return undefined;
+  let offset = headerBytes;
   let etherType = uint16At(bytes, offset - 2);
   let vlanId: number | undefined;
-  for (let tags = 0; tags < 2 && TAG_ETHERTYPES.has(etherType); tags++) {
-    if (bytes.length < offset + TAG_BYTES) return undefined;
+  for (let tags = 0; tags < 2 && tagEthertypes.has(etherType); tags++) {
+    if (bytes.length < offset + tagBytes) return undefined;
     vlanId ||= uint16At(bytes, offset) & 0xfff;
     etherType = uint16At(bytes, offset + 2);
-    offset += TAG_BYTES;
+    offset += tagBytes;
   }
   return {
     destination: formatMac(bytes.subarray(0, 6)),
@@ -42,12 +42,12 @@ export function decodeEthernetFrame(bytes: Uint8Array): EthernetFrame | undefine
 
 /** The frame has no VLAN tag, and is padded with zeros to 60 bytes (L2-99). */
 export function encodeEthernetFrame(frame: Omit<EthernetFrame, "vlanId">): Uint8Array {
-  const bytes = new Uint8Array(Math.max(MINIMUM_FRAME_BYTES, HEADER_BYTES + frame.payload.length));
+  const bytes = new Uint8Array(Math.max(minimumFrameBytes, headerBytes + frame.payload.length));
   writeMac(bytes, 0, frame.destination);
   writeMac(bytes, 6, frame.source);
   bytes[12] = frame.etherType >> 8;
   bytes[13] = frame.etherType & 0xff;
-  bytes.set(frame.payload, HEADER_BYTES);
+  bytes.set(frame.payload, headerBytes);
   return bytes;
 }
 

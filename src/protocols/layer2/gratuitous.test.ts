@@ -6,8 +6,8 @@ import { AnnouncedAddresses } from "./announced-addresses.ts";
 import {
   type GratuitousEvent,
   GratuitousSchedule,
-  PACE_INTERVAL_MS,
-  REPEAT_INTERVAL_MS,
+  paceIntervalMs,
+  repeatIntervalMs,
 } from "./gratuitous.ts";
 
 const ip = (text: string) => parseAddress(text)!;
@@ -37,10 +37,8 @@ function simulation(...announced: string[]) {
   const step = (event: GratuitousEvent): void => {
     const { nowMs } = event;
     for (const command of schedule.step(event)) {
-      if (command.kind === "set-repeat-timer")
-        timers.set("repeat-timer", nowMs + REPEAT_INTERVAL_MS);
-      else if (command.kind === "set-pace-timer")
-        timers.set("pace-timer", nowMs + PACE_INTERVAL_MS);
+      if (command.kind === "set-repeat-timer") timers.set("repeat-timer", nowMs + repeatIntervalMs);
+      else if (command.kind === "set-pace-timer") timers.set("pace-timer", nowMs + paceIntervalMs);
       else
         sent.push({
           atMs: nowMs,
@@ -232,13 +230,13 @@ describe("gratuitous announcements of both families", () => {
 
 /** The highest number in any period of `ms` milliseconds. */
 function maxWithin(sent: readonly SentAnnouncement[], ms: number): number {
-  let most = 0;
+  let max = 0;
   let from = 0;
   for (const [to, { atMs }] of sent.entries()) {
     while ((sent[from]?.atMs ?? 0) <= atMs - ms) from++;
-    most = Math.max(most, to - from + 1);
+    max = Math.max(max, to - from + 1);
   }
-  return most;
+  return max;
 }
 
 describe("an address that is handed over", () => {

@@ -5,9 +5,9 @@
 import type { Family, IpAddress } from "../ip/index.ts";
 import type { AnnouncedAddresses } from "./announced-addresses.ts";
 
-const DURATION_MS = 5000;
-export const REPEAT_INTERVAL_MS = 1100;
-export const PACE_INTERVAL_MS = 5;
+const durationMs = 5000;
+export const repeatIntervalMs = 1100;
+export const paceIntervalMs = 5;
 
 export type GratuitousEvent =
   | { readonly kind: "announced"; readonly ip: IpAddress; readonly nowMs: number }
@@ -28,9 +28,9 @@ export type GratuitousEvent =
 export type GratuitousCommand =
   /** Send the frames for the address on one interface, or on all if `on` is undefined. */
   | { readonly kind: "send"; readonly ip: IpAddress; readonly on: string | undefined }
-  /** Fire "repeat-timer" once, after `REPEAT_INTERVAL_MS`. */
+  /** Fire "repeat-timer" once, after `repeatIntervalMs`. */
   | { readonly kind: "set-repeat-timer" }
-  /** The limit is reached, and more addresses wait. Fire "pace-timer" once, after `PACE_INTERVAL_MS`. */
+  /** The limit is reached, and more addresses wait. Fire "pace-timer" once, after `paceIntervalMs`. */
   | { readonly kind: "set-pace-timer" };
 
 /** An address, and the interface to send on. Undefined: all interfaces. */
@@ -123,7 +123,7 @@ export class GratuitousSchedule {
   /** Repeats the address for another 5 s. The timer starts with the first address. */
   #extend(ip: IpAddress, on: string | undefined, nowMs: number): GratuitousCommand[] {
     const isIdle = this.#repeating.size === 0;
-    this.#repeating.set(keyOf(ip, on), { ip, on, endMs: nowMs + DURATION_MS });
+    this.#repeating.set(keyOf(ip, on), { ip, on, endMs: nowMs + durationMs });
     return isIdle ? [{ kind: "set-repeat-timer" }] : [];
   }
 
@@ -171,32 +171,32 @@ function keyOf(ip: IpAddress, on: string | undefined): string {
 }
 
 /** This many are sent without delay, so that a few addresses are always in time. */
-const BURST_SIZE = 128;
+const burstSize = 128;
 /**
  * The first frames of an address move its clients to this node. 10,000 addresses a second are 20,000 ARP or 10,000 NDP
  * frames on each interface, or some 13 Mbit/s.
  */
-const TOKENS_PER_MS = 10;
+const tokensPerMs = 10;
 /**
  * Repetitions are for clients that missed the first frames. At 2,000 a second, 2,000 addresses take one interval of
  * 1100 ms.
  */
-const REPETITION_COST = 5;
+const repetitionCost = 5;
 
 /** A token bucket. The first announcement of an address takes one token, and a repetition takes five. */
 class SendBudget {
-  #tokens = BURST_SIZE;
+  #tokens = burstSize;
   #filledMs: number | undefined;
 
   refill(nowMs: number): void {
     const passedMs = Math.max(0, nowMs - (this.#filledMs ?? nowMs));
-    this.#tokens = Math.min(BURST_SIZE, this.#tokens + passedMs * TOKENS_PER_MS);
+    this.#tokens = Math.min(burstSize, this.#tokens + passedMs * tokensPerMs);
     this.#filledMs = nowMs;
   }
 
   /** Returns false if the limit is reached. */
   take(kind: "first" | "repetition"): boolean {
-    const cost = kind === "first" ? 1 : REPETITION_COST;
+    const cost = kind === "first" ? 1 : repetitionCost;
     if (this.#tokens < cost) return false;
     this.#tokens -= cost;
     return true;

@@ -13,12 +13,12 @@ export {
   unknownAbility,
 } from "./answering-ability.ts";
 export { type AskingInterface, canAsk } from "./asking-interfaces.ts";
-export { ETHERTYPE_ARP, ETHERTYPE_IPV6 } from "./ethernet-frame.ts";
+export { ethertypeArp, ethertypeIpv6 } from "./ethernet-frame.ts";
 export {
   type GratuitousEvent,
   GratuitousSchedule,
-  PACE_INTERVAL_MS,
-  REPEAT_INTERVAL_MS,
+  paceIntervalMs,
+  repeatIntervalMs,
 } from "./gratuitous.ts";
 export {
   type ArpInterface,
@@ -38,7 +38,7 @@ export {
 } from "./link-watch.ts";
 export { solicitedNodeGroup } from "./multicast-address.ts";
 export type { DefaultRoute, InterfaceSetup, Ipv4Settings, NodeNetwork } from "./node-network.ts";
-export { probeFrames, questionFrame } from "./question-frames.ts";
+export { probeFrames, requestFrame } from "./request-frames.ts";
 export type { Drop, ReceivedFrame, Reply } from "./resolution.ts";
 export { arp, ndp, type ResolutionProtocol } from "./resolution-protocols.ts";
 export { RingNeighbors } from "./ring-neighbors.ts";

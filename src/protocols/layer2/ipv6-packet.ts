@@ -3,17 +3,17 @@
  */
 import type { IpAddress } from "../ip/index.ts";
 
-export const ICMPV6 = 58;
+export const icmpv6 = 58;
 /**
  * A neighbour sends with this hop limit. A packet from another network has less, as each router subtracts one (RFC 4861
  * section 3.1).
  */
-export const HOP_LIMIT_ON_LINK = 255;
+export const hopLimitOnLink = 255;
 /** Type, code and checksum. */
-export const ICMPV6_HEADER_BYTES = 4;
-export const IPV6_HEADER_BYTES = 40;
-const VERSION = 6;
-const LOW_64_BITS = 0xffff_ffff_ffff_ffffn;
+export const icmpv6HeaderBytes = 4;
+export const ipv6HeaderBytes = 40;
+const version = 6;
+const low64Bits = 0xffff_ffff_ffff_ffffn;
 
 export interface Ipv6Header {
   readonly nextHeader: number;
@@ -28,16 +28,16 @@ export interface Ipv6Packet extends Ipv6Header {
 
 /** Undefined if the packet is cut short or not IPv6. Bytes after it are padding, and ignored. */
 export function decodeIpv6Packet(bytes: Uint8Array): Ipv6Packet | undefined {
-  if (bytes.length < IPV6_HEADER_BYTES) return undefined;
+  if (bytes.length < ipv6HeaderBytes) return undefined;
   const view = viewOf(bytes);
-  const end = IPV6_HEADER_BYTES + view.getUint16(4);
-  if (view.getUint8(0) >> 4 !== VERSION || bytes.length < end) return undefined;
+  const end = ipv6HeaderBytes + view.getUint16(4);
+  if (view.getUint8(0) >> 4 !== version || bytes.length < end) return undefined;
   return {
     nextHeader: view.getUint8(6),
     hopLimit: view.getUint8(7),
     source: readIpv6Address(view, 8),
     destination: readIpv6Address(view, 24),
-    payload: bytes.subarray(IPV6_HEADER_BYTES, end),
+    payload: bytes.subarray(ipv6HeaderBytes, end),
   };
 }
 
@@ -48,10 +48,10 @@ export function encodeIcmpv6Packet(
   source: IpAddress,
   destination: IpAddress,
   message: Uint8Array,
-  hopLimit = HOP_LIMIT_ON_LINK,
+  hopLimit = hopLimitOnLink,
 ): Uint8Array {
-  const bytes = new Uint8Array(IPV6_HEADER_BYTES + message.length);
-  bytes.set(message, IPV6_HEADER_BYTES);
+  const bytes = new Uint8Array(ipv6HeaderBytes + message.length);
+  bytes.set(message, ipv6HeaderBytes);
   completeIcmpv6Packet(viewOf(bytes), source, destination, hopLimit);
   return bytes;
 }
@@ -61,16 +61,16 @@ export function completeIcmpv6Packet(
   packet: DataView,
   source: IpAddress,
   destination: IpAddress,
-  hopLimit = HOP_LIMIT_ON_LINK,
+  hopLimit = hopLimitOnLink,
 ): void {
-  packet.setUint8(0, VERSION << 4);
-  packet.setUint16(4, packet.byteLength - IPV6_HEADER_BYTES);
-  packet.setUint8(6, ICMPV6);
+  packet.setUint8(0, version << 4);
+  packet.setUint16(4, packet.byteLength - ipv6HeaderBytes);
+  packet.setUint8(6, icmpv6);
   packet.setUint8(7, hopLimit);
   writeIpv6Address(packet, 8, source);
   writeIpv6Address(packet, 24, destination);
-  packet.setUint16(IPV6_HEADER_BYTES + 2, 0);
-  packet.setUint16(IPV6_HEADER_BYTES + 2, checksumOf(packet));
+  packet.setUint16(ipv6HeaderBytes + 2, 0);
+  packet.setUint16(ipv6HeaderBytes + 2, checksumOf(packet));
 }
 
 /**
@@ -83,8 +83,8 @@ export function icmpv6Checksum(packet: Uint8Array): number {
 
 function checksumOf(view: DataView): number {
   const length = view.getUint16(4);
-  const end = IPV6_HEADER_BYTES + length;
-  let sum = length + ICMPV6;
+  const end = ipv6HeaderBytes + length;
+  let sum = length + icmpv6;
   // The addresses are directly before the message, so one loop reads both.
   for (let at = 8; at + 1 < end; at += 2) sum += view.getUint16(at);
   if (length % 2 === 1) sum += view.getUint8(end - 1) << 8;
@@ -104,7 +104,7 @@ export function readIpv6Address(view: DataView, offset: number): IpAddress {
 
 export function writeIpv6Address(view: DataView, offset: number, { value }: IpAddress): void {
   view.setBigUint64(offset, value >> 64n);
-  view.setBigUint64(offset + 8, value & LOW_64_BITS);
+  view.setBigUint64(offset + 8, value & low64Bits);
 }
 
 function viewOf(bytes: Uint8Array): DataView {

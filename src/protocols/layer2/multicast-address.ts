@@ -2,17 +2,17 @@
 import { formatMac, type IpAddress, type MacAddress } from "../ip/index.ts";
 
 /** `ff02::1`: every node on the link. */
-export const ALL_NODES: IpAddress = { family: 6, value: (0xff02n << 112n) | 1n };
+export const allNodes: IpAddress = { family: 6, value: (0xff02n << 112n) | 1n };
 
-const SOLICITED_NODE_PREFIX = (0xff02n << 112n) | 0x1_ff00_0000n;
-const LOW_24_BITS = 0xff_ffffn;
+const solicitedNodePrefix = (0xff02n << 112n) | 0x1_ff00_0000n;
+const low24Bits = 0xff_ffffn;
 
 /**
  * `ff02::1:ffXX:XXXX` with the last 24 bits of the address. Several addresses may have the same group (RFC 4291 section
  * 2.7.1).
  */
 export function solicitedNodeGroup({ value }: IpAddress): IpAddress {
-  return { family: 6, value: SOLICITED_NODE_PREFIX | (value & LOW_24_BITS) };
+  return { family: 6, value: solicitedNodePrefix | (value & low24Bits) };
 }
 
 /** `33:33` and the last four bytes of the group (RFC 2464 section 7). */

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import * as fc from "fast-check";
 import { addressBytes, formatMac, type IpAddress, parseAddress } from "../ip/index.ts";
 import { decodeIpv6Packet, encodeIcmpv6Packet, icmpv6Checksum } from "./ipv6-packet.ts";
-import { ALL_NODES, isGroupMac, multicastMac, solicitedNodeGroup } from "./multicast-address.ts";
+import { allNodes, isGroupMac, multicastMac, solicitedNodeGroup } from "./multicast-address.ts";
 import {
   decodeNeighborSolicitation,
   encodeNeighborAdvertisement,
@@ -45,7 +45,7 @@ function checksumByTheBook(source: IpAddress, destination: IpAddress, message: U
   return Number(0xffffn - folded);
 }
 
-const SAMPLE = encodeNeighborSolicitation({
+const sample = encodeNeighborSolicitation({
   source: ip("fe80::1"),
   destination: ip("ff02::1:ff00:240"),
   target: ip("fd00:1::240"),
@@ -54,7 +54,7 @@ const SAMPLE = encodeNeighborSolicitation({
 
 /** A solicitation with these options after the target. */
 function withOptions(options: string, source = ip("fe80::1")): Uint8Array {
-  const head = Buffer.from(SAMPLE.subarray(40, 64));
+  const head = Buffer.from(sample.subarray(40, 64));
   const message = Buffer.concat([head, Buffer.from(options.replaceAll(" ", ""), "hex")]);
   return encodeIcmpv6Packet(source, ip("ff02::1:ff00:240"), message);
 }
@@ -78,30 +78,30 @@ describe("neighbour solicitation codec", () => {
       }),
     );
     fc.assert(
-      fc.property(fc.nat(SAMPLE.length - 1), fc.nat(255), (at, byte) => {
-        decodeNeighborSolicitation(SAMPLE.with(at, byte));
+      fc.property(fc.nat(sample.length - 1), fc.nat(255), (at, byte) => {
+        decodeNeighborSolicitation(sample.with(at, byte));
       }),
     );
-    for (let length = 0; length < SAMPLE.length; length++) {
-      assert.equal(decodeNeighborSolicitation(SAMPLE.subarray(0, length)), "error");
+    for (let length = 0; length < sample.length; length++) {
+      assert.equal(decodeNeighborSolicitation(sample.subarray(0, length)), "error");
     }
   });
 
   it("L2-113: refuses a message that ends before its target does, even if its checksum is right", () => {
     for (let length = 4; length < 24; length++) {
-      const packet = encodeIcmpv6Packet(ip("fe80::1"), ALL_NODES, SAMPLE.slice(40, 40 + length));
+      const packet = encodeIcmpv6Packet(ip("fe80::1"), allNodes, sample.slice(40, 40 + length));
       assert.equal(decodeNeighborSolicitation(packet), "error");
     }
     for (let length = 0; length < 4; length++) {
-      assert.equal(decodeNeighborSolicitation(SAMPLE.with(5, length)), "error");
+      assert.equal(decodeNeighborSolicitation(sample.with(5, length)), "error");
     }
   });
 
   it("L2-119: finds a single wrong bit anywhere in message or addresses by the checksum", () => {
     fc.assert(
-      fc.property(fc.integer({ min: 8 * 8, max: SAMPLE.length * 8 - 1 }), (bit) => {
+      fc.property(fc.integer({ min: 8 * 8, max: sample.length * 8 - 1 }), (bit) => {
         const at = bit >> 3;
-        const broken = SAMPLE.with(at, SAMPLE[at]! ^ (1 << (bit & 7)));
+        const broken = sample.with(at, sample[at]! ^ (1 << (bit & 7)));
         assert.equal(decodeNeighborSolicitation(broken), "checksum");
       }),
     );
@@ -141,10 +141,10 @@ describe("neighbour solicitation codec", () => {
   });
 
   it("L2-113: refuses a multicast source, and a code other than 0", () => {
-    assert.equal(decodeNeighborSolicitation(withOptions("", ALL_NODES)), "error");
-    const coded = Buffer.from(SAMPLE.subarray(40));
+    assert.equal(decodeNeighborSolicitation(withOptions("", allNodes)), "error");
+    const coded = Buffer.from(sample.subarray(40));
     coded[1] = 1;
-    const packet = encodeIcmpv6Packet(ip("fe80::1"), ALL_NODES, coded);
+    const packet = encodeIcmpv6Packet(ip("fe80::1"), allNodes, coded);
     assert.equal(decodeNeighborSolicitation(packet), "error");
   });
 });
@@ -212,7 +212,7 @@ describe("multicast addresses of NDP", () => {
     const group = solicitedNodeGroup(ip("fd00:1::12ab:cdef"));
     assert.deepEqual(group, ip("ff02::1:ffab:cdef"));
     assert.equal(multicastMac(group), "33:33:ff:ab:cd:ef");
-    assert.equal(multicastMac(ALL_NODES), "33:33:00:00:00:01");
+    assert.equal(multicastMac(allNodes), "33:33:00:00:00:01");
   });
 
   it("L2-111: are equal if the last 24 bits of two addresses are equal, and only then", () => {

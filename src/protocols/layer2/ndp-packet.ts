@@ -4,11 +4,11 @@ import { writeMac } from "./ethernet-frame.ts";
 import {
   completeIcmpv6Packet,
   decodeIpv6Packet,
-  HOP_LIMIT_ON_LINK,
-  ICMPV6,
-  ICMPV6_HEADER_BYTES,
+  hopLimitOnLink,
+  icmpv6,
+  icmpv6HeaderBytes,
   icmpv6Checksum,
-  IPV6_HEADER_BYTES,
+  ipv6HeaderBytes,
   type Ipv6Packet,
   isMulticast,
   readIpv6Address,
@@ -16,18 +16,18 @@ import {
 } from "./ipv6-packet.ts";
 
 /** Router solicitation. It is the first of the four message types that a socket for NDP receives (L2-113). */
-const FIRST_TYPE = 133;
-const NEIGHBOR_SOLICITATION = 135;
-const NEIGHBOR_ADVERTISEMENT = 136;
-const TARGET_OFFSET = 8;
+const firstType = 133;
+const neighborSolicitation = 135;
+const neighborAdvertisement = 136;
+const targetOffset = 8;
 /** The size of both messages without options. */
-const MESSAGE_BYTES = 24;
-const SOURCE_LINK_LAYER_ADDRESS = 1;
-const TARGET_LINK_LAYER_ADDRESS = 2;
+const messageBytes = 24;
+const sourceLinkLayerAddress = 1;
+const targetLinkLayerAddress = 2;
 /** The length of options is counted in units of eight bytes. One with a MAC address has one unit. */
-const OPTION_UNIT_BYTES = 8;
-const SOLICITED = 0x4000_0000;
-const OVERRIDE = 0x2000_0000;
+const optionUnitBytes = 8;
+const solicited = 0x4000_0000;
+const override = 0x2000_0000;
 
 export interface NeighborSolicitation {
   /** `::` during duplicate address detection. */
@@ -57,7 +57,7 @@ export type NotASolicitation = "error" | "not-ndp" | "message-type" | "checksum"
 export function decodeNeighborSolicitation(
   bytes: Uint8Array,
 ): NeighborSolicitation | NotASolicitation {
-  const packet = decodeMessage(bytes, NEIGHBOR_SOLICITATION);
+  const packet = decodeMessage(bytes, neighborSolicitation);
   return typeof packet === "string" ? packet : (readSolicitation(packet) ?? "error");
 }
 
@@ -72,14 +72,14 @@ export interface ReceivedAdvertisement extends Pick<
 
 /** Undefined if this is no advertisement, or an invalid one (RFC 4861 section 7.1.2). Never throws. */
 export function decodeNeighborAdvertisement(bytes: Uint8Array): ReceivedAdvertisement | undefined {
-  const packet = decodeMessage(bytes, NEIGHBOR_ADVERTISEMENT);
+  const packet = decodeMessage(bytes, neighborAdvertisement);
   if (typeof packet === "string") return undefined;
   const { destination, payload } = packet;
-  if (payload[1] !== 0 || payload.length < MESSAGE_BYTES) return undefined;
-  const options = readOption(payload.subarray(MESSAGE_BYTES), TARGET_LINK_LAYER_ADDRESS);
-  const view = new DataView(payload.buffer, payload.byteOffset, MESSAGE_BYTES);
-  const target = readIpv6Address(view, TARGET_OFFSET);
-  const isSolicited = (view.getUint32(4) & SOLICITED) !== 0;
+  if (payload[1] !== 0 || payload.length < messageBytes) return undefined;
+  const options = readOption(payload.subarray(messageBytes), targetLinkLayerAddress);
+  const view = new DataView(payload.buffer, payload.byteOffset, messageBytes);
+  const target = readIpv6Address(view, targetOffset);
+  const isSolicited = (view.getUint32(4) & solicited) !== 0;
   if (options === undefined || isMulticast(target)) return undefined;
   // A multicast advertisement cannot be the answer to a solicitation.
   if (isMulticast(destination) && isSolicited) return undefined;
@@ -91,25 +91,25 @@ function decodeMessage(bytes: Uint8Array, wanted: number): Ipv6Packet | NotASoli
   const packet = decodeIpv6Packet(bytes);
   if (packet === undefined) return "error";
   // Packets with extension headers are refused too. NDP does not use them, and fragments must be ignored (RFC 6980).
-  if (packet.nextHeader !== ICMPV6) return "not-ndp";
-  if (packet.payload.length < ICMPV6_HEADER_BYTES) return "error";
+  if (packet.nextHeader !== icmpv6) return "not-ndp";
+  if (packet.payload.length < icmpv6HeaderBytes) return "error";
   if (icmpv6Checksum(bytes) !== 0) return "checksum";
   const type = packet.payload[0] ?? 0;
-  if (type < FIRST_TYPE || type > NEIGHBOR_ADVERTISEMENT) return "not-ndp";
+  if (type < firstType || type > neighborAdvertisement) return "not-ndp";
   if (type !== wanted) return "message-type";
-  return packet.hopLimit === HOP_LIMIT_ON_LINK ? packet : "hop-limit";
+  return packet.hopLimit === hopLimitOnLink ? packet : "hop-limit";
 }
 
 /** Undefined if the message is invalid by RFC 4861 section 7.1.1. */
 function readSolicitation(packet: Ipv6Packet): NeighborSolicitation | undefined {
   const { source, destination, payload } = packet;
-  const isWhole = payload[1] === 0 && payload.length >= MESSAGE_BYTES;
+  const isWhole = payload[1] === 0 && payload.length >= messageBytes;
   if (!isWhole || isMulticast(source)) return undefined;
-  const option = readOption(payload.subarray(MESSAGE_BYTES), SOURCE_LINK_LAYER_ADDRESS);
+  const option = readOption(payload.subarray(messageBytes), sourceLinkLayerAddress);
   // A client without an IP address must not send a link-layer address.
   if (option === undefined || (option.mac && source.value === 0n)) return undefined;
-  const view = new DataView(payload.buffer, payload.byteOffset, MESSAGE_BYTES);
-  const target = readIpv6Address(view, TARGET_OFFSET);
+  const view = new DataView(payload.buffer, payload.byteOffset, messageBytes);
+  const target = readIpv6Address(view, targetOffset);
   return { source, destination, target, ...(option.mac && { sourceMac: option.mac }) };
 }
 
@@ -118,12 +118,12 @@ function readOption(options: Uint8Array, wanted: number): { mac?: MacAddress } |
   const found: { mac?: MacAddress } = {};
   for (let offset = 0, bytes = 0; offset < options.length; offset += bytes) {
     const type = options[offset];
-    bytes = (options[offset + 1] ?? 0) * OPTION_UNIT_BYTES;
+    bytes = (options[offset + 1] ?? 0) * optionUnitBytes;
     if (bytes === 0 || offset + bytes > options.length) return undefined;
-    if (type !== SOURCE_LINK_LAYER_ADDRESS && type !== TARGET_LINK_LAYER_ADDRESS) continue;
-    if (bytes !== OPTION_UNIT_BYTES) return undefined;
+    if (type !== sourceLinkLayerAddress && type !== targetLinkLayerAddress) continue;
+    if (bytes !== optionUnitBytes) return undefined;
     if (type !== wanted) continue;
-    found.mac ??= formatMac(options.subarray(offset + 2, offset + OPTION_UNIT_BYTES));
+    found.mac ??= formatMac(options.subarray(offset + 2, offset + optionUnitBytes));
   }
   return found;
 }
@@ -132,16 +132,16 @@ function readOption(options: Uint8Array, wanted: number): { mac?: MacAddress } |
 export function encodeNeighborSolicitation(solicitation: NeighborSolicitation): Uint8Array {
   const { source, destination, target, sourceMac } = solicitation;
   const option =
-    sourceMac === undefined ? undefined : { type: SOURCE_LINK_LAYER_ADDRESS, mac: sourceMac };
-  return encodeMessage(NEIGHBOR_SOLICITATION, 0, { source, destination, target, option });
+    sourceMac === undefined ? undefined : { type: sourceLinkLayerAddress, mac: sourceMac };
+  return encodeMessage(neighborSolicitation, 0, { source, destination, target, option });
 }
 
 /** A packet of 72 bytes. The flag R is 0, and one option has the MAC address (L2-121, L2-136). */
 export function encodeNeighborAdvertisement(advertisement: NeighborAdvertisement): Uint8Array {
   const { source, destination, target, targetMac, isSolicited, isOverriding } = advertisement;
-  const flags = (isSolicited ? SOLICITED : 0) | (isOverriding ? OVERRIDE : 0);
-  const option = { type: TARGET_LINK_LAYER_ADDRESS, mac: targetMac };
-  return encodeMessage(NEIGHBOR_ADVERTISEMENT, flags, { source, destination, target, option });
+  const flags = (isSolicited ? solicited : 0) | (isOverriding ? override : 0);
+  const option = { type: targetLinkLayerAddress, mac: targetMac };
+  return encodeMessage(neighborAdvertisement, flags, { source, destination, target, option });
 }
 
 interface MessageParts {
@@ -158,12 +158,12 @@ interface MessageParts {
  */
 function encodeMessage(type: number, flags: number, parts: MessageParts): Uint8Array {
   const { source, destination, target, option } = parts;
-  const optionAt = IPV6_HEADER_BYTES + MESSAGE_BYTES;
-  const bytes = new Uint8Array(optionAt + (option ? OPTION_UNIT_BYTES : 0));
+  const optionAt = ipv6HeaderBytes + messageBytes;
+  const bytes = new Uint8Array(optionAt + (option ? optionUnitBytes : 0));
   const view = new DataView(bytes.buffer);
-  bytes[IPV6_HEADER_BYTES] = type;
-  view.setUint32(IPV6_HEADER_BYTES + 4, flags);
-  writeIpv6Address(view, IPV6_HEADER_BYTES + TARGET_OFFSET, target);
+  bytes[ipv6HeaderBytes] = type;
+  view.setUint32(ipv6HeaderBytes + 4, flags);
+  writeIpv6Address(view, ipv6HeaderBytes + targetOffset, target);
   if (option) {
     bytes[optionAt] = option.type;
     bytes[optionAt + 1] = 1;

@@ -1,7 +1,7 @@
 /** The NDP responder: returns the advertisement for a received frame, or the reason why there is none. */
 import type { IpAddress, MacAddress } from "../ip/index.ts";
 import type { AnnouncedAddresses } from "./announced-addresses.ts";
-import { decodeEthernetFrame, encodeEthernetFrame, ETHERTYPE_IPV6 } from "./ethernet-frame.ts";
+import { decodeEthernetFrame, encodeEthernetFrame, ethertypeIpv6 } from "./ethernet-frame.ts";
 import { isMulticast } from "./ipv6-packet.ts";
 import { isGroupMac } from "./multicast-address.ts";
 import {
@@ -16,7 +16,7 @@ import {
   type Drop,
   isOfAnotherVlan,
   isOwn,
-  type Question,
+  type Request,
   type ReceivedFrame,
   type Reply,
 } from "./resolution.ts";
@@ -41,7 +41,7 @@ export function answerNdp(
 ): NdpOutcome {
   const frame = decodeEthernetFrame(received.bytes);
   if (frame === undefined) return drop("error");
-  if (frame.etherType !== ETHERTYPE_IPV6) return drop("not-ndp");
+  if (frame.etherType !== ethertypeIpv6) return drop("not-ndp");
   if (isOwn(received, frame, on.mac)) return drop("own-frame");
   const solicitation = decodeNeighborSolicitation(frame.payload);
   if (typeof solicitation === "string") return drop(solicitation);
@@ -57,8 +57,8 @@ export function answerNdp(
   if (!address.found) return { kind: "drop", reason: address.reason, target };
   const { counters } = address;
   counters.requestsReceived++;
-  const question = { target, senderIp, senderMac };
-  return { kind: "reply", frame: solicitedAdvertisement(question, on), question, counters };
+  const request = { target, senderIp, senderMac };
+  return { kind: "reply", frame: solicitedAdvertisement(request, on), request, counters };
 }
 
 /**
@@ -79,13 +79,13 @@ function whereToAnswer(
 
 /** The flag S is set, and O is clear (L2-121). */
 function solicitedAdvertisement(
-  { target, senderIp, senderMac }: Question,
+  { target, senderIp, senderMac }: Request,
   { mac, macFor, linkLocal }: AdvertisingInterface,
 ): Uint8Array {
   return encodeEthernetFrame({
     destination: senderMac,
     source: mac,
-    etherType: ETHERTYPE_IPV6,
+    etherType: ethertypeIpv6,
     payload: encodeNeighborAdvertisement({
       source: linkLocal,
       destination: senderIp,

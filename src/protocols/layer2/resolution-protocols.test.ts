@@ -4,7 +4,7 @@ import { parseAddress } from "../ip/index.ts";
 import type { NdpInterface } from "./interface-plan.ts";
 import { arp, ndp } from "./resolution-protocols.ts";
 
-const ETH0: NdpInterface = {
+const eth0: NdpInterface = {
   index: 2,
   name: "eth0",
   mac: "52:54:00:12:34:56",
@@ -23,7 +23,7 @@ describe("gratuitous frames", () => {
     const common = (operation: string) =>
       `ffffffffffff5254001234560806000108000604${operation}` +
       `525400123456c0a801f0ffffffffffffc0a801f0${"00".repeat(18)}`;
-    const frames = arp.gratuitousFrames(ETH0, parseAddress("192.168.1.240")!);
+    const frames = arp.gratuitousFrames(eth0, parseAddress("192.168.1.240")!);
     assert.deepEqual(hex(frames), [common("0001"), common("0002")]);
   });
 
@@ -32,7 +32,7 @@ describe("gratuitous frames", () => {
       "333300000001 525400123456 86dd 60000000 0020 3a ff fe80000000000000505400fffe123456" +
       "ff020000000000000000000000000001 88 00 4e64 20000000 fd000001000000000000000000000240" +
       "02 01 525400123456";
-    const frames = ndp.gratuitousFrames(ETH0, parseAddress("fd00:1::240")!);
+    const frames = ndp.gratuitousFrames(eth0, parseAddress("fd00:1::240")!);
     assert.deepEqual(hex(frames), [expected.replaceAll(" ", "")]);
   });
 

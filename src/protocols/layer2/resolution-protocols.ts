@@ -1,16 +1,16 @@
 /** The differences between a responder for ARP and one for NDP. */
 import type { Family, IpAddress } from "../ip/index.ts";
 import type { AnnouncedAddresses } from "./announced-addresses.ts";
-import { ARP_REPLY, ARP_REQUEST, encodeArpPacket } from "./arp-packet.ts";
+import { arpReplyOperation, arpRequestOperation, encodeArpPacket } from "./arp-packet.ts";
 import { answerArp, type ArpDropReason } from "./arp-responder.ts";
 import {
-  BROADCAST_MAC,
+  broadcastMac,
   encodeEthernetFrame,
-  ETHERTYPE_ARP,
-  ETHERTYPE_IPV6,
+  ethertypeArp,
+  ethertypeIpv6,
 } from "./ethernet-frame.ts";
 import type { ArpInterface, NdpInterface } from "./interface-plan.ts";
-import { ALL_NODES, multicastMac } from "./multicast-address.ts";
+import { allNodes, multicastMac } from "./multicast-address.ts";
 import { encodeNeighborAdvertisement } from "./ndp-packet.ts";
 import { answerNdp, type NdpDropReason } from "./ndp-responder.ts";
 import type { Drop, ReceivedFrame, Reply } from "./resolution.ts";
@@ -45,7 +45,7 @@ const common = [
 export const arp: ResolutionProtocol<ArpInterface, ArpDropReason> = {
   name: "ARP",
   family: 4,
-  etherType: ETHERTYPE_ARP,
+  etherType: ethertypeArp,
   dropReasons: [...common, "not-arp", "not-a-request"],
   answer: answerArp,
   gratuitousFrames: gratuitousArpFrames,
@@ -55,7 +55,7 @@ export const arp: ResolutionProtocol<ArpInterface, ArpDropReason> = {
 export const ndp: ResolutionProtocol<NdpInterface, NdpDropReason> = {
   name: "NDP",
   family: 6,
-  etherType: ETHERTYPE_IPV6,
+  etherType: ethertypeIpv6,
   dropReasons: [...common, "not-ndp", "message-type", "checksum", "hop-limit", "no-source-lla"],
   answer: answerNdp,
   gratuitousFrames: (on, ip) => [unsolicitedAdvertisement(on, ip)],
@@ -64,16 +64,16 @@ export const ndp: ResolutionProtocol<NdpInterface, NdpDropReason> = {
 
 /** Two broadcast frames: first a request, then a reply (L2-135). */
 function gratuitousArpFrames({ mac }: ArpInterface, ip: IpAddress): Uint8Array[] {
-  return [ARP_REQUEST, ARP_REPLY].map((operation) =>
+  return [arpRequestOperation, arpReplyOperation].map((operation) =>
     encodeEthernetFrame({
-      destination: BROADCAST_MAC,
+      destination: broadcastMac,
       source: mac,
-      etherType: ETHERTYPE_ARP,
+      etherType: ethertypeArp,
       payload: encodeArpPacket({
         operation,
         senderMac: mac,
         senderIp: ip,
-        targetMac: BROADCAST_MAC,
+        targetMac: broadcastMac,
         targetIp: ip,
       }),
     }),
@@ -86,12 +86,12 @@ function gratuitousArpFrames({ mac }: ArpInterface, ip: IpAddress): Uint8Array[]
  */
 function unsolicitedAdvertisement({ mac, linkLocal }: NdpInterface, ip: IpAddress): Uint8Array {
   return encodeEthernetFrame({
-    destination: multicastMac(ALL_NODES),
+    destination: multicastMac(allNodes),
     source: mac,
-    etherType: ETHERTYPE_IPV6,
+    etherType: ethertypeIpv6,
     payload: encodeNeighborAdvertisement({
       source: linkLocal,
-      destination: ALL_NODES,
+      destination: allNodes,
       target: ip,
       targetMac: mac,
       isSolicited: false,

@@ -22,7 +22,7 @@ export interface ReceivingInterface {
 }
 
 /** A valid ARP request or neighbour solicitation. */
-export interface Question {
+export interface Request {
   readonly target: IpAddress;
   readonly senderIp: IpAddress;
   /** The MAC address that the answer is sent to. */
@@ -41,14 +41,14 @@ export type CommonDropReason =
 export interface Reply {
   readonly kind: "reply";
   readonly frame: Uint8Array;
-  readonly question: Question;
+  readonly request: Request;
   readonly counters: AddressCounters;
 }
 
 export interface Drop<Reason extends string> {
   readonly kind: "drop";
   readonly reason: Reason;
-  /** The address in the question, if it is announced but not on this interface. */
+  /** The address in the request, if it is announced but not on this interface. */
   readonly target?: IpAddress;
 }
 

@@ -31,8 +31,8 @@ function neighborsOf(own: string): RingNeighbors {
 }
 
 function hexOf(neighbors: RingNeighbors, target: string): string | undefined {
-  const question = neighbors.question(target);
-  return question && `${question.interfaceIndex} ${Buffer.from(question.frame).toString("hex")}`;
+  const request = neighbors.request(target);
+  return request && `${request.interfaceIndex} ${Buffer.from(request.frame).toString("hex")}`;
 }
 
 describe("questions for the hardware addresses of other speakers", () => {

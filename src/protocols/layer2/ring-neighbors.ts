@@ -14,9 +14,9 @@ import {
 import type { AskingInterface } from "./asking-interfaces.ts";
 import type { NetworkInterface } from "./interface-plan.ts";
 import { hasCarrier } from "./link-watch.ts";
-import { questionFrame } from "./question-frames.ts";
+import { requestFrame } from "./request-frames.ts";
 
-export interface NeighborQuestion {
+export interface NeighborRequest {
   readonly interfaceIndex: number;
   readonly frame: Uint8Array;
 }
@@ -55,11 +55,11 @@ export class RingNeighbors {
    * address as sender, so that the neighbour learns its hardware address too. Undefined if the address is not that of a
    * neighbour, or there is no link.
    */
-  question(address: string): NeighborQuestion | undefined {
+  request(address: string): NeighborRequest | undefined {
     const [link, target] = [this.#link, parseAddress(address)];
     if (link === undefined || target === undefined) return undefined;
     if (!link.subnets.some((subnet) => prefixContains(subnet, target))) return undefined;
-    const frame = questionFrame(link.from, target);
+    const frame = requestFrame(link.from, target);
     return frame && { interfaceIndex: link.from.index, frame };
   }
 

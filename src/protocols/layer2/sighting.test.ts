@@ -2,25 +2,25 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import * as fc from "fast-check";
 import { formatAddress, type IpAddress, parseAddress } from "../ip/index.ts";
-import { ARP_REPLY, ARP_REQUEST, encodeArpPacket } from "./arp-packet.ts";
+import { arpReplyOperation, arpRequestOperation, encodeArpPacket } from "./arp-packet.ts";
 import type { AskingInterface } from "./asking-interfaces.ts";
 import { AnnouncedAddresses } from "./announced-addresses.ts";
 import { answerArp } from "./arp-responder.ts";
 import {
-  BROADCAST_MAC,
+  broadcastMac,
   encodeEthernetFrame,
-  ETHERTYPE_ARP,
-  ETHERTYPE_IPV6,
+  ethertypeArp,
+  ethertypeIpv6,
 } from "./ethernet-frame.ts";
 import { type NetworkInterface, planInterfaces } from "./interface-plan.ts";
-import { ALL_NODES, multicastMac, solicitedNodeGroup } from "./multicast-address.ts";
+import { allNodes, multicastMac, solicitedNodeGroup } from "./multicast-address.ts";
 import { encodeNeighborAdvertisement, encodeNeighborSolicitation } from "./ndp-packet.ts";
 import { answerNdp } from "./ndp-responder.ts";
-import { probeFrames, questionFrame } from "./question-frames.ts";
+import { probeFrames, requestFrame } from "./request-frames.ts";
 import { sightArp, type Sighting, sightNdp } from "./sighting.ts";
 
 const ip = (text: string): IpAddress => parseAddress(text) as IpAddress;
-const FOREIGN = "02:00:00:00:00:99";
+const foreign = "02:00:00:00:00:99";
 const on = {
   index: 3,
   name: "eth0",
@@ -43,30 +43,30 @@ interface ArpFields {
 }
 
 function arpFrame({ operation, senderIp, targetIp, ...more }: ArpFields): Uint8Array {
-  const { destination = BROADCAST_MAC, senderMac = FOREIGN } = more;
+  const { destination = broadcastMac, senderMac = foreign } = more;
   return encodeEthernetFrame({
     destination,
     source: senderMac,
-    etherType: ETHERTYPE_ARP,
+    etherType: ethertypeArp,
     payload: encodeArpPacket({
       operation,
       senderMac,
       senderIp: ip(senderIp),
-      targetMac: BROADCAST_MAC,
+      targetMac: broadcastMac,
       targetIp: ip(targetIp),
     }),
   });
 }
 
-const ndpFrame = (payload: Uint8Array, destination: string, source = FOREIGN): Uint8Array =>
-  encodeEthernetFrame({ destination, source, etherType: ETHERTYPE_IPV6, payload });
+const ndpFrame = (payload: Uint8Array, destination: string, source = foreign): Uint8Array =>
+  encodeEthernetFrame({ destination, source, etherType: ethertypeIpv6, payload });
 
 function advertisement(destination: string, isSolicited: boolean): Uint8Array {
   return encodeNeighborAdvertisement({
     source: ip("fe80::99"),
     destination: ip(destination),
     target: ip("fd00::240"),
-    targetMac: FOREIGN,
+    targetMac: foreign,
     isSolicited,
     isOverriding: true,
   });
@@ -82,41 +82,41 @@ const shown = (sighting: Sighting | undefined): string =>
     : `${sighting.mac} ${sighting.kind} ${formatAddress(sighting.ip)}`;
 
 describe("the use of an address, found by ARP", () => {
-  const VIP = "192.168.1.240";
+  const vip = "192.168.1.240";
 
   it("RFC 5227: a reply answers or claims, a gratuitous request claims, a request without sender probes", () => {
-    const reply = { operation: ARP_REPLY, senderIp: VIP, targetIp: "192.168.1.3" };
-    assert.equal(arp({ ...reply, destination: on.mac }), `${FOREIGN} answers ${VIP}`);
-    assert.equal(arp(reply), `${FOREIGN} claims ${VIP}`);
-    const itself = { senderIp: VIP, targetIp: VIP };
-    assert.equal(arp({ operation: ARP_REQUEST, ...itself }), `${FOREIGN} claims ${VIP}`);
-    assert.equal(arp({ operation: ARP_REPLY, ...itself }), `${FOREIGN} claims ${VIP}`);
-    const probe = { operation: ARP_REQUEST, senderIp: "0.0.0.0", targetIp: VIP };
-    assert.equal(arp(probe), `${FOREIGN} probes ${VIP}`);
+    const reply = { operation: arpReplyOperation, senderIp: vip, targetIp: "192.168.1.3" };
+    assert.equal(arp({ ...reply, destination: on.mac }), `${foreign} answers ${vip}`);
+    assert.equal(arp(reply), `${foreign} claims ${vip}`);
+    const itself = { senderIp: vip, targetIp: vip };
+    assert.equal(arp({ operation: arpRequestOperation, ...itself }), `${foreign} claims ${vip}`);
+    assert.equal(arp({ operation: arpReplyOperation, ...itself }), `${foreign} claims ${vip}`);
+    const probe = { operation: arpRequestOperation, senderIp: "0.0.0.0", targetIp: vip };
+    assert.equal(arp(probe), `${foreign} probes ${vip}`);
   });
 
   it("RFC 5227 section 2.4: a request for another address uses its sender address", () => {
-    const question = { operation: ARP_REQUEST, senderIp: VIP, targetIp: "192.168.1.1" };
-    assert.equal(arp(question), `${FOREIGN} uses ${VIP}`);
+    const request = { operation: arpRequestOperation, senderIp: vip, targetIp: "192.168.1.1" };
+    assert.equal(arp(request), `${foreign} uses ${vip}`);
   });
 
   it("is not found in frames of this node or of another VLAN", () => {
-    const reply = { operation: ARP_REPLY, senderIp: VIP, targetIp: VIP };
+    const reply = { operation: arpReplyOperation, senderIp: vip, targetIp: vip };
     assert.equal(arp({ ...reply, senderMac: on.mac }), "nothing");
     assert.equal(arp(reply, 3), "nothing");
     assert.equal(arp(reply, 4), "nothing");
   });
 
   it("is found in the answer to our question, and a responder does not take the question for a claim", () => {
-    const bytes = questionFrame(on, ip(VIP)) as Uint8Array;
+    const bytes = requestFrame(on, ip(vip)) as Uint8Array;
     const addresses = new AnnouncedAddresses();
-    addresses.announce("shop/web", ip(VIP), "all");
+    addresses.announce("shop/web", ip(vip), "all");
     const reply = answerArp({ bytes, packetType: 1 }, owner, addresses);
     assert.ok(reply.kind === "reply");
-    assert.equal(formatAddress(reply.question.senderIp), "192.168.1.3");
+    assert.equal(formatAddress(reply.request.senderIp), "192.168.1.3");
     assert.equal(shown(sightArp({ bytes, packetType: 1 }, owner)), `${on.mac} uses 192.168.1.3`);
     const answer = sightArp({ bytes: reply.frame, packetType: 0 }, on);
-    assert.equal(shown(answer), `${owner.mac} answers ${VIP}`);
+    assert.equal(shown(answer), `${owner.mac} answers ${vip}`);
   });
 });
 
@@ -139,13 +139,10 @@ describe("a probe of this node", () => {
   });
 
   it("RFC 4862 section 5.4.2, L2-118: has no source; a usual question follows for speakers that do not answer probes", () => {
-    const [bytes = new Uint8Array(), question = new Uint8Array()] = probeFrames(
-      on,
-      ip("fd00::240"),
-    );
+    const [bytes = new Uint8Array(), request = new Uint8Array()] = probeFrames(on, ip("fd00::240"));
     assert.equal(shown(sightNdp({ bytes, packetType: 2 }, owner)), `${on.mac} probes fd00::240`);
     assert.equal(answerNdp({ bytes, packetType: 2 }, owner, addresses).kind, "drop");
-    const reply = answerNdp({ bytes: question, packetType: 2 }, owner, addresses);
+    const reply = answerNdp({ bytes: request, packetType: 2 }, owner, addresses);
     assert.ok(reply.kind === "reply");
     const answer = sightNdp({ bytes: reply.frame, packetType: 0 }, on);
     assert.equal(shown(answer), `${owner.mac} answers fd00::240`);
@@ -153,14 +150,14 @@ describe("a probe of this node", () => {
 });
 
 describe("the use of an address, found by NDP", () => {
-  const VIP = "fd00::240";
-  const group = solicitedNodeGroup(ip(VIP));
+  const vip = "fd00::240";
+  const group = solicitedNodeGroup(ip(vip));
   const solicit = (source: string, more: { sourceMac?: string } = {}): Uint8Array =>
     ndpFrame(
       encodeNeighborSolicitation({
         source: ip(source),
         destination: group,
-        target: ip(VIP),
+        target: ip(vip),
         ...more,
       }),
       multicastMac(group),
@@ -168,16 +165,16 @@ describe("the use of an address, found by NDP", () => {
 
   it("RFC 4861, RFC 4862: an advertisement answers or claims, a solicitation without source probes", () => {
     const answer = ndpFrame(advertisement("fe80::3", true), on.mac);
-    assert.equal(ndp(answer), `${FOREIGN} answers ${VIP}`);
-    const claim = ndpFrame(advertisement("ff02::1", false), multicastMac(ALL_NODES));
-    assert.equal(ndp(claim), `${FOREIGN} claims ${VIP}`);
-    assert.equal(ndp(solicit("::")), `${FOREIGN} probes ${VIP}`);
+    assert.equal(ndp(answer), `${foreign} answers ${vip}`);
+    const claim = ndpFrame(advertisement("ff02::1", false), multicastMac(allNodes));
+    assert.equal(ndp(claim), `${foreign} claims ${vip}`);
+    assert.equal(ndp(solicit("::")), `${foreign} probes ${vip}`);
   });
 
   it("is not found in a usual question, nor in frames that are invalid, of this node or of another VLAN", () => {
-    assert.equal(ndp(solicit("fe80::9", { sourceMac: FOREIGN })), "nothing");
+    assert.equal(ndp(solicit("fe80::9", { sourceMac: foreign })), "nothing");
     const claim = advertisement("ff02::1", false);
-    const toAll = multicastMac(ALL_NODES);
+    const toAll = multicastMac(allNodes);
     assert.equal(ndp(ndpFrame(claim, toAll, on.mac)), "nothing");
     assert.equal(ndp(ndpFrame(claim, toAll), 3), "nothing");
     assert.equal(ndp(ndpFrame(advertisement("ff02::1", true), toAll)), "nothing");
@@ -190,20 +187,20 @@ describe("the use of an address, found by NDP", () => {
   });
 
   it("is found in the answer to our question, and a responder does not take the question for a claim", () => {
-    const bytes = questionFrame(on, ip(VIP)) as Uint8Array;
+    const bytes = requestFrame(on, ip(vip)) as Uint8Array;
     const addresses = new AnnouncedAddresses();
-    addresses.announce("shop/web", ip(VIP), "all");
+    addresses.announce("shop/web", ip(vip), "all");
     const reply = answerNdp({ bytes, packetType: 2 }, owner, addresses);
     assert.ok(reply.kind === "reply");
     assert.equal(sightNdp({ bytes, packetType: 2 }, owner), undefined);
     const answer = sightNdp({ bytes: reply.frame, packetType: 0 }, on);
-    assert.equal(shown(answer), `${owner.mac} answers ${VIP}`);
+    assert.equal(shown(answer), `${owner.mac} answers ${vip}`);
   });
 });
 
 describe("the use of an address", () => {
   it("never throws, whatever arrives", () => {
-    const claim = ndpFrame(advertisement("ff02::1", false), multicastMac(ALL_NODES));
+    const claim = ndpFrame(advertisement("ff02::1", false), multicastMac(allNodes));
     const reply = arpFrame({ operation: 2, senderIp: "192.168.1.240", targetIp: "192.168.1.240" });
     const frames = fc.oneof(
       fc.uint8Array({ maxLength: 120 }),
@@ -253,7 +250,7 @@ describe("the use of an address", () => {
       ["four0", true, false],
     ]);
     const [, six, four] = asking;
-    assert.equal(six && questionFrame(six, ip("192.168.1.240")), undefined);
-    assert.equal(four && questionFrame(four, ip("fd00::240")), undefined);
+    assert.equal(six && requestFrame(six, ip("192.168.1.240")), undefined);
+    assert.equal(four && requestFrame(four, ip("fd00::240")), undefined);
   });
 });

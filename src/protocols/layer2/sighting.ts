@@ -1,12 +1,12 @@
 /** Finds out from received frames which machine uses an address, or wants to use it. */
 import type { IpAddress, MacAddress } from "../ip/index.ts";
-import { ARP_REPLY, ARP_REQUEST, decodeArpPacket } from "./arp-packet.ts";
+import { arpReplyOperation, arpRequestOperation, decodeArpPacket } from "./arp-packet.ts";
 import {
-  BROADCAST_MAC,
+  broadcastMac,
   decodeEthernetFrame,
   type EthernetFrame,
-  ETHERTYPE_ARP,
-  ETHERTYPE_IPV6,
+  ethertypeArp,
+  ethertypeIpv6,
 } from "./ethernet-frame.ts";
 import { isMulticast } from "./ipv6-packet.ts";
 import { decodeNeighborAdvertisement, decodeNeighborSolicitation } from "./ndp-packet.ts";
@@ -31,23 +31,23 @@ export interface Sighting {
 
 /** Undefined if the frame shows no use of an address, or was sent by this node. Never throws. */
 export function sightArp(received: ReceivedFrame, on: ReceivingInterface): Sighting | undefined {
-  const frame = foreignFrame(received, on, ETHERTYPE_ARP);
+  const frame = foreignFrame(received, on, ethertypeArp);
   const packet = frame && decodeArpPacket(frame.payload);
   if (packet === undefined) return undefined;
   const { operation, senderIp, senderMac: mac, targetIp } = packet;
   const isAboutItself = senderIp.value === targetIp.value;
-  if (operation === ARP_REPLY && senderIp.value !== 0n) {
-    const isToAll = frame?.destination === BROADCAST_MAC || isAboutItself;
+  if (operation === arpReplyOperation && senderIp.value !== 0n) {
+    const isToAll = frame?.destination === broadcastMac || isAboutItself;
     return { ip: senderIp, mac, kind: isToAll ? "claims" : "answers" };
   }
-  if (operation !== ARP_REQUEST || targetIp.value === 0n) return undefined;
+  if (operation !== arpRequestOperation || targetIp.value === 0n) return undefined;
   if (senderIp.value === 0n) return { ip: targetIp, mac, kind: "probes" };
   return { ip: senderIp, mac, kind: isAboutItself ? "claims" : "uses" };
 }
 
 /** The same for NDP. */
 export function sightNdp(received: ReceivedFrame, on: ReceivingInterface): Sighting | undefined {
-  const frame = foreignFrame(received, on, ETHERTYPE_IPV6);
+  const frame = foreignFrame(received, on, ethertypeIpv6);
   if (frame === undefined) return undefined;
   const advertisement = decodeNeighborAdvertisement(frame.payload);
   if (advertisement !== undefined) {

@@ -5,7 +5,7 @@
 import { type NetworkInterface, planInterfaces } from "./interface-plan.ts";
 
 /** kube-proxy puts the addresses of all Services on this device. */
-const IPVS_DEVICE = "kube-ipvs0";
+const ipvsDevice = "kube-ipvs0";
 
 /**
  * The interfaces on which the kernel answers ARP for every Service. `arpIgnore` reads the setting of an interface or of
@@ -16,7 +16,7 @@ export function kernelAnswersOn(
   answering: readonly { readonly name: string }[],
   arpIgnore: (name: string) => number | undefined,
 ): readonly string[] {
-  if (!interfaces.some(({ name }) => name === IPVS_DEVICE)) return [];
+  if (!interfaces.some(({ name }) => name === ipvsDevice)) return [];
   const ofAll = arpIgnore("all");
   return answering.flatMap(({ name }) => {
     const own = arpIgnore(name);
@@ -34,7 +34,7 @@ export function strictArpAdvice(
   if (lax.length === 0) return undefined;
   const names = lax.join(", ");
   return (
-    `${IPVS_DEVICE} exists and arp_ignore is 0 on ${names}: this node's kernel answers ARP for every service address, ` +
+    `${ipvsDevice} exists and arp_ignore is 0 on ${names}: this node's kernel answers ARP for every service address, ` +
     "whoever announces it; set ipvs.strictARP: true in ConfigMap kube-system/kube-proxy and restart kube-proxy's pods"
   );
 }

@@ -28,7 +28,7 @@ export class ProbeOrder {
     isCandidate: (name: string) => boolean,
     onRoundEnd: () => Iterable<string>,
   ): string | undefined {
-    for (let looked = 0, most = this.#names.length; looked <= most; looked++) {
+    for (let looked = 0, max = this.#names.length; looked <= max; looked++) {
       if (this.#at >= this.#names.length) {
         this.#names = shuffled([...onRoundEnd()], this.#random);
         this.#known = new Set(this.#names);

@@ -84,8 +84,8 @@ export class Prober {
   }
 
   addAwareness(delta: number): void {
-    const most = this.#tools.timings.awarenessMaxMultiplier - 1;
-    this.#awareness = Math.max(0, Math.min(most, this.#awareness + delta));
+    const max = this.#tools.timings.awarenessMaxMultiplier - 1;
+    this.#awareness = Math.max(0, Math.min(max, this.#awareness + delta));
   }
 
   /** Undefined if the timer belongs to another part of gossip. */

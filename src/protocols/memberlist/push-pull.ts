@@ -36,12 +36,12 @@ export function versionConflict(
     ["protocol", 0],
     ["delegate", 3],
   ] as const) {
-    const least = Math.max(0, ...alive.map(({ vsn }) => vsn[offset]!));
-    const most = Math.min(255, ...alive.map(({ vsn }) => vsn[offset + 1]!));
+    const min = Math.max(0, ...alive.map(({ vsn }) => vsn[offset]!));
+    const max = Math.min(255, ...alive.map(({ vsn }) => vsn[offset + 1]!));
     for (const { name, vsn } of all) {
       const version = vsn[offset + 2] ?? 0;
-      if (version >= least && version <= most) continue;
-      return `member "${name}" speaks ${what} version ${version}, the others ${least} to ${most}`;
+      if (version >= min && version <= max) continue;
+      return `member "${name}" speaks ${what} version ${version}, the others ${min} to ${max}`;
     }
   }
   return undefined;

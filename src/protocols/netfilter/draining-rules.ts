@@ -11,7 +11,7 @@ import type { SetElement, TableLayout } from "./table-messages.ts";
 
 /** Clients begin with a TTL of 64, 128 or 255, so their packets arrive with none between these two. */
 const [lastTtl, highestTtl] = [130, 194];
-export const mostForwardingNodes = highestTtl - lastTtl;
+export const maxForwardingNodes = highestTtl - lastTtl;
 const conntrackStates = { invalid: 1, new: 8 } as const;
 const [tcp, icmp] = [6, { 4: 1, 6: 58 }];
 const [finFlag, synFlag, rstFlag] = [1, 2, 4];

@@ -12,14 +12,14 @@ export {
   drainingRules,
   drainingTable,
   type ForwardingPath,
-  mostForwardingNodes,
+  maxForwardingNodes,
 } from "./draining-rules.ts";
 export type { NftRule } from "./expressions.ts";
 export {
   conntrackRequest,
   elementMessages,
   generationRequest,
-  mostElements,
+  maxElements,
   ruleMessages,
   rulesRequest,
   type SetElement,

@@ -144,7 +144,7 @@ export function rulesRequest(table: TableLayout, chain: string): Uint8Array {
 }
 
 /** The length of an attribute has 16 bits, and so many of our longest elements fit into one. */
-export const mostElements = 500;
+export const maxElements = 500;
 
 /** To change the value of a key, the same transaction deletes it first. */
 export function elementMessages(

@@ -3,7 +3,7 @@
  * and leaves their addresses alone. They come before the claims: magic bytes, four bytes of length, and JSON.
  */
 
-import type { AskedMember } from "./node-questions.ts";
+import type { AskedMember } from "./node-requests.ts";
 
 export interface SharedAbsence {
   readonly member: AskedMember;

@@ -16,9 +16,9 @@ import { encodeDetectorMessage } from "./detector/detector-messages.ts";
 import {
   type AskedMember,
   type AskNodeCommand,
-  NodeQuestions,
-  questionIntervalMs,
-} from "./node-questions.ts";
+  NodeRequests,
+  requestIntervalMs,
+} from "./node-requests.ts";
 import { waitsForSpeakers } from "./speaker-meta.ts";
 import { watchersOf } from "./watchers.ts";
 
@@ -77,7 +77,7 @@ const watchIntervalMs = 200;
 const msPerMember = 50;
 /** A node that has not answered at all is silent after this time. The inquiry before a death takes longer. */
 const firstAnswerMs = 90;
-/** A silence begins up to one interval before the first question that has no answer. */
+/** A silence begins up to one interval before the first request that has no answer. */
 const unnoticedMs = 150;
 /** A sign of the network that is older may be from before this speaker's own cable was pulled. */
 const connectedForMs = 250;
@@ -97,7 +97,7 @@ const maxEnding = 5000;
 export class Absences {
   readonly #tools: AbsenceTools;
   readonly #absences = new Map<string, Absence>();
-  readonly #questions = new NodeQuestions();
+  readonly #requests = new NodeRequests();
   /** Until when a node gets no absence: it is gone, or had one that a slower member may still report. */
   readonly #refusedUntilMs = new Map<string, number>();
   readonly #ending = new Set<string>();
@@ -124,7 +124,7 @@ export class Absences {
 
   /** Whether the member's node answered a moment ago. */
   nodeAnswers(name: string, nowMs: number): boolean {
-    return this.#questions.answers(name, nowMs);
+    return this.#requests.answers(name, nowMs);
   }
 
   /** Whether its node could keep its addresses. Every speaker has to wait for it, or two would answer (L2-233). */
@@ -146,16 +146,16 @@ export class Absences {
     return member === undefined || !isUsable(member) ? [] : this.#ask(member, nowMs);
   }
 
-  /** The member is alive, and questions to its node that are open say nothing about a later silence. */
+  /** The member is alive, and requests to its node that are open say nothing about a later silence. */
   cleared(name: string, nowMs: number): void {
-    if (!this.#absences.has(name) && !this.nodeAnswers(name, nowMs)) this.#questions.forget(name);
+    if (!this.#absences.has(name) && !this.nodeAnswers(name, nowMs)) this.#requests.forget(name);
   }
 
   /** This speaker is about to declare the member dead. If its node is silent too, the others need not ask it. */
   beforeDeath(name: string, nowMs: number): GossipCommand[] {
     const member = this.#tools.members().get(name);
     if (member === undefined || !this.mayStay(member) || !this.#isConnected(name, nowMs)) return [];
-    return this.#questions.isSilentFor(name, firstAnswerMs, nowMs) ? this.#sendGone(name) : [];
+    return this.#requests.isSilentFor(name, firstAnswerMs, nowMs) ? this.#sendGone(name) : [];
   }
 
   /** This speaker's node is not to keep its addresses. No gossip repeats the message, so it is sent twice. */
@@ -183,7 +183,7 @@ export class Absences {
     if (!mayStay && !isAlone) return this.#refuse(name, nowMs);
     const absence = this.#add(member, mayStay, nowMs + this.#tools.graceMs);
     // A speaker that said goodbye has just shown that its node works.
-    if (member.state === "left") this.#questions.forget(name);
+    if (member.state === "left") this.#requests.forget(name);
     const answers = member.state === "left" || this.nodeAnswers(name, nowMs);
     return mayStay && answers ? this.#serve(absence, nowMs) : this.#examine(absence, nowMs);
   }
@@ -254,7 +254,7 @@ export class Absences {
   }
 
   onNodeAnswer(name: string, nowMs: number): AbsenceCommand[] {
-    this.#questions.answered(name, nowMs);
+    this.#requests.answered(name, nowMs);
     const absence = this.#absences.get(name);
     if (absence === undefined) return [];
     absence.isDoubted = false;
@@ -272,9 +272,9 @@ export class Absences {
     );
   }
 
-  /** This speaker did not run or was cut off, so its open questions say nothing about the nodes. */
-  forgetQuestions(): void {
-    this.#questions.forgetAll();
+  /** This speaker did not run or was cut off, so its open requests say nothing about the nodes. */
+  forgetRequests(): void {
+    this.#requests.forgetAll();
   }
 
   /** Undefined if the timer belongs to another part of the speaker. */
@@ -284,7 +284,7 @@ export class Absences {
     if (absence === undefined) return [];
     if (absence.state === "rejoining") {
       absence.state = "asking";
-      this.#questions.forget(absence.member.name);
+      this.#requests.forget(absence.member.name);
     }
     return this.#examine(absence, nowMs);
   }
@@ -297,7 +297,7 @@ export class Absences {
     const isAsked = state === "asking" || state === "serving";
     const isQuick = state === "asking" || isDoubted;
     const patienceMs = isQuick ? firstAnswerMs : this.#tools.failoverMs - unnoticedMs;
-    if (!isAsked || !this.#questions.isSilentFor(name, patienceMs, nowMs)) {
+    if (!isAsked || !this.#requests.isSilentFor(name, patienceMs, nowMs)) {
       return [...this.#ask(member, nowMs), this.#timer(absence, nowMs)];
     }
     if (this.#isConnected(name, nowMs)) {
@@ -309,10 +309,10 @@ export class Absences {
     return [newsOf({ kind: "cut-off", name }), this.#timer(absence, nowMs)];
   }
 
-  /** A node that lives has answered the first question by the time of the second, so the network is rarely asked. */
+  /** A node that lives has answered the first request by the time of the second, so the network is rarely asked. */
   #ask(member: AskedMember, nowMs: number): AbsenceCommand[] {
-    const isUnanswered = this.#questions.unansweredSinceMs(member.name) !== undefined;
-    const asked = this.#questions.ask(member, nowMs);
+    const isUnanswered = this.#requests.unansweredSinceMs(member.name) !== undefined;
+    const asked = this.#requests.ask(member, nowMs);
     const asksNetwork =
       asked.length > 0 &&
       isUnanswered &&
@@ -327,7 +327,7 @@ export class Absences {
 
   /** Whether something else answered while the node did not. */
   #isConnected(name: string, nowMs: number): boolean {
-    const sinceMs = this.#questions.unansweredSinceMs(name) ?? nowMs;
+    const sinceMs = this.#requests.unansweredSinceMs(name) ?? nowMs;
     return this.#networkMs >= Math.max(sinceMs, nowMs - connectedForMs);
   }
 
@@ -337,8 +337,8 @@ export class Absences {
     };
     if (state === "rejoining") return timer(rejoinMs);
     if (state === "cut-off") return timer(Math.min(4000, watchIntervalMs * this.#absences.size));
-    if (state === "asking" || isDoubted) return timer(questionIntervalMs);
-    if (this.#questions.unansweredSinceMs(name) !== undefined) {
+    if (state === "asking" || isDoubted) return timer(requestIntervalMs);
+    if (this.#requests.unansweredSinceMs(name) !== undefined) {
       return timer(Math.min(watchIntervalMs, this.#tools.failoverMs / 20));
     }
     const sharedMs = this.#isWatcherOf(name) ? 0 : msPerMember * this.#tools.members().size;
@@ -382,7 +382,7 @@ export class Absences {
   }
 
   #remove(name: string): AbsenceCommand[] {
-    this.#questions.forget(name);
+    this.#requests.forget(name);
     return this.#absences.delete(name) ? [{ kind: "cancel-timer", name: timerPrefix + name }] : [];
   }
 

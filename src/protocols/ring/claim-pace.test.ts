@@ -84,7 +84,7 @@ class Speaker {
 }
 
 /** Checks that each batch is small, and that four members got all claims. */
-function assertPaced(turns: readonly Turn[], least: number): void {
+function assertPaced(turns: readonly Turn[], min: number): void {
   for (const { packets } of turns) {
     assert.ok(packets.length <= 20, `${packets.length} packets in one turn`);
     const bytes = packets.reduce((sum, { length }) => sum + length, 0);
@@ -94,8 +94,8 @@ function assertPaced(turns: readonly Turn[], least: number): void {
     assert.ok(atMs - turns[index]!.atMs >= 5);
   }
   const claims = turns.flatMap(({ packets }) => packets.flatMap((one) => decodeClaims(one)!));
-  assert.equal(claims.length, 4 * least);
-  assert.equal(new Set(claims.map(({ address }) => address)).size, least);
+  assert.equal(claims.length, 4 * min);
+  assert.equal(new Set(claims.map(({ address }) => address)).size, min);
 }
 
 describe("ten thousand claims", () => {

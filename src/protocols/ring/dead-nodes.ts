@@ -90,7 +90,7 @@ export class DeadNodes {
       .map((node) => ({ kind: "check-node", node }));
   }
 
-  /** Takes the result of this speaker's own question to the node (NODE-1). */
+  /** Takes the result of this speaker's own request to the node (NODE-1). */
   checked(node: string, isSilent: boolean, nowMs: number): DeadNodeCommand[] {
     if (!this.#isDead(node)) return this.#forget(node);
     const { name } = this.#tools;

@@ -6,7 +6,7 @@ export type { ClaimChanges } from "./claim-gossip.ts";
 export type { ClaimedAddressUse } from "./claims.ts";
 export type { DetectorNews } from "./detector/detector.ts";
 export type { AbsenceNews, AbsenceTimes } from "./absences.ts";
-export type { AskedMember } from "./node-questions.ts";
+export type { AskedMember } from "./node-requests.ts";
 export {
   decodeSpeakerMeta,
   encodeSpeakerMeta,

@@ -65,7 +65,7 @@ export class Presence {
   heard(nowMs: number): PresenceCommand[] {
     const { gossip, failoverMs } = this.#options;
     if (!this.#isolation.heard(Math.max(this.#options.quietMs(), failoverMs), nowMs)) return [];
-    this.absences.forgetQuestions();
+    this.absences.forgetRequests();
     const { awaited, commands } = gossip.endIsolation(nowMs);
     // A member that is absent has its place in the election already.
     this.#awaited = new Set(awaited.filter((name) => this.absences.memberOf(name) === undefined));
@@ -79,7 +79,7 @@ export class Presence {
 
   /** After a pause that is longer than the grace, others have announced this speaker's addresses. */
   onPause(ms: number, nowMs: number): void {
-    this.absences.forgetQuestions();
+    this.absences.forgetRequests();
     if (ms < this.#options.graceMs) this.#isolation.excludePause(nowMs);
   }
 

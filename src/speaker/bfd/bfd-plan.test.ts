@@ -109,9 +109,8 @@ describe("sessions of BFD", () => {
 
   it("BFD-8: take any TTL over several hops, unless the profile has a minimum", () => {
     const far = [peer("198.51.100.1", { ebgpMultiHop: true })];
-    const least = (used: BfdProfile) =>
-      [...plan(far, { with: used }).tasks.values()][0]?.minimumTtl;
-    assert.deepEqual([least(profile), least({ ...profile, minimumTtl: 250 })], [1, 250]);
+    const min = (used: BfdProfile) => [...plan(far, { with: used }).tasks.values()][0]?.minimumTtl;
+    assert.deepEqual([min(profile), min({ ...profile, minimumTtl: 250 })], [1, 250]);
   });
 
   it("BFD-7: come from the address of the BGP session, and so do their echo packets", () => {

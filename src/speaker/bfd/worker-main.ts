@@ -94,7 +94,7 @@ function listen(tasks: readonly BfdTask[]): void {
 }
 
 function sourceOf(task: BfdTask): BfdSource {
-  return { address: addressOf(task), leastHops: task.isMultihop ? task.minimumTtl : allHops };
+  return { address: addressOf(task), minHops: task.isMultihop ? task.minimumTtl : allHops };
 }
 
 function open(name: string, task: BfdTask, isShared: boolean): void {

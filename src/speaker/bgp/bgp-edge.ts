@@ -60,7 +60,7 @@ interface Running {
 }
 
 /** This many changes fill several messages, so they are sent without waiting for more. */
-const mostChangesAtOnce = 2000;
+const maxChangesAtOnce = 2000;
 /** Half of the time for which routers keep routes through a restart. */
 const passMs = 60_000;
 /** The time that routers get to move traffic to other nodes. */
@@ -237,14 +237,14 @@ export class BgpEdge implements ProtocolEdge {
   }
 
   /** Peers with graceful restart keep their routes unchanged, unless the node leaves too. */
-  async leave(isNodeLeaving: boolean, mostMs: number): Promise<void> {
+  async leave(isNodeLeaving: boolean, maxMs: number): Promise<void> {
     this.#isNodeLeaving = isNodeLeaving;
     for (const [name, { connection }] of this.#running) {
       if (this.#isKept(connection.peer) || connection.status().prefixesSent === 0) continue;
       this.#left.add(name);
       this.#touch(name);
     }
-    if (this.#left.size > 0) await delay(mostMs);
+    if (this.#left.size > 0) await delay(maxMs);
   }
 
   #isKept({ gracefulRestart }: Peer): boolean {
@@ -322,7 +322,7 @@ export class BgpEdge implements ProtocolEdge {
     const changes = (this.#changed.get(owner) ?? 0) + 1;
     this.#changed.set(owner, changes);
     // The router can process the first messages while further changes are gathered.
-    if (changes === mostChangesAtOnce) this.#send(owner);
+    if (changes === maxChangesAtOnce) this.#send(owner);
     this.#flush ??= setImmediate(() => {
       this.#flush = undefined;
       for (const one of this.#changed.keys()) this.#send(one);

@@ -9,7 +9,7 @@ import { behindKubeProxy } from "./kube-proxy-gate.ts";
 
 const from = (pool: string) => ({ ips: [], pool, protocol: "bgp", interfaces: undefined });
 
-async function open(context: TestContext, mostMs = 600_000) {
+async function open(context: TestContext, maxMs = 600_000) {
   const proxy = { status: 503, requests: 0 };
   const server = createServer((_, reply) => {
     proxy.requests++;
@@ -27,7 +27,7 @@ async function open(context: TestContext, mostMs = 600_000) {
     {
       nodeName: "n1",
       healthPortOf: (service) => (service === "cluster" ? undefined : port),
-      mostMs,
+      maxMs,
     },
   );
   context.after(() => {

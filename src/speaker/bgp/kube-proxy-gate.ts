@@ -14,16 +14,16 @@ export interface KubeProxyGateOptions {
   /** The Service's `healthCheckNodePort`. kube-proxy answers there with status 200 once it has a local endpoint. */
   readonly healthPortOf: (service: string) => number | undefined;
   /** The longest wait, as some service proxies have no such port. Default: 5 s. */
-  readonly mostMs?: number;
+  readonly maxMs?: number;
 }
 
 const askEveryMs = 50;
 const answerMs = 250;
 /** Each waiting Service takes connections. More than these are announced at once. */
-const mostWaiting = 64;
+const maxWaiting = 64;
 
 export function behindKubeProxy(edge: ProtocolEdge, options: KubeProxyGateOptions): ProtocolEdge {
-  const { nodeName, healthPortOf, mostMs = 5000 } = options;
+  const { nodeName, healthPortOf, maxMs = 5000 } = options;
   const announced = new Set<string>();
   const waiting = new Map<string, { announcement: Announcement }>();
   let host = hostOf(undefined);
@@ -36,7 +36,7 @@ export function behindKubeProxy(edge: ProtocolEdge, options: KubeProxyGateOption
     edge.announce(service, announcement);
   };
   const wait = async (service: string, announcement: Announcement, port: number): Promise<void> => {
-    const [held, endMs] = [{ announcement }, monotonicMs() + mostMs];
+    const [held, endMs] = [{ announcement }, monotonicMs() + maxMs];
     waiting.set(service, held);
     const isWanted = (): boolean => waiting.get(service) === held;
     while (isWanted() && monotonicMs() < endMs && !(await isHealthy(host, port)))
@@ -48,7 +48,7 @@ export function behindKubeProxy(edge: ProtocolEdge, options: KubeProxyGateOption
     name: edge.name,
     announce: (service, announcement) => {
       const held = waiting.get(service);
-      const mayWait = hasPassed && !announced.has(service) && waiting.size < mostWaiting;
+      const mayWait = hasPassed && !announced.has(service) && waiting.size < maxWaiting;
       const port = mayWait ? healthPortOf(service) : undefined;
       if (held !== undefined) held.announcement = announcement;
       else if (port === undefined) pass(service, announcement);

@@ -20,7 +20,7 @@ interface NodeAddress {
 }
 
 /** Some nodes have hundreds of interfaces, and a reason is one line. */
-const mostNamed = 3;
+const maxNamed = 3;
 /** The lowest sum wins. An address without a subnet is often a virtual one, which moves between nodes. */
 const ranks: Readonly<Record<AddressLifetime | "permanent" | "withoutSubnet", number>> = {
   permanent: 0,
@@ -80,9 +80,9 @@ function namesOf(addresses: readonly NodeAddress[]): string {
     ([one]) => one ?? [],
   );
   const named = first
-    .slice(0, mostNamed)
+    .slice(0, maxNamed)
     .map(({ name, address }) => `${formatAddress(address)} (${name})`);
-  return [...named, ...(first.length > mostNamed ? ["others"] : [])].join(", ");
+  return [...named, ...(first.length > maxNamed ? ["others"] : [])].join(", ");
 }
 
 function usableOf(interfaces: Interfaces, family: Family): readonly NodeAddress[] {

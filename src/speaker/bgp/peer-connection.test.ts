@@ -21,11 +21,11 @@ describe("the connection with a router", () => {
     await once(router.listen(0, "127.0.0.1"), "listening");
     context.after(() => router.close());
     const pieces: Uint8Array[] = [];
-    let [inTurn, most] = [0, 0];
+    let [inTurn, max] = [0, 0];
     context.mock.method(Session.prototype, "step", (event: Parameters<Session["step"]>[0]) => {
       if (event.kind === "received") {
         pieces.push(event.bytes);
-        most = Math.max(most, (inTurn += event.bytes.length));
+        max = Math.max(max, (inTurn += event.bytes.length));
       }
       return event.kind === "start" ? [{ kind: "connect" }] : [];
     });
@@ -52,6 +52,6 @@ describe("the connection with a router", () => {
     );
     assert.ok(Buffer.concat(pieces).equals(table));
     // A turn may also have the end of one read and the start of the next.
-    assert.ok(most <= 3 * 8192, String(most));
+    assert.ok(max <= 3 * 8192, String(max));
   });
 });

@@ -16,7 +16,7 @@ export interface PeerDialEvents {
 type Target = Required<Pick<Peer, "address">> & { readonly scope?: number };
 
 /** About as long as Linux retransmits by default. It is for the hold timer to give a silent router up (BGP-123). */
-const leastProbeSeconds = 900;
+const minProbeSeconds = 900;
 
 export class PeerDial {
   readonly #peer: Peer;
@@ -59,15 +59,15 @@ export class PeerDial {
   }
 
   #dial({ address, scope }: Target): Dial {
-    const { port, password, tcpAo, vrf: device, ttlSecurityHops: mostHops } = this.#peer;
+    const { port, password, tcpAo, vrf: device, ttlSecurityHops: maxHops } = this.#peer;
     const source = this.#sourceFor(address);
     if (typeof source === "string") {
       const timer = setImmediate(() => this.#events.onFailed("silent", source));
       return { cancel: () => clearImmediate(timer), source: undefined };
     }
-    const probeForSeconds = Math.max(leastProbeSeconds, 2 * holdSecondsOf(this.#peer));
+    const probeForSeconds = Math.max(minProbeSeconds, 2 * holdSecondsOf(this.#peer));
     const dial = dialTcp(
-      { address, scope, port, source, password, tcpAo, device, mostHops, probeForSeconds },
+      { address, scope, port, source, password, tcpAo, device, maxHops, probeForSeconds },
       {
         onConnected: (socket) => this.#events.onConnected(socket, address),
         onFailed: this.#onFailed,

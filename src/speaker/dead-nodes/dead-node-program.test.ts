@@ -162,7 +162,7 @@ describe("the node of a dead speaker", { skip, timeout: 60_000 }, () => {
     pod.status.conditions = [marked];
     program.setNode("n1", nodeAt("127.0.0.1", status));
     program.returned("n1");
-    // The question to a silent node takes longer than the wait before the first try.
+    // The request to a silent node takes longer than the wait before the first try.
     program.setNode("n3", nodeAt("169.254.231.99"));
     await program.ask("n3");
     program.setNode("n1", nodeAt("127.0.0.1", (status = "True")));

@@ -31,7 +31,7 @@ export interface DeadNodeOptions {
   readonly slicesOn: (node: string) => readonly string[];
   /** Those with an endpoint there that does not serve. */
   readonly unservedSlicesOn: (node: string) => readonly string[];
-  /** Takes the result of each question of this speaker to a node. */
+  /** Takes the result of each request of this speaker to a node. */
   readonly onChecked: (node: string, isSilent: boolean) => void;
 }
 
@@ -46,7 +46,7 @@ const controllerMs = 50;
 /** The ring asks every second, but only while it knows the member as dead. A detour needs the answer in any case. */
 const askAgainMs = 1500;
 /** The speakers that would restore a node's pods ask more often, unless so many nodes are silent that they may be cut off. */
-const [askSoonMs, mostAskedSoon] = [100, 8];
+const [askSoonMs, maxAskedSoon] = [100, 8];
 /** The time for the speaker that marked the pods, before the node's watchers look whether it has restored them. */
 const markerMs = 150;
 /** After a longer silence the node may have rebooted. Its kernel then answers long before its pods run. */
@@ -62,7 +62,7 @@ export class DeadNodeProgram implements SpeakerObserver {
   #speakers: ReadonlySet<string> = new Set();
   readonly #check: NodeCheck;
   /** By silent node. */
-  readonly #questions = new NamedTimers((node) => void this.ask(node));
+  readonly #requests = new NamedTimers((node) => void this.ask(node));
   #isClosed = false;
 
   constructor(options: DeadNodeOptions) {
@@ -122,7 +122,7 @@ export class DeadNodeProgram implements SpeakerObserver {
     this.#isClosed = true;
     this.#silences.clear();
     this.#returns.clear();
-    this.#questions.cancelAll();
+    this.#requests.cancelAll();
     this.#check.close();
   }
 
@@ -143,14 +143,14 @@ export class DeadNodeProgram implements SpeakerObserver {
 
   #askAgain(node: string, { sinceMs, marking }: Silence): void {
     const restores =
-      marking !== undefined || (this.#silences.size <= mostAskedSoon && this.#watches(node));
+      marking !== undefined || (this.#silences.size <= maxAskedSoon && this.#watches(node));
     const isSoon = restores && monotonicMs() - sinceMs < restoreForMs;
-    this.#questions.set(node, isSoon ? askSoonMs : askAgainMs);
+    this.#requests.set(node, isSoon ? askSoonMs : askAgainMs);
   }
 
   #endSilence(node: string): void {
     const silence = this.#silences.get(node);
-    this.#questions.cancel(node);
+    this.#requests.cancel(node);
     if (silence === undefined) return;
     this.#silences.delete(node);
     const mayBeBooting = monotonicMs() - silence.sinceMs > rebootMs;

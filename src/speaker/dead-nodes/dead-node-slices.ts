@@ -20,7 +20,7 @@ interface WantedEndpoints {
 }
 
 /** The controller, or the speaker for another dead node, may write the same slice. */
-const mostTries = 3;
+const maxTries = 3;
 
 /** `slices` are `namespace/name`. Returns how many slices were changed. */
 export async function setEndpointsServing(
@@ -29,7 +29,7 @@ export async function setEndpointsServing(
   wanted: WantedEndpoints,
 ): Promise<number> {
   const changed = await writeInParallel(slices, async (key) => {
-    for (let tries = 0; tries < mostTries; tries++) {
+    for (let tries = 0; tries < maxTries; tries++) {
       try {
         return await mark(client, key, wanted);
       } catch (error) {

@@ -12,7 +12,7 @@ import type { NodeAnswer } from "../../protocols/ring/index.ts";
 import { knock } from "../ring/node-asker.ts";
 import { WireSockets } from "../wire-checks/wire-sockets.ts";
 
-/** The wait after each round of questions, as a single lost packet must not decide. An answer mostly takes a millisecond. */
+/** The wait after each round of requests, as a single lost packet must not decide. An answer mostly takes a millisecond. */
 const waitsMs = [20, 30, 50, 100];
 
 export class NodeCheck {

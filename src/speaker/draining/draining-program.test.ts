@@ -22,7 +22,7 @@ import { DrainingProgram } from "./draining-program.ts";
 const skip = lanObstacle() ?? whyNoNamespaces("nft") ?? false;
 if (skip === false) enterPrivateNetwork();
 
-const FIN = 1;
+const fin = 1;
 // oxlint-disable-next-line typescript/unbound-method -- it is called with its socket
 const realSend = NetfilterSocket.prototype.send;
 const nft = (command: string): string => execFileSync("nft", [command], { encoding: "utf8" });
@@ -126,7 +126,7 @@ describe("connection draining on a node", { skip, timeout: 120_000 }, () => {
     };
     // Some of these are far beyond the window, wherever that is.
     for (const quarter of [0, 1, 2, 3]) arrive(remotePort, ACK, quarter * 2 ** 30);
-    for (const flags of [ACK, ACK | FIN]) arrive(1, flags, 7);
+    for (const flags of [ACK, ACK | fin]) arrive(1, flags, 7);
     const counts = () =>
       [...onOther("list table ip seen").matchAll(/packets (\d+)/g)].map(([, count]) =>
         Number(count),

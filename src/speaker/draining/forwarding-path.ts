@@ -9,7 +9,7 @@ import {
   prefixContains,
 } from "../../protocols/ip/index.ts";
 import { internalAddresses, type Node } from "../../model/kube/index.ts";
-import { type ForwardingPath, mostForwardingNodes } from "../../protocols/netfilter/index.ts";
+import { type ForwardingPath, maxForwardingNodes } from "../../protocols/netfilter/index.ts";
 
 export interface DrainingNode {
   readonly addresses: readonly IpAddress[];
@@ -72,7 +72,7 @@ export function forwardingPath(
   return {
     first: neighbors.get(leaving ?? next)!,
     next: neighbors.get(next)!,
-    nodes: Math.min(round.length + 1, mostForwardingNodes),
+    nodes: Math.min(round.length + 1, maxForwardingNodes),
   };
 }
 

@@ -16,9 +16,9 @@ import type { ForwardingObstacle } from "./draining-page.ts";
 const clients = { 4: parseAddress("198.51.100.254")!, 6: parseAddress("2001:db8:ffff::fe")! };
 const [loopbackIndex, loopbackMac] = [1, "00:00:00:00:00:00" as MacAddress];
 /** A firewall treats the addresses of a pool alike, so a sample will do. */
-const mostTargets = 64;
+const maxTargets = 64;
 /** The kernel mostly handles a packet of the loopback interface before `send` returns. */
-const [mostLooks, lookMs] = [50, 10];
+const [maxLooks, lookMs] = [50, 10];
 
 /** Undefined: the segments for these addresses would get to the neighbour's link. `name` is that of the trial's table. */
 export async function tryForwarding(
@@ -28,7 +28,7 @@ export async function tryForwarding(
 ): Promise<ForwardingObstacle | undefined> {
   const { family } = neighbor;
   const trial = { client: clients[family], seq: randomInt(2 ** 32), neighbor };
-  const every = Math.ceil(targets.length / mostTargets);
+  const every = Math.ceil(targets.length / maxTargets);
   const sample = targets.filter((_, index) => index % every === 0);
   const table = new NftTable(trialTable(family, name), () => undefined);
   let socket: CheckSocket | undefined;
@@ -54,7 +54,7 @@ export async function tryForwarding(
       );
     }
     for (let looks = 0; table.counted("arrived") < sample.length; looks++) {
-      if (looks === mostLooks) return untried("its segments do not arrive by the interface lo");
+      if (looks === maxLooks) return untried("its segments do not arrive by the interface lo");
       await sleep(lookMs);
     }
     const left = table.counted("left");

@@ -30,7 +30,7 @@ export interface FrrNeeds {
 }
 
 /** frr-k8s refuses more communities on one path. */
-const mostCommunities = 63;
+const maxCommunities = 63;
 
 export function frrSpec(needs: FrrNeeds): object {
   const { nodeName, peers, bfdProfiles } = needs;
@@ -46,10 +46,10 @@ export function frrSpec(needs: FrrNeeds): object {
 /** Why the peers cannot have these routes; undefined: they can. */
 export function frrProblem({ peers, routesOf }: FrrNeeds): string | undefined {
   for (const { name } of peers) {
-    const path = routesOf(name).find((one) => communitiesOf(one).length > mostCommunities);
+    const path = routesOf(name).find((one) => communitiesOf(one).length > maxCommunities);
     if (path === undefined) continue;
     const count = communitiesOf(path).length;
-    return `${formatPrefix(path.prefix)} has ${count} communities for the peer ${name}, and frr-k8s takes ${mostCommunities}`;
+    return `${formatPrefix(path.prefix)} has ${count} communities for the peer ${name}, and frr-k8s takes ${maxCommunities}`;
   }
   return undefined;
 }

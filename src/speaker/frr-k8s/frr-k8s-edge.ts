@@ -48,18 +48,18 @@ export class FrrK8sEdge implements ProtocolEdge {
     this.#object = `metallb-${nodeName}`;
     const plural = "frrconfigurations";
     this.#ref = { group: "frrk8s.metallb.io", version: "v1beta1", plural, namespace };
-    const trouble = new ApiFailures((error) => {
+    const failures = new ApiFailures((error) => {
       const msg = `frr-k8s does not get its configuration, trying again; does it run in namespace ${namespace}?`;
       logger.warn({ op: "writeFRRConfiguration", error, msg });
     });
-    this.#keeper = new ObjectKeeper({ next: () => this.#next(), failures: trouble });
+    this.#keeper = new ObjectKeeper({ next: () => this.#next(), failures: failures });
     this.#informer = new Informer<FrrConfiguration>(client, this.#ref, {
       fieldSelector: `metadata.name=${this.#object}`,
       onChange: (_key, object) => this.#follow(object),
       onSynced: () => this.#keeper.start(),
-      onTrouble: ({ message }) => trouble.failed(message),
+      onError: ({ message }) => failures.failed(message),
       onRecovered: () => {
-        trouble.succeeded();
+        failures.succeeded();
         this.#keeper.start();
       },
     });

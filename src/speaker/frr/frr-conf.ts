@@ -173,7 +173,7 @@ interface ChoiceSetting {
 }
 
 /** The highest bandwidth that FRR 8 takes, in Mbit/s. */
-const mostBandwidth = 25_600;
+const maxBandwidth = 25_600;
 
 /** The attributes that MetalLB does not set. Without annotations they add no line (BGP-144). */
 function choiceSettings({ localAsn, shownAsn = localAsn }: Peer): readonly ChoiceSetting[] {
@@ -186,7 +186,7 @@ function choiceSettings({ localAsn, shownAsn = localAsn }: Peer): readonly Choic
     { word: "med", valueOf: ({ med }) => med, setOf: (med) => `metric ${med}` },
     {
       word: "weight",
-      valueOf: ({ weight }) => weight && Math.min(weight, mostBandwidth),
+      valueOf: ({ weight }) => weight && Math.min(weight, maxBandwidth),
       setOf: (weight) => `extcommunity bandwidth ${weight}`,
     },
     {

@@ -5,11 +5,11 @@ import { compileExclusion } from "../../protocols/layer2/index.ts";
 import { readMountedFile } from "../mounted-file.ts";
 import { fromRe2 } from "./re2-expression.ts";
 
-const FILE = "/etc/metallb/excludel2.yaml";
-const KEY = "announcedInterfacesToExclude";
+const mountedPath = "/etc/metallb/excludel2.yaml";
+const key = "announcedInterfacesToExclude";
 
 /** Reads the file once, at the start; without it no interface is excluded. Throws if the speaker must not start. */
-export function readExcludedInterfaces(file = FILE): RegExp | undefined {
+export function readExcludedInterfaces(file = mountedPath): RegExp | undefined {
   const fix = "correct the ConfigMap metallb-excludel2 and restart the speaker";
   return readMountedFile(file, parseExcludedInterfaces, fix);
 }
@@ -21,10 +21,10 @@ export function readExcludedInterfaces(file = FILE): RegExp | undefined {
 export function parseExcludedInterfaces(text: string): RegExp | undefined {
   const document: unknown = parse(text, { maxAliasCount: 0 });
   if (document === null || document === undefined) return undefined;
-  if (typeof document !== "object") throw new Error(`it must hold the key ${KEY}`);
-  const patterns = (document as Record<string, unknown>)[KEY] ?? [];
-  if (!Array.isArray(patterns)) throw new Error(`${KEY}: it must be a list of expressions`);
-  for (const [index, pattern] of patterns.entries()) checkPattern(pattern, `${KEY}[${index}]`);
+  if (typeof document !== "object") throw new Error(`it must hold the key ${key}`);
+  const patterns = (document as Record<string, unknown>)[key] ?? [];
+  if (!Array.isArray(patterns)) throw new Error(`${key}: it must be a list of expressions`);
+  for (const [index, pattern] of patterns.entries()) checkPattern(pattern, `${key}[${index}]`);
   return compileExclusion((patterns as string[]).map(fromRe2));
 }
 

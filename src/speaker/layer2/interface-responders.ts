@@ -14,22 +14,22 @@ import type { Logger } from "../../platform/process/index.ts";
 import { type GroupMemberships, SolicitedNodeGroups } from "./solicited-node-groups.ts";
 
 /** Time for joining multicast groups before other events are handled. */
-const MAX_JOIN_MS = 2;
+const maxJoinMs = 2;
 /**
  * An address is announced on so many interfaces at once. The schedule limits addresses, not frames, so the other interfaces
  * follow in later turns, with so many announcements in each (L2-260).
  */
-const INTERFACES_AT_ONCE = 4;
-const LATE_PER_TURN = 256;
+const interfacesAtOnce = 4;
+const latePerTurn = 256;
 /**
  * Drop reasons in addition to the protocol's own: replies that the kernel did not accept, gratuitous frames that it did
  * not accept, and received frames that it dropped because this process read too slowly.
  */
-const NOT_SENT = "not-sent";
-const GRATUITOUS_NOT_SENT = "unasked-not-sent";
-const NOT_READ = "not-read";
+const notSent = "not-sent";
+const gratuitousNotSent = "unasked-not-sent";
+const notRead = "not-read";
 /** The interface goes down or is removed, which has its own log line. */
-const GOING_CODES: ReadonlySet<string> = new Set(["ENETDOWN", "ENODEV", "ENXIO"]);
+const goingCodes: ReadonlySet<string> = new Set(["ENETDOWN", "ENODEV", "ENXIO"]);
 
 /** Sends and receives raw frames on one interface. */
 export interface FrameSocket {
@@ -47,13 +47,13 @@ export interface ResponderOptions<On extends ArpInterface> {
   readonly logger: Logger;
   readonly logsRequests: boolean;
   readonly openSocket: (options: PacketSocketOptions) => FrameSocket;
-  /** Only for NDP, whose questions are sent to multicast groups. */
+  /** Only for NDP, whose requests are sent to multicast groups. */
   readonly openMemberships?: (interfaceIndex: number) => GroupMemberships;
   readonly nowMs: () => number;
   /** The interface is new or changed: all announced addresses need gratuitous frames on it. */
   readonly onUp: (interfaceName: string) => void;
   /** `tryAgain` is to be called: soon after a working responder was lost, later if one could not be created. */
-  readonly onTrouble: (trouble: "lost" | "failed") => void;
+  readonly onError: (error: "lost" | "failed") => void;
 }
 
 interface Responder<On> {
@@ -78,13 +78,13 @@ export class InterfaceResponders<On extends ArpInterface> {
    * Names of interfaces with a logged problem. It is logged once while it lasts, as pods change interfaces all the
    * time.
    */
-  readonly #loggedTrouble = new Set<string>();
+  readonly #loggedErrors = new Set<string>();
   #joinImmediate: NodeJS.Immediate | undefined;
   #lateImmediate: NodeJS.Immediate | undefined;
 
   constructor(options: ResponderOptions<On>) {
     this.#options = options;
-    const ownReasons = [NOT_SENT, GRATUITOUS_NOT_SENT, NOT_READ];
+    const ownReasons = [notSent, gratuitousNotSent, notRead];
     const reasons = [...options.protocol.dropReasons, ...ownReasons];
     this.#drops = new Map(reasons.map((reason) => [reason, 0]));
   }
@@ -104,7 +104,7 @@ export class InterfaceResponders<On extends ArpInterface> {
   setWanted(wanted: readonly On[]): void {
     this.#wanted = wanted;
     const names = new Set(wanted.map(({ name }) => name));
-    for (const name of this.#loggedTrouble) if (!names.has(name)) this.#loggedTrouble.delete(name);
+    for (const name of this.#loggedErrors) if (!names.has(name)) this.#loggedErrors.delete(name);
     const byIndex = new Map(wanted.map((one) => [one.index, one]));
     for (const [index, responder] of this.#responders) {
       const now = byIndex.get(index);
@@ -142,7 +142,7 @@ export class InterfaceResponders<On extends ArpInterface> {
    * Sends one gratuitous announcement on each interface. An error on one interface does not affect the others (L2-137).
    */
   sendGratuitous(ip: IpAddress, only: string | undefined): void {
-    let left = INTERFACES_AT_ONCE;
+    let left = interfacesAtOnce;
     for (const responder of this.#responders.values()) {
       if (only !== undefined && only !== responder.on.name) continue;
       if (left > 0) left -= Number(this.#sendOn(responder, ip));
@@ -161,14 +161,14 @@ export class InterfaceResponders<On extends ArpInterface> {
     for (const frame of protocol.gratuitousFrames(on, ip)) {
       const isSent = socket.send(frame);
       if (isSent || protocol.countsFailedTries) address.counters.gratuitousSent++;
-      if (!isSent) this.#count(GRATUITOUS_NOT_SENT);
+      if (!isSent) this.#count(gratuitousNotSent);
     }
     return true;
   }
 
   #sendLate(): void {
     this.#lateImmediate = undefined;
-    let left = LATE_PER_TURN;
+    let left = latePerTurn;
     for (const responder of this.#responders.values()) {
       for (const [key, ip] of responder.late) {
         if (left-- === 0) {
@@ -205,21 +205,21 @@ export class InterfaceResponders<On extends ArpInterface> {
   }
 
   #open(on: On): void {
-    const { protocol, addresses, logger, onUp, onTrouble } = this.#options;
+    const { protocol, addresses, logger, onUp, onError } = this.#options;
     let responder: Responder<On>;
     try {
       responder = this.#opened(on);
     } catch (error) {
-      this.#logTrouble(on.name, {
+      this.#logError(on.name, {
         op: `create${protocol.name}Responder`,
         error: explain(error as Error),
         msg: `failed to create ${protocol.name} responder, no address is announced on this interface`,
       });
-      onTrouble("failed");
+      onError("failed");
       return;
     }
     this.#responders.set(on.index, responder);
-    this.#loggedTrouble.delete(on.name);
+    this.#loggedErrors.delete(on.name);
     logger.info({
       event: `create${protocol.name}Responder`,
       interface: on.name,
@@ -254,26 +254,26 @@ export class InterfaceResponders<On extends ArpInterface> {
   }
 
   /**
-   * Without its multicast group an address receives no questions if the network or the NIC filters by group. The other
+   * Without its multicast group an address receives no requests if the network or the NIC filters by group. The other
    * addresses are not affected.
    */
   #joinSome(): void {
-    const { nowMs, onTrouble } = this.#options;
-    const endMs = nowMs() + MAX_JOIN_MS;
+    const { nowMs, onError } = this.#options;
+    const endMs = nowMs() + maxJoinMs;
     for (const { on, groups } of this.#responders.values()) {
       try {
         while (groups?.joinNext()) if (nowMs() >= endMs) return this.#scheduleJoins();
-        this.#loggedTrouble.delete(on.name);
+        this.#loggedErrors.delete(on.name);
       } catch (error) {
         this.#logNotJoined(on.name, error as Error);
-        onTrouble("failed");
+        onError("failed");
       }
     }
   }
 
   #logNotJoined(name: string, error: Error): void {
-    if ("code" in error && GOING_CODES.has(String(error.code))) return;
-    this.#logTrouble(name, {
+    if ("code" in error && goingCodes.has(String(error.code))) return;
+    this.#logError(name, {
       op: "watchMulticastGroup",
       error: error.message,
       msg:
@@ -292,12 +292,12 @@ export class InterfaceResponders<On extends ArpInterface> {
     this.#responders.delete(index);
     responder.groups?.close();
     this.#logDeleted(responder.on, error);
-    this.#options.onTrouble("lost");
+    this.#options.onError("lost");
   }
 
   #logNotSent(index: number, code: string): void {
     const responder = this.#responders.get(index);
-    if (responder === undefined || responder.isNotSentLogged || GOING_CODES.has(code)) return;
+    if (responder === undefined || responder.isNotSentLogged || goingCodes.has(code)) return;
     responder.isNotSentLogged = true;
     const { protocol, logger } = this.#options;
     logger.error({
@@ -312,7 +312,7 @@ export class InterfaceResponders<On extends ArpInterface> {
 
   /** Reasons are a flood, or too little processor time for this process. */
   #countNotRead(index: number, frames: number): void {
-    this.#count(NOT_READ, frames);
+    this.#count(notRead, frames);
     const responder = this.#responders.get(index);
     if (responder === undefined || responder.isNotReadLogged) return;
     responder.isNotReadLogged = true;
@@ -337,9 +337,9 @@ export class InterfaceResponders<On extends ArpInterface> {
     });
   }
 
-  #logTrouble(name: string, fields: Readonly<Record<string, unknown>>): void {
-    if (this.#loggedTrouble.has(name)) return;
-    this.#loggedTrouble.add(name);
+  #logError(name: string, fields: Readonly<Record<string, unknown>>): void {
+    if (this.#loggedErrors.has(name)) return;
+    this.#loggedErrors.add(name);
     this.#options.logger.error({ ...fields, interface: name });
   }
 
@@ -351,7 +351,7 @@ export class InterfaceResponders<On extends ArpInterface> {
     const outcome = protocol.answer(frame, responder.on, addresses);
     if (outcome.kind === "drop") this.#count(outcome.reason);
     else if (responder.socket.send(outcome.frame)) outcome.counters.responsesSent++;
-    else this.#count(NOT_SENT);
+    else this.#count(notSent);
     if (logsRequests) this.#logRequest(responder.on, outcome);
   }
 
@@ -362,7 +362,7 @@ export class InterfaceResponders<On extends ArpInterface> {
   #logRequest({ name, mac }: On, outcome: Reply | Drop<string>): void {
     const { protocol, logger } = this.#options;
     if (outcome.kind === "reply") {
-      const { senderIp, senderMac, target } = outcome.question;
+      const { senderIp, senderMac, target } = outcome.request;
       logger.debug({
         interface: name,
         ip: formatAddress(target),

@@ -4,8 +4,8 @@ import { parseAddress } from "../../protocols/ip/index.ts";
 import { BpfError } from "../../platform/bpf/index.ts";
 import { FakeKernel, FakeNode, link } from "../../../test/support/fake-announcer-sockets.ts";
 
-const VIP = "192.0.2.1";
-const QUESTION =
+const vip = "192.0.2.1";
+const request =
   "ffffffffffff00112233445508060001080006040001001122334455c0000232000000000000c0000201";
 
 describe("answering in the kernel", () => {
@@ -53,16 +53,16 @@ describe("answering in the kernel", () => {
   });
 
   it("L2-71 L2-73: an address is answered where any of its services announces it, and no longer than that", () => {
-    announce("shop/a", VIP, new Set(["eth1"]));
-    assert.deepEqual(announced(), { [VIP]: new Set(["eth1"]) });
-    announce("shop/b", VIP, new Set(["eth2"]));
-    assert.deepEqual(announced(), { [VIP]: new Set(["eth1", "eth2"]) });
-    announce("shop/c", VIP);
-    assert.deepEqual(announced(), { [VIP]: "all" });
+    announce("shop/a", vip, new Set(["eth1"]));
+    assert.deepEqual(announced(), { [vip]: new Set(["eth1"]) });
+    announce("shop/b", vip, new Set(["eth2"]));
+    assert.deepEqual(announced(), { [vip]: new Set(["eth1", "eth2"]) });
+    announce("shop/c", vip);
+    assert.deepEqual(announced(), { [vip]: "all" });
     node.announcer.withdraw("shop/c");
-    assert.deepEqual(announced(), { [VIP]: new Set(["eth1", "eth2"]) });
-    announce("shop/a", VIP, new Set(["eth3"]));
-    assert.deepEqual(announced(), { [VIP]: new Set(["eth2", "eth3"]) });
+    assert.deepEqual(announced(), { [vip]: new Set(["eth1", "eth2"]) });
+    announce("shop/a", vip, new Set(["eth3"]));
+    assert.deepEqual(announced(), { [vip]: new Set(["eth2", "eth3"]) });
     node.announcer.withdraw("shop/b");
     node.announcer.withdraw("shop/a");
     assert.deepEqual(announced(), {});
@@ -73,10 +73,10 @@ describe("answering in the kernel", () => {
     const socket = node.opened(1, 0x0806)[0]!;
     const known: unknown[] = [];
     socket.send = () => {
-      known.push([kernel.announced.has(VIP), kernel.links[0]?.mac]);
+      known.push([kernel.announced.has(vip), kernel.links[0]?.mac]);
       return true;
     };
-    announce("shop/a", VIP);
+    announce("shop/a", vip);
     node.setInterfaces([link(1, { mac: "02:00:00:00:00:99" })]);
     const both = [true, "52:54:00:00:00:01"];
     const later = [true, "02:00:00:00:00:99"];
@@ -127,18 +127,18 @@ describe("answering in the kernel", () => {
     kernel.room = 1;
     node.setInterfaces([link(1)]);
     announce("shop/a", "192.0.2.9");
-    announce("shop/b", VIP);
+    announce("shop/b", vip);
     announce("shop/c", "192.0.2.2");
     const warnings = () => node.logged("the kernel has no room");
-    assert.deepEqual([warnings().length, warnings()[0]?.["ip"]], [1, VIP]);
-    assert.equal(node.announcer.kernelCounts()?.troubles.get("no-room"), 2);
+    assert.deepEqual([warnings().length, warnings()[0]?.["ip"]], [1, vip]);
+    assert.equal(node.announcer.kernelCounts()?.errors.get("no-room"), 2);
     assert.equal(node.announcer.kernelStatus()?.withoutRoom, 2);
-    node.opened(1, 0x0806)[0]!.receive(QUESTION);
-    assert.equal(node.announcer.addresses.counters().get(VIP)?.responsesSent, 1);
+    node.opened(1, 0x0806)[0]!.receive(request);
+    assert.equal(node.announcer.addresses.counters().get(vip)?.responsesSent, 1);
     node.announcer.withdraw("shop/c");
     assert.equal(node.announcer.kernelStatus()?.withoutRoom, 1);
     node.announcer.withdraw("shop/a");
-    assert.deepEqual(announced(), { [VIP]: "all" });
+    assert.deepEqual(announced(), { [vip]: "all" });
     assert.equal(node.announcer.kernelStatus()?.withoutRoom, 0);
     announce("shop/d", "192.0.2.4");
     assert.equal(warnings().length, 2, "it is news again");
@@ -146,7 +146,7 @@ describe("answering in the kernel", () => {
   });
 
   it("an interface that the kernel cannot serve is logged once while it lasts, and served by the process", () => {
-    kernel.troubles.push({ name: "eth2", error: new Error("no such device") });
+    kernel.errors.push({ name: "eth2", error: new Error("no such device") });
     node.setInterfaces([link(1), link(2)]);
     node.setInterfaces([link(1), link(2)]);
     const warnings = node.logged("the kernel does not answer on this interface");
@@ -157,7 +157,7 @@ describe("answering in the kernel", () => {
     const { interfaces, leftToUserSpace } = node.announcer.kernelStatus()!;
     assert.deepEqual(interfaces, ["eth1"]);
     assert.deepEqual(leftToUserSpace, [{ name: "eth2", error: "no such device" }]);
-    assert.equal(node.announcer.kernelCounts()?.troubles.get("interface"), 1);
+    assert.equal(node.announcer.kernelCounts()?.errors.get("interface"), 1);
     assert.equal(node.opened(2, 0x0806).length, 1);
   });
 
@@ -171,9 +171,9 @@ describe("answering in the kernel", () => {
   for (const [what, call] of calls) {
     it(`when the kernel refuses ${what}, its responder is closed, which is logged once, and the process goes on`, () => {
       node.setInterfaces([link(1)]);
-      announce("shop/a", VIP);
-      kernel.answered.set(VIP, 7);
-      assert.equal(node.announcer.kernelCounts()?.answers.get(VIP), 7);
+      announce("shop/a", vip);
+      kernel.answered.set(vip, 7);
+      assert.equal(node.announcer.kernelCounts()?.answers.get(vip), 7);
       kernel.failure = new BpfError("write to the BPF map l2_ipv4", "ENOMEM");
       call();
       assert.equal(kernel.isOpen, false);
@@ -182,24 +182,24 @@ describe("answering in the kernel", () => {
       const { way, reason, explanation } = node.announcer.responder;
       assert.deepEqual([way, reason], ["packet", "gave-up"]);
       assert.match(explanation, /ENOMEM/);
-      announce("shop/c", VIP);
+      announce("shop/c", vip);
       mock.timers.tick(10_000);
-      node.opened(1, 0x0806)[0]!.receive(QUESTION);
-      assert.equal(node.announcer.addresses.counters().get(VIP)?.responsesSent, 1);
+      node.opened(1, 0x0806)[0]!.receive(request);
+      assert.equal(node.announcer.addresses.counters().get(vip)?.responsesSent, 1);
       assert.deepEqual(others.concat(node.logged("the kernel refused").slice(1)), []);
-      const { answers, troubles } = node.announcer.kernelCounts()!;
-      assert.deepEqual([answers.get(VIP), troubles.get("gave-up")], [7, 1]);
+      const { answers, errors } = node.announcer.kernelCounts()!;
+      assert.deepEqual([answers.get(vip), errors.get("gave-up")], [7, 1]);
       assert.equal(node.announcer.kernelStatus(), undefined);
     });
   }
 
   it("L2-161: closing ends the kernel's answers, and the counts remain", () => {
     node.setInterfaces([link(1)]);
-    announce("shop/a", VIP);
-    kernel.answered.set(VIP, 3);
+    announce("shop/a", vip);
+    kernel.answered.set(vip, 3);
     node.announcer.close();
     assert.equal(kernel.isOpen, false);
-    assert.equal(node.announcer.kernelCounts()?.answers.get(VIP), 3);
+    assert.equal(node.announcer.kernelCounts()?.answers.get(vip), 3);
     assert.deepEqual(node.logged("refused"), []);
   });
 });

@@ -5,14 +5,14 @@
 
 import { formatAddress, type IpAddress } from "../../protocols/ip/index.ts";
 import type { AnnouncedAddresses, InterfacePlan } from "../../protocols/layer2/index.ts";
-import { HEARTBEAT_LIMIT_MS, MapFullError } from "../../platform/bpf/index.ts";
+import { defaultHeartbeatLimitMs, MapFullError } from "../../platform/bpf/index.ts";
 import { type Logger, NamedTimers } from "../../platform/process/index.ts";
 import type { KernelTable } from "./layer2-responder.ts";
 
 /** Part of a heartbeat's validity after which a timer wakes the process, unless it ran before. */
-const WAKE_AT = 1 / 2;
+const wakeAt = 1 / 2;
 /** No new heartbeat is written before this part has passed, however often the process runs. */
-const RENEWABLE_AT = 1 / 4;
+const renewableAt = 1 / 4;
 
 export interface KernelAnsweringOptions {
   readonly kernel: KernelTable;
@@ -37,14 +37,14 @@ export interface KernelStatus {
 }
 
 /** Problems of the responder in the kernel, as labels of a metric. The process goes on to answer. */
-export type KernelTrouble = "no-room" | "interface" | "gave-up";
+export type KernelErrorKind = "no-room" | "interface" | "gave-up";
 
 export interface KernelCounts {
   /** Requests that the kernel answered, by canonical text of the address, also for addresses withdrawn since (L2-144). */
   readonly answers: ReadonlyMap<string, number>;
   /** Requests passed on to the process, by reason. */
   readonly passedOn: Readonly<Record<string, number>>;
-  readonly troubles: ReadonlyMap<KernelTrouble, number>;
+  readonly errors: ReadonlyMap<KernelErrorKind, number>;
 }
 
 /**
@@ -56,7 +56,7 @@ export class KernelAnswering {
   /** Undefined after an error or `close`. */
   #kernel: KernelTable | undefined;
   readonly #timers = new NamedTimers<"heartbeat">(() => this.#writeHeartbeat());
-  readonly #troubles = new Map<KernelTrouble, number>([
+  readonly #errors = new Map<KernelErrorKind, number>([
     ["no-room", 0],
     ["interface", 0],
     ["gave-up", 0],
@@ -66,8 +66,8 @@ export class KernelAnswering {
   #isLackOfRoomLogged = false;
   #interfaces: readonly string[] = [];
   #leftToUserSpace: KernelStatus["leftToUserSpace"] = [];
-  #counts: Omit<KernelCounts, "troubles"> = { answers: new Map(), passedOn: {} };
-  #validMs = HEARTBEAT_LIMIT_MS;
+  #counts: Omit<KernelCounts, "errors"> = { answers: new Map(), passedOn: {} };
+  #validMs = defaultHeartbeatLimitMs;
   #heartbeatAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: KernelAnsweringOptions) {
@@ -85,10 +85,10 @@ export class KernelAnswering {
     const links = arp.map(({ index, name, mac }) => {
       return { index, name, mac, linkLocal: linkLocals.get(index) };
     });
-    const troubles = this.#attempt((kernel) => kernel.setInterfaces(links)) ?? [];
+    const errors = this.#attempt((kernel) => kernel.setInterfaces(links)) ?? [];
     const known = new Set(this.#leftToUserSpace.map(({ name }) => name));
-    this.#leftToUserSpace = troubles.map(({ name, error }) => ({ name, error: error.message }));
-    const left = new Set(troubles.map(({ name }) => name));
+    this.#leftToUserSpace = errors.map(({ name, error }) => ({ name, error: error.message }));
+    const left = new Set(errors.map(({ name }) => name));
     this.#interfaces = arp.flatMap(({ name }) => (left.has(name) ? [] : name));
     for (const { name, error } of this.#leftToUserSpace) {
       if (!known.has(name)) this.#logLeftInterface(name, error);
@@ -107,7 +107,7 @@ export class KernelAnswering {
   /** Counts since the start. They remain after the kernel's responder was closed. */
   counts(): KernelCounts {
     this.#read();
-    return { ...this.#counts, troubles: this.#troubles };
+    return { ...this.#counts, errors: this.#errors };
   }
 
   /** Undefined once the kernel does not answer any more. */
@@ -128,7 +128,7 @@ export class KernelAnswering {
    */
   onWake(): void {
     const hasBegun = this.#heartbeatAtMs > Number.NEGATIVE_INFINITY;
-    const dueMs = this.#heartbeatAtMs + RENEWABLE_AT * this.#validMs;
+    const dueMs = this.#heartbeatAtMs + renewableAt * this.#validMs;
     if (hasBegun && this.#options.nowMs() >= dueMs) this.#writeHeartbeat();
   }
 
@@ -192,11 +192,14 @@ export class KernelAnswering {
    */
   #writeHeartbeat(): void {
     const { silenceLimitMs, nowMs } = this.#options;
-    this.#validMs = Math.min(silenceLimitMs?.() ?? HEARTBEAT_LIMIT_MS, HEARTBEAT_LIMIT_MS);
+    this.#validMs = Math.min(
+      silenceLimitMs?.() ?? defaultHeartbeatLimitMs,
+      defaultHeartbeatLimitMs,
+    );
     this.#attempt((kernel) => {
       kernel.beat(this.#validMs);
       this.#heartbeatAtMs = nowMs();
-      this.#timers.set("heartbeat", WAKE_AT * this.#validMs);
+      this.#timers.set("heartbeat", wakeAt * this.#validMs);
     });
   }
 
@@ -233,7 +236,7 @@ export class KernelAnswering {
     this.#options.logger.error({ op: "layer2Responder", error: message, msg });
   }
 
-  #count(trouble: KernelTrouble): void {
-    this.#troubles.set(trouble, (this.#troubles.get(trouble) ?? 0) + 1);
+  #count(error: KernelErrorKind): void {
+    this.#errors.set(error, (this.#errors.get(error) ?? 0) + 1);
   }
 }

@@ -8,8 +8,8 @@ interface Wire {
   readonly name: "ARP" | "NDP";
   readonly etherType: number;
   readonly address: string;
-  /** A client's question for `address` as hex. */
-  readonly question: string;
+  /** A client's request for `address` as hex. */
+  readonly request: string;
   /** Frames of one gratuitous announcement on one interface. */
   readonly framesOfRound: number;
   /** The Ethernet header of a gratuitous frame, up to the source. */
@@ -23,8 +23,7 @@ const wires: readonly Wire[] = [
     name: "ARP",
     etherType: 0x0806,
     address: "192.168.1.240",
-    question:
-      "ffffffffffff00112233445508060001080006040001001122334455c0a80132000000000000c0a801f0",
+    request: "ffffffffffff00112233445508060001080006040001001122334455c0a80132000000000000c0a801f0",
     framesOfRound: 2,
     everybody: "ffffffffffff",
     senderKey: "senderMAC",
@@ -34,7 +33,7 @@ const wires: readonly Wire[] = [
     name: "NDP",
     etherType: 0x86dd,
     address: "fd00:1::240",
-    question:
+    request:
       "3333ff00024000112233445586dd6000000000203afffe80000000000000021122fffe334455" +
       "ff0200000000000000000001ff0002408700ab6900000000fd000001000000000000000000000240" +
       "0101001122334455",
@@ -46,7 +45,7 @@ const wires: readonly Wire[] = [
 ];
 
 for (const wire of wires) {
-  const { name, address, etherType, question, framesOfRound } = wire;
+  const { name, address, etherType, request, framesOfRound } = wire;
   const vip = parseAddress(address)!;
 
   describe(`layer 2 announcer, ${name}`, () => {
@@ -85,7 +84,7 @@ for (const wire of wires) {
     it("L2-95 L2-117 L2-141: an announced address is answered on the interface that asks, and counted", () => {
       setInterfaces(link(1), link(2));
       announce();
-      first(2).receive(question);
+      first(2).receive(request);
       assert.match(first(2).sent.at(-1) ?? "", /^001122334455525400000002/);
       assert.equal(rounds(1), 1);
       assert.equal(counters().responsesSent, 1);
@@ -95,7 +94,7 @@ for (const wire of wires) {
       setInterfaces(link(1));
       announce();
       first(1).takesFrames = false;
-      first(1).receive(question);
+      first(1).receive(request);
       assert.deepEqual([counters().requestsReceived, counters().responsesSent], [1, 0]);
     });
 
@@ -104,7 +103,7 @@ for (const wire of wires) {
       announce();
       first(1).takesFrames = false;
       const warnings = () => node.logged(`the kernel did not take ${name} frames`);
-      for (let times = 0; times < 3; times++) first(1).receive(question);
+      for (let times = 0; times < 3; times++) first(1).receive(request);
       pass(2200);
       const { drops } = node.announcer.counts()[name === "ARP" ? 0 : 1]!;
       assert.equal(drops.get("not-sent"), 3);
@@ -115,7 +114,7 @@ for (const wire of wires) {
       setInterfaces();
       setInterfaces(link(1));
       opened(1)[1]!.takesFrames = false;
-      opened(1)[1]!.receive(question);
+      opened(1)[1]!.receive(request);
       assert.equal(warnings().length, 2, "it is news again");
     });
 
@@ -178,7 +177,7 @@ for (const wire of wires) {
       setInterfaces(link(1));
       announce();
       node.announcer.withdraw("shop/web");
-      first(1).receive(question);
+      first(1).receive(request);
       pass(60_000);
       assert.equal(rounds(1), 1);
     });
@@ -186,7 +185,7 @@ for (const wire of wires) {
     it("L2-74 L2-75: an address with named interfaces is announced and answered on those only", () => {
       setInterfaces(link(1), link(2));
       node.announcer.announce("shop/web", vip, new Set(["eth2"]));
-      for (const index of [1, 2]) first(index).receive(question);
+      for (const index of [1, 2]) first(index).receive(request);
       assert.deepEqual([first(1).sent.length, first(2).sent.length], [0, framesOfRound + 1]);
     });
 
@@ -204,7 +203,7 @@ for (const wire of wires) {
       setInterfaces(link(1, { mac: "02:00:00:00:00:99" }));
       assert.equal(opened(1).length, 1);
       assert.ok(first(1).sent[framesOfRound]?.startsWith(`${wire.everybody}020000000099`));
-      first(1).receive(question);
+      first(1).receive(request);
       assert.match(first(1).sent.at(-1) ?? "", /^001122334455020000000099/);
     });
 
@@ -297,13 +296,13 @@ for (const wire of wires) {
     it("L2-156: requests are logged only if that is configured, including those on the wrong interface", () => {
       setInterfaces(link(1));
       announce();
-      first(1).receive(question);
+      first(1).receive(request);
       assert.equal(node.logged(`got ${name} request`).length, 0);
       node = new FakeNode({ logsRequests: true });
       setInterfaces(link(5), link(6));
       node.announcer.announce("shop/web", vip, new Set(["eth5"]));
-      first(5).receive(question);
-      first(6).receive(question);
+      first(5).receive(request);
+      first(6).receive(request);
       const [line] = node.logged(`got ${name} request for service IP, sending response`);
       assert.deepEqual(
         [line?.["ip"], line?.["senderIP"], line?.[wire.senderKey], line?.["responseMAC"]],
@@ -324,9 +323,9 @@ for (const wire of wires) {
         [...drops().values()].filter((count) => count > 0),
         [],
       );
-      first(1).receive(question);
-      first(1).receive(question);
-      first(1).receive(question.slice(0, 20));
+      first(1).receive(request);
+      first(1).receive(request);
+      first(1).receive(request.slice(0, 20));
       const counted = [...drops()].filter(([, count]) => count > 0);
       assert.deepEqual(Object.fromEntries(counted), { "not-announced": 2, error: 1 });
     });

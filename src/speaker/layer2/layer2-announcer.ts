@@ -11,14 +11,14 @@ import {
   ndp,
   type NdpInterface,
   type InterfacePlan,
-  PACE_INTERVAL_MS,
+  paceIntervalMs,
   type ResolutionProtocol,
-  REPEAT_INTERVAL_MS,
+  repeatIntervalMs,
 } from "../../protocols/layer2/index.ts";
 import {
-  ARP_REQUEST_FILTER,
+  arpRequestFilter,
   MulticastMemberships,
-  NEIGHBOR_SOLICITATION_FILTER,
+  neighborSolicitationFilter,
   PacketSocket,
   type PacketSocketOptions,
 } from "../../platform/linux/index.ts";
@@ -33,10 +33,10 @@ import {
 } from "./layer2-responder.ts";
 import type { GroupMemberships } from "./solicited-node-groups.ts";
 
-const RETRY_MS = 10_000;
-const REOPEN_MS = 1000;
+const retryMs = 10_000;
+const reopenMs = 1000;
 /** Time for an interface to get its link-local address before a warning. */
-const LINK_LOCAL_WAIT_MS = 10_000;
+const linkLocalWaitMs = 10_000;
 
 export interface AnnouncerOptions {
   readonly logger: Logger;
@@ -92,11 +92,11 @@ export class Layer2Announcer {
       options.openMemberships ?? ((index: number) => new MulticastMemberships(index));
     this.#arp = new InterfaceResponders({
       ...this.#responderOptions(arp),
-      filter: ARP_REQUEST_FILTER,
+      filter: arpRequestFilter,
     });
     this.#ndp = new InterfaceResponders({
       ...this.#responderOptions(ndp),
-      filter: NEIGHBOR_SOLICITATION_FILTER,
+      filter: neighborSolicitationFilter,
       openMemberships,
     });
     const { kernel, ...responder } = options.responder ?? packetSocketsAlone;
@@ -115,7 +115,7 @@ export class Layer2Announcer {
     this.#kernel?.setInterfaces(plan);
     this.#arp.setWanted(plan.arp);
     this.#ndp.setWanted(plan.ndp);
-    this.#timers.setOnce("unanswerable", LINK_LOCAL_WAIT_MS);
+    this.#timers.setOnce("unanswerable", linkLocalWaitMs);
   }
 
   /** Answers for the address on these interfaces from now on, and sends gratuitous frames there (L2-71, L2-130). */
@@ -123,7 +123,7 @@ export class Layer2Announcer {
     if (this.addresses.announce(service, ip, interfaces)) this.#respondersFor(ip).addressAdded(ip);
     this.#kernel?.follow(ip);
     this.#burst({ kind: "announced", ip, nowMs: this.#nowMs() });
-    if (ip.family === 6) this.#timers.setOnce("unanswerable", LINK_LOCAL_WAIT_MS);
+    if (ip.family === 6) this.#timers.setOnce("unanswerable", linkLocalWaitMs);
   }
 
   /** Sends no more gratuitous frames for the Service, and goes on answering (L2-134). */
@@ -206,10 +206,10 @@ export class Layer2Announcer {
         const { family } = protocol;
         this.#burst({ kind: "interface-came-up", name, family, nowMs: this.#nowMs() });
       },
-      onTrouble: (trouble: "failed" | "lost") =>
-        trouble === "lost"
-          ? this.#timers.set("reopen", REOPEN_MS)
-          : this.#timers.set("retry", RETRY_MS),
+      onError: (error: "failed" | "lost") =>
+        error === "lost"
+          ? this.#timers.set("reopen", reopenMs)
+          : this.#timers.set("retry", retryMs),
     };
   }
 
@@ -232,8 +232,8 @@ export class Layer2Announcer {
 
   #burst(event: GratuitousEvent): void {
     for (const command of this.#bursts.step(event)) {
-      if (command.kind === "set-repeat-timer") this.#timers.set("repeat", REPEAT_INTERVAL_MS);
-      else if (command.kind === "set-pace-timer") this.#timers.set("pace", PACE_INTERVAL_MS);
+      if (command.kind === "set-repeat-timer") this.#timers.set("repeat", repeatIntervalMs);
+      else if (command.kind === "set-pace-timer") this.#timers.set("pace", paceIntervalMs);
       else this.#respondersFor(command.ip).sendGratuitous(command.ip, command.on);
     }
   }

@@ -5,7 +5,7 @@ import { Metrics } from "../../platform/metrics/index.ts";
 import { FakeKernel, FakeNode, link } from "../../../test/support/fake-announcer-sockets.ts";
 import { showLayer2Counts } from "./layer2-counts.ts";
 
-const SOLICITATION =
+const solicitation =
   "3333ff00024000112233445586dd6000000000203afffe80000000000000021122fffe334455" +
   "ff0200000000000000000001ff0002408700ab6900000000fd000001000000000000000000000240" +
   "0101001122334455";
@@ -21,8 +21,8 @@ describe("layer 2 metrics", () => {
       node.announcer.announce("shop/web", parseAddress(text)!, "all");
     }
     const [socket] = node.opened(1, 0x86dd);
-    socket?.receive(SOLICITATION);
-    socket?.receive(SOLICITATION.replace("ab69", "ab68"));
+    socket?.receive(solicitation);
+    socket?.receive(solicitation.replace("ab69", "ab68"));
     metrics.expose();
     const { text } = metrics.expose();
     node.announcer.close();
@@ -52,7 +52,7 @@ describe("layer 2 metrics", () => {
     metrics.onScrape(() => showLayer2Counts(speaker, node.announcer));
     node.setInterfaces([link(1)]);
     node.announcer.announce("shop/web", parseAddress("fd00:1::240")!, "all");
-    node.opened(1, 0x86dd)[0]?.receive(SOLICITATION);
+    node.opened(1, 0x86dd)[0]?.receive(solicitation);
     kernel.answered.set("fd00:1::240", 41);
     kernel.passed["unusual-solicitation"] = 1;
     kernel.passed["checksum"] = 5;

@@ -13,8 +13,8 @@ type Counting = Pick<Layer2Announcer, "addresses" | "counts" | "kernelCounts" | 
  */
 export function showLayer2Counts(metrics: Layer2Metrics, announcer: Counting): void {
   const { requestsReceived, responsesSent, gratuitousSent, dropped, responders } = metrics;
-  const { wayInUse, passedOn, kernelTroubles } = metrics;
-  const ofKernel = [wayInUse, passedOn, kernelTroubles];
+  const { wayInUse, passedOn, kernelErrors } = metrics;
+  const ofKernel = [wayInUse, passedOn, kernelErrors];
   for (const metric of [requestsReceived, responsesSent, gratuitousSent, dropped, ...ofKernel]) {
     metric.reset();
   }
@@ -33,7 +33,7 @@ export function showLayer2Counts(metrics: Layer2Metrics, announcer: Counting): v
   }
   if (kernel === undefined) return;
   for (const [reason, frames] of Object.entries(kernel.passedOn)) passedOn.inc(frames, { reason });
-  for (const [kind, times] of kernel.troubles) kernelTroubles.inc(times, { kind });
+  for (const [kind, times] of kernel.errors) kernelErrors.inc(times, { kind });
 }
 
 /** Counts by canonical text of the address. A reply of the kernel counts as a request received and a response sent. */

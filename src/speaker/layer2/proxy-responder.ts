@@ -14,9 +14,9 @@ import {
   type ResolutionProtocol,
 } from "../../protocols/layer2/index.ts";
 import {
-  ARP_REQUEST_FILTER,
+  arpRequestFilter,
   MulticastMemberships,
-  NEIGHBOR_SOLICITATION_FILTER,
+  neighborSolicitationFilter,
   PacketSocket,
   type PacketSocketOptions,
 } from "../../platform/linux/index.ts";
@@ -49,10 +49,10 @@ export class ProxyResponder implements SpeakerObserver {
 
   constructor(options: ProxyResponderOptions) {
     this.#options = options;
-    this.#arp = new InterfaceResponders({ ...this.#shared(arp), filter: ARP_REQUEST_FILTER });
+    this.#arp = new InterfaceResponders({ ...this.#shared(arp), filter: arpRequestFilter });
     this.#ndp = new InterfaceResponders({
       ...this.#shared(ndp),
-      filter: NEIGHBOR_SOLICITATION_FILTER,
+      filter: neighborSolicitationFilter,
       openMemberships: (index) => new MulticastMemberships(index),
     });
   }
@@ -158,7 +158,7 @@ export class ProxyResponder implements SpeakerObserver {
       openSocket: (options: PacketSocketOptions) => new PacketSocket(options),
       nowMs: monotonicMs,
       onUp: () => undefined,
-      onTrouble: () => this.#timers.set("retry", 1000),
+      onError: () => this.#timers.set("retry", 1000),
     };
   }
 }

@@ -12,7 +12,7 @@ import {
 import {
   checkIdOf,
   decodeCheckPacket,
-  mostOpenChecks,
+  maxOpenChecks,
   type PortTrace,
   traceMs,
   traceWith,
@@ -27,7 +27,7 @@ interface RunningTrace {
 }
 
 /** Several speakers may ask one owner. A socket filter can jump over 255 comparisons at most. */
-const mostTraces = 3 * mostOpenChecks;
+const maxTraces = 3 * maxOpenChecks;
 
 export class PortTracer {
   readonly #interfaceName: (index: number) => string;
@@ -41,7 +41,7 @@ export class PortTracer {
 
   /** Undefined: there are too many traces, or this one runs already. Rejects if the kernel refuses a call. */
   async trace(id: number, ip: string): Promise<PortTrace | undefined> {
-    if (this.#running.size >= mostTraces || this.#running.has(id)) return undefined;
+    if (this.#running.size >= maxTraces || this.#running.has(id)) return undefined;
     const running: RunningTrace = { ip, seen: {} };
     this.#running.set(id, running);
     try {

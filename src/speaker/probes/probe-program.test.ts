@@ -108,7 +108,7 @@ describe("a speaker that probes addresses", () => {
     ({ program } = rest);
     assert.deepEqual(await program.ask(ip("fd00:1::f1")), { kind: "free" });
     assert.deepEqual(groups, ["join 1 ff02::1:ff00:f1", "leave 1 ff02::1:ff00:f1"]);
-    // Each probe is accompanied by an ordinary question.
+    // Each probe is accompanied by an ordinary request.
     assert.deepEqual(
       sockets.map(({ sent }) => sent.length),
       [0, 6, 0, 0],

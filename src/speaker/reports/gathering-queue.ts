@@ -14,7 +14,7 @@ export interface GatheringOptions {
   /** How long names are collected after the limit was reached. */
   readonly roundMs?: number;
   /** Attempts for a name that fails; default: no limit. */
-  readonly mostTries?: number;
+  readonly maxTries?: number;
 }
 
 export class GatheringQueue extends WorkQueue {
@@ -24,8 +24,8 @@ export class GatheringQueue extends WorkQueue {
   /** When collecting ends; undefined: no name was due at the last call. */
   #gatherUntilMs: number | undefined;
 
-  constructor({ gatherMs, atOnce, everyMs, roundMs = 0, mostTries = Infinity }: GatheringOptions) {
-    super({ maxTries: mostTries });
+  constructor({ gatherMs, atOnce, everyMs, roundMs = 0, maxTries = Infinity }: GatheringOptions) {
+    super({ maxTries: maxTries });
     this.#gatherMs = gatherMs;
     this.#roundMs = roundMs;
     this.#budget = new EventBudget(atOnce ?? Infinity, everyMs ?? 1);

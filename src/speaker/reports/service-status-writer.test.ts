@@ -13,14 +13,14 @@ import { type MetallbCluster, startMetallbCluster } from "../../../test/support/
 import { seen } from "../../../test/support/wire-conditions.ts";
 import { type ServiceStatusOptions, ServiceStatusWriter } from "./service-status-writer.ts";
 
-const METALLB = "/apis/metallb.io/v1beta1/namespaces/metallb-system";
+const metallb = "/apis/metallb.io/v1beta1/namespaces/metallb-system";
 const pod = { metadata: { name: "speaker-x", namespace: "metallb-system", uid: "pod-1" } };
 
 /** Counts the writes, and how many are under way at once. */
 class CountingClient extends KubeClient {
   writes = 0;
   atOnce = 0;
-  most = 0;
+  max = 0;
 
   override create<T>(...words: Parameters<KubeClient["create"]>): Promise<T> {
     return this.#count(super.create(...words)) as Promise<T>;
@@ -34,7 +34,7 @@ class CountingClient extends KubeClient {
 
   async #count<T>(write: Promise<T>): Promise<T> {
     this.writes++;
-    this.most = Math.max(this.most, ++this.atOnce);
+    this.max = Math.max(this.max, ++this.atOnce);
     try {
       return await write;
     } finally {
@@ -64,7 +64,7 @@ describe("writer of service statuses", () => {
   }
 
   const list = async (plural = "servicel2statuses"): Promise<KubeObject[]> =>
-    (await cluster.request("GET", `${METALLB}/${plural}`)).body.items;
+    (await cluster.request("GET", `${metallb}/${plural}`)).body.items;
 
   const isComplete = (object: KubeObject): boolean => "status" in object;
 
@@ -75,7 +75,7 @@ describe("writer of service statuses", () => {
       "metallb.io/service-namespace": "shop",
     };
     const object = { apiVersion: "metallb.io/v1beta1", kind, metadata: { name, labels } };
-    const { status } = await cluster.request("POST", `${METALLB}/${kind.toLowerCase()}es`, object);
+    const { status } = await cluster.request("POST", `${metallb}/${kind.toLowerCase()}es`, object);
     assert.equal(status, 201);
   }
 
@@ -100,7 +100,7 @@ describe("writer of service statuses", () => {
     const items = await eventually(list, (found) => found.filter(isComplete).length === 100);
     assert.equal(items.length, 100);
     assert.equal(client.writes, 200);
-    assert.ok(client.most <= 4, `${client.most} at once`);
+    assert.ok(client.max <= 4, `${client.max} at once`);
     writer.set("shop/s0", { interfaces: undefined });
     assert.equal(client.writes, 200);
   });
@@ -113,7 +113,7 @@ describe("writer of service statuses", () => {
       (one?.status?.conditions ?? []).map(({ type }) => type);
     const [first] = await eventually(list, (found) => typesOf(found).join() === "Announced");
     assert.equal(client.writes, 2);
-    await cluster.request("DELETE", `${METALLB}/servicel2statuses/${first?.metadata.name}`);
+    await cluster.request("DELETE", `${metallb}/servicel2statuses/${first?.metadata.name}`);
     const isNew = ([one]: KubeObject[]) => one?.metadata.name !== first?.metadata.name;
     await eventually(list, (found) => isNew(found) && typesOf(found).join() === "Announced");
   });
@@ -122,7 +122,7 @@ describe("writer of service statuses", () => {
     start();
     writer.set("shop/web", { interfaces: ["eth0"] });
     const [first] = await eventually(list, (found) => found.some(isComplete));
-    const path = `${METALLB}/servicel2statuses/${first?.metadata.name}`;
+    const path = `${metallb}/servicel2statuses/${first?.metadata.name}`;
     await cluster.request("PATCH", `${path}/status`, { status: { interfaces: null } });
     await eventually(list, ([one]) => JSON.stringify(one).includes("eth0"));
     await cluster.request("DELETE", path);

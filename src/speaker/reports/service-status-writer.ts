@@ -26,11 +26,11 @@ import { GatheringQueue } from "./gathering-queue.ts";
 import { projectServiceStatus } from "../projections.ts";
 
 /** Services whose objects are written at the same time, so that other clients of the API server are not delayed. */
-const CONCURRENCY = 4;
+const concurrency = 4;
 /** If more Services than this change together, the list request does not name them. */
-const NAMES_PER_LIST = 50;
+const namesPerList = 50;
 /** Time for the previous owners to delete their objects themselves. */
-const CLEAR_AFTER_MS = 1000;
+const clearAfterMs = 1000;
 
 export interface ServiceStatusOptions {
   readonly client: KubeClient;
@@ -59,30 +59,30 @@ export class ServiceStatusWriter {
     const { namespace, node } = writer;
     this.#options = options;
     this.#ref = { group: "metallb.io", version: "v1beta1", plural: kind.plural, namespace };
-    const trouble = new ApiFailures((error) => {
+    const failures = new ApiFailures((error) => {
       const msg = "service statuses cannot be read or written, trying again; announcing goes on";
       logger.warn({ op: "reportService", resource: kind.plural, error, msg });
     });
     this.#own = new ObjectKeeper({
       next: (service) => this.#next(service),
-      atOnce: CONCURRENCY,
+      atOnce: concurrency,
       queue: new WorkQueue(),
-      failures: trouble,
+      failures: failures,
     });
     this.#others = new ObjectKeeper({
       read: (services) => this.#objectsOfOthers(services),
       next: (service, found) => this.#deleteNext(service, found),
       together: Infinity,
-      queue: new GatheringQueue({ gatherMs: CLEAR_AFTER_MS }),
-      failures: trouble,
+      queue: new GatheringQueue({ gatherMs: clearAfterMs }),
+      failures: failures,
     });
     this.#informer = new Informer<ServiceStatus>(client, this.#ref, {
       labelSelector: statusesOfNode(node),
       onChange: (key, object) => this.#follow(key.slice(key.indexOf("/") + 1), object),
       onSynced: () => this.#own.start(),
-      onTrouble: ({ message }) => trouble.failed(message),
+      onError: ({ message }) => failures.failed(message),
       onRecovered: () => {
-        trouble.succeeded();
+        failures.succeeded();
         this.#own.start();
       },
     });
@@ -149,7 +149,7 @@ export class ServiceStatusWriter {
   async #objectsOfOthers(services: readonly string[]): Promise<StatusesByService> {
     const { client, writer } = this.#options;
     const names = services.map((service) => service.slice(service.indexOf("/") + 1));
-    const labelSelector = statusesOfOthers(writer.node, names.length > NAMES_PER_LIST ? [] : names);
+    const labelSelector = statusesOfOthers(writer.node, names.length > namesPerList ? [] : names);
     const { items } = await client.list<ServiceStatus>(this.#ref, { labelSelector });
     return Map.groupBy(items, serviceOfStatus);
   }

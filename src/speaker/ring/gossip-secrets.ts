@@ -37,7 +37,7 @@ export class GossipSecrets {
   #accepted: readonly string[] = [];
   #sendableCount = 0;
   #readMs = -Infinity;
-  #trouble: string | undefined;
+  #problem: string | undefined;
   #timer: NodeJS.Timeout | undefined;
   #informer: OptionalInformer<Secret> | undefined;
 
@@ -99,11 +99,11 @@ export class GossipSecrets {
     const nowMs = this.#nowMs();
     if (nowMs - this.#readMs < minReadPauseMs) return;
     this.#readMs = nowMs;
-    const trouble = this.#readLocal();
-    if (trouble !== undefined && trouble !== this.#trouble) {
-      this.#options.logger.warn({ op: "gossipKey", msg: trouble });
+    const problem = this.#readLocal();
+    if (problem !== undefined && problem !== this.#problem) {
+      this.#options.logger.warn({ op: "gossipKey", msg: problem });
     }
-    this.#trouble = trouble;
+    this.#problem = problem;
     this.#apply();
   }
 

@@ -62,7 +62,7 @@ export class KeyWait {
     else void this.#ask();
   }
 
-  /** One speaker with another key is reason enough to wait, so a large cluster gets few questions. */
+  /** One speaker with another key is reason enough to wait, so a large cluster gets few requests. */
   async #ask(): Promise<void> {
     this.#isAsking = true;
     while (this.#others.length > 0 && !this.#isOver) {

@@ -6,7 +6,7 @@ import type { KubeObject } from "../../model/kube/index.ts";
 import type { SpeakerFlags } from "../flags.ts";
 
 /** A shorter secret is padded with known bytes (INS-15). */
-const KEY_BYTES = 16;
+const keyBytes = 16;
 
 export type SecretFlags = Pick<
   SpeakerFlags,
@@ -69,8 +69,8 @@ function judged(secret: string, source: string): MemberlistSecret {
     const weakness = `the memberlist secret (${source}) is empty, gossip between speakers is not encrypted; ${fix}`;
     return { secret, weakness };
   }
-  if (Buffer.byteLength(secret) >= KEY_BYTES) return { secret };
-  const weakness = `the memberlist secret (${source}) is shorter than ${KEY_BYTES} bytes and easy to guess; ${fix}`;
+  if (Buffer.byteLength(secret) >= keyBytes) return { secret };
+  const weakness = `the memberlist secret (${source}) is shorter than ${keyBytes} bytes and easy to guess; ${fix}`;
   return { secret, weakness };
 }
 

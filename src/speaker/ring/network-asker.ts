@@ -29,7 +29,7 @@ export interface NetworkAskerOptions {
   readonly onAnswer: () => void;
 }
 
-/** The sockets are closed after this time without a question, so that other machines' frames cost nothing at rest. */
+/** The sockets are closed after this time without a request, so that other machines' frames cost nothing at rest. */
 const listenMs = 2000;
 const allSenders = [{ first: 0, last: 0xffff_ffff }];
 

@@ -26,7 +26,7 @@ export class NodeAsker {
     else this.#kubeletPorts.set(name, port);
   }
 
-  /** Whether a question to the node has had no answer yet. */
+  /** Whether a request to the node has had no answer yet. */
   isWaitingFor(name: string): boolean {
     return this.#open.has(name);
   }

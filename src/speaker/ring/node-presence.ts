@@ -1,4 +1,4 @@
-/** Carries out the ring's questions to nodes and to the network, and reports absent speakers. */
+/** Carries out the ring's requests to nodes and to the network, and reports absent speakers. */
 import {
   type AbsentNode,
   type ProxiedInterface,

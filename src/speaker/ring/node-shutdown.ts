@@ -15,7 +15,7 @@ export interface ShutdownSigns {
 }
 
 /** A pod has two seconds to end, and the speaker goes on answering for one. */
-const mostMs = 300;
+const maxMs = 300;
 
 /**
  * A kubelet that shuts down gracefully reports its node as not ready first. Otherwise a pod that nobody has deleted is
@@ -26,7 +26,7 @@ export async function isShuttingDown(signs: ShutdownSigns): Promise<boolean> {
   if (node === undefined || isEnding(node)) return true;
   const isCordoned = node.spec?.unschedulable === true;
   if (!isCordoned && kubeletPortOf(node) === undefined) return false;
-  const late = delay(mostMs, false, { ref: false });
+  const late = delay(maxMs, false, { ref: false });
   if (await Promise.race([isPodDeleted(signs, node), late])) return false;
   return isCordoned || isKubeletGone(node);
 }
@@ -52,6 +52,6 @@ function isKubeletGone(node: Node): Promise<boolean> {
   if (address === undefined || port === undefined) return Promise.resolve(false);
   return new Promise((resolve) => {
     const socket = knock(formatAddress(address), port, (isOpen) => resolve(!isOpen));
-    socket.setTimeout(mostMs).on("close", () => setImmediate(resolve, false));
+    socket.setTimeout(maxMs).on("close", () => setImmediate(resolve, false));
   });
 }

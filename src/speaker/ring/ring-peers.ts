@@ -45,7 +45,7 @@ export class RingPeers {
   #isJoining = false;
   #isJoinRequested = false;
   #isStopped = false;
-  #isTroubleLogged = false;
+  #isErrorLogged = false;
 
   constructor(options: RingPeersOptions) {
     this.#options = options;
@@ -109,18 +109,18 @@ export class RingPeers {
       if (this.#isStopped) return;
       const found = items.flatMap(({ status }) => status?.podIP || []);
       this.#addresses = [...new Set(found)];
-      this.#isTroubleLogged = false;
+      this.#isErrorLogged = false;
       this.#isListed = true;
       onAddresses(new Set(found));
       this.#timers.set("list", listEveryMs);
       this.joinMissing();
     } catch (error) {
       if (this.#isStopped) return;
-      if (!this.#isTroubleLogged) {
+      if (!this.#isErrorLogged) {
         const msg = "cannot list the speakers' pods, trying again; known members stay";
         logger.warn({ op: "memberDiscovery", error, msg });
       }
-      this.#isTroubleLogged = true;
+      this.#isErrorLogged = true;
       this.#timers.set("list", retryMs);
     }
   }

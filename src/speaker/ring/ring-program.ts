@@ -412,10 +412,10 @@ export class RingProgram {
   }
 
   #resolve(address: string): void {
-    const question = this.#neighbors.question(address);
-    if (question === undefined) return;
+    const request = this.#neighbors.request(address);
+    if (request === undefined) return;
     try {
-      sendFrame(question.interfaceIndex, question.frame);
+      sendFrame(request.interfaceIndex, request.frame);
     } catch (error) {
       // The kernel asks as well, only later. If frames cannot be sent at all, the responders log it.
       this.#options.logger.debug({ op: "askNeighbor", address, error });

@@ -4,7 +4,7 @@ import { parseDuration } from "../../model/config/index.ts";
 import type { Timings } from "../../protocols/memberlist/index.ts";
 import { readMountedFile } from "../mounted-file.ts";
 
-const FILE = "/etc/metallb/memberlist/config.json";
+const mountedPath = "/etc/metallb/memberlist/config.json";
 
 type Kind = "duration" | "number" | "boolean";
 
@@ -32,7 +32,7 @@ const keys: readonly (readonly [key: string, kind: Kind, field: keyof Timings])[
 ];
 
 /** Undefined without the file. Throws if the speaker must not start: a partly read file could switch off encryption. */
-export function readTimingsFile(file = FILE): Timings | undefined {
+export function readTimingsFile(file = mountedPath): Timings | undefined {
   const fix = "correct the ConfigMap metallb-memberlist-config and restart the speaker";
   return readMountedFile(file, parseTimings, fix);
 }

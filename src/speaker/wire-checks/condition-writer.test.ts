@@ -10,8 +10,8 @@ import { seen } from "../../../test/support/wire-conditions.ts";
 import { ConditionWriter } from "./condition-writer.ts";
 import { ServiceStatusWriter } from "../reports/service-status-writer.ts";
 
-const STATUSES = "/apis/metallb.io/v1beta1/namespaces/metallb-system/servicel2statuses";
-const DEFINITION =
+const statuses = "/apis/metallb.io/v1beta1/namespaces/metallb-system/servicel2statuses";
+const definitionPath =
   "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/servicel2statuses.metallb.io";
 const pod = { metadata: { name: "speaker-x", namespace: "metallb-system", uid: "pod-1" } };
 describe("condition writer", () => {
@@ -22,7 +22,7 @@ describe("condition writer", () => {
   const lines: string[] = [];
 
   const items = async (): Promise<ServiceL2Status[]> =>
-    (await cluster.request("GET", STATUSES)).body.items;
+    (await cluster.request("GET", statuses)).body.items;
   async function until(fits: (object: ServiceL2Status) => boolean): Promise<ServiceL2Status> {
     return eventually(
       async () => (await items())[0],
@@ -89,10 +89,10 @@ describe("condition writer", () => {
   });
 
   it("goes on with MetalLB's CRD, which has no conditions, and logs that once", async () => {
-    const { body: definition } = await cluster.request("GET", DEFINITION);
+    const { body: definition } = await cluster.request("GET", definitionPath);
     const { schema } = definition.spec.versions[0];
     delete schema.openAPIV3Schema.properties.status.properties.conditions;
-    const { status } = await cluster.request("PUT", DEFINITION, definition);
+    const { status } = await cluster.request("PUT", definitionPath, definition);
     assert.equal(status, 200);
     for (const name of ["a", "b"]) {
       owner.set(`shop/${name}`, { interfaces: undefined });

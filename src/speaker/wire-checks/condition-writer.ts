@@ -12,7 +12,7 @@ import type { WireCondition } from "../../announce/wire-checks/index.ts";
 import { GatheringQueue, type GatheringOptions } from "../reports/gathering-queue.ts";
 
 /** The owner creates the object. This many reads wait for it, with doubling pauses: about 3 minutes in all. */
-const mostTries = 16;
+const maxTries = 16;
 /** An API server whose CRD has no conditions drops them. Writing pauses for this time then. */
 const prunedMs = 600_000;
 /**
@@ -20,7 +20,7 @@ const prunedMs = 600_000;
  */
 const maxTogether = 50;
 /** Changes are gathered for 100 ms, and up to a hundred Services are written at once. */
-const burst = { gatherMs: 100, atOnce: 100, mostTries };
+const burst = { gatherMs: 100, atOnce: 100, maxTries };
 /** Ten writes a second: forged answers must not keep the API server busy. */
 const urgentPace = { ...burst, everyMs: 100, roundMs: 500 };
 const changePace = { ...burst, everyMs: 100, roundMs: 5000 };
@@ -54,7 +54,7 @@ export class ConditionWriter {
   readonly #logger: Logger;
   readonly #ref: ResourceRef;
   readonly #wanted = new Map<string, Wanted>();
-  readonly #trouble = new ApiFailures((error) => {
+  readonly #failures = new ApiFailures((error) => {
     const msg = "conditions of service statuses cannot be written, trying again";
     this.#logger.warn({ op: "reportWire", error, msg });
   });
@@ -66,7 +66,7 @@ export class ConditionWriter {
   readonly #earlier = new ObjectKeeper({
     read: ([node = ""]) => this.#readAll(node),
     next: () => undefined,
-    failures: this.#trouble,
+    failures: this.#failures,
   });
   readonly #keepers = [this.#urgent, this.#changes, this.#initial, this.#earlier];
   /**
@@ -97,7 +97,7 @@ export class ConditionWriter {
     const earlier = this.#wanted.get(service);
     const kept = earlier?.node === node ? earlier.conditions : [];
     const others = kept.filter(({ type }) => type !== condition.type);
-    const isUrgent = isConflict(condition) || [condition, ...kept].some(isTrouble);
+    const isUrgent = isConflict(condition) || [condition, ...kept].some(isFailure);
     const isChange = priority === "change" || earlier?.lane === this.#changes;
     const lane = isUrgent ? this.#urgent : this.#laneWithoutProblem(service, isChange);
     // A new owner has another object, so the pauses start anew.
@@ -133,7 +133,7 @@ export class ConditionWriter {
 
   #takeEarlier(object: ServiceL2Status, self: string): void {
     const { service, node } = subjectOf(object);
-    const problems = (object.status?.conditions ?? []).filter((one) => isTrouble(one));
+    const problems = (object.status?.conditions ?? []).filter((one) => isFailure(one));
     const wanted = this.#wanted.get(service);
     const isKnown = wanted?.conditions.some(isConflict) === true;
     if (node === self && problems.some(isConflict) && !isKnown) this.set(service, self, noConflict);
@@ -150,7 +150,7 @@ export class ConditionWriter {
         this.#wanted.get(service)?.lane === lane ? this.#next(service, found) : undefined,
       together: maxTogether,
       queue: new GatheringQueue(pace),
-      failures: this.#trouble,
+      failures: this.#failures,
     });
     return lane;
   }
@@ -174,9 +174,9 @@ export class ConditionWriter {
     );
     const conditions = mergeConditions(earlier, updates, timestampOfSecond());
     if (conditions !== undefined) return this.#write(object, conditions, found);
-    if (!earlier.some(isTrouble)) this.#unconfirmed.delete(service);
+    if (!earlier.some(isFailure)) this.#unconfirmed.delete(service);
     // Services without a problem are not kept in memory: there may be ten thousand.
-    if (!wanted.conditions.some(isTrouble)) this.#wanted.delete(service);
+    if (!wanted.conditions.some(isFailure)) this.#wanted.delete(service);
     return undefined;
   }
 
@@ -227,7 +227,7 @@ function isConflict({ type }: ConditionState): boolean {
   return type === "Conflict";
 }
 
-function isTrouble(condition: ConditionState): boolean {
+function isFailure(condition: ConditionState): boolean {
   return condition.status === (isConflict(condition) ? "True" : "False");
 }
 

@@ -15,7 +15,7 @@ import {
   type ConflictChange,
   Conflicts,
   identityFreshMs,
-  IdentityQuestions,
+  IdentityRequests,
   identityWindowMs,
 } from "../../announce/wire-checks/index.ts";
 import { type ConflictCause, causeOf, type GossipReach } from "./conflict-cause.ts";
@@ -34,9 +34,9 @@ const maxNodes = 20;
 export interface ConflictWatchOptions {
   readonly metrics: Pick<WireMetrics, "dropped">;
   readonly nodes: Pick<NodeAddresses, "at" | "internal">;
-  /** Sends a question for the address on every interface. */
+  /** Sends a request for the address on every interface. */
   readonly ask: (ip: IpAddress) => void;
-  /** The node with this MAC address, if it is known without a question. */
+  /** The node with this MAC address, if it is known without a request. */
   readonly nodeWith: (mac: MacAddress) => string | undefined;
   /** Whether a metallb-ts speaker names the MAC address in the gossip. */
   readonly isMember: (mac: MacAddress) => boolean;
@@ -51,10 +51,10 @@ export interface ConflictWatchOptions {
 export class ConflictWatch {
   readonly conflicts = new Conflicts();
   readonly #options: ConflictWatchOptions;
-  readonly #identityQuestions = new IdentityQuestions();
-  /** Address -> time of the last questions that identify its other user. */
+  readonly #identityRequests = new IdentityRequests();
+  /** Address -> time of the last requests that identify its other user. */
   readonly #identityAskedMs = new Map<string, number>();
-  /** MAC address -> node, from the answers to these questions. */
+  /** MAC address -> node, from the answers to these requests. */
   readonly #identified = new Map<MacAddress, string>();
   /** Conflicts that are reported once these answers are in. */
   #waiting: ConflictChange[] = [];
@@ -97,7 +97,7 @@ export class ConflictWatch {
 
   /** A machine answered for an address. */
   addAnswer(ip: IpAddress, mac: MacAddress): void {
-    this.#identityQuestions.addAnswer(formatAddress(ip), mac, monotonicMs());
+    this.#identityRequests.addAnswer(formatAddress(ip), mac, monotonicMs());
   }
 
   /** Reported conflicts that are not over, with the cause if it is known. */
@@ -121,7 +121,7 @@ export class ConflictWatch {
     const { nodes } = this.#options;
     const free = this.#freeAddressesNear(ip);
     const alsoAnswers = free.filter(
-      (one) => this.#identityQuestions.isAnsweredBy(one, mac) === true,
+      (one) => this.#identityRequests.isAnsweredBy(one, mac) === true,
     );
     const answersForAll = alsoAnswers.length === free.length;
     // A machine that answers for every address answers for nodes' addresses too, so its answer identifies no node.
@@ -141,7 +141,7 @@ export class ConflictWatch {
 
   #identify(mac: MacAddress): void {
     for (const { ip, node } of this.#options.nodes.internal()) {
-      if (this.#identityQuestions.isAnsweredBy(ip, mac) !== true) continue;
+      if (this.#identityRequests.isAnsweredBy(ip, mac) !== true) continue;
       if (this.#identified.size >= maxRemembered) this.#identified.clear();
       this.#identified.set(mac, node);
       return;
@@ -166,15 +166,14 @@ export class ConflictWatch {
     );
   }
 
-  /** `maxAgeMs`: questions since then are not repeated. */
+  /** `maxAgeMs`: requests since then are not repeated. */
   #identifySender(ip: string, nowMs: number, maxAgeMs: number): void {
     const isFresh = nowMs - (this.#identityAskedMs.get(ip) ?? Number.NEGATIVE_INFINITY) < maxAgeMs;
-    if (isFresh || !this.#identityQuestions.canAsk(nowMs)) return;
+    if (isFresh || !this.#identityRequests.canAsk(nowMs)) return;
     if (this.#identityAskedMs.size >= maxRemembered) this.#identityAskedMs.clear();
     this.#identityAskedMs.set(ip, nowMs);
     const wanted = [...this.#freeAddressesNear(ip), ...this.#unknownNodes()];
-    for (const one of this.#identityQuestions.begin(wanted, nowMs, maxAgeMs))
-      this.#options.ask(one);
+    for (const one of this.#identityRequests.begin(wanted, nowMs, maxAgeMs)) this.#options.ask(one);
   }
 
   #unknownNodes(): IpAddress[] {

@@ -1,5 +1,5 @@
 /**
- * Finds conflicts that need no question on the network: a Service address that is a node's own, or two interfaces in
+ * Finds conflicts that need no request on the network: a Service address that is a node's own, or two interfaces in
  * one network that both answer.
  */
 

@@ -10,8 +10,8 @@ import type { OwnedService } from "../../announce/wire-checks/index.ts";
 import type { GossipReach } from "./conflict-cause.ts";
 import { WireProgram } from "./wire-program.ts";
 
-const FOREIGN = "02:00:00:00:00:99";
-const VIP = "192.168.1.240";
+const foreign = "02:00:00:00:00:99";
+const vip = "192.168.1.240";
 /** A broadcast ARP announcement: 192.168.1.240 is at 02:00:00:00:00:99. */
 const arpAnnouncement =
   "ffffffffffff02000000009908060001080006040002020000000099c0a801f0ffffffffffffc0a801f0";
@@ -61,7 +61,7 @@ class Watching {
   }
 
   own(more: Partial<OwnedService> & { readonly uid?: string; readonly ip?: string } = {}): void {
-    const { uid = "u1", ip = VIP, ...initial } = more;
+    const { uid = "u1", ip = vip, ...initial } = more;
     const service = "shop/web";
     const ips = [parseAddress(ip)!];
     const owned = { service, ips, owner: "n1", interfaces: undefined, ...initial };
@@ -115,9 +115,9 @@ describe("wire checks and conflicts of a speaker", () => {
 
   it("RFC 5227 section 2.4: a conflict is reported in an event and a condition, and cleared with the address", () => {
     meetConflict();
-    const conflict = `shop/web n1 Conflict True  ${FOREIGN} claims ${VIP}`;
+    const conflict = `shop/web n1 Conflict True  ${foreign} claims ${vip}`;
     assert.equal(watching.taken().at(-1), conflict);
-    assert.equal(watching.notes.filter(({ message }) => message.includes(FOREIGN)).length, 1);
+    assert.equal(watching.notes.filter(({ message }) => message.includes(foreign)).length, 1);
     watching.own({ ip: "192.168.1.241" });
     const written = watching.taken();
     assert.equal(written[0], "forget shop/web");
@@ -142,7 +142,7 @@ describe("wire checks and conflicts of a speaker", () => {
 
   it("a node's own address in the pool is reported once, also if the node is added later", () => {
     watching.own();
-    const status = { addresses: [{ type: "InternalIP", address: VIP }] };
+    const status = { addresses: [{ type: "InternalIP", address: vip }] };
     for (const _ of [1, 2]) watching.program.setNode("n2", { metadata: { name: "n2" }, status });
     const [note, ...more] = watching.notes;
     assert.match(note?.message ?? "", /own address of node "n2"/);

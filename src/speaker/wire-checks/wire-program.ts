@@ -27,7 +27,7 @@ import type { WireMetrics } from "../../platform/metrics/index.ts";
 import {
   type ConflictChange,
   type CheckResult,
-  isTrouble,
+  isFailure,
   announcedBy,
   periodMs,
   type OwnedService,
@@ -242,7 +242,7 @@ export class WireProgram {
     const { assignments } = this.#check;
     const owned = [...assignments.ownedBy(node)].filter(([ip]) => !assignments.isCheckedHere(ip));
     const checks = [...this.#check.show()].sort(
-      (a, b) => Number(isTrouble(b)) - Number(isTrouble(a)),
+      (a, b) => Number(isFailure(b)) - Number(isFailure(a)),
     );
     const withServices = <T extends { readonly ip: string }>(one: T) => ({
       ...one,
@@ -254,7 +254,7 @@ export class WireProgram {
     return {
       node,
       seen: this.#check.counts(),
-      checks: checks.slice(0, maxShown).map((one) => (isTrouble(one) ? withServices(one) : one)),
+      checks: checks.slice(0, maxShown).map((one) => (isFailure(one) ? withServices(one) : one)),
       askedByOthers: owned.slice(0, maxShown).map(([ip, asker]) => ({ ip, asker })),
       conflicts: this.#conflicts.show().map(withServices),
       setupConflicts: setupConflicts.slice(0, maxShown),
@@ -272,14 +272,14 @@ export class WireProgram {
   }
 
   showMetrics(): void {
-    const { seen, trouble, conflicts } = this.#options.metrics;
+    const { seen, failing, conflicts } = this.#options.metrics;
     for (const [word, count] of Object.entries(this.#check.counts()))
       seen.set(count, { seen: word });
-    trouble.reset();
+    failing.reset();
     let room = maxShown;
-    for (const [ip, word] of this.#check.troubles()) {
+    for (const [ip, word] of this.#check.failures()) {
       if (room-- === 0) break;
-      trouble.set(1, { ip, seen: word });
+      failing.set(1, { ip, seen: word });
     }
     conflicts.reset();
     const known = this.#conflicts.conflicts;
@@ -302,7 +302,7 @@ export class WireProgram {
 
   #ask(ip: IpAddress): void {
     const count = this.#sockets.ask(ip);
-    this.#options.metrics.questions.inc(count, { protocol: ip.family === 4 ? "arp" : "ndp" });
+    this.#options.metrics.requests.inc(count, { protocol: ip.family === 4 ? "arp" : "ndp" });
     for (const { on, mac } of this.#options.proxyAnswers?.(ip) ?? []) {
       queueMicrotask(() => this.#step({ kind: "answer", ip, on, mac }));
     }

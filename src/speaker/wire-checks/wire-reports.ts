@@ -3,7 +3,7 @@
 import type { ObjectReference } from "../../model/kube/index.ts";
 import type { EventRecorder } from "../../platform/kube/index.ts";
 import { type Logger, monotonicMs } from "../../platform/process/index.ts";
-import { type Conflict, type CheckResult, isTrouble } from "../../announce/wire-checks/index.ts";
+import { type Conflict, type CheckResult, isFailure } from "../../announce/wire-checks/index.ts";
 import {
   conflictOverEvent,
   conflictEvent,
@@ -45,22 +45,22 @@ export class WireReports {
     this.#recordOf(ip, event);
   }
 
-  /** Reports a conflict that is known without a question on the network. */
+  /** Reports a conflict that is known without a request on the network. */
   setupConflict(service: string, object: ObjectReference, message: string): void {
     this.#options.logger.warn({ event: "addressConflict", service, msg: message });
     this.#record({ reason: "AddressConflict", message }, [object]);
   }
 
   found(ip: string, result: CheckResult, before: CheckResult | undefined): void {
-    const wasTrouble = before !== undefined && isTrouble(before);
-    if (!wasTrouble && !isTrouble(result)) return;
+    const wasFailure = before !== undefined && isFailure(before);
+    if (!wasFailure && !isFailure(result)) return;
     const { nodeName: self, logger, ownersOf } = this.#options;
     const { seen, answers, otherAnswers, why } = result;
     const owners = ownersOf(ip);
     const macs = [...answers, ...otherAnswers].map(({ mac }) => mac);
     const fields = { event: "wireCheck", ip, owners, seen, macs, ...(why && { why }) };
     const msg = "asked on the wire for an address that another node announces";
-    logger[isTrouble(result) ? "warn" : "info"]({ ...fields, msg });
+    logger[isFailure(result) ? "warn" : "info"]({ ...fields, msg });
     const event = resultEvent(ip, owners, result, self);
     if (event !== undefined) this.#recordOf(ip, event);
   }

@@ -1,11 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { formatAddress, parseAddress } from "../../protocols/ip/index.ts";
-import {
-  type AskingInterface,
-  ETHERTYPE_ARP,
-  ETHERTYPE_IPV6,
-} from "../../protocols/layer2/index.ts";
+import { type AskingInterface, ethertypeArp, ethertypeIpv6 } from "../../protocols/layer2/index.ts";
 import { createLogger } from "../../platform/process/index.ts";
 import { FakeSocket } from "../../../test/support/fake-announcer-sockets.ts";
 import { WireSockets } from "./wire-sockets.ts";
@@ -52,9 +48,9 @@ describe("sockets for wire checks", () => {
     assert.deepEqual(
       sockets.map(({ options }) => [options.interfaceIndex, options.etherType]),
       [
-        [1, ETHERTYPE_ARP],
-        [1, ETHERTYPE_IPV6],
-        [2, ETHERTYPE_IPV6],
+        [1, ethertypeArp],
+        [1, ethertypeIpv6],
+        [2, ethertypeIpv6],
       ],
     );
     assert.equal(wire.ask(parseAddress("192.168.1.240")!), 1);

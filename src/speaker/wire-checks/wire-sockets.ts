@@ -1,13 +1,13 @@
-/** Sends questions about addresses, and receives what other machines send about theirs, on each interface. */
+/** Sends requests about addresses, and receives what other machines send about theirs, on each interface. */
 
 import type { IpAddress } from "../../protocols/ip/index.ts";
 import {
   type AskingInterface,
   canAsk,
-  ETHERTYPE_ARP,
-  ETHERTYPE_IPV6,
+  ethertypeArp,
+  ethertypeIpv6,
   probeFrames,
-  questionFrame,
+  requestFrame,
   type ReceivedFrame,
   sightArp,
   type Sighting,
@@ -15,7 +15,7 @@ import {
 } from "../../protocols/layer2/index.ts";
 import {
   arpSightingFilter,
-  NEIGHBOR_SIGHTING_FILTER,
+  neighborSightingFilter,
   PacketSocket,
   type PacketSocketOptions,
   type SenderRange,
@@ -34,8 +34,8 @@ export interface WireSocketsOptions {
 }
 
 const protocols = [
-  { family: 4, etherType: ETHERTYPE_ARP, sight: sightArp },
-  { family: 6, etherType: ETHERTYPE_IPV6, sight: sightNdp },
+  { family: 4, etherType: ethertypeArp, sight: sightArp },
+  { family: 6, etherType: ethertypeIpv6, sight: sightNdp },
 ] as const;
 
 type Protocol = (typeof protocols)[number];
@@ -65,7 +65,7 @@ export class WireSockets {
   readonly #timers = new NamedTimers<"reopen">(() => this.#openAll());
   #wanted: readonly AskingInterface[] = [];
   #ranges: readonly SenderRange[] = [];
-  #isTroubleLogged = false;
+  #isErrorLogged = false;
 
   constructor(options: WireSocketsOptions) {
     this.#options = options;
@@ -91,10 +91,10 @@ export class WireSockets {
     this.#openAll();
   }
 
-  /** Sends a question for the address on every interface that can, and returns their number. */
+  /** Sends a request for the address on every interface that can, and returns their number. */
   ask(ip: IpAddress): number {
     const names = this.#send(ip, (on) => {
-      const frame = questionFrame(on, ip);
+      const frame = requestFrame(on, ip);
       return frame === undefined ? [] : [frame];
     });
     return names.length;
@@ -136,19 +136,19 @@ export class WireSockets {
   }
 
   #openAll(): void {
-    let isTrouble = false;
+    let hasFailed = false;
     for (const [key, { on, protocol }] of placesOf(this.#wanted)) {
       if (this.#open.has(key)) continue;
       try {
         this.#open.set(key, this.#opened(key, on, protocol));
       } catch (error) {
-        isTrouble = true;
-        this.#logTrouble(on, error as Error);
+        hasFailed = true;
+        this.#logError(on, error as Error);
         this.#timers.set("reopen", 10 * reopenMs);
       }
     }
     // Logged once while it lasts, even if other interfaces change meanwhile.
-    this.#isTroubleLogged = isTrouble;
+    this.#isErrorLogged = hasFailed;
   }
 
   #opened(key: string, on: AskingInterface, protocol: Protocol): Open {
@@ -158,7 +158,7 @@ export class WireSockets {
     const socket = openSocket({
       interfaceIndex: on.index,
       etherType,
-      filter: family === 4 ? arpSightingFilter(this.#ranges) : NEIGHBOR_SIGHTING_FILTER,
+      filter: family === 4 ? arpSightingFilter(this.#ranges) : neighborSightingFilter,
       onFrame: (frame) => this.#take(key, frame),
       onFailure: () => {
         this.#open.delete(key);
@@ -177,9 +177,9 @@ export class WireSockets {
     if (sighting !== undefined) this.#options.onSighting(sighting, open.on);
   }
 
-  #logTrouble({ name }: AskingInterface, error: Error): void {
-    if (this.#isTroubleLogged) return;
-    this.#isTroubleLogged = true;
+  #logError({ name }: AskingInterface, error: Error): void {
+    if (this.#isErrorLogged) return;
+    this.#isErrorLogged = true;
     const msg = "cannot watch the network on this interface, trying again; announcing goes on";
     this.#options.logger.warn({ op: "watchWire", interface: name, error: error.message, msg });
   }

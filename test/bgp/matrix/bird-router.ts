@@ -78,7 +78,7 @@ ${neighbours.map((one) => protocolOf(one, one !== refused)).join("\n")}
 function protocolOf(one: Neighbour, isAccepted: boolean): string {
   const local = routerAddresses[one.address.includes(":") ? 6 : 4];
   const limit =
-    one.mostPrefixes === undefined ? "" : ` import limit ${one.mostPrefixes} action disable;`;
+    one.maxPrefixes === undefined ? "" : ` import limit ${one.maxPrefixes} action disable;`;
   const parts = [
     `local ${local} as ${routerAsn}; neighbor ${one.address} as ${one.asn}; passive on;`,
     "connect delay time 1; error wait time 1, 2;",

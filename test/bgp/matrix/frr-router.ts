@@ -114,8 +114,8 @@ function linesOf(one: Neighbour): string {
     .join("\n");
 }
 
-function familyLinesOf({ address, mostPrefixes }: Neighbour): string {
+function familyLinesOf({ address, maxPrefixes }: Neighbour): string {
   const limit =
-    mostPrefixes === undefined ? "" : `\n  neighbor ${address} maximum-prefix ${mostPrefixes}`;
+    maxPrefixes === undefined ? "" : `\n  neighbor ${address} maximum-prefix ${maxPrefixes}`;
   return `  neighbor ${address} activate${limit}`;
 }

@@ -76,12 +76,12 @@ function tablesOf(one: Neighbour): string {
 ${one.families.map((family) => familyTableOf(family, one)).join("\n")}`;
 }
 
-function familyTableOf(family: 4 | 6, { mostPrefixes = 0, keepsRoutes }: Neighbour): string {
+function familyTableOf(family: 4 | 6, { maxPrefixes = 0, keepsRoutes }: Neighbour): string {
   return `  [[neighbors.afi-safis]]
     [neighbors.afi-safis.config]
       afi-safi-name = "ipv${family}-unicast"
     [neighbors.afi-safis.mp-graceful-restart.config]
       enabled = ${keepsRoutes === true}
     [neighbors.afi-safis.prefix-limit.config]
-      max-prefixes = ${mostPrefixes}`;
+      max-prefixes = ${maxPrefixes}`;
 }

@@ -13,7 +13,7 @@ export interface Neighbour {
   /** The router drops packets that had a router between (RFC 5082). */
   readonly checksTtl?: boolean;
   readonly isMultihop?: boolean;
-  readonly mostPrefixes?: number;
+  readonly maxPrefixes?: number;
   readonly hasBfd?: boolean;
   readonly keepsRoutes?: boolean;
   readonly holdSeconds?: number;
@@ -40,7 +40,7 @@ export const neighbours = [
   { ...usual, name: "far", address: "10.98.0.17", isMultihop: true },
   { ...usual, name: "six", address: "fd00:99::18", families: [6] },
   { ...usual, name: "dual", address: "10.99.0.19", families: [4, 6] },
-  { ...usual, name: "limited", address: "10.99.0.20", mostPrefixes: 2 },
+  { ...usual, name: "limited", address: "10.99.0.20", maxPrefixes: 2 },
   { ...usual, name: "watched", address: "10.99.0.21", hasBfd: true },
   { ...usual, name: "graceful", address: "10.99.0.22", keepsRoutes: true, holdSeconds: 9 },
   { ...usual, name: "brief", address: "10.99.0.23", holdSeconds: 3 },

@@ -7,8 +7,8 @@ import { hint, type LintFinding } from "../lint-finding.ts";
 import { metadataOf, type Manifest } from "../manifest.ts";
 
 /** Limits the search for similar names, which would take minutes for thousands of wrong names. */
-const mostGuesses = 50;
-const mostCompared = 500;
+const maxGuesses = 50;
+const maxCompared = 500;
 
 interface Reference {
   readonly by: Manifest;
@@ -37,7 +37,7 @@ export function referenceHints({ own, all, namespace }: Objects): {
   }
   const peers = peersByAddress(own);
   const meant = new Set<string>();
-  let guessesLeft = mostGuesses;
+  let guessesLeft = maxGuesses;
   const references = [...own.flatMap(namedBySpec), ...all.flatMap(namedByAnnotation)];
   const findings = references.flatMap(({ by, path, value, target }) => {
     const known = names.get(target);
@@ -45,10 +45,10 @@ export function referenceHints({ own, all, namespace }: Objects): {
     guessesLeft -= 1;
     const peer = target === "BGPPeer" ? peers.get(value) : undefined;
     const close =
-      guessesLeft < 0 ? undefined : (peer ?? nearestName(value, [...known].slice(0, mostCompared)));
+      guessesLeft < 0 ? undefined : (peer ?? nearestName(value, [...known].slice(0, maxCompared)));
     if (close !== undefined) meant.add(close);
-    const question = close === undefined ? "" : `; did you mean "${close}"?`;
-    const message = `no ${target} is named ${JSON.stringify(value)}${question}`;
+    const request = close === undefined ? "" : `; did you mean "${close}"?`;
+    const message = `no ${target} is named ${JSON.stringify(value)}${request}`;
     const fix = close === undefined ? `correct the name, or add the ${target}` : `write ${close}`;
     const home = by.kind === "Service" ? "default" : namespace;
     return [hint(by, home, { code: "HINT-2", path, value, message, fix })];

@@ -86,10 +86,10 @@ function generousLexer(): Lexer {
   for (const name of ["parseQuotedScalar", "parseFlowCollection"] as const) {
     const step = steps[name];
     steps[name] = function* () {
-      const least = this.indentNext;
+      const min = this.indentNext;
       this.indentNext = 0;
       const next = yield* step.call(this);
-      this.indentNext = least;
+      this.indentNext = min;
       return next;
     };
   }

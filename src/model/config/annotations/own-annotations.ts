@@ -24,8 +24,8 @@ export interface OwnSetting {
 
 /** A setting whose value is a whole number. */
 export interface NumberSetting extends Pick<OwnSetting, "name" | "code" | "fix"> {
-  readonly least: number;
-  readonly most: number;
+  readonly min: number;
+  readonly max: number;
 }
 
 /** The values and texts of settings that are on or off. */
@@ -154,12 +154,12 @@ export function readNumber(
   setting: NumberSetting,
   report: ObjectReport,
 ): number | undefined {
-  const { name, least, most } = setting;
+  const { name, min, max } = setting;
   const value = ownAnnotations(object)[name];
   if (value === undefined) return undefined;
   const number = typeof value === "string" && /^(0|[1-9]\d*)$/.test(value) ? Number(value) : NaN;
-  if (number >= least && number <= most) return number;
-  const reason = `${JSON.stringify(value)} is no whole number from ${least} to ${most}`;
+  if (number >= min && number <= max) return number;
+  const reason = `${JSON.stringify(value)} is no whole number from ${min} to ${max}`;
   report.add(noEffect(setting, value, reason));
   return undefined;
 }

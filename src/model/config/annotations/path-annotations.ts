@@ -14,16 +14,16 @@ import { Fields } from "../resources/fields.ts";
 export const prependSetting: NumberSetting = {
   name: "metallb-ts/as-path-prepend",
   code: "OWN-20",
-  least: 0,
-  most: 10,
+  min: 0,
+  max: 10,
   fix: 'write how many more times the node repeats its own AS number, such as "3", in quotes',
 };
 
 const medSetting: NumberSetting = {
   name: "metallb-ts/med",
   code: "OWN-21",
-  least: 0,
-  most: 0xffff_ffff,
+  min: 0,
+  max: 0xffff_ffff,
   fix: 'write a number such as "100", in quotes; routers prefer the lowest',
 };
 
@@ -63,7 +63,7 @@ export function standbyPrependsOf(
   peers: readonly Peer[],
   bgpType: string | undefined,
 ): ReadonlyMap<string, number> {
-  const most = new Map<string, number>();
+  const longest = new Map<string, number>();
   const unreported = new ObjectReport("");
   for (const object of objects) {
     const { prepends = 0 } = compilePathAnnotations(object, bgpType, unreported);
@@ -71,8 +71,8 @@ export function standbyPrependsOf(
     const named = new Fields(object.spec, "spec", unreported, "").words("peers");
     for (const { name } of peers) {
       if (named.length > 0 && !named.some(({ text }) => text === name)) continue;
-      most.set(name, Math.max(prepends, most.get(name) ?? 0));
+      longest.set(name, Math.max(prepends, longest.get(name) ?? 0));
     }
   }
-  return most;
+  return longest;
 }

@@ -9,7 +9,7 @@ import type { Fields } from "../resources/fields.ts";
 const ttlSecurityAnnotation = "metallb-ts/ttl-security";
 const sourceAnnotation = "metallb-ts/source";
 /** The router's own packets must have a hop limit above that. */
-const mostHops = 254;
+const maxHops = 254;
 
 const nativeOnly = [
   { name: ttlSecurityAnnotation, code: "OWN-12" },
@@ -40,9 +40,9 @@ function compileTtlSecurity(value: unknown, spec: Fields): Pick<Peer, "ttlSecuri
   if (value === undefined) return {};
   const at = { code: "OWN-12", path: `metadata.annotations.${ttlSecurityAnnotation}`, value };
   const hops = typeof value === "string" && /^[1-9]\d{0,2}$/.test(value) ? Number(value) : Infinity;
-  if (hops > mostHops) {
+  if (hops > maxHops) {
     const message = `${JSON.stringify(value)} is no number of hops, so the annotation has no effect`;
-    const fix = `write "1" for a router on the same link, at most "${mostHops}", in quotes`;
+    const fix = `write "1" for a router on the same link, at most "${maxHops}", in quotes`;
     spec.report.add({ ...at, severity: "warning", message, fix });
     return {};
   }

@@ -44,7 +44,7 @@ type List = (typeof lists)[number][1];
 /** Errors between two objects. They may vanish with other faulty objects, so they are handled last. */
 const conflictCodes: ReadonlySet<string> = new Set(["CFG-26", "CFG-32", "CFG-35", "CFG-64"]);
 /** Solving one conflict may solve others, but each costs a compilation. After so many, all are solved at once. */
-const mostSingleConflicts = 8;
+const maxSingleConflicts = 8;
 
 export interface RemainderOptions extends CompileOptions {
   readonly cache: PoolCache;
@@ -69,7 +69,7 @@ export function compileAroundFaults(
       lists.find(([, list]) => own.some(({ object }) => repair.listOf(object) === list)) ?? [];
     const next =
       first === undefined
-        ? errors.slice(0, conflicts++ < mostSingleConflicts ? 1 : undefined)
+        ? errors.slice(0, conflicts++ < maxSingleConflicts ? 1 : undefined)
         : own.filter(({ object }) => repair.listOf(object) === first);
     for (const [object, ofObject] of Map.groupBy(next, (one) => one.object)) {
       if (!repair.mend(object, ofObject)) return undefined;

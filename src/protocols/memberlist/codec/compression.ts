@@ -6,12 +6,12 @@ import { newCursor, readFields } from "./msgpack/msgpack-reader.ts";
 import { newWriter, writeByte, writeMap, written } from "./msgpack/msgpack-writer.ts";
 import type { DecodeProblem } from "./problem.ts";
 
-const LZW = 0;
+const lzw = 0;
 
 export function compress(bytes: Uint8Array): Uint8Array {
   const writer = newWriter();
   writeByte(writer, messageType.compress);
-  writeMap(writer, compressFields, [LZW, compressLzw(bytes)]);
+  writeMap(writer, compressFields, [lzw, compressLzw(bytes)]);
   return written(writer);
 }
 
@@ -20,7 +20,7 @@ export function decompress(bytes: Uint8Array, limit: number): Uint8Array | Decod
   const cursor = newCursor(bytes, 0, bytes.length);
   const [algorithm, compressed] = readFields(cursor, compressFields);
   if (cursor.fault !== "") return bad(`compressed message: ${cursor.fault}`);
-  if (algorithm !== LZW) return bad(`compression algorithm ${algorithm}`);
+  if (algorithm !== lzw) return bad(`compression algorithm ${algorithm}`);
   const content = decompressLzw(compressed ?? new Uint8Array(0), limit);
   if (content === "corrupt") return bad("compressed data is not LZW");
   if (content === "too-large") {

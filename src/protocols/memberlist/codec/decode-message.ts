@@ -1,5 +1,5 @@
 /** Decodes one message of a packet. */
-import { MAX_META_BYTES } from "./limits.ts";
+import { maxMetaBytes } from "./limits.ts";
 import {
   suspectOrDeadFields,
   ackFields,
@@ -28,7 +28,7 @@ export function decodeMessage(bytes: Uint8Array): DecodedMessage {
   if (cursor.fault !== "") {
     return refuse("undecodable-message", `${message.kind} message: ${cursor.fault}`);
   }
-  if (message.kind === "alive" && message.meta.length > MAX_META_BYTES) {
+  if (message.kind === "alive" && message.meta.length > maxMetaBytes) {
     return refuse("too-large", `alive message: ${message.meta.length} bytes of metadata (ML-123)`);
   }
   return { ok: true, message };

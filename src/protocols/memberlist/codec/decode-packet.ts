@@ -5,7 +5,7 @@ import { decompress } from "./compression.ts";
 import { decodeMessage } from "./decode-message.ts";
 import { decrypt, type Opening } from "./encryption.ts";
 import { labelLength, noLabel } from "./label.ts";
-import { MAX_PACKET_BYTES, MAX_PACKET_NESTING, MAX_PACKET_PARTS } from "./limits.ts";
+import { maxPacketBytes, maxPacketNesting, maxPacketParts } from "./limits.ts";
 import { messageType } from "./message-type.ts";
 import type { PacketMessage } from "./messages.ts";
 import type { DecodeProblem } from "./problem.ts";
@@ -27,7 +27,7 @@ export function decodePacket(bytes: Uint8Array, options: PacketDecoding): Decode
   const unpacking: Unpacking = {
     messages: [],
     problems: [],
-    room: MAX_PACKET_BYTES,
+    room: maxPacketBytes,
     isFull: false,
   };
   const content = removeLayers(bytes, options);
@@ -57,14 +57,14 @@ interface Unpacking {
   readonly problems: DecodeProblem[];
   /** The bytes that compressed contents may still have. */
   room: number;
-  /** MAX_PACKET_PARTS is reached, and the rest is ignored. */
+  /** maxPacketParts is reached, and the rest is ignored. */
   isFull: boolean;
 }
 
 /** A message, a compound or compressed contents, which may contain each other (ML-29). */
 function unpack(unpacking: Unpacking, bytes: Uint8Array, nesting: number): void {
-  if (nesting > MAX_PACKET_NESTING) {
-    const detail = `more than ${MAX_PACKET_NESTING} compounds and compressions in each other`;
+  if (nesting > maxPacketNesting) {
+    const detail = `more than ${maxPacketNesting} compounds and compressions in each other`;
     unpacking.problems.push({ reason: "nested-too-deep", detail });
   } else if (bytes[0] === messageType.compound) {
     unpackParts(unpacking, bytes, nesting);
@@ -84,9 +84,9 @@ function unpackParts(unpacking: Unpacking, bytes: Uint8Array, nesting: number): 
   const { parts, problem } = decodeCompound(bytes);
   for (const part of parts) {
     if (unpacking.isFull) return;
-    if (unpacking.messages.length + unpacking.problems.length >= MAX_PACKET_PARTS) {
+    if (unpacking.messages.length + unpacking.problems.length >= maxPacketParts) {
       unpacking.isFull = true;
-      const detail = `more than ${MAX_PACKET_PARTS} messages in one packet`;
+      const detail = `more than ${maxPacketParts} messages in one packet`;
       unpacking.problems.push({ reason: "too-large", detail });
       return;
     }

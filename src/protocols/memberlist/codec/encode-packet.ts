@@ -1,6 +1,6 @@
 /** Puts messages into datagrams, and adds the layers from the inside out. */
 import { addChecksum } from "./checksum.ts";
-import { encodeCompound, MAX_COMPOUND_PARTS, MAX_PART_BYTES } from "./compound.ts";
+import { encodeCompound, maxCompoundParts, maxPartBytes } from "./compound.ts";
 import { compress } from "./compression.ts";
 import { encrypt } from "./encryption.ts";
 import { addLabel, noLabel } from "./label.ts";
@@ -17,7 +17,7 @@ export interface PacketEncoding {
 }
 
 /** A shorter message would not become smaller, and trying takes as long as all other steps. */
-const FEWEST_COMPRESSED_BYTES = 48;
+const minCompressedBytes = 48;
 
 /**
  * One datagram for one message, and a compound for several. More than 255 messages go into several datagrams (ML-28,
@@ -34,11 +34,11 @@ export function encodePacket(
 }
 
 function groupsOf(messages: readonly Uint8Array[]): Uint8Array[][] {
-  const alone = messages.filter((message) => message.length > MAX_PART_BYTES);
-  const together = messages.filter((message) => message.length <= MAX_PART_BYTES);
+  const alone = messages.filter((message) => message.length > maxPartBytes);
+  const together = messages.filter((message) => message.length <= maxPartBytes);
   const groups = alone.map((message) => [message]);
-  for (let at = 0; at < together.length; at += MAX_COMPOUND_PARTS) {
-    groups.push(together.slice(at, at + MAX_COMPOUND_PARTS));
+  for (let at = 0; at < together.length; at += maxCompoundParts) {
+    groups.push(together.slice(at, at + maxCompoundParts));
   }
   return groups;
 }
@@ -46,7 +46,7 @@ function groupsOf(messages: readonly Uint8Array[]): Uint8Array[][] {
 function addLayers(content: Uint8Array, options: PacketEncoding): Uint8Array {
   const { label = noLabel, nonce } = options;
   let bytes = content;
-  if (options.compresses && bytes.length >= FEWEST_COMPRESSED_BYTES) {
+  if (options.compresses && bytes.length >= minCompressedBytes) {
     const compressed = compress(bytes);
     if (compressed.length < bytes.length) bytes = compressed;
   }

@@ -1,7 +1,7 @@
 /** Encodes one message for a stream: compression, encrypted frame and label, from the inside out. */
 import { compress } from "./compression.ts";
 import { encodeStreamMessage } from "./encode-message.ts";
-import { encrypt, ENCRYPTION_OVERHEAD } from "./encryption.ts";
+import { encrypt, encryptionOverhead } from "./encryption.ts";
 import { addLabel, noLabel } from "./label.ts";
 import type { Message } from "./messages.ts";
 import { frameHeader, joined } from "./stream-frame.ts";
@@ -23,7 +23,7 @@ export function encodeStream(message: Message, options: StreamEncoding): Uint8Ar
   if (options.compresses) bytes = compress(bytes);
   const key = options.keys[0];
   if (key !== undefined) {
-    const header = frameHeader(bytes.length + ENCRYPTION_OVERHEAD);
+    const header = frameHeader(bytes.length + encryptionOverhead);
     const additionalData = joined(header, label);
     bytes = joined(header, encrypt(bytes, { key, nonce, additionalData }));
   }

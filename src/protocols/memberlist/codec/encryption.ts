@@ -2,13 +2,13 @@
 import { type CipherGCMTypes, createCipheriv, createDecipheriv } from "node:crypto";
 
 /** The version without padding. Version 0 pads to whole blocks (ML-41). */
-const VERSION = 1;
-const NONCE_BYTES = 12;
-const TAG_BYTES = 16;
-const BLOCK_BYTES = 16;
-const CIPHERTEXT_AT = 1 + NONCE_BYTES;
+const version = 1;
+const nonceBytes = 12;
+const tagBytes = 16;
+const blockBytes = 16;
+const ciphertextAt = 1 + nonceBytes;
 /** The bytes that encryption adds to a packet (ML-41). */
-export const ENCRYPTION_OVERHEAD = CIPHERTEXT_AT + TAG_BYTES;
+export const encryptionOverhead = ciphertextAt + tagBytes;
 
 export interface Sealing {
   readonly key: Uint8Array;
@@ -26,15 +26,15 @@ export interface Opening {
 
 export function encrypt(bytes: Uint8Array, sealing: Sealing): Uint8Array {
   const { key, additionalData } = sealing;
-  const nonce = sealing.nonce(NONCE_BYTES);
+  const nonce = sealing.nonce(nonceBytes);
   const cipher = createCipheriv(cipherOf(key), key, nonce);
   cipher.setAAD(additionalData);
-  const sealed = new Uint8Array(bytes.length + ENCRYPTION_OVERHEAD);
-  sealed[0] = VERSION;
+  const sealed = new Uint8Array(bytes.length + encryptionOverhead);
+  sealed[0] = version;
   sealed.set(nonce, 1);
-  sealed.set(cipher.update(bytes), CIPHERTEXT_AT);
+  sealed.set(cipher.update(bytes), ciphertextAt);
   cipher.final();
-  sealed.set(cipher.getAuthTag(), CIPHERTEXT_AT + bytes.length);
+  sealed.set(cipher.getAuthTag(), ciphertextAt + bytes.length);
   return sealed;
 }
 
@@ -45,8 +45,8 @@ export function decrypt(
   additionalData: Uint8Array,
 ): Uint8Array | undefined {
   const isPadded = bytes[0] === 0;
-  const least = ENCRYPTION_OVERHEAD + (isPadded ? BLOCK_BYTES : 0);
-  if (bytes.length < least || bytes[0]! > VERSION) return undefined;
+  const min = encryptionOverhead + (isPadded ? blockBytes : 0);
+  if (bytes.length < min || bytes[0]! > version) return undefined;
   for (const key of keys) {
     const opened = open(bytes, key, additionalData);
     if (opened === undefined) continue;
@@ -57,12 +57,12 @@ export function decrypt(
 }
 
 function open(bytes: Uint8Array, key: Uint8Array, additionalData: Uint8Array): Buffer | undefined {
-  const nonce = bytes.subarray(1, CIPHERTEXT_AT);
-  const tagAt = bytes.length - TAG_BYTES;
-  const decipher = createDecipheriv(cipherOf(key), key, nonce, { authTagLength: TAG_BYTES });
+  const nonce = bytes.subarray(1, ciphertextAt);
+  const tagAt = bytes.length - tagBytes;
+  const decipher = createDecipheriv(cipherOf(key), key, nonce, { authTagLength: tagBytes });
   decipher.setAAD(additionalData);
   decipher.setAuthTag(bytes.subarray(tagAt));
-  const opened = decipher.update(bytes.subarray(CIPHERTEXT_AT, tagAt));
+  const opened = decipher.update(bytes.subarray(ciphertextAt, tagAt));
   try {
     decipher.final();
     return opened;
@@ -74,7 +74,7 @@ function open(bytes: Uint8Array, key: Uint8Array, additionalData: Uint8Array): B
 /** PKCS#7. The length of the padding comes from the peer, and may be larger than the data (ML-42). */
 function withoutPadding(bytes: Uint8Array): Uint8Array | undefined {
   const padding = bytes.at(-1) ?? 0;
-  if (padding < 1 || padding > BLOCK_BYTES || padding > bytes.length) return undefined;
+  if (padding < 1 || padding > blockBytes || padding > bytes.length) return undefined;
   return bytes.subarray(0, bytes.length - padding);
 }
 

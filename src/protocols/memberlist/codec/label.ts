@@ -2,22 +2,22 @@
 import { messageType } from "./message-type.ts";
 import type { DecodeProblem } from "./problem.ts";
 
-const HEADER_BYTES = 2;
+const headerBytes = 2;
 export const noLabel = new Uint8Array(0);
 
 /** The length of the header. */
 export function labelOverhead(label: Uint8Array = noLabel): number {
-  return label.length === 0 ? 0 : HEADER_BYTES + label.length;
+  return label.length === 0 ? 0 : headerBytes + label.length;
 }
 
 /** The bytes with the header before them. The configuration makes sure that labels have at most 255 bytes (ML-124). */
 export function addLabel(bytes: Uint8Array, label: Uint8Array = noLabel): Uint8Array {
   if (label.length === 0) return bytes;
-  const labelled = new Uint8Array(HEADER_BYTES + label.length + bytes.length);
+  const labelled = new Uint8Array(headerBytes + label.length + bytes.length);
   labelled[0] = messageType.label;
   labelled[1] = label.length;
-  labelled.set(label, HEADER_BYTES);
-  labelled.set(bytes, HEADER_BYTES + label.length);
+  labelled.set(label, headerBytes);
+  labelled.set(bytes, headerBytes + label.length);
   return labelled;
 }
 
@@ -33,14 +33,14 @@ export function labelLength(
   if (bytes[0] !== messageType.label) {
     return label.length === 0 ? 0 : mismatch("a label is configured, the peer sent none");
   }
-  if (bytes.length < HEADER_BYTES) return undefined;
+  if (bytes.length < headerBytes) return undefined;
   const length = bytes[1]!;
   if (length === 0) return { reason: "bad-label", detail: "the label header is empty" };
   if (label.length === 0) return mismatch("no label is configured, the peer sent one");
   if (length !== label.length) return mismatch("the label of the peer is another one");
-  const end = HEADER_BYTES + length;
+  const end = headerBytes + length;
   if (bytes.length < end) return undefined;
-  const isEqual = label.every((byte, index) => byte === bytes[HEADER_BYTES + index]);
+  const isEqual = label.every((byte, index) => byte === bytes[headerBytes + index]);
   return isEqual ? end : mismatch("the label of the peer is another one");
 }
 

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import * as fc from "fast-check";
 import { compressLzw, decompressLzw } from "./lzw.ts";
 
-const LIMIT = 1 << 22;
+const roomyLimit = 1 << 22;
 
 /** Bytes from a fixed generator. With few different values long strings repeat; with 256 hardly any does. */
 function noise(length: number, values: number, seed = 1): Uint8Array {
@@ -40,7 +40,7 @@ describe("LZW", () => {
         fc.oneof(fc.uint8Array({ maxLength: 2000 }), fc.array(fc.nat(2), { maxLength: 2000 })),
         (any) => {
           const bytes = Uint8Array.from(any);
-          assert.deepEqual(decompressLzw(compressLzw(bytes), LIMIT), bytes);
+          assert.deepEqual(decompressLzw(compressLzw(bytes), roomyLimit), bytes);
         },
       ),
     );
@@ -53,7 +53,9 @@ describe("LZW", () => {
         const counting = Uint8Array.from({ length }, (_, at) => (at * (1 + (at >> 8))) & 0xff);
         for (const bytes of [noise(length, 256), counting]) {
           const compressed = compressLzw(bytes);
-          assert.ok(Buffer.compare(decompressLzw(compressed, LIMIT) as Uint8Array, bytes) === 0);
+          assert.ok(
+            Buffer.compare(decompressLzw(compressed, roomyLimit) as Uint8Array, bytes) === 0,
+          );
         }
       }
     }
@@ -62,7 +64,7 @@ describe("LZW", () => {
   it("ML-30: gives back data that fills the table many times", () => {
     for (const values of [1, 2, 3, 16, 64, 256]) {
       const bytes = noise(200_000, values);
-      const restored = decompressLzw(compressLzw(bytes), LIMIT) as Uint8Array;
+      const restored = decompressLzw(compressLzw(bytes), roomyLimit) as Uint8Array;
       assert.ok(Buffer.compare(restored, bytes) === 0, `${values} values`);
     }
   });
@@ -74,17 +76,20 @@ describe("LZW", () => {
       [258, 9] as [number, number],
     ];
     const end: [number, number] = [257, 9];
-    assert.deepEqual(decompressLzw(codes(...data, end), LIMIT), text("abab"));
-    assert.deepEqual(decompressLzw(codes([256, 9], ...data, end), LIMIT), text("abab"));
-    assert.deepEqual(decompressLzw(codes([256, 9], [256, 9], ...data, end), LIMIT), text("abab"));
+    assert.deepEqual(decompressLzw(codes(...data, end), roomyLimit), text("abab"));
+    assert.deepEqual(decompressLzw(codes([256, 9], ...data, end), roomyLimit), text("abab"));
+    assert.deepEqual(
+      decompressLzw(codes([256, 9], [256, 9], ...data, end), roomyLimit),
+      text("abab"),
+    );
     const letters = [97, 98, 97, 98].map((code): [number, number] => [code, 9]);
-    assert.deepEqual(decompressLzw(codes(...letters, end), LIMIT), text("abab"));
+    assert.deepEqual(decompressLzw(codes(...letters, end), roomyLimit), text("abab"));
     assert.notDeepEqual(compressLzw(text("abab")), codes(...letters, end));
   });
 
   it("ML-30: takes the string that is only being made", () => {
     assert.deepEqual(
-      decompressLzw(codes([97, 9], [258, 9], [259, 9], [257, 9]), LIMIT),
+      decompressLzw(codes([97, 9], [258, 9], [259, 9], [257, 9]), roomyLimit),
       text("aaaaaa"),
     );
   });
@@ -98,17 +103,17 @@ describe("LZW", () => {
       [258, 9],
       [257, 9],
     ];
-    assert.deepEqual(decompressLzw(codes(...list), LIMIT), text("abccc"));
+    assert.deepEqual(decompressLzw(codes(...list), roomyLimit), text("abccc"));
   });
 
   it("ML-32: refuses numbers that no string has yet, and data without its end", () => {
-    assert.equal(decompressLzw(codes([258, 9], [257, 9]), LIMIT), "corrupt");
-    assert.equal(decompressLzw(codes([97, 9], [259, 9], [257, 9]), LIMIT), "corrupt");
-    assert.equal(decompressLzw(codes([97, 9], [98, 9]), LIMIT), "corrupt");
-    assert.equal(decompressLzw(new Uint8Array(0), LIMIT), "corrupt");
+    assert.equal(decompressLzw(codes([258, 9], [257, 9]), roomyLimit), "corrupt");
+    assert.equal(decompressLzw(codes([97, 9], [259, 9], [257, 9]), roomyLimit), "corrupt");
+    assert.equal(decompressLzw(codes([97, 9], [98, 9]), roomyLimit), "corrupt");
+    assert.equal(decompressLzw(new Uint8Array(0), roomyLimit), "corrupt");
     const whole = compressLzw(noise(3000, 7));
     for (let length = 0; length < whole.length - 1; length += 97) {
-      assert.equal(decompressLzw(whole.subarray(0, length), LIMIT), "corrupt");
+      assert.equal(decompressLzw(whole.subarray(0, length), roomyLimit), "corrupt");
     }
   });
 
@@ -123,7 +128,8 @@ describe("LZW", () => {
       list.push([byte, Math.min(12, Math.max(9, Math.floor(Math.log2(next)) + 1))]);
     }
     assert.ok(
-      Buffer.compare(decompressLzw(codes(...list, [257, 12]), LIMIT) as Uint8Array, bytes) === 0,
+      Buffer.compare(decompressLzw(codes(...list, [257, 12]), roomyLimit) as Uint8Array, bytes) ===
+        0,
     );
   });
 

@@ -1,13 +1,13 @@
 /** LZW as in GIF: least significant bit first, literals of 8 bits, codes of 9 to 12 bits (ML-30, ML-31). */
 
-const CLEAR = 256;
-const END = 257;
+const clear = 256;
+const end = 257;
 /** The number of the first string after a clear code. */
-const FIRST = 258;
-const MIN_WIDTH = 9;
-const MAX_WIDTH = 12;
+const first = 258;
+const minWidth = 9;
+const maxWidth = 12;
 /** The encoder uses the numbers below this one, and then clears its table. */
-const LAST = 4095;
+const last = 4095;
 
 /** Writes codes as bits, the least significant first. */
 interface BitWriter {
@@ -56,7 +56,7 @@ class StringTable {
 
   constructor(inputBytes: number) {
     // At most half full, so that searches are short. A large table would not pay for a small packet.
-    const strings = Math.min(inputBytes, LAST);
+    const strings = Math.min(inputBytes, last);
     this.slots = new Uint32Array(2 ** Math.ceil(Math.log2(2 * strings + 2)));
     this.mask = this.slots.length - 1;
   }
@@ -74,12 +74,12 @@ class StringTable {
 /** Begins with a clear code, like the newest version of memberlist. All versions accept that. */
 export function compressLzw(bytes: Uint8Array): Uint8Array {
   // A code has at most 12 bits. There is at most one for each byte, and one clear code for 3837 of them.
-  const room = Math.ceil(((bytes.length + Math.ceil(bytes.length / 3000) + 3) * MAX_WIDTH) / 8);
+  const room = Math.ceil(((bytes.length + Math.ceil(bytes.length / 3000) + 3) * maxWidth) / 8);
   const writer: BitWriter = { bytes: new Uint8Array(room), size: 0, held: 0, heldBits: 0 };
   const table = new StringTable(bytes.length);
-  let highest = END;
-  let width = MIN_WIDTH;
-  writeCode(writer, CLEAR, width);
+  let highest = end;
+  let width = minWidth;
+  writeCode(writer, clear, width);
   let prefix = bytes[0] ?? -1;
   for (let at = 1; at <= bytes.length; at += 1) {
     const key = (prefix << 8) | (bytes[at] ?? 0);
@@ -92,18 +92,18 @@ export function compressLzw(bytes: Uint8Array): Uint8Array {
     // This also happens after the last code, so the end code may be wider than that one, or follow a clear code
     // (ML-31).
     highest += 1;
-    if (highest === LAST) {
-      writeCode(writer, CLEAR, width);
+    if (highest === last) {
+      writeCode(writer, clear, width);
       table.slots.fill(0);
-      highest = END;
-      width = MIN_WIDTH;
+      highest = end;
+      width = minWidth;
     } else {
       if (highest === 2 ** width) width += 1;
       if (slot >= 0) table.slots[slot] = ((key << 12) | highest) >>> 0;
     }
     prefix = bytes[at] ?? -1;
   }
-  writeCode(writer, END, width);
+  writeCode(writer, end, width);
   if (writer.heldBits > 0) writer.bytes[writer.size++] = writer.held;
   return writer.bytes.slice(0, writer.size);
 }
@@ -132,22 +132,22 @@ function decode(
   const input: BitReader = { bytes, at: 0, held: 0, heldBits: 0 };
   const strings = new StringPlaces(bytes.length);
   let size = 0;
-  let width = MIN_WIDTH;
+  let width = minWidth;
   for (;;) {
     const code = readCode(input, width);
-    if (code === END) return size;
-    if (code === CLEAR) {
+    if (code === end) return size;
+    if (code === clear) {
       strings.clear();
-      width = MIN_WIDTH;
+      width = minWidth;
       continue;
     }
     strings.add();
     if (code < 0 || code >= strings.next) return "corrupt";
-    if (strings.next === 1 << width && width < MAX_WIDTH) width += 1;
-    const length = code < CLEAR ? 1 : strings.lengths[code]!;
+    if (strings.next === 1 << width && width < maxWidth) width += 1;
+    const length = code < clear ? 1 : strings.lengths[code]!;
     if (size + length > limit) return "too-large";
     if (output !== undefined) {
-      if (code < CLEAR) output[size] = code;
+      if (code < clear) output[size] = code;
       else copyForward(output, strings.starts[code]!, size, length);
     }
     strings.lastStart = size;
@@ -163,24 +163,24 @@ function decode(
 class StringPlaces {
   readonly starts: Uint32Array;
   readonly lengths: Uint16Array;
-  next = FIRST;
+  next = first;
   lastStart = -1;
   lastLength = 0;
 
   constructor(inputBytes: number) {
-    const room = Math.min(LAST + 1, FIRST + inputBytes);
+    const room = Math.min(last + 1, first + inputBytes);
     this.starts = new Uint32Array(room);
     this.lengths = new Uint16Array(room);
   }
 
   clear(): void {
-    this.next = FIRST;
+    this.next = first;
     this.lastStart = -1;
   }
 
   /** Gives the next free number to the last string and the next byte. */
   add(): void {
-    if (this.lastStart < 0 || this.next > LAST) return;
+    if (this.lastStart < 0 || this.next > last) return;
     this.starts[this.next] = this.lastStart;
     this.lengths[this.next] = this.lastLength + 1;
     this.next += 1;

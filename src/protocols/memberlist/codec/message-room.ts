@@ -1,12 +1,12 @@
 /** How much gossip fits into a packet (ML-93). */
-import { ENCRYPTION_OVERHEAD } from "./encryption.ts";
+import { encryptionOverhead } from "./encryption.ts";
 import { labelOverhead } from "./label.ts";
 
 /** UDPBufferSize of MetalLB speakers (ML-4). */
-const PACKET_BYTES = 1400;
+const defaultPacketBytes = 1400;
 /** The type and the number of parts. The length of each part is counted with the part. */
-const COMPOUND_BYTES = 2;
-const PART_LENGTH_BYTES = 2;
+const compoundBytes = 2;
+const partLengthBytes = 2;
 
 export interface RoomSettings {
   /** UDPBufferSize; 1400 if absent (ML-4). */
@@ -17,9 +17,9 @@ export interface RoomSettings {
 
 /** The room for gossip in a packet of its own. A message takes `messageCost` of it. */
 export function gossipRoom(settings: RoomSettings): number {
-  const { packetBytes = PACKET_BYTES, label, isEncrypted } = settings;
-  const encryption = isEncrypted ? ENCRYPTION_OVERHEAD : 0;
-  return packetBytes - COMPOUND_BYTES - labelOverhead(label) - encryption;
+  const { packetBytes = defaultPacketBytes, label, isEncrypted } = settings;
+  const encryption = isEncrypted ? encryptionOverhead : 0;
+  return packetBytes - compoundBytes - labelOverhead(label) - encryption;
 }
 
 /** The room for gossip beside a ping, indirect ping, ack or nack. The length of that message is in the compound too. */
@@ -28,5 +28,5 @@ export function piggybackRoom(settings: RoomSettings, message: Uint8Array): numb
 }
 
 export function messageCost(message: Uint8Array): number {
-  return message.length + PART_LENGTH_BYTES;
+  return message.length + partLengthBytes;
 }

@@ -1,11 +1,6 @@
 /** Reads the message of a stream after label, encryption and compression are removed (ML-70, ML-75, ML-76, ML-27d). */
 import { readAck, readPing, readPushPullNode } from "./decode-message.ts";
-import {
-  MAX_FRAME_BYTES,
-  MAX_META_BYTES,
-  MAX_PUSH_PULL_NODES,
-  MAX_STREAM_BYTES,
-} from "./limits.ts";
+import { maxFrameBytes, maxMetaBytes, maxPushPullNodes, maxStreamBytes } from "./limits.ts";
 import { errorFields, pushPullHeaderFields, userHeaderFields } from "./message-fields.ts";
 import { messageType } from "./message-type.ts";
 import type { PushPullNode, StreamMessage } from "./messages.ts";
@@ -56,10 +51,10 @@ export function* wholeMap(
 ): Generator<undefined, Cursor | DecodeProblem> {
   const scan: Scan = { at, pending: 1 };
   for (;;) {
-    const found = scanValues(scan, buffer.bytes, buffer.size, MAX_STREAM_BYTES);
+    const found = scanValues(scan, buffer.bytes, buffer.size, maxStreamBytes);
     if (found === "done") return newCursor(buffer.bytes, at, scan.at);
     if (found === "bad") return undecodable("not msgpack");
-    if (found === "too-large") return tooLarge("a map", MAX_STREAM_BYTES);
+    if (found === "too-large") return tooLarge("a map", maxStreamBytes);
     yield;
   }
 }
@@ -77,8 +72,8 @@ function* readPushPull(
   const [count, userStateLength, isJoin] = readFields(cursor, pushPullHeaderFields);
   if (cursor.fault !== "") return undecodable(cursor.fault);
   if (count < 0 || userStateLength < 0) return undecodable("a negative length");
-  if (count > MAX_PUSH_PULL_NODES) return tooLarge(`${count} nodes`, MAX_PUSH_PULL_NODES);
-  if (userStateLength > MAX_FRAME_BYTES) return tooLarge("the user state", MAX_FRAME_BYTES);
+  if (count > maxPushPullNodes) return tooLarge(`${count} nodes`, maxPushPullNodes);
+  if (userStateLength > maxFrameBytes) return tooLarge("the user state", maxFrameBytes);
   const nodes: PushPullNode[] = [];
   let at = cursor.end;
   while (nodes.length < count) {
@@ -86,7 +81,7 @@ function* readPushPull(
     if ("reason" in place) return place;
     const node = readPushPullNode(place);
     if (place.fault !== "") return undecodable(`node ${nodes.length + 1}: ${place.fault}`);
-    if (node.meta.length > MAX_META_BYTES) return tooLarge("a node's metadata", MAX_META_BYTES);
+    if (node.meta.length > maxMetaBytes) return tooLarge("a node's metadata", maxMetaBytes);
     nodes.push(node);
     at = place.end;
   }
@@ -103,7 +98,7 @@ function* readUser(
   const [length] = readFields(cursor, userHeaderFields);
   if (cursor.fault !== "") return undecodable(cursor.fault);
   if (length < 0) return undecodable("a negative length");
-  if (length > MAX_FRAME_BYTES) return tooLarge("a user message", MAX_FRAME_BYTES);
+  if (length > maxFrameBytes) return tooLarge("a user message", maxFrameBytes);
   return { kind: "user-stream", payload: yield* payloadAt(buffer, cursor.end, length) };
 }
 

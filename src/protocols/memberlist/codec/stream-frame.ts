@@ -1,14 +1,14 @@
 /** The frame of an encrypted stream: type, length, and encrypted contents (ML-44). */
 import { decrypt, type Opening } from "./encryption.ts";
-import { MAX_FRAME_BYTES } from "./limits.ts";
+import { maxFrameBytes } from "./limits.ts";
 import { messageType } from "./message-type.ts";
 import type { DecodeProblem } from "./problem.ts";
 import { type StreamBuffer, waitFor } from "./stream-buffer.ts";
 
-const HEADER_BYTES = 5;
+const headerBytes = 5;
 
 export function frameHeader(length: number): Uint8Array {
-  const header = new Uint8Array(HEADER_BYTES);
+  const header = new Uint8Array(headerBytes);
   header[0] = messageType.encrypt;
   new DataView(header.buffer).setUint32(1, length);
   return header;
@@ -20,16 +20,16 @@ export function* readFrame(
   at: number,
   secrets: Opening & { label: Uint8Array },
 ): Generator<undefined, Uint8Array | DecodeProblem> {
-  yield* waitFor(buffer, at + HEADER_BYTES);
-  const header = buffer.bytes.slice(at, at + HEADER_BYTES);
+  yield* waitFor(buffer, at + headerBytes);
+  const header = buffer.bytes.slice(at, at + headerBytes);
   const length = new DataView(header.buffer).getUint32(1);
-  if (length > MAX_FRAME_BYTES) {
-    const detail = `an encrypted frame of ${length} bytes, at most ${MAX_FRAME_BYTES} (ML-120)`;
+  if (length > maxFrameBytes) {
+    const detail = `an encrypted frame of ${length} bytes, at most ${maxFrameBytes} (ML-120)`;
     return { reason: "too-large", detail };
   }
-  const end = at + HEADER_BYTES + length;
+  const end = at + headerBytes + length;
   yield* waitFor(buffer, end);
-  const sealed = buffer.bytes.subarray(at + HEADER_BYTES, end);
+  const sealed = buffer.bytes.subarray(at + headerBytes, end);
   const opened = decrypt(sealed, secrets, joined(header, secrets.label));
   return opened ?? { reason: "decrypt-failed", detail: "no key opens the stream" };
 }

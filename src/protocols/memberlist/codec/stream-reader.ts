@@ -2,7 +2,7 @@
 import { decompress } from "./compression.ts";
 import type { Opening } from "./encryption.ts";
 import { labelLength, noLabel } from "./label.ts";
-import { MAX_STREAM_BYTES } from "./limits.ts";
+import { maxStreamBytes } from "./limits.ts";
 import { messageType } from "./message-type.ts";
 import type { StreamMessage } from "./messages.ts";
 import type { DecodeProblem, ProblemReason } from "./problem.ts";
@@ -38,11 +38,11 @@ export class StreamReader {
 
   push(chunk: Uint8Array): StreamRead {
     if (this.result.kind !== "more") return this.result;
-    append(this.buffer, chunk, MAX_STREAM_BYTES);
+    append(this.buffer, chunk, maxStreamBytes);
     const step = this.reading.next();
     if (step.done === true) this.finish(step.value);
-    else if (this.buffer.size === MAX_STREAM_BYTES) {
-      const detail = `a stream of more than ${MAX_STREAM_BYTES} bytes (ML-121)`;
+    else if (this.buffer.size === maxStreamBytes) {
+      const detail = `a stream of more than ${maxStreamBytes} bytes (ML-121)`;
       this.finish({ reason: "too-large", detail });
     }
     return this.result;
@@ -105,7 +105,7 @@ function* readCompressed(
   if (buffer.bytes[at] !== messageType.compress) return yield* readContent(buffer, at);
   const map = yield* wholeMap(buffer, at + 1);
   if ("reason" in map) return map;
-  const content = decompress(buffer.bytes.subarray(at + 1, map.end), MAX_STREAM_BYTES);
+  const content = decompress(buffer.bytes.subarray(at + 1, map.end), maxStreamBytes);
   if (!(content instanceof Uint8Array)) return content;
   return readWhole(readContent(wholeBuffer(content), 0));
 }

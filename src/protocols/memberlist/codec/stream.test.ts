@@ -5,7 +5,7 @@ import { anyStreamMessage } from "../../../../test/support/memberlist-messages.t
 import { compress } from "./compression.ts";
 import { encodeMessage, encodeStreamMessage } from "./encode-message.ts";
 import { encodeStream, type StreamEncoding } from "./encode-stream.ts";
-import { encrypt, ENCRYPTION_OVERHEAD } from "./encryption.ts";
+import { encrypt, encryptionOverhead } from "./encryption.ts";
 import type { PushPull, StreamMessage } from "./messages.ts";
 import { frameHeader } from "./stream-frame.ts";
 import { type StreamDecoding, type StreamRead, StreamReader } from "./stream-reader.ts";
@@ -16,7 +16,7 @@ const blue = new TextEncoder().encode("blue");
 const nonce = (length: number): Uint8Array => new Uint8Array(length).fill(9);
 const plainly: StreamEncoding = { keys: [], compresses: false, nonce };
 const openly: StreamDecoding = { keys: [], verifiesIncoming: true };
-const MIB = 1024 * 1024;
+const mib = 1024 * 1024;
 
 const ping: StreamMessage = { kind: "ping", seqNo: 5, node: "node-a" };
 
@@ -236,7 +236,7 @@ describe("streams", () => {
   });
 
   it("ML-121: a compressed bomb is refused", () => {
-    const bomb = compress(new Uint8Array(40 * MIB + 1));
+    const bomb = compress(new Uint8Array(40 * mib + 1));
     assert.ok(bomb.length < 70_000);
     assert.equal(reason(bomb), "too-large");
   });
@@ -253,7 +253,7 @@ describe("streams", () => {
 
 /** A stream whose frame holds any content. */
 function sealedStream(content: Uint8Array, options: Pick<StreamEncoding, "keys" | "nonce">) {
-  const header = frameHeader(content.length + ENCRYPTION_OVERHEAD);
+  const header = frameHeader(content.length + encryptionOverhead);
   const sealing = { key: options.keys[0]!, nonce: options.nonce, additionalData: header };
   return Buffer.concat([header, encrypt(content, sealing)]);
 }

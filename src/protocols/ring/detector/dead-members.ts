@@ -25,7 +25,7 @@ const attemptIntervalMs = 150;
 const maxAttemptsPerHeartbeat = 3;
 /**
  * With every other heartbeat, so that a member that comes back is reached within 0.4 s. The kernel asks for its
- * hardware address only once a second. Each question is a broadcast, so after an hour the kernel's own questions have
+ * hardware address only once a second. Each request is a broadcast, so after an hour the kernel's own requests have
  * to do.
  */
 const resolveIntervalMs = 350;

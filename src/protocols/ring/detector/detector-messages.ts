@@ -110,10 +110,10 @@ export function decodeDetectorMessage(bytes: Uint8Array): DetectorMessage | unde
   if (kind === "counted-dead") return { kind, name, incarnation: number };
   if (!about) return undefined;
   if (kind !== "question" && kind !== "answer") return { kind, name, about };
-  const question = { name, id: number, about };
+  const request = { name, id: number, about };
   return kind === "question"
-    ? { kind, ...question }
-    : { kind, ...question, isReachable: flags === 1 };
+    ? { kind, ...request }
+    : { kind, ...request, isReachable: flags === 1 };
 }
 
 function heartbeatOf(bytes: Uint8Array, name: string): DetectorMessage {

@@ -41,7 +41,7 @@ export interface DetectorTools {
   readonly failoverMs?: number | undefined;
   /** Whether this speaker has heard nobody for a while. */
   isDeaf?(nowMs: number): boolean;
-  /** Whether the member's node did not answer the questions that go with pings, or was not asked lately. */
+  /** Whether the member's node did not answer the requests that go with pings, or was not asked lately. */
   isNodeDoubted?(name: string, nowMs: number): boolean;
   /** Whether the death of the member would move the addresses of a node that answers. */
   isDeathHarmful?(name: string, nowMs: number): boolean;

@@ -231,7 +231,7 @@ export class Detector {
       case "heartbeat":
         return [...notified, ...this.#onAnyHeartbeat(message, from, nowMs)];
       case "question":
-        return [...notified, ...this.#inquiries.onQuestion(message, nowMs)];
+        return [...notified, ...this.#inquiries.onRequest(message, nowMs)];
       case "answer":
         if (!this.#inquiries.isAwaited(message)) return notified;
         return message.isReachable
@@ -348,7 +348,7 @@ export class Detector {
     this.#claimChecksums.forget(name);
   }
 
-  /** The member is alive. That ends an inquiry about it, and answers the questions of other members. */
+  /** The member is alive. That ends an inquiry about it, and answers the requests of other members. */
   #onAlive(name: string, nowMs: number): DetectorCommand[] {
     return [...this.#inquiries.onAlive(name), ...this.#clear(name, nowMs)];
   }

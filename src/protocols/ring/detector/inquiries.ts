@@ -1,4 +1,4 @@
-/** Inquiries about silent members: asks other members, answers their questions, and finds the result. */
+/** Inquiries about silent members: asks other members, answers their requests, and finds the result. */
 
 import { type GossipCommand, isUsable, type Member } from "../../memberlist/index.ts";
 import type { AckTimes } from "./ack-times.ts";
@@ -27,8 +27,8 @@ import {
 import type { WatchedMembers } from "./watched-members.ts";
 import { watchersOf } from "../watchers.ts";
 
-/** A question of another member that this speaker has not answered yet. */
-interface Question {
+/** A request of another member that this speaker has not answered yet. */
+interface Request {
   readonly from: string;
   readonly id: number;
   readonly about: string;
@@ -38,12 +38,12 @@ interface Question {
 }
 
 /** A member that is asked sends this many pings before it answers that the silent member is unreachable. */
-const pingsPerQuestion = 5;
+const pingsPerRequest = 5;
 const maxAskedMembers = 3;
-/** Further questions get no answer. */
-const maxQuestions = 256;
+/** Further requests get no answer. */
+const maxRequests = 256;
 const inquiryPrefix = "inquiry-";
-const questionPrefix = "question-";
+const requestPrefix = "question-";
 
 /** The result of an inquiry. `metallb members` shows these fields under their names. */
 export interface InquiryOutcome {
@@ -60,7 +60,7 @@ export class Inquiries {
   readonly #watched: WatchedMembers;
   readonly #ackTimes: AckTimes;
   readonly #inquiries = new Map<string, Inquiry>();
-  readonly #questions = new Map<string, Question>();
+  readonly #requests = new Map<string, Request>();
   #nextId: number;
 
   constructor(tools: DetectorTools, watched: WatchedMembers, ackTimes: AckTimes) {
@@ -169,31 +169,31 @@ export class Inquiries {
   }
 
   /** Another member asks about `about`. This speaker pings it, and answers when it knows the result. */
-  onQuestion(
+  onRequest(
     message: Extract<DetectorMessage, { kind: "question" }>,
     nowMs: number,
   ): GossipCommand[] {
     const { name: from, id, about } = message;
-    const intervalMs = helperPingMs(this.#ackTimes.worstMs(about)) / pingsPerQuestion;
-    const pingsLeft = pingsPerQuestion - 1;
-    const question = { from, id, about, pingsLeft, pingIntervalMs: intervalMs };
-    const key = `${questionPrefix}${from}-${id}`;
-    // The member repeats its question, and the answer to the first one will come.
-    if (this.#questions.has(key)) return [];
+    const intervalMs = helperPingMs(this.#ackTimes.worstMs(about)) / pingsPerRequest;
+    const pingsLeft = pingsPerRequest - 1;
+    const request = { from, id, about, pingsLeft, pingIntervalMs: intervalMs };
+    const key = `${requestPrefix}${from}-${id}`;
+    // The member repeats its request, and the answer to the first one will come.
+    if (this.#requests.has(key)) return [];
     if (this.#watched.isSilent(about, nowMs) || !this.#isUsable(about)) {
-      return this.#answer(question, false);
+      return this.#answer(request, false);
     }
-    if (this.#questions.size >= maxQuestions) return [];
-    this.#questions.set(key, question);
-    return this.#pingFor(key, question, nowMs);
+    if (this.#requests.size >= maxRequests) return [];
+    this.#requests.set(key, request);
+    return this.#pingFor(key, request, nowMs);
   }
 
-  /** The member is alive, which answers all questions about it. */
+  /** The member is alive, which answers all requests about it. */
   onAlive(name: string): GossipCommand[] {
-    return [...this.#questions].flatMap(([key, question]) => {
-      if (question.about !== name) return [];
-      this.#questions.delete(key);
-      return [{ kind: "cancel-timer", name: key } as const, ...this.#answer(question, true)];
+    return [...this.#requests].flatMap(([key, request]) => {
+      if (request.about !== name) return [];
+      this.#requests.delete(key);
+      return [{ kind: "cancel-timer", name: key } as const, ...this.#answer(request, true)];
     });
   }
 
@@ -202,9 +202,9 @@ export class Inquiries {
     timer: string,
     nowMs: number,
   ): { readonly commands: GossipCommand[]; readonly outcome?: InquiryOutcome } | undefined {
-    const question = this.#questions.get(timer);
-    if (question !== undefined) return { commands: this.#onQuestionTimer(timer, question, nowMs) };
-    if (timer.startsWith(questionPrefix)) return { commands: [] };
+    const request = this.#requests.get(timer);
+    if (request !== undefined) return { commands: this.#onRequestTimer(timer, request, nowMs) };
+    if (timer.startsWith(requestPrefix)) return { commands: [] };
     if (!timer.startsWith(inquiryPrefix)) return undefined;
     const inquiry = this.#inquiries.get(timer.slice(inquiryPrefix.length));
     if (inquiry === undefined) return { commands: [] };
@@ -215,7 +215,7 @@ export class Inquiries {
     return { commands: [next, ...ping, ...this.#askAgain(inquiry, nowMs)] };
   }
 
-  /** The MetalLB speakers that are to send an indirect ping now: they do not understand questions. */
+  /** The MetalLB speakers that are to send an indirect ping now: they do not understand requests. */
   #relaysDue(inquiry: Inquiry, nowMs: number): Member[] {
     if (nowMs < inquiry.relayAgainMs) return [];
     inquiry.relayAgainMs = nowMs + relayIntervalMs;
@@ -243,17 +243,17 @@ export class Inquiries {
     return this.#tools.ping(member.name, [], nowMs);
   }
 
-  #onQuestionTimer(key: string, question: Question, nowMs: number): GossipCommand[] {
-    if (question.pingsLeft > 0) {
-      question.pingsLeft--;
-      return this.#pingFor(key, question, nowMs);
+  #onRequestTimer(key: string, request: Request, nowMs: number): GossipCommand[] {
+    if (request.pingsLeft > 0) {
+      request.pingsLeft--;
+      return this.#pingFor(key, request, nowMs);
     }
-    this.#questions.delete(key);
-    return this.#answer(question, false);
+    this.#requests.delete(key);
+    return this.#answer(request, false);
   }
 
-  #pingFor(key: string, question: Question, nowMs: number): GossipCommand[] {
-    const { about, pingIntervalMs: ms } = question;
+  #pingFor(key: string, request: Request, nowMs: number): GossipCommand[] {
+    const { about, pingIntervalMs: ms } = request;
     return [{ kind: "set-timer", name: key, ms }, ...this.#tools.ping(about, [], nowMs)];
   }
 
@@ -292,7 +292,7 @@ export class Inquiries {
     return member !== undefined && isUsable(member);
   }
 
-  #answer({ from, id, about }: Question, isReachable: boolean): GossipCommand[] {
+  #answer({ from, id, about }: Request, isReachable: boolean): GossipCommand[] {
     const asker = this.#tools.members().get(from);
     if (asker === undefined) return [];
     const { name } = this.#tools;

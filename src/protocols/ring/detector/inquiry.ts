@@ -7,7 +7,7 @@ export interface Inquiry {
   readonly about: string;
   readonly id: number;
   readonly startedMs: number;
-  /** How long the answer to a question may take. */
+  /** How long the answer to a request may take. */
   readonly answerTimeoutMs: number;
   /** When members that have not answered are asked again. */
   askAgainMs: number;

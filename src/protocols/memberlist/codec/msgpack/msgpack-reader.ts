@@ -1,12 +1,12 @@
 /** Reads a msgpack map with known fields, in every form that a peer may use (ML-17, ML-19, ML-22, ML-23). */
 import type { FieldList, FieldType, ReadValues } from "./field-list.ts";
 import {
-  ARRAY,
+  arrayKind,
   contentLength,
-  DATA,
+  dataKind,
   headLength,
   kindOf,
-  MAP,
+  mapKind,
   type Scan,
   scanValues,
 } from "./msgpack-scan.ts";
@@ -24,9 +24,9 @@ export function newCursor(bytes: Uint8Array, at: number, end: number): Cursor {
   return { bytes, at, end, fault: "" };
 }
 
-const NIL = 0xc0;
-const FALSE = 0xc2;
-const TRUE = 0xc3;
+const nilByte = 0xc0;
+const falseByte = 0xc2;
+const trueByte = 0xc3;
 /** Keeps a byte order mark, because a name is compared byte for byte. */
 const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
 const nothing = new Uint8Array(0);
@@ -39,8 +39,8 @@ export function readFields<F extends FieldList["fields"]>(
   const values = list.types.map(zeroOf);
   if (takeNil(cursor)) return values as ReadValues<F>;
   const kind = kindAt(cursor);
-  if (kind === MAP) readPairs(cursor, list, values);
-  else if (kind === ARRAY) readItems(cursor, list, values);
+  if (kind === mapKind) readPairs(cursor, list, values);
+  else if (kind === arrayKind) readItems(cursor, list, values);
   else fail(cursor, "neither a map nor an array");
   return values as ReadValues<F>;
 }
@@ -95,7 +95,7 @@ function readValue(cursor: Cursor, type: FieldType): unknown {
  * that is an array of bytes.
  */
 function readName(cursor: Cursor, names: readonly Uint8Array[]): number {
-  const array = kindAt(cursor) === ARRAY ? readByteArray(cursor) : undefined;
+  const array = kindAt(cursor) === arrayKind ? readByteArray(cursor) : undefined;
   const length = array?.length ?? takeData(cursor);
   const bytes = array ?? cursor.bytes;
   const from = array === undefined ? cursor.at - length : 0;
@@ -114,7 +114,7 @@ function isAt(bytes: Uint8Array, from: number, length: number, name: Uint8Array)
 }
 
 function readText(cursor: Cursor): string {
-  if (kindAt(cursor) === ARRAY) return textOf(readByteArray(cursor), 0);
+  if (kindAt(cursor) === arrayKind) return textOf(readByteArray(cursor), 0);
   const length = takeData(cursor);
   return textOf(cursor.bytes.subarray(0, cursor.at), cursor.at - length);
 }
@@ -134,7 +134,7 @@ function textOf(bytes: Uint8Array, from: number): string {
 /** A copy, so that a value does not keep the buffer of its packet in memory. */
 function readBytes(cursor: Cursor): Uint8Array {
   const kind = kindAt(cursor);
-  if (kind === ARRAY || kind === MAP) return readByteArray(cursor);
+  if (kind === arrayKind || kind === mapKind) return readByteArray(cursor);
   const length = takeData(cursor);
   if (length === 0) return nothing;
   const copy = new Uint8Array(length);
@@ -146,7 +146,7 @@ function readBytes(cursor: Cursor): Uint8Array {
 
 /** Bytes as integers (ML-19). MetalLB speakers also accept a map, and use its keys and values in a row. */
 function readByteArray(cursor: Cursor): Uint8Array {
-  const count = kindAt(cursor) === MAP ? takeHead(cursor) * 2 : takeHead(cursor);
+  const count = kindAt(cursor) === mapKind ? takeHead(cursor) * 2 : takeHead(cursor);
   // Every item has at least one byte, so a larger count is false, and must not reserve memory.
   if (count > cursor.end - cursor.at) return fail(cursor, "an array is cut short");
   const bytes = new Uint8Array(count);
@@ -157,8 +157,8 @@ function readByteArray(cursor: Cursor): Uint8Array {
 /** MetalLB speakers accept the numbers 0 and 1 too. */
 function readBool(cursor: Cursor): boolean {
   const first = cursor.at < cursor.end ? cursor.bytes[cursor.at] : undefined;
-  const isTrue = first === TRUE || first === 1;
-  if (isTrue || first === FALSE || first === 0) cursor.at += 1;
+  const isTrue = first === trueByte || first === 1;
+  if (isTrue || first === falseByte || first === 0) cursor.at += 1;
   else fail(cursor, "not a boolean");
   return isTrue;
 }
@@ -196,7 +196,7 @@ function skipValue(cursor: Cursor): void {
 }
 
 function takeNil(cursor: Cursor): boolean {
-  if (cursor.at >= cursor.end || cursor.bytes[cursor.at] !== NIL) return false;
+  if (cursor.at >= cursor.end || cursor.bytes[cursor.at] !== nilByte) return false;
   cursor.at += 1;
   return true;
 }
@@ -220,7 +220,7 @@ function takeHead(cursor: Cursor): number {
 
 /** Skips a string or byte string of any form, and returns the length of its contents, which end at the cursor. */
 function takeData(cursor: Cursor): number {
-  if (kindAt(cursor) !== DATA) {
+  if (kindAt(cursor) !== dataKind) {
     fail(cursor, cursor.at < cursor.end ? "not a string" : "cut short");
     return 0;
   }

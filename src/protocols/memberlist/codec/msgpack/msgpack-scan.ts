@@ -1,33 +1,33 @@
 /** Finds the end of msgpack values without reading them, for streams and unknown fields. */
 
 /** The kinds of values by their first byte. */
-const SCALAR = 0;
-export const DATA = 1;
-export const ARRAY = 2;
-export const MAP = 3;
-const EXTENSION = 4;
-const UNKNOWN = 5;
+const scalarKind = 0;
+export const dataKind = 1;
+export const arrayKind = 2;
+export const mapKind = 3;
+const extensionKind = 4;
+const unknownKind = 5;
 
 /**
  * For each first byte: the kind, the bytes before the contents, and how many of them are the length, or a mask of the
  * length.
  */
-const kinds = new Uint8Array(256).fill(SCALAR);
+const kinds = new Uint8Array(256).fill(scalarKind);
 const headBytes = new Uint8Array(256).fill(1);
 const lengthBytes = new Uint8Array(256);
 const lengthMask = new Uint8Array(256);
 
 for (let byte = 0x80; byte < 0xc0; byte += 1) {
-  kinds[byte] = byte < 0x90 ? MAP : byte < 0xa0 ? ARRAY : DATA;
+  kinds[byte] = byte < 0x90 ? mapKind : byte < 0xa0 ? arrayKind : dataKind;
   lengthMask[byte] = byte < 0xa0 ? 0x0f : 0x1f;
 }
-kinds[0xc1] = UNKNOWN;
+kinds[0xc1] = unknownKind;
 const withLength: [first: number, kind: number, lengths: number[], extra: number][] = [
-  [0xc4, DATA, [1, 2, 4], 0],
-  [0xc7, EXTENSION, [1, 2, 4], 1],
-  [0xd9, DATA, [1, 2, 4], 0],
-  [0xdc, ARRAY, [2, 4], 0],
-  [0xde, MAP, [2, 4], 0],
+  [0xc4, dataKind, [1, 2, 4], 0],
+  [0xc7, extensionKind, [1, 2, 4], 1],
+  [0xd9, dataKind, [1, 2, 4], 0],
+  [0xdc, arrayKind, [2, 4], 0],
+  [0xde, mapKind, [2, 4], 0],
 ];
 for (const [first, kind, lengths, extra] of withLength) {
   for (const [step, bytes] of lengths.entries()) {
@@ -39,7 +39,7 @@ for (const [first, kind, lengths, extra] of withLength) {
 // Numbers from 0xca and extensions of fixed size from 0xd4 have no contents after the head.
 headBytes.set([5, 9, 2, 3, 5, 9, 2, 3, 5, 9], 0xca);
 headBytes.set([3, 4, 6, 10, 18], 0xd4);
-kinds.fill(EXTENSION, 0xd4, 0xd9);
+kinds.fill(extensionKind, 0xd4, 0xd9);
 
 export function kindOf(first: number): number {
   return kinds[first]!;
@@ -81,12 +81,12 @@ export function scanValues(
     if (scan.at >= end) return "more";
     const first = bytes[scan.at]!;
     const kind = kinds[first]!;
-    if (kind === UNKNOWN) return "bad";
+    if (kind === unknownKind) return "bad";
     let next = scan.at + headBytes[first]!;
     let children = 0;
     if (next > end) return "more";
-    if (kind === ARRAY) children = contentLength(bytes, scan.at);
-    else if (kind === MAP) children = contentLength(bytes, scan.at) * 2;
+    if (kind === arrayKind) children = contentLength(bytes, scan.at);
+    else if (kind === mapKind) children = contentLength(bytes, scan.at) * 2;
     else next += contentLength(bytes, scan.at);
     if (next > limit) return "too-large";
     if (next > end) return "more";

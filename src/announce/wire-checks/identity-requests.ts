@@ -1,5 +1,5 @@
 /**
- * Questions that identify a machine which uses an address of this node. They are for the nodes' own addresses, and for
+ * Requests that identify a machine which uses an address of this node. They are for the nodes' own addresses, and for
  * some that no machine should have.
  */
 import { formatAddress, type IpAddress, type MacAddress } from "../../protocols/ip/index.ts";
@@ -8,8 +8,8 @@ import { formatAddress, type IpAddress, type MacAddress } from "../../protocols/
 export const identityWindowMs = 1500;
 /** Time for which answers are valid; then the address is asked for again. */
 export const identityFreshMs = 10_000;
-/** Questions at once; then one every `refillMs`. So forged conflicts do not cause more. */
-const maxQuestions = 40;
+/** Requests at once; then one every `refillMs`. So forged conflicts do not cause more. */
+const maxRequests = 40;
 const refillMs = 1000;
 /** More machines answer for one address only if answers are forged. */
 const maxMacs = 8;
@@ -19,22 +19,22 @@ interface Asked {
   readonly macs: Set<MacAddress>;
 }
 
-export class IdentityQuestions {
-  /** By address, the oldest question first. */
+export class IdentityRequests {
+  /** By address, the oldest request first. */
   readonly #asked = new Map<string, Asked>();
-  #left = maxQuestions;
+  #left = maxRequests;
   #refilledMs: number | undefined;
 
-  /** Whether a question may be sent now. */
+  /** Whether a request may be sent now. */
   canAsk(nowMs: number): boolean {
     const refill = (nowMs - (this.#refilledMs ?? nowMs)) / refillMs;
-    this.#left = Math.min(maxQuestions, this.#left + refill);
+    this.#left = Math.min(maxRequests, this.#left + refill);
     this.#refilledMs = nowMs;
     return this.#left >= 1;
   }
 
   /**
-   * Returns the addresses for which a question is to be sent now: those without a question in the last `maxAgeMs`.
+   * Returns the addresses for which a request is to be sent now: those without a request in the last `maxAgeMs`.
    */
   begin(ips: readonly IpAddress[], nowMs: number, maxAgeMs = identityFreshMs): IpAddress[] {
     this.#forgetOld(nowMs);
@@ -55,7 +55,7 @@ export class IdentityQuestions {
   }
 
   /**
-   * Takes an answer to an open question. Unsolicited messages do not count, since any machine could pretend to be
+   * Takes an answer to an open request. Unsolicited messages do not count, since any machine could pretend to be
    * another with them.
    */
   addAnswer(ip: string, mac: MacAddress, nowMs: number): void {
@@ -64,7 +64,7 @@ export class IdentityQuestions {
     if (asked.macs.size < maxMacs) asked.macs.add(mac);
   }
 
-  /** Whether the machine answered for the address; undefined: no question was sent. */
+  /** Whether the machine answered for the address; undefined: no request was sent. */
   isAnsweredBy(ip: IpAddress, mac: MacAddress): boolean | undefined {
     return this.#asked.get(formatAddress(ip))?.macs.has(mac);
   }

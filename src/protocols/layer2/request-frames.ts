@@ -1,53 +1,53 @@
 /** ARP requests and neighbour solicitations that this node sends. */
 import { formatMac, type IpAddress, type MacAddress } from "../ip/index.ts";
-import { ARP_REQUEST, encodeArpPacket } from "./arp-packet.ts";
+import { arpRequestOperation, encodeArpPacket } from "./arp-packet.ts";
 import type { AskingInterface } from "./asking-interfaces.ts";
 import {
-  BROADCAST_MAC,
+  broadcastMac,
   encodeEthernetFrame,
-  ETHERTYPE_ARP,
-  ETHERTYPE_IPV6,
+  ethertypeArp,
+  ethertypeIpv6,
 } from "./ethernet-frame.ts";
 import { multicastMac, solicitedNodeGroup } from "./multicast-address.ts";
 import { encodeNeighborSolicitation } from "./ndp-packet.ts";
 
-const UNKNOWN_MAC = formatMac(new Uint8Array(6));
+const unknownMac = formatMac(new Uint8Array(6));
 
-const NO_IPV4: IpAddress = { family: 4, value: 0n };
-const NO_IPV6: IpAddress = { family: 6, value: 0n };
+const noIpv4: IpAddress = { family: 4, value: 0n };
+const noIpv6: IpAddress = { family: 6, value: 0n };
 
 /**
  * Asks which machine has the address. Undefined if the interface has no address to send from. The sender is an address
  * of this node, so the neighbour tables of other machines stay right. Without a sender it would be a probe (RFC 5227):
  * it would announce that this node wants to use the address, and the owner would have to defend it.
  */
-export function questionFrame(on: AskingInterface, target: IpAddress): Uint8Array | undefined {
-  if (target.family === 4) return on.ipv4 && arpQuestion(on.mac, on.ipv4, target);
-  return on.linkLocal && ndpQuestion(on.mac, on.linkLocal, target);
+export function requestFrame(on: AskingInterface, target: IpAddress): Uint8Array | undefined {
+  if (target.family === 4) return on.ipv4 && arpRequest(on.mac, on.ipv4, target);
+  return on.linkLocal && ndpRequest(on.mac, on.linkLocal, target);
 }
 
 /**
  * Asks whether the address is free. The frames have no sender address, so they change no neighbour table (RFC 5227
  * section 2.1.1, RFC 4862 section 5.4.2). MetalLB speakers, for instance of another cluster, do not answer a
- * solicitation without a source (L2-118). So for IPv6 the usual question is sent too.
+ * solicitation without a source (L2-118). So for IPv6 the usual request is sent too.
  */
 export function probeFrames(on: AskingInterface, target: IpAddress): Uint8Array[] {
-  if (target.family === 4) return [arpQuestion(on.mac, NO_IPV4, target)];
-  const question = questionFrame(on, target);
-  const probe = ndpQuestion(on.mac, NO_IPV6, target);
-  return question === undefined ? [probe] : [probe, question];
+  if (target.family === 4) return [arpRequest(on.mac, noIpv4, target)];
+  const request = requestFrame(on, target);
+  const probe = ndpRequest(on.mac, noIpv6, target);
+  return request === undefined ? [probe] : [probe, request];
 }
 
-function arpQuestion(mac: MacAddress, senderIp: IpAddress, target: IpAddress): Uint8Array {
+function arpRequest(mac: MacAddress, senderIp: IpAddress, target: IpAddress): Uint8Array {
   return encodeEthernetFrame({
-    destination: BROADCAST_MAC,
+    destination: broadcastMac,
     source: mac,
-    etherType: ETHERTYPE_ARP,
+    etherType: ethertypeArp,
     payload: encodeArpPacket({
-      operation: ARP_REQUEST,
+      operation: arpRequestOperation,
       senderMac: mac,
       senderIp,
-      targetMac: UNKNOWN_MAC,
+      targetMac: unknownMac,
       targetIp: target,
     }),
   });
@@ -57,12 +57,12 @@ function arpQuestion(mac: MacAddress, senderIp: IpAddress, target: IpAddress): U
  * Sent to the multicast group of the address (RFC 4861 section 7.2.2). A solicitation without a source address must not
  * contain the MAC address (section 4.3).
  */
-function ndpQuestion(mac: MacAddress, source: IpAddress, target: IpAddress): Uint8Array {
+function ndpRequest(mac: MacAddress, source: IpAddress, target: IpAddress): Uint8Array {
   const destination = solicitedNodeGroup(target);
   return encodeEthernetFrame({
     destination: multicastMac(destination),
     source: mac,
-    etherType: ETHERTYPE_IPV6,
+    etherType: ethertypeIpv6,
     payload: encodeNeighborSolicitation({
       source,
       ...(source.value !== 0n && { sourceMac: mac }),

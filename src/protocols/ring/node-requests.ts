@@ -1,6 +1,6 @@
 /**
  * Asks the node of a speaker whether it lives. Its kernel answers whatever has become of the speaker.
- * Keeps the last answer of each node, and the questions since.
+ * Keeps the last answer of each node, and the requests since.
  */
 
 import type { Member } from "../memberlist/index.ts";
@@ -13,30 +13,30 @@ export interface AskNodeCommand {
 
 export type AskedMember = Pick<Member, "name" | "address" | "port" | "meta">;
 
-interface Questions {
+interface Requests {
   answeredMs: number;
-  /** The questions without an answer: how many, and when the first and the last one were sent. */
+  /** The requests without an answer: how many, and when the first and the last one were sent. */
   open: number;
   firstMs: number;
   lastMs: number;
 }
 
 /** While a node does not answer. */
-export const questionIntervalMs = 15;
-/** A single lost packet must not decide. The answer to the last question may still be unread. */
-const minOpenQuestions = 5;
-/** Questions that are further apart do not show that the node was silent in between. */
+export const requestIntervalMs = 15;
+/** A single lost packet must not decide. The answer to the last request may still be unread. */
+const minOpenRequests = 5;
+/** Requests that are further apart do not show that the node was silent in between. */
 const seriesGapMs = 5000;
 /** An answer that is older says nothing about the node now. */
 const validForMs = 1000;
 
-export class NodeQuestions {
-  readonly #nodes = new Map<string, Questions>();
+export class NodeRequests {
+  readonly #nodes = new Map<string, Requests>();
 
   /** Nothing is sent if the node was asked a moment ago. */
   ask(member: AskedMember, nowMs: number): AskNodeCommand[] {
     const known = this.#of(member.name);
-    if (nowMs - known.lastMs < questionIntervalMs - 1) return [];
+    if (nowMs - known.lastMs < requestIntervalMs - 1) return [];
     if (nowMs - known.lastMs > seriesGapMs) known.open = 0;
     if (known.open++ === 0) known.firstMs = nowMs;
     known.lastMs = nowMs;
@@ -56,20 +56,20 @@ export class NodeQuestions {
     return known !== undefined && known.open < 3 && nowMs - known.answeredMs < validForMs;
   }
 
-  /** When the first question without an answer was sent; undefined if all were answered. */
+  /** When the first request without an answer was sent; undefined if all were answered. */
   unansweredSinceMs(name: string): number | undefined {
     const known = this.#nodes.get(name);
     return known === undefined || known.open === 0 ? undefined : known.firstMs;
   }
 
-  /** Whether several questions in at least `ms` had no answer. */
+  /** Whether several requests in at least `ms` had no answer. */
   isSilentFor(name: string, ms: number, nowMs: number): boolean {
     const known = this.#nodes.get(name);
     if (known === undefined || nowMs - known.lastMs > seriesGapMs) return false;
-    return known.open >= minOpenQuestions && nowMs - known.firstMs >= ms;
+    return known.open >= minOpenRequests && nowMs - known.firstMs >= ms;
   }
 
-  /** Also for questions that say nothing about the node, because they or their answers may not have arrived. */
+  /** Also for requests that say nothing about the node, because they or their answers may not have arrived. */
   forget(name: string): void {
     this.#nodes.delete(name);
   }
@@ -78,7 +78,7 @@ export class NodeQuestions {
     this.#nodes.clear();
   }
 
-  #of(name: string): Questions {
+  #of(name: string): Requests {
     const never = Number.NEGATIVE_INFINITY;
     const known = this.#nodes.get(name) ?? {
       answeredMs: never,

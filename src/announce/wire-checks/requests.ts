@@ -4,7 +4,7 @@
  */
 
 /**
- * Regular questions that are due within this time are sent together with the first. A process that is woken for each of
+ * Regular requests that are due within this time are sent together with the first. A process that is woken for each of
  * twenty a second uses five times as much processor time.
  */
 const togetherMs = 500;
@@ -14,14 +14,14 @@ const settleMs = 500;
 
 export type Urgency = "moved" | "doubted" | "new";
 
-export class Questions {
+export class Requests {
   /** Address -> when it is due. Each is added at the end, so the first one is the next. */
   readonly #urgent: Readonly<Record<Urgency, Map<string, number>>> = {
     moved: new Map(),
     doubted: new Map(),
     new: new Map(),
   };
-  /** Address -> time of the last question. */
+  /** Address -> time of the last request. */
   readonly #asked = new Map<string, number>();
 
   add(ip: string, urgency: Urgency, nowMs: number): void {
@@ -31,7 +31,7 @@ export class Questions {
     this.#urgent[urgency].set(ip, nowMs + (urgency === "doubted" ? 0 : settleMs));
   }
 
-  /** Records a question that was sent. The address is due again after all others. */
+  /** Records a request that was sent. The address is due again after all others. */
   asked(ip: string, nowMs: number): void {
     this.remove(ip);
     this.#asked.set(ip, nowMs);
@@ -44,7 +44,7 @@ export class Questions {
 
   /**
    * The next address, and when it is due, in milliseconds of the same clock; undefined: the queue is empty. `isGoing`:
-   * a question is sent now, and others may be sent together with it.
+   * a request is sent now, and others may be sent together with it.
    */
   next(
     nowMs: number,

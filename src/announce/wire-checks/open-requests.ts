@@ -1,11 +1,11 @@
-/** Questions whose answers are being collected, some of which are repeated meanwhile. */
+/** Requests whose answers are being collected, some of which are repeated meanwhile. */
 import { formatAddress, type IpAddress } from "../../protocols/ip/index.ts";
 import type { AddressAnswer } from "./check-result.ts";
 
 /** More machines answer for one address only if answers are forged. */
 const maxAnswers = 8;
 /**
- * Interval and number of repetitions after an unexpected result. With 10 % packet loss, six questions in a row are lost
+ * Interval and number of repetitions after an unexpected result. With 10 % packet loss, six requests in a row are lost
  * twice a day.
  */
 const againMs = 200;
@@ -20,9 +20,9 @@ interface Open {
   nextMs: number;
 }
 
-export class OpenQuestions {
+export class OpenRequests {
   readonly #windowMs: number;
-  /** By address, the oldest question first. */
+  /** By address, the oldest request first. */
   readonly #open = new Map<string, Open>();
 
   /** `windowMs`: time in which answers are collected. */
@@ -51,7 +51,7 @@ export class OpenQuestions {
     this.#open.delete(ip);
   }
 
-  /** Removes and returns the questions whose time is over, with their answers. */
+  /** Removes and returns the requests whose time is over, with their answers. */
   takeClosed(nowMs: number): [ip: string, answers: readonly AddressAnswer[]][] {
     const closed: [string, readonly AddressAnswer[]][] = [];
     for (const [ip, { endMs, answers }] of this.#open) {
@@ -62,7 +62,7 @@ export class OpenQuestions {
     return closed;
   }
 
-  /** The addresses to ask for again now, of questions for which `isWorthIt` is true. */
+  /** The addresses to ask for again now, of requests for which `isWorthIt` is true. */
   takeAgain(
     nowMs: number,
     isWorthIt: (ip: string, answers: readonly AddressAnswer[]) => boolean,
@@ -77,7 +77,7 @@ export class OpenQuestions {
     return asked;
   }
 
-  /** When the next question ends or is repeated; Infinity: none is open. */
+  /** When the next request ends or is repeated; Infinity: none is open. */
   nextMs(): number {
     const [first] = this.#open.values();
     let nextMs = first?.endMs ?? Number.POSITIVE_INFINITY;
