@@ -16,9 +16,19 @@ import { controllerFlags, parseControllerFlags, webhookFlags } from "../src/cont
 import { programAnnotations, userAnnotations } from "../src/model/kube/annotations.ts";
 import { eventReasons } from "../src/model/kube/event-reasons.ts";
 import { type FlagSpecs, modernFlags, modernOnly } from "../src/platform/process/index.ts";
-import { Metrics } from "../src/platform/metrics/index.ts";
-import { frrSeries } from "../src/speaker/frr-metrics/frr-series.ts";
-import type { MetricOptions } from "../src/platform/metrics/metric.ts";
+import { type MetricOptions, Metrics, type MetricTable } from "../src/platform/metrics/index.ts";
+import { frrMetrics } from "../src/speaker/frr-metrics/frr-series.ts";
+import { clientMetrics } from "../src/daemon/index.ts";
+import { wireMetrics } from "../src/speaker/wire-checks/metrics.ts";
+import { portMetrics } from "../src/speaker/port-checks/metrics.ts";
+import { ringMetrics } from "../src/speaker/ring/metrics.ts";
+import { bgpMetrics } from "../src/speaker/bgp/metrics.ts";
+import { probeMetrics } from "../src/speaker/probes/metrics.ts";
+import { reportMetrics } from "../src/speaker/reports/metrics.ts";
+import { failoverMetrics } from "../src/speaker/dead-nodes/metrics.ts";
+import { controllerMetrics } from "../src/controller/metrics.ts";
+import { speakerMetrics } from "../src/speaker/metrics.ts";
+import { layer2Metrics } from "../src/speaker/layer2/metrics.ts";
 import { modernSpeakerFlags, parseSpeakerFlags, speakerFlags } from "../src/speaker/flags.ts";
 import {
   configurationConditions,
@@ -183,25 +193,29 @@ ${markTable(programAnnotations)}`;
 
 // Metrics
 
-type MetricGroup = Exclude<keyof Metrics, "declare" | "describe" | "expose" | "onScrape">;
-
-/** All groups by the program that shows them. A new group in `Metrics` does not compile until it is listed here. */
-const metricGroups: Readonly<Record<MetricGroup, readonly [by: string, declare: Declare]>> = {
-  client: ["both programs", (metrics) => metrics.client()],
-  allocator: ["controller", (metrics) => metrics.allocator(() => [], true)],
-  assignmentProbes: ["controller", (metrics) => metrics.assignmentProbes(() => [])],
-  speaker: ["speaker", (metrics) => metrics.speaker()],
-  unannounced: ["speaker", (metrics) => metrics.unannounced()],
-  bgp: ["speaker", (metrics) => metrics.bgp()],
-  ports: ["speaker", (metrics) => metrics.ports()],
-  wire: ["speaker", (metrics) => metrics.wire()],
-  probes: ["speaker", (metrics) => metrics.probes()],
-  ring: ["speaker", (metrics) => metrics.ring()],
-  detours: ["speaker", (metrics) => metrics.detours()],
-  deadNodes: ["speaker", (metrics) => metrics.deadNodes()],
+const metricsByProgram: Readonly<Record<string, MetricTable>> = {
+  "both programs": clientMetrics,
+  controller: controllerMetrics,
+  speaker: {
+    speakerMetrics,
+    layer2Metrics,
+    reportMetrics,
+    bgpMetrics,
+    portMetrics,
+    wireMetrics,
+    probeMetrics,
+    ringMetrics,
+    failoverMetrics,
+  },
 };
 
-type Declare = (metrics: Metrics) => unknown;
+const ofProcess = new Metrics().describe();
+
+function metricsIn(declared: MetricTable): readonly MetricOptions[] {
+  const metrics = new Metrics();
+  metrics.add(declared);
+  return metrics.describe().slice(ofProcess.length);
+}
 
 const metricHead = ["Name", "Type", "Labels", "Meaning"];
 const metricRow = ({ name, type, labelNames = [], help }: MetricOptions): Row => [
@@ -213,29 +227,16 @@ const metricRow = ({ name, type, labelNames = [], help }: MetricOptions): Row =>
 
 /** The metrics of all programs. */
 export function allMetrics(): readonly MetricOptions[] {
-  const groups = Object.values(metricGroups).map(([, declare]) => declare);
-  const ofFrr: Declare = (metrics) => metrics.declare(frrSeries, ["peer", "vrf"]);
-  return [...groups, ofFrr].flatMap((declare) => {
-    const metrics = new Metrics();
-    declare(metrics);
-    return metrics.describe();
-  });
+  return [...ofProcess, ...metricsIn({ ...metricsByProgram, frrMetrics })];
 }
 
 function metricTables(): string {
-  const ofProcess = new Metrics().describe();
-  const rowsOf = (by: string) => {
-    const metrics = new Metrics();
-    for (const [owner, declare] of Object.values(metricGroups)) if (owner === by) declare(metrics);
-    const own = metrics.describe().slice(ofProcess.length);
-    return (by === "both programs" ? [...own, ...ofProcess] : own).map(metricRow);
-  };
-  const parts = ["both programs", "controller", "speaker"].map((by) => {
-    return `### Of ${by === "both programs" ? by : `the ${by}`}\n\n${table(metricHead, rowsOf(by))}`;
+  const parts = Object.entries(metricsByProgram).map(([by, declared]) => {
+    const isOfBoth = by === "both programs";
+    const rows = [...metricsIn(declared), ...(isOfBoth ? ofProcess : [])].map(metricRow);
+    return `### Of ${isOfBoth ? by : `the ${by}`}\n\n${table(metricHead, rows)}`;
   });
-  const ofFrr = new Metrics();
-  ofFrr.declare(frrSeries, ["peer", "vrf"]);
-  const frrRows = ofFrr.describe().slice(ofProcess.length);
+  const frrRows = metricsIn(frrMetrics);
   parts.push(
     `### Of the FRR in the speaker's pod\n\nWith \`METALLB_BGP_TYPE=frr\`, from the container \`frr-metrics\` on port 9121, in place of the speaker's own about BGP.\n\n${table(metricHead, frrRows.map(metricRow))}`,
   );

@@ -8,6 +8,7 @@ import { type IpAddress, parseAddress, prefixAround } from "../../src/protocols/
 import { createLogger } from "../../src/platform/process/index.ts";
 import { Metrics } from "../../src/platform/metrics/index.ts";
 import { BgpEdge } from "../../src/speaker/bgp/bgp-edge.ts";
+import { bgpMetrics } from "../../src/speaker/bgp/metrics.ts";
 
 const [first = "", peerCount = "1", peerAsn = "64513", routerId = "10.99.0.10"] =
   process.argv.slice(2);
@@ -16,7 +17,7 @@ const write = (line: string): void => void process.stderr.write(line);
 const edge = new BgpEdge({
   nodeName: "n1",
   logger: createLogger({ form: "modern", write }),
-  metrics: new Metrics().bgp(),
+  metrics: new Metrics().add(bgpMetrics),
 });
 const peers = Array.from({ length: Number(peerCount) }, (_, at): Peer => ({
   name: `tor${at}`,

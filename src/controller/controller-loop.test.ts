@@ -6,6 +6,7 @@ import { createLogger, type Logger } from "../platform/process/index.ts";
 import { KubeClient } from "../platform/kube/index.ts";
 import { Metrics } from "../platform/metrics/index.ts";
 import { ControllerLoop, untilStopped } from "./controller-loop.ts";
+import { clientMetrics } from "../daemon/index.ts";
 
 describe("ControllerLoop", () => {
   let server: RunningApiServer;
@@ -26,7 +27,7 @@ describe("ControllerLoop", () => {
   });
 
   function loopWith(judge: EvaluateService): ControllerLoop {
-    const metrics = new Metrics().client();
+    const metrics = new Metrics().add(clientMetrics);
     const config = { namespace: "default", configName: "config", bgpType: "native" };
     const rules = { legacy: judge, modern: judge };
     return new ControllerLoop(new Reconciler({ rules }), { client, logger, metrics, ...config });

@@ -16,8 +16,8 @@ import {
   type Logger,
   type ProcessInterface,
 } from "../platform/process/index.ts";
-import type { ClientMetrics, Metric } from "../platform/metrics/index.ts";
-import { ConfigWatch, type ConfigurationStateWriter } from "../daemon/index.ts";
+import { type ClientMetrics, ConfigWatch, type ConfigurationStateWriter } from "../daemon/index.ts";
+import type { Metric } from "../platform/metrics/index.ts";
 import { PoolStatusWriter } from "./pool-status-writer.ts";
 import { type ManagedObject, rivalNote, statusWriterOf } from "./rival-writer.ts";
 import { StatusWrites, type UntilWritable } from "./status-writes.ts";

@@ -22,6 +22,7 @@ import {
   openPages,
   retryWhileUnready,
   readOwnPod,
+  clientMetrics,
 } from "../daemon/index.ts";
 import { ControllerLoop, untilStopped } from "./controller-loop.ts";
 import { ControllerRoles } from "./controller-roles.ts";
@@ -36,6 +37,7 @@ import { findSpeakers } from "./speaker-directory.ts";
 import { SpeakerProber } from "./speaker-prober.ts";
 import { ensureMemberlistSecret } from "./memberlist-secret.ts";
 import { startWebhooks, type Webhooks } from "./webhook-server.ts";
+import { addPoolMetrics, addProbeMetrics } from "./metrics.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -110,15 +112,15 @@ function openAllocation(
 ): { roles: ControllerRoles; lease: LeaseKeeper } {
   const { flags, logger, client, namespace } = setting;
   const loadBalancerClass = flags["lb-class"];
-  metrics.allocator(() => roles.usage(), pod !== undefined);
+  addPoolMetrics(metrics, () => roles.usage(), pod !== undefined);
   const always = {
     client,
     logger,
-    metrics: metrics.client(),
+    metrics: metrics.add(clientMetrics),
     namespace,
     configName: flags.config,
     bgpType: bgpTypeOf(setting.env),
-    ...(pod && { probes: metrics.assignmentProbes(() => roles.withheld()) }),
+    ...(pod && { probes: addProbeMetrics(metrics, () => roles.withheld()) }),
     untilWritable: () => lease.untilWritable(),
   };
   const roles: ControllerRoles = new ControllerRoles(loadBalancerClass, (machine, isStandby) => {

@@ -5,6 +5,7 @@ export {
   type ConfigurationStateOptions,
 } from "./configuration-state-writer.ts";
 export { ApiFailures } from "./api-failures.ts";
+export { type ClientMetrics, clientMetrics } from "./metrics.ts";
 export { ObjectKeeper } from "./object-keeper.ts";
 export { openPages } from "./pages.ts";
 export {

@@ -15,6 +15,7 @@ import { silentLogger } from "../platform/process/index.ts";
 import { TlsPoster, type HttpServer } from "../platform/http/index.ts";
 import { eventually } from "../../test/support/eventually.ts";
 import { serveSecureMetrics } from "./secure-metrics.ts";
+import { clientMetrics } from "./index.ts";
 
 interface Answer {
   readonly status: number | undefined;
@@ -85,7 +86,7 @@ describe("secure metrics", { timeout: 120_000 }, () => {
   function serve(certDir: string): Promise<HttpServer> {
     const tls = { minVersion: "TLSv1.3" } as const;
     const metrics = new Metrics();
-    metrics.client();
+    metrics.add(clientMetrics);
     const probePage = async (text: string) => `you said ${text}`;
     const rest = { logger: silentLogger, port: 0, tls, certDir, probePage };
     return serveSecureMetrics({ metrics, client, ...rest });

@@ -27,7 +27,7 @@ import {
 } from "../platform/linux/index.ts";
 import type { AnnouncementsPage } from "./reports/announcements-page.ts";
 import type { AbsenceTimes, ClaimChanges } from "../protocols/ring/index.ts";
-import { openPages, retryWhileUnready, readOwnPod } from "../daemon/index.ts";
+import { openPages, retryWhileUnready, readOwnPod, clientMetrics } from "../daemon/index.ts";
 import { serviceBgpStatuses, serviceL2Statuses } from "../model/status/index.ts";
 import { BgpEdge } from "./bgp/bgp-edge.ts";
 import { behindKubeProxy } from "./bgp/kube-proxy-gate.ts";
@@ -68,6 +68,15 @@ import { UnannouncedWatch } from "./reports/unannounced-watch.ts";
 import { speakerStatus } from "./reports/speaker-status.ts";
 import { readTimingsFile } from "./ring/timings-file.ts";
 import { WireProgram } from "./wire-checks/wire-program.ts";
+import { wireMetrics } from "./wire-checks/metrics.ts";
+import { portMetrics } from "./port-checks/metrics.ts";
+import { ringMetrics } from "./ring/metrics.ts";
+import { bgpMetrics } from "./bgp/metrics.ts";
+import { probeMetrics } from "./probes/metrics.ts";
+import { reportMetrics } from "./reports/metrics.ts";
+import { speakerMetrics } from "./metrics.ts";
+import { layer2Metrics } from "./layer2/metrics.ts";
+import { failoverMetrics } from "./dead-nodes/metrics.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -114,8 +123,8 @@ async function run(start: SpeakerStart): Promise<number> {
   const pod = await ownPod(start, client, namespace);
   secrets.follow(client, namespace, pod);
   const metrics = new Metrics();
-  const speakerMetrics = metrics.speaker();
-  metrics.onScrape(() => showLayer2Counts(speakerMetrics, announcer));
+  const ofSpeaker = metrics.add({ ...speakerMetrics, ...layer2Metrics });
+  metrics.onScrape(() => showLayer2Counts(ofSpeaker, announcer));
   const moves = new MoveLog();
   const source = { component: "metallb-speaker", host: flags["node-name"] };
   const ownEvents = new EventRecorder(client, source, logger);
@@ -153,7 +162,7 @@ async function run(start: SpeakerStart): Promise<number> {
     bgpType,
     pod,
     ...namesIn(flags),
-    metrics: { ...metrics.client(), ...speakerMetrics },
+    metrics: { ...metrics.add(clientMetrics), ...ofSpeaker },
     awaitsMembers: ring !== undefined,
     onUse: (use) => ring?.use(use),
     exclusion,
@@ -343,7 +352,7 @@ function openChecks(
   const shared = { nodeName: flags["node-name"], logger, ownEvents };
   const wire = new WireProgram({
     ...shared,
-    metrics: metrics.wire(),
+    metrics: metrics.add(wireMetrics),
     hasRing: ring !== undefined,
     proxyAnswers: (ip) => proxy.answersFor(ip),
     ...(ring !== undefined && { reach: () => ring.reach() }),
@@ -354,7 +363,7 @@ function openChecks(
   if (!flags["port-check"]) return { wire };
   const ports: PortProgram = new PortProgram({
     ...shared,
-    metrics: metrics.ports(),
+    metrics: metrics.add(portMetrics),
     wire,
     serviceOf: (service) => program().serviceOf(service),
     hasEndpoint: ({ service, name, ip }) => program().endpoints.hasPort(service, name, ip.family),
@@ -373,7 +382,7 @@ function openProbes(
     nodeName: flags["node-name"],
     logger,
     isAnnounced: (ip) => announcer.addresses.userCount(ip) > 0,
-    found: metrics.probes(),
+    found: metrics.add(probeMetrics).found,
   });
 }
 
@@ -401,8 +410,10 @@ async function openRing(
   const absence = /^127\.|^::1$/.test(settings.bindAddress)
     ? undefined
     : { ...times, apiHost, onProxied: proxy.setAbsent.bind(proxy) };
-  const own = { nodeName: flags["node-name"], logger, metrics: metrics.ring() };
-  return RingProgram.open({ ...rest, ...own, settings, absence });
+  const own = { nodeName: flags["node-name"], logger, metrics: metrics.add(ringMetrics) };
+  const ring = await RingProgram.open({ ...rest, ...own, settings, absence });
+  metrics.onScrape(() => ring.showMetrics());
+  return ring;
 }
 
 /** Throws if a flag is wrong. Returns the times that flags give as text. */
@@ -428,6 +439,7 @@ function openKeepers(
   const failover = openNodeFailover({
     ...parts,
     ...shared,
+    metrics: parts.metrics.add(failoverMetrics),
     slicesOn: (node) => program().endpoints.slicesOn(node),
     gossipPort: gossip.settings.port,
   });
@@ -514,7 +526,7 @@ function openBgp(
     nodeName: flags["node-name"],
     logger,
     ownEvents,
-    metrics: metrics.bgp(),
+    metrics: metrics.add(bgpMetrics),
   });
   metrics.onScrape(() => edge.showMetrics());
   return edge;
@@ -538,7 +550,7 @@ function openProtocols(
   const layer2 = new Layer2Protocol({ ...node, hasGossip });
   const proxy = new ProxyResponder({ logger, ownedBy: (owner) => layer2.ownedBy(owner) });
   const unannounced = new UnannouncedWatch({ ...node, bgpType, layer2, services, ownEvents });
-  const gauge = metrics.unannounced();
+  const gauge = metrics.add(reportMetrics).unannounced;
   metrics.onScrape(() => unannounced.showMetric(gauge));
   return { protocols: [layer2, new BgpProtocol({ ...node, bgpType })], proxy, unannounced };
 }

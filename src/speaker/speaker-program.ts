@@ -4,12 +4,12 @@ import { type Config, type ConfigOutcome, ConfigSource } from "../model/config/i
 import { formatAddress } from "../protocols/ip/index.ts";
 import type { KubeObject, Node } from "../model/kube/index.ts";
 import { type NetworkInterface, planInterfaces } from "../protocols/layer2/index.ts";
-import type { ClientMetrics, SpeakerMetrics } from "../platform/metrics/index.ts";
+import type { SpeakerMetrics } from "./metrics.ts";
 import { EventRecorder, type KubeClient } from "../platform/kube/index.ts";
 import { type Logger, monotonicMs, NamedTimers, timestamp } from "../platform/process/index.ts";
 import { watchNetworkInterfaces } from "../platform/linux/index.ts";
 import type { ClaimedAddressUse, ClaimChanges } from "../protocols/ring/index.ts";
-import { ConfigurationStateWriter, ConfigWatch } from "../daemon/index.ts";
+import { type ClientMetrics, ConfigurationStateWriter, ConfigWatch } from "../daemon/index.ts";
 import { ClusterWatch } from "./cluster-watch.ts";
 import { InterfacePace } from "./interface-pace.ts";
 import { addressesIn, MoveEvents } from "./reports/move-events.ts";
@@ -24,8 +24,9 @@ import {
   type KnownService,
   Speaker,
   type SpeakerOptions,
+  type SpeakerCommand,
+  type SpeakerEvent,
 } from "../announce/announcing/index.ts";
-import type { SpeakerCommand, SpeakerEvent } from "../announce/announcing/index.ts";
 import type { SpeakerObserver } from "./speaker-observer.ts";
 
 export interface ProgramParts extends Omit<SpeakerOptions, "configName"> {

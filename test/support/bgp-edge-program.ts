@@ -11,6 +11,7 @@ import { createLogger } from "../../src/platform/process/index.ts";
 import { Metrics } from "../../src/platform/metrics/index.ts";
 import { scanNetworkInterfaces, watchNetworkInterfaces } from "../../src/platform/linux/index.ts";
 import { BgpEdge, type PeerStatus } from "../../src/speaker/bgp/bgp-edge.ts";
+import { bgpMetrics } from "../../src/speaker/bgp/metrics.ts";
 
 /** Of one Service; prefixes with their communities. */
 export interface BgpOrder {
@@ -49,7 +50,7 @@ export interface BgpReport {
 const write = (line: string) => void process.stderr.write(line);
 const logger = createLogger({ form: "modern", write });
 const metrics = new Metrics();
-const edge = new BgpEdge({ nodeName: "n1", logger, metrics: metrics.bgp() });
+const edge = new BgpEdge({ nodeName: "n1", logger, metrics: metrics.add(bgpMetrics) });
 metrics.onScrape(() => edge.showMetrics());
 edge.setInterfaces(planInterfaces(scanNetworkInterfaces()));
 const interfaces = watchNetworkInterfaces({

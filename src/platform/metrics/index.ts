@@ -1,12 +1,3 @@
 /** Counters and gauges in the format of Prometheus. */
-export type { Metric } from "./metric.ts";
-export {
-  type BgpMetrics,
-  Metrics,
-  type PoolUsageRow,
-  type ClientMetrics,
-  type RingMetrics,
-  type SpeakerMetrics,
-  type PortMetrics,
-  type WireMetrics,
-} from "./metrics.ts";
+export { counter, gauge, type Metric, type MetricOptions } from "./metric.ts";
+export { Metrics, type MetricsOf, type MetricTable } from "./metrics.ts";

@@ -12,6 +12,22 @@ export interface MetricOptions {
   readonly collect?: (metric: Metric) => void;
 }
 
+export function counter(
+  name: string,
+  help: string,
+  labelNames: readonly string[] = [],
+): MetricOptions {
+  return { type: "counter", name, help, labelNames };
+}
+
+export function gauge(
+  name: string,
+  help: string,
+  labelNames: readonly string[] = [],
+): MetricOptions {
+  return { type: "gauge", name, help, labelNames };
+}
+
 export const expositionContentType = "text/plain; version=0.0.4; charset=utf-8";
 
 export class Metric {

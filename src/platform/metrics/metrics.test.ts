@@ -4,8 +4,12 @@ import { get, type IncomingMessage } from "node:http";
 import { networkInterfaces } from "node:os";
 import { describe, it } from "node:test";
 import { serveHealth, serveMetrics } from "../http/http-server.ts";
-import { Metrics, type PoolUsageRow } from "./metrics.ts";
+import { Metrics } from "./metrics.ts";
 import { serveProfiles } from "../http/profiler.ts";
+import { clientMetrics } from "../../daemon/index.ts";
+import { addPoolMetrics, addProbeMetrics, type PoolUsageRow } from "../../controller/metrics.ts";
+import { layer2Metrics } from "../../speaker/layer2/metrics.ts";
+import { speakerMetrics } from "../../speaker/metrics.ts";
 
 const lan: PoolUsageRow = {
   pool: "lan",
@@ -26,7 +30,7 @@ function lines(metrics: Metrics, prefix: string): string[] {
 describe("Metrics", () => {
   it("MET-12, MET-17, MET-18: the client's counters and gauges exist with 0 from the start", async () => {
     const metrics = new Metrics();
-    metrics.client();
+    metrics.add(clientMetrics);
     assert.deepEqual(lines(metrics, "metallb_k8s"), [
       "metallb_k8s_client_updates_total 0",
       "metallb_k8s_client_update_errors_total 0",
@@ -38,7 +42,7 @@ describe("Metrics", () => {
   it("MET-11, MET-13, MET-14, MET-15, MET-22, MET-24: a pool's series come and go; services_allocated is declared and never set", async () => {
     const metrics = new Metrics();
     let usage = [lan];
-    metrics.allocator(() => usage, false);
+    addPoolMetrics(metrics, () => usage, false);
     assert.deepEqual(lines(metrics, "metallb_allocator"), [
       'metallb_allocator_addresses_total{pool="lan"} 10',
       'metallb_allocator_addresses_in_use_total{pool="lan"} 0',
@@ -54,7 +58,7 @@ describe("Metrics", () => {
     const metrics = new Metrics();
     const max = 2n ** 63n - 1n;
     const dual = { ...lan, capacity: max, capacityV6: max, inUse: 3n, inUseV4: 1n, inUseV6: 2n };
-    metrics.allocator(() => [dual], true);
+    addPoolMetrics(metrics, () => [dual], true);
     const shown = lines(metrics, "metallb_allocator").map((line) =>
       line.replace("metallb_allocator_", ""),
     );
@@ -75,7 +79,7 @@ describe("Metrics", () => {
 
   it("MET-19, MET-20, L2-140, L2-141, L2-142, L2-143, L2-144: the speaker's series have these names, no added _total", async () => {
     const metrics = new Metrics();
-    const speaker = metrics.speaker();
+    const speaker = metrics.add({ ...speakerMetrics, ...layer2Metrics });
     const announced = { service: "a/b", protocol: "layer2", node: "n1", ip: "192.0.2.1" };
     speaker.announced.set(1, announced);
     speaker.requestsReceived.inc(1, { ip: "192.0.2.1" });
@@ -92,7 +96,7 @@ describe("Metrics", () => {
   it("withheld addresses are counted by pool while there are any, and probes by their answer", () => {
     const metrics = new Metrics();
     let withheld = [{ pool: "lan" }, { pool: "lan" }, { pool: "dmz" }];
-    metrics.assignmentProbes(() => withheld).inc(1, { answer: "used" });
+    addProbeMetrics(metrics, () => withheld).inc(1, { answer: "used" });
     assert.deepEqual(lines(metrics, "metallb_controller"), [
       'metallb_controller_probe_withheld_addresses{pool="lan"} 2',
       'metallb_controller_probe_withheld_addresses{pool="dmz"} 1',
@@ -113,7 +117,7 @@ describe("Metrics", () => {
 describe("serveMetrics", { timeout: 60_000 }, () => {
   it("LC-42, INS-12: /metrics over plain HTTP without a token, and nothing else", async () => {
     const metrics = new Metrics();
-    metrics.client();
+    metrics.add(clientMetrics);
     const server = await serveMetrics(metrics, { host: "127.0.0.1", port: 0 });
     try {
       const answer = await fetch(`http://127.0.0.1:${server.port}/metrics`);

@@ -12,6 +12,7 @@ import { ip } from "../../../test/support/bgp-talk.ts";
 import { BgpEdge } from "./bgp-edge.ts";
 import { resetDelayMs } from "./peer-edits.ts";
 import { SessionEvents } from "./session-events.ts";
+import { bgpMetrics } from "./metrics.ts";
 
 const noProfiles: ReadonlyMap<string, BfdProfile> = new Map();
 const [web, dns] = ["203.0.113.5/32", "203.0.113.6/32"];
@@ -51,7 +52,7 @@ describe("the speaker's own BGP", () => {
       ownEvents: { record: ({ reason, message }) => void events.push(`${reason} ${message}`) },
       nodeName: "n1",
       logger: silentLogger,
-      metrics: new Metrics().bgp(),
+      metrics: new Metrics().add(bgpMetrics),
     });
     announce("shop/web", web);
   });

@@ -13,7 +13,7 @@ import type { BfdProfile, Peer } from "../../model/config/index.ts";
 import type { Labels, Node } from "../../model/kube/index.ts";
 import type { InterfacePlan } from "../../protocols/layer2/index.ts";
 import { lastResort } from "../../announce/routes/index.ts";
-import type { BgpMetrics } from "../../platform/metrics/index.ts";
+import type { BgpMetrics } from "./metrics.ts";
 import type { EventRecorder } from "../../platform/kube/index.ts";
 import { type Logger, monotonicMs } from "../../platform/process/index.ts";
 import type { ConnectionEnds } from "../bfd/bfd-plan.ts";

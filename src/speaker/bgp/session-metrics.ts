@@ -1,7 +1,7 @@
 /** The metrics of all sessions, written anew at each scrape: series of peers that are gone vanish (BGP-105). */
 import type { SessionCounts, SessionStatus } from "../../protocols/bgp/index.ts";
 import type { Peer } from "../../model/config/index.ts";
-import type { BgpMetrics } from "../../platform/metrics/index.ts";
+import type { BgpMetrics } from "./metrics.ts";
 import type { BfdSessionView } from "../bfd/bfd-thread.ts";
 import { peerText } from "./peer-settings.ts";
 

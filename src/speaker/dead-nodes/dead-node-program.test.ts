@@ -11,6 +11,7 @@ import { KubeApiError } from "../../platform/kube/index.ts";
 import { Metrics } from "../../platform/metrics/index.ts";
 import { watchNetworkInterfaces } from "../../platform/linux/index.ts";
 import { type DeadNodeOptions, DeadNodeProgram } from "./dead-node-program.ts";
+import { failoverMetrics } from "./metrics.ts";
 
 const skip = lanObstacle() ?? whyNoNamespaces("nft") ?? false;
 if (skip === false) enterPrivateNetwork();
@@ -52,7 +53,7 @@ describe("the node of a dead speaker", { skip, timeout: 60_000 }, () => {
       client: { list, patch },
       logger: { warn: () => undefined, info: () => undefined },
       ownEvents: { record: ({ reason }: { reason: string }) => events.push(reason) },
-      found: new Metrics().deadNodes(),
+      found: new Metrics().add(failoverMetrics).found,
       gossipPort: 7946,
       slicesOn: () => [],
       unservedSlicesOn: () => [],

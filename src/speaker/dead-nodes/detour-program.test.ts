@@ -16,6 +16,7 @@ import { clusterServices } from "../cluster-services.ts";
 import { EndpointIndex } from "../endpoint-index.ts";
 import { projectService } from "../projections.ts";
 import { DetourProgram } from "./detour-program.ts";
+import { failoverMetrics } from "./metrics.ts";
 
 const skip = lanObstacle() ?? whyNoNamespaces("nft") ?? false;
 if (skip === false) enterPrivateNetwork();
@@ -82,7 +83,7 @@ describe("NODE-7: a detour", { skip, timeout: 120_000 }, () => {
     const [metrics, reports] = [new Metrics(), [] as string[]];
     const program = new DetourProgram({
       services: clusterServices("", () => source),
-      detoured: metrics.detours(),
+      detoured: metrics.add(failoverMetrics).detoured,
       onDetours: (silent, count) => reports.push(`${silent.join()}: ${count}`),
       onFailure: ({ problem }) => reports.push(problem),
     });

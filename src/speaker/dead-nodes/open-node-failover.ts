@@ -1,9 +1,10 @@
 /** Opens the two parts of `--node-failover`: one marks the pods of dead nodes, the other makes detours meanwhile. */
 import { nodeReference, shortened } from "../../model/kube/index.ts";
-import type { Metrics } from "../../platform/metrics/index.ts";
+import type { MetricsOf } from "../../platform/metrics/index.ts";
 import type { ClusterServices } from "../cluster-services.ts";
 import { type DeadNodeOptions, DeadNodeProgram } from "./dead-node-program.ts";
 import { DetourProgram } from "./detour-program.ts";
+import type { failoverMetrics } from "./metrics.ts";
 
 export interface NodeFailover {
   readonly deadNodes: DeadNodeProgram;
@@ -14,7 +15,7 @@ interface NodeFailoverParts extends Omit<
   DeadNodeOptions,
   "found" | "onChecked" | "unservedSlicesOn"
 > {
-  readonly metrics: Metrics;
+  readonly metrics: MetricsOf<typeof failoverMetrics>;
   readonly services: ClusterServices;
 }
 
@@ -22,7 +23,7 @@ export function openNodeFailover({ metrics, services, ...parts }: NodeFailoverPa
   const { nodeName, logger, ownEvents } = parts;
   const detours = new DetourProgram({
     services,
-    detoured: metrics.detours(),
+    detoured: metrics.detoured,
     // The event is about this node, which may be the one that is cut off (NODE-3).
     onDetours: (silent, count) => {
       const what = count === 1 ? "1 Service" : `${count} Services`;
@@ -38,7 +39,7 @@ export function openNodeFailover({ metrics, services, ...parts }: NodeFailoverPa
   });
   const deadNodes = new DeadNodeProgram({
     ...parts,
-    found: metrics.deadNodes(),
+    found: metrics.found,
     unservedSlicesOn: (node) =>
       [...services.keys()]
         .flatMap((service) => services.slicesOf(service))

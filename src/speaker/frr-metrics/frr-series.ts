@@ -121,3 +121,8 @@ export function missingDaemons(answer: string): string[] {
   const running = new Set(answer.trim().split(/\s+/));
   return daemons.filter((name) => !running.has(name));
 }
+
+/** By name. */
+export const frrMetrics = Object.fromEntries(
+  frrSeries.map((one) => [one.name, { ...one, labelNames: ["peer", "vrf"] }]),
+);

@@ -23,7 +23,7 @@ import { parseTlsOptions } from "../../platform/tls/index.ts";
 import {
   bfdSamples,
   bgpSamples,
-  frrSeries,
+  frrMetrics,
   missingDaemons,
   type Sample,
   vrfsIn,
@@ -82,14 +82,13 @@ function serve(
   });
   if (!tls.ok) throw new Error(tls.error);
   const metrics = new Metrics();
-  const series = new Map(metrics.declare(frrSeries, ["peer", "vrf"]));
+  const series = metrics.add(frrMetrics);
   return serveSecureMetrics({
     metrics: {
       expose: async () => {
         const samples = await readSamples(logger);
-        for (const metric of series.values()) metric.reset();
-        for (const { name, peer, vrf, value } of samples)
-          series.get(name)?.set(value, { peer, vrf });
+        for (const metric of Object.values(series)) metric.reset();
+        for (const { name, peer, vrf, value } of samples) series[name]?.set(value, { peer, vrf });
         return metrics.expose();
       },
     },

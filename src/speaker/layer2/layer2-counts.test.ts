@@ -4,6 +4,8 @@ import { parseAddress } from "../../protocols/ip/index.ts";
 import { Metrics } from "../../platform/metrics/index.ts";
 import { FakeKernel, FakeNode, link } from "../../../test/support/fake-announcer-sockets.ts";
 import { showLayer2Counts } from "./layer2-counts.ts";
+import { speakerMetrics } from "../metrics.ts";
+import { layer2Metrics } from "./metrics.ts";
 
 const solicitation =
   "3333ff00024000112233445586dd6000000000203afffe80000000000000021122fffe334455" +
@@ -14,7 +16,7 @@ describe("layer 2 metrics", () => {
   it("L2-140 L2-141 L2-142 L2-144: both families count by address in one metric, and drops by protocol and reason", () => {
     const node = new FakeNode();
     const metrics = new Metrics();
-    const speaker = metrics.speaker();
+    const speaker = metrics.add({ ...speakerMetrics, ...layer2Metrics });
     metrics.onScrape(() => showLayer2Counts(speaker, node.announcer));
     node.setInterfaces([link(1), link(2, { addresses: [] })]);
     for (const text of ["192.168.1.240", "fd00:1::240"]) {
@@ -47,7 +49,7 @@ describe("layer 2 metrics", () => {
     const way = { way: "kernel", reason: "possible", explanation: "", kernel } as const;
     const node = new FakeNode({ responder: way });
     const metrics = new Metrics();
-    const speaker = metrics.speaker();
+    const speaker = metrics.add({ ...speakerMetrics, ...layer2Metrics });
     speaker.announced.set(1, { ip: "fd00:1::240" });
     metrics.onScrape(() => showLayer2Counts(speaker, node.announcer));
     node.setInterfaces([link(1)]);

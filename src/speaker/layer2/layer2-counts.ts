@@ -1,10 +1,9 @@
 /** Copies the counts of the announcer and the kernel into the metrics at each scrape. */
 
 import type { AddressCounters } from "../../protocols/layer2/index.ts";
-import type { SpeakerMetrics } from "../../platform/metrics/index.ts";
+import type { Layer2Metrics } from "./metrics.ts";
 import type { Layer2Announcer } from "./layer2-announcer.ts";
 
-type Layer2Metrics = Omit<SpeakerMetrics, "announced">;
 type Counting = Pick<Layer2Announcer, "addresses" | "counts" | "kernelCounts" | "responder">;
 
 /**

@@ -10,7 +10,7 @@ import {
   NamedTimers,
 } from "../../platform/process/index.ts";
 import type { EventRecorder } from "../../platform/kube/index.ts";
-import type { PortMetrics } from "../../platform/metrics/index.ts";
+import type { PortMetrics } from "./metrics.ts";
 import {
   type AnnouncedPort,
   announcedPorts,

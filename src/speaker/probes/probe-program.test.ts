@@ -7,6 +7,7 @@ import { Metrics } from "../../platform/metrics/index.ts";
 import { FakeSocket, link } from "../../../test/support/fake-announcer-sockets.ts";
 import { configOf, l2, pool } from "../../../test/support/resources.ts";
 import { ProbeProgram } from "./probe-program.ts";
+import { probeMetrics } from "./metrics.ts";
 
 const ip = (text: string): IpAddress => parseAddress(text) as IpAddress;
 const interfaces: readonly NetworkInterface[] = [
@@ -31,7 +32,7 @@ function opened({ announced = "", takesFrames = true } = {}) {
     nodeName: "a",
     logger: createLogger({ form: "legacy", write: () => undefined }),
     isAnnounced: (one) => formatAddress(one) === announced,
-    found: metrics.probes(),
+    found: metrics.add(probeMetrics).found,
     openSocket: (options) => {
       const socket = new FakeSocket(options);
       socket.takesFrames = takesFrames;

@@ -11,6 +11,7 @@ import { excludeLabel } from "../../announce/election/index.ts";
 import type { EventNote, Labels } from "../../model/kube/index.ts";
 import { Metrics } from "../../platform/metrics/index.ts";
 import { UnannouncedWatch } from "./unannounced-watch.ts";
+import { reportMetrics } from "./metrics.ts";
 
 const namespace = "metallb-system";
 const inputs = [
@@ -85,7 +86,7 @@ function start(t: TestContext, labels: Labels = {}) {
       return notes.splice(0).map(({ type, reason, message }) => `${type} ${reason}: ${message}`);
     },
     series(): string[] {
-      const metric = new Metrics().unannounced();
+      const metric = new Metrics().add(reportMetrics).unannounced;
       watch.showMetric(metric);
       return metric
         .expose()

@@ -14,6 +14,7 @@ import { KeyWait } from "./key-wait.ts";
 import { acceptFormerForMs, sendFormerForMs } from "./known-secrets.ts";
 import { mountedSecretName } from "./memberlist-secret.ts";
 import { RingProgram } from "./ring-program.ts";
+import { ringMetrics } from "./metrics.ts";
 
 const [former, next] = ["the former secret of the ring", "the next secret of the ring"];
 const root = mkdtempSync(join(tmpdir(), "key-change-"));
@@ -186,7 +187,7 @@ describe("a ring whose key changes", () => {
       nodeName: `n${index}`,
       client: { list: () => Promise.resolve({ items, resourceVersion: "1" }) } as never,
       logger: key.logger,
-      metrics: new Metrics().ring(),
+      metrics: new Metrics().add(ringMetrics),
       moves: new MoveLog(),
       ownEvents: { record: () => {} },
       onClaims: () => {},

@@ -8,6 +8,7 @@ import { encodeSpeakerMeta } from "../../protocols/ring/index.ts";
 import { MemberChanges } from "./member-changes.ts";
 import { MoveLog } from "../reports/move-log.ts";
 import { RingHistory } from "./ring-history.ts";
+import { ringMetrics } from "./metrics.ts";
 
 const memberOf = (name: string, state: MemberState = "alive", isOurs = true): Member => ({
   name,
@@ -28,7 +29,7 @@ function changesOn(nodeName: string) {
   const changes = new MemberChanges({
     nodeName,
     logger: createLogger({ form: "modern", write }),
-    metrics: new Metrics().ring(),
+    metrics: new Metrics().add(ringMetrics),
     history: new RingHistory(),
     moves: new MoveLog(),
     ownEvents: { record: (note) => void notes.push(note) },

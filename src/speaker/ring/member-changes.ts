@@ -6,7 +6,7 @@
 import { isUsable, type Member } from "../../protocols/memberlist/index.ts";
 import type { EventRecorder } from "../../platform/kube/index.ts";
 import { type Logger, monotonicMs } from "../../platform/process/index.ts";
-import type { RingMetrics } from "../../platform/metrics/index.ts";
+import type { RingMetrics } from "./metrics.ts";
 import {
   type AbsenceNews,
   type DetectorNews,

@@ -8,6 +8,7 @@ import { defaultHeartbeatMs } from "../../protocols/ring/index.ts";
 import { eventually, type Patience } from "../../../test/support/eventually.ts";
 import { MoveLog } from "../reports/move-log.ts";
 import { RingProgram } from "./ring-program.ts";
+import { ringMetrics } from "./metrics.ts";
 
 const secret = "a secret of the ring";
 const keys = gossipKeys(new TextEncoder().encode(secret), 32);
@@ -55,7 +56,7 @@ class Ring {
       nodeName: name,
       client: { list: () => Promise.resolve({ items, resourceVersion: "1" }) } as never,
       logger: createLogger({ form: "modern", level: "all", write }),
-      metrics: new Metrics().ring(),
+      metrics: new Metrics().add(ringMetrics),
       moves: new MoveLog(),
       ownEvents: { record: (note) => void this.notes.push({ of: name, ...note }) },
       onClaims: () => {},

@@ -27,7 +27,7 @@ import {
   NamedTimers,
   restartNumber,
 } from "../../platform/process/index.ts";
-import type { RingMetrics } from "../../platform/metrics/index.ts";
+import type { RingMetrics } from "./metrics.ts";
 import { sendFrame } from "../../platform/linux/index.ts";
 import {
   type AbsenceTimes,
@@ -183,7 +183,7 @@ export class RingProgram {
 
   /** Opens the sockets; rejects with the reason if that fails. */
   static async open(options: RingProgramOptions): Promise<RingProgram> {
-    const { settings, metrics } = options;
+    const { settings } = options;
     const { timings } = settings;
     const program = new RingProgram(options);
     program.#sockets = await GossipSockets.open({
@@ -197,7 +197,6 @@ export class RingProgram {
       onEvent: (event) => program.#step(event),
       onProblem: (reason, from) => program.#dropped(reason, from),
     });
-    metrics.onScrape(() => program.#showMetrics());
     return program;
   }
 
@@ -549,7 +548,7 @@ export class RingProgram {
     );
   }
 
-  #showMetrics(): void {
+  showMetrics(): void {
     const { members, absent, silence, ackTime } = this.#options.metrics;
     const alive = [...this.#ring.alive()];
     members.set(alive.length);

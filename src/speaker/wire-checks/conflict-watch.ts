@@ -8,7 +8,7 @@ import {
   parseAddress,
 } from "../../protocols/ip/index.ts";
 import { monotonicMs, NamedTimers } from "../../platform/process/index.ts";
-import type { WireMetrics } from "../../platform/metrics/index.ts";
+import type { WireMetrics } from "./metrics.ts";
 import {
   type ForeignUse,
   type Conflict,

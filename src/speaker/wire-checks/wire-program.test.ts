@@ -9,6 +9,7 @@ import { FakeSocket, link } from "../../../test/support/fake-announcer-sockets.t
 import type { OwnedService } from "../../announce/wire-checks/index.ts";
 import type { GossipReach } from "./conflict-cause.ts";
 import { WireProgram } from "./wire-program.ts";
+import { wireMetrics } from "./metrics.ts";
 
 const foreign = "02:00:00:00:00:99";
 const vip = "192.168.1.240";
@@ -38,7 +39,7 @@ class Watching {
     this.program = new WireProgram({
       nodeName: "n1",
       logger: createLogger({ form: "legacy", write: () => undefined }),
-      metrics: this.#metrics.wire(),
+      metrics: this.#metrics.add(wireMetrics),
       ownEvents: { record: (note) => void this.notes.push(note) },
       hasRing: true,
       reach: () => this.reach,

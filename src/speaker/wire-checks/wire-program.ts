@@ -23,7 +23,7 @@ import {
 } from "../../protocols/layer2/index.ts";
 import type { EventRecorder } from "../../platform/kube/index.ts";
 import { type Logger, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
-import type { WireMetrics } from "../../platform/metrics/index.ts";
+import type { WireMetrics } from "./metrics.ts";
 import {
   type ConflictChange,
   type CheckResult,
