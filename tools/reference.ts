@@ -149,6 +149,10 @@ export const variables: Readonly<Record<string, readonly [by: string, meaning: s
     "controller, speaker",
     "folder of the token and the certificate for the API server, in place of the usual one",
   ],
+  METALLB_TEST_HOLDS: [
+    "speaker",
+    "for the project's own tests only, and may change in any release: shortens long waits, such as `linkReturnMs=3000`",
+  ],
   KUBERNETES_SERVICE_HOST: ["controller, speaker", "the API server, as Kubernetes sets it in pods"],
   KUBERNETES_SERVICE_PORT: ["controller, speaker", "its port"],
   KUBECONFIG: ["command line", "kubeconfig files, as for kubectl"],

@@ -2,7 +2,7 @@
 
 import { lanTimings } from "../../src/protocols/memberlist/index.ts";
 import type { Ring } from "../../src/protocols/ring/index.ts";
-import { linkHoldMs } from "../../src/protocols/layer2/index.ts";
+import { defaultHolds } from "../../src/base/index.ts";
 import {
   describePlan,
   type Fault,
@@ -225,7 +225,7 @@ class History {
       this.properties.linkChanged(node);
     };
     this.simulation.at(this.simulation.nowMs + ms, set(true));
-    this.#during({ nodes: [index], ms: ms + linkHoldMs + spreadMs }, set(false));
+    this.#during({ nodes: [index], ms: ms + defaultHolds.linkReturnMs + spreadMs }, set(false));
   }
 
   #pause(kind: "pause" | "jump", { node, ms }: LastingFault): void {

@@ -29,7 +29,9 @@ export async function publicSurface(): Promise<string[]> {
   const ofVerbs = await Promise.all(Object.keys(verbs).map(verbSurface));
   const lines = [
     ...ofVerbs.flat(),
-    ...Object.keys(variables).map((name) => `variable ${name}`),
+    ...Object.keys(variables)
+      .filter((name) => !name.startsWith("METALLB_TEST_"))
+      .map((name) => `variable ${name}`),
     ...jsonSurface(root),
     ...allMetrics().flatMap(({ name, type, labelNames = [] }) => [
       `metric ${name} ${type}`,

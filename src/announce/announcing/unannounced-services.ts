@@ -1,13 +1,10 @@
 /** The Services that no node may announce, and when each is due for its Warning (L2-240, L2-241). */
+import { defaultHolds, type Holds } from "../../base/index.ts";
 import { formatAddress } from "../../protocols/ip/index.ts";
 import type { EventNote } from "../../model/kube/index.ts";
 import type { AnnounceableService } from "./protocol.ts";
 import type { Unannounced } from "./unannounced.ts";
 
-/** `kubectl apply` creates objects one after the other, and a speaker may be restarting. */
-const graceMs = 10_000;
-/** Pods take longer. */
-const endpointGraceMs = 25_000;
 /** Kubernetes keeps an event for an hour. */
 const repeatMs = 50 * 60_000;
 
@@ -21,11 +18,16 @@ interface Entry extends Unannounced {
 
 export class UnannouncedServices {
   readonly #entries = new Map<string, Entry>();
+  readonly #holds: Holds;
+
+  constructor(holds: Holds = defaultHolds) {
+    this.#holds = holds;
+  }
 
   /** Another cause begins a new grace. The same one in other words does not. */
   set({ key, service, ips }: AnnounceableService, why: Unannounced, nowMs: number): void {
     const known = this.#entries.get(key);
-    const grace = why.reason === "no_endpoints" ? endpointGraceMs : graceMs;
+    const grace = this.#holds[why.reason === "no_endpoints" ? "noEndpointsMs" : "unannouncedMs"];
     const isSame = known?.reason === why.reason;
     const isNews = known?.message !== why.message;
     const dueMs = isSame ? Math.min(known.dueMs, isNews ? nowMs + grace : Infinity) : nowMs + grace;

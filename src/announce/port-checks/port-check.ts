@@ -1,4 +1,5 @@
 /** Decides when each port is checked, and when a failure is certain enough to be reported. Clock and sockets are outside. */
+import { defaultHolds, type Holds } from "../../base/index.ts";
 import {
   type PortReason,
   type PortResult,
@@ -7,21 +8,6 @@ import {
 } from "./port-result.ts";
 import type { AnnouncedPort, ClientPath } from "./service-ports.ts";
 
-/**
- * A port waits at least `waitMs` in one of these queues. Checks from one queue begin at least `gapMs` apart, so the rate
- * does not grow with the number of ports.
- */
-const paces = {
-  /** The last check failed, and that is not reported yet. */
-  doubted: { waitMs: 3000, gapMs: 100 },
-  /** The port is new, or it changed. kube-proxy needs a moment for its rules. */
-  changed: { waitMs: 1000, gapMs: 100 },
-  failing: { waitMs: 10_000, gapMs: 500 },
-  resting: { waitMs: 60_000, gapMs: 1000 },
-} as const;
-
-/** A failure is reported when all checks failed for this long. Handovers and the starts of most pods take less. */
-const certainMs = 20_000;
 export const maxOpenChecks = 64;
 
 /** One port with its state. A changed port gets a new object, so the result of a check that is under way is ignored. */
@@ -55,13 +41,21 @@ const withoutTrace: ReadonlySet<PortReason | undefined> = new Set([
 
 export class PortCheck {
   readonly #services = new Map<string, readonly CheckedPort[]>();
-  readonly #queues = {
-    doubted: new PacedQueue(paces.doubted),
-    changed: new PacedQueue(paces.changed),
-    failing: new PacedQueue(paces.failing),
-    resting: new PacedQueue(paces.resting),
-  };
+  readonly #queues: Readonly<Record<"doubted" | "changed" | "failing" | "resting", PacedQueue>>;
+  readonly #certainMs: number;
   #open = 0;
+
+  constructor(holds: Holds = defaultHolds) {
+    this.#certainMs = holds.portFailureMs;
+    this.#queues = {
+      // The last check failed, and that is not reported yet.
+      doubted: new PacedQueue({ waitMs: holds.portDoubtedMs, gapMs: 100 }),
+      // The port is new, or it changed. kube-proxy needs a moment for its rules.
+      changed: new PacedQueue({ waitMs: 1000, gapMs: 100 }),
+      failing: new PacedQueue({ waitMs: holds.portFailingMs, gapMs: 500 }),
+      resting: new PacedQueue({ waitMs: holds.portRestingMs, gapMs: 1000 }),
+    };
+  }
 
   portsOf(service: string): readonly CheckedPort[] {
     return this.#services.get(service) ?? [];
@@ -128,7 +122,7 @@ export class PortCheck {
   finish(checked: CheckedPort, found: PortResult | undefined, nowMs: number): PortNews {
     this.#open--;
     if (!this.portsOf(checked.port.service).includes(checked)) return "none";
-    if (found === undefined || !confirm(checked, found, nowMs)) {
+    if (found === undefined || !this.#confirm(checked, found, nowMs)) {
       this.#queues[found === undefined ? "failing" : "doubted"].add(checked, nowMs);
       return "none";
     }
@@ -141,14 +135,14 @@ export class PortCheck {
     if (status !== "Unknown") checked.hasAlarm = status === "False";
     return isRecovered ? "recovered" : "changed";
   }
-}
 
-/** Records a result, and returns whether it is certain. An answer is; a failure must last, with one reason twice in a row. */
-function confirm(checked: CheckedPort, found: PortResult, nowMs: number): boolean {
-  const { sinceMs = nowMs, reason } = checked.failures ?? {};
-  const isAnswer = statusOfPort(found) === "True";
-  checked.failures = isAnswer ? undefined : { sinceMs, reason: found.reason };
-  return isAnswer || (reason === found.reason && nowMs - sinceMs >= certainMs);
+  /** Records a result, and returns whether it is certain. An answer is; a failure must last, with one reason twice in a row. */
+  #confirm(checked: CheckedPort, found: PortResult, nowMs: number): boolean {
+    const { sinceMs = nowMs, reason } = checked.failures ?? {};
+    const isAnswer = statusOfPort(found) === "True";
+    checked.failures = isAnswer ? undefined : { sinceMs, reason: found.reason };
+    return isAnswer || (reason === found.reason && nowMs - sinceMs >= this.#certainMs);
+  }
 }
 
 function settingsOf({ owner, name, targetPort, path, isOutsideRanges }: AnnouncedPort): string {
@@ -157,13 +151,16 @@ function settingsOf({ owner, name, targetPort, path, isOutsideRanges }: Announce
   return [owner, name, targetPort, isOutsideRanges, ...way].join();
 }
 
+/** A port waits at least `waitMs`. Checks begin at least `gapMs` apart, so the rate does not grow with the number of ports. */
+type QueuePace = Readonly<Record<"waitMs" | "gapMs", number>>;
+
 class PacedQueue {
-  readonly #pace: (typeof paces)[keyof typeof paces];
+  readonly #pace: QueuePace;
   /** All wait equally long, so the order of insertion is that of the times. */
   readonly #dueMs = new Map<CheckedPort, number>();
   #freeMs = Number.NEGATIVE_INFINITY;
 
-  constructor(pace: (typeof paces)[keyof typeof paces]) {
+  constructor(pace: QueuePace) {
     this.#pace = pace;
   }
 

@@ -35,4 +35,5 @@ export {
 } from "./process.ts";
 export { traceSources } from "./source-lines.ts";
 export { startProgram, type ProcessInterface, type ProgramStart } from "./start-program.ts";
+export { holds } from "./test-holds.ts";
 export { textOfBytes } from "./text-of-bytes.ts";

@@ -10,6 +10,7 @@ import {
   unreadOutputBytes,
   type ProgramOutput,
 } from "./process.ts";
+import { shortenHolds } from "./test-holds.ts";
 
 /**
  * The MetalLB release whose flags, exit codes, log lines and pages the program has: v0.9.5, whose manifests contain
@@ -63,6 +64,8 @@ export async function startProgram<Specs extends FlagSpecs>(
     logger.info({ op: "startup", flags: idle, msg });
   }
   try {
+    const testHolds = start.env["METALLB_TEST_HOLDS"];
+    if (testHolds) shortenHolds(testHolds, logger);
     return await start.run(parsed.values, logger, processInterface);
   } catch (error) {
     if (error instanceof StoppedAtStart) {

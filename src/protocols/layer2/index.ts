@@ -29,13 +29,7 @@ export {
   type NetworkInterface,
   planInterfaces,
 } from "./interface-plan.ts";
-export {
-  hasCarrier,
-  isContainerInterface,
-  linkHoldMs,
-  LinkWatch,
-  type LinkStateReport,
-} from "./link-watch.ts";
+export { hasCarrier, isContainerInterface, LinkWatch, type LinkStateReport } from "./link-watch.ts";
 export { solicitedNodeGroup } from "./multicast-address.ts";
 export type { DefaultRoute, InterfaceSetup, Ipv4Settings, NodeNetwork } from "./node-network.ts";
 export { probeFrames, requestFrame } from "./request-frames.ts";

@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import * as fc from "fast-check";
+import { defaultHolds } from "../../base/index.ts";
 import { canAnswerNow, parseAbility } from "./answering-ability.ts";
-import { linkHoldMs, LinkWatch } from "./link-watch.ts";
+import { LinkWatch } from "./link-watch.ts";
 import { type NetworkInterface, planInterfaces } from "./interface-plan.ts";
 
 function link(name: string, more: Partial<NetworkInterface> = {}): NetworkInterface {
@@ -99,8 +100,8 @@ describe("the report about the interfaces", () => {
     assert.equal(reports.at(5000, link("eth0")), "eth0!carrier:192.168.1.0/24");
     assert.equal(reports.againMs, 1000);
     assert.equal(reports.pass(6000), "eth0?:192.168.1.0/24");
-    assert.equal(reports.againMs, linkHoldMs - 1000);
-    assert.equal(reports.pass(5000 + linkHoldMs), "eth0:192.168.1.0/24");
+    assert.equal(reports.againMs, defaultHolds.linkReturnMs - 1000);
+    assert.equal(reports.pass(5000 + defaultHolds.linkReturnMs), "eth0:192.168.1.0/24");
     assert.equal(reports.againMs, undefined);
   });
 
@@ -112,8 +113,8 @@ describe("the report about the interfaces", () => {
     }
     assert.equal(reports.count, 2);
     assert.equal(reports.text, "eth0!carrier:192.168.1.0/24");
-    assert.equal(reports.pass(19_000 + linkHoldMs), "eth0?:192.168.1.0/24");
-    assert.equal(reports.pass(19_500 + linkHoldMs), "eth0:192.168.1.0/24");
+    assert.equal(reports.pass(19_000 + defaultHolds.linkReturnMs), "eth0?:192.168.1.0/24");
+    assert.equal(reports.pass(19_500 + defaultHolds.linkReturnMs), "eth0:192.168.1.0/24");
   });
 
   it("counts a link that is down at the start of the speaker as failed", () => {
@@ -173,14 +174,14 @@ describe("the report about the interfaces", () => {
       fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
         const watch = new LinkWatch({ reportsLinks: true });
         watch.setInterfaces(planInterfaces([link("eth0")]), 0);
-        let [ms, isUp, sinceMs] = [0, true, -linkHoldMs];
+        let [ms, isUp, sinceMs] = [0, true, -defaultHolds.linkReturnMs];
         for (const [waitMs, next] of steps) {
           ms += waitMs;
           watch.setInterfaces(planInterfaces([link("eth0", next ? {} : noCarrier)]), ms);
           if (next && !isUp) sinceMs = ms;
           isUp = next;
           const eth0 = watch.ability(ms).interfaces.get("eth0")!;
-          assert.equal(eth0.link === "up", isUp && ms - sinceMs >= linkHoldMs);
+          assert.equal(eth0.link === "up", isUp && ms - sinceMs >= defaultHolds.linkReturnMs);
           if (!isUp) assert.ok(!canAnswerNow(eth0));
         }
       }),

@@ -3,6 +3,7 @@
  * after a longer time.
  */
 
+import { defaultHolds, type Holds } from "../../base/index.ts";
 import {
   comparePrefixes,
   type Family,
@@ -23,6 +24,7 @@ export interface LinkWatchOptions {
   readonly reportsLinks: boolean;
   /** A failure that is over within this time is not reported, as a move would break open connections. Default: 0. */
   readonly blinkMs?: number;
+  readonly holds?: Holds;
 }
 
 /** `text` is the new report, if there is one. After `againMs` the report may change without another event. */
@@ -31,11 +33,6 @@ export interface LinkStateReport {
   readonly againMs: number | undefined;
 }
 
-/**
- * A link that returns counts fully after this time. A switch port with the classic spanning tree forwards nothing for
- * its first 30 s (IEEE 802.1D: twice a forward delay of 15 s), and meanwhile another node answers.
- */
-export const linkHoldMs = 30_000;
 /** A link that returns for less than this is not reported, so that a flapping link causes little gossip. */
 const linkGlitchMs = 1000;
 /** The minimum time between two reports, for a node whose interfaces change often. */
@@ -70,12 +67,14 @@ interface Known {
 
 export class LinkWatch {
   readonly #options: LinkWatchOptions;
+  readonly #holdMs: number;
   readonly #known = new Map<string, Known>();
   #reported: string | undefined;
   #reportedMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: LinkWatchOptions) {
     this.#options = options;
+    this.#holdMs = (options.holds ?? defaultHolds).linkReturnMs;
   }
 
   /** `nowMs` is from a clock that never goes back. */
@@ -113,7 +112,7 @@ export class LinkWatch {
   ability(nowMs: number): AnsweringAbility {
     const interfaces = [...this.#known.values()].map((known): InterfaceAbility => {
       const { name, families, subnets } = known;
-      return { name, link: linkOf(known, nowMs), families, subnets };
+      return { name, link: linkOf(known, nowMs, this.#holdMs), families, subnets };
     });
     const { reportsLinks } = this.#options;
     return {
@@ -172,7 +171,9 @@ export class LinkWatch {
     const waits = [...this.#known.values()].flatMap(({ upSinceMs, failsAtMs }) => {
       if (upSinceMs === undefined) return [];
       if (failsAtMs !== undefined) return failsAtMs > nowMs ? [failsAtMs - nowMs] : [];
-      return [linkGlitchMs, linkHoldMs].map((ms) => upSinceMs + ms - nowMs).filter((ms) => ms > 0);
+      return [linkGlitchMs, this.#holdMs]
+        .map((ms) => upSinceMs + ms - nowMs)
+        .filter((ms) => ms > 0);
     });
     return waits.length === 0 ? undefined : Math.min(...waits);
   }
@@ -187,11 +188,11 @@ function hasFailed({ upSinceMs, failsAtMs }: Known, nowMs: number): boolean {
   return upSinceMs === undefined || (failsAtMs !== undefined && failsAtMs <= nowMs);
 }
 
-function linkOf(known: Known, nowMs: number): InterfaceAbility["link"] {
+function linkOf(known: Known, nowMs: number, holdMs: number): InterfaceAbility["link"] {
   const { upSinceMs, failure } = known;
   if (upSinceMs === undefined || hasFailed(known, nowMs)) return failure;
   const upMs = nowMs - upSinceMs;
-  if (upMs >= linkHoldMs) return "up";
+  if (upMs >= holdMs) return "up";
   return upMs >= linkGlitchMs ? "settling" : failure;
 }
 

@@ -4,6 +4,7 @@
  * timed or stored while no Service asks for an owner that is decided by claims.
  */
 
+import { defaultHolds, type Holds } from "../../base/index.ts";
 import {
   type GossipCommand,
   isUsable,
@@ -18,6 +19,7 @@ import { batchIntervalMs, batchSize, UnsentClaims } from "./unsent-claims.ts";
 
 export interface ClaimGossipTools {
   readonly name: string;
+  readonly holds?: Holds | undefined;
   /** At least 0 and below 1. */
   readonly random: () => number;
   members(): ReadonlyMap<string, Member>;
@@ -38,11 +40,6 @@ const batchTimer = "claims-batch";
 const claimIntervalMs = 250;
 /** A speaker passes a new claim on to this many members. The checksum in the heartbeats finds those that miss it. */
 const fanout = 4;
-/**
- * A ring is complete if no member joined for this time. Before, addresses without a claim are left to the order of the
- * election: otherwise the first speaker that starts would keep all of them.
- */
-const settledMs = 30_000;
 /** A speaker that receives nothing for this time is cut off, even if it still counts others as alive. */
 const isolatedAfterMs = 2000;
 const expiryIntervalMs = 60_000;
@@ -138,7 +135,7 @@ export class ClaimGossip {
 
   /** Makes no more claims than the next batch has room for. Claims that wait would make the checksums differ. */
   #make(nowMs: number): ClaimCommand[] {
-    const allowsFirst = nowMs - this.#joinedMs >= settledMs;
+    const allowsFirst = nowMs - this.#joinedMs >= (this.#tools.holds ?? defaultHolds).firstClaimMs;
     const limit = Math.max(0, batchSize - this.#unsent.size);
     const made = this.#claims.make(nowMs, { allowsFirst, limit });
     const news = claimChanges(made, this.#expire(nowMs));

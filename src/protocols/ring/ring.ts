@@ -3,6 +3,7 @@
  * speakers. It tells the election which members are alive.
  */
 
+import type { Holds } from "../../base/index.ts";
 import {
   Gossip,
   type GossipCommand,
@@ -51,6 +52,7 @@ export interface RingOptions extends Omit<
   readonly findsDeadNodes?: boolean;
   /** Absent: nodes are not asked, and only members count in elections, as in MetalLB. */
   readonly absence?: AbsenceTimes | undefined;
+  readonly holds?: Holds;
 }
 
 export type RingEvent =
@@ -128,8 +130,7 @@ export class Ring {
     });
     const { gossip } = this;
     this.#claimGossip = new ClaimGossip({
-      name: options.name,
-      random: options.random,
+      ...options,
       members: () => gossip.members,
       user: gossip.sendUser.bind(gossip),
     });

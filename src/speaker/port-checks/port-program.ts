@@ -5,6 +5,7 @@ import { formatAddress } from "../../protocols/ip/index.ts";
 import type { InterfacePlan, NetworkInterface } from "../../protocols/layer2/index.ts";
 import {
   atMostEvery,
+  holds,
   type Logger,
   monotonicMs,
   NamedTimers,
@@ -53,7 +54,7 @@ const warnEveryMs = 600_000;
 
 export class PortProgram implements SpeakerObserver {
   readonly #options: PortProgramOptions;
-  readonly #check = new PortCheck();
+  readonly #check = new PortCheck(holds);
   readonly #connections = new PortConnections();
   readonly #tracer = new PortTracer(
     (index) => this.#interfaces.find((one) => one.index === index)?.name ?? `if${index}`,

@@ -13,7 +13,7 @@ import { isEvacuated, speakerNotAlive, unfitness } from "../../announce/election
 import type { Node } from "../../model/kube/index.ts";
 import type { EventRecorder } from "../../platform/kube/index.ts";
 import type { Metric } from "../../platform/metrics/index.ts";
-import { monotonicMs, NamedTimers } from "../../platform/process/index.ts";
+import { holds, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
 import type { SpeakerObserver } from "../speaker-observer.ts";
 import { EventBudget } from "./event-budget.ts";
 
@@ -39,7 +39,7 @@ const turnMs = 4;
 
 export class UnannouncedWatch implements SpeakerObserver {
   readonly #parts: UnannouncedWatchParts;
-  readonly #found = new UnannouncedServices();
+  readonly #found = new UnannouncedServices(holds);
   readonly #nodes = new Map<string, Node>();
   readonly #changed = new Set<string>();
   readonly #budget = new EventBudget(100, retryMs);

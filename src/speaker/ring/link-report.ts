@@ -5,7 +5,7 @@ import {
   isContainerInterface,
   LinkWatch,
 } from "../../protocols/layer2/index.ts";
-import { type Logger, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
+import { holds, type Logger, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
 import { interfacesText, macsText } from "./member-macs.ts";
 
 export interface LinkReportOptions {
@@ -30,7 +30,7 @@ export class LinkReport {
 
   constructor(options: LinkReportOptions) {
     this.#options = options;
-    this.#watch = new LinkWatch(options);
+    this.#watch = new LinkWatch({ ...options, holds });
   }
 
   setInterfaces(plan: InterfacePlan): void {

@@ -22,6 +22,7 @@ import {
 } from "../../platform/gossip/index.ts";
 import type { EventRecorder, KubeClient } from "../../platform/kube/index.ts";
 import {
+  holds,
   type Logger,
   monotonicMs,
   NamedTimers,
@@ -155,6 +156,7 @@ export class RingProgram {
       firstSeq: restartNumber(),
       findsDeadNodes: options.deadNodes !== undefined,
       absence: options.absence,
+      holds,
     });
     this.#presence =
       options.absence &&

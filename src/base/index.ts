@@ -1,0 +1,2 @@
+/** Small things that every layer may use. */
+export { defaultHolds, type Holds } from "./holds.ts";
