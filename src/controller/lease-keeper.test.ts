@@ -7,7 +7,8 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { eventually } from "../../test/support/eventually.ts";
 import {
-  ControllerProcess,
+  type LineProgram,
+  startMetallb,
   startMetallbCluster,
   type MetallbCluster,
 } from "../../test/support/index.ts";
@@ -20,7 +21,7 @@ const services = "/api/v1/namespaces/default/services";
 describe("controllers and their Lease", { timeout: 120_000 }, () => {
   let cluster: MetallbCluster;
   let dir: string;
-  let started: ControllerProcess[];
+  let started: LineProgram[];
 
   beforeEach(async () => {
     cluster = await startMetallbCluster();
@@ -35,7 +36,7 @@ describe("controllers and their Lease", { timeout: 120_000 }, () => {
     writeFileSync(join(dir, "kubeconfig"), JSON.stringify(config));
   });
   afterEach(async () => {
-    for (const { child } of started) child.kill("SIGKILL");
+    for (const one of started.splice(0)) await one.stop("SIGKILL");
     await cluster.close();
     rmSync(dir, { recursive: true });
   });
@@ -46,14 +47,20 @@ describe("controllers and their Lease", { timeout: 120_000 }, () => {
   }
 
   /** Starts a controller in a new pod, and waits until it has the role. */
-  async function start(name: string, role: string, ...argv: string[]): Promise<ControllerProcess> {
+  async function start(name: string, role: string, ...argv: string[]): Promise<LineProgram> {
     const spec = { containers: [{ name: "c", image: "i" }] };
     await create(`/api/v1/${system}/pods`, { metadata: { name }, spec });
     const place = [`--kubeconfig=${join(dir, "kubeconfig")}`, "--namespace=metallb-system"];
     const quiet = ["--port=0", "--health-probe-port=0", "--webhook-mode=disabled"];
-    const controller = new ControllerProcess([...place, ...quiet, `--pod-name=${name}`, ...argv]);
+    const controller = await startMetallb([
+      "controller",
+      ...place,
+      ...quiet,
+      `--pod-name=${name}`,
+      ...argv,
+    ]);
     started.push(controller);
-    await controller.line({ op: "leaderElection", role });
+    await controller.log.expect({ op: "leaderElection", role });
     return controller;
   }
 
@@ -84,8 +91,9 @@ describe("controllers and their Lease", { timeout: 120_000 }, () => {
   }
 
   /** The Services that a controller has written to, or has tried to. */
-  const writtenBy = ({ lines }: ControllerProcess): unknown[] =>
-    lines
+  const writtenBy = ({ log }: LineProgram): unknown[] =>
+    log
+      .all()
       .filter(({ event, op }) => event === "serviceUpdated" || op === "updateServiceStatus")
       .map(({ service }) => service);
 
@@ -95,9 +103,9 @@ describe("controllers and their Lease", { timeout: 120_000 }, () => {
     const next = await start("next", "standby");
     await createPool();
     await allServed();
-    await next.line({ event: "stateSynced", role: "standby" });
+    await next.log.expect({ event: "stateSynced", role: "standby" });
     assert.equal(await old.stop(), 0);
-    await next.line({ op: "leaderElection", role: "leader" });
+    await next.log.expect({ op: "leaderElection", role: "leader" });
     await createServices("e");
     await allServed();
     assert.equal(await next.stop(), 0);
@@ -113,17 +121,17 @@ describe("controllers and their Lease", { timeout: 120_000 }, () => {
   it("K8S-9, K8S-10: a standby takes over from a paused holder, which writes nothing when it runs again", async () => {
     await createPool();
     const first = await start("first", "leader");
-    await first.line({ event: "stateSynced" });
+    await first.log.expect({ event: "stateSynced" });
     const second = await start("second", "standby");
-    first.child.kill("SIGSTOP");
+    first.signal("SIGSTOP");
     await createServices("b", "a");
     await allServed();
-    first.child.kill("SIGCONT");
-    await first.line({ op: "leaderElection", role: "standby" });
+    first.signal("SIGCONT");
+    await first.log.expect({ op: "leaderElection", role: "standby" });
     assert.deepEqual(writtenBy(first), []);
     assert.equal(await second.stop(), 0);
     await createServices("c");
-    await first.line({ event: "serviceUpdated", service: "default/c" });
+    await first.log.expect({ event: "serviceUpdated", service: "default/c" });
     await allServed();
   });
 
@@ -153,7 +161,7 @@ describe("controllers and their Lease", { timeout: 120_000 }, () => {
     await createServices("a");
     await allServed();
     await cluster.request("PATCH", path, { rules });
-    await controller.line({ op: "leaderElection", role: "leader" });
-    assert.equal(controller.lines.filter(({ role }) => role === "unguarded").length, 1);
+    await controller.log.expect({ op: "leaderElection", role: "leader" });
+    assert.equal(controller.log.all().filter(({ role }) => role === "unguarded").length, 1);
   });
 });

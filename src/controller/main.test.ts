@@ -4,11 +4,12 @@ import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, before, describe, it } from "node:test";
+import { afterEach, beforeEach, describe, it } from "node:test";
 import { startApiServer, type RunningApiServer } from "../../sandbox/apiserver/index.ts";
 import type { KubeEvent, Service } from "../model/kube/index.ts";
 import { KubeClient } from "../platform/kube/index.ts";
-import { ControllerProcess } from "../../test/support/index.ts";
+import { eventually } from "../../test/support/eventually.ts";
+import { type LineProgram, spawnMetallb } from "../../test/support/index.ts";
 import { runController } from "./main.ts";
 
 const configMaps = { group: "", version: "v1", plural: "configmaps", namespace: "metallb-system" };
@@ -33,9 +34,9 @@ describe("controller program", () => {
   let api: RunningApiServer;
   let client: KubeClient;
   let kubeconfig: string;
-  const started: ControllerProcess[] = [];
+  const started: LineProgram[] = [];
 
-  before(async () => {
+  beforeEach(async () => {
     dir = mkdtempSync(join(tmpdir(), "controller-"));
     kubeconfig = join(dir, "kubeconfig");
     api = await startApiServer({ dataFile: ":memory:", host: "127.0.0.1", port: 0 });
@@ -44,17 +45,17 @@ describe("controller program", () => {
     await prepare(client);
   });
 
-  after(async () => {
-    for (const { child } of started) child.kill("SIGKILL");
+  afterEach(async () => {
+    for (const one of started.splice(0)) await one.stop("SIGKILL");
     await client.close();
     await api.close();
     rmSync(dir, { recursive: true });
   });
 
-  function start(...argv: string[]): ControllerProcess {
+  function start(...argv: string[]): LineProgram {
     const place = [`--kubeconfig=${kubeconfig}`, "--namespace=metallb-system"];
     const common = [...place, "--config=config", "--port=0"];
-    const controller = new ControllerProcess([...common, ...argv]);
+    const controller = spawnMetallb(["controller", ...common, ...argv]);
     started.push(controller);
     return controller;
   }
@@ -82,44 +83,45 @@ describe("controller program", () => {
   it("FL-3, LC-30: serves a Service, reports it, and after a restart writes nothing for it", async () => {
     const first = start();
     const waits = "waiting for ConfigMap metallb-system/config, or for custom resources";
-    await first.line({ op: "startup", msg: `no configuration yet: ${waits}` });
-    assert.ok(!first.lines.some(({ error }) => error), "LC-27: nothing was deleted");
+    await first.log.expect({ op: "startup", msg: `no configuration yet: ${waits}` });
+    assert.ok(!first.log.all().some(({ error }) => error), "LC-27: nothing was deleted");
     await createService("web");
     await putConfig(
       "address-pools: [{name: lan, protocol: layer2, addresses: [192.0.2.1-192.0.2.9]}]",
     );
-    await first.line({ event: "serviceUpdated", service: "shop/web" });
+    await first.log.expect({ event: "serviceUpdated", service: "shop/web" });
     assert.equal(await addressOf("web"), "192.0.2.1");
 
     await createService("asks", { loadBalancerIP: "192.0.2.7" });
-    await first.line({ event: "serviceUpdated", service: "shop/asks" });
+    await first.log.expect({ event: "serviceUpdated", service: "shop/asks" });
     assert.equal(await addressOf("asks"), "192.0.2.7");
     assert.equal(await first.stop(), 0);
 
     const before = [await versionOf("web"), await versionOf("asks")];
     const second = start("--webhook-mode=disabled");
-    await second.line({ event: "stateSynced" });
-    const [hello, later] = second.lines;
+    await second.log.expect({ event: "stateSynced" });
+    const [hello, later] = second.log.all();
     assert.match(String(hello?.["msg"]), /^MetalLB controller starting/);
     for (const key of ["version", "commit", "branch", "goversion"]) assert.ok(hello?.[key], key);
     assert.deepEqual(later?.["flags"], ["webhook-mode"], "FL-2: it is checked all the same");
     await createService("last");
-    await second.line({ event: "serviceUpdated", service: "shop/last" });
+    await second.log.expect({ event: "serviceUpdated", service: "shop/last" });
     assert.equal(await addressOf("last"), "192.0.2.2");
     assert.deepEqual([await versionOf("web"), await versionOf("asks")], before);
-    const events = await client.list<KubeEvent>({ ...services, plural: "events" });
-    const messages = events.items.map(({ message }) => message);
-    assert.ok(messages.includes('Assigned IP "192.0.2.1"'), messages.join());
+    const events = await eventually(
+      () => client.list<KubeEvent>({ ...services, plural: "events" }),
+      ({ items }) => items.some(({ message }) => message === 'Assigned IP "192.0.2.1"'),
+    );
     const sources = new Set(events.items.map(({ source }) => source.component));
     assert.deepEqual([...sources], ["metallb-controller"]);
 
     await putConfig("address-pools: [{name: lan, protocol: layer3, addresses: [192.0.2.0/24]}]");
-    const refused = await second.line({ event: "configStale" });
+    const refused = await second.log.expect({ event: "configStale" });
     assert.match(String(refused["error"]), /layer3/);
     await putConfig("");
-    await second.line({ event: "configStale" }, 2);
+    await second.log.expect({ event: "configStale" }, 2);
     const empty = 'ConfigMap metallb-system/config has no text under data key "config"';
-    await second.line({ op: "setConfig", msg: `${empty}: it configures nothing` });
+    await second.log.expect({ op: "setConfig", msg: `${empty}: it configures nothing` });
     assert.equal(await addressOf("web"), "192.0.2.1", "LC-21: addresses in use are kept");
     assert.equal(await second.stop("SIGINT"), 0);
   });
@@ -137,15 +139,15 @@ describe("controller program", () => {
     await ownClient.create(configMaps, { metadata: { name: "config" }, data: { config } });
     await ownClient.create(services, loadBalancer("before"));
     const controller = start(`--kubeconfig=${ownConfig}`);
-    await controller.line({ event: "serviceUpdated", service: "shop/before" });
+    await controller.log.expect({ event: "serviceUpdated", service: "shop/before" });
 
     await own.close();
-    await controller.line({ op: "watch", resource: "services", msg: "retrying" });
+    await controller.log.expect({ op: "watch", resource: "services", msg: "retrying" });
     own = await startApiServer(options);
-    await controller.line({ op: "watch", resource: "services", msg: "recovered" });
+    await controller.log.expect({ op: "watch", resource: "services", msg: "recovered" });
     await ownClient.create(services, loadBalancer("after"));
-    await controller.line({ event: "serviceUpdated", service: "shop/after" });
-    const writes = controller.lines.filter((line) => line["event"] === "serviceUpdated");
+    await controller.log.expect({ event: "serviceUpdated", service: "shop/after" });
+    const writes = controller.log.all().filter((line) => line["event"] === "serviceUpdated");
     assert.equal(writes.length, 2);
     assert.equal(await controller.stop(), 0);
     await ownClient.close();
@@ -156,7 +158,7 @@ describe("controller program", () => {
     const nowhere = join(dir, "nowhere");
     writeFileSync(nowhere, api.kubeconfig.replaceAll(api.url, "http://127.0.0.1:1"));
     const controller = start(`--kubeconfig=${nowhere}`);
-    const line = await controller.line({ op: "leaderElection", msg: "retrying" });
+    const line = await controller.log.expect({ op: "leaderElection", msg: "retrying" });
     assert.match(String(line["error"]), /http:\/\/127\.0\.0\.1:1 .*refused.*context .*nowhere/);
     assert.equal(await controller.stop(), 0);
   });

@@ -5,17 +5,18 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { request as httpsRequest } from "node:https";
 import type { IncomingMessage } from "node:http";
-import { createServer, type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, before, describe, it } from "node:test";
+import { afterEach, beforeEach, describe, it } from "node:test";
 import { inspect } from "node:util";
 import { eventually } from "../../test/support/eventually.ts";
 import {
-  ControllerProcess,
+  type LineProgram,
+  spawnMetallb,
   startMetallbCluster,
   type MetallbCluster,
 } from "../../test/support/index.ts";
+import { freePort } from "../../tools/realkube/index.ts";
 
 const group = "/apis/metallb.io/v1beta1/namespaces/metallb-system";
 const pools = `${group}/ipaddresspools`;
@@ -32,22 +33,13 @@ function service(name: string, spec: object = {}) {
   return { apiVersion: "v1", kind: "Service", metadata: { name }, spec: whole };
 }
 
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0);
-  await once(server, "listening");
-  const { port } = server.address() as AddressInfo;
-  server.close();
-  await once(server, "close");
-  return port;
-}
-
 describe("controller program of v0.16", { timeout: 240_000 }, () => {
   let cluster: MetallbCluster;
   let dir: string;
   let kubeconfig: string;
-  const started: ControllerProcess[] = [];
+  const started: LineProgram[] = [];
 
-  before(async () => {
+  beforeEach(async () => {
     cluster = await startMetallbCluster();
     dir = mkdtempSync(join(tmpdir(), "controller-"));
     kubeconfig = join(dir, "kubeconfig");
@@ -64,16 +56,17 @@ describe("controller program of v0.16", { timeout: 240_000 }, () => {
     await put("/api/v1/namespaces/metallb-system/pods", { metadata, spec });
   });
 
-  after(async () => {
-    for (const { child } of started) child.kill("SIGKILL");
+  afterEach(async () => {
+    for (const one of started.splice(0)) await one.stop("SIGKILL");
     await cluster.close();
     rmSync(dir, { recursive: true });
   });
 
-  function start(...argv: string[]): ControllerProcess {
+  function start(...argv: string[]): LineProgram {
     const place = [`--kubeconfig=${kubeconfig}`, "--namespace=metallb-system"];
     const quiet = ["--port=0", "--health-probe-port=0", "--webhook-mode=disabled"];
-    const controller = new ControllerProcess([
+    const controller = spawnMetallb([
+      "controller",
       ...place,
       "--pod-name=controller-x",
       ...quiet,
@@ -145,7 +138,7 @@ describe("controller program of v0.16", { timeout: 240_000 }, () => {
     // unnoticed.
     await cluster.request("DELETE", state);
     const second = start();
-    await second.line({ event: "stateSynced" });
+    await second.log.expect({ event: "stateSynced" });
     await until(state, (body) => body.status?.result === "Valid");
     await put(shop, service("next"));
     await until(`${shop}/next`, (body) => addressOf(body) === "192.0.2.9");
@@ -156,21 +149,20 @@ describe("controller program of v0.16", { timeout: 240_000 }, () => {
   });
 
   it("ST-13, ST-14, CFG-50: a bad pool makes the state Invalid while the old pools stay in force; after the fix it is Valid", async () => {
+    await put(pools, pool("lan", ["192.0.2.8-192.0.2.11"]));
     const controller = start();
-    await controller.line({ event: "stateSynced" });
+    await controller.log.expect({ event: "stateSynced" });
     await put(pools, pool("bad", ["192.0.2.300"]));
     const invalid = await until(state, (body) => body.status?.result === "Invalid");
     assert.match(invalid.status.errorSummary, /IPAddressPool metallb-system\/bad.*192\.0\.2\.300/);
     await put(shop, service("third"));
-    await until(`${shop}/third`, (body) => addressOf(body) === "192.0.2.10");
+    await until(`${shop}/third`, (body) => addressOf(body) === "192.0.2.8");
     await cluster.request("DELETE", `${pools}/bad`);
     await until(state, (body) => body.status?.result === "Valid");
     assert.equal(await controller.stop(), 0);
   });
 
   it("INS-46, LC-21: a ConfigMap is served until pools hold all its addresses; then they take over, and none changes", async () => {
-    for (const name of ["web", "next", "third"]) await cluster.request("DELETE", `${shop}/${name}`);
-    await cluster.request("DELETE", `${pools}/lan`);
     const configMaps = "/api/v1/namespaces/metallb-system/configmaps";
     const config = "address-pools: [{name: old, protocol: layer2, addresses: [198.51.100.0/24]}]";
     await put(configMaps, { metadata: { name: "config" }, data: { config } });
@@ -185,30 +177,29 @@ describe("controller program of v0.16", { timeout: 240_000 }, () => {
     await until(`${pools}/lan`, (body) => body.status?.assignedIPv4 === 1);
     assert.equal(addressOf(await get(`${shop}/kept`)), "198.51.100.7");
     assert.equal(await controller.stop(), 0);
-    for (const path of [`${configMaps}/config`, `${shop}/kept`, `${pools}/new`]) {
-      await cluster.request("DELETE", path);
-    }
   });
 
   it("LOG-1, LOG-2, FL-3: lines have level and whole seconds, keys sorted; the first one has the build", async () => {
+    await put(pools, pool("lan", ["192.0.2.8-192.0.2.11"]));
     const controller = start("--lb-class=mine");
-    await controller.line({ event: "stateSynced" });
+    await controller.log.expect({ event: "stateSynced" });
     assert.equal(await controller.stop(), 0);
-    for (const line of controller.lines) {
+    for (const line of controller.log.all()) {
       assert.deepEqual(Object.keys(line), Object.keys(line).sort());
       assert.match(String(line["ts"]), /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ$/);
       assert.match(String(line["caller"]), /^[\w.-]+:\d+$/);
     }
-    const [hello] = controller.lines;
+    const [hello] = controller.log.all();
     assert.match(String(hello?.["msg"]), /^MetalLB controller starting/);
     for (const key of ["version", "commit", "branch", "goversion"]) assert.ok(hello?.[key], key);
     assert.equal(hello?.["level"], "info");
   });
 
   it("MET-1, MET-2, MET-12: serves metrics over HTTPS to authorised clients, and health to all", async () => {
+    await put(pools, pool("lan", ["192.0.2.8-192.0.2.11"]));
     const [metrics, health] = [await freePort(), await freePort()];
     const controller = start(`--port=${metrics}`, `--health-probe-port=${health}`);
-    await controller.line({ op: "startup", msg: "serving" });
+    await controller.log.expect({ op: "startup", msg: "serving" });
     const read = async (token: string) => {
       const headers = { authorization: `Bearer ${token}` };
       const options = { port: metrics, path: "/metrics", rejectUnauthorized: false, headers };
@@ -232,24 +223,24 @@ describe("controller program of v0.16", { timeout: 240_000 }, () => {
 
   it("FL-2, ST-10: a pod that cannot be read ends the start with status 1", async () => {
     const lost = start("--pod-name=gone");
-    assert.equal(await lost.exit(), 1);
+    assert.equal(await lost.ended(), 1);
     assert.match(
-      lost.stdout,
+      lost.output,
       /cannot read our own pod metallb-system\/gone: .*404.*"level":"error"/,
     );
     const nameless = start("--pod-name=");
-    assert.equal(await nameless.exit(), 1);
-    assert.match(nameless.stdout, /METALLB_POD_NAME/);
+    assert.equal(await nameless.ended(), 1);
+    assert.match(nameless.output, /METALLB_POD_NAME/);
   });
 
   it("WH-11, ST-10, INS-30: with onlywebhook no service is looked at, and the state is Unknown", async () => {
-    await cluster.request("DELETE", state);
+    await put(pools, pool("lan", ["192.0.2.8-192.0.2.11"]));
     const controller = start("--webhook-mode=onlywebhook", `--cert-dir=${dir}`);
-    await controller.line({ op: "startup", msg: "serving" });
+    await controller.log.expect({ op: "startup", msg: "serving" });
     await put(shop, service("alone"));
     await until(state, (body) => body.status?.result === "Unknown");
     assert.equal(await controller.stop(), 0);
-    assert.ok(!controller.lines.some(({ event }) => event === "stateSynced"));
+    assert.ok(!controller.log.all().some(({ event }) => event === "stateSynced"));
     assert.equal(addressOf(await get(`${shop}/alone`)), undefined);
   });
 });

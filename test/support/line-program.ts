@@ -4,9 +4,12 @@ import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { eventually, type Patience } from "./eventually.ts";
+import { LogRecords } from "./log-records.ts";
 
 export class LineProgram {
   readonly lines: string[] = [];
+  /** The lines that are JSON. */
+  readonly log: LogRecords;
   readonly #child: ChildProcessWithoutNullStreams;
   readonly #waiting = new Set<() => void>();
   #errors = "";
@@ -19,6 +22,12 @@ export class LineProgram {
       logs: () => `the program says: ${this.lines.slice(-50).join("\n")}\n${this.#errors}`,
       ...patience,
     };
+    this.log = new LogRecords({
+      lines: () => this.lines,
+      hasEnded: () => this.#hasEnded,
+      errors: () => this.#errors,
+      patience: this.#patience,
+    });
     // The child ends with the test, even if the test is killed.
     this.#child = spawn("setpriv", ["--pdeathsig", "KILL", "--", ...command], { env });
     void once(this.#child, "close").then(() => {
@@ -41,6 +50,15 @@ export class LineProgram {
 
   get exitCode(): number | null {
     return this.#child.exitCode;
+  }
+
+  get hasEnded(): boolean {
+    return this.#hasEnded;
+  }
+
+  /** Standard output and standard error so far, for error messages. */
+  get output(): string {
+    return [...this.lines, this.#errors].join("\n");
   }
 
   write(line: string): void {

@@ -1,0 +1,49 @@
+/** The controller or the speaker as a child process of a test. */
+import { fileURLToPath } from "node:url";
+import type { Holds } from "../../src/base/index.ts";
+import { LineProgram } from "./line-program.ts";
+
+/** The command that runs `metallb` from its sources. */
+export const metallbCommand: readonly string[] = [
+  process.execPath,
+  "--disable-warning=ExperimentalWarning",
+  fileURLToPath(new URL("../../src/cli/main.ts", import.meta.url)),
+];
+
+export interface MetallbOptions {
+  /** Of the test's own variables, the program gets only those that Node needs. */
+  readonly env?: Readonly<Record<string, string | undefined>> | undefined;
+  /** A command that runs the program, such as `ip netns exec NAME`. */
+  readonly launcher?: readonly string[] | undefined;
+  /** Holds that are shorter than their defaults. A run with `REAL_HOLDS=1` keeps the defaults, and must pass too. */
+  readonly holds?: Partial<Holds> | undefined;
+}
+
+/**
+ * Resolves when the program handles signals and listens on its ports. Rejects with its log
+ * if it ends before. `words` begin with the verb, and the log level must include `info`.
+ */
+export async function startMetallb(
+  words: readonly string[],
+  options: MetallbOptions = {},
+): Promise<LineProgram> {
+  const program = spawnMetallb(words, options);
+  try {
+    await program.log.expect({ op: "startup", msg: "serving" });
+    return program;
+  } catch (error) {
+    await program.stop("SIGKILL");
+    throw error;
+  }
+}
+
+/** The same without the wait, for tests of the start itself. */
+export function spawnMetallb(
+  words: readonly string[],
+  { env, launcher = [], holds = {} }: MetallbOptions = {},
+): LineProgram {
+  const { PATH, NODE_COMPILE_CACHE } = process.env;
+  const list = Object.entries(process.env["REAL_HOLDS"] ? {} : holds).map((pair) => pair.join("="));
+  const own = { PATH, NODE_COMPILE_CACHE, METALLB_TEST_HOLDS: list.join() || undefined };
+  return new LineProgram([...launcher, ...metallbCommand, ...words], { ...own, ...env });
+}
