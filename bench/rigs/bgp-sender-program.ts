@@ -44,7 +44,7 @@ function setCount(wanted: number): void {
     const path = { prefix: prefixAround(ip, 32), ...attributes };
     const paths = [path];
     const routes = new Map(peers.map(({ name }) => [name, paths]));
-    const announcement = { ips: [ip], pool: "lan", protocol: "bgp", interfaces: undefined, routes };
+    const announcement = { ips: [ip], pool: "lan", protocol: "bgp", payload: routes };
     edge.announce(`default/s${count}`, announcement);
   }
   for (; count > wanted; count--) edge.withdraw(`default/s${count - 1}`);

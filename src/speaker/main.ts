@@ -30,6 +30,7 @@ import type { AbsenceTimes, ClaimChanges } from "../protocols/ring/index.ts";
 import { openPages, retryWhileUnready, readOwnPod, clientMetrics } from "../daemon/index.ts";
 import { serviceBgpStatuses, serviceL2Statuses } from "../model/status/index.ts";
 import { BgpEdge } from "./bgp/bgp-edge.ts";
+import type { SessionsEdge } from "./bgp/sessions-edge.ts";
 import { behindKubeProxy } from "./bgp/kube-proxy-gate.ts";
 import { clusterServices } from "./cluster-services.ts";
 import type { DeadNodeProgram } from "./dead-nodes/dead-node-program.ts";
@@ -164,7 +165,7 @@ async function run(start: SpeakerStart): Promise<number> {
     ...namesIn(flags),
     metrics: { ...metrics.add(clientMetrics), ...ofSpeaker },
     awaitsMembers: ring !== undefined,
-    onUse: (use) => ring?.use(use),
+    onCommand: commandsTo(ring, bgp.edge, [proxy, wire, ports]),
     exclusion,
     // A new member may be elected at once, so this speaker joins when it can serve.
     onReady: () => ring?.start(),
@@ -181,6 +182,19 @@ async function run(start: SpeakerStart): Promise<number> {
   logger.info({ op: "shutdown", signal: await stopped, msg: "stopping" });
   await stopAll({ ring, secrets, program, ownEvents, pages, client });
   return 0;
+}
+
+function commandsTo(
+  ring: RingProgram | undefined,
+  bgp: SessionsEdge,
+  checks: readonly (ProxyResponder | WireProgram | PortProgram | undefined)[],
+): ProgramParts["onCommand"] {
+  return (command) => {
+    if (command.kind === "use") ring?.use(command.use);
+    else if (command.kind === "peers")
+      bgp.setPeers(command.peers, command.bfdProfiles, command.bgpExtras);
+    else for (const one of checks) one?.ownerChanged(command);
+  };
 }
 
 interface Running {
@@ -457,7 +471,7 @@ function namesIn(flags: SpeakerFlags) {
 }
 
 interface BgpSessions {
-  readonly edge: ProtocolEdge;
+  readonly edge: SessionsEdge;
   /** Returns the part of the page `/status` about the sessions. */
   readonly show: () => object;
   /** Returns the page `/bgp`. */
@@ -492,7 +506,7 @@ function openSessions(start: SpeakerStart, metrics: Metrics, place: BgpPlace): B
 
 function gated(
   { flags }: SpeakerStart,
-  edge: ProtocolEdge,
+  edge: SessionsEdge,
   program: () => SpeakerProgram,
 ): ProtocolEdge {
   return behindKubeProxy(edge, {

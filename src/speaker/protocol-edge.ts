@@ -1,13 +1,12 @@
 /** Carries out on the network what a protocol in `announcing` decided. */
 import type { Announcement } from "../announce/announcing/index.ts";
-import type { BfdProfile, Peer } from "../model/config/index.ts";
 import type { SpeakerObserver } from "./speaker-observer.ts";
 
-export interface ProtocolEdge extends SpeakerObserver {
+export interface ProtocolEdge<Payload = unknown> extends SpeakerObserver {
   /** The protocol's name, as in its announcements. */
   readonly name: string;
   /** Also to be called for a Service that is announced already, to update clients again. */
-  announce(service: string, announcement: Announcement): void;
+  announce(service: string, announcement: Announcement<Payload>): void;
   withdraw(service: string): void;
   /** The Service is to leave this node, which serves it for a moment more. Returns for how long; default: 300 ms. */
   handOver?(service: string): number | undefined;
@@ -16,10 +15,4 @@ export interface ProtocolEdge extends SpeakerObserver {
    * `isNodeLeaving`: the node is cordoned or excluded, so this is no restart of the speaker alone.
    */
   leave?(isNodeLeaving: boolean, maxMs: number): Promise<void>;
-  /** BGP: the peers with which this node is to have a session, and free text for FRR. */
-  setPeers?(
-    peers: readonly Peer[],
-    profiles: ReadonlyMap<string, BfdProfile>,
-    extras: string,
-  ): void;
 }

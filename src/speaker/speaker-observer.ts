@@ -2,7 +2,6 @@
  * A part of the speaker that follows the cluster and this node, and has no say in what is announced: the wire check,
  * address probes, the check of dead nodes, connection draining. It has the methods for the changes that it needs.
  */
-import type { SpeakerCommand } from "../announce/announcing/index.ts";
 import type { Config } from "../model/config/index.ts";
 import type { AddressMove } from "../announce/election/index.ts";
 import type { MacAddress } from "../protocols/ip/index.ts";
@@ -30,7 +29,6 @@ export interface SpeakerObserver {
   endpointsChanged?(service: string): void;
   /** This node took addresses from another one, or handed them to it. */
   moved?(move: AddressMove): void;
-  ownerChanged?(change: Extract<SpeakerCommand, { kind: "owner-changed" }>): void;
   /** All Services have been evaluated: what was announced until now is complete. */
   passedAll?(): void;
   close?(): void;

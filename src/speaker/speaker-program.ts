@@ -8,7 +8,7 @@ import type { SpeakerMetrics } from "./metrics.ts";
 import { EventRecorder, type KubeClient } from "../platform/kube/index.ts";
 import { type Logger, monotonicMs, NamedTimers, timestamp } from "../platform/process/index.ts";
 import { watchNetworkInterfaces } from "../platform/linux/index.ts";
-import type { ClaimedAddressUse, ClaimChanges } from "../protocols/ring/index.ts";
+import type { ClaimChanges } from "../protocols/ring/index.ts";
 import { type ClientMetrics, ConfigurationStateWriter, ConfigWatch } from "../daemon/index.ts";
 import { ClusterWatch } from "./cluster-watch.ts";
 import { InterfacePace } from "./interface-pace.ts";
@@ -24,12 +24,13 @@ import {
   type KnownService,
   Speaker,
   type SpeakerOptions,
+  type ProtocolCommand,
   type SpeakerCommand,
   type SpeakerEvent,
 } from "../announce/announcing/index.ts";
 import type { SpeakerObserver } from "./speaker-observer.ts";
 
-export interface ProgramParts extends Omit<SpeakerOptions, "configName"> {
+export interface ProgramParts extends Omit<SpeakerOptions<unknown, ProtocolCommand>, "configName"> {
   /** Namespace of the configuration, and the name of the ConfigMap. */
   readonly namespace: string;
   readonly configName: string;
@@ -53,8 +54,8 @@ export interface ProgramParts extends Omit<SpeakerOptions, "configName"> {
   >;
   readonly observers: readonly SpeakerObserver[];
   readonly metrics: ClientMetrics & SpeakerMetrics;
-  /** Receives changes in how this node uses an address whose owner is claimed. */
-  readonly onUse: (use: ClaimedAddressUse) => void;
+  /** Receives the commands that only one protocol has. */
+  readonly onCommand: (command: ProtocolCommand) => void;
   /** Interfaces with matching names are not used (L2-85). */
   readonly exclusion: RegExp | undefined;
   /** Called when all objects were read and a first configuration is in force, so that this speaker can serve. */
@@ -71,7 +72,7 @@ interface Reports {
 /** Handles one event at a time, and carries out its commands before the next (L2-16). */
 export class SpeakerProgram {
   readonly #parts: ProgramParts;
-  readonly #speaker: Speaker;
+  readonly #speaker: Speaker<unknown, ProtocolCommand>;
   readonly #source: ConfigSource;
   readonly #config: ConfigWatch;
   readonly #watch: ClusterWatch;
@@ -268,7 +269,7 @@ export class SpeakerProgram {
     this.#step({ kind: "continue" });
   }
 
-  #run(command: SpeakerCommand): void {
+  #run(command: SpeakerCommand<unknown> | ProtocolCommand): void {
     switch (command.kind) {
       case "announce":
         this.#announce(command);
@@ -286,29 +287,17 @@ export class SpeakerProgram {
       case "continue":
         this.#nextTurn ??= setImmediate(() => this.#continue());
         return;
-      default:
-        this.#passOn(command);
-    }
-  }
-
-  /** Passes the command to the part that needs it. */
-  #passOn(command: Exclude<SpeakerCommand, { kind: "announce" | "withdraw" }>): void {
-    switch (command.kind) {
       case "moved":
-        return this.#moved(command);
-      case "owner-changed":
-        return this.#observers.forEach((observer) => observer.ownerChanged?.(command));
-      case "peers": {
-        const { peers, bfdProfiles, bgpExtras } = command;
-        return this.#edges.forEach((edge) => edge.setPeers?.(peers, bfdProfiles, bgpExtras));
-      }
-      case "use":
-        return this.#parts.onUse(command.use);
-      case "passed-all":
-      case "continue":
-        return undefined;
+        this.#moved(command);
+        return;
+      case "record-event":
+      case "log":
+      case "count-update":
+      case "config-state":
+        this.#report(command);
+        return;
       default:
-        return this.#report(command);
+        this.#parts.onCommand(command);
     }
   }
 
@@ -326,17 +315,16 @@ export class SpeakerProgram {
     }
   }
 
-  #announce(command: Extract<SpeakerCommand, { kind: "announce" }>): void {
+  #announce(command: Extract<SpeakerCommand<unknown>, { kind: "announce" }>): void {
     const { metrics, nodeName: node } = this.#parts;
-    const { service, announcement, isReachable } = command;
-    const { ips, protocol, interfaces, routes } = announcement;
+    const { service, announcement, status } = command;
+    const { ips, protocol } = announcement;
     this.#handedOver.cancel(`${protocol} ${service}`);
     this.#edges.get(protocol)?.announce(service, announcement);
     for (const ip of ips) {
       metrics.announced.set(1, { service, protocol, node, ip: formatAddress(ip) });
     }
-    const shown = routes === undefined ? { interfaces } : { peers: [...routes.keys()] };
-    this.#reports?.services.get(protocol)?.set(service, isReachable ? shown : undefined);
+    this.#reports?.services.get(protocol)?.set(service, status);
   }
 
   #moved(move: ReportedMove): void {
@@ -379,7 +367,7 @@ export class SpeakerProgram {
     this.#reports?.services.get(protocol)?.set(service, undefined);
   }
 
-  #withdraw(command: Extract<SpeakerCommand, { kind: "withdraw" }>): void {
+  #withdraw(command: Extract<SpeakerCommand<unknown>, { kind: "withdraw" }>): void {
     const { metrics, nodeName: node } = this.#parts;
     const { service, announcement, isHandedOver } = command;
     const { protocol } = announcement;

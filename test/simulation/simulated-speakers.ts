@@ -2,9 +2,12 @@
 
 import type { Config } from "../../src/model/config/index.ts";
 import type { Node, Service } from "../../src/model/kube/index.ts";
-import type { Speaker } from "../../src/announce/announcing/index.ts";
-import { layer2Speaker } from "../support/layer2-speaker.ts";
-import type { SpeakerCommand, SpeakerEvent } from "../../src/announce/announcing/index.ts";
+import {
+  layer2Speaker,
+  type Layer2Speaker,
+  type Layer2SpeakerCommand,
+} from "../support/layer2-speaker.ts";
+import type { SpeakerEvent } from "../../src/announce/announcing/index.ts";
 import type { RingSimulation, SimulationObserver } from "./ring-simulation.ts";
 import type { SimulatedNode } from "./simulated-node.ts";
 
@@ -12,7 +15,7 @@ import type { SimulatedNode } from "./simulated-node.ts";
 const settleMs = 3000;
 
 interface Life {
-  readonly speaker: Speaker;
+  readonly speaker: Layer2Speaker;
   readonly life: number;
   isSettled: boolean;
 }
@@ -20,7 +23,7 @@ interface Life {
 export class SimulatedSpeakers implements SimulationObserver {
   /** How often the addresses of a Service were announced by another node than before. */
   moves = 0;
-  readonly log: Extract<SpeakerCommand, { kind: "log" | "record-event" }>[] = [];
+  readonly log: Extract<Layer2SpeakerCommand, { kind: "log" | "record-event" }>[] = [];
   readonly #simulation: RingSimulation;
   readonly #lives = new Map<number, Life>();
   readonly #services = new Map<string, Service>();

@@ -112,7 +112,7 @@ function follow(order: BgpOrder): void {
   });
   const routes = new Map(to.map((name) => [name, paths]));
   edge.passedAll();
-  edge.announce(service, { ips: [], pool: "lan", protocol: "bgp", interfaces: undefined, routes });
+  edge.announce(service, { ips: [], pool: "lan", protocol: "bgp", payload: routes });
 }
 
 let orders = 0;

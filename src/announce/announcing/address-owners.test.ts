@@ -6,8 +6,8 @@ import type { Node, Service } from "../../model/kube/index.ts";
 import { compileConfigMap } from "../../model/config/index.ts";
 import { parseAbility } from "../../protocols/layer2/index.ts";
 import { advertisement, configOf, poolOf } from "../../../test/support/layer2-config.ts";
-import { layer2Speaker } from "../../../test/support/layer2-speaker.ts";
-import type { SpeakerCommand, SpeakerEvent } from "./speaker-messages.ts";
+import { layer2Speaker, type Layer2SpeakerCommand } from "../../../test/support/layer2-speaker.ts";
+import type { SpeakerEvent } from "./speaker-messages.ts";
 
 const exclude = "node.kubernetes.io/exclude-from-external-load-balancers";
 const key = "shop/web";
@@ -64,7 +64,7 @@ function speakerOn(nodeName: string, awaitsMembers = false) {
     ignoresExcludeLabel: false,
     awaitsMembers,
   });
-  const step = (event: SpeakerEvent): SpeakerCommand[] => {
+  const step = (event: SpeakerEvent): Layer2SpeakerCommand[] => {
     const commands = speaker.step(event);
     if (commands.at(-1)?.kind !== "continue") return commands;
     return [...commands.slice(0, -1), ...step({ kind: "continue" })];

@@ -8,6 +8,7 @@ import { ClaimedAddresses } from "./claimed-addresses.ts";
 import { ClaimsValidity } from "./claims-validity.ts";
 import type { OwnerChange } from "./owner-table.ts";
 import type { SpeakerCommand } from "./speaker-messages.ts";
+import type { Layer2Command } from "./protocol-commands.ts";
 
 export interface AgreedOwnersOptions {
   readonly nodeName: string;
@@ -68,7 +69,7 @@ export class AgreedOwners {
   }
 
   /** Returns the changes for the ring after a decision about the Service. */
-  follow(service: string, change: OwnerChange): SpeakerCommand[] {
+  follow(service: string, change: OwnerChange): Layer2Command[] {
     return this.#claimed.follow(service, change).map((use) => ({ kind: "use", use }));
   }
 

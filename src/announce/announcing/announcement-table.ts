@@ -1,23 +1,31 @@
 /** The announcements of this node, by Service and by protocol. */
 import type { HeldAddress } from "../../model/config/index.ts";
-import type { Announcement } from "./protocol.ts";
+import type { IpAddress } from "../../protocols/ip/index.ts";
 
-type Announcements = ReadonlyMap<string, Announcement>;
+/** What a node announces for a Service by one protocol. */
+export interface Announcement<Payload = unknown> {
+  /** In the order of the Service's status. */
+  readonly ips: readonly IpAddress[];
+  readonly pool: string;
+  /** The protocol's name. */
+  readonly protocol: string;
+  readonly payload: Payload;
+}
 
-export class AnnouncementTable {
-  readonly #services = new Map<string, Map<string, Announcement>>();
+export class AnnouncementTable<Payload> {
+  readonly #services = new Map<string, Map<string, Announcement<Payload>>>();
 
   /** By key of the Service, then by name of the protocol. Services without an announcement have no entry. */
-  get byService(): ReadonlyMap<string, Announcements> {
+  get byService(): ReadonlyMap<string, ReadonlyMap<string, Announcement<Payload>>> {
     return this.#services;
   }
 
-  get(service: string, protocol: string): Announcement | undefined {
+  get(service: string, protocol: string): Announcement<Payload> | undefined {
     return this.#services.get(service)?.get(protocol);
   }
 
-  set(service: string, announcement: Announcement): void {
-    const announcements = this.#services.get(service) ?? new Map<string, Announcement>();
+  set(service: string, announcement: Announcement<Payload>): void {
+    const announcements = this.#services.get(service) ?? new Map<string, Announcement<Payload>>();
     this.#services.set(service, announcements.set(announcement.protocol, announcement));
   }
 

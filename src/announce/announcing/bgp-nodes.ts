@@ -1,10 +1,9 @@
 /** What the speaker of any node announces by BGP. Each node gets its own `BgpProtocol` when it is first asked about. */
 import type { Config } from "../../model/config/index.ts";
-import type { BgpPath } from "../routes/index.ts";
 import { whyNoLocalEndpoints } from "../election/index.ts";
 import type { Node } from "../../model/kube/index.ts";
-import { type BgpOptions, BgpProtocol } from "./bgp-protocol.ts";
-import type { AnnounceableService, AnnouncementDecision } from "./protocol.ts";
+import { type BgpDecision, type BgpOptions, BgpProtocol, type BgpRoutes } from "./bgp-protocol.ts";
+import type { AnnounceableService } from "./known-service.ts";
 import { type ProtocolInput, startProtocol } from "./start-protocol.ts";
 
 export interface BgpNodesInput
@@ -15,14 +14,14 @@ export interface BgpNodesInput
 
 export interface NodeRoutes {
   /** By the name of the peer; empty if the node does not announce the Service. */
-  readonly routes: ReadonlyMap<string, readonly BgpPath[]>;
+  readonly routes: BgpRoutes;
   /** Why there are no routes: the word of the speaker's log, and a sentence. */
   readonly refusal?: { readonly reason: string; readonly detail: string };
   /** A sentence for each peer that gets no route because of its limit of prefixes. */
   readonly heldBack: readonly string[];
 }
 
-const noRoutes: NodeRoutes["routes"] = new Map();
+const noRoutes: BgpRoutes = new Map();
 
 export class BgpNodes {
   readonly #input: BgpNodesInput;
@@ -37,7 +36,7 @@ export class BgpNodes {
     const heldBack = (decision.commands ?? []).flatMap((command) =>
       command.kind === "record-event" ? command.note.message : [],
     );
-    const { routes = noRoutes } = decision.kind === "announce" ? decision : {};
+    const routes = decision.kind === "announce" ? decision.payload : noRoutes;
     if (routes.size > 0) return { routes, heldBack };
     return { routes, heldBack, refusal: refusalIn(decision, service, heldBack) };
   }
@@ -60,7 +59,7 @@ export class BgpNodes {
 }
 
 function refusalIn(
-  decision: AnnouncementDecision,
+  decision: BgpDecision,
   { generation, ips, endpoints }: AnnounceableService,
   heldBack: readonly string[],
 ): NonNullable<NodeRoutes["refusal"]> {

@@ -13,9 +13,12 @@ import {
   pool,
   withSettings,
 } from "../../../test/support/resources.ts";
-import { BgpProtocol } from "./bgp-protocol.ts";
+import { BgpProtocol, type BgpRoutes } from "./bgp-protocol.ts";
 import { Speaker } from "./speaker.ts";
 import type { SpeakerCommand, SpeakerEvent } from "./speaker-messages.ts";
+import type { BgpCommand } from "./protocol-commands.ts";
+
+type Command = SpeakerCommand<BgpRoutes> | BgpCommand;
 
 const key = "shop/web";
 const web = (policy = "Cluster", ...ips: string[]): SpeakerEvent => {
@@ -56,11 +59,11 @@ function speaker(config: Config, more: { bgpType?: string } = {}) {
 }
 
 /** The announced routes by peer, and the reasons of withdrawals. */
-const reported = (commands: readonly SpeakerCommand[]) =>
+const reported = (commands: readonly Command[]) =>
   commands.flatMap((one) => {
     if (one.kind === "peers") return `peers ${one.peers.map(({ name }) => name).join()}`;
     if (one.kind === "announce") {
-      return [...(one.announcement.routes ?? [])].map(
+      return [...one.announcement.payload].map(
         ([name, paths]) => `${name} ${paths.map(({ prefix }) => formatPrefix(prefix)).join()}`,
       );
     }
@@ -144,7 +147,7 @@ describe("BGP as a protocol", () => {
 
   it("BGP-78: leaves slowly where the node is excluded, and at once where nothing here can serve", () => {
     const { step } = speaker(config);
-    const handedOver = (commands: readonly SpeakerCommand[]) =>
+    const handedOver = (commands: readonly Command[]) =>
       commands.flatMap((one) => (one.kind === "withdraw" ? [one.isHandedOver] : []));
     const label = { "node.kubernetes.io/exclude-from-external-load-balancers": "" };
     assert.deepEqual(handedOver(step(node(label))), [true]);
@@ -161,11 +164,11 @@ describe("BGP as a protocol", () => {
         bgpAdvertisements: [bgp("hosts", { communities: ["64512:7"], localPref: 200 })],
       }),
     );
-    const sent = (commands: readonly SpeakerCommand[]) =>
+    const sent = (commands: readonly Command[]) =>
       commands.flatMap((one) =>
         one.kind !== "announce"
           ? []
-          : [...(one.announcement.routes ?? [])].map(([name, [path]]) => [
+          : [...one.announcement.payload].map(([name, [path]]) => [
               name,
               path?.localPref,
               path?.communities.map((each) => `${each >>> 16}:${each & 0xffff}`).join(),
@@ -255,8 +258,8 @@ describe("what routers choose a node by", () => {
   const started = (...bgpAdvertisements: BGPAdvertisement[]) =>
     speaker(configOf({ ...resources, bgpAdvertisements }, { scope: { nodeName: "n1" } }));
   /** One attribute of each path in the last announcement, by peer. */
-  const sent = (commands: readonly SpeakerCommand[], field: "prepends" | "med" | "weight") => {
-    const routes = commands.findLast((one) => one.kind === "announce")?.announcement.routes ?? [];
+  const sent = (commands: readonly Command[], field: "prepends" | "med" | "weight") => {
+    const routes = commands.findLast((one) => one.kind === "announce")?.announcement.payload ?? [];
     return Object.fromEntries(
       [...routes].map(([name, paths]) => [name, paths.map((path) => path[field])]),
     );

@@ -20,11 +20,13 @@ import {
 import { isEvacuated, unfitness } from "../election/index.ts";
 import type { Family } from "../../protocols/ip/index.ts";
 import type { Node } from "../../model/kube/index.ts";
-import type { AnnounceableService, AnnouncementDecision, Protocol, Review } from "./protocol.ts";
-import type { KnownService } from "./known-service.ts";
+import type { AnnouncementDecision, Protocol, Review } from "./protocol.ts";
+import type { AnnounceableService, KnownService } from "./known-service.ts";
 import { PrefixLimits, type WantedRoutes } from "./prefix-limits.ts";
 import { prefixLimitReached } from "./service-events.ts";
 import type { SpeakerCommand, SpeakerEvent } from "./speaker-messages.ts";
+import type { BgpCommand } from "./protocol-commands.ts";
+import type { ServiceAnnouncement } from "../../model/status/index.ts";
 
 export interface BgpOptions {
   readonly nodeName: string;
@@ -34,12 +36,16 @@ export interface BgpOptions {
   readonly bgpType?: string;
 }
 
+/** The routes for each peer, by its name. */
+export type BgpRoutes = ReadonlyMap<string, readonly BgpPath[]>;
+export type BgpDecision = AnnouncementDecision<BgpRoutes, BgpCommand>;
+
 const noPeers: readonly Peer[] = [];
 const noConfig = { peers: noPeers };
-const noRoutes: ReadonlyMap<string, readonly BgpPath[]> = new Map();
+const noRoutes: BgpRoutes = new Map();
 const noProfiles: ReadonlyMap<string, BfdProfile> = new Map();
 
-export class BgpProtocol implements Protocol {
+export class BgpProtocol implements Protocol<BgpRoutes, BgpCommand> {
   readonly name = "bgp";
   readonly #options: BgpOptions;
   /** This node's object; undefined until it was listed. */
@@ -117,7 +123,7 @@ export class BgpProtocol implements Protocol {
     this.#bgpExtras = bgpExtras;
   }
 
-  report(): readonly SpeakerCommand[] {
+  report(): readonly BgpCommand[] {
     if (this.#reported === this.#peers) return [];
     this.#reported = this.#peers;
     const [bfdProfiles, bgpExtras] = [this.#bfdProfiles, this.#bgpExtras];
@@ -151,7 +157,7 @@ export class BgpProtocol implements Protocol {
     return wanted;
   }
 
-  decide(service: AnnounceableService): AnnouncementDecision {
+  decide(service: AnnounceableService): BgpDecision {
     const wanted = this.#routesTo(service);
     if ("reason" in wanted) return { kind: "withdraw", ...wanted };
     const { key, service: known } = service;
@@ -169,11 +175,15 @@ export class BgpProtocol implements Protocol {
     const isKept = routes.size === 0 && commands.length > 0;
     return isKept
       ? { kind: "withdraw", reason: "prefixLimitReached", commands }
-      : { kind: "announce", routes, commands };
+      : { kind: "announce", payload: routes, commands };
+  }
+
+  statusOf(routes: BgpRoutes): ServiceAnnouncement {
+    return { peers: [...routes.keys()] };
   }
 
   /** Returns the routes by the name of the peer, or the reason why this node announces nothing. */
-  #routesTo(service: AnnounceableService): ReadonlyMap<string, readonly BgpPath[]> | Withdrawal {
+  #routesTo(service: AnnounceableService): BgpRoutes | Withdrawal {
     const { generation, service: known, pool, endpoints, ips } = service;
     const { nodeName, ignoresExcludeLabel } = this.#options;
     const candidacy = { service: known.view, pool, endpoints, ignoresExcludeLabel };
@@ -209,7 +219,7 @@ export class BgpProtocol implements Protocol {
   #routesByPeer(
     found: readonly BgpAdvertisement[],
     pathsFor: (forPeer: readonly BgpAdvertisement[], session: Session) => readonly BgpPath[],
-  ): ReadonlyMap<string, readonly BgpPath[]> {
+  ): BgpRoutes {
     const routes = new Map<string, readonly BgpPath[]>();
     this.#sessions ??= this.#peers.map((one) => this.#sessionWith(one));
     const shared = new Map<string, readonly BgpPath[]>();

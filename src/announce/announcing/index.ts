@@ -1,9 +1,16 @@
 /** The speaker's decisions: which addresses this node announces, by which protocol, and why not. */
+export type { Announcement } from "./announcement-table.ts";
 export { BgpNodes, type BgpNodesInput, type NodeRoutes } from "./bgp-nodes.ts";
-export { BgpProtocol } from "./bgp-protocol.ts";
-export { announceable, type KnownService, knownService } from "./known-service.ts";
-export { Layer2Protocol } from "./layer2-protocol.ts";
-export type { AnnounceableService, Announcement, Protocol } from "./protocol.ts";
+export { BgpProtocol, type BgpRoutes } from "./bgp-protocol.ts";
+export {
+  announceable,
+  type AnnounceableService,
+  type KnownService,
+  knownService,
+} from "./known-service.ts";
+export { type Layer2Payload, Layer2Protocol } from "./layer2-protocol.ts";
+export type { Protocol } from "./protocol.ts";
+export type { ProtocolCommand } from "./protocol-commands.ts";
 export { type AbsentNode, type ProxiedInterface, proxiedInterfaces } from "./proxy-plan.ts";
 export { Speaker, type SpeakerOptions } from "./speaker.ts";
 export type { SpeakerCommand, SpeakerEvent } from "./speaker-messages.ts";

@@ -16,7 +16,6 @@ import {
   type ServiceView,
   viewService,
 } from "../../model/kube/index.ts";
-import type { AnnounceableService } from "./protocol.ts";
 
 /** Data for events and for the rules; computed once for each version of the object. */
 export interface KnownService {
@@ -34,6 +33,19 @@ export function knownService(object: Service): KnownService {
   const { namespace = "", name, uid, creationTimestamp: createdAt = "~" } = object.metadata;
   const reference = { kind: "Service", apiVersion: "v1", namespace, name, ...(uid && { uid }) };
   return { reference, view, createdAt, ips: ips.every((ip) => ip !== undefined) ? ips : undefined };
+}
+
+/** A Service of type LoadBalancer with addresses that this speaker may announce. */
+export interface AnnounceableService {
+  /** `namespace/name` */
+  readonly key: string;
+  readonly service: KnownService;
+  /** The addresses in its status, in that order; never empty. */
+  readonly ips: readonly IpAddress[];
+  /** The pool that contains all addresses. */
+  readonly pool: Pool;
+  readonly generation: Generation;
+  readonly endpoints: readonly ServiceEndpoint[];
 }
 
 /** Why a Service has nothing to announce, as `reason` in the log. */

@@ -12,7 +12,7 @@ import {
   refusalOf,
   type ServiceObjection,
 } from "../election/index.ts";
-import type { AnnounceableService } from "./protocol.ts";
+import type { AnnounceableService } from "./known-service.ts";
 
 export interface Elected {
   /** Undefined: no node can be elected. */

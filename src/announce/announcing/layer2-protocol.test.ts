@@ -7,7 +7,7 @@ import { parseAddress } from "../../protocols/ip/index.ts";
 import type { LoadBalancerIngress, Service } from "../../model/kube/index.ts";
 import { announceable, type KnownService, knownService } from "./known-service.ts";
 import { Layer2Protocol } from "./layer2-protocol.ts";
-import type { Announcement } from "./protocol.ts";
+import type { Announcement } from "./announcement-table.ts";
 
 const compiled = compileConfigMap(`
 address-pools:
@@ -30,7 +30,7 @@ const announced: Announcement = {
   ips: [ip("192.168.1.240")],
   pool: "lan",
   protocol: "layer2",
-  interfaces: undefined,
+  payload: { interfaces: undefined, isReachable: true },
 };
 
 interface Given {

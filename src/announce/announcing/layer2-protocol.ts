@@ -30,16 +30,12 @@ import {
   type OwnerChange,
   OwnerTable,
 } from "./owner-table.ts";
-import type {
-  AnnounceableService,
-  AnnouncementDecision,
-  Occasion,
-  PassCause,
-  Protocol,
-  Review,
-} from "./protocol.ts";
+import type { AnnouncementDecision, Occasion, PassCause, Protocol, Review } from "./protocol.ts";
 import { announcedOutsideSubnet, announceFailed, preemptIgnored } from "./service-events.ts";
 import type { SpeakerCommand, SpeakerEvent } from "./speaker-messages.ts";
+import type { AnnounceableService } from "./known-service.ts";
+import type { Layer2Command } from "./protocol-commands.ts";
+import type { ServiceAnnouncement } from "../../model/status/index.ts";
 
 export interface Layer2Options {
   readonly nodeName: string;
@@ -49,9 +45,18 @@ export interface Layer2Options {
   readonly hasGossip: boolean;
 }
 
+export interface Layer2Payload {
+  /** Names of interfaces that the advertisements list, including ones that this node does not have; undefined: all. */
+  readonly interfaces: ReadonlySet<string> | undefined;
+  /** This node has at least one of them. */
+  readonly isReachable: boolean;
+}
+
+type Decision = AnnouncementDecision<Layer2Payload, Layer2Command>;
+
 const name = "layer2";
 
-export class Layer2Protocol implements Protocol {
+export class Layer2Protocol implements Protocol<Layer2Payload, Layer2Command> {
   readonly name = name;
   readonly #self: string;
   readonly #electorate: Electorate;
@@ -166,7 +171,11 @@ export class Layer2Protocol implements Protocol {
     return this.#agreed.report();
   }
 
-  release(key: string, reason: string): readonly SpeakerCommand[] {
+  statusOf({ interfaces, isReachable }: Layer2Payload): ServiceAnnouncement | undefined {
+    return isReachable ? { interfaces } : undefined;
+  }
+
+  release(key: string, reason: string): readonly Layer2Command[] {
     if (reason === "serviceDeleted") {
       this.#elections.legacy.forget(key);
       this.#elections.modern.forget(key);
@@ -174,7 +183,7 @@ export class Layer2Protocol implements Protocol {
     return this.#follow(key, this.#owners.set(key, undefined));
   }
 
-  decide(service: AnnounceableService, occasion: Occasion): AnnouncementDecision {
+  decide(service: AnnounceableService, occasion: Occasion): Decision {
     const elected = this.#unlessUnplugged(this.#elect(service), service, occasion);
     const { key } = service;
     const lastOwner = this.#lastOwner(service);
@@ -241,18 +250,14 @@ export class Layer2Protocol implements Protocol {
     return this.#electorate.objection(node, generation) ?? elected.objectionTo(node);
   }
 
-  #announcement(service: AnnounceableService, elected: Elected): AnnouncementDecision {
+  #announcement(service: AnnounceableService, elected: Elected): Decision {
     const { interfaces } = elected;
     const isReachable = this.#isReachable(interfaces);
     const notes = this.#notes(service, elected, isReachable);
-    return { kind: "announce", interfaces, isReachable, notes };
+    return { kind: "announce", payload: { interfaces, isReachable }, notes };
   }
 
-  #withdrawal(
-    service: AnnounceableService,
-    elected: Elected,
-    occasion: Occasion,
-  ): AnnouncementDecision {
+  #withdrawal(service: AnnounceableService, elected: Elected, occasion: Occasion): Decision {
     const move = this.#joinedMove(service.key, elected, occasion);
     const { owner, refusal: reason = "notOwner" } = elected;
     const isHandedOver = owner !== undefined && !this.#cannotServe(service, occasion);
@@ -280,7 +285,7 @@ export class Layer2Protocol implements Protocol {
   }
 
   /** Returns commands for the parts that depend on the owner, if the change affects them. */
-  #follow(key: string, change: OwnerChange): SpeakerCommand[] {
+  #follow(key: string, change: OwnerChange): Layer2Command[] {
     const { after } = change;
     const uses = this.#agreed.follow(key, change);
     if (!isOtherOwner(change)) return uses;

@@ -11,8 +11,8 @@ import type { Labels, Node, Service } from "../../model/kube/index.ts";
 import { bgpAdvertisement } from "../../../test/support/bgp-config.ts";
 import { advertisement, configOf, poolOf } from "../../../test/support/layer2-config.ts";
 import type { SpeakerOptions } from "./speaker.ts";
-import { layer2Speaker } from "../../../test/support/layer2-speaker.ts";
-import type { SpeakerCommand, SpeakerEvent } from "./speaker-messages.ts";
+import { layer2Speaker, type Layer2SpeakerCommand } from "../../../test/support/layer2-speaker.ts";
+import type { SpeakerEvent } from "./speaker-messages.ts";
 
 const exclude = "node.kubernetes.io/exclude-from-external-load-balancers";
 
@@ -66,7 +66,7 @@ function speakerWith(config: Config, services: Wish[], more: Partial<SpeakerOpti
     awaitsMembers: false,
   };
   const speaker = layer2Speaker({ ...options, ...more });
-  const step = (...events: SpeakerEvent[]): SpeakerCommand[] =>
+  const step = (...events: SpeakerEvent[]): Layer2SpeakerCommand[] =>
     events.flatMap((event) => {
       const commands = speaker.step(event);
       if (commands.at(-1)?.kind !== "continue") return commands;
@@ -79,7 +79,7 @@ function speakerWith(config: Config, services: Wish[], more: Partial<SpeakerOpti
   return { speaker, step, start };
 }
 
-function changes(commands: SpeakerCommand[]): string[] {
+function changes(commands: Layer2SpeakerCommand[]): string[] {
   return commands.flatMap((command) =>
     command.kind === "announce" || command.kind === "withdraw"
       ? [`${command.kind} ${command.announcement.ips.map(formatAddress).join()}`]
@@ -87,13 +87,16 @@ function changes(commands: SpeakerCommand[]): string[] {
   );
 }
 
-const ofKind = <K extends SpeakerCommand["kind"]>(commands: SpeakerCommand[], kind: K) =>
-  commands.filter((command): command is Extract<SpeakerCommand, { kind: K }> => {
+const ofKind = <K extends Layer2SpeakerCommand["kind"]>(
+  commands: Layer2SpeakerCommand[],
+  kind: K,
+) =>
+  commands.filter((command): command is Extract<Layer2SpeakerCommand, { kind: K }> => {
     return command.kind === kind;
   });
-const reasons = (commands: SpeakerCommand[]) =>
+const reasons = (commands: Layer2SpeakerCommand[]) =>
   ofKind(commands, "log").flatMap(({ fields }) => fields["reason"] ?? []);
-const notes = (commands: SpeakerCommand[]) =>
+const notes = (commands: Layer2SpeakerCommand[]) =>
   ofKind(commands, "record-event").map(
     ({ note }) => `${note.type} ${note.reason}: ${note.message}`,
   );
@@ -109,7 +112,7 @@ const membersOf = (alive: string[], metallbSpeakers: string[] = []): SpeakerEven
   return { kind: "members", alive: new Set(alive), metallbSpeakers: new Set(metallbSpeakers) };
 };
 const allNodes = ["kmaster", "knode1", "knode2"];
-const usesOf = (commands: SpeakerCommand[]) =>
+const usesOf = (commands: Layer2SpeakerCommand[]) =>
   ofKind(commands, "use").map(({ use }) => `${use.address} ${use.isHeld ? "held" : "wanted"}`);
 
 const oneAnnouncement = ["announce 192.168.1.240"];
@@ -341,16 +344,17 @@ describe("speaker of later releases", () => {
       [{}],
     );
     const [first] = ofKind(start, "announce");
-    assert.deepEqual([...(first?.announcement.interfaces ?? [])], ["eth1", "eth9"]);
-    assert.equal(first?.isReachable, true);
+    assert.deepEqual([...(first?.announcement.payload.interfaces ?? [])], ["eth1", "eth9"]);
+    assert.equal(first?.announcement.payload.isReachable, true);
     const [all] = ofKind(step(accepted(lan())), "announce");
-    assert.equal(all?.announcement.interfaces, undefined);
+    assert.equal(all?.announcement.payload.interfaces, undefined);
   });
 
   it("L2-38 L2-50 L2-86 L2-151: an owner without any of the interfaces reports that, and serves once it has one", () => {
     const config = lan(advertisement({ interfaces: new Set(["eth7"]) }));
     const { start, step } = speakerWith(config, [{ name: "a" }, { name: "b" }]);
-    assert.equal(ofKind(start, "announce")[0]?.isReachable, false);
+    assert.equal(ofKind(start, "announce")[0]?.announcement.payload.isReachable, false);
+    assert.equal(ofKind(start, "announce")[0]?.status, undefined);
     assert.deepEqual(notes(start).slice(0, 2), [
       'Warning announceFailed: the interfaces specified by LB IP "192.168.1.240" doesn\'t exist in ' +
         'assigned node "knode2" with protocol "layer2"',
@@ -359,7 +363,7 @@ describe("speaker of later releases", () => {
     const names = new Set(["eth0", "eth7"]);
     const found = step({ kind: "interfaces", names });
     assert.deepEqual(
-      ofKind(found, "announce").map(({ isReachable }) => isReachable),
+      ofKind(found, "announce").map(({ status }) => status !== undefined),
       [true, true],
     );
     assert.deepEqual(step({ kind: "interfaces", names: new Set(names) }), []);

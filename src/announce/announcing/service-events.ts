@@ -5,7 +5,7 @@ import { preemptProblem } from "../election/index.ts";
 import { formatAddress, type IpAddress } from "../../protocols/ip/index.ts";
 import type { EventNote, ObjectReference } from "../../model/kube/index.ts";
 import type { KnownService } from "./known-service.ts";
-import type { Announcement } from "./protocol.ts";
+import type { Announcement } from "./announcement-table.ts";
 
 /** This node announces the Service. Later releases than v0.9.5 name the protocol. */
 export function nodeAssigned(

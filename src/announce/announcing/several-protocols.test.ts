@@ -8,6 +8,7 @@ import { Layer2Protocol } from "./layer2-protocol.ts";
 import type { Protocol } from "./protocol.ts";
 import { Speaker } from "./speaker.ts";
 import type { SpeakerCommand, SpeakerEvent } from "./speaker-messages.ts";
+import type { ProtocolCommand } from "./protocol-commands.ts";
 
 const key = "shop/web";
 const web = (ip: string): Service => ({
@@ -17,24 +18,24 @@ const web = (ip: string): Service => ({
 });
 
 /** Every node with an endpoint of its own announces. */
-const everywhere = (nodeName: string): Protocol => ({
+const everywhere = (nodeName: string): Protocol<undefined, never> => ({
   name: "everywhere",
   decide: ({ endpoints }) =>
     endpoints.some((one) => one.nodeName === nodeName)
-      ? { kind: "announce" }
+      ? { kind: "announce", payload: undefined }
       : { kind: "withdraw", reason: "noEndpointHere" },
 });
 
 function speakerOn(nodeName: string) {
   const options = { nodeName, ignoresExcludeLabel: false };
-  const speaker = new Speaker({
+  const speaker = new Speaker<unknown, ProtocolCommand>({
     ...options,
     configName: "metallb-system/config",
     lbClass: "",
     awaitsMembers: false,
     protocols: [new Layer2Protocol({ ...options, hasGossip: false }), everywhere(nodeName)],
   });
-  const step = (...events: SpeakerEvent[]): SpeakerCommand[] =>
+  const step = (...events: SpeakerEvent[]): (SpeakerCommand<unknown> | ProtocolCommand)[] =>
     events.flatMap((event) => speaker.step(event));
   const config: Config = configOf(poolOf("lan", ["192.0.2.0/24"], [advertisement()]));
   step(
@@ -51,7 +52,7 @@ function speakerOn(nodeName: string) {
   return { speaker, step, endpointsOn };
 }
 
-const said = (commands: readonly SpeakerCommand[]) =>
+const said = (commands: readonly (SpeakerCommand<unknown> | ProtocolCommand)[]) =>
   commands.flatMap((one) => {
     if (one.kind === "announce" || one.kind === "withdraw")
       return `${one.kind} ${one.announcement.protocol}`;

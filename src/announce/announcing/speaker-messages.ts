@@ -1,12 +1,12 @@
 /** Events and commands of the speaker's state machine. */
 
-import type { BfdProfile, ConfigOutcome, Peer } from "../../model/config/index.ts";
+import type { ConfigOutcome } from "../../model/config/index.ts";
 import type { AddressMove, ServiceEndpoint } from "../election/index.ts";
 import type { AnsweringAbility } from "../../protocols/layer2/index.ts";
 import type { EventNote, Node, ObjectReference, Service } from "../../model/kube/index.ts";
-import type { ClaimedAddressUse, ClaimChanges } from "../../protocols/ring/index.ts";
-import type { OwnedService } from "../wire-checks/index.ts";
-import type { Announcement } from "./protocol.ts";
+import type { ClaimChanges } from "../../protocols/ring/index.ts";
+import type { ServiceAnnouncement } from "../../model/status/index.ts";
+import type { Announcement } from "./announcement-table.ts";
 
 export type SpeakerEvent =
   | { readonly kind: "service"; readonly key: string; readonly service: Service | undefined }
@@ -36,41 +36,24 @@ export type SpeakerEvent =
   | { readonly kind: "synced" }
   | { readonly kind: "continue" };
 
-export type SpeakerCommand =
-  /** Answer for the addresses and send gratuitous frames, also if they are announced already (L2-130). */
+export type SpeakerCommand<Payload = never> =
+  /** Announce the addresses, also if they are announced already (L2-130). */
   | {
       readonly kind: "announce";
       readonly service: string;
-      readonly announcement: Announcement;
-      /** This node has at least one of the interfaces that the announcement names. */
-      readonly isReachable: boolean;
+      readonly announcement: Announcement<Payload>;
+      /** Undefined: the Service is to have no status object of this node. */
+      readonly status: ServiceAnnouncement | undefined;
     }
   | {
       readonly kind: "withdraw";
       readonly service: string;
-      readonly announcement: Announcement;
+      readonly announcement: Announcement<Payload>;
       /** Another node owns it now, and needs a moment to begin. */
       readonly isHandedOver: boolean;
     }
   /** The address moved here from another node, or from here to one that just joined the ring. */
   | { readonly kind: "moved"; readonly move: AddressMove; readonly object: ObjectReference }
-  /** The Service has another owner, other addresses or other interfaces; `owned` is absent without an owner. */
-  | {
-      readonly kind: "owner-changed";
-      readonly service: string;
-      readonly object?: ObjectReference;
-      readonly owned?: OwnedService;
-    }
-  /** This node's use of an address with a claimed owner has changed. */
-  | { readonly kind: "use"; readonly use: ClaimedAddressUse }
-  /** BGP: the peers with which this node is to have a session have changed. */
-  | {
-      readonly kind: "peers";
-      readonly peers: readonly Peer[];
-      readonly bfdProfiles: ReadonlyMap<string, BfdProfile>;
-      /** Free text for FRR. */
-      readonly bgpExtras: string;
-    }
   | { readonly kind: "record-event"; readonly note: EventNote }
   | { readonly kind: "config-state"; readonly isStale: boolean }
   | { readonly kind: "count-update"; readonly hasFailed: boolean }

@@ -9,9 +9,12 @@ import {
 import { formatAddress } from "../../protocols/ip/index.ts";
 import type { Node, Service } from "../../model/kube/index.ts";
 import { parseAbility } from "../../protocols/layer2/index.ts";
-import type { Speaker } from "./speaker.ts";
-import { layer2Speaker } from "../../../test/support/layer2-speaker.ts";
-import type { SpeakerCommand, SpeakerEvent } from "./speaker-messages.ts";
+import {
+  layer2Speaker,
+  type Layer2Speaker,
+  type Layer2SpeakerCommand,
+} from "../../../test/support/layer2-speaker.ts";
+import type { SpeakerEvent } from "./speaker-messages.ts";
 
 const configText =
   "address-pools: [{name: lan, protocol: layer2, addresses: [192.168.1.240-192.168.1.249]}]";
@@ -31,7 +34,7 @@ const on = (...nodes: string[]): ServiceEndpoint[] =>
   nodes.map((nodeName) => ({ nodeName, isReady: true, canServe: true }));
 
 /** One step, and then `continue` as often as the speaker requests it. */
-function wholeStep(speaker: Speaker, event: SpeakerEvent): SpeakerCommand[] {
+function wholeStep(speaker: Layer2Speaker, event: SpeakerEvent): Layer2SpeakerCommand[] {
   const commands = speaker.step(event);
   if (commands.at(-1)?.kind !== "continue") return commands;
   return [...commands.slice(0, -1), ...wholeStep(speaker, { kind: "continue" })];
@@ -44,7 +47,7 @@ const dead = (name: string): SpeakerEvent => ({ kind: "node", name, node: node(n
 const alive = (name: string): SpeakerEvent => ({ kind: "node", name, node: node(name) });
 
 /** The outcome of reading this document; undefined: there is no ConfigMap. */
-function outcomeOf(text: string | undefined, speaker: Speaker): ConfigOutcome {
+function outcomeOf(text: string | undefined, speaker: Layer2Speaker): ConfigOutcome {
   if (text === undefined) return { kind: "missing" };
   const compiled = compileConfigMap(text);
   if (!compiled.ok) return { kind: "refused", findings: compiled.findings };
@@ -55,7 +58,7 @@ function outcomeOf(text: string | undefined, speaker: Speaker): ConfigOutcome {
   return { kind: "refused", findings: [{ ...finding, ...stranded }] };
 }
 
-function newSpeaker(awaitsMembers = false): Speaker {
+function newSpeaker(awaitsMembers = false): Layer2Speaker {
   const configName = "metallb-system/config";
   return layer2Speaker({
     nodeName: "n1",
@@ -82,7 +85,7 @@ function speakerWith(services: Record<string, string>, config: string | undefine
 }
 
 /** The commands that change what is announced, as "verb service address". */
-function changes(commands: SpeakerCommand[]): string[] {
+function changes(commands: Layer2SpeakerCommand[]): string[] {
   return commands.flatMap((command) =>
     command.kind === "announce" || command.kind === "withdraw"
       ? [`${command.kind} ${command.service} ${command.announcement.ips.map(formatAddress).join()}`]
@@ -90,9 +93,9 @@ function changes(commands: SpeakerCommand[]): string[] {
   );
 }
 
-const logs = (commands: SpeakerCommand[]) =>
+const logs = (commands: Layer2SpeakerCommand[]) =>
   commands.flatMap((command) => (command.kind === "log" ? [command.fields] : []));
-const ofKind = (commands: SpeakerCommand[], kind: SpeakerCommand["kind"]) =>
+const ofKind = (commands: Layer2SpeakerCommand[], kind: Layer2SpeakerCommand["kind"]) =>
   commands.filter((command) => command.kind === kind);
 
 describe("speaker", () => {
@@ -181,7 +184,7 @@ describe("speaker", () => {
     );
     assert.ok(handedOver.length > 0 && handedOver.every(Boolean));
     const [moved = "", local = "", gone = ""] = speaker.announced.keys();
-    const isHandedOver = (given: SpeakerCommand[]): boolean | undefined =>
+    const isHandedOver = (given: Layer2SpeakerCommand[]): boolean | undefined =>
       given.find((command) => command.kind === "withdraw")?.isHandedOver;
     // Meanwhile clients are served by this node ...
     assert.equal(isHandedOver(step({ kind: "endpoints", key: moved, endpoints: on("n2") })), true);
@@ -221,7 +224,7 @@ describe("speaker", () => {
       step({ kind: "endpoints", key, endpoints: on("n1", "n2") });
     }
     const alive = new Set(["n1", "n2"]);
-    const links = (n1: string, n2: string): SpeakerCommand[] => {
+    const links = (n1: string, n2: string): Layer2SpeakerCommand[] => {
       const abilities = new Map([
         ["n1", parseAbility(n1)],
         ["n2", parseAbility(n2)],

@@ -5,22 +5,19 @@
 import type { Config, HeldAddress } from "../../model/config/index.ts";
 import type { AddressMove, ServiceEndpoint } from "../election/index.ts";
 import { compareAddresses, formatAddress, type IpAddress } from "../../protocols/ip/index.ts";
-import { AnnouncementTable } from "./announcement-table.ts";
+import { type Announcement, AnnouncementTable } from "./announcement-table.ts";
 import { reportOutcome } from "./config-report.ts";
-import { announceable, type KnownService, knownService } from "./known-service.ts";
-import type {
-  AnnounceableService,
-  Announcement,
-  AnnouncementDecision,
-  Occasion,
-  PassCause,
-  Protocol,
-  Review,
-} from "./protocol.ts";
+import {
+  announceable,
+  type AnnounceableService,
+  type KnownService,
+  knownService,
+} from "./known-service.ts";
+import type { AnnouncementDecision, Occasion, PassCause, Protocol, Review } from "./protocol.ts";
 import { nodeAssigned } from "./service-events.ts";
 import type { SpeakerCommand, SpeakerEvent } from "./speaker-messages.ts";
 
-export interface SpeakerOptions {
+export interface SpeakerOptions<Payload = unknown, Own = unknown> {
   readonly nodeName: string;
   /** The ConfigMap's `namespace/name`, for messages. */
   readonly configName: string;
@@ -32,7 +29,7 @@ export interface SpeakerOptions {
    * Gossip is on. No decision is made before the members are known, since this node alone would announce every address.
    */
   readonly awaitsMembers: boolean;
-  readonly protocols: readonly Protocol[];
+  readonly protocols: readonly Protocol<Payload, Own>[];
 }
 
 /**
@@ -42,12 +39,15 @@ export interface SpeakerOptions {
 const servicesPerStep = 20;
 const digestsPerStep = 4000;
 
-export class Speaker {
-  readonly #options: SpeakerOptions;
-  readonly #protocols: readonly Protocol[];
+type Commands<Payload, Own> = (SpeakerCommand<Payload> | Own)[];
+
+/** `Payload` and `Own` are the unions of those of its protocols. */
+export class Speaker<Payload = unknown, Own extends { readonly kind: string } = never> {
+  readonly #options: SpeakerOptions<Payload, Own>;
+  readonly #protocols: readonly Protocol<Payload, Own>[];
   readonly #services = new Map<string, KnownService>();
   readonly #endpoints = new Map<string, readonly ServiceEndpoint[]>();
-  readonly #announced = new AnnouncementTable();
+  readonly #announced = new AnnouncementTable<Payload>();
   /** Names of nodes and of members. */
   readonly #nodes = new Set<string>();
   /** Services that wait for a decision, each with its cause. The cause is the ring only if no other cause applies. */
@@ -57,14 +57,14 @@ export class Speaker {
   #isSynced = false;
   #areMembersKnown: boolean;
 
-  constructor(options: SpeakerOptions) {
+  constructor(options: SpeakerOptions<Payload, Own>) {
     this.#options = options;
     this.#areMembersKnown = !options.awaitsMembers;
     this.#protocols = options.protocols;
   }
 
   /** This node's announcements: by key of the Service, then by protocol. */
-  get announced(): ReadonlyMap<string, ReadonlyMap<string, Announcement>> {
+  get announced(): ReadonlyMap<string, ReadonlyMap<string, Announcement<Payload>>> {
     return this.#announced.byService;
   }
 
@@ -87,18 +87,18 @@ export class Speaker {
     return this.#announced.held();
   }
 
-  step(event: SpeakerEvent): SpeakerCommand[] {
+  step(event: SpeakerEvent): Commands<Payload, Own> {
     const commands = this.#take(event);
     const last = commands.at(-1);
     const reports = this.#protocols.flatMap((protocol) => protocol.report?.() ?? []);
     if (reports.length === 0) return commands;
     if (last?.kind === "continue") return [...reports, ...commands];
-    // The end of a pass says that all is known. Without the peers FRR would load a configuration that ends its sessions.
+    // The end of a pass says that all is known. An edge may act on that, so it must have the reports before.
     if (last?.kind === "passed-all") return [...commands.slice(0, -1), ...reports, last];
     return [...commands, ...reports];
   }
 
-  #take(event: SpeakerEvent): SpeakerCommand[] {
+  #take(event: SpeakerEvent): Commands<Payload, Own> {
     switch (event.kind) {
       case "service":
         return this.#takeService(event);
@@ -127,7 +127,7 @@ export class Speaker {
     return this.#protocols.flatMap((protocol) => protocol.take?.(event, this.#config) ?? []);
   }
 
-  #takeService(event: Extract<SpeakerEvent, { kind: "service" }>): SpeakerCommand[] {
+  #takeService(event: Extract<SpeakerEvent, { kind: "service" }>): Commands<Payload, Own> {
     const { key, service } = event;
     setOrDelete(this.#services, key, service && knownService(service));
     this.#notifyProtocols(event);
@@ -135,7 +135,7 @@ export class Speaker {
   }
 
   /** Endpoints are often written without a change that matters to an election. Such events are ignored. */
-  #takeEndpoints(event: Extract<SpeakerEvent, { kind: "endpoints" }>): SpeakerCommand[] {
+  #takeEndpoints(event: Extract<SpeakerEvent, { kind: "endpoints" }>): Commands<Payload, Own> {
     const { key, endpoints } = event;
     if (JSON.stringify(this.#endpoints.get(key)) === JSON.stringify(endpoints)) return [];
     setOrDelete(this.#endpoints, key, endpoints);
@@ -147,7 +147,7 @@ export class Speaker {
    * A node that may announce now, or not any more, causes a pass over all Services. Kubelet heartbeats cause none
    * (L2-58, L2-60).
    */
-  #takeNode(event: Extract<SpeakerEvent, { kind: "node" }>): SpeakerCommand[] {
+  #takeNode(event: Extract<SpeakerEvent, { kind: "node" }>): Commands<Payload, Own> {
     if (event.node === undefined) this.#nodes.delete(event.name);
     else this.#nodes.add(event.name);
     const reviews = this.#notifyProtocols(event);
@@ -156,7 +156,7 @@ export class Speaker {
     return [{ kind: "log", level: "info", fields }, countUpdate, ...this.#passAll("node")];
   }
 
-  #takeConfig(event: Extract<SpeakerEvent, { kind: "config" }>): SpeakerCommand[] {
+  #takeConfig(event: Extract<SpeakerEvent, { kind: "config" }>): Commands<Payload, Own> {
     const { outcome } = event;
     const report = reportOutcome(outcome, this.#options.configName);
     if (outcome.kind !== "accepted") return report;
@@ -173,7 +173,7 @@ export class Speaker {
    * An event of the ring causes a pass over all Services, even if no owner changes: after a network failure the owners'
    * gratuitous frames correct the clients' tables (L2-57, L2-138). Services that other nodes announce come first.
    */
-  #passAfter(reviews: readonly Review[]): SpeakerCommand[] {
+  #passAfter(reviews: readonly Review[]): Commands<Payload, Own> {
     if (reviews.length === 0) return [];
     const [ofAll] = reviews.filter(({ services }) => services === "all");
     for (const { services, cause } of reviews) {
@@ -193,7 +193,7 @@ export class Speaker {
    * Begins a pass over all Services without a rate limit (L2-59), but in several steps. Services with the most
    * addresses come first (L2-15).
    */
-  #passAll(cause: PassCause): SpeakerCommand[] {
+  #passAll(cause: PassCause): Commands<Payload, Own> {
     if (this.#config === undefined || !this.#mayDecide()) return [];
     const isOfRing = cause === "ring" || cause === "link";
     const isToAdd = (key: string): boolean => !isOfRing || !this.#queued.has(key);
@@ -205,9 +205,9 @@ export class Speaker {
   }
 
   /** Decides the next Services of a pass. Each counts as an update in v0.9.5 only. */
-  #passNext(): SpeakerCommand[] {
+  #passNext(): Commands<Payload, Own> {
     this.#compare();
-    const commands: SpeakerCommand[] = [];
+    const commands: Commands<Payload, Own> = [];
     const isCounted = this.#config?.generation === "legacy";
     const digests = Math.max(1, this.#nodes.size);
     let left = Math.max(1, Math.min(servicesPerStep, Math.floor(digestsPerStep / digests)));
@@ -221,7 +221,7 @@ export class Speaker {
     return commands;
   }
 
-  #handleOne(key: string, cause: PassCause): SpeakerCommand[] {
+  #handleOne(key: string, cause: PassCause): Commands<Payload, Own> {
     if (!this.#mayDecide()) return [];
     const isWaiting = this.#protocols.some(({ decidesTogether }) => decidesTogether === true);
     if (!isWaiting) return [countUpdate, ...this.#decideService(key, cause)];
@@ -263,7 +263,7 @@ export class Speaker {
     for (const key of keys) if (!this.#queued.has(key)) this.#queued.set(key, cause);
   }
 
-  #decideService(key: string, cause: PassCause): SpeakerCommand[] {
+  #decideService(key: string, cause: PassCause): Commands<Payload, Own> {
     this.#queued.delete(key);
     const found = this.#announceableService(key);
     // Without a configuration no decision is possible.
@@ -276,10 +276,16 @@ export class Speaker {
     const isSupported =
       protocol === undefined || this.#protocols.some(({ name }) => name === protocol);
     const isAnnounced = commands.some(({ kind }) => kind === "withdraw");
-    return isSupported || isAnnounced ? commands : [...commands, notSupportedLog(key)];
+    return isSupported || isAnnounced
+      ? commands
+      : [...commands, notSupportedLog(key, this.#protocols)];
   }
 
-  #decide(protocol: Protocol, service: AnnounceableService, cause: PassCause): SpeakerCommand[] {
+  #decide(
+    protocol: Protocol<Payload, Own>,
+    service: AnnounceableService,
+    cause: PassCause,
+  ): Commands<Payload, Own> {
     const { key, ips, pool } = service;
     const announced = this.#announced.get(key, protocol.name);
     // A ConfigMap gives each pool one protocol (L2-7).
@@ -296,19 +302,19 @@ export class Speaker {
     return [...this.#carryOut(protocol, service, { decision, occasion }), ...commands];
   }
 
-  #release(protocol: Protocol, key: string, reason: string): SpeakerCommand[] {
+  #release(protocol: Protocol<Payload, Own>, key: string, reason: string): Commands<Payload, Own> {
     const commands = protocol.release?.(key, reason) ?? [];
     return [...this.#withdraw(protocol, key, { reason }), ...commands];
   }
 
   #carryOut(
-    protocol: Protocol,
+    protocol: Protocol<Payload, Own>,
     service: AnnounceableService,
     {
       decision,
       occasion,
-    }: { readonly decision: AnnouncementDecision; readonly occasion: Occasion },
-  ): SpeakerCommand[] {
+    }: { readonly decision: AnnouncementDecision<Payload, Own>; readonly occasion: Occasion },
+  ): Commands<Payload, Own> {
     const { key } = service;
     const { move } = decision;
     const moved = move === undefined ? [] : [movedCommand(move, service)];
@@ -323,18 +329,15 @@ export class Speaker {
   }
 
   #announce(
-    protocol: Protocol,
+    protocol: Protocol<Payload, Own>,
     { key, service, ips, pool, generation }: AnnounceableService,
-    { decision, moved }: { readonly decision: Announce; readonly moved: readonly SpeakerCommand[] },
-  ): SpeakerCommand[] {
-    const { interfaces, isReachable = true, notes = [], routes } = decision;
-    const announcement = {
-      ips,
-      pool: pool.name,
-      protocol: protocol.name,
-      interfaces,
-      ...(routes && { routes }),
-    };
+    {
+      decision,
+      moved,
+    }: { readonly decision: Announce<Payload, Own>; readonly moved: Commands<Payload, Own> },
+  ): Commands<Payload, Own> {
+    const { payload, notes = [] } = decision;
+    const announcement = { ips, pool: pool.name, protocol: protocol.name, payload };
     this.#announced.set(key, announcement);
     const fields = { event: "serviceAnnounced", msg: "service has IP, announcing" };
     const assigned = nodeAssigned(service.reference, this.#options.nodeName, {
@@ -342,7 +345,7 @@ export class Speaker {
       generation,
     });
     return [
-      { kind: "announce", service: key, announcement, isReachable },
+      { kind: "announce", service: key, announcement, status: protocol.statusOf?.(payload) },
       // The move comes directly after the announcement, since its time is measured here.
       ...moved,
       { kind: "log", level: "info", fields: { ...fields, ...logFields(key, announcement) } },
@@ -352,10 +355,10 @@ export class Speaker {
   }
 
   #withdraw(
-    { name }: Protocol,
+    { name }: Protocol<Payload, Own>,
     key: string,
     { reason, isHandedOver = false }: Withdrawal,
-  ): SpeakerCommand[] {
+  ): Commands<Payload, Own> {
     const announcement = this.#announced.get(key, name);
     if (announcement === undefined) return [];
     this.#announced.delete(key, name);
@@ -367,7 +370,7 @@ export class Speaker {
   }
 }
 
-type Announce = Extract<AnnouncementDecision, { kind: "announce" }>;
+type Announce<Payload, Own> = Extract<AnnouncementDecision<Payload, Own>, { kind: "announce" }>;
 
 interface Withdrawal {
   readonly reason: string;
@@ -400,9 +403,10 @@ function logFields(
   return { service, ...addresses, pool, protocol };
 }
 
-function notSupportedLog(service: string): SpeakerCommand {
+function notSupportedLog(service: string, protocols: readonly Protocol[]): SpeakerCommand {
+  const names = protocols.map(({ name }) => name).join(" or ");
   const msg =
-    "not announced: this speaker announces addresses of pools with protocol layer2; " +
+    `not announced: this speaker announces addresses of pools with protocol ${names}; ` +
     "give the service an address of such a pool";
   return { kind: "log", level: "warn", fields: { op: "setBalancer", service, msg } };
 }

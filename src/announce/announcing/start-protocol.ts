@@ -1,7 +1,8 @@
 /** Runs a protocol outside of a speaker, to learn what the speaker of a node decides. */
 import type { Config } from "../../model/config/index.ts";
 import type { Node } from "../../model/kube/index.ts";
-import type { AnnounceableService, Occasion, Protocol } from "./protocol.ts";
+import type { AnnounceableService } from "./known-service.ts";
+import type { Occasion, Protocol } from "./protocol.ts";
 import type { SpeakerEvent } from "./speaker-messages.ts";
 
 /** What a speaker has read when it makes its first decision. */

@@ -2,7 +2,7 @@
 import { defaultHolds, type Holds } from "../../base/index.ts";
 import { formatAddress } from "../../protocols/ip/index.ts";
 import type { EventNote } from "../../model/kube/index.ts";
-import type { AnnounceableService } from "./protocol.ts";
+import type { AnnounceableService } from "./known-service.ts";
 import type { Unannounced } from "./unannounced.ts";
 
 /** Kubernetes keeps an event for an hour. */

@@ -2,7 +2,7 @@
 import { excludeLabel, type Layer2Candidate } from "../election/index.ts";
 import { quoted } from "../../model/kube/index.ts";
 import type { NodeRoutes } from "./bgp-nodes.ts";
-import type { AnnounceableService } from "./protocol.ts";
+import type { AnnounceableService } from "./known-service.ts";
 
 export interface Unannounced {
   /** The label of the metric. */

@@ -10,7 +10,7 @@ const everywhere: ProtocolOnNode = (nodeName) => ({
   name: "everywhere",
   decide: ({ endpoints }) =>
     endpoints.some((one) => one.nodeName === nodeName)
-      ? { kind: "announce" }
+      ? { kind: "announce", payload: undefined }
       : { kind: "withdraw", reason: "noEndpointHere" },
 });
 

@@ -3,6 +3,8 @@ import { describe, it } from "node:test";
 import * as fc from "fast-check";
 import {
   BgpProtocol,
+  type BgpRoutes,
+  type ProtocolCommand,
   Layer2Protocol,
   Speaker,
   type SpeakerEvent,
@@ -351,7 +353,7 @@ function runSpeakers(world: World, services: ReadonlyMap<string, Service>) {
   for (const { metadata } of world.nodes) {
     const nodeName = metadata.name;
     const own = { nodeName, ignoresExcludeLabel: false };
-    const speaker = new Speaker({
+    const speaker = new Speaker<unknown, ProtocolCommand>({
       ...own,
       protocols: [new Layer2Protocol({ ...own, hasGossip: true }), new BgpProtocol(own)],
       configName: `${namespace}/config`,
@@ -387,9 +389,13 @@ function runSpeakers(world: World, services: ReadonlyMap<string, Service>) {
   return { announcers, routes };
 }
 
-function* routesOf({ announced }: Speaker): Iterable<readonly [string, object]> {
+function* routesOf({
+  announced,
+}: Speaker<unknown, ProtocolCommand>): Iterable<readonly [string, object]> {
   const table = new RoutesByPeer(() => {});
-  const all = [...announced].map(([key, by]) => [key, by.get("bgp")?.routes ?? new Map()] as const);
+  const all = [...announced].map(
+    ([key, by]) => [key, (by.get("bgp")?.payload ?? new Map()) as BgpRoutes] as const,
+  );
   for (const [key, routes] of all) table.set(key, routes);
   for (const [key, routes] of all) {
     for (const [peer, paths] of routes) {

@@ -41,8 +41,8 @@ describe("the speaker's own BGP", () => {
       largeCommunities: [],
     };
     const routes = new Map(to.map((name) => [name, [path]]));
-    const about = { ips: [], pool: "lan", protocol: "bgp", interfaces: undefined };
-    edge.announce(service, { ...about, routes });
+    const about = { ips: [], pool: "lan", protocol: "bgp" };
+    edge.announce(service, { ...about, payload: routes });
   };
 
   beforeEach(async () => {
@@ -258,8 +258,8 @@ describe("the speaker's own BGP", () => {
       }));
     for (let round = 0; round < rounds; round++) {
       const routes = new Map([["tor", pathsOf(round)]]);
-      const about = { ips: [], pool: "lan", protocol: "bgp", interfaces: undefined };
-      edge.announce("shop/many", { ...about, routes });
+      const about = { ips: [], pool: "lan", protocol: "bgp" };
+      edge.announce("shop/many", { ...about, payload: routes });
       await nextTurn();
     }
     edge.withdraw("shop/web");

@@ -1,6 +1,6 @@
 /** Carries BGP announcements out: a session with each peer of this node, and all routes of Services in it. */
 import { setTimeout as delay } from "node:timers/promises";
-import type { Announcement } from "../../announce/announcing/index.ts";
+import type { Announcement, BgpRoutes } from "../../announce/announcing/index.ts";
 import {
   capabilityWords,
   notice,
@@ -18,7 +18,7 @@ import type { EventRecorder } from "../../platform/kube/index.ts";
 import { type Logger, monotonicMs } from "../../platform/process/index.ts";
 import type { ConnectionEnds } from "../bfd/bfd-plan.ts";
 import { BfdThread } from "../bfd/bfd-thread.ts";
-import type { ProtocolEdge } from "../protocol-edge.ts";
+import type { SessionsEdge } from "./sessions-edge.ts";
 import type { Interfaces } from "./node-addresses.ts";
 import { PeerConnection } from "./peer-connection.ts";
 import { isSameSession, predecessors, resetDelayMs } from "./peer-edits.ts";
@@ -74,7 +74,7 @@ function stop(running: Running, sent: Notice | undefined): void {
   running.connection.stop(sent);
 }
 
-export class BgpEdge implements ProtocolEdge {
+export class BgpEdge implements SessionsEdge {
   readonly name = "bgp";
   readonly #options: BgpEdgeOptions;
   /** By the name of the BGPPeer. */
@@ -107,7 +107,7 @@ export class BgpEdge implements ProtocolEdge {
     });
   }
 
-  announce(service: string, { routes = new Map() }: Announcement): void {
+  announce(service: string, { payload: routes }: Announcement<BgpRoutes>): void {
     this.#routes.set(service, routes);
   }
 

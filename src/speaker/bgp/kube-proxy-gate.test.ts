@@ -7,7 +7,7 @@ import { describe, it, type TestContext } from "node:test";
 import { eventually } from "../../../test/support/eventually.ts";
 import { behindKubeProxy } from "./kube-proxy-gate.ts";
 
-const from = (pool: string) => ({ ips: [], pool, protocol: "bgp", interfaces: undefined });
+const from = (pool: string) => ({ ips: [], pool, protocol: "bgp", payload: new Map() });
 
 async function open(context: TestContext, maxMs = 600_000) {
   const proxy = { status: 503, requests: 0 };

@@ -3,7 +3,7 @@
  * rules (BGP-89). Both learn of the node's first pod at the same time, and until kube-proxy is done it drops the packets.
  */
 import { setTimeout as delay } from "node:timers/promises";
-import type { Announcement } from "../../announce/announcing/index.ts";
+import type { Announcement, BgpRoutes } from "../../announce/announcing/index.ts";
 import type { Node } from "../../model/kube/index.ts";
 import { fetchText } from "../../platform/http/index.ts";
 import { monotonicMs } from "../../platform/process/index.ts";
@@ -22,20 +22,27 @@ const answerMs = 250;
 /** Each waiting Service takes connections. More than these are announced at once. */
 const maxWaiting = 64;
 
-export function behindKubeProxy(edge: ProtocolEdge, options: KubeProxyGateOptions): ProtocolEdge {
+export function behindKubeProxy(
+  edge: ProtocolEdge<BgpRoutes>,
+  options: KubeProxyGateOptions,
+): ProtocolEdge<BgpRoutes> {
   const { nodeName, healthPortOf, maxMs = 5000 } = options;
   const announced = new Set<string>();
-  const waiting = new Map<string, { announcement: Announcement }>();
+  const waiting = new Map<string, { announcement: Announcement<BgpRoutes> }>();
   let host = hostOf(undefined);
   // After a restart routers drop the routes that are missing at the end of the first pass, so that pass does not wait.
   let hasPassed = false;
 
-  const pass = (service: string, announcement: Announcement): void => {
+  const pass = (service: string, announcement: Announcement<BgpRoutes>): void => {
     waiting.delete(service);
     announced.add(service);
     edge.announce(service, announcement);
   };
-  const wait = async (service: string, announcement: Announcement, port: number): Promise<void> => {
+  const wait = async (
+    service: string,
+    announcement: Announcement<BgpRoutes>,
+    port: number,
+  ): Promise<void> => {
     const [held, endMs] = [{ announcement }, monotonicMs() + maxMs];
     waiting.set(service, held);
     const isWanted = (): boolean => waiting.get(service) === held;
@@ -61,7 +68,6 @@ export function behindKubeProxy(edge: ProtocolEdge, options: KubeProxyGateOption
     },
     handOver: (service) => (waiting.delete(service) ? 0 : edge.handOver?.(service)),
     leave: async (...how) => edge.leave?.(...how),
-    setPeers: (...peers) => edge.setPeers?.(...peers),
     setInterfaces: (plan) => edge.setInterfaces?.(plan),
     setNode: (name, node) => {
       if (name === nodeName) host = hostOf(node);

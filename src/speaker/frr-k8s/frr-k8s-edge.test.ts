@@ -79,8 +79,7 @@ describe("the speaker with frr-k8s", () => {
       ips: [],
       pool: "lan",
       protocol: "bgp",
-      interfaces: undefined,
-      routes,
+      payload: routes,
     });
   };
   /** The prefixes that the object lists, once they are these. */

@@ -1,12 +1,12 @@
 /** Carries BGP announcements out by frr-k8s: keeps the FRRConfiguration of this node up to date. */
 import { isDeepStrictEqual } from "node:util";
-import type { Announcement } from "../../announce/announcing/index.ts";
+import type { Announcement, BgpRoutes } from "../../announce/announcing/index.ts";
 import type { BfdProfile, Peer } from "../../model/config/index.ts";
 import { Informer, type KubeClient, type ResourceRef } from "../../platform/kube/index.ts";
 import type { Logger } from "../../platform/process/index.ts";
 import { ApiFailures, ObjectKeeper } from "../../daemon/index.ts";
 import { PacedAnnouncements } from "../frr/paced-announcements.ts";
-import type { ProtocolEdge } from "../protocol-edge.ts";
+import type { SessionsEdge } from "../bgp/sessions-edge.ts";
 import {
   type FrrConfiguration,
   type FrrNeeds,
@@ -25,7 +25,7 @@ export interface FrrK8sOptions extends Pick<FrrNeeds, "nodeName" | "secretsIn"> 
   readonly pauseMs: number;
 }
 
-export class FrrK8sEdge implements ProtocolEdge {
+export class FrrK8sEdge implements SessionsEdge {
   readonly name = "bgp";
   readonly #options: FrrK8sOptions;
   readonly #ref: ResourceRef;
@@ -65,8 +65,8 @@ export class FrrK8sEdge implements ProtocolEdge {
     });
   }
 
-  announce(service: string, announcement: Announcement): void {
-    this.#announced.set(service, announcement);
+  announce(service: string, { payload: routes }: Announcement<BgpRoutes>): void {
+    this.#announced.set(service, routes);
   }
 
   withdraw(service: string): void {

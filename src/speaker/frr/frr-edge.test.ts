@@ -69,8 +69,8 @@ describe("the speaker with an FRR in its pod", () => {
   const announce = (...prefixes: string[]): void => {
     const path = { localPref: 0, communities: [], largeCommunities: [] };
     const routes = prefixes.map((text) => ({ prefix: parsePrefix(text) as Prefix, ...path }));
-    const about = { ips: [], pool: "lan", protocol: "bgp", interfaces: undefined } as const;
-    edge?.announce("shop/web", { ...about, routes: new Map([["tor", routes]]) });
+    const about = { ips: [], pool: "lan", protocol: "bgp" } as const;
+    edge?.announce("shop/web", { ...about, payload: new Map([["tor", routes]]) });
   };
   const networks = (): string[] =>
     readFileSync(config, "utf8").match(/(?<=\n {4}network )\S+/g) ?? [];

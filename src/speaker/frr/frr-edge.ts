@@ -1,9 +1,9 @@
 /** Announces by BGP through the FRR in the speaker's pod: writes its configuration and lets the reloader load it. */
 import { hostname } from "node:os";
-import type { Announcement } from "../../announce/announcing/index.ts";
+import type { Announcement, BgpRoutes } from "../../announce/announcing/index.ts";
 import type { BfdProfile, Peer } from "../../model/config/index.ts";
 import { type Logger, NamedTimers } from "../../platform/process/index.ts";
-import type { ProtocolEdge } from "../protocol-edge.ts";
+import type { SessionsEdge } from "../bgp/sessions-edge.ts";
 import { frrConf } from "./frr-conf.ts";
 import { PacedAnnouncements } from "./paced-announcements.ts";
 import type { Reloader, ReloadResult } from "./reloader.ts";
@@ -30,7 +30,7 @@ export interface FrrStatus {
   readonly error?: string;
 }
 
-export class FrrEdge implements ProtocolEdge {
+export class FrrEdge implements SessionsEdge {
   readonly name = "bgp";
   readonly #options: FrrOptions;
   readonly #announced: PacedAnnouncements;
@@ -47,8 +47,8 @@ export class FrrEdge implements ProtocolEdge {
     this.#scheduleCheck();
   }
 
-  announce(service: string, announcement: Announcement): void {
-    this.#announced.set(service, announcement);
+  announce(service: string, { payload: routes }: Announcement<BgpRoutes>): void {
+    this.#announced.set(service, routes);
   }
 
   withdraw(service: string): void {

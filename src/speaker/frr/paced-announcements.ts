@@ -2,7 +2,7 @@
  * Collects what this node announces by BGP, for the modes with FRR. FRR loads its whole configuration after each change, so
  * changes are passed on together.
  */
-import type { Announcement } from "../../announce/announcing/index.ts";
+import type { BgpRoutes } from "../../announce/announcing/index.ts";
 import type { BfdProfile, Peer } from "../../model/config/index.ts";
 import type { BgpPath } from "../../announce/routes/index.ts";
 import { monotonicMs, NamedTimers } from "../../platform/process/index.ts";
@@ -36,8 +36,8 @@ export class PacedAnnouncements {
   /** The routes for a peer, by its name. */
   readonly routesOf = (peer: string): readonly BgpPath[] => this.#routes.of(peer);
 
-  /** Sets the routes of a Service. Without an announcement it has none. */
-  set(service: string, { routes = new Map() }: Pick<Announcement, "routes"> = {}): void {
+  /** Sets the routes of a Service. Default: none. */
+  set(service: string, routes: BgpRoutes = new Map()): void {
     this.#routes.set(service, routes);
   }
 

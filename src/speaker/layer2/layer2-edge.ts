@@ -4,9 +4,13 @@ import type { Logger } from "../../platform/process/index.ts";
 import { readArpIgnore } from "../../platform/linux/index.ts";
 import type { ProtocolEdge } from "../protocol-edge.ts";
 import type { Layer2Announcer } from "./layer2-announcer.ts";
+import type { Layer2Payload } from "../../announce/announcing/index.ts";
 
 /** Responders follow the interfaces themselves, so an interface that is added later is served at once. */
-export function layer2Edge(announcer: Layer2Announcer, logger: Logger): ProtocolEdge {
+export function layer2Edge(
+  announcer: Layer2Announcer,
+  logger: Logger,
+): ProtocolEdge<Layer2Payload> {
   let hasWarned = false;
   // The warning is logged once, as only the operator can change the setting (L2-198).
   const checkStrictArp = (interfaces: readonly NetworkInterface[]): void => {
@@ -17,8 +21,8 @@ export function layer2Edge(announcer: Layer2Announcer, logger: Logger): Protocol
   };
   return {
     name: "layer2",
-    announce: (service, { ips, interfaces }) => {
-      for (const ip of ips) announcer.announce(service, ip, interfaces ?? "all");
+    announce: (service, { ips, payload }) => {
+      for (const ip of ips) announcer.announce(service, ip, payload.interfaces ?? "all");
     },
     withdraw: (service) => announcer.withdraw(service),
     handOver: (service) => {

@@ -2,7 +2,7 @@
  * Answers ARP and NDP for the addresses of nodes whose speaker is absent, with the MAC addresses of those nodes (L2-231).
  * It sends nothing unasked, and has sockets only while there is such a node.
  */
-import type { ProxiedInterface, SpeakerCommand } from "../../announce/announcing/index.ts";
+import type { ProxiedInterface, ProtocolCommand } from "../../announce/announcing/index.ts";
 import { formatAddress, type IpAddress, type MacAddress } from "../../protocols/ip/index.ts";
 import {
   AnnouncedAddresses,
@@ -73,7 +73,7 @@ export class ProxyResponder implements SpeakerObserver {
     if (this.#nodes.size > 0) this.#openSockets();
   }
 
-  ownerChanged({ service, owned }: Extract<SpeakerCommand, { kind: "owner-changed" }>): void {
+  ownerChanged({ service, owned }: Extract<ProtocolCommand, { kind: "owner-changed" }>): void {
     if (this.#nodes.size === 0) return;
     this.#withdraw(service);
     if (owned !== undefined) this.#answerFor(owned);

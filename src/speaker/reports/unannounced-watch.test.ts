@@ -4,6 +4,7 @@ import {
   BgpProtocol,
   Layer2Protocol,
   Speaker,
+  type ProtocolCommand,
   type SpeakerEvent,
 } from "../../announce/announcing/index.ts";
 import { type ConfigKind, ConfigSource } from "../../model/config/index.ts";
@@ -38,7 +39,12 @@ function start(t: TestContext, labels: Labels = {}) {
   const layer2 = new Layer2Protocol({ ...own, hasGossip: true });
   const names = { namespace, configName: "config", lbClass: "" };
   const protocols = [layer2, new BgpProtocol(own)];
-  const speaker = new Speaker({ ...own, ...names, awaitsMembers: false, protocols });
+  const speaker = new Speaker<unknown, ProtocolCommand>({
+    ...own,
+    ...names,
+    awaitsMembers: false,
+    protocols,
+  });
   const source = new ConfigSource({ ...own, ...names, scope: own, held: () => [] });
   const notes: EventNote[] = [];
   const watch = new UnannouncedWatch({

@@ -42,7 +42,7 @@ import { ConflictWatch } from "./conflict-watch.ts";
 import { KnownMacs } from "./known-macs.ts";
 import { NodeAddresses } from "./node-addresses.ts";
 import { SetupConflicts } from "./setup-conflicts.ts";
-import type { SpeakerCommand } from "../../announce/announcing/index.ts";
+import type { ProtocolCommand } from "../../announce/announcing/index.ts";
 import { watchedRanges } from "./watched-ranges.ts";
 import type { ProxyResponder } from "../layer2/proxy-responder.ts";
 import type { OwnerCheck } from "../reports/announcements-page.ts";
@@ -70,7 +70,7 @@ export interface WireProgramOptions {
 }
 
 type Unstamped<E> = E extends WireEvent ? Omit<E, "nowMs"> : never;
-type OwnerChanged = Extract<SpeakerCommand, { kind: "owner-changed" }>;
+type OwnerChanged = Extract<ProtocolCommand, { kind: "owner-changed" }>;
 
 /** Limit of the addresses on the page, and of those with a problem in metrics. Addresses with a problem come first. */
 const maxShown = 1000;
