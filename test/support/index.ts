@@ -1,10 +1,14 @@
 /** Fixtures for tests and benchmarks. Releases do not contain them. */
+export { type LinkPlan, type NetworkPlan, ownHost } from "../../sandbox/lab/network-plan.ts";
 export { type ApiGate, type GateAnswer, openApiGate } from "./api-gate.ts";
+export { CabledHosts } from "./cabled-hosts.ts";
+export { Lan, managementAddress } from "./lan.ts";
 export { LanProbe, monotonicNow } from "./lan-probe.ts";
 export { LineProgram } from "./line-program.ts";
 export { spawnMetallb, startMetallb } from "./metallb-process.ts";
-export { CabledNamespaces, whyNoNamespaces } from "./network-namespaces.ts";
-export { enterPrivateNetwork, whyNoPrivateNetwork } from "./private-network.ts";
+export { CabledNamespaces } from "./network-namespaces.ts";
+export { enterPrivateNetwork, whyNoNamespaces, whyNoPrivateNetwork } from "./private-network.ts";
+export { TestNetwork } from "./test-network.ts";
 export { whoHas } from "./who-has.ts";
 export {
   startMetallbCluster,

@@ -4,17 +4,7 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { whoHas } from "./who-has.ts";
 
-/**
- * The reason why namespaces cannot be created here, or the name of a missing program, for `skip`; undefined if there is
- * no problem.
- */
-export function whyNoNamespaces(...programs: string[]): string | undefined {
-  if (process.getuid?.() !== 0) return "needs root, to make network namespaces";
-  for (const program of ["ip", ...programs]) {
-    if (spawnSync("sh", ["-c", `command -v ${program}`]).status !== 0) return `needs ${program}`;
-  }
-  return undefined;
-}
+export { whyNoNamespaces } from "./private-network.ts";
 
 export type End = "node" | "client";
 

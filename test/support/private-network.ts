@@ -1,24 +1,45 @@
-/** A network namespace for this process alone. Fixed ports are free in it, and no packet leaves the machine. */
-import { execFileSync } from "node:child_process";
+/** Namespaces for this process alone. The kernel removes them with the process, however that ends. */
+import { execFileSync, spawnSync } from "node:child_process";
 import { createRequire } from "node:module";
 
-const cloneNewnet = 0x40000000;
+const CLONE_NEWNS = 0x00020000;
+const CLONE_NEWNET = 0x40000000;
+let entered = 0;
 
-/** The reason why this process cannot have its own network; undefined if it can. */
-export function whyNoPrivateNetwork(): string | undefined {
-  return process.getuid?.() === 0 ? undefined : "needs root, for a network namespace of its own";
+/** For `skip`: why namespaces cannot be created here, or which program is missing; undefined if all is there. */
+export function whyNoNamespaces(...programs: string[]): string | undefined {
+  if (process.getuid?.() !== 0) return "needs root, to make network namespaces";
+  const script = `for name; do command -v "$name" >/dev/null || { echo "needs $name"; exit; }; done
+    unshare --net --mount true || echo "network namespaces are not allowed here"`;
+  const needed = ["ip", "nsenter", "unshare", ...programs];
+  const { stdout } = spawnSync("sh", ["-c", script, "sh", ...needed], { encoding: "utf8" });
+  return stdout.trim() || undefined;
 }
 
+export const whyNoPrivateNetwork = (): string | undefined => whyNoNamespaces();
+
 /**
- * Moves this process into a new network namespace that has only loopback. Processes that it starts from now on are
- * there too, and open sockets stay in the old one. Must be called on the main thread, which creates all sockets.
+ * Moves this process into a new network namespace that has only loopback, once. Fixed ports are free there, and no
+ * packet leaves the machine. Processes that it starts from now on are there too, and open sockets stay in the old one.
  */
 export function enterPrivateNetwork(): void {
+  enter(CLONE_NEWNET, "ip link set lo up");
+}
+
+/** From now on only this process and those that it starts see the names that it gives to network namespaces. */
+export function keepNamespacesPrivate(): void {
+  enter(CLONE_NEWNS, "mount --make-rslave /; mkdir -p /run/netns; mount -t tmpfs tmpfs /run/netns");
+}
+
+/** It moves only the calling thread. That must be the main thread, which creates all sockets and processes. */
+function enter(kind: number, preparation: string): void {
+  if ((entered & kind) !== 0) return;
   const require = createRequire(import.meta.url);
   const koffi = require(`@koromix/koffi-linux-${process.arch}`) as {
     load(library: null): { func(name: string, result: string, parameters: string[]): unknown };
   };
   const unshare = koffi.load(null).func("unshare", "int", ["int"]) as (flags: number) => number;
-  if (unshare(cloneNewnet) !== 0) throw new Error("unshare: no network namespace for this process");
-  execFileSync("ip", ["link", "set", "lo", "up"]);
+  if (unshare(kind) !== 0) throw new Error("unshare: no namespace for this process");
+  execFileSync("sh", ["-ec", preparation]);
+  entered |= kind;
 }
