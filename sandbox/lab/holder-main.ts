@@ -7,8 +7,9 @@ import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { Socket } from "node:net";
 import { join } from "node:path";
+import { buildNetwork } from "./network.ts";
 import { removeStateFolder } from "./state-folder.ts";
-import { networkCommands, planTopology } from "./topology.ts";
+import { lanPlan, planTopology } from "./topology.ts";
 
 export interface HolderOptions {
   readonly nodeNames?: readonly string[];
@@ -42,7 +43,7 @@ const mountCommands = [
 
 function shell(commands: readonly string[]): void {
   const result = spawnSync("sh", ["-e"], { input: commands.join("\n"), encoding: "utf8" });
-  if (result.status !== 0) throw new Error(`the lab's network: ${result.stderr.trim()}`);
+  if (result.status !== 0) throw new Error(`the lab's mounts: ${result.stderr.trim()}`);
 }
 
 async function hold(stateDir: string): Promise<void> {
@@ -59,7 +60,8 @@ async function hold(stateDir: string): Promise<void> {
     const text = readFileSync(join(stateDir, "options.json"), "utf8");
     const options = JSON.parse(text) as HolderOptions;
     const topology = planTopology(options.nodeNames);
-    shell([...mountCommands, ...networkCommands(topology)]);
+    shell(mountCommands);
+    await buildNetwork(lanPlan(topology));
     if (options.withCluster !== false) {
       const { startCluster } = await import("./cluster-in-lab.ts");
       await startCluster(stateDir, topology, options, (text) => line.write(`... ${text}\n`));

@@ -5,6 +5,8 @@ import { join } from "node:path";
 import type { Duplex } from "node:stream";
 import type { HolderOptions } from "./holder-main.ts";
 import { home, ownProgram } from "./own-files.ts";
+import { buildNetwork } from "./network.ts";
+import type { NetworkPlan } from "./network-plan.ts";
 import {
   enterCommand,
   firstProcessInside,
@@ -97,6 +99,11 @@ export class Lab {
       "ERR_LAB_COMMAND",
       `"${argv.join(" ")}" in ${place} ended with ${result.status}: ${result.stderr.trim()}`,
     );
+  }
+
+  /** Adds hosts and links to the lab's network. The place "lan" is the plan's own host. */
+  addNetwork(plan: NetworkPlan): Promise<void> {
+    return buildNetwork(plan, { enter: this.commandLine("lan", []) });
   }
 
   /** Kills all processes of a node at once and takes its link down. No process can announce that it leaves. */

@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, openSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Lab } from "./lab.ts";
 import { home, ownProgram } from "./own-files.ts";
-import { router, routerCommands, type Topology } from "./topology.ts";
+import { router, routerPlan, type Topology } from "./topology.ts";
 
 export const routerAsn = 64_513;
 export const nodesAsn = 64_512;
@@ -20,7 +20,7 @@ const canRun = {
 
 /** Connects the router and a visitor behind it, and starts the first program that can be the router. Returns what that is. */
 export async function startRouter(lab: Lab, { bird, frr: isFrr } = canRun): Promise<string> {
-  await lab.run("lan", ["sh", "-ec", routerCommands(lab.topology).join("\n")]);
+  await lab.addNetwork(routerPlan(lab.topology));
   const folder = join(lab.stateDir, "router");
   mkdirSync(folder, { recursive: true });
   if (bird()) {

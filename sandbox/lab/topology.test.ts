@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { networkCommands, planTopology } from "./topology.ts";
+import { buildScript } from "./network-plan.ts";
+import { lanPlan, planTopology } from "./topology.ts";
+
+const commands = buildScript(lanPlan(planTopology())).split("\n");
 
 describe("the plan of the LAN", () => {
   it("gives every host an address of its own and a MAC that shows it", () => {
@@ -17,13 +20,13 @@ describe("the plan of the LAN", () => {
   });
 
   it("gives the bridge of each node's pods a MAC that does not change with them", () => {
-    const made = networkCommands(planTopology()).filter((line) => line.includes("add cni0 "));
+    const made = commands.filter((line) => line.includes("add name cni0 "));
     const macs = made.map((line) => / address (\S+) /.exec(line)?.[1]);
     assert.deepEqual(macs, ["02:00:00:00:01:01", "02:00:00:00:01:02", "02:00:00:00:01:03"]);
   });
 
   it("has no cable to anything but the lab's own switch", () => {
-    const made = networkCommands(planTopology()).filter((line) => line.includes("link add"));
+    const made = commands.filter((line) => line.includes("link add"));
     assert.ok(made.every((line) => /type (veth|bridge)/.test(line)));
   });
 });

@@ -1,5 +1,5 @@
 /**
- * What the lab's LAN looks like, and the commands that build it. Pure.
+ * What the lab's LAN looks like, as plans for the builder of networks. Pure.
  *
  *   namespace         addresses                                role
  *   (the lab's own)   br-lan 192.168.1.2                       switch, and host of the API server
@@ -14,6 +14,7 @@
  * The API server is not on kmaster, as it would be in the tutorial's cluster, so that the power of
  * any node can be cut and the cluster still notices.
  */
+import { type HostPlan, type LinkPlan, type NetworkPlan, ownHost } from "./network-plan.ts";
 
 export interface LabHost {
   readonly name: string;
@@ -58,19 +59,41 @@ function host(name: string, number: string): LabHost {
   };
 }
 
-/** The shell commands that build the LAN inside a new network namespace, in order. */
-export function networkCommands(topology: Topology): string[] {
-  const { server, nodes, client } = topology;
-  return [
-    "ip link set lo up",
-    `ip link add br-lan address ${server.mac} type bridge forward_delay 0 mcast_snooping 0`,
-    `ip addr add ${server.address}/24 dev br-lan`,
-    `ip addr add ${server.address6}/64 dev br-lan nodad`,
-    "ip link set br-lan up",
-    ...hostCommands(client),
-    ...nodes.flatMap((node) => nodeCommands(node, topology)),
-    ...nodes.flatMap((node) => podRoutes("ip", node)),
-  ];
+/** The switch is in the lab's own namespace. */
+export function lanPlan({ server, nodes, client }: Topology): NetworkPlan {
+  const hosts = nodes.map((node) => {
+    const others = nodes.filter((other) => other !== node);
+    return [node.name, nodeHost(server, others)] as const;
+  });
+  // Without its own MAC address a bridge uses that of a port. Ports come and go with pods, and other pods would send
+  // to the old address.
+  const podBridges = nodes.map(({ name, podRange }) => ({
+    host: name,
+    name: "cni0",
+    mac: `02:00:00:00:01:${`${podRange}`.padStart(2, "0")}`,
+    addresses: [`10.244.${podRange}.1/24`, `fd00:244:${podRange}::1/64`],
+  }));
+  return {
+    hosts: { [ownHost]: { routes: nodes.flatMap(podRoutes) }, ...Object.fromEntries(hosts) },
+    bridges: [
+      { host: ownHost, name: "br-lan", mac: server.mac, addresses: addressesOf(server) },
+      ...podBridges,
+    ],
+    links: [client, ...nodes].map(cable),
+  };
+}
+
+/** A node forwards packets, and has routes to the pods of other nodes. */
+function nodeHost(server: LabHost, others: readonly LabNode[]): HostPlan {
+  return {
+    sysctls: { "ipv4/ip_forward": 1, "ipv4/conf/all/rp_filter": 0, "ipv6/conf/all/forwarding": 1 },
+    routes: [
+      // Service addresses need a route before the service proxy can replace them by pod addresses.
+      `default via ${server.address}`,
+      `default via ${server.address6}`,
+      ...others.flatMap(podRoutes),
+    ],
+  };
 }
 
 /** The router between the LAN and a network with a visitor; the lab has it once something asks for it. */
@@ -78,38 +101,29 @@ export const router = host("router", "1");
 export const visitor = { name: "visitor", address: "198.51.100.9" } as const;
 const visitorNetwork = { prefix: "198.51.100.0/24", router: "198.51.100.1" } as const;
 
-/** The shell commands that connect both to a LAN that is there already. */
-export function routerCommands({ nodes }: Topology): string[] {
+/** Connects both to a LAN that is there already. */
+export function routerPlan({ nodes }: Topology): NetworkPlan {
   const { prefix, router: gateway } = visitorNetwork;
-  return [
-    ...hostCommands(router),
-    // Connections are spread by their ports too: this visitor has one address.
-    "ip netns exec router sysctl -qw net.ipv4.ip_forward=1 net.ipv4.fib_multipath_hash_policy=1",
-    "ip netns add visitor",
-    "ip -n router link add eth1 type veth peer name eth0 netns visitor",
-    `ip -n router addr add ${gateway}/24 dev eth1`,
-    "ip -n router link set eth1 up",
-    `ip -n visitor addr add ${visitor.address}/24 dev eth0`,
-    "ip -n visitor link set eth0 up",
-    `ip -n visitor route add default via ${gateway}`,
-    ...nodes.map(({ name }) => `ip -n ${name} route add ${prefix} via ${router.address}`),
-  ];
+  const routes = [`${prefix} via ${router.address}`];
+  return {
+    hosts: {
+      // Connections are spread by their ports too: this visitor has one address.
+      [router.name]: { sysctls: { "ipv4/ip_forward": 1, "ipv4/fib_multipath_hash_policy": 1 } },
+      [visitor.name]: { routes: [`default via ${gateway}`] },
+      ...Object.fromEntries(nodes.map(({ name }) => [name, { routes }])),
+    },
+    links: [
+      cable(router),
+      [
+        { host: router.name, name: "eth1", addresses: [`${gateway}/24`] },
+        { host: visitor.name, name: "eth0", addresses: [`${visitor.address}/24`] },
+      ],
+    ],
+  };
 }
 
-/** The route to a node's pods. */
-function podRoutes(ip: string, node: LabNode): string[] {
-  return [
-    `${ip} route add ${podPrefix(node)} via ${node.address}`,
-    `${ip} -6 route add fd00:244:${node.podRange}::/64 via ${node.address6}`,
-  ];
-}
-
-function podPrefix(node: LabNode): string {
-  return `10.244.${node.podRange}.0/24`;
-}
-
-function bridgeMac(node: LabNode): string {
-  return `02:00:00:00:01:${`${node.podRange}`.padStart(2, "0")}`;
+function podRoutes({ podRange, address, address6 }: LabNode): string[] {
+  return [`10.244.${podRange}.0/24 via ${address}`, `fd00:244:${podRange}::/64 via ${address6}`];
 }
 
 /** The switch's end of a host's cable. `ip link set ... down` on it has the effect of a pulled cable. */
@@ -117,38 +131,14 @@ export function cableOf(hostName: string): string {
   return `v-${hostName}`;
 }
 
-function hostCommands({ name, mac, address, address6 }: LabHost): string[] {
-  const cable = cableOf(name);
+function cable(labHost: LabHost): LinkPlan {
+  const { name, mac } = labHost;
   return [
-    `ip netns add ${name}`,
-    // Duplicate address detection is off, because it would take a second.
-    `ip netns exec ${name} sysctl -qw net.ipv6.conf.default.dad_transmits=0`,
-    `ip link add ${cable} type veth peer name eth0 address ${mac} netns ${name}`,
-    `ip link set ${cable} master br-lan up`,
-    `ip -n ${name} link set lo up`,
-    `ip -n ${name} addr add ${address}/24 dev eth0`,
-    `ip -n ${name} addr add ${address6}/64 dev eth0 nodad`,
-    `ip -n ${name} link set eth0 up`,
+    { host: ownHost, name: cableOf(name), bridge: "br-lan" },
+    { host: name, name: "eth0", mac, addresses: addressesOf(labHost) },
   ];
 }
 
-/** A node also forwards packets, has a bridge for its pods, and has routes to the pods of other nodes. */
-function nodeCommands(node: LabNode, { nodes, server }: Topology): string[] {
-  const ip = `ip -n ${node.name}`;
-  const others = nodes.filter((other) => other !== node);
-  return [
-    ...hostCommands(node),
-    `ip netns exec ${node.name} sysctl -qw net.ipv4.ip_forward=1 net.ipv4.conf.all.rp_filter=0`,
-    `ip netns exec ${node.name} sysctl -qw net.ipv6.conf.all.forwarding=1`,
-    // Without its own MAC address a bridge uses that of a port. Ports come and go with pods, and other pods would send
-    // to the old address.
-    `${ip} link add cni0 address ${bridgeMac(node)} type bridge forward_delay 0`,
-    `${ip} addr add 10.244.${node.podRange}.1/24 dev cni0`,
-    `${ip} addr add fd00:244:${node.podRange}::1/64 dev cni0 nodad`,
-    `${ip} link set cni0 up`,
-    // Service addresses need a route before the service proxy can replace them by pod addresses.
-    `${ip} route add default via ${server.address}`,
-    `${ip} -6 route add default via ${server.address6}`,
-    ...others.flatMap((other) => podRoutes(ip, other)),
-  ];
+function addressesOf({ address, address6 }: LabHost): string[] {
+  return [`${address}/24`, `${address6}/64`];
 }

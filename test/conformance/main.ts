@@ -5,6 +5,7 @@
 import { once } from "node:events";
 import { mkdirSync, openSync, readFileSync, rmSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
+import { type NetworkPlan, ownHost } from "../../sandbox/lab/network-plan.ts";
 import type { Family } from "../../src/protocols/ip/index.ts";
 import {
   clusterComponents,
@@ -24,24 +25,22 @@ const folder = join(root, ".cache/conformance");
 const nodeNames = ["node1", "node2", "node3"];
 
 /** A client behind a router, because the tests treat every client in the nodes' own network as a node. */
-const farClient = `
-sysctl -qw net.ipv4.ip_forward=1 net.ipv6.conf.all.forwarding=1
-ip netns add far
-ip link add v-far type veth peer name eth0 netns far
-ip addr add 172.30.0.1/24 dev v-far
-ip addr add fd00:30::1/64 dev v-far nodad
-ip link set v-far up
-ip -n far addr add 172.30.0.2/24 dev eth0
-ip -n far addr add fd00:30::2/64 dev eth0 nodad
-ip -n far link set lo up
-ip -n far link set eth0 up
-ip -n far route add default via 172.30.0.1
-ip -n far -6 route add default via fd00:30::1
-`;
+const farClient: NetworkPlan = {
+  hosts: {
+    [ownHost]: { sysctls: { "ipv4/ip_forward": 1, "ipv6/conf/all/forwarding": 1 } },
+    far: { routes: ["default via 172.30.0.1", "default via fd00:30::1"] },
+  },
+  links: [
+    [
+      { host: ownHost, name: "v-far", addresses: ["172.30.0.1/24", "fd00:30::1/64"] },
+      { host: "far", name: "eth0", addresses: ["172.30.0.2/24", "fd00:30::2/64"] },
+    ],
+  ],
+};
 
 async function prepare(cluster: RealCluster): Promise<void> {
   const { lab } = cluster;
-  await lab.run("lan", ["sh", "-ec", farClient]);
+  await lab.addNetwork(farClient);
   const dns = join(import.meta.dirname, "cluster-dns.ts");
   const quiet = "--disable-warning=ExperimentalWarning";
   const argv = [process.execPath, quiet, dns, lab.kubeconfig, lab.topology.server.address];
