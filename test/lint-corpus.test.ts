@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
+import type { JsonObject } from "../src/base/index.ts";
 import { convertBgpPeer } from "../src/model/admission/bgp-peer-conversion.ts";
 import { reviewAdmission, validatingWebhooks } from "../src/model/admission/index.ts";
 import {
@@ -20,7 +21,7 @@ import {
   type LintReport,
   type Manifest,
 } from "../src/inspect/lint/index.ts";
-import { objectFaults, type JsonObject } from "../src/model/schema/index.ts";
+import { objectFaults } from "../src/model/schema/index.ts";
 
 const folder = join(import.meta.dirname, "lint-corpus");
 const namespace = "metallb-system";

@@ -1,5 +1,6 @@
 /** Errors with the exact form of the real server's: HTTP code, reason, message and causes of a Status object. */
-import type { Cause, Json, JsonObject } from "../../src/model/schema/index.ts";
+import type { Json, JsonObject } from "../../src/base/index.ts";
+import type { Cause } from "../../src/model/schema/index.ts";
 
 /** The objects that an error is about: `plural` of the API group `group`, and the kind for messages about content. */
 export interface Subject {

@@ -1,6 +1,6 @@
 /** The fields that every stored object has. */
+import { isRecord, type Json, type JsonObject } from "../../src/base/index.ts";
 import type { ObjectMeta } from "../../src/model/kube/index.ts";
-import { isRecord, type Json, type JsonObject } from "../../src/model/schema/index.ts";
 
 /** Stored metadata. The fields that the server sets itself are always present. */
 export interface Metadata extends ObjectMeta {

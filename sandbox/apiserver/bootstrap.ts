@@ -1,5 +1,5 @@
 /** The objects that exist in a new cluster. */
-import type { Json } from "../../src/model/schema/index.ts";
+import type { Json } from "../../src/base/index.ts";
 import { storageOf } from "./resource.ts";
 import type { ServerState } from "./server-state.ts";
 import { create, ownContext } from "./write.ts";

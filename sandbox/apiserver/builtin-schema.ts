@@ -1,7 +1,8 @@
 /**
  * Schemas of the built-in kinds, made from the table of their types. They have the form of custom resources' schemas.
  */
-import type { Json, Schema } from "../../src/model/schema/index.ts";
+import type { Json } from "../../src/base/index.ts";
+import type { Schema } from "../../src/model/schema/index.ts";
 import { builtinTypes } from "./builtin-fields.ts";
 
 const scalars: Record<string, Schema> = {

@@ -3,13 +3,8 @@
  * stored in another one.
  */
 import { randomUUID } from "node:crypto";
-import {
-  applyDefaults,
-  isRecord,
-  textOf,
-  type Json,
-  type JsonObject,
-} from "../../src/model/schema/index.ts";
+import { isRecord, textOf, type Json, type JsonObject } from "../../src/base/index.ts";
+import { applyDefaults } from "../../src/model/schema/index.ts";
 import { ApiError } from "./api-error.ts";
 import type { ApiObject } from "./api-object.ts";
 import { groupVersion, type Resource } from "./resource.ts";

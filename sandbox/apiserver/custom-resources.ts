@@ -1,5 +1,6 @@
 /** CustomResourceDefinitions: validates them, and adds and removes their resources. */
-import type { Json, Schema } from "../../src/model/schema/index.ts";
+import { type Json, isSameJson } from "../../src/base/index.ts";
+import type { Schema } from "../../src/model/schema/index.ts";
 import type { ApiObject } from "./api-object.ts";
 import type { DefinitionVersion } from "./custom-resource-errors.ts";
 import { typeSchema } from "./builtin-schema.ts";
@@ -82,7 +83,7 @@ function establish(state: ServerState, definition: ApiObject): void {
   const finalizers = definition.metadata.finalizers ?? [];
   const done =
     definition.status?.conditions && storedVersions === earlier && finalizers.includes(cleanup);
-  if (done && JSON.stringify(definition.status.acceptedNames) === JSON.stringify(names)) return;
+  if (done && isSameJson(definition.status.acceptedNames, names)) return;
   const conditions = definition.status?.conditions ?? [
     condition("NamesAccepted", "NoConflicts", "no conflicts found", now),
     condition("Established", "InitialNamesAccepted", "the initial names have been accepted", now),

@@ -2,8 +2,8 @@
  * Decodes the body of a request to an object of the requested kind. It checks the kind, and drops or refuses unknown
  * fields.
  */
-import { formatJson } from "../../src/model/kube/index.ts";
-import { type Json, isRecord, textOf, withoutUnknownFields } from "../../src/model/schema/index.ts";
+import { type Json, isRecord, textOf, formatJson } from "../../src/base/index.ts";
+import { withoutUnknownFields } from "../../src/model/schema/index.ts";
 import { badRequest } from "./api-error.ts";
 import { type ApiObject } from "./api-object.ts";
 

@@ -1,5 +1,6 @@
 /** Defaults that the real server adds, beyond the constants in the schemas. */
-import { type Json, applyDefaults, withoutEmptyFields } from "../../src/model/schema/index.ts";
+import type { Json } from "../../src/base/index.ts";
+import { applyDefaults, withoutEmptyFields } from "../../src/model/schema/index.ts";
 import type { ApiObject } from "./api-object.ts";
 import { typeSchema } from "./builtin-schema.ts";
 import type { Resource } from "./resource.ts";

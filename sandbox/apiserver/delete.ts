@@ -1,11 +1,6 @@
 /** Deletion: preconditions, grace periods, finalizers, and the effect on dependents. */
-import {
-  type Json,
-  type JsonObject,
-  equal,
-  fieldError,
-  isRecord,
-} from "../../src/model/schema/index.ts";
+import { type Json, type JsonObject, isSameJson, isRecord } from "../../src/base/index.ts";
+import { fieldError } from "../../src/model/schema/index.ts";
 import { conflict, forbidden, invalidOptions, notFound } from "./api-error.ts";
 import { type ApiObject, type Metadata } from "./api-object.ts";
 import { storageOf, type Resource } from "./resource.ts";
@@ -79,7 +74,7 @@ export async function remove(
   const marked = withPolicy(state, live, options, resource);
   const gone = !isHeld(marked) && marked.metadata.deletionGracePeriodSeconds === 0;
   if (context.dryRun) return { object: marked, gone };
-  const isNews = !equal(marked, live);
+  const isNews = !isSameJson(marked, live);
   const object = gone
     ? state.store.remove(storageOf(resource), live)
     : isNews

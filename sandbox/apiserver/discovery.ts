@@ -1,5 +1,5 @@
 /** Discovery: the list of groups, versions and resources, in the plain and in the aggregated form. */
-import type { Json, JsonObject } from "../../src/model/schema/index.ts";
+import type { Json, JsonObject } from "../../src/base/index.ts";
 import { groupVersion, type Registry, type Resource } from "./resource.ts";
 
 export const serverVersion = {

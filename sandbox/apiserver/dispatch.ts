@@ -1,5 +1,6 @@
 /** Calls the function for the verb of a resource request. */
-import { type JsonObject, fieldError } from "../../src/model/schema/index.ts";
+import type { JsonObject } from "../../src/base/index.ts";
+import { fieldError } from "../../src/model/schema/index.ts";
 import { ApiError, invalidOptions, methodNotAllowed, noSuchResource } from "./api-error.ts";
 import type { ApiObject } from "./api-object.ts";
 import { isReview } from "./builtin-resources.ts";

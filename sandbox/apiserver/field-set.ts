@@ -1,12 +1,6 @@
 /** Sets of fields in the format of managedFields (FieldsV1): the fields of an object, and their nested form. */
-import { formatJson } from "../../src/model/kube/index.ts";
-import {
-  type Json,
-  type JsonObject,
-  type Schema,
-  fieldSchema,
-  isRecord,
-} from "../../src/model/schema/index.ts";
+import { type Json, type JsonObject, isRecord, formatJson } from "../../src/base/index.ts";
+import { type Schema, fieldSchema } from "../../src/model/schema/index.ts";
 
 /**
  * Fields by place with their values; undefined stands for a container that is looked into. A place is its steps, such

@@ -1,7 +1,7 @@
 /**
  * Updates managedFields after a plain write: the writer owns the fields that it changed, and other managers lose them.
  */
-import { equal } from "../../src/model/schema/index.ts";
+import { isSameJson } from "../../src/base/index.ts";
 import { type ApiObject, type ManagedFieldsEntry } from "./api-object.ts";
 import { fieldsOf, fromFieldsV1, toFieldsV1, type Fields } from "./field-set.ts";
 import { groupVersion, type Resource } from "./resource.ts";
@@ -51,7 +51,7 @@ export function trackWrite(
   const after = fields(object);
   const before: Fields = old ? fields(old) : new Map();
   const changed = [...after].filter(
-    ([field, value]) => !before.has(field) || !equal(before.get(field), value),
+    ([field, value]) => !before.has(field) || !isSameJson(before.get(field), value),
   );
   const changedNames = new Set(changed.map(([field]) => field));
   const entries = old ? (old.metadata.managedFields ?? []) : [];

@@ -3,10 +3,10 @@ import {
   type Json,
   type JsonObject,
   clone,
-  equal,
+  isSameJson,
   isRecord,
   textOf,
-} from "../../src/model/schema/index.ts";
+} from "../../src/base/index.ts";
 import { ApiError, badRequest } from "./api-error.ts";
 
 /** RFC 7396: null removes a key, maps are merged, and other values replace the old one. Returns a new value. */
@@ -46,7 +46,7 @@ function applied(document: Json, operation: Json): Json {
     case "replace":
       return replace(document, path, needed(operation.value));
     case "test":
-      if (!equal(at(document, path), operation.value)) throw rejected();
+      if (!isSameJson(at(document, path), operation.value)) throw rejected();
       return document;
     case "move": {
       const from = pointer(textOf(operation.from));

@@ -1,5 +1,5 @@
 /** The JSON paths of additionalPrinterColumns: dots, quoted names, indexes, wildcards and equality filters. */
-import { type Json, isRecord, textOf } from "../../src/model/schema/index.ts";
+import { type Json, isRecord, textOf } from "../../src/base/index.ts";
 
 const step =
   /\.([A-Za-z0-9_/-]+(?:\\\.[A-Za-z0-9_/-]+)*)|\['([^']+)'\]|\[(\d+|\*)\]|\[\?\(@\.(\w+)\s*==\s*["']([^"']*)["']\)\]/y;

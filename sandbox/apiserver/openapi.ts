@@ -1,6 +1,7 @@
 /** The part of OpenAPI that kubectl needs: schemas for validation and patches, and the query parameters of PATCH. */
 import { createHash } from "node:crypto";
-import type { JsonObject, Schema } from "../../src/model/schema/index.ts";
+import type { JsonObject } from "../../src/base/index.ts";
+import type { Schema } from "../../src/model/schema/index.ts";
 import { patchTypes, strategicPatchType } from "./patch.ts";
 import { allVerbs, groupVersion, type Registry, type Resource } from "./resource.ts";
 

@@ -1,6 +1,6 @@
 /** PATCH: finds out which of the four patch types a request has, and applies it to the current object. */
-import { formatJson } from "../../src/model/kube/index.ts";
-import { type Json, type JsonObject, fieldError, isRecord } from "../../src/model/schema/index.ts";
+import { type Json, type JsonObject, isRecord, formatJson } from "../../src/base/index.ts";
+import { fieldError } from "../../src/model/schema/index.ts";
 import { ApiError, badRequest, invalid } from "./api-error.ts";
 import { type ApiObject } from "./api-object.ts";
 import { decode } from "./decode.ts";

@@ -6,8 +6,7 @@
 import type { ChildProcess } from "node:child_process";
 import type { IncomingMessage } from "node:http";
 import type { Duplex } from "node:stream";
-import { formatJson } from "../../src/model/kube/index.ts";
-import type { JsonObject } from "../../src/model/schema/index.ts";
+import { type JsonObject, formatJson } from "../../src/base/index.ts";
 import { ApiError, badRequest } from "./api-error.ts";
 import { targetOf } from "./request.ts";
 import type { ServerState } from "./server-state.ts";

@@ -2,7 +2,8 @@
  * Reads Kubernetes' protobuf bodies, which kubectl sends for `create secret` and similar commands. Answers are always
  * JSON.
  */
-import type { Json, JsonObject, Schema } from "../../src/model/schema/index.ts";
+import type { Json, JsonObject } from "../../src/base/index.ts";
+import type { Schema } from "../../src/model/schema/index.ts";
 import { badRequest } from "./api-error.ts";
 import { builtinSchema, typeSchema } from "./builtin-schema.ts";
 

@@ -1,5 +1,5 @@
 /** Reads verb, resource, namespace, name, subresource and options from the method and URL of a request. */
-import type { Json } from "../../src/model/schema/index.ts";
+import type { Json } from "../../src/base/index.ts";
 
 export interface User {
   name: string;

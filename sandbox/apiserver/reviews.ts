@@ -1,5 +1,5 @@
 /** Kinds that are only answered and never stored: reviews of users, tokens and permissions. */
-import { type Json, type JsonObject, isRecord, textOf } from "../../src/model/schema/index.ts";
+import { type Json, type JsonObject, isRecord, textOf } from "../../src/base/index.ts";
 import { badRequest } from "./api-error.ts";
 import type { Act } from "./rbac.ts";
 import type { ApiRequest, User } from "./request.ts";

@@ -1,5 +1,5 @@
 /** Label and field selectors in the syntax of `kubectl -l` and `--field-selector`. */
-import { textOf } from "../../src/model/schema/index.ts";
+import { textOf } from "../../src/base/index.ts";
 import { badRequest } from "./api-error.ts";
 import { valueAt, type ApiObject } from "./api-object.ts";
 import type { Resource } from "./resource.ts";

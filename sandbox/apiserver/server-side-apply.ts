@@ -1,15 +1,13 @@
 /** Server-side apply: merges the fields that one manager wants into the existing object, by field ownership. */
-import { formatJson } from "../../src/model/kube/index.ts";
 import {
   type Json,
   type JsonObject,
-  type Schema,
   clone,
-  equal,
-  fieldError,
-  fieldSchema,
+  isSameJson,
   isRecord,
-} from "../../src/model/schema/index.ts";
+  formatJson,
+} from "../../src/base/index.ts";
+import { type Schema, fieldError, fieldSchema } from "../../src/model/schema/index.ts";
 import { ApiError, badRequest, invalidOptions } from "./api-error.ts";
 import { type ApiObject, type ManagedFieldsEntry } from "./api-object.ts";
 import { decode } from "./decode.ts";
@@ -93,7 +91,7 @@ function applied({ live, wanted, context, force, now }: Applying): ApiObject {
   for (const field of abandoned(own, kept, fields))
     object = without(object, stepsOf(field), schema);
   const fresh = entryBy(by, resource, fields.keys());
-  const isSame = own?.time && equal(own.fieldsV1, fresh.fieldsV1);
+  const isSame = own?.time && isSameJson(own.fieldsV1, fresh.fieldsV1);
   const entry = fields.size === 0 ? [] : [isSame ? { ...fresh, time: own.time! } : fresh];
   const result = withEntries(object as unknown as ApiObject, [...entry, ...kept]);
   const resourceVersion = wanted.metadata.resourceVersion ?? "";
@@ -131,7 +129,8 @@ function conflicts(
   return others.flatMap((by) =>
     [...fromFieldsV1(by.fieldsV1)]
       .filter(
-        (field) => wanted.get(field) !== undefined && !equal(wanted.get(field), current.get(field)),
+        (field) =>
+          wanted.get(field) !== undefined && !isSameJson(wanted.get(field), current.get(field)),
       )
       .map((field) => ({ field, by })),
   );
@@ -205,5 +204,5 @@ function without(value: Json, steps: readonly string[], schema: Schema | undefin
   const isEmpty = isRecord(left)
     ? Object.keys(left).length === 0
     : Array.isArray(left) && left.length === 0;
-  return isEmpty && !equal(left, found) ? others : { ...value, [key]: left };
+  return isEmpty && !isSameJson(left, found) ? others : { ...value, [key]: left };
 }

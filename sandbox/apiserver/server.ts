@@ -2,8 +2,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { createServer as createTlsServer } from "node:https";
 import { parse as parseYaml, stringify as stringifyYaml } from "yaml";
-import { formatJson, parseJson } from "../../src/model/kube/index.ts";
-import type { Json, JsonObject } from "../../src/model/schema/index.ts";
+import { type Json, type JsonObject, formatJson, parseJson } from "../../src/base/index.ts";
 import { ApiError, badRequest, noSuchResource } from "./api-error.ts";
 import { discover, discoveryContentType, serverVersion } from "./discovery.ts";
 import { duplicateKeys } from "./duplicate-keys.ts";

@@ -1,6 +1,7 @@
 /** Tokens of service accounts: signed JWTs that expire with their account, their pod, or after their time. */
 import { createHmac, randomBytes, randomUUID, timingSafeEqual } from "node:crypto";
-import { type JsonObject, fieldError } from "../../src/model/schema/index.ts";
+import type { JsonObject } from "../../src/base/index.ts";
+import { fieldError } from "../../src/model/schema/index.ts";
 import { invalid, notFound } from "./api-error.ts";
 import type { ApiObject } from "./api-object.ts";
 import type { User } from "./request.ts";

@@ -1,8 +1,8 @@
 /** Rules for Services: defaults, the effects of a changed type, and validation. */
+import { isSameJson } from "../../src/base/index.ts";
 import { parseAddress, parsePrefix } from "../../src/protocols/ip/index.ts";
 import {
   type Cause,
-  equal,
   fieldError,
   unless,
   unlessOneOf,
@@ -71,7 +71,8 @@ export function serviceUpdate(object: ApiObject, old: ApiObject): ApiObject {
   const spec = keptAllocations({ ...object.spec }, old.spec);
   const before = old.spec;
   const drop = (field: string, needed: (spec: Spec) => boolean) => {
-    if (needed(before) && !needed(spec) && equal(spec[field], before[field])) delete spec[field];
+    if (needed(before) && !needed(spec) && isSameJson(spec[field], before[field]))
+      delete spec[field];
   };
   drop("externalTrafficPolicy", ({ type }) => isExternal(type));
   drop("allocateLoadBalancerNodePorts", ({ type }) => type === "LoadBalancer");

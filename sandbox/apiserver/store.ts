@@ -3,7 +3,7 @@
  * for watches.
  */
 import { DatabaseSync, type StatementSync } from "node:sqlite";
-import { formatJson, parseJson } from "../../src/model/kube/index.ts";
+import { formatJson, parseJson } from "../../src/base/index.ts";
 import { ApiError, expired } from "./api-error.ts";
 import { keyOf, type ApiObject } from "./api-object.ts";
 

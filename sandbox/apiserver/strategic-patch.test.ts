@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { Json, JsonObject } from "../../src/model/schema/index.ts";
+import type { Json, JsonObject } from "../../src/base/index.ts";
 import { builtinSchema } from "./builtin-schema.ts";
 import { strategicPatch } from "./strategic-patch.ts";
 

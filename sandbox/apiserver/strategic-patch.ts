@@ -2,14 +2,8 @@
  * Strategic merge patch: JSON merge patch that merges keyed lists item by item, and understands Kubernetes' `$`
  * directives.
  */
-import {
-  type Json,
-  type JsonObject,
-  type Schema,
-  equal,
-  fieldSchema,
-  isRecord,
-} from "../../src/model/schema/index.ts";
+import { type Json, type JsonObject, isSameJson, isRecord } from "../../src/base/index.ts";
+import { type Schema, fieldSchema } from "../../src/model/schema/index.ts";
 import { ApiError, badRequest } from "./api-error.ts";
 
 const orderPrefix = "$setElementOrder/";
@@ -116,7 +110,9 @@ function mergeKeyed(base: Json[], patch: Json[], mergeKey: string, schema?: Sche
       const message = `map: ${JSON.stringify(item)} does not contain declared merge key: ${mergeKey}`;
       throw new ApiError(500, "", message);
     }
-    const at = merged.findIndex((one) => isRecord(one) && equal(one[mergeKey], item[mergeKey]));
+    const at = merged.findIndex(
+      (one) => isRecord(one) && isSameJson(one[mergeKey], item[mergeKey]),
+    );
     if (item.$patch === "delete") {
       if (at >= 0) merged.splice(at, 1);
     } else if (at >= 0) merged[at] = mergeMap(merged[at] as JsonObject, item, schema);
@@ -135,9 +131,9 @@ function ordered(
   order: unknown[],
   identity: (item: Json) => Json | undefined,
 ): Json[] {
-  const place = (item: Json) => order.findIndex((one) => equal(one, identity(item)));
+  const place = (item: Json) => order.findIndex((one) => isSameJson(one, identity(item)));
   const before = base.map(identity);
-  const former = (item: Json) => before.findIndex((one) => equal(one, identity(item)));
+  const former = (item: Json) => before.findIndex((one) => isSameJson(one, identity(item)));
   const named = merged.filter((item) => place(item) >= 0).sort((a, b) => place(a) - place(b));
   const others = merged.filter((item) => place(item) < 0);
   const result: Json[] = [];

@@ -1,5 +1,6 @@
 /** Subresources with their own content: scale, token, eviction, binding, log. */
-import { type Json, type JsonObject, fieldError, isRecord } from "../../src/model/schema/index.ts";
+import { type Json, type JsonObject, isRecord } from "../../src/base/index.ts";
+import { fieldError } from "../../src/model/schema/index.ts";
 import { ApiError, badRequest, conflict, invalid, methodNotAllowed, stale } from "./api-error.ts";
 import { valueAt, type ApiObject } from "./api-object.ts";
 import { deleteOptions, remove } from "./delete.ts";

@@ -1,6 +1,6 @@
 /** Cells of built-in tables that are computed from several fields. table-columns.ts refers to them by name. */
+import type { Json } from "../../src/base/index.ts";
 import { conditionStatus } from "../../src/model/kube/index.ts";
-import type { Json } from "../../src/model/schema/index.ts";
 import type { ApiObject } from "./api-object.ts";
 import { fullAge } from "./table-age.ts";
 

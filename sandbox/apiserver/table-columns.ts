@@ -2,7 +2,7 @@
  * The columns of `kubectl get`. Those of built-in kinds are in the table below, those of custom resources in their
  * definition.
  */
-import { type Json, textOf } from "../../src/model/schema/index.ts";
+import { type Json, textOf } from "../../src/base/index.ts";
 import { valueAt } from "./api-object.ts";
 import { jsonPathValue } from "./json-path.ts";
 import type { Column, Resource } from "./resource.ts";

@@ -1,5 +1,5 @@
 /** meta.k8s.io/v1 Table and PartialObjectMetadata, the formats in which kubectl requests lists. */
-import type { Json, JsonObject } from "../../src/model/schema/index.ts";
+import type { Json, JsonObject } from "../../src/base/index.ts";
 import type { ApiObject } from "./api-object.ts";
 import { fromEventsV1 } from "./event-versions.ts";
 import { groupVersion, type Resource } from "./resource.ts";

@@ -1,9 +1,9 @@
 /** Validates a whole object: its metadata, its schema, and the rules of its kind. */
+import { isSameJson } from "../../src/base/index.ts";
 import { parseAddress } from "../../src/protocols/ip/index.ts";
 import { matchesLabels } from "../../src/model/kube/index.ts";
 import {
   type Cause,
-  equal,
   fieldError,
   validateObject,
   hasRules,
@@ -120,7 +120,7 @@ function frozenErrors(object: ApiObject, old?: ApiObject): Cause[] {
   if (!old?.immutable) return [];
   const why = "field is immutable when `immutable` is set";
   if (!object.immutable) return [fieldError.forbidden("immutable", why)];
-  return unless(equal(object.data, old.data), fieldError.forbidden("data", why));
+  return unless(isSameJson(object.data, old.data), fieldError.forbidden("data", why));
 }
 
 const families: Record<string, number> = { IPv4: 4, IPv6: 6 };

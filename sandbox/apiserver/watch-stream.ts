@@ -1,7 +1,6 @@
 /** A watch over HTTP, with one event in each line, in the requested version and format. */
 import type { ServerResponse } from "node:http";
-import { formatJson } from "../../src/model/kube/index.ts";
-import type { JsonObject } from "../../src/model/schema/index.ts";
+import { type JsonObject, formatJson } from "../../src/base/index.ts";
 import { ApiError } from "./api-error.ts";
 import type { ApiObject } from "./api-object.ts";
 import { conversionWebhook, converted } from "./conversion.ts";

@@ -1,5 +1,6 @@
 /** Watches: first the existing objects or the writes since a version, and then every write that is on disk. */
-import { type JsonObject, fieldError } from "../../src/model/schema/index.ts";
+import type { JsonObject } from "../../src/base/index.ts";
+import { fieldError } from "../../src/model/schema/index.ts";
 import { ApiError, invalidOptions } from "./api-error.ts";
 import type { ApiObject } from "./api-object.ts";
 import { parseVersion, type Scope } from "./read.ts";

@@ -3,8 +3,7 @@ import { once } from "node:events";
 import { request as plainRequest, type IncomingMessage } from "node:http";
 import { request as tlsRequest, type RequestOptions } from "node:https";
 import { text } from "node:stream/consumers";
-import { formatJson, parseJson } from "../../src/model/kube/index.ts";
-import { isRecord, type JsonObject } from "../../src/model/schema/index.ts";
+import { isRecord, type JsonObject, formatJson, parseJson } from "../../src/base/index.ts";
 import type { Store } from "./store.ts";
 import { shownUrl, webhookUrl, type ClientConfig } from "./webhook-address.ts";
 

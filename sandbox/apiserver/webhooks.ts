@@ -1,7 +1,7 @@
 /** Admission webhooks: finds those that a write concerns, sends each an AdmissionReview, and handles the answers. */
 import { randomUUID } from "node:crypto";
+import type { Json, JsonObject } from "../../src/base/index.ts";
 import { matchesLabels, type LabelSelector } from "../../src/model/kube/index.ts";
-import type { Json, JsonObject } from "../../src/model/schema/index.ts";
 import { ApiError } from "./api-error.ts";
 import { type ApiObject } from "./api-object.ts";
 import { jsonPatch } from "./json-patch.ts";

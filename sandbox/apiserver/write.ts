@@ -1,5 +1,5 @@
 /** Create, update and patch: one path from the client's data to the stored object. */
-import { type Json, equal } from "../../src/model/schema/index.ts";
+import { type Json, isSameJson } from "../../src/base/index.ts";
 import {
   ApiError,
   stale,
@@ -119,7 +119,7 @@ async function admitted(
 function withGeneration(object: ApiObject, old: ApiObject, context: WriteContext): ApiObject {
   const specOf = ({ metadata: _metadata, status: _status, ...spec }: ApiObject) => spec;
   const counts = hasGeneration(context.resource) && context.subresource !== "status";
-  if (!counts || equal(specOf(object), specOf(old))) return object;
+  if (!counts || isSameJson(specOf(object), specOf(old))) return object;
   const generation = (old.metadata.generation ?? 0) + 1;
   return { ...object, metadata: { ...object.metadata, generation } };
 }
@@ -162,7 +162,7 @@ export async function change(
     const wanted = build(live);
     checkIdentity(wanted, live, context);
     const object = await admitted(context, merged(wanted, live, context), live);
-    if (equal(withoutTimes(object), withoutTimes(live))) return current;
+    if (isSameJson(withoutTimes(object), withoutTimes(live))) return current;
     if (context.dryRun) return object;
     const kept = await forStorage(state, object, resource);
     const isLatest = state.store.get(storageOf(resource), namespace, name) === current;

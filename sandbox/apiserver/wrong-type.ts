@@ -1,13 +1,6 @@
 /** Reports values with a wrong JSON type in built-in kinds, in the words of Go's JSON decoder. */
-import {
-  fieldSchema,
-  fits,
-  isRecord,
-  jsonType,
-  textOf,
-  type Json,
-  type Schema,
-} from "../../src/model/schema/index.ts";
+import { isRecord, textOf, type Json } from "../../src/base/index.ts";
+import { fieldSchema, fits, jsonType, type Schema } from "../../src/model/schema/index.ts";
 
 /** The first field with a wrong JSON type, in the words of Go's JSON decoder; undefined if there is none. */
 export function wrongType(value: Json, schema: Schema, path: string): string | undefined {

@@ -1,6 +1,6 @@
 /** A write that a controller requests, as a plain value. */
-import { isDeepStrictEqual } from "node:util";
 import { createHash } from "node:crypto";
+import { isSameValue } from "../../src/base/index.ts";
 import type { KubeObject, OwnerReference } from "../../src/model/kube/index.ts";
 import type { KubeClient, ResourceRef } from "../../src/platform/kube/index.ts";
 
@@ -78,5 +78,5 @@ function placeOf(plural: string, { metadata }: KubeObject): Pick<Action, "ref" |
 
 function isAlreadySo(object: object, fields: object): boolean {
   const found = object as Record<string, unknown>;
-  return Object.entries(fields).every(([key, value]) => isDeepStrictEqual(found[key], value));
+  return Object.entries(fields).every(([key, value]) => isSameValue(found[key], value));
 }

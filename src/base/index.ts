@@ -1,2 +1,15 @@
 /** Small things that every layer may use. */
+export { concatBytes } from "./bytes.ts";
 export { defaultHolds, type Holds } from "./holds.ts";
+export {
+  clone,
+  formatJson,
+  isRecord,
+  parseJson,
+  textOf,
+  type Json,
+  type JsonObject,
+} from "./json.ts";
+export { isSameJson, isSameList, isSameValue } from "./same-value.ts";
+export { andMore, compareText, counted, firstFew, listWithMore } from "./text.ts";
+export { TokenBucket } from "./token-bucket.ts";

@@ -3,6 +3,7 @@
  * kernels of all nodes answer ARP for every Service.
  */
 import { setTimeout as sleep } from "node:timers/promises";
+import { counted } from "../base/index.ts";
 import {
   answersForAll,
   distributionOf,
@@ -135,7 +136,7 @@ function confirmation({ asked, skipped }: Kernels): string {
   if (asked === 0 && skipped.length === 0) {
     return " No speaker runs yet; later metallb doctor checks the nodes.\n";
   }
-  const confirmed = ` The speakers of ${asked} node${asked === 1 ? "" : "s"} confirm it.`;
+  const confirmed = ` The speakers of ${counted(asked, "node")} confirm it.`;
   const lines = [...Map.groupBy(skipped, ({ reason }) => reason)].map(([reason, group]) => {
     const objects = group.map(({ object }) => object).join(", ");
     return `not verified: that the kernels follow (${printable(`${objects}: ${reason}`)})`;

@@ -2,7 +2,7 @@
  * Passes changes of the interfaces on a few at a time. Each interface that comes up costs sockets, a program in the kernel and
  * gratuitous frames for every address, and a node that starts its pods gets hundreds at once (L2-260).
  */
-import { isDeepStrictEqual } from "node:util";
+import { isSameValue } from "../base/index.ts";
 import { isLinkLocal, parseAddress } from "../protocols/ip/index.ts";
 import {
   type InterfacePlan,
@@ -36,7 +36,7 @@ export class InterfacePace {
     for (const now of all) {
       const before = this.#shown.get(now.index);
       const isLost = before?.operState === "up" && now.operState !== "up";
-      const waits = answering.has(now.index) && !isLost && !isDeepStrictEqual(before, now);
+      const waits = answering.has(now.index) && !isLost && !isSameValue(before, now);
       if (waits) waiting.push(now);
       const version = waits ? before : now;
       if (version !== undefined) shown.set(now.index, version);

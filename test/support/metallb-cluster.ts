@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseAllDocuments } from "yaml";
 import { startApiServer } from "../../sandbox/apiserver/index.ts";
-import { formatJson, parseJson } from "../../src/model/kube/index.ts";
+import { formatJson, parseJson } from "../../src/base/index.ts";
 
 export interface ClusterAnswer {
   status: number;

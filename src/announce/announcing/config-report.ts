@@ -1,5 +1,6 @@
 /** Log lines and gauges after the configuration was read (CFG-50..CFG-53, LC-27, LC-28). */
 
+import { listWithMore } from "../../base/index.ts";
 import {
   type ConfigOutcome,
   costText,
@@ -62,9 +63,7 @@ function partlyRefused(partly: PartialRefusal | undefined): SpeakerCommand[] {
 function errorFields(findings: readonly Finding[]): Readonly<Record<string, unknown>> {
   const [error, ...others] = findings.filter(isError).map(findingText);
   if (others.length === 0) return { error };
-  const omitted = others.length - maxFindings;
-  const shown = others.slice(0, maxFindings);
-  return { error, others: omitted > 0 ? [...shown, `and ${omitted} more`] : shown };
+  return { error, others: listWithMore(others, maxFindings) };
 }
 
 function warningLogs(warnings: readonly Finding[]): SpeakerCommand[] {

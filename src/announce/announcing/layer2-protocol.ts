@@ -12,10 +12,10 @@ import {
   standingWords,
 } from "../election/index.ts";
 import {
-  compareAddresses,
   formatAddress,
   type IpAddress,
   prefixContains,
+  isSameAddress,
 } from "../../protocols/ip/index.ts";
 import type { EventNote } from "../../model/kube/index.ts";
 import { canAnswerNow } from "../../protocols/layer2/index.ts";
@@ -347,7 +347,7 @@ type Members = Extract<SpeakerEvent, { kind: "members" }>;
 const noNames: ReadonlySet<string> = new Set();
 
 function isSame(a: IpAddress | undefined, b: IpAddress | undefined): boolean {
-  return a !== undefined && b !== undefined && compareAddresses(a, b) === 0;
+  return a !== undefined && b !== undefined && isSameAddress(a, b);
 }
 
 /** Addresses of the ConfigMap of v0.9.5 are never spread. */

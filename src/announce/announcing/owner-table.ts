@@ -2,8 +2,9 @@
  * Which node owns the addresses of each Service. Other parts (events about moves, wire checks, claims) get the
  * difference that a decision makes, and keep no copy.
  */
+import { isSameList, isSameValue } from "../../base/index.ts";
 import type { OwnerStanding } from "../election/index.ts";
-import { compareAddresses, type IpAddress } from "../../protocols/ip/index.ts";
+import { type IpAddress, isSameAddress } from "../../protocols/ip/index.ts";
 import type { ObjectReference } from "../../model/kube/index.ts";
 
 export interface OwnerRecord {
@@ -66,18 +67,7 @@ export function isOtherOwner({ before, after }: OwnerChange): boolean {
     was.owner !== is.owner ||
     was.object.uid !== is.object.uid ||
     was.standing !== is.standing ||
-    !isSameList(was.ips, is.ips) ||
-    !isSameSet(was.interfaces, is.interfaces)
+    !isSameList(was.ips, is.ips, isSameAddress) ||
+    !isSameValue(was.interfaces, is.interfaces)
   );
-}
-
-function isSameList(a: readonly IpAddress[], b: readonly IpAddress[]): boolean {
-  const isAt = (ip: IpAddress, index: number): boolean =>
-    compareAddresses(ip, b[index] as IpAddress) === 0;
-  return a === b || (a.length === b.length && a.every(isAt));
-}
-
-function isSameSet(a: ReadonlySet<string> | undefined, b: ReadonlySet<string> | undefined) {
-  if (a === undefined || b === undefined || a === b) return a === b;
-  return a.size === b.size && [...a].every((name) => b.has(name));
 }

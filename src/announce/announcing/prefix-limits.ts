@@ -1,4 +1,5 @@
 /** Routers end the session with a node that sends too many prefixes: the newest Services wait instead (BGP-88). */
+import { compareText } from "../../base/index.ts";
 import type { Peer } from "../../model/config/index.ts";
 import type { BgpPath } from "../routes/index.ts";
 import { formatPrefix } from "../../protocols/ip/index.ts";
@@ -68,7 +69,7 @@ export class PrefixLimits {
     const rank = ({ key }: WantedRoutes): number => (had?.has(key) === true ? 0 : 1);
     const order = wanted.toSorted(
       (a, b) =>
-        rank(a) - rank(b) || compareTexts(a.createdAt, b.createdAt) || compareTexts(a.key, b.key),
+        rank(a) - rank(b) || compareText(a.createdAt, b.createdAt) || compareText(a.key, b.key),
     );
     const prefixes = { 4: new Set<string>(), 6: new Set<string>() };
     const [taken, left] = [new Set<string>(), new Set<string>()];
@@ -103,4 +104,3 @@ function fits(services: readonly WantedRoutes[], peer: string, limit: number): b
 }
 
 const families = [4, 6] as const;
-const compareTexts = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);

@@ -4,7 +4,7 @@
  */
 import type { Config, HeldAddress } from "../../model/config/index.ts";
 import type { AddressMove, ServiceEndpoint } from "../election/index.ts";
-import { compareAddresses, formatAddress, type IpAddress } from "../../protocols/ip/index.ts";
+import { formatAddress, type IpAddress, isSameAddress } from "../../protocols/ip/index.ts";
 import { type Announcement, AnnouncementTable } from "./announcement-table.ts";
 import { reportOutcome } from "./config-report.ts";
 import {
@@ -384,7 +384,7 @@ function movedCommand(move: AddressMove, { service }: AnnounceableService): Spea
 const countUpdate: SpeakerCommand = { kind: "count-update", hasFailed: false };
 
 function isSameSet(a: readonly IpAddress[], b: readonly IpAddress[]): boolean {
-  const isIn = (ip: IpAddress): boolean => b.some((other) => compareAddresses(ip, other) === 0);
+  const isIn = (ip: IpAddress): boolean => b.some((other) => isSameAddress(ip, other));
   return a === b || (a.length === b.length && a.every(isIn));
 }
 

@@ -1,4 +1,5 @@
 /** Why no node may announce a Service by any protocol, and what the user can do about it (L2-240). */
+import { andMore } from "../../base/index.ts";
 import { excludeLabel, type Layer2Candidate } from "../election/index.ts";
 import { quoted } from "../../model/kube/index.ts";
 import type { NodeRoutes } from "./bgp-nodes.ts";
@@ -67,8 +68,7 @@ function listed(causes: readonly (readonly [node: string, cause: string])[]): st
   const groups = [...Map.groupBy(causes, ([, cause]) => cause)];
   const sentences = groups.slice(0, maxCauses).map(([cause, all]) => {
     const nodes = [...new Set(all.map(([node]) => node))].sort();
-    const more = nodes.length > maxNames ? ` and ${nodes.length - maxNames} more` : "";
-    return `${nodes.slice(0, maxNames).join(", ")}${more}: ${cause}`;
+    return `${andMore(nodes, maxNames)}: ${cause}`;
   });
   return [...sentences, ...(groups.length > maxCauses ? ["and other causes"] : [])].join("; ");
 }

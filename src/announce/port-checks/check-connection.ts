@@ -3,7 +3,7 @@
  * (PORT-2). The kernel cannot make this connection: it would complete it, and kube-proxy of the own node would send it to
  * a pod directly, and not by the owner of the address.
  */
-import { compareAddresses } from "../../protocols/ip/index.ts";
+import { isSameAddress } from "../../protocols/ip/index.ts";
 import {
   ACK,
   type CheckPacket,
@@ -64,7 +64,7 @@ export class CheckConnection {
   #isFromServer({ source, sourcePort, destinationPort, flags }: Segment): boolean {
     return (
       (flags & ACK) !== 0 &&
-      compareAddresses(source, this.#ends.destination) === 0 &&
+      isSameAddress(source, this.#ends.destination) &&
       sourcePort === this.#ends.destinationPort &&
       destinationPort === this.#ends.sourcePort
     );

@@ -1,6 +1,11 @@
 /** Which families a BGP session carries, and with which next hop. */
 import type { Peer } from "../../model/config/index.ts";
-import { type Family, type IpAddress, prefixContains } from "../../protocols/ip/index.ts";
+import {
+  type Family,
+  type IpAddress,
+  prefixContains,
+  isLoopback,
+} from "../../protocols/ip/index.ts";
 import { internalAddresses, type Node } from "../../model/kube/index.ts";
 
 /**
@@ -34,8 +39,4 @@ export function expectedNextHop(peer: Peer, node: Node, ofRoute: Family): IpAddr
   return internalAddresses(node).find(
     (one) => one.family === family && (!subnet || prefixContains(subnet, one)),
   );
-}
-
-function isLoopback({ family, value }: IpAddress): boolean {
-  return family === 4 ? value >> 24n === 127n : value === 1n;
 }

@@ -2,6 +2,7 @@
  * Requests that identify a machine which uses an address of this node. They are for the nodes' own addresses, and for
  * some that no machine should have.
  */
+import { TokenBucket } from "../../base/index.ts";
 import { formatAddress, type IpAddress, type MacAddress } from "../../protocols/ip/index.ts";
 
 /** Time in which answers are collected: a kernel with proxy ARP waits up to 0.8 s. */
@@ -22,15 +23,11 @@ interface Asked {
 export class IdentityRequests {
   /** By address, the oldest request first. */
   readonly #asked = new Map<string, Asked>();
-  #left = maxRequests;
-  #refilledMs: number | undefined;
+  readonly #budget = new TokenBucket(maxRequests, refillMs);
 
   /** Whether a request may be sent now. */
   canAsk(nowMs: number): boolean {
-    const refill = (nowMs - (this.#refilledMs ?? nowMs)) / refillMs;
-    this.#left = Math.min(maxRequests, this.#left + refill);
-    this.#refilledMs = nowMs;
-    return this.#left >= 1;
+    return this.#budget.available(nowMs) >= 1;
   }
 
   /**
@@ -43,8 +40,8 @@ export class IdentityRequests {
       const { askedMs = -Infinity } = this.#asked.get(formatAddress(ip)) ?? {};
       return nowMs - askedMs >= maxAgeMs;
     };
-    const going = ips.filter(isDue).slice(0, Math.floor(this.#left));
-    this.#left -= going.length;
+    const going = ips.filter(isDue).slice(0, Math.floor(this.#budget.available(nowMs)));
+    this.#budget.borrow(nowMs, going.length);
     for (const ip of going) {
       const text = formatAddress(ip);
       // Moves it to the end of the map.

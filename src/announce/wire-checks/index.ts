@@ -4,7 +4,6 @@ export { type ForeignUse, type Conflict, Conflicts, type ConflictChange } from "
 export { type CheckResult, isAnsweredByOthers, isFailure } from "./check-result.ts";
 export { identityFreshMs, IdentityRequests, identityWindowMs } from "./identity-requests.ts";
 export { wireConditions } from "./condition-reasons.ts";
-export { periodMs } from "./pace.ts";
 export { maxGossipedMacs } from "./gossiped-macs.ts";
 export {
   announcedBy,
@@ -15,5 +14,5 @@ export {
   seenOfService,
   type WireCondition,
 } from "./seen-condition.ts";
-export { WireCheck, type WireCommand, type WireEvent } from "./wire-check.ts";
+export { periodMs, WireCheck, type WireCommand, type WireEvent } from "./wire-check.ts";
 export { type ProbeStep, type WireProbeResult, WireProbes } from "./wire-probes.ts";

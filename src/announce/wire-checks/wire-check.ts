@@ -2,12 +2,14 @@
  * Checks addresses of other nodes at a limited rate, and determines which machines answer. This is a state machine; its
  * clock and sockets are outside.
  */
+import { isSameList, TokenBucket } from "../../base/index.ts";
 import {
   formatAddress,
   type IpAddress,
   type MacAddress,
   parseAddress,
   type Prefix,
+  isSameAddress,
 } from "../../protocols/ip/index.ts";
 import { Assignments, type OwnedService } from "./assignments.ts";
 import {
@@ -24,7 +26,6 @@ import {
 import { Neighbours } from "./neighbours.ts";
 import { NodeMacs } from "./node-macs.ts";
 import { OpenRequests } from "./open-requests.ts";
-import { Pace, periodMs } from "./pace.ts";
 import { Requests, type Urgency } from "./requests.ts";
 import { GossipedMacs } from "./gossiped-macs.ts";
 
@@ -99,7 +100,8 @@ export class WireCheck {
   readonly #addressesOf = new Map<string, readonly IpAddress[]>();
   readonly #nodeWith = new Map<string, string>();
   readonly #requests = new Requests();
-  readonly #pace = new Pace();
+  /** Requests of one node: ten at once, then 50 a second in any case. */
+  readonly #pace = new TokenBucket(10, 1000 / 50);
   readonly #open = new OpenRequests(windowMs);
   readonly #results = new Map<string, CheckResult>();
   /** Addresses with a bad result, which may come from a lost packet or a handover. They are checked again at once. */
@@ -220,7 +222,7 @@ export class WireCheck {
     const before = this.#addressesOf.get(name) ?? [];
     // Node objects change every few minutes without a change of their addresses. The known MAC addresses remain valid
     // then.
-    if (isSameList(before, addresses)) return;
+    if (isSameList(before, addresses, isSameAddress)) return;
     for (const ip of before) this.#nodeWith.delete(formatAddress(ip));
     for (const ip of addresses) this.#nodeWith.set(formatAddress(ip), name);
     if (addresses.length > 0) this.#addressesOf.set(name, addresses);
@@ -258,7 +260,7 @@ export class WireCheck {
   #askDue(nowMs: number): WireCommand[] {
     const commands: WireCommand[] = [];
     const period = periodMs(this.assignments.addressCount);
-    while (this.#pace.canAsk(nowMs)) {
+    while (this.#pace.available(nowMs) >= 1) {
       const next = this.#requests.next(nowMs, period, commands.length > 0);
       if (next === undefined || next.dueMs > nowMs) break;
       commands.push(...this.#ask(next.ip, nowMs));
@@ -282,7 +284,7 @@ export class WireCheck {
     asked.push(ip);
     this.#requests.asked(text, nowMs);
     this.#open.add(ip, isDoubted ? asked : [], nowMs);
-    return this.#send(asked);
+    return this.#send(asked, nowMs);
   }
 
   /**
@@ -291,16 +293,17 @@ export class WireCheck {
    */
   #askAgain(nowMs: number): WireCommand[] {
     const again = this.#open.takeAgain(nowMs, (ip, answers) => {
-      if (!this.#pace.canAsk(nowMs)) return false;
+      if (this.#pace.available(nowMs) < 1) return false;
       const evidence = this.#evidence(ip, answers, nowMs);
       const isMissed = isAnsweredByOthers(this.#results.get(ip)) && judge(evidence).seen === "yes";
       return isMissed || !isAnsweredByOwner(evidence);
     });
-    return this.#send(again);
+    return this.#send(again, nowMs);
   }
 
-  #send(asked: readonly IpAddress[]): WireCommand[] {
-    for (const _ of asked) this.#pace.asked();
+  #send(asked: readonly IpAddress[], nowMs: number): WireCommand[] {
+    // Requests that belong together are all sent, and delay later ones.
+    this.#pace.borrow(nowMs, asked.length);
     return asked.map((ip) => ({ kind: "ask", ip }));
   }
 
@@ -397,17 +400,22 @@ export class WireCheck {
   }
 
   #whenAsked({ dueMs }: { readonly dueMs: number }, nowMs: number): number {
-    const isPaid = this.#pace.canAsk(nowMs);
-    return Math.max(dueMs, isPaid ? nowMs : nowMs + this.#pace.waitMs());
+    return Math.max(dueMs, nowMs + this.#pace.waitMs(nowMs));
   }
-}
-
-function isSameList(a: readonly IpAddress[], b: readonly IpAddress[]): boolean {
-  return a.map(formatAddress).join() === b.map(formatAddress).join();
 }
 
 function isSameService(a: OwnedService, b: OwnedService): boolean {
   const text = ({ ips, owner, interfaces }: OwnedService): string =>
     JSON.stringify([owner, ips.map(formatAddress), interfaces && [...interfaces]]);
   return text(a) === text(b);
+}
+
+/** Requests of all speakers together without changes: 20 a second. */
+const togetherPerMs = 20 / 1000;
+/** The shortest time between two checks of an address. With few addresses a problem shows within five seconds. */
+const shortestPeriodMs = 2000;
+
+/** Milliseconds between two checks of an address, by the number of addresses in the cluster. */
+export function periodMs(addresses: number): number {
+  return Math.max(shortestPeriodMs, addresses / togetherPerMs);
 }

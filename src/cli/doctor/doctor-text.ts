@@ -1,4 +1,5 @@
 /** The findings of `metallb doctor` as text for people. */
+import { firstFew, counted } from "../../base/index.ts";
 import { printable, shortenedTo } from "../../model/kube/index.ts";
 import type { Paint } from "../../inspect/lint/index.ts";
 import type { SetupFinding, SkippedChecks } from "../../inspect/doctor/index.ts";
@@ -66,8 +67,7 @@ function named(objects: readonly string[]): string {
   const [first = "", ...others] = objects;
   const kind = first.slice(0, first.indexOf(" ") + 1);
   const rest = others.map((one) => (one.startsWith(kind) ? one.slice(kind.length) : one));
-  const [shown, more] = [rest.slice(0, 9), rest.length - 9];
-  return [first, ...shown, ...(more > 0 ? [`${more} more`] : [])].join(", ");
+  return firstFew([first, ...rest], 10);
 }
 
 function skippedLines(skipped: readonly SkippedChecks[]): readonly string[] {
@@ -89,7 +89,5 @@ function summary({ findings, isComplete, isLimited, node }: DoctorReport): strin
       : printable(`no faults found on node ${node}; the rest of the cluster was not examined`);
   }
   const errors = findings.filter(({ severity }) => severity === "error").length;
-  const counted = (count: number, what: string): string =>
-    `${count} ${what}${count === 1 ? "" : "s"}`;
   return `${counted(errors, "error")}, ${counted(findings.length - errors, "warning")}${isComplete ? "" : "; not all could be examined"}`;
 }

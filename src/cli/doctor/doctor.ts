@@ -1,6 +1,6 @@
 /** `metallb doctor`: faults of Services, speakers, the cluster and its nodes, each with the command that fixes it. */
+import { formatJson } from "../../base/index.ts";
 import { examineSetup, type SetupFinding, setupNotes } from "../../inspect/doctor/index.ts";
-import { formatJson } from "../../model/kube/index.ts";
 import { parseCommandLine, type CliValues } from "../command-line.ts";
 import { doctorText } from "./doctor-text.ts";
 import { painter, processOutput, type Output } from "../output.ts";

@@ -1,4 +1,5 @@
 /** What `metallb evacuate` prints. */
+import { listWithMore, counted } from "../../base/index.ts";
 import type { OpenAddresses } from "./evacuation-connections.ts";
 import type { CheckedAddress } from "./evacuation-routes.ts";
 import { textTable } from "../text-table.ts";
@@ -19,7 +20,7 @@ export function previewText(name: string, addresses: readonly CheckedAddress[]):
 }
 
 export function stuckText(name: string, count: number, isPreview: boolean): string {
-  const what = count === 1 ? "1 address" : `${count} addresses`;
+  const what = counted(count, "address", "addresses");
   const unchanged = isPreview ? "" : " Nothing was changed.";
   return `metallb evacuate: no other node would announce ${what}.${unchanged}
 fix: remove the reason above, mostly by letting pods start on other nodes first (kubectl drain ${name} --ignore-daemonsets --delete-emptydir-data), and run this again; or accept it with --force
@@ -57,12 +58,11 @@ export function closingText(name: string, open: OpenAddresses = []): string {
 
 function countText(open: OpenAddresses): string {
   const count = open.reduce((sum, { connections }) => sum + connections, 0);
-  return count === 1 ? "1 open connection" : `${count} open connections`;
+  return counted(count, "open connection");
 }
 
 function listText(lines: readonly string[]): string {
-  const [shown, more] = [lines.slice(0, 10), lines.length - 10];
-  return [...shown, ...(more > 0 ? [`and ${more} more`] : [])]
+  return listWithMore(lines, 10)
     .map((line) => `  ${line}\n`)
     .join("");
 }

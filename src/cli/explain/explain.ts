@@ -1,5 +1,6 @@
 /** `metallb explain service NAME`: why the Service has its address or none, and why each node announces it or not. */
-import { formatJson, printable, type KubeObject } from "../../model/kube/index.ts";
+import { formatJson } from "../../base/index.ts";
+import { printable, type KubeObject } from "../../model/kube/index.ts";
 import { explainService, type Explanation, reservedFor } from "../../inspect/plan/index.ts";
 import { misused, parseCommandLine, type CliValues } from "../command-line.ts";
 import { explainText, type ClusterReport } from "./explain-text.ts";

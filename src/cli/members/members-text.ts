@@ -1,5 +1,6 @@
 /** The ring as text for people: a table of members, and recent events. */
 import { moveText, whyMoved, type AddressMove } from "../../announce/election/index.ts";
+import { andMore } from "../../base/index.ts";
 import { printable } from "../../model/kube/index.ts";
 import { textTable } from "../text-table.ts";
 
@@ -172,10 +173,9 @@ const maxNamed = 3;
 function moveLine([move, ...others]: Moves): string {
   const { at = "", service, from, to } = move;
   if (others.length === 0) return printable(`  ${at}  ${service}: ${moveText(move)}`);
-  const named = [service, ...others.slice(0, maxNamed - 1).map((one) => one.service)].join(", ");
-  const more = others.length < maxNamed ? "" : ` and ${others.length + 1 - maxNamed} more`;
+  const named = andMore([service, ...others.map((one) => one.service)], maxNamed);
   const why = `moved from node "${from}" to node "${to}": ${whyMoved(move)}`;
-  return printable(`  ${at}  ${named}${more} ${why}`);
+  return printable(`  ${at}  ${named} ${why}`);
 }
 
 function valueText(value: unknown): string {

@@ -1,10 +1,10 @@
 /** The input of a plan: objects from files or from a cluster, and all faults in them. */
+import { firstFew } from "../../base/index.ts";
 import {
   isChecked,
   isLoadBalancer,
   lintCluster,
   fieldAt,
-  firstFew,
   metadataOf,
   objectTitle,
   readRepository,

@@ -2,7 +2,7 @@
  * The plan as JSON for scripts, in pieces. With many Services and nodes, the whole text would exceed the maximum length
  * of a string.
  */
-import { formatJson } from "../../model/kube/index.ts";
+import { formatJson } from "../../base/index.ts";
 import type { Plan, PlanChange, PlanFinding } from "../../inspect/plan/index.ts";
 
 /** One JSON object with `services`, `findings`, and `changes` if two plans were compared. `more` has further members as text. */

@@ -1,4 +1,5 @@
 /** The plan as text for people: a table, then sentences for details. */
+import { counted } from "../../base/index.ts";
 import { isError } from "../../model/config/index.ts";
 import { exampleLines } from "../../inspect/lint/index.ts";
 import {
@@ -69,8 +70,7 @@ function cellsOf({ ips, pool, l2, bgp }: ServicePlan): string[] {
   const nodes = new Set(Object.values(l2).map(({ node }) => node ?? "nobody"));
   const peers = new Set(bgp.map(({ peer }) => peer));
   const from = new Set(bgp.map(({ node }) => node)).size;
-  const counted = `${from} ${from === 1 ? "node" : "nodes"}`;
-  const routes = `${bgp[0]?.node === anyNode ? anyNode : counted} to ${[...peers].join(", ")}`;
+  const routes = `${bgp[0]?.node === anyNode ? anyNode : counted(from, "node")} to ${[...peers].join(", ")}`;
   return [
     ips.join(", ") || "-",
     pool ?? "-",
@@ -110,7 +110,7 @@ function changeLines(changes: readonly PlanChange[], paint: Paint): string[] {
     return `${mark} ${printable(`${service}: ${changeSentence(change)}`)}`;
   });
   const losses = changes.filter(({ isLoss }) => isLoss).length;
-  const count = `${changes.length} ${changes.length === 1 ? "change" : "changes"}`;
+  const count = counted(changes.length, "change");
   return [...lines, "", `${count}, of which ${losses} lose something.`];
 }
 

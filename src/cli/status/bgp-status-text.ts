@@ -1,4 +1,5 @@
 /** The BGP sessions of a speaker, as text for people. */
+import { listWithMore } from "../../base/index.ts";
 import { missingSessions } from "../../model/config/index.ts";
 import { textTable } from "../text-table.ts";
 
@@ -68,12 +69,9 @@ export function peerLines(
   return [...Map.groupBy(sessions, ({ peer }) => peer)].flatMap(([peer, all]) => {
     const down = all.filter(({ session }) => !isUp(session));
     if (down.length === 0 || all.length === 1) return [];
-    const shown = down.slice(0, maxNodes).map(({ node, session }) => {
-      return `${node} (${session.lastError ?? "not yet"})`;
-    });
-    const more = down.length > maxNodes ? `, and ${down.length - maxNodes} more` : "";
+    const shown = down.map(({ node, session }) => `${node} (${session.lastError ?? "not yet"})`);
     const count = `${all.length - down.length} of ${all.length} nodes have a session`;
-    return `BGPPeer ${peer}: ${count}; not ${shown.join(", ")}${more}`;
+    return `BGPPeer ${peer}: ${count}; not ${listWithMore(shown, maxNodes).join(", ")}`;
   });
 }
 

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import type { JsonObject } from "../../base/index.ts";
 import {
   reviewAdmission,
   outgoingLabel,
@@ -9,7 +10,6 @@ import {
 import { emptyResourceSet, poolContaining } from "../../model/config/index.ts";
 import { parseAddress } from "../../protocols/ip/index.ts";
 import type { Service } from "../../model/kube/index.ts";
-import type { JsonObject } from "../../model/schema/index.ts";
 import { compileObjects } from "./apply-faults.ts";
 import { planApply, type ApplyPlan, type Write } from "./plan-apply.ts";
 import { idOf, replacement, type ConfigResource } from "./release-objects.ts";

@@ -1,6 +1,6 @@
 /** The writes that lead from the objects in the cluster to those of the values, in an order that disturbs no Service (INS-65). */
 import { outgoingLabel } from "../../model/admission/index.ts";
-import { prefixContains, type Prefix } from "../../protocols/ip/index.ts";
+import { type Prefix, prefixesOverlap } from "../../protocols/ip/index.ts";
 import {
   addressFaults,
   compileObjects,
@@ -139,7 +139,5 @@ function takersInOrder(
 }
 
 function overlap(some: readonly Prefix[], others: readonly Prefix[]): boolean {
-  const beginsIn = ({ family, first }: Prefix, outer: Prefix): boolean =>
-    prefixContains(outer, { family, value: first });
-  return some.some((one) => others.some((other) => beginsIn(one, other) || beginsIn(other, one)));
+  return some.some((one) => others.some((other) => prefixesOverlap(one, other)));
 }

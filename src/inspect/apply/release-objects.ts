@@ -1,14 +1,9 @@
 /** The custom resources that belong to a release of the chart, and how one of the values replaces that in the cluster. */
+import { isSameJson, type Json, type JsonObject } from "../../base/index.ts";
 import { outgoingLabel, resourceLists } from "../../model/admission/index.ts";
 import { customResourceDefinitions } from "../../model/crds/index.ts";
 import type { KubeObject } from "../../model/kube/index.ts";
-import {
-  applyDefaults,
-  equal,
-  type Json,
-  type JsonObject,
-  type Schema,
-} from "../../model/schema/index.ts";
+import { applyDefaults, type Schema } from "../../model/schema/index.ts";
 
 export interface ConfigResource extends KubeObject {
   readonly kind: string;
@@ -83,5 +78,5 @@ export function replacement(
 export function isSame(one: ConfigResource, other: ConfigResource): boolean {
   const content = ({ metadata: { labels = {}, annotations = {} }, spec = {} }: ConfigResource) =>
     ({ labels, annotations, spec }) as Json;
-  return equal(content(one), content(other));
+  return isSameJson(content(one), content(other));
 }

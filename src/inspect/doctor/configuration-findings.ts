@@ -1,7 +1,7 @@
 /** The faults that `metallb lint` finds, in the objects that the API server has. */
+import type { JsonObject } from "../../base/index.ts";
 import { lintManifests, nodeHints, type Manifest } from "../lint/index.ts";
 import type { KubeObject } from "../../model/kube/index.ts";
-import type { JsonObject } from "../../model/schema/index.ts";
 import type { ClusterFacts, SetupFinding } from "./setup-finding.ts";
 
 const ownGroup = /^metallb\.io\//;

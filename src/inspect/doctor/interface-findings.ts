@@ -1,5 +1,5 @@
 /** Whether the interfaces that advertisements name can serve their pools, and whether nodes are in the pools' networks. */
-import { parsePrefix, prefixLast, type Prefix } from "../../protocols/ip/index.ts";
+import { parsePrefix, prefixesOverlap } from "../../protocols/ip/index.ts";
 import type { InterfaceSetup } from "../../protocols/layer2/index.ts";
 import { poolsOn } from "./announced-interfaces.ts";
 import { runOnNode } from "./distribution.ts";
@@ -21,14 +21,10 @@ export function interfaceFindings(facts: SetupFacts): readonly SetupFinding[] {
   ];
 }
 
-export function overlap(a: Prefix, b: Prefix): boolean {
-  return a.family === b.family && a.first <= prefixLast(b) && b.first <= prefixLast(a);
-}
-
 function leadsTo(networks: readonly string[], { prefixes }: NodePool): boolean {
   return networks
     .flatMap((text) => parsePrefix(text) ?? [])
-    .some((network) => prefixes.some((prefix) => overlap(network, prefix)));
+    .some((network) => prefixes.some((prefix) => prefixesOverlap(network, prefix)));
 }
 
 /** The advertisements of the pool that select the node. */

@@ -1,7 +1,7 @@
 /** The settings of kube-proxy that matter here: who answers ARP, and how soon rules follow the endpoints. */
 import { isMap, isScalar, parseDocument, type Document, type Pair, type YAMLMap } from "yaml";
+import { isSameJson, isRecord, type Json } from "../../base/index.ts";
 import { parseDuration } from "../../model/config/index.ts";
-import { equal, isRecord, type Json } from "../../model/schema/index.ts";
 
 export interface KubeProxyConfig {
   /** As written. Empty: kube-proxy chooses, which is iptables on Linux. */
@@ -80,7 +80,7 @@ export function withSetting(text: string, setting: KubeProxySetting): string | u
   const after = changed === undefined ? undefined : settingsIn(parse(changed));
   const { section, key, value } = setting;
   const wanted = { ...before, [section]: { ...sectionOf(before, section), [key]: value } };
-  return after !== undefined && equal(after, wanted) ? changed : undefined;
+  return after !== undefined && isSameJson(after, wanted) ? changed : undefined;
 }
 
 function parse(text: string): Document.Parsed {

@@ -7,10 +7,10 @@ import {
   prefixAround,
   type IpAddress,
   type Prefix,
+  prefixesOverlap,
 } from "../../protocols/ip/index.ts";
 import type { Node } from "../../model/kube/index.ts";
 import { withoutPrefix } from "./address-entry-edit.ts";
-import { overlap } from "./interface-findings.ts";
 import { type NodeConfig, type NodePool, sharedConfig } from "./node-config.ts";
 import { listed, type ClusterFacts, type SetupFacts, type SetupFinding } from "./setup-finding.ts";
 import { command } from "./shell-command.ts";
@@ -65,7 +65,9 @@ function overlapping(
   pool: NodePool,
   networks: readonly UsedNetwork[],
 ): readonly Pick<SetupFinding, "object" | "evidence" | "fix">[] {
-  const found = networks.find(({ prefix }) => pool.prefixes.some((own) => overlap(own, prefix)));
+  const found = networks.find(({ prefix }) =>
+    pool.prefixes.some((own) => prefixesOverlap(own, prefix)),
+  );
   if (found === undefined) return [];
   const written = cluster?.view.resources.pools.find(({ metadata }) => metadata.name === pool.name);
   const { addresses = [] } =

@@ -1,7 +1,7 @@
 /** One fault in the setup of a cluster or its nodes, and the facts in which it is looked for. */
+import { firstFew } from "../../base/index.ts";
 import type { Config } from "../../model/config/index.ts";
 import type { KubeObject } from "../../model/kube/index.ts";
-import { firstFew } from "../lint/index.ts";
 import type { ClusterView } from "../plan/index.ts";
 import type { Distribution } from "./distribution.ts";
 import type { NodePage } from "./node-page.ts";

@@ -2,10 +2,10 @@
  * HINT-6: finds requested addresses that are no addresses. The controller would report them only after the Service is
  * applied.
  */
+import { isRecord, type Json, type JsonObject } from "../../base/index.ts";
 import type { Finding } from "../../model/config/index.ts";
 import { formatAddress, parseAddress, type IpAddress } from "../../protocols/ip/index.ts";
 import { quoted } from "../../model/kube/index.ts";
-import { isRecord, type Json, type JsonObject } from "../../model/schema/index.ts";
 
 /** `title` names the Service in findings. */
 export function wishFindings(service: JsonObject, title: string): readonly Finding[] {

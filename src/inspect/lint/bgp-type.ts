@@ -1,5 +1,5 @@
 /** Finds out which BGP implementation the speakers use, from the objects that run them. */
-import type { Json, JsonObject } from "../../model/schema/index.ts";
+import type { Json, JsonObject } from "../../base/index.ts";
 import { fieldAt } from "./manifest.ts";
 
 /** If several objects say it, the last one counts; undefined if none does. */

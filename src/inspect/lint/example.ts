@@ -1,6 +1,6 @@
 /** Example objects for findings, which users can copy into a file. */
 import { stringify } from "yaml";
-import type { Json, JsonObject } from "../../model/schema/index.ts";
+import type { Json, JsonObject } from "../../base/index.ts";
 
 interface ExampleObject {
   readonly kind: string;

@@ -1,6 +1,6 @@
 /** Finds the object that a finding of the compiler is about. The finding has only its name, which several may share. */
+import { textOf, type Json } from "../../base/index.ts";
 import type { Finding } from "../../model/config/index.ts";
-import { textOf, type Json } from "../../model/schema/index.ts";
 import { fieldAt, objectTitle, type Manifest } from "./manifest.ts";
 
 interface Homed {

@@ -3,7 +3,6 @@ export { bgpTypeIn } from "./bgp-type.ts";
 export { documentOf } from "./configmap-findings.ts";
 export { lintCluster, lintDocuments } from "./lint-documents.ts";
 export { lintManifests, type LintOptions } from "./lint-manifests.ts";
-export { firstFew } from "./note-text.ts";
 export { findOwnNamespace } from "./own-namespace.ts";
 export type { ClusterFiles } from "./repository/clusters.ts";
 export { kustomizationNames, type FileTree } from "./repository/file-tree.ts";

@@ -1,10 +1,10 @@
 /** Finds objects that are meant for MetalLB but have a kind, group or version that does not exist (CRD-1). */
+import { isRecord, type Json, type JsonObject } from "../../base/index.ts";
 import { nearestName, type Finding } from "../../model/config/index.ts";
 import {
   customResourceDefinitions,
   type CustomResourceDefinition,
 } from "../../model/crds/index.ts";
-import { isRecord, type Json, type JsonObject } from "../../model/schema/index.ts";
 import { exampleOf } from "./example.ts";
 import { metadataOf, type Manifest } from "./manifest.ts";
 

@@ -1,5 +1,5 @@
 /** Stands in for the Secrets of BGPPeers that an operator makes later (REPO-3). */
-import { isRecord, textOf, type Json } from "../../model/schema/index.ts";
+import { isRecord, textOf, type Json } from "../../base/index.ts";
 import { fieldAt, isOfMetalLb, metadataOf, type Manifest } from "./manifest.ts";
 
 const wantedType = "kubernetes.io/basic-auth";

@@ -1,7 +1,7 @@
 /** Checks files as they are: it finds out which clusters they describe, and checks the objects of each. */
+import { isRecord, firstFew } from "../../base/index.ts";
 import { isError } from "../../model/config/index.ts";
 import { shortened } from "../../model/kube/index.ts";
-import { isRecord } from "../../model/schema/index.ts";
 import { withLaterSecrets } from "./later-secrets.ts";
 import { asWarning, reportOf, type LintFinding, type LintReport } from "./lint-finding.ts";
 import { lintManifests, type LintOptions } from "./lint-manifests.ts";
@@ -13,7 +13,6 @@ import {
   type Manifest,
   type ManifestFile,
 } from "./manifest.ts";
-import { firstFew } from "./note-text.ts";
 import { findOwnNamespace } from "./own-namespace.ts";
 import type { ClusterFiles } from "./repository/clusters.ts";
 import { isBelow, type FileTree } from "./repository/file-tree.ts";

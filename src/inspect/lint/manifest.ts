@@ -1,5 +1,5 @@
 /** One object of a file, with the position of each field. */
-import { isRecord, textOf, type Json, type JsonObject } from "../../model/schema/index.ts";
+import { isRecord, textOf, type Json, type JsonObject } from "../../base/index.ts";
 
 export interface ManifestFile {
   /** A path, or another name by which users recognize the text. */

@@ -1,4 +1,5 @@
 /** Finds what the API server would refuse in one object of the group `metallb.io` (CRD-1, CRD-10..CRD-22). */
+import { isRecord } from "../../base/index.ts";
 import {
   findOddCharacter,
   hasPlaceholder,
@@ -8,7 +9,6 @@ import {
 } from "../../model/config/index.ts";
 import { customResourceDefinitions } from "../../model/crds/index.ts";
 import {
-  isRecord,
   metadataFaults,
   metadataSchema,
   objectFaults,

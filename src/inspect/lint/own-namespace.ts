@@ -1,5 +1,5 @@
 /** Finds the namespace of MetalLB from objects, for users who do not name it (REPO-2). */
-import { textOf, type Json, type JsonObject } from "../../model/schema/index.ts";
+import { textOf, type Json, type JsonObject } from "../../base/index.ts";
 import { bgpTypeIn } from "./bgp-type.ts";
 import { fieldAt, isConfiguration, metadataOf } from "./manifest.ts";
 

@@ -1,5 +1,5 @@
 /** Reads the objects of YAML and JSON files like kubectl does, and keeps their positions. */
-import { isRecord, type Json, type JsonObject } from "../../model/schema/index.ts";
+import { isRecord, type Json, type JsonObject } from "../../base/index.ts";
 import type { LintFinding } from "./lint-finding.ts";
 import { isChecked, type Manifest, type ManifestFile, type Source } from "./manifest.ts";
 import {

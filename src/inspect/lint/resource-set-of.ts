@@ -1,4 +1,5 @@
 /** Collects the objects of files from which a configuration is compiled. */
+import { isRecord, type JsonObject } from "../../base/index.ts";
 import {
   emptyResourceSet,
   tcpAoKeys,
@@ -6,7 +7,6 @@ import {
   type ResourceSet,
 } from "../../model/config/index.ts";
 import type { ConfigMap, KubeObject, Labels, Secret } from "../../model/kube/index.ts";
-import { isRecord, type JsonObject } from "../../model/schema/index.ts";
 import { metadataOf, type Manifest } from "./manifest.ts";
 
 const listOfKind = {

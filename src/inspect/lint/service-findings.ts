@@ -1,4 +1,5 @@
 /** Finds faults in the annotations of Services, which neither the API server nor a webhook checks. */
+import { isRecord } from "../../base/index.ts";
 import {
   lastAddressesAnnotation,
   misplacedAnnotation,
@@ -10,7 +11,6 @@ import {
   settingProblem,
 } from "../../model/config/index.ts";
 import { type KubeObject, shortened } from "../../model/kube/index.ts";
-import { isRecord } from "../../model/schema/index.ts";
 import { wishFindings } from "./address-wish.ts";
 import type { Manifest } from "./manifest.ts";
 

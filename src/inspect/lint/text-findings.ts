@@ -2,9 +2,9 @@
  * Findings about text without a Kubernetes object: files of other programs, or configuration for MetalLB in a wrong
  * form.
  */
+import { isRecord, type Json, textOf } from "../../base/index.ts";
 import type { YamlFault } from "../../model/config/index.ts";
 import { customResourceDefinitions } from "../../model/crds/index.ts";
-import { isRecord, type Json, textOf } from "../../model/schema/index.ts";
 import type { LintFinding } from "./lint-finding.ts";
 import type { ManifestFile, Position } from "./manifest.ts";
 

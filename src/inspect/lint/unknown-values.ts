@@ -1,7 +1,6 @@
 /** Values that the files do not have: those that SOPS has encrypted, and placeholders (REPO-4, REPO-5). */
+import { isRecord, type Json, type JsonObject, formatJson } from "../../base/index.ts";
 import { tcpAoKeys } from "../../model/config/index.ts";
-import { formatJson } from "../../model/kube/index.ts";
-import { isRecord, type Json, type JsonObject } from "../../model/schema/index.ts";
 import type { LintFinding } from "./lint-finding.ts";
 import { fieldAt, isChecked, metadataOf, type Manifest } from "./manifest.ts";
 import { aboutText } from "./text-findings.ts";

@@ -1,6 +1,7 @@
 /** Suggests a fix for a value that the API server refuses. */
+import { isRecord } from "../../base/index.ts";
 import { hasPlaceholder, nearestName, placeholderFix } from "../../model/config/index.ts";
-import { isRecord, type Fault } from "../../model/schema/index.ts";
+import type { Fault } from "../../model/schema/index.ts";
 
 /** `isRule` means that a CEL rule over several fields refused the value. */
 export function valueFix(fault: Fault & { readonly isRule: boolean }): string {

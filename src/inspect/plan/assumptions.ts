@@ -1,4 +1,5 @@
 /** The assumptions of a plan about facts that its input does not contain. Each is reported once. */
+import { compareText, counted } from "../../base/index.ts";
 import { readAnnotation } from "../../ipam/assignment/index.ts";
 import type { ConfigOutcome, Finding } from "../../model/config/index.ts";
 import { type Service, viewService } from "../../model/kube/index.ts";
@@ -45,7 +46,7 @@ export function withClusterIps(
   });
   const finding = assumption("PLAN-3", `Service ${filled[0]}`, {
     path: "spec.clusterIPs",
-    message: `${count(filled.length, "Service has", "Services have")} no cluster IPs; families are taken from ipFamilies and the addresses asked for, else ${families.join(" and ")}`,
+    message: `${counted(filled.length, "Service has", "Services have")} no cluster IPs; families are taken from ipFamilies and the addresses asked for, else ${families.join(" and ")}`,
     fix: "set spec.ipFamilies and spec.ipFamilyPolicy, or plan with Services from the cluster",
   });
   return { services: new Map(result), findings: filled.length > 0 ? [finding] : [] };
@@ -138,12 +139,4 @@ function assumption(
   rest: Pick<Finding, "path" | "message" | "fix">,
 ): Finding {
   return { code, severity: "warning", object, ...rest };
-}
-
-function count(number: number, one: string, many: string): string {
-  return `${number} ${number === 1 ? one : many}`;
-}
-
-function compareText(a: string, b: string): number {
-  return a < b ? -1 : Number(a > b);
 }

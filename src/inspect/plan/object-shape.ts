@@ -1,4 +1,5 @@
 /** Checks whether an object that a user wrote has the shape that the rules need. */
+import { isRecord } from "../../base/index.ts";
 import type { Finding } from "../../model/config/index.ts";
 import { quoted, type KubeObject } from "../../model/kube/index.ts";
 
@@ -134,8 +135,4 @@ function firstFault<T>(
     if (fault !== undefined) return fault;
   }
   return undefined;
-}
-
-function isRecord(value: unknown): value is Record<string, unknown> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }

@@ -1,11 +1,6 @@
 /** The table of all addresses and the Services that hold them. Every assignment goes through it. */
 import { isAvoided, type Pool } from "../../model/config/index.ts";
-import {
-  compareAddresses,
-  PrefixMap,
-  type Family,
-  type IpAddress,
-} from "../../protocols/ip/index.ts";
+import { PrefixMap, type Family, type IpAddress, isSameAddress } from "../../protocols/ip/index.ts";
 import { quoted, shortened } from "../../model/kube/index.ts";
 import { AddressChoice } from "./address-choice.ts";
 import {
@@ -135,7 +130,7 @@ export class Allocator {
   assignAsked(request: AddressRequest, asked: readonly IpAddress[], poolName?: string): Assignment {
     const addresses = this.#choice.complete(request, asked, poolName);
     const held = this.#holdings.get(request.service)?.addresses ?? [];
-    const isHeld = (one: IpAddress) => held.some((other) => compareAddresses(one, other) === 0);
+    const isHeld = (one: IpAddress) => held.some((other) => isSameAddress(one, other));
     for (const address of addresses.filter((one) => !isHeld(one))) {
       const refusal = this.#withheld.refuse([address]) ?? this.#choice.refuseNew(request, address);
       if (refusal !== undefined) return { ok: false, refusal };
@@ -396,7 +391,7 @@ function isSameHolding(a: Holding, b: Holding): boolean {
     a.backendKey === b.backendKey &&
     a.ports.join() === b.ports.join() &&
     a.addresses.length === b.addresses.length &&
-    a.addresses.every((one, index) => compareAddresses(one, b.addresses[index] as IpAddress) === 0)
+    a.addresses.every((one, index) => isSameAddress(one, b.addresses[index] as IpAddress))
   );
 }
 

@@ -3,7 +3,7 @@
  * prefix: the pool has the current one.
  */
 import { isAvoided, type Pool } from "../../model/config/index.ts";
-import { compareAddresses, type IpAddress, prefixContains } from "../../protocols/ip/index.ts";
+import { type IpAddress, prefixContains, isSameAddress } from "../../protocols/ip/index.ts";
 
 /** Whether an address is a host part. Its network bits are zero, which no real network has. */
 export function isHostPart(address: IpAddress): boolean {
@@ -12,7 +12,7 @@ export function isHostPart(address: IpAddress): boolean {
 
 /** Whether the address `held` is the requested one, which may be a host part. */
 export function isMetBy(asked: IpAddress, held: IpAddress): boolean {
-  if (compareAddresses(asked, held) === 0) return true;
+  if (isSameAddress(asked, held)) return true;
   if (asked.family !== held.family || !isHostPart(asked)) return false;
   return (held.value & hostMask(asked)) === asked.value;
 }

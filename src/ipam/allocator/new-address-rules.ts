@@ -1,4 +1,5 @@
 /** Which Service may take a free address of a pool: the reservations, and the limits of namespaces. */
+import { counted } from "../../base/index.ts";
 import {
   limitAnnotation,
   limitOf,
@@ -75,7 +76,7 @@ export class NewAddressRules {
     if (limit === undefined) return undefined;
     const count = this.#use.count({ family }, service, left);
     if (count < limit) return undefined;
-    const has = `has ${count} IPv${family} ${count === 1 ? "address" : "addresses"}`;
+    const has = `has ${counted(count, `IPv${family} address`, `IPv${family} addresses`)}`;
     return {
       reason: "namespace-limit",
       problem: `namespace "${namespace}" ${has} of pool ${quoted(this.#pool)} and may have ${limit}`,

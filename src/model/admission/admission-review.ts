@@ -1,11 +1,7 @@
 /** Reads the request of an AdmissionReview, and writes the response (WH-8). */
 
-import {
-  isUncheckedObject,
-  parseJsonObject,
-  stringOrEmpty,
-  type UncheckedObject,
-} from "./json-text.ts";
+import { isRecord } from "../../base/index.ts";
+import { parseJsonObject, stringOrEmpty, type UncheckedObject } from "./untrusted-json.ts";
 
 /** The request for a review. A deletion has no `object`, and a creation has no `oldObject`. */
 export interface AdmissionRequest {
@@ -44,7 +40,7 @@ export function readAdmissionReview(text: string): AdmissionReviewResult {
   if (kind !== "AdmissionReview" || !versions.includes(stringOrEmpty(apiVersion))) {
     return { ok: false, error: `the body is no AdmissionReview of ${versions.join(" or ")}` };
   }
-  if (!isUncheckedObject(request) || typeof request.uid !== "string" || request.uid === "") {
+  if (!isRecord(request) || typeof request.uid !== "string" || request.uid === "") {
     return { ok: false, error: "the AdmissionReview has no request with a uid" };
   }
   const { uid, operation, namespace, object, oldObject } = request;
@@ -54,11 +50,11 @@ export function readAdmissionReview(text: string): AdmissionReviewResult {
       apiVersion: stringOrEmpty(apiVersion),
       request: {
         uid,
-        kind: isUncheckedObject(request.kind) ? stringOrEmpty(request.kind.kind) : "",
+        kind: isRecord(request.kind) ? stringOrEmpty(request.kind.kind) : "",
         operation: stringOrEmpty(operation),
         namespace: stringOrEmpty(namespace),
-        ...(isUncheckedObject(object) ? { object } : {}),
-        ...(isUncheckedObject(oldObject) ? { oldObject } : {}),
+        ...(isRecord(object) ? { object } : {}),
+        ...(isRecord(oldObject) ? { oldObject } : {}),
       },
     },
   };

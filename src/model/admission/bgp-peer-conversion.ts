@@ -1,6 +1,7 @@
 /** Converts BGPPeer objects between v1beta1 and v1beta2, which is the stored version (CRD-15, CRD-16). */
 
-import { isUncheckedObject, stringOrEmpty, type UncheckedObject } from "./json-text.ts";
+import { isRecord } from "../../base/index.ts";
+import { stringOrEmpty, type UncheckedObject } from "./untrusted-json.ts";
 
 export type ConversionResult =
   | { readonly ok: true; readonly object: UncheckedObject }
@@ -25,14 +26,14 @@ const shared = [
 
 /** Converts the object to the version `wanted`, without its status. */
 export function convertBgpPeer(object: unknown, wanted: unknown): ConversionResult {
-  if (!isUncheckedObject(object) || object.kind !== "BGPPeer" || !isVersion(object.apiVersion)) {
+  if (!isRecord(object) || object.kind !== "BGPPeer" || !isVersion(object.apiVersion)) {
     return fault(object, `only BGPPeer objects of ${older} and ${newer} are converted`);
   }
   if (!isVersion(wanted)) return fault(object, `it has no version "${stringOrEmpty(wanted)}"`);
   if (wanted === object.apiVersion) return { ok: true, object };
   const { kind, metadata, spec } = object;
-  if (!isUncheckedObject(spec)) return fault(object, "spec: must be an object");
-  const selectors = spec.nodeSelectors ?? [];
+  if (!isRecord(spec)) return fault(object, "spec: must be an object");
+  const selectors: unknown = spec.nodeSelectors ?? [];
   if (!Array.isArray(selectors) || !selectors.every(isSelector)) {
     return fault(object, "spec.nodeSelectors: must be a list of selectors");
   }
@@ -46,8 +47,7 @@ function isVersion(version: unknown): version is string {
 }
 
 function fault(object: unknown, error: string): ConversionResult {
-  const metadata =
-    isUncheckedObject(object) && isUncheckedObject(object.metadata) ? object.metadata : {};
+  const metadata = isRecord(object) && isRecord(object.metadata) ? object.metadata : {};
   const name = `${stringOrEmpty(metadata.namespace)}/${stringOrEmpty(metadata.name)}`;
   return { ok: false, error: `BGPPeer ${name}: ${error}` };
 }
@@ -58,14 +58,10 @@ interface Selector {
 }
 
 function isSelector(value: unknown): value is Selector {
-  if (!isUncheckedObject(value)) return false;
+  if (!isRecord(value)) return false;
   const { matchLabels, matchExpressions } = value;
   const expressions = matchExpressions ?? [];
-  return (
-    isUncheckedObject(matchLabels ?? {}) &&
-    Array.isArray(expressions) &&
-    expressions.every(isUncheckedObject)
-  );
+  return isRecord(matchLabels ?? {}) && Array.isArray(expressions) && expressions.every(isRecord);
 }
 
 function toNewer(spec: UncheckedObject, selectors: readonly Selector[]): UncheckedObject {

@@ -1,12 +1,8 @@
 /** Answers a ConversionReview: with all objects converted, or with the first error (CRD-14). */
 
+import { isRecord } from "../../base/index.ts";
 import { convertBgpPeer } from "./bgp-peer-conversion.ts";
-import {
-  isUncheckedObject,
-  parseJsonObject,
-  stringOrEmpty,
-  type UncheckedObject,
-} from "./json-text.ts";
+import { parseJsonObject, stringOrEmpty, type UncheckedObject } from "./untrusted-json.ts";
 
 export const conversionPath = "/convert";
 
@@ -28,11 +24,7 @@ export function convertReview(text: string): ConversionAnswer {
   if (kind !== "ConversionReview" || !versions.includes(stringOrEmpty(apiVersion))) {
     return noReview(`the body is no ConversionReview of ${versions.join(" or ")}`);
   }
-  if (
-    !isUncheckedObject(request) ||
-    typeof request.uid !== "string" ||
-    !Array.isArray(request.objects)
-  ) {
+  if (!isRecord(request) || typeof request.uid !== "string" || !Array.isArray(request.objects)) {
     return noReview("the ConversionReview has no request with a uid and objects");
   }
   const { uid, desiredAPIVersion, objects } = request;

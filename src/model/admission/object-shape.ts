@@ -1,7 +1,8 @@
 /** Checks the types of all fields of an object, as a strictly typed decoder does (WH-8). Their values are not checked. */
 
+import { isRecord } from "../../base/index.ts";
 import type { ConfigKind } from "../config/index.ts";
-import { isUncheckedObject, type UncheckedObject } from "./json-text.ts";
+import type { UncheckedObject } from "./untrusted-json.ts";
 
 type Shape = "text" | "number" | "boolean" | readonly [Shape] | { readonly [field: string]: Shape };
 
@@ -92,7 +93,7 @@ const specs: Readonly<Record<ConfigKind, Shape>> = {
  * ignored.
  */
 export function shapeFault(kind: ConfigKind, object: UncheckedObject): string | undefined {
-  if (!isUncheckedObject(object.metadata)) return "metadata: must be an object";
+  if (!isRecord(object.metadata)) return "metadata: must be an object";
   return faultOf({ metadata, spec: specs[kind] }, object, "");
 }
 
@@ -126,7 +127,7 @@ function recordFault(
   value: unknown,
   path: string,
 ): string | undefined {
-  if (!isUncheckedObject(value)) return `${path}: must be an object`;
+  if (!isRecord(value)) return `${path}: must be an object`;
   for (const [name, one] of Object.entries(value)) {
     const shape = Object.hasOwn(fields, name) ? fields[name] : fields["*"];
     if (shape === undefined) continue;

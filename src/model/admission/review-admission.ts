@@ -1,5 +1,6 @@
 /** Decides whether an object may be created, changed or deleted, for each validating webhook (WH-3..WH-8). */
 
+import { andMore, listWithMore, isSameJson } from "../../base/index.ts";
 import {
   beyondMetallbNative,
   compileResources,
@@ -18,7 +19,7 @@ import {
   type AdmissionRequest,
   type AdmissionResponse,
 } from "./admission-review.ts";
-import type { UncheckedObject } from "./json-text.ts";
+import type { UncheckedObject } from "./untrusted-json.ts";
 import { metallbWords } from "./metallb-words.ts";
 import { shapeFault } from "./object-shape.ts";
 import type { ValidatingWebhook } from "./validating-webhooks.ts";
@@ -109,7 +110,7 @@ function decide(review: Review, options: AdmissionOptions): AdmissionResponse {
 
 /** An object can be marked as outgoing whatever is wrong with it or with others, as that may be the way to mend it. */
 function isMarking({ request: { object: submitted, oldObject }, object }: Review): boolean {
-  const isSameSpec = JSON.stringify(submitted?.spec) === JSON.stringify(oldObject?.spec);
+  const isSameSpec = isSameJson(submitted?.spec, oldObject?.spec);
   return oldObject !== undefined && isSameSpec && isOutgoing(object);
 }
 
@@ -118,10 +119,9 @@ function reviewProfileDeletion({ object, existing }: Review): AdmissionResponse 
   const { name } = object.metadata;
   const users = existing.peers.filter(({ spec }) => spec?.bfdProfile === name);
   if (users.length === 0) return { allowed: true };
-  const names = users.slice(0, maxFindings).map(({ metadata }) => metadata.name);
-  const more = users.length > names.length ? ` and ${users.length - names.length} more` : "";
+  const names = users.map(({ metadata }) => metadata.name);
   return denied(
-    `failed to delete BFDProfile ${name}, used by BGPPeer ${names.join(", ")}${more}; take it out of their spec.bfdProfile first`,
+    `failed to delete BFDProfile ${name}, used by BGPPeer ${andMore(names, maxFindings)}; take it out of their spec.bfdProfile first`,
   );
 }
 
@@ -146,9 +146,7 @@ function reviewWithExisting(
     const own = findings.filter((one) => !isError(one) && one.object === title);
     return { allowed: true, warnings: own.map(warningText) };
   }
-  const shown = errors.slice(0, maxFindings);
-  if (errors.length > shown.length) shown.push(`and ${errors.length - shown.length} more`);
-  return denied(shown.join("\n"));
+  return denied(listWithMore(errors, maxFindings).join("\n"));
 }
 
 /** Warns of what this change adds to the settings that MetalLB's native mode refuses, as they bar the way back to it. */

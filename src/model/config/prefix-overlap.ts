@@ -1,5 +1,5 @@
 /** Finds overlapping prefixes by sorting them, which is faster than comparing all pairs (LC-9). */
-import { comparePrefixes, prefixLast, type Prefix } from "../../protocols/ip/index.ts";
+import { comparePrefixes, type Prefix, prefixesOverlap } from "../../protocols/ip/index.ts";
 
 type Placed = { readonly prefix: Prefix };
 
@@ -38,5 +38,5 @@ function* overlapsOf<T extends Placed>(entries: readonly T[]): Generator<Overlap
 }
 
 function isInside(inner: Prefix, outer: Prefix | undefined): boolean {
-  return outer?.family === inner.family && inner.first <= prefixLast(outer);
+  return outer !== undefined && prefixesOverlap(inner, outer);
 }

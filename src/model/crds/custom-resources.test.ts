@@ -1,14 +1,8 @@
 /** Compares the definitions with the tables of the rules. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import {
-  objectFaults,
-  validateObject,
-  textOf,
-  type Json,
-  type JsonObject,
-  type Schema,
-} from "../schema/index.ts";
+import { textOf, type Json, type JsonObject } from "../../base/index.ts";
+import { objectFaults, validateObject, type Schema } from "../schema/index.ts";
 import { customResourceDefinitions } from "./custom-resources.ts";
 
 const definitionOf = (kind: string) => {

@@ -1,5 +1,6 @@
 /** Limits events as Kubernetes does: repeated ones are counted in one object, and there is a limit for each object. */
 
+import { TokenBucket } from "../../base/index.ts";
 import type { EventReason } from "./event-reasons.ts";
 import type { KubeEvent, ObjectReference } from "./objects.ts";
 
@@ -31,7 +32,7 @@ const refillMs = 300_000;
 /** Stores the last 4096 distinct events, and how many more each object may have: 25, and then one every 5 minutes. */
 export class EventCorrelator {
   readonly #known = new Map<string, { name?: string; count: number }>();
-  readonly #budgets = new Map<string, { left: number; atMs: number }>();
+  readonly #budgets = new Map<string, TokenBucket>();
 
   /** Decides what to do with an event. `nowMs` are monotonic milliseconds. */
   take(note: EventNote<string>, nowMs: number): EventAction {
@@ -51,11 +52,9 @@ export class EventCorrelator {
   }
 
   #spend(object: string, nowMs: number): boolean {
-    const before = this.#budgets.get(object) ?? { left: burstPerObject, atMs: nowMs };
-    const refill = (nowMs - before.atMs) / refillMs;
-    const left = Math.min(burstPerObject, before.left + refill);
-    if (left < 1) return false;
-    setNewest(this.#budgets, object, { left: left - 1, atMs: nowMs });
+    const budget = this.#budgets.get(object) ?? new TokenBucket(burstPerObject, refillMs);
+    if (!budget.spend(nowMs)) return false;
+    setNewest(this.#budgets, object, budget);
     return true;
   }
 }

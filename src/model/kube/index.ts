@@ -7,7 +7,6 @@ export { conditionStatus, isReady } from "./conditions.ts";
 export { EventCorrelator, type EventAction, type EventNote } from "./event-correlator.ts";
 export { eventReasons, type EventReason } from "./event-reasons.ts";
 export { matchesLabels, type LabelExpression, type LabelSelector } from "./label-selector.ts";
-export { formatJson, parseJson } from "./json-text.ts";
 export { internalAddresses } from "./node-addresses.ts";
 export { nodeReference, objectKey, serviceKey } from "./object-key.ts";
 export { PageTokens } from "./page-tokens.ts";

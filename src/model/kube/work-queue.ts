@@ -1,4 +1,5 @@
 /** A queue of keys. A key is in it once at most, is processed once at a time, and is retried after a failure (CTL-16). */
+import { TokenBucket } from "../../base/index.ts";
 
 /** The delays between retries. After `maxTries` failures a key is only processed when it is added again. */
 const defaultRules = { firstDelayMs: 5, lastDelayMs: 1_000_000, maxTries: Infinity };
@@ -22,8 +23,7 @@ export class WorkQueue {
   readonly #failures = new Map<string, number>();
   /** No retry is due before this time, so before it `take` need not check them. */
   #earliestDueMs = Infinity;
-  #budget = retryBurst;
-  #budgetAtMs = 0;
+  readonly #budget = new TokenBucket(retryBurst, 1000 / retriesPerSecond);
 
   constructor(rules: Partial<typeof defaultRules> = {}) {
     this.#rules = { ...defaultRules, ...rules };
@@ -67,7 +67,8 @@ export class WorkQueue {
     if (failures + 1 === maxTries) return this.forget(key);
     this.#failures.set(key, failures + 1);
     const ownDelayMs = Math.min(lastDelayMs, firstDelayMs * 2 ** Math.min(failures, 30));
-    const dueMs = nowMs + Math.max(ownDelayMs, this.#budgetDelayMs(nowMs));
+    const dueMs = nowMs + Math.max(ownDelayMs, this.#budget.waitMs(nowMs));
+    this.#budget.borrow(nowMs);
     this.#dueMs.set(key, dueMs);
     this.#earliestDueMs = Math.min(this.#earliestDueMs, dueMs);
   }
@@ -117,13 +118,5 @@ export class WorkQueue {
     this.#working.delete(key);
     if (isWanted) this.#ready.add(key);
     return isWanted;
-  }
-
-  /** Takes one retry from the shared budget, and returns how long it must wait for it. */
-  #budgetDelayMs(nowMs: number): number {
-    const earned = ((nowMs - this.#budgetAtMs) / 1000) * retriesPerSecond;
-    this.#budget = Math.min(retryBurst, this.#budget + earned) - 1;
-    this.#budgetAtMs = nowMs;
-    return this.#budget >= 0 ? 0 : (-this.#budget / retriesPerSecond) * 1000;
   }
 }

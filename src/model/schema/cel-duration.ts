@@ -1,5 +1,5 @@
 /** Durations in CEL: `duration("1m30s")` is a number of nanoseconds, which functions convert to other units. */
-import type { Json } from "./json.ts";
+import type { Json } from "../../base/index.ts";
 
 const nanoseconds: Record<string, number> = {
   ns: 1,

@@ -1,6 +1,6 @@
 /** The operators and functions of CEL for plain JSON values. They throw if an operand has a wrong type. */
+import { isSameJson, isRecord, textOf, type Json } from "../../base/index.ts";
 import { durationFunctions, parseCelDuration } from "./cel-duration.ts";
-import { equal, isRecord, textOf, type Json } from "./json.ts";
 
 export function fieldOf(value: Json, name: string): Json | undefined {
   return isRecord(value) ? value[name] : undefined;
@@ -51,9 +51,9 @@ const lists: Operator<Json[]> = { "+": (left, right) => [...left, ...right] };
 
 /** Every binary operator except && and ||, which may need only one operand. */
 export function operated(op: string, left: Json, right: Json): Json {
-  if (op === "==") return equal(left, right);
-  if (op === "!=") return !equal(left, right);
-  if (op === "in" && Array.isArray(right)) return right.some((item) => equal(item, left));
+  if (op === "==") return isSameJson(left, right);
+  if (op === "!=") return !isSameJson(left, right);
+  if (op === "in" && Array.isArray(right)) return right.some((item) => isSameJson(item, left));
   if (op === "in") return fieldOf(right, textOf(left)) !== undefined;
   const both = (is: (value: Json) => boolean) => is(left) && is(right);
   const operators = both((value) => typeof value === "number")

@@ -1,6 +1,6 @@
 /** x-kubernetes-validations: rules in CEL that a value of a custom resource must satisfy. */
+import { isRecord, type Json } from "../../base/index.ts";
 import { fieldError, unless, type Cause } from "./field-error.ts";
-import { isRecord, type Json } from "./json.ts";
 import { parseCel, type Cel } from "./cel.ts";
 import { fieldSchema, type Schema } from "./schema.ts";
 import { jsonType } from "./value-type.ts";

@@ -1,5 +1,5 @@
 /** The part of CEL that the rules of custom resources use. An expression becomes a function of its variables. */
-import type { Json } from "./json.ts";
+import type { Json } from "../../base/index.ts";
 import {
   called,
   fieldOf,

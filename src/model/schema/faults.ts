@@ -1,5 +1,5 @@
 /** Finds what the API server would refuse, drop or warn about in a custom resource, without a server. */
-import { isRecord, type Json, type JsonObject } from "./json.ts";
+import { isRecord, type Json, type JsonObject } from "../../base/index.ts";
 import { metadataSchema } from "./object-metadata-schema.ts";
 import { applyDefaults, withoutUnknownFields } from "./schema-fields.ts";
 import type { Schema } from "./schema.ts";

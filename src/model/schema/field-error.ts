@@ -1,6 +1,5 @@
 /** Errors in the fields of an object, in the words of the real API server. */
-import { formatJson } from "../kube/index.ts";
-import { equal } from "./json.ts";
+import { isSameJson, formatJson } from "../../base/index.ts";
 
 export interface Cause {
   reason: string;
@@ -65,7 +64,7 @@ export function unlessSame(
   old: unknown,
   why = "field is immutable",
 ): Cause[] {
-  return unless(equal(value, old), fieldError.invalid(field, value, why));
+  return unless(isSameJson(value, old), fieldError.invalid(field, value, why));
 }
 
 function shown(value: unknown): string {

@@ -9,7 +9,6 @@ export {
   unlessSame,
   type Cause,
 } from "./field-error.ts";
-export { clone, equal, isRecord, textOf, type Json, type JsonObject } from "./json.ts";
 export { applyDefaults, withoutEmptyFields, withoutUnknownFields } from "./schema-fields.ts";
 export { metadataSchema } from "./object-metadata-schema.ts";
 export { fieldSchema, isClosed, type Schema } from "./schema.ts";

@@ -1,5 +1,5 @@
 /** Adds defaults to a value, and removes unknown fields. */
-import { clone, isRecord, type Json, type JsonObject } from "./json.ts";
+import { clone, isRecord, type Json, type JsonObject } from "../../base/index.ts";
 import { fieldSchema, isClosed, type Schema } from "./schema.ts";
 
 /** Applies `of` to every item of a list and every field of a map. A field is left out if the result is undefined. */

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { Json } from "./json.ts";
+import type { Json } from "../../base/index.ts";
 import { withoutUnknownFields, applyDefaults } from "./schema-fields.ts";
 import { validateObject } from "./validation.ts";
 import type { Schema } from "./schema.ts";

@@ -1,5 +1,5 @@
 /** The part of OpenAPI that Kubernetes calls a structural schema. It describes built-in kinds and custom resources. */
-import type { Json } from "./json.ts";
+import type { Json } from "../../base/index.ts";
 
 export interface Schema {
   type?: string;

@@ -1,7 +1,7 @@
 /** Checks a value against the schema of a custom resource, with the messages of the real server. */
+import { isSameJson, isRecord, type Json, type JsonObject } from "../../base/index.ts";
 import { parseAddress } from "../../protocols/ip/index.ts";
 import { fieldError, hidesRules, unless, type Cause } from "./field-error.ts";
-import { equal, isRecord, type Json, type JsonObject } from "./json.ts";
 import { celErrors } from "./cel-rules.ts";
 import { fits, jsonType } from "./value-type.ts";
 import { fieldSchema, type Schema } from "./schema.ts";
@@ -16,7 +16,7 @@ export function validateObject(value: Json, schema: Schema, path: string, old?: 
 function schemaErrors(value: Json, schema: Schema, path: string): Cause[] {
   if (value === null && (schema.nullable || !schema.type)) return [];
   if (!fits(value, schema)) return [wrongType(value, schema, path)];
-  const isListed = schema.enum?.some((one) => equal(one, value)) ?? true;
+  const isListed = schema.enum?.some((one) => isSameJson(one, value)) ?? true;
   return [
     ...(isListed ? [] : [fieldError.notSupported(path, value, schema.enum ?? [])]),
     ...(typeof value === "string" ? textErrors(value, schema, path) : []),
@@ -130,10 +130,10 @@ function listErrors(list: Json[], schema: Schema, path: string): Cause[] {
 
 function sameItem(a: Json, b: Json, schema: Schema): boolean {
   const type = schema["x-kubernetes-list-type"];
-  if (type === "set" || schema.uniqueItems) return equal(a, b);
+  if (type === "set" || schema.uniqueItems) return isSameJson(a, b);
   const keys = schema["x-kubernetes-list-map-keys"];
   if (type !== "map" || !keys || !isRecord(a) || !isRecord(b)) return false;
-  return keys.every((key) => equal(a[key], b[key]));
+  return keys.every((key) => isSameJson(a[key], b[key]));
 }
 
 function mapErrors(map: JsonObject, schema: Schema, path: string): Cause[] {

@@ -1,5 +1,5 @@
 /** The types of JSON values, and the types that a schema allows. */
-import type { Json } from "./json.ts";
+import type { Json } from "../../base/index.ts";
 import type { Schema } from "./schema.ts";
 
 /** The name of the type in JSON Schema. */

@@ -2,7 +2,8 @@
 
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import type { IncomingMessage } from "node:http";
-import { formatJson, PageTokens, type WatchEvent } from "../../model/kube/index.ts";
+import { formatJson } from "../../base/index.ts";
+import { PageTokens, type WatchEvent } from "../../model/kube/index.ts";
 import { monotonicMs } from "../process/index.ts";
 import { parseCounts } from "./exact-counts.ts";
 import { KubeApiError } from "./kube-api-error.ts";

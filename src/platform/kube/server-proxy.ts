@@ -1,10 +1,10 @@
 /** Finds the proxy to the API server in the environment, by the rules of kubectl and other Go programs. */
 import {
-  compareAddresses,
   type IpAddress,
   parseAddress,
   parsePrefix,
   prefixContains,
+  isSameAddress,
 } from "../../protocols/ip/index.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -45,7 +45,7 @@ function isWithinPrefix(address: IpAddress, name: string): boolean {
   const prefix = parsePrefix(name);
   if (prefix !== undefined) return prefixContains(prefix, address);
   const only = parseAddress(name);
-  return only !== undefined && compareAddresses(address, only) === 0;
+  return only !== undefined && isSameAddress(address, only);
 }
 
 function isWithinDomain(host: string, name: string): boolean {

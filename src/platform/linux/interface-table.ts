@@ -1,5 +1,6 @@
 /** The interfaces of this machine, built from netlink messages. */
 
+import { isSameJson } from "../../base/index.ts";
 import type { AddressLifetime, NetworkInterface } from "../../protocols/layer2/index.ts";
 import type { Link, NetlinkMessage } from "./netlink-messages.ts";
 
@@ -28,7 +29,7 @@ export class InterfaceTable {
       case "link": {
         const before = this.#links.get(message.link.index);
         this.#links.set(message.link.index, message.link);
-        return before === undefined || JSON.stringify(before) !== JSON.stringify(message.link);
+        return before === undefined || !isSameJson(before, message.link);
       }
       case "link-gone":
         this.#addresses.delete(message.index);

@@ -1,4 +1,5 @@
 /** BGP messages as they travel in a TCP stream (RFC 4271, section 4.1). */
+import { concatBytes } from "../../base/index.ts";
 import { ByteWriter, readUint16 } from "./byte-writer.ts";
 
 const messageTypes = {
@@ -70,7 +71,7 @@ export class MessageReader {
 
   /** Returns the complete messages, or the header error that ends the connection (RFC 4271, section 6.1). */
   read(bytes: Uint8Array): { readonly messages: readonly BgpMessage[]; readonly fault?: Notice } {
-    const all = this.#rest.length === 0 ? bytes : joined(this.#rest, bytes);
+    const all = this.#rest.length === 0 ? bytes : concatBytes([this.#rest, bytes]);
     const messages: BgpMessage[] = [];
     let offset = 0;
     while (all.length - offset >= headerBytes) {
@@ -96,11 +97,4 @@ function headerFault(bytes: Uint8Array, offset: number): Notice | undefined {
   const isFit = type === "keepalive" ? length === headerBytes : length >= minBytes[type];
   if (isFit && length <= maxMessageBytes) return undefined;
   return notice(1, 2, bytes.slice(offset + 16, offset + 18));
-}
-
-function joined(a: Uint8Array, b: Uint8Array): Uint8Array {
-  const all = new Uint8Array(a.length + b.length);
-  all.set(a);
-  all.set(b, a.length);
-  return all;
 }

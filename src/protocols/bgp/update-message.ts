@@ -1,4 +1,5 @@
 /** UPDATE messages: routes that are announced and withdrawn (RFC 4271, section 4.3; RFC 4760; RFC 8950). */
+import { concatBytes, isSameList } from "../../base/index.ts";
 import {
   addressBytes,
   addressFromBytes,
@@ -108,10 +109,6 @@ export function hasSameAttributes(a: Route, b: Route): boolean {
   );
 }
 
-function isSameList<T>(a: readonly T[], b: readonly T[]): boolean {
-  return a === b || (a.length === b.length && a.every((one, at) => one === b[at]));
-}
-
 /** Routes with the same text have the same attributes. */
 function attributesKey(route: Route): string {
   const { localPref, communities, largeCommunities, prepends, med, weight, isLastResort } = route;
@@ -144,9 +141,9 @@ function encodeGroup(family: Family, routes: readonly Route[], facts: SessionFac
     .toBytes();
   const room = roomInMessage - common.length - head.length - 4;
   return packed(prefixes, room).map((part) => {
-    const reach = attribute(attributes.reach, joined(head, part));
+    const reach = attribute(attributes.reach, concatBytes([head, part]));
     // It comes first, so that a router finds the prefixes even if it cannot read another attribute (RFC 7606, 5.1).
-    return update(noBytes, joined(reach, common), noBytes);
+    return update(noBytes, concatBytes([reach, common]), noBytes);
   });
 }
 
@@ -233,7 +230,7 @@ export function encodeWithdrawals(prefixes: Iterable<Prefix>): Uint8Array[] {
   return [
     ...ipv4.map((part) => update(part, noBytes, noBytes)),
     ...ipv6.map((part) =>
-      update(noBytes, attribute(attributes.unreach, joined(head, part)), noBytes),
+      update(noBytes, attribute(attributes.unreach, concatBytes([head, part])), noBytes),
     ),
   ];
 }
@@ -273,10 +270,6 @@ function writePrefix(out: ByteWriter, { family, bits, first }: Prefix): void {
   }
   const number = Number(first);
   for (let byte = 0; byte < size; byte++) out.uint8(number >>> (24 - 8 * byte));
-}
-
-function joined(a: Uint8Array, b: Uint8Array): Uint8Array {
-  return new ByteWriter(a.length + b.length).bytes(a).bytes(b).toBytes();
 }
 
 /**

@@ -141,3 +141,16 @@ function formatGroups(groups: readonly number[]): string {
   if (length < 2) return text(groups);
   return `${text(groups.slice(0, start))}::${text(groups.slice(start + length))}`;
 }
+
+export function isSameAddress(a: IpAddress, b: IpAddress): boolean {
+  return a.family === b.family && a.value === b.value;
+}
+
+export function isLoopback({ family, value }: IpAddress): boolean {
+  return family === 4 ? value >> 24n === 127n : value === 1n;
+}
+
+/** fe80::/10 (RFC 4291 section 2.5.6). Every interface has such an address, which is valid only on its link. */
+export function isLinkLocal({ family, value }: IpAddress): boolean {
+  return family === 6 && value >> 118n === 0xfe80n >> 6n;
+}

@@ -4,12 +4,14 @@ export {
   addressFromBytes,
   compareAddresses,
   formatAddress,
+  isLinkLocal,
+  isLoopback,
+  isSameAddress,
   parseAddress,
   type Family,
   type IpAddress,
 } from "./address.ts";
 export { internetChecksum } from "./checksum.ts";
-export { isLinkLocal } from "./link-local.ts";
 export { formatMac, parseMac, type MacAddress } from "./mac-address.ts";
 export {
   comparePrefixes,
@@ -17,6 +19,7 @@ export {
   parsePrefix,
   prefixAround,
   prefixContains,
+  prefixesOverlap,
   prefixLast,
   prefixSize,
   type Prefix,

@@ -58,6 +58,10 @@ export function prefixContains(prefix: Prefix, address: IpAddress): boolean {
   );
 }
 
+export function prefixesOverlap(a: Prefix, b: Prefix): boolean {
+  return a.family === b.family && a.first <= prefixLast(b) && b.first <= prefixLast(a);
+}
+
 /** Orders by family, then by first address, then the wider prefix first. Can be passed to `sort`. */
 export function comparePrefixes(a: Prefix, b: Prefix): number {
   if (a.family !== b.family) return a.family - b.family;

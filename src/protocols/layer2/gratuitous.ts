@@ -2,6 +2,7 @@
  * When gratuitous ARP and unsolicited neighbour advertisements are sent. Each address is repeated for 5 s
  * (L2-130..L2-134), and thousands of addresses take turns (L2-139).
  */
+import { TokenBucket } from "../../base/index.ts";
 import type { Family, IpAddress } from "../ip/index.ts";
 import type { AnnouncedAddresses } from "./announced-addresses.ts";
 
@@ -55,7 +56,7 @@ export class GratuitousSchedule {
   readonly #repetitions = new Map<string, Announcement>();
   /** The interfaces that have repetitions of their own. */
   readonly #interfaces = new Set<string>();
-  readonly #budget = new SendBudget();
+  readonly #budget = new TokenBucket(burstSize, 1 / tokensPerMs);
   #isPaceTimerSet = false;
 
   constructor(addresses: AnnouncedAddresses) {
@@ -137,10 +138,9 @@ export class GratuitousSchedule {
   }
 
   #sendQueued(nowMs: number): GratuitousCommand[] {
-    this.#budget.refill(nowMs);
     const commands = [
-      ...this.#sendSome(this.#first, "first"),
-      ...(this.#first.size === 0 ? this.#sendSome(this.#repetitions, "repetition") : []),
+      ...this.#sendSome(this.#first, 1, nowMs),
+      ...(this.#first.size === 0 ? this.#sendSome(this.#repetitions, repetitionCost, nowMs) : []),
     ];
     const isWaiting = this.#first.size + this.#repetitions.size > 0;
     if (!isWaiting || this.#isPaceTimerSet) return commands;
@@ -149,11 +149,11 @@ export class GratuitousSchedule {
   }
 
   /** Addresses that have lost their last user meanwhile are skipped (L2-134). */
-  #sendSome(waiting: Map<string, Announcement>, kind: "first" | "repetition"): GratuitousCommand[] {
+  #sendSome(waiting: Map<string, Announcement>, cost: number, nowMs: number): GratuitousCommand[] {
     const commands: GratuitousCommand[] = [];
     for (const [key, { ip, on }] of waiting) {
       const isInUse = this.#addresses.userCount(ip) > 0;
-      if (isInUse && !this.#budget.take(kind)) break;
+      if (isInUse && !this.#budget.spend(nowMs, cost)) break;
       waiting.delete(key);
       if (isInUse) commands.push({ kind: "send", ip, on });
     }
@@ -178,27 +178,7 @@ const burstSize = 128;
  */
 const tokensPerMs = 10;
 /**
- * Repetitions are for clients that missed the first frames. At 2,000 a second, 2,000 addresses take one interval of
- * 1100 ms.
+ * The tokens that a repetition takes. Repetitions are for clients that missed the first frames. At 2,000 a second, 2,000
+ * addresses take one interval of 1100 ms.
  */
 const repetitionCost = 5;
-
-/** A token bucket. The first announcement of an address takes one token, and a repetition takes five. */
-class SendBudget {
-  #tokens = burstSize;
-  #filledMs: number | undefined;
-
-  refill(nowMs: number): void {
-    const passedMs = Math.max(0, nowMs - (this.#filledMs ?? nowMs));
-    this.#tokens = Math.min(burstSize, this.#tokens + passedMs * tokensPerMs);
-    this.#filledMs = nowMs;
-  }
-
-  /** Returns false if the limit is reached. */
-  take(kind: "first" | "repetition"): boolean {
-    const cost = kind === "first" ? 1 : repetitionCost;
-    if (this.#tokens < cost) return false;
-    this.#tokens -= cost;
-    return true;
-  }
-}

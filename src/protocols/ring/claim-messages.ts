@@ -5,10 +5,11 @@
  * takes about 8 bytes, so ten thousand take 80 kB.
  */
 
+import { concatBytes } from "../../base/index.ts";
 import { addressBytes, addressFromBytes, formatAddress, parseAddress } from "../ip/index.ts";
 import type { Claim } from "./claims.ts";
 
-const magic = [0x6d, 0x74, 0x63, 0x01]; // "mtc" and the version
+const magic = Uint8Array.of(0x6d, 0x74, 0x63, 0x01); // "mtc" and the version
 const termBytes = 4;
 const lengths = [4, 16] as const;
 const longestBytes = 16 + termBytes;
@@ -29,7 +30,7 @@ export function encodeClaims(claims: Iterable<Claim>): Uint8Array {
   const parts = [...byOwner(claims)].flatMap(([owner, packed]) => {
     return chunksOf(packed, maxPerOwner).map((chunk) => encodeOwner(owner, chunk));
   });
-  return parts.length === 0 ? new Uint8Array() : joined(parts);
+  return parts.length === 0 ? new Uint8Array() : concatBytes([magic, ...parts]);
 }
 
 /** The claims in messages that fit into one packet each. A message may have claims of several owners. */
@@ -50,7 +51,7 @@ export function claimMessages(claims: Iterable<Claim>): Uint8Array[] {
       at += count;
     }
   }
-  return messages.map(joined);
+  return messages.map((parts) => concatBytes([magic, ...parts]));
 }
 
 /** How many claims from index `at` on fit into `room` bytes. */
@@ -117,17 +118,6 @@ function encodeOwner(owner: string, packed: readonly Packed[]): Uint8Array {
       view.setUint32(at + length, term);
       at += length + termBytes;
     }
-  }
-  return bytes;
-}
-
-function joined(parts: readonly Uint8Array[]): Uint8Array {
-  const bytes = new Uint8Array(parts.reduce((sum, { length }) => sum + length, magic.length));
-  bytes.set(magic);
-  let at = magic.length;
-  for (const part of parts) {
-    bytes.set(part, at);
-    at += part.length;
   }
   return bytes;
 }

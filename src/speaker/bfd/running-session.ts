@@ -1,6 +1,7 @@
 /** One BFD session with its socket, its timers and its echo packets. */
 import type { Socket } from "node:dgram";
 import { randomInt } from "node:crypto";
+import { isSameJson } from "../../base/index.ts";
 import {
   type BfdCommand,
   type BfdEvent,
@@ -64,11 +65,11 @@ export class RunningSession {
   change(task: BfdTask): void {
     const before = this.#task;
     this.#task = task;
-    if (JSON.stringify(before.echoLink) !== JSON.stringify(task.echoLink)) {
+    if (!isSameJson(before.echoLink, task.echoLink)) {
       this.#echoSocket?.close();
       this.#openEcho(task.echoLink);
     }
-    if (JSON.stringify(before.settings) === JSON.stringify(task.settings)) return;
+    if (isSameJson(before.settings, task.settings)) return;
     this.#step({ kind: "settings", settings: task.settings });
   }
 

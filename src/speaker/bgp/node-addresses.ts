@@ -9,6 +9,8 @@ import {
   isLinkLocal,
   parseAddress,
   prefixContains,
+  isLoopback,
+  isSameAddress,
 } from "../../protocols/ip/index.ts";
 import type { AddressLifetime, NetworkInterface } from "../../protocols/layer2/index.ts";
 
@@ -41,7 +43,7 @@ export function localEnd(localAddress: string, interfaces: Interfaces): LocalEnd
       : interfaces.find(({ name }) => name === scope);
   const others = (link === undefined ? [] : addressesOn(link))
     .map((one) => one.address)
-    .filter((one) => !isSame(one, address) && !isLinkLocal(one));
+    .filter((one) => !isSameAddress(one, address) && !isLinkLocal(one));
   return { address, others };
 }
 
@@ -71,7 +73,9 @@ export function chooseSource(
 /** Lists the other addresses by which a router may know this node; empty if there are none. */
 export function otherAddresses(used: IpAddress, interfaces: Interfaces): string {
   if (isLinkLocal(used)) return "";
-  return namesOf(usableOf(interfaces, used.family).filter(({ address }) => !isSame(address, used)));
+  return namesOf(
+    usableOf(interfaces, used.family).filter(({ address }) => !isSameAddress(address, used)),
+  );
 }
 
 /** The first address of each interface. */
@@ -93,10 +97,6 @@ function usableOf(interfaces: Interfaces, family: Family): readonly NodeAddress[
     .filter(({ address }) => !isLinkLocal(address) && !isLoopback(address));
 }
 
-function isLoopback({ family, value }: IpAddress): boolean {
-  return family === 4 ? value >> 24n === 127n : value === 1n;
-}
-
 /** The most lasting first. Equal ones keep their order, so a new address does not replace one that is in use (BGP-73). */
 function addressesOn({ name, addresses, subnets, lifetimes }: NetworkInterface): NodeAddress[] {
   const prefixes = new Set(subnets);
@@ -110,8 +110,4 @@ function addressesOn({ name, addresses, subnets, lifetimes }: NetworkInterface):
       const address = parseAddress(text);
       return address === undefined ? [] : [{ name, address }];
     });
-}
-
-function isSame(one: IpAddress, other: IpAddress): boolean {
-  return one.family === other.family && one.value === other.value;
 }

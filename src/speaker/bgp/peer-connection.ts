@@ -1,6 +1,6 @@
 /** Runs one BGP session: its TCP connections and its timers. */
 import type { Socket } from "node:net";
-import { isDeepStrictEqual } from "node:util";
+import { isSameValue } from "../../base/index.ts";
 import {
   type Notice,
   type Route,
@@ -83,7 +83,7 @@ export class PeerConnection {
   change(peer: Peer): boolean {
     const { nodeName, interfaces } = this.#options;
     const settings = settingsOf(peer, nodeName);
-    const isSame = isDeepStrictEqual(settings, settingsOf(this.#peer, nodeName));
+    const isSame = isSameValue(settings, settingsOf(this.#peer, nodeName));
     const source = this.isEstablished ? this.#ends.source : undefined;
     if (!keepsSocket(this.#peer, peer, source && { source, interfaces: interfaces() }))
       return false;
@@ -191,7 +191,7 @@ export class PeerConnection {
   }
 
   #setEnds(ends: ConnectionEnds): void {
-    if (isDeepStrictEqual(ends, this.#ends)) return;
+    if (isSameValue(ends, this.#ends)) return;
     this.#ends = ends;
     this.#options.onChange();
   }

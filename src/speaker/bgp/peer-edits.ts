@@ -1,5 +1,5 @@
 /** Which session an edited BGPPeer continues, and when this node resets it if it must (BGP-20, BGP-125). */
-import { isDeepStrictEqual } from "node:util";
+import { isSameValue } from "../../base/index.ts";
 import { matchesAnySelector, type Peer } from "../../model/config/index.ts";
 import type { Labels } from "../../model/kube/index.ts";
 import { keepsSocket, peerText, settingsOf } from "./peer-settings.ts";
@@ -32,7 +32,7 @@ export function predecessors(
 
 /** Whether two BGPPeers differ at most in what a session never sees, such as selectors. */
 export function isSameSession(one: Peer, other: Peer): boolean {
-  const isSame = isDeepStrictEqual(settingsOf(one, ""), settingsOf(other, ""));
+  const isSame = isSameValue(settingsOf(one, ""), settingsOf(other, ""));
   return isSame && keepsSocket(one, other, undefined);
 }
 

@@ -1,5 +1,5 @@
 /** What a BGPPeer means for its session and for its socket. */
-import { isDeepStrictEqual } from "node:util";
+import { isSameValue } from "../../base/index.ts";
 import type { SessionSettings } from "../../protocols/bgp/index.ts";
 import type { Peer } from "../../model/config/index.ts";
 import { carriesFamily } from "../../announce/routes/index.ts";
@@ -55,7 +55,7 @@ export function keepsSocket(before: Peer, after: Peer, used: SourceInUse | undef
     "tcpAo",
     "ttlSecurityHops",
   ] as const;
-  const isSame = (field: keyof Peer): boolean => isDeepStrictEqual(before[field], after[field]);
+  const isSame = (field: keyof Peer): boolean => isSameValue(before[field], after[field]);
   if (!fields.every(isSame)) return false;
   if (isSame("source") && isSame("sourceAddress")) return true;
   return used !== undefined && namesSource(after, used);
@@ -63,7 +63,7 @@ export function keepsSocket(before: Peer, after: Peer, used: SourceInUse | undef
 
 /** False without a setting, as the kernel may then choose another address. */
 function namesSource({ source: place, sourceAddress }: Peer, used: SourceInUse): boolean {
-  if (place === undefined) return isDeepStrictEqual(sourceAddress, used.source);
+  if (place === undefined) return isSameValue(sourceAddress, used.source);
   return "interface" in place
     ? linkOf(used.source, used.interfaces)?.name === place.interface
     : prefixContains(place.subnet, used.source);

@@ -1,13 +1,13 @@
 /** Events on the Node about one BGP session: each reason why it is down once, and its return (BGP-90). */
+import { TokenBucket } from "../../base/index.ts";
 import { type EventNote, nodeReference } from "../../model/kube/index.ts";
-import { EventBudget } from "../reports/event-budget.ts";
 
 /** A session that flaps causes five warnings at once, then one in ten minutes. */
 const [warningsAtOnce, refillMs] = [5, 600_000];
 
 export class SessionEvents {
   readonly #node: string;
-  readonly #budget = new EventBudget(warningsAtOnce, refillMs);
+  readonly #budget = new TokenBucket(warningsAtOnce, refillMs);
   /** The reason in the last warning; undefined: there was none since the session was last up. */
   #reported: string | undefined;
 

@@ -1,4 +1,5 @@
 /** Opens the two parts of `--node-failover`: one marks the pods of dead nodes, the other makes detours meanwhile. */
+import { counted } from "../../base/index.ts";
 import { nodeReference, shortened } from "../../model/kube/index.ts";
 import type { MetricsOf } from "../../platform/metrics/index.ts";
 import type { ClusterServices } from "../cluster-services.ts";
@@ -26,7 +27,7 @@ export function openNodeFailover({ metrics, services, ...parts }: NodeFailoverPa
     detoured: metrics.detoured,
     // The event is about this node, which may be the one that is cut off (NODE-3).
     onDetours: (silent, count) => {
-      const what = count === 1 ? "1 Service" : `${count} Services`;
+      const what = counted(count, "Service");
       const message = `it gets no answer from ${shortened(silent.toSorted().join(", "))}, and sends new connections of ${what} only to pods on other nodes`;
       logger.warn({ op: "detour", nodes: silent, services: count, msg: message });
       const object = nodeReference(nodeName);

@@ -1,7 +1,7 @@
 /** Connection draining: while a node is evacuated, open connections go on through the node where they began. */
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { isDeepStrictEqual } from "node:util";
 import type { AddressMove } from "../../announce/election/index.ts";
+import { isSameValue } from "../../base/index.ts";
 import {
   type Family,
   formatAddress,
@@ -80,7 +80,7 @@ export class DrainingProgram implements SpeakerObserver {
     if (now === undefined) this.#nodes.delete(name);
     else this.#nodes.set(name, now);
     // The kubelet's heartbeats change nothing of this.
-    if (isDeepStrictEqual(before, now)) return;
+    if (isSameValue(before, now)) return;
     if (now?.isLeaving && !before?.isLeaving) this.#begin();
     else if (before?.isLeaving && !this.#nodes.values().some(({ isLeaving }) => isLeaving))
       this.#timers.set("end", afterRestoreMs);

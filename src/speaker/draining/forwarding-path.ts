@@ -1,12 +1,12 @@
 /** Decides to which nodes this one forwards the segments of connections that it does not know (EVAC-6). */
 import { evacuatingAnnotation, isEvacuated, isNotReady } from "../../announce/election/index.ts";
 import {
-  compareAddresses,
   type Family,
   type IpAddress,
   parsePrefix,
   type Prefix,
   prefixContains,
+  isSameAddress,
 } from "../../protocols/ip/index.ts";
 import { internalAddresses, type Node } from "../../model/kube/index.ts";
 import { type ForwardingPath, maxForwardingNodes } from "../../protocols/netfilter/index.ts";
@@ -80,7 +80,7 @@ export function forwardingPath(
 export function isLocalClient(node: DrainingNode | undefined, source: IpAddress): boolean {
   const { addresses = [], podRanges = [] } = node ?? {};
   return (
-    addresses.some((own) => compareAddresses(own, source) === 0) ||
+    addresses.some((own) => isSameAddress(own, source)) ||
     podRanges.some((range) => prefixContains(range, source))
   );
 }

@@ -1,4 +1,5 @@
 /** Builds the FRRConfiguration of one node for frr-k8s (FRK-1 to FRK-9). */
+import { compareText } from "../../base/index.ts";
 import { type BfdProfile, goDuration, type Peer } from "../../model/config/index.ts";
 import type { BgpPath } from "../../announce/routes/index.ts";
 import { formatAddress, formatPrefix } from "../../protocols/ip/index.ts";
@@ -7,7 +8,6 @@ import {
   byCommunity,
   byLocalPref,
   communitiesOf,
-  compare,
   inFrrOrder,
   neighborName,
   prefixesIn,
@@ -34,7 +34,7 @@ const maxCommunities = 63;
 
 export function frrSpec(needs: FrrNeeds): object {
   const { nodeName, peers, bfdProfiles } = needs;
-  const profiles = [...bfdProfiles.values()].sort((a, b) => compare(a.name, b.name));
+  const profiles = [...bfdProfiles.values()].sort((a, b) => compareText(a.name, b.name));
   const bgp = {
     routers: routersOf(peers).map((ofRouter) => router(ofRouter, needs)),
     bfdProfiles: profiles.map(profile),
@@ -113,7 +113,7 @@ function advertised(paths: readonly BgpPath[]): object {
       .sort(([a], [b]) => a - b)
       .map(([localPref, of]) => ({ prefixes: prefixesIn(of), localPref })),
     withCommunity: [...byCommunity(paths)]
-      .sort(([a], [b]) => compare(a, b))
+      .sort(([a], [b]) => compareText(a, b))
       .map(([community, of]) => ({ prefixes: prefixesIn(of), community })),
   };
 }

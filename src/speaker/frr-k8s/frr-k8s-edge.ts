@@ -1,6 +1,6 @@
 /** Carries BGP announcements out by frr-k8s: keeps the FRRConfiguration of this node up to date. */
-import { isDeepStrictEqual } from "node:util";
 import type { Announcement, BgpRoutes } from "../../announce/announcing/index.ts";
+import { isSameValue } from "../../base/index.ts";
 import type { BfdProfile, Peer } from "../../model/config/index.ts";
 import { Informer, type KubeClient, type ResourceRef } from "../../platform/kube/index.ts";
 import type { Logger } from "../../platform/process/index.ts";
@@ -131,9 +131,8 @@ export class FrrK8sEdge implements SessionsEdge {
 
   #isAsWanted({ spec }: FrrConfiguration, wanted: object): boolean {
     const isStored =
-      isDeepStrictEqual(this.#written?.wanted, wanted) &&
-      isDeepStrictEqual(this.#written?.stored, spec);
-    return isStored || isDeepStrictEqual(withoutEmpty(spec), wanted);
+      isSameValue(this.#written?.wanted, wanted) && isSameValue(this.#written?.stored, spec);
+    return isStored || isSameValue(withoutEmpty(spec), wanted);
   }
 
   async #write(spec: object, existing?: FrrConfiguration): Promise<void> {

@@ -2,6 +2,7 @@
  * Writes frr.conf for the FRR in the speaker's pod: sessions, filters, prefixes and BFD profiles (FRR-1 to FRR-13). It has the
  * same lines as MetalLB's, so replacing the speaker changes nothing in FRR.
  */
+import { compareText } from "../../base/index.ts";
 import type { BfdProfile, Peer } from "../../model/config/index.ts";
 import { type BgpPath, carriesFamily } from "../../announce/routes/index.ts";
 import type { Family } from "../../protocols/ip/index.ts";
@@ -9,7 +10,6 @@ import { formatAddress } from "../../protocols/ip/index.ts";
 import {
   byCommunity,
   byLocalPref,
-  compare,
   inFrrOrder,
   neighborName,
   prefixesIn,
@@ -223,7 +223,7 @@ function markedPrefixes(
       return { ...mark, family, prefixes: prefixesIn(preferred) };
     }),
   );
-  return marked.sort((a, b) => compare(a.list, b.list));
+  return marked.sort((a, b) => compareText(a.list, b.list));
 }
 
 function communityWords(community: string): string {

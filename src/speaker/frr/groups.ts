@@ -1,4 +1,5 @@
 /** Groups peers by router, and routes by local preference and community. The configurations for FRR and for frr-k8s share this. */
+import { compareText } from "../../base/index.ts";
 import { formatCommunity, type Peer } from "../../model/config/index.ts";
 import type { BgpPath } from "../../announce/routes/index.ts";
 import { formatAddress, formatPrefix } from "../../protocols/ip/index.ts";
@@ -41,10 +42,7 @@ export function byCommunity(paths: readonly BgpPath[]): Map<string, BgpPath[]> {
 
 /** The prefixes, sorted, each once. */
 export const prefixesIn = (paths: readonly BgpPath[]): string[] =>
-  [...new Set(paths.map(({ prefix }) => formatPrefix(prefix)))].sort(compare);
-
-/** Compares bytes, as Go does. */
-export const compare = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
+  [...new Set(paths.map(({ prefix }) => formatPrefix(prefix)))].sort(compareText);
 
 export const inFrrOrder = <T>(groups: ReadonlyMap<string, T>): T[] =>
-  [...groups].sort(([a], [b]) => compare(a, b)).map(([, group]) => group);
+  [...groups].sort(([a], [b]) => compareText(a, b)).map(([, group]) => group);

@@ -3,8 +3,8 @@
  * a limited rate.
  */
 
+import { TokenBucket } from "../../base/index.ts";
 import { WorkQueue } from "../../model/kube/index.ts";
-import { EventBudget } from "./event-budget.ts";
 
 export interface GatheringOptions {
   readonly gatherMs: number;
@@ -20,7 +20,7 @@ export interface GatheringOptions {
 export class GatheringQueue extends WorkQueue {
   readonly #gatherMs: number;
   readonly #roundMs: number;
-  readonly #budget: EventBudget;
+  readonly #budget: TokenBucket;
   /** When collecting ends; undefined: no name was due at the last call. */
   #gatherUntilMs: number | undefined;
 
@@ -28,7 +28,7 @@ export class GatheringQueue extends WorkQueue {
     super({ maxTries: maxTries });
     this.#gatherMs = gatherMs;
     this.#roundMs = roundMs;
-    this.#budget = new EventBudget(atOnce ?? Infinity, everyMs ?? 1);
+    this.#budget = new TokenBucket(atOnce ?? Infinity, everyMs ?? 1);
   }
 
   override take(nowMs: number): string | undefined {

@@ -8,8 +8,8 @@ import {
   moveText,
   whyMoved,
 } from "../../announce/election/index.ts";
+import { TokenBucket } from "../../base/index.ts";
 import { type EventNote, nodeReference } from "../../model/kube/index.ts";
-import { EventBudget } from "./event-budget.ts";
 import type { MoveGroup, ReportedMove } from "./move-log.ts";
 
 /** If many Services move at once, this many get an event of their own. */
@@ -23,8 +23,8 @@ export class MoveEvents {
   readonly #node: string;
   readonly #startedMs: number;
   // A ring that changes all the time writes 360 events an hour, however many Services there are.
-  readonly #services = new EventBudget(4 * maxServices, 10_000);
-  readonly #summaries = new EventBudget(maxSummaries, 60_000);
+  readonly #services = new TokenBucket(4 * maxServices, 10_000);
+  readonly #summaries = new TokenBucket(maxSummaries, 60_000);
 
   /** `node`: this node, whose Node object gets the summaries; `startedMs`: when this speaker started. */
   constructor(node: string, startedMs: number) {

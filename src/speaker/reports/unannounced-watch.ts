@@ -8,6 +8,7 @@ import {
   UnannouncedServices,
   whyUnannounced,
 } from "../../announce/announcing/index.ts";
+import { TokenBucket } from "../../base/index.ts";
 import type { Config } from "../../model/config/index.ts";
 import { isEvacuated, speakerNotAlive, unfitness } from "../../announce/election/index.ts";
 import type { Node } from "../../model/kube/index.ts";
@@ -15,7 +16,6 @@ import type { EventRecorder } from "../../platform/kube/index.ts";
 import type { Metric } from "../../platform/metrics/index.ts";
 import { holds, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
 import type { SpeakerObserver } from "../speaker-observer.ts";
-import { EventBudget } from "./event-budget.ts";
 
 export interface UnannouncedWatchParts {
   readonly nodeName: string;
@@ -42,7 +42,7 @@ export class UnannouncedWatch implements SpeakerObserver {
   readonly #found = new UnannouncedServices(holds);
   readonly #nodes = new Map<string, Node>();
   readonly #changed = new Set<string>();
-  readonly #budget = new EventBudget(100, retryMs);
+  readonly #budget = new TokenBucket(100, retryMs);
   readonly #timers = new NamedTimers<"examine" | "report">((name) =>
     name === "examine" ? this.#examine() : this.#report(),
   );

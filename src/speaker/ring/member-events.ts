@@ -4,9 +4,9 @@
  */
 
 import { duration } from "../../announce/election/index.ts";
+import { TokenBucket } from "../../base/index.ts";
 import { type EventNote, nodeReference } from "../../model/kube/index.ts";
 import { watchersOf } from "../../protocols/ring/index.ts";
-import { EventBudget } from "../reports/event-budget.ts";
 
 /** A member that died, left or returned. Times are in milliseconds; undefined: not known here. */
 export type MemberEvent =
@@ -34,7 +34,7 @@ const refillMs = 30_000;
 
 export class MemberEvents {
   readonly #self: string;
-  readonly #budget = new EventBudget(eventsAtOnce, refillMs);
+  readonly #budget = new TokenBucket(eventsAtOnce, refillMs);
   #omitted = 0;
 
   constructor(self: string) {

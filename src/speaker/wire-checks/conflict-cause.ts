@@ -1,5 +1,6 @@
 /** Why another machine uses an address of this node, and what the user can do about it. */
 
+import { andMore } from "../../base/index.ts";
 import { nodeAddressText } from "./setup-conflicts.ts";
 import type { NodeAddress } from "./node-addresses.ts";
 
@@ -83,9 +84,8 @@ const maxNamed = 5;
 function unreachable({ port, missing, unreadable }: GossipReach): string {
   const sealed = missing.filter((one) => unreadable.has(one));
   if (sealed.length > 0) return otherSecrets(sealed);
-  const more = missing.length > maxNamed ? ` and ${missing.length - maxNamed} more` : "";
   return (
-    `the speakers do not hear each other (not heard: ${missing.slice(0, maxNamed).join(", ")}${more}), so each ` +
+    `the speakers do not hear each other (not heard: ${andMore(missing, maxNamed)}), so each ` +
     `announces all: open port ${port}, TCP and UDP, between the nodes, or choose another one by METALLB_ML_BIND_PORT`
   );
 }

@@ -3,6 +3,7 @@
  * forge frames.
  */
 
+import { TokenBucket } from "../../base/index.ts";
 import type { EventNote, ObjectReference } from "../../model/kube/index.ts";
 import {
   type Conflict,
@@ -11,7 +12,6 @@ import {
   isAnsweredByOthers,
   namedMac,
 } from "../../announce/wire-checks/index.ts";
-import { EventBudget } from "../reports/event-budget.ts";
 
 /** Events at once; then one every `refillMs`. Forged frames can cause at most 360 an hour. */
 const eventsAtOnce = 50;
@@ -30,7 +30,7 @@ export interface WireEventText {
 }
 
 export class WireEvents {
-  readonly #budget = new EventBudget(eventsAtOnce, refillMs);
+  readonly #budget = new TokenBucket(eventsAtOnce, refillMs);
   #omitted = 0;
 
   /** The events for these Services; those above the limit are only counted. */

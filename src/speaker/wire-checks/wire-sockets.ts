@@ -1,5 +1,6 @@
 /** Sends requests about addresses, and receives what other machines send about theirs, on each interface. */
 
+import { TokenBucket, isSameJson } from "../../base/index.ts";
 import type { IpAddress } from "../../protocols/ip/index.ts";
 import {
   type AskingInterface,
@@ -21,7 +22,6 @@ import {
   type SenderRange,
 } from "../../platform/linux/index.ts";
 import { type Logger, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
-import { EventBudget } from "../reports/event-budget.ts";
 import type { FrameSocket } from "../layer2/interface-responders.ts";
 
 export interface WireSocketsOptions {
@@ -55,7 +55,7 @@ interface Place {
 
 interface Open extends Place {
   readonly socket: FrameSocket;
-  readonly budget: EventBudget;
+  readonly budget: TokenBucket;
 }
 
 export class WireSockets {
@@ -85,7 +85,7 @@ export class WireSockets {
 
   /** Only ordinary ARP requests from a sender in these ranges are received; before the first call none are. */
   setRanges(ranges: readonly SenderRange[]): void {
-    if (JSON.stringify(ranges) === JSON.stringify(this.#ranges)) return;
+    if (isSameJson(ranges, this.#ranges)) return;
     this.#ranges = ranges;
     for (const [key, open] of this.#open) if (open.protocol.family === 4) this.#close(key, open);
     this.#openAll();
@@ -166,7 +166,7 @@ export class WireSockets {
       },
       onLost: (frames) => this.#options.onFlood(this.#open.get(key)?.on ?? on, frames),
     });
-    return { on, protocol, socket, budget: new EventBudget(framesAtOnce, msPerFrame) };
+    return { on, protocol, socket, budget: new TokenBucket(framesAtOnce, msPerFrame) };
   }
 
   #take(key: string, frame: ReceivedFrame): void {

@@ -1,4 +1,5 @@
 /** What BGP peers and advertisements allow, and what takes traffic away at the router. */
+import { isRecord } from "../../../base/index.ts";
 import {
   type BgpAdvertisement,
   type Config,
@@ -11,7 +12,6 @@ import {
 } from "../../../model/config/index.ts";
 import { formatAddress } from "../../../protocols/ip/index.ts";
 import type { Labels } from "../../../model/kube/index.ts";
-import { isRecord } from "../../../model/schema/index.ts";
 import { hint, type LintFinding } from "../lint-finding.ts";
 import { metadataOf, type Manifest } from "../manifest.ts";
 

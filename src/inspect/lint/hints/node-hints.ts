@@ -1,9 +1,9 @@
 /**
  * HINT-4: finds nodes whose own addresses are in a pool. A Service that gets such an address takes it from the node.
  */
+import { isRecord } from "../../../base/index.ts";
 import { poolContaining, type Config } from "../../../model/config/index.ts";
 import { formatAddress, parseAddress } from "../../../protocols/ip/index.ts";
-import { isRecord } from "../../../model/schema/index.ts";
 import { placed, type LintFinding } from "../lint-finding.ts";
 import { metadataOf, type Manifest } from "../manifest.ts";
 

@@ -1,8 +1,8 @@
 /**
  * HINT-2: finds names of pools and peers that do not exist. MetalLB ignores them, as the object may be created later.
  */
+import { isRecord, type Json } from "../../../base/index.ts";
 import { nearestName } from "../../../model/config/index.ts";
-import { isRecord, type Json } from "../../../model/schema/index.ts";
 import { hint, type LintFinding } from "../lint-finding.ts";
 import { metadataOf, type Manifest } from "../manifest.ts";
 

@@ -10,7 +10,7 @@ import {
   pool,
   type Folder,
 } from "../../../../test/support/repository-files.ts";
-import type { Json } from "../../../model/schema/index.ts";
+import type { Json } from "../../../base/index.ts";
 import { fieldAt } from "../manifest.ts";
 import { readRepository } from "../repository/read-repository.ts";
 

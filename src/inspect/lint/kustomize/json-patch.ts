@@ -1,6 +1,6 @@
 /** JSON patches (RFC 6902) as Kustomize applies them. A library would lose the places of the values. */
+import { isSameJson, isRecord } from "../../../base/index.ts";
 import { quoted } from "../../../model/kube/index.ts";
-import { equal, isRecord } from "../../../model/schema/index.ts";
 import {
   itemsAt,
   partAt,
@@ -39,7 +39,7 @@ export function applyOperation(object: Traced, operation: Traced): Traced | stri
 }
 
 function hasValue(object: Traced, pointer: string, { json }: Traced): boolean {
-  return equal(partAt(object, ...keysOf(pointer))?.json ?? null, json);
+  return isSameJson(partAt(object, ...keysOf(pointer))?.json ?? null, json);
 }
 
 function transfer(object: Traced, operation: Traced): Traced | undefined {

@@ -1,7 +1,7 @@
 /** One kustomization while it is built: the files that it reads, and its faults (REPO-7). */
+import { isRecord } from "../../../base/index.ts";
 import { nearestName } from "../../../model/config/index.ts";
 import { quoted } from "../../../model/kube/index.ts";
-import { isRecord } from "../../../model/schema/index.ts";
 import type { LintFinding } from "../lint-finding.ts";
 import { isConfiguration, type ManifestFile } from "../manifest.ts";
 import { joinPath } from "../repository/file-tree.ts";

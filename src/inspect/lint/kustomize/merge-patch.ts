@@ -1,5 +1,5 @@
 /** Strategic merge patches. Lists of custom resources are replaced; some lists of Kubernetes' own kinds are merged. */
-import { isRecord } from "../../../model/schema/index.ts";
+import { isRecord } from "../../../base/index.ts";
 import {
   itemsAt,
   partAt,

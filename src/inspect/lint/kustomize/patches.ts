@@ -1,6 +1,6 @@
 /** The fields `patches`, `patchesStrategicMerge` and `patchesJson6902`. */
-import { formatJson, shortened } from "../../../model/kube/index.ts";
-import { isRecord } from "../../../model/schema/index.ts";
+import { isRecord, formatJson } from "../../../base/index.ts";
+import { shortened } from "../../../model/kube/index.ts";
 import { applyOperation } from "./json-patch.ts";
 import { builtinMergeKeys, mergePatch } from "./merge-patch.ts";
 import { changed, isSameId, resourceIdOf, selectorOf, type Resource } from "./resource.ts";

@@ -1,6 +1,6 @@
 /** The field `replacements`: it copies a value of one object into others. */
+import { textOf, type Json } from "../../../base/index.ts";
 import { quoted } from "../../../model/kube/index.ts";
-import { textOf, type Json } from "../../../model/schema/index.ts";
 import { changed, selectorOf, type Resource } from "./resource.ts";
 import type { Resources, StepContext } from "./step.ts";
 import {

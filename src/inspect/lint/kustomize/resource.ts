@@ -1,6 +1,6 @@
 /** An object during a build, and the selectors by which patches and replacements choose objects. */
+import { isRecord, textOf } from "../../../base/index.ts";
 import { matchesLabels, type LabelExpression, type Labels } from "../../../model/kube/index.ts";
-import { isRecord, textOf } from "../../../model/schema/index.ts";
 import { fieldAt } from "../manifest.ts";
 import { partAt, textAt, type Traced } from "./traced.ts";
 

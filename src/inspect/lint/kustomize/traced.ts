@@ -1,5 +1,5 @@
 /** JSON values that know where each of their parts was written, also after patches. They never change. */
-import { isRecord, textOf, type Json, type JsonObject } from "../../../model/schema/index.ts";
+import { isRecord, textOf, type Json, type JsonObject } from "../../../base/index.ts";
 import type { Manifest, Position, Source } from "../manifest.ts";
 
 export interface Traced {

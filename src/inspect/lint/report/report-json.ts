@@ -1,5 +1,5 @@
 /** The report as one JSON object for scripts. */
-import { formatJson } from "../../../model/kube/index.ts";
+import { formatJson } from "../../../base/index.ts";
 import type { LintReport } from "../lint-finding.ts";
 
 /** Every finding has all keys. Those that do not apply are null. */

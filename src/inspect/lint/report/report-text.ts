@@ -1,9 +1,9 @@
 /** The report for people in the format of compilers: position, problem, line and fix. */
+import { firstFew, counted } from "../../../base/index.ts";
 import { isError } from "../../../model/config/index.ts";
 import { printable } from "../../../model/kube/index.ts";
 import type { LintFinding, LintReport } from "../lint-finding.ts";
 import type { ManifestFile, Position } from "../manifest.ts";
-import { firstFew } from "../note-text.ts";
 
 /** Adds the escape codes of a terminal to a text, or returns it unchanged. */
 export type Paint = (style: "bold" | "red" | "yellow" | "cyan", text: string) => string;
@@ -43,10 +43,6 @@ function summary(findings: readonly LintFinding[], files: number): string {
   const errors = findings.filter(isError).length;
   const counts = [counted(errors, "error"), counted(findings.length - errors, "warning")];
   return `${counts.join(", ")} in ${counted(files, "file")}`;
-}
-
-function counted(count: number, what: string): string {
-  return `${count} ${what}${count === 1 ? "" : "s"}`;
 }
 
 function findingLines(finding: LintFinding, shown: ShownText, paint: Paint): string[] {

@@ -1,4 +1,5 @@
 /** Reads files as the clusters would get them: kustomizations are built, and the objects are sorted by cluster. */
+import { firstFew } from "../../../base/index.ts";
 import { shortenedTo } from "../../../model/kube/index.ts";
 import { BuildFiles, type Gap } from "../kustomize/build-files.ts";
 import { Builder, BuildLimitError } from "../kustomize/builder.ts";
@@ -12,7 +13,6 @@ import {
   type Manifest,
   type ManifestFile,
 } from "../manifest.ts";
-import { firstFew } from "../note-text.ts";
 import { looksOurs } from "../text-findings.ts";
 import { clustersOf, type ClusterFiles } from "./clusters.ts";
 import { folderOf, isKustomization, treeOf, type FileTree } from "./file-tree.ts";

@@ -1,5 +1,5 @@
 /** Fills in `${NAME}` as Flux does after a build (REPO-5). Values of Secrets are never used, as a finding would show them. */
-import { isRecord, type Json } from "../../../model/schema/index.ts";
+import { isRecord, type Json } from "../../../base/index.ts";
 import { mapTexts } from "../kustomize/references.ts";
 import { plainValue } from "../kustomize/replacements.ts";
 import {

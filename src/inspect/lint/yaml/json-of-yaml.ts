@@ -9,8 +9,8 @@ import {
   type Scalar,
   type YAMLMap,
 } from "yaml";
+import type { Json, JsonObject } from "../../../base/index.ts";
 import { AliasTargets, type YamlFault } from "../../../model/config/index.ts";
-import type { Json, JsonObject } from "../../../model/schema/index.ts";
 
 export type JsonOfYaml =
   | { readonly ok: true; readonly json: Json; readonly repeats: readonly number[] }

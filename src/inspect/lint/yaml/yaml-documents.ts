@@ -1,5 +1,6 @@
 /** Splits a text into documents with their values and positions. */
 import { isMap } from "yaml";
+import type { Json } from "../../../base/index.ts";
 import {
   explainYamlFault,
   findControlCharacter,
@@ -7,7 +8,6 @@ import {
   yamlProblem,
   type YamlFault,
 } from "../../../model/config/index.ts";
-import type { Json } from "../../../model/schema/index.ts";
 import { jsonOfYaml } from "./json-of-yaml.ts";
 import { jsonStreamStarts } from "./json-stream.ts";
 import { findBeyondKubectl, parseLikeKubectl } from "./kubectl-yaml.ts";

@@ -1,9 +1,9 @@
 /** The annotation `metallb-ts/reserved` of an IPAddressPool, which keeps addresses for Services. These need not exist yet. */
 import {
-  compareAddresses,
   formatAddress,
   parseAddress,
   prefixContains,
+  isSameAddress,
 } from "../../../protocols/ip/index.ts";
 import { type KubeObject, shortened } from "../../kube/index.ts";
 import { isAvoided, type Pool, type Reservation } from "../config.ts";
@@ -40,7 +40,7 @@ export function readReservations(
     const key = `${service} ${address.family}`;
     const earlier = known.get(key);
     if (earlier === undefined) known.set(key, found);
-    else if (compareAddresses(earlier.address, address) !== 0) {
+    else if (!isSameAddress(earlier.address, address)) {
       const what = `"${shortened(service)}" has ${formatAddress(earlier.address)} reserved already`;
       warn(`${what}, so ${formatAddress(address)} is not`, "reserve one address of each family");
     }

@@ -12,7 +12,7 @@ import { Fields } from "./fields.ts";
 import { haveEqualLengths, LocalPrefs } from "./local-prefs.ts";
 import type { PoolDraft } from "./pools.ts";
 import { SelectorList } from "./selectors.ts";
-import { isSameValue } from "../same-value.ts";
+import { isSameValue } from "../../../base/index.ts";
 
 /** Refuses two equal objects of one name (CFG-38). They cannot come from the API server, but from files. */
 export function refuseEqualBgpAdvertisements(

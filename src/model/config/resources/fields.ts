@@ -1,4 +1,5 @@
 /** Reads fields of objects of any shape. A value that the API server would refuse becomes a problem in the report. */
+import { isRecord } from "../../../base/index.ts";
 import type { Labels } from "../../kube/index.ts";
 import type { ObjectReport } from "../finding-list.ts";
 
@@ -135,10 +136,6 @@ export function labelsOf(object: unknown): Labels {
       return typeof entry[1] === "string";
     }),
   );
-}
-
-function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
 function isShowable(value: unknown): boolean {

@@ -1,4 +1,5 @@
 /** Compiles the custom resources to a Config, or to the list of their errors. */
+import { compareText } from "../../../base/index.ts";
 import type { KubeObject } from "../../kube/index.ts";
 import type { Config } from "../config.ts";
 import { refuseEchoWithIpv6 } from "./echo-conflicts.ts";
@@ -132,7 +133,7 @@ function sortAll(resources: ResourceSet, rankOf = nameOf): ResourceSet {
 
 function sortByName<T extends KubeObject>(objects: readonly T[], rankOf = nameOf): readonly T[] {
   const named = objects.map((object) => ({ name: rankOf(object), object }));
-  named.sort((a, b) => (a.name < b.name ? -1 : Number(a.name > b.name)));
+  named.sort((a, b) => compareText(a.name, b.name));
   return named.map(({ object }) => object);
 }
 

@@ -15,7 +15,7 @@ import { compilePassword, type SecretKnowledge } from "./passwords.ts";
 import { SelectorList } from "./selectors.ts";
 import { compileAsns } from "./asns.ts";
 import { compileDuration, compileTimers } from "./timers.ts";
-import { isSameValue } from "../same-value.ts";
+import { isSameValue } from "../../../base/index.ts";
 
 /** The values that are needed to compile peers. */
 export interface PeerContext extends SecretKnowledge {

@@ -1,4 +1,5 @@
 /** Compiles lists of label selectors in custom resources. Selectors must be valid and must not be repeated (CRD-3, CFG-40). */
+import { compareText } from "../../../base/index.ts";
 import type { ObjectReport } from "../finding-list.ts";
 import type { Fields, Word } from "./fields.ts";
 import {
@@ -58,7 +59,7 @@ export class SelectorList {
   /** The compiled selectors, sorted by their texts, so that their order in the list does not matter (CFG-34). */
   compileSorted(): readonly Selector[] {
     const byText = this.compile().map((selector) => [selectorText(selector), selector] as const);
-    return byText.sort(([a], [b]) => (a < b ? -1 : Number(a > b))).map(([, selector]) => selector);
+    return byText.sort(([a], [b]) => compareText(a, b)).map(([, selector]) => selector);
   }
 
   #repeated(path: string, message: string): void {
@@ -145,7 +146,7 @@ function compileSelector(raw: RawSelector, report: ObjectReport): Selector | und
     if (requirement !== undefined) requirements.push(requirement);
   }
   if (report.problems.length > before) return undefined;
-  return requirements.sort((a, b) => (a.key < b.key ? -1 : Number(a.key > b.key)));
+  return requirements.sort((a, b) => compareText(a.key, b.key));
 }
 
 function compileExpression(raw: RawExpression, report: ObjectReport): Requirement | undefined {

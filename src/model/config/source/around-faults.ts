@@ -2,6 +2,7 @@
  * Compiles what is right in custom resources that have errors, so that one mistake costs one thing (CFG-60..CFG-63). It
  * replaces or removes faulty objects and compiles again, so the result passes every check that a whole configuration passes.
  */
+import { andMore } from "../../../base/index.ts";
 import type { BFDProfile, BGPPeer, Community, KubeObject } from "../../kube/index.ts";
 import type { Config } from "../config.ts";
 import { withExportLimits } from "../resources/export-limits.ts";
@@ -229,10 +230,7 @@ function withoutFaultyAliases(
 
 /** What a partial refusal costs, as the second half of a sentence. */
 export function costText({ leftOut, kept }: Pick<PartialRefusal, "leftOut" | "kept">): string {
-  const named = (objects: readonly string[]): string => {
-    const more = objects.length > 5 ? ` and ${objects.length - 5} more` : "";
-    return objects.slice(0, 5).join(", ") + more;
-  };
+  const named = (objects: readonly string[]): string => andMore(objects, 5);
   return [
     ...(leftOut.length > 0 ? [`left out: ${named(leftOut)}`] : []),
     ...(kept.length > 0 ? [`kept as before the mistake, until a restart: ${named(kept)}`] : []),

@@ -16,7 +16,7 @@ import { isOneWord, severalWords } from "../peer-limits.ts";
 import { PoolCache } from "../resources/pool-cache.ts";
 import type { ConfigKind, ResourceSet } from "../resource-set.ts";
 import { ResourceStore, type ConfigObject } from "./resource-store.ts";
-import { isSameValue } from "../same-value.ts";
+import { isSameValue } from "../../../base/index.ts";
 import { refuseTakeOver, refuseStranding } from "./take-over.ts";
 import type { HeldAddress } from "./transitions.ts";
 

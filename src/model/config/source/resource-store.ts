@@ -2,7 +2,7 @@
 import type { ConfigMap, KubeObject, Labels, Secret } from "../../kube/index.ts";
 import { ownAnnotations } from "../annotations/own-annotations.ts";
 import type { ConfigKind, ResourceSet } from "../resource-set.ts";
-import { isSameValue } from "../same-value.ts";
+import { isSameValue } from "../../../base/index.ts";
 
 const fieldOf = {
   IPAddressPool: "pools",

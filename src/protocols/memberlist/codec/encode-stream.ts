@@ -1,10 +1,11 @@
 /** Encodes one message for a stream: compression, encrypted frame and label, from the inside out. */
+import { concatBytes } from "../../../base/index.ts";
 import { compress } from "./compression.ts";
 import { encodeStreamMessage } from "./encode-message.ts";
 import { encrypt, encryptionOverhead } from "./encryption.ts";
 import { addLabel, noLabel } from "./label.ts";
 import type { Message } from "./messages.ts";
-import { frameHeader, joined } from "./stream-frame.ts";
+import { frameHeader } from "./stream-frame.ts";
 
 export interface StreamEncoding {
   readonly label?: Uint8Array;
@@ -24,8 +25,8 @@ export function encodeStream(message: Message, options: StreamEncoding): Uint8Ar
   const key = options.keys[0];
   if (key !== undefined) {
     const header = frameHeader(bytes.length + encryptionOverhead);
-    const additionalData = joined(header, label);
-    bytes = joined(header, encrypt(bytes, { key, nonce, additionalData }));
+    const additionalData = concatBytes([header, label]);
+    bytes = concatBytes([header, encrypt(bytes, { key, nonce, additionalData })]);
   }
   return options.isAnswer === true ? bytes : addLabel(bytes, label);
 }

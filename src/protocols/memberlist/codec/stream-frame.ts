@@ -1,4 +1,5 @@
 /** The frame of an encrypted stream: type, length, and encrypted contents (ML-44). */
+import { concatBytes } from "../../../base/index.ts";
 import { decrypt, type Opening } from "./encryption.ts";
 import { maxFrameBytes } from "./limits.ts";
 import { messageType } from "./message-type.ts";
@@ -30,13 +31,6 @@ export function* readFrame(
   const end = at + headerBytes + length;
   yield* waitFor(buffer, end);
   const sealed = buffer.bytes.subarray(at + headerBytes, end);
-  const opened = decrypt(sealed, secrets, joined(header, secrets.label));
+  const opened = decrypt(sealed, secrets, concatBytes([header, secrets.label]));
   return opened ?? { reason: "decrypt-failed", detail: "no key opens the stream" };
-}
-
-export function joined(first: Uint8Array, second: Uint8Array): Uint8Array {
-  const both = new Uint8Array(first.length + second.length);
-  both.set(first);
-  both.set(second, first.length);
-  return both;
 }

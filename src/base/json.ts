@@ -1,4 +1,26 @@
-/** Reads and writes JSON with exact int64 numbers: those beyond 2^53 become bigints (ST-2). */
+/** Plain JSON values, read and written with exact int64 numbers: those beyond 2^53 are bigints (ST-2). */
+
+export type Json = null | boolean | number | bigint | string | Json[] | { [key: string]: Json };
+export type JsonObject = { [key: string]: Json };
+
+export function isRecord(value: unknown): value is JsonObject {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+/** A deep copy of plain JSON, several times faster than structuredClone. */
+export function clone<T>(value: T): T {
+  if (Array.isArray(value)) return value.map(clone) as T;
+  if (!isRecord(value)) return value;
+  const copy: JsonObject = {};
+  for (const key in value) copy[key] = clone((value as JsonObject)[key]!);
+  return copy as T;
+}
+
+/** Converts a value to text: text stays as it is, an absent value becomes "", and others become JSON. */
+export function textOf(value: Json | undefined): string {
+  if (value === undefined || value === null) return "";
+  return typeof value === "string" ? value : formatJson(value);
+}
 
 /** `JSON.rawJSON` is new in ECMAScript 2026, and TypeScript's library does not have it yet. */
 const { rawJSON } = JSON as unknown as { rawJSON: (digits: string) => unknown };

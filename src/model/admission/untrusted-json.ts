@@ -1,4 +1,5 @@
 /** Reads JSON from clients that are not authenticated, with a limit for its depth. */
+import { isRecord } from "../../base/index.ts";
 
 export type UncheckedObject = Readonly<Record<string, unknown>>;
 
@@ -20,13 +21,9 @@ export function parseJsonObject(text: string): JsonResult {
   } catch (error) {
     return { ok: false, error: `the body is not JSON: ${(error as Error).message}` };
   }
-  return isUncheckedObject(value)
+  return isRecord(value)
     ? { ok: true, object: value }
     : { ok: false, error: "the body is not a JSON object" };
-}
-
-export function isUncheckedObject(value: unknown): value is UncheckedObject {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
 /**

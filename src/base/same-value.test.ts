@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import * as fc from "fast-check";
-import { isSameValue } from "./same-value.ts";
+import { isSameJson, isSameValue } from "./same-value.ts";
 
 describe("isSameValue", () => {
   it("CFG-51: finds copies alike", () => {
@@ -45,5 +45,13 @@ describe("isSameValue", () => {
   it("CFG-51: passes over the order in sets and of keys", () => {
     assert.ok(isSameValue(new Set(["a", "b"]), new Set(["b", "a"])));
     assert.ok(isSameValue({ a: 1, b: 2 }, { b: 2, a: 1 }));
+  });
+});
+
+describe("isSameJson", () => {
+  it("takes an absent key for an undefined one, at any depth, but not for null", () => {
+    const [absent, undefinedKey] = [[{ a: {} }], [{ a: { b: undefined } }]];
+    assert.ok(isSameJson(absent, undefinedKey) && isSameJson(undefinedKey, absent));
+    assert.ok(!isSameJson({}, { a: null }) && !isSameJson({ a: null }, {}));
   });
 });

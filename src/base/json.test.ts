@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { assert as check, bigInt, json, property } from "fast-check";
-import { formatJson, parseJson } from "./json-text.ts";
+import { formatJson, parseJson } from "./json.ts";
 
 describe("JSON text", () => {
   it("ST-2: keeps every digit of an int64", () => {

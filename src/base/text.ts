@@ -1,0 +1,28 @@
+/** Counts and lists in messages, and the order of strings. */
+
+/** Orders by code unit, as Go does for ASCII, whatever the locale. Can be passed to `sort`. */
+export function compareText(a: string, b: string): number {
+  return a < b ? -1 : Number(a > b);
+}
+
+/** "1 node", "2 nodes". */
+export function counted(count: number, one: string, many = `${one}s`): string {
+  return `${count} ${count === 1 ? one : many}`;
+}
+
+/** The first `max` items, and "and 3 more" as a last item if there are more. */
+export function listWithMore(items: readonly string[], max: number, and = "and "): string[] {
+  const more = items.length - max;
+  return more > 0 ? [...items.slice(0, max), `${and}${more} more`] : [...items];
+}
+
+/** "a, b, 3 more" */
+export function firstFew(items: readonly string[], max = 3): string {
+  return listWithMore(items, max, "").join(", ");
+}
+
+/** "a, b and 3 more" */
+export function andMore(items: readonly string[], max: number): string {
+  const shown = listWithMore(items, max);
+  return [shown.slice(0, max).join(", "), ...shown.slice(max)].join(" ");
+}
