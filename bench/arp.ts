@@ -54,9 +54,9 @@ export async function run(args: string[]): Promise<void> {
   enterPrivateWorld();
   const otherwise = "ours-kernel,ours-packet,metallb-0.16.1,metallb-0.9.6";
   const all = contenders(args, otherwise, ["speaker"]);
-  layManagement();
+  await layManagement();
   const stage = await openStage({ address: apiServerAddress, pool: announcedRanges[family] });
-  const lan = new BenchLan(1, "cable");
+  const lan = await BenchLan.create(1, "cable");
   const head = { experiment: "arp", ...(family === 6 && { family }) };
   try {
     await createNodes(stage.client, lan.nodes);

@@ -41,9 +41,9 @@ export async function run(args: string[]): Promise<void> {
   const services = numberFlag(args, "services", 1000);
   const all = contenders(args, "ours,metallb-0.16.1", ["speaker"]);
   enterPrivateWorld();
-  layManagement();
+  await layManagement();
   const stage = await openStage({ address: apiServerAddress, pool: announcedRanges[4] });
-  const lan = new BenchLan(1, "cable");
+  const lan = await BenchLan.create(1, "cable");
   const [node = { name: "", address: "" }] = lan.nodes;
   const at = (_end: unknown, command: readonly string[]) => [...lan.on(lan.client), ...command];
   const frr = await Frr.start({ at }, configurationFor(node.address));

@@ -33,8 +33,8 @@ interface Arm {
 export async function run(args: string[]): Promise<void> {
   const [services, seconds] = [numberFlag(args, "services", 1000), numberFlag(args, "seconds", 60)];
   enterPrivateWorld();
-  layManagement();
-  const lan = new BenchLan(3);
+  await layManagement();
+  const lan = await BenchLan.create(3);
   const servers = lan.nodes.map(({ name }) => {
     execFileSync("env", [...lan.on(name), "nft", redirect]);
     return new LineProgram([...lan.on(name), process.execPath, "-e", serve]);

@@ -63,7 +63,7 @@ export async function run(args: string[]): Promise<void> {
   const family = numberFlag(args, "family", 4) === 6 ? 6 : 4;
   enterPrivateWorld();
   const all = contenders(args, "ours,metallb-0.16.1,metallb-0.9.6", ["speaker"]);
-  layManagement();
+  await layManagement();
   const stage = await openStage({ address: apiServerAddress, pool: announcedRanges[family] });
   try {
     for (const nodes of nodeCounts)
@@ -86,7 +86,7 @@ async function measureWith(
   },
 ): Promise<void> {
   const { stage, faults, outageMs, all, family } = what;
-  const lan = new BenchLan(nodes);
+  const lan = await BenchLan.create(nodes);
   await createNodes(stage.client, lan.nodes);
   const ips = await createAnnounced(stage.client, lan.nodes, addressCount, family);
   const results = new Map<string, Results>(

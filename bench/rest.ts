@@ -38,10 +38,10 @@ export async function run(args: string[]): Promise<void> {
   const [warmMs, seconds] = [numberFlag(args, "warm", 60) * 1000, numberFlag(args, "seconds", 30)];
   enterPrivateWorld();
   const all = contenders(args, "ours,metallb-0.16.1", ["speaker"]);
-  layManagement();
+  await layManagement();
   const stage = await openStage({ address: apiServerAddress, pool: announcedRanges[4] });
   try {
-    const lan = new BenchLan(nodes);
+    const lan = await BenchLan.create(nodes);
     await createNodes(stage.client, lan.nodes);
     await createAnnounced(stage.client, lan.nodes, addressCount, 4);
     for (const contender of all) {

@@ -5,7 +5,14 @@
  *   node1, node2, ...  eth0 192.168.1.11.., mgmt 169.254.231.11..
  *   client             eth0 192.168.1.200
  */
-import { spawnSync } from "node:child_process";
+import { execFileSync } from "node:child_process";
+import { buildNetwork, removeNetwork } from "../../sandbox/lab/network.ts";
+import {
+  type InterfacePlan,
+  type LinkPlan,
+  type NetworkPlan,
+  ownHost,
+} from "../../sandbox/lab/network-plan.ts";
 
 export const apiServerAddress = "169.254.231.1";
 const client = "client";
@@ -21,40 +28,45 @@ export interface LanNode {
 export type Cable = "lan" | "mgmt";
 
 /** The network of the API server. Nodes are connected later. */
-export function layManagement(): void {
-  shell([...switchCommands("mgmt"), `ip addr add ${apiServerAddress}/24 dev mgmt`]);
+export function layManagement(): Promise<void> {
+  const bridge = { host: ownHost, name: "mgmt", addresses: [`${apiServerAddress}/24`] };
+  return buildNetwork({ bridges: [bridge] });
 }
 
 export class BenchLan {
   readonly nodes: readonly LanNode[];
-  readonly #hasSwitch: boolean;
+  readonly #plan: NetworkPlan;
+
+  private constructor(nodes: readonly LanNode[], plan: NetworkPlan) {
+    this.nodes = nodes;
+    this.#plan = plan;
+  }
 
   /**
    * With `cable` there is only one node, without a switch in between. A switch takes half of the time of a request to a
    * kernel.
    */
-  constructor(count: number, joined: "switch" | "cable" = "switch") {
-    this.#hasSwitch = joined === "switch";
-    this.nodes = Array.from({ length: count }, (_, index) => ({
+  static async create(count: number, joined: "switch" | "cable" = "switch"): Promise<BenchLan> {
+    const nodes = Array.from({ length: count }, (_, index) => ({
       name: `node${index + 1}`,
       address: `192.168.1.${11 + index}`,
       mac: `02:00:00:00:01:${(index + 1).toString(16).padStart(2, "0")}`,
     }));
-    const hosts = [clientHost, ...this.nodes];
-    shell([
-      ...hosts.map(({ name }) => `ip netns add ${name}`),
-      ...(this.#hasSwitch ? switchedCommands(hosts) : cabledCommands(hosts)),
-      `ip -n ${client} link set eth0 addrgenmode none`,
-      ...hosts.flatMap(hostCommands),
-      // The address from which the client asks. The kernel would assign it later, after it has detected the link and
-      // checked for duplicates.
-      `ip -n ${client} addr add ${linkLocalAddress(clientHost.mac)}/64 dev eth0 nodad`,
-      ...this.nodes.flatMap((node, index) => [
-        ...portCommands(node.name, { cable: "mgmt", inside: "mgmt" }),
-        `ip -n ${node.name} addr add 169.254.231.${11 + index}/24 dev mgmt`,
-        `ip -n ${node.name} link set mgmt up`,
-      ]),
-    ]);
+    const management = nodes.map(({ name }, index) =>
+      toSwitch("mgmt", { host: name, name: "mgmt", addresses: [`169.254.231.${11 + index}/24`] }),
+    );
+    const ends = [clientHost, ...nodes].map(({ name, mac, address }) => {
+      return { host: name, name: "eth0", mac, addresses: [`${address}/24`] };
+    });
+    const plan: NetworkPlan =
+      joined === "cable"
+        ? { links: [[ends[0]!, ends[1]!], ...management] }
+        : {
+            bridges: [{ host: ownHost, name: "lan" }],
+            links: [...ends.map((end) => toSwitch("lan", end)), ...management],
+          };
+    await buildNetwork(plan);
+    return new BenchLan(nodes, plan);
   }
 
   node(name: string): LanNode {
@@ -76,9 +88,7 @@ export class BenchLan {
     return client;
   }
 
-  /**
-   * An address of the node's kernel itself. For IPv6 it is the link-local one, which may need a second after the start.
-   */
+  /** An address of the node's kernel itself. For IPv6 it is the link-local one. */
   ownAddress(node: string, family: 4 | 6): string {
     const { address, mac } = this.node(node);
     return family === 4 ? address : linkLocalAddress(mac);
@@ -86,42 +96,26 @@ export class BenchLan {
 
   /** Disconnects or connects a node's cables, with one command. */
   setCables(node: string, cables: readonly Cable[], state: "up" | "down"): void {
-    const input = cables.map((cable) => `link set ${portOf(node, cable)} ${state}\n`).join("");
-    const { status, stderr } = spawnSync("ip", ["-batch", "-"], { input, encoding: "utf8" });
-    if (status !== 0) throw new Error(`cables of ${node} ${state}: ${stderr.trim()}`);
+    ip(cables.map((cable) => `link set ${portOf(node, cable)} ${state}`));
   }
 
   /** Whether the switch forwards packets between the node and the others. The node's link stays up. */
   setForwarding(node: string, isForwarding: boolean): void {
-    const port = portOf(node, "lan");
-    shell([isForwarding ? `ip link set ${port} master lan` : `ip link set ${port} nomaster`]);
+    ip([`link set ${portOf(node, "lan")} ${isForwarding ? "master lan" : "nomaster"}`]);
   }
 
   remove(): void {
-    const hosts = [client, ...this.nodes.map(({ name }) => name)];
-    const lan = this.#hasSwitch ? ["ip link del lan"] : [];
-    shell([...hosts.map((name) => `ip netns del ${name}`), ...lan]);
+    removeNetwork([this.#plan]);
   }
 }
 
-function switchCommands(name: Cable): string[] {
-  return [
-    `ip link add ${name} type bridge forward_delay 0 mcast_snooping 0`,
-    `ip link set ${name} up`,
-  ];
+function toSwitch(cable: Cable, end: InterfacePlan): LinkPlan {
+  return [{ host: ownHost, name: portOf(end.host, cable), bridge: cable }, end];
 }
 
 /** The switch's end of a cable. */
 function portOf(host: string, cable: Cable): string {
   return `${cable === "lan" ? "l" : "m"}-${host}`;
-}
-
-function hostCommands({ name, address }: LanNode): string[] {
-  return [
-    `ip -n ${name} link set lo up`,
-    `ip -n ${name} addr add ${address}/24 dev eth0`,
-    `ip -n ${name} link set eth0 up`,
-  ];
 }
 
 /** The link-local address that the kernel creates (RFC 4291 appendix A). */
@@ -131,31 +125,6 @@ function linkLocalAddress(mac: string): string {
   return `fe80::${flipped}${second}:${rest[0]}ff:fe${rest[1]}:${rest[2]}${rest[3]}`;
 }
 
-function switchedCommands(hosts: readonly LanNode[]): string[] {
-  const ports = hosts.map(({ name, mac }) =>
-    portCommands(name, { cable: "lan", inside: "eth0", mac }),
-  );
-  return [...switchCommands("lan"), ...ports.flat()];
-}
-
-function cabledCommands(hosts: readonly LanNode[]): string[] {
-  const [one, other] = hosts.map(({ name, mac }) => `name eth0 address ${mac} netns ${name}`);
-  return [`ip link add ${one} type veth peer ${other}`];
-}
-
-function portCommands(
-  host: string,
-  { cable, inside, mac }: { cable: Cable; inside: string; mac?: string },
-): string[] {
-  const port = portOf(host, cable);
-  const address = mac === undefined ? "" : `address ${mac} `;
-  return [
-    `ip link add ${port} type veth peer name ${inside} ${address}netns ${host}`,
-    `ip link set ${port} master ${cable} up`,
-  ];
-}
-
-function shell(commands: readonly string[]): void {
-  const result = spawnSync("sh", ["-e"], { input: commands.join("\n"), encoding: "utf8" });
-  if (result.status !== 0) throw new Error(`the LAN: ${result.stderr.trim()}`);
+function ip(lines: readonly string[]): void {
+  execFileSync("ip", ["-batch", "-"], { input: lines.join("\n"), stdio: "pipe" });
 }

@@ -101,7 +101,7 @@ function bridgeLine(bridge: InterfacePlan): string {
 
 /** The builder's own namespace has no name by which another could refer to it, so its links are created there. */
 function fromOwnHost([one, other]: LinkPlan): LinkPlan {
-  return other.host === ownHost ? [other, one] : [one, other];
+  return one.host !== ownHost && other.host === ownHost ? [other, one] : [one, other];
 }
 
 function linkLine([one, other]: LinkPlan, prefix: string): string {

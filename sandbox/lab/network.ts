@@ -1,14 +1,17 @@
 /** The builder of networks of namespaces, for the lab, the tests and the benchmarks. */
-import { execFile } from "node:child_process";
+import { execFile, spawnSync } from "node:child_process";
 import { setTimeout as pause } from "node:timers/promises";
 import { promisify } from "node:util";
 import {
   buildScript,
   connectedInterfaces,
+  hostsOf,
   type InterfacePlan,
   type InterfaceState,
+  interfacesOf,
   ipBatch,
   type NetworkPlan,
+  ownHost,
   whyNotReady,
 } from "./network-plan.ts";
 
@@ -27,6 +30,18 @@ const pauseMs = 10;
 export async function buildNetwork(plan: NetworkPlan, site: NetworkSite = {}): Promise<void> {
   await shell(buildScript(plan, site.prefix), site);
   await interfacesReady(connectedInterfaces(plan), site);
+}
+
+/** Removes what these plans built in the site of this process, as far as it is still there. */
+export function removeNetwork(plans: readonly NetworkPlan[], prefix = ""): void {
+  const hosts = new Set(plans.flatMap(hostsOf).filter((host) => host !== ownHost));
+  // The kernel removes the links of a namespace later, and the next network may want their names here at once.
+  const own = plans.flatMap(interfacesOf).filter(({ host }) => host === ownHost);
+  const lines = [
+    ...own.map(({ name }) => `link del dev ${name}`),
+    ...[...hosts].map((host) => `netns del ${prefix}${host}`),
+  ];
+  spawnSync("ip", ["-force", "-batch", "-"], { input: lines.join("\n") });
 }
 
 /** Waits for carrier, forwarding ports and usable addresses. At the deadline it names what is missing. */

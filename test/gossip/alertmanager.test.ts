@@ -22,7 +22,7 @@ describe("a ring with Debian's prometheus-alertmanager", { skip, timeout: 300_00
   const ours = ["ours0", "ours1"];
   before(async () => {
     ring = await MixedRing.prepare({ ours: 2 });
-    await ring.hosts.add("am", 9);
+    await ring.hosts.connect("am", 9);
     for (const member of ours) ring.start(member);
     await ring.agree();
   });

@@ -1,45 +1,42 @@
-/**
- * Hosts on one bridge. Each is a network namespace that exists as long as its own process, which ends with this one. So
- * nothing is left behind, even if this process is killed. The bridge is in the network namespace of this process, which
- * must be private (enterPrivateNetwork), so this process is on the LAN too.
- */
+/** Hosts on a bridge that can lose packets. The bridge is in the network of this process, which is on the LAN too. */
 import { execFileSync } from "node:child_process";
-import { LineProgram } from "../support/line-program.ts";
-
-interface Host {
-  readonly holder: LineProgram;
-  readonly pid: string;
-}
-
-const holding = 'ip link set lo up; echo "$$"; exec cat';
+import { type LinkPlan, ownHost, TestNetwork } from "../support/index.ts";
 
 let bridges = 0;
 
-export class BridgedHosts {
-  readonly #hosts = new Map<string, Host>();
-  readonly #bridge: string;
-  readonly #net: number;
+export class BridgedHosts extends TestNetwork {
+  readonly #net = bridges++;
+  readonly #bridge = `br${this.#net}`;
   readonly #family: 4 | 6;
 
-  constructor(family: 4 | 6 = 4) {
+  private constructor(family: 4 | 6) {
+    super();
     this.#family = family;
-    this.#net = bridges++;
-    this.#bridge = `br${this.#net}`;
-    ip([
-      `link add ${this.#bridge} type bridge`,
-      `addr add ${this.#prefix(0)} dev ${this.#bridge}`,
-      `link set ${this.#bridge} up`,
-    ]);
-    nft(`add table bridge ${this.#bridge}
-      add chain bridge ${this.#bridge} forward { type filter hook forward priority 0 ; }`);
   }
 
-  /**
-   * The interface of the bridge. It receives the packets of hosts to this process or to all, but not those between two
-   * hosts.
-   */
-  get bridge(): string {
-    return this.#bridge;
+  /** The hosts have the addresses of the indices 1, 2 and so on. */
+  static async create(names: readonly string[], family: 4 | 6 = 4): Promise<BridgedHosts> {
+    const hosts = new BridgedHosts(family);
+    const bridge = hosts.#bridge;
+    await hosts.add({
+      bridges: [{ host: ownHost, name: bridge, addresses: [hosts.#withLength(0)] }],
+      links: names.map((name, at) => hosts.#cable(name, at + 1)),
+    });
+    nft(`add table bridge ${bridge}
+      add chain bridge ${bridge} forward { type filter hook forward priority 0 ; }`);
+    return hosts;
+  }
+
+  /** Connects a further host, with the address of this index. */
+  async connect(name: string, index: number): Promise<void> {
+    await this.add({ links: [this.#cable(name, index)] });
+  }
+
+  #cable(host: string, index: number): LinkPlan {
+    return [
+      { host: ownHost, name: this.port(host), bridge: this.#bridge },
+      { host, name: "eth0", addresses: [this.#withLength(index)] },
+    ];
   }
 
   /** 0 is this process. */
@@ -48,23 +45,8 @@ export class BridgedHosts {
     return this.#family === 4 ? `10.${net}.0.${index + 1}` : `fd00:${net}::${index + 1}`;
   }
 
-  /** Duplicate address detection is off, so that addresses can be used at once. */
-  #prefix(index: number): string {
-    return this.address(index) + (this.#family === 4 ? "/24" : "/64 nodad");
-  }
-
-  /** Connects a host with the address of this index (from 1). */
-  async add(name: string, index: number): Promise<void> {
-    const holder = new LineProgram(["unshare", "--net", "sh", "-c", holding]);
-    const pid = await holder.line(() => true);
-    this.#hosts.set(name, { holder, pid });
-    const port = this.port(name);
-    ip([
-      `link add ${port} type veth peer name eth0 netns ${pid}`,
-      `link set ${port} master ${this.#bridge} up`,
-    ]);
-    const inside = [`addr add ${this.#prefix(index)} dev eth0`, "link set eth0 up"];
-    ip(inside, this.on(name));
+  #withLength(index: number): string {
+    return `${this.address(index)}/${this.#family === 4 ? 24 : 64}`;
   }
 
   /** The interface of the bridge to a host. */
@@ -72,16 +54,14 @@ export class BridgedHosts {
     return `v${this.#net}-${name}`;
   }
 
-  /** The command line that runs a command on a host. */
-  on(name: string): string[] {
-    const host = this.#hosts.get(name);
-    if (host === undefined) throw new Error(`no host ${name}`);
-    return ["nsenter", `--net=/proc/${host.pid}/ns/net`];
-  }
-
   /** Gives a host another address. */
   move(name: string, index: number): void {
-    ip(["addr flush dev eth0", `addr add ${this.#prefix(index)} dev eth0`], this.on(name));
+    const options = this.#family === 6 ? " nodad" : "";
+    this.ip(
+      name,
+      "addr flush dev eth0 scope global",
+      `addr add ${this.#withLength(index)} dev eth0${options}`,
+    );
   }
 
   /** From now on this percentage of all packets on the bridge is lost. */
@@ -116,9 +96,8 @@ export class BridgedHosts {
     this.#rules([]);
   }
 
-  async remove(): Promise<void> {
-    await Promise.all([...this.#hosts.values()].map(({ holder }) => holder.stop("SIGKILL")));
-    ip([`link del ${this.#bridge}`]);
+  override remove(): void {
+    super.remove();
     nft(`delete table bridge ${this.#bridge}`);
   }
 
@@ -126,14 +105,6 @@ export class BridgedHosts {
     const chain = `bridge ${this.#bridge} forward`;
     nft([`flush chain ${chain}`, ...rules.map((rule) => `add rule ${chain} ${rule}`)].join("\n"));
   }
-}
-
-function ip(lines: readonly string[], on: readonly string[] = []): void {
-  const words = [...on, "ip", "-batch", "-"];
-  execFileSync("env", words, {
-    input: `${lines.join("\n")}\n`,
-    stdio: ["pipe", "ignore", "inherit"],
-  });
 }
 
 function nft(lines: string): void {

@@ -96,34 +96,36 @@ export class Member {
 export class MixedRing {
   readonly hosts: BridgedHosts;
   readonly #settings: Required<RingSettings>;
-  readonly #kinds = new Map<string, Kind>();
-  readonly #indices = new Map<string, number>();
+  readonly #kinds: ReadonlyMap<string, Kind>;
+  readonly #indices: Map<string, number>;
   readonly #running = new Map<string, Member>();
   readonly #lives: { readonly name: string; readonly member: Member; seen: number }[] = [];
-  #nextIndex = 1;
+  #nextIndex: number;
 
-  private constructor(settings: RingSettings, family: 4 | 6) {
-    this.hosts = new BridgedHosts(family);
+  private constructor(
+    hosts: BridgedHosts,
+    kinds: ReadonlyMap<string, Kind>,
+    settings: RingSettings,
+  ) {
+    this.hosts = hosts;
+    this.#kinds = kinds;
+    this.#indices = new Map([...kinds.keys()].map((name, at) => [name, at + 1]));
+    this.#nextIndex = kinds.size + 1;
     this.#settings = { ...usual, ...settings };
   }
 
   /** Creates hosts for members of both kinds, and `startAll` starts them. The names are the kind and a number. */
   static async prepare(
-    kinds: Readonly<Partial<Record<Kind, number>>>,
+    counts: Readonly<Partial<Record<Kind, number>>>,
     settings: RingSettings = {},
     family: 4 | 6 = 4,
   ): Promise<MixedRing> {
-    const ring = new MixedRing(settings, family);
-    const names = (Object.keys(kinds) as Kind[]).flatMap((kind) =>
-      Array.from({ length: kinds[kind]! }, (_, at) => [`${kind}${at}`, kind] as const),
+    const kinds = new Map(
+      (Object.keys(counts) as Kind[]).flatMap((kind) =>
+        Array.from({ length: counts[kind]! }, (_, at) => [`${kind}${at}`, kind] as const),
+      ),
     );
-    for (const [name, kind] of names) {
-      const index = ring.#nextIndex++;
-      ring.#kinds.set(name, kind);
-      ring.#indices.set(name, index);
-      await ring.hosts.add(name, index);
-    }
-    return ring;
+    return new MixedRing(await BridgedHosts.create([...kinds.keys()], family), kinds, settings);
   }
 
   get names(): string[] {
@@ -232,7 +234,7 @@ export class MixedRing {
 
   async remove(): Promise<void> {
     await this.kill(...this.running);
-    await this.hosts.remove();
+    this.hosts.remove();
   }
 
   #take(name: string): Member {

@@ -4,13 +4,10 @@
  */
 
 import { execFileSync } from "node:child_process";
-import { writeFileSync } from "node:fs";
-import {
-  PacketSocket,
-  type PacketSocketOptions,
-  watchNetworkInterfaces,
-} from "../../src/platform/linux/index.ts";
+import { ownHost } from "../../sandbox/lab/network-plan.ts";
+import { PacketSocket } from "../../src/platform/linux/index.ts";
 import { eventually } from "./eventually.ts";
+import { TestNetwork } from "./test-network.ts";
 
 const ethertypeAll = 0x0003;
 
@@ -30,30 +27,32 @@ export function stayOnOneProcessor(): void {
 export class PrivateWire {
   readonly near: WireEnd;
   readonly far: WireEnd;
+  readonly network: TestNetwork;
   readonly #port: PacketSocket;
   readonly #arrived: string[] = [];
   readonly #waiting = new Set<() => void>();
 
-  /**
-   * The near end gets `mac` and, if given, the number `index`. Needs `enterPrivateNetwork`. The kernel itself sends
-   * nothing on the cable.
-   */
+  /** The near end gets `mac` and, if given, the number `index`. The kernel itself sends nothing on the cable. */
   static async lay(name: string, mac: string, index?: number): Promise<PrivateWire> {
-    const far = `${name}-far`;
-    const numbered = index === undefined ? "" : `index ${index} `;
-    ip(`link add name ${name} ${numbered}address ${mac} type veth peer name ${far}`);
-    for (const end of [name, far]) {
-      writeFileSync(`/proc/sys/net/ipv6/conf/${end}/disable_ipv6`, "1");
-      ip(`link set ${end} mtu 9000 up`);
-    }
-    await areUp(name, far);
-    return new PrivateWire(name, far);
+    const end = { host: ownHost, mtu: 9000, ipv6: false } as const;
+    const link = [
+      { ...end, name, mac, index },
+      { ...end, name: `${name}-far` },
+    ] as const;
+    return new PrivateWire(await new TestNetwork().add({ links: [link] }), name);
   }
 
-  private constructor(name: string, far: string) {
-    this.near = wireEnd(name);
-    this.far = wireEnd(far);
-    this.#port = openPort(this.far, ({ bytes }) => this.#arrive(bytes));
+  private constructor(network: TestNetwork, name: string) {
+    this.network = network;
+    this.near = network.link(ownHost, name);
+    this.far = network.link(ownHost, `${name}-far`);
+    this.#port = new PacketSocket({
+      interfaceIndex: this.far.index,
+      etherType: ethertypeAll,
+      filter: [[0x06, 0, 0, 0xffff]],
+      onFrame: ({ bytes }) => this.#arrive(bytes),
+      onFailure: () => {},
+    });
   }
 
   /** Sends a frame, in hex, from the far end. */
@@ -75,7 +74,7 @@ export class PrivateWire {
   /** Removes the near end, and with it the far end. */
   cut(): void {
     this.#port.close();
-    ip(`link del ${this.near.name}`);
+    this.network.remove();
   }
 
   close(): void {
@@ -90,49 +89,4 @@ export class PrivateWire {
       this.#waiting.clear();
     });
   }
-}
-
-/** The kernel drops sent frames until it has detected the carrier, which takes up to a second. */
-async function areUp(...names: string[]): Promise<void> {
-  let states: [name: string, state: string][] = [];
-  let lookAgain = (): void => undefined;
-  const watch = watchNetworkInterfaces({
-    onChange: (found) => {
-      const ends = found.filter(({ name }) => names.includes(name));
-      states = ends.map(({ name, operState }) => [name, operState]);
-      // The same as for frames: promises do not continue after this callback.
-      setImmediate(() => lookAgain());
-    },
-    onFallback: (error) => {
-      throw error;
-    },
-  });
-  await eventually(
-    () => states,
-    () => states.filter(([, state]) => state === "up").length === names.length,
-    { wakeOn: (again) => (lookAgain = again) },
-  ).finally(() => watch.close());
-}
-
-/** Runs `ip` in this process's network. */
-export function ip(command: string): void {
-  execFileSync("ip", command.split(" "));
-}
-
-/** Reads an interface of this process's network with `ip`, because /sys still shows those of the machine. */
-export function wireEnd(name: string): WireEnd {
-  const output = execFileSync("ip", ["-json", "link", "show", name], { encoding: "utf8" });
-  const [link] = JSON.parse(output) as { ifindex: number; address: string }[];
-  return { index: link?.ifindex ?? 0, name, mac: link?.address ?? "" };
-}
-
-/** All frames that arrive at an interface. */
-export function openPort(on: WireEnd, onFrame: PacketSocketOptions["onFrame"]): PacketSocket {
-  return new PacketSocket({
-    interfaceIndex: on.index,
-    etherType: ethertypeAll,
-    filter: [[0x06, 0, 0, 0xffff]],
-    onFrame,
-    onFailure: () => {},
-  });
 }

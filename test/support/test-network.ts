@@ -1,15 +1,10 @@
 /** A network of namespaces for a test. No other process sees it, and it ends with this one, even if that is killed. */
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
-import { buildNetwork, interfacesReady } from "../../sandbox/lab/network.ts";
-import {
-  hostsOf,
-  interfacesOf,
-  type NetworkPlan,
-  ownHost,
-} from "../../sandbox/lab/network-plan.ts";
+import { buildNetwork, interfacesReady, removeNetwork } from "../../sandbox/lab/network.ts";
+import { hostsOf, type NetworkPlan, ownHost } from "../../sandbox/lab/network-plan.ts";
 import { eventually } from "./eventually.ts";
-import { enterPrivateNetwork, keepNamespacesPrivate } from "./private-network.ts";
+import { enterNetwork, enterPrivateNetwork, keepNamespacesPrivate } from "./private-network.ts";
 import { whoHas } from "./who-has.ts";
 
 let networks = 0;
@@ -32,6 +27,11 @@ export class TestNetwork {
   ready(host: string, ...names: string[]): Promise<void> {
     const interfaces = names.map((name) => ({ host, name }));
     return interfacesReady(interfaces, { prefix: this.#prefix });
+  }
+
+  /** Moves this process onto a host, whose loopback it then reaches. For networks without `ownHost`. */
+  enter(host: string): void {
+    enterNetwork(`/run/netns/${this.namespace(host)}`);
   }
 
   /** The name of a host's namespace, for `ip`. */
@@ -97,16 +97,19 @@ export class TestNetwork {
     await eventually(async () => assert.deepEqual(await this.whoHas(asker, address), expected));
   }
 
+  /** Sends a datagram to the address, for which the host's kernel must resolve it. */
+  sendTo(host: string, address: string): void {
+    this.run(host, ["bash", "-c", `echo > /dev/udp/${address}/9`]);
+  }
+
+  /** Waits until the neighbour table of a host has this MAC address for the address, and this state if one is given. */
+  async expectNeighbour(host: string, address: string, mac: string, state = ""): Promise<void> {
+    const entry = new RegExp(`lladdr ${mac} ${state}`);
+    await eventually(() => assert.match(this.ip(host, `neigh show ${address} dev eth0`), entry));
+  }
+
   remove(): void {
-    const plans = this.#plans.splice(0);
-    const hosts = new Set(plans.flatMap(hostsOf).filter((host) => host !== ownHost));
-    // The kernel removes the links of a namespace later, and the next network may want their names here at once.
-    const own = plans.flatMap(interfacesOf).filter(({ host }) => host === ownHost);
-    const lines = [
-      ...own.map(({ name }) => `link del dev ${name}`),
-      ...[...hosts].map((host) => `netns del ${this.namespace(host)}`),
-    ];
-    spawnSync("ip", ["-force", "-batch", "-"], { input: lines.join("\n") });
+    removeNetwork(this.#plans.splice(0), this.#prefix);
   }
 
   #place(host: string): string[] {

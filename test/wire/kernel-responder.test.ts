@@ -28,15 +28,9 @@ import {
 } from "../../src/platform/bpf/index.ts";
 import { libc } from "../../src/platform/linux/libc.ts";
 import { eventually } from "../support/eventually.ts";
-import { enterPrivateNetwork } from "../support/index.ts";
+import { ownHost } from "../support/index.ts";
 import { requireKernelPrograms } from "../support/kernel-rights.ts";
-import {
-  ip,
-  PrivateWire,
-  stayOnOneProcessor,
-  type WireEnd,
-  wireEnd,
-} from "../support/private-wire.ts";
+import { PrivateWire, stayOnOneProcessor, type WireEnd } from "../support/private-wire.ts";
 
 const clientMac = "001122334455";
 const ownMac = "52:54:00:12:34:56";
@@ -90,7 +84,6 @@ const suite = (family: 4 | 6) => () => {
 
   before(() => {
     requireKernelPrograms();
-    enterPrivateNetwork();
     stayOnOneProcessor();
   });
   beforeEach(async () => {
@@ -108,7 +101,7 @@ const suite = (family: 4 | 6) => () => {
     const wire = await PrivateWire.lay(name, mac, index);
     wires.add(wire);
     laid++;
-    ip(`addr add 10.${laid}.255.254/16 dev ${name}`);
+    wire.network.ip(ownHost, `addr add 10.${laid}.255.254/16 dev ${name}`);
     return { wire, network: `0a${laid.toString(16).padStart(2, "0")}` };
   }
 
@@ -226,14 +219,14 @@ const suite = (family: 4 | 6) => () => {
   });
 
   it("L2-87 L2-100: another MAC address is answered with from then on", async () => {
-    ip("link set wire0 address 52:54:00:00:00:99");
-    responder.setInterfaces([serve(wireEnd("wire0"))]);
+    first.wire.network.ip(ownHost, "link set wire0 address 52:54:00:00:00:99");
+    responder.setInterfaces([serve(first.wire.network.link(ownHost, "wire0"))]);
     assert.deepEqual(await answerers(vip), ["525400000099"]);
     assert.deepEqual(responder.answers().get(vip), 1);
   });
 
   it("L2-87 L2-202: until it knows the new MAC address, frames to the old one count as frames for another host", async () => {
-    ip("link set wire0 address 52:54:00:00:00:99");
+    first.wire.network.ip(ownHost, "link set wire0 address 52:54:00:00:00:99");
     first.wire.send(request(vip).replace(/^.{12}/, bare(ownMac)));
     assert.deepEqual(await answerers(name("192.168.1.99")), []);
     assert.equal(responder.drops()["other-vlan"], 1);
