@@ -1,4 +1,4 @@
-/** The quick check before each commit: format, lint, types, tidy and unit tests, all at the same time. */
+/** The quick check before each commit: format, lint, types, and the pure tests, all at the same time. Arguments name some of them. */
 import { spawn } from "node:child_process";
 import { dirname, join } from "node:path";
 
@@ -9,7 +9,7 @@ const steps: Record<string, [string, ...string[]]> = {
   format: [bin("oxfmt"), "--check"],
   lint: [bin("oxlint"), "--type-aware", "--deny-warnings"],
   types: [bin("tsc")],
-  unit: [process.execPath, join(root, "tools/test.ts"), "unit", "--test-reporter=dot"],
+  unit: [process.execPath, join(root, "tools/test.ts"), "pure", "--test-reporter=dot"],
 };
 
 interface Outcome {
@@ -33,7 +33,14 @@ function run(name: string, [command, ...args]: [string, ...string[]]): Promise<O
   });
 }
 
-const outcomes = await Promise.all(Object.entries(steps).map(([name, step]) => run(name, step)));
+const named = process.argv.slice(2);
+const unknown = named.find((name) => !Object.hasOwn(steps, name));
+if (unknown !== undefined) {
+  process.stderr.write(`no step "${unknown}"; one of: ${Object.keys(steps).join(", ")}\n`);
+  process.exit(2);
+}
+const chosen = Object.entries(steps).filter(([name]) => named.length === 0 || named.includes(name));
+const outcomes = await Promise.all(chosen.map(([name, step]) => run(name, step)));
 for (const { name, ok, output, seconds } of outcomes) {
   if (!ok) process.stdout.write(`--- ${name}\n${output}\n`);
   process.stdout.write(`${ok ? "ok  " : "FAIL"} ${name.padEnd(7)} ${seconds.toFixed(1)} s\n`);

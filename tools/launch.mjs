@@ -51,7 +51,17 @@ const cluster = {
 
 const verbs = {
   demo: { programs: lab, build: true, run: ["src/cli/main.ts", "demo"], takesPaths: true },
-  test: { programs: testing, build: true, run: ["tools/test.ts", "all"] },
+  // Tests of the quick suite skip if a program is missing. Files that are named may be of any layer.
+  test: {
+    programs: process.argv.slice(3).some((word) => !word.startsWith("-"))
+      ? testing
+      : { ...lab, git: "git" },
+    worksWithout: true,
+    build: true,
+    run: ["tools/test.ts", "quick"],
+  },
+  "test:rest": { programs: testing, build: true, run: ["tools/test.ts", "rest"] },
+  "test:all": { programs: testing, build: true, run: ["tools/test.ts", "all"] },
   "test:kube": { programs: testing, build: true, run: ["tools/test.ts", "kube"] },
   "test:cluster": {
     programs: cluster,
@@ -99,7 +109,10 @@ function main(verb, args) {
   if (unready !== undefined) fail(unready);
   const node = findRuntime();
   const missing = installPrograms(plan.programs);
-  if (missing !== undefined) fail(missing);
+  if (missing !== undefined) {
+    if (!plan.worksWithout) fail(missing);
+    process.stderr.write(`metallb-ts: ${missing}\n`);
+  }
   const [script, ...words] = plan.run ?? [];
   if (script) handOver(node, [join(root, script), ...words, ...args], { cwd: folderOf(verb) });
 }

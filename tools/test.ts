@@ -1,54 +1,66 @@
 /**
- * Runs a suite with Node's own runner. `all` has every test file, `unit` those beside pure code and the tidy test,
- * `kube` those that need a real kube-apiserver, `ipvs` the one with emulated machines, `cluster` the release on real
- * nodes.
+ * Runs a suite with Node's own runner: `node tools/test.ts SUITE [FILE...] [FLAG of the runner...]`. Files that are
+ * named replace those of the suite.
  */
 import { spawnSync } from "node:child_process";
-import { globSync } from "node:fs";
+import { globSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { availableParallelism, tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { pureTests } from "./pure-tests.ts";
 import { clusterComponents, realkubeBinaries } from "./realkube/index.ts";
 import type { Component } from "./realkube/versions.ts";
+import type { TestCounts } from "./test-counts.ts";
+import { filesOf, type LayerName, layers } from "./test-layers.ts";
 
 const root = dirname(import.meta.dirname);
 
-interface Suite {
-  files: string[];
-  env: Record<string, string>;
-  /** Real programs that are built first if they are missing. */
-  builds?: readonly Component[];
+/** The files of one start of the runner. */
+interface Run {
+  readonly files: readonly string[];
+  readonly concurrency: number;
 }
 
-// The runner starts files in the order of their paths, so this one, which takes long, is the first.
-const allPureTests = join(root, "tools/run-pure-tests.ts");
+interface Suite {
+  readonly runs: readonly Run[];
+  readonly env?: Readonly<Record<string, string>>;
+  /** Real programs that are built first if they are missing. */
+  readonly builds?: readonly Component[];
+  /** The layers that it leaves to `npm run test:all`. */
+  readonly leaves?: readonly LayerName[];
+}
 
-const suites: Record<string, Suite> = {
-  all: {
-    files: [
-      allPureTests,
-      ...globSync("{src,sandbox,test}/**/*.test.ts", {
-        cwd: root,
-        exclude: [...pureTests(), "test/cluster/**", "test/ipvs/**"],
-      }),
-    ],
-    env: {},
-  },
-  unit: { files: [allPureTests], env: {} },
-  kube: {
-    files: globSync(["test/kube-api/**/*.test.ts", "test/kube/**/*.test.ts"], { cwd: root }),
+function together(...names: LayerName[]): Run {
+  const perCore = Math.max(...names.map((name) => layers[name].filesPerCore));
+  return {
+    // The runner starts files in the order of their paths, so the pure tests, which take long, come first.
+    files: names.flatMap((name) =>
+      name === "pure" ? join(root, "tools/run-pure-tests.ts") : filesOf(name),
+    ),
+    // Each file starts programs and servers, so memory limits their number too.
+    concurrency: Math.max(1, perCore * Math.min(availableParallelism(), 4)),
+  };
+}
+
+const matching = (...patterns: string[]): Run => ({
+  files: globSync(patterns, { cwd: root }),
+  concurrency: 2,
+});
+
+const suites: Readonly<Record<string, () => Suite>> = {
+  pure: () => ({ runs: [together("pure")] }),
+  quick: () => ({ runs: [together("pure", "loopback", "smoke")], leaves: ["integration"] }),
+  rest: () => ({ runs: [together("integration")] }),
+  all: () => ({ runs: [together("pure", "loopback", "smoke", "integration")] }),
+  kube: () => ({
+    runs: [matching("test/kube-api/**/*.test.ts", "test/kube/**/*.test.ts")],
     env: { KUBE_API_UNDER_TEST: "real", REALKUBE_BUILD: "1", REQUIRE_REALKUBE: "1" },
     builds: ["etcd", "kube-apiserver"],
-  },
-  cluster: {
-    files: globSync("test/cluster/*.test.ts", { cwd: root }),
-    env: {},
-    builds: clusterComponents,
-  },
-  ipvs: { files: ["test/ipvs/kube-proxy.test.ts"], env: {}, builds: ["kube-proxy"] },
+  }),
+  cluster: () => ({ runs: [matching("test/cluster/*.test.ts")], builds: clusterComponents }),
+  ipvs: () => ({ runs: [matching("test/ipvs/kube-proxy.test.ts")], builds: ["kube-proxy"] }),
 };
 
-const [name = "all", ...rest] = process.argv.slice(2);
-const suite = suites[name];
+const [name = "quick", ...words] = process.argv.slice(2);
+const suite = suites[name]?.();
 if (suite === undefined) {
   process.stderr.write(`no suite "${name}"; one of: ${Object.keys(suites).join(", ")}\n`);
   process.exit(2);
@@ -57,30 +69,81 @@ if (suite.builds !== undefined) {
   // Built once here, because otherwise each test file would build them at the same time.
   await realkubeBinaries({ components: [...suite.builds], build: true });
 }
-const named = rest.filter((word) => !word.startsWith("-"));
-const flags = rest.filter((word) => word.startsWith("-"));
-const result = spawnSync(
-  process.execPath,
-  [
-    "--disable-warning=ExperimentalWarning",
-    "--test",
-    ...(flags.some((flag) => flag.startsWith("--test-reporter")) ? [] : ["--test-reporter=spec"]),
-    "--test-concurrency=2",
-    // A test that hangs fails after this time, so that it does not block the whole run.
-    "--test-timeout=900000",
-    ...flags,
-    ...(named.length > 0 ? named : suite.files),
-  ],
-  {
-    cwd: root,
-    stdio: "inherit",
-    env: {
-      NODE_NO_WARNINGS: "1",
-      // Most processes of a run load the same modules, so the compiled code is cached for all of them.
-      NODE_COMPILE_CACHE: join(root, ".cache/compiled"),
-      ...process.env,
-      ...suite.env,
+const named = words.filter((word) => !word.startsWith("-"));
+const flags = words.filter((word) => word.startsWith("-"));
+const results = (named.length > 0 ? [{ files: named, concurrency: 2 }] : suite.runs).map(start);
+// Another reporter's output may be read by a program.
+if (!flags.some(isReporter))
+  process.stdout.write(summary(named.length > 0 ? [] : (suite.leaves ?? [])));
+process.exit(results.every(({ status }) => status === 0) ? 0 : 1);
+
+function isReporter(flag: string): boolean {
+  return flag.startsWith("--test-reporter");
+}
+
+function start({ files, concurrency }: Run): { status: number | null; counts?: TestCounts } {
+  const folder = mkdtempSync(join(tmpdir(), "metallb-tests-"));
+  const countsFile = join(folder, "counts.json");
+  const reporters = [
+    "--test-reporter=spec",
+    "--test-reporter-destination=stdout",
+    `--test-reporter=${join(root, "tools/test-counts.ts")}`,
+    `--test-reporter-destination=${countsFile}`,
+  ];
+  const { status } = spawnSync(
+    process.execPath,
+    [
+      "--disable-warning=ExperimentalWarning",
+      "--test",
+      ...(flags.some(isReporter) ? [] : reporters),
+      `--test-concurrency=${concurrency}`,
+      // A test that hangs fails after this time, so that it does not block the whole run.
+      "--test-timeout=900000",
+      ...flags,
+      ...files,
+    ],
+    {
+      cwd: root,
+      stdio: "inherit",
+      env: {
+        NODE_NO_WARNINGS: "1",
+        // Most processes of a run load the same modules, so the compiled code is cached for all of them.
+        NODE_COMPILE_CACHE: join(root, ".cache/compiled"),
+        ...process.env,
+        ...suite?.env,
+      },
     },
-  },
-);
-process.exit(result.status ?? 1);
+  );
+  try {
+    return { status, counts: JSON.parse(readFileSync(countsFile, "utf8")) as TestCounts };
+  } catch {
+    return { status };
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+}
+
+function summary(left: readonly LayerName[]): string {
+  // A runner that ended before its counts has failed.
+  const all = results.map(
+    ({ counts }) => counts ?? { passed: 0, failed: 1, skipped: 0, slowest: [] },
+  );
+  const sum = (kind: "passed" | "failed" | "skipped"): number =>
+    all.reduce((total, counts) => total + counts[kind], 0);
+  const slowest = all
+    .flatMap((counts) => counts.slowest)
+    .filter(({ seconds }) => seconds >= 10)
+    .sort((a, b) => b.seconds - a.seconds)
+    .slice(0, 5)
+    .map(({ file, seconds }) => `${file} (${seconds} s)`);
+  return [
+    "",
+    ...(slowest.length > 1 ? [`Slowest: ${slowest.join(", ")}`] : []),
+    ...left.map(
+      (layer) =>
+        `Left to \`npm run test:all\`: ${filesOf(layer).length} files with ${layers[layer].about}.`,
+    ),
+    ...(sum("skipped") > 0 ? [`${sum("skipped")} skipped, each with its reason above.`] : []),
+    `${sum("passed")} passed, ${sum("failed")} failed\n`,
+  ].join("\n");
+}

@@ -1,0 +1,58 @@
+/** Which test files run together. Each file is in one layer: the first that names it. */
+import { globSync } from "node:fs";
+import { dirname } from "node:path";
+import { pureFolders } from "./folders.ts";
+
+const root = dirname(import.meta.dirname);
+
+interface Layer {
+  /** What its tests need or cover, in the words of the runner's messages. */
+  readonly about: string;
+  readonly files: readonly string[];
+  readonly except?: readonly string[];
+  /** Files that run at the same time. Most tests beyond the pure ones wait more than they compute. */
+  readonly filesPerCore: number;
+}
+
+export const layers = {
+  pure: {
+    about: "pure code and the rules of the repository",
+    files: [
+      ...pureFolders.map((folder) => `${folder}/**/*.test.ts`),
+      "test/{layout,links,rules,tidy}.test.ts",
+    ],
+    filesPerCore: 1,
+  },
+  loopback: {
+    about: "programs on loopback and with the embedded API server",
+    files: ["{src,sandbox,tools}/**/*.test.ts", "test/*.test.ts", "test/support/**/*.test.ts"],
+    filesPerCore: 2,
+  },
+  smoke: {
+    about: "each protocol once on real frames",
+    files: [],
+    filesPerCore: 2,
+  },
+  integration: {
+    about:
+      "real routers, gossip peers and kernels, API faults, simulations, the chart and packages",
+    files: ["test/**/*.test.ts"],
+    except: ["test/{cluster,ipvs}/**"],
+    filesPerCore: 2,
+  },
+} satisfies Record<string, Layer>;
+
+export type LayerName = keyof typeof layers;
+
+/** The paths of a layer's files from the root, sorted. */
+export function filesOf(name: LayerName): string[] {
+  const taken = new Set<string>();
+  for (const [each, { files, except = [] }] of Object.entries<Layer>(layers)) {
+    const own = globSync([...files], { cwd: root, exclude: except }).filter(
+      (file) => !taken.has(file),
+    );
+    if (each === name) return own.sort();
+    for (const file of own) taken.add(file);
+  }
+  return [];
+}
