@@ -1,5 +1,6 @@
 /** Small things that every layer may use. */
 export { concatBytes } from "./bytes.ts";
+export { durationFix, goDuration, parseDuration, parseDurationSeconds } from "./duration.ts";
 export { defaultHolds, type Holds } from "./holds.ts";
 export {
   clone,

@@ -1,6 +1,6 @@
 /** The speaker's command line: v0.9.5's flags, those to run outside a pod, and v0.16's (LC-40, LC-41, INS-3). */
 
-import { durationFix, goDuration, parseDuration } from "../model/config/index.ts";
+import { durationFix, goDuration, parseDuration } from "../base/index.ts";
 import { clusterFlags } from "../platform/kube/index.ts";
 import {
   type FlagResult,

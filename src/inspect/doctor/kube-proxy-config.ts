@@ -1,7 +1,6 @@
 /** The settings of kube-proxy that matter here: who answers ARP, and how soon rules follow the endpoints. */
 import { isMap, isScalar, parseDocument, type Document, type Pair, type YAMLMap } from "yaml";
-import { isSameJson, isRecord, type Json } from "../../base/index.ts";
-import { parseDuration } from "../../model/config/index.ts";
+import { isSameJson, isRecord, type Json, parseDuration } from "../../base/index.ts";
 
 export interface KubeProxyConfig {
   /** As written. Empty: kube-proxy chooses, which is iptables on Linux. */

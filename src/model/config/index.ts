@@ -42,8 +42,6 @@ export {
 export { limitAnnotation, limitOf } from "./annotations/namespace-limits.ts";
 export { reservedAnnotation } from "./annotations/reservations.ts";
 export { formatCommunity } from "./configmap/communities.ts";
-export { goDuration } from "./go-duration.ts";
-export { durationFix, parseDuration, parseDurationSeconds } from "./duration.ts";
 export { matchesAnySelector } from "./selector.ts";
 export {
   findStrandedAddress,

@@ -39,6 +39,34 @@ describe("CEL rules", () => {
     ]);
   });
 
+  it("that cannot be evaluated give the reason in the words of the API server", () => {
+    const reasonOf = (rule: string): string | undefined => {
+      const schema = { "x-kubernetes-validations": [{ rule, message: "m" }] };
+      return celErrors(self, schema, "spec")[0]?.message;
+    };
+    const because = (reason: string) => `Invalid value: "object": ${reason} evaluating rule: m`;
+    assert.equal(reasonOf("self.note == 'x'"), because("no such key: note"));
+    assert.equal(reasonOf("self.size / 0 == 1"), because("division by zero"));
+    assert.equal(
+      reasonOf("duration('s') == duration('0s')"),
+      because("type conversion error from 'string' to 'google.protobuf.Duration'"),
+    );
+  });
+
+  it("read durations as Go does", () => {
+    assert.ok(holds("duration('0') == duration('0s') && duration('1μs') == duration('1us')"));
+    assert.ok(!holds("duration('0').getSeconds() >= 1"));
+  });
+
+  it("take a whole number for a double if the schema says so", () => {
+    const rules = [{ rule: "self / 2.0 == 1.5" }];
+    assert.deepEqual(celErrors(3, { type: "number", "x-kubernetes-validations": rules }, "n"), []);
+  });
+
+  it("with a function that only Kubernetes has check nothing", () => {
+    assert.ok(holds("isIP(self.name)") && holds("self.tags.isSorted() && false"));
+  });
+
   it("beyond this part of CEL check nothing", () => {
     assert.ok(holds("self.when < timestamp('2026-01-01T00:00:00Z') ~~"));
   });

@@ -1,7 +1,7 @@
 /** x-kubernetes-validations: rules in CEL that a value of a custom resource must satisfy. */
 import { isRecord, type Json } from "../../base/index.ts";
 import { fieldError, unless, type Cause } from "./field-error.ts";
-import { parseCel, type Cel } from "./cel.ts";
+import { compileRule } from "./cel.ts";
 import { fieldSchema, type Schema } from "./schema.ts";
 import { jsonType } from "./value-type.ts";
 
@@ -40,14 +40,12 @@ export function hasRules(schema: Schema): boolean {
 function ownErrors(value: Json, schema: Schema, path: string, old?: Json): Cause[] {
   const rules = schema["x-kubernetes-validations"] ?? [];
   return rules.flatMap(({ rule, message }) => {
-    const node = parsed(rule);
+    const holds = compileRule(rule);
     const isTransition = /\boldSelf\b/.test(rule);
-    if (!node || (isTransition && old === undefined)) return [];
-    const scope = new Map([["self", value]]);
-    if (old !== undefined) scope.set("oldSelf", old);
+    if (!holds || (isTransition && old === undefined)) return [];
     const why = message ?? `failed rule: ${rule}`;
     try {
-      return unless(node(scope) === true, fieldError.invalid(path, shown(value), why));
+      return unless(holds(value, old, schema), fieldError.invalid(path, shown(value), why));
     } catch (error) {
       // A rule that cannot be evaluated counts as broken. The real server does the same, and then shows only the type.
       const failure = `${(error as Error).message} evaluating rule: ${why}`;
@@ -60,22 +58,4 @@ function ownErrors(value: Json, schema: Schema, path: string, old?: Json): Cause
 function shown(value: Json): Json {
   if (Array.isArray(value)) return "array";
   return isRecord(value) ? "object" : value;
-}
-
-const known = new Map<string, Cel | undefined>();
-
-/**
- * The syntax tree of a rule. Undefined for rules outside the supported part of CEL, which are not checked
- * (docs/embedded-server.md).
- */
-function parsed(rule: string): Cel | undefined {
-  if (known.has(rule)) return known.get(rule);
-  let node: Cel | undefined;
-  try {
-    node = parseCel(rule);
-  } catch {
-    node = undefined;
-  }
-  known.set(rule, node);
-  return node;
 }

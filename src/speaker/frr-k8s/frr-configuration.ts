@@ -1,6 +1,6 @@
 /** Builds the FRRConfiguration of one node for frr-k8s (FRK-1 to FRK-9). */
-import { compareText } from "../../base/index.ts";
-import { type BfdProfile, goDuration, type Peer } from "../../model/config/index.ts";
+import { compareText, goDuration } from "../../base/index.ts";
+import type { BfdProfile, Peer } from "../../model/config/index.ts";
 import type { BgpPath } from "../../announce/routes/index.ts";
 import { formatAddress, formatPrefix } from "../../protocols/ip/index.ts";
 import type { KubeObject } from "../../model/kube/index.ts";

@@ -4,7 +4,7 @@ import {
   type ProxiedInterface,
   proxiedInterfaces,
 } from "../../announce/announcing/index.ts";
-import { goDuration } from "../../model/config/index.ts";
+import { goDuration } from "../../base/index.ts";
 import { type Node, nodeReference } from "../../model/kube/index.ts";
 import {
   type AnsweringAbility,

@@ -1,6 +1,6 @@
 /** The file that sets memberlist's timings: ConfigMap metallb-memberlist-config, mounted (ML-131). */
 
-import { parseDuration } from "../../model/config/index.ts";
+import { parseDuration } from "../../base/index.ts";
 import type { Timings } from "../../protocols/memberlist/index.ts";
 import { readMountedFile } from "../mounted-file.ts";
 

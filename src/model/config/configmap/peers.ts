@@ -1,9 +1,9 @@
 /** The BGP peers of a ConfigMap (LC-4, LC-5, LC-35). */
+import { durationFix, parseDurationSeconds } from "../../../base/index.ts";
 import { parseAddress, type IpAddress } from "../../../protocols/ip/index.ts";
 import type { BfdProfile, Peer } from "../config.ts";
 import type { ConfigErrorCode, Faults } from "../config-error.ts";
 import { addressFix } from "../intended-addresses.ts";
-import { durationFix, parseDurationSeconds } from "../duration.ts";
 import { compileNodeSelector, nodeSelectorShape } from "./node-selector.ts";
 import { holdTimeFix, maxHoldSeconds, passwordFix, passwordProblem } from "../peer-limits.ts";
 import {

@@ -2,8 +2,8 @@
  * Refuses what native BGP cannot do (CFG-27, CFG-28, CFG-29). MetalLB's native BGP can do less than that of metallb-ts. With
  * the type `metallb-native` its limits apply, so that a return to MetalLB stays possible.
  */
+import { parseDuration } from "../../../base/index.ts";
 import type { BGPPeer } from "../../kube/index.ts";
-import { parseDuration } from "../duration.ts";
 import { nameOf, ObjectReport, FindingList } from "../finding-list.ts";
 import type { Finding } from "../finding.ts";
 import { LabelIndex } from "../label-index.ts";

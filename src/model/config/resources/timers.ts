@@ -1,5 +1,5 @@
 /** The hold time and the keepalive time of a BGPPeer (CFG-21). */
-import { durationFix, parseDuration } from "../duration.ts";
+import { durationFix, parseDuration } from "../../../base/index.ts";
 import { holdTimeFix, maxHoldSeconds } from "../peer-limits.ts";
 import type { Fields } from "./fields.ts";
 

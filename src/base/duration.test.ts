@@ -1,8 +1,8 @@
 /** Go's duration notation. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import * as fc from "fast-check";
 import { durationFix, parseDuration, parseDurationSeconds } from "./duration.ts";
+import * as fc from "fast-check";
 
 const second = 1_000_000_000n;
 
