@@ -25,7 +25,7 @@ import {
   readArpIgnore,
   scanNetworkInterfaces,
 } from "../platform/linux/index.ts";
-import type { AnnouncementsPage } from "./reports/announcements-page.ts";
+import type { AnnouncementsPage } from "../model/speaker-api/announcements.ts";
 import type { AbsenceTimes, ClaimChanges } from "../protocols/ring/index.ts";
 import { openPages, retryWhileUnready, readOwnPod, clientMetrics } from "../daemon/index.ts";
 import { serviceBgpStatuses, serviceL2Statuses } from "../model/status/index.ts";
@@ -66,7 +66,7 @@ import { nodePage, type NodePageSources } from "./reports/node-page.ts";
 import { NodePageConfig } from "./reports/node-page-config.ts";
 import { unavailableFeatures } from "./reports/unavailable-features.ts";
 import { UnannouncedWatch } from "./reports/unannounced-watch.ts";
-import { speakerStatus } from "./reports/speaker-status.ts";
+import { speakerStatus } from "./layer2/layer2-status.ts";
 import { readTimingsFile } from "./ring/timings-file.ts";
 import { WireProgram } from "./wire-checks/wire-program.ts";
 import { wireMetrics } from "./wire-checks/metrics.ts";

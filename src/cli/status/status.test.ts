@@ -3,7 +3,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { afterEach, describe, it } from "node:test";
 import { parseAddress } from "../../protocols/ip/index.ts";
-import { speakerStatus } from "../../speaker/reports/speaker-status.ts";
+import { speakerStatus } from "../../speaker/layer2/layer2-status.ts";
 import { FakeKernel, FakeNode, link } from "../../../test/support/fake-announcer-sockets.ts";
 import { runStatus } from "./status.ts";
 

@@ -17,7 +17,7 @@ export {
   type ReportedConfig,
   type ReportedPool,
   type UnavailableFeature,
-} from "./node-page.ts";
+} from "../../model/speaker-api/node.ts";
 export {
   type ClusterFacts,
   listed,

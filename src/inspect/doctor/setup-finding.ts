@@ -4,7 +4,7 @@ import type { Config } from "../../model/config/index.ts";
 import type { KubeObject } from "../../model/kube/index.ts";
 import type { ClusterView } from "../plan/index.ts";
 import type { Distribution } from "./distribution.ts";
-import type { NodePage } from "./node-page.ts";
+import type { NodePage } from "../../model/speaker-api/node.ts";
 import type { Workload } from "./workload.ts";
 
 export interface SetupFinding {

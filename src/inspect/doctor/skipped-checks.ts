@@ -1,5 +1,5 @@
 /** Which checks are not made if a part of the setup cannot be read. */
-import type { NodePage } from "./node-page.ts";
+import type { NodePage } from "../../model/speaker-api/node.ts";
 
 export interface SkippedChecks {
   /** What was not read, such as `Node n3`. */

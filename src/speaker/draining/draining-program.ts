@@ -29,7 +29,7 @@ import {
 import { type Logger, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
 import { type ClusterServices, tableName } from "../cluster-services.ts";
 import type { SpeakerObserver } from "../speaker-observer.ts";
-import type { DrainingPage, ForwardingObstacle, OpenAddress } from "./draining-page.ts";
+import type { DrainingPage, ForwardingObstacle, OpenAddress } from "../../model/speaker-api/draining.ts";
 import {
   type DrainingNode,
   drainingNode,

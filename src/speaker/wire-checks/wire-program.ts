@@ -45,7 +45,7 @@ import { SetupConflicts } from "./setup-conflicts.ts";
 import type { ProtocolCommand } from "../../announce/announcing/index.ts";
 import { watchedRanges } from "./watched-ranges.ts";
 import type { ProxyResponder } from "../layer2/proxy-responder.ts";
-import type { OwnerCheck } from "../reports/announcements-page.ts";
+import type { OwnerCheck } from "../../model/speaker-api/announcements.ts";
 import { portChecksOff, WireConditions } from "./wire-conditions.ts";
 import { WireReports } from "./wire-reports.ts";
 import { WireSockets, type WireSocketsOptions } from "./wire-sockets.ts";

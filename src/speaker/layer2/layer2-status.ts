@@ -1,7 +1,7 @@
 /** The page `/status` of a speaker: what it currently does on the LAN, for `metallb status`. */
 
-import { countsByAddress } from "../layer2/layer2-counts.ts";
-import type { Layer2Announcer } from "../layer2/layer2-announcer.ts";
+import { countsByAddress } from "./layer2-counts.ts";
+import type { Layer2Announcer } from "./layer2-announcer.ts";
 
 type Announcing = Pick<
   Layer2Announcer,

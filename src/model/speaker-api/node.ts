@@ -1,5 +1,5 @@
 /** The page `/node` of a speaker: the setup of its node, and which other speakers it reaches. */
-import type { Generation } from "../../model/config/index.ts";
+import type { Generation } from "../config/index.ts";
 import type { NodeNetwork } from "../../protocols/layer2/index.ts";
 
 export interface NodePage {
