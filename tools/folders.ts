@@ -21,7 +21,7 @@ export const folders: Readonly<Record<string, Folder>> = {
   "src/platform": { hasModules: true, imports: below },
   "src/daemon": { imports: [...below, "platform"] },
   "src/controller": { imports: [...below, "ipam", "platform", "daemon"] },
-  "src/speaker": { imports: [...below, "announce", "inspect", "platform", "daemon"] },
+  "src/speaker": { imports: [...below, "announce", "platform", "daemon"] },
   "src/cli": {
     imports: [
       ...below,

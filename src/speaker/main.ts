@@ -4,11 +4,15 @@
  */
 
 import { BgpProtocol, Layer2Protocol } from "../announce/announcing/index.ts";
-import type { NodePage } from "../inspect/doctor/index.ts";
+import type {
+  BgpResponse,
+  NodeResponse,
+  SpeakerEndpoints,
+  StatusResponse,
+} from "../model/speaker-api/index.ts";
 import type { KubeObject } from "../model/kube/index.ts";
 import { strictArpAdvice } from "../protocols/layer2/index.ts";
 import { EventRecorder, type KubeClient, openCluster } from "../platform/kube/index.ts";
-import type { JsonPages } from "../platform/http/index.ts";
 import {
   type Logger,
   modernFlags,
@@ -25,7 +29,6 @@ import {
   readArpIgnore,
   scanNetworkInterfaces,
 } from "../platform/linux/index.ts";
-import type { AnnouncementsPage } from "../model/speaker-api/announcements.ts";
 import type { AbsenceTimes, ClaimChanges } from "../protocols/ring/index.ts";
 import { openPages, retryWhileUnready, readOwnPod, clientMetrics } from "../daemon/index.ts";
 import { serviceBgpStatuses, serviceL2Statuses } from "../model/status/index.ts";
@@ -66,7 +69,7 @@ import { nodePage, type NodePageSources } from "./reports/node-page.ts";
 import { NodePageConfig } from "./reports/node-page-config.ts";
 import { unavailableFeatures } from "./reports/unavailable-features.ts";
 import { UnannouncedWatch } from "./reports/unannounced-watch.ts";
-import { speakerStatus } from "./layer2/layer2-status.ts";
+import { layer2Status } from "./layer2/layer2-status.ts";
 import { readTimingsFile } from "./ring/timings-file.ts";
 import { WireProgram } from "./wire-checks/wire-program.ts";
 import { wireMetrics } from "./wire-checks/metrics.ts";
@@ -261,7 +264,7 @@ interface PageSources {
   readonly wire: WireProgram | undefined;
   readonly ports: PortProgram | undefined;
   readonly ring: RingProgram | ReturnType<typeof gossipSettings>;
-  readonly node: () => Promise<NodePage>;
+  readonly node: () => Promise<NodeResponse>;
   readonly draining: DrainingProgram;
   readonly config: NodePageConfig;
 }
@@ -270,11 +273,11 @@ interface PageSources {
 function pagesAbout(
   { flags }: SpeakerStart,
   { program, announcer, bgp, wire, ports, ring, node, draining, config }: PageSources,
-): JsonPages {
+): SpeakerEndpoints {
   const wirePage = () => wire?.show() ?? { off: "--wire-check is false" };
   return {
     "/node": node,
-    "/announcements": (): AnnouncementsPage => ({
+    "/announcements": () => ({
       self: flags["node-name"],
       services: program.announcedServices(),
       ...(wire && { checks: wire.ownerChecks() }),
@@ -282,20 +285,17 @@ function pagesAbout(
     "/draining": () => draining.show(),
     "/bgp": () => ({ self: flags["node-name"], ...bgp.showRoutes() }),
     "/wire": wirePage,
-    "/status": () => {
-      const advice = strictArpAdvice(scanNetworkInterfaces(), readArpIgnore);
-      const status = speakerStatus(flags["node-name"], announcer, wirePage(), advice);
-      const { readiness } = program;
-      const state = { configuration: readiness.configuration, unready: readiness.whyUnready() };
-      const { evacuatedSince } = config;
-      return {
-        ...status,
-        ...state,
-        evacuatedSince,
-        ...(ports && { ports: ports.show() }),
-        ...bgp.show(),
-      };
-    },
+    "/status": () => ({
+      self: flags["node-name"],
+      advice: strictArpAdvice(scanNetworkInterfaces(), readArpIgnore),
+      layer2: layer2Status(announcer),
+      wire: wirePage(),
+      configuration: program.readiness.configuration,
+      unready: program.readiness.whyUnready(),
+      evacuatedSince: config.evacuatedSince,
+      ...(ports && { ports: ports.show() }),
+      ...bgp.show(),
+    }),
     "/members": () =>
       ring instanceof RingProgram ? ring.members() : { off: "off" in ring ? ring.off : "" },
   };
@@ -308,7 +308,7 @@ interface NodePageParts extends Omit<NodePageSources, "nodeName" | "checkReach">
 function openNodePage(
   { flags }: SpeakerStart,
   { ring, ...sources }: NodePageParts,
-): () => Promise<NodePage> {
+): () => Promise<NodeResponse> {
   const nodeName = flags["node-name"];
   const checkReach = ring && (() => ring.checkReach());
   return nodePage({ ...sources, nodeName, checkReach });
@@ -472,10 +472,8 @@ function namesIn(flags: SpeakerFlags) {
 
 interface BgpSessions {
   readonly edge: SessionsEdge;
-  /** Returns the part of the page `/status` about the sessions. */
-  readonly show: () => object;
-  /** Returns the page `/bgp`. */
-  readonly showRoutes: () => object;
+  readonly show: () => Partial<StatusResponse>;
+  readonly showRoutes: () => Omit<BgpResponse, "self">;
   readonly peersDown: (() => readonly string[]) | undefined;
 }
 

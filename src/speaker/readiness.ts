@@ -6,14 +6,7 @@ import {
   findingText,
   isError,
 } from "../model/config/index.ts";
-
-/** The part `configuration` of the page `/status`. */
-export interface ConfigurationStatus {
-  readonly state: "none" | "in-force" | "partly-refused" | "refused";
-  /** What the errors cost. */
-  readonly effect?: string;
-  readonly errors?: readonly string[];
-}
+import type { ConfigurationStatus } from "../model/speaker-api/index.ts";
 
 /** The log and `metallb lint` have the others. */
 const maxErrors = 10;

@@ -3,7 +3,7 @@
  * address probes, the check of dead nodes, connection draining. It has the methods for the changes that it needs.
  */
 import type { Config } from "../model/config/index.ts";
-import type { AddressMove } from "../announce/election/index.ts";
+import type { AddressMove } from "../model/speaker-api/index.ts";
 import type { MacAddress } from "../protocols/ip/index.ts";
 import type { Node } from "../model/kube/index.ts";
 import type { AnsweringAbility, InterfacePlan } from "../protocols/layer2/index.ts";

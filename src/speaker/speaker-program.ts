@@ -269,7 +269,7 @@ export class SpeakerProgram {
     this.#step({ kind: "continue" });
   }
 
-  #run(command: SpeakerCommand<unknown> | ProtocolCommand): void {
+  #run(command: Command): void {
     switch (command.kind) {
       case "announce":
         this.#announce(command);
@@ -287,17 +287,24 @@ export class SpeakerProgram {
       case "continue":
         this.#nextTurn ??= setImmediate(() => this.#continue());
         return;
+      default:
+        this.#passOn(command);
+    }
+  }
+
+  #passOn(
+    command: Exclude<Command, { kind: "announce" | "withdraw" | "passed-all" | "continue" }>,
+  ): void {
+    switch (command.kind) {
       case "moved":
-        this.#moved(command);
-        return;
+        return this.#moved(command);
       case "record-event":
       case "log":
       case "count-update":
       case "config-state":
-        this.#report(command);
-        return;
+        return this.#report(command);
       default:
-        this.#parts.onCommand(command);
+        return this.#parts.onCommand(command);
     }
   }
 
@@ -386,6 +393,7 @@ export class SpeakerProgram {
   }
 }
 
+type Command = SpeakerCommand<unknown> | ProtocolCommand;
 type ReportKind = "record-event" | "log" | "count-update" | "config-state";
 
 /** Moves within this time are reported together, outside of a pass over all Services. */

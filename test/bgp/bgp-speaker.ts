@@ -1,6 +1,6 @@
 /** The speaker's BGP sessions on the near end of a cable, told what to announce by the test. */
 import { fileURLToPath } from "node:url";
-import type { PeerStatus } from "../../src/speaker/bgp/bgp-edge.ts";
+import type { PeerStatus } from "../../src/model/speaker-api/index.ts";
 import type { BgpOrder, BgpReport } from "../support/bgp-edge-program.ts";
 import { type CabledNamespaces, LineProgram } from "../support/index.ts";
 

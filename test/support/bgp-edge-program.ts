@@ -10,8 +10,9 @@ import { planInterfaces } from "../../src/protocols/layer2/index.ts";
 import { createLogger } from "../../src/platform/process/index.ts";
 import { Metrics } from "../../src/platform/metrics/index.ts";
 import { scanNetworkInterfaces, watchNetworkInterfaces } from "../../src/platform/linux/index.ts";
-import { BgpEdge, type PeerStatus } from "../../src/speaker/bgp/bgp-edge.ts";
+import { BgpEdge } from "../../src/speaker/bgp/bgp-edge.ts";
 import { bgpMetrics } from "../../src/speaker/bgp/metrics.ts";
+import type { PeerStatus } from "../../src/model/speaker-api/index.ts";
 
 /** Of one Service; prefixes with their communities. */
 export interface BgpOrder {

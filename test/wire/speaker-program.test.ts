@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { after, afterEach, before, beforeEach, describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
 import { CabledNamespaces, LineProgram, whyNoNamespaces } from "../support/index.ts";
-import type { SpeakerView } from "../../src/cli/status/status-text.ts";
+import type { StatusResponse } from "../../src/model/speaker-api/index.ts";
 import { requireKernelPrograms } from "../support/kernel-rights.ts";
 
 const api = "http://127.0.0.1:16443";
@@ -188,7 +188,7 @@ const suite = (way: string) => () => {
     const command = [...node, cli, "status", "--url", `${metricsUrl}/status`, "-o", "json"];
     const { status, stdout } = wire.run("node", command);
     assert.equal(status, 0);
-    const [{ self, layer2 }] = JSON.parse(stdout) as [SpeakerView];
+    const [{ self, layer2 }] = JSON.parse(stdout) as [StatusResponse];
     assert.deepEqual([self, layer2?.way], ["n1", way]);
     assert.equal(layer2?.kernel?.heartbeat.holdsMs, way === "kernel" ? 3000 : undefined);
     for (const { interfaces, addresses, answers, answersInKernel } of layer2?.protocols ?? []) {

@@ -1,5 +1,4 @@
-/** The fields of the speaker's pages and of the JSON that verbs print. `members` and `status` print their pages. */
-import { globSync, readFileSync } from "node:fs";
+/** The fields of the speaker's responses and of the JSON that verbs print. `members` and `status` print responses. */
 import { join } from "node:path";
 import * as ast from "typescript/unstable/ast";
 import { API } from "typescript/unstable/sync";
@@ -33,21 +32,15 @@ export function jsonSurface(root: string): string[] {
         .flatMap((node) => fields.of(node.arguments[0]!, path))
         .map((line) => `output ${verb} ${line}`),
     );
-    const ofPages = filesWithPages(root)
-      .flatMap((file) => nodesOf(file, ast.isPropertyAssignment))
-      .flatMap(({ name, initializer }) => {
-        if (!ast.isStringLiteral(name) || !name.text.startsWith("/")) return [];
-        const page = `page ${name.text}`;
-        return [page, ...fields.of(initializer, "").map((line) => `${page} ${line}`)];
-      });
+    const ofPages = nodesOf(
+      "src/model/speaker-api/index.ts",
+      ast.isPropertySignatureDeclaration,
+    ).flatMap(({ name, type }) => {
+      const page = `page ${JSON.parse(name.getText())}`;
+      return [page, ...fields.of(type, "").map((line) => `${page} ${line}`)];
+    });
     return [...ofVerbs, ...ofPages];
   } finally {
     api.close();
   }
-}
-
-/** The speaker's pages are properties whose names are paths. */
-function filesWithPages(root: string): string[] {
-  const files = globSync("src/speaker/**/*.ts", { cwd: root, exclude: ["**/*.test.ts"] });
-  return files.filter((file) => /^\s*"\/\w+":/m.test(readFileSync(join(root, file), "utf8")));
 }

@@ -1,12 +1,8 @@
 /** Why the addresses of a Service moved from one node to another, for the event that this node writes. */
-import type {
-  AddressMove,
-  NodeObjection,
-  OwnerStanding,
-  ServiceObjection,
-} from "../election/index.ts";
+import type { NodeObjection, OwnerStanding, ServiceObjection } from "../election/index.ts";
 import { formatAddress, type IpAddress } from "../../protocols/ip/index.ts";
 import type { PassCause } from "./protocol.ts";
+import type { AddressMove } from "../../model/speaker-api/index.ts";
 
 export type Objection = NodeObjection | ServiceObjection;
 

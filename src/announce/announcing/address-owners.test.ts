@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { AddressMove, ServiceEndpoint } from "../election/index.ts";
+import type { ServiceEndpoint } from "../election/index.ts";
 import type { Config, Layer2Advertisement } from "../../model/config/index.ts";
 import type { Node, Service } from "../../model/kube/index.ts";
 import { compileConfigMap } from "../../model/config/index.ts";
@@ -8,6 +8,7 @@ import { parseAbility } from "../../protocols/layer2/index.ts";
 import { advertisement, configOf, poolOf } from "../../../test/support/layer2-config.ts";
 import { layer2Speaker, type Layer2SpeakerCommand } from "../../../test/support/layer2-speaker.ts";
 import type { SpeakerEvent } from "./speaker-messages.ts";
+import type { AddressMove } from "../../model/speaker-api/index.ts";
 
 const exclude = "node.kubernetes.io/exclude-from-external-load-balancers";
 const key = "shop/web";

@@ -2,7 +2,6 @@
 import { type Config, spreadsAddresses } from "../../model/config/index.ts";
 import {
   AddressClaims,
-  type AddressMove,
   type ElectionSubject,
   Electorate,
   type Layer2Candidate,
@@ -36,6 +35,7 @@ import type { SpeakerCommand, SpeakerEvent } from "./speaker-messages.ts";
 import type { AnnounceableService } from "./known-service.ts";
 import type { Layer2Command } from "./protocol-commands.ts";
 import type { ServiceAnnouncement } from "../../model/status/index.ts";
+import type { AddressMove } from "../../model/speaker-api/index.ts";
 
 export interface Layer2Options {
   readonly nodeName: string;

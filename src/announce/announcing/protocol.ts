@@ -3,7 +3,7 @@
  * have addresses that it may announce. For each of them a protocol decides whether this node announces it, or why not.
  */
 import type { Config } from "../../model/config/index.ts";
-import type { AddressMove } from "../election/index.ts";
+import type { AddressMove } from "../../model/speaker-api/index.ts";
 import type { EventNote } from "../../model/kube/index.ts";
 import type { ServiceAnnouncement } from "../../model/status/index.ts";
 import type { Announcement } from "./announcement-table.ts";

@@ -1,12 +1,13 @@
 /** Events and commands of the speaker's state machine. */
 
 import type { ConfigOutcome } from "../../model/config/index.ts";
-import type { AddressMove, ServiceEndpoint } from "../election/index.ts";
+import type { ServiceEndpoint } from "../election/index.ts";
 import type { AnsweringAbility } from "../../protocols/layer2/index.ts";
 import type { EventNote, Node, ObjectReference, Service } from "../../model/kube/index.ts";
 import type { ClaimChanges } from "../../protocols/ring/index.ts";
 import type { ServiceAnnouncement } from "../../model/status/index.ts";
 import type { Announcement } from "./announcement-table.ts";
+import type { AddressMove } from "../../model/speaker-api/index.ts";
 
 export type SpeakerEvent =
   | { readonly kind: "service"; readonly key: string; readonly service: Service | undefined }

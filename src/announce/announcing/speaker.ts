@@ -3,7 +3,7 @@
  * announce and withdraw. It knows Services and their addresses; protocols decide which of them this node announces.
  */
 import type { Config, HeldAddress } from "../../model/config/index.ts";
-import type { AddressMove, ServiceEndpoint } from "../election/index.ts";
+import type { ServiceEndpoint } from "../election/index.ts";
 import { formatAddress, type IpAddress, isSameAddress } from "../../protocols/ip/index.ts";
 import { type Announcement, AnnouncementTable } from "./announcement-table.ts";
 import { reportOutcome } from "./config-report.ts";
@@ -16,6 +16,7 @@ import {
 import type { AnnouncementDecision, Occasion, PassCause, Protocol, Review } from "./protocol.ts";
 import { nodeAssigned } from "./service-events.ts";
 import type { SpeakerCommand, SpeakerEvent } from "./speaker-messages.ts";
+import type { AddressMove } from "../../model/speaker-api/index.ts";
 
 export interface SpeakerOptions<Payload = unknown, Own = unknown> {
   readonly nodeName: string;

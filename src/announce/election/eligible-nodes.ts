@@ -47,3 +47,8 @@ export function isNotReady(node: Node): boolean {
   const ready = conditionStatus(node, "Ready");
   return ready === "False" || ready === "Unknown";
 }
+
+/** The time that `metallb evacuate` wrote. Undefined if the node is not evacuated. */
+export function evacuatedSince(node: Node | undefined): string | undefined {
+  return isEvacuated(node) ? node?.metadata.annotations?.[evacuationAnnotation] : undefined;
+}

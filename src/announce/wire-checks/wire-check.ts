@@ -86,10 +86,9 @@ export type WireCommand =
     };
 
 /** One check on the pages `/wire` and `/status`, whose field `strangers` has the answers of other machines. */
-export interface ShownCheck extends Omit<CheckResult, "otherAnswers"> {
+export interface ShownCheck extends CheckResult {
   readonly ip: string;
   readonly owners: readonly string[];
-  readonly strangers: readonly AddressAnswer[];
 }
 
 export class WireCheck {
@@ -143,9 +142,9 @@ export class WireCheck {
   }
 
   *show(): IterableIterator<ShownCheck> {
-    for (const [ip, { otherAnswers: strangers, ...result }] of this.#results) {
+    for (const [ip, result] of this.#results) {
       const owners = new Set(this.assignments.servicesWith(ip).map(({ owner }) => owner));
-      yield { ip, owners: [...owners], ...result, strangers };
+      yield { ip, owners: [...owners], ...result };
     }
   }
 

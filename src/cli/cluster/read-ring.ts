@@ -6,7 +6,7 @@ import { readFile } from "node:fs/promises";
 import { parseAbility } from "../../protocols/layer2/index.ts";
 import { fetchText } from "../../platform/http/index.ts";
 import type { PlanOptions } from "../../inspect/plan/index.ts";
-import type { MemberRow, RingView } from "../members/members-text.ts";
+import type { MembersResponse, MemberStatus } from "../../model/speaker-api/index.ts";
 import { findPlace, type GivenPlace } from "./find-namespace.ts";
 import { UnreadableError } from "../files/read-files.ts";
 import { listSpeakerPods } from "./speaker-pods.ts";
@@ -37,8 +37,8 @@ export async function readRing(
 
 /** `absent` nodes keep their addresses without a speaker, and so take part in elections (L2-230). */
 export function ringOf(
-  members: readonly MemberRow[],
-  absent: RingView["absent"] = [],
+  members: readonly MemberStatus[],
+  absent: MembersResponse["absent"] = [],
 ): NonNullable<PlanOptions["ring"]> {
   const kept = new Set(absent.map(({ name }) => name));
   const there = members.filter(
@@ -51,7 +51,7 @@ export function ringOf(
   };
 }
 
-function abilityIn({ name, says }: MemberRow): [string, ReturnType<typeof parseAbility>][] {
+function abilityIn({ name, says }: MemberStatus): [string, ReturnType<typeof parseAbility>][] {
   const text = says?.["l2"];
   return typeof text === "string" ? [[name, parseAbility(text)]] : [];
 }
@@ -98,11 +98,11 @@ async function readUrl(
 async function readView(
   source: string,
   askElsewhere: () => Promise<string | undefined>,
-): Promise<RingView> {
+): Promise<MembersResponse> {
   try {
     const isUrl = /^https?:\/\//.test(source);
     const text = isUrl ? await readUrl(source, askElsewhere) : await readFile(source, "utf8");
-    const views = pagesIn(text).map((view): RingView => view ?? {});
+    const views = pagesIn(text).map((view): MembersResponse => view ?? {});
     // Chooses the view with the most members, as the other speakers may be cut off.
     return views.reduce(
       (best, view) => (countAlive(view) > countAlive(best) ? view : best),
@@ -113,6 +113,6 @@ async function readView(
   }
 }
 
-function countAlive({ members }: RingView): number {
+function countAlive({ members }: MembersResponse): number {
   return Array.isArray(members) ? members.filter(({ state }) => state === "alive").length : 0;
 }

@@ -1,22 +1,9 @@
 /** Reads from the speakers what became of a Service's BGP routes: whether each router was sent the route, and took it. */
 import { askSpeakers } from "./ask-speakers.ts";
-import type { BgpSessionView } from "../status/bgp-status-text.ts";
+import type { BgpResponse } from "../../model/speaker-api/index.ts";
 import type { ClusterPlace } from "./read-cluster.ts";
 import { UnreadableError } from "../files/read-files.ts";
 import { pagesIn } from "./speaker-page.ts";
-
-/** The page `/bgp` of a speaker. `off`: it has no sessions itself. */
-interface BgpPage {
-  readonly self?: string;
-  readonly off?: string;
-  readonly sessions?: Readonly<Record<string, SessionWithRoutes>>;
-}
-
-interface SessionWithRoutes extends BgpSessionView {
-  readonly sent: readonly string[];
-  /** Those that the router sent back, as FRR does with routes that it took. */
-  readonly taken: readonly string[];
-}
 
 interface PlannedRoute {
   readonly node: string;
@@ -46,7 +33,7 @@ export async function readSessions(
 ): Promise<readonly RouteReport[]> {
   const node = [...new Set(routes.map((one) => one.node))].slice(0, maxNodes);
   if (node.length === 0) return [];
-  const pages = new Map<string, BgpPage | string>();
+  const pages = new Map<string, BgpResponse | string>();
   try {
     const { answers } = await askSpeakers("bgp", { ...place, urls: [], node }, env);
     for (const answer of answers) {
@@ -63,9 +50,9 @@ export async function readSessions(
   });
 }
 
-function pageIn(text: string): BgpPage | string {
+function pageIn(text: string): BgpResponse | string {
   try {
-    const [page] = pagesIn(text) as readonly (BgpPage | null)[];
+    const [page] = pagesIn(text) as readonly (BgpResponse | null)[];
     return page ?? "the page is not a speaker's";
   } catch {
     return "the speaker has no page about its routes, as in earlier versions";
@@ -81,7 +68,7 @@ function setOf(prefixes: readonly string[]): ReadonlySet<string> {
   return set;
 }
 
-function reportOf({ node, peer, prefix }: PlannedRoute, page: BgpPage | string): RouteReport {
+function reportOf({ node, peer, prefix }: PlannedRoute, page: BgpResponse | string): RouteReport {
   const route = { node, peer, prefix };
   const nothing = { forSeconds: null, isSent: false, isTaken: null };
   if (typeof page === "string") return { ...route, ...nothing, session: "unknown", reason: page };

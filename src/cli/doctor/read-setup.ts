@@ -2,7 +2,6 @@
 import { hostname } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
-  asNodePage,
   clusterFacts,
   type ClusterFacts,
   hasMetallb,
@@ -37,13 +36,13 @@ import { type ClusterPlace, readCluster, withCluster } from "../cluster/read-clu
 import { UnreadableError } from "../files/read-files.ts";
 import { readStatus } from "../status/read-status.ts";
 import { pageOfThisNode, pagesIn } from "../cluster/speaker-page.ts";
-import type { SpeakerView } from "../status/status-text.ts";
+import { asNodeResponse, type StatusResponse } from "../../model/speaker-api/index.ts";
 import { tryWebhooks } from "./try-webhooks.ts";
 
 export interface ReadSetup {
   readonly facts: SetupFacts;
   /** What `metallb status` shows. */
-  readonly statuses: readonly SpeakerView[];
+  readonly statuses: readonly StatusResponse[];
   readonly skipped: readonly SkippedChecks[];
 }
 
@@ -102,7 +101,7 @@ async function readStatuses(
   env: NodeJS.ProcessEnv,
   skipped: SkippedChecks[],
   mayWait = true,
-): Promise<readonly SpeakerView[]> {
+): Promise<readonly StatusResponse[]> {
   const missed: SkippedChecks[] = [];
   const asked = await orSkipped(missed, "status", () => askSpeakers("status", choice, env));
   const views = onePerNode(asked?.answers ?? []).flatMap((answer) => {
@@ -299,7 +298,7 @@ function nodeIn(
   if ("error" in answer) return skip(reasonOf(answer.error));
   const [sentMs, receivedMs] = answer.askedMs;
   try {
-    const page = pagesIn(answer.text).map(asNodePage)[0];
+    const page = pagesIn(answer.text).map(asNodeResponse)[0];
     if (page === undefined) return skip("its answer is not the page of a speaker");
     return [{ ...page, clockAheadMs: [page.clockMs - receivedMs, page.clockMs - sentMs] }];
   } catch (error) {

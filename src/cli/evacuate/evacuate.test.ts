@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { startMetallbCluster, type MetallbCluster } from "../../../test/support/index.ts";
-import type { OwnerCheck } from "../../speaker/index.ts";
+import type { OwnerCheck } from "../../model/speaker-api/index.ts";
 import { runEvacuate, runRestore } from "./evacuate.ts";
 import { announcementsIn } from "./evacuation-progress.ts";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { DrainingPage } from "../../speaker/index.ts";
+import type { DrainingResponse } from "../../model/speaker-api/index.ts";
 import {
   connectionRisks,
   risksText,
@@ -8,11 +8,11 @@ import {
   untilForwarding,
 } from "./evacuation-connections.ts";
 
-const page: DrainingPage = { self: "n2", isForwarding: true, neighbors: { 4: ["n1"], 6: [] } };
+const page: DrainingResponse = { self: "n2", isForwarding: true, neighbors: { 4: ["n1"], 6: [] } };
 const failure = { problem: "it may not", fix: "allow it" };
 
 describe("EVAC-7: the warnings about open connections", () => {
-  const textOf = (pages: Record<string, DrainingPage | string>, ...ips: string[]): string => {
+  const textOf = (pages: Record<string, DrainingResponse | string>, ...ips: string[]): string => {
     const to = Object.keys(pages);
     const moves = ips.map((address) => ({ service: "a/b", address, protocol: "bgp", to }) as const);
     return risksText(connectionRisks("n1", moves, new Map(Object.entries(pages))));
@@ -55,7 +55,7 @@ describe("the waits of an evacuation", () => {
     const idle = { ...page, isForwarding: false };
     const answers = [idle, page, idle];
     const read = async () =>
-      new Map<string, DrainingPage>([
+      new Map<string, DrainingResponse>([
         ["n2", answers.shift()!],
         ["n3", { ...idle, failure }],
       ]);

@@ -3,13 +3,13 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { shortened } from "../../model/kube/index.ts";
 import type { EvacuatedAddress } from "../../inspect/plan/index.ts";
 import { monotonicMs } from "../../platform/process/index.ts";
-import type { DrainingPage } from "../../speaker/index.ts";
+import type { DrainingResponse } from "../../model/speaker-api/index.ts";
 import { askForPages, type ClusterAccess } from "./evacuation-speakers.ts";
 import { UnreadableError } from "../files/read-files.ts";
 
 /** By node: its page, or why there is none. */
-export type DrainingPages = ReadonlyMap<string, DrainingPage | string>;
-export type OpenAddresses = NonNullable<DrainingPage["open"]>;
+export type DrainingPages = ReadonlyMap<string, DrainingResponse | string>;
+export type OpenAddresses = NonNullable<DrainingResponse["open"]>;
 
 /** Each request starts a program in a pod. The other speakers get the same news from the API server meanwhile. */
 const maxNodes = 16;
@@ -25,8 +25,8 @@ export async function readDraining(
 ): Promise<DrainingPages> {
   if (nodes.length === 0) return new Map();
   try {
-    const { pages, errors } = await askForPages<DrainingPage>("draining", nodes, cluster);
-    const pageOf = (node: string): DrainingPage | string => {
+    const { pages, errors } = await askForPages<DrainingResponse>("draining", nodes, cluster);
+    const pageOf = (node: string): DrainingResponse | string => {
       const page = pages.get(node);
       return page?.neighbors ? page : (errors.get(node) ?? "no metallb-ts speaker shows it");
     };
@@ -68,7 +68,7 @@ export function connectionRisks(
     }
     // With BGP the router of the node's own subnet picks one of its other nodes.
     const isNear = asked.some(({ page }) =>
-      (page as DrainingPage).neighbors[family].includes(node),
+      (page as DrainingResponse).neighbors[family].includes(node),
     );
     if (isNear || asked.length === 0) return [];
     const reason = `no node that takes over sees ${node} alive with an IPv${family} InternalIP in its own subnet`;
@@ -104,7 +104,7 @@ export async function untilForwarding(
 }
 
 interface ClosingWait {
-  readonly read: () => Promise<DrainingPage | string | undefined>;
+  readonly read: () => Promise<DrainingResponse | string | undefined>;
   /** The connections of these addresses may be broken, and then the node never sees their end. */
   readonly broken: ReadonlySet<string>;
   readonly onWait: (open: OpenAddresses) => void;

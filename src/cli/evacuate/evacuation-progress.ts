@@ -1,7 +1,7 @@
 /** Which nodes announce which Services now, as their speakers report it in the cluster. */
 import type { Condition, KubeObject } from "../../model/kube/index.ts";
 import { hasStatus, type KubeClient } from "../../platform/kube/index.ts";
-import type { AnnouncementsPage } from "../../speaker/index.ts";
+import type { AnnouncementsResponse } from "../../model/speaker-api/index.ts";
 
 export interface Announcements {
   /** Node -> Services, by layer 2 or BGP. */
@@ -18,7 +18,7 @@ const notAnnounced = (service: string): string => `no node announces ${service} 
 const notSeen = (service: string): string => `no speaker has seen the new owner of ${service} yet`;
 
 /** From the pages of the speakers. */
-export function announcementsIn(pages: readonly AnnouncementsPage[]): Announcements {
+export function announcementsIn(pages: readonly AnnouncementsResponse[]): Announcements {
   const byNode = new Map(pages.map(({ self, services }) => [self, new Set(services)]));
   const announced = new Set(pages.flatMap(({ services }) => services));
   // A speaker that has not noticed the move yet still has its result about the old owner.

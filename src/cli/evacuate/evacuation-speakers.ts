@@ -3,10 +3,9 @@
  * speakers follow such an evacuation, and with the ConfigMap of v0.9.5 they write no status objects.
  */
 import type { PlanOptions } from "../../inspect/plan/index.ts";
-import type { AnnouncementsPage } from "../../speaker/index.ts";
+import type { AnnouncementsResponse, MembersResponse } from "../../model/speaker-api/index.ts";
 import { askSpeakers } from "../cluster/ask-speakers.ts";
 import { type Announcements, announcementsIn } from "./evacuation-progress.ts";
-import type { RingView } from "../members/members-text.ts";
 import type { ClusterPlace } from "../cluster/read-cluster.ts";
 import { UnreadableError } from "../files/read-files.ts";
 import { ringOf } from "../cluster/read-ring.ts";
@@ -32,9 +31,10 @@ export async function askAboutEvacuation(
   node: string,
   cluster: Cluster,
 ): Promise<EvacuationSource> {
-  const { pages, errors } = await askForPages<AnnouncementsPage>("announcements", [], cluster);
+  const { pages, errors } = await askForPages<AnnouncementsResponse>("announcements", [], cluster);
   const asked = pages.has(node) ? node : [...pages.keys()][0];
-  const view = asked && (await askForPages<RingView>("members", [asked], cluster)).pages.get(asked);
+  const view =
+    asked && (await askForPages<MembersResponse>("members", [asked], cluster)).pages.get(asked);
   const otherWay = cluster.isLegacy
     ? `kubectl drain ${node} --ignore-daemonsets --delete-emptydir-data moves its layer 2 addresses together with the pods`
     : "remove --ignore-exclude-lb from the speakers";
@@ -57,7 +57,11 @@ export async function askAboutEvacuation(
   }
   refuseSilent(errors, ring);
   const read = async (): Promise<Announcements> => {
-    const now = await askForPages<AnnouncementsPage>("announcements", [...pages.keys()], cluster);
+    const now = await askForPages<AnnouncementsResponse>(
+      "announcements",
+      [...pages.keys()],
+      cluster,
+    );
     // A speaker that does not answer counts as announcing what it did before.
     for (const [name, page] of now.pages) pages.set(name, page);
     return announcementsIn([...pages.values()]);

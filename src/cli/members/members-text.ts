@@ -1,47 +1,13 @@
 /** The ring as text for people: a table of members, and recent events. */
-import { moveText, whyMoved, type AddressMove } from "../../announce/election/index.ts";
+import { moveText, whyMoved } from "../../announce/election/index.ts";
 import { andMore } from "../../base/index.ts";
 import { printable } from "../../model/kube/index.ts";
 import { textTable } from "../text-table.ts";
-
-export interface MemberRow {
-  readonly name: string;
-  readonly address: string;
-  readonly state: string;
-  readonly incarnation: number;
-  readonly sinceSeconds: number;
-  readonly isOurs: boolean;
-  /** The metadata that the member sends; `l2` has the interfaces on which it can answer, and their subnets. */
-  readonly says?: Readonly<Record<string, string>>;
-  readonly ackMs?: number;
-  readonly detector?: {
-    readonly heardMsAgo: number;
-    readonly silenceMs: number;
-    readonly shortestMs: number;
-    readonly lossPercent: number;
-  };
-}
-
-/** The contents of the speaker's page. */
-export interface RingView {
-  /** The reason why gossip is off. Then all other fields are absent. */
-  readonly off?: string;
-  readonly self?: string;
-  readonly encryption?: string;
-  readonly fastFailover?: boolean;
-  readonly beatMs?: number;
-  readonly watchedBy?: readonly string[];
-  readonly members?: readonly MemberRow[];
-  /** Nodes that keep their addresses while their speaker is away (L2-230). Earlier speakers lack the field. */
-  readonly absent?: readonly { readonly name: string; readonly leftSeconds: number }[];
-  readonly changes?: readonly Readonly<Record<string, unknown>>[];
-  /** Addresses that moved to or from this speaker's node, the latest first. */
-  readonly moves?: readonly AddressMove[];
-}
+import type { AddressMove, MembersResponse, MemberStatus } from "../../model/speaker-api/index.ts";
 
 const maxChanges = 10;
 
-export function membersText(view: RingView): string {
+export function membersText(view: MembersResponse): string {
   if (view.off !== undefined) return `gossip is off: ${printable(view.off)}\n`;
   const { self = "?", encryption = "?", members = [], changes = [], watchedBy = [] } = view;
   const { moves = [] } = view;
@@ -68,7 +34,7 @@ export function membersText(view: RingView): string {
  * Members that are silent. Of the speakers that were asked, it also lists those that this one does not know, because
  * then the ring is split.
  */
-export function missedBy(view: RingView, asked: readonly RingView[]): string[] {
+export function missedBy(view: MembersResponse, asked: readonly MembersResponse[]): string[] {
   if (view.off !== undefined) return [];
   const { self = "", members = [] } = view;
   const silent = members.filter(({ state }) => state === "suspect" || state === "dead");
@@ -81,7 +47,7 @@ export function missedBy(view: RingView, asked: readonly RingView[]): string[] {
 }
 
 /** The views of several speakers, one line each. */
-export function membersTable(views: readonly RingView[]): string {
+export function membersTable(views: readonly MembersResponse[]): string {
   const rows = views.map((view) => {
     const { self = "?", off, members = [], fastFailover } = view;
     if (off !== undefined) return [self, "-", "-", `gossip is off: ${off}`];
@@ -94,7 +60,7 @@ export function membersTable(views: readonly RingView[]): string {
 }
 
 /** One line for each node, although several speakers report it. */
-function absentLines(views: readonly RingView[]): string[] {
+function absentLines(views: readonly MembersResponse[]): string[] {
   const byNode = Map.groupBy(
     views.flatMap(({ absent = [] }) => absent),
     ({ name }) => name,
@@ -110,7 +76,7 @@ function absentLines(views: readonly RingView[]): string[] {
  * `eth0!carrier` means that the member cannot answer on eth0, with the reason; `eth0?` means that it can only do so
  * again since a short time.
  */
-function interfaceLines(members: readonly MemberRow[]): string[] {
+function interfaceLines(members: readonly MemberStatus[]): string[] {
   const rows = members.flatMap(({ name, says }) => {
     const text = says?.["l2"];
     return text === undefined ? [] : [[`  ${name}`, text.replaceAll(";", "  ") || "none"]];
@@ -120,7 +86,7 @@ function interfaceLines(members: readonly MemberRow[]): string[] {
 
 const heading = ["NAME", "ADDRESS", "STATE", "SINCE", "ACK", "PATIENCE", "LOSS", "KIND"];
 
-function rowOf(member: MemberRow, self: string): string[] {
+function rowOf(member: MemberStatus, self: string): string[] {
   const { name, address, state, sinceSeconds, ackMs, detector, isOurs } = member;
   return [
     name,
@@ -134,7 +100,7 @@ function rowOf(member: MemberRow, self: string): string[] {
   ];
 }
 
-function patienceOf({ silenceMs, shortestMs }: NonNullable<MemberRow["detector"]>): string {
+function patienceOf({ silenceMs, shortestMs }: NonNullable<MemberStatus["detector"]>): string {
   const widened = silenceMs > 1.3 * shortestMs ? " (widened)" : "";
   return `${Math.round(silenceMs)} ms${widened}`;
 }

@@ -1,10 +1,11 @@
 /** `metallb members`: the ring of speakers, as seen by one of them. */
 import { askSpeakers, speakerChoiceFlags, type PageAnswer } from "../cluster/ask-speakers.ts";
 import { parseCommandLine, type CliValues } from "../command-line.ts";
-import { membersTable, membersText, missedBy, type RingView } from "./members-text.ts";
+import { membersTable, membersText, missedBy } from "./members-text.ts";
 import { processOutput, type Output } from "../output.ts";
 import { UnreadableError } from "../files/read-files.ts";
 import { pageFailure, pageOfThisNode, pageAfterUrl } from "../cluster/speaker-page.ts";
+import type { MembersResponse } from "../../model/speaker-api/index.ts";
 
 export const verb = {
   synopsis: "members [--node NAME]... [--url URL] [flags]",
@@ -70,14 +71,14 @@ async function showMembers(flags: Flags, env: NodeJS.ProcessEnv, output: Output)
 }
 
 type Read =
-  | { readonly text: string; readonly view: RingView }
+  | { readonly text: string; readonly view: MembersResponse }
   | { readonly from: string; readonly error: string };
 
 function readAnswer(answer: PageAnswer): Read {
   if ("error" in answer) return answer;
   const { from, node, text } = answer;
   try {
-    const view = JSON.parse(text) as RingView | null;
+    const view = JSON.parse(text) as MembersResponse | null;
     // If gossip is off there are no members.
     return Array.isArray(view?.members) || view?.off !== undefined
       ? { text, view: { ...(node !== undefined && { self: node }), ...view } }

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { moveText, type AddressMove } from "../../announce/election/index.ts";
+import { moveText } from "../../announce/election/index.ts";
 import type { EventNote } from "../../model/kube/index.ts";
 import type { PastMove, Plan, PlanChange } from "../../inspect/plan/index.ts";
 import { EventRecorder, KubeClient } from "../../platform/kube/index.ts";
@@ -14,6 +14,7 @@ import { startMetallbCluster, type MetallbCluster } from "../../../test/support/
 import { runExplain } from "../explain/explain.ts";
 import { runPlan } from "./plan.ts";
 import type { WireView } from "../cluster/read-wire.ts";
+import type { AddressMove } from "../../model/speaker-api/index.ts";
 
 const pool = (name: string, addresses: string, more = ""): string => `
 apiVersion: metallb.io/v1beta1

@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { bgpLines, type BgpStatusView, missingBgpSessions } from "./bgp-status-text.ts";
-import { frrK8sLines, type FrrK8sStatusView, missingFrrK8sSessions } from "./frr-status-text.ts";
+import { bgpLines, missingBgpSessions } from "./bgp-status-text.ts";
+import { frrK8sLines, missingFrrK8sSessions } from "./frr-status-text.ts";
+import type { FrrK8sStatus, PeerStatus } from "../../model/speaker-api/index.ts";
 
 /** Each session is written as its group, if any, and `+` for up or `-` for down. */
-function viewsOf(text: string): readonly [BgpStatusView, FrrK8sStatusView] {
+function viewsOf(text: string): readonly [Record<string, PeerStatus>, FrrK8sStatus] {
   const all = text.split(" ").map((word, at) => {
     const group = word.slice(0, -1);
     return { peer: `192.0.2.${at}`, isUp: word.endsWith("+"), ...(group !== "" && { group }) };

@@ -2,37 +2,16 @@
 import { listWithMore } from "../../base/index.ts";
 import { missingSessions } from "../../model/config/index.ts";
 import { textTable } from "../text-table.ts";
+import type { PeerStatus } from "../../model/speaker-api/index.ts";
 
-/** One session in the part `bgp` of the page `/status`, with the name of its BGPPeer. */
-export interface BgpSessionView {
-  /** Address and port. */
-  readonly peer: string;
-  readonly state: string;
-  /** How long it has been up or down. */
-  readonly forSeconds: number;
-  readonly lastError?: string;
-  readonly prefixesWanted: number;
-  readonly prefixesSent: number;
-  /** How many of them the router sent back. FRR does that with routes that it took, other routers do not. */
-  readonly prefixesTaken: number;
-  /** Why the router does not get all prefixes, in words. */
-  readonly notSent?: string;
-  /** The capabilities of the router, in words. */
-  readonly offers?: readonly string[];
-  readonly bfd?: string;
-  readonly bfdProblem?: string;
-  /** The redundancy group of its BGPPeer. */
-  readonly group?: string;
-}
+type Sessions = Readonly<Record<string, PeerStatus>>;
 
-export type BgpStatusView = Readonly<Record<string, BgpSessionView>>;
-
-const isUp = ({ state }: BgpSessionView): boolean => state === "established";
+const isUp = ({ state }: PeerStatus): boolean => state === "established";
 
 /** Those that are down, and that no other one of their group stands in for. */
 export function missingBgpSessions(
-  view: BgpStatusView,
-): readonly (BgpSessionView & { readonly name: string })[] {
+  view: Sessions,
+): readonly (PeerStatus & { readonly name: string })[] {
   return missingSessions(
     Object.entries(view).map(([name, one]) => ({ ...one, name })),
     isUp,
@@ -40,7 +19,7 @@ export function missingBgpSessions(
 }
 
 /** A line for each redundancy group with a session that is down, as the table does not show whether that is a fault. */
-export function groupLines<T extends { readonly group?: string }>(
+export function groupLines<T extends { readonly group?: string | undefined }>(
   sessions: readonly T[],
   isEstablished: (session: T) => boolean,
 ): string[] {
@@ -53,7 +32,7 @@ export function groupLines<T extends { readonly group?: string }>(
 }
 
 /** How many sessions are up, as a short text. */
-export function sessionsText(view: BgpStatusView): string {
+export function sessionsText(view: Sessions): string {
   const sessions = Object.values(view);
   if (sessions.length === 0) return "-";
   return `${sessions.filter(isUp).length} of ${sessions.length} up`;
@@ -61,7 +40,7 @@ export function sessionsText(view: BgpStatusView): string {
 
 /** The nodes without a session of each peer, if other nodes have one: what these nodes have in common is the cause. */
 export function peerLines(
-  views: readonly { readonly self?: string; readonly bgp?: BgpStatusView }[],
+  views: readonly { readonly self?: string; readonly bgp?: Sessions }[],
 ): string[] {
   const sessions = views.flatMap(({ self = "?", bgp = {} }) =>
     Object.entries(bgp).map(([peer, session]) => ({ node: self, peer, session })),
@@ -77,7 +56,7 @@ export function peerLines(
 
 const maxNodes = 5;
 
-export function bgpLines(view: BgpStatusView): string[] {
+export function bgpLines(view: Sessions): string[] {
   const sessions = Object.entries(view);
   if (sessions.length === 0) return [];
   const notes = sessions.flatMap(([name, session]) => noteOf(name, session));
@@ -90,7 +69,7 @@ export function bgpLines(view: BgpStatusView): string[] {
 
 const heading = ["PEER", "ADDRESS", "SESSION", "FOR", "PREFIXES SENT", "TAKEN", "BFD"];
 
-function rowOf([name, session]: readonly [string, BgpSessionView]): string[] {
+function rowOf([name, session]: readonly [string, PeerStatus]): string[] {
   const { peer, forSeconds, prefixesWanted, prefixesSent, prefixesTaken, bfd } = session;
   const sent = `${prefixesSent} of ${prefixesWanted}`;
   const taken = prefixesTaken === 0 ? "?" : String(prefixesTaken);
@@ -100,7 +79,7 @@ function rowOf([name, session]: readonly [string, BgpSessionView]): string[] {
 const unconfirmed =
   "the router has confirmed no route. Most routers never do; if it is an FRR, it needs a route map or prefix list for the pools, or `no bgp ebgp-requires-policy`";
 
-function noteOf(name: string, session: BgpSessionView): string[] {
+function noteOf(name: string, session: PeerStatus): string[] {
   const { lastError, offers = [], notSent, bfdProblem, prefixesSent, prefixesTaken } = session;
   const named = (...notes: (string | undefined)[]): string[] =>
     notes.flatMap((note) => (note === undefined ? [] : `${name}: ${note}`));

@@ -2,19 +2,13 @@
 import { missingSessions } from "../../model/config/index.ts";
 import { groupLines } from "./bgp-status-text.ts";
 import { textTable } from "../text-table.ts";
+import type { FrrK8sSession, FrrK8sStatus, FrrStatus } from "../../model/speaker-api/index.ts";
 
-/** The part `frr` of the page `/status`. */
-export interface FrrStatusView {
-  readonly lastLoad?: string;
-  readonly at?: string;
-  readonly error?: string;
-}
-
-export function hasFrrProblem({ lastLoad, error }: FrrStatusView): boolean {
+export function hasFrrProblem({ lastLoad, error }: FrrStatus): boolean {
   return lastLoad === "failure" || error !== undefined;
 }
 
-export function frrLines({ lastLoad, at, error }: FrrStatusView): string[] {
+export function frrLines({ lastLoad, at, error }: FrrStatus): string[] {
   const loads: Readonly<Record<string, string>> = {
     success: `accepted its configuration at ${at}`,
     failure: `refused its configuration at ${at}: the log of the container reloader shows the reason`,
@@ -26,26 +20,13 @@ export function frrLines({ lastLoad, at, error }: FrrStatusView): string[] {
   ];
 }
 
-/** Absent: frr-k8s does not report its sessions, or the speaker may not read them. */
-export interface FrrK8sStatusView {
-  readonly sessions?: readonly {
-    readonly peer: string;
-    readonly vrf?: string;
-    readonly state: string;
-    readonly bfd: string;
-    readonly group?: string;
-  }[];
-}
-
 const isUp = ({ state }: { readonly state: string }): boolean => state === "Established";
 
-export function missingFrrK8sSessions({
-  sessions = [],
-}: FrrK8sStatusView): NonNullable<FrrK8sStatusView["sessions"]> {
+export function missingFrrK8sSessions({ sessions = [] }: FrrK8sStatus): readonly FrrK8sSession[] {
   return missingSessions(sessions, isUp);
 }
 
-export function frrK8sLines({ sessions }: FrrK8sStatusView): string[] {
+export function frrK8sLines({ sessions }: FrrK8sStatus): string[] {
   if (sessions === undefined) {
     return ["  BGP: frr-k8s has the sessions; see kubectl get bgpsessionstates -A"];
   }

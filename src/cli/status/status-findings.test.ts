@@ -34,7 +34,7 @@ describe("the faults that a speaker reports", () => {
   });
 
   it("ST-64: notes what the speakers cannot check", () => {
-    const notes = (view: object): string => statusNotes([view]).join("\n");
+    const notes = (view: object): string => statusNotes([{ self: "n1", ...view }]).join("\n");
     const layer2 = { protocols: [{ addresses: 1 }] };
     const wire = { checks: [{ ip: "192.0.2.1", seen: "unknown" }] };
     assert.match(

@@ -2,17 +2,16 @@
 import {
   explainCommand,
   listed,
-  type NodePage,
   otherSourceFix,
   type SetupFinding,
   type SkippedChecks,
 } from "../../inspect/doctor/index.ts";
 import { missingBgpSessions } from "./bgp-status-text.ts";
 import { missingFrrK8sSessions, hasFrrProblem } from "./frr-status-text.ts";
-import type { SpeakerView } from "./status-text.ts";
-import { conflictText, isWireFailure, type WireStatusView } from "./wire-status-text.ts";
+import type { NodeResponse, StatusResponse, WireResults } from "../../model/speaker-api/index.ts";
+import { conflictText, isWireFailure } from "./wire-status-text.ts";
 
-export function statusFindings(view: SpeakerView): readonly SetupFinding[] {
+export function statusFindings(view: StatusResponse): readonly SetupFinding[] {
   const { self = "?", wire, ports } = view;
   const unreached = (ports?.checks ?? []).filter(({ reached }) => reached === "False");
   return [
@@ -33,7 +32,7 @@ export function statusFindings(view: SpeakerView): readonly SetupFinding[] {
 }
 
 /** What the speakers cannot check, although they announce addresses. */
-export function statusNotes(views: readonly SpeakerView[]): readonly string[] {
+export function statusNotes(views: readonly StatusResponse[]): readonly string[] {
   const announces = views.some(({ layer2 }) => layer2?.protocols.some((one) => one.addresses > 0));
   const off = (what: string, flag: string): string =>
     `${what} were not examined, as the speakers run with ${flag}=false or are too old for that`;
@@ -71,7 +70,7 @@ export function statusNotes(views: readonly SpeakerView[]): readonly string[] {
 const neverChecked: ReadonlySet<string> = new Set(["NotTcp", "OptedOut", "SourceRanges"]);
 
 /** A failure is reported only after 20 s (PORT-4), and people ask right after they have applied a Service. */
-export function undecidedPorts(views: readonly SpeakerView[]): readonly SkippedChecks[] {
+export function undecidedPorts(views: readonly StatusResponse[]): readonly SkippedChecks[] {
   const undecided = views.flatMap(({ ports }) => ports?.undecided ?? []);
   return [...Map.groupBy(undecided, ({ service }) => service)].map(([service, ports]) => {
     const state = ports.some(({ failure }) => failure !== undefined)
@@ -87,8 +86,8 @@ export function undecidedPorts(views: readonly SpeakerView[]): readonly SkippedC
 
 /** A speaker does not know the sessions of the FRR in its pod, nor those of a frr-k8s that does not report them. */
 export function unseenSessions(
-  views: readonly SpeakerView[],
-  nodes: readonly Pick<NodePage, "self" | "config">[],
+  views: readonly StatusResponse[],
+  nodes: readonly Pick<NodeResponse, "self" | "config">[],
 ): readonly SkippedChecks[] {
   const withoutPeers = new Set(
     nodes.flatMap(({ self, config }) => (config?.peers.length === 0 ? self : [])),
@@ -102,7 +101,7 @@ export function unseenSessions(
 
 type NodeFault = Omit<SetupFinding, "object">;
 
-function ofSpeaker({ configuration, unready }: SpeakerView): readonly NodeFault[] {
+function ofSpeaker({ configuration, unready }: StatusResponse): readonly NodeFault[] {
   const fault = { code: "DOC-20", severity: "error" } as const;
   if (configuration?.errors !== undefined) {
     const { state, effect, errors } = configuration;
@@ -115,7 +114,7 @@ function ofSpeaker({ configuration, unready }: SpeakerView): readonly NodeFault[
   return [{ ...fault, evidence: unready, message: "the speaker is not ready", fix }];
 }
 
-function ofKernel({ advice, layer2 }: SpeakerView): readonly NodeFault[] {
+function ofKernel({ advice, layer2 }: StatusResponse): readonly NodeFault[] {
   const faults: NodeFault[] = [];
   if (advice !== undefined) {
     faults.push({
@@ -138,7 +137,7 @@ function ofKernel({ advice, layer2 }: SpeakerView): readonly NodeFault[] {
   return faults;
 }
 
-function ofWire(self: string, wire: Exclude<WireStatusView, { off: string }>): SetupFinding[] {
+function ofWire(self: string, wire: WireResults): SetupFinding[] {
   const fault = { code: "DOC-24", severity: "error" } as const;
   const stranger = "give that machine another address, or take this one out of the pool";
   const conflict = { ...fault, message: "address conflict: another machine uses the address" };
@@ -190,7 +189,7 @@ const portFixes: Readonly<Record<string, string>> = {
   ReversePathFilter: "set rp_filter to 2 on the interface on which clients arrive",
 };
 
-function ofSessions({ bgp = {}, frr, frrK8s = {} }: SpeakerView): readonly NodeFault[] {
+function ofSessions({ bgp = {}, frr, frrK8s = {} }: StatusResponse): readonly NodeFault[] {
   const fault = { code: "DOC-26", severity: "error" } as const;
   const down = [
     ...missingBgpSessions(bgp).map(({ name, peer, state, lastError, bfdProblem }) => ({

@@ -1,69 +1,18 @@
 /** The work of a speaker on the LAN and with routers, as text for people. */
 import { command } from "../../inspect/doctor/index.ts";
 import { printable } from "../../model/kube/index.ts";
-import { bgpLines, type BgpStatusView, peerLines, sessionsText } from "./bgp-status-text.ts";
-import {
-  frrK8sLines,
-  type FrrK8sStatusView,
-  frrLines,
-  type FrrStatusView,
-} from "./frr-status-text.ts";
-import { portLines, type PortStatusView, portsText } from "./port-status-text.ts";
+import { bgpLines, peerLines, sessionsText } from "./bgp-status-text.ts";
+import { frrK8sLines, frrLines } from "./frr-status-text.ts";
+import { portLines, portsText } from "./port-status-text.ts";
 import { textTable } from "../text-table.ts";
-import { seenText, type WireStatusView, wireLines } from "./wire-status-text.ts";
+import { seenText, wireLines } from "./wire-status-text.ts";
+import type {
+  Layer2Status,
+  ResponderStatus,
+  StatusResponse,
+} from "../../model/speaker-api/index.ts";
 
-export interface ProtocolView {
-  readonly protocol: "arp" | "ndp";
-  readonly interfaces: readonly string[];
-  readonly addresses: number;
-  readonly answers: number;
-  readonly answersInKernel: number;
-  /** The number of frames without an answer, by reason. */
-  readonly drops: Readonly<Record<string, number>>;
-}
-
-export interface Layer2View {
-  readonly way: "kernel" | "packet";
-  readonly reason: string;
-  readonly explanation: string;
-  readonly protocols: readonly ProtocolView[];
-  readonly kernel?: {
-    readonly interfaces: readonly string[];
-    readonly leftToUserSpace: readonly { readonly name: string; readonly error: string }[];
-    readonly withoutRoom: number;
-    readonly heartbeat: { readonly holdsMs: number; readonly beatMsAgo: number };
-    readonly passedOn: Readonly<Record<string, number>>;
-  };
-}
-
-/** The contents of the speaker's page. */
-export interface SpeakerView {
-  readonly self?: string;
-  /** The settings of the node that should change. */
-  readonly advice?: string;
-  /** Absent in pages of older speakers. */
-  readonly configuration?: {
-    readonly state: string;
-    readonly effect?: string;
-    readonly errors?: readonly string[];
-  };
-  /** Why the speaker is not Ready; absent if it is. */
-  readonly unready?: string;
-  /** Present while the node is evacuated. */
-  readonly evacuatedSince?: string | undefined;
-  readonly layer2?: Layer2View;
-  readonly wire?: WireStatusView;
-  /** Absent if port checks are off. */
-  readonly ports?: PortStatusView;
-  /** Absent if BGP is off, or if FRR runs the sessions. */
-  readonly bgp?: BgpStatusView;
-  /** Present: the FRR in the speaker's pod has the sessions. */
-  readonly frr?: FrrStatusView;
-  /** Present: frr-k8s has the sessions. */
-  readonly frrK8s?: FrrK8sStatusView;
-}
-
-export function statusText(view: SpeakerView): string {
+export function statusText(view: StatusResponse): string {
   const { self = "?", advice, layer2, wire, bgp, frr, frrK8s } = view;
   const sessions = [
     ...(bgp ? bgpLines(bgp) : []),
@@ -91,7 +40,7 @@ export function evacuationText(nodes: ReadonlyMap<string, string>): string {
   return lines.map((line) => `${printable(line)}\n`).join("");
 }
 
-function configurationLines({ configuration, unready }: SpeakerView): string[] {
+function configurationLines({ configuration, unready }: StatusResponse): string[] {
   const { state = "", effect, errors } = configuration ?? {};
   return [
     ...(unready === undefined ? [] : [`  not ready: ${unready}`]),
@@ -101,7 +50,7 @@ function configurationLines({ configuration, unready }: SpeakerView): string[] {
 }
 
 /** One line for each speaker. */
-export function statusTable(views: readonly SpeakerView[]): string {
+export function statusTable(views: readonly StatusResponse[]): string {
   const hasBgp = views.some(({ bgp = {} }) => Object.keys(bgp).length > 0);
   const hasPorts = views.some(({ ports }) => portsText(ports) !== "");
   const rows = views.map(({ self = "?", layer2, wire, ports, bgp = {} }) => {
@@ -120,7 +69,7 @@ export function statusTable(views: readonly SpeakerView[]): string {
   return `${[...textTable([titles, ...rows]), ...peers].join("\n")}\n`;
 }
 
-function layer2Lines(layer2: Layer2View): string[] {
+function layer2Lines(layer2: Layer2Status): string[] {
   const { way, explanation, protocols, kernel } = layer2;
   const who = way === "kernel" ? "in the kernel, packet sockets behind it" : "by packet sockets";
   return [
@@ -135,7 +84,7 @@ function layer2Lines(layer2: Layer2View): string[] {
   ];
 }
 
-function kernelLines(kernel: NonNullable<Layer2View["kernel"]>): string[] {
+function kernelLines(kernel: NonNullable<Layer2Status["kernel"]>): string[] {
   const { interfaces, leftToUserSpace, withoutRoom, heartbeat, passedOn } = kernel;
   const { holdsMs, beatMsAgo } = heartbeat;
   return [
@@ -149,7 +98,7 @@ function kernelLines(kernel: NonNullable<Layer2View["kernel"]>): string[] {
 
 const heading = ["PROTOCOL", "ADDRESSES", "ANSWERS", "IN THE KERNEL", "INTERFACES"];
 
-function rowOf(view: ProtocolView): string[] {
+function rowOf(view: ResponderStatus): string[] {
   const { protocol, addresses, answers, answersInKernel, interfaces } = view;
   const counts = [addresses, answers, answersInKernel].map(String);
   return [protocol.toUpperCase(), ...counts, interfaces.join(", ") || "none"];

@@ -3,9 +3,18 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { afterEach, describe, it } from "node:test";
 import { parseAddress } from "../../protocols/ip/index.ts";
-import { speakerStatus } from "../../speaker/layer2/layer2-status.ts";
+import { layer2Status } from "../../speaker/layer2/layer2-status.ts";
 import { FakeKernel, FakeNode, link } from "../../../test/support/fake-announcer-sockets.ts";
 import { runStatus } from "./status.ts";
+
+function speakerStatus(
+  self: string,
+  announcer: Parameters<typeof layer2Status>[0],
+  wire: object,
+  advice?: string,
+) {
+  return { self, ...(advice && { advice }), layer2: layer2Status(announcer), wire };
+}
 
 const unwatched = { off: "--wire-check is false" };
 const arpFrame =

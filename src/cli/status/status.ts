@@ -1,6 +1,5 @@
 /** `metallb status`: what speakers do on the LAN and with routers, by their own reports. */
-import { evacuatedSince } from "../../inspect/doctor/index.ts";
-import { excludeLabel } from "../../announce/election/index.ts";
+import { evacuatedSince, excludeLabel } from "../../announce/election/index.ts";
 import type { Node } from "../../model/kube/index.ts";
 import { askSpeakers, speakerChoiceFlags } from "../cluster/ask-speakers.ts";
 import { parseCommandLine, type CliValues } from "../command-line.ts";

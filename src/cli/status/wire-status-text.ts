@@ -1,43 +1,10 @@
 /** The results of a speaker's wire checks, as text for people. */
 import { textTable } from "../text-table.ts";
-
-interface AnswerView {
-  readonly mac: string;
-  readonly on: string;
-}
-
-interface CheckView {
-  readonly ip: string;
-  readonly owners: readonly string[];
-  readonly seen: "yes" | "nobody" | "wrong" | "two" | "unknown";
-  readonly why?: string;
-  readonly answers: readonly AnswerView[];
-  readonly strangers: readonly AnswerView[];
-  /** The Services with the address, if it has a problem. Absent in older speakers. */
-  readonly services?: readonly string[];
-}
-
-interface ConflictView extends AnswerView {
-  readonly ip: string;
-  readonly kind: string;
-  /** The cause and the fix; absent if not known. */
-  readonly cause?: string;
-  readonly services?: readonly string[];
-}
-
-/** The part `wire` of the page `/status`. */
-export type WireStatusView =
-  | { readonly off: string }
-  | {
-      readonly seen: Readonly<Record<CheckView["seen"], number>>;
-      /** Addresses with problems come first. */
-      readonly checks: readonly CheckView[];
-      /** The addresses that this speaker announces, and the speakers that check them. */
-      readonly askedByOthers: readonly { readonly ip: string; readonly asker: string }[];
-      readonly conflicts: readonly ConflictView[];
-      /** Those that follow from the node's own addresses and interfaces. Absent in older speakers. */
-      readonly setupConflicts?: readonly { readonly service: string; readonly message: string }[];
-    };
+import type {
+  AddressCheckStatus,
+  WireConflict,
+  WireResponse,
+} from "../../model/speaker-api/index.ts";
 
 /** Nobody reads thousands of lines; `-o json` has a thousand. */
 const maxShown = 30;
@@ -46,15 +13,15 @@ const failingResults: ReadonlySet<string> = new Set([
   "nobody",
   "wrong",
   "two",
-] satisfies CheckView["seen"][]);
+] satisfies AddressCheckStatus["seen"][]);
 
 /** Whether the address needs an operator. */
-export function isWireFailure({ seen }: CheckView): boolean {
+export function isWireFailure({ seen }: AddressCheckStatus): boolean {
   return failingResults.has(seen);
 }
 
 /** The number of addresses by result, as a short text. */
-export function seenText(view: WireStatusView): string {
+export function seenText(view: WireResponse): string {
   if ("off" in view) return `not looked at: ${view.off}`;
   const counts = Object.entries(view.seen).filter(([, count]) => count > 0);
   const shown = counts.map(([word, count]) => `${word} ${count}`);
@@ -62,7 +29,7 @@ export function seenText(view: WireStatusView): string {
   return [...shown, ...(conflicts > 0 ? [`conflicts ${conflicts}`] : [])].join(", ") || "-";
 }
 
-export function wireLines(self: string, view: WireStatusView): string[] {
+export function wireLines(self: string, view: WireResponse): string[] {
   if ("off" in view) return [`  on the wire: not looked at: ${view.off}`];
   const { seen, checks, askedByOthers, conflicts, setupConflicts = [] } = view;
   const counts = Object.entries(seen).filter(([, count]) => count > 0);
@@ -84,17 +51,17 @@ export function wireLines(self: string, view: WireStatusView): string[] {
 
 const heading = ["ADDRESS", "ANNOUNCED BY", "SEEN", "ANSWERED BY"];
 
-function rowOf({ ip, owners, seen, why, answers, strangers }: CheckView): string[] {
+function rowOf({ ip, owners, seen, why, answers, strangers }: AddressCheckStatus): string[] {
   const macs = new Set([...answers, ...strangers].map(({ mac }) => mac));
   const word = why === undefined ? seen : `${seen} (${why})`;
   return [ip, owners.join(", "), word, [...macs].join(", ")];
 }
 
-function conflictLine(conflict: ConflictView): string {
+function conflictLine(conflict: WireConflict): string {
   const why = conflict.cause === undefined ? "" : `: ${conflict.cause}`;
   return `  conflict: ${conflictText(conflict)}${why}`;
 }
 
-export function conflictText({ ip, mac, on, kind }: ConflictView): string {
+export function conflictText({ ip, mac, on, kind }: WireConflict): string {
   return `${mac} ${kind} ${ip} (heard on ${on})`;
 }

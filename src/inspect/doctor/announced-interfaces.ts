@@ -7,13 +7,10 @@ import {
   prefixSize,
   type IpAddress,
 } from "../../protocols/ip/index.ts";
-import {
-  type DefaultRoute,
-  type InterfaceSetup,
-  isContainerInterface,
-} from "../../protocols/layer2/index.ts";
+import { isContainerInterface } from "../../protocols/layer2/index.ts";
 import { configOf, type NodePool, sharedConfig } from "./node-config.ts";
 import type { ClusterFacts, NodeFacts, SetupFacts } from "./setup-finding.ts";
+import type { DefaultRoute, InterfaceSetup } from "../../model/speaker-api/index.ts";
 
 /** Whether ARP and NDP matter at all. While there is no pool, they may soon. */
 export function usesLayer2(facts: SetupFacts): boolean {

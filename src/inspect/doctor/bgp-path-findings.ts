@@ -5,7 +5,7 @@ import {
   type IpAddress,
   type Prefix,
 } from "../../protocols/ip/index.ts";
-import type { InterfaceSetup } from "../../protocols/layer2/index.ts";
+import type { InterfaceSetup } from "../../model/speaker-api/index.ts";
 import { bestDefaultRoutes, hasSubnetOf } from "./announced-interfaces.ts";
 import { type Distribution, runOnNode, sysctlFix } from "./distribution.ts";
 import { greater, sysctlName } from "./kernel-findings.ts";

@@ -11,21 +11,13 @@ export {
   withSetting,
 } from "./kube-proxy-config.ts";
 export {
-  asNodePage,
-  type GossipSetup,
-  type NodePage,
-  type ReportedConfig,
-  type ReportedPool,
-  type UnavailableFeature,
-} from "../../model/speaker-api/node.ts";
-export {
   type ClusterFacts,
   listed,
   type NodeFacts,
   type SetupFacts,
   type SetupFinding,
 } from "./setup-finding.ts";
-export { evacuatedSince, hasMetallb, nodesInRollOut } from "./program-findings.ts";
+export { hasMetallb, nodesInRollOut } from "./program-findings.ts";
 export { explainCommand } from "./service-findings.ts";
 export { command } from "./shell-command.ts";
 export { otherSourceFix } from "./speaker-findings.ts";

@@ -1,6 +1,6 @@
 /** Whether the interfaces that advertisements name can serve their pools, and whether nodes are in the pools' networks. */
 import { parsePrefix, prefixesOverlap } from "../../protocols/ip/index.ts";
-import type { InterfaceSetup } from "../../protocols/layer2/index.ts";
+import type { InterfaceSetup } from "../../model/speaker-api/index.ts";
 import { poolsOn } from "./announced-interfaces.ts";
 import { runOnNode } from "./distribution.ts";
 import { greater } from "./kernel-findings.ts";

@@ -1,5 +1,5 @@
 /** Settings of kube-proxy and of the nodes' kernels: who answers ARP, and which packets are dropped. */
-import { kernelAnswersOn, type Ipv4Settings } from "../../protocols/layer2/index.ts";
+import { kernelAnswersOn } from "../../protocols/layer2/index.ts";
 import {
   bestDefaultRoutes,
   firstIpv4,
@@ -21,6 +21,7 @@ import {
   type SetupFacts,
   type SetupFinding,
 } from "./setup-finding.ts";
+import type { Ipv4Settings } from "../../model/speaker-api/index.ts";
 
 export function kernelFindings({ cluster, nodes }: SetupFacts): readonly SetupFinding[] {
   if (!usesLayer2({ cluster, nodes })) return [];

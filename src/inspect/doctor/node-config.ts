@@ -9,7 +9,7 @@ import {
   type Pool,
 } from "../../model/config/index.ts";
 import { parseAddress, parsePrefix } from "../../protocols/ip/index.ts";
-import type { ReportedConfig, ReportedPool } from "../../model/speaker-api/node.ts";
+import type { ReportedConfig, ReportedPool } from "../../model/speaker-api/index.ts";
 import type { ClusterFacts, NodeFacts, SetupFacts } from "./setup-finding.ts";
 
 export interface NodePool extends Pick<Pool, "name" | "prefixes"> {

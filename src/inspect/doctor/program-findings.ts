@@ -1,6 +1,6 @@
 /** Whether speakers, controller and webhooks run at all, and on which nodes the speakers are out of service. */
-import { evacuationAnnotation, isEvacuated, isNotReady } from "../../announce/election/index.ts";
-import type { KubeObject, Node } from "../../model/kube/index.ts";
+import { evacuatedSince, isNotReady } from "../../announce/election/index.ts";
+import type { KubeObject } from "../../model/kube/index.ts";
 import { isSpeaker } from "../plan/index.ts";
 import type { ClusterFacts, NodeFacts, SetupFacts, SetupFinding } from "./setup-finding.ts";
 import { command } from "./shell-command.ts";
@@ -258,9 +258,4 @@ function evacuation(node: string, since: string | undefined): readonly SetupFind
       fix: command`after its maintenance: metallb restore ${node}`,
     },
   ];
-}
-
-/** The time that `metallb evacuate` wrote. Undefined if the node is not evacuated. */
-export function evacuatedSince(node: Node | undefined): string | undefined {
-  return isEvacuated(node) ? node?.metadata.annotations?.[evacuationAnnotation] : undefined;
 }

@@ -4,7 +4,7 @@ import type { Config } from "../../model/config/index.ts";
 import type { KubeObject } from "../../model/kube/index.ts";
 import type { ClusterView } from "../plan/index.ts";
 import type { Distribution } from "./distribution.ts";
-import type { NodePage } from "../../model/speaker-api/node.ts";
+import type { NodeResponse } from "../../model/speaker-api/index.ts";
 import type { Workload } from "./workload.ts";
 
 export interface SetupFinding {
@@ -54,7 +54,7 @@ export interface ClusterFacts {
 }
 
 /** What the speaker of a node reported. */
-export interface NodeFacts extends NodePage {
+export interface NodeFacts extends NodeResponse {
   /** By how much its clock is ahead of ours: between these two, as the answer took some time. */
   readonly clockAheadMs: readonly [min: number, max: number];
 }

@@ -1,5 +1,5 @@
 /** Which checks are not made if a part of the setup cannot be read. */
-import type { NodePage } from "../../model/speaker-api/node.ts";
+import type { NodeResponse } from "../../model/speaker-api/index.ts";
 
 export interface SkippedChecks {
   /** What was not read, such as `Node n3`. */
@@ -83,7 +83,7 @@ const ofReportedConfig: ReadonlySet<string> = new Set([
 /** Takes the checks out of the cluster's entry that the pages of all these nodes have made possible. */
 export function stillSkipped(
   skipped: readonly SkippedChecks[],
-  nodes: readonly NodePage[],
+  nodes: readonly NodeResponse[],
 ): readonly SkippedChecks[] {
   if (nodes.length === 0 || nodes.some(({ config }) => config === undefined)) return skipped;
   return skipped.map((one) =>

@@ -2,7 +2,7 @@
 import { formatAddress } from "../../protocols/ip/index.ts";
 import { clockFix, type Distribution, openPortFix } from "./distribution.ts";
 import { missingPeers } from "./node-config.ts";
-import type { GossipSetup } from "../../model/speaker-api/node.ts";
+import type { GossipSetup } from "../../model/speaker-api/index.ts";
 import {
   distributionIn,
   listed,

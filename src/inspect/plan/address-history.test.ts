@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type AddressMove, moveText } from "../../announce/election/index.ts";
+import { moveText } from "../../announce/election/index.ts";
 import type { KubeEvent, KubeObject } from "../../model/kube/index.ts";
 import { addressHistory } from "./address-history.ts";
+import type { AddressMove } from "../../model/speaker-api/index.ts";
 
 const service = { metadata: { namespace: "shop", name: "web", uid: "u1" } };
 const move: AddressMove = {

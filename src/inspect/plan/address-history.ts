@@ -5,9 +5,9 @@ import {
   addressMoved,
   moveAnnotation,
   parseMove,
-  type AddressMove,
 } from "../../announce/election/index.ts";
 import type { KubeEvent, KubeObject } from "../../model/kube/index.ts";
+import type { AddressMove } from "../../model/speaker-api/index.ts";
 
 /** One move of an address. */
 export interface PastMove extends AddressMove {

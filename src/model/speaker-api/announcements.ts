@@ -1,5 +1,5 @@
-/** The page `/announcements` of a speaker. It stands in for status objects, which clusters of v0.9.5 do not have. */
-export interface AnnouncementsPage {
+/** `/announcements` of a speaker. It replaces status objects, which clusters of v0.9.5 do not have. */
+export interface AnnouncementsResponse {
   /** The name of its node. */
   readonly self: string;
   /** The Services that it announces by any protocol, including those that it is still handing over. */

@@ -1,25 +1,28 @@
-/** The page `/draining` of a speaker, by which `metallb evacuate` follows open connections. */
-import type { Family } from "../../protocols/ip/index.ts";
-import type { NetfilterProblem } from "../../platform/linux/index.ts";
+/** `/draining` of a speaker, by which `metallb evacuate` follows open connections. */
 
-export interface DrainingPage {
+export interface DrainingResponse {
   /** The name of its node. */
   readonly self: string;
   /** It forwards the segments of connections that it does not know. */
   readonly isForwarding: boolean;
   /** Why it cannot do that. */
-  readonly failure?: NetfilterProblem;
+  readonly failure?: ForwardingProblem;
   /** What a trial of forwarding has found against it. A family that is not named has passed, or has nothing to forward. */
-  readonly obstacles?: Readonly<Partial<Record<Family, ForwardingObstacle>>>;
+  readonly obstacles?: Readonly<Partial<Record<4 | 6, ForwardingObstacle | undefined>>>;
   /** The nodes to which it can forward segments. */
-  readonly neighbors: Readonly<Record<Family, readonly string[]>>;
+  readonly neighbors: Readonly<Record<4 | 6, readonly string[]>>;
   /** The addresses with TCP connections of clients through its node. Present while the node is evacuated. */
   readonly open?: readonly OpenAddress[];
   /** Those that the node still tracks, and that have had no packet lately. They are not among the open ones. */
   readonly quiet?: readonly OpenAddress[];
 }
 
-export interface ForwardingObstacle extends NetfilterProblem {
+export interface ForwardingProblem {
+  readonly problem: string;
+  readonly fix: string;
+}
+
+export interface ForwardingObstacle extends ForwardingProblem {
   /** No segment gets through. Otherwise some may. */
   readonly isCertain: boolean;
 }

@@ -1,8 +1,8 @@
-/** The page `/node` of a speaker: the setup of its node, and which other speakers it reaches. */
-import type { Generation } from "../config/index.ts";
-import type { NodeNetwork } from "../../protocols/layer2/index.ts";
+/** `/node` of a speaker: the setup of its node, and which other speakers it reaches. */
+import type { NodeNetwork } from "./node-network.ts";
+import { has, isString, optional } from "./shape.ts";
 
-export interface NodePage {
+export interface NodeResponse {
   /** The name of the node. */
   readonly self: string;
   /** The node's clock, in milliseconds since 1970. */
@@ -32,7 +32,7 @@ export interface UnavailableFeature {
 /** The part of the configuration that the checks of a node need. It has no secrets. */
 export interface ReportedConfig {
   readonly namespace: string;
-  readonly generation: Generation;
+  readonly generation: "legacy" | "modern";
   readonly pools: readonly ReportedPool[];
   /** Those that select the node. */
   readonly peers: readonly {
@@ -72,23 +72,16 @@ export interface SpeakerReach {
   readonly tcp: boolean;
 }
 
-/** The page if the value has its shape. The speaker may have another version. */
-export function asNodePage(value: unknown): NodePage | undefined {
-  const page = (value ?? {}) as Partial<NodePage>;
-  const { self, clockMs, network } = page;
-  const isPage =
-    typeof self === "string" &&
-    typeof clockMs === "number" &&
-    Array.isArray(network?.interfaces) &&
-    Array.isArray(network.defaultRoutes) &&
-    hasOptionalParts(page);
-  return isPage ? (page as NodePage) : undefined;
-}
-
-function hasOptionalParts({ gossip, config, unavailable = [] }: Partial<NodePage>): boolean {
-  return (
-    Array.isArray(unavailable) &&
-    (config === undefined || (Array.isArray(config?.pools) && Array.isArray(config.peers))) &&
-    (gossip === undefined || Array.isArray(gossip.speakers))
-  );
+/** The response if the value has its shape. The speaker may have another version. */
+export function asNodeResponse(value: unknown): NodeResponse | undefined {
+  const { isArray } = Array;
+  const isValid = has({
+    self: isString,
+    clockMs: Number.isFinite,
+    network: has({ interfaces: isArray, defaultRoutes: isArray }),
+    gossip: optional(has({ speakers: isArray })),
+    config: optional(has({ pools: isArray, peers: isArray })),
+    unavailable: optional(isArray),
+  });
+  return isValid(value) ? (value as NodeResponse) : undefined;
 }

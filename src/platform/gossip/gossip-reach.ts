@@ -18,6 +18,7 @@ import {
   type SocketAddress,
   StreamReader,
 } from "../../protocols/memberlist/index.ts";
+import type { SpeakerReach } from "../../model/speaker-api/index.ts";
 
 export interface GossipReachOptions {
   /** The address from which this speaker sends. */
@@ -30,12 +31,6 @@ export interface GossipReachOptions {
   readonly withinMs?: number;
 }
 
-export interface ReachedSpeaker {
-  readonly address: string;
-  readonly udp: boolean;
-  readonly tcp: boolean;
-}
-
 /** A single lost packet must not count as a closed port. */
 const tries = 3;
 
@@ -43,7 +38,7 @@ const tries = 3;
 export async function checkGossipReach(
   peers: readonly SocketAddress[],
   options: GossipReachOptions,
-): Promise<readonly ReachedSpeaker[]> {
+): Promise<readonly SpeakerReach[]> {
   if (peers.length === 0) return [];
   const [answered, accepted] = await Promise.all([
     pingAll(peers, options),

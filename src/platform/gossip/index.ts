@@ -4,6 +4,5 @@ export {
   checkGossipReach,
   type KeyAnswer,
   ofOtherSecrets,
-  type ReachedSpeaker,
 } from "./gossip-reach.ts";
 export { GossipSockets, type GossipSocketOptions } from "./gossip-sockets.ts";

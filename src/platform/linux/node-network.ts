@@ -3,17 +3,12 @@
 import { existsSync, readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { join } from "node:path";
 import { addressFromBytes, formatAddress } from "../../protocols/ip/index.ts";
-import {
-  type InterfaceSetup,
-  type Ipv4Settings,
-  type NetworkInterface,
-  type NodeNetwork,
-  planInterfaces,
-} from "../../protocols/layer2/index.ts";
+import { type NetworkInterface, planInterfaces } from "../../protocols/layer2/index.ts";
 import { libc, SystemCallError } from "./libc.ts";
 import { scanNetworkInterfaces } from "./network-interfaces.ts";
 import { AF_PACKET } from "./packet-socket.ts";
 import { openRawSocket } from "./readable-descriptor.ts";
+import type { InterfaceSetup, Ipv4Settings, NodeNetwork } from "../../model/speaker-api/index.ts";
 
 const interfacesFolder = "/sys/class/net";
 /** IFF_PROMISC of netdevice(7). */

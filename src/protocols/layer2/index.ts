@@ -31,7 +31,6 @@ export {
 } from "./interface-plan.ts";
 export { hasCarrier, isContainerInterface, LinkWatch, type LinkStateReport } from "./link-watch.ts";
 export { solicitedNodeGroup } from "./multicast-address.ts";
-export type { DefaultRoute, InterfaceSetup, Ipv4Settings, NodeNetwork } from "../../model/speaker-api/node-network.ts";
 export { probeFrames, requestFrame } from "./request-frames.ts";
 export type { Drop, ReceivedFrame, Reply } from "./resolution.ts";
 export { arp, ndp, type ResolutionProtocol } from "./resolution-protocols.ts";

@@ -1,14 +1,7 @@
 /** Carries BGP announcements out: a session with each peer of this node, and all routes of Services in it. */
 import { setTimeout as delay } from "node:timers/promises";
 import type { Announcement, BgpRoutes } from "../../announce/announcing/index.ts";
-import {
-  capabilityWords,
-  notice,
-  type Notice,
-  type SessionStatus,
-  shutdownData,
-} from "../../protocols/bgp/index.ts";
-import type { BfdState } from "../../protocols/bfd/index.ts";
+import { capabilityWords, notice, type Notice, shutdownData } from "../../protocols/bgp/index.ts";
 import type { BfdProfile, Peer } from "../../model/config/index.ts";
 import type { Labels, Node } from "../../model/kube/index.ts";
 import type { InterfacePlan } from "../../protocols/layer2/index.ts";
@@ -27,6 +20,7 @@ import { SessionEvents } from "./session-events.ts";
 import { showBfd, showSessions } from "./session-metrics.ts";
 import { RoutesByPeer } from "./routes-by-peer.ts";
 import { routerOf, SharedSessions } from "./shared-sessions.ts";
+import type { PeerStatus, PeerStatusWithRoutes } from "../../model/speaker-api/index.ts";
 
 export interface BgpEdgeOptions {
   readonly nodeName: string;
@@ -34,21 +28,6 @@ export interface BgpEdgeOptions {
   readonly metrics: BgpMetrics;
   /** Default: no events are recorded. */
   readonly ownEvents?: Pick<EventRecorder, "record">;
-}
-
-export interface PeerStatus extends Omit<SessionStatus, "sinceMs" | "peerCapabilities"> {
-  /** Address and port. */
-  readonly peer: string;
-  /** How long the session has been up or down. */
-  readonly forSeconds: number;
-  /** What the router can do, in words. */
-  readonly offers?: readonly string[];
-  /** One session of the peers with this name is enough. */
-  readonly group?: string;
-  /** Absent: the peer has no BFD, or has sent no packet. */
-  readonly bfd?: BfdState;
-  /** Why BFD is not up, in words. */
-  readonly bfdProblem?: string;
 }
 
 interface Running {
@@ -260,28 +239,32 @@ export class BgpEdge implements SessionsEdge {
   /** The state of each session, by the name of its BGPPeer. */
   status(): Readonly<Record<string, PeerStatus>> {
     const entries = [...this.#running].map(([name, { peer, connection }]) => {
-      const { sinceMs, peerCapabilities, ...status } = connection.status();
-      const forSeconds = Math.floor((monotonicMs() - sinceMs) / 1000);
-      const offers = peerCapabilities && { offers: capabilityWords(peerCapabilities) };
-      const bfd = this.#bfd.stateOf(name);
-      const bfdProblem = this.#bfd.problemOf(name);
-      const about = {
-        ...status,
-        forSeconds,
-        ...offers,
-        ...(peer.group !== undefined && { group: peer.group }),
-        ...(bfd && { bfd }),
-        ...(bfdProblem && { bfdProblem }),
+      const session = connection.status();
+      const status: PeerStatus = {
+        peer: peerText(connection.peer),
+        state: session.state,
+        lastError: session.lastError,
+        prefixesWanted: session.prefixesWanted,
+        prefixesSent: session.prefixesSent,
+        prefixesTaken: session.prefixesTaken,
+        notSent: session.notSent,
+        holdSeconds: session.holdSeconds,
+        forSeconds: Math.floor((monotonicMs() - session.sinceMs) / 1000),
+        offers: session.peerCapabilities && capabilityWords(session.peerCapabilities),
+        group: peer.group,
+        bfd: this.#bfd.stateOf(name),
+        bfdProblem: this.#bfd.problemOf(name),
       };
-      return [name, { peer: peerText(connection.peer), ...about }] as const;
+      return [name, status] as const;
     });
     return Object.fromEntries(entries);
   }
 
-  /** The sessions with their routes, for the page `/bgp`. */
-  sessions(): object {
+  /** The sessions with their routes, for `/bgp`. */
+  sessions(): Readonly<Record<string, PeerStatusWithRoutes>> {
     const entries = Object.entries(this.status()).map(([name, status]) => {
-      return [name, { ...status, ...this.#running.get(name)?.connection.prefixes() }] as const;
+      const { sent, taken } = this.#running.get(name)!.connection.prefixes();
+      return [name, { ...status, sent, taken }] as const;
     });
     return Object.fromEntries(entries);
   }

@@ -1,6 +1,12 @@
 /** Connection draining: while a node is evacuated, open connections go on through the node where they began. */
 import { setImmediate as nextTurn } from "node:timers/promises";
-import type { AddressMove } from "../../announce/election/index.ts";
+import type {
+  AddressMove,
+  DrainingResponse,
+  ForwardingObstacle,
+  ForwardingProblem,
+  OpenAddress,
+} from "../../model/speaker-api/index.ts";
 import { isSameValue } from "../../base/index.ts";
 import {
   type Family,
@@ -29,7 +35,6 @@ import {
 import { type Logger, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
 import { type ClusterServices, tableName } from "../cluster-services.ts";
 import type { SpeakerObserver } from "../speaker-observer.ts";
-import type { DrainingPage, ForwardingObstacle, OpenAddress } from "../../model/speaker-api/draining.ts";
 import {
   type DrainingNode,
   drainingNode,
@@ -119,7 +124,7 @@ export class DrainingProgram implements SpeakerObserver {
     }
   }
 
-  async show(): Promise<DrainingPage> {
+  async show(): Promise<DrainingResponse> {
     const isLeaving = this.#nodes.get(this.#options.nodeName)?.isLeaving === true;
     const refusal = checkNetfilter();
     // A node that leaves takes nothing over, and is asked every second.
@@ -129,16 +134,17 @@ export class DrainingProgram implements SpeakerObserver {
     try {
       return { ...page, ...(await this.#countOpen()) };
     } catch (error) {
-      return { ...page, failure: netfilterProblem(error) };
+      return { ...page, failure: failureOf(netfilterProblem(error)) };
     }
   }
 
-  #showForwarding(refusal: NetfilterProblem | undefined): DrainingPage {
+  #showForwarding(refusal: NetfilterProblem | undefined): DrainingResponse {
     const tables = [...(this.#tables?.values() ?? [])];
     const namesOf = (family: Family): string[] => [...neighborsIn(this.#around(), family).keys()];
     const obstacles = [...this.#obstacles.values()];
     const blocked = obstacles.every((one) => one?.isCertain) ? obstacles[0] : undefined;
-    const failure = refusal ?? blocked ?? tables.find((table) => table.failure)?.failure;
+    const ofTable = tables.find((table) => table.failure)?.failure;
+    const failure = refusal ? failureOf(refusal) : (blocked ?? (ofTable && failureOf(ofTable)));
     return {
       self: this.#options.nodeName,
       isForwarding:
@@ -252,7 +258,7 @@ export class DrainingProgram implements SpeakerObserver {
     else table?.setElement("former-owners", addressElement(ip, address));
   }
 
-  async #countOpen(): Promise<Pick<DrainingPage, "open" | "quiet">> {
+  async #countOpen(): Promise<Pick<DrainingResponse, "open" | "quiet">> {
     const { nodeName, services } = this.#options;
     const uses = [...services.keys()].flatMap((service) =>
       (services.get(service)?.ips ?? []).map((ip) => ({ service, address: formatAddress(ip) })),
@@ -274,4 +280,8 @@ export class DrainingProgram implements SpeakerObserver {
       }));
     return { open: listOf(open), quiet: listOf(quiet) };
   }
+}
+
+function failureOf({ problem, fix }: NetfilterProblem): ForwardingProblem {
+  return { problem, fix };
 }

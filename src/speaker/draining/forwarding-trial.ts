@@ -10,7 +10,7 @@ import {
 import { type AddressAndPort, trialRules, trialTable } from "../../protocols/netfilter/index.ts";
 import { CheckSocket, NftTable } from "../../platform/linux/index.ts";
 import { ACK, encodeTcpPacket } from "../../announce/port-checks/index.ts";
-import type { ForwardingObstacle } from "../../model/speaker-api/draining.ts";
+import type { ForwardingObstacle } from "../../model/speaker-api/index.ts";
 
 /** Addresses for documentation. */
 const clients = { 4: parseAddress("198.51.100.254")!, 6: parseAddress("2001:db8:ffff::fe")! };

@@ -14,7 +14,8 @@ import {
   frrSpec,
   withoutEmpty,
 } from "./frr-configuration.ts";
-import { type FrrK8sSession, SessionStates } from "./session-states.ts";
+import { SessionStates } from "./session-states.ts";
+import type { FrrK8sStatus } from "../../model/speaker-api/index.ts";
 
 export interface FrrK8sOptions extends Pick<FrrNeeds, "nodeName" | "secretsIn"> {
   readonly client: KubeClient;
@@ -84,7 +85,7 @@ export class FrrK8sEdge implements SessionsEdge {
   }
 
   /** The part `frrK8s` of the page `/status`. */
-  status(): { readonly sessions?: readonly FrrK8sSession[] } {
+  status(): FrrK8sStatus {
     const sessions = this.#sessions.show(this.#announced.peers);
     return sessions === undefined ? {} : { sessions };
   }

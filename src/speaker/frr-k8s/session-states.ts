@@ -6,6 +6,7 @@ import type { KubeClient } from "../../platform/kube/index.ts";
 import type { Logger } from "../../platform/process/index.ts";
 import { OptionalInformer } from "../../daemon/index.ts";
 import { neighborName } from "../frr/groups.ts";
+import type { FrrK8sSession } from "../../model/speaker-api/index.ts";
 
 interface BgpSessionState extends KubeObject {
   readonly status?: {
@@ -14,20 +15,6 @@ interface BgpSessionState extends KubeObject {
     readonly peer?: string;
     readonly vrf?: string;
   };
-}
-
-/** A session in the part `frrK8s` of the page `/status`. */
-export interface FrrK8sSession {
-  /** The address, or the interface of an unnumbered peer. */
-  readonly peer: string;
-  /** Absent: the default one. */
-  readonly vrf?: string;
-  /** FRR's word, such as `Established`. */
-  readonly state: string;
-  /** `up`, `down` or `N/A`. */
-  readonly bfd: string;
-  /** The redundancy group of its BGPPeer. */
-  readonly group?: string;
 }
 
 export interface SessionStatesOptions {
@@ -85,7 +72,7 @@ export class SessionStates {
 function groupOf(
   { peer = "", vrf = "" }: NonNullable<BgpSessionState["status"]>,
   peers: readonly Peer[],
-): Pick<Peer, "group"> {
+): Pick<FrrK8sSession, "group"> {
   const address = parseAddress(peer.replaceAll("-", ":"));
   const name = address === undefined ? peer : formatAddress(address);
   const group = peers.find((one) => neighborName(one) === name && (one.vrf ?? "") === vrf)?.group;

@@ -7,6 +7,7 @@ import type { SessionsEdge } from "../bgp/sessions-edge.ts";
 import { frrConf } from "./frr-conf.ts";
 import { PacedAnnouncements } from "./paced-announcements.ts";
 import type { Reloader, ReloadResult } from "./reloader.ts";
+import type { FrrStatus } from "../../model/speaker-api/index.ts";
 
 export interface FrrOptions {
   readonly reloader: Reloader;
@@ -18,16 +19,6 @@ export interface FrrOptions {
   readonly retryMs?: number;
   /** How often to read whether FRR accepted the configuration; default 30 s. */
   readonly checkMs?: number;
-}
-
-/** The part `frr` of the page `/status`. */
-export interface FrrStatus {
-  /** The result of the last load; absent if there was none. */
-  readonly lastLoad?: "success" | "failure";
-  /** The time of that load, as RFC 3339 writes it. */
-  readonly at?: string;
-  /** Why the last attempt to pass the configuration to FRR failed. */
-  readonly error?: string;
 }
 
 export class FrrEdge implements SessionsEdge {

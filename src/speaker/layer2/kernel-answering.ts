@@ -8,6 +8,7 @@ import type { AnnouncedAddresses, InterfacePlan } from "../../protocols/layer2/i
 import { defaultHeartbeatLimitMs, MapFullError } from "../../platform/bpf/index.ts";
 import { type Logger, NamedTimers } from "../../platform/process/index.ts";
 import type { KernelTable } from "./layer2-responder.ts";
+import type { KernelStatus } from "../../model/speaker-api/index.ts";
 
 /** Part of a heartbeat's validity after which a timer wakes the process, unless it ran before. */
 const wakeAt = 1 / 2;
@@ -24,16 +25,6 @@ export interface KernelAnsweringOptions {
   readonly silenceLimitMs?: (() => number | undefined) | undefined;
   /** The kernel refused a call, and answers no more requests. */
   readonly onGivenUp: (why: string) => void;
-}
-
-/** For the page `/status`. */
-export interface KernelStatus {
-  /** Interfaces on which the kernel answers, and those that it leaves to the process. */
-  readonly interfaces: readonly string[];
-  readonly leftToUserSpace: readonly { readonly name: string; readonly error: string }[];
-  /** Addresses that do not fit into the kernel's table; the process answers for them. */
-  readonly withoutRoom: number;
-  readonly heartbeat: { readonly holdsMs: number; readonly beatMsAgo: number };
 }
 
 /** Problems of the responder in the kernel, as labels of a metric. The process goes on to answer. */

@@ -24,7 +24,7 @@ import {
 } from "../../platform/linux/index.ts";
 import { type Logger, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
 import { type FrameSocket, InterfaceResponders } from "./interface-responders.ts";
-import { KernelAnswering, type KernelCounts, type KernelStatus } from "./kernel-answering.ts";
+import { KernelAnswering, type KernelCounts } from "./kernel-answering.ts";
 import {
   type KernelTable,
   type Layer2Responder,
@@ -32,6 +32,7 @@ import {
   type ResponderInUse,
 } from "./layer2-responder.ts";
 import type { GroupMemberships } from "./solicited-node-groups.ts";
+import type { KernelStatus } from "../../model/speaker-api/index.ts";
 
 const retryMs = 10_000;
 const reopenMs = 1000;

@@ -1,28 +1,15 @@
-/** The page `/status` of a speaker: what it currently does on the LAN, for `metallb status`. */
+/** The part `layer2` of `/status`: what the speaker currently does on the LAN. */
 
 import { countsByAddress } from "./layer2-counts.ts";
 import type { Layer2Announcer } from "./layer2-announcer.ts";
+import type { Layer2Status } from "../../model/speaker-api/index.ts";
 
 type Announcing = Pick<
   Layer2Announcer,
   "addresses" | "counts" | "kernelCounts" | "kernelStatus" | "responder"
 >;
 
-/**
- * The page as plain data, with one part for each function of the speaker. `wire`: the results of wire checks; `advice`:
- * what to change on this node, if anything.
- */
-export function speakerStatus(
-  nodeName: string,
-  announcer: Announcing,
-  wire: object,
-  advice?: string,
-): object {
-  const layer2 = layer2Status(announcer);
-  return { self: nodeName, ...(advice !== undefined && { advice }), layer2, wire };
-}
-
-function layer2Status(announcer: Announcing): object {
+export function layer2Status(announcer: Announcing): Layer2Status {
   const inKernel = announcer.kernelCounts();
   const kernel = announcer.kernelStatus();
   const protocols = announcer.counts().map(({ protocol, interfaces, drops }) => {
@@ -38,9 +25,13 @@ function layer2Status(announcer: Announcing): object {
       drops: Object.fromEntries([...drops].filter(([, frames]) => frames > 0)),
     };
   });
+  const { way: mode, reason, explanation } = announcer.responder;
   return {
-    ...announcer.responder,
+    mode,
+    way: mode,
+    reason,
+    explanation,
     protocols,
-    ...(kernel !== undefined && { kernel: { ...kernel, passedOn: inKernel?.passedOn } }),
+    ...(kernel !== undefined && { kernel: { ...kernel, passedOn: inKernel?.passedOn ?? {} } }),
   };
 }

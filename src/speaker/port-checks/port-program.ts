@@ -33,6 +33,7 @@ import { WireEvents } from "../wire-checks/wire-events.ts";
 import type { WireProgram } from "../wire-checks/wire-program.ts";
 import { PortConnections } from "./port-connections.ts";
 import { PortTracer } from "./port-tracer.ts";
+import type { PortCheckStatus, PortsStatus } from "../../model/speaker-api/index.ts";
 
 export interface PortProgramOptions {
   readonly nodeName: string;
@@ -109,9 +110,9 @@ export class PortProgram implements SpeakerObserver {
   }
 
   /** The data for the page `/status`. Ports with a problem come first. */
-  show(): ShownPorts {
+  show(): PortsStatus {
     const counts: Record<string, number> = {};
-    const checks: ShownPort[] = [];
+    const checks: PortCheckStatus[] = [];
     for (const service of this.#check.services()) {
       for (const { port, result } of this.#check.portsOf(service)) {
         if (result === undefined) continue;
@@ -240,18 +241,3 @@ const eventReasons = {
   False: "PortNotReached",
   Unknown: "PortRestricted",
 } as const;
-
-interface ShownPorts {
-  readonly counts: Record<string, number>;
-  readonly checks: readonly ShownPort[];
-  readonly undecided: readonly { readonly service: string; readonly failure: string | undefined }[];
-}
-
-interface ShownPort extends Pick<PortResult, "reason"> {
-  readonly service: string;
-  readonly port: string;
-  readonly owner: string;
-  /** The status of the condition Reached, for this port alone. */
-  readonly reached: string;
-  readonly message: string;
-}

@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type AddressMove, parseMove } from "../../announce/election/index.ts";
+import { parseMove } from "../../announce/election/index.ts";
 import { MoveEvents } from "./move-events.ts";
 import type { MoveGroup, ReportedMove } from "./move-log.ts";
+import type { AddressMove } from "../../model/speaker-api/index.ts";
 
 const moveOf = (index: number, from = "a"): ReportedMove => {
   const move: AddressMove = {

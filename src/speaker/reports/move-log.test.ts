@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { AddressMove } from "../../announce/election/index.ts";
+import type { AddressMove } from "../../model/speaker-api/index.ts";
 import { type Loss, MoveLog } from "./move-log.ts";
 
 const at = "2026-11-26T10:00:00.000Z";

@@ -1,6 +1,6 @@
 /** Keeps the latest address moves to or from this node, with their reasons and times. */
 
-import type { AddressMove } from "../../announce/election/index.ts";
+import type { AddressMove } from "../../model/speaker-api/index.ts";
 import type { ObjectReference } from "../../model/kube/index.ts";
 
 /** A member that died or left, so that other nodes take its addresses over. */

@@ -1,14 +1,11 @@
 /** Follows the configuration, the node and its interfaces for the page `/node`, so that `metallb doctor` can check a node without a kubeconfig. */
 import { matchesAnySelector, type Config, type Pool } from "../../model/config/index.ts";
-import {
-  evacuatedSince,
-  type ReportedConfig,
-  type ReportedPool,
-} from "../../inspect/doctor/index.ts";
+import { evacuatedSince } from "../../announce/election/index.ts";
 import { formatAddress, formatPrefix } from "../../protocols/ip/index.ts";
 import type { Node } from "../../model/kube/index.ts";
 import type { InterfacePlan, NetworkInterface } from "../../protocols/layer2/index.ts";
 import type { SpeakerObserver } from "../speaker-observer.ts";
+import type { ReportedConfig, ReportedPool } from "../../model/speaker-api/index.ts";
 
 export class NodePageConfig implements SpeakerObserver {
   readonly #nodeName: string;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { configOfSpeaker, healthy, own } from "../../../test/support/doctor-world.ts";
-import { asNodePage } from "../../inspect/doctor/index.ts";
+import { asNodeResponse } from "../../model/speaker-api/index.ts";
 import { keyMark, nodePage } from "./node-page.ts";
 
 describe("the page /node", () => {
@@ -17,13 +17,13 @@ describe("the page /node", () => {
     const checkReach = () => Promise.resolve({ address: "192.0.2.1", port: 7946, speakers: [] });
     for (const given of [checkReach, undefined]) {
       const page = await nodePage({ ...sources, checkReach: given })();
-      const read = asNodePage(JSON.parse(JSON.stringify(page)));
+      const read = asNodeResponse(JSON.parse(JSON.stringify(page)));
       assert.deepEqual([read?.self, read?.gossip?.port], ["n1", given && 7946]);
       assert.deepEqual(read?.peersDown, ["tor"]);
       assert.equal(JSON.stringify(page).includes(sources.secret()), false);
     }
     for (const other of [null, "text", { self: "n1" }, { ...sources, self: "n1", clockMs: 1 }]) {
-      assert.equal(asNodePage(other), undefined);
+      assert.equal(asNodeResponse(other), undefined);
     }
   });
 
@@ -34,7 +34,7 @@ describe("the page /node", () => {
     assert.deepEqual((await show()).unavailable, [missing]);
     features = [];
     assert.deepEqual((await show()).unavailable, []);
-    assert.equal(asNodePage({ ...(await show()), unavailable: "all" }), undefined);
+    assert.equal(asNodeResponse({ ...(await show()), unavailable: "all" }), undefined);
   });
 
   it("has the pools, and the peers of its node without their passwords", async () => {
@@ -50,7 +50,7 @@ describe("the page /node", () => {
     assert.deepEqual((await pageOf("n2")).config?.peers, [tor]);
     assert.equal(page.config?.pools[0]?.prefixes[0], "192.168.1.240/29");
     assert.equal(JSON.stringify(page).includes(peer.password), false);
-    assert.equal(asNodePage({ ...page, config: null }), undefined);
+    assert.equal(asNodeResponse({ ...page, config: null }), undefined);
   });
 
   it("shares one check of the other speakers among requests, and begins another one later", async () => {

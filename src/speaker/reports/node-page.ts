@@ -1,7 +1,11 @@
 /** Makes the page `/node`, for `metallb doctor`. */
 
 import { createHmac } from "node:crypto";
-import type { GossipSetup, NodePage, UnavailableFeature } from "../../inspect/doctor/index.ts";
+import type {
+  GossipSetup,
+  NodeResponse,
+  UnavailableFeature,
+} from "../../model/speaker-api/index.ts";
 import { readNodeNetwork } from "../../platform/linux/index.ts";
 import type { NodePageConfig } from "./node-page-config.ts";
 
@@ -23,7 +27,7 @@ export interface NodePageSources {
 }
 
 /** Requests at the same time share one check of the other speakers. */
-export function nodePage(sources: NodePageSources): () => Promise<NodePage> {
+export function nodePage(sources: NodePageSources): () => Promise<NodeResponse> {
   const { nodeName, bgpType, peersDown, exclusion, secret, checkReach, unavailable } = sources;
   let running: ReturnType<NonNullable<typeof checkReach>> | undefined;
   return async () => {

@@ -1,5 +1,5 @@
 /** What a speaker was asked to use and cannot, for `metallb doctor` (DOC-8). */
-import type { UnavailableFeature } from "../../inspect/doctor/index.ts";
+import type { UnavailableFeature } from "../../model/speaker-api/index.ts";
 import type { NetfilterProblem } from "../../platform/linux/index.ts";
 import type { ResponderInUse } from "../layer2/layer2-responder.ts";
 

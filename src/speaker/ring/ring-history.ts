@@ -4,6 +4,7 @@ import type { Member, MemberChange } from "../../protocols/memberlist/index.ts";
 import { type DetectorNews, decodeSpeakerMeta, type Ring } from "../../protocols/ring/index.ts";
 import { ofOtherSecrets } from "../../platform/gossip/index.ts";
 import { timestamp } from "../../platform/process/index.ts";
+import type { MemberStatus, RingChange, RingStatus } from "../../model/speaker-api/index.ts";
 
 interface Change {
   readonly change: MemberChange;
@@ -17,21 +18,24 @@ export interface KeyFacts {
   readonly heartbeatMs: number;
 }
 
-type Entry =
-  | ({ readonly what: MemberChange; readonly member: string; readonly why: string } & Pick<
-      Member,
-      "address" | "state" | "incarnation"
-    >)
-  | ReturnType<typeof entryOf>;
-
-/** Scripts read the outcome of an inquiry under its earlier names too, `verdict` and `deaf`. */
-function entryOf(news: DetectorNews) {
-  if (news.kind === "decided") {
-    const { kind, ...facts } = news;
-    return { what: kind, ...facts, verdict: facts.result, deaf: facts.unreachableFrom };
+function changeOf(news: DetectorNews): RingChange {
+  switch (news.kind) {
+    case "decided": {
+      const { kind: what, about, result, tookMs, unreachableFrom, asked } = news;
+      const aliases = { verdict: result, deaf: unreachableFrom };
+      return { what, about, result, tookMs, unreachableFrom, asked, ...aliases };
+    }
+    case "cleared":
+      return { what: news.kind, about: news.about };
+    case "widened": {
+      const { kind: what, name, isWidened, silenceMs } = news;
+      return { what, name, isWidened, silenceMs };
+    }
+    case "paused":
+      return { what: news.kind, ms: news.ms };
+    default:
+      return { what: news.kind, name: news.name };
   }
-  const { kind, ...facts } = news;
-  return { what: kind, ...facts };
 }
 
 const maxKept = 100;
@@ -40,7 +44,7 @@ const maxDropsLogged = 200;
 const unreadableForMs = 150_000;
 
 export class RingHistory {
-  readonly #entries: ({ readonly at: string } & Entry)[] = [];
+  readonly #entries: ({ readonly at: string } & RingChange)[] = [];
   readonly #drops = new Set<string>();
   /** Address -> time of its last gossip that was encrypted with another secret. */
   readonly #unreadable = new Map<string, number>();
@@ -51,7 +55,7 @@ export class RingHistory {
   }
 
   addDetectorNews(news: DetectorNews): void {
-    this.#keep(entryOf(news));
+    this.#keep(changeOf(news));
   }
 
   /** Whether this is the first drop for this reason and sender. */
@@ -72,9 +76,13 @@ export class RingHistory {
     return new Set(this.#unreadable.keys());
   }
 
-  show(ring: Ring, nowMs: number, { isEncrypted, keyBits, heartbeatMs }: KeyFacts): object {
+  show(
+    ring: Ring,
+    nowMs: number,
+    { isEncrypted, keyBits, heartbeatMs }: KeyFacts,
+  ): Omit<RingStatus, "moves"> {
     const watched = new Map(ring.watched().map((one) => [one.name, one]));
-    const members = [...ring.gossip.members.values()].map((member) => {
+    const members = [...ring.gossip.members.values()].map((member): MemberStatus => {
       const { name, address, port, state, incarnation, changedMs, meta } = member;
       const ackMs = ring.ackMs(name);
       const kind = decodeSpeakerMeta(meta);
@@ -113,7 +121,7 @@ export class RingHistory {
     };
   }
 
-  #keep(entry: Entry): void {
+  #keep(entry: RingChange): void {
     this.#entries.push({ at: timestamp(), ...entry });
     if (this.#entries.length > maxKept) this.#entries.shift();
   }

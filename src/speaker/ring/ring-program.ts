@@ -18,7 +18,6 @@ import {
   checkGossipReach,
   GossipSockets,
   ofOtherSecrets,
-  type ReachedSpeaker,
 } from "../../platform/gossip/index.ts";
 import type { EventRecorder, KubeClient } from "../../platform/kube/index.ts";
 import {
@@ -56,6 +55,7 @@ import { isShuttingDown } from "./node-shutdown.ts";
 import { PauseLog } from "./pause-log.ts";
 import { RingHistory } from "./ring-history.ts";
 import { RingPeers } from "./ring-peers.ts";
+import type { GossipSetup, RingStatus } from "../../model/speaker-api/index.ts";
 
 export interface RingProgramOptions {
   readonly settings: GossipSettings;
@@ -244,7 +244,7 @@ export class RingProgram {
   }
 
   /** The data for `metallb members`. */
-  members(): unknown {
+  members(): RingStatus {
     const { settings, moves } = this.#options;
     const ring = this.#history.show(this.#ring, monotonicMs(), {
       isEncrypted: settings.keys.bits > 0,
@@ -267,11 +267,7 @@ export class RingProgram {
   }
 
   /** Asks each other speaker directly, for `metallb doctor`. */
-  async checkReach(): Promise<{
-    readonly address: string;
-    readonly port: number;
-    readonly speakers: readonly ReachedSpeaker[];
-  }> {
+  async checkReach(): Promise<Omit<GossipSetup, "keyMark">> {
     const { advertised, port } = this.#options.settings;
     const own = addressFromBytes(advertised);
     const address = own === undefined ? "" : formatAddress(own);

@@ -91,7 +91,7 @@ class Watching {
 
   /** Whether the page shows that this node checks the address. */
   asks(ip: string): boolean {
-    const { checks } = this.program.show() as { checks: { ip: string }[] };
+    const { checks } = this.program.show();
     return checks.some((one) => one.ip === ip);
   }
 

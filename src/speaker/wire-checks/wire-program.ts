@@ -45,10 +45,15 @@ import { SetupConflicts } from "./setup-conflicts.ts";
 import type { ProtocolCommand } from "../../announce/announcing/index.ts";
 import { watchedRanges } from "./watched-ranges.ts";
 import type { ProxyResponder } from "../layer2/proxy-responder.ts";
-import type { OwnerCheck } from "../../model/speaker-api/announcements.ts";
 import { portChecksOff, WireConditions } from "./wire-conditions.ts";
 import { WireReports } from "./wire-reports.ts";
 import { WireSockets, type WireSocketsOptions } from "./wire-sockets.ts";
+import type {
+  AddressCheckStatus,
+  HeardMac,
+  OwnerCheck,
+  WireResults,
+} from "../../model/speaker-api/index.ts";
 
 export interface WireProgramOptions {
   readonly nodeName: string;
@@ -236,27 +241,32 @@ export class WireProgram {
       this.#options.conditions?.set(service, owned.owner, condition, priority);
   }
 
-  /** The data for the pages `/wire` and `/status`. */
-  show(): object {
+  /** The data for `/wire` and `/status`. */
+  show(): WireResults {
     const { nodeName: node } = this.#options;
     const { assignments } = this.#check;
     const owned = [...assignments.ownedBy(node)].filter(([ip]) => !assignments.isCheckedHere(ip));
     const checks = [...this.#check.show()].sort(
       (a, b) => Number(isFailure(b)) - Number(isFailure(a)),
     );
-    const withServices = <T extends { readonly ip: string }>(one: T) => ({
-      ...one,
-      services: assignments.servicesWith(one.ip).map(({ service }) => service),
-    });
+    const servicesWith = (ip: string): string[] =>
+      assignments.servicesWith(ip).map(({ service }) => service);
     const setupConflicts = [...assignments.ownedServices()].flatMap((one) =>
-      this.#setup.of(one).map((conflict) => ({ service: one.service, ...conflict })),
+      this.#setup.of(one).map(({ reason, message }) => ({ service: one.service, reason, message })),
     );
     return {
       node,
       seen: this.#check.counts(),
-      checks: checks.slice(0, maxShown).map((one) => (isFailure(one) ? withServices(one) : one)),
+      checks: checks.slice(0, maxShown).map((one): AddressCheckStatus => {
+        const { ip, owners, seen, why } = one;
+        const [answers, otherAnswers] = [heard(one.answers), heard(one.otherAnswers)];
+        const services = isFailure(one) ? servicesWith(ip) : undefined;
+        return { ip, owners, seen, why, answers, otherAnswers, strangers: otherAnswers, services };
+      }),
       askedByOthers: owned.slice(0, maxShown).map(([ip, asker]) => ({ ip, asker })),
-      conflicts: this.#conflicts.show().map(withServices),
+      conflicts: this.#conflicts.show().map(({ ip, mac, on, kind, cause }) => {
+        return { ip, mac, on, kind, cause, services: servicesWith(ip) };
+      }),
       setupConflicts: setupConflicts.slice(0, maxShown),
     };
   }
@@ -444,4 +454,8 @@ function isAboutSame(a: OwnedService | undefined, b: OwnedService | undefined): 
 
 function ipsOf(...ownedServices: readonly (OwnedService | undefined)[]): IpAddress[] {
   return ownedServices.flatMap((owned) => [...(owned?.ips ?? [])]);
+}
+
+function heard(answers: readonly HeardMac[]): HeardMac[] {
+  return answers.map(({ mac, on }) => ({ mac, on }));
 }
