@@ -258,9 +258,11 @@ describe("metallb prepare kube-proxy", () => {
     assert.match((await run("kube-proxy", "--apply")).err, /\nfix: kubectl delete pods -n kube-s/);
   });
 
-  it("DOC-18: shortens the period of kube-proxy if the speakers run with --node-failover", async () => {
+  it("DOC-18: shortens the period of kube-proxy if the speakers run with --node-failover", async (t) => {
     const containers = [{ name: "speaker", image: "x", args: ["--node-failover"] }];
     const speakers = "/apis/apps/v1/namespaces/metallb-system/daemonsets/speaker";
+    const { spec } = await stored(speakers);
+    t.after(() => cluster.request("PATCH", speakers, { spec }));
     await cluster.request("PATCH", speakers, { spec: { template: { spec: { containers } } } });
     await configure(text("nftables", "false"));
     const running = run("kube-proxy", "--apply");

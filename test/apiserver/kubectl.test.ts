@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { existsSync } from "node:fs";
 import { createInterface } from "node:readline";
-import { after, before, describe, it } from "node:test";
+import { after, afterEach, before, beforeEach, describe, it } from "node:test";
 import { startApiServer, type RunningApiServer } from "../../sandbox/apiserver/index.ts";
 
 const candidates = process.env["KUBECTL"]
@@ -53,17 +53,36 @@ describe("kubectl against the embedded server", { skip, timeout: 240_000 }, () =
   let server: RunningApiServer;
   let folder: string;
   let config: string;
-  before(async () => {
-    server = await startApiServer({ dataFile: ":memory:", host: "127.0.0.1", port: 0 });
+  before(() => {
     folder = mkdtempSync(join(tmpdir(), "kubectl-"));
     config = join(folder, "config");
+  });
+  beforeEach(async () => {
+    server = await startApiServer({ dataFile: ":memory:", host: "127.0.0.1", port: 0 });
     writeFileSync(config, server.kubeconfig);
-    succeeded(await run(["create", "namespace", "shop"]));
+    await create("/api/v1/namespaces", { metadata: { name: "shop" } });
   });
-  after(async () => {
-    await server.close();
-    rmSync(folder, { recursive: true });
-  });
+  afterEach(() => server.close());
+  after(() => rmSync(folder, { recursive: true }));
+
+  /** Without kubectl, which takes long to start. */
+  async function create(path: string, object: object): Promise<void> {
+    const reply = await fetch(server.url + path, { method: "POST", body: JSON.stringify(object) });
+    assert.equal(reply.status, 201, await reply.text());
+  }
+
+  const createService = () => create("/api/v1/namespaces/shop/services", service);
+  const createMap = () =>
+    create("/api/v1/namespaces/shop/configmaps", { metadata: { name: "owned" }, data: { a: "1" } });
+
+  /** The Service, with an address. */
+  async function createServed(): Promise<void> {
+    await createService();
+    const patch = JSON.stringify({ status: { loadBalancer: { ingress: [{ ip: "192.0.2.9" }] } } });
+    const headers = { "content-type": "application/merge-patch+json" };
+    const path = "/api/v1/namespaces/shop/services/web/status";
+    await fetch(server.url + path, { method: "PATCH", headers, body: patch });
+  }
 
   const environment = () => ({ ...process.env, HOME: folder, KUBECONFIG: config });
 
@@ -152,21 +171,19 @@ describe("kubectl against the embedded server", { skip, timeout: 240_000 }, () =
       await field("deployment/shop", ".spec.template.spec.containers[0].imagePullPolicy"),
       "IfNotPresent",
     );
+    succeeded(await run(["create", "namespace", "other"]));
     succeeded(await run(["create", "role", "reader", "--verb=get", "--resource=pods"]));
     succeeded(await run(["scale", "deployment/shop", "--replicas=3"]));
     assert.equal(await field("deployment/shop", ".spec.replicas"), "3");
   });
 
   it("gets tables, wide ones too, and describes with events", async () => {
-    const patch = JSON.stringify({ status: { loadBalancer: { ingress: [{ ip: "192.0.2.9" }] } } });
-    const headers = { "content-type": "application/merge-patch+json" };
-    const path = "/api/v1/namespaces/shop/services/web/status";
-    await fetch(server.url + path, { method: "PATCH", headers, body: patch });
+    await createServed();
     const wide = succeeded(await run(["get", "services", "-o", "wide"]));
     assert.match(wide, /NAME +TYPE +CLUSTER-IP +EXTERNAL-IP +PORT\(S\) +AGE +SELECTOR/);
     assert.match(
       wide,
-      /web +LoadBalancer +10\.96\.\S+ +192\.0\.2\.9 +80:\d+\/TCP,8443:\d+\/TCP +\S+ +app=web/,
+      /web +LoadBalancer +10\.96\.\S+ +192\.0\.2\.9 +80:\d+\/TCP,443:\d+\/TCP +\S+ +app=web/,
     );
     const event = {
       apiVersion: "v1",
@@ -191,6 +208,7 @@ describe("kubectl against the embedded server", { skip, timeout: 240_000 }, () =
   });
 
   it("edits with an editor that is a script", async () => {
+    await createServed();
     const editor = join(folder, "editor.sh");
     writeFileSync(editor, `#!/bin/sh\nsed -i 's/type: LoadBalancer/type: NodePort/' "$1"\n`);
     chmodSync(editor, 0o755);
@@ -200,6 +218,10 @@ describe("kubectl against the embedded server", { skip, timeout: 240_000 }, () =
   });
 
   it("patches in three ways, labels and annotates", async () => {
+    await create("/api/v1/namespaces/shop/services", {
+      ...service,
+      spec: { ...service.spec, type: "NodePort" },
+    });
     succeeded(
       await run([
         "patch",
@@ -226,7 +248,7 @@ describe("kubectl against the embedded server", { skip, timeout: 240_000 }, () =
     const seen =
       "{.spec.ports[0].targetPort} {.spec.ports[*].port} {.spec.selector.app} {.metadata.labels.tier}";
     const out = succeeded(await run(["get", "service/web", "-o", `jsonpath=${seen}`]));
-    assert.equal(out, "3000 80 8443 shop front");
+    assert.equal(out, "3000 80 443 shop front");
   });
 
   it("waits for a rollout", async () => {
@@ -248,6 +270,7 @@ describe("kubectl against the embedded server", { skip, timeout: 240_000 }, () =
   });
 
   it("watches a table and sees a deletion it waits for", async () => {
+    await createMap();
     const watch = spawn(kubectl!, ["--namespace=shop", "get", "configmaps", "-w"], {
       env: environment(),
     });
@@ -311,6 +334,9 @@ describe("kubectl against the embedded server", { skip, timeout: 240_000 }, () =
   });
 
   it("deletes a namespace with everything in it", async () => {
+    await createService();
+    await createMap();
+    succeeded(await run(["create", "deployment", "shop", "--image=example.com/shop:2"]));
     succeeded(await run(["delete", "namespace", "shop", "--timeout=20s"]));
     assert.equal(succeeded(await run(["get", "services,configmaps,deployments"])), "");
   });

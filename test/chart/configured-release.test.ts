@@ -10,12 +10,12 @@ import { succeeded, type Json } from "../kube-api/api-client.ts";
 import { reasonToSkip, systemNamespace } from "../kube/cluster.ts";
 import { ingress, resources, services } from "../kube/native-cluster.ts";
 import { eventually } from "../support/eventually.ts";
-import { enterPrivateNetwork, whyNoPrivateNetwork } from "../support/index.ts";
+import { enterPrivateNetwork, whyNoNamespaces } from "../support/index.ts";
+import { scenario } from "../support/scenario.ts";
 import { ReleaseRig } from "./release-rig.ts";
 import { chartFolder, helmTemplate, type Manifest } from "./rendered.ts";
 
-const skip =
-  missing("helm3", "helm4") || (whyNoPrivateNetwork() ?? (await reasonToSkip()) ?? false);
+const skip = missing("helm3", "helm4") || (whyNoNamespaces() ?? (await reasonToSkip()) ?? false);
 if (skip === false) enterPrivateNetwork();
 const triesAll = process.env["CHART_WAYS"] === "all";
 
@@ -80,40 +80,51 @@ for (const [helm, flags] of triesAll ? ways : ways.slice(0, 1)) {
         assert.ok(!reasons.includes("ClearAssignment"), reasons.join());
       }
 
-      it("INS-63, INS-68: are written by the first install, when the webhooks answer", async () => {
-        await run(["install", "metallb", chartFolder], valuesWith("lan"));
-        assert.match(rig.jobLog(), /waiting: .*failed calling webhook/);
-        const { spec } = succeeded(await rig.cluster.api.get(peer));
-        assert.equal(spec.myASN, 4_200_000_000);
-        assert.deepEqual(
-          [spec.password, spec.passwordSecret.name],
-          [undefined, "metallb-peer-router"],
-        );
-        const web = { type: "LoadBalancer", ports: [{ port: 80 }] };
-        await rig.cluster.create(services, { metadata: { name: "web" }, spec: web });
-        await assertServedBy("lan");
-      });
+      const step = scenario("install, upgrade and uninstall");
 
-      it("INS-65, WH-24: a pool in use is renamed by an upgrade, and its Service keeps the address", async () => {
-        await run(["upgrade", "metallb", chartFolder], valuesWith("office"));
-        assert.deepEqual(await namesOf("ipaddresspools"), ["office"]);
-        assert.deepEqual(await namesOf("bgpadvertisements"), ["of-office"]);
-        await assertServedBy("office");
-      });
+      step(
+        "INS-63, INS-68: are written by the first install, when the webhooks answer",
+        async () => {
+          await run(["install", "metallb", chartFolder], valuesWith("lan"));
+          assert.match(rig.jobLog(), /waiting: .*failed calling webhook/);
+          const { spec } = succeeded(await rig.cluster.api.get(peer));
+          assert.equal(spec.myASN, 4_200_000_000);
+          assert.deepEqual(
+            [spec.password, spec.passwordSecret.name],
+            [undefined, "metallb-peer-router"],
+          );
+          const web = { type: "LoadBalancer", ports: [{ port: 80 }] };
+          await rig.cluster.create(services, { metadata: { name: "web" }, spec: web });
+          await assertServedBy("lan");
+        },
+      );
+
+      step(
+        "INS-65, WH-24: a pool in use is renamed by an upgrade, and its Service keeps the address",
+        async () => {
+          await run(["upgrade", "metallb", chartFolder], valuesWith("office"));
+          assert.deepEqual(await namesOf("ipaddresspools"), ["office"]);
+          assert.deepEqual(await namesOf("bgpadvertisements"), ["of-office"]);
+          await assertServedBy("office");
+        },
+      );
 
       if (triesAll) {
-        it("INS-66: a bad object fails the upgrade, and a rollback brings the earlier objects", async () => {
-          const words = ["upgrade", "metallb", chartFolder, ...flags];
-          const { ok, text } = await rig.helm(helm, words, valuesWith("other", ["192.0.2.0/33"]));
-          assert.equal(ok, false);
-          assert.match(text, /IPAddressPool metallb-system\/other, spec\.addresses\[0\]: .*\/33/);
-          assert.deepEqual(await namesOf("ipaddresspools"), ["office"]);
-          await run(["rollback", "metallb", "1"]);
-          await assertServedBy("lan");
-        });
+        step(
+          "INS-66: a bad object fails the upgrade, and a rollback brings the earlier objects",
+          async () => {
+            const words = ["upgrade", "metallb", chartFolder, ...flags];
+            const { ok, text } = await rig.helm(helm, words, valuesWith("other", ["192.0.2.0/33"]));
+            assert.equal(ok, false);
+            assert.match(text, /IPAddressPool metallb-system\/other, spec\.addresses\[0\]: .*\/33/);
+            assert.deepEqual(await namesOf("ipaddresspools"), ["office"]);
+            await run(["rollback", "metallb", "1"]);
+            await assertServedBy("lan");
+          },
+        );
       }
 
-      it("INS-64: stay after an uninstall, with the password of the peer", async () => {
+      step("INS-64: stay after an uninstall, with the password of the peer", async () => {
         await run(["uninstall", "metallb"]);
         assert.equal((await namesOf("ipaddresspools")).length, 1);
         const secret = `/api/v1/namespaces/${systemNamespace}/secrets/metallb-peer-router`;

@@ -5,19 +5,19 @@
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, before, describe, it } from "node:test";
+import { after, before, describe } from "node:test";
 import { parse, stringify } from "yaml";
 import { eventually } from "../support/eventually.ts";
-import { enterPrivateNetwork } from "../support/index.ts";
+import { enterPrivateNetwork, whyNoNamespaces } from "../support/index.ts";
+import { scenario } from "../support/scenario.ts";
 import { goProgram, missing } from "../../tools/go-programs.ts";
 import { startDaemon, type Daemon } from "../../tools/realkube/index.ts";
 import type { Json } from "../kube-api/api-client.ts";
 import { systemNamespace, type TestCluster } from "../kube/cluster.ts";
 import { LanSpeakers } from "../kube/lan-speakers.ts";
-import { lanObstacle } from "../kube/lan.ts";
 import { inSystem } from "../kube/native-cluster.ts";
 
-const skip = missing("prometheus") || (lanObstacle() ?? false);
+const skip = missing("prometheus") || (whyNoNamespaces() ?? false);
 if (skip === false) enterPrivateNetwork();
 
 const monitoring = join(import.meta.dirname, "../../manifests/monitoring");
@@ -31,34 +31,26 @@ const prometheusUrl = "http://127.0.0.1:9090";
 describe("Prometheus", { skip, timeout: 180_000 }, () => {
   let speakers: LanSpeakers;
   let cluster: TestCluster;
-  const daemons: Daemon[] = [];
+  let prometheus: Daemon | undefined;
 
   before(async () => {
     const others = [controllerHost, printer];
     const server = "embedded";
     const addresses = [address];
-    speakers = await LanSpeakers.prepare({ nodes, others, prefix: "pm", addresses, server });
+    speakers = await LanSpeakers.prepare({ nodes, others, addresses, server });
     ({ cluster } = speakers);
-    for (const node of nodes) await speakers.startSpeaker(node);
+    await speakers.startAll();
     await speakers.settled();
-    daemons.push(await startController());
-    daemons.push(await startPrometheus());
+    await cluster.addControllerPod();
+    const launcher = speakers.lan.on(controllerHost);
+    await cluster.startController(["--webhook-mode=disabled"], { launcher });
+    prometheus = await startPrometheus();
   });
 
   after(async () => {
-    for (const daemon of daemons) await daemon.kill();
+    await prometheus?.kill();
     await speakers?.remove();
   });
-
-  async function startController(): Promise<Daemon> {
-    const containers = [{ name: "controller", image: "none" }];
-    const spec = { serviceAccountName: "controller", containers };
-    await cluster.create(`${inSystem}/pods`, { metadata: { name: "controller-0" }, spec });
-    const folder = await cluster.accountFolder("controller");
-    const env = { METALLB_POD_NAME: "controller-0" };
-    const words = ["controller", "--webhook-mode=disabled"];
-    return cluster.run(words, folder, env, speakers.lan.on(controllerHost));
-  }
 
   /**
    * The configuration from the manifests' monitors, but with a scrape every second. Alerts fire after one second
@@ -138,32 +130,44 @@ describe("Prometheus", { skip, timeout: 180_000 }, () => {
     return data.result;
   };
 
-  it("INS-43, INS-44: reaches all three programs with the token of podmonitors.yaml, and fires for a full pool alone", async () => {
-    const up = await eventually(
-      () => query("up == 1").catch(() => []),
-      (found) => found.length === 3,
-    );
-    assert.deepEqual(up.map(({ metric }) => metric.pod).sort(), ["controller", ...nodes]);
-    const ofFullPool = [
-      "MetalLBAddressPoolExhausted",
-      ...[75, 85, 95].map((percent) => `MetalLBAddressPoolUsage${percent}Percent`),
-    ];
-    await eventually(firing, (found) => found.join() === ofFullPool.join());
-  });
+  const step = scenario("a full pool, and then a conflict and a refused configuration");
 
-  it("fires when another machine uses an address, and when a configuration is refused", async () => {
-    speakers.lan.ip(printer, `addr add ${address}/24 dev eth0`);
-    await speakers.configure("IPAddressPool", "overlap", { addresses: [`${address}/32`] });
-    const expected = ["MetalLBAddressConflict", "MetalLBAddressNotAnswered", "MetalLBStaleConfig"];
-    await eventually(firing, (found) => expected.every((one) => found.includes(one)));
-    const { data } = await ask("/api/v1/alerts");
-    for (const { annotations, labels } of data.alerts) {
-      const text = `${annotations.summary} ${annotations.description}`;
-      assert.doesNotMatch(text, /<no value>|error expanding/, labels.alertname);
-    }
-  });
+  step(
+    "INS-43, INS-44: reaches all three programs with the token of podmonitors.yaml, and fires for a full pool alone",
+    async () => {
+      const up = await eventually(
+        () => query("up == 1").catch(() => []),
+        (found) => found.length === 3,
+      );
+      assert.deepEqual(up.map(({ metric }) => metric.pod).sort(), ["controller", ...nodes]);
+      const ofFullPool = [
+        "MetalLBAddressPoolExhausted",
+        ...[75, 85, 95].map((percent) => `MetalLBAddressPoolUsage${percent}Percent`),
+      ];
+      await eventually(firing, (found) => found.join() === ofFullPool.join());
+    },
+  );
 
-  it("knows each metric that alerts and dashboard ask for, but for that of frr-k8s", async () => {
+  step(
+    "fires when another machine uses an address, and when a configuration is refused",
+    async () => {
+      speakers.lan.ip(printer, `addr add ${address}/24 dev eth0`);
+      await speakers.configure("IPAddressPool", "overlap", { addresses: [`${address}/32`] });
+      const expected = [
+        "MetalLBAddressConflict",
+        "MetalLBAddressNotAnswered",
+        "MetalLBStaleConfig",
+      ];
+      await eventually(firing, (found) => expected.every((one) => found.includes(one)));
+      const { data } = await ask("/api/v1/alerts");
+      for (const { annotations, labels } of data.alerts) {
+        const text = `${annotations.summary} ${annotations.description}`;
+        assert.doesNotMatch(text, /<no value>|error expanding/, labels.alertname);
+      }
+    },
+  );
+
+  step("knows each metric that alerts and dashboard ask for, but for that of frr-k8s", async () => {
     const files = ["alerts.yaml", "dashboard.json"].map((name) =>
       readFileSync(join(monitoring, name), "utf8"),
     );
@@ -176,7 +180,7 @@ describe("Prometheus", { skip, timeout: 180_000 }, () => {
     );
   });
 
-  it("answers each query of the dashboard, with the labels of its legend", async () => {
+  step("answers each query of the dashboard, with the labels of its legend", async () => {
     const { panels } = JSON.parse(readFileSync(join(monitoring, "dashboard.json"), "utf8"));
     assert.ok(panels.length >= 10);
     for (const { title, description, targets } of panels) {

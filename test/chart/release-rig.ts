@@ -11,22 +11,20 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { goProgram, type GoProgram } from "../../tools/go-programs.ts";
 import type { Json } from "../kube-api/api-client.ts";
 import { systemNamespace, TestCluster } from "../kube/cluster.ts";
-import { inSystem } from "../kube/native-cluster.ts";
+import type { LineProgram } from "../support/index.ts";
 
 const inGroup = (group: string): string => `/apis/${group}/v1/namespaces/${systemNamespace}`;
 const jobs = `${inGroup("batch")}/jobs`;
 const serviceRange = "10.96.0.0/12";
 
-type Program = ReturnType<TestCluster["run"]>;
-
 export class ReleaseRig {
   readonly cluster: TestCluster;
   /** The programs of all Jobs so far, by the uid of their Job. */
-  readonly #jobs = new Map<string, Program>();
+  readonly #jobs = new Map<string, LineProgram>();
   readonly #ended = new Set<string>();
   readonly #proxy: Server;
   readonly #looking: Promise<void>;
-  #controller: Program | undefined;
+  #controller: LineProgram | undefined;
   #isStopped = false;
 
   private constructor(cluster: TestCluster, proxy: Server) {
@@ -70,13 +68,12 @@ export class ReleaseRig {
 
   /** The output of the latest Job. */
   jobLog(): string {
-    return [...this.#jobs.values()].at(-1)?.log() ?? "";
+    return [...this.#jobs.values()].at(-1)?.output ?? "";
   }
 
   async stop(): Promise<void> {
     this.#isStopped = true;
     await this.#looking;
-    for (const program of [...this.#jobs.values(), this.#controller]) await program?.kill();
     await this.cluster.stop();
     this.#proxy.close();
   }
@@ -102,18 +99,18 @@ export class ReleaseRig {
       const program = this.#jobs.get(uid);
       if (program === undefined) {
         const { serviceAccountName, containers } = job.spec.template.spec;
-        const folder = await this.cluster.accountFolder(serviceAccountName);
-        const andStatus = ["sh", "-c", '"$@"; echo "exit $?"', "sh"];
+        const accountFolder = await this.cluster.accountFolder(serviceAccountName);
         this.#jobs.set(
           uid,
-          this.cluster.run(containers[0].command.slice(1), folder, {}, andStatus),
+          await this.cluster.spawn(containers[0].command.slice(1), { accountFolder }),
         );
         continue;
       }
-      const [, code] = /^exit (\d+)$/m.exec(program.log()) ?? [];
-      if (code === undefined || this.#ended.has(uid)) continue;
+      if (!program.hasEnded || this.#ended.has(uid)) continue;
       this.#ended.add(uid);
-      await this.cluster.merge(`${jobs}/${name}/status`, { status: jobStatus(code === "0") });
+      await this.cluster.merge(`${jobs}/${name}/status`, {
+        status: jobStatus(program.exitCode === 0),
+      });
     }
   }
 
@@ -138,12 +135,10 @@ export class ReleaseRig {
     if (this.#controller !== undefined) return;
     const certificates = join(this.cluster.scratch, "certificates");
     mkdirSync(certificates);
-    const containers = [{ name: "controller", image: "none" }];
-    const spec = { serviceAccountName: "metallb-controller", containers };
-    await this.cluster.create(`${inSystem}/pods`, { metadata: { name: "controller-0" }, spec });
-    const folder = await this.cluster.accountFolder("metallb-controller");
-    const words = ["controller", "--port=0", `--cert-dir=${certificates}`];
-    this.#controller = this.cluster.run(words, folder, { METALLB_POD_NAME: "controller-0" });
+    await this.cluster.addControllerPod("metallb-controller");
+    const accountFolder = await this.cluster.accountFolder("metallb-controller");
+    const flags = ["--port=0", `--cert-dir=${certificates}`];
+    this.#controller = await this.cluster.startController(flags, { accountFolder });
   }
 }
 

@@ -6,10 +6,10 @@ import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { after, before, describe, it } from "node:test";
+import { after, before, describe } from "node:test";
 import { promisify } from "node:util";
-import { eventually } from "../support/eventually.ts";
-import { enterPrivateNetwork, whyNoPrivateNetwork } from "../support/index.ts";
+import { enterPrivateNetwork, whyNoNamespaces } from "../support/index.ts";
+import { scenario } from "../support/scenario.ts";
 import { goProgram, moduleSources, missing } from "../../tools/go-programs.ts";
 import { succeeded, type Json } from "../kube-api/api-client.ts";
 import { reasonToSkip, serverName } from "../kube-api/servers.ts";
@@ -17,8 +17,7 @@ import { systemNamespace, TestCluster } from "../kube/cluster.ts";
 import { inSystem } from "../kube/native-cluster.ts";
 import { chartFolder } from "./rendered.ts";
 
-const skip =
-  missing("helm3", "helm4") || (whyNoPrivateNetwork() ?? (await reasonToSkip()) ?? false);
+const skip = missing("helm3", "helm4") || (whyNoNamespaces() ?? (await reasonToSkip()) ?? false);
 // Go may have to download the chart, which it cannot do from the private network.
 const metallbChart = skip === false ? join(moduleSources(), "charts/metallb") : "";
 if (skip === false) enterPrivateNetwork();
@@ -55,7 +54,7 @@ for (const helm of ["helm3", "helm4"] as const) {
       succeeded(await cluster.api.get(path), 200).metadata.uid;
     const uidWhenThere = async (path: string): Promise<string> =>
       (
-        await eventually(
+        await cluster.eventually(
           () => cluster.api.get(path),
           ({ status }) => status === 200,
         )
@@ -67,12 +66,14 @@ for (const helm of ["helm3", "helm4"] as const) {
         ),
       );
 
-    it("INS-49: takes over a release of MetalLB's chart in place, with its pools", async () => {
+    const step = scenario("it replaces MetalLB's, is upgraded, removed and installed again");
+
+    step("INS-49: takes over a release of MetalLB's chart in place, with its pools", async () => {
       await run("install", "metallb", metallbChart, ...values);
       const kind = { apiVersion: "metallb.io/v1beta1", kind: "IPAddressPool" };
       const spec = { addresses: ["192.0.2.0/28"] };
       const pool = { ...kind, metadata: { name: "lan" }, spec };
-      await eventually(
+      await cluster.eventually(
         () => cluster.api.post(pools, pool),
         ({ status }) => status === 201,
       );
@@ -87,48 +88,53 @@ for (const helm of ["helm3", "helm4"] as const) {
       );
     });
 
-    it("INS-29, INS-31: gives the controller its rights, and leaves what it wrote at the next upgrade", async () => {
-      const certificates = join(cluster.scratch, "certificates");
-      mkdirSync(certificates);
-      const containers = [{ name: "controller", image: "none" }];
-      const spec = { serviceAccountName: "metallb-controller", containers };
-      await cluster.create(`${inSystem}/pods`, { metadata: { name: "controller-0" }, spec });
-      const folder = await cluster.accountFolder("metallb-controller");
-      const words = ["controller", "--port=0", `--cert-dir=${certificates}`];
-      const controller = cluster.run(words, folder, {
-        METALLB_POD_NAME: "controller-0",
-        METALLB_ML_SECRET_NAME: "metallb-memberlist",
-        METALLB_DEPLOYMENT: "metallb-controller",
-      });
-      const authorities = async (): Promise<unknown[]> => {
-        const { body } = await cluster.api.get(registration);
-        return body.webhooks.map(({ clientConfig }: Json) => clientConfig.caBundle);
-      };
-      try {
+    step(
+      "INS-29, INS-31: gives the controller its rights, and leaves what it wrote at the next upgrade",
+      async () => {
+        const certificates = join(cluster.scratch, "certificates");
+        mkdirSync(certificates);
+        await cluster.addControllerPod("metallb-controller");
+        const controller = await cluster.startController(
+          ["--port=0", `--cert-dir=${certificates}`],
+          {
+            accountFolder: await cluster.accountFolder("metallb-controller"),
+            env: {
+              METALLB_ML_SECRET_NAME: "metallb-memberlist",
+              METALLB_DEPLOYMENT: "metallb-controller",
+            },
+          },
+        );
+        const authorities = async (): Promise<unknown[]> => {
+          const { body } = await cluster.api.get(registration);
+          return body.webhooks.map(({ clientConfig }: Json) => clientConfig.caBundle);
+        };
         await uidWhenThere(`${inSystem}/secrets/metallb-memberlist`);
-        await eventually(authorities, (found) => !found.includes(undefined));
-      } catch (error) {
-        throw new Error(controller.log(), { cause: error });
-      } finally {
-        await controller.kill();
-      }
-      const before = await authorities();
-      await run("upgrade", "metallb", chartFolder, "--set=crds.validationFailurePolicy=Fail");
-      const { body } = await cluster.api.get(registration);
-      assert.equal(body.webhooks[0].failurePolicy, "Fail");
-      assert.deepEqual(await authorities(), before);
-      assert.doesNotMatch(controller.log(), /forbidden/i);
-    });
+        await cluster.eventually(authorities, (found) => !found.includes(undefined));
+        await controller.stop("SIGKILL");
+        const before = await authorities();
+        await run("upgrade", "metallb", chartFolder, "--set=crds.validationFailurePolicy=Fail");
+        const { body } = await cluster.api.get(registration);
+        assert.equal(body.webhooks[0].failurePolicy, "Fail");
+        assert.deepEqual(await authorities(), before);
+        assert.doesNotMatch(controller.output, /forbidden/i);
+      },
+    );
 
-    it("INS-51: keeps definitions and pools when it is removed, and finds them again", async () => {
-      const before = await uidOf(`${pools}/lan`);
-      await run("uninstall", "metallb");
-      const gone = ({ status }: { status: number; body: Json }): boolean => status === 404;
-      await eventually(() => cluster.api.get(`${workloads}/deployments/metallb-controller`), gone);
-      await uidOf(definition);
-      assert.equal(await uidOf(`${pools}/lan`), before);
-      await run("install", "metallb", chartFolder, ...values);
-      assert.equal(await uidOf(`${pools}/lan`), before);
-    });
+    step(
+      "INS-51: keeps definitions and pools when it is removed, and finds them again",
+      async () => {
+        const before = await uidOf(`${pools}/lan`);
+        await run("uninstall", "metallb");
+        const gone = ({ status }: { status: number; body: Json }): boolean => status === 404;
+        await cluster.eventually(
+          () => cluster.api.get(`${workloads}/deployments/metallb-controller`),
+          gone,
+        );
+        await uidOf(definition);
+        assert.equal(await uidOf(`${pools}/lan`), before);
+        await run("install", "metallb", chartFolder, ...values);
+        assert.equal(await uidOf(`${pools}/lan`), before);
+      },
+    );
   });
 }

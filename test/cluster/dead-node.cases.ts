@@ -1,7 +1,7 @@
 /** A node dies, and its pods leave all Services before Kubernetes has noticed (docs/concepts/dead-nodes.md). */
 import assert from "node:assert/strict";
-import { it } from "node:test";
 import { setTimeout as pass } from "node:timers/promises";
+import { scenario } from "../support/scenario.ts";
 import { eventually } from "../support/eventually.ts";
 import { killSpeaker } from "./disturbance.cases.ts";
 import { losesNothing } from "./probe.ts";
@@ -41,44 +41,49 @@ export function deadNodeCases(cluster: RealCluster): void {
       "-o=jsonpath={.items[*].endpoints[?(@.conditions.ready==true)].nodeName}",
     );
 
-  it("NODE-6, NODE-9: takes the pods of a node without power out of all Services, and brings them back with it", async () => {
-    await cluster.kubectl("apply", "-f", "manifests/speaker-policy.yaml");
-    await cluster.kubectl("apply", "-f", "manifests/node-failover.yaml");
-    await switchTo("=true");
-    const url = `http://${await cluster.addressOf("web")}/`;
-    const node = await otherNode();
-    const pod = await podOn(node);
-    assert.equal(await readyOf(pod), "True");
-    // As if the controller manager had run on that node.
-    await cluster.order("pause controllers");
-    await lab.setLink(node, "down");
-    try {
-      await cluster.eventSays(
-        new RegExp(`NodeDead +node/${node} .* speakers get no answer`),
-        "default",
-      );
-      assert.equal(await readyOf(pod), "False");
-      assert.equal(await readyOf(`node/${node}`), "True", "Kubernetes has noticed it already");
-      await eventually(servingNodes, (nodes) => !nodes.includes(node));
-      // kube-proxy writes its rules at most once a second. The empty chain of an endpoint stays for a while.
-      const podIp = await cluster.kubectl("get", pod, "-o=jsonpath={.status.podIP}");
-      const rule = new RegExp(`^(?!\\s*chain ).*\\D${podIp}\\b`, "m");
-      for (const { name } of lab.topology.nodes.filter((one) => one.name !== node)) {
-        await eventually(async () =>
-          assert.doesNotMatch(await lab.run(name, ["nft", "list table ip kube-proxy"]), rule),
-        );
-      }
-      await losesNothing(lab, [url], () => pass(1000));
-    } finally {
-      await cluster.order("resume controllers");
-      await lab.setLink(node, "up");
-    }
-    await cluster.kubectl("wait", pod, "--for=condition=Ready", "--timeout=60s");
-    await eventually(servingNodes, (nodes) => nodes.includes(node));
-    await cluster.eventSays(new RegExp(`NodeReturned +node/${node} `), "default");
-  });
+  const step = scenario("node failover is switched on, nodes fail, and it is switched off");
 
-  it("leaves the pods of a node alone whose speaker died", async () => {
+  step(
+    "NODE-6, NODE-9: takes the pods of a node without power out of all Services, and brings them back with it",
+    async () => {
+      await cluster.kubectl("apply", "-f", "manifests/speaker-policy.yaml");
+      await cluster.kubectl("apply", "-f", "manifests/node-failover.yaml");
+      await switchTo("=true");
+      const url = `http://${await cluster.addressOf("web")}/`;
+      const node = await otherNode();
+      const pod = await podOn(node);
+      assert.equal(await readyOf(pod), "True");
+      // As if the controller manager had run on that node.
+      await cluster.order("pause controllers");
+      await lab.setLink(node, "down");
+      try {
+        await cluster.eventSays(
+          new RegExp(`NodeDead +node/${node} .* speakers get no answer`),
+          "default",
+        );
+        assert.equal(await readyOf(pod), "False");
+        assert.equal(await readyOf(`node/${node}`), "True", "Kubernetes has noticed it already");
+        await eventually(servingNodes, (nodes) => !nodes.includes(node));
+        // kube-proxy writes its rules at most once a second. The empty chain of an endpoint stays for a while.
+        const podIp = await cluster.kubectl("get", pod, "-o=jsonpath={.status.podIP}");
+        const rule = new RegExp(`^(?!\\s*chain ).*\\D${podIp}\\b`, "m");
+        for (const { name } of lab.topology.nodes.filter((one) => one.name !== node)) {
+          await eventually(async () =>
+            assert.doesNotMatch(await lab.run(name, ["nft", "list table ip kube-proxy"]), rule),
+          );
+        }
+        await losesNothing(lab, [url], () => pass(1000));
+      } finally {
+        await cluster.order("resume controllers");
+        await lab.setLink(node, "up");
+      }
+      await cluster.kubectl("wait", pod, "--for=condition=Ready", "--timeout=60s");
+      await eventually(servingNodes, (nodes) => nodes.includes(node));
+      await cluster.eventSays(new RegExp(`NodeReturned +node/${node} `), "default");
+    },
+  );
+
+  step("leaves the pods of a node alone whose speaker died", async () => {
     const node = await otherNode();
     const pod = await podOn(node);
     await lab.run("lan", ["bash", "-c", killSpeaker(node)]);
@@ -86,39 +91,42 @@ export function deadNodeCases(cluster: RealCluster): void {
     assert.equal(await readyOf(pod), "True");
   });
 
-  it("NODE-3, NODE-7: marks no pod if two of three nodes are silent, and the third serves all connections", async () => {
-    const owner = await cluster.announcerOf(await cluster.addressOf("web"));
-    const others = lab.topology.nodes.map(({ name }) => name).filter((name) => name !== owner);
-    // The owner has been drained before.
-    await cluster.kubectl("scale", "deployment/web", "--replicas=6");
-    await cluster.kubectl("rollout", "status", "deployment/web", "--timeout=60s");
-    await eventually(servingNodes, (nodes) => nodes.includes(owner ?? "none"));
-    await eventually(async () =>
-      assert.equal((await cluster.shell("bin/metallb.mjs members")).status, 0),
-    );
-    const pods = await Promise.all(others.map(podOn));
-    await Promise.all(others.map((node) => lab.setLink(node, "down")));
-    try {
-      await cluster.eventSays(/NetworkFault +node\/.*2 of 3 nodes are silent at once/, "default");
-      await cluster.eventSays(
-        new RegExp(`Detour +node/${owner} .*${others.join(", ")}`),
-        "default",
+  step(
+    "NODE-3, NODE-7: marks no pod if two of three nodes are silent, and the third serves all connections",
+    async () => {
+      const owner = await cluster.announcerOf(await cluster.addressOf("web"));
+      const others = lab.topology.nodes.map(({ name }) => name).filter((name) => name !== owner);
+      // The owner has been drained before.
+      await cluster.kubectl("scale", "deployment/web", "--replicas=6");
+      await cluster.kubectl("rollout", "status", "deployment/web", "--timeout=60s");
+      await eventually(servingNodes, (nodes) => nodes.includes(owner ?? "none"));
+      await eventually(async () =>
+        assert.equal((await cluster.shell("bin/metallb.mjs members")).status, 0),
       );
-      const dual = await cluster.kubectl(
-        "get",
-        "service/web-dual",
-        "-o=jsonpath={..ingress[*].ip}",
-      );
-      const hosts = dual.split(" ").map((ip) => (ip.includes(":") ? `[${ip}]` : ip));
-      const urls = [await cluster.addressOf("web"), ...hosts].map((host) => `http://${host}/`);
-      await losesNothing(lab, urls, () => pass(1000));
-      for (const pod of pods) assert.equal(await readyOf(pod), "True");
-    } finally {
-      await Promise.all(others.map((node) => lab.setLink(node, "up")));
-    }
-    for (const pod of pods) {
-      await cluster.kubectl("wait", pod, "--for=condition=Ready", "--timeout=90s");
-    }
-    await switchTo("-");
-  });
+      const pods = await Promise.all(others.map(podOn));
+      await Promise.all(others.map((node) => lab.setLink(node, "down")));
+      try {
+        await cluster.eventSays(/NetworkFault +node\/.*2 of 3 nodes are silent at once/, "default");
+        await cluster.eventSays(
+          new RegExp(`Detour +node/${owner} .*${others.join(", ")}`),
+          "default",
+        );
+        const dual = await cluster.kubectl(
+          "get",
+          "service/web-dual",
+          "-o=jsonpath={..ingress[*].ip}",
+        );
+        const hosts = dual.split(" ").map((ip) => (ip.includes(":") ? `[${ip}]` : ip));
+        const urls = [await cluster.addressOf("web"), ...hosts].map((host) => `http://${host}/`);
+        await losesNothing(lab, urls, () => pass(1000));
+        for (const pod of pods) assert.equal(await readyOf(pod), "True");
+      } finally {
+        await Promise.all(others.map((node) => lab.setLink(node, "up")));
+      }
+      for (const pod of pods) {
+        await cluster.kubectl("wait", pod, "--for=condition=Ready", "--timeout=90s");
+      }
+      await switchTo("-");
+    },
+  );
 }

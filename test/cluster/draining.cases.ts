@@ -1,11 +1,12 @@
 /** Connections that are open while their node is evacuated and restored (docs/maintenance.md). */
 import assert from "node:assert/strict";
-import { afterEach, it } from "node:test";
+import { afterEach } from "node:test";
 import { nodesAsn, routerAsn, startRouter } from "../../sandbox/lab/router.ts";
 import { router, visitor } from "../../sandbox/lab/topology.ts";
 import { eventually } from "../support/eventually.ts";
 import { HeldConnections } from "../support/held-connections.ts";
 import { LineProgram } from "../support/index.ts";
+import { scenario } from "../support/scenario.ts";
 import { commandsOf } from "./manual.ts";
 import { answer } from "./probe.ts";
 import type { RealCluster } from "./real-cluster.ts";
@@ -58,18 +59,23 @@ export function drainingCases(cluster: RealCluster): void {
     await fresh.close();
   }
 
-  it("EVAC-7: warns that they break, until the speakers have the capability of the manual", async () => {
-    const node = await cluster.announcerOf(await cluster.addressOf("web"));
-    const preview = async (): Promise<string> =>
-      (await cluster.shell(`bin/metallb.mjs evacuate ${node} --dry-run`)).stdout;
-    assert.match(await preview(), /^warning: open connections to .* break, as .* NET_ADMIN$/m);
-    const [patch = ""] = commandsOf("maintenance.md", "Open connections");
-    assert.equal((await cluster.shell(patch)).status, 0);
-    await cluster.rolledOut();
-    assert.doesNotMatch(await preview(), /warning/);
-  });
+  const step = scenario("the speakers get the capability, and nodes are evacuated");
 
-  it("EVAC-6, EVAC-8: keeps them with layer 2", async () => {
+  step(
+    "EVAC-7: warns that they break, until the speakers have the capability of the manual",
+    async () => {
+      const node = await cluster.announcerOf(await cluster.addressOf("web"));
+      const preview = async (): Promise<string> =>
+        (await cluster.shell(`bin/metallb.mjs evacuate ${node} --dry-run`)).stdout;
+      assert.match(await preview(), /^warning: open connections to .* break, as .* NET_ADMIN$/m);
+      const [patch = ""] = commandsOf("maintenance.md", "Open connections");
+      assert.equal((await cluster.shell(patch)).status, 0);
+      await cluster.rolledOut();
+      assert.doesNotMatch(await preview(), /warning/);
+    },
+  );
+
+  step("EVAC-6, EVAC-8: keeps them with layer 2", async () => {
     const host = await cluster.addressOf("web");
     const node = (await cluster.announcerOf(host)) ?? "";
     const { mac = "" } = lab.topology.nodes.find(({ name }) => name === node) ?? {};
@@ -84,24 +90,28 @@ export function drainingCases(cluster: RealCluster): void {
     });
   });
 
-  it("EVAC-6, EVAC-8: keeps them with BGP, also those that the router moves between other nodes", async () => {
-    await startRouter(lab);
-    await cluster.apply(routed);
-    const host = await cluster.addressOf("routed");
-    const { name: node, address } = lab.topology.nodes[0]!;
-    const untilUsed = (isUsed: boolean): Promise<string> =>
-      eventually(
-        () => lab.run(router.name, ["ip", "route", "show", host]),
-        (route) =>
-          route.match(/via/g)?.length === (isUsed ? 3 : 2) &&
-          route.includes(`${address} `) === isUsed,
-      );
-    await untilUsed(true);
-    await answer(lab, `http://${host}/`, visitor.name);
-    const hold = () => HeldConnections.open(lab.commandLine(visitor.name, []), { host, count: 40 });
-    await keepsConnections({ node, hold, untilUsed });
-    await cluster.kubectl("delete", "service", "routed");
-    const objects = ["bgppeer/router", "bgpadvertisement/routed", "ipaddresspool/routed"];
-    await cluster.kubectl("-n", "metallb-system", "delete", ...objects);
-  });
+  step(
+    "EVAC-6, EVAC-8: keeps them with BGP, also those that the router moves between other nodes",
+    async () => {
+      await startRouter(lab);
+      await cluster.apply(routed);
+      const host = await cluster.addressOf("routed");
+      const { name: node, address } = lab.topology.nodes[0]!;
+      const untilUsed = (isUsed: boolean): Promise<string> =>
+        eventually(
+          () => lab.run(router.name, ["ip", "route", "show", host]),
+          (route) =>
+            route.match(/via/g)?.length === (isUsed ? 3 : 2) &&
+            route.includes(`${address} `) === isUsed,
+        );
+      await untilUsed(true);
+      await answer(lab, `http://${host}/`, visitor.name);
+      const hold = () =>
+        HeldConnections.open(lab.commandLine(visitor.name, []), { host, count: 40 });
+      await keepsConnections({ node, hold, untilUsed });
+      await cluster.kubectl("delete", "service", "routed");
+      const objects = ["bgppeer/router", "bgpadvertisement/routed", "ipaddresspool/routed"];
+      await cluster.kubectl("-n", "metallb-system", "delete", ...objects);
+    },
+  );
 }

@@ -1,6 +1,6 @@
 /** Changes a cluster from the two v0.9.5 manifests to metallb-native.yaml and custom resources, by docs/upgrade.md. */
 import assert from "node:assert/strict";
-import { it } from "node:test";
+import { scenario } from "../support/scenario.ts";
 import { eventually } from "../support/eventually.ts";
 import { commandsOf, follow } from "./manual.ts";
 import { losesNothing } from "./probe.ts";
@@ -12,12 +12,17 @@ export function migrationCases(cluster: RealCluster): void {
   const [commands = ""] = commandsOf("upgrade.md", "From the v0.9.5 pair");
   const [replace, goOver] = commands.split(/^(?=metallb migrate)/m);
 
-  it("INS-47: today's programs replace the old pair, go by its ConfigMap, and lose no connection", async () => {
-    await losesNothing(cluster.lab, [url], () => follow(cluster, replace));
-    assert.equal(await cluster.kubectl(...ns, "get", "ipaddresspools", "-o=name"), "");
-  });
+  const step = scenario("from the v0.9.5 pair to custom resources");
 
-  it("INS-47, INS-48: they go over to custom resources, and lose no connection", async () => {
+  step(
+    "INS-47: today's programs replace the old pair, go by its ConfigMap, and lose no connection",
+    async () => {
+      await losesNothing(cluster.lab, [url], () => follow(cluster, replace));
+      assert.equal(await cluster.kubectl(...ns, "get", "ipaddresspools", "-o=name"), "");
+    },
+  );
+
+  step("INS-47, INS-48: they go over to custom resources, and lose no connection", async () => {
     await losesNothing(cluster.lab, [url], () => follow(cluster, goOver));
     // This object is only written with custom resources.
     await eventually(async () =>

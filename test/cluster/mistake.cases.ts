@@ -42,5 +42,6 @@ export function mistakeCases(cluster: RealCluster): void {
       ),
     );
     await cluster.kubectl(...ns, "scale", "deployment/controller", "--replicas=1");
+    await cluster.rolledOut();
   });
 }

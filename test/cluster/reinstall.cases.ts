@@ -2,7 +2,7 @@
  * Removes the release and installs it again, by its manifest and by Helm, as in docs/install.md and docs/upgrade.md.
  */
 import assert from "node:assert/strict";
-import { it } from "node:test";
+import { scenario } from "../support/scenario.ts";
 import { eventually } from "../support/eventually.ts";
 import { commandsOf, follow } from "./manual.ts";
 import { answer } from "./probe.ts";
@@ -28,16 +28,21 @@ async function remove(cluster: RealCluster): Promise<void> {
 }
 
 export function manifestCases(cluster: RealCluster): void {
-  it("INS-51: goes without a trace but for the Services", () => remove(cluster));
+  const step = scenario("removal and a new install by the manifest");
 
-  it("takes the first pool as soon as the controller is ready, and Services are served again", async () => {
-    await follow(cluster, byManifest);
-    await follow(cluster, firstPool);
-    await isServed(cluster, "web");
-    await cluster.rolledOut();
-  });
+  step("INS-51: goes without a trace but for the Services", () => remove(cluster));
 
-  it("logs no warning when all goes well", async () => {
+  step(
+    "takes the first pool as soon as the controller is ready, and Services are served again",
+    async () => {
+      await follow(cluster, byManifest);
+      await follow(cluster, firstPool);
+      await isServed(cluster, "web");
+      await cluster.rolledOut();
+    },
+  );
+
+  step("logs no warning when all goes well", async () => {
     const words = ["--selector=app=metallb", "--tail=-1", "--prefix", "--max-log-requests=9"];
     const logs = await cluster.kubectl("-n", "metallb-system", "logs", ...words);
     assert.match(logs, /"level":"info"/);
@@ -49,37 +54,50 @@ export function manifestCases(cluster: RealCluster): void {
 }
 
 export function helmCases(cluster: RealCluster): void {
-  it("installs by Helm, takes the first pool as soon as its pods are ready, and serves", async () => {
-    await remove(cluster);
-    await follow(cluster, byHelm);
-    await cluster.rolledOut("metallb-");
-    await follow(cluster, firstPool);
-    await isServed(cluster, "web");
-  });
+  const step = scenario("install, upgrade and removal by Helm");
 
-  it("INS-63, INS-64: takes the pool over into its values, and the Service keeps its address", async () => {
-    const address = await cluster.addressOf("web");
-    const ipAddressPools = [{ name: "lan", spec: { addresses: ["192.168.1.240-192.168.1.250"] } }];
-    const values = `--set-json='configuration=${JSON.stringify({ ipAddressPools })}'`;
-    await follow(
-      cluster,
-      `helm upgrade metallb dist/release/*-chart.tgz -n metallb-system ${values}`,
-    );
-    const words = ["get", "ipaddresspools", "--selector=metallb-ts/release=metallb", "-o=yaml"];
-    assert.match(await cluster.kubectl("-n", "metallb-system", ...words), /192\.168\.1\.250/);
-    assert.equal(await cluster.addressOf("web"), address);
-  });
+  step(
+    "installs by Helm, takes the first pool as soon as its pods are ready, and serves",
+    async () => {
+      await remove(cluster);
+      await follow(cluster, byHelm);
+      await cluster.rolledOut("metallb-");
+      await follow(cluster, firstPool);
+      await isServed(cluster, "web");
+    },
+  );
 
-  it("INS-51: leaves definitions, pools and the Services' addresses when Helm removes it", async () => {
-    const address = await cluster.addressOf("web");
-    await follow(cluster, "helm uninstall metallb -n metallb-system");
-    const ns = ["-n", "metallb-system"];
-    await cluster.kubectl(...ns, "wait", "pods", "--all", "--for=delete", "--timeout=30s");
-    const kinds = "ipaddresspools,l2advertisements";
-    assert.equal(
-      await cluster.kubectl(...ns, "get", kinds, "-o=name"),
-      "ipaddresspool.metallb.io/lan\nl2advertisement.metallb.io/lan\n",
-    );
-    assert.equal(await cluster.addressOf("web"), address);
-  });
+  step(
+    "INS-63, INS-64: takes the pool over into its values, and the Service keeps its address",
+    async () => {
+      const address = await cluster.addressOf("web");
+      const ipAddressPools = [
+        { name: "lan", spec: { addresses: ["192.168.1.240-192.168.1.250"] } },
+      ];
+      const values = `--set-json='configuration=${JSON.stringify({ ipAddressPools })}'`;
+      await follow(
+        cluster,
+        `helm upgrade metallb dist/release/*-chart.tgz -n metallb-system ${values}`,
+      );
+      const words = ["get", "ipaddresspools", "--selector=metallb-ts/release=metallb", "-o=yaml"];
+      assert.match(await cluster.kubectl("-n", "metallb-system", ...words), /192\.168\.1\.250/);
+      assert.equal(await cluster.addressOf("web"), address);
+    },
+  );
+
+  step(
+    "INS-51: leaves definitions, pools and the Services' addresses when Helm removes it",
+    async () => {
+      const address = await cluster.addressOf("web");
+      await follow(cluster, "helm uninstall metallb -n metallb-system");
+      const ns = ["-n", "metallb-system"];
+      await cluster.kubectl(...ns, "wait", "pods", "--all", "--for=delete", "--timeout=30s");
+      const kinds = "ipaddresspools,l2advertisements";
+      assert.equal(
+        await cluster.kubectl(...ns, "get", kinds, "-o=name"),
+        "ipaddresspool.metallb.io/lan\nl2advertisement.metallb.io/lan\n",
+      );
+      assert.equal(await cluster.addressOf("web"), address);
+    },
+  );
 }

@@ -1,6 +1,7 @@
 /**
  * The release on real Kubernetes clusters. Most of the time is spent waiting, so three clusters run side by side.
- * `CHAPTERS=NAME,NAME` runs only these chapters.
+ * The chapters of a cluster continue one another, as a new cluster takes long. So select them by `CHAPTERS=NAME,NAME`,
+ * which gives each what it needs, and not by the name of a test.
  */
 import { after, afterEach, before, describe } from "node:test";
 import { clusterParts } from "./cluster-parts.ts";

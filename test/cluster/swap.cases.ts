@@ -1,6 +1,6 @@
 /** Replaces metallb-ts by MetalLB's own programs and back, by `kubectl apply` of the other manifest. */
 import assert from "node:assert/strict";
-import { it } from "node:test";
+import { scenario } from "../support/scenario.ts";
 import { eventually } from "../support/eventually.ts";
 import { type ReferenceVersion, referenceManifest } from "../../tools/metallb-reference.ts";
 import type { Install } from "./installs.ts";
@@ -75,14 +75,19 @@ export function swapCases(cluster: RealCluster, options: Swap): void {
     await cluster.allocates(address);
   };
 
-  it(`INS-49: MetalLB ${version} takes over from ours, addresses and nodes stay`, () =>
-    swap(referenceManifest(version)));
+  const step = scenario("to MetalLB's programs and back");
 
-  it(`INS-49: MetalLB ${version} takes a new pool after ours`, () => growPoolTo("192.168.1.151"));
+  step(`INS-49: MetalLB ${version} takes over from ours, addresses and nodes stay`, () =>
+    swap(referenceManifest(version)),
+  );
 
-  it(`INS-49: ours takes over from MetalLB ${version}, addresses and nodes stay`, () =>
-    swap(ownManifest));
+  step(`INS-49: MetalLB ${version} takes a new pool after ours`, () => growPoolTo("192.168.1.151"));
 
-  it(`INS-49: ours takes a changed pool after MetalLB ${version}`, () =>
-    growPoolTo("192.168.1.152"));
+  step(`INS-49: ours takes over from MetalLB ${version}, addresses and nodes stay`, () =>
+    swap(ownManifest),
+  );
+
+  step(`INS-49: ours takes a changed pool after MetalLB ${version}`, () =>
+    growPoolTo("192.168.1.152"),
+  );
 }

@@ -1,6 +1,6 @@
 /** Follows docs/tutorial.md with the commands on that page. */
 import assert from "node:assert/strict";
-import { it } from "node:test";
+import { scenario } from "../support/scenario.ts";
 import { evacuateAndRestore } from "./disturbance.cases.ts";
 import { commandsOf } from "./manual.ts";
 import { answer, losesNothing } from "./probe.ts";
@@ -17,18 +17,25 @@ export async function serveGrafana(cluster: RealCluster): Promise<void> {
 }
 
 export function tutorialCases(cluster: RealCluster): void {
-  it("INS-13, INS-18: waits for the secret, which the speakers' events name, and runs the two programs", async () => {
-    await cluster.kubectl("apply", "-f", "sandbox/lab/tutorial/grafana.yaml");
-    const [manifests = "", secret = ""] = commandsBelow("2.").split(/^(?=kubectl create secret)/m);
-    const { stderr } = await cluster.shell(manifests);
-    // The tutorial announces this error, which has no effect.
-    assert.match(stderr, /no matches for kind "PodSecurityPolicy"/);
-    await cluster.eventSays(/pod\/speaker-\w+ +Error: secret "memberlist" not found/);
-    assert.equal((await cluster.shell(secret)).status, 0);
-    await cluster.rolledOut();
-  });
+  const step = scenario("the tutorial, from its first command to its last");
 
-  it("gives Grafana the first address of the pool and reaches it from the LAN", async () => {
+  step(
+    "INS-13, INS-18: waits for the secret, which the speakers' events name, and runs the two programs",
+    async () => {
+      await cluster.kubectl("apply", "-f", "sandbox/lab/tutorial/grafana.yaml");
+      const [manifests = "", secret = ""] = commandsBelow("2.").split(
+        /^(?=kubectl create secret)/m,
+      );
+      const { stderr } = await cluster.shell(manifests);
+      // The tutorial announces this error, which has no effect.
+      assert.match(stderr, /no matches for kind "PodSecurityPolicy"/);
+      await cluster.eventSays(/pod\/speaker-\w+ +Error: secret "memberlist" not found/);
+      assert.equal((await cluster.shell(secret)).status, 0);
+      await cluster.rolledOut();
+    },
+  );
+
+  step("gives Grafana the first address of the pool and reaches it from the LAN", async () => {
     assert.equal((await cluster.shell(commandsBelow("3."))).status, 0);
     await cluster.kubectl("-n", "monitoring", "rollout", "status", "deploy/grafana");
     assert.equal((await cluster.shell(commandsBelow("4."))).status, 0);
@@ -48,8 +55,11 @@ export function tutorialCases(cluster: RealCluster): void {
       assert.match(described, part);
   });
 
-  it("EVAC-1: loses no connection when the node that announces Grafana is evacuated and restored", () =>
-    losesNothing(cluster.lab, ["http://192.168.1.240:3000/"], () =>
-      evacuateAndRestore(cluster, () => cluster.announcerOf("192.168.1.240")),
-    ));
+  step(
+    "EVAC-1: loses no connection when the node that announces Grafana is evacuated and restored",
+    () =>
+      losesNothing(cluster.lab, ["http://192.168.1.240:3000/"], () =>
+        evacuateAndRestore(cluster, () => cluster.announcerOf("192.168.1.240")),
+      ),
+  );
 }

@@ -6,14 +6,13 @@ import assert from "node:assert/strict";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as pass } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { parseAllDocuments } from "yaml";
-import {
-  freePort,
-  realkubeBinaries,
-  startDaemon,
-  type Daemon,
-} from "../../tools/realkube/index.ts";
+import { freePort, realkubeBinaries } from "../../tools/realkube/index.ts";
+import { eventually } from "../support/eventually.ts";
+import { LineProgram } from "../support/line-program.ts";
+import { type MetallbOptions, spawnMetallb, untilServing } from "../support/metallb-process.ts";
 import { ApiClient, succeeded, trustingAgent, type Json } from "../kube-api/api-client.ts";
 import {
   auditLogOf,
@@ -54,6 +53,14 @@ export interface ClusterOptions {
   readonly auditsReads?: boolean;
 }
 
+export interface ProgramOptions extends MetallbOptions {
+  /** The result of `accountFolder`; default: a new one for the account that is named like the program. */
+  readonly accountFolder?: string;
+}
+
+/** Longer than the pauses in which the programs gather their writes. */
+const quietMs = 3000;
+
 export class TestCluster {
   readonly scratch: string;
   readonly #serverName: ServerName;
@@ -61,9 +68,10 @@ export class TestCluster {
   #server: ClusterServer;
   api: ApiClient;
   /** The address of the API server for the programs, and its authority. */
-  #way: { readonly url: string; readonly caFile: string } | undefined;
+  #endpoint: { readonly url: string; readonly caFile: string } | undefined;
   #accounts = 0;
-  #logs = 0;
+  /** Every program that was started, with a name for error messages. */
+  readonly #programs = new Map<LineProgram, string>();
 
   private constructor(
     scratch: string,
@@ -78,7 +86,7 @@ export class TestCluster {
     this.api = new ApiClient(server.url, agent, server.adminToken);
   }
 
-  /** Starts the server and applies the manifests. */
+  /** Starts the server and applies the manifests. Resolves when their custom resources are served. */
   static async start(options: ClusterOptions = {}): Promise<TestCluster> {
     const { server: name = "real", address = "127.0.0.1" } = options;
     const { serviceRange = "10.96.0.0/12", auditsReads = false } = options;
@@ -90,6 +98,7 @@ export class TestCluster {
     const { manifests = ["namespace.yaml", "metallb.yaml"], without = oldKinds } = options;
     try {
       for (const file of manifests) await cluster.#apply(file, without);
+      await cluster.#expectEstablished();
       return cluster;
     } catch (error) {
       await cluster.stop();
@@ -110,6 +119,18 @@ export class TestCluster {
     }
   }
 
+  async #expectEstablished(): Promise<void> {
+    const isEstablished = ({ status }: Json): boolean =>
+      status?.conditions?.some((one: Json) => one.type === "Established" && one.status === "True");
+    const path = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
+    const { items } = await this.expectObject(path, (list) => list.items?.every(isEstablished));
+    // The handler of a kind learns of it a moment after its definition says so.
+    for (const { spec, status } of items) {
+      const list = `/apis/${spec.group}/${status.storedVersions[0]}/${spec.names.plural}`;
+      await this.expectObject(list, (body) => body.items !== undefined);
+    }
+  }
+
   get url(): string {
     return this.#server.url;
   }
@@ -120,7 +141,7 @@ export class TestCluster {
 
   /** Programs that start from now on use this address for the API server. */
   leadThrough(url: string, caFile: string): void {
-    this.#way = { url, caFile };
+    this.#endpoint = { url, caFile };
   }
 
   /** A user with only the rights that all users have. */
@@ -171,58 +192,124 @@ export class TestCluster {
     const folder = join(this.scratch, `${account}-${++this.#accounts}`);
     mkdirSync(folder);
     writeFileSync(join(folder, "token"), await this.token(account));
-    writeFileSync(join(folder, "ca.crt"), readFileSync(this.#way?.caFile ?? this.caFile));
+    writeFileSync(join(folder, "ca.crt"), readFileSync(this.#endpoint?.caFile ?? this.caFile));
     writeFileSync(join(folder, "namespace"), systemNamespace);
     return folder;
   }
 
-  /** Starts one of the programs in an environment like that of its pod. `before` is a command that runs it. */
-  run(
-    words: string[],
-    accountFolder: string,
-    env: Record<string, string> = {},
-    before: string[] = [],
-  ): Daemon & { log(): string } {
-    const command = [...before, process.execPath, join(root, "src/cli/main.ts"), ...words];
-    const own = { METALLB_SERVICE_ACCOUNT_DIR: accountFolder };
-    return this.#start(`${words[0]}`, command, { ...own, ...env });
+  /** Creates the pod `controller-0`, which a controller of v0.16 reads at its start. */
+  async addControllerPod(serviceAccountName = "controller"): Promise<void> {
+    const spec = { serviceAccountName, containers: [{ name: "controller", image: "none" }] };
+    const metadata = { name: "controller-0" };
+    await this.create(`/api/v1/namespaces/${systemNamespace}/pods`, { metadata, spec });
+  }
+
+  /** Starts the controller in the pod of `addControllerPod`, and waits until it serves. */
+  async startController(
+    flags: readonly string[],
+    options: ProgramOptions = {},
+  ): Promise<LineProgram> {
+    const env = { METALLB_POD_NAME: "controller-0", ...options.env };
+    return untilServing(await this.spawn(["controller", ...flags], { ...options, env }));
+  }
+
+  /** Starts the speaker of a node in the pod of `addSpeakerNode`, and waits until it serves. */
+  async startSpeaker(
+    node: string,
+    flags: readonly string[],
+    options: ProgramOptions,
+  ): Promise<LineProgram> {
+    const env = { METALLB_NODE_NAME: node, METALLB_POD_NAME: `speaker-${node}`, ...options.env };
+    return untilServing(await this.spawn(["speaker", ...flags], { ...options, env }));
+  }
+
+  /** Starts `metallb WORDS` in an environment like that of a pod. It ends with the cluster at the latest. */
+  async spawn(words: readonly string[], options: ProgramOptions): Promise<LineProgram> {
+    const [verb = ""] = words;
+    const folder = options.accountFolder ?? (await this.accountFolder(verb));
+    const env = { ...this.#serverVariables(), METALLB_SERVICE_ACCOUNT_DIR: folder, ...options.env };
+    const program = spawnMetallb(words, { ...options, env });
+    this.#programs.set(program, `${verb} ${options.env?.["METALLB_NODE_NAME"] ?? ""}`);
+    return program;
   }
 
   /** Starts another program. It finds the service account at the same path as in a pod. */
-  runForeign(
-    command: string[],
-    accountFolder: string,
-    env: Record<string, string>,
-    before: string[],
-  ): Daemon & { log(): string } {
+  async spawnForeign(
+    account: string,
+    command: readonly string[],
+    { env, launcher = [] }: MetallbOptions,
+  ): Promise<LineProgram> {
     const mount = "/run/secrets/kubernetes.io/serviceaccount";
     // A new /run in a separate mount namespace.
     const inside =
       `mount --make-rprivate / && mount -t tmpfs none /run && mkdir -p ${mount} && ` +
       `mount --bind "$0" ${mount} && exec "$@"`;
-    const wrapped = [...before, "unshare", "--mount", "sh", "-c", inside, accountFolder];
-    return this.#start("foreign", [...wrapped, ...command], env);
+    const folder = await this.accountFolder(account);
+    const words = [...launcher, "unshare", "--mount", "sh", "-c", inside, folder, ...command];
+    const program = new LineProgram(words, {
+      PATH: process.env["PATH"],
+      ...this.#serverVariables(),
+      ...env,
+    });
+    this.#programs.set(program, `foreign ${account} ${env?.["METALLB_NODE_NAME"] ?? ""}`);
+    return program;
   }
 
-  #start(name: string, command: string[], env: Record<string, string>): Daemon & { log(): string } {
-    const { hostname, port } = new URL(this.#way?.url ?? this.#server.url);
-    const logFile = join(this.scratch, `${name}-${++this.#logs}.log`);
-    const daemon = startDaemon("env", command, {
-      logFile,
-      environment: {
-        PATH: process.env["PATH"],
-        NODE_COMPILE_CACHE: process.env["NODE_COMPILE_CACHE"],
-        KUBERNETES_SERVICE_HOST: hostname,
-        KUBERNETES_SERVICE_PORT: port,
-        ...env,
-      },
+  #serverVariables(): Record<string, string> {
+    const { hostname, port } = new URL(this.#endpoint?.url ?? this.#server.url);
+    return { KUBERNETES_SERVICE_HOST: hostname, KUBERNETES_SERVICE_PORT: port };
+  }
+
+  /** The end of the output of each program, for error messages. */
+  logs(): string {
+    const tails = [...this.#programs].map(([{ output, hasEnded }, name]) => {
+      return `--- ${name.trim()}${hasEnded ? " (ended)" : ""}:\n${output.slice(hasEnded ? -1000 : -4000)}`;
     });
-    // The program may be in the middle of writing a line, which tests could not parse.
-    const log = (): string => {
-      const text = readFileSync(logFile, "utf8");
-      return text.slice(0, text.lastIndexOf("\n") + 1);
-    };
-    return { ...daemon, log };
+    return tails.join("\n");
+  }
+
+  /** As `eventually`, with the programs' output in the error. */
+  eventually<T>(look: () => T | Promise<T>, fits?: (found: T) => boolean): Promise<T> {
+    return eventually(look, fits, { logs: () => this.logs() });
+  }
+
+  /** Waits until the object or list at `path` fits, and returns it. */
+  expectObject(path: string, fits: (body: Json) => boolean): Promise<Json> {
+    return this.eventually(async () => (await this.api.get(path)).body, fits);
+  }
+
+  /** The events of all namespaces that a field selector matches, such as `reason=IPAllocated,involvedObject.name=web`. */
+  async events(selector: string): Promise<Json[]> {
+    const path = `/api/v1/events?fieldSelector=${encodeURIComponent(selector)}`;
+    return succeeded(await this.api.get(path)).items;
+  }
+
+  /** Waits for at least `count` events that match and fit, and returns all of them. */
+  expectEvents(
+    selector: string,
+    fits: (event: Json) => boolean = () => true,
+    count = 1,
+  ): Promise<Json[]> {
+    return this.eventually(
+      async () => (await this.events(selector)).filter(fits),
+      ({ length }) => length >= count,
+    );
+  }
+
+  /** The writes of an account while `act` runs and for some seconds after it. That none comes has no event to wait for. */
+  async writesAround(account: string, act?: () => Promise<void>): Promise<string[]> {
+    const { length } = this.writesOf(account);
+    await act?.();
+    await pass(quietMs);
+    return this.writesOf(account).slice(length);
+  }
+
+  /** Waits until an account has stopped writing. */
+  async expectQuiet(account: string): Promise<void> {
+    await this.eventually(
+      () => this.writesAround(account),
+      ({ length }) => length === 0,
+    );
   }
 
   /**
@@ -272,7 +359,9 @@ export class TestCluster {
     return Number(body.metadata.resourceVersion);
   }
 
+  /** Ends all programs and the server. */
   async stop(): Promise<void> {
+    for (const program of this.#programs.keys()) await program.stop("SIGKILL");
     await this.#server.stop();
     rmSync(this.scratch, { recursive: true });
   }

@@ -1,14 +1,15 @@
 /** The controller with custom resources on an API server, with the rights in manifests/metallb-native.yaml. */
 import assert from "node:assert/strict";
 import { request } from "node:https";
-import { after, before, describe, it } from "node:test";
-import { enterPrivateNetwork, whyNoPrivateNetwork } from "../support/index.ts";
+import { after, before, describe } from "node:test";
+import { enterPrivateNetwork, whyNoNamespaces } from "../support/index.ts";
+import { scenario } from "../support/scenario.ts";
 import type { Json } from "../kube-api/api-client.ts";
 import { reasonToSkip, serverName } from "../kube-api/servers.ts";
 import { systemNamespace, type TestCluster } from "./cluster.ts";
 import { ingress, NativeCluster, resources, services } from "./native-cluster.ts";
 
-const skip = whyNoPrivateNetwork() ?? (await reasonToSkip());
+const skip = whyNoNamespaces() ?? (await reasonToSkip());
 if (skip === undefined) enterPrivateNetwork();
 
 describe(`the control plane on the ${serverName} API server`, { skip, timeout: 280_000 }, () => {
@@ -19,22 +20,27 @@ describe(`the control plane on the ${serverName} API server`, { skip, timeout: 2
     // Without its server each of these webhooks would refuse all requests (INS-52).
     native = await NativeCluster.start(["ValidatingWebhookConfiguration", "DaemonSet"]);
     cluster = native.cluster;
-    native.startController(...flags);
+    await native.startController(...flags);
   });
   after(() => native?.stop());
 
   const flags = ["--port=9120", "--webhook-mode=disabled"];
 
-  it("IPAM-10, CTL-6, IPAM-51: gives an address of the pool, and writes the pool's name beside it", async () => {
-    await native.pool("lan", ["192.0.2.8/30"]);
-    await native.service("first");
-    assert.deepEqual(await native.addressOf("first"), ["192.0.2.8"]);
-    const { body } = await cluster.api.get(`${services}/first`);
-    assert.equal(body.metadata.annotations["metallb.io/ip-allocated-from-pool"], "lan");
-  });
+  const step = scenario("pools come and change, and controller and API server restart");
 
-  it("ST-1, ST-2: shows in the pool's status what is assigned and what is left", async () => {
-    const { status } = await native.until(
+  step(
+    "IPAM-10, CTL-6, IPAM-51: gives an address of the pool, and writes the pool's name beside it",
+    async () => {
+      await native.pool("lan", ["192.0.2.8/30"]);
+      await native.service("first");
+      assert.deepEqual(await native.addressOf("first"), ["192.0.2.8"]);
+      const { body } = await cluster.api.get(`${services}/first`);
+      assert.equal(body.metadata.annotations["metallb.io/ip-allocated-from-pool"], "lan");
+    },
+  );
+
+  step("ST-1, ST-2: shows in the pool's status what is assigned and what is left", async () => {
+    const { status } = await cluster.expectObject(
       `${resources}/ipaddresspools/lan`,
       (body) => body.status?.assignedIPv4 === 1,
     );
@@ -42,36 +48,45 @@ describe(`the control plane on the ${serverName} API server`, { skip, timeout: 2
     assert.deepEqual(status, { assignedIPv4, availableIPv4, assignedIPv6: 0, availableIPv6: 0 });
   });
 
-  it("ST-10, ST-14, FL-5: reports a valid configuration, owned by its pod, and made the gossip secret", async () => {
-    const { metadata } = await native.configurationState("Valid");
-    assert.deepEqual(
-      metadata.ownerReferences.map(({ kind, name }: Json) => `${kind} ${name}`),
-      ["Pod controller-0"],
-    );
-    assert.equal(metadata.labels["metallb.io/component-type"], "controller");
-    const { body } = await cluster.api.get(
-      `/api/v1/namespaces/${systemNamespace}/secrets/memberlist`,
-    );
-    assert.equal(Buffer.from(body.data.secretkey, "base64").length, 22);
-    assert.equal(body.metadata.ownerReferences[0].kind, "Deployment");
-  });
+  step(
+    "ST-10, ST-14, FL-5: reports a valid configuration, owned by its pod, and made the gossip secret",
+    async () => {
+      const { metadata } = await native.configurationState("Valid");
+      assert.deepEqual(
+        metadata.ownerReferences.map(({ kind, name }: Json) => `${kind} ${name}`),
+        ["Pod controller-0"],
+      );
+      assert.equal(metadata.labels["metallb.io/component-type"], "controller");
+      const { body } = await cluster.api.get(
+        `/api/v1/namespaces/${systemNamespace}/secrets/memberlist`,
+      );
+      assert.equal(Buffer.from(body.data.secretkey, "base64").length, 22);
+      assert.equal(body.metadata.ownerReferences[0].kind, "Deployment");
+    },
+  );
 
-  it("CFG-50, ST-13: keeps the good configuration while the new one is bad, reports that, and recovers", async () => {
-    await native.pool("overlapping", ["192.0.2.9/32"]);
-    const bad = await native.configurationState("Invalid");
-    assert.match(bad.status.errorSummary, /192\.0\.2\.9/);
-    await native.service("second");
-    assert.deepEqual(await native.addressOf("second"), ["192.0.2.9"]);
-    await native.pool("overlapping", ["198.51.100.0/32"], { autoAssign: false });
-    await native.configurationState("Valid");
-  });
+  step(
+    "CFG-50, ST-13: keeps the good configuration while the new one is bad, reports that, and recovers",
+    async () => {
+      await native.pool("overlapping", ["192.0.2.9/32"]);
+      const bad = await native.configurationState("Invalid");
+      assert.match(bad.status.errorSummary, /192\.0\.2\.9/);
+      await native.service("second");
+      assert.deepEqual(await native.addressOf("second"), ["192.0.2.9"]);
+      await native.pool("overlapping", ["198.51.100.0/32"], { autoAssign: false });
+      await native.configurationState("Valid");
+    },
+  );
 
-  it("IPAM-12, IPAM-22: serves a request for a pool that is not assigned automatically", async () => {
-    await native.service("asks", { annotations: { "metallb.io/address-pool": "overlapping" } });
-    assert.deepEqual(await native.addressOf("asks"), ["198.51.100.0"]);
-  });
+  step(
+    "IPAM-12, IPAM-22: serves a request for a pool that is not assigned automatically",
+    async () => {
+      await native.service("asks", { annotations: { "metallb.io/address-pool": "overlapping" } });
+      assert.deepEqual(await native.addressOf("asks"), ["198.51.100.0"]);
+    },
+  );
 
-  it("IPAM-55: serves a namespace once its labels make a pool's selector match", async () => {
+  step("IPAM-55: serves a namespace once its labels make a pool's selector match", async () => {
     const namespaceSelectors = [{ matchLabels: { team: "blue" } }];
     await native.pool("blue", ["203.0.113.0/32"], {
       serviceAllocation: { priority: 1, namespaceSelectors },
@@ -79,7 +94,7 @@ describe(`the control plane on the ${serverName} API server`, { skip, timeout: 2
     const labels = { metadata: { labels: { team: "blue" } } };
     await cluster.api.patch("/api/v1/namespaces/default", "merge", labels);
     await native.configurationState("Valid");
-    await native.eventually(
+    await cluster.eventually(
       async () => {
         await cluster.api.delete(`${services}/third`);
         await native.service("third");
@@ -89,12 +104,14 @@ describe(`the control plane on the ${serverName} API server`, { skip, timeout: 2
     );
   });
 
-  it("CFG-53, IPAM-50: moves a service when its address leaves the pools", async () => {
+  step("CFG-53, IPAM-50: moves a service when its address leaves the pools", async () => {
     await native.pool("lan", ["192.0.2.12/30"]);
-    await native.until(`${services}/first`, (body) => ingress(body)[0] === "192.0.2.12");
+    await cluster.expectObject(`${services}/first`, (body) => ingress(body)[0] === "192.0.2.12");
+    // The metrics of the next step count this one too.
+    await cluster.expectObject(`${services}/second`, (body) => ingress(body)[0] === "192.0.2.13");
   });
 
-  it("MET-1: shows its metrics to authorised clients over HTTPS", async () => {
+  step("MET-1: shows its metrics to authorised clients over HTTPS", async () => {
     const role = {
       metadata: { name: "metrics-reader" },
       rules: [{ nonResourceURLs: ["/metrics"], verbs: ["get"] }],
@@ -110,7 +127,7 @@ describe(`the control plane on the ${serverName} API server`, { skip, timeout: 2
     const binding = { metadata: { name: "metrics-reader" }, roleRef, subjects };
     await cluster.create(`${rbac}/clusterrolebindings`, binding);
     assert.equal((await metrics(undefined)).status, 401);
-    assert.equal((await metrics("of-a-stranger")).status, 401);
+    assert.equal((await metrics("unknown-token")).status, 401);
     assert.equal((await metrics(cluster.nobodyToken)).status, 403);
     const { status, text } = await metrics(await cluster.token("speaker"));
     assert.equal(status, 200);
@@ -119,37 +136,50 @@ describe(`the control plane on the ${serverName} API server`, { skip, timeout: 2
     assert.match(text, /^metallb_k8s_client_config_stale_bool 0$/m);
   });
 
-  it("K8S-1: was refused nothing for want of rights", () => {
-    assert.doesNotMatch(native.log(), /forbidden/i);
+  step("K8S-1: was refused nothing for want of rights", () => {
+    native.assertNothingForbidden();
   });
 
-  it("CTL-13, IPAM-53: starts again without a write to any service, and writes nothing at rest", async () => {
-    await native.killController();
-    const before = statusWrites();
-    const versions = async (): Promise<string[]> =>
-      (await cluster.api.get(services)).body.items.map((one: Json) => one.metadata.resourceVersion);
-    const versionsBefore = await versions();
-    native.startController(...flags);
-    await native.service("after-restart");
-    await native.addressOf("after-restart");
-    await cluster.api.delete(`${services}/after-restart`);
-    const left = (await versions()).filter((version) => versionsBefore.includes(version));
-    assert.equal(left.length, versionsBefore.length);
-    if (serverName === "real")
-      assert.deepEqual(statusWrites().slice(before.length), ["default/after-restart"]);
-  });
+  step(
+    "CTL-13, IPAM-53: starts again without a write to any service, and writes nothing at rest",
+    async () => {
+      await native.killController();
+      const before = statusWrites();
+      const versions = async (): Promise<string[]> =>
+        (await cluster.api.get(services)).body.items.map(
+          (one: Json) => one.metadata.resourceVersion,
+        );
+      const versionsBefore = await versions();
+      await native.startController(...flags);
+      await native.service("after-restart");
+      await native.addressOf("after-restart");
+      await cluster.api.delete(`${services}/after-restart`);
+      const left = (await versions()).filter((version) => versionsBefore.includes(version));
+      assert.equal(left.length, versionsBefore.length);
+      if (serverName !== "real") return;
+      // The server writes its audit log after its answer.
+      const later = await cluster.eventually(
+        () => statusWrites().slice(before.length),
+        (all) => all.includes("default/after-restart"),
+      );
+      assert.deepEqual(later, ["default/after-restart"]);
+    },
+  );
 
-  it("CTL-7, K8S-6: goes on when the API server is killed and comes back, and gives nothing twice", async () => {
-    await cluster.restartApiServer();
-    await native.pool("more", ["198.51.100.16/28"]);
-    const names = Array.from({ length: 8 }, (_, index) => `later-${index}`);
-    for (const name of names) await native.service(name);
-    const given = (await Promise.all(names.map((name) => native.addressOf(name)))).flat();
-    const { body } = await cluster.api.get(services);
-    const all = body.items.flatMap(ingress);
-    assert.equal(new Set(all).size, all.length);
-    assert.equal(given.length, names.length);
-  });
+  step(
+    "CTL-7, K8S-6: goes on when the API server is killed and comes back, and gives nothing twice",
+    async () => {
+      await cluster.restartApiServer();
+      await native.pool("more", ["198.51.100.16/28"]);
+      const names = Array.from({ length: 8 }, (_, index) => `later-${index}`);
+      for (const name of names) await native.service(name);
+      const given = (await Promise.all(names.map((name) => native.addressOf(name)))).flat();
+      const { body } = await cluster.api.get(services);
+      const all = body.items.flatMap(ingress);
+      assert.equal(new Set(all).size, all.length);
+      assert.equal(given.length, names.length);
+    },
+  );
 
   const statusWrites = (): string[] =>
     cluster

@@ -2,10 +2,11 @@
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, before, describe, it } from "node:test";
+import { after, before, describe } from "node:test";
+import { type LineProgram } from "../support/index.ts";
+import { scenario } from "../support/scenario.ts";
 import { eventually } from "../support/eventually.ts";
 import { succeeded, type Json } from "../kube-api/api-client.ts";
-import type { Daemon } from "../../tools/realkube/index.ts";
 import { reasonToSkip, systemNamespace, TestCluster } from "./cluster.ts";
 
 const pool = (addresses: string): string => `address-pools:
@@ -20,20 +21,19 @@ const skip = await reasonToSkip();
 describe("the controller on a real API server", { skip, timeout: 280_000 }, () => {
   let cluster: TestCluster;
   let folder: string;
-  let controller: Daemon & { log(): string };
+  let controller: LineProgram;
   const services = "/api/v1/namespaces/default/services";
 
   before(async () => {
     cluster = await TestCluster.start();
     folder = await cluster.accountFolder("controller");
   });
-  after(async () => {
-    await controller?.kill();
-    await cluster?.stop();
-  });
+  after(() => cluster?.stop());
 
-  const startController = (): void => {
-    controller = cluster.run(["controller", "--port=0", "--config=config"], folder);
+  const startController = async (): Promise<void> => {
+    controller = await cluster.startController(["--port=0", "--config=config"], {
+      accountFolder: folder,
+    });
   };
   const make = async (name: string, spec: object = {}): Promise<void> => {
     const body = {
@@ -45,10 +45,9 @@ describe("the controller on a real API server", { skip, timeout: 280_000 }, () =
   const ingress = (service: Json): string | undefined =>
     service.status.loadBalancer.ingress?.[0].ip;
   const address = async (name: string): Promise<string | undefined> => {
-    const has = ({ body }: Json): boolean => ingress(body) !== undefined;
-    const logs = (): string => controller.log();
-    const found = await eventually(() => cluster.api.get(`${services}/${name}`), has, { logs });
-    return ingress(found.body);
+    return ingress(
+      await cluster.expectObject(`${services}/${name}`, (body) => ingress(body) !== undefined),
+    );
   };
   const configure = async (text: string): Promise<void> => {
     const path = `/api/v1/namespaces/${systemNamespace}/configmaps/config?fieldManager=test&force=true`;
@@ -57,28 +56,20 @@ describe("the controller on a real API server", { skip, timeout: 280_000 }, () =
     const { status } = await cluster.api.patch(path, "apply", body);
     assert.ok(status < 300);
   };
-  const said = async (pattern: RegExp): Promise<void> => {
-    await eventually(() => assert.match(controller.log(), pattern));
-  };
-  const eventOf = async (name: string, reason: string): Promise<Json> => {
-    const query = encodeURIComponent(`involvedObject.name=${name},reason=${reason}`);
-    const path = `/api/v1/namespaces/default/events?fieldSelector=${query}`;
-    const found = await eventually(
-      () => cluster.api.get(path),
-      ({ body }) => body.items.length > 0,
-    );
-    return found.body.items[0];
-  };
+  const eventOf = async (name: string, reason: string): Promise<Json> =>
+    (await cluster.expectEvents(`involvedObject.name=${name},reason=${reason}`))[0];
 
-  it("gives services that were there before it the tutorial's addresses in order", async () => {
+  const step = scenario("Services come and go, and controller and API server restart");
+
+  step("gives services that were there before it the tutorial's addresses in order", async () => {
     await make("a");
     await make("b");
     await configure(pool("192.168.1.240-192.168.1.249"));
-    startController();
+    await startController();
     assert.deepEqual([await address("a"), await address("b")], ["192.168.1.240", "192.168.1.241"]);
   });
 
-  it("gives the next Service the next address, and reports it in an event", async () => {
+  step("gives the next Service the next address, and reports it in an event", async () => {
     await make("c");
     assert.equal(await address("c"), "192.168.1.242");
     const event = await eventOf("c", "IPAllocated");
@@ -86,22 +77,22 @@ describe("the controller on a real API server", { skip, timeout: 280_000 }, () =
     assert.equal(event.source.component, "metallb-controller");
   });
 
-  it("grants the address a service asks for, and refuses one outside with an event", async () => {
+  step("grants the address a service asks for, and refuses one outside with an event", async () => {
     await make("asks", { loadBalancerIP: "192.168.1.247" });
     assert.equal(await address("asks"), "192.168.1.247");
     await make("outside", { loadBalancerIP: "10.0.0.1" });
     assert.match((await eventOf("outside", "AllocationFailed")).message, /10\.0\.0\.1/);
   });
 
-  it("keeps the old configuration when the new one is bad", async () => {
+  step("keeps the old configuration when the new one is bad", async () => {
     await configure(pool("192.168.1.0/33"));
-    await said(/192\.168\.1\.0\/33/);
+    await controller.log.expect({ error: /192\.168\.1\.0\/33/ });
     await make("d");
     assert.equal(await address("d"), "192.168.1.243");
     await configure(pool("192.168.1.240-192.168.1.249"));
   });
 
-  it("takes an address back when the type changes, and gives it to the next", async () => {
+  step("takes an address back when the type changes, and gives it to the next", async () => {
     succeeded(await cluster.api.patch(`${services}/b`, "merge", { spec: { type: "ClusterIP" } }));
     await make("e");
     const freed = ["192.168.1.240", "192.168.1.241"];
@@ -110,7 +101,7 @@ describe("the controller on a real API server", { skip, timeout: 280_000 }, () =
     assert.deepEqual(b.status.loadBalancer, {});
   });
 
-  it("writes nothing but its Lease and changes no address when it starts again", async () => {
+  step("writes nothing but its Lease and changes no address when it starts again", async () => {
     const isOfSubstance = (line: string): boolean => !/ (?:events|leases) /.test(line);
     const state = async (): Promise<Json> =>
       succeeded(await cluster.api.get(services)).items.map(({ metadata, status }: Json) => [
@@ -118,10 +109,10 @@ describe("the controller on a real API server", { skip, timeout: 280_000 }, () =
         metadata.resourceVersion,
         status,
       ]);
-    await controller.kill("SIGTERM");
+    await controller.stop("SIGTERM");
     const before = await state();
     const written = cluster.writesOf("controller").filter(isOfSubstance);
-    startController();
+    await startController();
     // A new Service is handled after all existing ones, so its address shows that those are done.
     await make("f");
     await address("f");
@@ -132,33 +123,36 @@ describe("the controller on a real API server", { skip, timeout: 280_000 }, () =
     assert.deepEqual(now, before);
   });
 
-  it("is refused nothing for want of rights", () => {
-    assert.doesNotMatch(controller.log(), /forbidden/i);
+  step("is refused nothing for want of rights", () => {
+    assert.doesNotMatch(controller.output, /forbidden/i);
   });
 
-  it("goes on when the API server is killed and comes back", async () => {
+  step("goes on when the API server is killed and comes back", async () => {
     await cluster.restartApiServer();
     await make("g");
     assert.match((await address("g")) ?? "", /^192\.168\.1\.24\d$/);
   });
 
-  it("goes on with a new token when the old one is revoked and all connections are cut", async () => {
-    const accounts = `/api/v1/namespaces/${systemNamespace}/serviceaccounts`;
-    const old = cluster.api.as(readFileSync(join(folder, "token"), "utf8"));
-    succeeded(await cluster.api.delete(`${accounts}/controller`));
-    const whoAmI = "/apis/authentication.k8s.io/v1/selfsubjectreviews";
-    await eventually(
-      () => old.post(whoAmI, {}),
-      ({ status }) => status === 401,
-    );
-    succeeded(await cluster.api.post(accounts, { metadata: { name: "controller" } }), 201);
-    writeFileSync(join(folder, "token"), await cluster.token("controller"));
-    await cluster.restartApiServer();
-    await make("h");
-    assert.match((await address("h")) ?? "", /^192\.168\.1\.24\d$/);
-  });
+  step(
+    "goes on with a new token when the old one is revoked and all connections are cut",
+    async () => {
+      const accounts = `/api/v1/namespaces/${systemNamespace}/serviceaccounts`;
+      const old = cluster.api.as(readFileSync(join(folder, "token"), "utf8"));
+      succeeded(await cluster.api.delete(`${accounts}/controller`));
+      const whoAmI = "/apis/authentication.k8s.io/v1/selfsubjectreviews";
+      await eventually(
+        () => old.post(whoAmI, {}),
+        ({ status }) => status === 401,
+      );
+      succeeded(await cluster.api.post(accounts, { metadata: { name: "controller" } }), 201);
+      writeFileSync(join(folder, "token"), await cluster.token("controller"));
+      await cluster.restartApiServer();
+      await make("h");
+      assert.match((await address("h")) ?? "", /^192\.168\.1\.24\d$/);
+    },
+  );
 
-  it("has served every service in the end but the one it had to refuse", async () => {
+  step("has served every service in the end but the one it had to refuse", async () => {
     const { items } = succeeded(await cluster.api.get(services));
     const names = items.filter(ingress).map(({ metadata }: Json) => metadata.name);
     assert.deepEqual(names, ["a", "asks", "c", "d", "e", "f", "g", "h"]);

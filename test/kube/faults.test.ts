@@ -7,16 +7,19 @@ import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { setTimeout as pass } from "node:timers/promises";
 import { eventually } from "../support/eventually.ts";
-import { enterPrivateNetwork } from "../support/index.ts";
-import type { Daemon } from "../../tools/realkube/index.ts";
+import {
+  enterPrivateNetwork,
+  type LineProgram,
+  managementAddress,
+  whyNoNamespaces,
+} from "../support/index.ts";
 import type { Json } from "../kube-api/api-client.ts";
-import { reasonToSkip, systemNamespace } from "./cluster.ts";
+import { reasonToSkip } from "./cluster.ts";
 import { allFaults, Faults } from "./faults.ts";
-import { lanObstacle, managementAddress } from "./lan.ts";
 import { addService, LanSpeakers } from "./lan-speakers.ts";
 import { ingress, services } from "./native-cluster.ts";
 
-const skip = (await reasonToSkip()) ?? lanObstacle() ?? false;
+const skip = (await reasonToSkip()) ?? whyNoNamespaces() ?? false;
 if (skip === false) enterPrivateNetwork();
 const minutes = Number(process.env["FAULT_MINUTES"] ?? 3);
 const seed = Number(process.env["FAULT_SEED"] ?? Math.floor(Math.random() * 1e6));
@@ -38,14 +41,14 @@ const timeout = (minutes + 5) * 60_000;
 describe("an API server with faults", { skip, timeout }, () => {
   let lan: LanSpeakers;
   let faults: Faults;
-  let controller: Daemon & { log(): string };
+  let controller: LineProgram;
   /** The first known address of each Service. */
   const addresses = new Map<string, string>();
   const wrongs: string[] = [];
 
   before(async () => {
     const env = { NODE_OPTIONS: clock };
-    lan = await LanSpeakers.prepare({ nodes, others: ["client"], prefix: "fs", env });
+    lan = await LanSpeakers.prepare({ nodes, others: ["client"], env });
     const { cluster } = lan;
     const jump = (): void => {
       for (const { pid } of [controller, ...lan.running.values()]) process.kill(pid, "SIGUSR2");
@@ -54,18 +57,11 @@ describe("an API server with faults", { skip, timeout }, () => {
     const addressRange = ["192.168.2.0-192.168.2.200"];
     await lan.configure("IPAddressPool", "lan", { addresses: addressRange });
     await lan.configure("L2Advertisement", "lan", {});
-    const spec = { serviceAccountName: "controller", containers: [{ name: "c", image: "none" }] };
-    const metadata = { name: "controller-0" };
-    await cluster.create(`/api/v1/namespaces/${systemNamespace}/pods`, { metadata, spec });
-    controller = cluster.run(
-      ["controller", "--webhook-mode=disabled"],
-      await cluster.accountFolder("controller"),
-      { ...env, METALLB_POD_NAME: "controller-0" },
-    );
-    for (const node of nodes) await lan.startSpeaker(node);
+    await cluster.addControllerPod();
+    controller = await cluster.startController(["--webhook-mode=disabled"], { env });
+    await lan.startAll();
   });
   after(async () => {
-    await controller?.kill();
     faults?.close();
     await lan?.remove();
   });
@@ -133,8 +129,7 @@ describe("an API server with faults", { skip, timeout }, () => {
         }
       });
       await allIsWell(names).catch((cause: unknown) => {
-        const logs = [controller, ...lan.running.values()].map((one) => one.log().slice(-3000));
-        throw new Error(`after "${fault}":\n${logs.join("\n\n")}`, { cause });
+        throw new Error(`after "${fault}":\n${lan.cluster.logs()}`, { cause });
       });
       assert.deepEqual(wrongs, [], `after "${fault}"`);
     }

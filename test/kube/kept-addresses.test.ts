@@ -1,18 +1,18 @@
 /** Owners that keep their addresses: real speakers in network namespaces, on a real kube-apiserver. */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { after, before, describe, it } from "node:test";
+import { after, before, describe } from "node:test";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { eventually } from "../support/eventually.ts";
-import { enterPrivateNetwork } from "../support/index.ts";
+import { enterPrivateNetwork, whyNoNamespaces } from "../support/index.ts";
+import { scenario } from "../support/scenario.ts";
 import type { Json } from "../kube-api/api-client.ts";
 import { reasonToSkip, systemNamespace } from "./cluster.ts";
-import { lanObstacle } from "./lan.ts";
 import { addressesElsewhere, LanSpeakers } from "./lan-speakers.ts";
 
 const nodes = ["node1", "node2", "node3"];
-const skip = (await reasonToSkip()) ?? lanObstacle() ?? false;
+const skip = (await reasonToSkip()) ?? whyNoNamespaces() ?? false;
 if (skip === false) enterPrivateNetwork();
 const metallb = `/apis/metallb.io/v1beta1/namespaces/${systemNamespace}`;
 const advertisement = `${metallb}/l2advertisements/lan`;
@@ -29,13 +29,12 @@ describe(
     before(async () => {
       ring = await LanSpeakers.prepare({
         nodes,
-        prefix: "kp",
         // The end of a speaker stands for that of its node.
         env: { METALLB_RESTART_GRACE: "0s" },
         addresses: addressesElsewhere(serviceCount),
       });
       await annotate({ "metallb-ts/preempt": "false" });
-      for (const node of nodes) await ring.startSpeaker(node);
+      await ring.startAll();
       await settled((found) => new Set(found.values()).size === nodes.length);
     });
     after(() => ring?.remove());
@@ -59,7 +58,7 @@ describe(
 
     /**
      * Waits until the speaker on the node reports this number of claimed addresses. By then no speaker has joined for
-     * 30 s.
+     * 30 s: this test keeps the real value of `firstClaimMs`.
      */
     async function claimed(node: string, count: number): Promise<void> {
       const [program, ...words] = [
@@ -94,7 +93,9 @@ describe(
     const of = (owners: Map<string, string>, node: string): string[] =>
       [...owners].flatMap(([service, owner]) => (owner === node ? service : []));
 
-    it("a node that dies and returns takes nothing back", async () => {
+    const step = scenario("a node dies and returns, and then the annotations change");
+
+    step("a node that dies and returns takes nothing back", async () => {
       const before = await settled(() => true);
       assert.ok(of(before, "node1").length > 0);
       await claimed("node2", serviceCount);
@@ -105,12 +106,12 @@ describe(
       await ring.startSpeaker("node1");
       await claimed("node1", serviceCount);
       assert.deepEqual(await settled(() => true), without);
-      assert.ok(!ring.running.get("node1")!.log().includes("serviceAnnounced"));
+      assert.deepEqual(ring.logOf("node1").all({ event: "serviceAnnounced" }), []);
     });
 
-    it("the status objects say that owners keep their addresses", () => allKept(nodes));
+    step("the status objects say that owners keep their addresses", () => allKept(nodes));
 
-    it("without the annotation it does, and with spread each has its share", async () => {
+    step("without the annotation it does, and with spread each has its share", async () => {
       await annotate({ "metallb-ts/preempt": null });
       await settled((owners) => of(owners, "node1").length > 0);
       await annotate({ "metallb-ts/spread": "bounded" });

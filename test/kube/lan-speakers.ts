@@ -3,24 +3,19 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { electionKey, electionOrder } from "../../src/announce/election/layer2-election.ts";
 import { type IpAddress, parseAddress } from "../../src/protocols/ip/index.ts";
-import { eventually } from "../support/eventually.ts";
-import type { Daemon } from "../../tools/realkube/index.ts";
+import { Lan, type LineProgram, managementAddress } from "../support/index.ts";
+import type { LogRecords } from "../support/log-records.ts";
 import { systemNamespace, TestCluster } from "./cluster.ts";
-import { Lan, managementAddress } from "./lan.ts";
 import type { ServerName } from "./servers.ts";
 
 const metallb = `/apis/metallb.io/v1beta1/namespaces/${systemNamespace}`;
 const services = "/api/v1/namespaces/default/services";
 const slices = "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices";
 
-type TestSpeaker = Daemon & { log(): string };
-
 export interface LanOfSpeakers {
   readonly nodes: readonly string[];
   /** Hosts on the LAN that are not nodes. */
   readonly others?: readonly string[];
-  /** The prefix for namespaces and interfaces: two letters that no other test uses. */
-  readonly prefix: string;
   /**
    * The number of Services s1, s2 and so on, which have addresses of a pool and are announced from all nodes; default:
    * none.
@@ -45,7 +40,7 @@ export class LanSpeakers {
   readonly lan: Lan;
   readonly cluster: TestCluster;
   /** The running speakers. */
-  readonly running = new Map<string, TestSpeaker>();
+  readonly running = new Map<string, LineProgram>();
   readonly #nodes: readonly string[];
   readonly #addresses: readonly string[];
   readonly #gossipsApart: boolean;
@@ -62,8 +57,8 @@ export class LanSpeakers {
 
   /** The hosts have 192.168.1.10, .11 and so on, and fd00:1::10, ::11 and so on. No speaker runs yet. */
   static async prepare(wanted: LanOfSpeakers): Promise<LanSpeakers> {
-    const { nodes, others = [], prefix, server = "real", serviceRange } = wanted;
-    const lan = new Lan([...nodes, ...others], prefix);
+    const { nodes, others = [], server = "real", serviceRange } = wanted;
+    const lan = await Lan.create([...nodes, ...others]);
     const cluster = await TestCluster.start({
       server,
       address: managementAddress,
@@ -77,8 +72,6 @@ export class LanSpeakers {
         lan.ip(host, `addr add fd00:1::${10 + at}/64 dev eth0 nodad`);
       }
       await speakers.#configure();
-      // Otherwise addresses would move while the speakers start.
-      await eventually(() => lan.hasIpv6(), Boolean);
       return speakers;
     } catch (error) {
       await speakers.remove();
@@ -88,8 +81,6 @@ export class LanSpeakers {
 
   async #configure(): Promise<void> {
     const { cluster } = this;
-    const established = () => cluster.api.get(`${metallb}/l2advertisements`);
-    await eventually(established, ({ status }) => status === 200);
     if (this.#addresses.length > 0) {
       const addresses = this.#addresses.map((one) => `${one}/${one.includes(":") ? 128 : 32}`);
       await this.configure("IPAddressPool", "lan", { addresses });
@@ -129,20 +120,27 @@ export class LanSpeakers {
     const address = this.#gossipAddress(node);
     const env = {
       ...this.#env,
-      METALLB_NODE_NAME: node,
-      METALLB_POD_NAME: `speaker-${node}`,
       METALLB_HOST: address,
       METALLB_ML_BIND_ADDR: address,
       METALLB_ML_LABELS: "app=metallb,component=speaker",
       METALLB_ML_SECRET_KEY_PATH: join(cluster.scratch, "secret"),
     };
-    const folder = await cluster.accountFolder("speaker");
-    const speaker = cluster.run(["speaker", "--log-level=info"], folder, env, lan.on(node));
-    this.running.set(node, speaker);
+    const options = { env, launcher: lan.on(node) };
+    this.running.set(node, await cluster.startSpeaker(node, ["--log-level=info"], options));
+  }
+
+  /** Starts the speakers of all nodes at once. */
+  async startAll(): Promise<void> {
+    await Promise.all(this.#nodes.map((node) => this.startSpeaker(node)));
+  }
+
+  /** The log of the speaker that runs on a node. */
+  logOf(node: string): LogRecords {
+    return this.running.get(node)!.log;
   }
 
   async stopSpeaker(node: string, signal: NodeJS.Signals): Promise<void> {
-    await this.running.get(node)?.kill(signal);
+    await this.running.get(node)?.stop(signal);
     this.running.delete(node);
   }
 
@@ -150,11 +148,9 @@ export class LanSpeakers {
   *announced(): IterableIterator<[service: string, node: string]> {
     for (const [node, speaker] of this.running) {
       const own = new Set<string>();
-      // The last line may be incomplete.
-      for (const line of speaker.log().split("\n").slice(0, -1)) {
-        const { event, service } = line.startsWith("{") ? JSON.parse(line) : {};
-        if (event === "serviceAnnounced") own.add(service);
-        if (event === "serviceWithdrawn") own.delete(service);
+      for (const { event, service } of speaker.log.all()) {
+        if (event === "serviceAnnounced") own.add(String(service));
+        if (event === "serviceWithdrawn") own.delete(String(service));
       }
       for (const service of own) yield [service, node];
     }
@@ -170,15 +166,14 @@ export class LanSpeakers {
     const wanted = this.#addresses.map(
       (one, at) => `default/s${at + 1} ${this.ownerOf(one, among)}`,
     );
-    await eventually(
-      async () => [...this.announced()].map((pair) => pair.join(" ")).sort(),
+    await this.cluster.eventually(
+      () => [...this.announced()].map((pair) => pair.join(" ")).sort(),
       (pairs) => JSON.stringify(pairs) === JSON.stringify(wanted.sort()),
     );
   }
 
   /** Removes everything that was created. */
   async remove(): Promise<void> {
-    for (const speaker of this.running.values()) await speaker.kill();
     await this.cluster.stop();
     this.lan.remove();
   }

@@ -4,16 +4,16 @@
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { after, before, describe, it } from "node:test";
+import { after, before, beforeEach, describe, it } from "node:test";
+import { isDeepStrictEqual } from "node:util";
 import { eventually } from "../support/eventually.ts";
-import { enterPrivateNetwork } from "../support/index.ts";
+import { enterPrivateNetwork, type Lan, whyNoNamespaces } from "../support/index.ts";
 import type { Json } from "../kube-api/api-client.ts";
 import { systemNamespace, type TestCluster } from "./cluster.ts";
-import { type Lan, lanObstacle } from "./lan.ts";
 import { LanSpeakers } from "./lan-speakers.ts";
 
 const nodes = ["node1", "node2", "node3"];
-const skip = lanObstacle() ?? false;
+const skip = whyNoNamespaces() ?? false;
 if (skip === false) enterPrivateNetwork();
 const metallb = `/apis/metallb.io/v1beta1/namespaces/${systemNamespace}`;
 /** Services of both families, so that each node has some of each. */
@@ -31,14 +31,16 @@ describe("a link that fails while its node lives", { skip, timeout: 280_000 }, (
     speakers = await LanSpeakers.prepare({
       nodes,
       others: ["client"],
-      prefix: "lh",
       addresses,
       server: "embedded",
       // Gossip uses the management network, which stays up.
       gossipsApart: true,
     });
     ({ lan, cluster } = speakers);
-    for (const node of nodes) await speakers.startSpeaker(node);
+    await speakers.startAll();
+  });
+  // Each test leaves the links as it found them.
+  beforeEach(async () => {
     await eventually(owners, (found) =>
       addresses.every((ip) => found.get(ip) === speakers.ownerOf(ip)),
     );
@@ -48,7 +50,7 @@ describe("a link that fails while its node lives", { skip, timeout: 280_000 }, (
 
   /** The switch's end of a node's cable. */
   const setPort = (node: string, words: string): void => {
-    lan.ip("switch", `link set p${nodes.indexOf(node)} ${words}`);
+    lan.ip("switch", `link set ${lan.port(node)} ${words}`);
   };
 
   /** Address -> the node in the ServiceL2Status. */
@@ -95,8 +97,7 @@ describe("a link that fails while its node lives", { skip, timeout: 280_000 }, (
     );
   };
   const movesFrom = async (from: string): Promise<Json[]> => {
-    const query = encodeURIComponent("reason=AddressMoved");
-    const { items } = (await cluster.api.get(`/api/v1/events?fieldSelector=${query}`)).body;
+    const items = await cluster.events("reason=AddressMoved");
     const moves = items.map((event: Json) =>
       JSON.parse(event.metadata.annotations["metallb-ts/address-move"]),
     );
@@ -115,12 +116,12 @@ describe("a link that fails while its node lives", { skip, timeout: 280_000 }, (
     const owner = before.get(addresses[0]!) ?? "";
     const [v4 = "", v6 = ""] = ofBoth(before, owner);
     await answeredBy(before, v4, v6);
+    const earlier = await movesFrom(owner);
     setPort(owner, "down");
-    await eventually(
+    const during = await eventually(
       owners,
       (now) => now.size === before.size && ![...now.values()].includes(owner),
     );
-    const during = await owners();
     await answeredBy(during, v4, v6);
     for (const node of nodes) {
       const { members } = await ring(node);
@@ -130,7 +131,10 @@ describe("a link that fails while its node lives", { skip, timeout: 280_000 }, (
       );
     }
     const reported = await eventually(
-      () => movesFrom(owner),
+      async () =>
+        (await movesFrom(owner)).filter(
+          (move) => !earlier.some((one) => isDeepStrictEqual(one, move)),
+        ),
       (moves) => moves.length === [...before.values()].filter((node) => node === owner).length,
     );
     for (const { because, detail, from } of reported) {
@@ -144,17 +148,28 @@ describe("a link that fails while its node lives", { skip, timeout: 280_000 }, (
       during,
       "nothing comes back before the link has been up for long",
     );
+    // This test keeps the real value of `linkReturnMs`.
     await everybodyKnows(/"eth0:/, [owner]);
     await eventually(owners, (now) => JSON.stringify([...now]) === JSON.stringify([...before]));
     await answeredBy(before, v4, v6);
   });
 
-  it("a cluster over two segments: nodes in the subnet of an address announce it where the advertisement asks for that", async () => {
+  it("a cluster over two segments: nodes in the subnet of an address announce it where the advertisement asks for that", async (context) => {
     const before = await owners();
     const away = before.get(addresses[0]!) ?? "";
     const [v4 = "", v6 = ""] = ofBoth(before, away);
     lan.ip("switch", "link add lan2 type bridge");
     lan.ip("switch", "link set lan2 up");
+    context.after(() => {
+      setPort(away, "master lan");
+      lan.ip("switch", "link del lan2");
+      lan.ip(
+        away,
+        "addr flush dev eth0 scope global",
+        `addr add ${lan.address(away)}/24 dev eth0`,
+        `addr add fd00:1::${10 + nodes.indexOf(away)}/64 dev eth0 nodad`,
+      );
+    });
     setPort(away, "master lan2");
     lan.ip(away, "addr flush dev eth0 scope global");
     lan.ip(away, "addr add 192.168.7.10/24 dev eth0");

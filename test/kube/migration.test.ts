@@ -2,14 +2,15 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, before, describe, it } from "node:test";
+import { after, before, describe } from "node:test";
 import { parseAllDocuments } from "yaml";
-import { enterPrivateNetwork, whyNoPrivateNetwork } from "../support/index.ts";
+import { enterPrivateNetwork, whyNoNamespaces } from "../support/index.ts";
+import { scenario } from "../support/scenario.ts";
 import { succeeded, type Json } from "../kube-api/api-client.ts";
 import { reasonToSkip, serverName } from "../kube-api/servers.ts";
 import { ingress, inSystem, NativeCluster, services } from "./native-cluster.ts";
 
-const skip = whyNoPrivateNetwork() ?? (await reasonToSkip());
+const skip = whyNoNamespaces() ?? (await reasonToSkip());
 if (skip === undefined) enterPrivateNetwork();
 
 const document = `address-pools:
@@ -67,56 +68,72 @@ describe(`migration on the ${serverName} API server`, { skip, timeout: 280_000 }
     return { spec };
   };
 
-  it("LC-1, INS-46: serves 500 Services from the ConfigMap, though the custom resources are installed", async () => {
-    const configMap = { metadata: { name: "config" }, data: { config: document } };
-    succeeded(await native.api.post(`${inSystem}/configmaps`, configMap), 201);
-    native.startController("--port=0", "--config=config");
-    const indexes = Array.from({ length: count }, (_, index) => index);
-    for (let from = 0; from < count; from += 20) {
-      const some = indexes.slice(from, from + 20);
-      await Promise.all(some.map((index) => native.service(`service-${index}`, request(index))));
-    }
-    before500 = await native.eventually(addresses, (all) => [...all.values()].every(Boolean));
-    assert.equal(before500.size, count);
-  });
+  const step = scenario("from the ConfigMap to custom resources");
 
-  it("MIG-1..9: converts the ConfigMap, and proves on the cluster that nothing changes", async () => {
-    const words = ["migrate", "--from-cluster", "-o", resourcesFile];
-    const { status, stdout, stderr } = await native.metallb(words);
-    assert.equal(status, 0, stdout + stderr);
-    const lint = await native.metallb(["lint", resourcesFile]);
-    assert.equal(lint.status, 0, lint.stdout + lint.stderr);
-  });
+  step(
+    "LC-1, INS-46: serves 500 Services from the ConfigMap, though the custom resources are installed",
+    async () => {
+      const configMap = { metadata: { name: "config" }, data: { config: document } };
+      succeeded(await native.api.post(`${inSystem}/configmaps`, configMap), 201);
+      await native.startController("--port=0", "--config=config");
+      const indexes = Array.from({ length: count }, (_, index) => index);
+      for (let from = 0; from < count; from += 20) {
+        const some = indexes.slice(from, from + 20);
+        await Promise.all(some.map((index) => native.service(`service-${index}`, request(index))));
+      }
+      before500 = await native.cluster.eventually(addresses, (all) =>
+        [...all.values()].every(Boolean),
+      );
+      assert.equal(before500.size, count);
+    },
+  );
 
-  it("INS-46, INS-47: takes the resources over while it runs, only once they hold every address in use", async () => {
-    const objects: Json[] = parseAllDocuments(readFileSync(resourcesFile, "utf8"))
-      .map((one) => one.toJS())
-      .filter(Boolean);
-    // The pools are created last, one by one. With the first one alone, other Services would have an address outside of
-    // all pools.
-    const isPool = ({ kind }: Json): boolean => kind === "IPAddressPool";
-    const pools = objects.filter(isPool);
-    assert.deepEqual(pools.map(({ metadata }) => metadata.name).sort(), [
-      "by-request",
-      "default",
-      "routed",
-    ]);
-    for (const object of [...objects.filter((one) => !isPool(one)), ...pools]) {
-      const version = object.apiVersion;
-      const plural = object.kind === "Community" ? "communities" : `${object.kind.toLowerCase()}s`;
-      const path = `/apis/${version}/namespaces/metallb-system/${plural}`;
-      succeeded(await native.api.post(path, object), 201);
-    }
-    const isMarked = (one: Json): boolean =>
-      one.metadata.annotations?.["metallb.io/ip-allocated-from-pool"] !== undefined;
-    await native.until(services, ({ items }) => items.filter(isBalanced).every(isMarked));
-    assert.deepEqual(await addresses(), before500);
-  });
+  step(
+    "MIG-1..9: converts the ConfigMap, and proves on the cluster that nothing changes",
+    async () => {
+      const words = ["migrate", "--from-cluster", "-o", resourcesFile];
+      const { status, stdout, stderr } = await native.metallb(words);
+      assert.equal(status, 0, stdout + stderr);
+      const lint = await native.metallb(["lint", resourcesFile]);
+      assert.equal(lint.status, 0, lint.stdout + lint.stderr);
+    },
+  );
 
-  it("IPAM-53, INS-47: keeps every address when today's program takes over", async () => {
+  step(
+    "INS-46, INS-47: takes the resources over while it runs, only once they hold every address in use",
+    async () => {
+      const objects: Json[] = parseAllDocuments(readFileSync(resourcesFile, "utf8"))
+        .map((one) => one.toJS())
+        .filter(Boolean);
+      // The pools are created last, one by one. With the first one alone, other Services would have an address outside of
+      // all pools.
+      const isPool = ({ kind }: Json): boolean => kind === "IPAddressPool";
+      const pools = objects.filter(isPool);
+      assert.deepEqual(pools.map(({ metadata }) => metadata.name).sort(), [
+        "by-request",
+        "default",
+        "routed",
+      ]);
+      for (const object of [...objects.filter((one) => !isPool(one)), ...pools]) {
+        const version = object.apiVersion;
+        const plural =
+          object.kind === "Community" ? "communities" : `${object.kind.toLowerCase()}s`;
+        const path = `/apis/${version}/namespaces/metallb-system/${plural}`;
+        succeeded(await native.api.post(path, object), 201);
+      }
+      const isMarked = (one: Json): boolean =>
+        one.metadata.annotations?.["metallb.io/ip-allocated-from-pool"] !== undefined;
+      await native.cluster.expectObject(services, ({ items }) =>
+        items.filter(isBalanced).every(isMarked),
+      );
+      assert.deepEqual(await addresses(), before500);
+    },
+  );
+
+  step("IPAM-53, INS-47: keeps every address when today's program takes over", async () => {
     await native.killController();
     succeeded(await native.api.delete(`${inSystem}/configmaps/config`));
-    native.startController("--port=0", "--webhook-mode=disabled");
+    await native.startController("--port=0", "--webhook-mode=disabled");
     await native.configurationState("Valid");
     await native.service("newcomer", { spec: { allocateLoadBalancerNodePorts: false } });
     const [newest] = await native.addressOf("newcomer");

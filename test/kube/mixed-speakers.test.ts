@@ -4,12 +4,16 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { eventually } from "../support/eventually.ts";
-import { enterPrivateNetwork } from "../support/index.ts";
+import {
+  enterPrivateNetwork,
+  Lan,
+  type LineProgram,
+  managementAddress,
+  whyNoNamespaces,
+} from "../support/index.ts";
 import { metallbReference, type ReferenceVersion } from "../../tools/metallb-reference.ts";
-import type { Daemon } from "../../tools/realkube/index.ts";
 import type { Json } from "../kube-api/api-client.ts";
 import { reasonToSkip, systemNamespace, TestCluster } from "./cluster.ts";
-import { Lan, lanObstacle, managementAddress } from "./lan.ts";
 
 const versions: readonly ReferenceVersion[] = ["v0.9.6", "v0.16.1"];
 const ours = ["ours1", "ours2"];
@@ -21,7 +25,7 @@ const services = "/api/v1/namespaces/default/services";
 /** The secret is created as in the manual: lines of 64 characters, of which the first 16 or 32 count (ML-52). */
 const secret = `${"s3cr3tOfTheManual+".repeat(4).slice(0, 64)}\n${"x".repeat(64)}\n`;
 
-const skip = (await reasonToSkip()) ?? lanObstacle() ?? whyNoReferences() ?? false;
+const skip = (await reasonToSkip()) ?? whyNoNamespaces() ?? whyNoReferences() ?? false;
 if (skip === false) enterPrivateNetwork();
 
 function whyNoReferences(): string | undefined {
@@ -39,14 +43,14 @@ for (const version of versions) {
   describe(`speakers of MetalLB ${version} and metallb-ts`, { skip, timeout: 600_000 }, () => {
     let lan: Lan;
     let cluster: TestCluster;
-    const speakers = new Map<string, Daemon & { log(): string }>();
+    const speakers = new Map<string, LineProgram>();
     const addresses = Array.from({ length: 4 }, (_, at) => [
       `192.168.1.${240 + at}`,
       `fd00:1::24${at}`,
     ]).flat();
 
     before(async () => {
-      lan = new Lan([...nodes, "client"], isModern ? "mx" : "my");
+      lan = await Lan.create([...nodes, "client"]);
       const without = ["DaemonSet", "Deployment", "ValidatingWebhookConfiguration"];
       const modern = { manifests: ["metallb-native.yaml"], without };
       cluster = await TestCluster.start({
@@ -62,7 +66,6 @@ for (const version of versions) {
       await Promise.all(nodes.map(startSpeaker));
     });
     after(async () => {
-      for (const speaker of speakers.values()) await speaker.kill();
       await cluster?.stop();
       lan?.remove();
     });
@@ -91,8 +94,6 @@ for (const version of versions) {
         });
         return;
       }
-      const established = () => cluster.api.get(`${metallb}/l2advertisements`);
-      await eventually(established, ({ status }) => status === 200);
       const apiVersion = "metallb.io/v1beta1";
       const make = async (kind: string, spec: object): Promise<Json> =>
         await cluster.create(`${metallb}/${kind.toLowerCase()}s`, {
@@ -123,7 +124,6 @@ for (const version of versions) {
     }
 
     async function startSpeaker(node: string): Promise<void> {
-      const folder = await cluster.accountFolder("speaker");
       const env = {
         METALLB_NODE_NAME: node,
         METALLB_POD_NAME: `speaker-${node}`,
@@ -137,36 +137,30 @@ for (const version of versions) {
           : { METALLB_ML_SECRET_KEY: secret, METALLB_ML_NAMESPACE: systemNamespace }),
       };
       const flags = isModern ? ["--log-level=info"] : ["--port=7472", "--config=config"];
+      const options = { env, launcher: lan.on(node) };
       const speaker = ours.includes(node)
-        ? cluster.run(["speaker", ...flags], folder, env, lan.on(node))
-        : cluster.runForeign(
+        ? cluster.startSpeaker(node, flags, options)
+        : cluster.spawnForeign(
+            "speaker",
             [metallbReference(version, "speaker"), ...flags],
-            folder,
-            env,
-            lan.on(node),
+            options,
           );
-      speakers.set(node, speaker);
+      speakers.set(node, await speaker);
     }
 
     /** The members that a speaker knows. Both kinds log the same line for each change (ML-155). */
     function membersOf(node: string): string[] {
       const members = new Set<string>();
-      for (const line of speakers.get(node)?.log().split("\n") ?? []) {
-        if (!line.includes("node event - forcing sync")) continue;
-        const { "node name": name, "node event": event } = JSON.parse(line) as Record<
-          string,
-          string
-        >;
-        if (event === "NodeLeave") members.delete(name!);
-        else members.add(name!);
+      for (const change of speakers.get(node)!.log.all({ msg: /node event - forcing sync/ })) {
+        const name = String(change["node name"]);
+        if (change["node event"] === "NodeLeave") members.delete(name);
+        else members.add(name);
       }
       return [...members].sort();
     }
 
     function until<T>(ask: () => Promise<T>, fits: (answer: T) => boolean): Promise<T> {
-      const logs = (): string =>
-        [...speakers].map(([node, one]) => `${node}:\n${one.log().slice(-3000)}`).join("\n");
-      return eventually(ask, fits, { withinMs: 120_000, logs });
+      return eventually(ask, fits, { withinMs: 120_000, logs: () => cluster.logs() });
     }
 
     /** Waits until each of these speakers knows exactly these members. */
@@ -191,14 +185,20 @@ for (const version of versions) {
       return answers.flat();
     }
 
-    let atStart: string[] = [];
+    let elected: string[] | undefined;
+
+    /** The owners in the complete ring. Each test leaves them as it found them. */
+    async function usualOwners(): Promise<string[]> {
+      await agree(nodes);
+      return (elected ??= await owners(nodes));
+    }
 
     it("ML-50..53, ML-55, ML-150..154: all find each other with the secret of this generation", async () => {
       await agree(nodes);
     });
 
     it("L2-8, L2-40, L2-117: both kinds elect the same: exactly one answers for each address, by ARP and by NDP", async () => {
-      atStart = await owners(nodes);
+      const atStart = await usualOwners();
       assert.ok(
         atStart.some((one) => ours.includes(one)),
         `all are with ${atStart.join()}`,
@@ -214,9 +214,10 @@ for (const version of versions) {
       ["ours", ours],
     ] as const) {
       it(`ML-107, ML-142, L2-22: kill -9 of one of ${kind}: others take over, and give back when it returns`, async () => {
+        const atStart = await usualOwners();
         const victim = atStart.find((one) => names.includes(one))!;
         const rest = nodes.filter((one) => one !== victim);
-        await speakers.get(victim)?.kill();
+        await speakers.get(victim)?.stop("SIGKILL");
         await agree(rest);
         await owners(rest);
         await startSpeaker(victim);

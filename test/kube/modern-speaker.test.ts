@@ -3,16 +3,20 @@
  * at rest.
  */
 import assert from "node:assert/strict";
-import { after, before, describe, it } from "node:test";
-import { eventually } from "../support/eventually.ts";
-import { enterPrivateNetwork } from "../support/index.ts";
-import type { Daemon } from "../../tools/realkube/index.ts";
+import { after, before, describe } from "node:test";
+import {
+  enterPrivateNetwork,
+  Lan,
+  type LineProgram,
+  managementAddress,
+  whyNoNamespaces,
+} from "../support/index.ts";
+import { scenario } from "../support/scenario.ts";
 import type { Json } from "../kube-api/api-client.ts";
 import { reasonToSkip, systemNamespace, TestCluster } from "./cluster.ts";
-import { Lan, managementAddress, lanObstacle } from "./lan.ts";
 
 const nodes = ["node1", "node2"];
-const skip = (await reasonToSkip()) ?? lanObstacle() ?? false;
+const skip = (await reasonToSkip()) ?? whyNoNamespaces() ?? false;
 if (skip === false) enterPrivateNetwork();
 const system = `/api/v1/namespaces/${systemNamespace}`;
 const metallb = `/apis/metallb.io/v1beta1/namespaces/${systemNamespace}`;
@@ -24,15 +28,13 @@ const [legacyOwner, modernOwner] = ["node2", "node1"];
 describe("speakers of v0.16 on a real API server", { skip, timeout: 280_000 }, () => {
   let lan: Lan;
   let cluster: TestCluster;
-  const speakers = new Map<string, Daemon & { log(): string }>();
+  const speakers = new Map<string, LineProgram>();
 
   before(async () => {
-    lan = new Lan([...nodes, "client"], "rm");
+    lan = await Lan.create([...nodes, "client"]);
     const without = ["DaemonSet", "Deployment", "ValidatingWebhookConfiguration"];
     const manifests = ["metallb-native.yaml"];
     cluster = await TestCluster.start({ address: managementAddress, manifests, without });
-    const established = () => cluster.api.get(`${metallb}/servicel2statuses`);
-    await eventually(established, ({ status }) => status === 200);
     for (const name of nodes) await addNode(name);
     const config = [
       "address-pools:",
@@ -44,10 +46,9 @@ describe("speakers of v0.16 on a real API server", { skip, timeout: 280_000 }, (
       data: { config },
     });
     for (const [name, ip] of Object.entries(addresses)) await addService(name, ip);
-    for (const node of nodes) await startSpeaker(node);
+    await Promise.all(nodes.map(startSpeaker));
   });
   after(async () => {
-    for (const speaker of speakers.values()) await speaker.kill();
     await cluster?.stop();
     lan?.remove();
   });
@@ -81,93 +82,102 @@ describe("speakers of v0.16 on a real API server", { skip, timeout: 280_000 }, (
   }
 
   async function startSpeaker(node: string): Promise<void> {
-    const env = { METALLB_NODE_NAME: node, METALLB_POD_NAME: `speaker-${node}` };
-    const folder = await cluster.accountFolder("speaker");
-    speakers.set(node, cluster.run(["speaker"], folder, env, lan.on(node)));
+    // The nodes have no kube-proxy. What the port checks report about that must be written before the rest begins.
+    const holds = { portFailureMs: 1000, portDoubtedMs: 500 };
+    speakers.set(node, await cluster.startSpeaker(node, [], { launcher: lan.on(node), holds }));
   }
 
   /** Waits until exactly this node answers for both addresses. */
   async function answeredBy(node: string): Promise<void> {
     const both = Object.values(addresses);
     const wanted = JSON.stringify(both.map(() => [lan.mac(node)]));
-    await eventually(
+    await cluster.eventually(
       () => lan.whoHasEach("client", both),
       (found) => JSON.stringify(found) === wanted,
-      { logs: () => nodes.map((name) => speakers.get(name)?.log()).join("\n") },
     );
   }
 
   /** The status objects of the Service, when they belong to these nodes and are complete. */
   async function statusOf(service: string, node: string): Promise<Json> {
     const query = encodeURIComponent(`metallb.io/service-name=${service}`);
-    const { body } = await eventually(
+    const { body } = await cluster.eventually(
       () => cluster.api.get(`${metallb}/servicel2statuses?labelSelector=${query}`),
       ({ body: { items } }) => items.length === 1 && items[0].status?.node === node,
     );
     return body.items[0];
   }
 
-  it("INS-46 L2-8 L2-40 L2-41: resources take over from a ConfigMap live, each generation by its own election", async () => {
-    await answeredBy(legacyOwner);
-    await configure("L2Advertisement", {});
-    await configure("IPAddressPool", { addresses: ["192.168.1.240/28", "fd00:1::240/124"] });
-    await answeredBy(modernOwner);
-    const log = speakers.get(legacyOwner)?.log() ?? "";
-    assert.ok(log.includes('"reason":"notOwner"'), log);
-    assert.ok(!log.includes('"reason":"ipNotAllowed"'), log);
-  });
+  const step = scenario(
+    "resources replace a ConfigMap, a node dies and returns, and all are excluded",
+  );
 
-  it("ST-20 ST-10 K8S-2: the announcer's status is owned by its pod; each speaker says that the configuration is valid", async () => {
-    const { metadata } = await statusOf("shop", modernOwner);
-    assert.equal(metadata.ownerReferences[0].name, `speaker-${modernOwner}`);
-    for (const node of nodes) {
-      await eventually(
-        () => cluster.api.get(`${metallb}/configurationstates/speaker-${node}`),
-        ({ body }) => body.status?.result === "Valid",
-      );
-    }
-  });
+  step(
+    "INS-46 L2-8 L2-40 L2-41: resources take over from a ConfigMap live, each generation by its own election",
+    async () => {
+      await answeredBy(legacyOwner);
+      await configure("L2Advertisement", {});
+      await configure("IPAddressPool", { addresses: ["192.168.1.240/28", "fd00:1::240/124"] });
+      await answeredBy(modernOwner);
+      const { log } = speakers.get(legacyOwner)!;
+      await log.expect({ reason: "notOwner" });
+      assert.deepEqual(log.all({ reason: "ipNotAllowed" }), []);
+    },
+  );
 
-  it("ST-20 L2-22: when the announcer's node is dead the other takes over, and its status replaces the old one", async () => {
-    const ready = (status: string) =>
-      cluster.merge(`/api/v1/nodes/${modernOwner}/status`, {
-        status: { conditions: [{ type: "Ready", status }] },
-      });
-    const other = nodes.find((name) => name !== modernOwner) ?? "";
-    await speakers.get(modernOwner)?.kill();
-    await ready("Unknown");
-    await answeredBy(other);
-    await statusOf("shop", other);
-    await startSpeaker(modernOwner);
-    await ready("True");
-    await answeredBy(modernOwner);
+  step(
+    "ST-20 ST-10 K8S-2: the announcer's status is owned by its pod; each speaker says that the configuration is valid",
+    async () => {
+      const { metadata } = await statusOf("shop", modernOwner);
+      assert.equal(metadata.ownerReferences[0].name, `speaker-${modernOwner}`);
+      for (const node of nodes) {
+        await cluster.eventually(
+          () => cluster.api.get(`${metallb}/configurationstates/speaker-${node}`),
+          ({ body }) => body.status?.result === "Valid",
+        );
+      }
+    },
+  );
+
+  step(
+    "ST-20 L2-22: when the announcer's node is dead the other takes over, and its status replaces the old one",
+    async () => {
+      const ready = (status: string) =>
+        cluster.merge(`/api/v1/nodes/${modernOwner}/status`, {
+          status: { conditions: [{ type: "Ready", status }] },
+        });
+      const other = nodes.find((name) => name !== modernOwner) ?? "";
+      await speakers.get(modernOwner)?.stop("SIGKILL");
+      await ready("Unknown");
+      await answeredBy(other);
+      await statusOf("shop", other);
+      await startSpeaker(modernOwner);
+      await ready("True");
+      await answeredBy(modernOwner);
+      await statusOf("shop", modernOwner);
+    },
+  );
+
+  step("K8S-3 K8S-4: at rest, and through heartbeats of nodes, nothing is written", async () => {
     await statusOf("shop", modernOwner);
+    await cluster.expectQuiet("speaker");
+    const writes = await cluster.writesAround("speaker", async () => {
+      for (const lastHeartbeatTime of ["2026-01-01T00:00:00Z", "2026-01-01T00:00:10Z"]) {
+        const conditions = [{ type: "Ready", status: "True", lastHeartbeatTime }];
+        await cluster.merge("/api/v1/nodes/node1/status", { status: { conditions } });
+      }
+    });
+    assert.deepEqual(writes, []);
   });
 
-  it("K8S-3 K8S-4: at rest, and through heartbeats of nodes, nothing is written", async () => {
-    await statusOf("shop", modernOwner);
-    await new Promise((resolve) => setTimeout(resolve, 3000));
-    const before = cluster.writesOf("speaker").length;
-    for (const lastHeartbeatTime of ["2026-01-01T00:00:00Z", "2026-01-01T00:00:10Z"]) {
-      const conditions = [{ type: "Ready", status: "True", lastHeartbeatTime }];
-      await cluster.merge("/api/v1/nodes/node1/status", { status: { conditions } });
-    }
-    await new Promise((resolve) => setTimeout(resolve, 3000));
-    assert.deepEqual(cluster.writesOf("speaker").slice(before), []);
-  });
-
-  it("L2-240: when every node is excluded, the Service has a Warning that names the label", async () => {
-    const labels = { "node.kubernetes.io/exclude-from-external-load-balancers": "" };
-    for (const node of nodes)
-      await cluster.merge(`/api/v1/nodes/${node}`, { metadata: { labels } });
-    const selector = "reason=NotAnnounced,involvedObject.name=shop";
-    const { body } = await eventually(
-      () =>
-        cluster.api.get(
-          `/api/v1/namespaces/default/events?fieldSelector=${encodeURIComponent(selector)}`,
-        ),
-      ({ body: { items } }) => items.length > 0,
-    );
-    assert.match(body.items[0].message, /192\.168\.1\.240: node1, node2: .*exclude-from-external/);
-  });
+  step(
+    "L2-240: when every node is excluded, the Service has a Warning that names the label",
+    async () => {
+      const labels = { "node.kubernetes.io/exclude-from-external-load-balancers": "" };
+      for (const node of nodes)
+        await cluster.merge(`/api/v1/nodes/${node}`, { metadata: { labels } });
+      // This test keeps the real value of `unannouncedMs`.
+      const [event] = await cluster.expectEvents("reason=NotAnnounced,involvedObject.name=shop");
+      assert.match(event.message, /192\.168\.1\.240: node1, node2: .*exclude-from-external/);
+    },
+  );
 });

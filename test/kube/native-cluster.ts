@@ -4,8 +4,7 @@ import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { eventually } from "../support/eventually.ts";
-import type { Daemon } from "../../tools/realkube/index.ts";
+import type { LineProgram } from "../support/index.ts";
 import { succeeded, type ApiClient, type Json } from "../kube-api/api-client.ts";
 import { serverName } from "../kube-api/servers.ts";
 import { systemNamespace, TestCluster } from "./cluster.ts";
@@ -40,12 +39,11 @@ export async function leadWebhooksHere(api: ApiClient): Promise<void> {
 
 export class NativeCluster {
   readonly cluster: TestCluster;
-  readonly #folder: string;
-  #controller: (Daemon & { log(): string }) | undefined;
+  /** All controllers so far. The last one runs. */
+  readonly #controllers: LineProgram[] = [];
 
-  private constructor(cluster: TestCluster, folder: string) {
+  private constructor(cluster: TestCluster) {
     this.cluster = cluster;
-    this.#folder = folder;
   }
 
   /** `without`: the kinds of the manifest that are left out. */
@@ -53,12 +51,8 @@ export class NativeCluster {
     const manifests = ["metallb-native.yaml"];
     const cluster = await TestCluster.start({ server: serverName, manifests, without });
     try {
-      await established(cluster.api);
-      const containers = [{ name: "controller", image: "none" }];
-      const spec = { serviceAccountName: "controller", containers };
-      const pod = { metadata: { name: "controller-0" }, spec };
-      succeeded(await cluster.api.post(`${inSystem}/pods`, pod), 201);
-      return new NativeCluster(cluster, await cluster.accountFolder("controller"));
+      await cluster.addControllerPod();
+      return new NativeCluster(cluster);
     } catch (error) {
       await cluster.stop();
       throw error;
@@ -70,38 +64,22 @@ export class NativeCluster {
   }
 
   /** The environment is that of the manifest's Deployment. */
-  startController(...flags: string[]): void {
-    this.#controller = this.cluster.run(["controller", ...flags], this.#folder, {
-      METALLB_POD_NAME: "controller-0",
-      METALLB_ML_SECRET_NAME: "memberlist",
-      METALLB_DEPLOYMENT: "controller",
-    });
+  async startController(...flags: string[]): Promise<void> {
+    const env = { METALLB_ML_SECRET_NAME: "memberlist", METALLB_DEPLOYMENT: "controller" };
+    this.#controllers.push(await this.cluster.startController(flags, { env }));
   }
 
   /** Uses SIGKILL, because a controller has nothing to clean up. */
   async killController(): Promise<void> {
-    await this.#controller?.kill();
+    await this.#controllers.at(-1)?.stop("SIGKILL");
   }
 
-  log(): string {
-    return this.#controller?.log() ?? "";
+  assertNothingForbidden(): void {
+    for (const { output } of this.#controllers) assert.doesNotMatch(output, /forbidden/i);
   }
 
-  async stop(): Promise<void> {
-    await this.killController();
-    await this.cluster.stop();
-  }
-
-  /** The object at `path` when it fits; otherwise an error with the output of the controller. */
-  until(path: string, fits: (body: Json) => boolean): Promise<Json> {
-    return this.eventually(
-      async () => (await this.api.get(path)).body,
-      (body) => fits(body),
-    );
-  }
-
-  eventually<T>(ask: () => Promise<T>, fits: (answer: T) => boolean): Promise<T> {
-    return eventually(ask, fits, { logs: () => `the controller says:\n${this.log()}` });
+  stop(): Promise<void> {
+    return this.cluster.stop();
   }
 
   /** A server-side apply of an object of MetalLB, with the server's answer. */
@@ -128,13 +106,15 @@ export class NativeCluster {
 
   /** Waits until the service shows an address. */
   async addressOf(name: string): Promise<string[]> {
-    return ingress(await this.until(`${services}/${name}`, (body) => ingress(body).length > 0));
+    return ingress(
+      await this.cluster.expectObject(`${services}/${name}`, (body) => ingress(body).length > 0),
+    );
   }
 
   /** Waits until the controller's ConfigurationState has this result. */
   configurationState(result: string): Promise<Json> {
     const path = `${resources}/configurationstates/controller`;
-    return this.until(path, (body) => body.status?.result === result);
+    return this.cluster.expectObject(path, (body) => body.status?.result === result);
   }
 
   /** Runs `metallb VERB ...` as the administrator. The result contains the exit status. */
@@ -158,14 +138,4 @@ export class NativeCluster {
 
 export function ingress(service: Json): string[] {
   return (service.status?.loadBalancer?.ingress ?? []).map((one: Json) => one.ip);
-}
-
-async function established(api: ApiClient): Promise<void> {
-  const path = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
-  const isEstablished = ({ status }: Json): boolean =>
-    status?.conditions?.some((one: Json) => one.type === "Established" && one.status === "True");
-  await eventually(
-    () => api.get(path),
-    ({ body }) => body.items.every(isEstablished),
-  );
 }

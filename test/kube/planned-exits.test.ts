@@ -3,15 +3,14 @@
  * millisecond, and counts those without an answer. No controller runs here, as speakers do not need one.
  */
 import assert from "node:assert/strict";
-import { after, before, describe, it } from "node:test";
+import { after, before, beforeEach, describe, it } from "node:test";
 import { eventually } from "../support/eventually.ts";
-import { enterPrivateNetwork, LanProbe } from "../support/index.ts";
+import { enterPrivateNetwork, LanProbe, whyNoNamespaces } from "../support/index.ts";
 import { reasonToSkip } from "./cluster.ts";
-import { lanObstacle } from "./lan.ts";
 import { addressesElsewhere, LanSpeakers } from "./lan-speakers.ts";
 
 const nodes = ["node1", "node2", "node3"];
-const skip = (await reasonToSkip()) ?? lanObstacle() ?? false;
+const skip = (await reasonToSkip()) ?? whyNoNamespaces() ?? false;
 if (skip === false) enterPrivateNetwork();
 const addresses = addressesElsewhere(12);
 const [service, ip] = ["default/s1", addresses[0]!];
@@ -21,11 +20,12 @@ describe("planned moves of addresses", { skip, timeout: 120_000 }, () => {
   let probe: LanProbe;
 
   before(async () => {
-    speakers = await LanSpeakers.prepare({ nodes, others: ["client"], prefix: "pe", addresses });
+    speakers = await LanSpeakers.prepare({ nodes, others: ["client"], addresses });
     probe = new LanProbe(speakers.lan.on("client"));
-    for (const node of nodes) await speakers.startSpeaker(node);
-    await speakers.settled();
+    await speakers.startAll();
   });
+  // Each test leaves nodes and speakers as it found them.
+  beforeEach(() => speakers.settled());
   after(async () => {
     probe?.stop();
     await speakers?.remove();
@@ -49,7 +49,7 @@ describe("planned moves of addresses", { skip, timeout: 120_000 }, () => {
     );
   }
 
-  it("L2-161, L2-232: a node that shuts down loses no question, nor does its return", async () => {
+  it("L2-161, L2-232: a node that shuts down loses no request, nor does its return", async () => {
     const first = owner() ?? "";
     const others = nodes.filter((node) => node !== first);
     const setReady = (status: string) =>

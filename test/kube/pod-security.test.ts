@@ -7,8 +7,7 @@ import { parseAllDocuments } from "yaml";
 import { missing } from "../../tools/go-programs.ts";
 import { render } from "../chart/rendered.ts";
 import type { Json } from "../kube-api/api-client.ts";
-import { reasonToSkip, systemNamespace, TestCluster } from "./cluster.ts";
-import { inSystem } from "./native-cluster.ts";
+import { reasonToSkip, TestCluster } from "./cluster.ts";
 
 const skip = (await reasonToSkip()) ?? false;
 
@@ -29,20 +28,24 @@ describe("pod security", { skip, timeout: 120_000 }, () => {
       manifests: ["metallb-native.yaml"],
       without: ["DaemonSet"],
     });
+    // One namespace for each level, as admission would learn of a changed label only a moment later.
+    for (const name of ["baseline", "restricted"]) {
+      const labels = { "pod-security.kubernetes.io/enforce": name };
+      await cluster.create("/api/v1/namespaces", { metadata: { name, labels } });
+      await cluster.api.post(`/api/v1/namespaces/${name}/serviceaccounts`, {
+        metadata: { name: "default" },
+      });
+    }
   });
   after(() => cluster?.stop());
 
   /** The API server's answer about the pod of a workload, in a namespace with this level. */
   async function admit(level: string, objects: Json[], kind: string): Promise<Json> {
-    const labels = { "pod-security.kubernetes.io/enforce": level };
-    await cluster.merge(`/api/v1/namespaces/${systemNamespace}`, { metadata: { labels } });
     const { template } = objects.find((object) => object.kind === kind).spec;
     // The priority class exists only after the API server has created it, and does not affect the rights.
     const { priorityClassName: _, ...spec } = template.spec;
     const pod = { metadata: { name: "tried" }, spec: { ...spec, serviceAccountName: "default" } };
-    const account = { metadata: { name: "default" } };
-    await cluster.api.post(`${inSystem}/serviceaccounts`, account);
-    return (await cluster.api.post(`${inSystem}/pods?dryRun=All`, pod)).body;
+    return (await cluster.api.post(`/api/v1/namespaces/${level}/pods?dryRun=All`, pod)).body;
   }
 
   for (const [where, why, objects] of sources) {

@@ -7,15 +7,14 @@ import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { get } from "node:https";
 import { join } from "node:path";
-import { after, before, describe, it } from "node:test";
+import { after, describe } from "node:test";
 import { parseAllDocuments } from "yaml";
-import { eventually } from "../support/eventually.ts";
-import { enterPrivateNetwork } from "../support/index.ts";
+import { enterPrivateNetwork, Lan, managementAddress, whyNoNamespaces } from "../support/index.ts";
+import { untilServing } from "../support/metallb-process.ts";
+import { scenario } from "../support/scenario.ts";
 import { metallbReference, type ProgramName } from "../../tools/metallb-reference.ts";
-import type { Daemon } from "../../tools/realkube/index.ts";
 import type { Json } from "../kube-api/api-client.ts";
 import { reasonToSkip, systemNamespace, TestCluster } from "./cluster.ts";
-import { Lan, lanObstacle, managementAddress } from "./lan.ts";
 import {
   ingress,
   inSystem,
@@ -25,7 +24,7 @@ import {
   services,
 } from "./native-cluster.ts";
 
-const skip = (await reasonToSkip()) ?? lanObstacle() ?? whyNoReference() ?? false;
+const skip = (await reasonToSkip()) ?? whyNoNamespaces() ?? whyNoReference() ?? false;
 if (skip === false) enterPrivateNetwork();
 
 function whyNoReference(): string | undefined {
@@ -58,101 +57,102 @@ const withCertificates =
 /** `account group/resource verb` of each right that one of the two projects used. */
 const used = new Set<string>();
 
-for (const whose of ["metallb-ts", "MetalLB v0.16.1"]) {
-  describe(`the rights of ${whose}`, { skip, timeout: 300_000 }, () => {
-    let cluster: TestCluster;
-    let lan: Lan;
-    const isOurs = whose === "metallb-ts";
-    /** The path at which the kubelet would mount the webhooks' certificate. */
-    let served: string;
-    const running: (Daemon & { log(): string })[] = [];
+/** Adds the steps in which the programs of one project run, on a cluster of their own. */
+function runPrograms(whose: string, step: ReturnType<typeof scenario>): void {
+  let cluster: TestCluster;
+  let lan: Lan;
+  const isOurs = whose === "metallb-ts";
+  /** The path at which the kubelet would mount the webhooks' certificate. */
+  let served: string;
 
-    before(async () => {
-      lan = new Lan(["speaker"], "rt");
-      const manifests = ["metallb-native.yaml"];
-      const options = { manifests, without: ["DaemonSet"], auditsReads: true };
-      cluster = await TestCluster.start({ address: managementAddress, ...options });
-      served = join(cluster.scratch, "metallb-webhook-cert");
-      mkdirSync(served);
-      await leadWebhooksHere(cluster.api);
-      await cluster.addSpeakerNode("speaker", lan.address("speaker"));
-      const containers = [{ name: "controller", image: "none" }];
-      const spec = { serviceAccountName: "controller", containers };
-      await cluster.create(`${inSystem}/pods`, { metadata: { name: "controller-0" }, spec });
-    });
-    after(async () => {
-      for (const one of running) await one.kill();
-      await cluster?.stop();
-      lan?.remove();
-    });
+  async function prepare(): Promise<void> {
+    lan = await Lan.create(["speaker"]);
+    const manifests = ["metallb-native.yaml"];
+    const options = { manifests, without: ["DaemonSet"], auditsReads: true };
+    cluster = await TestCluster.start({ address: managementAddress, ...options });
+    served = join(cluster.scratch, "metallb-webhook-cert");
+    mkdirSync(served);
+    await leadWebhooksHere(cluster.api);
+    await cluster.addSpeakerNode("speaker", lan.address("speaker"));
+    await cluster.addControllerPod();
+  }
 
-    async function start(
-      program: ProgramName,
-      words: string[],
-      env: Record<string, string>,
-    ): Promise<void> {
-      const folder = await cluster.accountFolder(program);
-      const all = { METALLB_NAMESPACE: systemNamespace, METALLB_BGP_TYPE: "native", ...env };
-      // The API server calls the webhooks on this machine.
-      const on = program === "speaker" ? lan.on("speaker") : [];
-      const reference = [metallbReference("v0.16.1", program), ...words];
-      const certified = ["sh", "-c", withCertificates, served, ...reference];
-      running.push(
-        isOurs
-          ? cluster.run([program, ...words], folder, all, on)
-          : cluster.runForeign(program === "controller" ? certified : reference, folder, all, on),
+  let isStopped = false;
+  async function stop(): Promise<void> {
+    if (isStopped) return;
+    isStopped = true;
+    await cluster?.stop();
+    lan?.remove();
+  }
+  after(stop);
+
+  async function start(
+    program: ProgramName,
+    words: string[],
+    env: Record<string, string>,
+  ): Promise<void> {
+    const all = { METALLB_NAMESPACE: systemNamespace, METALLB_BGP_TYPE: "native", ...env };
+    // The API server calls the webhooks on this machine.
+    const on = program === "speaker" ? lan.on("speaker") : [];
+    const reference = [metallbReference("v0.16.1", program), ...words];
+    const certified = ["sh", "-c", withCertificates, served, ...reference];
+    const options = { env: all, launcher: on };
+    if (isOurs) await untilServing(await cluster.spawn([program, ...words], options));
+    else
+      await cluster.spawnForeign(
+        program,
+        program === "controller" ? certified : reference,
+        options,
       );
+  }
+
+  /** Writes the files of a Secret's volume, like the kubelet. */
+  async function mount(secret: string, keys: readonly string[]): Promise<string> {
+    const folder = join(cluster.scratch, secret);
+    mkdirSync(folder, { recursive: true });
+    const { body } = await cluster.eventually(
+      () => cluster.api.get(`${inSystem}/secrets/${secret}`),
+      ({ body: { data } }) => keys.every((key) => data?.[key]),
+    );
+    for (const [name, value] of Object.entries(body.data)) {
+      writeFileSync(join(folder, name), Buffer.from(String(value), "base64"));
     }
+    return folder;
+  }
 
-    /** Writes the files of a Secret's volume, like the kubelet. */
-    async function mount(secret: string, keys: readonly string[]): Promise<string> {
-      const folder = join(cluster.scratch, secret);
-      mkdirSync(folder, { recursive: true });
-      const { body } = await until(
-        () => cluster.api.get(`${inSystem}/secrets/${secret}`),
-        ({ body: { data } }) => keys.every((key) => data?.[key]),
-      );
-      for (const [name, value] of Object.entries(body.data)) {
-        writeFileSync(join(folder, name), Buffer.from(String(value), "base64"));
-      }
-      return folder;
-    }
+  /**
+   * Requests the metrics like Prometheus, as a known user without the right, so that the program has to check both.
+   */
+  async function scrape(program: ProgramName): Promise<void> {
+    const headers = { authorization: `Bearer ${cluster.nobodyToken}` };
+    const host = program === "speaker" ? lan.managementAddress("speaker") : "127.0.0.1";
+    const url = `https://${host}:9120/metrics`;
+    const status = await new Promise((resolve, reject) => {
+      get(url, { headers, rejectUnauthorized: false }, (reply) => {
+        reply.resume();
+        resolve(reply.statusCode);
+      }).on("error", reject);
+    });
+    assert.equal(status, 403);
+  }
 
-    /**
-     * Requests the metrics like Prometheus, as a known user without the right, so that the program has to check both.
-     */
-    async function scrape(program: ProgramName): Promise<void> {
-      const headers = { authorization: `Bearer ${cluster.nobodyToken}` };
-      const host = program === "speaker" ? lan.managementAddress("speaker") : "127.0.0.1";
-      const url = `https://${host}:9120/metrics`;
-      const status = await new Promise((resolve, reject) => {
-        get(url, { headers, rejectUnauthorized: false }, (reply) => {
-          reply.resume();
-          resolve(reply.statusCode);
-        }).on("error", reject);
-      });
-      assert.equal(status, 403);
-    }
+  const make = (kind: string, spec: object): Promise<{ status: number; body: Json }> => {
+    const apiVersion = kind === "BGPPeer" ? "metallb.io/v1beta2" : "metallb.io/v1beta1";
+    const path = `/apis/${apiVersion}/namespaces/${systemNamespace}/${pluralOf(kind)}`;
+    return cluster.api.post(path, { apiVersion, kind, metadata: { name: "lan" }, spec });
+  };
 
-    function until<T>(ask: () => Promise<T>, fits: (answer: T) => boolean): Promise<T> {
-      const logs = (): string => running.map((one) => one.log().slice(-4000)).join("\n\n");
-      return eventually(ask, fits, { logs });
-    }
-
-    const make = (kind: string, spec: object): Promise<{ status: number; body: Json }> => {
-      const apiVersion = kind === "BGPPeer" ? "metallb.io/v1beta2" : "metallb.io/v1beta1";
-      const path = `/apis/${apiVersion}/namespaces/${systemNamespace}/${pluralOf(kind)}`;
-      return cluster.api.post(path, { apiVersion, kind, metadata: { name: "lan" }, spec });
-    };
-
-    it("INS-49: suffice for certificates, pools, addresses, announcements and reports", async () => {
+  step(
+    `INS-49: suffice for certificates, pools, addresses, announcements and reports of ${whose}`,
+    async () => {
+      await prepare();
       await start("controller", ["--port=9120", ...(isOurs ? [`--cert-dir=${served}`] : [])], {
         METALLB_POD_NAME: "controller-0",
         METALLB_ML_SECRET_NAME: "memberlist",
         METALLB_DEPLOYMENT: "controller",
       });
       await mount("metallb-webhook-cert", isOurs ? ["ca.crt"] : ["ca.crt", "tls.crt", "tls.key"]);
-      await until(
+      await cluster.eventually(
         () => cluster.api.get(peerDefinition),
         ({ body }) => body.spec.conversion.webhook.clientConfig.caBundle !== undefined,
       );
@@ -164,7 +164,7 @@ for (const whose of ["metallb-ts", "MetalLB v0.16.1"]) {
         METALLB_ML_LABELS: "app=metallb,component=speaker",
         METALLB_ML_SECRET_KEY_PATH: await mount("memberlist", ["secretkey"]),
       });
-      await until(
+      await cluster.eventually(
         () => make("IPAddressPool", { addresses: ["192.168.1.240/28"] }),
         ({ status }) => status === 201, // the webhook answers
       );
@@ -181,45 +181,51 @@ for (const whose of ["metallb-ts", "MetalLB v0.16.1"]) {
         addressType: "IPv4",
         endpoints: [{ addresses: ["10.1.0.1"], nodeName: "speaker" }],
       });
-      await until(
+      await cluster.eventually(
         () => cluster.api.get(`${services}/web`),
         ({ body }) => ingress(body).length > 0,
       );
       const statuses = (count: number) =>
-        until(
+        cluster.eventually(
           () => cluster.api.get(`${resources}/servicel2statuses`),
           ({ body }) => body.items?.length === count && body.items.every((one: Json) => one.status),
         );
       await statuses(1);
       for (const state of ["controller", "speaker-speaker"]) {
-        await until(
+        await cluster.eventually(
           () => cluster.api.get(`${resources}/configurationstates/${state}`),
           ({ body }) => body.status?.result === "Valid",
         );
       }
-      for (const program of programs) await scrape(program);
+      // MetalLB's programs do not log when they listen.
+      for (const program of programs) await cluster.eventually(() => scrape(program));
       await cluster.api.delete(`${services}/web`);
       await statuses(0);
-    });
+    },
+  );
 
-    it("K8S-1: were not exceeded by any request", () => {
-      const refused = new Set<string>();
-      for (const account of programs) {
-        for (const { verb, objectRef: ref = {}, responseStatus } of cluster.requestsOf(account)) {
-          const resource = [ref.resource, ref.subresource].filter(Boolean).join("/");
-          const right = `${account} ${ref.apiGroup ?? ""}/${resource} ${verb}`;
-          if (responseStatus?.code === 403) refused.add(right);
-          else used.add(right);
-        }
+  step(`K8S-1: were not exceeded by any request of ${whose}`, async () => {
+    const refused = new Set<string>();
+    for (const account of programs) {
+      for (const { verb, objectRef: ref = {}, responseStatus } of cluster.requestsOf(account)) {
+        const resource = [ref.resource, ref.subresource].filter(Boolean).join("/");
+        const right = `${account} ${ref.apiGroup ?? ""}/${resource} ${verb}`;
+        if (responseStatus?.code === 403) refused.add(right);
+        else used.add(right);
       }
-      assert.deepEqual([...refused], []);
-    });
+    }
+    assert.deepEqual([...refused], []);
+    // The next controller needs the same ports.
+    await stop();
   });
 }
 
-describe("the rights of metallb-native.yaml", { skip }, () => {
-  it("are all used by metallb-ts or MetalLB", () => {
-    assert.ok(used.size > 30, `only ${used.size} rights were used: did the tests above run?`);
+describe("the rights of metallb-native.yaml", { skip, timeout: 600_000 }, () => {
+  const step = scenario("both projects run with them, one after the other");
+  for (const whose of ["metallb-ts", "MetalLB v0.16.1"]) runPrograms(whose, step);
+
+  step("are all used by metallb-ts or MetalLB", () => {
+    assert.ok(used.size > 30, `only ${used.size} rights were used`);
     const unused = grants().flatMap(({ role, accounts, resource, verb }) => {
       // A user who may list and watch may also get a single object.
       const verbs = reads.includes(verb) ? reads : [verb];

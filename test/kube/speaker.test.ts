@@ -2,29 +2,31 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, before, describe, it } from "node:test";
-import { eventually } from "../support/eventually.ts";
-import { enterPrivateNetwork } from "../support/index.ts";
-import type { Daemon } from "../../tools/realkube/index.ts";
-import { succeeded, type Json } from "../kube-api/api-client.ts";
+import { after, afterEach, before, describe, it } from "node:test";
+import {
+  enterPrivateNetwork,
+  Lan,
+  type LineProgram,
+  managementAddress,
+  whyNoNamespaces,
+} from "../support/index.ts";
+import { succeeded } from "../kube-api/api-client.ts";
 import { reasonToSkip, systemNamespace, TestCluster } from "./cluster.ts";
-import { Lan, managementAddress, lanObstacle } from "./lan.ts";
 
 const nodes = ["node1", "node2"];
-const skip = (await reasonToSkip()) ?? lanObstacle() ?? false;
+const skip = (await reasonToSkip()) ?? whyNoNamespaces() ?? false;
 if (skip === false) enterPrivateNetwork();
 
 describe("speakers on a real API server", { skip, timeout: 280_000 }, () => {
   let lan: Lan;
   let cluster: TestCluster;
-  let controller: Daemon & { log(): string };
   const folders: string[] = [];
-  const speakers = new Map<string, Daemon & { log(): string }>();
+  const speakers = new Map<string, LineProgram>();
   const services = "/api/v1/namespaces/default/services";
   const endpoints = "/api/v1/namespaces/default/endpoints";
 
   before(async () => {
-    lan = new Lan([...nodes, "client"], "rk");
+    lan = await Lan.create([...nodes, "client"]);
     const serviceRange = "10.96.0.0/12,fd00:96::/112";
     cluster = await TestCluster.start({ address: managementAddress, serviceRange });
     for (const name of nodes) {
@@ -42,18 +44,18 @@ describe("speakers on a real API server", { skip, timeout: 280_000 }, () => {
       "  protocol: layer2",
       "  addresses:",
       "  - fd00:1::240-fd00:1::249",
+      "- {name: named, protocol: layer2, auto-assign: false, addresses: [192.168.1.208/28]}",
+      '- {name: named-six, protocol: layer2, auto-assign: false, addresses: ["fd00:1::200/124"]}',
     ].join("\n");
     const path = `/api/v1/namespaces/${systemNamespace}/configmaps`;
     await cluster.create(path, { metadata: { name: "config" }, data: { config } });
-    controller = cluster.run(
-      ["controller", "--port=0", "--config=config"],
-      await cluster.accountFolder("controller"),
-    );
-    for (const node of nodes) await startSpeaker(node);
+    await Promise.all([
+      cluster.startController(["--port=0", "--config=config"]),
+      ...nodes.map(startSpeaker),
+    ]);
   });
+  afterEach(assertOnlyEventsWritten);
   after(async () => {
-    for (const speaker of speakers.values()) await speaker.kill();
-    await controller?.kill();
     await cluster?.stop();
     lan?.remove();
   });
@@ -61,27 +63,37 @@ describe("speakers on a real API server", { skip, timeout: 280_000 }, () => {
   async function startSpeaker(node: string): Promise<void> {
     const folder = await cluster.accountFolder("speaker");
     folders.push(folder);
-    const env = { METALLB_NODE_NAME: node, METALLB_HOST: lan.address(node) };
+    const env = { METALLB_HOST: lan.address(node) };
+    const options = { env, accountFolder: folder, launcher: lan.on(node) };
     speakers.set(
       node,
-      cluster.run(["speaker", "--port=7472", "--config=config"], folder, env, lan.on(node)),
+      await cluster.startSpeaker(node, ["--port=7472", "--config=config"], options),
     );
+  }
+
+  function assertOnlyEventsWritten(): void {
+    const others = cluster
+      .writesOf("speaker")
+      .filter((line) => !/^(create|patch) events /.test(line));
+    assert.deepEqual(others, []);
   }
 
   /** Each Service has a counterpart with the other family, because v0.9.5 allows one address for each Service. */
   const twins = (name: string): string[] => [name, `${name}-six`];
 
-  /** The addresses of both. */
+  /** The addresses of both. Only the Service "both" leaves the pool to the controller, so it gets the first ones in any order of tests. */
   const make = async (name: string, ready: string[], spec: object = {}): Promise<string[]> => {
     const found: string[] = [];
     for (const twin of twins(name)) {
       const families = twin === name ? {} : { ipFamilies: ["IPv6"] };
       const own = { type: "LoadBalancer", ports: [{ port: 80 }], ...families, ...spec };
-      await cluster.create(services, { metadata: { name: twin }, spec: own });
+      const pool = { "metallb.universe.tf/address-pool": twin === name ? "named" : "named-six" };
+      const annotations = name === "both" ? {} : pool;
+      await cluster.create(services, { metadata: { name: twin, annotations }, spec: own });
     }
     await setEndpoints(name, ready);
     for (const twin of twins(name)) {
-      const served = await eventually(
+      const served = await cluster.eventually(
         () => cluster.api.get(`${services}/${twin}`),
         ({ body: { status } }) => status.loadBalancer.ingress !== undefined,
       );
@@ -103,10 +115,9 @@ describe("speakers on a real API server", { skip, timeout: 280_000 }, () => {
   /** Waits until exactly `macs` answer for each address. */
   async function answeredBy(addresses: string[], macs: string[]): Promise<void> {
     const wanted = JSON.stringify(addresses.map(() => macs));
-    await eventually(
+    await cluster.eventually(
       () => lan.whoHasEach("client", addresses),
       (found) => JSON.stringify(found) === wanted,
-      { logs: () => nodes.map((node) => speakers.get(node)?.log()).join("\n") },
     );
   }
 
@@ -114,13 +125,9 @@ describe("speakers on a real API server", { skip, timeout: 280_000 }, () => {
     const addresses = await make("both", nodes);
     assert.deepEqual(addresses, ["192.168.1.240", "fd00:1::240"]);
     for (const [index, name] of twins("both").entries()) {
-      const query = encodeURIComponent(`involvedObject.name=${name},reason=nodeAssigned`);
-      const path = `/api/v1/namespaces/default/events?fieldSelector=${query}`;
-      const events = await eventually(
-        () => cluster.api.get(path),
-        ({ body }) => body.items.length > 0,
+      const [{ message }] = await cluster.expectEvents(
+        `involvedObject.name=${name},reason=nodeAssigned`,
       );
-      const { message } = events.body.items[0];
       const announcer = /announcing from node "([^"]+)"/.exec(message)?.[1];
       assert.ok(announcer !== undefined && nodes.includes(announcer), message);
       await answeredBy([addresses[index] ?? ""], [lan.mac(announcer)]);
@@ -132,13 +139,9 @@ describe("speakers on a real API server", { skip, timeout: 280_000 }, () => {
     await answeredBy(address, [lan.mac("node1")]);
     await setEndpoints("local", ["node2"]);
     await answeredBy(address, [lan.mac("node2")]);
-    const query = encodeURIComponent("involvedObject.name=local,reason=AddressMoved");
-    const events = await eventually(
-      () => cluster.api.get(`/api/v1/namespaces/default/events?fieldSelector=${query}`),
-      ({ body }) => body.items.length > 0,
-    );
+    const [event] = await cluster.expectEvents("involvedObject.name=local,reason=AddressMoved");
     assert.match(
-      events.body.items[0].message,
+      event.message,
       /moved from node "node1" to node "node2": node "node1" may not announce it any more: no endpoint/,
     );
   });
@@ -182,18 +185,18 @@ describe("speakers on a real API server", { skip, timeout: 280_000 }, () => {
   it("a restarted speaker answers again for what it had", async () => {
     const address = await make("restarted", ["node1"]);
     await answeredBy(address, [lan.mac("node1")]);
-    await speakers.get("node1")?.kill("SIGTERM");
+    await speakers.get("node1")?.stop("SIGTERM");
     await answeredBy(address, []);
     await startSpeaker("node1");
     await answeredBy(address, [lan.mac("node1")]);
   });
 
-  it("speakers write nothing but events", () => {
-    const writes = cluster
-      .writesOf("speaker")
-      .filter((line) => !/^(create|patch) events /.test(line));
-    assert.deepEqual(writes, []);
-    const items: Json[] = cluster.writesOf("speaker");
-    assert.ok(items.length > 0, "the audit log names the speaker");
+  it("speakers write nothing but events", async () => {
+    await make("written", nodes);
+    await cluster.eventually(
+      () => cluster.writesOf("speaker"),
+      (writes) => writes.some((line) => line.includes("/written")),
+    );
+    assertOnlyEventsWritten();
   });
 });

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { after, before, describe, it } from "node:test";
-import { enterPrivateNetwork, whyNoPrivateNetwork } from "../support/index.ts";
+import { after, afterEach, before, beforeEach, describe, it } from "node:test";
+import { enterPrivateNetwork, whyNoNamespaces } from "../support/index.ts";
 import { succeeded, type Json } from "../kube-api/api-client.ts";
 import { reasonToSkip, serverName } from "../kube-api/servers.ts";
 import {
@@ -15,7 +15,7 @@ import {
   webhookRegistration,
 } from "./native-cluster.ts";
 
-const skip = whyNoPrivateNetwork() ?? (await reasonToSkip());
+const skip = whyNoNamespaces() ?? (await reasonToSkip());
 if (skip === undefined) enterPrivateNetwork();
 
 describe(`webhooks on the ${serverName} API server`, { skip, timeout: 280_000 }, () => {
@@ -27,31 +27,41 @@ describe(`webhooks on the ${serverName} API server`, { skip, timeout: 280_000 },
     certificates = join(native.cluster.scratch, "serving-certs");
     mkdirSync(certificates);
     await leadWebhooksHere(native.api);
-    native.startController("--port=0", `--cert-dir=${certificates}`);
+    await native.startController("--port=0", `--cert-dir=${certificates}`);
   });
+  beforeEach(() => expectPoolAdmitted("192.0.2.0/24"));
+  afterEach(() => native.assertNothingForbidden());
   after(() => native?.stop());
+
+  /** Waits until the webhooks answer, and let the pool `lan` have these addresses. */
+  async function expectPoolAdmitted(addresses: string): Promise<void> {
+    await native.cluster.eventually(
+      () => native.apply("IPAddressPool", "lan", { addresses: [addresses] }),
+      ({ status }) => status < 300,
+    );
+  }
 
   const secretPath = `${inSystem}/secrets/metallb-webhook-cert`;
   const bundles = (body: Json): unknown[] =>
     body.webhooks.map(({ clientConfig }: Json) => clientConfig.caBundle);
 
   it("WH-9, INS-29: creates certificates, and writes their authority into the webhook objects", async () => {
-    const { data } = await native.until(secretPath, ({ data }) => data?.["ca.crt"] !== undefined);
+    const { data } = await native.cluster.expectObject(
+      secretPath,
+      ({ data }) => data?.["ca.crt"] !== undefined,
+    );
     assert.deepEqual(Object.keys(data), ["ca.crt"], "WH-20");
     const trusts = (body: Json): boolean => bundles(body).every((one) => one === data["ca.crt"]);
-    const { webhooks } = await native.until(webhookRegistration, trusts);
+    const { webhooks } = await native.cluster.expectObject(webhookRegistration, trusts);
     assert.equal(webhooks.length, 6);
-    await native.until(
+    await native.cluster.expectObject(
       peerDefinition,
       ({ spec }) => spec.conversion.webhook.clientConfig.caBundle === data["ca.crt"],
     );
   });
 
   it("WH-10, WH-4: serves without any file, and lets a good pool pass", async () => {
-    await native.eventually(
-      () => native.apply("IPAddressPool", "lan", { addresses: ["192.0.2.0/24"] }),
-      ({ status }) => status < 300,
-    );
+    await expectPoolAdmitted("192.0.2.0/25");
   });
 
   it("WH-4, CFG-12: refuses a pool that overlaps another, in words that name both", async () => {
@@ -83,7 +93,7 @@ describe(`webhooks on the ${serverName} API server`, { skip, timeout: 280_000 },
       metadata: { name: "old" },
       spec: { myASN: 64600, peerASN: 64601, peerAddress: "192.0.2.1" },
     };
-    const created = await native.eventually(
+    const created = await native.cluster.eventually(
       () => native.api.post(peers("v1beta1"), old),
       ({ status }) => status === 201,
     );
@@ -101,13 +111,24 @@ describe(`webhooks on the ${serverName} API server`, { skip, timeout: 280_000 },
     assert.equal(succeeded(await native.api.get(peers("v1beta1"))).items.length, 2);
   });
 
-  it("WH-6, TV-82: keeps a BFD profile that a peer names", async () => {
+  it("WH-6, TV-82: keeps a BFD profile that a peer names", async (context) => {
     succeeded((await native.apply("BFDProfile", "fast", {})) as Json, 201);
-    const peer = `${resources.replace("v1beta1", "v1beta2")}/bgppeers/young`;
-    succeeded(await native.api.patch(peer, "merge", { spec: { bfdProfile: "fast" } }));
+    const peers = `${resources.replace("v1beta1", "v1beta2")}/bgppeers`;
+    const spec = { myASN: 64600, peerASN: 64603, peerAddress: "192.0.2.3" };
+    const peer = {
+      apiVersion: "metallb.io/v1beta2",
+      kind: "BGPPeer",
+      metadata: { name: "watched" },
+      spec,
+    };
+    await native.cluster.create(peers, peer);
+    context.after(() => native.api.delete(`${peers}/watched`));
+    succeeded(
+      await native.api.patch(`${peers}/watched`, "merge", { spec: { bfdProfile: "fast" } }),
+    );
     const denied = await native.api.delete(`${resources}/bfdprofiles/fast`);
     assert.equal(denied.status, 403);
-    assert.match(denied.body.message, /young/);
+    assert.match(denied.body.message, /watched/);
   });
 
   it("WH-9: restores its bundle after another program has removed it", async () => {
@@ -115,20 +136,23 @@ describe(`webhooks on the ${serverName} API server`, { skip, timeout: 280_000 },
     const before = bundles(body);
     for (const { clientConfig } of body.webhooks) clientConfig.caBundle = "";
     succeeded(await native.api.put(webhookRegistration, body));
-    await native.until(webhookRegistration, (now) => bundles(now).join() === before.join());
+    await native.cluster.expectObject(
+      webhookRegistration,
+      (now) => bundles(now).join() === before.join(),
+    );
   });
 
   it("WH-20: puts its authority back when the secret is emptied, and goes on serving", async () => {
     const { body } = await native.api.get(secretPath);
     succeeded(await native.api.put(secretPath, { ...body, data: {} }));
-    await native.until(secretPath, ({ data }) => data?.["ca.crt"] === body.data["ca.crt"]);
-    await native.eventually(
-      () => native.apply("IPAddressPool", "lan", { addresses: ["192.0.2.0/25"] }),
-      ({ status }) => status < 300,
+    await native.cluster.expectObject(
+      secretPath,
+      ({ data }) => data?.["ca.crt"] === body.data["ca.crt"],
     );
+    await expectPoolAdmitted("192.0.2.0/25");
   });
 
   it("K8S-1: was refused nothing for want of rights", () => {
-    assert.doesNotMatch(native.log(), /forbidden/i);
+    native.assertNothingForbidden();
   });
 });

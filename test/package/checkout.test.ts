@@ -60,6 +60,7 @@ data:
   });
 
   it("makes the bundle once, also for two callers at once", async () => {
+    rmSync(join(checkout, "dist"), { recursive: true, force: true });
     const callers = [1, 2].map(async () => {
       const child = spawn(join(checkout, "bin/kubectl-metallb"), ["version"], { env });
       const output = Promise.all([text(child.stdout), text(child.stderr), once(child, "exit")]);
@@ -86,10 +87,12 @@ data:
     assert.match(asked.stderr, /cluster\.conf has no current-context/);
   });
 
-  it("makes another bundle for a changed source and for another commit", () => {
+  it("makes another bundle for a changed source and for another commit", (context) => {
     const source = join(checkout, "src/cli/main.ts");
-    const changed = readFileSync(source, "utf8").replace("usage: metallb VERB", "How to use it:");
-    writeFileSync(source, changed);
+    const original = readFileSync(source, "utf8");
+    assert.equal(npmRun(["help"]).status, 0, "there is a bundle to replace");
+    context.after(() => writeFileSync(source, original));
+    writeFileSync(source, original.replace("usage: metallb VERB", "How to use it:"));
     assert.match(npmRun(["help"]).stdout, /^How to use it:/);
     const version = npmRun(["--version"], { METALLB_BUILD_COMMIT: "decade" });
     assert.match(version.stdout, /commit decade/);

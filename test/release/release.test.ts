@@ -129,9 +129,10 @@ describe("a release", () => {
   it(
     "INS-4: gives FRR's image an exporter that runs with its own libraries",
     { skip: isRoot ? false : "needs root" },
-    () => {
+    (context) => {
       const apart = join(files, "shared");
       mkdirSync(apart);
+      context.after(() => rmSync(apart, { recursive: true }));
       for (const name of ["frr-reloader.sh", "frr-metrics"]) {
         const copied = run("chroot", [files, "/cp-tool", `/${name}`, `/shared/${name}`]);
         assert.deepEqual([copied.status, copied.stderr], [0, ""]);
@@ -144,7 +145,6 @@ describe("a release", () => {
       const alone = run("chroot", [apart, ...started, ...program]);
       assert.match(alone.stdout, /Usage of frr-metrics/, alone.stderr);
       assert.equal(run(join(apart, "frr-metrics"), ["-h"]).stdout, alone.stdout);
-      rmSync(apart, { recursive: true });
     },
   );
 

@@ -1,25 +1,25 @@
 import assert from "node:assert/strict";
-import { after, before, describe, it } from "node:test";
+import { afterEach, beforeEach, describe, it } from "node:test";
 import { startMetallbCluster, type MetallbCluster } from "./metallb-cluster.ts";
 
 const group = "/apis/metallb.io/v1beta1/namespaces/metallb-system";
+const pool = {
+  apiVersion: "metallb.io/v1beta1",
+  kind: "IPAddressPool",
+  metadata: { name: "lan" },
+  spec: { addresses: ["192.0.2.0/28"] },
+};
 
 describe("a cluster for tests", () => {
   let cluster: MetallbCluster;
-  before(async () => {
+  beforeEach(async () => {
     cluster = await startMetallbCluster();
   });
-  after(() => cluster.close());
+  afterEach(() => cluster.close());
 
   it("serves the custom resources, and gives each program its rights and no more", async () => {
     const { request, tokens } = cluster;
     const pools = `${group}/ipaddresspools`;
-    const pool = {
-      apiVersion: "metallb.io/v1beta1",
-      kind: "IPAddressPool",
-      metadata: { name: "lan" },
-      spec: { addresses: ["192.0.2.0/28"] },
-    };
     assert.equal((await request("POST", pools, pool)).status, 201);
     const seen = await request("GET", pools, undefined, tokens.controller);
     assert.equal(seen.body.items[0].spec.autoAssign, true);
@@ -32,7 +32,7 @@ describe("a cluster for tests", () => {
   it("CRD-10, ST-2: keeps the digits of an unlimited pool's status", async () => {
     const { request, tokens } = cluster;
     const path = `${group}/ipaddresspools/lan`;
-    const { body } = await request("GET", path);
+    const { body } = await request("POST", `${group}/ipaddresspools`, pool);
     const availableIPv6 = 2n ** 63n - 1n;
     body.status = { assignedIPv4: 0, assignedIPv6: 0, availableIPv4: 16, availableIPv6 };
     const written = await request("PUT", `${path}/status`, body, tokens.controller);

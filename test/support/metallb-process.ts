@@ -19,15 +19,19 @@ export interface MetallbOptions {
   readonly holds?: Partial<Holds> | undefined;
 }
 
-/**
- * Resolves when the program handles signals and listens on its ports. Rejects with its log
- * if it ends before. `words` begin with the verb, and the log level must include `info`.
- */
-export async function startMetallb(
+/** Starts the program and waits until it serves. `words` begin with the verb. */
+export function startMetallb(
   words: readonly string[],
   options: MetallbOptions = {},
 ): Promise<LineProgram> {
-  const program = spawnMetallb(words, options);
+  return untilServing(spawnMetallb(words, options));
+}
+
+/**
+ * Resolves when the program handles signals and listens on its ports. Rejects with its log if it ends before. Its log
+ * level must include `info`.
+ */
+export async function untilServing(program: LineProgram): Promise<LineProgram> {
   try {
     await program.log.expect({ op: "startup", msg: "serving" });
     return program;
@@ -37,7 +41,7 @@ export async function startMetallb(
   }
 }
 
-/** The same without the wait, for tests of the start itself. */
+/** Starts the program without a wait, for tests of the start itself. */
 export function spawnMetallb(
   words: readonly string[],
   { env, launcher = [], holds = {} }: MetallbOptions = {},

@@ -2,10 +2,9 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { createServer } from "node:net";
-import { after, before, describe, it, type TestContext } from "node:test";
-import { Lan, lanObstacle } from "../../../test/kube/lan.ts";
+import { afterEach, beforeEach, describe, it, type TestContext } from "node:test";
 import { eventually } from "../../../test/support/eventually.ts";
-import { enterPrivateNetwork, whyNoNamespaces } from "../../../test/support/index.ts";
+import { enterPrivateNetwork, Lan, whyNoNamespaces } from "../../../test/support/index.ts";
 import { planInterfaces } from "../../protocols/layer2/index.ts";
 import { KubeApiError } from "../../platform/kube/index.ts";
 import { Metrics } from "../../platform/metrics/index.ts";
@@ -13,7 +12,7 @@ import { watchNetworkInterfaces } from "../../platform/linux/index.ts";
 import { type DeadNodeOptions, DeadNodeProgram } from "./dead-node-program.ts";
 import { failoverMetrics } from "./metrics.ts";
 
-const skip = lanObstacle() ?? whyNoNamespaces("nft") ?? false;
+const skip = whyNoNamespaces("nft") ?? false;
 if (skip === false) enterPrivateNetwork();
 
 const finding = { kind: "node-dead", node: "n1", silentFor: ["n2", "n3"], speakers: 3 } as const;
@@ -27,10 +26,10 @@ const nodeAt = (address: string, status = "True") => ({
 
 describe("the node of a dead speaker", { skip, timeout: 60_000 }, () => {
   let lan: Lan;
-  before(() => {
-    lan = new Lan(["n1"], "dn");
+  beforeEach(async () => {
+    lan = await Lan.create(["n1"]);
   });
-  after(() => lan.remove());
+  afterEach(() => lan.remove());
 
   /** The node n1 has one pod. `beforeList` may throw in place of the API server. */
   function open(context: TestContext, address: string, beforeList = (): void => undefined) {
@@ -82,10 +81,8 @@ describe("the node of a dead speaker", { skip, timeout: 60_000 }, () => {
   });
 
   it("NODE-8: has the gateway of its own network as a witness, and no other", async (context) => {
-    lan.ip("n1", "link set mgmt up");
     const gateway = ["default", "via", lan.managementAddress("n1")];
     execFileSync("ip", ["route", "add", ...gateway]);
-    context.after(() => execFileSync("ip", ["route", "del", ...gateway]));
     const { program } = open(context, "169.254.231.99");
     const watch = watchNetworkInterfaces({
       onChange: (all) => program.setInterfaces(planInterfaces(all)),
@@ -106,9 +103,7 @@ describe("the node of a dead speaker", { skip, timeout: 60_000 }, () => {
   it("NODE-7: is asked until it answers, also if the ring has forgotten its speaker", async (context) => {
     const { program, results } = open(context, "169.254.231.77");
     assert.equal((await program.ask("n1")).isSilent, true);
-    execFileSync("env", [...lan.on("n1"), "nft", "flush ruleset"]);
     lan.ip("n1", "addr add 169.254.231.77/24 dev mgmt");
-    lan.ip("n1", "link set mgmt up");
     await eventually(() => assert.deepEqual([results[0], results.at(-1)], [true, false]));
   });
 

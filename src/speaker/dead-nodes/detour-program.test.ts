@@ -7,9 +7,14 @@ import { execFile, execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { after, before, describe, it, type TestContext } from "node:test";
 import { promisify } from "node:util";
-import { Lan, lanObstacle, managementAddress } from "../../../test/kube/lan.ts";
 import { eventually } from "../../../test/support/eventually.ts";
-import { enterPrivateNetwork, LineProgram, whyNoNamespaces } from "../../../test/support/index.ts";
+import {
+  enterPrivateNetwork,
+  Lan,
+  LineProgram,
+  managementAddress,
+  whyNoNamespaces,
+} from "../../../test/support/index.ts";
 import { knownService, type KnownService } from "../../announce/announcing/known-service.ts";
 import { Metrics } from "../../platform/metrics/index.ts";
 import { clusterServices } from "../cluster-services.ts";
@@ -18,7 +23,7 @@ import { projectService } from "../projections.ts";
 import { DetourProgram } from "./detour-program.ts";
 import { failoverMetrics } from "./metrics.ts";
 
-const skip = lanObstacle() ?? whyNoNamespaces("nft") ?? false;
+const skip = whyNoNamespaces("nft") ?? false;
 if (skip === false) enterPrivateNetwork();
 
 /** It answers with the pod's address, and with the address that it sees of the client. */
@@ -44,9 +49,9 @@ describe("NODE-7: a detour", { skip, timeout: 120_000 }, () => {
   let pods: LineProgram;
 
   before(async () => {
-    lan = new Lan(["client", "pods"], "dt");
+    lan = await Lan.create(["client", "pods"]);
     const ip = (words: string) => execFileSync("ip", words.split(" "));
-    ip("addr add fd00:9::1/64 dev dt-mgmt nodad");
+    ip("addr add fd00:9::1/64 dev mgmt nodad");
     for (const [index, host] of ["client", "pods"].entries()) {
       lan.ip(host, `addr add fd00:9::1${index}/64 dev mgmt nodad`);
       lan.ip(host, `route add default via ${managementAddress}`);

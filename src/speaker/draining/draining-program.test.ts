@@ -8,9 +8,14 @@ import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { createServer, type Socket } from "node:net";
 import { after, before, describe, it, type TestContext } from "node:test";
-import { Lan, lanObstacle, managementAddress } from "../../../test/kube/lan.ts";
 import { eventually } from "../../../test/support/eventually.ts";
-import { enterPrivateNetwork, LineProgram, whyNoNamespaces } from "../../../test/support/index.ts";
+import {
+  enterPrivateNetwork,
+  Lan,
+  LineProgram,
+  managementAddress,
+  whyNoNamespaces,
+} from "../../../test/support/index.ts";
 import { knownService } from "../../announce/announcing/known-service.ts";
 import { parseAddress } from "../../protocols/ip/index.ts";
 import { CheckSocket } from "../../platform/linux/index.ts";
@@ -19,7 +24,7 @@ import { ACK, encodeTcpPacket } from "../../announce/port-checks/index.ts";
 import { projectService } from "../projections.ts";
 import { DrainingProgram } from "./draining-program.ts";
 
-const skip = lanObstacle() ?? whyNoNamespaces("nft") ?? false;
+const skip = whyNoNamespaces("nft") ?? false;
 if (skip === false) enterPrivateNetwork();
 
 const fin = 1;
@@ -32,8 +37,8 @@ describe("connection draining on a node", { skip, timeout: 120_000 }, () => {
   const server = createServer();
 
   before(async () => {
-    lan = new Lan(["client", "other"], "dr");
-    execFileSync("ip", "addr add fd00:9::1/64 dev dr-mgmt nodad".split(" "));
+    lan = await Lan.create(["client", "other"]);
+    execFileSync("ip", "addr add fd00:9::1/64 dev mgmt nodad".split(" "));
     lan.ip("client", `route add default via ${managementAddress}`);
     const dnat = `tcp dport 80 dnat to ${managementAddress}:3000`;
     nft(`table ip proxy { chain c { type nat hook prerouting priority -100; ${dnat}; }; }`);

@@ -7,15 +7,20 @@ import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { Lan, lanObstacle, managementAddress } from "../../../test/kube/lan.ts";
 import { eventually } from "../../../test/support/eventually.ts";
-import { enterPrivateNetwork, LineProgram } from "../../../test/support/index.ts";
+import {
+  enterPrivateNetwork,
+  Lan,
+  LineProgram,
+  managementAddress,
+  whyNoNamespaces,
+} from "../../../test/support/index.ts";
 import { inDebianServers, noDebianServers } from "../../../tools/debian-servers.ts";
 import { parseAddress } from "../../protocols/ip/index.ts";
 import type { AnnouncedPort, ClientPath } from "../../announce/port-checks/index.ts";
 import { PortConnections } from "./port-connections.ts";
 
-const skip = lanObstacle() ?? noDebianServers() ?? false;
+const skip = whyNoNamespaces() ?? noDebianServers() ?? false;
 if (skip === false) enterPrivateNetwork();
 
 describe("PORT-2: a port check", { skip, timeout: 120_000 }, () => {
@@ -24,8 +29,8 @@ describe("PORT-2: a port check", { skip, timeout: 120_000 }, () => {
   const servers: LineProgram[] = [];
   const connections = new PortConnections();
 
-  before(() => {
-    lan = new Lan(["pod"], "ps");
+  before(async () => {
+    lan = await Lan.create(["pod"]);
     folder = mkdtempSync(join(tmpdir(), "port-check-"));
   });
   after(async () => {
@@ -48,7 +53,7 @@ describe("PORT-2: a port check", { skip, timeout: 120_000 }, () => {
 
   async function checkFiveTimes(port: number): Promise<void> {
     const [{ address }] = JSON.parse(onPod("ip", "-json", "link", "show", "mgmt"));
-    const own = execFileSync("ip", ["-json", "link", "show", "ps-mgmt"], { encoding: "utf8" });
+    const own = execFileSync("ip", ["-json", "link", "show", "mgmt"], { encoding: "utf8" });
     const path = {
       source: parseAddress(managementAddress),
       interfaceIndex: JSON.parse(own)[0].ifindex,
