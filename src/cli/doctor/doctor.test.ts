@@ -4,7 +4,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
-import { after, before, describe, it } from "node:test";
+import { after, before, beforeEach, describe, it } from "node:test";
 import { startMetallbCluster, type MetallbCluster } from "../../../test/support/index.ts";
 import { runDoctor } from "./doctor.ts";
 
@@ -62,7 +62,6 @@ describe("metallb doctor, the command", () => {
 
   before(async () => {
     cluster = await startMetallbCluster();
-    configure(cluster.tokens.admin);
     // These nodes have no kubelet for `kubectl exec`, so this prints what the pod would.
     const kubectl = `#!/bin/sh\nwhile [ "$1" != exec ]; do shift; done\ncat "${folder}/$2"\n`;
     writeFileSync(join(folder, "kubectl"), kubectl);
@@ -77,6 +76,12 @@ describe("metallb doctor, the command", () => {
       const status = { phase: "Running" };
       await cluster.request("PATCH", `${pods}/speaker-${name}/status`, { status });
     }
+  });
+
+  beforeEach(() => {
+    configure(cluster.tokens.admin);
+    for (const name of ["n1", "n2"])
+      answer(name, JSON.stringify([page(name, { settings: { arp_ignore: 1 } })]));
   });
 
   it("shows a fault of many nodes once, with its evidence and fix, and each node in JSON", async () => {
@@ -116,7 +121,6 @@ describe("metallb doctor, the command", () => {
     const quiet = page("n1", { settings: { arp_ignore: 1 } });
     answer("n1", JSON.stringify([{ ...quiet, ports: { counts: {}, checks } }]));
     const { status, out } = await run([]);
-    answer("n1", JSON.stringify([quiet]));
     assert.equal(status, 1);
     assert.match(out, /^Service shop\/web: error DOC-25: .*\n {2}found: 80\/TCP: refused\n/);
   });
@@ -126,7 +130,6 @@ describe("metallb doctor, the command", () => {
     const quiet = page("n1", { settings: { arp_ignore: 1 } });
     answer("n1", JSON.stringify([{ ...quiet, ports: { counts: {}, checks: [], undecided } }]));
     const { status, out } = await run([]);
-    answer("n1", JSON.stringify([quiet]));
     assert.equal(status, 2);
     assert.match(out, /^not checked: DOC-25 \(Service shop\/web: the last check of a port failed/);
   });
@@ -138,7 +141,6 @@ describe("metallb doctor, the command", () => {
       answer(name, JSON.stringify([{ ...quiet(name), bgp }]));
     }
     const { out } = await run([]);
-    for (const name of ["n1", "n2"]) answer(name, JSON.stringify([quiet(name)]));
     assert.match(
       out,
       /^Node n1, n2: error DOC-26: .*\n {2}found: Node n1: silent for n1\n {2}found: Node n2: .*\n {2}fix: .*\n\n2 errors/,
@@ -185,7 +187,6 @@ describe("metallb doctor, the command", () => {
     for (const name of ["n1", "n2"]) answer(name, JSON.stringify([page(name)]));
     configure(cluster.tokens.speaker);
     const { findings, skipped } = JSON.parse((await run(["-o", "json"])).out);
-    configure(cluster.tokens.admin);
     assert.equal(findings.length, 2);
     assert.match(skipped[0].reason, /forbidden/i);
   });
@@ -193,7 +194,6 @@ describe("metallb doctor, the command", () => {
   it("has status 2 where nothing can be read", async () => {
     configure("", "http://127.0.0.1:9");
     const { status, out, err } = await run([]);
-    configure(cluster.tokens.admin);
     assert.deepEqual([status, out], [2, ""]);
     assert.match(err, /^not checked: DOC-1, .* \(cluster: .*127\.0\.0\.1:9/);
   });
