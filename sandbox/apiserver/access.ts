@@ -2,12 +2,12 @@
  * Authentication and authorisation: maps tokens to users and users to rights, and refuses in the words of the real
  * server.
  */
+import type { Admission } from "./admission.ts";
 import { ApiError, forbidden } from "./api-error.ts";
 import type { ApiObject } from "./api-object.ts";
 import * as rbac from "./rbac.ts";
 import type { Act, PolicyRule } from "./rbac.ts";
 import type { ApiRequest, Target, User } from "./request.ts";
-import type { Admission } from "./server-state.ts";
 import type { ServiceAccountTokens } from "./service-account-tokens.ts";
 import type { Store } from "./store.ts";
 

@@ -46,3 +46,8 @@ export function valueAt(object: unknown, path: string): Json | undefined {
 export function keyOf(namespace: string | undefined, name: string): string {
   return namespace ? `${namespace}/${name}` : name;
 }
+
+/** RFC 3339 with whole seconds, as in metadata. */
+export function timestamp(now: Date): string {
+  return `${now.toISOString().slice(0, 19)}Z`;
+}

@@ -1,11 +1,11 @@
 /** CustomResourceDefinitions: validates them, and adds and removes their resources. */
 import { type Json, isSameJson } from "../../src/base/index.ts";
 import type { Schema } from "../../src/model/schema/index.ts";
-import type { ApiObject } from "./api-object.ts";
+import { type ApiObject, timestamp } from "./api-object.ts";
 import type { DefinitionVersion } from "./custom-resource-errors.ts";
 import { typeSchema } from "./builtin-schema.ts";
 import { allVerbs, storageOf, type Resource } from "./resource.ts";
-import { timestamp, type ServerState } from "./server-state.ts";
+import type { ServerState } from "./server-state.ts";
 import { discard } from "./delete.ts";
 
 const storageKey = "apiextensions.k8s.io/customresourcedefinitions";

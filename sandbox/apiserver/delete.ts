@@ -1,10 +1,11 @@
 /** Deletion: preconditions, grace periods, finalizers, and the effect on dependents. */
 import { type Json, type JsonObject, isSameJson, isRecord } from "../../src/base/index.ts";
 import { fieldError } from "../../src/model/schema/index.ts";
+import type { Admission } from "./admission.ts";
 import { conflict, forbidden, invalidOptions, notFound } from "./api-error.ts";
-import { type ApiObject, type Metadata } from "./api-object.ts";
+import { type ApiObject, type Metadata, timestamp } from "./api-object.ts";
 import { storageOf, type Resource } from "./resource.ts";
-import { timestamp, type Admission, type ServerState } from "./server-state.ts";
+import type { ServerState } from "./server-state.ts";
 import { isHeld, ownContext, type WriteContext } from "./write.ts";
 
 const policies = ["Background", "Foreground", "Orphan"];

@@ -9,7 +9,7 @@ import {
 } from "../../src/base/index.ts";
 import { type Schema, fieldError, fieldSchema } from "../../src/model/schema/index.ts";
 import { ApiError, badRequest, invalidOptions } from "./api-error.ts";
-import { type ApiObject, type ManagedFieldsEntry } from "./api-object.ts";
+import { type ApiObject, type ManagedFieldsEntry, timestamp } from "./api-object.ts";
 import { decode } from "./decode.ts";
 import {
   fieldsOf,
@@ -23,7 +23,6 @@ import {
 } from "./field-set.ts";
 import { entryBy, isBy, shrunk, withEntries } from "./field-tracking.ts";
 import { storageOf } from "./resource.ts";
-import { timestamp } from "./server-state.ts";
 import { change, create, type WriteContext } from "./write.ts";
 
 /** Applies `body` for `context.manager`. Throws 409 if other managers own a field with another value, unless forced. */

@@ -1,31 +1,16 @@
 /** The state that all requests share: the store, the resources, and the functions that are called around writes. */
 import type { ChildProcess } from "node:child_process";
 import type { Access } from "./access.ts";
+import type { Admission } from "./admission.ts";
 import type { ApiObject } from "./api-object.ts";
 import type { Registry, Resource } from "./resource.ts";
 import type { ServiceAccountTokens } from "./service-account-tokens.ts";
 import type { Store } from "./store.ts";
-import type { User } from "./request.ts";
 
 export interface LogRecord {
   level: "info" | "warn" | "error";
   msg: string;
   [field: string]: unknown;
-}
-
-/** One write that passes through admission. */
-export interface Admission {
-  operation: "CREATE" | "UPDATE" | "DELETE";
-  resource: Resource;
-  subresource: string | undefined;
-  namespace: string | undefined;
-  name: string;
-  object: ApiObject | undefined;
-  oldObject: ApiObject | undefined;
-  user: User;
-  dryRun: boolean;
-  /** Webhooks add their warnings for the client here. */
-  warnings: string[];
 }
 
 export interface ServerState {
@@ -52,9 +37,4 @@ export interface ServerState {
   access: Access;
   /** The tokens of service accounts. */
   accounts: ServiceAccountTokens;
-}
-
-/** RFC 3339 with whole seconds, as in metadata. */
-export function timestamp(now: Date): string {
-  return `${now.toISOString().slice(0, 19)}Z`;
 }

@@ -3,10 +3,9 @@ import { createHmac, randomBytes, randomUUID, timingSafeEqual } from "node:crypt
 import type { JsonObject } from "../../src/base/index.ts";
 import { fieldError } from "../../src/model/schema/index.ts";
 import { invalid, notFound } from "./api-error.ts";
-import type { ApiObject } from "./api-object.ts";
+import { type ApiObject, timestamp } from "./api-object.ts";
 import type { User } from "./request.ts";
 import type { Resource } from "./resource.ts";
-import { timestamp } from "./server-state.ts";
 import type { Store } from "./store.ts";
 
 const issuer = "https://kubernetes.default.svc.cluster.local";

@@ -2,12 +2,13 @@
 import { randomUUID } from "node:crypto";
 import type { Json, JsonObject } from "../../src/base/index.ts";
 import { matchesLabels, type LabelSelector } from "../../src/model/kube/index.ts";
+import type { Admission } from "./admission.ts";
 import { ApiError } from "./api-error.ts";
 import { type ApiObject } from "./api-object.ts";
 import { jsonPatch } from "./json-patch.ts";
 import { converted } from "./conversion.ts";
 import { groupVersion, storageOf, type Resource } from "./resource.ts";
-import type { Admission, ServerState } from "./server-state.ts";
+import type { ServerState } from "./server-state.ts";
 import type { ClientConfig } from "./webhook-address.ts";
 import { callWebhook } from "./webhook-call.ts";
 

@@ -10,7 +10,7 @@ import {
   invalid,
   notFound,
 } from "./api-error.ts";
-import { type ApiObject } from "./api-object.ts";
+import { type ApiObject, timestamp } from "./api-object.ts";
 import { converted, forStorage } from "./conversion.ts";
 import { decode } from "./decode.ts";
 import { withDefaults } from "./defaults.ts";
@@ -19,7 +19,7 @@ import { hasGeneration, newMetadata, updatedMetadata } from "./object-metadata.t
 import type { User } from "./request.ts";
 import { get, type Scope } from "./read.ts";
 import { storageOf, type Resource } from "./resource.ts";
-import { type ServerState, timestamp } from "./server-state.ts";
+import type { ServerState } from "./server-state.ts";
 import { validate } from "./validation.ts";
 
 /** The target and the user of a write. */

@@ -18,11 +18,22 @@ import { isReady, type Node } from "../../src/model/kube/index.ts";
 import { createLogger } from "../../src/platform/process/index.ts";
 import { KubeClient } from "../../src/platform/kube/index.ts";
 import { makeCertificate } from "./certificates.ts";
-import type { HolderOptions } from "./holder-main.ts";
 import { everything, home, mounted, mountPoint, ownProgram, quickProgram } from "./own-files.ts";
 import { enterCommand, firstProcessInside } from "./private-namespaces.ts";
 import type { LabNode, Topology } from "./topology.ts";
 import { seed, tutorialObjects } from "./tutorial-objects.ts";
+
+export interface HolderOptions {
+  readonly nodeNames?: readonly string[];
+  /** False: only the LAN, without API server and kubelets. */
+  readonly withCluster?: boolean;
+  /** Objects to create in addition to the nodes and kube-proxy: those that the tutorial expects, such as Grafana. */
+  readonly withTutorialObjects?: boolean;
+  /** The programs for image names, in addition to those of this checkout or instead of them. */
+  readonly programs?: Readonly<Record<string, readonly string[]>>;
+  /** A node without a heartbeat for this time is NotReady. Real clusters wait for 40 s. */
+  readonly nodeGraceMs?: number;
+}
 
 const apiPort = 6443;
 const programsFolder = "/run/bin";

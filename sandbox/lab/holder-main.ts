@@ -7,21 +7,10 @@ import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { Socket } from "node:net";
 import { join } from "node:path";
+import type { HolderOptions } from "./cluster-in-lab.ts";
 import { buildNetwork } from "./network.ts";
 import { removeStateFolder } from "./state-folder.ts";
 import { lanPlan, planTopology } from "./topology.ts";
-
-export interface HolderOptions {
-  readonly nodeNames?: readonly string[];
-  /** False: only the LAN, without API server and kubelets. */
-  readonly withCluster?: boolean;
-  /** Objects to create in addition to the nodes and kube-proxy: those that the tutorial expects, such as Grafana. */
-  readonly withTutorialObjects?: boolean;
-  /** The programs for image names, in addition to those of this checkout or instead of them. */
-  readonly programs?: Readonly<Record<string, readonly string[]>>;
-  /** A node without a heartbeat for this time is NotReady. Real clusters wait for 40 s. */
-  readonly nodeGraceMs?: number;
-}
 
 /**
  * Gives the lab its own view of the file system. /run is new and empty, for network namespaces and mount points. /etc

@@ -3,7 +3,7 @@ import { type ChildProcess, spawn, type SpawnOptions } from "node:child_process"
 import { openSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Duplex } from "node:stream";
-import type { HolderOptions } from "./holder-main.ts";
+import type { HolderOptions } from "./cluster-in-lab.ts";
 import { home, ownProgram } from "./own-files.ts";
 import { buildNetwork } from "./network.ts";
 import type { NetworkPlan } from "./network-plan.ts";

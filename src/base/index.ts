@@ -12,5 +12,6 @@ export {
   type JsonObject,
 } from "./json.ts";
 export { isSameJson, isSameList, isSameValue } from "./same-value.ts";
+export { type Misfit, misfitsOf, type Shape } from "./shape.ts";
 export { andMore, compareText, counted, firstFew, listWithMore } from "./text.ts";
 export { TokenBucket } from "./token-bucket.ts";

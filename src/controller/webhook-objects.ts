@@ -1,19 +1,15 @@
 /** Reads the existing objects for a review directly from the API server, as a cache could be out of date (WH-4). */
 
-import { emptyResourceSet, type ConfigKind, type ResourceSet } from "../model/config/index.ts";
+import {
+  emptyResourceSet,
+  type ConfigKind,
+  type ResourceSet,
+  resourceLists,
+} from "../model/config/index.ts";
 import type { BGPPeer, KubeObject, Labels } from "../model/kube/index.ts";
 import type { KubeClient, ResourceRef } from "../platform/kube/index.ts";
 import { configKinds } from "../daemon/index.ts";
 import { SharedRead } from "./shared-read.ts";
-
-const fieldOf = {
-  IPAddressPool: "pools",
-  L2Advertisement: "l2Advertisements",
-  BGPAdvertisement: "bgpAdvertisements",
-  BGPPeer: "peers",
-  BFDProfile: "bfdProfiles",
-  Community: "communities",
-} as const satisfies Record<ConfigKind, keyof ResourceSet>;
 
 type Part = Partial<ResourceSet>;
 
@@ -45,7 +41,7 @@ export class ExistingObjects {
     const objects: BGPPeer[] = [];
     const ref = refOf(kind, this.#namespace);
     for await (const page of this.#client.pages<BGPPeer>(ref)) objects.push(...page);
-    return { [fieldOf[kind]]: objects };
+    return { [resourceLists[kind]]: objects };
   }
 }
 

@@ -166,6 +166,6 @@ describe("ObjectKeeper", () => {
     objects.want("a", 1000);
     await objects.run(0);
     assert.equal(objects.asked.length, 20);
-    assert.match(objects.reported.join(), /somebody else changes it/);
+    assert.match(objects.reported.join(), /another writer keeps changing this object/);
   });
 });

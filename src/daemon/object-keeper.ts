@@ -118,7 +118,8 @@ export class ObjectKeeper<Found = void> {
     try {
       const found = (await reading) as Found;
       for (let count = 0; this.#mayRequest(); count++) {
-        if (count === maxRequestsPerObject) throw new Error("somebody else changes it, too");
+        if (count === maxRequestsPerObject)
+          throw new Error("another writer keeps changing this object");
         const request = next(name, found);
         if (request === "early") return this.#queue.retry(name, monotonicMs());
         if (request === undefined) {

@@ -31,7 +31,7 @@
 {{- $_ := set $names .name $place }}
 {{- $spec := .spec | default dict }}
 {{- with $spec.password }}
-{{- if $spec.passwordSecret }}{{ fail (printf "%s.spec has both password and passwordSecret: remove one of the two, best the password." $place) }}{{ end }}
+{{- if $spec.passwordSecret }}{{ fail (printf "%s.spec has both password and passwordSecret: remove one, preferably password." $place) }}{{ end }}
 {{- if gt (len .) 80 }}{{ fail (printf "%s.spec.password has %d bytes, and TCP MD5 takes 80: choose a shorter one." $place (len .)) }}{{ end }}
 {{- $secret := dict "name" (include "metallb.passwordSecret" (list $ $one.name)) "namespace" $.Release.Namespace }}
 {{- $spec = set (omit $spec "password") "passwordSecret" $secret }}

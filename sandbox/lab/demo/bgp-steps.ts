@@ -1,7 +1,7 @@
 /** The demo's second act: the tutorial's Service, announced over BGP to a router. */
 import { nodesAsn, routerAsn, startRouter } from "../router.ts";
 import { router, visitor } from "../topology.ts";
-import type { StepContext } from "./steps.ts";
+import type { StepContext } from "./narrator.ts";
 
 const bgpConfig = `cat <<EOF | kubectl apply -f -
 apiVersion: v1

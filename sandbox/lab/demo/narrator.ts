@@ -70,3 +70,10 @@ export class Narrator {
     }
   }
 }
+
+/** What each step of the demo gets. */
+export interface StepContext {
+  readonly lab: Lab;
+  readonly narrator: Narrator;
+  readonly screenshot: string;
+}

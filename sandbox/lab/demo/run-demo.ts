@@ -6,8 +6,8 @@ import { join, resolve } from "node:path";
 import { type Lab, openLab, startLab, stopLab } from "../lab.ts";
 import { demoCommand, home } from "../own-files.ts";
 import { LabError } from "../private-namespaces.ts";
-import { CheckFailed, Narrator } from "./narrator.ts";
-import { type StepContext, steps } from "./steps.ts";
+import { CheckFailed, Narrator, type StepContext } from "./narrator.ts";
+import { steps } from "./steps.ts";
 
 // The user may have no name here, for example in a container.
 const uid = process.getuid?.() ?? 0;

@@ -1,15 +1,8 @@
 /** The steps of the tutorial with their original commands. The output of each is checked. */
-import type { Lab } from "../lab.ts";
 import { measureOutage, type Outage } from "../outage.ts";
 import { openInBrowser } from "./browser.ts";
 import { announceOverBgp, visitFromBehindRouter } from "./bgp-steps.ts";
-import type { Narrator } from "./narrator.ts";
-
-export interface StepContext {
-  readonly lab: Lab;
-  readonly narrator: Narrator;
-  readonly screenshot: string;
-}
+import type { StepContext } from "./narrator.ts";
 
 export interface Step {
   readonly title: string;

@@ -1,5 +1,4 @@
 /** Why the objects of the values must not be written. All is checked before the first write (INS-66, INS-67). */
-import { resourceLists } from "../../model/admission/index.ts";
 import {
   compileResources,
   emptyResourceSet,
@@ -9,6 +8,7 @@ import {
   poolContaining,
   type CompiledResources,
   type HeldAddress,
+  resourceLists,
 } from "../../model/config/index.ts";
 import { parseAddress } from "../../protocols/ip/index.ts";
 import { viewService, type KubeObject, type Service } from "../../model/kube/index.ts";

@@ -1,13 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { JsonObject } from "../../base/index.ts";
-import {
-  reviewAdmission,
-  outgoingLabel,
-  resourceLists,
-  validatingWebhooks,
-} from "../../model/admission/index.ts";
-import { emptyResourceSet, poolContaining } from "../../model/config/index.ts";
+import { reviewAdmission, outgoingLabel, validatingWebhooks } from "../../model/admission/index.ts";
+import { emptyResourceSet, poolContaining, resourceLists } from "../../model/config/index.ts";
 import { parseAddress } from "../../protocols/ip/index.ts";
 import type { Service } from "../../model/kube/index.ts";
 import { compileObjects } from "./apply-faults.ts";

@@ -1,6 +1,7 @@
 /** The custom resources that belong to a release of the chart, and how one of the values replaces that in the cluster. */
 import { isSameJson, type Json, type JsonObject } from "../../base/index.ts";
-import { outgoingLabel, resourceLists } from "../../model/admission/index.ts";
+import { outgoingLabel } from "../../model/admission/index.ts";
+import { resourceLists } from "../../model/config/index.ts";
 import { customResourceDefinitions } from "../../model/crds/index.ts";
 import type { KubeObject } from "../../model/kube/index.ts";
 import { applyDefaults, type Schema } from "../../model/schema/index.ts";

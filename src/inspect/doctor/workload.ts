@@ -1,6 +1,5 @@
 /** The Deployments and DaemonSets of load balancers, and the Services that each one serves. */
 import type { KubeObject } from "../../model/kube/index.ts";
-import type { ClusterFacts } from "./setup-finding.ts";
 
 export interface Workload extends KubeObject {
   readonly spec?: {
@@ -27,7 +26,10 @@ export interface Workload extends KubeObject {
 export function ownControllers({
   loadBalancers,
   namespace,
-}: Pick<ClusterFacts, "loadBalancers" | "namespace">): readonly Workload[] {
+}: {
+  readonly loadBalancers: readonly KubeObject[];
+  readonly namespace: string;
+}): readonly Workload[] {
   return loadBalancers.filter(
     ({ kind, metadata }) => kind === "Deployment" && metadata.namespace === namespace,
   );

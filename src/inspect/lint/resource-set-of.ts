@@ -1,22 +1,8 @@
 /** Collects the objects of files from which a configuration is compiled. */
 import { isRecord, type JsonObject } from "../../base/index.ts";
-import {
-  emptyResourceSet,
-  tcpAoKeys,
-  type ConfigKind,
-  type ResourceSet,
-} from "../../model/config/index.ts";
+import { tcpAoKeys, type ResourceSet, listsByKind, labelsOf } from "../../model/config/index.ts";
 import type { ConfigMap, KubeObject, Labels, Secret } from "../../model/kube/index.ts";
 import { metadataOf, type Manifest } from "./manifest.ts";
-
-const listOfKind = {
-  IPAddressPool: "pools",
-  L2Advertisement: "l2Advertisements",
-  BGPAdvertisement: "bgpAdvertisements",
-  BGPPeer: "peers",
-  BFDProfile: "bfdProfiles",
-  Community: "communities",
-} as const satisfies Record<ConfigKind, keyof ResourceSet>;
 
 interface GatheredResources {
   readonly resources: ResourceSet;
@@ -30,10 +16,6 @@ export function resourceSetOf(
   all: readonly Manifest[],
   namespace: string,
 ): GatheredResources {
-  const lists = Object.entries(listOfKind).map(([kind, list]) => {
-    const objects = own.filter((one) => one.kind === kind);
-    return [list, objects.map(({ object }) => asStored(object, namespace))] as const;
-  });
   const ofKind = (kind: string): readonly JsonObject[] =>
     all.filter((one) => one.kind === kind).map(({ object }) => object);
   const inNamespace = (kind: string): readonly JsonObject[] =>
@@ -43,8 +25,9 @@ export function resourceSetOf(
   );
   const extras = byName<ConfigMap>(inNamespace("ConfigMap")).get("bgpextras")?.data?.["extras"];
   const resources: ResourceSet = {
-    ...emptyResourceSet,
-    ...Object.fromEntries(lists),
+    ...listsByKind((kind) =>
+      own.filter((one) => one.kind === kind).map(({ object }) => asStored(object, namespace)),
+    ),
     namespaces: labelsByName(ofKind("Namespace")),
     nodes: labelsByName(ofKind("Node")),
     secrets,
@@ -89,12 +72,5 @@ function byName<T extends KubeObject>(objects: readonly JsonObject[]): ReadonlyM
 }
 
 function labelsByName(objects: readonly JsonObject[]): ReadonlyMap<string, Labels> {
-  return new Map(
-    objects.map((object) => {
-      const { metadata } = object;
-      const labels = isRecord(metadata) && isRecord(metadata["labels"]) ? metadata["labels"] : {};
-      const texts = Object.entries(labels).filter(([, value]) => typeof value === "string");
-      return [metadataOf(object).name, Object.fromEntries(texts) as Labels];
-    }),
-  );
+  return new Map(objects.map((object) => [metadataOf(object).name, labelsOf(object)]));
 }

@@ -1,5 +1,5 @@
 /** A cluster after a change. The input replaces existing objects, and addresses in use stay in use. */
-import type { ResourceSet } from "../../model/config/index.ts";
+import { type ResourceSet, resourceLists } from "../../model/config/index.ts";
 import type { KubeObject, Service } from "../../model/kube/index.ts";
 import type { ClusterView } from "./cluster-view.ts";
 import type { Plan } from "./plan.ts";
@@ -95,14 +95,7 @@ function configurationOf(
   };
 }
 
-const lists = [
-  "pools",
-  "l2Advertisements",
-  "bgpAdvertisements",
-  "peers",
-  "bfdProfiles",
-  "communities",
-] as const satisfies readonly (keyof ResourceSet)[];
+const lists = Object.values(resourceLists);
 
 /** If two objects have the same name, the new one counts. */
 function mergedLists(old: ResourceSet, now: ResourceSet): Partial<ResourceSet> {

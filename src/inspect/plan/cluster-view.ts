@@ -1,9 +1,10 @@
 /** A cluster as its objects describe it: everything that matters for addresses and their owners. */
+import type { JsonObject } from "../../base/index.ts";
 import {
-  emptyResourceSet,
-  type ConfigKind,
   type Finding,
   type ResourceSet,
+  listsByKind,
+  resourceLists,
 } from "../../model/config/index.ts";
 import {
   endpointsOfSlices,
@@ -22,7 +23,7 @@ import {
   type Service,
 } from "../../model/kube/index.ts";
 import { asStored, bgpTypeIn, withoutValues } from "../lint/index.ts";
-import { findMalformed } from "./object-shape.ts";
+import { findMalformed } from "./malformed-objects.ts";
 import { ignoresExcludeLabelBy, runningSpeakers, tellsOfSpeakers } from "./running-speakers.ts";
 
 export interface ClusterView {
@@ -54,15 +55,6 @@ export interface ViewOptions {
   /** The name of the ConfigMap; `config` if absent. */
   readonly configName?: string;
 }
-
-const resourceLists = {
-  IPAddressPool: "pools",
-  L2Advertisement: "l2Advertisements",
-  BGPAdvertisement: "bgpAdvertisements",
-  BGPPeer: "peers",
-  BFDProfile: "bfdProfiles",
-  Community: "communities",
-} as const satisfies Record<ConfigKind, keyof ResourceSet>;
 
 /**
  * Sorts objects of all kinds into a view, and ignores kinds that do not matter. Objects without the shape of their kind
@@ -107,8 +99,11 @@ export function viewCluster(
     announcers: announcersOf(all<KubeObject>("ServiceL2Status").values(), running),
     speakers: running,
     resources: {
-      ...emptyResourceSet,
-      ...configuration(kinds, options.namespace),
+      ...listsByKind((kind) =>
+        [...inNamespace(all(kind), options.namespace)].map(([, object]) =>
+          asStored(object as unknown as JsonObject, options.namespace),
+        ),
+      ),
       namespaces: namespacesOf(all<KubeObject>("Namespace"), services.values()),
       nodes: new Map([...all<Node>("Node")].map(([name, node]) => [name, labelsOf(node)])),
       secrets: new Map(
@@ -169,7 +164,6 @@ function keyOf({ kind = "", metadata }: KubeObject, ownNamespace: string): strin
   return objectKey({ namespace: isOurs ? ownNamespace : "default", ...metadata });
 }
 
-/** Whether the object has all fields that the rules need. */
 function withDefaults(services: ReadonlyMap<string, Service>): ReadonlyMap<string, Service> {
   return new Map(
     [...services].map(([key, service]) => {
@@ -182,25 +176,6 @@ function withDefaults(services: ReadonlyMap<string, Service>): ReadonlyMap<strin
 /** A field with the value null is absent. */
 function withoutNulls<T extends object>(fields: T): T {
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== null)) as T;
-}
-
-function configuration(
-  kinds: ReadonlyMap<string, ReadonlyMap<string, KubeObject>>,
-  namespace: string,
-): Partial<ResourceSet> {
-  return Object.fromEntries(
-    Object.entries(resourceLists).map(([kind, list]) => {
-      const objects = inNamespace(kinds.get(kind) ?? new Map<string, KubeObject>(), namespace);
-      return [list, [...objects].map(([, object]) => stored(object, namespace))];
-    }),
-  );
-}
-
-function stored(object: KubeObject, namespace: string): KubeObject {
-  return asStored(
-    object as unknown as Parameters<typeof asStored>[0],
-    namespace,
-  ) as unknown as KubeObject;
 }
 
 /** The name and object of those in the namespace. */

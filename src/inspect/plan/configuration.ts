@@ -6,6 +6,7 @@ import {
   type ConfigKind,
   type ConfigOutcome,
   type Finding,
+  resourceLists,
 } from "../../model/config/index.ts";
 import type { ClusterView } from "./cluster-view.ts";
 
@@ -34,15 +35,6 @@ export function compileView(view: ClusterView, options: ConfigurationOptions): C
   return { controller, speakers, findings: [...once.values()] };
 }
 
-const lists = [
-  ["IPAddressPool", "pools"],
-  ["L2Advertisement", "l2Advertisements"],
-  ["BGPAdvertisement", "bgpAdvertisements"],
-  ["BGPPeer", "peers"],
-  ["BFDProfile", "bfdProfiles"],
-  ["Community", "communities"],
-] as const satisfies readonly (readonly [ConfigKind, keyof ClusterView["resources"]])[];
-
 /** The same as after a restart: no configuration is in force, and no address is in use. */
 function compile(
   view: ClusterView,
@@ -54,8 +46,9 @@ function compile(
   const options = { scope, namespace, configName, bgpType, held, knowsSecrets };
   const source = new ConfigSource(options);
   const { resources } = view;
-  for (const [kind, list] of lists) {
-    for (const object of resources[list]) source.setObject(kind, object.metadata.name, object);
+  for (const kind of Object.keys(resourceLists) as ConfigKind[]) {
+    for (const object of resources[resourceLists[kind]])
+      source.setObject(kind, object.metadata.name, object);
     source.setKnown(kind, "listed");
   }
   for (const [name, labels] of resources.namespaces) source.setNamespace(name, labels);

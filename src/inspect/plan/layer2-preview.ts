@@ -31,7 +31,7 @@ export interface Layer2PreviewInput {
   readonly nodes: ReadonlyMap<string, Node>;
   /** `--ignore-exclude-lb` */
   readonly ignoresExcludeLabel: boolean;
-  /** Absent: pods and Node objects say who is there. */
+  /** If absent, live nodes are inferred from Pods and Nodes. */
   readonly ring?: RingState | undefined;
   /** Nodes on which speakers run; absent: on every node. */
   readonly speakers?: ReadonlySet<string> | undefined;

@@ -10,7 +10,7 @@ import {
   type Plan,
   type PlanOptions,
 } from "./index.ts";
-import { findMalformed } from "./object-shape.ts";
+import { findMalformed } from "./malformed-objects.ts";
 
 const namespace = "metallb-system";
 const options: PlanOptions = { namespace, bgpType: "native" };

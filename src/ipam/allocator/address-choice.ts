@@ -1,13 +1,21 @@
 /** Chooses the addresses that a Service would get. The allocator then assigns them. */
 import type { Pool } from "../../model/config/index.ts";
 import type { Family, IpAddress } from "../../protocols/ip/index.ts";
-import type { AddressRequest } from "./allocator.ts";
-import { admits } from "./choose-pool.ts";
+import { admits, type PoolApplicant } from "./choose-pool.ts";
 import type { ExternalAddresses } from "./external-addresses.ts";
 import { completeIn, isHostPart, isMetBy } from "./host-part.ts";
 import type { FamilyWishes } from "./pool-fitness.ts";
 import type { PoolTable } from "./pool-table.ts";
 import type { Refusal } from "./refusal.ts";
+import type { Sharer } from "./sharing.ts";
+
+/** The properties of a Service that decide which addresses it may have. */
+export interface AddressRequest extends Sharer, PoolApplicant {
+  /** The last addresses of the Service. It gets them again if they are free and allowed. */
+  readonly lastAddresses?: readonly IpAddress[];
+  /** As in `ExternalUse`. */
+  readonly pods?: string;
+}
 
 /** The parts of the allocator's state that the choice depends on, beside the pools. */
 interface AllocatorState {

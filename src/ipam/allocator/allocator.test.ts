@@ -9,7 +9,8 @@ import {
   type IpAddress,
   type Prefix,
 } from "../../protocols/ip/index.ts";
-import { Allocator, type Assignment, type AddressRequest } from "./allocator.ts";
+import type { AddressRequest } from "./address-choice.ts";
+import { Allocator, type Assignment } from "./allocator.ts";
 import type { FamilyWishes } from "./pool-fitness.ts";
 import { refusalText } from "./refusal.ts";
 

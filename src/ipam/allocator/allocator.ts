@@ -2,14 +2,8 @@
 import { isAvoided, type Pool } from "../../model/config/index.ts";
 import { PrefixMap, type Family, type IpAddress, isSameAddress } from "../../protocols/ip/index.ts";
 import { quoted, shortened } from "../../model/kube/index.ts";
-import { AddressChoice } from "./address-choice.ts";
-import {
-  admits,
-  isPinnedTo,
-  orderPools,
-  type PoolApplicant,
-  type PoolOrder,
-} from "./choose-pool.ts";
+import { AddressChoice, type AddressRequest } from "./address-choice.ts";
+import { admits, isPinnedTo, orderPools, type PoolOrder } from "./choose-pool.ts";
 import { ExternalAddresses, type ExternalUse } from "./external-addresses.ts";
 import { type FamilyWishes, lackingFamilies, refuseEveryPool } from "./pool-fitness.ts";
 import { PoolTable } from "./pool-table.ts";
@@ -23,14 +17,6 @@ import {
 } from "./refusal.ts";
 import { type Sharer, whyNotShared } from "./sharing.ts";
 import { WithheldAddresses, withheldNote } from "./withheld-addresses.ts";
-
-/** The properties of a Service that decide which addresses it may have. */
-export interface AddressRequest extends Sharer, PoolApplicant {
-  /** The last addresses of the Service. It gets them again if they are free and allowed. */
-  readonly lastAddresses?: readonly IpAddress[];
-  /** As in `ExternalUse`. */
-  readonly pods?: string;
-}
 
 /** The addresses that a Service holds, and the terms on which it holds them (IPAM-6). */
 export interface Holding extends Sharer {

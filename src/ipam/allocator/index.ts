@@ -1,5 +1,6 @@
 /** Which Service holds which address, and the choice of new ones. */
-export { Allocator, type Assignment, type AddressRequest, type Holding } from "./allocator.ts";
+export type { AddressRequest } from "./address-choice.ts";
+export { Allocator, type Assignment, type Holding } from "./allocator.ts";
 export { isPinnedTo, orderPools } from "./choose-pool.ts";
 export { isMetBy } from "./host-part.ts";
 export { LowestFirst } from "./lowest-first.ts";

@@ -12,7 +12,8 @@ import {
   type IpAddress,
   type Prefix,
 } from "../../protocols/ip/index.ts";
-import { Allocator, type AddressRequest } from "./allocator.ts";
+import type { AddressRequest } from "./address-choice.ts";
+import { Allocator } from "./allocator.ts";
 import { findViolation } from "./invariants.ts";
 import type { FamilyWishes } from "./pool-fitness.ts";
 

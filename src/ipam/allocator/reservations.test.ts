@@ -8,7 +8,8 @@ import {
   parsePrefix,
   type IpAddress,
 } from "../../protocols/ip/index.ts";
-import { Allocator, type Assignment, type AddressRequest } from "./allocator.ts";
+import type { AddressRequest } from "./address-choice.ts";
+import { Allocator, type Assignment } from "./allocator.ts";
 import type { FamilyWishes } from "./pool-fitness.ts";
 
 const ip = (text: string) => parseAddress(text) as IpAddress;

@@ -1,7 +1,13 @@
 /** The request by which a Service asks the allocator for addresses (IPAM-6). */
 import type { Assignment, AddressRequest, ExternalUse } from "../allocator/index.ts";
 import { parseAddress } from "../../protocols/ip/index.ts";
-import { podsOf, type Service, type ServiceView, viewService } from "../../model/kube/index.ts";
+import {
+  podsOf,
+  type Service,
+  type ServiceView,
+  viewService,
+  selectorKey,
+} from "../../model/kube/index.ts";
 
 export function addressRequestOf(view: ServiceView, sharingKey: string): AddressRequest {
   return {
@@ -10,16 +16,10 @@ export function addressRequestOf(view: ServiceView, sharingKey: string): Address
     labels: view.labels,
     ports: view.ports.map(({ protocol = "TCP", port }) => `${protocol}/${port}`),
     sharingKey,
-    backendKey: backendKey(view),
+    // With `externalTrafficPolicy: Local`, only Services that send to the same pods may share an address.
+    backendKey: view.externalTrafficPolicy === "Local" ? selectorKey(view) : "",
     pods: podsOf(view),
   };
-}
-
-/** With `externalTrafficPolicy: Local`, only Services that send to the same pods may share an address. */
-function backendKey({ externalTrafficPolicy, selector }: ServiceView): string {
-  if (externalTrafficPolicy !== "Local") return "";
-  const pairs = Object.entries(selector).map(([key, value]) => `${key}=${value}`);
-  return pairs.sort().join();
 }
 
 /** What a Service of any type uses by `spec.externalIPs`; undefined if nothing (IPAM-80). */

@@ -41,7 +41,7 @@ const sharedSubject = "O=metallb\nCN=cert";
 const maxOtherAuthorities = 7;
 
 /**
- * Whether the Secret has certificates of the user, which are served as they are. Without `ca.key` somebody else renews
+ * Whether the Secret has certificates of the user, which are served as they are. Without `ca.key` another program renews
  * them, so they are good until their end.
  */
 export function isSupplied(

@@ -18,10 +18,5 @@ export {
   type WebhookSecretTexts,
 } from "./certificate-plan.ts";
 export { conversionPath, convertReview } from "./conversion-review.ts";
-export {
-  outgoingLabel,
-  resourceLists,
-  reviewAdmission,
-  type AdmissionOptions,
-} from "./review-admission.ts";
+export { outgoingLabel, reviewAdmission, type AdmissionOptions } from "./review-admission.ts";
 export { validatingWebhooks, type ValidatingWebhook } from "./validating-webhooks.ts";

@@ -11,6 +11,7 @@ import {
   isError,
   withoutTransient,
   type ResourceSet,
+  resourceLists,
 } from "../config/index.ts";
 import type { KubeObject } from "../kube/index.ts";
 import {
@@ -21,7 +22,7 @@ import {
 } from "./admission-review.ts";
 import type { UncheckedObject } from "./untrusted-json.ts";
 import { metallbWords } from "./metallb-words.ts";
-import { shapeFault } from "./object-shape.ts";
+import { shapeFault } from "./config-shapes.ts";
 import type { ValidatingWebhook } from "./validating-webhooks.ts";
 
 export interface AdmissionOptions {
@@ -33,16 +34,6 @@ export interface AdmissionOptions {
 
 /** The number of findings in an answer is limited to keep it readable. */
 const maxFindings = 20;
-
-/** The list of a `ResourceSet` that has the objects of a kind. */
-export const resourceLists = {
-  IPAddressPool: "pools",
-  L2Advertisement: "l2Advertisements",
-  BGPAdvertisement: "bgpAdvertisements",
-  BGPPeer: "peers",
-  BFDProfile: "bfdProfiles",
-  Community: "communities",
-} as const;
 
 /**
  * Marks an object that is about to be replaced or deleted, so that its successor may conflict with it (WH-24). Else a pool could
@@ -108,7 +99,7 @@ function decide(review: Review, options: AdmissionOptions): AdmissionResponse {
   return reviewWithExisting(review, options);
 }
 
-/** An object can be marked as outgoing whatever is wrong with it or with others, as that may be the way to mend it. */
+/** An object can be marked as outgoing whatever is wrong with it or with others, as that may be the way to repair it. */
 function isMarking({ request: { object: submitted, oldObject }, object }: Review): boolean {
   const isSameSpec = isSameJson(submitted?.spec, oldObject?.spec);
   return oldObject !== undefined && isSameSpec && isOutgoing(object);

@@ -18,6 +18,7 @@ export {
   type Reservation,
   type ServiceAllocation,
 } from "./config.ts";
+export { labelsOf } from "./resources/fields.ts";
 export { costText, type PartialRefusal } from "./source/around-faults.ts";
 export { findingCodes } from "./finding-codes.ts";
 export { findingText, isError, type Finding } from "./finding.ts";
@@ -67,6 +68,8 @@ export {
   withoutTransient,
   type ConfigKind,
   type ResourceSet,
+  listsByKind,
+  resourceLists,
 } from "./resource-set.ts";
 export { tcpAoKeys } from "./resources/passwords.ts";
 export {

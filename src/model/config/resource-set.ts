@@ -10,14 +10,17 @@ import type {
   Secret,
 } from "../kube/index.ts";
 
-/** The kinds of the API group `metallb.io` that hold configuration. */
-export type ConfigKind =
-  | "IPAddressPool"
-  | "L2Advertisement"
-  | "BGPAdvertisement"
-  | "BGPPeer"
-  | "BFDProfile"
-  | "Community";
+/** The kinds of the API group `metallb.io` that hold configuration, and the list of a `ResourceSet` for each. */
+export const resourceLists = {
+  IPAddressPool: "pools",
+  L2Advertisement: "l2Advertisements",
+  BGPAdvertisement: "bgpAdvertisements",
+  BGPPeer: "peers",
+  BFDProfile: "bfdProfiles",
+  Community: "communities",
+} as const satisfies Record<string, keyof ResourceSet>;
+
+export type ConfigKind = keyof typeof resourceLists;
 
 /** All custom resources are in MetalLB's namespace (CRD-2). The order of the lists does not matter (CFG-1). */
 export interface ResourceSet {
@@ -49,6 +52,17 @@ export const emptyResourceSet: ResourceSet = {
   nodes: new Map(),
   secrets: new Map(),
 };
+
+/** The six lists of a set, each with the objects that `objectsOf` returns for its kind. The compiler checks their shape. */
+export function listsByKind(
+  objectsOf: (kind: ConfigKind) => readonly unknown[],
+): Pick<ResourceSet, (typeof resourceLists)[ConfigKind]> {
+  const lists = Object.entries(resourceLists).map(([kind, list]) => [
+    list,
+    objectsOf(kind as ConfigKind),
+  ]);
+  return Object.fromEntries(lists);
+}
 
 /**
  * The resources for the check of a webhook, without references to objects that may be created later (WH-4). The given

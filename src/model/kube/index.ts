@@ -18,6 +18,6 @@ export {
   type ReflectorEvent,
   type ReflectorOptions,
 } from "./reflector.ts";
-export { podsOf, viewService, type ServiceView } from "./service-view.ts";
+export { podsOf, viewService, type ServiceView, selectorKey } from "./service-view.ts";
 export { printable, quoted, shortened, shortenedTo } from "./user-text.ts";
 export { WorkQueue } from "./work-queue.ts";

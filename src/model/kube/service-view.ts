@@ -71,7 +71,13 @@ export function viewService(service: Service): ServiceView {
 }
 
 /** Equal for Services that select the same pods; empty without a selector. */
-export function podsOf({ namespace, selector }: ServiceView): string {
+export function podsOf(view: ServiceView): string {
+  const selector = selectorKey(view);
+  return selector === "" ? "" : `${view.namespace}/${selector}`;
+}
+
+/** Equal for equal selectors, in any namespace. */
+export function selectorKey({ selector }: ServiceView): string {
   const pairs = Object.entries(selector).map(([key, value]) => `${key}=${value}`);
-  return pairs.length === 0 ? "" : `${namespace}/${pairs.sort().join()}`;
+  return pairs.sort().join();
 }

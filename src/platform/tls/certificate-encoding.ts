@@ -33,7 +33,15 @@ import {
   Validity,
   Version,
 } from "@peculiar/asn1-x509";
-import type { CertificateWish } from "./certificates.ts";
+
+export interface CertificateWish {
+  readonly commonName: string;
+  readonly organization?: string;
+  /** The names and IP addresses by which clients call the server. */
+  readonly dnsNames: readonly string[];
+  /** The validity from now on. The certificate is also valid for the last hour, for clients with slow clocks. */
+  readonly days: number;
+}
 
 /** The authority that signs. */
 export interface Issuer {

@@ -1,21 +1,12 @@
 /** Creates certificates in PEM: authorities, certificates that they sign, and self-signed ones (INS-29, MET-1). */
 
 import { createPrivateKey, generateKeyPairSync, X509Certificate } from "node:crypto";
-import type { Issuer } from "./certificate-encoding.ts";
+import type { Issuer, CertificateWish } from "./certificate-encoding.ts";
 
 /** A certificate and its private key, both as PEM. */
 export interface KeyPair {
   readonly cert: string;
   readonly key: string;
-}
-
-export interface CertificateWish {
-  readonly commonName: string;
-  readonly organization?: string;
-  /** The names and IP addresses by which clients call the server. */
-  readonly dnsNames: readonly string[];
-  /** The validity from now on. The certificate is also valid for the last hour, for clients with slow clocks. */
-  readonly days: number;
 }
 
 /** A server certificate that is signed with its own key. */

@@ -1,9 +1,9 @@
 /** Certificates, keys and the options of TLS. */
+export type { CertificateWish } from "./certificate-encoding.ts";
 export {
   makeCertificateAuthority,
   makeSelfSigned,
   makeServerCertificate,
-  type CertificateWish,
   type KeyPair,
 } from "./certificates.ts";
 export {

@@ -12,7 +12,6 @@ export {
   parseAbility,
   unknownAbility,
 } from "./answering-ability.ts";
-export { type AskingInterface, canAsk } from "./asking-interfaces.ts";
 export { ethertypeArp, ethertypeIpv6 } from "./ethernet-frame.ts";
 export {
   type GratuitousEvent,
@@ -28,6 +27,8 @@ export {
   type AddressLifetime,
   type NetworkInterface,
   planInterfaces,
+  type AskingInterface,
+  canAsk,
 } from "./interface-plan.ts";
 export { hasCarrier, isContainerInterface, LinkWatch, type LinkStateReport } from "./link-watch.ts";
 export { solicitedNodeGroup } from "./multicast-address.ts";

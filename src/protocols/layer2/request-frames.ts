@@ -1,13 +1,13 @@
 /** ARP requests and neighbour solicitations that this node sends. */
 import { formatMac, type IpAddress, type MacAddress } from "../ip/index.ts";
 import { arpRequestOperation, encodeArpPacket } from "./arp-packet.ts";
-import type { AskingInterface } from "./asking-interfaces.ts";
 import {
   broadcastMac,
   encodeEthernetFrame,
   ethertypeArp,
   ethertypeIpv6,
 } from "./ethernet-frame.ts";
+import type { AskingInterface } from "./interface-plan.ts";
 import { multicastMac, solicitedNodeGroup } from "./multicast-address.ts";
 import { encodeNeighborSolicitation } from "./ndp-packet.ts";
 

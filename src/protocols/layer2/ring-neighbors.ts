@@ -11,8 +11,7 @@ import {
   type Prefix,
   prefixContains,
 } from "../ip/index.ts";
-import type { AskingInterface } from "./asking-interfaces.ts";
-import type { NetworkInterface } from "./interface-plan.ts";
+import type { NetworkInterface, AskingInterface } from "./interface-plan.ts";
 import { hasCarrier } from "./link-watch.ts";
 import { requestFrame } from "./request-frames.ts";
 

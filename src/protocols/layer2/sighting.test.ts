@@ -3,7 +3,6 @@ import { describe, it } from "node:test";
 import * as fc from "fast-check";
 import { formatAddress, type IpAddress, parseAddress } from "../ip/index.ts";
 import { arpReplyOperation, arpRequestOperation, encodeArpPacket } from "./arp-packet.ts";
-import type { AskingInterface } from "./asking-interfaces.ts";
 import { AnnouncedAddresses } from "./announced-addresses.ts";
 import { answerArp } from "./arp-responder.ts";
 import {
@@ -12,7 +11,7 @@ import {
   ethertypeArp,
   ethertypeIpv6,
 } from "./ethernet-frame.ts";
-import { type NetworkInterface, planInterfaces } from "./interface-plan.ts";
+import { type NetworkInterface, planInterfaces, type AskingInterface } from "./interface-plan.ts";
 import { allNodes, multicastMac, solicitedNodeGroup } from "./multicast-address.ts";
 import { encodeNeighborAdvertisement, encodeNeighborSolicitation } from "./ndp-packet.ts";
 import { answerNdp } from "./ndp-responder.ts";

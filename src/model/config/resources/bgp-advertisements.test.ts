@@ -31,7 +31,7 @@ const attached = (spec: Spec) => {
 };
 
 describe("a BGPAdvertisement", () => {
-  it("CRD-12: the least of it is whole addresses, preference 0, all peers, all nodes, all pools", () => {
+  it("CRD-12: a minimal BGPAdvertisement has whole addresses, preference 0, all peers, all nodes, all pools", () => {
     const all = attached({});
     assert.deepEqual(
       all.map(({ name }) => name),

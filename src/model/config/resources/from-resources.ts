@@ -16,9 +16,8 @@ import { attachBgpAdvertisements, refuseEqualBgpAdvertisements } from "./bgp-adv
 import { compileAliases } from "./communities.ts";
 import { Fields } from "./fields.ts";
 import { attachL2Advertisements } from "./l2-advertisements.ts";
-import { warnOfProbesWithoutLayer2 } from "../annotations/probe-annotation.ts";
 import { compilePeers } from "./peers.ts";
-import { compilePools, finishPool } from "./pools.ts";
+import { compilePools, finishPool, warnOfProbesWithoutLayer2 } from "./pools.ts";
 import { emptyResourceSet, type ConfigKind, type ResourceSet } from "../resource-set.ts";
 import { SelectorList } from "./selectors.ts";
 import { sameRouterWarnings } from "./same-router.ts";

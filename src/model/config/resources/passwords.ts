@@ -34,7 +34,7 @@ export function compilePassword(
   if (name === "") return { password };
   if (password !== "") {
     const message = "both password and passwordSecret are given";
-    const fix = "remove one of the two, best the password";
+    const fix = "remove one, preferably `password`";
     spec.report.add({ code: "CFG-23", path: spec.pathOf("passwordSecret"), message, fix });
   }
   if (knowledge.passesSecrets) return { password, passwordSecret: name };

@@ -20,7 +20,7 @@ const faults = (spec: object): string[] =>
   faultsOf({ peers: [peer("p", spec)] }).map((fault) => fault.replace("BGPPeer p ", ""));
 
 describe("a BGPPeer", () => {
-  it("CRD-13: the least of it gets port 179, all nodes, no timers and no password", () => {
+  it("CRD-13: a minimal BGPPeer defaults to port 179, all nodes, no timers and no password", () => {
     const { address, ...rest } = compiled({});
     assert.equal(address && formatAddress(address), "192.0.2.1");
     assert.deepEqual(rest, {

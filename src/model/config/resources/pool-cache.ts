@@ -1,6 +1,13 @@
 /** Results that a compilation can reuse from the last one, as most pools stay the same when one object changes. */
+import type { Prefix } from "../../../protocols/ip/index.ts";
 import type { IPAddressPool } from "../../kube/index.ts";
-import type { PoolEntry } from "./pools.ts";
+
+/** One entry of `spec.addresses`, with the prefixes that it consists of. */
+export interface PoolEntry {
+  readonly path: string;
+  readonly text: string;
+  readonly prefixes: readonly Prefix[];
+}
 
 /** Objects are compared by identity, so a caller that uses a cache must not change them in place. */
 export class PoolCache {

@@ -11,14 +11,17 @@ import {
   readSetting,
   subnetAware,
   warnOfUnknown,
+  flagWords,
 } from "../annotations/own-annotations.ts";
 import { spread } from "../annotations/ownership-annotations.ts";
-import { probe } from "../annotations/probe-annotation.ts";
-import type { PoolCache } from "./pool-cache.ts";
+import type { PoolCache, PoolEntry } from "./pool-cache.ts";
 import { findOverlaps } from "../prefix-overlap.ts";
 import { readReservations, reservedAnnotation } from "../annotations/reservations.ts";
 import { Fields, labelsOf, type Word } from "./fields.ts";
 import { SelectorList } from "./selectors.ts";
+
+/** An address is probed before a Service gets it. */
+const probe: OwnSetting = { name: "metallb-ts/probe", code: "OWN-4", ...flagWords };
 
 const sharing: OwnSetting = {
   name: "metallb-ts/sharing",
@@ -29,13 +32,6 @@ const sharing: OwnSetting = {
 };
 
 const ownSettings = [subnetAware, spread, probe, sharing].map(({ name }) => name);
-
-/** One entry of `spec.addresses`, with the prefixes that it consists of. */
-export interface PoolEntry {
-  readonly path: string;
-  readonly text: string;
-  readonly prefixes: readonly Prefix[];
-}
 
 /** The widest prefix of an entry. */
 interface Block {
@@ -231,4 +227,28 @@ function refuseOverlaps(drafts: readonly PoolDraft[]): boolean {
     later.draft.report.add({ code: "CFG-12", path, value: text, message, fix });
   }
   return reported.size === 0;
+}
+
+/**
+ * Warns of the annotation on pools that are advertised by BGP only. Their addresses are in no network segment, so they cannot
+ * be probed. Must be called after all advertisements are attached. Pools without any advertisement have another warning.
+ */
+export function warnOfProbesWithoutLayer2(
+  pools: ReadonlyMap<string, PoolDraft>,
+  findings: FindingList,
+): void {
+  for (const { object, settings, l2Advertisements, bgpAdvertisements } of pools.values()) {
+    const isAskable = l2Advertisements.length > 0 || bgpAdvertisements.length === 0;
+    if (settings.probe !== true || isAskable) continue;
+    findings.begin("IPAddressPool", object).add({
+      code: "OWN-5",
+      severity: "warning",
+      path: `metadata.annotations.${probe.name}`,
+      value: "true",
+      message:
+        `no L2Advertisement selects the pool "${settings.name}", so no speaker asks on the wire for its ` +
+        "addresses and the annotation has no effect",
+      fix: "remove the annotation, or let an L2Advertisement select the pool",
+    });
+  }
 }

@@ -1,19 +1,15 @@
 /** Stores the newest version of all objects, and decides whether a change can affect the configuration (K8S-3). */
 import type { ConfigMap, KubeObject, Labels, Secret } from "../../kube/index.ts";
 import { ownAnnotations } from "../annotations/own-annotations.ts";
-import type { ConfigKind, ResourceSet } from "../resource-set.ts";
+import {
+  type ConfigKind,
+  type ResourceSet,
+  listsByKind,
+  type resourceLists,
+} from "../resource-set.ts";
 import { isSameValue } from "../../../base/index.ts";
 
-const fieldOf = {
-  IPAddressPool: "pools",
-  L2Advertisement: "l2Advertisements",
-  BGPAdvertisement: "bgpAdvertisements",
-  BGPPeer: "peers",
-  BFDProfile: "bfdProfiles",
-  Community: "communities",
-} as const satisfies Record<ConfigKind, keyof ResourceSet>;
-
-type ObjectOf<K extends ConfigKind> = ResourceSet[(typeof fieldOf)[K]][number];
+type ObjectOf<K extends ConfigKind> = ResourceSet[(typeof resourceLists)[K]][number];
 
 export type ConfigObject = ObjectOf<ConfigKind>;
 
@@ -53,15 +49,8 @@ export class ResourceStore {
   }
 
   toResourceSet(): ResourceSet {
-    const listOf = <K extends ConfigKind>(kind: K) =>
-      [...(this.#objects.get(kind)?.values() ?? [])] as ObjectOf<K>[];
     return {
-      pools: listOf("IPAddressPool"),
-      l2Advertisements: listOf("L2Advertisement"),
-      bgpAdvertisements: listOf("BGPAdvertisement"),
-      peers: listOf("BGPPeer"),
-      bfdProfiles: listOf("BFDProfile"),
-      communities: listOf("Community"),
+      ...listsByKind((kind) => [...(this.#objects.get(kind)?.values() ?? [])]),
       ...this.#labels,
       secrets: this.#secrets,
       ...(this.#extras !== undefined && { bgpExtras: this.#extras }),
