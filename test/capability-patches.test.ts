@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { parse, parseAllDocuments } from "yaml";
 import { jsonPatch } from "../sandbox/apiserver/json-patch.ts";
-import { findBadSpeakerFlag, parseSpeakerFlags } from "../src/speaker/flags.ts";
+import { findBadSpeakerFlag, parseSpeakerFlags } from "../src/speaker/core/flags.ts";
 
 const folder = join(import.meta.dirname, "../manifests");
 

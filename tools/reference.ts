@@ -25,11 +25,11 @@ import { ringMetrics } from "../src/speaker/ring/metrics.ts";
 import { bgpMetrics } from "../src/speaker/bgp/metrics.ts";
 import { probeMetrics } from "../src/speaker/probes/metrics.ts";
 import { reportMetrics } from "../src/speaker/reports/metrics.ts";
-import { failoverMetrics } from "../src/speaker/dead-nodes/metrics.ts";
+import { failoverMetrics } from "../src/speaker/node-failover/metrics.ts";
 import { controllerMetrics } from "../src/controller/metrics.ts";
-import { speakerMetrics } from "../src/speaker/metrics.ts";
+import { speakerMetrics } from "../src/speaker/core/metrics.ts";
 import { layer2Metrics } from "../src/speaker/layer2/metrics.ts";
-import { modernSpeakerFlags, parseSpeakerFlags, speakerFlags } from "../src/speaker/flags.ts";
+import { modernSpeakerFlags, parseSpeakerFlags, speakerFlags } from "../src/speaker/core/flags.ts";
 import {
   configurationConditions,
   configurationReasons,

@@ -2,7 +2,7 @@
 import { parseAddress, type IpAddress } from "../../src/protocols/ip/index.ts";
 import { createLogger } from "../../src/platform/process/index.ts";
 import { scanNetworkInterfaces } from "../../src/platform/linux/index.ts";
-import { BfdThread } from "../../src/speaker/bfd/bfd-thread.ts";
+import { BfdThread } from "../../src/speaker/bgp/bfd/bfd-thread.ts";
 
 const [address = "", interval = "50"] = process.argv.slice(2);
 const write = (line: string): void => void process.stdout.write(line);

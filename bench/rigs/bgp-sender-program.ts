@@ -7,7 +7,7 @@ import type { Peer } from "../../src/model/config/index.ts";
 import { type IpAddress, parseAddress, prefixAround } from "../../src/protocols/ip/index.ts";
 import { createLogger } from "../../src/platform/process/index.ts";
 import { Metrics } from "../../src/platform/metrics/index.ts";
-import { BgpEdge } from "../../src/speaker/bgp/bgp-edge.ts";
+import { BgpEdge } from "../../src/speaker/bgp/native/bgp-edge.ts";
 import { bgpMetrics } from "../../src/speaker/bgp/metrics.ts";
 
 const [first = "", peerCount = "1", peerAsn = "64513", routerId = "10.99.0.10"] =

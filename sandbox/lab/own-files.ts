@@ -5,7 +5,7 @@ import { join, relative } from "node:path";
 /** The programs by the names of their bundles, which tools/build.ts creates. */
 export const programs = {
   metallb: "src/cli/main.ts",
-  "bfd-worker": "src/speaker/bfd/worker-main.ts",
+  "bfd-worker": "src/speaker/bgp/bfd/worker-main.ts",
   kubelet: "sandbox/cluster/kubelet-main.ts",
   "service-proxy": "sandbox/cluster/service-proxy-main.ts",
   "lab-holder": "sandbox/lab/holder-main.ts",

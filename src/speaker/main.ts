@@ -32,18 +32,18 @@ import {
 import type { AbsenceTimes, ClaimChanges } from "../protocols/ring/index.ts";
 import { openPages, retryWhileUnready, readOwnPod, clientMetrics } from "../daemon/index.ts";
 import { serviceBgpStatuses, serviceL2Statuses } from "../model/status/index.ts";
-import { BgpEdge } from "./bgp/bgp-edge.ts";
+import { BgpEdge } from "./bgp/native/bgp-edge.ts";
 import type { SessionsEdge } from "./bgp/sessions-edge.ts";
 import { behindKubeProxy } from "./bgp/kube-proxy-gate.ts";
-import { clusterServices } from "./cluster-services.ts";
-import type { DeadNodeProgram } from "./dead-nodes/dead-node-program.ts";
-import { type NodeFailover, openNodeFailover } from "./dead-nodes/open-node-failover.ts";
-import { DrainingProgram } from "./draining/draining-program.ts";
-import { openFrr } from "./frr/open-frr.ts";
-import { FrrK8sEdge } from "./frr-k8s/frr-k8s-edge.ts";
+import { clusterServices } from "./core/cluster-view.ts";
+import type { DeadNodeMarker } from "./node-failover/dead-node-marker.ts";
+import { type NodeFailover, openNodeFailover } from "./node-failover/open-node-failover.ts";
+import { ConnectionForwarder } from "./forwarding/connection-forwarder.ts";
+import { openFrr } from "./bgp/frr/open-frr.ts";
+import { FrrK8sEdge } from "./bgp/frr-k8s/frr-k8s-edge.ts";
 import { ConditionWriter } from "./wire-checks/condition-writer.ts";
-import { PortProgram } from "./port-checks/port-program.ts";
-import { readExcludedInterfaces } from "./layer2/excluded-interfaces.ts";
+import { PortChecker } from "./port-checks/port-checker.ts";
+import { readExcludedInterfaces } from "./core/excluded-interfaces.ts";
 import { gossipSettings } from "./ring/gossip-settings.ts";
 import {
   durationOf,
@@ -51,36 +51,36 @@ import {
   modernSpeakerFlags,
   parseSpeakerFlags,
   type SpeakerFlags,
-} from "./flags.ts";
+} from "./core/flags.ts";
 import { Layer2Announcer } from "./layer2/layer2-announcer.ts";
 import { showLayer2Counts } from "./layer2/layer2-counts.ts";
 import { chooseResponder } from "./layer2/layer2-responder.ts";
 import { ProxyResponder } from "./layer2/proxy-responder.ts";
-import { ringObserver } from "./ring/ring-observer.ts";
+import { ringObserver } from "./ring/open-ring.ts";
 import { GossipSecrets } from "./ring/gossip-secrets.ts";
-import { MoveLog } from "./reports/move-log.ts";
-import { probePage } from "./probes/probe-page.ts";
+import { MoveLog } from "./core/move-log.ts";
+import { probePage } from "./probes/probe-endpoint.ts";
 import { layer2Edge } from "./layer2/layer2-edge.ts";
-import type { ProtocolEdge } from "./protocol-edge.ts";
-import { ProbeProgram } from "./probes/probe-program.ts";
-import { type RingMembers, RingProgram } from "./ring/ring-program.ts";
-import { type ProgramParts, SpeakerProgram } from "./speaker-program.ts";
+import type { ProtocolEdge } from "./core/protocol-edge.ts";
+import { AddressProber } from "./probes/address-prober.ts";
+import { type RingMembers, RingMembership } from "./ring/ring-membership.ts";
+import { type ProgramParts, SpeakerLoop } from "./core/speaker-loop.ts";
 import { nodePage, type NodePageSources } from "./reports/node-page.ts";
 import { NodePageConfig } from "./reports/node-page-config.ts";
 import { unavailableFeatures } from "./reports/unavailable-features.ts";
 import { UnannouncedWatch } from "./reports/unannounced-watch.ts";
 import { layer2Status } from "./layer2/layer2-status.ts";
 import { readTimingsFile } from "./ring/timings-file.ts";
-import { WireProgram } from "./wire-checks/wire-program.ts";
+import { WireChecker } from "./wire-checks/wire-checker.ts";
 import { wireMetrics } from "./wire-checks/metrics.ts";
 import { portMetrics } from "./port-checks/metrics.ts";
 import { ringMetrics } from "./ring/metrics.ts";
 import { bgpMetrics } from "./bgp/metrics.ts";
 import { probeMetrics } from "./probes/metrics.ts";
 import { reportMetrics } from "./reports/metrics.ts";
-import { speakerMetrics } from "./metrics.ts";
+import { speakerMetrics } from "./core/metrics.ts";
 import { layer2Metrics } from "./layer2/metrics.ts";
-import { failoverMetrics } from "./dead-nodes/metrics.ts";
+import { failoverMetrics } from "./node-failover/metrics.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -119,7 +119,7 @@ async function run(start: SpeakerStart): Promise<number> {
   const bgpType = env["METALLB_BGP_TYPE"] ?? "native";
   const times = checkFlags(flags, bgpType);
   const secrets = new GossipSecrets({ flags, logger, isModern: processInterface === "modern" });
-  let ring: RingProgram | undefined;
+  let ring: RingMembership | undefined;
   const exclusion = processInterface === "modern" ? readExcludedInterfaces() : undefined;
   const announcer = openAnnouncer(start, () => ring?.silenceLimitMs);
   const { client, namespace } = openCluster(flags, env, "speaker");
@@ -153,7 +153,7 @@ async function run(start: SpeakerStart): Promise<number> {
   const bgp = openSessions(start, metrics, { client, namespace, bgpType, ownEvents });
   const config = new NodePageConfig(flags["node-name"], namespace);
   const watching = [ring && ringObserver(start, ring), proxy, wire, ports, probes, unannounced];
-  const program: SpeakerProgram = new SpeakerProgram({
+  const program: SpeakerLoop = new SpeakerLoop({
     namespace,
     client,
     logger,
@@ -188,9 +188,9 @@ async function run(start: SpeakerStart): Promise<number> {
 }
 
 function commandsTo(
-  ring: RingProgram | undefined,
+  ring: RingMembership | undefined,
   bgp: SessionsEdge,
-  checks: readonly (ProxyResponder | WireProgram | PortProgram | undefined)[],
+  checks: readonly (ProxyResponder | WireChecker | PortChecker | undefined)[],
 ): ProgramParts["onCommand"] {
   return (command) => {
     if (command.kind === "use") ring?.use(command.use);
@@ -201,9 +201,9 @@ function commandsTo(
 }
 
 interface Running {
-  readonly ring: RingProgram | undefined;
+  readonly ring: RingMembership | undefined;
   readonly secrets: GossipSecrets;
-  readonly program: SpeakerProgram;
+  readonly program: SpeakerLoop;
   readonly ownEvents: EventRecorder;
   readonly pages: { close(): Promise<void> };
   readonly client: KubeClient;
@@ -258,14 +258,14 @@ async function ownPod(
 }
 
 interface PageSources {
-  readonly program: SpeakerProgram;
+  readonly program: SpeakerLoop;
   readonly announcer: Layer2Announcer;
   readonly bgp: BgpSessions;
-  readonly wire: WireProgram | undefined;
-  readonly ports: PortProgram | undefined;
-  readonly ring: RingProgram | ReturnType<typeof gossipSettings>;
+  readonly wire: WireChecker | undefined;
+  readonly ports: PortChecker | undefined;
+  readonly ring: RingMembership | ReturnType<typeof gossipSettings>;
   readonly node: () => Promise<NodeResponse>;
-  readonly draining: DrainingProgram;
+  readonly draining: ConnectionForwarder;
   readonly config: NodePageConfig;
 }
 
@@ -297,12 +297,12 @@ function pagesAbout(
       ...bgp.show(),
     }),
     "/members": () =>
-      ring instanceof RingProgram ? ring.members() : { off: "off" in ring ? ring.off : "" },
+      ring instanceof RingMembership ? ring.members() : { off: "off" in ring ? ring.off : "" },
   };
 }
 
 interface NodePageParts extends Omit<NodePageSources, "nodeName" | "checkReach"> {
-  readonly ring: RingProgram | undefined;
+  readonly ring: RingMembership | undefined;
 }
 
 function openNodePage(
@@ -341,7 +341,7 @@ interface RingStart {
   readonly onMessage: (payload: Uint8Array) => void;
   readonly onOtherKey: () => void;
   readonly onTurn: () => void;
-  readonly deadNodes: DeadNodeProgram | undefined;
+  readonly deadNodes: DeadNodeMarker | undefined;
   readonly times: AbsenceTimes;
   readonly proxy: ProxyResponder;
 }
@@ -352,7 +352,7 @@ interface WireStart {
   readonly pod: KubeObject | undefined;
   readonly metrics: Metrics;
   readonly ownEvents: EventRecorder;
-  readonly ring: RingProgram | undefined;
+  readonly ring: RingMembership | undefined;
   readonly proxy: ProxyResponder;
 }
 
@@ -360,11 +360,11 @@ interface WireStart {
 function openChecks(
   { flags, logger }: SpeakerStart,
   { client, namespace, pod, metrics, ownEvents, ring, proxy }: WireStart,
-  program: () => SpeakerProgram,
-): { readonly wire?: WireProgram; readonly ports?: PortProgram } {
+  program: () => SpeakerLoop,
+): { readonly wire?: WireChecker; readonly ports?: PortChecker } {
   if (!flags["wire-check"]) return {};
   const shared = { nodeName: flags["node-name"], logger, ownEvents };
-  const wire = new WireProgram({
+  const wire = new WireChecker({
     ...shared,
     metrics: metrics.add(wireMetrics),
     hasRing: ring !== undefined,
@@ -375,7 +375,7 @@ function openChecks(
   });
   metrics.onScrape(() => wire.showMetrics());
   if (!flags["port-check"]) return { wire };
-  const ports: PortProgram = new PortProgram({
+  const ports: PortChecker = new PortChecker({
     ...shared,
     metrics: metrics.add(portMetrics),
     wire,
@@ -391,8 +391,8 @@ function openProbes(
   { flags, logger }: SpeakerStart,
   announcer: Layer2Announcer,
   metrics: Metrics,
-): ProbeProgram {
-  return new ProbeProgram({
+): AddressProber {
+  return new AddressProber({
     nodeName: flags["node-name"],
     logger,
     isAnnounced: (ip) => announcer.addresses.userCount(ip) > 0,
@@ -402,7 +402,7 @@ function openProbes(
 
 function openProbePage(
   nodeName: string,
-  probes: ProbeProgram,
+  probes: AddressProber,
   secrets: GossipSecrets,
 ): (text: string) => Promise<string> {
   return probePage({ nodeName, probes, secrets: () => secrets.accepted, nowMs: Date.now });
@@ -412,7 +412,7 @@ function openProbePage(
 async function openRing(
   { flags, logger }: SpeakerStart,
   { gossip, metrics, times, proxy, ...rest }: RingStart,
-): Promise<RingProgram | undefined> {
+): Promise<RingMembership | undefined> {
   if ("off" in gossip) {
     const msg = `${gossip.off}: no gossip between speakers, a dead node is noticed through the API only`;
     logger.info({ op: "startup", msg });
@@ -425,7 +425,7 @@ async function openRing(
     ? undefined
     : { ...times, apiHost, onProxied: proxy.setAbsent.bind(proxy) };
   const own = { nodeName: flags["node-name"], logger, metrics: metrics.add(ringMetrics) };
-  const ring = await RingProgram.open({ ...rest, ...own, settings, absence });
+  const ring = await RingMembership.open({ ...rest, ...own, settings, absence });
   metrics.onScrape(() => ring.showMetrics());
   return ring;
 }
@@ -444,11 +444,11 @@ function checkFlags(flags: SpeakerFlags, bgpType: string): AbsenceTimes {
 function openKeepers(
   { flags, logger }: SpeakerStart,
   { gossip, ...parts }: Pick<RingStart, "client" | "gossip" | "metrics" | "ownEvents">,
-  program: () => SpeakerProgram,
-): Partial<NodeFailover> & { readonly draining: DrainingProgram } {
+  program: () => SpeakerLoop,
+): Partial<NodeFailover> & { readonly draining: ConnectionForwarder } {
   const services = clusterServices(flags["lb-class"], program);
   const shared = { nodeName: flags["node-name"], logger, services };
-  const draining = new DrainingProgram(shared);
+  const draining = new ConnectionForwarder(shared);
   if (!flags["node-failover"] || "off" in gossip) return { draining };
   const failover = openNodeFailover({
     ...parts,
@@ -505,7 +505,7 @@ function openSessions(start: SpeakerStart, metrics: Metrics, place: BgpPlace): B
 function gated(
   { flags }: SpeakerStart,
   edge: SessionsEdge,
-  program: () => SpeakerProgram,
+  program: () => SpeakerLoop,
 ): ProtocolEdge {
   return behindKubeProxy(edge, {
     nodeName: flags["node-name"],
@@ -553,7 +553,7 @@ interface ProtocolsStart extends Pick<RingStart, "metrics" | "ownEvents"> {
 function openProtocols(
   { flags, logger }: SpeakerStart,
   { hasGossip, bgpType, metrics, ownEvents }: ProtocolsStart,
-  services: () => SpeakerProgram,
+  services: () => SpeakerLoop,
 ): Pick<ProgramParts, "protocols"> & { proxy: ProxyResponder; unannounced: UnannouncedWatch } {
   const node = {
     nodeName: flags["node-name"],
@@ -567,7 +567,7 @@ function openProtocols(
   return { protocols: [layer2, new BgpProtocol({ ...node, bgpType })], proxy, unannounced };
 }
 
-function statusesOf(wire: WireProgram | undefined): ProgramParts["statuses"] {
+function statusesOf(wire: WireChecker | undefined): ProgramParts["statuses"] {
   return {
     layer2: {
       kind: serviceL2Statuses,
@@ -581,8 +581,8 @@ interface SpeakerPages extends Pick<
   Parameters<typeof openPages>[0],
   "metrics" | "client" | "morePages"
 > {
-  readonly probes: ProbeProgram | undefined;
-  readonly program: SpeakerProgram;
+  readonly probes: AddressProber | undefined;
+  readonly program: SpeakerLoop;
   readonly secrets: GossipSecrets;
 }
 

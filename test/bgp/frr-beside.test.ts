@@ -14,7 +14,7 @@ import { Frr } from "./routers.ts";
 const reload = "/usr/lib/frr/frr-reload.py";
 const withoutReload = existsSync(reload) ? false : `no ${reload} (frr-pythontools)`;
 const skip = withoutReload || (whyNoNamespaces("vtysh", "setpriv") ?? false);
-const script = fileURLToPath(new URL("../../src/speaker/frr/frr-reloader.sh", import.meta.url));
+const script = fileURLToPath(new URL("../../src/speaker/bgp/frr/frr-reloader.sh", import.meta.url));
 
 const password = `secret-${"0123456789".repeat(6)}`;
 const router = `

@@ -10,7 +10,7 @@ import { planInterfaces } from "../../src/protocols/layer2/index.ts";
 import { createLogger } from "../../src/platform/process/index.ts";
 import { Metrics } from "../../src/platform/metrics/index.ts";
 import { scanNetworkInterfaces, watchNetworkInterfaces } from "../../src/platform/linux/index.ts";
-import { BgpEdge } from "../../src/speaker/bgp/bgp-edge.ts";
+import { BgpEdge } from "../../src/speaker/bgp/native/bgp-edge.ts";
 import { bgpMetrics } from "../../src/speaker/bgp/metrics.ts";
 import type { PeerStatus } from "../../src/model/speaker-api/index.ts";
 

@@ -8,7 +8,7 @@ import { controllerFlags } from "../../src/controller/flags.ts";
 import { programAnnotations, userAnnotations } from "../../src/model/kube/annotations.ts";
 import { eventReasons } from "../../src/model/kube/event-reasons.ts";
 import type { FlagSpecs } from "../../src/platform/process/index.ts";
-import { speakerFlags } from "../../src/speaker/flags.ts";
+import { speakerFlags } from "../../src/speaker/core/flags.ts";
 import {
   configurationConditions,
   configurationReasons,

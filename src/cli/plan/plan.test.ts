@@ -8,7 +8,7 @@ import type { EventNote } from "../../model/kube/index.ts";
 import type { PastMove, Plan, PlanChange } from "../../inspect/plan/index.ts";
 import { EventRecorder, KubeClient } from "../../platform/kube/index.ts";
 import { silentLogger } from "../../platform/process/index.ts";
-import { MoveEvents } from "../../speaker/reports/move-events.ts";
+import { MoveEvents } from "../../speaker/core/move-events.ts";
 import { eventually } from "../../../test/support/eventually.ts";
 import { startMetallbCluster, type MetallbCluster } from "../../../test/support/index.ts";
 import { runExplain } from "../explain/explain.ts";

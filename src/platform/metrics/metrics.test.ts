@@ -9,7 +9,7 @@ import { serveProfiles } from "../http/profiler.ts";
 import { clientMetrics } from "../../daemon/index.ts";
 import { addPoolMetrics, addProbeMetrics, type PoolUsageRow } from "../../controller/metrics.ts";
 import { layer2Metrics } from "../../speaker/layer2/metrics.ts";
-import { speakerMetrics } from "../../speaker/metrics.ts";
+import { speakerMetrics } from "../../speaker/core/metrics.ts";
 
 const lan: PoolUsageRow = {
   pool: "lan",

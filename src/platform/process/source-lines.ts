@@ -16,7 +16,7 @@ export interface ScriptPlace {
 
 export interface SourceLine {
   /**
-   * The path from the root of the sources: `src/speaker/speaker-program.ts`. A script that is not in the bundle keeps
+   * The path from the root of the sources: `src/speaker/core/speaker-loop.ts`. A script that is not in the bundle keeps
    * its name.
    */
   readonly file: string;

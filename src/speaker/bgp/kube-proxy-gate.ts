@@ -7,7 +7,7 @@ import type { Announcement, BgpRoutes } from "../../announce/announcing/index.ts
 import type { Node } from "../../model/kube/index.ts";
 import { fetchText } from "../../platform/http/index.ts";
 import { monotonicMs } from "../../platform/process/index.ts";
-import type { ProtocolEdge } from "../protocol-edge.ts";
+import type { ProtocolEdge } from "../core/protocol-edge.ts";
 
 export interface KubeProxyGateOptions {
   readonly nodeName: string;

@@ -11,7 +11,7 @@ import type {
 } from "../../protocols/layer2/index.ts";
 import type { FilterInstruction, PacketSocketOptions } from "../../platform/linux/index.ts";
 import type { Logger } from "../../platform/process/index.ts";
-import { type GroupMemberships, SolicitedNodeGroups } from "./solicited-node-groups.ts";
+import { type GroupMemberships, SolicitedNodeGroups } from "../lan/solicited-node-groups.ts";
 
 /** Time for joining multicast groups before other events are handled. */
 const maxJoinMs = 2;

@@ -31,7 +31,7 @@ import {
   packetSocketsAlone,
   type ResponderInUse,
 } from "./layer2-responder.ts";
-import type { GroupMemberships } from "./solicited-node-groups.ts";
+import type { GroupMemberships } from "../lan/solicited-node-groups.ts";
 import type { KernelStatus } from "../../model/speaker-api/index.ts";
 
 const retryMs = 10_000;

@@ -4,7 +4,7 @@ import { parseAddress } from "../../protocols/ip/index.ts";
 import { Metrics } from "../../platform/metrics/index.ts";
 import { FakeKernel, FakeNode, link } from "../../../test/support/fake-announcer-sockets.ts";
 import { showLayer2Counts } from "./layer2-counts.ts";
-import { speakerMetrics } from "../metrics.ts";
+import { speakerMetrics } from "../core/metrics.ts";
 import { layer2Metrics } from "./metrics.ts";
 
 const solicitation =

@@ -2,7 +2,7 @@
 import { type NetworkInterface, strictArpAdvice } from "../../protocols/layer2/index.ts";
 import type { Logger } from "../../platform/process/index.ts";
 import { readArpIgnore } from "../../platform/linux/index.ts";
-import type { ProtocolEdge } from "../protocol-edge.ts";
+import type { ProtocolEdge } from "../core/protocol-edge.ts";
 import type { Layer2Announcer } from "./layer2-announcer.ts";
 import type { Layer2Payload } from "../../announce/announcing/index.ts";
 

@@ -22,7 +22,7 @@ import {
 } from "../../platform/linux/index.ts";
 import { type Logger, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
 import type { OwnedService } from "../../announce/wire-checks/index.ts";
-import type { SpeakerObserver } from "../speaker-observer.ts";
+import type { SpeakerObserver } from "../core/speaker-observer.ts";
 import { InterfaceResponders } from "./interface-responders.ts";
 
 export interface ProxyResponderOptions {

@@ -4,7 +4,7 @@ import { evacuatedSince } from "../../announce/election/index.ts";
 import { formatAddress, formatPrefix } from "../../protocols/ip/index.ts";
 import type { Node } from "../../model/kube/index.ts";
 import type { InterfacePlan, NetworkInterface } from "../../protocols/layer2/index.ts";
-import type { SpeakerObserver } from "../speaker-observer.ts";
+import type { SpeakerObserver } from "../core/speaker-observer.ts";
 import type { ReportedConfig, ReportedPool } from "../../model/speaker-api/index.ts";
 
 export class NodePageConfig implements SpeakerObserver {

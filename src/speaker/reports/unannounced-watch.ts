@@ -15,7 +15,7 @@ import type { Node } from "../../model/kube/index.ts";
 import type { EventRecorder } from "../../platform/kube/index.ts";
 import type { Metric } from "../../platform/metrics/index.ts";
 import { holds, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
-import type { SpeakerObserver } from "../speaker-observer.ts";
+import type { SpeakerObserver } from "../core/speaker-observer.ts";
 
 export interface UnannouncedWatchParts {
   readonly nodeName: string;

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Keyring, lanTimings, wanTimings } from "../../protocols/memberlist/index.ts";
 import { defaultHeartbeatMs } from "../../protocols/ring/index.ts";
-import { parseSpeakerFlags } from "../flags.ts";
+import { parseSpeakerFlags } from "../core/flags.ts";
 import { type GossipSources, gossipSettings } from "./gossip-settings.ts";
 
 const variables = {

@@ -9,7 +9,7 @@ import {
   wanTimings,
 } from "../../protocols/memberlist/index.ts";
 import { defaultHeartbeatMs } from "../../protocols/ring/index.ts";
-import type { SpeakerFlags } from "../flags.ts";
+import type { SpeakerFlags } from "../core/flags.ts";
 
 export interface GossipSettings {
   /** The address on which the sockets listen. */

@@ -8,12 +8,12 @@ import { gossipKeys, type Keyring, lanTimings } from "../../protocols/memberlist
 import { createLogger } from "../../platform/process/index.ts";
 import type { KeyAnswer } from "../../platform/gossip/index.ts";
 import { Metrics } from "../../platform/metrics/index.ts";
-import { MoveLog } from "../reports/move-log.ts";
+import { MoveLog } from "../core/move-log.ts";
 import { GossipSecrets } from "./gossip-secrets.ts";
 import { KeyWait } from "./key-wait.ts";
 import { acceptFormerForMs, sendFormerForMs } from "./known-secrets.ts";
 import { mountedSecretName } from "./memberlist-secret.ts";
-import { RingProgram } from "./ring-program.ts";
+import { RingMembership } from "./ring-membership.ts";
 import { ringMetrics } from "./metrics.ts";
 
 const [former, next] = ["the former secret of the ring", "the next secret of the ring"];
@@ -163,7 +163,7 @@ describe("the secrets of gossip", () => {
 describe("a ring whose key changes", () => {
   const port = 17_990;
   const addresses = ["127.0.0.91", "127.0.0.92", "127.0.0.93"];
-  const programs: RingProgram[] = [];
+  const programs: RingMembership[] = [];
   afterEach(() => {
     for (const program of programs.splice(0)) program.close();
   });
@@ -173,7 +173,7 @@ describe("a ring whose key changes", () => {
     const items = addresses.map((podIP) => ({ metadata: {}, status: { podIP } }));
     /** Each set of members that was reported, as text. */
     const views: string[] = [];
-    const program = await RingProgram.open({
+    const program = await RingMembership.open({
       settings: {
         bindAddress: address,
         advertised: Uint8Array.from(address.split(".").map(Number)),

@@ -6,7 +6,7 @@ import { createLogger } from "../../platform/process/index.ts";
 import { Metrics } from "../../platform/metrics/index.ts";
 import { encodeSpeakerMeta } from "../../protocols/ring/index.ts";
 import { MemberChanges } from "./member-changes.ts";
-import { MoveLog } from "../reports/move-log.ts";
+import { MoveLog } from "../core/move-log.ts";
 import { RingHistory } from "./ring-history.ts";
 import { ringMetrics } from "./metrics.ts";
 

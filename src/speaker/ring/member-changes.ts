@@ -14,7 +14,7 @@ import {
   type RingCommand,
 } from "../../protocols/ring/index.ts";
 import { MemberEvents, type MemberEvent, whyChanged } from "./member-events.ts";
-import type { MoveLog } from "../reports/move-log.ts";
+import type { MoveLog } from "../core/move-log.ts";
 import type { RingHistory } from "./ring-history.ts";
 
 export interface MemberChangesOptions {

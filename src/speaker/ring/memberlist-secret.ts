@@ -3,7 +3,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import type { KubeObject } from "../../model/kube/index.ts";
-import type { SpeakerFlags } from "../flags.ts";
+import type { SpeakerFlags } from "../core/flags.ts";
 
 /** A shorter secret is padded with known bytes (INS-15). */
 const keyBytes = 16;

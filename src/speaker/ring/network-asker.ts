@@ -18,7 +18,7 @@ import {
 } from "../../protocols/layer2/index.ts";
 import { defaultRouteOf } from "../../platform/linux/index.ts";
 import { type Logger, NamedTimers } from "../../platform/process/index.ts";
-import { WireSockets } from "../wire-checks/wire-sockets.ts";
+import { WireSockets } from "../lan/wire-sockets.ts";
 
 export interface NetworkAskerOptions {
   readonly logger: Logger;

@@ -22,7 +22,7 @@ import {
   type RingEvent,
   watchersOf,
 } from "../../protocols/ring/index.ts";
-import { isEnding } from "../node-maintenance.ts";
+import { isEnding } from "../core/node-maintenance.ts";
 import { interfaceMacs, memberMacs } from "./member-macs.ts";
 import { NetworkAsker } from "./network-asker.ts";
 import { NodeAsker } from "./node-asker.ts";

@@ -3,7 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { formatAddress } from "../../protocols/ip/index.ts";
 import { internalAddresses, type KubeObject, type Node } from "../../model/kube/index.ts";
 import type { KubeClient } from "../../platform/kube/index.ts";
-import { isEnding } from "../node-maintenance.ts";
+import { isEnding } from "../core/node-maintenance.ts";
 import { knock, kubeletPortOf } from "./node-asker.ts";
 
 export interface ShutdownSigns {

@@ -2,7 +2,7 @@
 
 import { parseDuration } from "../../base/index.ts";
 import type { Timings } from "../../protocols/memberlist/index.ts";
-import { readMountedFile } from "../mounted-file.ts";
+import { readMountedFile } from "../core/mounted-file.ts";
 
 const mountedPath = "/etc/metallb/memberlist/config.json";
 

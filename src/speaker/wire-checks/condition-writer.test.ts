@@ -8,7 +8,7 @@ import { eventually } from "../../../test/support/eventually.ts";
 import { type MetallbCluster, startMetallbCluster } from "../../../test/support/index.ts";
 import { seen } from "../../../test/support/wire-conditions.ts";
 import { ConditionWriter } from "./condition-writer.ts";
-import { ServiceStatusWriter } from "../reports/service-status-writer.ts";
+import { ServiceStatusWriter } from "../core/service-status-writer.ts";
 
 const statuses = "/apis/metallb.io/v1beta1/namespaces/metallb-system/servicel2statuses";
 const definitionPath =

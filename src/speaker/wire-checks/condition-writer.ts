@@ -9,7 +9,7 @@ import { type Logger, monotonicMs, timestampOfSecond } from "../../platform/proc
 import { ApiFailures, ObjectKeeper } from "../../daemon/index.ts";
 import { mergeConditions, statusesAbout } from "../../model/status/index.ts";
 import type { WireCondition } from "../../announce/wire-checks/index.ts";
-import { GatheringQueue, type GatheringOptions } from "../reports/gathering-queue.ts";
+import { GatheringQueue, type GatheringOptions } from "../core/gathering-queue.ts";
 
 /** The owner creates the object. This many reads wait for it, with doubling pauses: about 3 minutes in all. */
 const maxTries = 16;

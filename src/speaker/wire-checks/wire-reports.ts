@@ -10,7 +10,7 @@ import {
   resultEvent,
   WireEvents,
   type WireEventText,
-} from "./wire-events.ts";
+} from "../lan/wire-events.ts";
 
 export interface WireReportsOptions {
   readonly nodeName: string;

@@ -1,0 +1,332 @@
+/** Carries BGP announcements out: a session with each peer of this node, and all routes of Services in it. */
+import { setTimeout as delay } from "node:timers/promises";
+import type { Announcement, BgpRoutes } from "../../../announce/announcing/index.ts";
+import {
+  capabilityWords,
+  notice,
+  type Notice,
+  shutdownData,
+} from "../../../protocols/bgp/index.ts";
+import type { BfdProfile, Peer } from "../../../model/config/index.ts";
+import type { Labels, Node } from "../../../model/kube/index.ts";
+import type { InterfacePlan } from "../../../protocols/layer2/index.ts";
+import { lastResort } from "../../../announce/routes/index.ts";
+import type { BgpMetrics } from "../metrics.ts";
+import type { EventRecorder } from "../../../platform/kube/index.ts";
+import { type Logger, monotonicMs } from "../../../platform/process/index.ts";
+import type { ConnectionEnds } from "../bfd/bfd-plan.ts";
+import { BfdThread } from "../bfd/bfd-thread.ts";
+import type { SessionsEdge } from "../sessions-edge.ts";
+import type { Interfaces } from "./node-addresses.ts";
+import { PeerConnection } from "./peer-connection.ts";
+import { isSameSession, predecessors, resetDelayMs } from "./peer-edits.ts";
+import { peerText } from "./peer-settings.ts";
+import { SessionEvents } from "./session-events.ts";
+import { showBfd, showSessions } from "./session-metrics.ts";
+import { RoutesByPeer } from "../routes-by-peer.ts";
+import { routerOf, SharedSessions } from "./shared-sessions.ts";
+import type { PeerStatus, PeerStatusWithRoutes } from "../../../model/speaker-api/index.ts";
+
+export interface BgpEdgeOptions {
+  readonly nodeName: string;
+  readonly logger: Logger;
+  readonly metrics: BgpMetrics;
+  /** Default: no events are recorded. */
+  readonly ownEvents?: Pick<EventRecorder, "record">;
+}
+
+interface Running {
+  /** As it is configured. While it waits for its reset, the connection has the settings from before. */
+  peer: Peer;
+  connection: PeerConnection;
+  resetTimer: NodeJS.Timeout | undefined;
+  readonly events: SessionEvents;
+}
+
+/** This many changes fill several messages, so they are sent without waiting for more. */
+const maxChangesAtOnce = 2000;
+/** Half of the time for which routers keep routes through a restart. */
+const passMs = 60_000;
+/** The time that routers get to move traffic to other nodes. */
+const drainMs = 10_000;
+/** NOTIFICATIONs of RFC 4486. */
+const [adminShutdown, deconfigured, otherChange] = [2, 3, 6];
+
+function stop(running: Running, sent: Notice | undefined): void {
+  clearTimeout(running.resetTimer);
+  running.resetTimer = undefined;
+  running.connection.stop(sent);
+}
+
+export class BgpEdge implements SessionsEdge {
+  readonly name = "bgp";
+  readonly #options: BgpEdgeOptions;
+  /** By the name of the BGPPeer. */
+  #running = new Map<string, Running>();
+  readonly #routes = new RoutesByPeer((peer) => this.#touch(peer));
+  readonly #sessions = new SharedSessions();
+  /** Peers whose routes changed in this turn of the event loop, and how often. */
+  readonly #changed = new Map<string, number>();
+  #flush: NodeJS.Immediate | undefined;
+  /** All Services were evaluated once. */
+  #areAllKnown = false;
+  /** A BGPPeer was renamed, and not all Services have given their routes for the new name yet. */
+  #isRenaming = false;
+  #passDeadline = setTimeout(() => this.passedAll(), passMs).unref();
+  #review: NodeJS.Immediate | undefined;
+  #profiles: ReadonlyMap<string, BfdProfile> = new Map();
+  #interfaces: Interfaces = [];
+  /** The labels of all nodes. */
+  readonly #nodes = new Map<string, Labels>();
+  #isNodeLeaving = false;
+  /** The peers whose routes are marked for graceful shutdown, because this speaker stops. */
+  readonly #left = new Set<string>();
+  readonly #bfd: BfdThread;
+
+  constructor(options: BgpEdgeOptions) {
+    this.#options = options;
+    this.#bfd = new BfdThread({
+      logger: options.logger,
+      onLost: (peer) => this.#running.get(peer)?.connection.lost(),
+    });
+  }
+
+  announce(service: string, { payload: routes }: Announcement<BgpRoutes>): void {
+    this.#routes.set(service, routes);
+  }
+
+  withdraw(service: string): void {
+    this.#routes.set(service, new Map());
+  }
+
+  /** Routers that kept routes through a restart may now drop those that they did not get again (BGP-76). */
+  passedAll(): void {
+    if (this.#areAllKnown && !this.#isRenaming) return;
+    this.#areAllKnown = true;
+    this.#isRenaming = false;
+    clearTimeout(this.#passDeadline);
+    for (const name of this.#running.keys()) this.#touch(name);
+  }
+
+  /** BGP-20, BGP-21: a session goes on unless its OPEN or its socket changes. */
+  setPeers(all: readonly Peer[], profiles: ReadonlyMap<string, BfdProfile>): void {
+    const peers = this.#sessions.setPeers(all);
+    this.#routes.setPeers(all.map(({ name }) => name));
+    this.#warnOfShared();
+    this.#profiles = profiles;
+    const before = this.#running;
+    const names = predecessors(
+      [...before.values()].map(({ peer }) => peer),
+      peers,
+    );
+    const kept = new Set(names.values());
+    for (const [name, one] of before) if (!kept.has(name)) stop(one, notice(6, deconfigured));
+    this.#running = new Map();
+    for (const peer of peers) {
+      const known = before.get(names.get(peer.name) ?? "");
+      if (known !== undefined) this.#edit(known, peer);
+      this.#running.set(peer.name, known ?? this.#start(peer));
+    }
+    this.#followBfd();
+    for (const name of this.#running.keys()) this.#touch(name);
+  }
+
+  setNode(name: string, node: Node | undefined): void {
+    if (node === undefined) this.#nodes.delete(name);
+    else this.#nodes.set(name, node.metadata.labels ?? {});
+  }
+
+  #start(peer: Peer): Running {
+    const events = new SessionEvents(this.#options.nodeName);
+    return { peer, events, connection: this.#connect(peer, events), resetTimer: undefined };
+  }
+
+  #connect(peer: Peer, events: SessionEvents, ends?: ConnectionEnds): PeerConnection {
+    return new PeerConnection({
+      ...this.#options,
+      peer,
+      events,
+      ends,
+      interfaces: () => this.#interfaces,
+      onChange: () => this.#reviewSoon(),
+    });
+  }
+
+  #edit(running: Running, peer: Peer): void {
+    const { peer: before, connection, resetTimer } = running;
+    running.peer = peer;
+    if (before.name !== peer.name) this.#awaitPass();
+    // Selectors that a program rewrites all the time must not put the reset off for ever.
+    if (resetTimer !== undefined && isSameSession(before, peer)) return;
+    clearTimeout(resetTimer);
+    running.resetTimer = undefined;
+    if (connection.change(peer)) return;
+    const { nodeName, logger } = this.#options;
+    const delayMs = connection.isEstablished ? resetDelayMs(peer, nodeName, this.#nodes) : 0;
+    if (delayMs === 0) return this.#reset(running);
+    running.resetTimer = setTimeout(() => this.#reset(running), delayMs);
+    const msg = `the edit of BGPPeer ${peer.name} needs a new session: nodes take turns, this one in ${Math.ceil(delayMs / 1000)} s`;
+    logger.info({ op: "setPeers", peer: peerText(peer), msg });
+  }
+
+  #reset(running: Running): void {
+    const { peer, connection, events } = running;
+    const isSameRouter = routerOf(connection.peer) === routerOf(peer);
+    // With graceful restart the router takes the next session for the return of this one, and keeps the routes.
+    const isKept =
+      isSameRouter && [connection.peer, peer].every((one) => one.gracefulRestart === true);
+    stop(running, isKept ? undefined : notice(6, otherChange));
+    running.connection = this.#connect(peer, events, isSameRouter ? connection.ends : undefined);
+    this.#touch(peer.name);
+    this.#reviewSoon();
+  }
+
+  /** Routers keep the routes that they have until all Services were evaluated again. */
+  #awaitPass(): void {
+    if (!this.#areAllKnown || this.#isRenaming) return;
+    this.#isRenaming = true;
+    this.#passDeadline = setTimeout(() => this.passedAll(), passMs).unref();
+  }
+
+  /** Follows what became of the connections. Many of them often change at once. */
+  #reviewSoon(): void {
+    this.#review ??= setImmediate(() => {
+      this.#review = undefined;
+      for (const one of this.#running.values()) {
+        // A session that has ended by itself has nothing to lose by the reset.
+        if (one.resetTimer !== undefined && !one.connection.isEstablished) this.#reset(one);
+      }
+      this.#followBfd();
+    });
+  }
+
+  #followBfd(): void {
+    const all = [...this.#running];
+    const peers = all.map(([name, { connection }]) => ({ ...connection.peer, name }));
+    const ends = new Map(all.map(([name, { connection }]) => [name, connection.ends]));
+    this.#bfd.setPeers(peers, this.#profiles, ends);
+  }
+
+  #warnOfShared(): void {
+    for (const [owner, ...others] of this.#sessions.shared) {
+      const msg = `BGPPeers ${[owner, ...others].join(", ")} name one router: they share the session of ${owner}`;
+      this.#options.logger.warn({ op: "setPeers", peer: owner, msg });
+    }
+  }
+
+  /** Marks the routes for graceful shutdown, so that routers prefer other nodes (BGP-78). */
+  handOver(service: string): number {
+    this.#routes.drain(service);
+    return drainMs;
+  }
+
+  /** Peers with graceful restart keep their routes unchanged, unless the node leaves too. */
+  async leave(isNodeLeaving: boolean, maxMs: number): Promise<void> {
+    this.#isNodeLeaving = isNodeLeaving;
+    for (const [name, { connection }] of this.#running) {
+      if (this.#isKept(connection.peer) || connection.status().prefixesSent === 0) continue;
+      this.#left.add(name);
+      this.#touch(name);
+    }
+    if (this.#left.size > 0) await delay(maxMs);
+  }
+
+  #isKept({ gracefulRestart }: Peer): boolean {
+    return gracefulRestart === true && !this.#isNodeLeaving;
+  }
+
+  setInterfaces({ all }: InterfacePlan): void {
+    this.#interfaces = all;
+    for (const { connection } of this.#running.values()) connection.followInterfaces();
+    this.#bfd.setInterfaces(all);
+  }
+
+  /** The state of each session, by the name of its BGPPeer. */
+  status(): Readonly<Record<string, PeerStatus>> {
+    const entries = [...this.#running].map(([name, { peer, connection }]) => {
+      const session = connection.status();
+      const status: PeerStatus = {
+        peer: peerText(connection.peer),
+        state: session.state,
+        lastError: session.lastError,
+        prefixesWanted: session.prefixesWanted,
+        prefixesSent: session.prefixesSent,
+        prefixesTaken: session.prefixesTaken,
+        notSent: session.notSent,
+        holdSeconds: session.holdSeconds,
+        forSeconds: Math.floor((monotonicMs() - session.sinceMs) / 1000),
+        offers: session.peerCapabilities && capabilityWords(session.peerCapabilities),
+        group: peer.group,
+        bfd: this.#bfd.stateOf(name),
+        bfdProblem: this.#bfd.problemOf(name),
+      };
+      return [name, status] as const;
+    });
+    return Object.fromEntries(entries);
+  }
+
+  /** The sessions with their routes, for `/bgp`. */
+  sessions(): Readonly<Record<string, PeerStatusWithRoutes>> {
+    const entries = Object.entries(this.status()).map(([name, status]) => {
+      const { sent, taken } = this.#running.get(name)!.connection.prefixes();
+      return [name, { ...status, sent, taken }] as const;
+    });
+    return Object.fromEntries(entries);
+  }
+
+  /** The names of the BGPPeers without a session. */
+  peersDown(): readonly string[] {
+    const sessions = Object.entries(this.status());
+    return sessions.flatMap(([name, { state }]) => (state === "established" ? [] : name));
+  }
+
+  showMetrics(): void {
+    const { metrics } = this.#options;
+    const sessions = [...this.#running.values()].map(({ connection }) => {
+      return { peer: connection.peer, status: connection.status(), counts: connection.counts };
+    });
+    showSessions(metrics, sessions);
+    showBfd(metrics, this.#bfd.sessions());
+  }
+
+  /** Routes stay at the peers that keep them through a restart. */
+  close(): void {
+    clearImmediate(this.#flush);
+    clearTimeout(this.#passDeadline);
+    const text = "the speaker of this node stops";
+    const farewell = notice(6, adminShutdown, shutdownData(text));
+    for (const one of this.#running.values()) {
+      stop(one, this.#isKept(one.connection.peer) ? undefined : farewell);
+    }
+    this.#running.clear();
+    // BIRD refuses a neighbour for a minute if its BFD ends before its BGP.
+    this.#bfd.close();
+    clearImmediate(this.#review);
+  }
+
+  /** Many Services often change at once. Their changes are gathered, so that each peer gets few messages. */
+  #touch(name: string): void {
+    const owner = this.#sessions.ownerOf(name);
+    const changes = (this.#changed.get(owner) ?? 0) + 1;
+    this.#changed.set(owner, changes);
+    // The router can process the first messages while further changes are gathered.
+    if (changes === maxChangesAtOnce) this.#send(owner);
+    this.#flush ??= setImmediate(() => {
+      this.#flush = undefined;
+      for (const one of this.#changed.keys()) this.#send(one);
+    });
+  }
+
+  #send(name: string): void {
+    this.#changed.delete(name);
+    if (this.#isRenaming) return;
+    const connection = this.#running.get(name)?.connection;
+    const isLeft = this.#left.has(name);
+    if (!isLeft && !this.#sessions.isShared(name)) {
+      connection?.setRoutes(this.#routes.take(name), this.#areAllKnown);
+      return;
+    }
+    const routes = this.#sessions.routesOf(name, (peer) => this.#routes.of(peer));
+    connection?.setRoutes(isLeft ? routes.map(lastResort) : routes, this.#areAllKnown);
+  }
+}

@@ -1,0 +1,181 @@
+/** Watches the objects that a speaker needs, and turns their changes into the speaker's events. */
+
+import { endpointsOfObject } from "../../announce/election/index.ts";
+import type {
+  Endpoints,
+  EndpointSlice,
+  KubeObject,
+  Node,
+  Service,
+} from "../../model/kube/index.ts";
+import {
+  Informer,
+  type InformerOptions,
+  type KubeClient,
+  type ResourceRef,
+} from "../../platform/kube/index.ts";
+import { type Logger, NamedTimers } from "../../platform/process/index.ts";
+import { type ConfigWatch, findServed, OptionalInformer } from "../../daemon/index.ts";
+import { EndpointIndex } from "./endpoint-index.ts";
+import { projectService } from "./projections.ts";
+import type { SpeakerEvent } from "../../announce/announcing/index.ts";
+
+const serviceResource: ResourceRef = { group: "", version: "v1", plural: "services" };
+const nodeResource: ResourceRef = { group: "", version: "v1", plural: "nodes" };
+const endpointsResource: ResourceRef = { group: "", version: "v1", plural: "endpoints" };
+const sliceResource: ResourceRef = {
+  group: "discovery.k8s.io",
+  version: "v1",
+  plural: "endpointslices",
+};
+
+export interface ClusterWatchOptions {
+  readonly client: KubeClient;
+  readonly logger: Logger;
+  /** Receives node labels, since configurations select nodes too. */
+  readonly config: Pick<ConfigWatch, "setNode" | "nodesListed">;
+  readonly onEvent: (event: SpeakerEvent) => void;
+  /**
+   * First wait before checking again whether EndpointSlices may be read; default 30 s. It doubles each time, since
+   * roles change rarely.
+   */
+  readonly slicesAgainMs?: number;
+}
+
+type Source = "services" | "endpoints" | "nodes";
+
+const longestPauseMs = 600_000;
+
+export class ClusterWatch {
+  readonly #options: ClusterWatchOptions;
+  readonly #informers = new Set<{ stop(): void }>();
+  readonly #awaited = new Set<Source>(["services", "endpoints", "nodes"]);
+  readonly #index = new EndpointIndex();
+  readonly #slices: OptionalInformer<EndpointSlice>;
+  /** Services whose endpoints come from Endpoints objects, while EndpointSlices cannot be read. */
+  readonly #fromEndpointsObjects = new Set<string>();
+  #endpoints: Informer<Endpoints> | undefined;
+  readonly #timers = new NamedTimers<"slices">(() => void this.#checkForSlices());
+  #slicesAgainMs: number;
+
+  constructor(options: ClusterWatchOptions) {
+    this.#options = options;
+    this.#slicesAgainMs = options.slicesAgainMs ?? 30_000;
+    this.#slices = new OptionalInformer(options.client, sliceResource, {
+      logger: options.logger,
+      onChange: (key, slice) => this.#onSlice(key, slice),
+      onSettled: (how) => (how === "listed" ? this.#leaveEndpoints() : this.#useEndpoints()),
+    });
+  }
+
+  get endpoints(): Pick<EndpointIndex, "hasPort" | "slicesOf" | "slicesOn"> {
+    return this.#index;
+  }
+
+  start(): void {
+    this.#watchServices();
+    this.#watchNodes();
+    this.#slices.start();
+  }
+
+  stop(): void {
+    this.#timers.cancelAll();
+    this.#slices.stop();
+    for (const informer of this.#informers) informer.stop();
+    this.#informers.clear();
+  }
+
+  #watchServices(): void {
+    this.#watch<Service>(serviceResource, {
+      project: projectService,
+      onChange: (key, service) => this.#emit({ kind: "service", key, service }),
+      onSynced: () => this.#synced("services"),
+    });
+  }
+
+  /** Kubelet heartbeats change Node objects all the time, so each receiver compares the fields that it uses (K8S-3). */
+  #watchNodes(): void {
+    const { config } = this.#options;
+    this.#watch<Node>(nodeResource, {
+      onChange: (name, node) => {
+        this.#emit({ kind: "node", name, node });
+        config.setNode(name, node && (node.metadata.labels ?? {}));
+      },
+      onSynced: () => {
+        config.nodesListed();
+        this.#synced("nodes");
+      },
+    });
+  }
+
+  #onSlice(sliceKey: string, slice: EndpointSlice | undefined): void {
+    for (const change of this.#index.apply(sliceKey, slice)) {
+      this.#fromEndpointsObjects.delete(change.key);
+      this.#emit({ kind: "endpoints", ...change });
+    }
+  }
+
+  /** INS-13: the v0.9.5 role grants only Endpoints objects. */
+  #useEndpoints(): void {
+    const msg = "endpointslices are not readable for this service account, watching endpoints";
+    this.#options.logger.info({ op: "watch", msg });
+    this.#endpoints = this.#watch<Endpoints>(endpointsResource, {
+      onChange: (key, object) => {
+        this.#fromEndpointsObjects.add(key);
+        this.#emit({ kind: "endpoints", key, endpoints: object && endpointsOfObject(object) });
+      },
+      onSynced: () => this.#synced("endpoints"),
+    });
+    this.#timers.set("slices", this.#slicesAgainMs);
+  }
+
+  async #checkForSlices(): Promise<void> {
+    const [slices] = await findServed(this.#options.client, [this.#slices]);
+    if (this.#endpoints === undefined || !this.#informers.has(this.#endpoints)) return;
+    slices?.start();
+    this.#slicesAgainMs = Math.min(longestPauseMs, this.#slicesAgainMs * 2);
+    this.#timers.set("slices", this.#slicesAgainMs);
+  }
+
+  /** EndpointSlices are readable and have all data of the Endpoints objects, which are no longer watched. */
+  #leaveEndpoints(): void {
+    this.#timers.cancelAll();
+    if (this.#endpoints !== undefined) {
+      this.#endpoints.stop();
+      this.#informers.delete(this.#endpoints);
+      this.#endpoints = undefined;
+      for (const key of this.#fromEndpointsObjects) {
+        this.#emit({ kind: "endpoints", key, endpoints: undefined });
+      }
+      this.#fromEndpointsObjects.clear();
+    }
+    this.#synced("endpoints");
+  }
+
+  #watch<T extends KubeObject>(ref: ResourceRef, options: InformerOptions<T>): Informer<T> {
+    const informer = new Informer<T>(this.#options.client, ref, {
+      onError: ({ message }) => this.#warn(ref, message),
+      onRecovered: () => {
+        this.#options.logger.info({ op: "watch", resource: ref.plural, msg: "watching again" });
+      },
+      ...options,
+    });
+    this.#informers.add(informer);
+    informer.start();
+    return informer;
+  }
+
+  #warn({ plural }: ResourceRef, error: string): void {
+    const msg = "cannot list or watch, trying again; announcements stay as they are";
+    this.#options.logger.warn({ op: "watch", resource: plural, error, msg });
+  }
+
+  /** Announcing begins when all objects that an election reads have been listed once. */
+  #synced(source: Source): void {
+    if (this.#awaited.delete(source) && this.#awaited.size === 0) this.#emit({ kind: "synced" });
+  }
+
+  #emit(event: SpeakerEvent): void {
+    this.#options.onEvent(event);
+  }
+}

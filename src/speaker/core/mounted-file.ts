@@ -1,0 +1,25 @@
+/** Files that manifests mount from ConfigMaps: optional, and read once at the start. */
+
+import { readFileSync } from "node:fs";
+import { textOfBytes } from "../../platform/process/index.ts";
+
+/** The result of `read`; undefined without the file. Throws an error with the file, the fault and `fix`. */
+export function readMountedFile<T>(
+  file: string,
+  read: (text: string) => T,
+  fix: string,
+): T | undefined {
+  let text: string;
+  try {
+    const bytes = readFileSync(file);
+    text = textOfBytes(bytes) ?? bytes.toString();
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
+    throw new Error(`${file}: ${(error as Error).message}`, { cause: error });
+  }
+  try {
+    return read(text);
+  } catch (error) {
+    throw new Error(`${file}: ${(error as Error).message}; ${fix}`, { cause: error });
+  }
+}

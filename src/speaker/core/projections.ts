@@ -1,0 +1,81 @@
+/**
+ * The fields that a speaker keeps of each object. With ten thousand Services the other fields would be most of its
+ * memory.
+ */
+
+import { portCheckSetting, preemptAnnotation } from "../../model/config/index.ts";
+import type { ObjectMeta, Service, ServiceL2Status } from "../../model/kube/index.ts";
+import type { ServiceStatus } from "../../model/status/index.ts";
+
+/** Annotations that a speaker reads; all others are dropped. */
+const readAnnotations = [
+  "metallb.io/allow-shared-ip",
+  "metallb.universe.tf/allow-shared-ip",
+  preemptAnnotation,
+  portCheckSetting.name,
+];
+
+export function projectService({ metadata, spec, status }: Service): Service {
+  const { creationTimestamp } = metadata;
+  const { type, externalTrafficPolicy, loadBalancerClass } = spec;
+  const ingress = status?.loadBalancer?.ingress;
+  const annotations = Object.entries(metadata.annotations ?? {}).filter(([key]) => {
+    return readAnnotations.includes(key);
+  });
+  return {
+    metadata: {
+      ...projectMetadata(metadata),
+      ...projectLabels(metadata),
+      ...(creationTimestamp !== undefined && { creationTimestamp }),
+      ...(annotations.length > 0 && { annotations: Object.fromEntries(annotations) }),
+    },
+    spec: {
+      ...(type !== undefined && { type }),
+      ...(externalTrafficPolicy !== undefined && { externalTrafficPolicy }),
+      ...(loadBalancerClass !== undefined && { loadBalancerClass }),
+      ...(type === "LoadBalancer" && projectPorts(spec)),
+    },
+    ...(ingress !== undefined && { status: { loadBalancer: { ingress } } }),
+  };
+}
+
+function projectPorts({
+  ports,
+  loadBalancerSourceRanges,
+  healthCheckNodePort,
+  sessionAffinity,
+}: Service["spec"]): Service["spec"] {
+  return {
+    ...(ports !== undefined && { ports }),
+    ...(loadBalancerSourceRanges !== undefined && { loadBalancerSourceRanges }),
+    ...(healthCheckNodePort !== undefined && { healthCheckNodePort }),
+    ...(sessionAffinity === "ClientIP" && { sessionAffinity }),
+  };
+}
+
+/** Conditions are written by another part, and no code reads them from here. */
+export function projectServiceStatus({ metadata, status }: ServiceStatus): ServiceStatus {
+  const { conditions: _, ...compared } = (status ?? {}) as NonNullable<ServiceL2Status["status"]>;
+  const { ownerReferences } = metadata;
+  return {
+    metadata: {
+      ...projectMetadata(metadata),
+      ...projectLabels(metadata),
+      ...(ownerReferences !== undefined && { ownerReferences }),
+    },
+    ...(status !== undefined && { status: compared }),
+  };
+}
+
+function projectMetadata({ name, namespace, uid, resourceVersion }: ObjectMeta): ObjectMeta {
+  return {
+    name,
+    ...(namespace !== undefined && { namespace }),
+    ...(uid !== undefined && { uid }),
+    ...(resourceVersion !== undefined && { resourceVersion }),
+  };
+}
+
+function projectLabels({ labels }: ObjectMeta): Pick<ObjectMeta, "labels"> {
+  return labels === undefined ? {} : { labels };
+}

@@ -1,0 +1,315 @@
+/** Checks nodes whose speakers died, takes the pods of dead nodes out of all endpoints, and puts them back. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { isNotReady } from "../../announce/election/index.ts";
+import type { IpAddress } from "../../protocols/ip/index.ts";
+import { internalAddresses, type Node, nodeReference, shortened } from "../../model/kube/index.ts";
+import type { InterfacePlan } from "../../protocols/layer2/index.ts";
+import { type EventRecorder, hasStatus, type KubeClient } from "../../platform/kube/index.ts";
+import { type Logger, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
+import type { Metric } from "../../platform/metrics/index.ts";
+import { type NodeAnswer, type RingCommand, watchersOf } from "../../protocols/ring/index.ts";
+import { markPodsNotReady, restorePods } from "./dead-node-pods.ts";
+import { setEndpointsServing } from "./dead-node-slices.ts";
+import type { SpeakerObserver } from "../core/speaker-observer.ts";
+import { NodeCheck } from "./node-check.ts";
+import { isListening } from "./speaker-port.ts";
+
+export type DeadNodeFinding = Extract<
+  RingCommand,
+  { kind: "node-alive" | "node-dead" | "network-fault" }
+>;
+
+export interface DeadNodeOptions {
+  readonly nodeName: string;
+  readonly client: Pick<KubeClient, "get" | "list" | "patch">;
+  readonly logger: Logger;
+  readonly ownEvents: Pick<EventRecorder, "record">;
+  /** Counts what was found, by result. */
+  readonly found: Metric;
+  readonly gossipPort: number;
+  /** The EndpointSlices with an endpoint that serves on the node, as `namespace/name`. */
+  readonly slicesOn: (node: string) => readonly string[];
+  /** Those with an endpoint there that does not serve. */
+  readonly unservedSlicesOn: (node: string) => readonly string[];
+  /** Takes the result of each request of this speaker to a node. */
+  readonly onChecked: (node: string, isSilent: boolean) => void;
+}
+
+const kubeletPort = 10_250;
+/** After this time Kubernetes marks the pods itself. */
+const retryForMs = 40_000;
+const retryMs = 500;
+/** By then Kubernetes has found the node not Ready, and its pods are left to the kubelet. */
+const restoreForMs = 60_000;
+/** In this time the EndpointSlice controller has done its work, unless it is behind. */
+const controllerMs = 50;
+/** The ring asks every second, but only while it knows the member as dead. A detour needs the answer in any case. */
+const askAgainMs = 1500;
+/** The speakers that would restore a node's pods ask more often, unless so many nodes are silent that they may be cut off. */
+const [askSoonMs, maxAskedSoon] = [100, 8];
+/** The time for the speaker that marked the pods, before the node's watchers look whether it has restored them. */
+const markerMs = 150;
+/** After a longer silence the node may have rebooted. Its kernel then answers long before its pods run. */
+const rebootMs = 10_000;
+
+export class DeadNodeMarker implements SpeakerObserver {
+  readonly #options: DeadNodeOptions;
+  readonly #nodes = new Map<string, NodeEndpoint>();
+  /** Nodes that did not answer the last time. */
+  readonly #silences = new Map<string, Silence>();
+  /** By node: the restoring of its pods that is under way. A new silence ends it. */
+  readonly #returns = new Map<string, Return>();
+  #speakers: ReadonlySet<string> = new Set();
+  readonly #check: NodeCheck;
+  /** By silent node. */
+  readonly #requests = new NamedTimers((node) => void this.ask(node));
+  #isClosed = false;
+
+  constructor(options: DeadNodeOptions) {
+    this.#options = options;
+    this.#check = new NodeCheck(options.logger);
+  }
+
+  setInterfaces({ asking }: InterfacePlan): void {
+    this.#check.setInterfaces(asking);
+  }
+
+  setAlive(_: ReadonlySet<string>, speakers: ReadonlySet<string>): void {
+    this.#speakers = speakers;
+  }
+
+  /** Undefined: the node was deleted. */
+  setNode(name: string, node: Node | undefined): void {
+    if (node === undefined) this.#nodes.delete(name);
+    else this.#nodes.set(name, endpointOf(node));
+  }
+
+  /** A node without a known address cannot be asked, and counts as alive. */
+  async ask(name: string, asksGateway = false): Promise<NodeAnswer> {
+    const { addresses = [], port = kubeletPort } = this.#nodes.get(name) ?? {};
+    const answer =
+      addresses.length === 0
+        ? { isSilent: false }
+        : await this.#check.ask(addresses, [port, this.#options.gossipPort], asksGateway);
+    this.#checked(name, answer.isSilent);
+    return answer;
+  }
+
+  /** The node's speaker is a member again, or this one has just started. Any speaker may have marked pods there before. */
+  returned(node: string): void {
+    if (this.#isClosed) return;
+    this.#checked(node, false);
+    const running = this.#returns.get(node);
+    if (running === undefined)
+      void this.#restorePods(node, { marking: undefined, mayBeBooting: false });
+    else running.mayBeBooting = false;
+  }
+
+  take(finding: DeadNodeFinding, onMarked: (node: string) => void): void {
+    this.#options.found.inc(1, { result: finding.kind });
+    if (finding.kind === "node-dead") {
+      const silence = this.#noteSilence(finding.node);
+      silence.marking = this.#markPods(finding, silence, onMarked);
+      this.#askAgain(finding.node, silence);
+    } else if (finding.kind === "network-fault") this.#reportFault(finding);
+    else {
+      const why = "its speaker is dead, and the node itself answers, so its pods go on serving";
+      this.#record(finding.node, "NodeAnswers", why);
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#silences.clear();
+    this.#returns.clear();
+    this.#requests.cancelAll();
+    this.#check.close();
+  }
+
+  #checked(node: string, isSilent: boolean): void {
+    if (this.#isClosed) return;
+    if (isSilent) this.#askAgain(node, this.#noteSilence(node));
+    else this.#endSilence(node);
+    this.#options.onChecked(node, isSilent);
+  }
+
+  #noteSilence(node: string): Silence {
+    const marking = this.#returns.get(node)?.marking;
+    const silence = this.#silences.get(node) ?? { sinceMs: monotonicMs(), marking };
+    this.#silences.set(node, silence);
+    this.#returns.delete(node);
+    return silence;
+  }
+
+  #askAgain(node: string, { sinceMs, marking }: Silence): void {
+    const restores =
+      marking !== undefined || (this.#silences.size <= maxAskedSoon && this.#watches(node));
+    const isSoon = restores && monotonicMs() - sinceMs < restoreForMs;
+    this.#requests.set(node, isSoon ? askSoonMs : askAgainMs);
+  }
+
+  #endSilence(node: string): void {
+    const silence = this.#silences.get(node);
+    this.#requests.cancel(node);
+    if (silence === undefined) return;
+    this.#silences.delete(node);
+    const mayBeBooting = monotonicMs() - silence.sinceMs > rebootMs;
+    void this.#restorePods(node, { marking: silence.marking, mayBeBooting });
+  }
+
+  #watches(node: string): boolean {
+    const { nodeName } = this.#options;
+    return watchersOf(node, new Set(this.#speakers).add(nodeName)).includes(nodeName);
+  }
+
+  /** NODE-9. The pods themselves say whether they are marked, so a speaker needs no memory of that. */
+  async #restorePods(node: string, run: Return): Promise<void> {
+    this.#returns.set(node, run);
+    const endMs = monotonicMs() + retryForMs;
+    const isCurrent = (): boolean => this.#returns.get(node) === run;
+    const hasMarked = await (run.marking ?? sleep(markerMs, false));
+    let isDone = run.marking === undefined && !this.#watches(node);
+    for (let hasFailed = false; !isDone && isCurrent() && monotonicMs() < endMs;) {
+      try {
+        isDone = await this.#tryRestoring(node, run, hasMarked);
+      } catch (error) {
+        // A speaker without the rights says so when it is to mark pods, and not for each member that joins.
+        if (hasStatus(error, 403) && !hasMarked) break;
+        const msg = "the pods of a node that answers again cannot be restored, trying again";
+        if (!hasFailed) this.#options.logger.warn({ op: "deadNode", node, error, msg });
+        hasFailed = true;
+      }
+      if (!isDone) await sleep(retryMs, undefined, { ref: false });
+    }
+    if (isCurrent()) this.#returns.delete(node);
+  }
+
+  /** False: it is too early. */
+  async #tryRestoring(node: string, run: Return, hasMarked: boolean): Promise<boolean> {
+    const { client, gossipPort } = this.#options;
+    // Kubernetes marks the pods of a node that is not Ready too, and leaves our reason in their condition.
+    const isBack = (): boolean =>
+      this.#returns.get(node) === run && this.#nodes.get(node)?.isReady === true;
+    const { addresses = [] } = this.#nodes.get(node) ?? {};
+    if (!isBack() || (run.mayBeBooting && !(await isListening(addresses, gossipPort))))
+      return false;
+    const pods = await restorePods(client, node, isBack);
+    if (hasMarked || pods.size > 0) this.#reportReturn(node, pods.size);
+    if (pods.size > 0) await this.#writeEndpoints(node, pods, true);
+    return true;
+  }
+
+  #reportReturn(node: string, pods: number): void {
+    this.#options.found.inc(1, { result: "node-returned" });
+    const msg = `the node answers again: ${pods} of its pods are set Ready again, and its kubelet decides about any others`;
+    this.#options.logger.info({ op: "deadNode", node, pods, msg });
+    this.#record(node, "NodeReturned", msg);
+  }
+
+  /** A minority cannot tell whether the others are dead or it is cut off itself. So its event is about its own node. */
+  #reportFault({
+    nodes,
+    speakers,
+    isInMinority,
+  }: Extract<DeadNodeFinding, { kind: "network-fault" }>): void {
+    const { logger, nodeName } = this.#options;
+    const why = `${nodes.length} of ${speakers} nodes are silent at once as seen from ${nodeName}, which counts as a fault of the network: pods stay endpoints until Kubernetes decides`;
+    logger.warn({ op: "deadNode", nodes, msg: why });
+    for (const node of isInMinority ? [nodeName] : nodes) this.#record(node, "NetworkFault", why);
+  }
+
+  /** Returns whether it has marked any. */
+  async #markPods(
+    { node, silentFor, speakers }: Extract<DeadNodeFinding, { kind: "node-dead" }>,
+    silence: Silence,
+    onMarked: (node: string) => void,
+  ): Promise<boolean> {
+    const { client, logger } = this.#options;
+    const beganMs = monotonicMs();
+    const why = `${silentFor.length} of ${speakers} speakers get no answer from the node (${shortened(silentFor.join(", "))})`;
+    const isStillDead = (): boolean =>
+      this.#silences.get(node) === silence && monotonicMs() - beganMs < retryForMs;
+    let logged: string | undefined;
+    do {
+      try {
+        const { pods, optedOut } = await markPodsNotReady({ client, logger }, node, isStillDead);
+        logger.warn({
+          op: "deadNode",
+          node,
+          pods: pods.size,
+          optedOut,
+          ms: Math.round(monotonicMs() - beganMs),
+          msg: why,
+        });
+        if (isStillDead()) onMarked(node);
+        if (pods.size === 0) return false;
+        const what = `${why}: Services send nothing to its ${pods.size} pods any more, whose condition Ready is False`;
+        this.#record(node, "NodeDead", what);
+        await this.#writeEndpoints(node, pods, false);
+        return true;
+      } catch (error) {
+        // An API server that has just started refuses all requests for a moment, so a refusal is tried again too.
+        const msg = hasStatus(error, 403)
+          ? "the speaker may not list pods or write their status: apply manifests/node-failover.yaml"
+          : "the pods of a dead node cannot be marked, trying again";
+        if (msg !== logged) logger.warn({ op: "deadNode", node, error, msg });
+        logged = msg;
+      }
+      await sleep(retryMs);
+      // NODE-5: the node may be back before its speaker is.
+    } while (isStillDead() && (await this.ask(node)).isSilent);
+    return false;
+  }
+
+  /** A failure costs only time, as the controller does the same. */
+  async #writeEndpoints(node: string, pods: ReadonlySet<string>, serving: boolean): Promise<void> {
+    const { client, logger, slicesOn, unservedSlicesOn } = this.#options;
+    await sleep(controllerMs);
+    if (this.#isClosed || this.#silences.has(node) === serving) return;
+    try {
+      const keys = serving ? unservedSlicesOn(node) : slicesOn(node);
+      const slices = await setEndpointsServing(client, keys, { pods, serving });
+      const msg = `${serving ? "restored" : "marked"} endpoints ahead of the EndpointSlice controller`;
+      if (slices > 0) logger.info({ op: "deadNode", node, slices, msg });
+    } catch (error) {
+      const fix = hasStatus(error, 403)
+        ? ": manifests/node-failover.yaml has the rights to be faster"
+        : "";
+      const msg = `endpoints are left to the EndpointSlice controller${fix}`;
+      logger.warn({ op: "deadNode", node, error, msg });
+    }
+  }
+
+  #record(
+    node: string,
+    reason: "NodeDead" | "NodeAnswers" | "NodeReturned" | "NetworkFault",
+    message: string,
+  ): void {
+    const type = reason === "NodeAnswers" || reason === "NodeReturned" ? "Normal" : "Warning";
+    this.#options.ownEvents.record({ object: nodeReference(node), type, reason, message });
+  }
+}
+
+interface Silence {
+  readonly sinceMs: number;
+  /** Present if this speaker is to mark the pods. It says whether there were any. */
+  marking: Promise<boolean> | undefined;
+}
+
+interface Return extends Pick<Silence, "marking"> {
+  mayBeBooting: boolean;
+}
+
+interface NodeEndpoint {
+  readonly isReady: boolean;
+  readonly addresses: readonly IpAddress[];
+  readonly port: number;
+}
+
+function endpointOf(node: Node): NodeEndpoint {
+  return {
+    isReady: !isNotReady(node),
+    addresses: internalAddresses(node),
+    port: node.status?.daemonEndpoints?.kubeletEndpoint?.Port ?? kubeletPort,
+  };
+}

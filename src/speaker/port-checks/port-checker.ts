@@ -1,0 +1,243 @@
+/** The port check with the parts that carry it out: connections, traces, the timer, conditions, events and metrics. */
+import { randomInt } from "node:crypto";
+import type { KnownService } from "../../announce/announcing/index.ts";
+import { formatAddress } from "../../protocols/ip/index.ts";
+import type { InterfacePlan, NetworkInterface } from "../../protocols/layer2/index.ts";
+import {
+  atMostEvery,
+  holds,
+  type Logger,
+  monotonicMs,
+  NamedTimers,
+} from "../../platform/process/index.ts";
+import type { EventRecorder } from "../../platform/kube/index.ts";
+import type { PortMetrics } from "./metrics.ts";
+import {
+  type AnnouncedPort,
+  announcedPorts,
+  decodeTraceMessage,
+  diagnosePort,
+  type DueCheck,
+  encodeTraceMessage,
+  PortCheck,
+  type PortNews,
+  type PortResult,
+  type PortTrace,
+  reachedCondition,
+  severityOrder,
+  statusOfPort,
+  type TraceMessage,
+} from "../../announce/port-checks/index.ts";
+import type { SpeakerObserver } from "../core/speaker-observer.ts";
+import { WireEvents } from "../lan/wire-events.ts";
+import type { WireChecker } from "../wire-checks/wire-checker.ts";
+import { PortConnections } from "./port-connections.ts";
+import { PortTracer } from "./port-tracer.ts";
+import type { PortCheckStatus, PortsStatus } from "../../model/speaker-api/index.ts";
+
+export interface PortCheckerOptions {
+  readonly nodeName: string;
+  readonly logger: Logger;
+  readonly metrics: PortMetrics;
+  readonly ownEvents: Pick<EventRecorder, "record">;
+  /** The speaker that checks the addresses of a Service checks its ports too. */
+  readonly wire: Pick<WireChecker, "checkedHere" | "resultOf" | "macOn" | "isOwn" | "setReached">;
+  readonly serviceOf: (service: string) => KnownService | undefined;
+  /** Whether a ready endpoint has the port; undefined: not known. */
+  readonly hasEndpoint: (port: AnnouncedPort) => boolean | undefined;
+  /** Sends a message to another member of the ring. It may be lost. */
+  readonly send: (member: string, payload: Uint8Array) => void;
+}
+
+/** Limit of the ports on the page, and of those with a problem in metrics. */
+const maxShown = 1000;
+const warnEveryMs = 600_000;
+
+export class PortChecker implements SpeakerObserver {
+  readonly #options: PortCheckerOptions;
+  readonly #check = new PortCheck(holds);
+  readonly #connections = new PortConnections();
+  readonly #tracer = new PortTracer(
+    (index) => this.#interfaces.find((one) => one.index === index)?.name ?? `if${index}`,
+  );
+  /** The owners' reports, by the id of a traced check that is under way. */
+  readonly #traces = new Map<number, PortTrace | undefined>();
+  readonly #events = new WireEvents();
+  readonly #timers = new NamedTimers<"check">(() => this.#beginDue());
+  #interfaces: readonly NetworkInterface[] = [];
+  #isClosed = false;
+  readonly #warn = atMostEvery(warnEveryMs, (error: unknown) => {
+    const msg = "a port cannot be checked or traced on this node; announcing goes on";
+    if (!this.#isClosed) this.#options.logger.warn({ op: "checkPort", error, msg });
+  });
+
+  constructor(options: PortCheckerOptions) {
+    this.#options = options;
+  }
+
+  setInterfaces({ all }: InterfacePlan): void {
+    this.#interfaces = all;
+  }
+
+  /** Another speaker may check some Services now. Those that this one gains come with results of the wire check. */
+  setSpeakers(): void {
+    for (const service of this.#check.services()) {
+      if (this.#options.wire.checkedHere(service) === undefined) this.serviceChanged(service);
+    }
+  }
+
+  ownerChanged({ service }: { readonly service: string }): void {
+    this.serviceChanged(service);
+  }
+
+  /** Also to be called when the wire check has a new result for an address of the Service. */
+  serviceChanged(service: string): void {
+    const { wire, serviceOf } = this.#options;
+    const [owned, known] = [wire.checkedHere(service), serviceOf(service)];
+    const surroundings = { interfaces: this.#interfaces, wire };
+    const ports = owned && known ? announcedPorts(owned, known.view, surroundings) : [];
+    if (!this.#check.setPorts(service, ports, monotonicMs())) return;
+    this.#writeCondition(service);
+    this.#setTimer();
+  }
+
+  /** Takes a user message of the ring. */
+  onMessage(payload: Uint8Array): void {
+    const message = decodeTraceMessage(payload);
+    if (message?.kind === "request") this.#trace(message).catch(this.#warn);
+    if (message?.kind === "report" && this.#traces.has(message.id))
+      this.#traces.set(message.id, message.trace);
+  }
+
+  /** The data for the page `/status`. Ports with a problem come first. */
+  show(): PortsStatus {
+    const counts: Record<string, number> = {};
+    const checks: PortCheckStatus[] = [];
+    for (const service of this.#check.services()) {
+      for (const { port, result } of this.#check.portsOf(service)) {
+        if (result === undefined) continue;
+        const { reason, text: message } = result;
+        counts[reason] = (counts[reason] ?? 0) + 1;
+        checks.push({
+          service,
+          port: port.title,
+          owner: port.owner,
+          reached: statusOfPort(result),
+          reason,
+          message,
+        });
+      }
+    }
+    return {
+      counts,
+      checks: checks.sort((a, b) => severityOrder(a) - severityOrder(b)).slice(0, maxShown),
+      undecided: this.#check
+        .undecided()
+        .slice(0, maxShown)
+        .map(({ port, failures }) => ({ service: port.service, failure: failures?.reason })),
+    };
+  }
+
+  showMetrics(): void {
+    const { results, unreached } = this.#options.metrics;
+    const { counts, checks } = this.show();
+    results.reset();
+    for (const [reason, count] of Object.entries(counts)) results.set(count, { reason });
+    unreached.reset();
+    for (const { service, port, reached, reason } of checks) {
+      if (reached === "False") unreached.set(1, { service, port, reason });
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timers.cancelAll();
+    this.#connections.close();
+    this.#tracer.close();
+  }
+
+  #setTimer(): void {
+    const ms = this.#check.nextMs - monotonicMs();
+    if (Number.isFinite(ms) && !this.#isClosed)
+      this.#timers.set("check", Math.max(0, Math.ceil(ms)) + 1);
+  }
+
+  #beginDue(): void {
+    for (const due of this.#check.takeDue(monotonicMs())) void this.#run(due);
+    this.#setTimer();
+  }
+
+  async #run(due: DueCheck): Promise<void> {
+    const { port } = due.checked;
+    const found = await this.#connect(due).catch((error: unknown): undefined => {
+      this.#warn(error);
+    });
+    // A failure may come from a path that is out of date, such as an address that this node no longer has.
+    if (found?.reason !== "PodAnswers") this.serviceChanged(port.service);
+    const news = this.#check.finish(due.checked, found, monotonicMs());
+    if (found !== undefined && news !== "none") this.#report(port, found, news);
+    this.#setTimer();
+  }
+
+  async #connect({ checked: { port }, path, isTraced }: DueCheck): Promise<PortResult> {
+    const { nodeName: from, send, metrics, hasEndpoint } = this.#options;
+    const id = randomInt(2 ** 30) * 4;
+    if (isTraced) {
+      this.#traces.set(id, undefined);
+      send(
+        port.owner,
+        encodeTraceMessage({ kind: "request", id, from, ip: formatAddress(port.ip) }),
+      );
+    }
+    try {
+      const outcome = await this.#connections.connect(id, port, path);
+      metrics.connections.inc(1, { outcome });
+      const trace = this.#traces.get(id);
+      return diagnosePort(port, {
+        outcome,
+        source: path.source,
+        trace,
+        hasEndpoint: hasEndpoint(port),
+      });
+    } finally {
+      this.#traces.delete(id);
+    }
+  }
+
+  async #trace({ id, from, ip }: Extract<TraceMessage, { kind: "request" }>): Promise<void> {
+    const { wire, send } = this.#options;
+    const trace = wire.isOwn(ip) ? await this.#tracer.trace(id, ip) : undefined;
+    if (trace !== undefined && !this.#isClosed)
+      send(from, encodeTraceMessage({ kind: "report", id, trace }));
+  }
+
+  #report({ service, title }: AnnouncedPort, result: PortResult, news: PortNews): void {
+    const { nodeName, logger, ownEvents, serviceOf } = this.#options;
+    this.#writeCondition(service);
+    const status = statusOfPort(result);
+    const object = serviceOf(service)?.reference;
+    if (object === undefined || (status === "True" && news !== "recovered")) return;
+    const fields = {
+      event: "portCheck",
+      service,
+      port: title,
+      reason: result.reason,
+      msg: result.text,
+    };
+    logger[status === "False" ? "warn" : "info"](fields);
+    const message = `${title}: ${result.text} (checked from node "${nodeName}")`;
+    const event = { reason: eventReasons[status], message };
+    for (const note of this.#events.notes(event, [object], monotonicMs())) ownEvents.record(note);
+  }
+
+  #writeCondition(service: string): void {
+    const condition = reachedCondition(this.#check.portsOf(service));
+    if (condition !== undefined) this.#options.wire.setReached(service, condition);
+  }
+}
+
+const eventReasons = {
+  True: "PortReached",
+  False: "PortNotReached",
+  Unknown: "PortRestricted",
+} as const;

@@ -1,0 +1,461 @@
+/**
+ * The wire check and the conflict watch with the parts that carry out their commands: sockets, timers, events,
+ * conditions.
+ */
+
+import type { Config } from "../../model/config/index.ts";
+import {
+  formatAddress,
+  type IpAddress,
+  type MacAddress,
+  parseAddress,
+  type Prefix,
+} from "../../protocols/ip/index.ts";
+import type { Node, ObjectReference } from "../../model/kube/index.ts";
+import { isNotReady } from "../../announce/election/index.ts";
+import {
+  type AnsweringAbility,
+  type AskingInterface,
+  canAnswerNow,
+  canAsk,
+  type InterfacePlan,
+  type Sighting,
+} from "../../protocols/layer2/index.ts";
+import type { EventRecorder } from "../../platform/kube/index.ts";
+import { type Logger, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
+import type { WireMetrics } from "./metrics.ts";
+import {
+  type ConflictChange,
+  type CheckResult,
+  isFailure,
+  announcedBy,
+  periodMs,
+  type OwnedService,
+  WireCheck,
+  type WireCommand,
+  type WireCondition,
+  type WireEvent,
+} from "../../announce/wire-checks/index.ts";
+import { type ConditionWriter, noConflict } from "./condition-writer.ts";
+import type { GossipReach } from "./conflict-cause.ts";
+import { ConflictWatch } from "./conflict-watch.ts";
+import { KnownMacs } from "../lan/known-macs.ts";
+import { NodeAddresses } from "./node-addresses.ts";
+import { SetupConflicts } from "./setup-conflicts.ts";
+import type { ProtocolCommand } from "../../announce/announcing/index.ts";
+import { watchedRanges } from "../lan/watched-ranges.ts";
+import type { ProxyResponder } from "../layer2/proxy-responder.ts";
+import { portChecksOff, WireConditions } from "./wire-conditions.ts";
+import { WireReports } from "./wire-reports.ts";
+import { WireSockets, type WireSocketsOptions } from "../lan/wire-sockets.ts";
+import type {
+  AddressCheckStatus,
+  HeardMac,
+  OwnerCheck,
+  WireResults,
+} from "../../model/speaker-api/index.ts";
+
+export interface WireCheckerOptions {
+  readonly nodeName: string;
+  readonly logger: Logger;
+  readonly metrics: WireMetrics;
+  readonly ownEvents: Pick<EventRecorder, "record">;
+  /** With a ring, gossip shows which speakers can ask. Without it, every ready node counts as having one. */
+  readonly hasRing: boolean;
+  /** Default: all speakers that are alive count as reachable. */
+  readonly reach?: () => GossipReach;
+  /** Absent without status objects (v0.9.5). */
+  readonly conditions: Pick<ConditionWriter, "set" | "forget" | "readEarlier" | "stop"> | undefined;
+  /** Tells the port check that there is a new result for an address of the Service. Absent: port checks are off. */
+  readonly onResult?: (service: string) => void;
+  /** What this speaker answers for an absent one. It does not receive its own frames. */
+  readonly proxyAnswers?: ProxyResponder["answersFor"];
+  /** Default: a packet socket of the kernel. */
+  readonly openSocket?: WireSocketsOptions["openSocket"];
+}
+
+type Unstamped<E> = E extends WireEvent ? Omit<E, "nowMs"> : never;
+type OwnerChanged = Extract<ProtocolCommand, { kind: "owner-changed" }>;
+
+/** Limit of the addresses on the page, and of those with a problem in metrics. Addresses with a problem come first. */
+const maxShown = 1000;
+
+export class WireChecker {
+  readonly #options: WireCheckerOptions;
+  readonly #check: WireCheck;
+  readonly #nodes = new NodeAddresses();
+  readonly #conflicts: ConflictWatch;
+  readonly #setup: SetupConflicts;
+  readonly #conditions: WireConditions;
+  readonly #sockets: WireSockets;
+  readonly #reports: WireReports;
+  readonly #objects = new Map<string, ObjectReference>();
+  readonly #readyNodes = new Set<string>();
+  /** Services that had an owner when this speaker started, by the condition that was not written for them yet. */
+  readonly #initial = { Seen: new Set<string>(), Reached: new Set<string>() };
+  #hasPassed = false;
+  readonly #timers = new NamedTimers<"check">(() => this.#step({ kind: "timer" }));
+  readonly #macs = new KnownMacs();
+
+  constructor(options: WireCheckerOptions) {
+    const { nodeName, logger, metrics, openSocket } = options;
+    this.#options = options;
+    this.#check = new WireCheck(nodeName);
+    this.#reports = new WireReports({
+      ...options,
+      ownersOf: (ip) => this.#ownersOf(ip),
+      objectsOf: (ip) =>
+        this.#check.assignments
+          .servicesWith(ip)
+          .flatMap(({ service }) => this.#objects.get(service) ?? []),
+    });
+    this.#setup = new SetupConflicts(nodeName, this.#nodes);
+    this.#conflicts = this.#watchConflicts();
+    this.#conditions = new WireConditions({
+      self: nodeName,
+      check: this.#check,
+      setup: this.#setup,
+      conflicts: this.#conflicts,
+    });
+    this.#sockets = new WireSockets({
+      logger,
+      onSighting: (sighting, on) => this.#takeSighting(sighting, on),
+      onFlood: (_, frames) => metrics.dropped.inc(frames, { reason: "too-many" }),
+      ...(openSocket !== undefined && { openSocket }),
+    });
+  }
+
+  setInterfaces(plan: InterfacePlan): void {
+    const { asking } = plan;
+    this.#macs.setInterfaces(plan);
+    this.#sockets.setInterfaces(asking);
+    const named = (family: 4 | 6) =>
+      asking.filter((on) => canAsk(on, family)).map(({ name }) => name);
+    this.#step({ kind: "interfaces", names: { 4: named(4), 6: named(6) } });
+    if (this.#setup.setInterfaces(plan)) this.#checkSetup(this.#check.assignments.ownedServices());
+  }
+
+  setConfig(config: Config): void {
+    this.#sockets.setRanges(watchedRanges(config));
+    this.#conflicts.setConfig(config);
+  }
+
+  /** Takes the metallb-ts speakers that are alive, and what the interfaces of each can answer. Default: unknown. */
+  setSpeakers(
+    names: ReadonlySet<string>,
+    abilities: ReadonlyMap<string, AnsweringAbility> = new Map(),
+  ): void {
+    const subnets = new Map([...abilities].map(([name, one]) => [name, subnetsThatAnswer(one)]));
+    this.#step({ kind: "speakers", names, subnets });
+    this.#conflicts.setSpeakers(names);
+  }
+
+  /**
+   * Takes the MAC addresses as in `KnownMacs`. They show that an answer comes from the node that publishes them, and
+   * from no other.
+   */
+  setMemberMacs(macs: ReadonlyMap<MacAddress, string>): void {
+    this.#macs.setMembers(macs);
+    this.#step({ kind: "macs", macs });
+  }
+
+  setNode(name: string, node: Node | undefined): void {
+    const addresses = (node?.status?.addresses ?? [])
+      .filter(({ type }) => type === "InternalIP")
+      .flatMap(({ address }) => parseAddress(address) ?? []);
+    this.#step({ kind: "node", name, addresses });
+    for (const ip of this.#nodes.set(name, node)) {
+      this.#checkSetup(this.#check.assignments.servicesWith(formatAddress(ip)));
+    }
+    if (this.#options.hasRing) return;
+    if (node === undefined || isNotReady(node)) this.#readyNodes.delete(name);
+    else this.#readyNodes.add(name);
+    this.setSpeakers(new Set([...this.#readyNodes, this.#options.nodeName]));
+  }
+
+  /** Takes a Service that has another owner, other addresses, or no owner any more. */
+  ownerChanged(change: OwnerChanged): void {
+    const { service, owned } = change;
+    const before = this.#check.assignments.ownedService(service);
+    const hadConflict = before !== undefined && this.#conditions.conflictOf(before) !== undefined;
+    this.#takeOwner(change);
+    const isSame = isAboutSame(before, owned);
+    if (!isSame) this.#options.conditions?.forget(service);
+    for (const ip of ipsOf(before, owned)) this.#followOwner(ip);
+    if (before?.standing !== owned?.standing) this.#reportSeen(owned);
+    if (owned === undefined) this.#setup.forget(service);
+    else this.#checkSetup([owned]);
+    // The owner's status object remains, with the conflicts of the addresses that the Service had before.
+    if (hadConflict && !isSame) this.#reportConflictsOf(owned);
+  }
+
+  #takeOwner({ service, owned, object }: OwnerChanged): void {
+    if (owned === undefined || object === undefined) {
+      this.#objects.delete(service);
+      this.#step({ kind: "no-owner", service });
+    } else {
+      this.#objects.set(service, object);
+      this.#step({ kind: "owner-changed", owned });
+    }
+    for (const initial of Object.values(this.#initial)) {
+      if (owned === undefined || this.#hasPassed) initial.delete(service);
+      else initial.add(service);
+    }
+  }
+
+  /**
+   * To be called when all that this node announces is known. Conditions from an earlier run are then compared with it.
+   * Repeated calls have no effect.
+   */
+  passedAll(): void {
+    if (this.#hasPassed) return;
+    this.#hasPassed = true;
+    this.#options.conditions?.readEarlier(this.#options.nodeName);
+  }
+
+  /** Returns the conditions for the first status of a Service, as `WireConditions.first`. */
+  firstConditions(service: string): readonly WireCondition[] {
+    return this.#conditions.first(service);
+  }
+
+  /** The Service with its owner, if this speaker checks it. */
+  checkedHere(service: string): OwnedService | undefined {
+    const { assignments } = this.#check;
+    const isHere = assignments.askerOf(service) === this.#options.nodeName;
+    return isHere ? assignments.ownedService(service) : undefined;
+  }
+
+  resultOf(ip: string): CheckResult | undefined {
+    return this.#check.resultOf(ip);
+  }
+
+  macOn(node: string, on: string): MacAddress | undefined {
+    return this.#macs.macOn(node, on);
+  }
+
+  /** Writes the result of port checks beside the other conditions of the Service. */
+  setReached(service: string, condition: WireCondition): void {
+    const owned = this.checkedHere(service);
+    const priority = this.#initial.Reached.delete(service) ? "initial" : "change";
+    if (owned !== undefined)
+      this.#options.conditions?.set(service, owned.owner, condition, priority);
+  }
+
+  /** The data for `/wire` and `/status`. */
+  show(): WireResults {
+    const { nodeName: node } = this.#options;
+    const { assignments } = this.#check;
+    const owned = [...assignments.ownedBy(node)].filter(([ip]) => !assignments.isCheckedHere(ip));
+    const checks = [...this.#check.show()].sort(
+      (a, b) => Number(isFailure(b)) - Number(isFailure(a)),
+    );
+    const servicesWith = (ip: string): string[] =>
+      assignments.servicesWith(ip).map(({ service }) => service);
+    const setupConflicts = [...assignments.ownedServices()].flatMap((one) =>
+      this.#setup.of(one).map(({ reason, message }) => ({ service: one.service, reason, message })),
+    );
+    return {
+      node,
+      seen: this.#check.counts(),
+      checks: checks.slice(0, maxShown).map((one): AddressCheckStatus => {
+        const { ip, owners, seen, why } = one;
+        const [answers, otherAnswers] = [heard(one.answers), heard(one.otherAnswers)];
+        const services = isFailure(one) ? servicesWith(ip) : undefined;
+        return { ip, owners, seen, why, answers, otherAnswers, strangers: otherAnswers, services };
+      }),
+      askedByOthers: owned.slice(0, maxShown).map(([ip, asker]) => ({ ip, asker })),
+      conflicts: this.#conflicts.show().map(({ ip, mac, on, kind, cause }) => {
+        return { ip, mac, on, kind, cause, services: servicesWith(ip) };
+      }),
+      setupConflicts: setupConflicts.slice(0, maxShown),
+    };
+  }
+
+  /** Leaves out Services whose owner was not checked yet. */
+  ownerChecks(): readonly OwnerCheck[] {
+    return [...this.#check.assignments.ownedServices()].flatMap((owned) => {
+      const seen = this.#conditions.seenOf(owned);
+      if (seen === undefined) return [];
+      const { service, owner } = owned;
+      return { service, owner, ...(seen.status === "False" && { problem: seen.message }) };
+    });
+  }
+
+  showMetrics(): void {
+    const { seen, failing, conflicts } = this.#options.metrics;
+    for (const [word, count] of Object.entries(this.#check.counts()))
+      seen.set(count, { seen: word });
+    failing.reset();
+    let room = maxShown;
+    for (const [ip, word] of this.#check.failures()) {
+      if (room-- === 0) break;
+      failing.set(1, { ip, seen: word });
+    }
+    conflicts.reset();
+    const known = this.#conflicts.conflicts;
+    for (const { ip } of known.reported()) {
+      conflicts.set([...known.reportedFor(ip)].length, { ip });
+    }
+  }
+
+  close(): void {
+    this.#timers.cancelAll();
+    this.#conflicts.close();
+    this.#sockets.close();
+    this.#options.conditions?.stop();
+  }
+
+  #step(event: Unstamped<WireEvent>): void {
+    const stamped = { ...event, nowMs: monotonicMs() } as WireEvent;
+    for (const command of this.#check.step(stamped)) this.#run(command);
+  }
+
+  #ask(ip: IpAddress): void {
+    const count = this.#sockets.ask(ip);
+    this.#options.metrics.requests.inc(count, { protocol: ip.family === 4 ? "arp" : "ndp" });
+    for (const { on, mac } of this.#options.proxyAnswers?.(ip) ?? []) {
+      queueMicrotask(() => this.#step({ kind: "answer", ip, on, mac }));
+    }
+  }
+
+  #run(command: WireCommand): void {
+    switch (command.kind) {
+      case "ask":
+        this.#ask(command.ip);
+        return;
+      case "set-timer":
+        this.#timers.set("check", command.ms);
+        return;
+      case "found":
+        this.#found(command.ip, command.result, command.before);
+        return;
+      default: {
+        const { ip, answer, isInstead, isNewProblem } = command;
+        const kind = isInstead ? "instead" : "answers";
+        this.#conflicts.addUse({ ip, ...answer, kind, confirmed: isNewProblem ? "anew" : "twice" });
+      }
+    }
+  }
+
+  #takeSighting({ ip, mac, kind }: Sighting, { name: on }: AskingInterface): void {
+    // Own frames may come back on any interface.
+    if (this.#macs.isOwn(mac)) {
+      if (this.#setup.ownFrameReceived(mac, on))
+        this.#checkSetup(this.#check.assignments.ownedServices());
+      return;
+    }
+    if (kind === "answers" || kind === "claims") this.#step({ kind: "answer", ip, on, mac });
+    if (kind === "answers") {
+      this.#conflicts.addAnswer(ip, mac);
+      this.#macs.heard(mac, on);
+    }
+    const text = formatAddress(ip);
+    if (!this.isOwn(text)) return;
+    this.#options.metrics.claims.inc(1, { kind });
+    this.#conflicts.addUse({ ip: text, mac, on, kind, confirmed: "no" });
+  }
+
+  #watchConflicts(): ConflictWatch {
+    const { metrics, reach } = this.#options;
+    const { assignments } = this.#check;
+    return new ConflictWatch({
+      metrics,
+      reach,
+      nodes: this.#nodes,
+      ask: (ip) => this.#ask(ip),
+      nodeWith: (mac) => this.#macs.nodeWith(mac) ?? this.#check.nodeWith(mac),
+      isMember: (mac) => this.#macs.memberWith(mac) !== undefined,
+      isUsed: (ip) => assignments.servicesWith(ip).length > 0,
+      periodMs: () => periodMs(assignments.addressCount),
+      onChange: (change) => this.#reportConflict(change),
+    });
+  }
+
+  #reportConflict({ kind, conflict }: ConflictChange): void {
+    const users = this.#check.assignments.servicesWith(conflict.ip);
+    if (kind === "over") this.#reports.conflictOver(conflict);
+    else {
+      const cause = this.#conflicts.causeOf(conflict);
+      this.#reports.conflict(conflict, this.#conflicts.nodeWith(conflict.mac), cause.fix);
+      // The cause is known only now, and belongs into the condition too.
+      if (cause.isFound) users.forEach((owned) => this.#reportSeen(owned));
+    }
+    for (const owned of users) this.#reportConflictsOf(owned);
+  }
+
+  #found(ip: string, result: CheckResult, before: CheckResult | undefined): void {
+    this.#reports.found(ip, result, before);
+    for (const owned of this.#check.assignments.servicesWith(ip)) {
+      this.#reportSeen(owned);
+      this.#options.onResult?.(owned.service);
+    }
+  }
+
+  #checkSetup(ownedServices: Iterable<OwnedService>): void {
+    for (const owned of ownedServices) {
+      const { service } = owned;
+      const object = this.#objects.get(service);
+      const found = this.#setup.changeOf(owned);
+      if (found === undefined || object === undefined) continue;
+      for (const { message } of found) this.#reports.setupConflict(service, object, message);
+      this.#reportConflictsOf(owned);
+    }
+  }
+
+  #reportSeen(owned: OwnedService | undefined): void {
+    const seen = owned && this.#conditions.seenOf(owned);
+    if (owned === undefined || seen === undefined) return;
+    const { service, owner } = owned;
+    const priority = this.#initial.Seen.delete(service) ? "initial" : "change";
+    for (const one of [announcedBy(owned), seen]) {
+      this.#options.conditions?.set(service, owner, one, priority);
+    }
+    // An earlier run or another speaker may have left a result, which no check will ever correct.
+    if (this.#options.onResult === undefined) this.setReached(service, portChecksOff);
+  }
+
+  /**
+   * Only the owner writes this condition. The speaker that checks the address reports conflicts in the condition
+   * `Seen`.
+   */
+  #reportConflictsOf(owned: OwnedService | undefined): void {
+    const { conditions, nodeName } = this.#options;
+    if (owned?.owner !== nodeName) return;
+    conditions?.set(owned.service, nodeName, this.#conditions.conflictOf(owned) ?? noConflict);
+  }
+
+  #followOwner(ip: IpAddress): void {
+    const text = formatAddress(ip);
+    const isOwn = this.isOwn(text);
+    const { conflicts } = this.#conflicts;
+    if (isOwn) conflicts.owned(text, monotonicMs());
+    else conflicts.notOwned(text);
+    if (!isOwn && !this.#check.assignments.isCheckedHere(text)) conflicts.forget(text);
+  }
+
+  /** Whether this node owns the address. */
+  isOwn(ip: string): boolean {
+    return this.#ownersOf(ip).includes(this.#options.nodeName);
+  }
+
+  #ownersOf(ip: string): string[] {
+    return [...new Set(this.#check.assignments.servicesWith(ip).map(({ owner }) => owner))];
+  }
+}
+
+function subnetsThatAnswer({ interfaces }: AnsweringAbility): Prefix[] {
+  return [...interfaces.values()].flatMap((one) => (canAnswerNow(one) ? one.subnets : []));
+}
+
+function isAboutSame(a: OwnedService | undefined, b: OwnedService | undefined): boolean {
+  const text = (one: OwnedService): string => [one.owner, ...one.ips.map(formatAddress)].join();
+  return a !== undefined && b !== undefined && text(a) === text(b);
+}
+
+function ipsOf(...ownedServices: readonly (OwnedService | undefined)[]): IpAddress[] {
+  return ownedServices.flatMap((owned) => [...(owned?.ips ?? [])]);
+}
+
+function heard(answers: readonly HeardMac[]): HeardMac[] {
+  return answers.map(({ mac, on }) => ({ mac, on }));
+}
