@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { parse, parseAllDocuments } from "yaml";
 import { jsonPatch } from "../sandbox/apiserver/json-patch.ts";
-import { findBadSpeakerFlag, parseSpeakerFlags } from "../src/speaker/core/flags.ts";
+import { speakerCommand } from "../src/speaker/main.ts";
 
 const folder = join(import.meta.dirname, "../manifests");
 
@@ -29,9 +29,9 @@ describe("the patch for answering in the kernel", () => {
       const [container] = after.spec.template.spec.containers;
       const { drop, add } = container.securityContext.capabilities;
       assert.deepEqual([drop, add], [["ALL"], ["BPF", "NET_ADMIN", "NET_RAW"]]);
-      const flags = parseSpeakerFlags([...container.args, "--node-name=n1"], {});
+      const flags = speakerCommand.parse([...container.args, "--node-name=n1"], {});
       assert.ok(flags.ok && flags.given.has("layer2-responder"));
-      assert.equal(findBadSpeakerFlag(flags.values, "native"), undefined);
+      assert.equal(speakerCommand.check(flags.values, "native"), undefined);
       const [plain] = before.spec.template.spec.containers;
       container.securityContext.capabilities.add = plain.securityContext.capabilities.add;
       container.args.pop();

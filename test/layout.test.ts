@@ -21,6 +21,12 @@ const first = (path: string, parts: number): string => path.split("/").slice(0, 
 const folderOf = (path: string): string => first(path, 2);
 const moduleOf = (path: string): string => first(path, folders[folderOf(path)]?.hasModules ? 3 : 2);
 
+/** Imports from one folder of the speaker into another. */
+const inSpeaker = imports.filter(
+  ({ from, to }) =>
+    [from, to].every((path) => folderOf(path) === "src/speaker") && first(from, 3) !== first(to, 3),
+);
+
 function circles(edges: readonly { from: string; to: string }[]): string[] {
   const next = Map.groupBy(edges, ({ from }) => from);
   const done = new Set<string>();
@@ -79,6 +85,30 @@ describe("layout", () => {
   it("has no modules that import each other in a circle", () => {
     const edges = imports.map(({ from, to }) => ({ from: moduleOf(from), to: moduleOf(to) }));
     assert.deepEqual(circles(edges.filter(({ from, to }) => from !== to)), []);
+  });
+
+  it("has no folders of the speaker that import each other in a circle", () => {
+    assert.ok(inSpeaker.length > 50, `only ${inSpeaker.length} imports were seen`);
+    const edges = inSpeaker.map(({ from, to }) => ({ from: first(from, 3), to: first(to, 3) }));
+    assert.deepEqual(circles(edges), []);
+  });
+
+  it("reaches a feature of the speaker only by its index, which exports one function", () => {
+    const features = imports
+      .filter(
+        ({ from, to }) =>
+          from === "src/speaker/main.ts" && /^src\/speaker\/.*\/index\.ts$/.test(to),
+      )
+      .map(({ to }) => dirname(to));
+    assert.ok(features.length >= 9, features.join(" "));
+    const past = inSpeaker.filter(
+      ({ to }) => features.includes(first(to, 3)) && to !== `${first(to, 3)}/index.ts`,
+    );
+    assert.deepEqual(past, []);
+    for (const feature of features) {
+      const values = read(`${feature}/index.ts`).match(/^export (?!type |interface )\S+/gm);
+      assert.deepEqual(values, ["export function"], feature);
+    }
   });
 
   it("lets the linter refuse effects in exactly the pure folders", () => {

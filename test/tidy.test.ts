@@ -66,13 +66,15 @@ describe("tidy", () => {
     const all = tracked.filter((path) => /^(src|sandbox|test|tools|bench)\/.*\.ts$/.test(path));
     const users = new Map<string, Set<string>>();
     for (const path of all) {
-      for (const [word] of read(path).matchAll(/[A-Za-z_$][\w$]*/g)) {
+      // What an index only passes on, it does not use.
+      const text = read(path).replace(/^export (?:type )?\{[^}]*\} from .*/gm, "");
+      for (const [word] of text.matchAll(/[A-Za-z_$][\w$]*/g)) {
         users.set(word, (users.get(word) ?? new Set()).add(path));
       }
     }
-    // An index only passes on: it uses nothing. A test beside the file is a user.
+    // A test beside the file is a user.
     const isUsed = (name: string, home: string): boolean =>
-      [...(users.get(name) ?? [])].some((path) => path !== home && basename(path) !== "index.ts");
+      [...(users.get(name) ?? [])].some((path) => path !== home);
     const unused = code.flatMap((path) =>
       [...read(path).matchAll(/^export (?:async )?(?:function\*?|const|class) (\w+)/gm)]
         .map((match) => match[1] as string)

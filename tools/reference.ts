@@ -19,17 +19,9 @@ import { type FlagSpecs, modernFlags, modernOnly } from "../src/platform/process
 import { type MetricOptions, Metrics, type MetricTable } from "../src/platform/metrics/index.ts";
 import { frrMetrics } from "../src/speaker/frr-metrics/frr-series.ts";
 import { clientMetrics } from "../src/daemon/index.ts";
-import { wireMetrics } from "../src/speaker/wire-checks/metrics.ts";
-import { portMetrics } from "../src/speaker/port-checks/metrics.ts";
-import { ringMetrics } from "../src/speaker/ring/metrics.ts";
-import { bgpMetrics } from "../src/speaker/bgp/metrics.ts";
-import { probeMetrics } from "../src/speaker/probes/metrics.ts";
-import { reportMetrics } from "../src/speaker/reports/metrics.ts";
-import { failoverMetrics } from "../src/speaker/node-failover/metrics.ts";
 import { controllerMetrics } from "../src/controller/metrics.ts";
 import { speakerMetrics } from "../src/speaker/core/metrics.ts";
-import { layer2Metrics } from "../src/speaker/layer2/metrics.ts";
-import { modernSpeakerFlags, parseSpeakerFlags, speakerFlags } from "../src/speaker/core/flags.ts";
+import { speakerCommand, speakerFeatures } from "../src/speaker/main.ts";
 import {
   configurationConditions,
   configurationReasons,
@@ -100,14 +92,14 @@ function controllerTable(): string {
 }
 
 function speakerTable(): string {
-  const defaults = [[], ["--config=config"]].map((words) => parseSpeakerFlags(words, {}));
-  const flags = flagTable(speakerFlags, defaults, { ...modernFlags, ...modernSpeakerFlags });
+  const defaults = [[], ["--config=config"]].map((words) => speakerCommand.parse(words, {}));
+  const flags = flagTable(speakerCommand.flags, defaults, speakerCommand.modernFlags);
   const note =
     "The flags about frr-k8s count with `METALLB_BGP_TYPE=frr-k8s` ([BGP](concepts/frr.md#with-frr-k8s)), `--bgp-debounce-timeout` with `frr` too.";
   return `${note}\n\n${flags}`;
 }
 
-type Parsed = ReturnType<typeof parseControllerFlags> | ReturnType<typeof parseSpeakerFlags>;
+type Parsed = ReturnType<typeof parseControllerFlags> | ReturnType<typeof speakerCommand.parse>;
 
 /** `defaults`: without --config, and with it. */
 function flagTable(flags: FlagSpecs, defaults: readonly Parsed[], modern: FlagSpecs): string {
@@ -200,17 +192,11 @@ ${markTable(programAnnotations)}`;
 const metricsByProgram: Readonly<Record<string, MetricTable>> = {
   "both programs": clientMetrics,
   controller: controllerMetrics,
-  speaker: {
+  speaker: Object.assign(
+    {},
     speakerMetrics,
-    layer2Metrics,
-    reportMetrics,
-    bgpMetrics,
-    portMetrics,
-    wireMetrics,
-    probeMetrics,
-    ringMetrics,
-    failoverMetrics,
-  },
+    ...speakerFeatures.map(({ metrics }, index) => ({ [`feature${index}`]: metrics ?? {} })),
+  ),
 };
 
 const ofProcess = new Metrics().describe();

@@ -26,4 +26,4 @@ export { findServed } from "./discovery.ts";
 export { OptionalInformer } from "./optional-informer.ts";
 export { readOwnPod } from "./own-pod.ts";
 export { retryWhileUnready } from "./retry-while-unready.ts";
-export { serveSecureMetrics } from "./secure-metrics.ts";
+export { type PostEndpoints, serveSecureMetrics } from "./secure-metrics.ts";

@@ -17,7 +17,7 @@ import {
 } from "../platform/http/index.ts";
 import type { KubeClient } from "../platform/kube/index.ts";
 import { Metrics } from "../platform/metrics/index.ts";
-import { serveSecureMetrics } from "./secure-metrics.ts";
+import { type PostEndpoints, serveSecureMetrics } from "./secure-metrics.ts";
 
 export interface PagesOptions {
   readonly processInterface: ProcessInterface;
@@ -34,10 +34,8 @@ export interface PagesOptions {
   readonly healthHost?: string;
   /** Further pages by path. The health server has them, and as v0.9.5 the metrics server. */
   readonly morePages?: JsonPages;
-  /**
-   * Returns the answer to the body of a POST to `/probe`, on the HTTPS server of the metrics. Absent: there is no such page.
-   */
-  readonly probePage?: ((text: string) => Promise<string>) | undefined;
+  /** On the HTTPS server of the metrics. */
+  readonly postEndpoints?: PostEndpoints;
   /** Decides about `/readyz`. Absent: always ready, and as v0.9.5 there are no health pages. */
   readonly whyUnready?: Unreadiness;
 }
@@ -105,7 +103,7 @@ function loopbackServer(options: PagesOptions): Promise<HttpServer>[] {
 }
 
 function pagesOf(options: PagesOptions): Promise<HttpServer>[] {
-  const { processInterface, flags, metrics, client, logger, probePage } = options;
+  const { processInterface, flags, metrics, client, logger, postEndpoints = {} } = options;
   const { port } = flags;
   const pages: Promise<HttpServer>[] = [];
   const profiler = flags["pprof-bind-address"];
@@ -116,7 +114,7 @@ function pagesOf(options: PagesOptions): Promise<HttpServer>[] {
   const tls = parseTlsFlags(flags);
   if (port !== 0 && tls.ok) {
     const certDir = flags["metrics-cert-dir"];
-    const secure = { metrics, client, logger, port, tls: tls.options, certDir, probePage };
+    const secure = { metrics, client, logger, port, tls: tls.options, certDir, postEndpoints };
     pages.push(serveSecureMetrics(secure));
   }
   return pages;

@@ -87,8 +87,8 @@ describe("secure metrics", { timeout: 120_000 }, () => {
     const tls = { minVersion: "TLSv1.3" } as const;
     const metrics = new Metrics();
     metrics.add(clientMetrics);
-    const probePage = async (text: string) => `you said ${text}`;
-    const rest = { logger: silentLogger, port: 0, tls, certDir, probePage };
+    const postEndpoints = { "/probe": async (text: string) => `you said ${text}` };
+    const rest = { logger: silentLogger, port: 0, tls, certDir, postEndpoints };
     return serveSecureMetrics({ metrics, client, ...rest });
   }
 

@@ -18,8 +18,10 @@ import {
 } from "../platform/http/index.ts";
 import type { KubeClient } from "../platform/kube/index.ts";
 import type { Metrics } from "../platform/metrics/index.ts";
-import { probePath } from "./probe-exchange.ts";
 import { ScrapeAccess, type ScrapePermission } from "./scrape-access.ts";
+
+/** By path: turns the body of a POST into JSON text. Anybody may send one, so the function must check who did. */
+export type PostEndpoints = Readonly<Record<string, (body: string) => Promise<string>>>;
 
 export interface SecureMetricsOptions {
   readonly metrics: {
@@ -38,18 +40,18 @@ export interface SecureMetricsOptions {
   /**
    * Returns the answer to the body of a POST to `/probe`, which has its own authentication (src/daemon/probe-exchange.ts).
    */
-  readonly probePage?: ((text: string) => Promise<string>) | undefined;
+  readonly postEndpoints?: PostEndpoints;
   /** Pages by path that need no authorisation. */
   readonly openPages?: Readonly<Record<string, () => Promise<HttpsAnswer>>>;
 }
 
 /** Enough for the 128 addresses of a probe request. */
-const maxProbeBytes = 16 * 1024;
+const maxBodyBytes = 16 * 1024;
 const failureLogIntervalMs = 60_000;
 
 /** Rejects with a readable message if the certificate cannot be read or the port is taken. */
 export async function serveSecureMetrics(options: SecureMetricsOptions): Promise<HttpServer> {
-  const { metrics, client, logger, host, port, tls, certDir, probePage } = options;
+  const { metrics, client, logger, host, port, tls, certDir, postEndpoints = {} } = options;
   const { path = "/metrics", openPages = {} } = options;
   const access = new ScrapeAccess(client, path);
   const logFailure = atMostEvery(failureLogIntervalMs, (error: unknown) => {
@@ -63,11 +65,11 @@ export async function serveSecureMetrics(options: SecureMetricsOptions): Promise
     tls,
     certificate: certDir === "" ? selfSigned : given(certDir),
     logger,
-    maxBodyBytes: probePage === undefined ? 0 : maxProbeBytes,
+    maxBodyBytes: Object.keys(postEndpoints).length === 0 ? 0 : maxBodyBytes,
     answer: async (request) => {
-      if (request.path === probePath && probePage !== undefined) {
+      if (Object.hasOwn(postEndpoints, request.path)) {
         if (request.method !== "POST") throw new RequestRefused(405, "405: only POST");
-        const text = await probePage(await request.text());
+        const text = await postEndpoints[request.path]!(await request.text());
         return { status: 200, contentType: "application/json", text };
       }
       const openPage = Object.hasOwn(openPages, request.path) ? openPages[request.path] : undefined;

@@ -9,7 +9,7 @@ import { parseAddress } from "../../src/protocols/ip/index.ts";
 import { planInterfaces } from "../../src/protocols/layer2/index.ts";
 import { createLogger, stopSignal } from "../../src/platform/process/index.ts";
 import { watchNetworkInterfaces } from "../../src/platform/linux/index.ts";
-import { Layer2Announcer } from "../../src/speaker/index.ts";
+import { Layer2Announcer } from "../../src/speaker/layer2/layer2-announcer.ts";
 import { countsByAddress } from "../../src/speaker/layer2/layer2-counts.ts";
 import { chooseResponder } from "../../src/speaker/layer2/layer2-responder.ts";
 

@@ -8,7 +8,7 @@ import { controllerFlags } from "../../src/controller/flags.ts";
 import { programAnnotations, userAnnotations } from "../../src/model/kube/annotations.ts";
 import { eventReasons } from "../../src/model/kube/event-reasons.ts";
 import type { FlagSpecs } from "../../src/platform/process/index.ts";
-import { speakerFlags } from "../../src/speaker/core/flags.ts";
+import { speakerCommand } from "../../src/speaker/main.ts";
 import {
   configurationConditions,
   configurationReasons,
@@ -21,7 +21,7 @@ const root = join(import.meta.dirname, "../..");
 const read = (path: string): string => readFileSync(join(root, path), "utf8");
 const programs: Readonly<Record<string, FlagSpecs>> = {
   controller: controllerFlags,
-  speaker: speakerFlags,
+  speaker: speakerCommand.flags,
 };
 
 /** Sorted, and each line once. */

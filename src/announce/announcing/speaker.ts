@@ -45,7 +45,7 @@ type Commands<Payload, Own> = (SpeakerCommand<Payload> | Own)[];
 /** `Payload` and `Own` are the unions of those of its protocols. */
 export class Speaker<Payload = unknown, Own extends { readonly kind: string } = never> {
   readonly #options: SpeakerOptions<Payload, Own>;
-  readonly #protocols: readonly Protocol<Payload, Own>[];
+  readonly #protocols: Protocol<Payload, Own>[];
   readonly #services = new Map<string, KnownService>();
   readonly #endpoints = new Map<string, readonly ServiceEndpoint[]>();
   readonly #announced = new AnnouncementTable<Payload>();
@@ -61,7 +61,17 @@ export class Speaker<Payload = unknown, Own extends { readonly kind: string } = 
   constructor(options: SpeakerOptions<Payload, Own>) {
     this.#options = options;
     this.#areMembersKnown = !options.awaitsMembers;
-    this.#protocols = options.protocols;
+    this.#protocols = [...options.protocols];
+  }
+
+  /** As the option `protocols`, before the first event. */
+  addProtocol(protocol: Protocol<Payload, Own>): void {
+    this.#protocols.push(protocol);
+  }
+
+  /** As the option `awaitsMembers`, before the first event. */
+  awaitMembers(): void {
+    this.#areMembersKnown = false;
   }
 
   /** This node's announcements: by key of the Service, then by protocol. */

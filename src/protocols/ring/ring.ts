@@ -108,7 +108,9 @@ export class Ring {
   readonly gossip: Gossip;
   readonly #detector: Detector | undefined;
   readonly #claimGossip: ClaimGossip;
-  readonly #deadNodes: DeadNodes | undefined;
+  #deadNodes: DeadNodes | undefined;
+  /** Does what the option `findsDeadNodes` does. To be called before the first event. */
+  readonly findDeadNodes: () => void;
   readonly #presence: Presence | undefined;
   /** The members that the detector has pinged in this step. Their nodes are asked too. */
   readonly #pinged = new Set<string>();
@@ -138,7 +140,7 @@ export class Ring {
     const tools = {
       name: options.name,
       firstSeq: options.firstSeq,
-      checksNodes: options.findsDeadNodes === true,
+      checksNodes: false,
       members: () => gossip.members,
       user: gossip.sendUser.bind(gossip),
       ping: gossip.ping.bind(gossip),
@@ -150,7 +152,11 @@ export class Ring {
       ...(options.absence && this.#presence && this.#nodeTools(this.#presence, options.absence)),
     };
     this.#detector = heartbeatMs > 0 ? new Detector(tools, heartbeatMs) : undefined;
-    this.#deadNodes = options.findsDeadNodes === true ? new DeadNodes(tools) : undefined;
+    this.findDeadNodes = () => {
+      tools.checksNodes = true;
+      this.#deadNodes = new DeadNodes(tools);
+    };
+    if (options.findsDeadNodes === true) this.findDeadNodes();
   }
 
   #openPresence({ name, timings, heartbeatMs }: RingOptions, times: AbsenceTimes): Presence {

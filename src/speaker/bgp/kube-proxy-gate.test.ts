@@ -40,7 +40,7 @@ async function open(context: TestContext, maxMs = 600_000) {
 describe("BGP-89: the first route to a Service with the policy Local", () => {
   it("waits for kube-proxy, and is sent in its last form unless it was withdrawn", async (context) => {
     const { proxy, gate, sent } = await open(context);
-    gate.passedAll?.();
+    gate.on?.({ kind: "passed-all" });
     for (const service of ["gone", "local", "cluster"]) gate.announce(service, from("a"));
     gate.announce("local", from("b"));
     gate.withdraw("gone");
@@ -52,7 +52,7 @@ describe("BGP-89: the first route to a Service with the policy Local", () => {
 
   it("is sent in the end without kube-proxy", async (context) => {
     const { gate, sent } = await open(context, 100);
-    gate.passedAll?.();
+    gate.on?.({ kind: "passed-all" });
     gate.announce("local", from("a"));
     await eventually(() => assert.deepEqual(sent, ["local a"]));
   });
@@ -60,7 +60,7 @@ describe("BGP-89: the first route to a Service with the policy Local", () => {
   it("does not wait at the start of the speaker, and neither do its changes", async (context) => {
     const { gate, sent } = await open(context);
     gate.announce("local", from("a"));
-    gate.passedAll?.();
+    gate.on?.({ kind: "passed-all" });
     gate.announce("local", from("b"));
     assert.deepEqual(sent, ["local a", "local b"]);
   });

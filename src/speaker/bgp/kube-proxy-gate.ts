@@ -68,14 +68,10 @@ export function behindKubeProxy(
     },
     handOver: (service) => (waiting.delete(service) ? 0 : edge.handOver?.(service)),
     leave: async (...how) => edge.leave?.(...how),
-    setInterfaces: (plan) => edge.setInterfaces?.(plan),
-    setNode: (name, node) => {
-      if (name === nodeName) host = hostOf(node);
-      edge.setNode?.(name, node);
-    },
-    passedAll: () => {
-      hasPassed = true;
-      edge.passedAll?.();
+    on: (change) => {
+      if (change.kind === "node" && change.name === nodeName) host = hostOf(change.node);
+      if (change.kind === "passed-all") hasPassed = true;
+      edge.on?.(change);
     },
     close: () => {
       waiting.clear();

@@ -2,7 +2,7 @@
 import type { RouteTable } from "../../protocols/bgp/index.ts";
 import { type BgpPath, lastResort } from "../../announce/routes/index.ts";
 import { formatPrefix } from "../../protocols/ip/index.ts";
-import { PeerRoutes } from "./native/peer-routes.ts";
+import { PeerRoutes } from "./peer-routes.ts";
 
 /** By the name of the BGPPeer. */
 type PathsByPeer = ReadonlyMap<string, readonly BgpPath[]>;

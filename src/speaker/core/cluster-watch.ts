@@ -29,12 +29,17 @@ const sliceResource: ResourceRef = {
   plural: "endpointslices",
 };
 
+export type ClusterEvent = Extract<
+  SpeakerEvent,
+  { kind: "service" | "endpoints" | "node" | "synced" }
+>;
+
 export interface ClusterWatchOptions {
   readonly client: KubeClient;
   readonly logger: Logger;
   /** Receives node labels, since configurations select nodes too. */
   readonly config: Pick<ConfigWatch, "setNode" | "nodesListed">;
-  readonly onEvent: (event: SpeakerEvent) => void;
+  readonly onEvent: (event: ClusterEvent) => void;
   /**
    * First wait before checking again whether EndpointSlices may be read; default 30 s. It doubles each time, since
    * roles change rarely.
@@ -175,7 +180,7 @@ export class ClusterWatch {
     if (this.#awaited.delete(source) && this.#awaited.size === 0) this.#emit({ kind: "synced" });
   }
 
-  #emit(event: SpeakerEvent): void {
+  #emit(event: ClusterEvent): void {
     this.#options.onEvent(event);
   }
 }

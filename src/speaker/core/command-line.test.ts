@@ -1,9 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { durationOf, findBadSpeakerFlag, parseSpeakerFlags } from "./flags.ts";
+import { speakerCommand, speakerFeatures } from "../main.ts";
+import { durationOf } from "../ring/flags.ts";
+import { coreFlags } from "./flags.ts";
 
 function values(argv: string[], env: Record<string, string> = {}) {
-  const parsed = parseSpeakerFlags(argv, env);
+  const parsed = speakerCommand.parse(argv, env);
   assert.ok(parsed.ok);
   return parsed.values;
 }
@@ -42,7 +44,7 @@ describe("speaker flags", () => {
     assert.equal(flags["ml-labels"], "app=metallb,component=speaker");
     assert.equal(flags["ml-namespace"], "metallb-system");
     assert.equal(flags["ml-secret-key"], "s3cret");
-    assert.equal(findBadSpeakerFlag(flags, "native"), undefined);
+    assert.equal(speakerCommand.check(flags, "native"), undefined);
   });
 
   it("wire checks are on unless a flag or variable switches them off", () => {
@@ -59,19 +61,19 @@ describe("speaker flags", () => {
   it("BGP-1: an unknown METALLB_BGP_TYPE stops the speaker, also an empty one", () => {
     const flags = values(["--node-name=n1"]);
     assert.match(
-      findBadSpeakerFlag(flags, "bird") ?? "",
+      speakerCommand.check(flags, "bird") ?? "",
       /METALLB_BGP_TYPE="bird".*native, frr, frr-k8s/,
     );
-    assert.match(findBadSpeakerFlag(flags, "") ?? "", /METALLB_BGP_TYPE=""/);
-    assert.equal(findBadSpeakerFlag(flags, "frr"), undefined);
+    assert.match(speakerCommand.check(flags, "") ?? "", /METALLB_BGP_TYPE=""/);
+    assert.equal(speakerCommand.check(flags, "frr"), undefined);
   });
 
   it("FL-2: passing secrets through needs frr-k8s and its namespace", () => {
     const argv = ["--node-name=n1", "--frrk8s-secret-passthrough"];
-    assert.match(findBadSpeakerFlag(values(argv), "native") ?? "", /METALLB_BGP_TYPE=frr-k8s/);
-    assert.match(findBadSpeakerFlag(values(argv), "frr-k8s") ?? "", /--frrk8s-namespace/);
+    assert.match(speakerCommand.check(values(argv), "native") ?? "", /METALLB_BGP_TYPE=frr-k8s/);
+    assert.match(speakerCommand.check(values(argv), "frr-k8s") ?? "", /--frrk8s-namespace/);
     const whole = values([...argv, "--frrk8s-namespace=frr"]);
-    assert.equal(findBadSpeakerFlag(whole, "frr-k8s"), undefined);
+    assert.equal(speakerCommand.check(whole, "frr-k8s"), undefined);
   });
 
   it("FL-2: the responder is auto, kernel or packet, and the error names any other value", () => {
@@ -79,7 +81,7 @@ describe("speaker flags", () => {
     const env = { METALLB_LAYER2_RESPONDER: "packet" };
     assert.equal(values([], env)["layer2-responder"], "packet");
     const found = (value: string) =>
-      findBadSpeakerFlag(values(["--node-name=n1", `--layer2-responder=${value}`]), "native");
+      speakerCommand.check(values(["--node-name=n1", `--layer2-responder=${value}`]), "native");
     for (const value of ["auto", "kernel", "packet"]) assert.equal(found(value), undefined);
     assert.match(found("xdp") ?? "", /^--layer2-responder=xdp: .*one of auto, kernel, packet$/);
     assert.match(found("") ?? "", /^--layer2-responder=: /);
@@ -95,23 +97,33 @@ describe("speaker flags", () => {
   });
 
   it("L2-220 LC-43: without a node name the speaker does not start, and the error says how to set it", () => {
-    assert.match(findBadSpeakerFlag(values([]), "native") ?? "", /METALLB_NODE_NAME.*--node-name/);
+    assert.match(
+      speakerCommand.check(values([]), "native") ?? "",
+      /METALLB_NODE_NAME.*--node-name/,
+    );
   });
 
   it("FL-2 FL-4: bad values of v0.16's flags are found", () => {
     const node = "--node-name=n1";
     assert.match(
-      findBadSpeakerFlag(values([node, "--bgp-debounce-timeout=0"]), "native") ?? "",
+      speakerCommand.check(values([node, "--bgp-debounce-timeout=0"]), "native") ?? "",
       /positive/,
     );
     assert.match(
-      findBadSpeakerFlag(values([node, "--tls-min-version=TLS9"]), "native") ?? "",
+      speakerCommand.check(values([node, "--tls-min-version=TLS9"]), "native") ?? "",
       /TLS9/,
     );
   });
 
+  it("has each flag declared once, by the core or by one feature", () => {
+    const names = [coreFlags, ...speakerFeatures.map(({ flags }) => flags ?? {})].flatMap(
+      Object.keys,
+    );
+    assert.deepEqual(names, Object.keys(speakerCommand.flags));
+  });
+
   it("LC-40: an unknown flag is refused with status 2", () => {
-    const parsed = parseSpeakerFlags(["--no-such-flag"], {});
+    const parsed = speakerCommand.parse(["--no-such-flag"], {});
     assert.ok(!parsed.ok);
     assert.equal(parsed.exitCode, 2);
   });

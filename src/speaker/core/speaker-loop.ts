@@ -1,91 +1,58 @@
-/** The speaker's state machine with the parts that carry out its commands. */
+/** The speaker's state machine, fed by the cluster. The features' edges carry out its commands. */
 
-import { type Config, type ConfigOutcome, ConfigSource } from "../../model/config/index.ts";
+import { type ConfigOutcome, ConfigSource } from "../../model/config/index.ts";
 import { formatAddress } from "../../protocols/ip/index.ts";
-import type { KubeObject, Node } from "../../model/kube/index.ts";
+import type { Node } from "../../model/kube/index.ts";
 import { type NetworkInterface, planInterfaces } from "../../protocols/layer2/index.ts";
 import type { SpeakerMetrics } from "./metrics.ts";
-import { EventRecorder, type KubeClient } from "../../platform/kube/index.ts";
-import { type Logger, monotonicMs, NamedTimers, timestamp } from "../../platform/process/index.ts";
+import { EventRecorder } from "../../platform/kube/index.ts";
+import { monotonicMs, NamedTimers, timestamp } from "../../platform/process/index.ts";
 import { watchNetworkInterfaces } from "../../platform/linux/index.ts";
-import type { ClaimChanges } from "../../protocols/ring/index.ts";
 import { type ClientMetrics, ConfigurationStateWriter, ConfigWatch } from "../../daemon/index.ts";
-import { ClusterWatch } from "./cluster-watch.ts";
+import { type ClusterEvent, ClusterWatch } from "./cluster-watch.ts";
 import { InterfacePace } from "./interface-pace.ts";
 import { addressesIn, MoveEvents } from "./move-events.ts";
-import type { MoveGroup, MoveLog, ReportedMove } from "./move-log.ts";
+import type { MoveGroup } from "./move-log.ts";
 import { drainMs, isOutOfService } from "./node-maintenance.ts";
 import type { ProtocolEdge } from "./protocol-edge.ts";
 import { SpeakerReadiness } from "./readiness.ts";
-import type { RingMembers } from "../ring/ring-membership.ts";
-import { type ServiceStatusOptions, ServiceStatusWriter } from "./service-status-writer.ts";
+import { ServiceStatusWriter } from "./service-status-writer.ts";
 import {
-  type AnnounceableService,
-  type KnownService,
   Speaker,
-  type SpeakerOptions,
   type ProtocolCommand,
   type SpeakerCommand,
   type SpeakerEvent,
 } from "../../announce/announcing/index.ts";
-import type { SpeakerObserver } from "./speaker-observer.ts";
+import type { SpeakerChange, SpeakerObserver } from "./speaker-observer.ts";
+import type { ServiceStatusKind } from "../../model/status/index.ts";
+import type { SpeakerView } from "./speaker-view.ts";
+import type { OpenFeature, SpeakerContext } from "./feature.ts";
 
-export interface ProgramParts extends Omit<SpeakerOptions<unknown, ProtocolCommand>, "configName"> {
-  /** Namespace of the configuration, and the name of the ConfigMap. */
-  readonly namespace: string;
-  readonly configName: string;
-  readonly bgpType: string;
-  /** This speaker's pod, if the process has the interface of v0.16, which reports in objects (ST-10, ST-20). */
-  readonly pod: KubeObject | undefined;
-  readonly passesSecrets: boolean;
-  readonly client: KubeClient;
-  readonly logger: Logger;
-  /** One for each protocol of this speaker. */
-  readonly edges: readonly ProtocolEdge[];
-  readonly moves: MoveLog;
-  /**
-   * Records the events that only metallb-ts has. They have their own queue, since MetalLB's events may be one for each
-   * Service.
-   */
-  readonly ownEvents: Pick<EventRecorder, "record">;
-  /** The status objects of each protocol that has some, by its name. */
-  readonly statuses: Readonly<
-    Record<string, Pick<ServiceStatusOptions, "kind" | "firstConditions">>
-  >;
-  readonly observers: readonly SpeakerObserver[];
-  readonly metrics: ClientMetrics & SpeakerMetrics;
-  /** Receives the commands that only one protocol has. */
-  readonly onCommand: (command: ProtocolCommand) => void;
-  /** Interfaces with matching names are not used (L2-85). */
-  readonly exclusion: RegExp | undefined;
-  /** Called when all objects were read and a first configuration is in force, so that this speaker can serve. */
-  readonly onReady: () => void;
-}
-
-/** Objects in which the speaker reports. */
-interface Reports {
-  readonly configuration: ConfigurationStateWriter;
-  /** The writers of status objects, by protocol. */
-  readonly services: ReadonlyMap<string, ServiceStatusWriter>;
-}
+type LoopParts = Omit<SpeakerContext, "cluster" | "send" | "addMetrics" | "offerOf">;
 
 /** Handles one event at a time, and carries out its commands before the next (L2-16). */
 export class SpeakerLoop {
-  readonly #parts: ProgramParts;
+  readonly view: SpeakerView;
+  readonly #parts: LoopParts;
+  readonly #metrics: ClientMetrics & SpeakerMetrics;
   readonly #speaker: Speaker<unknown, ProtocolCommand>;
   readonly #source: ConfigSource;
   readonly #config: ConfigWatch;
   readonly #watch: ClusterWatch;
   readonly #recorder: EventRecorder;
   readonly #moveEvents: MoveEvents;
-  readonly #reports: Reports | undefined;
+  /** Absent as v0.9.5, which reports in no objects (ST-10, ST-20). */
+  readonly #state: ConfigurationStateWriter | undefined;
+  /** The writers of status objects, by protocol. */
+  readonly #statuses = new Map<string, ServiceStatusWriter>();
   #interfaces: { close(): void } | undefined;
   readonly #interfacePace: InterfacePace;
   #nextInterfaces: NodeJS.Immediate | undefined;
   #nextTurn: NodeJS.Immediate | undefined;
-  readonly #edges: ReadonlyMap<string, ProtocolEdge>;
+  readonly #features: OpenFeature[] = [];
+  readonly #edges = new Map<string, ProtocolEdge>();
   /** The edges come first, so that announcements do not wait for checks. */
-  readonly #observers: readonly SpeakerObserver[];
+  #observers: readonly SpeakerObserver[] = [];
   /**
    * Services that another node owns now, and that this one announces until the new owner has begun; by protocol and
    * Service.
@@ -93,17 +60,22 @@ export class SpeakerLoop {
   readonly #handedOver = new NamedTimers((name) => this.#stopAnnouncing(name));
   readonly #timers = new NamedTimers<"moves">(() => this.#onMovesTimer());
   readonly #awaited = new Set(["synced", "config"]);
-  /** The node of this speaker. */
-  #node: Node | undefined;
+  readonly #nodes = new Map<string, Node>();
   readonly #readiness = new SpeakerReadiness();
 
-  constructor(parts: ProgramParts) {
-    const { nodeName, namespace, configName, client, logger } = parts;
+  constructor(parts: LoopParts, metrics: ClientMetrics & SpeakerMetrics) {
+    const { flags, nodeName, namespace, client, logger, pod } = parts;
+    const { config: configName, "lb-class": lbClass } = flags;
     this.#parts = parts;
+    this.#metrics = metrics;
     this.#interfacePace = new InterfacePace(parts.exclusion);
-    this.#edges = new Map(parts.edges.map((edge) => [edge.name, edge]));
-    this.#observers = [...parts.edges, ...parts.observers];
-    this.#speaker = new Speaker({ ...parts, configName: `${namespace}/${configName}` });
+    this.#speaker = new Speaker({
+      ...parts,
+      lbClass,
+      configName: `${namespace}/${configName}`,
+      awaitsMembers: false,
+      protocols: [],
+    });
     this.#recorder = new EventRecorder(
       client,
       { component: "metallb-speaker", host: nodeName },
@@ -112,6 +84,8 @@ export class SpeakerLoop {
     this.#moveEvents = new MoveEvents(nodeName, monotonicMs());
     this.#source = new ConfigSource({
       ...parts,
+      configName,
+      passesSecrets: flags["frrk8s-secret-passthrough"],
       scope: { nodeName },
       held: () => this.#speaker.held(),
     });
@@ -131,7 +105,43 @@ export class SpeakerLoop {
       config: this.#config,
       onEvent: (event) => this.#takeEvent(event),
     });
-    this.#reports = parts.pod && makeReports(parts, parts.pod);
+    const owner = { component: "speaker", node: nodeName } as const;
+    this.#state = pod && new ConfigurationStateWriter({ client, logger, namespace, owner, pod });
+    this.view = {
+      services: () => this.#speaker.services(),
+      serviceOf: (service) => this.#speaker.serviceOf(service),
+      announceable: (service) => this.#speaker.announceable(service),
+      announcedServices: () => this.#announcedServices(),
+      configOfAllNodes: () => this.#source.forAllNodes(),
+      endpoints: this.#watch.endpoints,
+      nodes: this.#nodes,
+      readiness: this.#readiness,
+    };
+  }
+
+  /** To be called before `start`. */
+  add(feature: OpenFeature): void {
+    const { announces, sendsMembers } = feature;
+    if (sendsMembers) this.#speaker.awaitMembers();
+    if (announces !== undefined) {
+      this.#speaker.addProtocol(announces.protocol);
+      this.#edges.set(announces.protocol.name, announces.edge);
+      if (announces.statusKind) this.#addStatuses(announces.protocol.name, announces.statusKind);
+    }
+    this.#features.push(feature);
+    this.#observers = [...this.#edges.values(), ...this.#features];
+  }
+
+  #addStatuses(protocol: string, kind: ServiceStatusKind): void {
+    const { client, logger, namespace, nodeName: node, pod } = this.#parts;
+    if (pod === undefined) return;
+    const firstConditions = (service: string) =>
+      this.#features.flatMap((one) => one.firstConditions?.[protocol]?.(service) ?? []);
+    const writer = { node, namespace, pod };
+    this.#statuses.set(
+      protocol,
+      new ServiceStatusWriter({ client, logger, writer, kind, firstConditions }),
+    );
   }
 
   /** Interfaces are watched at once. Announcing begins with the first configuration and pass (L2-160). */
@@ -146,24 +156,26 @@ export class SpeakerLoop {
     });
     this.#config.start();
     this.#watch.start();
-    this.#reports?.configuration.start();
+    this.#state?.start();
   }
 
-  /** Lets routers find other ways while this node still serves. */
+  /** The speaker leaves the ring and its routers while it still serves: others take over before it stops (L2-161, L2-162, BGP-78). */
   async leave(): Promise<void> {
-    const { ignoresExcludeLabel, pod } = this.#parts;
-    const isLeaving = this.#node !== undefined && isOutOfService(this.#node, ignoresExcludeLabel);
-    const maxMs = drainMs(pod);
-    const edges = [...this.#edges.values()];
-    await Promise.all(edges.map(async (edge) => edge.leave?.(isLeaving, maxMs)));
+    const { nodeName, ignoresExcludeLabel, pod } = this.#parts;
+    const node = this.#nodes.get(nodeName);
+    const isLeaving = node !== undefined && isOutOfService(node, ignoresExcludeLabel);
+    await Promise.all([
+      ...this.#features.map(async (feature) => feature.leave?.()),
+      ...this.#edges.values().map(async (edge) => edge.leave?.(isLeaving, drainMs(pod))),
+    ]);
   }
 
   /** Sends nothing to clients: the next owner's gratuitous frames update their tables (L2-161). */
   stop(): void {
     this.#watch.stop();
     this.#config.stop();
-    this.#reports?.configuration.stop();
-    for (const writer of this.#reports?.services.values() ?? []) writer.stop();
+    this.#state?.stop();
+    for (const writer of this.#statuses.values()) writer.stop();
     clearImmediate(this.#nextTurn);
     clearImmediate(this.#nextInterfaces);
     this.#handedOver.cancelAll();
@@ -173,74 +185,36 @@ export class SpeakerLoop {
     for (const observer of this.#observers) observer.close?.();
   }
 
-  serviceOf(service: string): KnownService | undefined {
-    return this.#speaker.serviceOf(service);
+  /** Takes what other speakers say. */
+  take(event: Parameters<SpeakerContext["send"]>[0]): void {
+    if (event.kind === "members") this.#notify(event);
+    this.#step(event);
   }
 
-  announceable(service: string): AnnounceableService | undefined {
-    return this.#speaker.announceable(service);
-  }
-
-  configOfAllNodes(): Config | undefined {
-    return this.#source.forAllNodes();
-  }
-
-  /** The keys of all Services of the cluster. */
-  services(): Iterable<string> {
-    return this.#speaker.services();
-  }
-
-  /** Includes Services that are being handed over, as clients may still come for them. */
-  announcedServices(): readonly string[] {
+  #announcedServices(): readonly string[] {
     const leaving = [...this.#handedOver.names()].map((name) => name.slice(name.indexOf(" ") + 1));
     return [...new Set([...this.#speaker.announced.keys(), ...leaving])];
   }
 
-  get readiness(): Pick<SpeakerReadiness, "whyUnready" | "configuration"> {
-    return this.#readiness;
+  #notify(change: SpeakerChange): void {
+    for (const observer of this.#observers) observer.on?.(change);
   }
 
-  get endpoints(): ClusterWatch["endpoints"] {
-    return this.#watch.endpoints;
-  }
-
-  /** Takes the members that are alive. */
-  setMembers(members: RingMembers): void {
-    const { macs, ...rest } = members;
-    const { alive, metallbSpeakers, abilities } = rest;
-    const speakers = new Set([...alive].filter((name) => !metallbSpeakers.has(name)));
-    for (const observer of this.#observers) {
-      observer.setMemberMacs?.(macs);
-      observer.setSpeakers?.(speakers, abilities);
-      observer.setAlive?.(alive, speakers);
-    }
-    this.#step({ kind: "members", ...rest });
-  }
-
-  /** Takes claims of other speakers that changed. */
-  setClaims(claims: ClaimChanges): void {
-    this.#step({ kind: "claims", claims });
-  }
-
-  #takeEvent(event: SpeakerEvent): void {
+  #takeEvent(event: ClusterEvent): void {
+    if (event.kind === "node" && event.node === undefined) this.#nodes.delete(event.name);
+    if (event.kind === "node" && event.node !== undefined) this.#nodes.set(event.name, event.node);
     this.#step(event);
     if (event.kind === "synced") this.#readiness.synced();
-    if (event.kind === "node" && event.name === this.#parts.nodeName) this.#node = event.node;
-    for (const observer of this.#observers) {
-      if (event.kind === "node") observer.setNode?.(event.name, event.node);
-      if (event.kind === "service") observer.serviceChanged?.(event.key);
-      if (event.kind === "endpoints") observer.endpointsChanged?.(event.key);
-    }
+    this.#notify(event);
   }
 
   #takeOutcome(outcome: ConfigOutcome): void {
-    this.#reports?.configuration.report(outcome);
+    this.#state?.report(outcome);
     this.#readiness.take(outcome);
-    if (outcome.kind === "accepted") {
-      for (const observer of this.#observers) observer.setConfig?.(outcome.config);
-    }
+    if (outcome.kind === "accepted")
+      this.#notify({ kind: "config-accepted", config: outcome.config });
     this.#step({ kind: "config", outcome });
-    for (const observer of this.#observers) observer.configChanged?.();
+    this.#notify({ kind: "config-changed" });
   }
 
   #takeInterfaces(interfaces: readonly NetworkInterface[]): void {
@@ -254,14 +228,15 @@ export class SpeakerLoop {
     const plan = this.#interfacePace.next();
     const { isBehind } = this.#interfacePace;
     this.#nextInterfaces = isBehind ? setImmediate(() => this.#showInterfaces()) : undefined;
-    for (const observer of this.#observers) observer.setInterfaces?.(plan);
+    this.#notify({ kind: "interfaces", plan });
   }
 
   #step(event: SpeakerEvent): void {
     for (const command of this.#speaker.step(event)) this.#run(command);
     // As a member without a configuration it would be elected for addresses that it does not announce.
     if (event.kind === "config" && event.outcome.kind !== "accepted") return;
-    if (this.#awaited.delete(event.kind) && this.#awaited.size === 0) this.#parts.onReady();
+    if (this.#awaited.delete(event.kind) && this.#awaited.size === 0)
+      this.#notify({ kind: "ready" });
   }
 
   #continue(): void {
@@ -279,8 +254,8 @@ export class SpeakerLoop {
         return;
       case "passed-all":
         // Before this point, objects of Services that are yet to be announced would count as obsolete.
-        for (const writer of this.#reports?.services.values() ?? []) writer.start();
-        for (const observer of this.#observers) observer.passedAll?.();
+        for (const writer of this.#statuses.values()) writer.start();
+        this.#notify(command);
         this.#reportMoves();
         this.#readiness.decided();
         return;
@@ -304,12 +279,12 @@ export class SpeakerLoop {
       case "config-state":
         return this.#report(command);
       default:
-        return this.#parts.onCommand(command);
+        return this.#notify(command);
     }
   }
 
   #report(command: Extract<SpeakerCommand, { kind: ReportKind }>): void {
-    const { logger, metrics } = this.#parts;
+    const [{ logger }, metrics] = [this.#parts, this.#metrics];
     if (command.kind === "record-event") this.#recorder.record(command.note);
     if (command.kind === "log") logger[command.level](command.fields);
     if (command.kind === "count-update") {
@@ -323,21 +298,21 @@ export class SpeakerLoop {
   }
 
   #announce(command: Extract<SpeakerCommand<unknown>, { kind: "announce" }>): void {
-    const { metrics, nodeName: node } = this.#parts;
+    const { nodeName: node } = this.#parts;
     const { service, announcement, status } = command;
     const { ips, protocol } = announcement;
     this.#handedOver.cancel(`${protocol} ${service}`);
     this.#edges.get(protocol)?.announce(service, announcement);
     for (const ip of ips) {
-      metrics.announced.set(1, { service, protocol, node, ip: formatAddress(ip) });
+      this.#metrics.announced.set(1, { service, protocol, node, ip: formatAddress(ip) });
     }
-    this.#reports?.services.get(protocol)?.set(service, status);
+    this.#statuses.get(protocol)?.set(service, status);
   }
 
-  #moved(move: ReportedMove): void {
+  #moved(move: Extract<SpeakerCommand, { kind: "moved" }>): void {
     this.#parts.moves.moved(move, { nowMs: monotonicMs(), at: timestamp() });
     this.#timers.setOnce("moves", gatherMs);
-    for (const observer of this.#observers) observer.moved?.(move.move);
+    this.#notify(move);
   }
 
   /**
@@ -371,11 +346,11 @@ export class SpeakerLoop {
   #stopAnnouncing(name: string): void {
     const [protocol = "", service = ""] = name.split(" ");
     this.#edges.get(protocol)?.withdraw(service);
-    this.#reports?.services.get(protocol)?.set(service, undefined);
+    this.#statuses.get(protocol)?.set(service, undefined);
   }
 
   #withdraw(command: Extract<SpeakerCommand<unknown>, { kind: "withdraw" }>): void {
-    const { metrics, nodeName: node } = this.#parts;
+    const { nodeName: node } = this.#parts;
     const { service, announcement, isHandedOver } = command;
     const { protocol } = announcement;
     const name = `${protocol} ${service}`;
@@ -385,9 +360,9 @@ export class SpeakerLoop {
     if (isHandedOver) this.#handedOver.set(name, leavingMs ?? handoverMs);
     else this.#stopAnnouncing(name);
     // Routers may send packets until the end. The status stays until then, as users switch a node off when it has none.
-    if (leavingMs === undefined) this.#reports?.services.get(protocol)?.set(service, undefined);
+    if (leavingMs === undefined) this.#statuses.get(protocol)?.set(service, undefined);
     for (const ip of announcement.ips) {
-      metrics.announced.remove({ service, protocol, node, ip: formatAddress(ip) });
+      this.#metrics.announced.remove({ service, protocol, node, ip: formatAddress(ip) });
     }
     this.#config.heldChanged();
   }
@@ -400,18 +375,3 @@ type ReportKind = "record-event" | "log" | "count-update" | "config-state";
 const gatherMs = 1000;
 /** Time for a new owner to its first answer, from joining the ring or from an event of the API. */
 const handoverMs = 300;
-
-function makeReports(parts: ProgramParts, pod: KubeObject): Reports {
-  const { client, logger, namespace, nodeName: node, statuses } = parts;
-  const writer = { node, namespace, pod };
-  const owner = { component: "speaker", node } as const;
-  return {
-    configuration: new ConfigurationStateWriter({ client, logger, namespace, owner, pod }),
-    services: new Map(
-      Object.entries(statuses).map(([protocol, objects]) => [
-        protocol,
-        new ServiceStatusWriter({ client, logger, writer, ...objects }),
-      ]),
-    ),
-  };
-}

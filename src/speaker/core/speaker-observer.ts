@@ -1,35 +1,38 @@
-/**
- * A part of the speaker that follows the cluster and this node, and has no say in what is announced: the wire check,
- * address probes, the check of dead nodes, connection draining. It has the methods for the changes that it needs.
- */
+/** The changes in the cluster and on this node that the parts of the speaker follow. */
+import type {
+  ProtocolCommand,
+  SpeakerCommand,
+  SpeakerEvent,
+} from "../../announce/announcing/index.ts";
 import type { Config } from "../../model/config/index.ts";
-import type { AddressMove } from "../../model/speaker-api/index.ts";
 import type { MacAddress } from "../../protocols/ip/index.ts";
-import type { Node } from "../../model/kube/index.ts";
-import type { AnsweringAbility, InterfacePlan } from "../../protocols/layer2/index.ts";
+import type { InterfacePlan } from "../../protocols/layer2/index.ts";
+import type { ClusterEvent } from "./cluster-watch.ts";
+
+/** The nodes that may announce, after each change (L2-57): those of members, and those of absent speakers (L2-230). */
+export interface RingMembers extends Required<Extract<SpeakerEvent, { kind: "members" }>> {
+  /** Those of `alive` that are metallb-ts speakers. */
+  readonly speakers: ReadonlySet<string>;
+  /** MAC address -> node, for members that publish theirs. */
+  readonly macs: ReadonlyMap<MacAddress, string>;
+}
+
+export type SpeakerChange =
+  /** An object was created, changed or deleted, or all were listed. The speaker has acted on it. */
+  | ClusterEvent
+  /** The speaker is about to act on this configuration. */
+  | { readonly kind: "config-accepted"; readonly config: Config }
+  /** An object of the configuration has changed, though perhaps only for other nodes. */
+  | { readonly kind: "config-changed" }
+  /** The machine's interfaces, at the start and after each change. */
+  | { readonly kind: "interfaces"; readonly plan: InterfacePlan }
+  /** All objects were read and a first configuration is in force, so this speaker can serve. It comes once. */
+  | { readonly kind: "ready" }
+  | RingMembers
+  | Extract<SpeakerCommand, { kind: "moved" | "passed-all" }>
+  | ProtocolCommand;
 
 export interface SpeakerObserver {
-  /** Takes each configuration that was accepted. */
-  setConfig?(config: Config): void;
-  /** An object of the configuration has changed, though perhaps only for other nodes. */
-  configChanged?(): void;
-  /** Undefined: the node was deleted. */
-  setNode?(name: string, node: Node | undefined): void;
-  /** Takes the machine's interfaces, at the start and after each change. */
-  setInterfaces?(plan: InterfacePlan): void;
-  /** Takes the metallb-ts speakers that are alive, and what the interfaces of each can answer. */
-  setSpeakers?(names: ReadonlySet<string>, abilities: ReadonlyMap<string, AnsweringAbility>): void;
-  /** Takes all members that are alive, and the metallb-ts speakers among them. */
-  setAlive?(members: ReadonlySet<string>, speakers: ReadonlySet<string>): void;
-  /** Takes the MAC addresses that members publish, each with its node. */
-  setMemberMacs?(macs: ReadonlyMap<MacAddress, string>): void;
-  /** The Service was created, changed or deleted. */
-  serviceChanged?(service: string): void;
-  /** An EndpointSlice of the Service was created, changed or deleted. */
-  endpointsChanged?(service: string): void;
-  /** This node took addresses from another one, or handed them to it. */
-  moved?(move: AddressMove): void;
-  /** All Services have been evaluated: what was announced until now is complete. */
-  passedAll?(): void;
+  on?(change: SpeakerChange): void;
   close?(): void;
 }

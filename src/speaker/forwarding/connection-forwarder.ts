@@ -33,8 +33,7 @@ import {
   readOpenConnections,
 } from "../../platform/linux/index.ts";
 import { type Logger, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
-import { type ClusterServices, tableName } from "../core/cluster-view.ts";
-import type { SpeakerObserver } from "../core/speaker-observer.ts";
+import { type ClusterServices, tableName } from "../core/speaker-view.ts";
 import {
   type DrainingNode,
   drainingNode,
@@ -57,7 +56,7 @@ const afterRestoreMs = 24 * 3_600_000;
 const quietMs = 30_000;
 const families = [4, 6] as const;
 
-export class ConnectionForwarder implements SpeakerObserver {
+export class ConnectionForwarder {
   readonly #options: DrainingOptions;
   readonly #nodes = new Map<string, DrainingNode>();
   /** Undefined while nothing is forwarded. A family gets its table with its first address. */

@@ -22,7 +22,14 @@ import {
   type SenderRange,
 } from "../../platform/linux/index.ts";
 import { type Logger, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
-import type { FrameSocket } from "../layer2/interface-responders.ts";
+
+/** Sends and receives raw frames on one interface. */
+export interface FrameSocket {
+  send(frame: Uint8Array): boolean;
+  /** Calls `onLost` if frames were lost since the last call. */
+  reportLost(): void;
+  close(): void;
+}
 
 export interface WireSocketsOptions {
   readonly logger: Logger;

@@ -12,6 +12,7 @@ import type {
 import type { FilterInstruction, PacketSocketOptions } from "../../platform/linux/index.ts";
 import type { Logger } from "../../platform/process/index.ts";
 import { type GroupMemberships, SolicitedNodeGroups } from "../lan/solicited-node-groups.ts";
+import type { FrameSocket } from "../lan/wire-sockets.ts";
 
 /** Time for joining multicast groups before other events are handled. */
 const maxJoinMs = 2;
@@ -30,14 +31,6 @@ const gratuitousNotSent = "unasked-not-sent";
 const notRead = "not-read";
 /** The interface goes down or is removed, which has its own log line. */
 const goingCodes: ReadonlySet<string> = new Set(["ENETDOWN", "ENODEV", "ENXIO"]);
-
-/** Sends and receives raw frames on one interface. */
-export interface FrameSocket {
-  send(frame: Uint8Array): boolean;
-  /** Calls `onLost` if frames were lost since the last call. */
-  reportLost(): void;
-  close(): void;
-}
 
 export interface ResponderOptions<On extends ArpInterface> {
   readonly protocol: ResolutionProtocol<On>;

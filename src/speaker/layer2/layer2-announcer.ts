@@ -23,7 +23,7 @@ import {
   type PacketSocketOptions,
 } from "../../platform/linux/index.ts";
 import { type Logger, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
-import { type FrameSocket, InterfaceResponders } from "./interface-responders.ts";
+import { InterfaceResponders } from "./interface-responders.ts";
 import { KernelAnswering, type KernelCounts } from "./kernel-answering.ts";
 import {
   type KernelTable,
@@ -33,6 +33,7 @@ import {
 } from "./layer2-responder.ts";
 import type { GroupMemberships } from "../lan/solicited-node-groups.ts";
 import type { KernelStatus } from "../../model/speaker-api/index.ts";
+import type { FrameSocket } from "../lan/wire-sockets.ts";
 
 const retryMs = 10_000;
 const reopenMs = 1000;

@@ -33,9 +33,10 @@ export function layer2Edge(
       announcer.handOverAll();
       return Promise.resolve();
     },
-    setInterfaces: (plan) => {
-      announcer.setInterfaces(plan);
-      checkStrictArp(plan.all);
+    on: (change) => {
+      if (change.kind !== "interfaces") return;
+      announcer.setInterfaces(change.plan);
+      checkStrictArp(change.plan.all);
     },
     close: () => announcer.close(),
   };

@@ -22,7 +22,6 @@ import {
 } from "../../platform/linux/index.ts";
 import { type Logger, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
 import type { OwnedService } from "../../announce/wire-checks/index.ts";
-import type { SpeakerObserver } from "../core/speaker-observer.ts";
 import { InterfaceResponders } from "./interface-responders.ts";
 
 export interface ProxyResponderOptions {
@@ -33,7 +32,7 @@ export interface ProxyResponderOptions {
 /** A speaker that is back needs a moment for its first pass. Meanwhile both give the same answer. */
 const lingerMs = 2000;
 
-export class ProxyResponder implements SpeakerObserver {
+export class ProxyResponder {
   readonly #options: ProxyResponderOptions;
   readonly #addresses = new AnnouncedAddresses();
   /** By absent node. */

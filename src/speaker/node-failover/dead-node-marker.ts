@@ -7,17 +7,12 @@ import type { InterfacePlan } from "../../protocols/layer2/index.ts";
 import { type EventRecorder, hasStatus, type KubeClient } from "../../platform/kube/index.ts";
 import { type Logger, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
 import type { Metric } from "../../platform/metrics/index.ts";
-import { type NodeAnswer, type RingCommand, watchersOf } from "../../protocols/ring/index.ts";
+import { type NodeAnswer, watchersOf } from "../../protocols/ring/index.ts";
 import { markPodsNotReady, restorePods } from "./dead-node-pods.ts";
 import { setEndpointsServing } from "./dead-node-slices.ts";
-import type { SpeakerObserver } from "../core/speaker-observer.ts";
 import { NodeCheck } from "./node-check.ts";
 import { isListening } from "./speaker-port.ts";
-
-export type DeadNodeFinding = Extract<
-  RingCommand,
-  { kind: "node-alive" | "node-dead" | "network-fault" }
->;
+import type { DeadNodeFinding, NodeChecker } from "../ring/index.ts";
 
 export interface DeadNodeOptions {
   readonly nodeName: string;
@@ -52,7 +47,7 @@ const markerMs = 150;
 /** After a longer silence the node may have rebooted. Its kernel then answers long before its pods run. */
 const rebootMs = 10_000;
 
-export class DeadNodeMarker implements SpeakerObserver {
+export class DeadNodeMarker implements NodeChecker {
   readonly #options: DeadNodeOptions;
   readonly #nodes = new Map<string, NodeEndpoint>();
   /** Nodes that did not answer the last time. */
@@ -74,7 +69,7 @@ export class DeadNodeMarker implements SpeakerObserver {
     this.#check.setInterfaces(asking);
   }
 
-  setAlive(_: ReadonlySet<string>, speakers: ReadonlySet<string>): void {
+  setSpeakers(speakers: ReadonlySet<string>): void {
     this.#speakers = speakers;
   }
 

@@ -17,7 +17,7 @@ import {
 } from "../../../test/support/index.ts";
 import { knownService, type KnownService } from "../../announce/announcing/known-service.ts";
 import { Metrics } from "../../platform/metrics/index.ts";
-import { clusterServices } from "../core/cluster-view.ts";
+import { clusterServices } from "../core/speaker-view.ts";
 import { EndpointIndex } from "../core/endpoint-index.ts";
 import { projectService } from "../core/projections.ts";
 import { DetourTables } from "./detour-tables.ts";
@@ -87,7 +87,7 @@ describe("NODE-7: a detour", { skip, timeout: 120_000 }, () => {
     const source = { services: () => known.keys(), serviceOf: known.get.bind(known), endpoints };
     const [metrics, reports] = [new Metrics(), [] as string[]];
     const program = new DetourTables({
-      services: clusterServices("", () => source),
+      services: clusterServices("", source),
       detoured: metrics.add(failoverMetrics).detoured,
       onDetours: (silent, count) => reports.push(`${silent.join()}: ${count}`),
       onFailure: ({ problem }) => reports.push(problem),

@@ -12,8 +12,7 @@ import {
 import type { Metric } from "../../platform/metrics/index.ts";
 import { NamedTimers } from "../../platform/process/index.ts";
 import { type NetfilterProblem, NftTable } from "../../platform/linux/index.ts";
-import { type ClusterServices, tableName } from "../core/cluster-view.ts";
-import type { SpeakerObserver } from "../core/speaker-observer.ts";
+import { type ClusterServices, tableName } from "../core/speaker-view.ts";
 import { detoursOf, podsOnSilentNodes } from "./detour-plan.ts";
 
 export interface DetourOptions {
@@ -30,7 +29,7 @@ const kubeProxyMs = 60_000;
 /** Heartbeats must not wait for thousands of Services. */
 const servicesPerTurn = 100;
 
-export class DetourTables implements SpeakerObserver {
+export class DetourTables {
   readonly #options: DetourOptions;
   readonly #silent = new Set<string>();
   /** They exist only while there are detours, so that a node's firewall is as its administrator wrote it. */

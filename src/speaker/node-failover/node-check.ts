@@ -9,7 +9,7 @@ import type { AskingInterface } from "../../protocols/layer2/index.ts";
 import { defaultRouteOf, routeTo } from "../../platform/linux/index.ts";
 import type { Logger } from "../../platform/process/index.ts";
 import type { NodeAnswer } from "../../protocols/ring/index.ts";
-import { knock } from "../ring/node-asker.ts";
+import { knock } from "../lan/knock.ts";
 import { WireSockets } from "../lan/wire-sockets.ts";
 
 /** The wait after each round of requests, as a single lost packet must not decide. An answer mostly takes a millisecond. */

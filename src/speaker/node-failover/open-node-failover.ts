@@ -1,27 +1,20 @@
 /** Opens the two parts of `--node-failover`: one marks the pods of dead nodes, the other makes detours meanwhile. */
 import { counted } from "../../base/index.ts";
 import { nodeReference, shortened } from "../../model/kube/index.ts";
-import type { MetricsOf } from "../../platform/metrics/index.ts";
-import type { ClusterServices } from "../core/cluster-view.ts";
-import { type DeadNodeOptions, DeadNodeMarker } from "./dead-node-marker.ts";
+import { clusterServices } from "../core/speaker-view.ts";
+import type { OpenFeature, SpeakerContext } from "../core/feature.ts";
+import type { RingOffer } from "../ring/index.ts";
+import { DeadNodeMarker } from "./dead-node-marker.ts";
 import { DetourTables } from "./detour-tables.ts";
 import type { failoverMetrics } from "./metrics.ts";
 
-export interface NodeFailover {
-  readonly deadNodes: DeadNodeMarker;
-  readonly detours: DetourTables;
-}
-
-interface NodeFailoverParts extends Omit<
-  DeadNodeOptions,
-  "found" | "onChecked" | "unservedSlicesOn"
-> {
-  readonly metrics: MetricsOf<typeof failoverMetrics>;
-  readonly services: ClusterServices;
-}
-
-export function openNodeFailover({ metrics, services, ...parts }: NodeFailoverParts): NodeFailover {
-  const { nodeName, logger, ownEvents } = parts;
+export function openNodeFailover(
+  speaker: SpeakerContext<{}, typeof failoverMetrics>,
+  ring: NonNullable<RingOffer["membership"]>,
+) {
+  const { flags, nodeName, logger, ownEvents, cluster } = speaker;
+  const services = clusterServices(flags["lb-class"], cluster);
+  const metrics = speaker.addMetrics();
   const detours = new DetourTables({
     services,
     detoured: metrics.detoured,
@@ -39,7 +32,9 @@ export function openNodeFailover({ metrics, services, ...parts }: NodeFailoverPa
     },
   });
   const deadNodes = new DeadNodeMarker({
-    ...parts,
+    ...speaker,
+    gossipPort: ring.port,
+    slicesOn: (node) => cluster.endpoints.slicesOn(node),
     found: metrics.found,
     unservedSlicesOn: (node) =>
       [...services.keys()]
@@ -48,5 +43,19 @@ export function openNodeFailover({ metrics, services, ...parts }: NodeFailoverPa
         .map(({ key }) => key),
     onChecked: (node, isSilent) => detours.setSilent(node, isSilent),
   });
-  return { deadNodes, detours };
+  ring.checkNodesWith(deadNodes);
+  return {
+    offer: detours,
+    on(change) {
+      if (change.kind === "service") detours.serviceChanged(change.key);
+      if (change.kind === "endpoints") detours.endpointsChanged(change.key);
+      if (change.kind === "node") deadNodes.setNode(change.name, change.node);
+      if (change.kind === "interfaces") deadNodes.setInterfaces(change.plan);
+      if (change.kind === "members") deadNodes.setSpeakers(change.speakers);
+    },
+    close() {
+      deadNodes.close();
+      detours.close();
+    },
+  } satisfies OpenFeature;
 }

@@ -2,7 +2,7 @@
 import { randomInt } from "node:crypto";
 import type { KnownService } from "../../announce/announcing/index.ts";
 import { formatAddress } from "../../protocols/ip/index.ts";
-import type { InterfacePlan, NetworkInterface } from "../../protocols/layer2/index.ts";
+import type { NetworkInterface } from "../../protocols/layer2/index.ts";
 import {
   atMostEvery,
   holds,
@@ -28,9 +28,9 @@ import {
   statusOfPort,
   type TraceMessage,
 } from "../../announce/port-checks/index.ts";
-import type { SpeakerObserver } from "../core/speaker-observer.ts";
+import type { SpeakerChange, SpeakerObserver } from "../core/speaker-observer.ts";
 import { WireEvents } from "../lan/wire-events.ts";
-import type { WireChecker } from "../wire-checks/wire-checker.ts";
+import type { WireOffer } from "../wire-checks/index.ts";
 import { PortConnections } from "./port-connections.ts";
 import { PortTracer } from "./port-tracer.ts";
 import type { PortCheckStatus, PortsStatus } from "../../model/speaker-api/index.ts";
@@ -41,7 +41,7 @@ export interface PortCheckerOptions {
   readonly metrics: PortMetrics;
   readonly ownEvents: Pick<EventRecorder, "record">;
   /** The speaker that checks the addresses of a Service checks its ports too. */
-  readonly wire: Pick<WireChecker, "checkedHere" | "resultOf" | "macOn" | "isOwn" | "setReached">;
+  readonly wire: WireOffer;
   readonly serviceOf: (service: string) => KnownService | undefined;
   /** Whether a ready endpoint has the port; undefined: not known. */
   readonly hasEndpoint: (port: AnnouncedPort) => boolean | undefined;
@@ -75,19 +75,15 @@ export class PortChecker implements SpeakerObserver {
     this.#options = options;
   }
 
-  setInterfaces({ all }: InterfacePlan): void {
-    this.#interfaces = all;
-  }
-
-  /** Another speaker may check some Services now. Those that this one gains come with results of the wire check. */
-  setSpeakers(): void {
+  on(change: SpeakerChange): void {
+    if (change.kind === "service") this.serviceChanged(change.key);
+    if (change.kind === "owner-changed") this.serviceChanged(change.service);
+    if (change.kind === "interfaces") this.#interfaces = change.plan.all;
+    if (change.kind !== "members") return;
+    // Another speaker may check some Services now. Those that this one gains come with results of the wire check.
     for (const service of this.#check.services()) {
       if (this.#options.wire.checkedHere(service) === undefined) this.serviceChanged(service);
     }
-  }
-
-  ownerChanged({ service }: { readonly service: string }): void {
-    this.serviceChanged(service);
   }
 
   /** Also to be called when the wire check has a new result for an address of the Service. */

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { formatAddress } from "../../protocols/ip/index.ts";
 import { RequestRefused } from "../../platform/http/index.ts";
 import { openReply, probeKey, sealRequest } from "../../daemon/index.ts";
-import { probePage } from "./probe-endpoint.ts";
+import { probeEndpoint } from "./probe-endpoint.ts";
 
 const key = probeKey("the secret of this test") as Uint8Array;
 const request = {
@@ -13,8 +13,8 @@ const request = {
   addresses: ["192.0.2.1", "2001:DB8::1"],
 } as const;
 
-function pageWith(...secrets: string[]): ReturnType<typeof probePage> {
-  return probePage({
+function pageWith(...secrets: string[]): ReturnType<typeof probeEndpoint> {
+  return probeEndpoint({
     secrets: () => secrets,
     nodeName: "a",
     nowMs: () => 1000,

@@ -1,4 +1,4 @@
-/** The page through which the controller requests address probes. */
+/** The HTTPS endpoint through which the controller requests address probes. */
 
 import { formatAddress, parseAddress } from "../../protocols/ip/index.ts";
 import { RequestRefused } from "../../platform/http/index.ts";
@@ -9,19 +9,19 @@ import {
   sealReply,
   type SpeakerAnswer,
 } from "../../daemon/index.ts";
-import type { AddressProber } from "./address-prober.ts";
+import type { LanProber } from "./lan-prober.ts";
 
-export interface ProbePageOptions {
+export interface ProbeEndpointOptions {
   /** The gossip secrets that are accepted now (ML-193). */
   readonly secrets: () => readonly string[];
   readonly nodeName: string;
-  readonly probes: Pick<AddressProber, "where" | "ask">;
+  readonly probes: Pick<LanProber, "where" | "ask">;
   /** Milliseconds since 1970. */
   readonly nowMs: () => number;
 }
 
 /** Turns the body of a request into the text of the answer; throws `RequestRefused`. */
-export function probePage(options: ProbePageOptions): (text: string) => Promise<string> {
+export function probeEndpoint(options: ProbeEndpointOptions): (text: string) => Promise<string> {
   const { secrets, nodeName: node, probes, nowMs } = options;
   return async (text) => {
     const keys = secrets().flatMap((secret) => probeKey(secret) ?? []);

@@ -4,10 +4,9 @@ import { evacuatedSince } from "../../announce/election/index.ts";
 import { formatAddress, formatPrefix } from "../../protocols/ip/index.ts";
 import type { Node } from "../../model/kube/index.ts";
 import type { InterfacePlan, NetworkInterface } from "../../protocols/layer2/index.ts";
-import type { SpeakerObserver } from "../core/speaker-observer.ts";
 import type { ReportedConfig, ReportedPool } from "../../model/speaker-api/index.ts";
 
-export class NodePageConfig implements SpeakerObserver {
+export class NodePageConfig {
   readonly #nodeName: string;
   readonly #namespace: string;
   #config: Config | undefined;

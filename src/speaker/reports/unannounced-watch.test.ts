@@ -51,11 +51,11 @@ function start(t: TestContext, labels: Labels = {}) {
     ...own,
     layer2,
     ownEvents: { record: (note) => void notes.push(note) },
-    services: () => ({
+    cluster: {
       services: () => speaker.services(),
       announceable: (key) => speaker.announceable(key),
       configOfAllNodes: () => source.forAllNodes(),
-    }),
+    },
   });
   t.after(() => watch.close());
   const step = (event: SpeakerEvent): void => {

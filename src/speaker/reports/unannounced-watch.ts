@@ -15,18 +15,15 @@ import type { Node } from "../../model/kube/index.ts";
 import type { EventRecorder } from "../../platform/kube/index.ts";
 import type { Metric } from "../../platform/metrics/index.ts";
 import { holds, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
-import type { SpeakerObserver } from "../core/speaker-observer.ts";
+import type { SpeakerChange, SpeakerObserver } from "../core/speaker-observer.ts";
+import type { SpeakerView } from "../core/speaker-view.ts";
 
 export interface UnannouncedWatchParts {
   readonly nodeName: string;
   readonly ignoresExcludeLabel: boolean;
   readonly bgpType: string;
   readonly layer2: Pick<Layer2Protocol, "hasOwner" | "candidates">;
-  readonly services: () => {
-    services(): Iterable<string>;
-    announceable(key: string): AnnounceableService | undefined;
-    configOfAllNodes(): Config | undefined;
-  };
+  readonly cluster: Pick<SpeakerView, "services" | "announceable" | "configOfAllNodes">;
   readonly ownEvents: Pick<EventRecorder, "record">;
 }
 
@@ -58,6 +55,14 @@ export class UnannouncedWatch implements SpeakerObserver {
     this.#parts = parts;
   }
 
+  on(change: SpeakerChange): void {
+    if (change.kind === "service" || change.kind === "endpoints") this.serviceChanged(change.key);
+    if (change.kind === "node") this.setNode(change.name, change.node);
+    if (change.kind === "members") this.setAlive(change.alive, change.speakers);
+    if (change.kind === "config-changed") this.configChanged();
+    if (change.kind === "passed-all") this.passedAll();
+  }
+
   configChanged(): void {
     this.#cluster = undefined;
     this.#changeAll();
@@ -85,10 +90,6 @@ export class UnannouncedWatch implements SpeakerObserver {
     this.#timers.setOnce("examine", gatherMs);
   }
 
-  endpointsChanged(service: string): void {
-    this.serviceChanged(service);
-  }
-
   passedAll(): void {
     this.#hasPassed = true;
     this.#changeAll();
@@ -110,7 +111,7 @@ export class UnannouncedWatch implements SpeakerObserver {
   }
 
   #examine(): void {
-    const source = this.#parts.services();
+    const source = this.#parts.cluster;
     if (this.#isAllChanged) for (const key of source.services()) this.#changed.add(key);
     this.#isAllChanged = false;
     const nowMs = monotonicMs();
@@ -141,8 +142,8 @@ export class UnannouncedWatch implements SpeakerObserver {
   }
 
   #readCluster(): { readonly config?: Config; readonly bgp?: BgpNodes } {
-    const { ignoresExcludeLabel, bgpType, services } = this.#parts;
-    const config = services().configOfAllNodes();
+    const { ignoresExcludeLabel, bgpType, cluster } = this.#parts;
+    const config = cluster.configOfAllNodes();
     if (config === undefined) return {};
     // A limit of prefixes has an event of its own, so other Services do not matter.
     const input = { config, nodes: this.#nodes, services: () => [] };

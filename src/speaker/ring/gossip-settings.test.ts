@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Keyring, lanTimings, wanTimings } from "../../protocols/memberlist/index.ts";
 import { defaultHeartbeatMs } from "../../protocols/ring/index.ts";
-import { parseSpeakerFlags } from "../core/flags.ts";
+import { speakerCommand } from "../main.ts";
 import { type GossipSources, gossipSettings } from "./gossip-settings.ts";
 
 const variables = {
@@ -17,7 +17,7 @@ function decide(
   more: Partial<Omit<GossipSources, "flags">> = {},
   argv: string[] = [],
 ) {
-  const parsed = parseSpeakerFlags(argv, { ...variables, ...changes });
+  const parsed = speakerCommand.parse(argv, { ...variables, ...changes });
   assert.ok(parsed.ok);
   const sources = {
     isModern: true,

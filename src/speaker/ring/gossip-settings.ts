@@ -9,7 +9,7 @@ import {
   wanTimings,
 } from "../../protocols/memberlist/index.ts";
 import { defaultHeartbeatMs } from "../../protocols/ring/index.ts";
-import type { SpeakerFlags } from "../core/flags.ts";
+import type { RingFlags } from "./flags.ts";
 
 export interface GossipSettings {
   /** The address on which the sockets listen. */
@@ -27,7 +27,7 @@ export interface GossipSettings {
 }
 
 export interface GossipSources {
-  readonly flags: SpeakerFlags;
+  readonly flags: RingFlags;
   readonly isModern: boolean;
   /** The namespace of this speaker's pod. */
   readonly namespace: string;

@@ -173,7 +173,7 @@ describe("a ring whose key changes", () => {
     const items = addresses.map((podIP) => ({ metadata: {}, status: { podIP } }));
     /** Each set of members that was reported, as text. */
     const views: string[] = [];
-    const program = await RingMembership.open({
+    const program = new RingMembership({
       settings: {
         bindAddress: address,
         advertised: Uint8Array.from(address.split(".").map(Number)),
@@ -193,6 +193,7 @@ describe("a ring whose key changes", () => {
       onClaims: () => {},
       onMembers: ({ alive }) => void views.push([...alive].sort().join()),
     });
+    await program.listen();
     programs.push(program);
     program.start();
     const sees = (wanted: string) =>

@@ -3,13 +3,13 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import type { KubeObject } from "../../model/kube/index.ts";
-import type { SpeakerFlags } from "../core/flags.ts";
+import type { RingFlags } from "./flags.ts";
 
 /** A shorter secret is padded with known bytes (INS-15). */
 const keyBytes = 16;
 
 export type SecretFlags = Pick<
-  SpeakerFlags,
+  RingFlags,
   "ml-secret-key" | "ml-extra-key" | "ml-secret-key-path" | "ml-bindaddr"
 >;
 

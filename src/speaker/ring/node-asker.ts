@@ -2,13 +2,12 @@
  * Asks a node whether it lives, by a TCP connection: its kernel accepts or refuses it without any program. ARP would
  * not do, as virtual switches and EVPN answer it for machines that are off.
  */
-import { connect, type Socket } from "node:net";
+import type { Socket } from "node:net";
 import type { Node } from "../../model/kube/index.ts";
 import type { AskedMember } from "../../protocols/ring/index.ts";
+import { knock } from "../lan/knock.ts";
 
 const defaultKubeletPort = 10_250;
-/** The ring asks again sooner than TCP would. */
-const timeoutMs = 900;
 
 export class NodeAsker {
   readonly #onAnswer: (node: string) => void;
@@ -63,16 +62,4 @@ export class NodeAsker {
 
 export function kubeletPortOf(node: Node | undefined): number | undefined {
   return node?.status?.daemonEndpoints?.kubeletEndpoint?.Port || undefined;
-}
-
-/** Calls back if the host accepts or refuses a connection, which is closed at once. */
-export function knock(host: string, port: number, onAnswer: (isOpen: boolean) => void): Socket {
-  const socket = connect({ host, port, timeout: timeoutMs }, () => {
-    socket.destroy();
-    onAnswer(true);
-  });
-  socket.on("timeout", () => socket.destroy());
-  return socket.on("error", ({ code }: NodeJS.ErrnoException) => {
-    if (code === "ECONNREFUSED" || code === "ECONNRESET") onAnswer(false);
-  });
 }

@@ -4,7 +4,8 @@ import { formatAddress } from "../../protocols/ip/index.ts";
 import { internalAddresses, type KubeObject, type Node } from "../../model/kube/index.ts";
 import type { KubeClient } from "../../platform/kube/index.ts";
 import { isEnding } from "../core/node-maintenance.ts";
-import { knock, kubeletPortOf } from "./node-asker.ts";
+import { knock } from "../lan/knock.ts";
+import { kubeletPortOf } from "./node-asker.ts";
 
 export interface ShutdownSigns {
   readonly node: Node | undefined;

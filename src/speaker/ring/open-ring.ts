@@ -1,20 +1,41 @@
-/** Passes changes of the nodes and of this machine's interfaces to the ring, which publishes its links and MAC addresses. */
-import type { Logger } from "../../platform/process/index.ts";
-import { waitField } from "../../protocols/ring/index.ts";
-import { durationOf, type SpeakerFlags } from "../core/flags.ts";
-import type { SpeakerObserver } from "../core/speaker-observer.ts";
+/** Connects the ring to the speaker, and publishes this machine's links and MAC addresses in it. */
+import { type AbsenceTimes, waitField } from "../../protocols/ring/index.ts";
+import type { OpenFeature, SpeakerContext } from "../core/feature.ts";
+import type { ringFlags } from "./flags.ts";
+import type { GossipSecrets } from "./gossip-secrets.ts";
+import type { GossipSettings } from "./gossip-settings.ts";
 import { LinkReport } from "./link-report.ts";
 import { abilityField } from "./member-abilities.ts";
 import { macField } from "./member-macs.ts";
-import type { RingMembership } from "./ring-membership.ts";
+import type { ringMetrics } from "./metrics.ts";
+import { RingMembership } from "./ring-membership.ts";
 
-export function ringObserver(
-  { flags, logger }: { readonly flags: SpeakerFlags; readonly logger: Logger },
-  ring: RingMembership,
-): SpeakerObserver {
+interface RingParts {
+  readonly settings: GossipSettings;
+  readonly times: AbsenceTimes;
+  readonly secrets: GossipSecrets;
+}
+
+export function openRing(
+  speaker: SpeakerContext<typeof ringFlags, typeof ringMetrics>,
+  { settings, times, secrets }: RingParts,
+) {
+  const { flags, logger, client, send } = speaker;
+  // On loopback all speakers share one machine, whose answer would say nothing.
+  const isLoopback = /^127\.|^::1$/.test(settings.bindAddress);
+  const apiHost = new URL(client.connection.server).hostname;
+  const ring = new RingMembership({
+    ...speaker,
+    settings,
+    metrics: speaker.addMetrics(),
+    absence: isLoopback ? undefined : { ...times, apiHost },
+    onMembers: send,
+    onClaims: (claims) => send({ kind: "claims", claims }),
+    onOtherKey: () => secrets.read(),
+  });
   const links = new LinkReport({
     reportsLinks: flags["layer2-link-handover"],
-    blinkMs: durationOf(flags, "failover-time"),
+    blinkMs: times.failoverMs,
     logger,
     onAbility: (text) => ring.setMetaFields({ [abilityField]: text }),
     onMacs: (macs, interfaces) =>
@@ -24,11 +45,25 @@ export function ringObserver(
       }),
   });
   return {
-    setNode: (name, node) => ring.setNode(name, node),
-    setInterfaces: (plan) => {
-      links.setInterfaces(plan);
-      ring.setInterfaces(plan);
+    offer: { secrets, membership: ring },
+    sendsMembers: true,
+    endpoints: { "/members": () => ring.members() },
+    beforeScrape: () => ring.showMetrics(),
+    listen: () => ring.listen(),
+    on(change) {
+      // A new member may be elected at once, so this speaker joins when it can serve.
+      if (change.kind === "ready") ring.start();
+      if (change.kind === "use") ring.use(change.use);
+      if (change.kind === "node") ring.setNode(change.name, change.node);
+      if (change.kind !== "interfaces") return;
+      links.setInterfaces(change.plan);
+      ring.setInterfaces(change.plan);
     },
-    close: () => links.close(),
-  };
+    leave: () => ring.leave(),
+    close() {
+      links.close();
+      secrets.stop();
+      ring.close();
+    },
+  } satisfies OpenFeature;
 }

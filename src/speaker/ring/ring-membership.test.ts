@@ -42,7 +42,7 @@ class Ring {
       this.log.push({ of: name, ...JSON.parse(line) });
       this.#wake();
     };
-    const program = await RingMembership.open({
+    const program = new RingMembership({
       settings: {
         bindAddress: address,
         advertised: Uint8Array.from(address.split(".").map(Number)),
@@ -65,6 +65,7 @@ class Ring {
         this.#wake();
       },
     });
+    await program.listen();
     this.#programs.push(program);
     program.start();
     return program;

@@ -1,18 +1,9 @@
 /** The ring with the parts that carry out its commands: sockets, timers, the pod list, log lines. */
 
-import type { ProxiedInterface } from "../../announce/announcing/index.ts";
-import {
-  addressFromBytes,
-  formatAddress,
-  type MacAddress,
-  parseAddress,
-} from "../../protocols/ip/index.ts";
+import { EventEmitter } from "node:events";
+import { addressFromBytes, formatAddress, parseAddress } from "../../protocols/ip/index.ts";
 import type { Node } from "../../model/kube/index.ts";
-import {
-  type AnsweringAbility,
-  type InterfacePlan,
-  RingNeighbors,
-} from "../../protocols/layer2/index.ts";
+import { type InterfacePlan, RingNeighbors } from "../../protocols/layer2/index.ts";
 import {
   checkGossipKey,
   checkGossipReach,
@@ -40,8 +31,6 @@ import {
   type RingEvent,
   minSilenceLimitMs,
 } from "../../protocols/ring/index.ts";
-import type { DeadNodeMarker } from "../node-failover/dead-node-marker.ts";
-import type { GossipReach } from "../wire-checks/conflict-cause.ts";
 import { detectorLogLine, type DetectorLogLine, pauseLogLine } from "./detector-log.ts";
 import type { GossipSettings } from "./gossip-settings.ts";
 import { KeyWait, keyWaitField } from "./key-wait.ts";
@@ -56,6 +45,8 @@ import { PauseLog } from "./pause-log.ts";
 import { RingHistory } from "./ring-history.ts";
 import { RingPeers } from "./ring-peers.ts";
 import type { GossipSetup, RingStatus } from "../../model/speaker-api/index.ts";
+import type { RingMembers } from "../core/speaker-observer.ts";
+import type { GossipReach, MembershipEvents, NodeChecker } from "./ring-offer.ts";
 
 export interface RingMembershipOptions {
   readonly settings: GossipSettings;
@@ -68,14 +59,8 @@ export interface RingMembershipOptions {
   readonly onMembers: (members: RingMembers) => void;
   /** Claims of other speakers that changed. */
   readonly onClaims: (claims: ClaimChanges) => void;
-  /** Receives what other members send by `send`. */
-  readonly onMessage?: (payload: Uint8Array) => void;
-  /** Called when the ring wakes the process, as every heartbeat does. */
-  readonly onTurn?: () => void;
   /** Called when gossip arrives that no key decrypts. */
   readonly onOtherKey?: () => void;
-  /** Undefined: a dead speaker has no effect on the pods of its node. */
-  readonly deadNodes?: DeadNodeMarker | undefined;
   /** Undefined: no node is asked, and the addresses of a speaker move as soon as it is not a member. */
   readonly absence?: AbsenceOptions | undefined;
 }
@@ -83,19 +68,6 @@ export interface RingMembershipOptions {
 export interface AbsenceOptions extends AbsenceTimes {
   /** The host in the URL of the API server. */
   readonly apiHost: string;
-  /** Takes the absent nodes, each with the interfaces for which this speaker answers. */
-  readonly onProxied: (nodes: ReadonlyMap<string, readonly ProxiedInterface[]>) => void;
-}
-
-/** The nodes that may announce, after each change (L2-57): those of members, and those of absent speakers (L2-230). */
-export interface RingMembers {
-  readonly alive: ReadonlySet<string>;
-  /** The members that are MetalLB speakers. */
-  readonly metallbSpeakers: ReadonlySet<string>;
-  /** What the interfaces of the other members can answer, if they publish it. */
-  readonly abilities: ReadonlyMap<string, AnsweringAbility>;
-  /** MAC address -> node, for members that publish theirs. */
-  readonly macs: ReadonlyMap<MacAddress, string>;
 }
 
 /**
@@ -115,6 +87,7 @@ type Effect = "send" | "dial" | "answer" | "message" | "set-timer" | "cancel-tim
 type OfNodes = "ask-node" | "ask-network" | "absence-news" | "elect";
 
 export class RingMembership {
+  readonly events = new EventEmitter<MembershipEvents>();
   readonly #options: RingMembershipOptions;
   readonly #ring: Ring;
   readonly #peers: RingPeers;
@@ -127,6 +100,8 @@ export class RingMembership {
   readonly #metaFields = new Map<string, string>();
   readonly #timers = new NamedTimers((name) => this.#step({ kind: "timer", name }));
   #sockets: GossipSockets | undefined;
+  /** Undefined: a dead speaker has no effect on the pods of its node. */
+  #nodeChecker: NodeChecker | undefined;
   #onDeparted: (() => void) | undefined;
   #settleTimer: NodeJS.Timeout | undefined;
   #isSettled = false;
@@ -140,7 +115,7 @@ export class RingMembership {
   #isAwaited = false;
   readonly #missed = new MissedSpeakers();
 
-  private constructor(options: RingMembershipOptions) {
+  constructor(options: RingMembershipOptions) {
     const { settings, nodeName, client, logger } = options;
     this.#options = options;
     this.#changes = new MemberChanges({ ...options, history: this.#history });
@@ -154,7 +129,6 @@ export class RingMembership {
       random: Math.random,
       heartbeatMs: settings.heartbeatMs,
       firstSeq: restartNumber(),
-      findsDeadNodes: options.deadNodes !== undefined,
       absence: options.absence,
       holds,
     });
@@ -184,11 +158,10 @@ export class RingMembership {
   }
 
   /** Opens the sockets; rejects with the reason if that fails. */
-  static async open(options: RingMembershipOptions): Promise<RingMembership> {
-    const { settings } = options;
+  async listen(): Promise<void> {
+    const { settings } = this.#options;
     const { timings } = settings;
-    const program = new RingMembership(options);
-    program.#sockets = await GossipSockets.open({
+    this.#sockets = await GossipSockets.open({
       address: settings.bindAddress,
       port: settings.port,
       keys: settings.keys,
@@ -196,16 +169,25 @@ export class RingMembership {
       verifiesIncoming: timings.gossipVerifyIncoming,
       verifiesOutgoing: timings.gossipVerifyOutgoing,
       tcpTimeoutMs: timings.tcpTimeoutMs,
-      onEvent: (event) => program.#step(event),
-      onProblem: (reason, from) => program.#dropped(reason, from),
+      onEvent: (event) => this.#step(event),
+      onProblem: (reason, from) => this.#dropped(reason, from),
     });
-    return program;
   }
 
   start(): void {
     this.#step({ kind: "start" });
     this.#peers.start();
     this.#settleTimer = setTimeout(() => this.#settle(), settleMs);
+  }
+
+  /** To be called before `listen`. */
+  checkNodesWith(checker: NodeChecker): void {
+    this.#nodeChecker = checker;
+    this.#ring.findDeadNodes();
+  }
+
+  get port(): number {
+    return this.#options.settings.port;
   }
 
   /** Whether this speaker leaves the addresses of absent ones to their nodes. */
@@ -323,7 +305,7 @@ export class RingMembership {
   }
 
   #step(event: RingEvent): void {
-    this.#options.onTurn?.();
+    this.events.emit("turn");
     for (const command of this.#ring.step(event, monotonicMs())) this.#run(command);
   }
 
@@ -345,7 +327,7 @@ export class RingMembership {
         this.#timers.cancel(command.name);
         return;
       case "message":
-        this.#options.onMessage?.(command.payload);
+        this.events.emit("message", command.payload);
         return;
       default:
         this.#runOfNodes(command);
@@ -399,12 +381,12 @@ export class RingMembership {
         void this.#checkNode(command.node);
         return;
       default:
-        this.#options.deadNodes?.take(command, (node) => this.#step({ kind: "node-marked", node }));
+        this.#nodeChecker?.take(command, (node) => this.#step({ kind: "node-marked", node }));
     }
   }
 
   async #checkNode(node: string): Promise<void> {
-    const answer = await this.#options.deadNodes?.ask(node, this.#ring.isAlive(node));
+    const answer = await this.#nodeChecker?.ask(node, this.#ring.isAlive(node));
     this.#step({ kind: "node-checked", node, isSilent: false, ...answer });
   }
 
@@ -423,7 +405,7 @@ export class RingMembership {
     const { change, member } = command;
     const { members, isLeaving } = this.#ring.gossip;
     if (change === "join") {
-      this.#options.deadNodes?.returned(member.name);
+      this.#nodeChecker?.returned(member.name);
       this.#presence?.returned(member.name);
     }
     const isAbsent = change === "leave" && [...this.#ring.electable()].includes(member.name);
@@ -486,13 +468,14 @@ export class RingMembership {
     const alive = new Set(this.#keyWait?.isWaiting ? [] : ring.electable());
     const abilities = this.#abilities.of(ring);
     this.#isAwaited = ring.isAwaited;
-    if (this.#presence) this.#options.absence?.onProxied(this.#presence.proxied(abilities));
+    if (this.#presence) this.events.emit("absent", this.#presence.proxied(abilities));
     const nodes = [...alive].sort().map((name) => `${name} ${ring.speakerMeta(name)?.text}`);
     if (nodes.join("\n") === this.#reported) return;
     this.#reported = nodes.join("\n");
     const metallbSpeakers = new Set(ring.metallbSpeakers());
     const macs = memberMacs(ring);
-    this.#options.onMembers({ alive, metallbSpeakers, abilities, macs });
+    const speakers = new Set([...alive].filter((name) => !metallbSpeakers.has(name)));
+    this.#options.onMembers({ kind: "members", alive, speakers, metallbSpeakers, abilities, macs });
   }
 
   #found(news: DetectorNews): void {

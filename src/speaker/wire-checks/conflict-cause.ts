@@ -3,20 +3,7 @@
 import { andMore } from "../../base/index.ts";
 import { nodeAddressText } from "./setup-conflicts.ts";
 import type { NodeAddress } from "./node-addresses.ts";
-
-/** Which speakers exchange gossip with this one. */
-export interface GossipReach {
-  /** The gossip port. */
-  readonly port: number;
-  /** Nodes whose speakers are members of the ring. */
-  readonly members: ReadonlySet<string>;
-  /** Pod addresses of speakers that are not in the ring. */
-  readonly missing: readonly string[];
-  /** Addresses whose gossip arrives but cannot be decrypted, as the secrets differ. */
-  readonly unreadable: ReadonlySet<string>;
-  /** Asks for a new list of the pods, by which `missing` is right a moment later. */
-  readonly listAgain?: () => void;
-}
+import type { GossipReach } from "../ring/index.ts";
 
 /** What is known about another machine that uses the address `ip`. */
 export interface OtherMachine {

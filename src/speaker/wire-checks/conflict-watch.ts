@@ -18,9 +18,10 @@ import {
   IdentityRequests,
   identityWindowMs,
 } from "../../announce/wire-checks/index.ts";
-import { type ConflictCause, causeOf, type GossipReach } from "./conflict-cause.ts";
+import { type ConflictCause, causeOf } from "./conflict-cause.ts";
 import { freeAddresses } from "./free-addresses.ts";
 import type { NodeAddresses } from "./node-addresses.ts";
+import type { GossipReach } from "../ring/index.ts";
 
 /** Interval between checks of the known conflicts. */
 const watchMs = 500;

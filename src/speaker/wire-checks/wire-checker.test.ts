@@ -7,9 +7,9 @@ import { createLogger } from "../../platform/process/index.ts";
 import { Metrics } from "../../platform/metrics/index.ts";
 import { FakeSocket, link } from "../../../test/support/fake-announcer-sockets.ts";
 import type { OwnedService } from "../../announce/wire-checks/index.ts";
-import type { GossipReach } from "./conflict-cause.ts";
 import { WireChecker } from "./wire-checker.ts";
 import { wireMetrics } from "./metrics.ts";
+import type { GossipReach } from "../ring/index.ts";
 
 const foreign = "02:00:00:00:00:99";
 const vip = "192.168.1.240";
@@ -43,7 +43,6 @@ class Watching {
       ownEvents: { record: (note) => void this.notes.push(note) },
       hasRing: true,
       reach: () => this.reach,
-      ...(hasPortChecks && { onResult: () => undefined }),
       conditions: {
         set: (service, node, { type, status, message }, priority) =>
           void this.written.push([service, node, type, status, priority, message].join(" ")),
@@ -58,6 +57,7 @@ class Watching {
       },
     });
     const addresses = ["192.168.1.1", "fe80::1"];
+    if (hasPortChecks) this.program.followResults(() => undefined);
     this.program.setInterfaces(planInterfaces([link(1, { addresses })]));
   }
 

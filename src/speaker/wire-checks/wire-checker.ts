@@ -37,14 +37,13 @@ import {
   type WireEvent,
 } from "../../announce/wire-checks/index.ts";
 import { type ConditionWriter, noConflict } from "./condition-writer.ts";
-import type { GossipReach } from "./conflict-cause.ts";
 import { ConflictWatch } from "./conflict-watch.ts";
 import { KnownMacs } from "../lan/known-macs.ts";
 import { NodeAddresses } from "./node-addresses.ts";
 import { SetupConflicts } from "./setup-conflicts.ts";
 import type { ProtocolCommand } from "../../announce/announcing/index.ts";
 import { watchedRanges } from "../lan/watched-ranges.ts";
-import type { ProxyResponder } from "../layer2/proxy-responder.ts";
+import type { Layer2Offer } from "../layer2/index.ts";
 import { portChecksOff, WireConditions } from "./wire-conditions.ts";
 import { WireReports } from "./wire-reports.ts";
 import { WireSockets, type WireSocketsOptions } from "../lan/wire-sockets.ts";
@@ -54,6 +53,8 @@ import type {
   OwnerCheck,
   WireResults,
 } from "../../model/speaker-api/index.ts";
+import type { SpeakerChange } from "../core/speaker-observer.ts";
+import type { GossipReach } from "../ring/index.ts";
 
 export interface WireCheckerOptions {
   readonly nodeName: string;
@@ -66,10 +67,8 @@ export interface WireCheckerOptions {
   readonly reach?: () => GossipReach;
   /** Absent without status objects (v0.9.5). */
   readonly conditions: Pick<ConditionWriter, "set" | "forget" | "readEarlier" | "stop"> | undefined;
-  /** Tells the port check that there is a new result for an address of the Service. Absent: port checks are off. */
-  readonly onResult?: (service: string) => void;
   /** What this speaker answers for an absent one. It does not receive its own frames. */
-  readonly proxyAnswers?: ProxyResponder["answersFor"];
+  readonly proxyAnswers?: Layer2Offer["proxy"]["answersFor"];
   /** Default: a packet socket of the kernel. */
   readonly openSocket?: WireSocketsOptions["openSocket"];
 }
@@ -94,6 +93,8 @@ export class WireChecker {
   /** Services that had an owner when this speaker started, by the condition that was not written for them yet. */
   readonly #initial = { Seen: new Set<string>(), Reached: new Set<string>() };
   #hasPassed = false;
+  /** Undefined: port checks are off. */
+  #onResult: ((service: string) => void) | undefined;
   readonly #timers = new NamedTimers<"check">(() => this.#step({ kind: "timer" }));
   readonly #macs = new KnownMacs();
 
@@ -123,6 +124,17 @@ export class WireChecker {
       onFlood: (_, frames) => metrics.dropped.inc(frames, { reason: "too-many" }),
       ...(openSocket !== undefined && { openSocket }),
     });
+  }
+
+  on(change: SpeakerChange): void {
+    if (change.kind === "owner-changed") this.ownerChanged(change);
+    if (change.kind === "node") this.setNode(change.name, change.node);
+    if (change.kind === "interfaces") this.setInterfaces(change.plan);
+    if (change.kind === "config-accepted") this.setConfig(change.config);
+    if (change.kind === "passed-all") this.passedAll();
+    if (change.kind !== "members") return;
+    this.setMemberMacs(change.macs);
+    this.setSpeakers(change.speakers, change.abilities);
   }
 
   setInterfaces(plan: InterfacePlan): void {
@@ -216,6 +228,11 @@ export class WireChecker {
   /** Returns the conditions for the first status of a Service, as `WireConditions.first`. */
   firstConditions(service: string): readonly WireCondition[] {
     return this.#conditions.first(service);
+  }
+
+  /** For the port check, which then writes the condition `Reached`: there is a new result for an address of the Service. */
+  followResults(onResult: (service: string) => void): void {
+    this.#onResult = onResult;
   }
 
   /** The Service with its owner, if this speaker checks it. */
@@ -387,7 +404,7 @@ export class WireChecker {
     this.#reports.found(ip, result, before);
     for (const owned of this.#check.assignments.servicesWith(ip)) {
       this.#reportSeen(owned);
-      this.#options.onResult?.(owned.service);
+      this.#onResult?.(owned.service);
     }
   }
 
@@ -411,7 +428,7 @@ export class WireChecker {
       this.#options.conditions?.set(service, owner, one, priority);
     }
     // An earlier run or another speaker may have left a result, which no check will ever correct.
-    if (this.#options.onResult === undefined) this.setReached(service, portChecksOff);
+    if (this.#onResult === undefined) this.setReached(service, portChecksOff);
   }
 
   /**

@@ -6,7 +6,7 @@ import { Informer, type KubeClient, type ResourceRef } from "../../../platform/k
 import type { Logger } from "../../../platform/process/index.ts";
 import { ApiFailures, ObjectKeeper } from "../../../daemon/index.ts";
 import { PacedAnnouncements } from "../paced-announcements.ts";
-import type { SessionsEdge } from "../sessions-edge.ts";
+import type { ProtocolEdge } from "../../core/protocol-edge.ts";
 import {
   type FrrConfiguration,
   type FrrNeeds,
@@ -16,6 +16,7 @@ import {
 } from "./frr-configuration.ts";
 import { SessionStates } from "./session-states.ts";
 import type { FrrK8sStatus } from "../../../model/speaker-api/index.ts";
+import type { SpeakerChange } from "../../core/speaker-observer.ts";
 
 export interface FrrK8sOptions extends Pick<FrrNeeds, "nodeName" | "secretsIn"> {
   readonly client: KubeClient;
@@ -26,7 +27,7 @@ export interface FrrK8sOptions extends Pick<FrrNeeds, "nodeName" | "secretsIn"> 
   readonly pauseMs: number;
 }
 
-export class FrrK8sEdge implements SessionsEdge {
+export class FrrK8sEdge implements ProtocolEdge<BgpRoutes> {
   readonly name = "bgp";
   readonly #options: FrrK8sOptions;
   readonly #ref: ResourceRef;
@@ -64,6 +65,11 @@ export class FrrK8sEdge implements SessionsEdge {
         this.#keeper.start();
       },
     });
+  }
+
+  on(change: SpeakerChange): void {
+    if (change.kind === "peers") this.setPeers(change.peers, change.bfdProfiles);
+    if (change.kind === "passed-all") this.passedAll();
   }
 
   announce(service: string, { payload: routes }: Announcement<BgpRoutes>): void {

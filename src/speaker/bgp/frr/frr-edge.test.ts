@@ -14,7 +14,7 @@ import {
 import { createLogger, silentLogger } from "../../../platform/process/index.ts";
 import { LineProgram } from "../../../../test/support/index.ts";
 import { eventually } from "../../../../test/support/eventually.ts";
-import { parseSpeakerFlags } from "../../core/flags.ts";
+import { speakerCommand } from "../../main.ts";
 import { FrrEdge, type FrrOptions } from "./frr-edge.ts";
 import { openFrr } from "./open-frr.ts";
 import { Reloader } from "./reloader.ts";
@@ -151,7 +151,7 @@ describe("the speaker with an FRR in its pod", () => {
   });
 
   it("has the sessions itself where the pod has no FRR", () => {
-    const parsed = parseSpeakerFlags([], {});
+    const parsed = speakerCommand.parse([], {});
     assert.ok(parsed.ok);
     const flags = parsed.values;
     const place = { flags, logger: silentLogger, bgpType: "frr" };

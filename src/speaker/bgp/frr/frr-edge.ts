@@ -3,11 +3,12 @@ import { hostname } from "node:os";
 import type { Announcement, BgpRoutes } from "../../../announce/announcing/index.ts";
 import type { BfdProfile, Peer } from "../../../model/config/index.ts";
 import { type Logger, NamedTimers } from "../../../platform/process/index.ts";
-import type { SessionsEdge } from "../sessions-edge.ts";
+import type { ProtocolEdge } from "../../core/protocol-edge.ts";
 import { frrConf } from "./frr-conf.ts";
 import { PacedAnnouncements } from "../paced-announcements.ts";
 import type { Reloader, ReloadResult } from "./reloader.ts";
 import type { FrrStatus } from "../../../model/speaker-api/index.ts";
+import type { SpeakerChange } from "../../core/speaker-observer.ts";
 
 export interface FrrOptions {
   readonly reloader: Reloader;
@@ -21,7 +22,7 @@ export interface FrrOptions {
   readonly checkMs?: number;
 }
 
-export class FrrEdge implements SessionsEdge {
+export class FrrEdge implements ProtocolEdge<BgpRoutes> {
   readonly name = "bgp";
   readonly #options: FrrOptions;
   readonly #announced: PacedAnnouncements;
@@ -36,6 +37,11 @@ export class FrrEdge implements SessionsEdge {
     const onDue = (): void => this.#load();
     this.#announced = new PacedAnnouncements({ pauseMs: options.pauseMs, onDue });
     this.#scheduleCheck();
+  }
+
+  on(change: SpeakerChange): void {
+    if (change.kind === "peers") this.setPeers(change.peers, change.bfdProfiles, change.bgpExtras);
+    if (change.kind === "passed-all") this.passedAll();
   }
 
   announce(service: string, { payload: routes }: Announcement<BgpRoutes>): void {

@@ -1,19 +1,14 @@
 /** Decides whether an FRR in the speaker's pod has the BGP sessions, and opens the connection to it. */
-import type { Logger } from "../../../platform/process/index.ts";
-import type { SpeakerFlags } from "../../core/flags.ts";
+import type { SpeakerSetup } from "../../core/feature.ts";
+import type { bgpFlags } from "../flags.ts";
 import { frrLogLevel } from "./frr-conf.ts";
 import { FrrEdge } from "./frr-edge.ts";
 import { Reloader } from "./reloader.ts";
 
-export interface FrrPlace {
-  readonly flags: SpeakerFlags;
-  readonly env: Readonly<Record<string, string | undefined>>;
-  readonly logger: Logger;
-  readonly bgpType: string;
-}
+type FrrSetup = Pick<SpeakerSetup<typeof bgpFlags>, "flags" | "env" | "logger" | "bgpType">;
 
 /** Undefined if METALLB_BGP_TYPE is not `frr`, or if the pod has no FRR. In that case the speaker has the sessions itself. */
-export function openFrr({ flags, env, logger, bgpType }: FrrPlace): FrrEdge | undefined {
+export function openFrr({ flags, env, logger, bgpType }: FrrSetup): FrrEdge | undefined {
   if (bgpType !== "frr") return undefined;
   const reloader = new Reloader(env);
   if (!reloader.isThere()) {

@@ -16,7 +16,7 @@ import type { EventRecorder } from "../../../platform/kube/index.ts";
 import { type Logger, monotonicMs } from "../../../platform/process/index.ts";
 import type { ConnectionEnds } from "../bfd/bfd-plan.ts";
 import { BfdThread } from "../bfd/bfd-thread.ts";
-import type { SessionsEdge } from "../sessions-edge.ts";
+import type { ProtocolEdge } from "../../core/protocol-edge.ts";
 import type { Interfaces } from "./node-addresses.ts";
 import { PeerConnection } from "./peer-connection.ts";
 import { isSameSession, predecessors, resetDelayMs } from "./peer-edits.ts";
@@ -26,6 +26,7 @@ import { showBfd, showSessions } from "./session-metrics.ts";
 import { RoutesByPeer } from "../routes-by-peer.ts";
 import { routerOf, SharedSessions } from "./shared-sessions.ts";
 import type { PeerStatus, PeerStatusWithRoutes } from "../../../model/speaker-api/index.ts";
+import type { SpeakerChange } from "../../core/speaker-observer.ts";
 
 export interface BgpEdgeOptions {
   readonly nodeName: string;
@@ -58,7 +59,7 @@ function stop(running: Running, sent: Notice | undefined): void {
   running.connection.stop(sent);
 }
 
-export class BgpEdge implements SessionsEdge {
+export class BgpEdge implements ProtocolEdge<BgpRoutes> {
   readonly name = "bgp";
   readonly #options: BgpEdgeOptions;
   /** By the name of the BGPPeer. */
@@ -89,6 +90,13 @@ export class BgpEdge implements SessionsEdge {
       logger: options.logger,
       onLost: (peer) => this.#running.get(peer)?.connection.lost(),
     });
+  }
+
+  on(change: SpeakerChange): void {
+    if (change.kind === "peers") this.setPeers(change.peers, change.bfdProfiles);
+    if (change.kind === "node") this.setNode(change.name, change.node);
+    if (change.kind === "interfaces") this.setInterfaces(change.plan);
+    if (change.kind === "passed-all") this.passedAll();
   }
 
   announce(service: string, { payload: routes }: Announcement<BgpRoutes>): void {

@@ -23,7 +23,7 @@ import { type GroupMemberships, SolicitedNodeGroups } from "../lan/solicited-nod
 import { watchedRanges } from "../lan/watched-ranges.ts";
 import { WireSockets, type WireSocketsOptions } from "../lan/wire-sockets.ts";
 
-export interface AddressProberOptions {
+export interface LanProberOptions {
   readonly nodeName: string;
   readonly logger: Logger;
   /** Whether this node announces the address. */
@@ -46,8 +46,8 @@ const whyNot = {
 /** Sockets stay open this long after the last probe, for further Services. */
 const idleMs = 10_000;
 
-export class AddressProber {
-  readonly #options: AddressProberOptions;
+export class LanProber {
+  readonly #options: LanProberOptions;
   readonly #probes = new WireProbes();
   readonly #sockets: WireSockets;
   readonly #waiters = new Map<string, Waiter[]>();
@@ -64,7 +64,7 @@ export class AddressProber {
   readonly #macs = new KnownMacs();
   #isOpen = false;
 
-  constructor(options: AddressProberOptions) {
+  constructor(options: LanProberOptions) {
     const { logger, openSocket } = options;
     this.#options = options;
     this.#sockets = new WireSockets({

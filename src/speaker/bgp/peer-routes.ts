@@ -1,6 +1,6 @@
 /** Merges the paths of all Services into the routes of one peer, one for each prefix (BGP-36..BGP-38). */
-import type { RouteTable } from "../../../protocols/bgp/index.ts";
-import { type BgpPath, uniteAttributes } from "../../../announce/routes/index.ts";
+import type { RouteTable } from "../../protocols/bgp/index.ts";
+import { type BgpPath, uniteAttributes } from "../../announce/routes/index.ts";
 
 /** All maps use the text of the prefix as their key. */
 export class PeerRoutes {

@@ -6,7 +6,7 @@ import { createLogger } from "../../platform/process/index.ts";
 import { Metrics } from "../../platform/metrics/index.ts";
 import { FakeSocket, link } from "../../../test/support/fake-announcer-sockets.ts";
 import { configOf, l2, pool } from "../../../test/support/resources.ts";
-import { AddressProber } from "./address-prober.ts";
+import { LanProber } from "./lan-prober.ts";
 import { probeMetrics } from "./metrics.ts";
 
 const ip = (text: string): IpAddress => parseAddress(text) as IpAddress;
@@ -28,7 +28,7 @@ function opened({ announced = "", takesFrames = true } = {}) {
   const sockets: FakeSocket[] = [];
   const groups: string[] = [];
   const metrics = new Metrics();
-  const program = new AddressProber({
+  const program = new LanProber({
     nodeName: "a",
     logger: createLogger({ form: "legacy", write: () => undefined }),
     isAnnounced: (one) => formatAddress(one) === announced,
@@ -52,7 +52,7 @@ function opened({ announced = "", takesFrames = true } = {}) {
 }
 
 describe("a speaker that probes addresses", () => {
-  let program: AddressProber;
+  let program: LanProber;
 
   afterEach(() => program.close());
 

@@ -1,0 +1,119 @@
+/**
+ * A feature of the speaker is a folder whose `index.ts` exports one function. That function takes the features that it
+ * builds on, and returns the declaration below. Each speaker loads every `index.ts`, so a feature that can be off imports
+ * the rest of its code in `open`.
+ */
+import type { Protocol, ProtocolCommand, SpeakerEvent } from "../../announce/announcing/index.ts";
+import type { WireCondition } from "../../announce/wire-checks/index.ts";
+import type { PostEndpoints } from "../../daemon/index.ts";
+import type { KubeObject } from "../../model/kube/index.ts";
+import type { SpeakerEndpoints, StatusResponse } from "../../model/speaker-api/index.ts";
+import type { ServiceStatusKind } from "../../model/status/index.ts";
+import type { JsonPages } from "../../platform/http/index.ts";
+import type { EventRecorder, KubeClient } from "../../platform/kube/index.ts";
+import type { MetricsOf, MetricTable } from "../../platform/metrics/index.ts";
+import type { FlagSpecs, FlagValues, Logger } from "../../platform/process/index.ts";
+import type { SpeakerView } from "./speaker-view.ts";
+import type { coreFlags } from "./flags.ts";
+import type { MoveLog } from "./move-log.ts";
+import type { ProtocolEdge } from "./protocol-edge.ts";
+import type { RingMembers, SpeakerObserver } from "./speaker-observer.ts";
+
+export type SpeakerEnvironment = Readonly<Record<string, string | undefined>>;
+
+export interface Feature<Flags extends FlagSpecs, Table, Prepared, Opened extends OpenFeature> {
+  /** They are parsed and shown by `-h` also if the feature is off. */
+  readonly flags?: Flags;
+  /** Those of `flags` that came with v0.16, and have no effect beside `--config`. */
+  readonly modernFlags?: FlagSpecs;
+  /** They are in the reference, and on `/metrics` once the feature has called `addMetrics`. */
+  readonly metrics?: Table;
+  /** The first value with which the speaker must not start, as a sentence (FL-2). */
+  checkFlags?(flags: SpeakerSetup<Flags>["flags"], bgpType: string): string | undefined;
+  /** Reads files and tries the kernel, before the speaker waits for the API server. Throws if it must not start. */
+  prepare?(setup: SpeakerSetup<Flags>): Prepared;
+  /** No event happens until all features are open, so none is missed while one loads its code. */
+  open(speaker: SpeakerContext<Flags, Table>, prepared: Prepared): Opened | Promise<Opened>;
+}
+
+/** Lets the compiler derive the types of the flags, the metrics and the offer from the declaration. */
+export function defineFeature<
+  Opened extends OpenFeature,
+  const Flags extends FlagSpecs = {},
+  Table extends MetricTable = {},
+  Prepared = undefined,
+>(feature: Feature<Flags, Table, Prepared, Opened>): Feature<Flags, Table, Prepared, Opened> {
+  return feature;
+}
+
+export type AnyFeature = Feature<FlagSpecs, MetricTable, unknown, OpenFeature>;
+
+/** A feature, as the later ones that build on it see it. */
+export interface Offering<Offer> {
+  open(...parts: never[]): { readonly offer: Offer } | Promise<{ readonly offer: Offer }>;
+}
+
+/** What the command line and the environment say. */
+export interface SpeakerSetup<Flags extends FlagSpecs = {}> {
+  readonly flags: FlagValues<typeof coreFlags> & FlagValues<Flags>;
+  readonly env: SpeakerEnvironment;
+  readonly logger: Logger;
+  /** The process has the interface of v0.16, not that of v0.9.5. */
+  readonly isModern: boolean;
+  readonly nodeName: string;
+  readonly ignoresExcludeLabel: boolean;
+  /** `METALLB_BGP_TYPE`, which also sets the limits of a configuration. */
+  readonly bgpType: string;
+  /** Interfaces with matching names are not used (L2-85). */
+  readonly exclusion: RegExp | undefined;
+}
+
+export interface SpeakerContext<
+  Flags extends FlagSpecs = {},
+  Table = unknown,
+> extends SpeakerSetup<Flags> {
+  readonly client: KubeClient;
+  /** That of the configuration. */
+  readonly namespace: string;
+  /** This speaker's pod. Undefined as v0.9.5, whose role does not allow reading it. */
+  readonly pod: KubeObject | undefined;
+  /** For the events that only metallb-ts has. They have their own queue, since MetalLB's may be one for each Service. */
+  readonly ownEvents: Pick<EventRecorder, "record">;
+  readonly cluster: SpeakerView;
+  readonly moves: MoveLog;
+  /** Gives the core what other speakers say. */
+  readonly send: (event: RingMembers | Extract<SpeakerEvent, { kind: "claims" }>) => void;
+  readonly addMetrics: () => MetricsOf<Table>;
+  readonly offerOf: <Offer>(earlier: Offering<Offer>) => Offer;
+}
+
+/** What a feature adds to the running speaker. */
+export interface OpenFeature extends SpeakerObserver {
+  /** What later features may use. If it has news for them, they subscribe to it. */
+  readonly offer?: unknown;
+  /** The feature announces addresses. */
+  readonly announces?: {
+    readonly protocol: Protocol<unknown, ProtocolCommand>;
+    readonly edge: ProtocolEdge;
+    /** The objects that say which Services this node announces. */
+    readonly statusKind?: ServiceStatusKind;
+  };
+  /** The feature sends the members, and nothing is announced before it has. */
+  readonly sendsMembers?: boolean;
+  /** By protocol: the conditions with which the status object of a Service is created. */
+  readonly firstConditions?: Readonly<
+    Record<string, (service: string) => readonly WireCondition[]>
+  >;
+  /** HTTP endpoints by path, which respond to GET with JSON. */
+  readonly endpoints?: Partial<SpeakerEndpoints> & JsonPages;
+  /** On the HTTPS server, which other hosts reach. */
+  readonly postEndpoints?: PostEndpoints;
+  /** Its fields of `/status`. */
+  status?(): Partial<StatusResponse>;
+  /** Sets the metrics whose values are stored elsewhere. */
+  beforeScrape?(): void;
+  /** Opens the sockets through which others reach the feature, when all features are open. A rejection ends the speaker. */
+  listen?(): Promise<void>;
+  /** The speaker is about to stop, and goes on serving until this resolves. */
+  leave?(): Promise<void>;
+}

@@ -1,0 +1,157 @@
+/** Opens the core and the features of a speaker, serves their HTTP endpoints, and ends all at a signal. */
+import { clientMetrics, openPages, readOwnPod, retryWhileUnready } from "../../daemon/index.ts";
+import type { KubeObject } from "../../model/kube/index.ts";
+import { EventRecorder, type KubeClient, openCluster } from "../../platform/kube/index.ts";
+import { keepHeapSmall, keepReturningMemory } from "../../platform/linux/index.ts";
+import { Metrics } from "../../platform/metrics/index.ts";
+import { type ProgramOutput, startProgram, stopSignal } from "../../platform/process/index.ts";
+import { type FeatureFlags, speakerCommandLine } from "./command-line.ts";
+import { readExcludedInterfaces } from "./excluded-interfaces.ts";
+import type {
+  AnyFeature,
+  Offering,
+  OpenFeature,
+  SpeakerContext,
+  SpeakerEnvironment,
+  SpeakerSetup,
+} from "./feature.ts";
+import { speakerMetrics } from "./metrics.ts";
+import { MoveLog } from "./move-log.ts";
+import { SpeakerLoop } from "./speaker-loop.ts";
+
+interface Invocation {
+  readonly argv: readonly string[];
+  readonly env: SpeakerEnvironment;
+  readonly output: ProgramOutput;
+}
+
+const healthHost = "127.0.0.1";
+
+/** The result is the exit status. */
+export function runFeatures(
+  features: readonly FeatureFlags[],
+  { argv, env, output }: Invocation,
+): Promise<number> {
+  const commandLine = speakerCommandLine(features);
+  return startProgram({
+    name: "speaker",
+    parsed: commandLine.parse(argv, env),
+    withoutEffect: commandLine.modernFlags,
+    env,
+    output,
+    run: async (flags, logger, processInterface) => {
+      keepHeapSmall();
+      keepReturningMemory();
+      const bgpType = env["METALLB_BGP_TYPE"] ?? "native";
+      const bad = commandLine.check(flags, bgpType);
+      if (bad !== undefined) throw new Error(bad);
+      const isModern = processInterface === "modern";
+      await run(features as readonly AnyFeature[], {
+        flags,
+        env,
+        logger,
+        isModern,
+        bgpType,
+        nodeName: flags["node-name"],
+        ignoresExcludeLabel: flags["ignore-exclude-lb"],
+        exclusion: isModern ? readExcludedInterfaces() : undefined,
+      });
+      return 0;
+    },
+  });
+}
+
+async function run(features: readonly AnyFeature[], setup: SpeakerSetup): Promise<void> {
+  const { flags, env, logger, nodeName } = setup;
+  const prepared = new Map(features.map((one) => [one, one.prepare?.(setup as never)]));
+  const { client, namespace } = openCluster(flags, env, "speaker");
+  const ended = new AbortController();
+  // Before anything is awaited, so that a signal is not lost while a feature loads.
+  const stopped = stopSignal(ended.signal);
+  const ownEvents = new EventRecorder(
+    client,
+    { component: "metallb-speaker", host: nodeName },
+    logger,
+  );
+  try {
+    const pod = await ownPod(setup, client, namespace);
+    const metrics = new Metrics();
+    const shared = { ...setup, client, namespace, pod, ownEvents, moves: new MoveLog() };
+    const loop = new SpeakerLoop(shared, metrics.add({ ...clientMetrics, ...speakerMetrics }));
+    let pages: Awaited<ReturnType<typeof openPages>> | undefined;
+    try {
+      const context = { ...shared, cluster: loop.view, send: loop.take.bind(loop) };
+      const opened = await openFeatures(prepared, context, { loop, metrics });
+      for (const feature of opened) await feature.listen?.();
+      loop.start();
+      // Announcing does not wait for the HTTP servers.
+      pages = await serve(opened, context, metrics);
+      logger.info({ op: "shutdown", signal: await stopped, msg: "stopping" });
+      await loop.leave();
+    } finally {
+      loop.stop();
+      ownEvents.stop();
+      await pages?.close();
+    }
+  } finally {
+    ended.abort();
+    // A request that hangs would keep the process.
+    await client.close();
+  }
+}
+
+type SharedContext = Omit<SpeakerContext, "addMetrics" | "offerOf">;
+
+/** `prepared` has the features in their order, each with the result of its `prepare`. */
+async function openFeatures(
+  prepared: ReadonlyMap<AnyFeature, unknown>,
+  context: SharedContext,
+  { loop, metrics }: { readonly loop: SpeakerLoop; readonly metrics: Metrics },
+): Promise<readonly OpenFeature[]> {
+  const opened = new Map<Offering<unknown> | AnyFeature, OpenFeature>();
+  const offerOf = (earlier: Offering<unknown>): unknown => {
+    const feature = opened.get(earlier);
+    if (feature === undefined) throw new Error("a feature is listed above one that it builds on");
+    return feature.offer;
+  };
+  for (const [feature, result] of prepared) {
+    const addMetrics = () => metrics.add(feature.metrics ?? {});
+    const open = await feature.open({ ...context, addMetrics, offerOf } as never, result);
+    opened.set(feature, open);
+    loop.add(open);
+    metrics.onScrape(() => open.beforeScrape?.());
+  }
+  return [...opened.values()];
+}
+
+function serve(
+  features: readonly OpenFeature[],
+  context: SharedContext,
+  metrics: Metrics,
+): ReturnType<typeof openPages> {
+  const { flags, logger, client, nodeName, cluster } = context;
+  const status = (): unknown =>
+    Object.assign({ self: nodeName }, ...features.map((one) => one.status?.()));
+  return openPages({
+    processInterface: context.isModern ? "modern" : "legacy",
+    flags,
+    logger,
+    client,
+    metrics,
+    metricsHost: flags.host,
+    healthHost,
+    morePages: Object.assign({ "/status": status }, ...features.map((one) => one.endpoints)),
+    postEndpoints: Object.assign({}, ...features.map((one) => one.postEndpoints)),
+    whyUnready: () => cluster.readiness.whyUnready(),
+  });
+}
+
+async function ownPod(
+  { flags, isModern, logger }: SpeakerSetup,
+  client: KubeClient,
+  namespace: string,
+): Promise<KubeObject | undefined> {
+  if (!isModern) return undefined;
+  const read = () => readOwnPod(client, namespace, flags["pod-name"]);
+  return retryWhileUnready(logger, read, { flags, processInterface: "modern", healthHost });
+}

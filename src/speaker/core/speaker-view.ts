@@ -1,0 +1,52 @@
+/** What the speaker knows of the cluster. Features read it, and only the core changes it. */
+import type { AnnounceableService, KnownService } from "../../announce/announcing/index.ts";
+import type { Config } from "../../model/config/index.ts";
+import type { Node } from "../../model/kube/index.ts";
+import type { EndpointIndex, KnownSlice } from "./endpoint-index.ts";
+import type { SpeakerReadiness } from "./readiness.ts";
+
+export interface SpeakerView {
+  /** The keys of all Services of the cluster. */
+  services(): Iterable<string>;
+  serviceOf(service: string): KnownService | undefined;
+  /** Undefined if the Service has no address that speakers may announce. */
+  announceable(service: string): AnnounceableService | undefined;
+  /** Those of this node. Includes Services that are being handed over, as clients may still come for them. */
+  announcedServices(): readonly string[];
+  configOfAllNodes(): Config | undefined;
+  readonly endpoints: Pick<EndpointIndex, "hasPort" | "slicesOf" | "slicesOn">;
+  readonly nodes: ReadonlyMap<string, Node>;
+  readonly readiness: Pick<SpeakerReadiness, "whyUnready" | "configuration">;
+}
+
+/** The Services of this load balancer on all nodes, for the features that write rules of nftables. */
+export interface ClusterServices {
+  /** `--lb-class` */
+  readonly lbClass: string;
+  /** The keys of all Services of the cluster. */
+  keys(): Iterable<string>;
+  /** Undefined unless it has the type LoadBalancer and this speaker's class. */
+  get(service: string): KnownService | undefined;
+  slicesOf(service: string): readonly KnownSlice[];
+}
+
+export function clusterServices(
+  lbClass: string,
+  cluster: Pick<SpeakerView, "services" | "serviceOf" | "endpoints">,
+): ClusterServices {
+  return {
+    lbClass,
+    keys: () => cluster.services(),
+    get: (service) => {
+      const known = cluster.serviceOf(service);
+      const { type, loadBalancerClass = "" } = known?.view ?? {};
+      return type === "LoadBalancer" && loadBalancerClass === lbClass ? known : undefined;
+    },
+    slicesOf: (service) => cluster.endpoints.slicesOf(service),
+  };
+}
+
+/** A node may run one speaker for each class, and each has tables of its own. */
+export function tableName(purpose: string, { lbClass }: ClusterServices): string {
+  return ["metallb-ts", purpose, lbClass].filter(Boolean).join("-").slice(0, 255);
+}

@@ -1,0 +1,79 @@
+/** Layer 2: one node owns an address, and answers ARP and NDP for it. */
+import { Layer2Protocol } from "../../announce/announcing/index.ts";
+import { serviceL2Statuses } from "../../model/status/index.ts";
+import { readArpIgnore, scanNetworkInterfaces } from "../../platform/linux/index.ts";
+import { strictArpAdvice } from "../../protocols/layer2/index.ts";
+import { textFlag } from "../../platform/process/index.ts";
+import { defineFeature, type Offering } from "../core/feature.ts";
+import type { RingOffer } from "../ring/index.ts";
+import { Layer2Announcer } from "./layer2-announcer.ts";
+import { showLayer2Counts } from "./layer2-counts.ts";
+import { layer2Edge } from "./layer2-edge.ts";
+import { chooseResponder, responderChoices } from "./layer2-responder.ts";
+import { layer2Status } from "./layer2-status.ts";
+import { layer2Metrics } from "./metrics.ts";
+import { ProxyResponder } from "./proxy-responder.ts";
+
+export interface Layer2Offer {
+  readonly protocol: Pick<Layer2Protocol, "hasOwner" | "candidates">;
+  readonly announcer: Pick<Layer2Announcer, "addresses" | "responder">;
+  readonly proxy: Pick<ProxyResponder, "answersFor">;
+}
+
+export function layer2({ ring }: { readonly ring: Offering<RingOffer> }) {
+  return defineFeature({
+    flags: {
+      "layer2-responder": textFlag(
+        "what answers ARP and NDP: kernel (eBPF, with packet sockets for the rest), packet (sockets alone), auto (the kernel if possible)",
+        { fallback: "auto", env: "METALLB_LAYER2_RESPONDER" },
+      ),
+    },
+    metrics: layer2Metrics,
+    checkFlags: ({ "layer2-responder": choice }) =>
+      responderChoices.includes(choice)
+        ? undefined
+        : `--layer2-responder=${choice}: it must be one of ${responderChoices.join(", ")}`,
+    prepare({ flags, logger }) {
+      const logsRequests = ["all", "debug"].includes(flags["log-level"]);
+      const responder = chooseResponder({ choice: flags["layer2-responder"], logsRequests });
+      const answer =
+        responder.way === "kernel"
+          ? "the kernel answers, packet sockets do the rest"
+          : "packet sockets answer alone";
+      const msg = `ARP and NDP: ${answer}: ${responder.explanation}`;
+      logger.info({ op: "layer2Responder", way: responder.way, reason: responder.reason, msg });
+      return { logger, logsRequests, responder };
+    },
+    open(speaker, options) {
+      const { logger, nodeName, ignoresExcludeLabel } = speaker;
+      const { membership } = speaker.offerOf(ring);
+      const metrics = speaker.addMetrics();
+      const protocol = new Layer2Protocol({
+        nodeName,
+        ignoresExcludeLabel,
+        hasGossip: !!membership,
+      });
+      const announcer = new Layer2Announcer({
+        ...options,
+        silenceLimitMs: () => membership?.silenceLimitMs,
+      });
+      const proxy = new ProxyResponder({ logger, ownedBy: (owner) => protocol.ownedBy(owner) });
+      membership?.events.on("turn", () => announcer.onWake());
+      membership?.events.on("absent", (nodes) => proxy.setAbsent(nodes));
+      return {
+        offer: { protocol, announcer, proxy },
+        announces: { protocol, edge: layer2Edge(announcer, logger), statusKind: serviceL2Statuses },
+        status: () => ({
+          advice: strictArpAdvice(scanNetworkInterfaces(), readArpIgnore),
+          layer2: layer2Status(announcer),
+        }),
+        beforeScrape: () => showLayer2Counts(metrics, announcer),
+        on(change) {
+          if (change.kind === "interfaces") proxy.setInterfaces(change.plan);
+          if (change.kind === "owner-changed") proxy.ownerChanged(change);
+        },
+        close: () => proxy.close(),
+      };
+    },
+  });
+}

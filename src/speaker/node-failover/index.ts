@@ -1,0 +1,30 @@
+/** Node failover: the pods of a dead node get no more connections, long before Kubernetes notices. It needs the ring. */
+import type { NetfilterProblem } from "../../platform/linux/index.ts";
+import { defineFeature, type Offering } from "../core/feature.ts";
+import type { RingOffer } from "../ring/index.ts";
+import { failoverMetrics } from "./metrics.ts";
+
+export interface FailoverOffer {
+  /** Why this node makes no detours. */
+  readonly failure: NetfilterProblem | undefined;
+}
+
+export function nodeFailover({ ring }: { readonly ring: Offering<RingOffer> }) {
+  return defineFeature({
+    flags: {
+      "node-failover": {
+        kind: "bool",
+        default: false,
+        usage: "take the pods of a dead node out of all Services at once; needs more rights",
+        env: "METALLB_NODE_FAILOVER",
+      },
+    },
+    metrics: failoverMetrics,
+    async open(speaker) {
+      const { membership } = speaker.offerOf(ring);
+      if (membership === undefined || !speaker.flags["node-failover"]) return { offer: undefined };
+      const { openNodeFailover } = await import("./open-node-failover.ts");
+      return openNodeFailover(speaker, membership);
+    },
+  });
+}

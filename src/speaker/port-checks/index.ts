@@ -1,0 +1,47 @@
+/** Port checks: the speaker that checks an address connects to its TCP ports too. */
+import { defineFeature, type Offering } from "../core/feature.ts";
+import type { RingOffer } from "../ring/index.ts";
+import type { WireOffer } from "../wire-checks/index.ts";
+import { portMetrics } from "./metrics.ts";
+
+interface Needs {
+  readonly ring: Offering<RingOffer>;
+  readonly wire: Offering<WireOffer | undefined>;
+}
+
+export function portChecks(needs: Needs) {
+  return defineFeature({
+    flags: {
+      "port-check": {
+        kind: "bool",
+        default: true,
+        usage:
+          "connect to the TCP ports of addresses that other nodes announce; needs --wire-check",
+        env: "METALLB_PORT_CHECK",
+      },
+    },
+    metrics: portMetrics,
+    async open(speaker) {
+      const { flags, cluster } = speaker;
+      const [{ membership }, wire] = [speaker.offerOf(needs.ring), speaker.offerOf(needs.wire)];
+      if (wire === undefined || !flags["port-check"]) return {};
+      const { PortChecker } = await import("./port-checker.ts");
+      const ports = new PortChecker({
+        ...speaker,
+        metrics: speaker.addMetrics(),
+        wire,
+        serviceOf: (service) => cluster.serviceOf(service),
+        hasEndpoint: ({ service, name, ip }) => cluster.endpoints.hasPort(service, name, ip.family),
+        send: (member, payload) => membership?.send(member, payload),
+      });
+      wire.followResults((service) => ports.serviceChanged(service));
+      membership?.events.on("message", (payload) => ports.onMessage(payload));
+      return {
+        status: () => ({ ports: ports.show() }),
+        beforeScrape: () => ports.showMetrics(),
+        on: (change) => ports.on(change),
+        close: () => ports.close(),
+      };
+    },
+  });
+}

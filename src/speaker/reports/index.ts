@@ -1,0 +1,65 @@
+/** Reports about the speaker as a whole: for `metallb doctor` and `evacuate`, and on Services that no node announces. */
+import type { BgpOffer } from "../bgp/index.ts";
+import { defineFeature, type Offering } from "../core/feature.ts";
+import type { Layer2Offer } from "../layer2/index.ts";
+import type { FailoverOffer } from "../node-failover/index.ts";
+import type { RingOffer } from "../ring/index.ts";
+import type { WireOffer } from "../wire-checks/index.ts";
+import { reportMetrics } from "./metrics.ts";
+import { NodePageConfig } from "./node-page-config.ts";
+import { nodePage } from "./node-page.ts";
+import { UnannouncedWatch } from "./unannounced-watch.ts";
+import { unavailableFeatures } from "./unavailable-features.ts";
+
+interface Needs {
+  readonly ring: Offering<RingOffer>;
+  readonly responder: Offering<Layer2Offer>;
+  readonly wire: Offering<WireOffer | undefined>;
+  readonly sessions: Offering<BgpOffer>;
+  readonly failover: Offering<FailoverOffer | undefined>;
+}
+
+export function reports(needs: Needs) {
+  return defineFeature({
+    metrics: reportMetrics,
+    open(speaker) {
+      const { nodeName: self, namespace, cluster, offerOf } = speaker;
+      const { secrets, membership } = offerOf(needs.ring);
+      const { protocol: layer2, announcer } = offerOf(needs.responder);
+      const [wire, failover] = [offerOf(needs.wire), offerOf(needs.failover)];
+      const metrics = speaker.addMetrics();
+      const unannounced = new UnannouncedWatch({ ...speaker, layer2 });
+      const config = new NodePageConfig(self, namespace);
+      return {
+        endpoints: {
+          "/node": nodePage({
+            ...speaker,
+            config,
+            peersDown: offerOf(needs.sessions).peersDown,
+            secret: () => secrets.current,
+            checkReach: membership && (() => membership.checkReach()),
+            unavailable: () => unavailableFeatures(announcer.responder, failover?.failure),
+          }),
+          "/announcements": () => ({
+            self,
+            services: cluster.announcedServices(),
+            ...(wire && { checks: wire.ownerChecks() }),
+          }),
+        },
+        status: () => ({
+          configuration: cluster.readiness.configuration,
+          unready: cluster.readiness.whyUnready(),
+          evacuatedSince: config.evacuatedSince,
+        }),
+        beforeScrape: () => unannounced.showMetric(metrics.unannounced),
+        on(change) {
+          unannounced.on(change);
+          if (change.kind === "config-accepted") config.setConfig(change.config);
+          if (change.kind === "node") config.setNode(change.name, change.node);
+          if (change.kind === "interfaces") config.setInterfaces(change.plan);
+        },
+        close: () => unannounced.close(),
+      };
+    },
+  });
+}

@@ -1,0 +1,63 @@
+/** Wire checks: speakers ask for each other's addresses as a client does, and look for other machines that use them. */
+import { defineFeature, type Offering } from "../core/feature.ts";
+import type { Layer2Offer } from "../layer2/index.ts";
+import type { RingOffer } from "../ring/index.ts";
+import { wireMetrics } from "./metrics.ts";
+import type { WireChecker } from "./wire-checker.ts";
+
+export type WireOffer = Pick<
+  WireChecker,
+  "checkedHere" | "resultOf" | "macOn" | "isOwn" | "setReached" | "followResults" | "ownerChecks"
+>;
+
+interface Needs {
+  readonly ring: Offering<RingOffer>;
+  readonly responder: Offering<Layer2Offer>;
+}
+
+const off = { off: "--wire-check is false" };
+
+export function wireChecks({ ring, responder }: Needs) {
+  return defineFeature({
+    flags: {
+      "wire-check": {
+        kind: "bool",
+        default: true,
+        usage:
+          "check addresses that other nodes announce, and look for other machines that use this node's",
+        env: "METALLB_WIRE_CHECK",
+      },
+    },
+    metrics: wireMetrics,
+    async open(speaker) {
+      if (!speaker.flags["wire-check"]) {
+        return {
+          offer: undefined,
+          endpoints: { "/wire": () => off },
+          status: () => ({ wire: off }),
+        };
+      }
+      const { WireChecker } = await import("./wire-checker.ts");
+      const { ConditionWriter } = await import("./condition-writer.ts");
+      const { client, logger, namespace, pod } = speaker;
+      const [{ membership }, { proxy }] = [speaker.offerOf(ring), speaker.offerOf(responder)];
+      const wire = new WireChecker({
+        ...speaker,
+        metrics: speaker.addMetrics(),
+        hasRing: membership !== undefined,
+        ...(membership && { reach: () => membership.reach() }),
+        proxyAnswers: (ip) => proxy.answersFor(ip),
+        conditions: pod && new ConditionWriter({ client, logger, namespace }),
+      });
+      return {
+        offer: wire,
+        firstConditions: { layer2: (service: string) => wire.firstConditions(service) },
+        endpoints: { "/wire": () => wire.show() },
+        status: () => ({ wire: wire.show() }),
+        beforeScrape: () => wire.showMetrics(),
+        on: (change) => wire.on(change),
+        close: () => wire.close(),
+      };
+    },
+  });
+}
