@@ -9,7 +9,7 @@ import { execFile } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
-import { parseCommandLine } from "../src/cli/command-line.ts";
+import { parseCommandLine } from "../src/cli/terminal/command-line.ts";
 import { verbs } from "../src/cli/verbs.ts";
 import { findingCodes } from "../src/model/config/index.ts";
 import { controllerFlags, parseControllerFlags, webhookFlags } from "../src/controller/flags.ts";

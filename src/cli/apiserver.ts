@@ -1,6 +1,6 @@
 /** `metallb apiserver`: the embedded Kubernetes API server as a program. */
 import { writeFileSync } from "node:fs";
-import { parseCommandLine } from "./command-line.ts";
+import { parseCommandLine } from "./terminal/command-line.ts";
 
 export const verb = {
   synopsis: "apiserver [flags]",

@@ -17,8 +17,8 @@ import {
   type ResourceRef,
 } from "../platform/kube/index.ts";
 import { monotonicMs } from "../platform/process/index.ts";
-import { misused, parseCommandLine } from "./command-line.ts";
-import { processOutput, type Output } from "./output.ts";
+import { misused, parseCommandLine } from "./terminal/command-line.ts";
+import { processOutput, type Output } from "./terminal/output.ts";
 import { kubeconfigFlags, planFlags } from "./plan/plan-flags.ts";
 import { withCluster } from "./cluster/read-cluster.ts";
 import { UnreadableError } from "./files/read-files.ts";

@@ -3,7 +3,7 @@
  * folder with the name of the file and `.d`, it is copied too. It contains what our program needs in another image.
  */
 import { chmodSync, copyFileSync, cpSync, existsSync, renameSync, rmSync, statSync } from "node:fs";
-import { processOutput, type Output } from "./output.ts";
+import { processOutput, type Output } from "./terminal/output.ts";
 
 const usage = `usage: cp-tool SOURCE DESTINATION
 

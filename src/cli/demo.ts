@@ -1,5 +1,5 @@
 /** `metallb demo`: the tutorial in a lab on this machine. */
-import { parseCommandLine } from "./command-line.ts";
+import { parseCommandLine } from "./terminal/command-line.ts";
 
 export const verb = {
   synopsis: "demo [flags]",

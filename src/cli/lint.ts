@@ -9,8 +9,8 @@ import {
   type LintReport,
   type ManifestFile,
 } from "../inspect/lint/index.ts";
-import { misused, parseCommandLine, type CliValues } from "./command-line.ts";
-import { painter, processOutput, type Output } from "./output.ts";
+import { misused, parseCommandLine, type CliValues } from "./terminal/command-line.ts";
+import { painter, processOutput, type Output } from "./terminal/output.ts";
 import { readFiles, UnreadableError } from "./files/read-files.ts";
 import { diskTree } from "./files/read-tree.ts";
 

@@ -4,7 +4,7 @@ import { getSystemErrorMap } from "node:util";
 import { quoted } from "../model/kube/user-text.ts";
 import { traceSources } from "../platform/process/source-lines.ts";
 import { nearestName } from "../model/config/index.ts";
-import { endWithoutOutput } from "./output.ts";
+import { endWithoutOutput } from "./terminal/output.ts";
 import { type Verb, verbs } from "./verbs.ts";
 
 function usage(): string {

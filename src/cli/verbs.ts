@@ -1,5 +1,5 @@
 /** All verbs of the command line. Each is loaded only when it is called. */
-import type { CliFlags, CliVerb } from "./command-line.ts";
+import type { CliFlags, CliVerb } from "./terminal/command-line.ts";
 
 type Program = (argv: string[], env: NodeJS.ProcessEnv) => Promise<number> | number;
 

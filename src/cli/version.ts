@@ -1,7 +1,7 @@
 /** `metallb version`: the build, in the words of the programs' first log line. */
 import { buildInfo } from "../platform/process/build-stamp.ts";
-import { parseCommandLine } from "./command-line.ts";
-import { processOutput, type Output } from "./output.ts";
+import { parseCommandLine } from "./terminal/command-line.ts";
+import { processOutput, type Output } from "./terminal/output.ts";
 
 export const verb = {
   synopsis: "version [flags]",

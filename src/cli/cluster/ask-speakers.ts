@@ -5,7 +5,7 @@ import { kubeconfigFlags } from "../plan/plan-flags.ts";
 import { type ForwardedPage, type Kubectl, readForwarded } from "./port-forward.ts";
 import { findKubeconfig } from "./read-cluster.ts";
 import { UnreadableError } from "../files/read-files.ts";
-import { fetchPage, pageOfThisNode } from "./speaker-page.ts";
+import { fetchPage, pageOfThisNode } from "./speaker-endpoint.ts";
 import { listSpeakerPods, speakerContainer, type SpeakerPod } from "./speaker-pods.ts";
 
 export type PageAnswer =

@@ -1,6 +1,6 @@
 /** Reads a page on the loopback address of a pod through `kubectl port-forward`, which starts no process in the pod. */
 import { type ChildProcess, spawn } from "node:child_process";
-import { fetchPage } from "./speaker-page.ts";
+import { fetchPage } from "./speaker-endpoint.ts";
 
 export interface Kubectl {
   /** Flags that name the cluster and the namespace. */

@@ -10,7 +10,7 @@ import type { MembersResponse, MemberStatus } from "../../model/speaker-api/inde
 import { findPlace, type GivenPlace } from "./find-namespace.ts";
 import { UnreadableError } from "../files/read-files.ts";
 import { listSpeakerPods } from "./speaker-pods.ts";
-import { pagesIn } from "./speaker-page.ts";
+import { pagesIn } from "./speaker-endpoint.ts";
 
 const timeoutMs = 5000;
 

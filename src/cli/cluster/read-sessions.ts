@@ -3,7 +3,7 @@ import { askSpeakers } from "./ask-speakers.ts";
 import type { BgpResponse } from "../../model/speaker-api/index.ts";
 import type { ClusterPlace } from "./read-cluster.ts";
 import { UnreadableError } from "../files/read-files.ts";
-import { pagesIn } from "./speaker-page.ts";
+import { pagesIn } from "./speaker-endpoint.ts";
 
 interface PlannedRoute {
   readonly node: string;

@@ -1,5 +1,11 @@
 /** Proposes words for the end of a command line, from the tables that also parse it. */
-import { flagsOf, placeholderOf, readWords, type CliFlags, type CliVerb } from "../command-line.ts";
+import {
+  flagsOf,
+  placeholderOf,
+  readWords,
+  type CliFlags,
+  type CliVerb,
+} from "../terminal/command-line.ts";
 
 export interface Candidate {
   readonly text: string;

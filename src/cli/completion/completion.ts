@@ -1,9 +1,9 @@
 /** `metallb completion SHELL` prints a script for the shell; `metallb __complete` proposes words to it. */
 import { clusterNames } from "./cluster-names.ts";
-import { flagsOf, misused, parseCommandLine, readWords } from "../command-line.ts";
+import { flagsOf, misused, parseCommandLine, readWords } from "../terminal/command-line.ts";
 import { completeWords, startingWith, type Completion } from "./complete-words.ts";
 import { completionScripts } from "./completion-scripts.ts";
-import { processOutput, type Output } from "../output.ts";
+import { processOutput, type Output } from "../terminal/output.ts";
 import { verbs } from "../verbs.ts";
 
 const shells = [...completionScripts.keys()];

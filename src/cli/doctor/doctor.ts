@@ -1,14 +1,14 @@
 /** `metallb doctor`: faults of Services, speakers, the cluster and its nodes, each with the command that fixes it. */
 import { formatJson } from "../../base/index.ts";
 import { examineSetup, type SetupFinding, setupNotes } from "../../inspect/doctor/index.ts";
-import { parseCommandLine, type CliValues } from "../command-line.ts";
+import { parseCommandLine, type CliValues } from "../terminal/command-line.ts";
 import { doctorText } from "./doctor-text.ts";
-import { painter, processOutput, type Output } from "../output.ts";
+import { painter, processOutput, type Output } from "../terminal/output.ts";
 import { namespaceFlag } from "../cluster/find-namespace.ts";
 import { kubeconfigFlags } from "../plan/plan-flags.ts";
 import { findKubeconfig } from "../cluster/read-cluster.ts";
 import { readClusterSetup, readNodeSetup, type ReadSetup } from "./read-setup.ts";
-import { pageAfterUrl, pageOfThisNode } from "../cluster/speaker-page.ts";
+import { pageAfterUrl, pageOfThisNode } from "../cluster/speaker-endpoint.ts";
 import {
   statusFindings,
   statusNotes,

@@ -35,7 +35,7 @@ import {
 import { type ClusterPlace, readCluster, withCluster } from "../cluster/read-cluster.ts";
 import { UnreadableError } from "../files/read-files.ts";
 import { readStatus } from "../status/read-status.ts";
-import { pageOfThisNode, pagesIn } from "../cluster/speaker-page.ts";
+import { pageOfThisNode, pagesIn } from "../cluster/speaker-endpoint.ts";
 import { asNodeResponse, type StatusResponse } from "../../model/speaker-api/index.ts";
 import { tryWebhooks } from "./try-webhooks.ts";
 

@@ -13,7 +13,7 @@ import type { Node } from "../../model/kube/index.ts";
 import { hasStatus, type KubeClient } from "../../platform/kube/index.ts";
 import { monotonicMs, timestampOfSecond } from "../../platform/process/index.ts";
 import { type EvacuatedAddress, planEvacuation } from "../../inspect/plan/index.ts";
-import { misused, parseCommandLine, type CliValues } from "../command-line.ts";
+import { misused, parseCommandLine, type CliValues } from "../terminal/command-line.ts";
 import {
   type ConnectionRisk,
   connectionRisks,
@@ -36,7 +36,7 @@ import {
   stuckText,
   waitingText,
 } from "./evacuation-text.ts";
-import { processOutput, type Output } from "../output.ts";
+import { processOutput, type Output } from "../terminal/output.ts";
 import { findPlace, namespaceFlag } from "../cluster/find-namespace.ts";
 import { kubeconfigFlags } from "../plan/plan-flags.ts";
 import { clusterWord, readPlanInput } from "../plan/plan-input.ts";

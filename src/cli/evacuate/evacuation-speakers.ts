@@ -9,7 +9,7 @@ import { type Announcements, announcementsIn } from "./evacuation-progress.ts";
 import type { ClusterPlace } from "../cluster/read-cluster.ts";
 import { UnreadableError } from "../files/read-files.ts";
 import { ringOf } from "../cluster/read-ring.ts";
-import { pagesIn } from "../cluster/speaker-page.ts";
+import { pagesIn } from "../cluster/speaker-endpoint.ts";
 
 export interface EvacuationSource {
   readonly ring: PlanOptions["ring"];

@@ -2,7 +2,7 @@
 import { listWithMore, counted } from "../../base/index.ts";
 import type { OpenAddresses } from "./evacuation-connections.ts";
 import type { CheckedAddress } from "./evacuation-routes.ts";
-import { textTable } from "../text-table.ts";
+import { textTable } from "../terminal/text-table.ts";
 
 export function previewText(name: string, addresses: readonly CheckedAddress[]): string {
   if (addresses.length === 0) return `${name} announces no address.\n`;

@@ -1,13 +1,13 @@
 /** The explanation as text for people, from the request down to the nodes. */
 import { attributeTexts, type Explanation, type NodeDecision } from "../../inspect/plan/index.ts";
-import { painter, type Output } from "../output.ts";
+import { painter, type Output } from "../terminal/output.ts";
 import { findingLines } from "../plan/plan-text.ts";
 import { timeText } from "../status/bgp-status-text.ts";
 import type { MovesAnswer } from "../cluster/read-moves.ts";
 import type { RouteReport } from "../cluster/read-sessions.ts";
-import type { WireAnswer } from "../cluster/read-wire.ts";
+import type { WireAnswer } from "./service-reports.ts";
 import { printable } from "../../model/kube/index.ts";
-import { textTable } from "../text-table.ts";
+import { textTable } from "../terminal/text-table.ts";
 
 /** What the cluster reports about the Service's past and present; undefined if no cluster was asked. */
 export interface ClusterReport {

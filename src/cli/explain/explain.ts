@@ -2,11 +2,11 @@
 import { formatJson } from "../../base/index.ts";
 import { printable, type KubeObject } from "../../model/kube/index.ts";
 import { explainService, type Explanation, reservedFor } from "../../inspect/plan/index.ts";
-import { misused, parseCommandLine, type CliValues } from "../command-line.ts";
+import { misused, parseCommandLine, type CliValues } from "../terminal/command-line.ts";
 import { explainText, type ClusterReport } from "./explain-text.ts";
 import { findPlace, usualNamespace } from "../cluster/find-namespace.ts";
 import { absenceText, findService, namedService, type NamedService } from "./find-service.ts";
-import { processOutput, type Output } from "../output.ts";
+import { processOutput, type Output } from "../terminal/output.ts";
 import { kubeconfigFlags, planFlags, planOptions } from "../plan/plan-flags.ts";
 import { clusterWord, readPlanInput, withInputFindings } from "../plan/plan-input.ts";
 import { findingRow } from "../plan/plan-json.ts";
@@ -14,7 +14,7 @@ import { namespaceOfContext, type ClusterPlace } from "../cluster/read-cluster.t
 import { UnreadableError } from "../files/read-files.ts";
 import { readMoves } from "../cluster/read-moves.ts";
 import { readSessions } from "../cluster/read-sessions.ts";
-import { readWire } from "../cluster/read-wire.ts";
+import { readWire } from "./service-reports.ts";
 
 export const verb = {
   synopsis: "explain service NAME [-n NAMESPACE] [-f PATH...] [flags]",

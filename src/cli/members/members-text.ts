@@ -2,7 +2,7 @@
 import { moveText, whyMoved } from "../../announce/election/index.ts";
 import { andMore } from "../../base/index.ts";
 import { printable } from "../../model/kube/index.ts";
-import { textTable } from "../text-table.ts";
+import { textTable } from "../terminal/text-table.ts";
 import type { AddressMove, MembersResponse, MemberStatus } from "../../model/speaker-api/index.ts";
 
 const maxChanges = 10;

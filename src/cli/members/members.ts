@@ -1,10 +1,10 @@
 /** `metallb members`: the ring of speakers, as seen by one of them. */
 import { askSpeakers, speakerChoiceFlags, type PageAnswer } from "../cluster/ask-speakers.ts";
-import { parseCommandLine, type CliValues } from "../command-line.ts";
+import { parseCommandLine, type CliValues } from "../terminal/command-line.ts";
 import { membersTable, membersText, missedBy } from "./members-text.ts";
-import { processOutput, type Output } from "../output.ts";
+import { processOutput, type Output } from "../terminal/output.ts";
 import { UnreadableError } from "../files/read-files.ts";
-import { pageFailure, pageOfThisNode, pageAfterUrl } from "../cluster/speaker-page.ts";
+import { pageFailure, pageOfThisNode, pageAfterUrl } from "../cluster/speaker-endpoint.ts";
 import type { MembersResponse } from "../../model/speaker-api/index.ts";
 
 export const verb = {

@@ -6,7 +6,7 @@ import { printable, type ConfigMap } from "../../model/kube/index.ts";
 import { readManifests } from "../../inspect/lint/index.ts";
 import { migrate } from "../../inspect/migrate/index.ts";
 import { parseGoFlags, textOfBytes } from "../../platform/process/index.ts";
-import { processOutput, type Output } from "../output.ts";
+import { processOutput, type Output } from "../terminal/output.ts";
 
 const flags = {
   source: {

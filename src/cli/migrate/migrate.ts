@@ -22,10 +22,10 @@ import {
   type Plan,
   type PlanChange,
 } from "../../inspect/plan/index.ts";
-import { misused, parseCommandLine, type CliValues } from "../command-line.ts";
+import { misused, parseCommandLine, type CliValues } from "../terminal/command-line.ts";
 import { isReferenceCall, runConfigMapToCrs } from "./configmaptocrs.ts";
 import { inlineName, migrationFaults, titleOf } from "./migration-faults.ts";
-import { processOutput, type Output } from "../output.ts";
+import { processOutput, type Output } from "../terminal/output.ts";
 import { kubeconfigFlags, planFlags } from "../plan/plan-flags.ts";
 import { clusterWord, readPlanInput, type InputOptions } from "../plan/plan-input.ts";
 import { readCluster } from "../cluster/read-cluster.ts";

@@ -9,9 +9,9 @@ import {
   type PlanFinding,
   type ServicePlan,
 } from "../../inspect/plan/index.ts";
-import { painter, type Output } from "../output.ts";
+import { painter, type Output } from "../terminal/output.ts";
 import { printable } from "../../model/kube/index.ts";
-import { textTable } from "../text-table.ts";
+import { textTable } from "../terminal/text-table.ts";
 
 type Paint = ReturnType<typeof painter>;
 

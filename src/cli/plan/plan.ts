@@ -13,10 +13,10 @@ import {
   type PlanChange,
   type PlanOptions,
 } from "../../inspect/plan/index.ts";
-import { misused, parseCommandLine, type CliValues } from "../command-line.ts";
+import { misused, parseCommandLine, type CliValues } from "../terminal/command-line.ts";
 import { kubeconfigFlags, planFlags, planOptions } from "./plan-flags.ts";
 import { findPlace } from "../cluster/find-namespace.ts";
-import { painter, processOutput, type Output } from "../output.ts";
+import { painter, processOutput, type Output } from "../terminal/output.ts";
 import { readPlanCases, type PlanCase } from "./plan-clusters.ts";
 import { clusterWord, withInputFindings } from "./plan-input.ts";
 import { planJson } from "./plan-json.ts";

@@ -1,7 +1,7 @@
 /** The BGP sessions of a speaker, as text for people. */
 import { listWithMore } from "../../base/index.ts";
 import { missingSessions } from "../../model/config/index.ts";
-import { textTable } from "../text-table.ts";
+import { textTable } from "../terminal/text-table.ts";
 import type { PeerStatus } from "../../model/speaker-api/index.ts";
 
 type Sessions = Readonly<Record<string, PeerStatus>>;

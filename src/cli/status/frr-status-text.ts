@@ -1,7 +1,7 @@
 /** Describes an FRR that has the sessions, in the speaker's pod or in frr-k8s, for `metallb status`. */
 import { missingSessions } from "../../model/config/index.ts";
 import { groupLines } from "./bgp-status-text.ts";
-import { textTable } from "../text-table.ts";
+import { textTable } from "../terminal/text-table.ts";
 import type { FrrK8sSession, FrrK8sStatus, FrrStatus } from "../../model/speaker-api/index.ts";
 
 export function hasFrrProblem({ lastLoad, error }: FrrStatus): boolean {

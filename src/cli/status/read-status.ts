@@ -1,6 +1,6 @@
 /** Reads the page `/status` from the answer of a speaker. */
 import type { PageAnswer } from "../cluster/ask-speakers.ts";
-import { pagesIn } from "../cluster/speaker-page.ts";
+import { pagesIn } from "../cluster/speaker-endpoint.ts";
 import { isStatusResponse, type StatusResponse } from "../../model/speaker-api/index.ts";
 
 export type ReadStatus =

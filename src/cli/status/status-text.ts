@@ -4,7 +4,7 @@ import { printable } from "../../model/kube/index.ts";
 import { bgpLines, peerLines, sessionsText } from "./bgp-status-text.ts";
 import { frrK8sLines, frrLines } from "./frr-status-text.ts";
 import { portLines, portsText } from "./port-status-text.ts";
-import { textTable } from "../text-table.ts";
+import { textTable } from "../terminal/text-table.ts";
 import { seenText, wireLines } from "./wire-status-text.ts";
 import type {
   Layer2Status,

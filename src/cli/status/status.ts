@@ -2,13 +2,13 @@
 import { evacuatedSince, excludeLabel } from "../../announce/election/index.ts";
 import type { Node } from "../../model/kube/index.ts";
 import { askSpeakers, speakerChoiceFlags } from "../cluster/ask-speakers.ts";
-import { parseCommandLine, type CliValues } from "../command-line.ts";
+import { parseCommandLine, type CliValues } from "../terminal/command-line.ts";
 import { nothingIfRefused } from "../cluster/find-namespace.ts";
-import { processOutput, type Output } from "../output.ts";
+import { processOutput, type Output } from "../terminal/output.ts";
 import { withCluster } from "../cluster/read-cluster.ts";
 import { UnreadableError } from "../files/read-files.ts";
 import { readStatus } from "./read-status.ts";
-import { pageFailure, pageOfThisNode, pageAfterUrl } from "../cluster/speaker-page.ts";
+import { pageFailure, pageOfThisNode, pageAfterUrl } from "../cluster/speaker-endpoint.ts";
 import { statusFindings } from "./status-findings.ts";
 import { evacuationText, statusTable, statusText } from "./status-text.ts";
 

@@ -1,5 +1,5 @@
 /** The results of a speaker's wire checks, as text for people. */
-import { textTable } from "../text-table.ts";
+import { textTable } from "../terminal/text-table.ts";
 import type {
   AddressCheckStatus,
   WireConflict,

@@ -1,5 +1,5 @@
 /** Formats a table for people. Each column is as wide as its widest cell. */
-import { printable, shortenedTo } from "../model/kube/index.ts";
+import { printable, shortenedTo } from "../../model/kube/index.ts";
 
 /** The width is limited, because a name of 200,000 letters would otherwise pad every row. */
 const longestCell = 1000;

@@ -1,7 +1,7 @@
 /** Parses the command line of a verb, with flags in kubectl's style. The usage text is made from the same table. */
 import { parseArgs } from "node:util";
-import { printable, quoted, shortened } from "../model/kube/index.ts";
-import { nearestName } from "../model/config/index.ts";
+import { printable, quoted, shortened } from "../../model/kube/index.ts";
+import { nearestName } from "../../model/config/index.ts";
 
 export interface CliFlag {
   readonly type: "string" | "boolean";

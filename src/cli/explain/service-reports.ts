@@ -4,7 +4,7 @@
 import type { Condition, KubeEvent, KubeObject, ServiceL2Status } from "../../model/kube/index.ts";
 import { hasStatus, KubeApiError, type KubeClient } from "../../platform/kube/index.ts";
 import { timestampMs } from "../../platform/process/index.ts";
-import { withCluster, type ClusterPlace } from "./read-cluster.ts";
+import { withCluster, type ClusterPlace } from "../cluster/read-cluster.ts";
 
 /** One report, the newest first. */
 interface WireNews {
