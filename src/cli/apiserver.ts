@@ -1,8 +1,8 @@
 /** `metallb apiserver`: the embedded Kubernetes API server as a program. */
 import { writeFileSync } from "node:fs";
-import { parseCommandLine } from "./terminal/command-line.ts";
+import { UnreadableError, verbProgram } from "./terminal/verb-program.ts";
 
-export const verb = {
+const verb = {
   synopsis: "apiserver [flags]",
   about: `Runs an embedded Kubernetes API server for development and tests, until SIGINT or SIGTERM.
 Exit status 0: stopped; 1: it could not start; 2: the command line is wrong.`,
@@ -33,28 +33,15 @@ interface Service {
   readonly kubeconfigOut: string | undefined;
 }
 
-/** Returns the exit status. */
-export async function runApiServer(argv: readonly string[]): Promise<number> {
-  const line = parseCommandLine(verb, argv);
-  if (!line.ok) {
-    (line.exitCode === 0 ? process.stdout : process.stderr).write(line.text);
-    return line.exitCode;
-  }
-  const { "data-file": dataFile, listen = "127.0.0.1:6443" } = line.values;
+export const runApiServer = verbProgram(verb, ({ flags }) => {
+  const { "data-file": dataFile = "metallb-apiserver.db", listen = "127.0.0.1:6443" } = flags;
   const [, host = "", port = ""] = /^\[?(.*?)\]?:(\d+)$/.exec(listen) ?? [];
   if (port === "" || Number(port) > 65535) {
-    process.stderr.write(
-      `metallb apiserver: --listen ${listen}: give HOST:PORT, such as 127.0.0.1:6443\n`,
-    );
-    return 2;
+    throw new UnreadableError(`--listen ${listen}: give HOST:PORT, such as 127.0.0.1:6443`);
   }
-  return serve({
-    dataFile: dataFile ?? "metallb-apiserver.db",
-    host: host || "0.0.0.0",
-    port: Number(port),
-    kubeconfigOut: line.values["kubeconfig-out"],
-  });
-}
+  const kubeconfigOut = flags["kubeconfig-out"];
+  return serve({ dataFile, host: host || "0.0.0.0", port: Number(port), kubeconfigOut });
+});
 
 async function serve(service: Service): Promise<number> {
   const { dataFile, kubeconfigOut, ...at } = service;

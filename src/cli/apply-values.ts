@@ -17,49 +17,33 @@ import {
   type ResourceRef,
 } from "../platform/kube/index.ts";
 import { monotonicMs } from "../platform/process/index.ts";
-import { misused, parseCommandLine } from "./terminal/command-line.ts";
-import { processOutput, type Output } from "./terminal/output.ts";
-import { kubeconfigFlags, planFlags } from "./plan/plan-flags.ts";
+import type { Output } from "./terminal/output.ts";
 import { withCluster } from "./cluster/read-cluster.ts";
-import { UnreadableError } from "./files/read-files.ts";
+import { UnreadableError, UsageError, verbProgram } from "./terminal/verb-program.ts";
+import { usualNamespace } from "./cluster/find-namespace.ts";
+import { placeFlags } from "./cluster/place-flags.ts";
 
-export const verb = {
+const verb = {
   synopsis: "apply-values CONFIGMAP [flags]",
   about: `Writes the pools, advertisements, peers, communities and BFD profiles that stand in the values of a Helm release,
 and deletes those that stood there before. The chart runs it in a Job, and keeps the objects in CONFIGMAP.
 It checks all before the first write, and waits up to 4 minutes for the definitions and the webhooks.
 Exit status 0: the cluster has the objects; 1: they are refused; 2: the cluster cannot be read or written.`,
-  flags: { namespace: planFlags.namespace, ...kubeconfigFlags },
+  flags: { ...placeFlags },
 } as const;
 
 /** Less than the 5 minutes that Helm waits for a hook, so that it can show the reason. */
 const patienceMs = 240_000;
 const pauseMs = 1_000;
 
-/** Returns the exit status. */
-export async function runApplyValues(
-  argv: readonly string[],
-  env: NodeJS.ProcessEnv,
-  output: Output = processOutput(env),
-): Promise<number> {
-  const parsed = parseCommandLine(verb, argv);
-  const line =
-    parsed.ok && parsed.words.length !== 1 ? misused(verb, "name one ConfigMap") : parsed;
-  if (!line.ok) {
-    (line.exitCode === 0 ? output.out : output.err)(line.text);
-    return line.exitCode;
-  }
-  const { kubeconfig, context, namespace = "metallb-system" } = line.values;
-  try {
-    return await withCluster({ kubeconfig, context, namespace }, env, (client) =>
-      applyPatiently({ client, namespace, name: line.words[0]!, output }),
-    );
-  } catch (error) {
-    if (!(error instanceof UnreadableError)) throw error;
-    output.err(`metallb apply-values: ${printable(error.message)}\n`);
-    return 2;
-  }
-}
+export const runApplyValues = verbProgram(
+  verb,
+  ({ flags, words: [name, ...more], env, output }) => {
+    if (name === undefined || more.length > 0) throw new UsageError("name one ConfigMap");
+    const { namespace = usualNamespace } = flags;
+    return withCluster(flags, env, (client) => applyPatiently({ client, namespace, name, output }));
+  },
+);
 
 interface Job {
   readonly client: KubeClient;
@@ -75,15 +59,15 @@ interface Job {
  */
 async function applyPatiently(job: Job): Promise<number> {
   const endMs = monotonicMs() + patienceMs;
-  const told = new Set<string>();
+  const shown = new Set<string>();
   for (;;) {
     try {
       return await apply(job);
     } catch (error) {
       const mayPass = error instanceof KubeApiError && !hasStatus(error, 400, 401, 422);
       if (!mayPass || monotonicMs() >= endMs) throw error;
-      if (!told.has(error.message)) job.output.out(`waiting: ${printable(error.message)}\n`);
-      told.add(error.message);
+      if (!shown.has(error.message)) job.output.out(`waiting: ${printable(error.message)}\n`);
+      shown.add(error.message);
       await sleep(pauseMs);
     }
   }

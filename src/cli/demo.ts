@@ -1,7 +1,7 @@
 /** `metallb demo`: the tutorial in a lab on this machine. */
-import { parseCommandLine } from "./terminal/command-line.ts";
+import { verbProgram } from "./terminal/verb-program.ts";
 
-export const verb = {
+const verb = {
   synopsis: "demo [flags]",
   about: `Runs MetalLB's tutorial on this machine: builds a LAN of network namespaces with a cluster, checks every
 step, and removes everything.
@@ -21,17 +21,12 @@ Exit status 0: every step was checked; 1: one was not; 2: the command line is wr
     },
   },
   insteadOfWords: "the demo takes flags only",
+  normalize: (argv: readonly string[]) => argv.map(withPlace),
 } as const;
 
-/** Returns the exit status. */
-export async function runDemo(argv: readonly string[], env: NodeJS.ProcessEnv): Promise<number> {
-  const line = parseCommandLine(verb, argv.map(withPlace));
-  if (!line.ok) {
-    (line.exitCode === 0 ? process.stdout : process.stderr).write(line.text);
-    return line.exitCode;
-  }
-  return (await import("../../sandbox/lab/index.ts")).runDemo(line.values, env);
-}
+export const runDemo = verbProgram(verb, async ({ flags, env }) =>
+  (await import("../../sandbox/lab/index.ts")).runDemo(flags, env),
+);
 
 /** The value is optional. The next word is the value unless it is a flag. */
 function withPlace(word: string, at: number, { [at + 1]: next = "-" }: readonly string[]): string {

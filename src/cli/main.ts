@@ -21,7 +21,7 @@ async function runCli(argv: string[], env: NodeJS.ProcessEnv): Promise<number> {
   const verb = Object.hasOwn(verbs, name) ? verbs[name] : undefined;
   if (!verb?.isService) endWithoutOutput();
   if (name === "__complete")
-    return (await import("./completion/completion.ts")).runComplete(rest, env);
+    return (await import("./completion/completion.ts")).runComplete(verbs, rest, env);
   if (verb !== undefined) return runVerb(name, verb, { argv: rest, env });
   if (["-h", "--help", "help"].includes(name)) {
     process.stdout.write(usage());

@@ -21,16 +21,15 @@ import { printable } from "../model/kube/index.ts";
 import { runsNodeFailover } from "../inspect/plan/index.ts";
 import { hasStatus, type KubeClient } from "../platform/kube/index.ts";
 import { monotonicMs, timestampOfSecond } from "../platform/process/index.ts";
-import { misused, parseCommandLine } from "./terminal/command-line.ts";
-import { processOutput, type Output } from "./terminal/output.ts";
-import { findPlace, namespaceFlag, nothingIfRefused } from "./cluster/find-namespace.ts";
-import { kubeconfigFlags } from "./plan/plan-flags.ts";
+import type { Output } from "./terminal/output.ts";
+import { findPlace, nothingIfRefused } from "./cluster/find-namespace.ts";
 import { type ClusterPlace, withCluster } from "./cluster/read-cluster.ts";
-import { UnreadableError } from "./files/read-files.ts";
+import { timeoutMsOf, UnreadableError, UsageError, verbProgram } from "./terminal/verb-program.ts";
 import { readNodes } from "./doctor/read-setup.ts";
 import { listSpeakerPods } from "./cluster/speaker-pods.ts";
+import { placeFlags } from "./cluster/place-flags.ts";
 
-export const verb = {
+const verb = {
   synopsis: "prepare kube-proxy [--apply] [flags]",
   about: `Prepares kube-proxy for announcements by layer 2, as the first section of the tutorial does. In IPVS mode it
 needs strictARP: true, or every node answers ARP for every Service. If the speakers run with --node-failover,
@@ -42,8 +41,7 @@ Exit status 0: kube-proxy is ready for MetalLB; 1: the change is only shown, or 
   flags: {
     apply: { type: "boolean", help: "make the change, and restart kube-proxy's pods" },
     timeout: { type: "string", value: "SECONDS", help: "how long to wait for them; default: 300" },
-    namespace: namespaceFlag,
-    ...kubeconfigFlags,
+    ...placeFlags,
   },
 } as const;
 
@@ -53,46 +51,22 @@ const key = "config.conf";
 const configMaps = { group: "", version: "v1", plural: "configmaps", namespace } as const;
 const daemonSets = { group: "apps", version: "v1", plural: "daemonsets", namespace } as const;
 /**
- * On the ConfigMap from its change until the DaemonSet is told to restart. Nothing else shows a later run that the pods
+ * On the ConfigMap from its change until the DaemonSet is restarted. Nothing else shows a later run that the pods
  * have the former settings.
  */
 const pendingRestart = "metallb-ts/pending-restart";
 
-/** Returns the exit status. */
-export async function runPrepare(
-  argv: readonly string[],
-  env: NodeJS.ProcessEnv,
-  output: Output = processOutput(env),
-): Promise<number> {
-  const parsed = parseCommandLine(verb, argv);
-  const wrong = parsed.ok ? findMisuse(parsed.words, parsed.values.timeout) : undefined;
-  const line = wrong === undefined ? parsed : misused(verb, wrong);
-  if (!line.ok) {
-    (line.exitCode === 0 ? output.out : output.err)(line.text);
-    return line.exitCode;
-  }
-  const { apply, timeout = "300" } = line.values;
-  const timeoutMs = Number(timeout) * 1000;
-  try {
-    const place = await findPlace(line.values, env);
-    const askKernels = (): Promise<Kernels> => readKernels(place, env);
-    return await withCluster(place, env, async (client) => {
-      const hasNodeFailover = await readNodeFailover(client, place.namespace);
-      return prepare({ client, output, apply, timeoutMs, hasNodeFailover, askKernels });
-    });
-  } catch (error) {
-    if (!(error instanceof UnreadableError)) throw error;
-    output.err(`metallb prepare: ${error.message}\n`);
-    return 2;
-  }
-}
-
-function findMisuse(words: readonly string[], timeout = "300"): string | undefined {
-  if (words.length !== 1 || words[0] !== name) return `the only thing to prepare is ${name}`;
-  return /^[1-9]\d{0,4}$/.test(timeout)
-    ? undefined
-    : `--timeout ${JSON.stringify(timeout)} is no number of seconds, such as 300`;
-}
+export const runPrepare = verbProgram(verb, async ({ flags, words, env, output }) => {
+  if (words.length !== 1 || words[0] !== name)
+    throw new UsageError(`the only thing to prepare is ${name}`);
+  const timeoutMs = timeoutMsOf(flags.timeout, 300);
+  const place = await findPlace(flags, env);
+  const askKernels = (): Promise<Kernels> => readKernels(place, env);
+  return withCluster(place, env, async (client) => {
+    const hasNodeFailover = await readNodeFailover(client, place.namespace);
+    return prepare({ client, output, apply: flags.apply, timeoutMs, hasNodeFailover, askKernels });
+  });
+});
 
 /** A user who may change kube-proxy need not have rights in the namespace of MetalLB. */
 async function readNodeFailover(client: KubeClient, ofMetallb: string): Promise<boolean> {

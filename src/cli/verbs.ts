@@ -1,5 +1,6 @@
 /** All verbs of the command line. Each is loaded only when it is called. */
 import type { CliFlags, CliVerb } from "./terminal/command-line.ts";
+import type { VerbProgram } from "./terminal/verb-program.ts";
 
 type Program = (argv: string[], env: NodeJS.ProcessEnv) => Promise<number> | number;
 
@@ -10,6 +11,11 @@ export interface Verb {
   readonly load: () => Promise<Program>;
   /** The words and flags of the verb. The programs' flags differ from kubectl's. */
   readonly define?: () => Promise<CliVerb<CliFlags>>;
+}
+
+/** A verb with flags in kubectl's style. */
+function command(summary: string, load: () => Promise<VerbProgram>): Verb {
+  return { summary, load, define: async () => (await load()).verb };
 }
 
 export const verbs: Readonly<Record<string, Verb>> = {
@@ -32,86 +38,68 @@ export const verbs: Readonly<Record<string, Verb>> = {
     summary: "copy a file out of the speaker's image (for init containers)",
     load: async () => (await import("./cp-tool.ts")).runCpTool,
   },
-  "apply-values": {
-    summary:
-      "write the pools and peers of a Helm release's values (the program of the chart's Job)",
-    load: async () => (await import("./apply-values.ts")).runApplyValues,
-    define: async () => (await import("./apply-values.ts")).verb,
-  },
-  apiserver: {
-    summary: "run the embedded Kubernetes API server, for development only",
-    load: async () => (await import("./apiserver.ts")).runApiServer,
-    define: async () => (await import("./apiserver.ts")).verb,
-  },
-  demo: {
-    summary: "run the tutorial in network namespaces on this machine",
-    load: async () => (await import("./demo.ts")).runDemo,
-    define: async () => (await import("./demo.ts")).verb,
-  },
-  lint: {
-    summary: "find errors in configuration files, without a cluster",
-    load: async () => (await import("./lint.ts")).runLint,
-    define: async () => (await import("./lint.ts")).verb,
-  },
-  migrate: {
-    summary: "convert a ConfigMap to custom resources, and show which Services would be affected",
-    load: async () => (await import("./migrate/migrate.ts")).runMigrate,
-    define: async () => (await import("./migrate/migrate.ts")).verb,
-  },
+  "apply-values": command(
+    "write the pools and peers of a Helm release's values (the program of the chart's Job)",
+    async () => (await import("./apply-values.ts")).runApplyValues,
+  ),
+  apiserver: command(
+    "run the embedded Kubernetes API server, for development only",
+    async () => (await import("./apiserver.ts")).runApiServer,
+  ),
+  demo: command(
+    "run the tutorial in network namespaces on this machine",
+    async () => (await import("./demo.ts")).runDemo,
+  ),
+  lint: command(
+    "find errors in configuration files, without a cluster",
+    async () => (await import("./lint.ts")).runLint,
+  ),
+  migrate: command(
+    "convert a ConfigMap to custom resources, and show which Services would be affected",
+    async () => (await import("./migrate/migrate.ts")).runMigrate,
+  ),
   configmaptocrs: {
     summary: "the same with the flags and files of MetalLB's own converter",
     load: async () => (await import("./migrate/configmaptocrs.ts")).runConfigMapToCrs,
   },
-  plan: {
-    summary:
-      "show which address each Service would have and which node would announce it, and what a change would break",
-    load: async () => (await import("./plan/plan.ts")).runPlan,
-    define: async () => (await import("./plan/plan.ts")).verb,
-  },
-  explain: {
-    summary: "explain why a Service has its address or none, and why each node announces it or not",
-    load: async () => (await import("./explain/explain.ts")).runExplain,
-    define: async () => (await import("./explain/explain.ts")).verb,
-  },
-  members: {
-    summary: "show which speakers are alive, as each speaker sees it",
-    load: async () => (await import("./members/members.ts")).runMembers,
-    define: async () => (await import("./members/members.ts")).verb,
-  },
-  status: {
-    summary: "show how speakers answer ARP and NDP, their wire checks and BGP sessions",
-    load: async () => (await import("./status/status.ts")).runStatus,
-    define: async () => (await import("./status/status.ts")).verb,
-  },
-  doctor: {
-    summary:
-      "say whether all is well with Services, speakers and nodes, and how to fix what is not",
-    load: async () => (await import("./doctor/doctor.ts")).runDoctor,
-    define: async () => (await import("./doctor/doctor.ts")).verb,
-  },
-  evacuate: {
-    summary: "take all addresses away from a node before its maintenance",
-    load: async () => (await import("./evacuate/evacuate.ts")).runEvacuate,
-    define: async () => (await import("./evacuate/evacuate.ts")).evacuateVerb,
-  },
-  restore: {
-    summary: "let a node announce addresses again",
-    load: async () => (await import("./evacuate/evacuate.ts")).runRestore,
-    define: async () => (await import("./evacuate/evacuate.ts")).restoreVerb,
-  },
-  prepare: {
-    summary: "set what kube-proxy needs, such as strictARP, and restart its pods",
-    load: async () => (await import("./prepare.ts")).runPrepare,
-    define: async () => (await import("./prepare.ts")).verb,
-  },
-  version: {
-    summary: "print the version and the commit of the build",
-    load: async () => (await import("./version.ts")).runVersion,
-    define: async () => (await import("./version.ts")).verb,
-  },
-  completion: {
-    summary: "print a script that completes command lines in bash, zsh or fish",
-    load: async () => (await import("./completion/completion.ts")).runCompletion,
-    define: async () => (await import("./completion/completion.ts")).verb,
-  },
+  plan: command(
+    "show which address each Service would have and which node would announce it, and what a change would break",
+    async () => (await import("./plan/plan.ts")).runPlan,
+  ),
+  explain: command(
+    "explain why a Service has its address or none, and why each node announces it or not",
+    async () => (await import("./explain/explain.ts")).runExplain,
+  ),
+  members: command(
+    "show which speakers are alive, as each speaker sees it",
+    async () => (await import("./members/members.ts")).runMembers,
+  ),
+  status: command(
+    "show how speakers answer ARP and NDP, their wire checks and BGP sessions",
+    async () => (await import("./status/status.ts")).runStatus,
+  ),
+  doctor: command(
+    "say whether all is well with Services, speakers and nodes, and how to fix what is not",
+    async () => (await import("./doctor/doctor.ts")).runDoctor,
+  ),
+  evacuate: command(
+    "take all addresses away from a node before its maintenance",
+    async () => (await import("./evacuate/evacuate.ts")).runEvacuate,
+  ),
+  restore: command(
+    "let a node announce addresses again",
+    async () => (await import("./evacuate/evacuate.ts")).runRestore,
+  ),
+  prepare: command(
+    "set what kube-proxy needs, such as strictARP, and restart its pods",
+    async () => (await import("./prepare.ts")).runPrepare,
+  ),
+  version: command(
+    "print the version and the commit of the build",
+    async () => (await import("./version.ts")).runVersion,
+  ),
+  completion: command(
+    "print a script that completes command lines in bash, zsh or fish",
+    async () => (await import("./completion/completion.ts")).runCompletion,
+  ),
 };

@@ -42,13 +42,14 @@ cat ${folder}/$2
 describe("the speakers of a cluster", () => {
   let pods: object[];
   let nodes: object[];
+  let statusOfNodes: number;
   let url: string;
   const kubeconfig = join(folder, "kubeconfig");
   const env = { PATH: [folder, process.env["PATH"]].join(delimiter), KUBECONFIG: kubeconfig };
   const server = createServer((request, response) => {
     const isOfNodes = request.url?.startsWith("/api/v1/nodes?") === true;
     const isList = request.url === "/api/v1/namespaces/metallb-system/pods";
-    response.statusCode = isList || isOfNodes ? 200 : 404;
+    response.statusCode = isOfNodes ? statusOfNodes : isList ? 200 : 404;
     response.end(JSON.stringify({ items: isOfNodes ? nodes : pods }));
   });
 
@@ -65,6 +66,7 @@ describe("the speakers of a cluster", () => {
   beforeEach(() => {
     pods = [pod("n2"), controller, pod("n1")];
     nodes = [];
+    statusOfNodes = 200;
     writeFileSync(join(folder, "calls"), "");
     writeFileSync(join(folder, "forward"), "");
   });
@@ -107,6 +109,19 @@ describe("the speakers of a cluster", () => {
       { self: "n1" },
       { self: "n2", evacuatedSince: "2026-01-02T03:04:05Z" },
     ]);
+  });
+
+  it("ST-63: status shows the speakers although the Nodes cannot be listed, and says what is missing", async () => {
+    statusOfNodes = 500;
+    show("n1", [{ self: "n1" }]);
+    show("n2", [{ self: "n2", evacuatedSince: "2026-01-02T03:04:05Z" }]);
+    const { status, out, err } = await run(runStatus);
+    assert.equal(status, 0);
+    assert.match(out, /^NODE .*\nn1 .*\nn2 .*\n\nnode n2 is evacuated since 2026-/);
+    assert.match(
+      err,
+      /^metallb status: evacuated nodes without a speaker are not shown: .*nodes.*\n$/,
+    );
   });
 
   it("are asked for their status by kubectl, and shown in a table, with details of those that have a problem", async () => {

@@ -1,14 +1,18 @@
 /** Requests a page from speakers: from given URLs, from the speaker of this node, or from all speakers of a cluster. */
 import { execFile } from "node:child_process";
-import { findPlace, namespaceFlag } from "./find-namespace.ts";
-import { kubeconfigFlags } from "../plan/plan-flags.ts";
-import { type ForwardedPage, type Kubectl, readForwarded } from "./port-forward.ts";
+import { findPlace, type GivenPlace } from "./find-namespace.ts";
+import { type ForwardedResponse, type Kubectl, readForwarded } from "./port-forward.ts";
 import { findKubeconfig } from "./read-cluster.ts";
-import { UnreadableError } from "../files/read-files.ts";
-import { fetchPage, pageOfThisNode } from "./speaker-endpoint.ts";
+import { UnreadableError } from "../terminal/verb-program.ts";
+import { fetchResponse, endpointOfThisNode } from "./speaker-endpoint.ts";
 import { listSpeakerPods, speakerContainer, type SpeakerPod } from "./speaker-pods.ts";
+import type { SpeakerResponses } from "../../model/speaker-api/index.ts";
+import { placeFlags } from "./place-flags.ts";
 
-export type PageAnswer =
+type WithoutSlash<Path> = Path extends `/${infer Name}` ? Name : never;
+export type Endpoint = WithoutSlash<keyof SpeakerResponses>;
+
+export type EndpointAnswer =
   | {
       readonly from: string;
       /** The node of the speaker; only set for speakers of a cluster. */
@@ -19,8 +23,28 @@ export type PageAnswer =
     }
   | { readonly from: string; readonly node?: string; readonly error: string };
 
+export type ParsedAnswer<Response> =
+  | { readonly response: Response; readonly text: string }
+  | { readonly from: string; readonly error: string };
+
+/** `parse` returns undefined for JSON of another shape, and may throw. */
+export function parseAnswer<Response>(
+  answer: EndpointAnswer,
+  parse: (text: string) => Response | undefined,
+  ofOtherShape = "the page is not a speaker's",
+): ParsedAnswer<Response> {
+  if ("error" in answer) return answer;
+  const { from, text } = answer;
+  try {
+    const response = parse(text);
+    return response === undefined ? { from, error: ofOtherShape } : { response, text };
+  } catch (error) {
+    return { from, error: (error as Error).message };
+  }
+}
+
 export interface AskedSpeakers {
-  readonly answers: readonly PageAnswer[];
+  readonly answers: readonly EndpointAnswer[];
   readonly areOfCluster: boolean;
 }
 
@@ -32,16 +56,12 @@ export const speakerChoiceFlags = {
     value: "NAME",
     help: "ask the speaker on this node of the cluster; may be repeated",
   },
-  namespace: namespaceFlag,
-  ...kubeconfigFlags,
+  ...placeFlags,
 } as const;
 
-export interface SpeakerChoice {
+export interface SpeakerChoice extends GivenPlace {
   readonly urls: readonly string[];
   readonly node: readonly string[];
-  readonly namespace: string | undefined;
-  readonly kubeconfig: string | undefined;
-  readonly context: string | undefined;
 }
 
 /**
@@ -50,10 +70,10 @@ export interface SpeakerChoice {
  * asked.
  */
 export async function askSpeakers(
-  page: "members" | "status" | "node" | "bgp" | "announcements" | "draining",
+  page: Endpoint,
   choice: SpeakerChoice,
   env: NodeJS.ProcessEnv,
-  here: string = pageOfThisNode(page),
+  here: string = endpointOfThisNode(page),
 ): Promise<AskedSpeakers> {
   const { urls, node, namespace, kubeconfig, context } = choice;
   if (urls.length > 0) return { answers: await Promise.all(urls.map(askUrl)), areOfCluster: false };
@@ -67,10 +87,10 @@ export async function askSpeakers(
   return { answers: await askCluster(page, choice, env), areOfCluster: true };
 }
 
-async function askUrl(url: string): Promise<PageAnswer> {
+async function askUrl(url: string): Promise<EndpointAnswer> {
   const sentMs = Date.now();
   try {
-    const text = await fetchPage(url);
+    const text = await fetchResponse(url);
     return { from: url, text, askedMs: [sentMs, Date.now()] };
   } catch (error) {
     return { from: url, error: (error as Error).message };
@@ -84,7 +104,7 @@ async function askCluster(
   page: string,
   choice: SpeakerChoice,
   env: NodeJS.ProcessEnv,
-): Promise<PageAnswer[]> {
+): Promise<EndpointAnswer[]> {
   const { node, kubeconfig, context } = choice;
   const { namespace } = await findPlace(choice, env);
   const all = await listSpeakerPods({ kubeconfig, context, namespace }, env);
@@ -99,7 +119,7 @@ async function askCluster(
     "--namespace",
     namespace,
   ];
-  const answers: PageAnswer[] = [];
+  const answers: EndpointAnswer[] = [];
   const waiting = pods.entries();
   const kubectl = { place, env, mayForward: true };
   const askOneByOne = async (): Promise<void> => {
@@ -120,11 +140,11 @@ async function askPod(
   page: string,
   pod: SpeakerPod,
   kubectl: Kubectl & { mayForward: boolean },
-): Promise<PageAnswer> {
+): Promise<EndpointAnswer> {
   const of = { from: `speaker of node ${pod.node}, pod ${pod.name}`, node: pod.node };
   if (pod.error !== undefined) return { ...of, error: pod.error };
   if (kubectl.mayForward) {
-    const port = new URL(pod.pagesAt ?? pageOfThisNode(page)).port || "80";
+    const port = new URL(pod.endpointsAt ?? endpointOfThisNode(page)).port || "80";
     const forwarded = await readForwarded(pod.name, { port, page }, kubectl);
     if (!("unreached" in forwarded)) return { ...of, ...forwarded };
     if (forwarded.unreached === "forbidden") kubectl.mayForward = false;
@@ -140,7 +160,7 @@ function readByExec(
   page: string,
   pod: SpeakerPod,
   { place, env }: Kubectl,
-): Promise<Exclude<ForwardedPage, { unreached: string }>> {
+): Promise<Exclude<ForwardedResponse, { unreached: string }>> {
   const command = ["metallb", ...wordsFor(page, pod)];
   const words = [...place, "exec", pod.name, "--container", speakerContainer, "--", ...command];
   const sentMs = Date.now();
@@ -156,12 +176,21 @@ function readByExec(
 }
 
 /** The verb that prints the page. Some pages have none, and `metallb status` prints any page of a speaker. */
-function wordsFor(page: string, { pagesAt }: SpeakerPod): readonly string[] {
+function wordsFor(page: string, { endpointsAt }: SpeakerPod): readonly string[] {
   const json = ["--output", "json"];
   if (page === "members" || page === "status") {
-    return [page, ...json, ...(pagesAt === undefined ? [] : ["--url", `${pagesAt}/${page}`])];
+    return [
+      page,
+      ...json,
+      ...(endpointsAt === undefined ? [] : ["--url", `${endpointsAt}/${page}`]),
+    ];
   }
-  return ["status", ...json, "--url", pagesAt ? `${pagesAt}/${page}` : pageOfThisNode(page)];
+  return [
+    "status",
+    ...json,
+    "--url",
+    endpointsAt ? `${endpointsAt}/${page}` : endpointOfThisNode(page),
+  ];
 }
 
 const withoutKubectl =

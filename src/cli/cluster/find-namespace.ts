@@ -2,19 +2,12 @@
 import type { KubeObject } from "../../model/kube/index.ts";
 import { speakerSelectors } from "./speaker-pods.ts";
 import { KubeApiError, type KubeClient } from "../../platform/kube/index.ts";
-import { type ClusterPlace, withCluster } from "./read-cluster.ts";
-import { UnreadableError } from "../files/read-files.ts";
+import { type ClusterPlace, type KubeconfigChoice, withCluster } from "./read-cluster.ts";
+import { UnreadableError } from "../terminal/verb-program.ts";
 
 export const usualNamespace = "metallb-system";
 
-export const namespaceFlag = {
-  type: "string",
-  short: "n",
-  value: "NAMESPACE",
-  help: "namespace of MetalLB; default: the one in which its speakers run",
-} as const;
-
-export interface GivenPlace extends Omit<ClusterPlace, "namespace"> {
+export interface GivenPlace extends KubeconfigChoice {
   readonly namespace: string | undefined;
 }
 

@@ -1,6 +1,6 @@
 /** Reads a page on the loopback address of a pod through `kubectl port-forward`, which starts no process in the pod. */
 import { type ChildProcess, spawn } from "node:child_process";
-import { fetchPage } from "./speaker-endpoint.ts";
+import { fetchResponse } from "./speaker-endpoint.ts";
 
 export interface Kubectl {
   /** Flags that name the cluster and the namespace. */
@@ -8,7 +8,7 @@ export interface Kubectl {
   readonly env: NodeJS.ProcessEnv;
 }
 
-export type ForwardedPage =
+export type ForwardedResponse =
   | { readonly text: string; readonly askedMs: readonly [from: number, to: number] }
   /** The speaker was reached, and refused the page or did not answer in time. */
   | { readonly error: string }
@@ -22,7 +22,7 @@ export async function readForwarded(
   pod: string,
   { port, page }: { readonly port: string; readonly page: string },
   { place, env }: Kubectl,
-): Promise<ForwardedPage> {
+): Promise<ForwardedResponse> {
   const words = [...place, "port-forward", "--address=127.0.0.1", `pod/${pod}`, `:${port}`];
   const child = spawn("kubectl", words, { env, stdio: ["ignore", "pipe", "pipe"] });
   track(child);
@@ -30,7 +30,7 @@ export async function readForwarded(
     const local = await localPort(child);
     if (typeof local === "object") return local;
     const sentMs = Date.now();
-    const text = await fetchPage(`http://127.0.0.1:${local}/${page}`);
+    const text = await fetchResponse(`http://127.0.0.1:${local}/${page}`);
     return { text, askedMs: [sentMs, Date.now()] };
   } catch (error) {
     // Errors of the connection have a code.
@@ -44,7 +44,7 @@ export async function readForwarded(
 /** kubectl prints the port that it chose when it is connected to the pod. */
 function localPort(
   child: ChildProcess,
-): Promise<string | Extract<ForwardedPage, { unreached: string }>> {
+): Promise<string | Extract<ForwardedResponse, { unreached: string }>> {
   let [stdout, stderr] = ["", ""];
   return new Promise((resolve) => {
     const timer = setTimeout(() => fail(), startTimeoutMs);

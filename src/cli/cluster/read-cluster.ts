@@ -10,12 +10,15 @@ import {
   KubeClient,
   KubeConfigError,
 } from "../../platform/kube/index.ts";
-import { UnreadableError } from "../files/read-files.ts";
+import { UnreadableError } from "../terminal/verb-program.ts";
 
-export interface ClusterPlace {
+export interface KubeconfigChoice {
   /** The path of a kubeconfig; undefined: searched like kubectl does. */
   readonly kubeconfig: string | undefined;
   readonly context: string | undefined;
+}
+
+export interface ClusterPlace extends KubeconfigChoice {
   /** The namespace of MetalLB. Only Services, Nodes, Namespaces and endpoints are read from other namespaces. */
   readonly namespace: string;
 }
@@ -66,7 +69,7 @@ export function readCluster(
 
 /** Throws `UnreadableError` where `use` throws an error of the API, or the cluster cannot be found. */
 export async function withCluster<T>(
-  place: ClusterPlace,
+  place: KubeconfigChoice,
   env: NodeJS.ProcessEnv,
   use: (client: KubeClient) => Promise<T>,
 ): Promise<T> {
@@ -88,7 +91,7 @@ export async function withCluster<T>(
  * Service. Throws `UnreadableError`.
  */
 export function namespaceOfContext(
-  place: ClusterPlace,
+  place: KubeconfigChoice,
   env: NodeJS.ProcessEnv,
 ): string | undefined {
   const paths = [pathsOf(place, env) ?? []].flat();
@@ -101,7 +104,7 @@ export function namespaceOfContext(
 }
 
 /** Scripts may pass an empty flag, which counts as absent. */
-function pathsOf({ kubeconfig }: ClusterPlace, env: NodeJS.ProcessEnv) {
+function pathsOf({ kubeconfig }: KubeconfigChoice, env: NodeJS.ProcessEnv) {
   return kubeconfig || findKubeconfig(env);
 }
 

@@ -8,9 +8,9 @@ import { fetchText } from "../../platform/http/index.ts";
 import type { PlanOptions } from "../../inspect/plan/index.ts";
 import type { MembersResponse, MemberStatus } from "../../model/speaker-api/index.ts";
 import { findPlace, type GivenPlace } from "./find-namespace.ts";
-import { UnreadableError } from "../files/read-files.ts";
+import { UnreadableError } from "../terminal/verb-program.ts";
 import { listSpeakerPods } from "./speaker-pods.ts";
-import { pagesIn } from "./speaker-endpoint.ts";
+import { responsesIn } from "./speaker-endpoint.ts";
 
 const timeoutMs = 5000;
 
@@ -102,7 +102,7 @@ async function readView(
   try {
     const isUrl = /^https?:\/\//.test(source);
     const text = isUrl ? await readUrl(source, askElsewhere) : await readFile(source, "utf8");
-    const views = pagesIn(text).map((view): MembersResponse => view ?? {});
+    const views = responsesIn(text).map((view): MembersResponse => view ?? {});
     // Chooses the view with the most members, as the other speakers may be cut off.
     return views.reduce(
       (best, view) => (countAlive(view) > countAlive(best) ? view : best),

@@ -2,8 +2,8 @@
 import { askSpeakers } from "./ask-speakers.ts";
 import type { BgpResponse } from "../../model/speaker-api/index.ts";
 import type { ClusterPlace } from "./read-cluster.ts";
-import { UnreadableError } from "../files/read-files.ts";
-import { pagesIn } from "./speaker-endpoint.ts";
+import { UnreadableError } from "../terminal/verb-program.ts";
+import { responsesIn } from "./speaker-endpoint.ts";
 
 interface PlannedRoute {
   readonly node: string;
@@ -38,7 +38,7 @@ export async function readSessions(
     const { answers } = await askSpeakers("bgp", { ...place, urls: [], node }, env);
     for (const answer of answers) {
       const of = answer.node ?? "";
-      pages.set(of, "error" in answer ? answer.error : pageIn(answer.text));
+      pages.set(of, "error" in answer ? answer.error : responseIn(answer.text));
     }
   } catch (error) {
     if (!(error instanceof UnreadableError)) throw error;
@@ -50,9 +50,9 @@ export async function readSessions(
   });
 }
 
-function pageIn(text: string): BgpResponse | string {
+function responseIn(text: string): BgpResponse | string {
   try {
-    const [page] = pagesIn(text) as readonly (BgpResponse | null)[];
+    const [page] = responsesIn(text) as readonly (BgpResponse | null)[];
     return page ?? "the page is not a speaker's";
   } catch {
     return "the speaker has no page about its routes, as in earlier versions";

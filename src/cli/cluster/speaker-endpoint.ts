@@ -5,17 +5,17 @@ import { printable } from "../../model/kube/index.ts";
 const timeoutMs = 5000;
 
 /** The address of a page of this node's speaker, such as `members`. */
-export function pageOfThisNode(page: string): string {
+export function endpointOfThisNode(page: string): string {
   return `http://127.0.0.1:17472/${page}`;
 }
 
 /** The text of the page. Throws if there is no answer within 5 s, or a status other than 200. */
-export function fetchPage(url: string): Promise<string> {
+export function fetchResponse(url: string): Promise<string> {
   return fetchText(url, timeoutMs);
 }
 
 /** The message for a page that cannot be read, with the fix. */
-export function pageFailure(
+export function requestFailure(
   verb: string,
   { from, error }: { readonly from: string; readonly error: string },
 ): string {
@@ -26,9 +26,9 @@ export function pageFailure(
 }
 
 /** For a word that is not a flag. Otherwise the verb would ignore the page that the user meant. */
-export const pageAfterUrl = "the page of a speaker is given with --url";
+export const endpointAfterUrl = "the page of a speaker is given with --url";
 
 /** A speaker serves one page, but `-o json` of a verb prints a list of them. Throws if the text is not JSON. */
-export function pagesIn(text: string): readonly unknown[] {
+export function responsesIn(text: string): readonly unknown[] {
   return [JSON.parse(text) as unknown].flat();
 }

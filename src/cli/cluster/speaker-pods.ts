@@ -11,7 +11,7 @@ export interface SpeakerPod {
   /** The reason why the speaker cannot be asked. */
   readonly error?: string;
   /** The address of the speaker's pages, if it is not the default. */
-  readonly pagesAt?: string;
+  readonly endpointsAt?: string;
 }
 
 interface Pod extends KubeObject {
@@ -43,18 +43,18 @@ function speakerIn(pod: Pod): SpeakerPod {
   const { metadata, spec, status } = pod;
   const isEnding = metadata.deletionTimestamp !== undefined;
   const state = isEnding ? "Terminating" : (status?.phase ?? "Unknown");
-  const pagesAt = pagesAddress(pod);
+  const endpointsAt = endpointsAddress(pod);
   return {
     name: metadata.name,
     node: spec?.nodeName ?? "(none)",
     address: status?.hostIP,
     ...(state !== "Running" && { error: `its pod is ${state}` }),
-    ...(pagesAt !== undefined && { pagesAt }),
+    ...(endpointsAt !== undefined && { endpointsAt }),
   };
 }
 
 /** With the flags of v0.9.5 all pages have one port on the node's address. Otherwise they are beside the health pages. */
-function pagesAddress({ spec, status }: Pod): string | undefined {
+function endpointsAddress({ spec, status }: Pod): string | undefined {
   const container = spec?.containers?.find(({ name }) => name === speakerContainer);
   const args = container?.args ?? [];
   const portOf = (flag: string): string | undefined =>

@@ -6,10 +6,13 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
-import { runComplete, runCompletion } from "./completion.ts";
+import { runComplete as completeAmong, runCompletion } from "./completion.ts";
+import { verbs } from "../verbs.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "metallb-completion-"));
 after(() => rmSync(folder, { recursive: true }));
+
+const runComplete = completeAmong.bind(undefined, verbs);
 
 type Run = typeof runComplete | typeof runCompletion;
 

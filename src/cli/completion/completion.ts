@@ -1,14 +1,15 @@
 /** `metallb completion SHELL` prints a script for the shell; `metallb __complete` proposes words to it. */
-import { clusterNames } from "./cluster-names.ts";
-import { flagsOf, misused, parseCommandLine, readWords } from "../terminal/command-line.ts";
+import { type CliFlags, type CliVerb, flagsOf, readWords } from "../terminal/command-line.ts";
 import { completeWords, startingWith, type Completion } from "./complete-words.ts";
 import { completionScripts } from "./completion-scripts.ts";
 import { processOutput, type Output } from "../terminal/output.ts";
-import { verbs } from "../verbs.ts";
+import type { KubeObject } from "../../model/kube/index.ts";
+import { namespaceOfContext, withCluster } from "../cluster/read-cluster.ts";
+import { UnreadableError, UsageError, verbProgram } from "../terminal/verb-program.ts";
 
 const shells = [...completionScripts.keys()];
 
-export const verb = {
+const verb = {
   synopsis: `completion ${shells.join("|")}`,
   about: `Prints a script with which the shell completes verbs, flags and their values. To load it in each new shell:
   bash: echo 'source <(metallb completion bash)' >> ~/.bashrc
@@ -19,40 +20,40 @@ Exit status 0; 2: there is no script for this shell.`,
   flags: {},
 } as const;
 
-/** Returns the exit status. */
-export function runCompletion(
-  argv: readonly string[],
-  env: NodeJS.ProcessEnv,
-  output: Output = processOutput(env),
-): number {
-  const parsed = parseCommandLine(verb, argv);
-  const [shell = "", ...more] = parsed.ok ? parsed.words : [];
+export const runCompletion = verbProgram(verb, ({ words: [shell = "", ...more], output }) => {
   const script = more.length === 0 ? completionScripts.get(shell) : undefined;
-  if (parsed.ok && script !== undefined) {
-    output.out(script);
-    return 0;
-  }
-  const answer = parsed.ok ? misused(verb, `name one shell: ${shells.join(", ")}`) : parsed;
-  (answer.exitCode === 0 ? output.out : output.err)(answer.text);
-  return answer.exitCode;
-}
+  if (script === undefined) throw new UsageError(`name one shell: ${shells.join(", ")}`);
+  output.out(script);
+  return 0;
+});
+
+type Verbs = Readonly<
+  Record<string, { readonly summary: string; readonly define?: () => Promise<CliVerb<CliFlags>> }>
+>;
 
 /**
  * Prints the proposed words in the format that kubectl expects from its plugins: one line each, with a tab before the
  * description. The last line is `:4`, or `:0` if file names are possible too.
  */
 export async function runComplete(
+  verbs: Verbs,
   argv: readonly string[],
   env: NodeJS.ProcessEnv,
   output: Output = processOutput(env),
 ): Promise<number> {
-  const { candidates, takesFiles } = await complete(argv.slice(0, -1), argv.at(-1) ?? "", env);
+  const { candidates, takesFiles } = await complete(
+    verbs,
+    argv.slice(0, -1),
+    argv.at(-1) ?? "",
+    env,
+  );
   const lines = candidates.map(({ text, help }) => (help === "" ? text : `${text}\t${help}`));
   output.out([...lines, takesFiles ? ":0" : ":4", ""].join("\n"));
   return 0;
 }
 
 async function complete(
+  verbs: Verbs,
   [name, ...words]: readonly string[],
   last: string,
   env: NodeJS.ProcessEnv,
@@ -74,4 +75,50 @@ async function complete(
     names.map((text) => ({ text, help: "" })),
   );
   return { ...completion, candidates: [...completion.candidates, ...known] };
+}
+
+interface Kind {
+  readonly plural: string;
+  readonly isNamespaced?: true;
+  readonly selects?: (object: KubeObject) => boolean;
+}
+
+const services: Kind = {
+  plural: "services",
+  isNamespaced: true,
+  selects: (object) => (object as { spec?: { type?: string } }).spec?.type === "LoadBalancer",
+};
+
+/** The kind of name: a flag's name, or a word of a usage text. */
+const kinds: ReadonlyMap<string, Kind> = new Map([
+  ["NAME", services],
+  ["namespace", { plural: "namespaces" }],
+  ["metallb-namespace", { plural: "namespaces" }],
+  ["node", { plural: "nodes" }],
+  ["NODE", { plural: "nodes" }],
+]);
+
+/**
+ * Returns no names if the cluster cannot be asked, as an error message would disturb the user's command line. `flags`
+ * are the flags typed so far.
+ */
+async function clusterNames(
+  wanted: string,
+  flags: Readonly<Record<string, unknown>>,
+  env: NodeJS.ProcessEnv,
+): Promise<string[]> {
+  const kind = kinds.get(wanted);
+  if (kind === undefined || flags["file"] !== undefined) return [];
+  const given = (name: string): string | undefined => flags[name] as string | undefined;
+  const place = { kubeconfig: given("kubeconfig"), context: given("context") };
+  try {
+    const namespace = given("namespace") || namespaceOfContext(place, env) || "default";
+    const { plural, isNamespaced, selects = () => true } = kind;
+    const ref = { group: "", version: "v1", plural, ...(isNamespaced && { namespace }) };
+    const { items } = await withCluster(place, env, (client) => client.list<KubeObject>(ref));
+    return items.filter(selects).map(({ metadata }) => metadata.name);
+  } catch (error) {
+    if (error instanceof UnreadableError) return [];
+    throw error;
+  }
 }

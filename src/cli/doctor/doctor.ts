@@ -1,22 +1,22 @@
 /** `metallb doctor`: faults of Services, speakers, the cluster and its nodes, each with the command that fixes it. */
 import { formatJson } from "../../base/index.ts";
 import { examineSetup, type SetupFinding, setupNotes } from "../../inspect/doctor/index.ts";
-import { parseCommandLine, type CliValues } from "../terminal/command-line.ts";
+import type { CliValues } from "../terminal/command-line.ts";
 import { doctorText } from "./doctor-text.ts";
-import { painter, processOutput, type Output } from "../terminal/output.ts";
-import { namespaceFlag } from "../cluster/find-namespace.ts";
-import { kubeconfigFlags } from "../plan/plan-flags.ts";
+import { painter, type Output } from "../terminal/output.ts";
 import { findKubeconfig } from "../cluster/read-cluster.ts";
 import { readClusterSetup, readNodeSetup, type ReadSetup } from "./read-setup.ts";
-import { pageAfterUrl, pageOfThisNode } from "../cluster/speaker-endpoint.ts";
+import { endpointAfterUrl, endpointOfThisNode } from "../cluster/speaker-endpoint.ts";
 import {
   statusFindings,
   statusNotes,
   undecidedPorts,
   unseenSessions,
 } from "../status/status-findings.ts";
+import { outputFlag, verbProgram } from "../terminal/verb-program.ts";
+import { placeFlags } from "../cluster/place-flags.ts";
 
-export const verb = {
+const verb = {
   synopsis: "doctor [flags]",
   about: `Says whether all is well. It looks at the Services, at all that the speakers report (metallb status), and at the
 setup of the cluster and its nodes: a Service without an address or an endpoint, a port that is not reached, an
@@ -26,39 +26,23 @@ With a kubeconfig it reads the cluster and asks all speakers through kubectl. Wi
 checks that node. It changes nothing: the webhooks are tried by a dry run.
 Exit status 0: all was examined, and nothing found; 1: there are findings; 2: there are none, but a part could
 not be examined.`,
-  insteadOfWords: pageAfterUrl,
+  insteadOfWords: endpointAfterUrl,
   flags: {
     url: {
       type: "string",
       value: "URL",
-      help: `check the node of this speaker only; its page, such as ${pageOfThisNode("node")}`,
+      help: `check the node of this speaker only; its page, such as ${endpointOfThisNode("node")}`,
     },
-    namespace: namespaceFlag,
-    ...kubeconfigFlags,
-    output: {
-      type: "string",
-      short: "o",
-      choices: ["text", "json"],
-      help: "output format; default: text",
-    },
+    ...placeFlags,
+    output: outputFlag,
   },
 } as const;
 
 type Flags = CliValues<typeof verb.flags>;
 
-/** Returns the exit status. */
-export async function runDoctor(
-  argv: readonly string[],
-  env: NodeJS.ProcessEnv,
-  output: Output = processOutput(env),
-): Promise<number> {
-  const parsed = parseCommandLine(verb, argv);
-  if (!parsed.ok) {
-    (parsed.exitCode === 0 ? output.out : output.err)(parsed.text);
-    return parsed.exitCode;
-  }
-  return report(await readSetup(parsed.values, env), parsed.values, output);
-}
+export const runDoctor = verbProgram(verb, async ({ flags, env, output }) =>
+  report(await readSetup(flags, env), flags, output),
+);
 
 /** Returns the exit status. */
 function report({ facts, statuses, ...read }: ReadSetup, flags: Flags, output: Output): number {

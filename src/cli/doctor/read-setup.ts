@@ -25,7 +25,12 @@ import {
 } from "../../platform/kube/index.ts";
 import { readNodeNetwork } from "../../platform/linux/index.ts";
 import { timestampMs } from "../../platform/process/index.ts";
-import { askSpeakers, type PageAnswer, type SpeakerChoice } from "../cluster/ask-speakers.ts";
+import {
+  askSpeakers,
+  type EndpointAnswer,
+  parseAnswer,
+  type SpeakerChoice,
+} from "../cluster/ask-speakers.ts";
 import {
   findPlace,
   type GivenPlace,
@@ -33,11 +38,10 @@ import {
   nothingIfRefused,
 } from "../cluster/find-namespace.ts";
 import { type ClusterPlace, readCluster, withCluster } from "../cluster/read-cluster.ts";
-import { UnreadableError } from "../files/read-files.ts";
+import { UnreadableError } from "../terminal/verb-program.ts";
 import { readStatus } from "../status/read-status.ts";
-import { pageOfThisNode, pagesIn } from "../cluster/speaker-endpoint.ts";
+import { endpointOfThisNode, responsesIn } from "../cluster/speaker-endpoint.ts";
 import { asNodeResponse, type StatusResponse } from "../../model/speaker-api/index.ts";
-import { tryWebhooks } from "./try-webhooks.ts";
 
 export interface ReadSetup {
   readonly facts: SetupFacts;
@@ -67,7 +71,7 @@ export async function readClusterSetup(
   ]);
   // What a speaker reports while it starts or stops, such as a session that is not up yet, is no fault.
   const replaced = cluster === undefined ? new Set<string>() : nodesInRollOut(cluster);
-  const isSettled = ({ self = "" }: { readonly self?: string }): boolean => !replaced.has(self);
+  const isSettled = ({ self }: { readonly self: string }): boolean => !replaced.has(self);
   const [nodes, statuses] = [answered.nodes.filter(isSettled), answered.statuses.filter(isSettled)];
   const reason = "Kubernetes is starting or replacing its speaker; run this again in a minute";
   const later = [...replaced].map((node) => skippedChecks("node", `Node ${node}`, reason));
@@ -88,7 +92,7 @@ export async function readNodes(
 }
 
 /** An evicted or terminating pod may stand beside the speaker that runs. */
-function onePerNode(answers: readonly PageAnswer[]): readonly PageAnswer[] {
+function onePerNode(answers: readonly EndpointAnswer[]): readonly EndpointAnswer[] {
   const byNode = Map.groupBy(answers, ({ node, from }) => node ?? from);
   return [...byNode.values()].map((all) => all.find((one) => "text" in one) ?? all[0]!);
 }
@@ -106,7 +110,7 @@ async function readStatuses(
   const asked = await orSkipped(missed, "status", () => askSpeakers("status", choice, env));
   const views = onePerNode(asked?.answers ?? []).flatMap((answer) => {
     const read = readStatus(answer);
-    if ("views" in read) return read.views;
+    if ("response" in read) return read.response;
     missed.push(skippedChecks("status", objectOf(answer), read.error));
     return [];
   });
@@ -127,7 +131,7 @@ export async function readNodeSetup(
   const reason = url === undefined ? "there is no kubeconfig" : "--url asks for one node only";
   const skipped = [skippedChecks("otherNodes", "cluster", reason)];
   const choice = { node: [], namespace: undefined, kubeconfig: undefined, context: undefined };
-  const page = url ?? pageOfThisNode("node");
+  const page = url ?? endpointOfThisNode("node");
   const { answers } = await askSpeakers("node", { ...choice, urls: [page] }, env);
   const source = url === undefined ? "speaker" : "node";
   const asked = answers.flatMap((answer) => nodeIn(answer, skipped, source));
@@ -281,13 +285,13 @@ async function readServiceNetworks(client: KubeClient): Promise<readonly string[
   return items.flatMap(({ spec }) => spec?.cidrs ?? []);
 }
 
-function objectOf({ node, from }: PageAnswer): string {
+function objectOf({ node, from }: EndpointAnswer): string {
   return node === undefined ? from : `Node ${node}`;
 }
 
 /** The answer is a page, or a list of pages as `metallb status -o json` prints it. */
 function nodeIn(
-  answer: PageAnswer,
+  answer: EndpointAnswer,
   skipped: SkippedChecks[],
   source: SetupSource = "node",
 ): NodeFacts[] {
@@ -296,14 +300,16 @@ function nodeIn(
     return [];
   };
   if ("error" in answer) return skip(reasonOf(answer.error));
-  const [sentMs, receivedMs] = answer.askedMs;
-  try {
-    const page = pagesIn(answer.text).map(asNodeResponse)[0];
-    if (page === undefined) return skip("its answer is not the page of a speaker");
-    return [{ ...page, clockAheadMs: [page.clockMs - receivedMs, page.clockMs - sentMs] }];
-  } catch (error) {
-    return skip((error as Error).message);
-  }
+  const read = parseAnswer(
+    answer,
+    (text) => responsesIn(text).map(asNodeResponse)[0],
+    "its answer is not the page of a speaker",
+  );
+  if ("error" in read) return skip(read.error);
+  const [{ response }, [sentMs, receivedMs]] = [read, answer.askedMs];
+  return [
+    { ...response, clockAheadMs: [response.clockMs - receivedMs, response.clockMs - sentMs] },
+  ];
 }
 
 /** MetalLB's own image has no program `metallb`. */
@@ -324,5 +330,29 @@ function readThisNode(): readonly NodeFacts[] {
   } catch {
     // Only Linux has these files.
     return [];
+  }
+}
+
+const pools = { group: "metallb.io", version: "v1beta1", plural: "ipaddresspools" } as const;
+
+/** Tries the webhooks by a dry run, which stores nothing. Returns the API server's error if it does not reach them. Throws `KubeApiError` if the request did not get that far. */
+async function tryWebhooks(client: KubeClient, namespace: string): Promise<string | undefined> {
+  const pool = {
+    apiVersion: "metallb.io/v1beta1",
+    kind: "IPAddressPool",
+    metadata: { name: "metallb-doctor-dry-run" },
+    spec: { addresses: ["2001:db8:d0c::1/128"], autoAssign: false },
+  };
+  try {
+    await client.create({ ...pools, namespace }, pool, { dryRun: "All" });
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof KubeApiError)) throw error;
+    const { message, status } = error;
+    if (message.includes("failed calling webhook")) return message;
+    // A webhook that refuses the pool was reached. Without custom resources there are no webhooks.
+    if (/admission webhook .* denied/.test(message) || [404, 409].includes(status))
+      return undefined;
+    throw error;
   }
 }

@@ -13,11 +13,10 @@ import type { Node } from "../../model/kube/index.ts";
 import { hasStatus, type KubeClient } from "../../platform/kube/index.ts";
 import { monotonicMs, timestampOfSecond } from "../../platform/process/index.ts";
 import { type EvacuatedAddress, planEvacuation } from "../../inspect/plan/index.ts";
-import { misused, parseCommandLine, type CliValues } from "../terminal/command-line.ts";
 import {
   type ConnectionRisk,
   connectionRisks,
-  type DrainingPages,
+  type DrainingResponses,
   type OpenAddresses,
   readDraining,
   risksText,
@@ -36,22 +35,23 @@ import {
   stuckText,
   waitingText,
 } from "./evacuation-text.ts";
-import { processOutput, type Output } from "../terminal/output.ts";
-import { findPlace, namespaceFlag } from "../cluster/find-namespace.ts";
-import { kubeconfigFlags } from "../plan/plan-flags.ts";
+import type { Output } from "../terminal/output.ts";
+import { findPlace } from "../cluster/find-namespace.ts";
+import { placeFlags } from "../cluster/place-flags.ts";
 import { clusterWord, readPlanInput } from "../plan/plan-input.ts";
 import { withCluster } from "../cluster/read-cluster.ts";
-import { UnreadableError } from "../files/read-files.ts";
+import {
+  timeoutMsOf,
+  UnreadableError,
+  UsageError,
+  type VerbCall,
+  verbProgram,
+} from "../terminal/verb-program.ts";
 import { readSessions } from "../cluster/read-sessions.ts";
 
 const wasExcludedAnnotation = "metallb-ts/was-excluded";
 
-const commonFlags = {
-  namespace: namespaceFlag,
-  ...kubeconfigFlags,
-} as const;
-
-export const evacuateVerb = {
+const evacuateVerb = {
   synopsis: "evacuate NODE [--dry-run] [flags]",
   about: `Takes all addresses away from a node before its maintenance. It shows where each address goes, sets
 the label ${excludeLabel} on the node, waits until other nodes
@@ -64,88 +64,37 @@ was changed, or the node still announces something; 2: the cluster cannot be rea
     "dry-run": { type: "boolean", help: "show where the addresses go, and change nothing" },
     force: { type: "boolean", help: "also if an address is announced by no node afterwards" },
     timeout: { type: "string", value: "SECONDS", help: "how long to wait in all; default: 60" },
-    ...commonFlags,
+    ...placeFlags,
   },
 } as const;
 
-export const restoreVerb = {
+const restoreVerb = {
   synopsis: "restore NODE [flags]",
   about: `Ends metallb evacuate NODE: the node may announce addresses again.
 Exit status 0; 1: another program or person excluded the node; 2: the cluster cannot be read or changed.`,
-  flags: commonFlags,
+  flags: placeFlags,
 } as const;
 
-type EvacuateFlags = CliValues<typeof evacuateVerb.flags>;
+export const runEvacuate = verbProgram(evacuateVerb, evacuate);
 
-/** Returns the exit status. */
-export async function runEvacuate(
-  argv: readonly string[],
-  env: NodeJS.ProcessEnv,
-  output: Output = processOutput(env),
-): Promise<number> {
-  const parsed = parseCommandLine(evacuateVerb, argv);
-  const wrong = parsed.ok ? findMisuse(parsed.words, parsed.values.timeout) : undefined;
-  const line = wrong === undefined ? parsed : misused(evacuateVerb, wrong);
-  if (!line.ok) {
-    (line.exitCode === 0 ? output.out : output.err)(line.text);
-    return line.exitCode;
-  }
-  const [name = ""] = line.words;
-  return explained("evacuate", output, () => evacuate(name, line.values, { env, output }));
+export const runRestore = verbProgram(restoreVerb, ({ flags, words, env, output }) => {
+  const name = nodeIn(words);
+  return withCluster(flags, env, (client) => restore(name, client, output));
+});
+
+function nodeIn([name, ...more]: readonly string[]): string {
+  if (name !== undefined && more.length === 0) return name;
+  throw new UsageError("name one node, as in kubectl get nodes");
 }
 
-/** Returns the exit status. */
-export async function runRestore(
-  argv: readonly string[],
-  env: NodeJS.ProcessEnv,
-  output: Output = processOutput(env),
-): Promise<number> {
-  const parsed = parseCommandLine(restoreVerb, argv);
-  const wrong = parsed.ok ? findMisuse(parsed.words) : undefined;
-  const line = wrong === undefined ? parsed : misused(restoreVerb, wrong);
-  if (!line.ok) {
-    (line.exitCode === 0 ? output.out : output.err)(line.text);
-    return line.exitCode;
-  }
-  const [name = ""] = line.words;
-  // Nodes are in no namespace.
-  const place = { ...line.values, namespace: "" };
-  return explained("restore", output, () =>
-    withCluster(place, env, (client) => restore(name, client, output)),
-  );
-}
-
-function findMisuse(words: readonly string[], timeout = "60"): string | undefined {
-  if (words.length !== 1) return "name one node, as in kubectl get nodes";
-  return /^[1-9]\d{0,4}$/.test(timeout)
-    ? undefined
-    : `--timeout ${JSON.stringify(timeout)} is no number of seconds, such as 60`;
-}
-
-async function explained(
-  verb: string,
-  output: Output,
-  work: () => Promise<number>,
-): Promise<number> {
-  try {
-    return await work();
-  } catch (error) {
-    if (!(error instanceof UnreadableError)) throw error;
-    output.err(`metallb ${verb}: ${error.message}\n`);
-    return 2;
-  }
-}
-
-interface Setting {
-  readonly env: NodeJS.ProcessEnv;
-  readonly output: Output;
-}
-
-async function evacuate(
-  name: string,
-  flags: EvacuateFlags,
-  { env, output }: Setting,
-): Promise<number> {
+async function evacuate({
+  flags,
+  words,
+  env,
+  output,
+}: VerbCall<typeof evacuateVerb>): Promise<number> {
+  const name = nodeIn(words);
+  const timeoutMs = timeoutMsOf(flags.timeout, 60);
   const place = await findPlace(flags, env);
   const options = { ...place, bgpType: undefined };
   const { view } = await readPlanInput([clusterWord], options, env);
@@ -170,7 +119,7 @@ async function evacuate(
   const risks = connectionRisks(name, addresses, successors);
   output.out(risksText(risks));
   if (flags["dry-run"]) return 0;
-  const endMs = monotonicMs() + Number(flags.timeout ?? 60) * 1000;
+  const endMs = monotonicMs() + timeoutMs;
   return withCluster(place, env, async (client) => {
     const move = { name, addresses, cluster, output, endMs };
     const lateRisks = await prepareSpeakers(client, move, { successors, risks });
@@ -195,12 +144,12 @@ interface Move {
 async function prepareSpeakers(
   client: KubeClient,
   { name, addresses, cluster, output, endMs }: Move,
-  { successors, risks }: { successors: DrainingPages; risks: readonly ConnectionRisk[] },
+  { successors, risks }: { successors: DrainingResponses; risks: readonly ConnectionRisk[] },
 ): Promise<readonly ConnectionRisk[]> {
   if (successors.values().every((page) => typeof page === "object" && page.failure)) return risks;
   const annotations = { [evacuatingAnnotation]: timestampOfSecond() };
   await client.patch(nodes, name, { metadata: { annotations } }, { type: "merge" });
-  const read = (): Promise<DrainingPages> => readDraining([...successors.keys()], cluster);
+  const read = (): Promise<DrainingResponses> => readDraining([...successors.keys()], cluster);
   const now = connectionRisks(name, addresses, await untilForwarding(read, endMs));
   const known = new Set(risks.map(({ reason }) => reason));
   output.out(risksText(now.filter(({ reason }) => !known.has(reason))));

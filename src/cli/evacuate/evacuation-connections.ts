@@ -4,11 +4,11 @@ import { shortened } from "../../model/kube/index.ts";
 import type { EvacuatedAddress } from "../../inspect/plan/index.ts";
 import { monotonicMs } from "../../platform/process/index.ts";
 import type { DrainingResponse } from "../../model/speaker-api/index.ts";
-import { askForPages, type ClusterAccess } from "./evacuation-speakers.ts";
-import { UnreadableError } from "../files/read-files.ts";
+import { askForResponses, type ClusterAccess } from "./evacuation-speakers.ts";
+import { UnreadableError } from "../terminal/verb-program.ts";
 
 /** By node: its page, or why there is none. */
-export type DrainingPages = ReadonlyMap<string, DrainingResponse | string>;
+export type DrainingResponses = ReadonlyMap<string, DrainingResponse | string>;
 export type OpenAddresses = NonNullable<DrainingResponse["open"]>;
 
 /** Each request starts a program in a pod. The other speakers get the same news from the API server meanwhile. */
@@ -22,10 +22,10 @@ export function successorsOf(addresses: readonly EvacuatedAddress[]): string[] {
 export async function readDraining(
   nodes: readonly string[],
   cluster: ClusterAccess,
-): Promise<DrainingPages> {
+): Promise<DrainingResponses> {
   if (nodes.length === 0) return new Map();
   try {
-    const { pages, errors } = await askForPages<DrainingResponse>("draining", nodes, cluster);
+    const { pages, errors } = await askForResponses("draining", nodes, cluster);
     const pageOf = (node: string): DrainingResponse | string => {
       const page = pages.get(node);
       return page?.neighbors ? page : (errors.get(node) ?? "no metallb-ts speaker shows it");
@@ -49,7 +49,7 @@ export interface ConnectionRisk {
 export function connectionRisks(
   node: string,
   addresses: readonly EvacuatedAddress[],
-  pages: DrainingPages,
+  pages: DrainingResponses,
 ): ConnectionRisk[] {
   return addresses.flatMap(({ address, to }): ConnectionRisk | [] => {
     const family = address.includes(":") ? 6 : 4;
@@ -89,9 +89,9 @@ export function risksText(risks: readonly ConnectionRisk[]): string {
 
 /** Waits until all these speakers forward that can. Those that cannot be asked get a second for it. */
 export async function untilForwarding(
-  read: () => Promise<DrainingPages>,
+  read: () => Promise<DrainingResponses>,
   endMs: number,
-): Promise<DrainingPages> {
+): Promise<DrainingResponses> {
   for (;;) {
     const pages = await read();
     const all = [...pages.values()];

@@ -3,13 +3,13 @@
  * speakers follow such an evacuation, and with the ConfigMap of v0.9.5 they write no status objects.
  */
 import type { PlanOptions } from "../../inspect/plan/index.ts";
-import type { AnnouncementsResponse, MembersResponse } from "../../model/speaker-api/index.ts";
-import { askSpeakers } from "../cluster/ask-speakers.ts";
+import type { SpeakerResponses } from "../../model/speaker-api/index.ts";
+import { askSpeakers, type Endpoint } from "../cluster/ask-speakers.ts";
 import { type Announcements, announcementsIn } from "./evacuation-progress.ts";
 import type { ClusterPlace } from "../cluster/read-cluster.ts";
-import { UnreadableError } from "../files/read-files.ts";
+import { UnreadableError } from "../terminal/verb-program.ts";
 import { ringOf } from "../cluster/read-ring.ts";
-import { pagesIn } from "../cluster/speaker-endpoint.ts";
+import { responsesIn } from "../cluster/speaker-endpoint.ts";
 
 export interface EvacuationSource {
   readonly ring: PlanOptions["ring"];
@@ -31,18 +31,17 @@ export async function askAboutEvacuation(
   node: string,
   cluster: Cluster,
 ): Promise<EvacuationSource> {
-  const { pages, errors } = await askForPages<AnnouncementsResponse>("announcements", [], cluster);
+  const { pages, errors } = await askForResponses("announcements", [], cluster);
   const asked = pages.has(node) ? node : [...pages.keys()][0];
-  const view =
-    asked && (await askForPages<MembersResponse>("members", [asked], cluster)).pages.get(asked);
-  const otherWay = cluster.isLegacy
+  const view = asked && (await askForResponses("members", [asked], cluster)).pages.get(asked);
+  const alternative = cluster.isLegacy
     ? `kubectl drain ${node} --ignore-daemonsets --delete-emptydir-data moves its layer 2 addresses together with the pods`
     : "remove --ignore-exclude-lb from the speakers";
   if (!view) {
     const [reason = "no answer"] = errors.values();
     throw refusal(
       `only metallb-ts speakers follow an evacuation here, and none answers (${reason})`,
-      otherWay,
+      alternative,
     );
   }
   const ring = view.members && ringOf(view.members);
@@ -52,16 +51,12 @@ export async function askAboutEvacuation(
   if (ignoring !== undefined) {
     throw refusal(
       `the speaker on ${ignoring} is MetalLB's own, which ignores the exclude label here`,
-      otherWay,
+      alternative,
     );
   }
   refuseSilent(errors, ring);
   const read = async (): Promise<Announcements> => {
-    const now = await askForPages<AnnouncementsResponse>(
-      "announcements",
-      [...pages.keys()],
-      cluster,
-    );
+    const now = await askForResponses("announcements", [...pages.keys()], cluster);
     // A speaker that does not answer counts as announcing what it did before.
     for (const [name, page] of now.pages) pages.set(name, page);
     return announcementsIn([...pages.values()]);
@@ -85,24 +80,24 @@ function refusal(problem: string, fix: string): UnreadableError {
 }
 
 /** Both results are by node. Without `nodes` it asks all speakers. */
-export async function askForPages<Page>(
-  page: "announcements" | "members" | "draining",
+export async function askForResponses<Name extends Endpoint, Page = SpeakerResponses[`/${Name}`]>(
+  page: Name,
   nodes: readonly string[],
   { place, env }: ClusterAccess,
 ): Promise<{ pages: Map<string, Page>; errors: Map<string, string> }> {
   const { answers } = await askSpeakers(page, { ...place, urls: [], node: nodes }, env);
   const [pages, errors] = [new Map<string, Page>(), new Map<string, string>()];
   for (const { node = "", ...answer } of answers) {
-    const found = "text" in answer ? (pageIn(answer.text) as Page | undefined) : undefined;
+    const found = "text" in answer ? (responseIn(answer.text) as Page | undefined) : undefined;
     if (found !== undefined) pages.set(node, found);
     else errors.set(node, "error" in answer ? answer.error : "its answer is no page of a speaker");
   }
   return { pages, errors };
 }
 
-function pageIn(text: string): unknown {
+function responseIn(text: string): unknown {
   try {
-    return pagesIn(text)[0] ?? undefined;
+    return responsesIn(text)[0] ?? undefined;
   } catch {
     return undefined;
   }

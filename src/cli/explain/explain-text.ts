@@ -3,9 +3,8 @@ import { attributeTexts, type Explanation, type NodeDecision } from "../../inspe
 import { painter, type Output } from "../terminal/output.ts";
 import { findingLines } from "../plan/plan-text.ts";
 import { timeText } from "../status/bgp-status-text.ts";
-import type { MovesAnswer } from "../cluster/read-moves.ts";
+import type { MovesAnswer, WireAnswer } from "./service-reports.ts";
 import type { RouteReport } from "../cluster/read-sessions.ts";
-import type { WireAnswer } from "./service-reports.ts";
 import { printable } from "../../model/kube/index.ts";
 import { textTable } from "../terminal/text-table.ts";
 
@@ -36,7 +35,7 @@ export function explainText(
     ...title("Asked for"),
     ...indented(requestLines(found)),
     ...section(title("Kept for it, and limited"), ruleLines(found)),
-    ...section(title("Pools, in the order of trial, as if it held nothing"), poolLines(found)),
+    ...section(title("Pools in the order tried, ignoring its current address"), poolLines(found)),
     ...section(title("Who holds addresses of these pools"), holderLines(found)),
     ...section(title("Shares its address with"), found.sharesWith),
     ...section(title("Layer 2"), layer2Lines(found)),

@@ -2,21 +2,25 @@
 import { formatJson } from "../../base/index.ts";
 import { printable, type KubeObject } from "../../model/kube/index.ts";
 import { explainService, type Explanation, reservedFor } from "../../inspect/plan/index.ts";
-import { misused, parseCommandLine, type CliValues } from "../terminal/command-line.ts";
 import { explainText, type ClusterReport } from "./explain-text.ts";
 import { findPlace, usualNamespace } from "../cluster/find-namespace.ts";
-import { absenceText, findService, namedService, type NamedService } from "./find-service.ts";
-import { processOutput, type Output } from "../terminal/output.ts";
-import { kubeconfigFlags, planFlags, planOptions } from "../plan/plan-flags.ts";
+import { absenceText, findService, namedService } from "./find-service.ts";
+import { fileFlag, planFlags, planOptions } from "../plan/plan-flags.ts";
 import { clusterWord, readPlanInput, withInputFindings } from "../plan/plan-input.ts";
 import { findingRow } from "../plan/plan-json.ts";
 import { namespaceOfContext, type ClusterPlace } from "../cluster/read-cluster.ts";
-import { UnreadableError } from "../files/read-files.ts";
-import { readMoves } from "../cluster/read-moves.ts";
+import {
+  outputFlag,
+  UnreadableError,
+  UsageError,
+  type VerbCall,
+  verbProgram,
+} from "../terminal/verb-program.ts";
+import { readMoves, readWire } from "./service-reports.ts";
 import { readSessions } from "../cluster/read-sessions.ts";
-import { readWire } from "./service-reports.ts";
+import { placeFlags, kubeconfigFlags } from "../cluster/place-flags.ts";
 
-export const verb = {
+const verb = {
   synopsis: "explain service NAME [-n NAMESPACE] [-f PATH...] [flags]",
   about: `Explains why the Service has its address or none: its request, the result of each pool, and the Services
 that share the address. For every node it says why that announces the address or not. In a cluster it also
@@ -25,19 +29,8 @@ The Service is named as in kubectl: service web, svc/web -n shop, or service sho
 Reads the cluster, or the files of -f. Exit status 0; 2: something cannot be read, or the Service does not
 exist.`,
   flags: {
-    file: {
-      type: "string",
-      short: "f",
-      multiple: true,
-      value: "PATH",
-      help: "file, folder, - or cluster; may be repeated",
-    },
-    output: {
-      type: "string",
-      short: "o",
-      choices: ["text", "json"],
-      help: "output format; default: text",
-    },
+    file: fileFlag,
+    output: outputFlag,
     ...planFlags,
     namespace: {
       type: "string",
@@ -45,36 +38,12 @@ exist.`,
       value: "NAMESPACE",
       help: "namespace of the Service; default: that of the kubeconfig's context",
     },
-    "metallb-namespace": {
-      type: "string",
-      value: "NAMESPACE",
-      help: "namespace of MetalLB; default: the one in which its speakers run",
-    },
+    "metallb-namespace": { type: "string", value: "NAMESPACE", help: placeFlags.namespace.help },
     ...kubeconfigFlags,
   },
 } as const;
 
-/** Returns the exit status. */
-export async function runExplain(
-  argv: readonly string[],
-  env: NodeJS.ProcessEnv,
-  output: Output = processOutput(env),
-): Promise<number> {
-  const parsed = parseCommandLine(verb, argv);
-  const service = parsed.ok ? namedService(parsed.words) : undefined;
-  if (!parsed.ok || service === undefined) {
-    const answer = parsed.ok ? misused(verb, missingKind(parsed.words)) : parsed;
-    (answer.exitCode === 0 ? output.out : output.err)(answer.text);
-    return answer.exitCode;
-  }
-  try {
-    return await explain(service, { flags: parsed.values, env, output });
-  } catch (error) {
-    if (!(error instanceof UnreadableError)) throw error;
-    output.err(`metallb explain: ${error.message}\n`);
-    return 2;
-  }
-}
+export const runExplain = verbProgram(verb, explain);
 
 /** Other kinds have no addresses. */
 function missingKind(words: readonly string[]): string {
@@ -83,13 +52,9 @@ function missingKind(words: readonly string[]): string {
   return `name what to explain: service ${isName ? only : "NAME"}`;
 }
 
-interface Request {
-  readonly flags: CliValues<typeof verb.flags>;
-  readonly env: NodeJS.ProcessEnv;
-  readonly output: Output;
-}
-
-async function explain(service: NamedService, { flags, env, output }: Request): Promise<number> {
+async function explain({ flags, words, env, output }: VerbCall<typeof verb>): Promise<number> {
+  const service = namedService(words);
+  if (service === undefined) throw new UsageError(missingKind(words));
   const sources = flags.file.length > 0 ? flags.file : [clusterWord];
   const isFromCluster = sources.includes(clusterWord);
   const given = await planOptions(flags, env);

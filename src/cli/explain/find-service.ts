@@ -2,7 +2,7 @@
 import type { ClusterView } from "../../inspect/plan/index.ts";
 import { printable, shortened } from "../../model/kube/index.ts";
 import type { PlanInput } from "../plan/plan-input.ts";
-import { UnreadableError } from "../files/read-files.ts";
+import { UnreadableError } from "../terminal/verb-program.ts";
 
 export interface NamedService {
   readonly name: string;

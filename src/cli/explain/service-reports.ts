@@ -1,10 +1,9 @@
-/**
- * Reads the results of the speakers' wire checks for a Service from conditions of its status objects and from events.
- */
+/** Reads what speakers have reported about a Service in the API: the results of wire checks, and moves of its addresses. */
 import type { Condition, KubeEvent, KubeObject, ServiceL2Status } from "../../model/kube/index.ts";
 import { hasStatus, KubeApiError, type KubeClient } from "../../platform/kube/index.ts";
 import { timestampMs } from "../../platform/process/index.ts";
 import { withCluster, type ClusterPlace } from "../cluster/read-cluster.ts";
+import { addressHistory, type PastMove } from "../../inspect/plan/index.ts";
 
 /** One report, the newest first. */
 interface WireNews {
@@ -13,7 +12,7 @@ interface WireNews {
   readonly message: string;
 }
 
-export interface WireView {
+export interface ReportedChecks {
   /**
    * The conditions `Announced`, `Seen`, `Reached` and `Conflict` of the owner. There are none if MetalLB's definitions are
    * installed, which drop them.
@@ -22,7 +21,14 @@ export interface WireView {
   readonly events: readonly WireNews[];
 }
 
-export type WireAnswer = WireView | { readonly unknown: string };
+/** Why nothing is known, such as a missing right. */
+interface Unknown {
+  readonly unknown: string;
+}
+
+export type WireAnswer = ReportedChecks | Unknown;
+/** The newest move first. */
+export type MovesAnswer = { readonly moves: readonly PastMove[] } | Unknown;
 
 const reasons = [
   "AddressConflict",
@@ -37,25 +43,49 @@ const reasons = [
 ];
 const order = ["Announced", "Seen", "Reached", "Conflict"];
 const maxEvents = 10;
+/** Covers the last hour, unless the API server is configured to keep events longer. */
 const maxRead = 500;
 
-/**
- * Throws `UnreadableError` if the cluster cannot be found. If the user may not read some objects, the result says so.
- */
 export function readWire(
   service: KubeObject,
   place: ClusterPlace,
   env: NodeJS.ProcessEnv,
 ): Promise<WireAnswer> {
-  return withCluster(place, env, async (client) => {
-    try {
-      const conditions = await conditionsOf(client, service, place.namespace);
-      return { conditions, events: await eventsAbout(client, service) };
-    } catch (error) {
+  return orUnknown(place, env, async (client) => {
+    const conditions = await conditionsOf(client, service, place.namespace);
+    return { conditions, events: newsIn(await eventsAbout(client, service), service) };
+  });
+}
+
+export function readMoves(
+  service: KubeObject,
+  place: ClusterPlace,
+  env: NodeJS.ProcessEnv,
+): Promise<MovesAnswer> {
+  return orUnknown(place, env, async (client) => {
+    const ofService = await eventsAbout(client, service);
+    // Nodes have no namespace, so their events are in this one.
+    const ofNodes = await eventsIn(
+      client,
+      "default",
+      "involvedObject.kind=Node,reason=AddressesMoved",
+    );
+    return { moves: addressHistory(service, { ofService, ofNodes, msOf: timestampMs }) };
+  });
+}
+
+/** Throws `UnreadableError` if the cluster cannot be found. If the user may not read some objects, the result says so. */
+function orUnknown<T>(
+  place: ClusterPlace,
+  env: NodeJS.ProcessEnv,
+  read: (client: KubeClient) => Promise<T>,
+): Promise<T | Unknown> {
+  return withCluster(place, env, (client) =>
+    read(client).catch((error: unknown) => {
       if (error instanceof KubeApiError) return { unknown: error.message };
       throw error;
-    }
-  });
+    }),
+  );
 }
 
 /** Empty if the cluster does not have this kind, as with MetalLB before v0.13. */
@@ -79,12 +109,22 @@ async function conditionsOf(
   }
 }
 
-async function eventsAbout(client: KubeClient, { metadata }: KubeObject): Promise<WireNews[]> {
-  const { namespace = "default", name, uid } = metadata;
+function eventsAbout(client: KubeClient, { metadata }: KubeObject): Promise<KubeEvent[]> {
+  const { namespace = "default", name } = metadata;
+  return eventsIn(client, namespace, `involvedObject.kind=Service,involvedObject.name=${name}`);
+}
+
+async function eventsIn(
+  client: KubeClient,
+  namespace: string,
+  fieldSelector: string,
+): Promise<KubeEvent[]> {
   const ref = { group: "", version: "v1", plural: "events", namespace };
-  const fieldSelector = `involvedObject.kind=Service,involvedObject.name=${name}`;
-  const { items } = await client.list<KubeEvent>(ref, { fieldSelector, limit: maxRead });
-  return items
+  return (await client.list<KubeEvent>(ref, { fieldSelector, limit: maxRead })).items;
+}
+
+function newsIn(events: readonly KubeEvent[], { metadata: { uid } }: KubeObject): WireNews[] {
+  return events
     .filter((one) => reasons.includes(one.reason) && (!uid || one.involvedObject.uid === uid))
     .map(({ lastTimestamp, reason, message }) => ({ at: lastTimestamp, reason, message }))
     .sort((a, b) => timestampMs(b.at) - timestampMs(a.at))

@@ -4,19 +4,10 @@ import { readFile, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { getSystemErrorMap } from "node:util";
-import { printable } from "../../model/kube/index.ts";
 import { textOfBytes } from "../../platform/process/text-of-bytes.ts";
 import type { ManifestFile } from "../../inspect/lint/index.ts";
 import { findFiles, identityOf } from "./find-files.ts";
-
-/** An input that cannot be read; the message is one line for users. */
-export class UnreadableError extends Error {
-  override readonly name = "UnreadableError";
-
-  constructor(message: string, options?: ErrorOptions) {
-    super(printable(message), options);
-  }
-}
+import { UnreadableError } from "../terminal/verb-program.ts";
 
 /**
  * Reads files, the `.yaml`, `.yml` and `.json` files below folders, and standard input for `-`. A file that is named

@@ -1,12 +1,14 @@
 /** `metallb migrate`: converts a ConfigMap to custom resources, and checks that no Service is affected. */
 import { writeFile } from "node:fs/promises";
-import { findingText, isError } from "../../model/config/index.ts";
+import { findingText, isError, compileConfigMap, type Finding } from "../../model/config/index.ts";
 import { printable, quoted, type ConfigMap, type KubeObject } from "../../model/kube/index.ts";
 import {
   documentOf,
   lintManifests,
   readManifests,
   type ManifestFile,
+  lintDocuments,
+  type LintOptions,
 } from "../../inspect/lint/index.ts";
 import {
   chartValuesOf,
@@ -22,16 +24,23 @@ import {
   type Plan,
   type PlanChange,
 } from "../../inspect/plan/index.ts";
-import { misused, parseCommandLine, type CliValues } from "../terminal/command-line.ts";
+import type { CliValues } from "../terminal/command-line.ts";
 import { isReferenceCall, runConfigMapToCrs } from "./configmaptocrs.ts";
-import { inlineName, migrationFaults, titleOf } from "./migration-faults.ts";
-import { processOutput, type Output } from "../terminal/output.ts";
-import { kubeconfigFlags, planFlags } from "../plan/plan-flags.ts";
+import type { Output } from "../terminal/output.ts";
+import { planFlags } from "../plan/plan-flags.ts";
 import { clusterWord, readPlanInput, type InputOptions } from "../plan/plan-input.ts";
 import { readCluster } from "../cluster/read-cluster.ts";
-import { readFiles, UnreadableError } from "../files/read-files.ts";
+import { readFiles } from "../files/read-files.ts";
+import {
+  UnreadableError,
+  UsageError,
+  type VerbCall,
+  verbProgram,
+  type VerbProgram,
+} from "../terminal/verb-program.ts";
+import { placeFlags } from "../cluster/place-flags.ts";
 
-export const verb = {
+const verb = {
   synopsis: "migrate FILE|- [flags]",
   about: `Converts the ConfigMap that MetalLB read until 0.12 to custom resources. It changes nothing in the cluster.
 FILE may also have the chart's value configInline: a values file, a HelmRelease of Flux, an Application of Argo CD.
@@ -67,35 +76,20 @@ The flags of MetalLB's converter work too: -source FILE -only-data -stdout.`,
       help: "read Services, Nodes and endpoints from here; may be repeated",
     },
     mode: planFlags.mode,
-    namespace: planFlags.namespace,
-    ...kubeconfigFlags,
+    ...placeFlags,
   },
+  normalize: (argv: readonly string[]) => argv.flatMap(asOurs),
 } as const;
 
 type Values = CliValues<typeof verb.flags>;
 
-/** Returns the exit status. */
-export async function runMigrate(
-  argv: readonly string[],
-  env: NodeJS.ProcessEnv,
-  output: Output = processOutput(env),
-): Promise<number> {
-  if (isReferenceCall(argv)) return runConfigMapToCrs(argv, env, output);
-  const parsed = parseCommandLine(verb, argv.flatMap(asOurs));
-  const wrong = parsed.ok ? findMisuse(parsed.values, parsed.words) : undefined;
-  const line = wrong === undefined ? parsed : misused(verb, wrong);
-  if (!line.ok) {
-    (line.exitCode === 0 ? output.out : output.err)(line.text);
-    return line.exitCode;
-  }
-  try {
-    return await work(line.words, line.values, { env, output });
-  } catch (error) {
-    if (!(error instanceof UnreadableError)) throw error;
-    output.err(`metallb migrate: ${error.message}\n`);
-    return 2;
-  }
-}
+const ownProgram = verbProgram(verb, work);
+
+export const runMigrate: VerbProgram = Object.assign(
+  (...call: Parameters<VerbProgram>) =>
+    isReferenceCall(call[0]) ? runConfigMapToCrs(...call) : ownProgram(...call),
+  { verb },
+);
 
 /** The flags of MetalLB's converter have one dash. Without a file for it, all output goes to standard output anyway. */
 function asOurs(word: string): string | string[] {
@@ -110,16 +104,9 @@ function findMisuse(values: Values, words: readonly string[]): string | undefine
   return isFromCluster || words.length > 0 ? undefined : "no file is given, nor --from-cluster";
 }
 
-interface Surroundings {
-  readonly env: NodeJS.ProcessEnv;
-  readonly output: Output;
-}
-
-async function work(
-  words: readonly string[],
-  values: Values,
-  { env, output }: Surroundings,
-): Promise<number> {
+async function work({ flags: values, words, env, output }: VerbCall<typeof verb>): Promise<number> {
+  const misuse = findMisuse(values, words);
+  if (misuse !== undefined) throw new UsageError(misuse);
   const options = optionsOf(values);
   const objects = values["from-cluster"]
     ? await readCluster(options, env)
@@ -266,4 +253,61 @@ function proofOf(changes: readonly PlanChange[], after: Plan): Proof {
   if (hasLoss) lines.push("nothing is written: Services would lose something");
   else lines.push(`no Service loses its address or its announcement (looked at ${services})`);
   return { text: lines.map((line) => `${printable(line)}\n`).join(""), hasLoss };
+}
+
+export interface MigrationFaults {
+  /** The resources cannot be applied. */
+  readonly refused: boolean;
+  /** One line for each fault. */
+  readonly text: string;
+}
+
+/** Findings name the ConfigMap, so one that is made of this value has its name. */
+const inlineName = "configInline";
+
+function migrationFaults(
+  migration: Migration,
+  configMap: ConfigMap,
+  options: LintOptions,
+): MigrationFaults {
+  const errors = migration.ok ? unfitNames(migration.text, options) : migration.findings;
+  // The document of values is written anew, so its lines are not the user's.
+  const lineOf = configMap.metadata.name === inlineName ? textOf : textWithLine;
+  const lines = [
+    ...passedOver(configMap, errors).map((finding) => `warning: ${lineOf(finding)}\n`),
+    ...errors.map((finding) => `${lineOf(finding)}\n`),
+  ];
+  return { refused: errors.length > 0, text: lines.join("") };
+}
+
+function titleOf({ metadata }: ConfigMap): { name: string; namespace: string } {
+  return { name: metadata.name, namespace: metadata.namespace ?? "metallb-system" };
+}
+
+/** Faults that MetalLB refuses but a conversion ignores, such as a mistyped key. Its setting would be lost. */
+function passedOver(configMap: ConfigMap, reported: readonly Finding[]): readonly Finding[] {
+  const { name, namespace } = titleOf(configMap);
+  const options = { name: `${namespace}/${name}`, generation: "late" } as const;
+  const compiled = compileConfigMap(configMap.data?.["config"] ?? "", options);
+  if (compiled.ok) return [];
+  const isReported = (message: string) => reported.some((one) => message.endsWith(one.message));
+  return compiled.findings.filter(({ message }) => !isReported(message));
+}
+
+/** In a ConfigMap a pool can have any name, but the name of an object has a fixed syntax. */
+function unfitNames(text: string, options: LintOptions): readonly Finding[] {
+  const { findings } = lintDocuments([{ name: "resources.yaml", text }], options);
+  const unfit = findings.filter(({ code, path }) => code === "CRD-1" && path === "metadata.name");
+  return unfit.map(({ code, severity, object, path, message, fix }) => {
+    return { code, severity, object, path, message, fix: `${fix} in the ConfigMap` };
+  });
+}
+
+function textOf(finding: Finding): string {
+  return printable(findingText(finding));
+}
+
+function textWithLine(finding: Finding): string {
+  const place = finding.line === undefined ? "" : ` (line ${finding.line} of the document)`;
+  return textOf(finding) + place;
 }

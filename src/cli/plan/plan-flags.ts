@@ -1,6 +1,17 @@
-/** The flags that plan and explain share: how MetalLB runs, and how to reach the cluster. */
+/** The flags that plan and explain share: what to read, and how MetalLB runs. */
 import { bgpTypes } from "./plan-input.ts";
 import { readRing } from "../cluster/read-ring.ts";
+import type { CliValues } from "../terminal/command-line.ts";
+import { type kubeconfigFlags, placeFlags } from "../cluster/place-flags.ts";
+import { usualNamespace } from "../cluster/find-namespace.ts";
+
+export const fileFlag = {
+  type: "string",
+  short: "f",
+  multiple: true,
+  value: "PATH",
+  help: "file, folder, - or cluster; may be repeated",
+} as const;
 
 export const planFlags = {
   mode: {
@@ -8,12 +19,7 @@ export const planFlags = {
     choices: bgpTypes,
     help: "METALLB_BGP_TYPE of the speakers; default: that of their DaemonSet, else native",
   },
-  namespace: {
-    type: "string",
-    short: "n",
-    value: "NAMESPACE",
-    help: "namespace of MetalLB; default: the one in which its speakers run",
-  },
+  namespace: placeFlags.namespace,
   "lb-class": { type: "string", value: "CLASS", help: "--lb-class of the programs" },
   ring: {
     type: "string",
@@ -23,25 +29,9 @@ export const planFlags = {
   "ignore-exclude-lb": { type: "boolean", help: "--ignore-exclude-lb of the speakers" },
 } as const;
 
-export const kubeconfigFlags = {
-  kubeconfig: {
-    type: "string",
-    value: "FILE",
-    help: "default: $KUBECONFIG or ~/.kube/config",
-  },
-  context: { type: "string", value: "NAME", help: "context of the kubeconfig" },
-} as const;
-
-interface GivenFlags {
-  readonly mode: string | undefined;
-  readonly namespace: string | undefined;
+type GivenFlags = CliValues<typeof planFlags & typeof kubeconfigFlags> & {
   readonly "metallb-namespace"?: string | undefined;
-  readonly ring: string | undefined;
-  readonly "lb-class": string | undefined;
-  readonly "ignore-exclude-lb": boolean;
-  readonly kubeconfig: string | undefined;
-  readonly context: string | undefined;
-}
+};
 
 /** Converts the flags to settings for reading and planning. Throws `UnreadableError`. */
 export async function planOptions(given: GivenFlags, env: NodeJS.ProcessEnv) {
@@ -51,7 +41,7 @@ export async function planOptions(given: GivenFlags, env: NodeJS.ProcessEnv) {
   const speakers = { kubeconfig, context, namespace: own };
   return {
     bgpType: bgpTypes.find((known) => known === mode),
-    namespace: namespace ?? "metallb-system",
+    namespace: namespace ?? usualNamespace,
     loadBalancerClass: flags["lb-class"] ?? "",
     ignoresExcludeLabel: flags["ignore-exclude-lb"],
     ring: await readRing(flags.ring, speakers, env),

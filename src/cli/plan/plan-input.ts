@@ -21,8 +21,10 @@ import {
   type PlanFinding,
 } from "../../inspect/plan/index.ts";
 import { readCluster, type ClusterPlace } from "../cluster/read-cluster.ts";
-import { readFiles, UnreadableError } from "../files/read-files.ts";
+import { readFiles } from "../files/read-files.ts";
 import { diskTree } from "../files/read-tree.ts";
+import { relative } from "node:path";
+import { UnreadableError } from "../terminal/verb-program.ts";
 
 export const bgpTypes = ["native", "frr", "frr-k8s", "metallb-native"] as const;
 
@@ -64,7 +66,7 @@ export async function readPlanInput(
   return only;
 }
 
-export function severalClusters(clusters: readonly { readonly name: string }[]): UnreadableError {
+function severalClusters(clusters: readonly { readonly name: string }[]): UnreadableError {
   const names = firstFew(
     clusters.map(({ name }) => name),
     10,
@@ -78,7 +80,7 @@ export function severalClusters(clusters: readonly { readonly name: string }[]):
  * Reads all sources, and returns an input for each cluster that they describe. If two objects have the same name, the
  * one from the later source counts; files count after the cluster. Throws `UnreadableError`.
  */
-export async function readPlanInputs(
+async function readPlanInputs(
   sources: readonly string[],
   options: InputOptions,
   env: NodeJS.ProcessEnv,
@@ -232,4 +234,40 @@ export function withInputFindings(
 
 function isAboutOneObject({ code }: LintFinding): boolean {
   return /^(?:CRD-|YAML$|REPO-7$|WH-3$|HINT-5$)/.test(code);
+}
+
+export interface PlanCase {
+  readonly given: PlanInput;
+  /** Undefined without `--against`. */
+  readonly before: PlanInput | undefined;
+}
+
+interface PlanSources {
+  readonly file: readonly string[];
+  readonly against: string | undefined;
+}
+
+/** The clusters to plan, each with the state to compare it with (REPO-9). Throws `UnreadableError`, also if the two sides do not have the same clusters. */
+export async function readPlanCases(
+  { file, against }: PlanSources,
+  options: InputOptions,
+  env: NodeJS.ProcessEnv,
+): Promise<readonly PlanCase[]> {
+  const befores = against === undefined ? [] : await readPlanInputs([against], options, env);
+  const [only] = befores.length === 1 ? befores : [];
+  // A change of files does not move MetalLB, so objects that it puts elsewhere are faults.
+  const isSettled = only !== undefined && only.view.resources.pools.length > 0;
+  const own = isSettled
+    ? { ...options, namespace: only.namespace, findsNamespace: false }
+    : options;
+  const givens = await readPlanInputs(file, own, env);
+  if (against === undefined || (only !== undefined && givens.length === 1)) {
+    return givens.map((given) => ({ given, before: only }));
+  }
+  const byFolder = new Map(befores.map((one) => [relative(against, one.name), one]));
+  return givens.map((given) => {
+    const before = file.map((path) => byFolder.get(relative(path, given.name))).find(Boolean);
+    if (before !== undefined && givens.length === befores.length) return { given, before };
+    throw severalClusters(givens.length > befores.length ? givens : befores);
+  });
 }

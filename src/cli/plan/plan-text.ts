@@ -111,7 +111,7 @@ function changeLines(changes: readonly PlanChange[], paint: Paint): string[] {
   });
   const losses = changes.filter(({ isLoss }) => isLoss).length;
   const count = counted(changes.length, "change");
-  return [...lines, "", `${count}, of which ${losses} lose something.`];
+  return [...lines, "", `${count}, ${losses} disruptive.`];
 }
 
 type ChangeSentence = (from: string, to: string, subject: string) => string;

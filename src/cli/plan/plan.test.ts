@@ -13,7 +13,7 @@ import { eventually } from "../../../test/support/eventually.ts";
 import { startMetallbCluster, type MetallbCluster } from "../../../test/support/index.ts";
 import { runExplain } from "../explain/explain.ts";
 import { runPlan } from "./plan.ts";
-import type { WireView } from "../explain/service-reports.ts";
+import type { ReportedChecks } from "../explain/service-reports.ts";
 import type { AddressMove } from "../../model/speaker-api/index.ts";
 
 const pool = (name: string, addresses: string, more = ""): string => `
@@ -553,7 +553,7 @@ describe("with a cluster", { timeout: 120_000 }, () => {
     assert.match(second, /Seen +True +OwnerAnswers +198\.18\.1\.9 is answered by 02:00/);
     assert.match(third, /Z {2}AddressConflict: 198\.18\.1\.9 is claimed/);
     const json = await run(runExplain, ["service", "shop/a", "-o", "json"], env);
-    const { wire } = JSON.parse(json.out) as { wire: WireView };
+    const { wire } = JSON.parse(json.out) as { wire: ReportedChecks };
     assert.deepEqual(
       wire.conditions.map(({ type }) => type),
       ["Announced", "Seen"],

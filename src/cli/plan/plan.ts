@@ -13,19 +13,19 @@ import {
   type PlanChange,
   type PlanOptions,
 } from "../../inspect/plan/index.ts";
-import { misused, parseCommandLine, type CliValues } from "../terminal/command-line.ts";
-import { kubeconfigFlags, planFlags, planOptions } from "./plan-flags.ts";
+import type { CliValues } from "../terminal/command-line.ts";
+import { fileFlag, planFlags, planOptions } from "./plan-flags.ts";
 import { findPlace } from "../cluster/find-namespace.ts";
-import { painter, processOutput, type Output } from "../terminal/output.ts";
-import { readPlanCases, type PlanCase } from "./plan-clusters.ts";
-import { clusterWord, withInputFindings } from "./plan-input.ts";
+import { painter, type Output } from "../terminal/output.ts";
+import { clusterWord, type PlanCase, readPlanCases, withInputFindings } from "./plan-input.ts";
 import { planJson } from "./plan-json.ts";
 import { planText } from "./plan-text.ts";
-import { UnreadableError } from "../files/read-files.ts";
+import { outputFlag, UsageError, verbProgram } from "../terminal/verb-program.ts";
+import { kubeconfigFlags } from "../cluster/place-flags.ts";
 
 const orders = ["name", "creation", "file"] as const;
 
-export const verb = {
+const verb = {
   synopsis: "plan -f PATH... [--against PATH|cluster] [flags]",
   about: `Shows which address each Service of type LoadBalancer would have after a restart of MetalLB, and which
 nodes would announce it by layer 2 or BGP. It reads Services, Nodes, EndpointSlices, Namespaces, Secrets and
@@ -35,13 +35,7 @@ contain stay, unless --prune is given, and Services keep their addresses.
 Exit status 0: nothing is lost; 1: the configuration has errors; 2: something cannot be read;
 3: a Service would lose or change its address, or lose its announcing node or a BGP peer.`,
   flags: {
-    file: {
-      type: "string",
-      short: "f",
-      multiple: true,
-      value: "PATH",
-      help: "file, folder, - or cluster; may be repeated",
-    },
+    file: fileFlag,
     against: { type: "string", value: "PATH|cluster", help: "compare with this state" },
     prune: {
       type: "boolean",
@@ -52,12 +46,7 @@ Exit status 0: nothing is lost; 1: the configuration has errors; 2: something ca
       choices: orders,
       help: "order in which Services get addresses; default: name",
     },
-    output: {
-      type: "string",
-      short: "o",
-      choices: ["text", "json"],
-      help: "output format; default: text",
-    },
+    output: outputFlag,
     ...planFlags,
     ...kubeconfigFlags,
   },
@@ -65,29 +54,15 @@ Exit status 0: nothing is lost; 1: the configuration has errors; 2: something ca
 
 type Flags = CliValues<typeof verb.flags>;
 
-/** Returns the exit status. */
-export async function runPlan(
-  argv: readonly string[],
-  env: NodeJS.ProcessEnv,
-  output: Output = processOutput(env),
-): Promise<number> {
-  const parsed = parseCommandLine(verb, argv);
-  const wrong = parsed.ok ? findMisuse(parsed.values, parsed.words) : undefined;
-  const answer = wrong === undefined ? parsed : misused(verb, wrong);
-  if (!answer.ok) {
-    (answer.exitCode === 0 ? output.out : output.err)(answer.text);
-    return answer.exitCode;
-  }
-  try {
-    const outcomes = await work(answer.values, env);
-    (answer.values.output === "json" ? printJson : printText)(outcomes, output);
-    return exitStatus(outcomes);
-  } catch (error) {
-    if (!(error instanceof UnreadableError)) throw error;
-    output.err(`metallb plan: ${error.message}\n`);
-    return 2;
-  }
-}
+export const runPlan = verbProgram(verb, async ({ flags, words: [word], env, output }) => {
+  if (word !== undefined)
+    throw new UsageError(`${JSON.stringify(word)} is no flag: name paths with -f`);
+  if (flags.file.length === 0)
+    throw new UsageError("what to plan is missing: give -f PATH or -f cluster");
+  const outcomes = await work(flags, env);
+  (flags.output === "json" ? printJson : printText)(outcomes, output);
+  return exitStatus(outcomes);
+});
 
 interface Outcome {
   /** The folder of the cluster. */
@@ -98,11 +73,6 @@ interface Outcome {
   readonly changes: readonly PlanChange[] | undefined;
   /** Objects of the configuration that stay because the files of `-f` do not contain them. */
   readonly staying?: number;
-}
-
-function findMisuse({ file }: Flags, words: readonly string[]): string | undefined {
-  if (words.length > 0) return `${JSON.stringify(words[0])} is no flag: name paths with -f`;
-  return file.length === 0 ? "what to plan is missing: give -f PATH or -f cluster" : undefined;
 }
 
 async function work(flags: Flags, env: NodeJS.ProcessEnv): Promise<readonly Outcome[]> {

@@ -2,13 +2,13 @@
 import { listWithMore } from "../../base/index.ts";
 import { missingSessions } from "../../model/config/index.ts";
 import { textTable } from "../terminal/text-table.ts";
-import type { PeerStatus } from "../../model/speaker-api/index.ts";
+import type { PeerStatus, StatusResponse } from "../../model/speaker-api/index.ts";
 
 type Sessions = Readonly<Record<string, PeerStatus>>;
 
 const isUp = ({ state }: PeerStatus): boolean => state === "established";
 
-/** Those that are down, and that no other one of their group stands in for. */
+/** Those that are down, and that no other one of their group replaces. */
 export function missingBgpSessions(
   view: Sessions,
 ): readonly (PeerStatus & { readonly name: string })[] {
@@ -26,8 +26,8 @@ export function groupLines<T extends { readonly group?: string | undefined }>(
   return [...Map.groupBy(sessions, ({ group }) => group)].flatMap(([group, all]) => {
     const up = all.filter(isEstablished).length;
     if (group === undefined || up === all.length) return [];
-    const verdict = up > 0 ? "which is enough" : "and one is needed";
-    return `group ${group}: ${up} of ${all.length} sessions up, ${verdict}`;
+    const enough = up > 0 ? "which is enough" : "and one is needed";
+    return `group ${group}: ${up} of ${all.length} sessions up, ${enough}`;
   });
 }
 
@@ -39,10 +39,8 @@ export function sessionsText(view: Sessions): string {
 }
 
 /** The nodes without a session of each peer, if other nodes have one: what these nodes have in common is the cause. */
-export function peerLines(
-  views: readonly { readonly self?: string; readonly bgp?: Sessions }[],
-): string[] {
-  const sessions = views.flatMap(({ self = "?", bgp = {} }) =>
+export function peerLines(views: readonly StatusResponse[]): string[] {
+  const sessions = views.flatMap(({ self, bgp = {} }) =>
     Object.entries(bgp).map(([peer, session]) => ({ node: self, peer, session })),
   );
   return [...Map.groupBy(sessions, ({ peer }) => peer)].flatMap(([peer, all]) => {

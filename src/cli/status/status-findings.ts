@@ -12,7 +12,7 @@ import type { NodeResponse, StatusResponse, WireResults } from "../../model/spea
 import { conflictText, isWireFailure } from "./wire-status-text.ts";
 
 export function statusFindings(view: StatusResponse): readonly SetupFinding[] {
-  const { self = "?", wire, ports } = view;
+  const { self, wire, ports } = view;
   const unreached = (ports?.checks ?? []).filter(({ reached }) => reached === "False");
   return [
     ...[...ofSpeaker(view), ...ofKernel(view), ...ofSessions(view)].map((one) => ({
@@ -20,7 +20,7 @@ export function statusFindings(view: StatusResponse): readonly SetupFinding[] {
       object: `Node ${self}`,
     })),
     ...(wire === undefined || "off" in wire ? [] : ofWire(self, wire)),
-    ...unreached.map(({ service, port, message, reason = "" }) => ({
+    ...unreached.map(({ service, port, message, reason }) => ({
       code: "DOC-25",
       severity: "error" as const,
       object: `Service ${service}`,
@@ -45,7 +45,7 @@ export function statusNotes(views: readonly StatusResponse[]): readonly string[]
   const unchecking = new Set(
     views
       .flatMap(({ ports }) => ports?.checks ?? [])
-      .flatMap(({ service, reason = "" }) => (neverChecked.has(reason) ? service : [])),
+      .flatMap(({ service, reason }) => (neverChecked.has(reason) ? service : [])),
   );
   const hasRoutes = views.some(({ bgp = {} }) =>
     Object.values(bgp).some(({ prefixesWanted }) => prefixesWanted > 0),
@@ -95,8 +95,8 @@ export function unseenSessions(
   const reason = "FRR has its BGP sessions; ask it by vtysh -c 'show bgp summary'";
   return views
     .filter(({ frr, frrK8s }) => frr !== undefined || (frrK8s && !frrK8s.sessions))
-    .filter(({ self = "?" }) => !withoutPeers.has(self))
-    .map(({ self = "?" }) => ({ object: `Node ${self}`, reason, codes: ["DOC-26"] }));
+    .filter(({ self }) => !withoutPeers.has(self))
+    .map(({ self }) => ({ object: `Node ${self}`, reason, codes: ["DOC-26"] }));
 }
 
 type NodeFault = Omit<SetupFinding, "object">;

@@ -3,17 +3,17 @@ import { command } from "../../inspect/doctor/index.ts";
 import { printable } from "../../model/kube/index.ts";
 import { bgpLines, peerLines, sessionsText } from "./bgp-status-text.ts";
 import { frrK8sLines, frrLines } from "./frr-status-text.ts";
-import { portLines, portsText } from "./port-status-text.ts";
 import { textTable } from "../terminal/text-table.ts";
 import { seenText, wireLines } from "./wire-status-text.ts";
 import type {
   Layer2Status,
   ResponderStatus,
   StatusResponse,
+  PortsStatus,
 } from "../../model/speaker-api/index.ts";
 
 export function statusText(view: StatusResponse): string {
-  const { self = "?", advice, layer2, wire, bgp, frr, frrK8s } = view;
+  const { self, advice, layer2, wire, bgp, frr, frrK8s } = view;
   const sessions = [
     ...(bgp ? bgpLines(bgp) : []),
     ...(frr ? frrLines(frr) : []),
@@ -53,15 +53,15 @@ function configurationLines({ configuration, unready }: StatusResponse): string[
 export function statusTable(views: readonly StatusResponse[]): string {
   const hasBgp = views.some(({ bgp = {} }) => Object.keys(bgp).length > 0);
   const hasPorts = views.some(({ ports }) => portsText(ports) !== "");
-  const rows = views.map(({ self = "?", layer2, wire, ports, bgp = {} }) => {
+  const rows = views.map(({ self, layer2, wire, ports, bgp = {} }) => {
     const protocols = layer2?.protocols ?? [];
     const sum = (of: "addresses" | "answers"): string =>
       String(protocols.reduce((total, protocol) => total + protocol[of], 0));
-    const way = layer2?.way === "kernel" ? "the kernel" : "packet sockets";
+    const answeredBy = layer2?.way === "kernel" ? "the kernel" : "packet sockets";
     const seen = wire === undefined ? "?" : seenText(wire);
     const sessions = hasBgp ? [sessionsText(bgp)] : [];
     const checked = hasPorts ? [portsText(ports) || "-"] : [];
-    return [self, way, sum("addresses"), sum("answers"), seen, ...sessions, ...checked];
+    return [self, answeredBy, sum("addresses"), sum("answers"), seen, ...sessions, ...checked];
   });
   const more = [...(hasBgp ? ["BGP SESSIONS"] : []), ...(hasPorts ? ["PORTS"] : [])];
   const titles = ["NODE", "ANSWERED BY", "ADDRESSES", "ANSWERS", "SEEN ON THE WIRE", ...more];
@@ -109,4 +109,27 @@ function countLines(what: string, counts: Readonly<Record<string, number>>): str
   const shown = Object.entries(counts).filter(([, count]) => count > 0);
   if (shown.length === 0) return [];
   return [`  ${what}: ${shown.map(([reason, count]) => `${reason} ${count}`).join(", ")}`];
+}
+
+const maxPorts = 30;
+
+/** The number of ports by reason; empty without any. */
+function portsText(view: PortsStatus | undefined): string {
+  return Object.entries(view?.counts ?? {})
+    .map(([reason, count]) => `${reason} ${count}`)
+    .join(", ");
+}
+
+function portLines(view: PortsStatus | undefined): string[] {
+  if (view === undefined || view.checks.length === 0) return [];
+  const rows = view.checks
+    .slice(0, maxPorts)
+    .map(({ service, port, message }) => [service, port, message]);
+  const more = view.checks.length - maxPorts;
+  return [
+    "",
+    `  ports that this speaker checks: ${portsText(view)}`,
+    ...textTable([["SERVICE", "PORT", "RESULT"], ...rows]).map((line) => `  ${line}`),
+    ...(more > 0 ? [`  and ${more} more; see -o json`] : []),
+  ];
 }

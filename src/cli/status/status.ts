@@ -2,17 +2,24 @@
 import { evacuatedSince, excludeLabel } from "../../announce/election/index.ts";
 import type { Node } from "../../model/kube/index.ts";
 import { askSpeakers, speakerChoiceFlags } from "../cluster/ask-speakers.ts";
-import { parseCommandLine, type CliValues } from "../terminal/command-line.ts";
 import { nothingIfRefused } from "../cluster/find-namespace.ts";
-import { processOutput, type Output } from "../terminal/output.ts";
 import { withCluster } from "../cluster/read-cluster.ts";
-import { UnreadableError } from "../files/read-files.ts";
+import {
+  outputFlag,
+  UnreadableError,
+  type VerbCall,
+  verbProgram,
+} from "../terminal/verb-program.ts";
 import { readStatus } from "./read-status.ts";
-import { pageFailure, pageOfThisNode, pageAfterUrl } from "../cluster/speaker-endpoint.ts";
+import {
+  requestFailure,
+  endpointOfThisNode,
+  endpointAfterUrl,
+} from "../cluster/speaker-endpoint.ts";
 import { statusFindings } from "./status-findings.ts";
 import { evacuationText, statusTable, statusText } from "./status-text.ts";
 
-export const verb = {
+const verb = {
   synopsis: "status [--node NAME]... [--url URL]... [flags]",
   about: `Shows how speakers answer ARP and NDP: in the kernel or by packet sockets alone, and why; on which interfaces,
 for how many addresses, and which frames got no answer. It also shows the wire checks: the owner of each
@@ -25,55 +32,33 @@ of the cluster through kubectl. A table shows them, with details of those that h
 Exit status 0; 1: a speaker is not ready, or refuses the configuration or a part of it, the responder in its kernel
 has failed, a kernel answers for other nodes' addresses, a wire or port check found a problem, or a BGP session is
 down; 2: a speaker cannot be asked.`,
-  insteadOfWords: pageAfterUrl,
+  insteadOfWords: endpointAfterUrl,
   flags: {
     url: {
       type: "string",
       multiple: true,
       value: "URL",
-      help: `page of a speaker, such as ${pageOfThisNode("status")}; once for each speaker`,
+      help: `page of a speaker, such as ${endpointOfThisNode("status")}; once for each speaker`,
     },
     ...speakerChoiceFlags,
-    output: {
-      type: "string",
-      short: "o",
-      choices: ["text", "json"],
-      help: "output format; default: text",
-    },
+    output: outputFlag,
   },
 } as const;
 
-type Flags = CliValues<typeof verb.flags>;
+type Call = VerbCall<typeof verb>;
 
-/** Returns the exit status. */
-export async function runStatus(
-  argv: readonly string[],
-  env: NodeJS.ProcessEnv,
-  output: Output = processOutput(env),
-): Promise<number> {
-  const parsed = parseCommandLine(verb, argv);
-  if (!parsed.ok) {
-    (parsed.exitCode === 0 ? output.out : output.err)(parsed.text);
-    return parsed.exitCode;
-  }
-  try {
-    return await showStatus(parsed.values, env, output);
-  } catch (error) {
-    if (!(error instanceof UnreadableError)) throw error;
-    output.err(`metallb status: ${error.message}\n`);
-    return 2;
-  }
-}
+export const runStatus = verbProgram(verb, showStatus);
 
-async function showStatus(flags: Flags, env: NodeJS.ProcessEnv, output: Output): Promise<number> {
+async function showStatus(call: Call): Promise<number> {
+  const { flags, env, output } = call;
   const choice = { ...flags, urls: flags.url };
   const { answers, areOfCluster } = await askSpeakers("status", choice, env);
   const read = answers.map(readStatus);
-  const evacuated = areOfCluster ? await readEvacuated(flags, env) : new Map<string, string>();
+  const evacuated = areOfCluster ? await readEvacuated(call) : new Map<string, string>();
   const views = read
-    .flatMap((answer) => ("views" in answer ? answer.views : []))
+    .flatMap((answer) => ("response" in answer ? answer.response : []))
     .map((view) => {
-      const { self = "", evacuatedSince: since = evacuated.get(self) } = view;
+      const { self, evacuatedSince: since = evacuated.get(self) } = view;
       if (since !== undefined) evacuated.set(self, since);
       return { ...view, evacuatedSince: since };
     });
@@ -84,17 +69,24 @@ async function showStatus(flags: Flags, env: NodeJS.ProcessEnv, output: Output):
   } else output.out(views.map(statusText).join("\n"));
   if (flags.output !== "json" && evacuated.size > 0) output.out(`\n${evacuationText(evacuated)}`);
   const failures = read.flatMap((answer) => ("error" in answer ? answer : []));
-  for (const failure of failures) output.err(pageFailure("status", failure));
+  for (const failure of failures) output.err(requestFailure("status", failure));
   if (failures.length > 0) return 2;
   return withFindings.length > 0 ? 1 : 0;
 }
 
 /** By node, the time of its evacuation. Such a node is often switched off, so that its speaker cannot tell. */
-async function readEvacuated(flags: Flags, env: NodeJS.ProcessEnv): Promise<Map<string, string>> {
+async function readEvacuated({ flags, env, output }: Call): Promise<Map<string, string>> {
   const ref = { group: "", version: "v1", plural: "nodes" };
-  const { items } = await withCluster({ ...flags, namespace: "" }, env, (client) =>
+  const { items } = await withCluster(flags, env, (client) =>
     client.list<Node>(ref, { labelSelector: excludeLabel }).catch(nothingIfRefused),
-  );
+  ).catch((error: unknown) => {
+    if (!(error instanceof UnreadableError)) throw error;
+    // The speakers have answered, and evacuations do not change the exit status (ST-63).
+    output.err(
+      `metallb status: evacuated nodes without a speaker are not shown: ${error.message}\n`,
+    );
+    return { items: [] };
+  });
   return new Map(
     items.flatMap((node) => {
       const [{ name }, since] = [node.metadata, evacuatedSince(node)];

@@ -26,6 +26,8 @@ export interface CliVerb<Flags extends CliFlags> {
   readonly flags: Flags;
   /** Set if the verb takes no words: what the user should do instead. */
   readonly insteadOfWords?: string;
+  /** Translates other spellings before the words are parsed. */
+  readonly normalize?: (argv: readonly string[]) => readonly string[];
 }
 
 type ValueOf<Flag extends CliFlag> = Flag["type"] extends "boolean"
@@ -48,7 +50,12 @@ export function parseCommandLine<Flags extends CliFlags>(
   verb: CliVerb<Flags>,
   argv: readonly string[],
 ): CommandLine<Flags> {
-  const { values, words: bare, unknown, wrong } = readWords(flagsOf(verb), argv);
+  const {
+    values,
+    words: bare,
+    unknown,
+    wrong,
+  } = readWords(flagsOf(verb), verb.normalize?.(argv) ?? argv);
   if (unknown !== undefined) return refused(verb, unknown);
   if (wrong !== undefined) return misused(verb, wrong);
   if (values["help"] === true) return { ok: false, exitCode: 0, text: usageOf(verb) };
@@ -71,14 +78,14 @@ interface Refusal {
 
 /** The answer to a wrong command line. */
 export function misused<Flags extends CliFlags>(verb: CliVerb<Flags>, problem: string): Refusal {
-  const name = nameOf(verb);
+  const name = verbName(verb);
   const text = `metallb ${name}: ${printable(problem)}\n\nusage: metallb ${verb.synopsis}\n'metallb ${name} -h' lists all flags.\n`;
   return { ok: false, exitCode: 2, text };
 }
 
 /** The answer to an unknown flag: one line, because it contains the fix. */
 function refused(verb: CliVerb<CliFlags>, flag: string): Refusal {
-  const name = nameOf(verb);
+  const name = verbName(verb);
   const meant = meantFlag(flag, flagsOf(verb));
   const fix =
     meant === undefined ? `'metallb ${name} -h' lists all flags` : `did you mean --${meant}?`;
@@ -86,7 +93,7 @@ function refused(verb: CliVerb<CliFlags>, flag: string): Refusal {
   return { ok: false, exitCode: 2, text };
 }
 
-function nameOf({ synopsis }: CliVerb<CliFlags>): string {
+export function verbName({ synopsis }: CliVerb<CliFlags>): string {
   return synopsis.split(" ")[0] ?? "";
 }
 
