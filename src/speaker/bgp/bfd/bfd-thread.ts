@@ -112,7 +112,6 @@ export class BfdThread {
 
   close(): void {
     this.#post({ stop: true });
-    this.#worker?.unref();
     this.#worker = undefined;
   }
 
@@ -166,7 +165,10 @@ export class BfdThread {
 
   #start(): Worker {
     const worker = new Worker(program);
-    worker.on("message", (news: BfdNews) => this.#take(news));
+    // Once AdminDown is sent, the thread no longer keeps the speaker from ending.
+    worker.on("message", (news: BfdNews) =>
+      "stopped" in news ? worker.unref() : this.#take(news),
+    );
     worker.on("error", (error) => this.#restart(error));
     return worker;
   }

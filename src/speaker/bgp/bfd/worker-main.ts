@@ -120,6 +120,9 @@ function receive(bytes: Uint8Array, origin: string): void {
 parentPort?.on("message", (order: BfdOrder) => {
   if ("tasks" in order) return follow(order.tasks);
   follow([]);
-  report({ stopped: true });
-  parentPort?.close();
+  // Sockets send in the next turn.
+  setImmediate(() => {
+    report({ stopped: true });
+    parentPort?.close();
+  });
 });

@@ -53,10 +53,10 @@ const drainMs = 10_000;
 /** NOTIFICATIONs of RFC 4486. */
 const [adminShutdown, deconfigured, otherChange] = [2, 3, 6];
 
-function stop(running: Running, sent: Notice | undefined): void {
+function stop(running: Running, sent: Notice | undefined): Promise<void> {
   clearTimeout(running.resetTimer);
   running.resetTimer = undefined;
-  running.connection.stop(sent);
+  return running.connection.stop(sent);
 }
 
 export class BgpEdge implements ProtocolEdge<BgpRoutes> {
@@ -128,7 +128,7 @@ export class BgpEdge implements ProtocolEdge<BgpRoutes> {
       peers,
     );
     const kept = new Set(names.values());
-    for (const [name, one] of before) if (!kept.has(name)) stop(one, notice(6, deconfigured));
+    for (const [name, one] of before) if (!kept.has(name)) void stop(one, notice(6, deconfigured));
     this.#running = new Map();
     for (const peer of peers) {
       const known = before.get(names.get(peer.name) ?? "");
@@ -183,7 +183,7 @@ export class BgpEdge implements ProtocolEdge<BgpRoutes> {
     // With graceful restart the router takes the next session for the return of this one, and keeps the routes.
     const isKept =
       isSameRouter && [connection.peer, peer].every((one) => one.gracefulRestart === true);
-    stop(running, isKept ? undefined : notice(6, otherChange));
+    void stop(running, isKept ? undefined : notice(6, otherChange));
     running.connection = this.#connect(peer, events, isSameRouter ? connection.ends : undefined);
     this.#touch(peer.name);
     this.#reviewSoon();
@@ -303,12 +303,13 @@ export class BgpEdge implements ProtocolEdge<BgpRoutes> {
     clearTimeout(this.#passDeadline);
     const text = "the speaker of this node stops";
     const farewell = notice(6, adminShutdown, shutdownData(text));
-    for (const one of this.#running.values()) {
-      stop(one, this.#isKept(one.connection.peer) ? undefined : farewell);
-    }
+    const closed = [...this.#running.values()].map((one) =>
+      stop(one, this.#isKept(one.connection.peer) ? undefined : farewell),
+    );
     this.#running.clear();
-    // BIRD refuses a neighbour for a minute if its BFD ends before its BGP.
-    this.#bfd.close();
+    // If BFD ends before a router has seen the end of BGP, FRR drops the routes that it was to keep, and BIRD refuses
+    // the neighbour for a minute (BFD-17).
+    void Promise.all(closed).then(() => this.#bfd.close());
     clearImmediate(this.#review);
   }
 

@@ -137,10 +137,12 @@ export class PeerConnection {
     this.#step({ kind: "lost" });
   }
 
-  /** `notice` is sent to the peer. Without it, a peer with graceful restart keeps the routes. */
-  stop(notice: Notice | undefined): void {
+  /** `notice` is sent to the peer. Without it, a peer with graceful restart keeps the routes. Resolves when the socket is closed. */
+  stop(notice: Notice | undefined): Promise<void> {
+    const socket = this.#socket;
     this.#step({ kind: "stop", notice });
     this.#timers.cancelAll();
+    return new Promise((resolve) => socket?.once("close", () => resolve()) ?? resolve());
   }
 
   #step(event: Parameters<Session["step"]>[0]): void {
