@@ -72,7 +72,7 @@ describe("the exporter of FRR's metrics", { timeout: 60_000 }, () => {
     const program = [process.execPath, "src/cli/main.ts", ...words, `--kubeconfig=${kubeconfig}`];
     const path = `${folder}:${process.env["PATH"]}`;
     exporter = new LineProgram(program, { ...process.env, PATH: path });
-    port = JSON.parse(await exporter.line((line) => line.includes("serving"))).port;
+    port = Number((await exporter.log.expect({ msg: /serving/ }))["port"]);
   });
   after(async () => {
     assert.equal(await exporter?.stop(), 0);

@@ -9,10 +9,11 @@ import {
   type Prefix,
 } from "../../../protocols/ip/index.ts";
 import type { KubeObject } from "../../../model/kube/index.ts";
-import { createLogger } from "../../../platform/process/index.ts";
+import { createLogger, type Logger } from "../../../platform/process/index.ts";
 import { KubeClient } from "../../../platform/kube/index.ts";
 import { type MetallbCluster, startMetallbCluster } from "../../../../test/support/index.ts";
 import { eventually } from "../../../../test/support/eventually.ts";
+import { LogRecords } from "../../../../test/support/log-records.ts";
 import { FrrK8sEdge } from "./frr-k8s-edge.ts";
 
 const group = "frrk8s.metallb.io";
@@ -62,11 +63,12 @@ describe("the speaker with frr-k8s", () => {
   let client: KubeClient;
   let edge: FrrK8sEdge;
 
-  let log = "";
+  let logger: Logger;
+  let log: LogRecords;
   const open = (): FrrK8sEdge =>
     new FrrK8sEdge({
       client,
-      logger: createLogger({ form: "modern", write: (line) => void (log += line) }),
+      logger,
       nodeName: "n1",
       namespace: "frr-k8s-system",
       secretsIn: undefined,
@@ -91,6 +93,9 @@ describe("the speaker with frr-k8s", () => {
     });
 
   beforeEach(async () => {
+    let text = "";
+    logger = createLogger({ form: "modern", write: (line) => void (text += line) });
+    log = LogRecords.ofText(() => text);
     cluster = await startMetallbCluster();
     client = new KubeClient({
       server: cluster.url,
@@ -125,26 +130,25 @@ describe("the speaker with frr-k8s", () => {
   });
 
   it("FRK-2: writes once for each change, whatever defaults the API server adds", async () => {
-    log = "";
     announce("203.0.113.5/32");
     edge.passedAll();
     await prefixesBecome("203.0.113.5/32");
     announce("203.0.113.6/32");
     await prefixesBecome("203.0.113.6/32");
     // The line follows the answer to the write, which may come after that to the test.
-    await eventually(() => assert.equal(log.match(/frrConfigured/g)?.length, 2));
+    await log.expect({ event: "frrConfigured" }, 2);
+    assert.equal(log.all({ event: "frrConfigured" }).length, 2);
   });
 
   it("FRK-11: writes a neighbour's password into its object, and into no line of the log", async () => {
-    log = "";
     edge.setPeers([{ ...tor, password: "correct horse" }], new Map());
     announce("203.0.113.5/32");
     edge.passedAll();
     await prefixesBecome("203.0.113.5/32");
     const { body } = await cluster.request("GET", `${objects}/metallb-n1`);
     assert.equal(body.spec.bgp.routers[0].neighbors[0].password, "correct horse");
-    await eventually(() => assert.match(log, /frrConfigured/));
-    assert.doesNotMatch(log, /correct horse/);
+    await log.expect({ event: "frrConfigured" });
+    assert.doesNotMatch(log.text(), /correct horse/);
   });
 
   it("FRK-3, FRK-4: a speaker that starts again touches nothing before it knows all Services", async () => {

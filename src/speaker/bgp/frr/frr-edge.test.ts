@@ -52,9 +52,9 @@ describe("the speaker with an FRR in its pod", () => {
     rmSync(folder, { recursive: true });
   });
 
-  /** Prints a line for each SIGHUP. */
+  /** Prints a line for each SIGHUP. Its file appears complete, as an empty one is another error for the speaker. */
   async function startShell(): Promise<LineProgram> {
-    const script = `trap 'echo load' HUP; printf '%s\\n' $$ > ${pid}; echo ready; while :; do sleep 0.01; done`;
+    const script = `trap 'echo load' HUP; echo $$ > ${pid}.new; mv ${pid}.new ${pid}; echo ready; while :; do sleep 0.01; done`;
     shell = new LineProgram(["sh", "-c", script]);
     await shell.line((line) => line === "ready");
     return shell;
