@@ -6,14 +6,11 @@
  * with a router of FRR at the same time, for so many seconds, beside so many processes that never rest; how often each session
  * went down although everybody lived.
  */
-import { readFileSync } from "node:fs";
 import { constants, setPriority } from "node:os";
-import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { eventually } from "../test/support/eventually.ts";
-import { Frr } from "../test/bgp/routers.ts";
+import { type Frr, type FrrShell, startRouter } from "../test/support/routers/index.ts";
 import { CabledNamespaces, LineProgram } from "../test/support/index.ts";
-import { FrrShell } from "./rigs/frr-shell.ts";
 import { listFlag, numberFlag, percentile, printRow } from "./rigs/numbers.ts";
 import { enterPrivateWorld } from "./rigs/world.ts";
 
@@ -83,14 +80,18 @@ async function start(
       wire.at("node", [...node, programOf("speaker"), routerAddress, `${intervalMs}`]),
     );
   }
-  const frr = await Frr.start(wire, "", "node");
-  configure(frr, routerAddress, intervalMs);
-  return frr;
+  return startFrr(wire.at("node", []), routerAddress, intervalMs);
 }
 
-function configure(frr: Frr, peer: string, intervalMs: number): void {
+async function startFrr(
+  launcher: readonly string[],
+  peer: string,
+  intervalMs: number,
+): Promise<Frr> {
+  const frr = await startRouter("frr", { launcher, configuration: "", isRealTime: false });
   const timers = [`transmit-interval ${intervalMs}`, `receive-interval ${intervalMs}`];
-  frr.configure("bfd", `peer ${peer}`, ...timers, "no shutdown");
+  await frr.configure("bfd", `peer ${peer}`, ...timers, "no shutdown");
+  return frr;
 }
 
 // oxlint-disable-next-line max-params
@@ -139,14 +140,12 @@ async function measureLoad(
   };
   try {
     for (const [who, wire] of wires) {
-      const router = await Frr.start(wire, "");
+      const router = await startFrr(wire.at("client", []), nodeAddress, intervalMs);
       running.push(router);
       // It stands for another machine, which this load does not concern.
-      const pid = Number(readFileSync(join(router.folder, "bfdd.pid"), "utf8"));
-      setPriority(pid, constants.priority.PRIORITY_HIGHEST);
-      configure(router, nodeAddress, intervalMs);
+      setPriority(router.host.pidOf("bfdd"), constants.priority.PRIORITY_HIGHEST);
       running.push(await start(who, wire, intervalMs));
-      const shell = await FrrShell.open(router.folder, "bfdd");
+      const shell = await router.shell("bfdd");
       routers.set(who, shell);
       const look = async () => JSON.parse(await shell.ask("show bfd peers json"))[0]?.status;
       await eventually(look, (status) => status === "up");

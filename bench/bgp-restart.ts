@@ -4,11 +4,10 @@
  * addresses, `--trials N` (5). Ours has graceful restart on, which MetalLB's native mode does not know.
  */
 import type { KubeObject } from "../src/model/kube/index.ts";
-import { Frr } from "../test/bgp/routers.ts";
+import { type FrrShell, startRouter } from "../test/support/routers/index.ts";
 import { LineProgram } from "../test/support/index.ts";
 import { announcedRanges, createAnnounced, createNodes } from "./rigs/announced.ts";
 import { type Contender, contenders } from "./rigs/contenders.ts";
-import { FrrShell } from "./rigs/frr-shell.ts";
 import { apiServerAddress, BenchLan, layManagement } from "./rigs/lan.ts";
 import { numberFlag, percentile, printRow } from "./rigs/numbers.ts";
 import { SpeakerRing } from "./rigs/ring.ts";
@@ -45,9 +44,11 @@ export async function run(args: string[]): Promise<void> {
   const stage = await openStage({ address: apiServerAddress, pool: announcedRanges[4] });
   const lan = await BenchLan.create(1, "cable");
   const [node = { name: "", address: "" }] = lan.nodes;
-  const at = (_end: unknown, command: readonly string[]) => [...lan.on(lan.client), ...command];
-  const frr = await Frr.start({ at }, configurationFor(node.address));
-  const shell = await FrrShell.open(frr.folder, "bgpd");
+  const frr = await startRouter("frr", {
+    launcher: lan.on(lan.client),
+    configuration: configurationFor(node.address),
+  });
+  const shell = await frr.shell("bgpd");
   const programs: LineProgram[] = [];
   const start = (host: string, ...words: string[]): LineProgram => {
     const program = new LineProgram([...lan.on(host), process.execPath, traffic, ...words]);

@@ -7,10 +7,9 @@
  * are UPDATEs as the router counts them; processor time is that of the sender alone.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import { Frr } from "../test/bgp/routers.ts";
+import { type FrrShell, startRouter } from "../test/support/routers/index.ts";
 import { CabledNamespaces } from "../test/support/index.ts";
 import { nodeAddress, type Sender, senders } from "./rigs/bgp-senders.ts";
-import { FrrShell } from "./rigs/frr-shell.ts";
 import { listFlag, numberFlag, percentile, printRow } from "./rigs/numbers.ts";
 import { memoryMib, runTime } from "./rigs/processes.ts";
 import { enterPrivateWorld } from "./rigs/world.ts";
@@ -43,8 +42,8 @@ export async function run(args: string[]): Promise<void> {
   enterPrivateWorld();
   const wire = new CabledNamespaces("bench-bgp");
   wire.ip("node", `addr add ${nodeAddress}/24 dev eth0`);
-  const frr = await Frr.start(wire, configuration);
-  const router = new RouterView(await FrrShell.open(frr.folder, "bgpd"));
+  const frr = await startRouter("frr", { launcher: wire.at("client", []), configuration });
+  const router = new RouterView(await frr.shell("bgpd"));
   try {
     for (const count of counts) {
       const results = new Map<string, Found[]>();

@@ -7,30 +7,25 @@
  * Tests that need them skip until then.
  */
 import { existsSync } from "node:fs";
-import { debianRoot, fetchDebianRoot, inDebianRoot } from "./debian-root.ts";
+import { debianRoot, fetchDebianRoot } from "./debian-root.ts";
 
-const root = debianRoot("metallb-routers");
+export const debianRoutersRoot = debianRoot("metallb-routers");
 
 /** Why a test cannot run without them, or false: what `skip` takes. */
 export function noDebianRouters(): string | false {
-  if (existsSync(root)) return false;
+  if (existsSync(debianRoutersRoot)) return false;
   return "no current routers here: `node tools/debian-routers.ts` fetches Debian's";
-}
-
-/** The command line that runs a program of theirs, behind `ip netns exec`. */
-export function inDebianRouters(command: readonly string[]): string[] {
-  return inDebianRoot(root, command);
 }
 
 if (import.meta.main) {
   // `vtysh` asks whether its user may come in.
   const permit = "auth required pam_permit.so\naccount required pam_permit.so\n";
-  fetchDebianRoot(root, ["frr", "bird2", "gobgpd", "exabgp", "dash"], {
+  fetchDebianRoot(debianRoutersRoot, ["frr", "bird2", "gobgpd", "exabgp", "dash"], {
     // FRR gives up root's rights for those of its own user, which here is root by another name.
     "etc/passwd": "root:x:0:0::/:/bin/sh\nfrr:x:0:0::/:/bin/sh\n",
     "etc/group": "root:x:0:\nfrr:x:0:\nfrrvty:x:0:frr\n",
     "etc/pam.d/frr": permit,
     "etc/pam.d/other": permit,
   });
-  process.stdout.write(`${root}\n`);
+  process.stdout.write(`${debianRoutersRoot}\n`);
 }

@@ -1,9 +1,9 @@
 /** Who sends routes to a router: the speaker's BGP, that of MetalLB, GoBGP and FRR, each with one session. */
-import { readFileSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { Frr } from "../../test/bgp/routers.ts";
+import { startRouter } from "../../test/support/routers/index.ts";
 import { type CabledNamespaces, LineProgram } from "../../test/support/index.ts";
 import { builtGoProgram } from "../../tools/go-programs.ts";
 import { buildGoProgram } from "./go-program.ts";
@@ -113,7 +113,7 @@ async function startFrr(wire: CabledNamespaces, count: number): Promise<RunningS
   const networks = Array.from({ length: count }, (_, at) => {
     return `  network 198.${18 + (at >> 16)}.${(at >> 8) & 255}.${at & 255}/32`;
   });
-  const config = `
+  const configuration = `
 router bgp 64512
  bgp router-id ${nodeAddress}
  no bgp ebgp-requires-policy
@@ -124,7 +124,6 @@ router bgp 64512
 ${networks.join("\n")}
  exit-address-family
 `;
-  const frr = await Frr.start(wire, config, "node");
-  const pid = Number(readFileSync(join(frr.folder, "bgpd.pid"), "utf8"));
-  return { pid, stop: () => frr.stop() };
+  const frr = await startRouter("frr", { launcher: wire.at("node", []), configuration });
+  return { pid: frr.host.pidOf("bgpd"), stop: () => frr.stop() };
 }

@@ -1,138 +1,151 @@
-/** BFD with a real FRR: its counters say what came over the cable. */
+/**
+ * BFD with a real FRR: its counters say what came over the cable. The counts are exact, so no session may end by a delay.
+ * Both ends run BFD with real-time priority, and the intervals leave room for a pause of the whole machine. What happens at
+ * which millisecond is tested in simulation, beside `BfdSession`.
+ */
 import assert from "node:assert/strict";
-import { after, before, describe, it } from "node:test";
-import { eventually } from "../support/eventually.ts";
-import { CabledNamespaces, whyNoNamespaces } from "../support/index.ts";
-import { BgpSpeaker } from "./bgp-speaker.ts";
-import { Frr } from "./routers.ts";
+import { describe, it, type TestContext } from "node:test";
+import {
+  neighbourLines,
+  nodeAddress,
+  startCable,
+  startFrrAndSpeaker,
+  tor,
+  torConfiguration,
+  withFrr,
+} from "./router-and-speaker.ts";
 
-const skip = whyNoNamespaces("vtysh", "setpriv") ?? false;
+const intervalMs = 200;
+const configuration = `bfd
+ profile quick
+  transmit-interval ${intervalMs}
+  receive-interval ${intervalMs}
+  detect-multiplier 3
+  echo transmit-interval ${intervalMs}
+  echo-mode
+${torConfiguration(...neighbourLines(nodeAddress, "passive", "bfd profile quick"))}`;
+const profile = {
+  name: "p",
+  receiveIntervalMs: intervalMs,
+  transmitIntervalMs: intervalMs,
+  detectMultiplier: 3,
+};
+const withEcho = { ...profile, echoMode: true, echoIntervalMs: intervalMs };
+const peer = { ...tor, bfdProfile: "p" };
 
-const configuration = `
-router bgp 64513
- bgp router-id 10.99.0.1
- no bgp ebgp-requires-policy
- neighbor 10.99.0.10 remote-as 64512
- neighbor 10.99.0.10 timers connect 1
- neighbor 10.99.0.10 bfd profile fast
-`;
-
-describe("BFD with FRR", { skip, timeout: 120_000 }, () => {
-  let wire: CabledNamespaces;
-  let frr: Frr;
-  let speaker: BgpSpeaker;
-  // The multiplier lets a session survive a machine that keeps FRR waiting.
-  const profile = {
-    name: "p",
-    receiveIntervalMs: 60,
-    transmitIntervalMs: 60,
-    detectMultiplier: 30,
-  };
-  const tor = { name: "tor", address: "10.99.0.1", bfdProfile: "p" };
-
-  before(async () => {
-    wire = new CabledNamespaces("bfd");
-    wire.ip("node", "addr add 10.99.0.10/24 dev eth0");
-    for (const end of ["node", "client"] as const) wire.configure(end, "ipv4/ip_forward", "1");
-    frr = await Frr.start(wire, configuration);
-    const intervals = ["transmit-interval 60", "receive-interval 60", "detect-multiplier 30"];
-    frr.configure("bfd", "profile fast", ...intervals, "echo-mode");
-    speaker = new BgpSpeaker(wire);
+/** Resolves when both ends have their first sessions of BGP and BFD. */
+async function start(t: TestContext, first = profile) {
+  const cable = startCable(t).then((wire) => {
+    for (const end of ["node", "client"]) wire.sysctl(end, "ipv4/ip_forward", 1);
+    return wire;
   });
-  after(async () => {
-    await speaker.stop();
-    await frr.stop();
-    wire.remove();
-  });
-
-  const shown = (what: string) => JSON.parse(frr.show(`show bfd peers ${what}json`))[0];
-  const sessions = () =>
-    JSON.parse(frr.show("show bgp neighbors 10.99.0.10 json"))["10.99.0.10"].connectionsEstablished;
-  const up = () => speaker.until(({ state, bfd }) => state === "established" && bfd === "up");
-
-  /** Of the router. `port`: BGP's label has one. */
-  const metric = async (name: string, port = ""): Promise<number> => {
-    const series = `${name}{peer="10.99.0.1${port}",vrf="default"} `;
-    const line = (await speaker.metrics()).find((one) => one.startsWith(series));
-    assert.ok(line, series);
-    return Number(line.slice(series.length));
+  const { wire, frr, speaker } = await startFrrAndSpeaker(t, configuration, cable);
+  speaker.order({ profiles: [first], peers: [peer] });
+  await speaker.establishedWithBfd();
+  await frr.expectSession(nodeAddress);
+  await frr.expectBfd(nodeAddress);
+  /** The speaker's metrics of the router, all of one moment. */
+  const scrape = async (): Promise<(name: string) => number> => {
+    const lines = await speaker.metrics();
+    return (name) => {
+      const port = name.startsWith("bgp") ? ":179" : "";
+      const series = `metallb_${name}{peer="10.99.0.1${port}",vrf="default"} `;
+      const line = lines.find((one) => one.startsWith(series));
+      assert.ok(line, series);
+      return Number(line.slice(series.length));
+    };
   };
+  const expectMetricAbove = (name: string, min: number): Promise<void> =>
+    frr.expect(async () => assert.ok((await scrape())(name) > min, name));
+  const expectCounterAbove = (name: string, min: number): Promise<void> =>
+    frr.expect(async () => assert.ok((await frr.bfd(nodeAddress))[name]! > min, name));
+  const assertNoSessionEnded = async (): Promise<void> => {
+    const downs = (await frr.bfd(nodeAddress))["session-down"];
+    assert.deepEqual(
+      { sessions: await frr.sessionCount(nodeAddress), downs },
+      { sessions: 1, downs: 0 },
+    );
+  };
+  return {
+    wire,
+    frr,
+    speaker,
+    scrape,
+    expectMetricAbove,
+    expectCounterAbove,
+    assertNoSessionEnded,
+  };
+}
 
-  it("BGP-111: counts the messages and packets of each peer", async () => {
-    speaker.order({ profiles: [profile], peers: [tor] });
-    await up();
-    await eventually(async () => {
-      assert.ok((await metric("metallb_bfd_control_packet_input")) > 10);
-      assert.ok((await metric("metallb_bfd_control_packet_output")) > 10);
-    });
-    const neighbor = JSON.parse(frr.show("show bgp neighbors 10.99.0.10 json"))["10.99.0.10"];
-    assert.equal(await metric("metallb_bfd_session_up"), 1);
-    const { opensRecv, opensSent } = neighbor.messageStats;
-    // A router that is still starting closes a connection without reading its OPEN.
-    assert.ok(opensRecv >= 1 && (await metric("metallb_bgp_opens_sent", ":179")) >= opensRecv);
-    assert.equal(await metric("metallb_bgp_opens_received", ":179"), opensSent);
+describe("BFD with FRR", { ...withFrr, concurrency: 5 }, () => {
+  it("BGP-111: counts the messages and packets of each peer", async (t) => {
+    const { frr, speaker, scrape, expectMetricAbove } = await start(t);
+    await expectMetricAbove("bfd_control_packet_input", 10);
+    await expectMetricAbove("bfd_control_packet_output", 10);
+    const metric = await scrape();
+    assert.equal(metric("bfd_session_up"), 1);
+    const { opensRecv, opensSent } = (await frr.neighbour(nodeAddress)).messageStats;
+    assert.equal(metric("bgp_opens_sent"), opensRecv);
+    assert.equal(metric("bgp_opens_received"), opensSent);
+    assert.deepEqual([opensRecv, opensSent], [1, 1]);
     const kinds = ["opens_received", "keepalives_received", "updates_total_received"];
-    const counts = await Promise.all(kinds.map((kind) => metric(`metallb_bgp_${kind}`, ":179")));
-    const all = await metric("metallb_bgp_total_received", ":179");
-    assert.ok(all >= counts.reduce((sum, one) => sum + one, 0));
+    const sum = kinds.reduce((all, kind) => all + metric(`bgp_${kind}`), 0);
+    assert.equal(metric("bgp_total_received"), sum);
     assert.ok((await speaker.metrics()).includes('metallb_bgp_session_up{peer="10.99.0.1:179"} 1'));
   });
 
-  it("BFD-20: the router takes the intervals of a changed profile, and no session ends", async () => {
-    speaker.order({ profiles: [profile], peers: [tor] });
-    await up();
-    const [before, downs] = [sessions(), shown("counters ")["session-down"]];
+  it("BFD-20: the router takes the intervals of a changed profile, and no session ends", async (t) => {
+    const { frr, speaker, assertNoSessionEnded } = await start(t);
     for (const ms of [1500, 10]) {
       const changed = { ...profile, transmitIntervalMs: ms, receiveIntervalMs: ms };
-      speaker.order({ profiles: [changed], peers: [tor] });
-      await eventually(
-        () => shown(""),
-        (peer) => peer["remote-transmit-interval"] === ms && peer["remote-receive-interval"] === ms,
-      );
+      speaker.order({ profiles: [changed], peers: [peer] });
+      await frr.expect(async () => {
+        const shown = await frr.bfd(nodeAddress);
+        assert.deepEqual(
+          [shown["remote-transmit-interval"], shown["remote-receive-interval"]],
+          [ms, ms],
+        );
+      });
     }
-    await up();
-    assert.deepEqual([sessions(), shown("counters ")["session-down"]], [before, downs]);
+    await speaker.establishedWithBfd();
+    await assertNoSessionEnded();
   });
 
-  it("BFD-18, BFD-22: the router sends echo packets unasked, and keeps its session when the profile is removed and added", async () => {
-    const [before, downs] = [sessions(), shown("counters ")["session-down"]];
-    const { bfdProfile: _, ...plain } = tor;
-    speaker.order({ peers: [plain] });
-    await speaker.until(({ bfd }) => bfd === undefined);
-    const echoes = (): number => shown("counters ")["echo-packet-input"];
-    const returned = echoes();
-    await eventually(echoes, (count) => count > returned + 5);
+  it("BFD-18, BFD-22: the router sends echo packets of its own accord, and keeps its session when the profile is removed and added", async (t) => {
+    const { frr, speaker, expectCounterAbove, assertNoSessionEnded } = await start(t);
     speaker.order({ peers: [tor] });
-    await up();
-    assert.deepEqual([sessions(), shown("counters ")["session-down"]], [before, downs]);
+    await speaker.until(({ bfd }) => bfd === undefined);
+    const returned = (await frr.bfd(nodeAddress))["echo-packet-input"]!;
+    await expectCounterAbove("echo-packet-input", returned + 5);
+    speaker.order({ peers: [peer] });
+    await speaker.establishedWithBfd();
+    await assertNoSessionEnded();
   });
 
-  it("BFD-18: both send echo packets, and each kernel returns those of the other", async () => {
-    const echo = { ...profile, echoMode: true, echoIntervalMs: 50 };
-    speaker.order({ profiles: [echo], peers: [tor] });
-    const before = shown("counters ");
-    const grew = (now: Record<string, number>, name: string) => now[name]! > before[name] + 20;
+  it("BFD-18: both send echo packets, and each kernel returns those of the other", async (t) => {
+    const { speaker, scrape, expectMetricAbove, expectCounterAbove, assertNoSessionEnded } =
+      await start(t);
+    speaker.order({ profiles: [withEcho], peers: [peer] });
     // FRR counts as received what came back.
-    await eventually(
-      () => shown("counters "),
-      (now) => grew(now, "echo-packet-output") && grew(now, "echo-packet-input"),
-    );
-    assert.equal((await up()).bfd, "up");
-    const returned = await eventually(
-      () => metric("metallb_bfd_echo_packet_input"),
-      (count) => count > 20,
-    );
-    assert.ok(returned <= (await metric("metallb_bfd_echo_packet_output")));
+    await expectCounterAbove("echo-packet-output", 20);
+    await expectCounterAbove("echo-packet-input", 20);
+    assert.equal((await speaker.establishedWithBfd()).bfd, "up");
+    await expectMetricAbove("bfd_echo_packet_input", 20);
+    const metric = await scrape();
+    assert.ok(metric("bfd_echo_packet_input") <= metric("bfd_echo_packet_output"));
+    await assertNoSessionEnded();
   });
 
-  it("BFD-18: notices a router that returns no echo packets any more, while its BFD goes on", async () => {
-    const before = await metric("metallb_bfd_session_down_events");
-    wire.configure("client", "ipv4/ip_forward", "0");
-    await eventually(
-      () => metric("metallb_bfd_session_down_events"),
-      (count) => count > before,
-    );
+  it("BFD-18: notices a router that returns no echo packets any more, while its BFD goes on", async (t) => {
+    const { wire, frr, speaker, scrape, expectMetricAbove } = await start(t, withEcho);
+    // Only a router that has returned one can fail by them.
+    await expectMetricAbove("bfd_echo_packet_input", 0);
+    assert.equal((await scrape())("bfd_session_down_events"), 0);
+    wire.sysctl("client", "ipv4/ip_forward", 0);
+    await expectMetricAbove("bfd_session_down_events", 0);
     // It comes back without echo packets.
-    await up();
+    await frr.expect(async () => assert.equal(await frr.sessionCount(nodeAddress), 2));
+    await speaker.establishedWithBfd();
+    assert.equal((await scrape())("bfd_session_down_events"), 1);
   });
 });

@@ -1,19 +1,22 @@
-/** The speaker's BGP sessions on the near end of a cable, told what to announce by the test. */
+/** The speaker's BGP sessions on a node, told what to announce by the test. */
 import { fileURLToPath } from "node:url";
 import type { PeerStatus } from "../../src/model/speaker-api/index.ts";
 import type { BgpOrder, BgpReport } from "../support/bgp-edge-program.ts";
-import { type CabledNamespaces, LineProgram } from "../support/index.ts";
+import { LineProgram } from "../support/index.ts";
+import type { LogRecords } from "../support/log-records.ts";
 
 const program = fileURLToPath(new URL("../support/bgp-edge-program.ts", import.meta.url));
+
+const isReport = (line: string): boolean => line.startsWith('{"orders":');
 
 export class BgpSpeaker {
   readonly #program: LineProgram;
   #orders = 0;
 
-  /** `wire`: where it runs. */
-  constructor(wire: Pick<CabledNamespaces, "at">) {
+  /** `launcher`: the command that runs it on its node. */
+  constructor(launcher: readonly string[]) {
     const command = [process.execPath, "--disable-warning=ExperimentalWarning", program];
-    this.#program = new LineProgram(wire.at("node", command));
+    this.#program = new LineProgram([...launcher, ...command]);
   }
 
   order(order: BgpOrder): void {
@@ -27,9 +30,9 @@ export class BgpSpeaker {
       const { orders, sessions } = JSON.parse(line) as BgpReport;
       return orders < this.#orders ? undefined : sessions[name];
     };
-    const from = Math.max(0, this.#program.lines.length - 1);
+    const from = Math.max(0, this.#program.lines.findLastIndex(isReport));
     const isWanted = (line: string): boolean => {
-      const status = read(line);
+      const status = isReport(line) ? read(line) : undefined;
       return status !== undefined && accepts(status);
     };
     return read(await this.#program.line(isWanted, from)) as PeerStatus;
@@ -37,6 +40,20 @@ export class BgpSpeaker {
 
   established(name?: string): Promise<PeerStatus> {
     return this.until(({ state }) => state === "established", name);
+  }
+
+  establishedWithBfd(name?: string): Promise<PeerStatus> {
+    return this.until(({ state, bfd }) => state === "established" && bfd === "up", name);
+  }
+
+  /** Waits for a reason why there is no session that matches, and returns it. */
+  async error(pattern: RegExp, name?: string): Promise<string> {
+    const { lastError = "" } = await this.until((one) => pattern.test(one.lastError ?? ""), name);
+    return lastError;
+  }
+
+  get log(): LogRecords {
+    return this.#program.log;
   }
 
   /** The lines of `/metrics`. */

@@ -1,12 +1,15 @@
 /** Sessions with a real BIRD: over IPv6, with one AS on both sides, and with a limit of prefixes. */
 import assert from "node:assert/strict";
-import { after, before, describe, it } from "node:test";
-import { eventually } from "../support/eventually.ts";
-import { CabledNamespaces, whyNoNamespaces } from "../support/index.ts";
-import { BgpSpeaker } from "./bgp-speaker.ts";
-import { Bird } from "./routers.ts";
-
-const skip = whyNoNamespaces("bird", "birdc", "setpriv") ?? false;
+import { describe, it, type TestContext } from "node:test";
+import { startRouter, whyNoRouter } from "../support/routers/index.ts";
+import {
+  nodeAddress,
+  startCable,
+  startSpeaker,
+  tor,
+  web,
+  webPrefix,
+} from "./router-and-speaker.ts";
 
 const configuration = `
 log stderr all;
@@ -24,55 +27,45 @@ protocol bgp inner {
 }
 `;
 
-describe("BGP with BIRD", { skip, timeout: 120_000 }, () => {
-  let wire: CabledNamespaces;
-  let bird: Bird;
-  let speaker: BgpSpeaker;
+const inner = { ...tor, peerAsn: 64512 };
 
-  before(async () => {
-    wire = new CabledNamespaces("bgp-b");
-    wire.ip("node", "addr add 10.99.0.10/24 dev eth0");
-    wire.ip("node", "addr add fd00:99::10/64 dev eth0 nodad");
-    bird = await Bird.start(wire, configuration);
-    speaker = new BgpSpeaker(wire);
-  });
-  after(async () => {
-    await speaker.stop();
-    await bird.stop();
-    wire.remove();
-  });
+async function start(t: TestContext) {
+  const wire = await startCable(t, [`${nodeAddress}/24`, "fd00:99::10/64"]);
+  const speaker = startSpeaker(t, wire);
+  const bird = await startRouter("bird", { launcher: wire.on("client"), configuration });
+  t.after(() => bird.stop());
+  return { bird, speaker };
+}
 
-  it("BGP-74: sends IPv4 routes with an IPv6 next hop over an IPv6 session", async () => {
-    const prefixes = ["203.0.113.5/32", "2001:db8:1::5/128"];
+describe("BGP with BIRD", { skip: whyNoRouter("bird"), concurrency: 3, timeout: 120_000 }, () => {
+  it("BGP-74: sends IPv4 routes with an IPv6 next hop over an IPv6 session", async (t) => {
+    const { bird, speaker } = await start(t);
+    const prefixes = [webPrefix, "2001:db8:1::5/128"];
     speaker.order({
-      peers: [{ name: "tor", address: "fd00:99::1" }],
-      announce: { service: "shop/web", to: ["tor"], prefixes, largeCommunities: ["64512:1:2"] },
+      peers: [{ ...tor, address: "fd00:99::1" }],
+      announce: { ...web, prefixes, largeCommunities: ["64512:1:2"] },
     });
     await speaker.established();
-    await eventually(async () => {
-      const found = prefixes.map((prefix) => bird.route(prefix));
-      for (const route of found) {
-        assert.deepEqual(route?.nextHops, ["fd00:99::10"]);
-        assert.match(route?.text ?? "", /\(64512, 1, 2\)/);
-      }
-    });
+    for (const prefix of prefixes) {
+      await bird.expectRoute(prefix, { nextHops: ["fd00:99::10"], text: /\(64512, 1, 2\)/ });
+    }
   });
 
-  it("BGP-8, BGP-60: has a session inside one AS, with a local preference", async () => {
-    speaker.order({
-      peers: [{ name: "tor", address: "10.99.0.1", peerAsn: 64512 }],
-      announce: { service: "shop/web", to: ["tor"], prefixes: ["203.0.113.5/32"] },
-    });
+  it("BGP-8, BGP-60: has a session inside one AS, with a local preference", async (t) => {
+    const { bird, speaker } = await start(t);
+    speaker.order({ peers: [inner], announce: web });
     await speaker.established();
-    await eventually(async () => {
-      assert.match(bird.route("203.0.113.5/32")?.text ?? "", /BGP\.local_pref: 0/);
-    });
+    await bird.expect(async () =>
+      assert.match((await bird.route(webPrefix))?.text ?? "", /BGP\.local_pref: 0/),
+    );
   });
 
-  it("says that the router takes no more prefixes", async () => {
+  it("says that the router takes no more prefixes", async (t) => {
+    const { bird, speaker } = await start(t);
+    speaker.order({ peers: [inner] });
+    await bird.expectSession(nodeAddress);
     const prefixes = [1, 2, 3, 4].map((one) => `203.0.113.${one}/32`);
-    speaker.order({ announce: { service: "shop/web", to: ["tor"], prefixes } });
-    const refused = await speaker.until(({ lastError }) => /prefixes/.test(lastError ?? ""));
-    assert.match(refused.lastError ?? "", /takes fewer prefixes, and 4 were sent/);
+    speaker.order({ announce: { ...web, prefixes } });
+    assert.match(await speaker.error(/prefixes/), /takes fewer prefixes, and 4 were sent/);
   });
 });

@@ -1,7 +1,7 @@
 /** A client in a network behind the router. The node at the other end of the router's cable serves all Service addresses. */
 import assert from "node:assert/strict";
 import { eventually } from "../support/eventually.ts";
-import { CabledNamespaces, LineProgram } from "../support/index.ts";
+import { LineProgram, type TestNetwork } from "../support/index.ts";
 import { node } from "./node-end.ts";
 import type { Traffic } from "./udp-client-program.ts";
 
@@ -13,34 +13,34 @@ const connect = `require("readline").createInterface(process.stdin).on("line", (
 })`;
 
 export class FarClient {
-  readonly #wire: CabledNamespaces;
-  readonly #far: CabledNamespaces;
+  readonly #wire: TestNetwork;
   readonly #server: LineProgram;
   readonly #client: LineProgram;
 
-  /** `wire`: the router is its client's end. */
-  constructor(wire: CabledNamespaces, name: string) {
+  private constructor(wire: TestNetwork) {
     this.#wire = wire;
-    this.#far = new CabledNamespaces(name);
-    this.#far.unplug();
-    const link = (host: number) =>
-      `addr add 198.51.100.${host}/24 dev lan0\naddr add fd00:100::${host}/64 dev lan0 nodad\nlink set lan0 up\n`;
-    wire.batch(
-      "client",
-      `link add lan0 type veth peer name lan0 netns ${this.#far.at("client", [])[3]}\n${link(1)}`,
-    );
-    this.#far.batch(
-      "client",
-      `${link(2)}route add default via 198.51.100.1\nroute add default via fd00:100::1\n`,
-    );
-    for (const setting of ["ipv4/ip_forward", "ipv6/conf/all/forwarding"])
-      wire.configure("client", setting, "1");
-    wire.batch(
-      "node",
-      "route add local 203.0.113.0/24 dev lo\nroute add local 2001:db8:1::/64 dev lo\n",
-    );
-    this.#server = new LineProgram(wire.at("node", [...node, "-e", serve]));
-    this.#client = new LineProgram(this.#far.at("client", [...node, "-e", connect]));
+    this.#server = new LineProgram(wire.on("node", [...node, "-e", serve]));
+    this.#client = new LineProgram(wire.on("far", [...node, "-e", connect]));
+  }
+
+  /** `wire`: the router is its host `client`. */
+  static async start(wire: TestNetwork): Promise<FarClient> {
+    const end = (host: string, number: number) => {
+      return {
+        host,
+        name: "lan0",
+        addresses: [`198.51.100.${number}/24`, `fd00:100::${number}/64`],
+      };
+    };
+    await wire.add({
+      hosts: {
+        node: { routes: ["local 203.0.113.0/24 dev lo", "local 2001:db8:1::/64 dev lo"] },
+        client: { sysctls: { "ipv4/ip_forward": 1, "ipv6/conf/all/forwarding": 1 } },
+        far: { routes: ["default via 198.51.100.1", "default via fd00:100::1"] },
+      },
+      links: [[end("client", 1), end("far", 2)]],
+    });
+    return new FarClient(wire);
   }
 
   /** Waits until a connection to the address succeeds. `via`: the node's gateway to the client. */
@@ -67,9 +67,9 @@ export class FarClient {
       address,
       "node",
     ];
-    const server = new LineProgram(this.#wire.at("node", program("server")));
+    const server = new LineProgram(this.#wire.on("node", program("server")));
     await server.line((line) => line === "ready");
-    const client = new LineProgram(this.#far.at("client", program("client")));
+    const client = new LineProgram(this.#wire.on("far", program("client")));
     const traffic = (): Traffic => JSON.parse(client.lines.at(-1) ?? "{}");
     try {
       await eventually(traffic, ({ settled }) => settled > 0);
@@ -82,8 +82,7 @@ export class FarClient {
     }
   }
 
-  async remove(): Promise<void> {
+  async stop(): Promise<void> {
     await Promise.all([this.#client.stop("SIGKILL"), this.#server.stop("SIGKILL")]);
-    this.#far.remove();
   }
 }

@@ -1,5 +1,5 @@
 /** A cluster with one Service, one peer and one node, for speakers with real routers: by custom resources. */
-import type { CabledNamespaces } from "../support/index.ts";
+import type { TestNetwork } from "../support/index.ts";
 import { customResourceDefinitions } from "../../src/model/crds/index.ts";
 import { callApi } from "./node-end.ts";
 
@@ -19,7 +19,7 @@ export interface ServiceWishes {
 
 /** The Service `web` has 203.0.113.5, and the peer `tor` is the far end of the cable. `pods` are in MetalLB's namespace. */
 export function createService(
-  wire: CabledNamespaces,
+  wire: TestNetwork,
   { definitions = [], pods, ...session }: ServiceWishes,
 ): void {
   const object = (kind: string, name: string, spec: object, version = "v1beta1"): object => ({
@@ -59,7 +59,7 @@ export function createService(
 }
 
 /** As the controller does; undefined takes it away. */
-export function setAddress(wire: CabledNamespaces, ip: string | undefined): void {
+export function setAddress(wire: TestNetwork, ip: string | undefined): void {
   const ingress = ip === undefined ? null : [{ ip }];
   callApi(wire, [["PATCH", `${service}/status`, { status: { loadBalancer: { ingress } } }]]);
 }

@@ -12,6 +12,8 @@ export interface Traffic {
   readonly lastLost: number;
   /** By node. */
   readonly answers: Readonly<Record<string, number>>;
+  /** The report is the response to a line of input. */
+  readonly isRequested?: true;
 }
 
 const [address] = process.argv.slice(2);
@@ -45,8 +47,11 @@ function ask(): void {
   socket.send("who?", 7000, address, () => {});
 }
 
-setInterval(ask, 10);
-setInterval(() => {
+function report(more: Partial<Traffic> = {}): void {
   const settled = Math.min(...open, sent + 1) - 1;
-  console.log(JSON.stringify({ sent, settled, lastLost, answers } satisfies Traffic));
-}, 100);
+  console.log(JSON.stringify({ sent, settled, lastLost, answers, ...more } satisfies Traffic));
+}
+
+setInterval(ask, 10);
+setInterval(report, 100);
+process.stdin.on("data", () => report({ isRequested: true }));

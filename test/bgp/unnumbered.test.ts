@@ -1,103 +1,102 @@
 /** A link without configured addresses: the speaker and a real FRR find each other by router advertisements (BGP-75). */
 import assert from "node:assert/strict";
-import { after, before, describe, it } from "node:test";
-import { eventually } from "../support/eventually.ts";
-import { CabledNamespaces, whyNoNamespaces } from "../support/index.ts";
-import { BgpSpeaker } from "./bgp-speaker.ts";
+import { describe, it, type TestContext } from "node:test";
+import type { TestNetwork } from "../support/index.ts";
 import { FarClient } from "./far-client.ts";
-import { Frr } from "./routers.ts";
+import {
+  startCable,
+  startFrr,
+  startSpeaker,
+  torConfiguration,
+  webPrefix,
+  withFrr,
+} from "./router-and-speaker.ts";
 
-const skip = whyNoNamespaces("vtysh", "setpriv") ?? false;
-const configuration = `
-router bgp 64513
- bgp router-id 192.0.2.1
- no bgp ebgp-requires-policy
- neighbor eth0 interface remote-as external
- neighbor eth0 timers connect 1
- address-family ipv6 unicast
-  neighbor eth0 activate
- exit-address-family
-`;
 const leaf = { name: "leaf", address: "", interface: "eth0" };
-const web = {
-  service: "shop/web",
-  to: ["leaf"],
-  prefixes: ["203.0.113.5/32", "2001:db8:1::5/128"],
-};
+const prefix6 = "2001:db8:1::5/128";
+const web = { service: "shop/web", to: ["leaf"], prefixes: [webPrefix, prefix6] };
 
-describe("unnumbered BGP with FRR", { skip, timeout: 120_000 }, () => {
-  let wire: CabledNamespaces;
-  let frr: Frr;
-  let speaker: BgpSpeaker;
-  let far: FarClient;
+const linkLocal = (wire: TestNetwork, host: string): string =>
+  /inet6 (fe80:[^/]*)/.exec(wire.ip(host, "-6 addr show dev eth0 scope link"))?.[1] ?? "";
 
-  before(async () => {
-    wire = new CabledNamespaces("bgp-u");
-    wire.ip("client", "addr del 10.99.0.1/24 dev eth0");
-    wire.ip("client", "addr del fd00:99::1/64 dev eth0");
-    far = new FarClient(wire, "bgp-far");
-    frr = await Frr.start(wire, configuration);
-    speaker = new BgpSpeaker(wire);
-  });
-  after(async () => {
-    await speaker.stop();
-    await frr.stop();
-    wire.remove();
-    await far.remove();
-  });
+/** `addresses`: those of the node. */
+async function start(t: TestContext, addresses: readonly string[] = []) {
+  const wire = await startCable(t, addresses);
+  wire.ip("client", "addr del 10.99.0.1/24 dev eth0", "addr del fd00:99::1/64 dev eth0");
+  wire.sysctl("client", "ipv6/conf/all/forwarding", 1);
+  const configuration = torConfiguration(
+    "neighbor eth0 interface remote-as external",
+    "neighbor eth0 timers connect 1",
+    "address-family ipv6 unicast",
+    "neighbor eth0 activate",
+  );
+  const speaker = startSpeaker(t, wire);
+  return { wire, speaker, frr: await startFrr(t, wire.on("client"), configuration) };
+}
 
-  const linkLocal = (end: "node" | "client"): string =>
-    /inet6 (fe80:[^/]*)/.exec(wire.ip(end, "-6 addr show dev eth0 scope link"))?.[1] ?? "";
-  const nextHops = (prefix: string) => frr.route(prefix)?.nextHops;
-
-  it("BGP-75, BGP-74: announces both families with its link-local address, and clients behind the router get answers", async () => {
+describe("unnumbered BGP with FRR", { ...withFrr, concurrency: 5 }, () => {
+  it("BGP-75, BGP-74: announces both families with its link-local address, and clients behind the router get answers", async (t) => {
+    const { wire, frr, speaker } = await start(t);
+    const far = await FarClient.start(wire);
+    t.after(() => far.stop());
     speaker.order({ peers: [leaf], announce: web });
     await speaker.established("leaf");
-    await eventually(() => {
-      assert.deepEqual(nextHops("203.0.113.5/32"), [linkLocal("node")]);
-      assert.ok(nextHops("2001:db8:1::5/128")?.includes(linkLocal("node")));
-    });
-    await far.reaches("203.0.113.5", `inet6 ${linkLocal("client")}`);
+    await frr.expectRoute(webPrefix, { nextHops: [linkLocal(wire, "node")] });
+    await frr.expectRoute(prefix6, { via: linkLocal(wire, "node") });
+    await far.reaches("203.0.113.5", `inet6 ${linkLocal(wire, "client")}`);
   });
 
-  it("BGP-75: sends a global address besides, where its interface has one", async () => {
+  it("BGP-75: sends a global address besides, where its interface has one", async (t) => {
+    const { wire, frr, speaker } = await start(t, ["2001:db8:99::10/64"]);
+    speaker.order({ peers: [leaf], announce: web });
+    await frr.expectRoute(prefix6, { nextHops: ["2001:db8:99::10", linkLocal(wire, "node")] });
     speaker.order({ peers: [] });
-    await eventually(() => assert.equal(nextHops("203.0.113.5/32"), undefined));
-    wire.ip("node", "addr add 2001:db8:99::10/64 dev eth0 nodad");
-    speaker.order({ peers: [leaf] });
-    await eventually(() => {
-      const hops = [...(nextHops("2001:db8:1::5/128") ?? [])].sort();
-      assert.deepEqual(hops, ["2001:db8:99::10", linkLocal("node")]);
-    });
+    await frr.expectNoRoute(webPrefix);
   });
 
-  it("BFD-7, BFD-16: has BFD with the router that it found, and says why that is not up", async () => {
+  it("BFD-7, BFD-16: has BFD with the router that it found, and says why that is not up", async (t) => {
+    const { wire, frr, speaker } = await start(t);
     const says = (words: RegExp) =>
       speaker.until(({ bfdProblem = "" }) => words.test(bfdProblem), "leaf");
     speaker.order({ peers: [{ ...leaf, bfdProfile: "fast" }] });
     await says(/never up: is BFD \(UDP port 3784\) on at the router/);
-    frr.configure("router bgp 64513", "neighbor eth0 bfd");
-    await speaker.until(({ bfd, state }) => bfd === "up" && state === "established", "leaf");
-    await eventually(() => assert.match(frr.show("show bfd peers"), /Status: up/));
-    const neighbour = `${linkLocal("node")} dev eth0`;
+    await frr.expectSession("eth0");
+    await frr.configure("router bgp 64513", "neighbor eth0 bfd");
+    await speaker.establishedWithBfd("leaf");
+    await frr.expectBfd(linkLocal(wire, "node"));
+    const neighbour = `${linkLocal(wire, "node")} dev eth0`;
     wire.ip("client", `neigh replace ${neighbour} lladdr 02:00:00:00:00:99 nud permanent`);
     assert.notEqual((await says(/went down: no packet for \d+ ms/)).state, "established");
-    wire.ip("client", `neigh del ${neighbour}`);
-    frr.configure("router bgp 64513", "no neighbor eth0 bfd");
   });
 
-  it("BGP-69, BGP-77: has a password and a hop limit over link-local addresses too", async () => {
+  it("BGP-69, BGP-77: has a password and a hop limit over link-local addresses too", async (t) => {
     const password = "correct-horse";
-    const more = [`neighbor eth0 password ${password}`, "neighbor eth0 ttl-security hops 1"];
+    const { frr, speaker } = await start(t);
+    // FRR can set a password only for an address that it has learned.
+    speaker.order({ peers: [leaf] });
+    await frr.expectSession("eth0");
     speaker.order({ peers: [] });
-    frr.configure("router bgp 64513", ...more);
+    await frr.configure(
+      "router bgp 64513",
+      `neighbor eth0 password ${password}`,
+      "neighbor eth0 ttl-security hops 1",
+    );
     speaker.order({ peers: [{ ...leaf, password, ttlSecurityHops: 1 }] });
     await speaker.established("leaf");
-    frr.configure("router bgp 64513", ...more.map((line) => `no ${line}`));
   });
 
-  it("BGP-75: says that a node lacks the interface, that it is down, or that no router is there", async () => {
-    wire.ip("node", "link add eth5 type veth peer name eth6");
+  it("BGP-75: says that a node lacks the interface, that it is down, or that no router is there", async (t) => {
+    const wire = await startCable(t, []);
+    await wire.add({
+      links: [
+        [
+          { host: "node", name: "eth5" },
+          { host: "node", name: "eth6" },
+        ],
+      ],
+    });
+    wire.ip("node", "link set eth5 down");
+    const speaker = startSpeaker(t, wire);
     const reasons = {
       eth7: "this node has no interface eth7",
       eth5: "eth5 is down, or has no IPv6",
@@ -110,10 +109,7 @@ describe("unnumbered BGP with FRR", { skip, timeout: 120_000 }, () => {
       );
       assert.equal(lastError, `${name}:179: ${reason}`);
     }
-    for (const name of ["eth5", "eth6"]) wire.ip("node", `link set ${name} up`);
-    await speaker.until(
-      ({ lastError }) => lastError === "eth5:179: no router sends advertisements on eth5",
-      "leaf",
-    );
+    wire.ip("node", "link set eth5 up");
+    await speaker.error(/^eth5:179: no router sends advertisements on eth5$/, "leaf");
   });
 });

@@ -25,10 +25,9 @@ describe("the lab's router", { timeout: 170_000 }, () => {
   for (const { name, can, skip } of routers) {
     it(`is ${name}`, { skip }, async () => {
       const lab = await startLab({ stateDir, withCluster: false, nodeNames: ["knode1", "knode2"] });
-      const speakers = lab.topology.nodes.map((node) => {
-        const at = (_: string, command: readonly string[]) => lab.commandLine(node.name, command);
-        return new BgpSpeaker({ at });
-      });
+      const speakers = lab.topology.nodes.map(
+        ({ name }) => new BgpSpeaker(lab.commandLine(name, [])),
+      );
       try {
         assert.ok((await startRouter(lab, can)).startsWith(name));
         const peers = [{ name: "tor", address: "192.168.1.1", connectTimeSeconds: 1 }];

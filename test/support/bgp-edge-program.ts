@@ -1,7 +1,9 @@
 /**
  * The speaker's BGP sessions alone, for tests with routers. Orders come as lines of JSON; what becomes of the sessions is a line
- * each time that it changes.
+ * each time that it changes, among the records of the log.
  */
+import { spawnSync } from "node:child_process";
+import { readdirSync, readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 import type { BfdProfile, Peer } from "../../src/model/config/index.ts";
 import type { BgpPath } from "../../src/announce/routes/index.ts";
@@ -48,7 +50,7 @@ export interface BgpReport {
   readonly metrics?: string;
 }
 
-const write = (line: string) => void process.stderr.write(line);
+const write = (line: string) => void process.stdout.write(line);
 const logger = createLogger({ form: "modern", write });
 const metrics = new Metrics();
 const edge = new BgpEdge({ nodeName: "n1", logger, metrics: metrics.add(bgpMetrics) });
@@ -97,8 +99,7 @@ function peerOf({
 
 function follow(order: BgpOrder): void {
   const { peers, announce, withdraw, handOver, blockMs = 0 } = order;
-  const endMs = performance.now() + blockMs;
-  while (performance.now() < endMs);
+  if (blockMs > 0) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, blockMs);
   for (const profile of order.profiles ?? []) {
     profiles.set(profile.name, { echoMode: false, passiveMode: false, ...profile });
   }
@@ -116,6 +117,16 @@ function follow(order: BgpOrder): void {
   edge.announce(service, { ips: [], pool: "lan", protocol: "bgp", payload: routes });
 }
 
+/** The load of other tests is not to end BFD sessions. Where the kernel refuses, the thread keeps its priority. */
+function prioritizeBfd(): void {
+  for (const thread of readdirSync("/proc/self/task")) {
+    if (!readFileSync(`/proc/self/task/${thread}/comm`, "utf8").includes("WorkerThread")) continue;
+    spawnSync("chrt", ["--fifo", "--pid", "1", thread]);
+  }
+}
+// Its first message comes when it has loaded its code, which would take too long for that priority.
+process.on("worker", (worker) => worker.once("message", prioritizeBfd));
+
 let orders = 0;
 const report = (more: Partial<BgpReport> = {}): string =>
   JSON.stringify({ orders, sessions: edge.status(), ...more } satisfies BgpReport);
@@ -127,12 +138,12 @@ createInterface(process.stdin).on("line", (line) => {
   if (order.scrape) process.stdout.write(`${report({ metrics: metrics.expose().text })}\n`);
 });
 
-let told = "";
+let reported = "";
 const reporting = setInterval(() => {
   const text = report();
-  if (text !== told) process.stdout.write(`${text}\n`);
-  told = text;
-}, 20);
+  if (text !== reported) process.stdout.write(`${text}\n`);
+  reported = text;
+}, 50);
 
 /** As the speaker stops. */
 process.once("SIGTERM", () => {

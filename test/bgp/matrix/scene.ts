@@ -1,7 +1,11 @@
 /** One router and one node on a cable, and a speaker that is each neighbour of the router. */
-import assert from "node:assert/strict";
-import { eventually } from "../../support/eventually.ts";
-import { CabledNamespaces } from "../../support/index.ts";
+import { CabledHosts } from "../../support/index.ts";
+import {
+  type Router,
+  type RouterKind,
+  type RouterVersion,
+  startRouter,
+} from "../../support/routers/index.ts";
 import { BgpSpeaker } from "../bgp-speaker.ts";
 import { FarClient } from "../far-client.ts";
 import {
@@ -12,37 +16,61 @@ import {
   prefixOf,
   routerAddresses,
 } from "./neighbours.ts";
-import type { MatrixRouter } from "./router.ts";
+import type { RouterSetup } from "./router-setup.ts";
 
 /** Fewer than the hold time of most neighbours: what takes longer did not happen for the reason that the test gives. */
 const patience = { withinMs: 30_000 };
 
+export interface MatrixRouter {
+  readonly kind: RouterKind;
+  readonly version: RouterVersion;
+  readonly setup: RouterSetup;
+}
+
 export class Scene {
-  readonly wire: CabledNamespaces;
-  readonly router: MatrixRouter;
+  readonly wire: CabledHosts;
+  readonly router: Router;
+  readonly setup: RouterSetup;
   readonly client: FarClient;
   speaker: BgpSpeaker;
 
-  constructor(name: string, start: (wire: CabledNamespaces) => MatrixRouter) {
-    this.wire = new CabledNamespaces(name);
-    const { wire } = this;
-    for (const end of ["node", "client"] as const) {
-      wire.configure(end, "ipv6/conf/all/keep_addr_on_down", "1");
-    }
-    for (const { address, isMultihop } of neighbours as readonly Neighbour[]) {
-      const bits = address.includes(":") ? "64" : isMultihop === true ? "32" : "24";
-      const nodad = address.includes(":") ? " nodad" : "";
-      wire.ip("node", `addr add ${address}/${bits} dev eth0${nodad}`);
-    }
-    wire.ip("client", "route add 10.98.0.0/24 dev eth0");
-    this.client = new FarClient(wire, `${name}-far`);
-    this.router = start(wire);
+  private constructor(wire: CabledHosts, router: Router, setup: RouterSetup, client: FarClient) {
+    this.wire = wire;
+    this.router = router;
+    this.setup = setup;
+    this.client = client;
     this.speaker = this.startSpeaker();
+  }
+
+  static async start({ kind, version, setup }: MatrixRouter): Promise<Scene> {
+    const wire = await CabledHosts.create();
+    for (const end of ["node", "client"]) wire.sysctl(end, "ipv6/conf/all/keep_addr_on_down", 1);
+    const addresses = neighbours.map(({ address, isMultihop }: Neighbour) => {
+      if (address.includes(":")) return `addr add ${address}/64 dev eth0 nodad`;
+      return `addr add ${address}/${isMultihop === true ? 32 : 24} dev eth0`;
+    });
+    wire.ip("node", ...addresses);
+    wire.ip("client", "route add 10.98.0.0/24 dev eth0");
+    const client = await FarClient.start(wire);
+    const configuration = setup.configuration(neighbours);
+    const router = await startRouter(kind, { launcher: wire.on("client"), version, configuration });
+    return new Scene(wire, router, setup, client);
+  }
+
+  /** The state from which each situation starts: both sides have every session that can stay up. */
+  async settled(): Promise<void> {
+    const lasting = neighbours.filter(({ name }) => name !== "mistyped" && name !== "limited");
+    await this.router.expectSession(...lasting.map(({ address }) => address));
+    for (const { name } of lasting) await this.speaker.established(name);
+  }
+
+  startBgp(): Promise<void> {
+    return this.router.startBgp(this.setup.configuration(neighbours));
   }
 
   /** In place of the one before. */
   startSpeaker(): BgpSpeaker {
-    this.speaker = new BgpSpeaker(this.wire);
+    this.speaker = new BgpSpeaker(this.wire.on("node"));
     this.speaker.order({ peers: neighbours.map(peerOf) });
     for (const { name, families } of neighbours) {
       this.announce(
@@ -63,24 +91,22 @@ export class Scene {
   }
 
   /** Waits until the router prints the route as in the pattern, and a client behind it reaches the address. */
-  async has(prefix: string, pattern = /./): Promise<void> {
-    const look = async () => {
-      const route = (await this.router.route(prefix)) ?? "";
-      assert.match(route, pattern);
-      return route;
-    };
-    const route = await eventually(look, undefined, patience);
+  async has(prefix: string, text = /./): Promise<void> {
+    const { nextHops } = await this.router.expectRoute(prefix, { text }, patience);
     if (!this.router.forwards) {
       // The test stands in for the program that would copy the router's next hop into the kernel.
-      const [nextHop] = /10\.9[89]\.0\.\d+|fd00:99::\w+/.exec(route) ?? [];
-      this.wire.ip("client", `route replace ${prefix} via ${nextHop}`);
+      this.wire.ip("client", `route replace ${prefix} via ${nextHops[0]}`);
     }
     await this.client.reaches(prefix.replace(/\/.*/, ""));
   }
 
-  async lacks(prefix: string): Promise<void> {
-    const look = async () => assert.equal(await this.router.route(prefix), undefined);
-    await eventually(look, undefined, patience);
+  lacks(prefix: string): Promise<void> {
+    return this.router.expectNoRoute(prefix, patience);
+  }
+
+  /** Whether the router uses a route to the prefix at this moment. */
+  async uses(prefix: string): Promise<boolean> {
+    return (await this.router.route(prefix))?.isUsed === true;
   }
 
   /** The node loses the neighbour's address, or has it again: no packet of this session arrives, and all others go on. */
@@ -89,10 +115,10 @@ export class Scene {
     this.wire.ip("node", `addr ${isCut ? "del" : "add"} ${address}/24 dev eth0`);
   }
 
-  async remove(): Promise<void> {
+  async stop(): Promise<void> {
     await this.speaker.stop();
-    await this.router.remove();
-    await this.client.remove();
+    await this.router.stop();
+    await this.client.stop();
     this.wire.remove();
   }
 }

@@ -1,31 +1,32 @@
 /** What each router goes through with the speaker, and which of them cannot. What counts is the router's table, and a client behind it. */
 import assert from "node:assert/strict";
 import { eventually } from "../../support/eventually.ts";
+import type { RouterKind } from "../../support/routers/index.ts";
 import { node } from "../node-end.ts";
-import { neighbour, neighbours, prefixOf, routerAddresses } from "./neighbours.ts";
+import { neighbour, prefixOf, routerAddresses } from "./neighbours.ts";
 import type { Scene } from "./scene.ts";
-
-export type RouterKind = "frr" | "bird" | "gobgp" | "exabgp";
 
 export interface Situation {
   readonly title: string;
   /** Why a router has no part in it. */
   readonly cannot?: Partial<Readonly<Record<RouterKind, string>>>;
+  /** It leaves the router with sessions that take long to end, so no other situation gets this scene. */
+  readonly spoilsScene?: true;
   readonly run: (scene: Scene) => Promise<void>;
 }
 
 const noBfd = { gobgp: "GoBGP has no BFD", exabgp: "ExaBGP has no BFD" };
-const onlyTells = "ExaBGP keeps no table: it tells at once what a neighbour has said";
+const noTable = "ExaBGP keeps no table: it tells at once what a neighbour has said";
 
 export const situations: readonly Situation[] = [
   {
     title: "eBGP, with communities and large communities",
-    run: (scene) => scene.has(prefixOf("external"), scene.router.communities),
+    run: (scene) => scene.has(prefixOf("external"), scene.setup.communities),
   },
   {
     title: "iBGP, with a local preference",
     run: (scene) =>
-      scene.has(prefixOf("internal"), /localpref 0|local_pref: 0|LocalPref: 0|local-preference":0/),
+      scene.has(prefixOf("internal"), /"locPrf":0|local_pref: 0|LocalPref: 0|local-preference":0/),
   },
   {
     title: "an AS number of four octets",
@@ -51,10 +52,7 @@ export const situations: readonly Situation[] = [
       // FRR 8 looks at the limit only with the prefixes after it.
       const more = [201, 202, 203, 204].map((number) => `203.0.113.${number}/32`);
       scene.announce("limited", [first, ...more]);
-      await scene.speaker.until(
-        ({ lastError = "" }) => /takes (at most 2|fewer) (IPv4 )?prefixes/.test(lastError),
-        "limited",
-      );
+      await scene.speaker.error(/takes (at most 2|fewer) (IPv4 )?prefixes/, "limited");
       await scene.lacks(first);
       await scene.has(prefixOf("external"));
     },
@@ -72,6 +70,7 @@ export const situations: readonly Situation[] = [
         );
       for (const _ of [1, 2]) {
         await isWell();
+        await scene.router.expectBfd(neighbour("watched").address);
         await scene.has(prefixOf("watched"));
         scene.cut("watched", true);
         // The hold time is 90 s.
@@ -91,7 +90,7 @@ export const situations: readonly Situation[] = [
         ({ state, forSeconds }) => state === "established" && forSeconds > 1,
         "external",
       );
-      await scene.router.reset(neighbour("external"));
+      await scene.setup.reset?.(scene.router, neighbour("external"));
       await scene.speaker.until(({ forSeconds }) => forSeconds < before.forSeconds, "external");
       await scene.speaker.established("external");
       await scene.has(prefixOf("external"));
@@ -101,9 +100,10 @@ export const situations: readonly Situation[] = [
     title: "a filter that the operator changes: the router asks for the routes again",
     cannot: { gobgp: "GoBGP keeps what it refuses", exabgp: "ExaBGP has no filters" },
     run: async (scene) => {
-      await scene.router.accept(neighbour("external"), false);
+      await scene.has(prefixOf("external"));
+      await scene.setup.accept?.(scene.router, neighbour("external"), false);
       await scene.lacks(prefixOf("external"));
-      await scene.router.accept(neighbour("external"), true);
+      await scene.setup.accept?.(scene.router, neighbour("external"), true);
       await scene.has(prefixOf("external"));
     },
   },
@@ -133,9 +133,11 @@ export const situations: readonly Situation[] = [
   {
     title: "a speaker that hangs",
     run: async (scene) => {
+      await scene.has(prefixOf("external"));
+      await scene.has(prefixOf("brief"));
       scene.speaker.pause(true);
       await scene.lacks(prefixOf("brief"));
-      assert.ok(await scene.router.route(prefixOf("external")), "its hold time is 90 s");
+      assert.ok(await scene.uses(prefixOf("external")), "its hold time is 90 s");
       scene.speaker.pause(false);
       await scene.has(prefixOf("brief"));
     },
@@ -143,6 +145,7 @@ export const situations: readonly Situation[] = [
   {
     title: "a link that goes down",
     run: async (scene) => {
+      await scene.has(prefixOf("brief"));
       scene.wire.ip("node", "link set eth0 down");
       await scene.lacks(prefixOf("brief"));
       scene.wire.ip("node", "link set eth0 up");
@@ -152,6 +155,7 @@ export const situations: readonly Situation[] = [
   },
   {
     title: "a node that lost power and is back before the router has noticed",
+    spoilsScene: true,
     run: async (scene) => {
       const { wire } = scene;
       // The kernel forgets the connections of the killed speaker, and no word of that reaches the router: it goes to nobody.
@@ -174,19 +178,20 @@ export const situations: readonly Situation[] = [
   },
   {
     title: "a speaker that starts again, with graceful restart and without",
-    cannot: { exabgp: onlyTells },
+    cannot: { exabgp: noTable },
     run: async (scene) => {
       const other = "203.0.113.205/32";
       const kept = prefixOf("graceful");
       scene.announce("graceful", [kept, other]);
+      await scene.has(prefixOf("brief"));
       await scene.has(other);
       await scene.has(kept);
       await scene.client.losesNothing("203.0.113.22", async () => {
         await scene.speaker.stop();
         await scene.lacks(prefixOf("brief"));
-        assert.ok(await scene.router.route(kept));
-        assert.ok(await scene.router.route(other));
-        scene.startSpeaker();
+        assert.ok(await scene.uses(kept));
+        assert.ok(await scene.uses(other));
+        await scene.startSpeaker().established("graceful");
         await scene.lacks(other);
         await scene.has(kept);
       });
@@ -195,9 +200,9 @@ export const situations: readonly Situation[] = [
   {
     title: "a router that is killed and starts again",
     run: async (scene) => {
-      await scene.router.kill();
+      await scene.router.killBgp();
       await scene.speaker.until(({ state }) => state !== "established", "external");
-      await scene.router.startBgp(neighbours);
+      await scene.startBgp();
       for (const name of ["external", "graceful", "brief"] as const) {
         await scene.has(prefixOf(name));
       }
@@ -211,12 +216,12 @@ export const situations: readonly Situation[] = [
     },
     run: async (scene) => {
       const inKernel = (): string => scene.wire.ip("client", `route show ${prefixOf("graceful")}`);
-      await eventually(() => assert.match(inKernel(), /10\.99\.0\.22/));
+      await scene.router.expect(() => assert.match(inKernel(), /10\.99\.0\.22/));
       await scene.client.losesNothing("203.0.113.22", async () => {
-        await scene.router.kill();
+        await scene.router.killBgp();
         await scene.speaker.until(({ state }) => state !== "established", "graceful");
         assert.match(inKernel(), /10\.99\.0\.22/);
-        await scene.router.startBgp(neighbours);
+        await scene.startBgp();
         await scene.speaker.established("graceful");
         await scene.has(prefixOf("graceful"));
       });
@@ -226,7 +231,7 @@ export const situations: readonly Situation[] = [
   {
     title: "another password on each side",
     run: async (scene) => {
-      await scene.speaker.until(({ lastError }) => /password/.test(lastError ?? ""), "mistyped");
+      await scene.speaker.error(/password/, "mistyped");
       assert.equal(await scene.router.route(prefixOf("mistyped")), undefined);
     },
   },

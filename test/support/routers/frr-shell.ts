@@ -1,4 +1,4 @@
-/** One open connection to a daemon of FRR, for requests that come too often for a new `vtysh` each time. */
+/** One open connection to a daemon of FRR, for requests that come often: each start of `vtysh` costs a tenth of a second. */
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 
@@ -13,9 +13,11 @@ export class FrrShell {
     this.#socket = socket;
   }
 
-  /** `folder`: in which the daemon has its sockets. */
-  static async open(folder: string, daemon: "bgpd" | "bfdd"): Promise<FrrShell> {
-    const socket = connect(`${folder}/${daemon}.vty`);
+  static async open(path: string): Promise<FrrShell> {
+    const socket = connect(path);
+    // A daemon that hangs or ends fails the request.
+    socket.setTimeout(60_000, () => socket.emit("error", new Error(`${path} does not respond`)));
+    socket.on("end", () => socket.destroy(new Error(`${path} was closed`))).on("error", () => {});
     await once(socket, "connect");
     const shell = new FrrShell(socket);
     await shell.ask("enable");

@@ -1,47 +1,13 @@
-/** GoBGP. Without FRR's zebra it keeps routes to itself: its table is what it is asked for. */
-import { writeFileSync } from "node:fs";
-import { join } from "node:path";
-import { eventually } from "../../support/eventually.ts";
+/** GoBGP in the matrix. */
+import type { Gobgp } from "../../support/routers/index.ts";
 import { type Neighbour, routerAddresses, routerAsn } from "./neighbours.ts";
-import { MatrixRouter } from "./router.ts";
+import type { RouterSetup } from "./router-setup.ts";
 
-export class GobgpRouter extends MatrixRouter {
-  override readonly forwards = false;
-  readonly communities = /Communities: 64512:7\} \{LargeCommunity: \[ 64512:1:2\]/;
-
-  async startBgp(neighbours: readonly Neighbour[]): Promise<void> {
-    const file = join(this.folder, "gobgpd.conf");
-    writeFileSync(file, configurationOf(neighbours));
-    this.run([
-      "gobgpd",
-      "-t",
-      "toml",
-      "-f",
-      file,
-      "--pprof-disable",
-      "--api-hosts",
-      "127.0.0.1:50051",
-    ]);
-    await eventually(async () => {
-      const text = await this.ask(["gobgp", "neighbor"]);
-      if (!text.includes(neighbours.at(-1)?.address ?? "")) throw new Error(text);
-    });
-  }
-
-  async route(prefix: string): Promise<string | undefined> {
-    const family = prefix.includes(":") ? "ipv6" : "ipv4";
-    const text = await this.ask(["gobgp", "global", "rib", "-a", family, prefix]);
-    return text.includes("*>") ? text : undefined;
-  }
-
-  async reset({ address }: Neighbour): Promise<void> {
-    await this.ask(["gobgp", "neighbor", address, "reset"]);
-  }
-
-  accept(): Promise<void> {
-    throw new Error("GoBGP asks nobody for routes again: it keeps those that it refuses");
-  }
-}
+export const gobgpSetup: RouterSetup<Gobgp> = {
+  configuration: configurationOf,
+  communities: /Communities: 64512:7\} \{LargeCommunity: \[ 64512:1:2\]/,
+  reset: (gobgp, { address }) => gobgp.show(`neighbor ${address} reset`),
+};
 
 function configurationOf(neighbours: readonly Neighbour[]): string {
   const addresses = Object.values(routerAddresses).map((address) => `"${address}"`);
