@@ -93,6 +93,14 @@ describe("layout", () => {
     assert.deepEqual(circles(edges), []);
   });
 
+  it("has no folders of the command line that import each other in a circle", () => {
+    const place = (path: string): string => first(dirname(path), 3);
+    const edges = imports
+      .filter(({ from, to }) => folderOf(from) === "src/cli" && place(from) !== place(to))
+      .map(({ from, to }) => ({ from: place(from), to: place(to) }));
+    assert.deepEqual(circles(edges), []);
+  });
+
   it("reaches a feature of the speaker only by its index, which exports one function", () => {
     const features = imports
       .filter(

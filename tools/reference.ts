@@ -29,6 +29,7 @@ import {
 import { wireConditions } from "../src/announce/wire-checks/condition-reasons.ts";
 
 import { readRuleBook } from "./rule-book.ts";
+import { fieldAliases, keptValues, metricAliases } from "../src/model/aliases/index.ts";
 
 const root = dirname(import.meta.dirname);
 const pagePath = join(root, "docs/reference.md");
@@ -61,6 +62,7 @@ const sections: readonly Section[] = [
   { title: "Conditions", text: () => conditionTables() },
   { title: "Codes of findings", text: () => codeTable() },
   { title: "The command line", text: () => verbTexts() },
+  { title: "Aliases", text: () => aliasTables() },
 ];
 
 function contents(parts: readonly Section[]): string {
@@ -281,6 +283,24 @@ ${table(head, wire)}
 Of a \`ConfigurationState\`, one for the controller and one for each speaker:
 
 ${table(head, state)}`;
+}
+
+// Aliases
+
+function aliasTables(): string {
+  const ofMetrics = Object.entries(metricAliases).map(([name, old]) => [
+    "metric",
+    code(name),
+    code(old),
+  ]);
+  return `These old names go on working beside the new ones. Older speakers have only the old names: while one runs, query
+\`new or old\`, which counts each series once.
+
+${table(["Where", "Name", "Old name"], [...ofMetrics, ...fieldAliases])}
+
+These values stay as they are, because a field has one value, and a second series would double your sums.
+
+${table(["Where", "Plain name", "Value"], keptValues)}`;
 }
 
 // Codes

@@ -74,7 +74,8 @@ spec:
             description: The router does not learn the addresses of Services from this node.
         # Nobody, another machine or two machines answer: what another speaker saw when it asked.
         - alert: MetalLBAddressNotAnswered
-          expr: max by (ip, seen) (metallb_speaker_wire_trouble) == 1
+          # Older speakers have only the second name.
+          expr: max by (ip, seen) (metallb_speaker_wire_failing or metallb_speaker_wire_trouble) == 1
           for: 1m
           labels:
             severity: critical

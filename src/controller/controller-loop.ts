@@ -17,7 +17,6 @@ import {
   type ProcessInterface,
 } from "../platform/process/index.ts";
 import { type ClientMetrics, ConfigWatch, type ConfigurationStateWriter } from "../daemon/index.ts";
-import type { Metric } from "../platform/metrics/index.ts";
 import { PoolStatusWriter } from "./pool-status-writer.ts";
 import { type ManagedObject, rivalNote, statusWriterOf } from "./rival-writer.ts";
 import { StatusWrites, type UntilWritable } from "./status-writes.ts";
@@ -27,7 +26,7 @@ export interface ControllerLoopOptions {
   readonly logger: Logger;
   readonly metrics: ClientMetrics;
   /** Counts address probes by their answer. */
-  readonly probes?: Metric;
+  readonly countProbe?: (answer: string) => void;
   /** The namespace of the configuration. */
   readonly namespace: string;
   /** The name of the ConfigMap. */
@@ -207,10 +206,10 @@ export class ControllerLoop {
   #updateMetric(
     command: Extract<ReconcilerCommand, { kind: "count" | "gauge" | "countProbe" }>,
   ): void {
-    const { metrics, probes } = this.#options;
+    const { metrics, countProbe } = this.#options;
     if (command.kind === "count") metrics[command.what].inc();
     else if (command.kind === "gauge") metrics[command.what].set(command.value);
-    else probes?.inc(1, { answer: command.answer });
+    else countProbe?.(command.answer);
   }
 
   #onProbeCommand({ kind, address, pool }: Extract<ReconcilerCommand, { address: string }>): void {

@@ -120,7 +120,7 @@ function openAllocation(
     namespace,
     configName: flags.config,
     bgpType: bgpTypeOf(setting.env),
-    ...(pod && { probes: addProbeMetrics(metrics, () => roles.withheld()) }),
+    ...(pod && { countProbe: addProbeMetrics(metrics, () => roles.withheld()) }),
     untilWritable: () => lease.untilWritable(),
   };
   const roles: ControllerRoles = new ControllerRoles(loadBalancerClass, (machine, isStandby) => {

@@ -41,6 +41,10 @@ const assignmentMetrics = {
     "Probed addresses, by result: free, used, ours, unasked (no speaker could probe)",
     ["answer"],
   ),
+  impossible: counter(
+    "metallb_controller_probes_impossible_total",
+    "Addresses that no speaker could probe",
+  ),
 };
 
 export const controllerMetrics = { poolMetrics, familyMetrics, assignmentMetrics };
@@ -64,15 +68,18 @@ export function addPoolMetrics(
   });
 }
 
-/** Returns the counter of probes. */
+/** Returns the function that counts a probe by its answer. */
 export function addProbeMetrics(
   metrics: Metrics,
   readWithheld: () => Iterable<{ readonly pool: string }>,
-): Metric {
-  const { withheld, probes } = metrics.add(assignmentMetrics);
+): (answer: string) => void {
+  const { withheld, probes, impossible } = metrics.add(assignmentMetrics);
   metrics.onScrape(() => {
     withheld.reset();
     for (const { pool } of readWithheld()) withheld.inc(1, { pool });
   });
-  return probes;
+  return (answer) => {
+    probes.inc(1, { answer });
+    if (answer === "unasked") impossible.inc();
+  };
 }

@@ -60,14 +60,18 @@ const cases: readonly Case[] = [
     labels: { pod: "speaker-1", peer: "192.0.2.1:179" },
     severity: "critical",
   })),
-  {
+  // An older speaker has one name, and a current one has both. Either fires one alert.
+  ...[["trouble"], ["failing", "trouble"]].map((names) => ({
     alert: "MetalLBAddressNotAnswered",
-    series: {
-      [series("metallb_speaker_wire_trouble", { ip: "192.0.2.9", seen: "nobody" })]: [0, 1],
-    },
+    series: Object.fromEntries(
+      names.map((name) => [
+        series(`metallb_speaker_wire_${name}`, { ip: "192.0.2.9", seen: "nobody" }),
+        [0, 1] as const,
+      ]),
+    ),
     labels: { ip: "192.0.2.9", seen: "nobody" },
     severity: "critical",
-  },
+  })),
   {
     alert: "MetalLBAddressConflict",
     series: { [series("metallb_speaker_wire_conflicts", { ip: "192.0.2.9", pod: "a" })]: [0, 1] },

@@ -169,7 +169,11 @@ const suite = (way: string) => () => {
         );
         assert.ok((responsesSent ?? 0) >= 1);
       }
-      const { way: used, reason } = await reported<Record<string, string>>(announcer, "way", "way");
+      const { mode: used, reason } = await reported<Record<string, string>>(
+        announcer,
+        "way",
+        "way",
+      );
       assert.deepEqual([used, reason], ["packet", "EINVAL"]);
     });
   }

@@ -181,15 +181,15 @@ const suite = (way: string) => () => {
     assert.deepEqual(await answered(), ["web", "web-six"]);
     const reported = speaker.lines.filter((line) => line.includes('"op":"layer2Responder"'));
     assert.equal(reported.length, 1);
-    assert.match(reported[0] ?? "", new RegExp(`"way":"${way}","reason":"forced"`));
+    assert.match(reported[0] ?? "", new RegExp(`"mode":"${way}","way":"${way}","reason":"forced"`));
     const metrics = fetchInside(["GET", `${metricsUrl}/metrics`]);
-    const info = `metallb_speaker_layer2_responder_info{way="${way}",reason="forced"} 1`;
+    const info = `metallb_speaker_layer2_responder_info{mode="${way}",way="${way}",reason="forced"} 1`;
     assert.ok(metrics.includes(info), metrics);
     const command = [...node, cli, "status", "--url", `${metricsUrl}/status`, "-o", "json"];
     const { status, stdout } = wire.run("node", command);
     assert.equal(status, 0);
     const [{ self, layer2 }] = JSON.parse(stdout) as [StatusResponse];
-    assert.deepEqual([self, layer2?.way], ["n1", way]);
+    assert.deepEqual([self, layer2?.mode, layer2?.way], ["n1", way, way]);
     assert.equal(layer2?.kernel?.heartbeat.holdsMs, way === "kernel" ? 3000 : undefined);
     for (const { interfaces, addresses, answers, answersInKernel } of layer2?.protocols ?? []) {
       assert.deepEqual([interfaces, addresses], [["eth0"], 1]);

@@ -16,6 +16,7 @@ import {
 import { wireConditions } from "../../src/announce/wire-checks/condition-reasons.ts";
 import { allMetrics, usageOf, variables } from "../reference.ts";
 import { jsonSurface } from "./json-outputs.ts";
+import { metricAliases } from "../../src/model/aliases/index.ts";
 
 const root = join(import.meta.dirname, "../..");
 const read = (path: string): string => readFileSync(join(root, path), "utf8");
@@ -33,10 +34,12 @@ export async function publicSurface(): Promise<string[]> {
       .filter((name) => !name.startsWith("METALLB_TEST_"))
       .map((name) => `variable ${name}`),
     ...jsonSurface(root),
-    ...allMetrics().flatMap(({ name, type, labelNames = [] }) => [
-      `metric ${name} ${type}`,
-      ...labelNames.map((label) => `metric ${name} label ${label}`),
-    ]),
+    ...allMetrics().flatMap(({ name, type, labelNames = [] }) =>
+      [name, metricAliases[name] ?? name].flatMap((one) => [
+        `metric ${one} ${type}`,
+        ...labelNames.map((label) => `metric ${one} label ${label}`),
+      ]),
+    ),
     ...clusterSurface(),
     ...fileSurface(),
   ];

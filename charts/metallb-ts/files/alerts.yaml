@@ -63,7 +63,8 @@ rules:
       summary: "{{ $labels.pod }} has no BGP session with {{ $labels.peer }}"
       description: The router does not learn the addresses of Services from this node.
   - alert: MetalLBAddressNotAnswered
-    expr: max by (ip, seen) (metallb_speaker_wire_trouble) == 1
+    expr: max by (ip, seen) (metallb_speaker_wire_failing or
+      metallb_speaker_wire_trouble) == 1
     for: 1m
     labels:
       severity: critical

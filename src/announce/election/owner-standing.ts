@@ -10,7 +10,10 @@ export type OwnerStanding = "kept" | "spread" | "stands-in" | "outside-subnets";
 export const standingWords = {
   kept: ["KeepsAddress", "and keeps it whoever comes back (metallb-ts/preempt is false)"],
   spread: ["SpreadAddress", "so that the nodes' shares of addresses are even (metallb-ts/spread)"],
-  "stands-in": ["StandsIn", "in place of those before it in the order, who cannot answer for it"],
+  "stands-in": [
+    "StandsIn",
+    "as the fallback owner, because the nodes before it in the order cannot answer for it",
+  ],
   "outside-subnets": [
     "OutsideSubnets",
     "though it is not in the address's subnet, because no node that is can answer (metallb-ts/subnet-aware)",

@@ -9,7 +9,7 @@ export const wireConditions = {
     Announcing: ["True", "A node announces the address: the first in MetalLB's order"],
     KeepsAddress: ["True", "The node had the address and keeps it (`metallb-ts/preempt`)"],
     SpreadAddress: ["True", "The node has it so that the shares are even (`metallb-ts/spread`)"],
-    StandsIn: ["True", "The nodes before it in the order cannot answer for the address"],
+    StandsIn: ["True", "A fallback owner: the nodes before it in the order cannot answer"],
     OutsideSubnets: ["True", "No node in the subnet can answer (`metallb-ts/subnet-aware`)"],
   },
   Seen: {

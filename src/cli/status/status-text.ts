@@ -70,8 +70,9 @@ export function statusTable(views: readonly StatusResponse[]): string {
 }
 
 function layer2Lines(layer2: Layer2Status): string[] {
-  const { way, explanation, protocols, kernel } = layer2;
-  const who = way === "kernel" ? "in the kernel, packet sockets behind it" : "by packet sockets";
+  // Older speakers have only the alias.
+  const { way: mode, explanation, protocols, kernel } = layer2;
+  const who = mode === "kernel" ? "in the kernel, packet sockets behind it" : "by packet sockets";
   return [
     `  layer 2: answered ${who}`,
     `    why: ${explanation.replaceAll("\n", " ")}`,

@@ -55,8 +55,8 @@ describe("metallb status", () => {
    * process.
    */
   function answering(kernel = new FakeKernel()) {
-    const way = { way: "kernel", reason: "possible", explanation: "it can", kernel } as const;
-    const node = new FakeNode({ responder: way, silenceLimitMs: () => 440 });
+    const inKernel = { mode: "kernel", reason: "possible", explanation: "it can", kernel } as const;
+    const node = new FakeNode({ responder: inKernel, silenceLimitMs: () => 440 });
     nodes.push(node);
     kernel.errors.push({ name: "eth2", error: new Error("no such device") });
     node.setInterfaces([link(1), link(2, { addresses: [] })]);

@@ -1,4 +1,5 @@
 /** One counter or gauge with its series, and its text in the Prometheus exposition format 0.0.4. */
+import { metricAliases } from "../../model/aliases/index.ts";
 
 export type MetricLabels = Readonly<Record<string, string>>;
 
@@ -66,11 +67,16 @@ export class Metric {
     if (this.#labelNames.length === 0) this.#series.set("", 0);
   }
 
-  /** The help line, the type line, and one line for each series. */
+  /** The help line, the type line, and one line for each series. The same follows under an alias. */
   expose(): string {
-    const { name, help, type, collect } = this.#options;
+    const { name, help, collect } = this.#options;
     collect?.(this);
-    let text = `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n`;
+    const alias = metricAliases[name];
+    return this.#exposeAs(name, help) + (alias ? this.#exposeAs(alias, `Alias of ${name}`) : "");
+  }
+
+  #exposeAs(name: string, help: string): string {
+    let text = `# HELP ${name} ${help}\n# TYPE ${name} ${this.#options.type}\n`;
     for (const [labels, value] of this.#series) text += `${name}${labels} ${value}\n`;
     return text;
   }

@@ -10,6 +10,7 @@ import { clientMetrics } from "../../daemon/index.ts";
 import { addPoolMetrics, addProbeMetrics, type PoolUsageRow } from "../../controller/metrics.ts";
 import { layer2Metrics } from "../../speaker/layer2/metrics.ts";
 import { speakerMetrics } from "../../speaker/core/metrics.ts";
+import { wireMetrics } from "../../speaker/wire-checks/metrics.ts";
 
 const lan: PoolUsageRow = {
   pool: "lan",
@@ -93,14 +94,35 @@ describe("Metrics", () => {
     ]);
   });
 
+  it("PUB-4: an impossible probe has a metric of its own, and one series among all probes", () => {
+    const metrics = new Metrics();
+    addProbeMetrics(metrics, () => [])("unasked");
+    assert.deepEqual(lines(metrics, "metallb_controller_probes"), [
+      'metallb_controller_probes_total{answer="unasked"} 1',
+      "metallb_controller_probes_impossible_total 1",
+    ]);
+  });
+
+  it("PUB-4: a metric with a new name has its type and series under the old name too", () => {
+    const metrics = new Metrics();
+    metrics.add(wireMetrics).requests.inc(3, { protocol: "arp" });
+    for (const name of ["requests", "questions"].map(
+      (word) => `metallb_speaker_wire_${word}_total`,
+    )) {
+      assert.deepEqual(lines(metrics, name), [`${name}{protocol="arp"} 3`]);
+      assert.deepEqual(lines(metrics, `# TYPE ${name}`), [`# TYPE ${name} counter`]);
+    }
+  });
+
   it("withheld addresses are counted by pool while there are any, and probes by their answer", () => {
     const metrics = new Metrics();
     let withheld = [{ pool: "lan" }, { pool: "lan" }, { pool: "dmz" }];
-    addProbeMetrics(metrics, () => withheld).inc(1, { answer: "used" });
+    addProbeMetrics(metrics, () => withheld)("used");
     assert.deepEqual(lines(metrics, "metallb_controller"), [
       'metallb_controller_probe_withheld_addresses{pool="lan"} 2',
       'metallb_controller_probe_withheld_addresses{pool="dmz"} 1',
       'metallb_controller_probes_total{answer="used"} 1',
+      "metallb_controller_probes_impossible_total 0",
     ]);
     withheld = [];
     assert.equal(lines(metrics, "metallb_controller_probe_withheld").length, 0);

@@ -18,6 +18,7 @@ import type {
 import { speakerMetrics } from "./metrics.ts";
 import { MoveLog } from "./move-log.ts";
 import { SpeakerLoop } from "./speaker-loop.ts";
+import type { StatusResponse } from "../../model/speaker-api/index.ts";
 
 interface Invocation {
   readonly argv: readonly string[];
@@ -130,7 +131,7 @@ function serve(
   metrics: Metrics,
 ): ReturnType<typeof openPages> {
   const { flags, logger, client, nodeName, cluster } = context;
-  const status = (): unknown =>
+  const status = (): StatusResponse =>
     Object.assign({ self: nodeName }, ...features.map((one) => one.status?.()));
   return openPages({
     processInterface: context.isModern ? "modern" : "legacy",

@@ -37,11 +37,12 @@ export function layer2({ ring }: { readonly ring: Offering<RingOffer> }) {
       const logsRequests = ["all", "debug"].includes(flags["log-level"]);
       const responder = chooseResponder({ choice: flags["layer2-responder"], logsRequests });
       const answer =
-        responder.way === "kernel"
+        responder.mode === "kernel"
           ? "the kernel answers, packet sockets do the rest"
           : "packet sockets answer alone";
       const msg = `ARP and NDP: ${answer}: ${responder.explanation}`;
-      logger.info({ op: "layer2Responder", way: responder.way, reason: responder.reason, msg });
+      const { mode, reason } = responder;
+      logger.info({ op: "layer2Responder", mode, way: mode, reason, msg });
       return { logger, logsRequests, responder };
     },
     open(speaker, options) {

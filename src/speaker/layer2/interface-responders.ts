@@ -27,7 +27,7 @@ const latePerTurn = 256;
  * not accept, and received frames that it dropped because this process read too slowly.
  */
 const notSent = "not-sent";
-const gratuitousNotSent = "unasked-not-sent";
+export const gratuitousNotSent = "unasked-not-sent";
 const notRead = "not-read";
 /** The interface goes down or is removed, which has its own log line. */
 const goingCodes: ReadonlySet<string> = new Set(["ENETDOWN", "ENODEV", "ENXIO"]);

@@ -21,8 +21,8 @@ describe("answering in the kernel", () => {
     if ("after" in context) context.after(() => mock.timers.reset());
     kernel = new FakeKernel();
     silenceLimitMs = undefined;
-    const way = { way: "kernel", reason: "possible", explanation: "it can", kernel } as const;
-    node = new FakeNode({ responder: way, silenceLimitMs: () => silenceLimitMs });
+    const inKernel = { mode: "kernel", reason: "possible", explanation: "it can", kernel } as const;
+    node = new FakeNode({ responder: inKernel, silenceLimitMs: () => silenceLimitMs });
   });
 
   it("L2-81 L2-110: the kernel gets the interfaces of ARP, with the link-local address of those that do NDP", () => {
@@ -43,8 +43,8 @@ describe("answering in the kernel", () => {
   });
 
   it("L2-85: the kernel does not answer on excluded interfaces", () => {
-    const way = { way: "kernel", reason: "possible", explanation: "", kernel } as const;
-    node = new FakeNode({ responder: way });
+    const inKernel = { mode: "kernel", reason: "possible", explanation: "", kernel } as const;
+    node = new FakeNode({ responder: inKernel });
     node.setInterfaces([link(1), link(2)], /^eth2$/);
     assert.deepEqual(
       kernel.links.map(({ name }) => name),
@@ -142,7 +142,7 @@ describe("answering in the kernel", () => {
     assert.equal(node.announcer.kernelStatus()?.withoutRoom, 0);
     announce("shop/d", "192.0.2.4");
     assert.equal(warnings().length, 2, "it is news again");
-    assert.equal(node.announcer.responder.way, "kernel");
+    assert.equal(node.announcer.responder.mode, "kernel");
   });
 
   it("an interface that the kernel cannot serve is logged once while it lasts, and served by the process", () => {
@@ -179,8 +179,8 @@ describe("answering in the kernel", () => {
       assert.equal(kernel.isOpen, false);
       const [line, ...others] = node.logged("the kernel refused");
       assert.match(line?.["error"] ?? "", /^cannot write to the BPF map l2_ipv4: ENOMEM: /);
-      const { way, reason, explanation } = node.announcer.responder;
-      assert.deepEqual([way, reason], ["packet", "gave-up"]);
+      const { mode, reason, explanation } = node.announcer.responder;
+      assert.deepEqual([mode, reason], ["packet", "gave-up"]);
       assert.match(explanation, /ENOMEM/);
       announce("shop/c", vip);
       mock.timers.tick(10_000);

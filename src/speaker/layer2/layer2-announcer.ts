@@ -190,7 +190,7 @@ export class Layer2Announcer {
       nowMs: this.#nowMs,
       silenceLimitMs,
       onGivenUp: (explanation) => {
-        this.#responder = { way: "packet", reason: "gave-up", explanation };
+        this.#responder = { mode: "packet", reason: "gave-up", explanation };
       },
     });
   }

@@ -46,8 +46,8 @@ describe("layer 2 metrics", () => {
 
   it("L2-140 L2-141 L2-144: a reply of the kernel counts as request and response; requests that it passed on have their own metric, as the process counts them too", () => {
     const kernel = new FakeKernel();
-    const way = { way: "kernel", reason: "possible", explanation: "", kernel } as const;
-    const node = new FakeNode({ responder: way });
+    const inKernel = { mode: "kernel", reason: "possible", explanation: "", kernel } as const;
+    const node = new FakeNode({ responder: inKernel });
     const metrics = new Metrics();
     const speaker = metrics.add({ ...speakerMetrics, ...layer2Metrics });
     speaker.announced.set(1, { ip: "fd00:1::240" });
@@ -68,8 +68,9 @@ describe("layer 2 metrics", () => {
       'metallb_speaker_layer2_dropped_total{protocol="ndp",reason="checksum"} 0',
       'metallb_speaker_layer2_kernel_passed_total{reason="unusual-solicitation"} 1',
       'metallb_speaker_layer2_kernel_passed_total{reason="checksum"} 5',
+      'metallb_speaker_layer2_kernel_errors_total{kind="no-room"} 0',
       'metallb_speaker_layer2_kernel_troubles_total{kind="no-room"} 0',
-      'metallb_speaker_layer2_responder_info{way="kernel",reason="possible"} 1',
+      'metallb_speaker_layer2_responder_info{mode="kernel",way="kernel",reason="possible"} 1',
     ]) {
       assert.ok(text.includes(`${line}\n`), `${line}\n${text}`);
     }
@@ -79,9 +80,25 @@ describe("layer 2 metrics", () => {
     const infos = after
       .split("\n")
       .filter((line) => line.startsWith("metallb_speaker_layer2_responder_info"));
-    const gaveUp = 'metallb_speaker_layer2_responder_info{way="packet",reason="gave-up"} 1';
+    const gaveUp =
+      'metallb_speaker_layer2_responder_info{mode="packet",way="packet",reason="gave-up"} 1';
     assert.deepEqual(infos, [gaveUp]);
     assert.ok(after.includes('metallb_layer2_responses_sent{ip="fd00:1::240"} 42\n'));
+  });
+
+  it("PUB-4: gratuitous frames that were not sent have a metric of their own, and one series among the drops", () => {
+    const node = new FakeNode();
+    const metrics = new Metrics();
+    const layer2 = metrics.add(layer2Metrics);
+    node.setInterfaces([link(1)]);
+    node.opened(1, 0x86dd)[0]!.takesFrames = false;
+    node.announcer.announce("shop/web", parseAddress("fd00:1::240")!, "all");
+    showLayer2Counts(layer2, node.announcer);
+    node.announcer.close();
+    assert.deepEqual(metrics.expose().text.match(/^\w+(dropped|errors)_total.* [1-9]\d*$/gm), [
+      'metallb_speaker_layer2_dropped_total{protocol="ndp",reason="unasked-not-sent"} 1',
+      'metallb_speaker_layer2_gratuitous_errors_total{protocol="ndp"} 1',
+    ]);
   });
 
   it("L2-114 L2-115 L2-119: every reason of a drop has a series from the start, so that its rate can be watched", () => {

@@ -3,6 +3,7 @@
 import type { AddressCounters } from "../../protocols/layer2/index.ts";
 import type { Layer2Metrics } from "./metrics.ts";
 import type { Layer2Announcer } from "./layer2-announcer.ts";
+import { gratuitousNotSent } from "./interface-responders.ts";
 
 type Counting = Pick<Layer2Announcer, "addresses" | "counts" | "kernelCounts" | "responder">;
 
@@ -12,15 +13,15 @@ type Counting = Pick<Layer2Announcer, "addresses" | "counts" | "kernelCounts" | 
  */
 export function showLayer2Counts(metrics: Layer2Metrics, announcer: Counting): void {
   const { requestsReceived, responsesSent, gratuitousSent, dropped, responders } = metrics;
-  const { wayInUse, passedOn, kernelErrors } = metrics;
-  const ofKernel = [wayInUse, passedOn, kernelErrors];
+  const { modeInUse, passedOn, kernelErrors } = metrics;
+  const ofKernel = [modeInUse, passedOn, kernelErrors];
   for (const metric of [requestsReceived, responsesSent, gratuitousSent, dropped, ...ofKernel]) {
     metric.reset();
   }
   // The kernel's counts come first: reading them may fail and change the responder in use.
   const kernel = announcer.kernelCounts();
-  const { way, reason } = announcer.responder;
-  wayInUse.set(1, { way, reason });
+  const { mode, reason } = announcer.responder;
+  modeInUse.set(1, { mode, way: mode, reason });
   for (const [ip, count] of countsByAddress(announcer.addresses.counters(), kernel?.answers)) {
     requestsReceived.inc(count.requestsReceived, { ip });
     responsesSent.inc(count.responsesSent, { ip });
@@ -28,6 +29,7 @@ export function showLayer2Counts(metrics: Layer2Metrics, announcer: Counting): v
   }
   for (const { protocol, interfaces, drops } of announcer.counts()) {
     responders.set(interfaces.length, { protocol });
+    metrics.gratuitousErrors.set(drops.get(gratuitousNotSent) ?? 0, { protocol });
     for (const [reason, frames] of drops) dropped.inc(frames, { protocol, reason });
   }
   if (kernel === undefined) return;

@@ -16,32 +16,32 @@ const choose = (choice: string, open: () => FakeKernel, logsRequests = false) =>
 
 describe("the choice of the layer 2 responder", () => {
   it("auto: the kernel if it can", () => {
-    const { way, reason, explanation, kernel: opened } = choose("auto", openKernel);
-    assert.deepEqual([way, reason, opened], ["kernel", "possible", kernel]);
+    const { mode, reason, explanation, kernel: opened } = choose("auto", openKernel);
+    assert.deepEqual([mode, reason, opened], ["kernel", "possible", kernel]);
     assert.match(explanation, /Linux 6\.6/);
   });
 
   it("L2-163 auto: packet sockets if the kernel cannot, with the error's code and fix", () => {
-    const { way, reason, explanation, kernel: opened } = choose("auto", refuse);
-    assert.deepEqual([way, reason, opened], ["packet", "EPERM", undefined]);
+    const { mode, reason, explanation, kernel: opened } = choose("auto", refuse);
+    assert.deepEqual([mode, reason, opened], ["packet", "EPERM", undefined]);
     assert.match(explanation, /CAP_BPF and CAP_NET_ADMIN.*capabilities\.add/);
   });
 
   it("auto: packet sockets if each request is to be logged, and says how to avoid that", () => {
-    const { way, reason, explanation } = choose("auto", mustNotOpen, true);
-    assert.deepEqual([way, reason], ["packet", "log-level"]);
+    const { mode, reason, explanation } = choose("auto", mustNotOpen, true);
+    assert.deepEqual([mode, reason], ["packet", "log-level"]);
     assert.match(explanation, /--layer2-responder=kernel/);
   });
 
   it("packet: packet sockets, and the kernel is not asked", () => {
-    const { way, reason } = choose("packet", mustNotOpen);
-    assert.deepEqual([way, reason], ["packet", "forced"]);
+    const { mode, reason } = choose("packet", mustNotOpen);
+    assert.deepEqual([mode, reason], ["packet", "forced"]);
   });
 
   it("kernel: the kernel, also if requests are to be logged, and says that they are not", () => {
     assert.doesNotMatch(choose("kernel", openKernel).explanation, /not logged/);
-    const { way, reason, explanation } = choose("kernel", openKernel, true);
-    assert.deepEqual([way, reason], ["kernel", "forced"]);
+    const { mode, reason, explanation } = choose("kernel", openKernel, true);
+    assert.deepEqual([mode, reason], ["kernel", "forced"]);
     assert.match(explanation, /not logged/);
   });
 

@@ -13,7 +13,7 @@ export type KernelTable = Pick<
 
 /** Which responder is in use, and why. The page `/status` shows these fields. */
 export interface ResponderInUse {
-  readonly way: "kernel" | "packet";
+  readonly mode: "kernel" | "packet";
   /** One word, for a metric's label: `forced`, `possible`, `log-level`, `gave-up`, or the code of an error. */
   readonly reason: string;
   /** A sentence for the log and the status page. */
@@ -36,7 +36,7 @@ export interface ResponderChoice {
 
 /** The default. */
 export const packetSocketsAlone: Layer2Responder = {
-  way: "packet",
+  mode: "packet",
   reason: "forced",
   explanation: "packet sockets answer",
 };
@@ -54,11 +54,11 @@ export function chooseResponder({
     const explanation =
       "the log level asks for a line for each request, and of those that the kernel answers there is none; " +
       "--layer2-responder=kernel goes without the lines";
-    return { way: "packet", reason: "log-level", explanation };
+    return { mode: "packet", reason: "log-level", explanation };
   }
   try {
     const kernel = openKernel();
-    return { way: "kernel", kernel, ...reasonForKernel(choice, logsRequests) };
+    return { mode: "kernel", kernel, ...reasonForKernel(choice, logsRequests) };
   } catch (error) {
     const { message } = error as Error;
     if (choice === "kernel") {
@@ -66,7 +66,7 @@ export function chooseResponder({
       throw new Error(`--layer2-responder=kernel: ${message}; ${fix}`, { cause: error });
     }
     const reason = error instanceof BpfError ? error.code : "error";
-    return { way: "packet", reason, explanation: message };
+    return { mode: "packet", reason, explanation: message };
   }
 }
 

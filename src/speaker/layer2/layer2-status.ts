@@ -25,7 +25,7 @@ export function layer2Status(announcer: Announcing): Layer2Status {
       drops: Object.fromEntries([...drops].filter(([, frames]) => frames > 0)),
     };
   });
-  const { way: mode, reason, explanation } = announcer.responder;
+  const { mode, reason, explanation } = announcer.responder;
   return {
     mode,
     way: mode,

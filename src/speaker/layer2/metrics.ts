@@ -19,15 +19,20 @@ export const layer2Metrics = {
     "ARP and NDP frames that got no answer",
     ["protocol", "reason"],
   ),
+  gratuitousErrors: counter(
+    "metallb_speaker_layer2_gratuitous_errors_total",
+    "Gratuitous ARP and unsolicited neighbour advertisements that the kernel did not send",
+    ["protocol"],
+  ),
   responders: gauge(
     "metallb_speaker_layer2_responders",
     "Interfaces on which ARP or NDP is answered",
     ["protocol"],
   ),
-  wayInUse: gauge(
+  modeInUse: gauge(
     "metallb_speaker_layer2_responder_info",
-    "1 for the way in which ARP and NDP are answered: kernel (and packet sockets behind it) or packet",
-    ["way", "reason"],
+    "1 for the mode in which ARP and NDP are answered: kernel (and packet sockets behind it) or packet",
+    ["mode", "way", "reason"],
   ),
   passedOn: counter(
     "metallb_speaker_layer2_kernel_passed_total",
@@ -35,7 +40,7 @@ export const layer2Metrics = {
     ["reason"],
   ),
   kernelErrors: counter(
-    "metallb_speaker_layer2_kernel_troubles_total",
+    "metallb_speaker_layer2_kernel_errors_total",
     "What the kernel could not take over: no-room (an address), interface, gave-up (all)",
     ["kind"],
   ),

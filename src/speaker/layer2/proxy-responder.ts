@@ -1,6 +1,6 @@
 /**
  * Answers ARP and NDP for the addresses of nodes whose speaker is absent, with the MAC addresses of those nodes (L2-231).
- * It sends nothing unasked, and has sockets only while there is such a node.
+ * It only answers, and has sockets only while there is such a node.
  */
 import type { ProxiedInterface, ProtocolCommand } from "../../announce/announcing/index.ts";
 import { formatAddress, type IpAddress, type MacAddress } from "../../protocols/ip/index.ts";

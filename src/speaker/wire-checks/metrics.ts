@@ -8,11 +8,11 @@ export const wireMetrics = {
     ["seen"],
   ),
   failing: gauge(
-    "metallb_speaker_wire_trouble",
+    "metallb_speaker_wire_failing",
     "1 for a checked address with a problem: nobody, wrong, two",
     ["ip", "seen"],
   ),
-  requests: counter("metallb_speaker_wire_questions_total", "Questions sent on each interface", [
+  requests: counter("metallb_speaker_wire_requests_total", "Requests sent on each interface", [
     "protocol",
   ]),
   conflicts: gauge(

@@ -191,11 +191,11 @@ describe("wire checks and conflicts of a speaker", () => {
     watching.program.showMetrics();
     assert.match(
       watching.metrics(),
-      /^metallb_speaker_wire_trouble\{ip="192\.168\.1\.240",seen="nobody"\} 1$/m,
+      /^metallb_speaker_wire_failing(\{ip="192\.168\.1\.240",seen="nobody"\} 1)$[^]*^metallb_speaker_wire_trouble\1$/m,
     );
     watching.own();
     watching.program.showMetrics();
-    assert.doesNotMatch(watching.metrics(), /^metallb_speaker_wire_trouble\{/m);
+    assert.doesNotMatch(watching.metrics(), /^metallb_speaker_wire_(trouble|failing)\{/m);
   });
 
   it("checks the addresses of an owner in a network of this node, and leaves those of other networks to other speakers", () => {
