@@ -3,9 +3,8 @@ import assert from "node:assert/strict";
 import { globSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { describe, it } from "node:test";
-import { findingCodes } from "../src/model/config/index.ts";
 import { programAnnotations, userAnnotations } from "../src/model/kube/annotations.ts";
-import { referencePage, variables } from "../tools/reference.ts";
+import { referencePage, variables, allCodes } from "../tools/reference.ts";
 
 const root = dirname(import.meta.dirname);
 const read = (path: string): string => readFileSync(join(root, path), "utf8");
@@ -30,7 +29,7 @@ describe("docs/reference.md", () => {
 
   it("explains every code of a finding, and no other", () => {
     const used = [...found(/"([A-Z]{2,4}-\d+)"/g), ...found(/\bcode: "([A-Z]+)"/g)];
-    assert.deepEqual(used.sort(), Object.keys(findingCodes).sort());
+    assert.deepEqual(used.sort(), Object.keys(allCodes).sort());
   });
 
   it("names every annotation and label that the code names", () => {

@@ -11,6 +11,7 @@ import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { parseCommandLine } from "../src/cli/terminal/command-line.ts";
 import { verbs } from "../src/cli/verbs.ts";
+import { doctorChecks } from "../src/inspect/doctor/index.ts";
 import { findingCodes } from "../src/model/config/index.ts";
 import { controllerFlags, parseControllerFlags, webhookFlags } from "../src/controller/flags.ts";
 import { programAnnotations, userAnnotations } from "../src/model/kube/annotations.ts";
@@ -305,11 +306,17 @@ ${table(["Where", "Plain name", "Value"], keptValues)}`;
 
 // Codes
 
+/** The meaning of every code of a finding. */
+export const allCodes: Readonly<Record<string, string>> = {
+  ...findingCodes,
+  ...Object.fromEntries(doctorChecks.map((check) => [check.code, check.title])),
+};
+
 function codeTable(): string {
   const pages = new Map(
     readRuleBook().rules.map(({ id, path }) => [id, path.replace("docs/", "")]),
   );
-  const rows = Object.entries(findingCodes).map(([id, meaning]) => {
+  const rows = Object.entries(allCodes).map(([id, meaning]) => {
     const page = pages.get(id);
     return [page === undefined ? code(id) : `[${code(id)}](${page})`, sentence(meaning)];
   });

@@ -3,7 +3,6 @@ import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
 import { verbs } from "../../src/cli/verbs.ts";
-import { findingCodes } from "../../src/model/config/index.ts";
 import { controllerFlags } from "../../src/controller/flags.ts";
 import { programAnnotations, userAnnotations } from "../../src/model/kube/annotations.ts";
 import { eventReasons } from "../../src/model/kube/event-reasons.ts";
@@ -14,7 +13,7 @@ import {
   configurationReasons,
 } from "../../src/model/status/configuration-state.ts";
 import { wireConditions } from "../../src/announce/wire-checks/condition-reasons.ts";
-import { allMetrics, usageOf, variables } from "../reference.ts";
+import { allMetrics, usageOf, variables, allCodes } from "../reference.ts";
 import { jsonSurface } from "./json-outputs.ts";
 import { metricAliases } from "../../src/model/aliases/index.ts";
 
@@ -86,7 +85,7 @@ function clusterSurface(): string[] {
     ...[...Object.entries(wireConditions), ...ofConfiguration].flatMap(([type, reasons]) =>
       Object.keys(reasons).map((reason) => `condition ${type} ${reason}`),
     ),
-    ...Object.keys(findingCodes).map((code) => `finding ${code}`),
+    ...Object.keys(allCodes).map((code) => `finding ${code}`),
   ];
 }
 

@@ -1,18 +1,20 @@
 /** `metallb doctor`: faults of Services, speakers, the cluster and its nodes, each with the command that fixes it. */
 import { formatJson } from "../../base/index.ts";
-import { examineSetup, type SetupFinding, setupNotes } from "../../inspect/doctor/index.ts";
+import {
+  examineSetup,
+  type SetupFinding,
+  setupNotes,
+  statusFindings,
+  statusNotes,
+  undecidedPorts,
+  unseenSessions,
+} from "../../inspect/doctor/index.ts";
 import type { CliValues } from "../terminal/command-line.ts";
 import { doctorText } from "./doctor-text.ts";
 import { painter, type Output } from "../terminal/output.ts";
 import { findKubeconfig } from "../cluster/read-cluster.ts";
 import { readClusterSetup, readNodeSetup, type ReadSetup } from "./read-setup.ts";
 import { endpointAfterUrl, endpointOfThisNode } from "../cluster/speaker-endpoint.ts";
-import {
-  statusFindings,
-  statusNotes,
-  undecidedPorts,
-  unseenSessions,
-} from "../status/status-findings.ts";
 import { outputFlag, verbProgram } from "../terminal/verb-program.ts";
 import { placeFlags } from "../cluster/place-flags.ts";
 

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { bgpLines, missingBgpSessions } from "./bgp-status-text.ts";
-import { frrK8sLines, missingFrrK8sSessions } from "./frr-status-text.ts";
+import { missingFrrK8sSessions, missingBgpSessions } from "../../inspect/doctor/index.ts";
+import { bgpLines } from "./bgp-status-text.ts";
+import { frrK8sLines } from "./frr-status-text.ts";
 import type { FrrK8sStatus, PeerStatus } from "../../model/speaker-api/index.ts";
 
 /** Each session is written as its group, if any, and `+` for up or `-` for down. */

@@ -1,22 +1,11 @@
 /** The BGP sessions of a speaker, as text for people. */
 import { listWithMore } from "../../base/index.ts";
-import { missingSessions } from "../../model/config/index.ts";
 import { textTable } from "../terminal/text-table.ts";
 import type { PeerStatus, StatusResponse } from "../../model/speaker-api/index.ts";
 
 type Sessions = Readonly<Record<string, PeerStatus>>;
 
 const isUp = ({ state }: PeerStatus): boolean => state === "established";
-
-/** Those that are down, and that no other one of their group replaces. */
-export function missingBgpSessions(
-  view: Sessions,
-): readonly (PeerStatus & { readonly name: string })[] {
-  return missingSessions(
-    Object.entries(view).map(([name, one]) => ({ ...one, name })),
-    isUp,
-  );
-}
 
 /** A line for each redundancy group with a session that is down, as the table does not show whether that is a fault. */
 export function groupLines<T extends { readonly group?: string | undefined }>(

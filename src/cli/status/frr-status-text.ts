@@ -1,12 +1,7 @@
 /** Describes an FRR that has the sessions, in the speaker's pod or in frr-k8s, for `metallb status`. */
-import { missingSessions } from "../../model/config/index.ts";
 import { groupLines } from "./bgp-status-text.ts";
 import { textTable } from "../terminal/text-table.ts";
-import type { FrrK8sSession, FrrK8sStatus, FrrStatus } from "../../model/speaker-api/index.ts";
-
-export function hasFrrProblem({ lastLoad, error }: FrrStatus): boolean {
-  return lastLoad === "failure" || error !== undefined;
-}
+import type { FrrK8sStatus, FrrStatus } from "../../model/speaker-api/index.ts";
 
 export function frrLines({ lastLoad, at, error }: FrrStatus): string[] {
   const loads: Readonly<Record<string, string>> = {
@@ -21,10 +16,6 @@ export function frrLines({ lastLoad, at, error }: FrrStatus): string[] {
 }
 
 const isUp = ({ state }: { readonly state: string }): boolean => state === "Established";
-
-export function missingFrrK8sSessions({ sessions = [] }: FrrK8sStatus): readonly FrrK8sSession[] {
-  return missingSessions(sessions, isUp);
-}
 
 export function frrK8sLines({ sessions }: FrrK8sStatus): string[] {
   if (sessions === undefined) {

@@ -1,5 +1,6 @@
 /** `metallb status`: what speakers do on the LAN and with routers, by their own reports. */
 import { evacuatedSince, excludeLabel } from "../../announce/election/index.ts";
+import { statusFindings } from "../../inspect/doctor/index.ts";
 import type { Node } from "../../model/kube/index.ts";
 import { askSpeakers, speakerChoiceFlags } from "../cluster/ask-speakers.ts";
 import { nothingIfRefused } from "../cluster/find-namespace.ts";
@@ -16,7 +17,6 @@ import {
   endpointOfThisNode,
   endpointAfterUrl,
 } from "../cluster/speaker-endpoint.ts";
-import { statusFindings } from "./status-findings.ts";
 import { evacuationText, statusTable, statusText } from "./status-text.ts";
 
 const verb = {

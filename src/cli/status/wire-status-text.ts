@@ -1,4 +1,5 @@
 /** The results of a speaker's wire checks, as text for people. */
+import { conflictText } from "../../inspect/doctor/index.ts";
 import { textTable } from "../terminal/text-table.ts";
 import type {
   AddressCheckStatus,
@@ -8,17 +9,6 @@ import type {
 
 /** Nobody reads thousands of lines; `-o json` has a thousand. */
 const maxShown = 30;
-
-const failingResults: ReadonlySet<string> = new Set([
-  "nobody",
-  "wrong",
-  "two",
-] satisfies AddressCheckStatus["seen"][]);
-
-/** Whether the address needs an operator. */
-export function isWireFailure({ seen }: AddressCheckStatus): boolean {
-  return failingResults.has(seen);
-}
 
 /** The number of addresses by result, as a short text. */
 export function seenText(view: WireResponse): string {
@@ -60,8 +50,4 @@ function rowOf({ ip, owners, seen, why, answers, strangers }: AddressCheckStatus
 function conflictLine(conflict: WireConflict): string {
   const why = conflict.cause === undefined ? "" : `: ${conflict.cause}`;
   return `  conflict: ${conflictText(conflict)}${why}`;
-}
-
-export function conflictText({ ip, mac, on, kind }: WireConflict): string {
-  return `${mac} ${kind} ${ip} (heard on ${on})`;
 }

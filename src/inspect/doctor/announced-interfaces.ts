@@ -68,3 +68,8 @@ export function bestDefaultRoutes({ network }: NodeFacts, family: Family): reado
   const lowest = Math.min(...routes.map(({ metric }, place) => metric ?? place));
   return routes.filter(({ metric }, place) => (metric ?? place) === lowest);
 }
+
+/** All nodes, or none if layer 2 is not used. */
+export function layer2Nodes(facts: SetupFacts): readonly NodeFacts[] {
+  return usesLayer2(facts) ? facts.nodes : [];
+}

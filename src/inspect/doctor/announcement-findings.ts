@@ -1,6 +1,7 @@
 /** What keeps nodes from announcing, or makes announcements useless: labels, interfaces, other load balancers. */
 import { excludeLabel, isEvacuated } from "../../announce/election/index.ts";
-import { usesLayer2, poolsOn } from "./announced-interfaces.ts";
+import { poolsOn, layer2Nodes } from "./announced-interfaces.ts";
+import { type SetupFault, forCluster, forEach, forSetup } from "./check.ts";
 import {
   inTalosConfig,
   rancherPrograms,
@@ -15,22 +16,45 @@ import {
   type ClusterFacts,
   type NodeFacts,
   type SetupFacts,
-  type SetupFinding,
 } from "./setup-finding.ts";
 import { command } from "./shell-command.ts";
 import { classOf, type Workload } from "./workload.ts";
 
-export function announcementFindings(facts: SetupFacts): readonly SetupFinding[] {
-  const { cluster, nodes } = facts;
-  return [
-    ...(cluster === undefined ? [] : [...excludedNodes(cluster), ...otherControllers(cluster)]),
-    ...(usesLayer2(facts) ? nodes.flatMap((node) => wirelessInterfaces(node, facts)) : []),
-    ...bridgePorts(facts),
-  ];
-}
+export const announcementChecks = [
+  forCluster([
+    {
+      code: "DOC-10",
+      title: "All nodes that could announce a pool have the exclude label",
+      needs: ["cluster"],
+      find: excludedNodes,
+    },
+    {
+      code: "DOC-13",
+      title: "Two controllers serve the same class of Services",
+      needs: ["loadBalancers"],
+      find: otherControllers,
+    },
+  ]),
+  forEach(layer2Nodes, [
+    {
+      code: "DOC-14",
+      title: "Addresses are announced on a Wi-Fi interface",
+      needs: ["node"],
+      find: wirelessInterfaces,
+    },
+  ]),
+  forSetup([
+    {
+      code: "DOC-15",
+      title: "An L2Advertisement names a port of a bridge",
+      needs: ["config", "node"],
+      find: bridgePorts,
+    },
+  ]),
+];
 
 /** Pools whose addresses no node may announce, as all nodes that could do so have the label. */
-function excludedNodes(cluster: ClusterFacts): readonly SetupFinding[] {
+function excludedNodes(cluster: ClusterFacts): readonly SetupFault[] {
   const { view, config } = cluster;
   if (config?.generation !== "modern" || view.ignoresExcludeLabel === true) return [];
   const running = [...view.nodes.keys()].filter((name) => view.speakers?.has(name) ?? true);
@@ -47,7 +71,6 @@ function excludedNodes(cluster: ClusterFacts): readonly SetupFinding[] {
   const nodes = [...new Set(silent.flatMap(({ candidates }) => candidates))];
   return [
     {
-      code: "DOC-10",
       severity: "error",
       object: `Node ${listed(nodes)}`,
       evidence: `the label ${excludeLabel} is on every node that could announce`,
@@ -68,7 +91,7 @@ function inclusionFix({ view, distribution }: ClusterFacts, nodes: readonly stri
   return `${removal}; or run the speakers with --ignore-exclude-lb (the chart's value speaker.ignoreExcludeLB: true)`;
 }
 
-function otherControllers({ namespace, loadBalancers }: ClusterFacts): readonly SetupFinding[] {
+function otherControllers({ namespace, loadBalancers }: ClusterFacts): readonly SetupFault[] {
   const controllers = loadBalancers.filter(
     (one: Workload) => one.kind === "Deployment" && one.spec?.replicas !== 0,
   );
@@ -78,7 +101,6 @@ function otherControllers({ namespace, loadBalancers }: ClusterFacts): readonly 
   const which =
     loadBalancerClass === "" ? "Services without a class" : `class ${loadBalancerClass}`;
   const rival = {
-    code: "DOC-13",
     severity: "error",
     message: `two controllers serve ${which}, and each replaces the addresses that the other one gives`,
   } as const;
@@ -107,7 +129,7 @@ function otherControllers({ namespace, loadBalancers }: ClusterFacts): readonly 
 }
 
 /** Many access points and cards lose broadcasts and multicasts, which ARP and NDP need. */
-function wirelessInterfaces(node: NodeFacts, facts: SetupFacts): readonly SetupFinding[] {
+function wirelessInterfaces(node: NodeFacts, facts: SetupFacts): readonly SetupFault[] {
   const { cluster } = facts;
   return node.network.interfaces.flatMap((one) => {
     const { name, kind, answers, isPromiscuous, subnets } = one;
@@ -116,7 +138,6 @@ function wirelessInterfaces(node: NodeFacts, facts: SetupFacts): readonly SetupF
       configOf(cluster, node) === undefined ? answers : poolsOn(cluster, node, one).length > 0;
     if (!isUsed) return [];
     return {
-      code: "DOC-14",
       severity: "warning",
       object: `Node ${node.self}`,
       evidence: `${name} is a Wi-Fi interface, and not in promiscuous mode`,
@@ -128,14 +149,13 @@ function wirelessInterfaces(node: NodeFacts, facts: SetupFacts): readonly SetupF
 }
 
 /** The kernel hands frames of a port to the bridge, so that the speaker answers there alone. */
-function bridgePorts({ cluster, nodes }: SetupFacts): readonly SetupFinding[] {
+function bridgePorts({ cluster, nodes }: SetupFacts): readonly SetupFault[] {
   const all = nodes.flatMap((node) => namedPorts(node, cluster));
   return [...Map.groupBy(all, ({ place }) => place)].flatMap(([place, ports]) => {
     const [first] = ports;
     if (first === undefined) return [];
     const { name, master } = first;
     return {
-      code: "DOC-15",
       severity: "error",
       object: `L2Advertisement ${place}`,
       evidence: `spec.interfaces names ${name}, which is a port of ${master} on ${listed(ports.map(({ self }) => self))}`,

@@ -7,16 +7,11 @@ import {
 } from "../../protocols/ip/index.ts";
 import type { InterfaceSetup } from "../../model/speaker-api/index.ts";
 import { bestDefaultRoutes, hasSubnetOf } from "./announced-interfaces.ts";
+import { type SetupFault, forEach } from "./check.ts";
 import { type Distribution, runOnNode, sysctlFix } from "./distribution.ts";
 import { greater, sysctlName } from "./kernel-findings.ts";
 import { configOf, missingPeers, type NodePeer } from "./node-config.ts";
-import {
-  distributionIn,
-  listed,
-  type NodeFacts,
-  type SetupFacts,
-  type SetupFinding,
-} from "./setup-finding.ts";
+import { distributionIn, listed, type NodeFacts, type SetupFacts } from "./setup-finding.ts";
 import { command } from "./shell-command.ts";
 
 interface RouterPath {
@@ -35,11 +30,27 @@ interface RouterPath {
 /** The number of the routing table in fixes. */
 const table = 179;
 
-export function bgpPathFindings(facts: SetupFacts): readonly SetupFinding[] {
-  const paths = routerPaths(facts);
-  const byPeer = Map.groupBy(paths, ({ peer }) => peer.name);
-  return [...paths.flatMap(droppedRequests), ...[...byPeer.values()].flatMap(otherRacks)];
-}
+export const bgpPathChecks = [
+  forEach(routerPaths, [
+    {
+      code: "DOC-16",
+      title: "Strict `rp_filter` drops what a BGP router sends to a second interface",
+      needs: ["config", "node"],
+      find: droppedRequests,
+    },
+  ]),
+  forEach(
+    (facts) => [...Map.groupBy(routerPaths(facts), ({ peer }) => peer.name).values()],
+    [
+      {
+        code: "DOC-17",
+        title: "A BGPPeer selects nodes of other networks",
+        needs: ["cluster", "node"],
+        find: otherRacks,
+      },
+    ],
+  ),
+];
 
 /** Advice that depends on routers and clients, which cannot be read. It does not count as a fault. */
 export function bgpPathNotes(facts: SetupFacts): readonly string[] {
@@ -98,7 +109,7 @@ function routeCommands({ router, link }: RouterPath): string {
   ].join("; ");
 }
 
-function droppedRequests(path: RouterPath): readonly SetupFinding[] {
+function droppedRequests(path: RouterPath): readonly SetupFault[] {
   const {
     node,
     peer,
@@ -118,7 +129,6 @@ function droppedRequests(path: RouterPath): readonly SetupFinding[] {
       : command`run on the node, also after each boot: sysctl -w ${`${setting}=2`};`;
   return [
     {
-      code: "DOC-16",
       severity: "warning",
       object: `Node ${node.self}`,
       evidence: `BGPPeer "${peer.name}" is on ${link.name}, where rp_filter is 1, and the default route uses ${back}`,
@@ -129,7 +139,7 @@ function droppedRequests(path: RouterPath): readonly SetupFinding[] {
 }
 
 /** `paths`: those of one peer. */
-function otherRacks(paths: readonly RouterPath[]): readonly SetupFinding[] {
+function otherRacks(paths: readonly RouterPath[]): readonly SetupFault[] {
   const isDown = ({ node, peer }: RouterPath): boolean =>
     node.peersDown?.includes(peer.name) === true;
   const near = paths.find((path) => path.link !== undefined && !isDown(path));
@@ -137,7 +147,6 @@ function otherRacks(paths: readonly RouterPath[]): readonly SetupFinding[] {
   if (near === undefined || far.length === 0) return [];
   return [
     {
-      code: "DOC-17",
       severity: "warning",
       object: `BGPPeer ${near.peer.name}`,
       evidence: `${formatAddress(near.router)} is in no subnet of ${listed(far.map(({ node }) => node.self))}`,

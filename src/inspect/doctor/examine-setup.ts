@@ -1,15 +1,35 @@
 /** Runs all checks of `metallb doctor` on what was read of a cluster and its nodes. */
-import { announcementFindings } from "./announcement-findings.ts";
-import { bgpPathFindings, bgpPathNotes } from "./bgp-path-findings.ts";
+import { announcementChecks } from "./announcement-findings.ts";
+import { bgpPathNotes, bgpPathChecks } from "./bgp-path-findings.ts";
+import type { Check } from "./check.ts";
 import { configurationFindings } from "./configuration-findings.ts";
-import { failoverFindings, failoverNotes } from "./failover-findings.ts";
-import { interfaceFindings, subnetNotes } from "./interface-findings.ts";
-import { kernelFindings } from "./kernel-findings.ts";
-import { poolFindings } from "./pool-findings.ts";
-import { hasMetallb, programFindings } from "./program-findings.ts";
-import { classNotes, brokenServices } from "./service-findings.ts";
+import { failoverNotes, failoverChecks } from "./failover-findings.ts";
+import { subnetNotes, interfaceChecks } from "./interface-findings.ts";
+import { kernelChecks } from "./kernel-findings.ts";
+import { poolChecks } from "./pool-findings.ts";
+import { programChecks } from "./program-findings.ts";
+import { classNotes, serviceChecks } from "./service-findings.ts";
 import type { SetupFacts, SetupFinding } from "./setup-finding.ts";
-import { speakerFindings } from "./speaker-findings.ts";
+import { speakerChecks } from "./speaker-findings.ts";
+import { statusChecks } from "./status-findings.ts";
+
+/** Causes stand before their effects. */
+const ofSetup = [
+  programChecks,
+  kernelChecks,
+  speakerChecks,
+  announcementChecks,
+  interfaceChecks,
+  bgpPathChecks,
+  failoverChecks,
+  poolChecks,
+].flat();
+
+/** Every check, in the order of the codes. */
+export const doctorChecks: readonly Omit<Check<never>, "find">[] = [...ofSetup, ...serviceChecks]
+  .flatMap(({ checks }) => checks)
+  .concat(statusChecks)
+  .sort((a, b) => Number(a.code.slice("DOC-".length)) - Number(b.code.slice("DOC-".length)));
 
 /** Errors first, and causes before their effects. `reported`: what the speakers found themselves. Never throws. */
 export function examineSetup(
@@ -18,18 +38,11 @@ export function examineSetup(
 ): readonly SetupFinding[] {
   const { cluster } = facts;
   const found = [
-    ...programFindings(facts),
-    ...kernelFindings(facts),
-    ...speakerFindings(facts),
-    ...announcementFindings(facts),
-    ...interfaceFindings(facts),
-    ...bgpPathFindings(facts),
-    ...failoverFindings(facts),
-    ...poolFindings(facts),
+    ...ofSetup.flatMap(({ run }) => run(facts)),
     ...(cluster === undefined ? [] : configurationFindings(cluster)),
     // These two are found above: DOC-2 with its cause, and only where layer 2 is used.
     ...reported.filter(({ code }) => code !== "DOC-2" && code !== "DOC-8"),
-    ...(cluster !== undefined && hasMetallb(cluster) ? brokenServices(cluster) : []),
+    ...serviceChecks.flatMap(({ run }) => run(facts)),
   ];
   const rank = ({ severity }: SetupFinding): number => (severity === "error" ? 0 : 1);
   return found.sort((a, b) => rank(a) - rank(b));

@@ -1,16 +1,25 @@
 /** What delays the removal of a dead node's pods from Services. */
 import { runsNodeFailover } from "../plan/index.ts";
+import { type SetupFault, forCluster } from "./check.ts";
 import { kubeProxyFix } from "./distribution.ts";
 import { readKubeProxyConfig, syncsSlowly } from "./kube-proxy-config.ts";
-import type { SetupFacts, SetupFinding } from "./setup-finding.ts";
+import type { SetupFacts, ClusterFacts } from "./setup-finding.ts";
 
-export function failoverFindings({ cluster }: SetupFacts): readonly SetupFinding[] {
-  if (cluster?.objects.some(runsNodeFailover) !== true) return [];
+export const failoverChecks = forCluster([
+  {
+    code: "DOC-18",
+    title: "kube-proxy updates its rules too rarely for node failover",
+    needs: ["kubeProxy"],
+    find: slowKubeProxy,
+  },
+]);
+
+function slowKubeProxy(cluster: ClusterFacts): readonly SetupFault[] {
+  if (!cluster.objects.some(runsNodeFailover)) return [];
   const config = readKubeProxyConfig(cluster.kubeProxy ?? "");
   if (config === undefined || !syncsSlowly(config)) return [];
   return [
     {
-      code: "DOC-18",
       severity: "warning",
       object: "ConfigMap kube-system/kube-proxy",
       evidence: `the speakers run with --node-failover, and minSyncPeriod is ${config.minSyncMs} ms`,

@@ -1,7 +1,8 @@
 /** Finds faults in the setup of a cluster and its nodes that keep clients from Services. */
+export type { SkippedChecks } from "./check.ts";
 export { clusterFacts, type ClusterReading } from "./cluster-facts.ts";
 export { distributionOf, kubeProxyFix, rancherPrograms, serviceLbLabel } from "./distribution.ts";
-export { examineSetup, setupNotes } from "./examine-setup.ts";
+export { examineSetup, setupNotes, doctorChecks } from "./examine-setup.ts";
 export { answersForAll } from "./kernel-findings.ts";
 export {
   type KubeProxySetting,
@@ -21,10 +22,14 @@ export { hasMetallb, nodesInRollOut } from "./program-findings.ts";
 export { explainCommand } from "./service-findings.ts";
 export { command } from "./shell-command.ts";
 export { otherSourceFix } from "./speaker-findings.ts";
-export { textDifference } from "./text-difference.ts";
 export {
-  type SetupSource,
-  skippedChecks,
-  type SkippedChecks,
-  stillSkipped,
-} from "./skipped-checks.ts";
+  conflictText,
+  missingBgpSessions,
+  missingFrrK8sSessions,
+  statusFindings,
+  statusNotes,
+  undecidedPorts,
+  unseenSessions,
+} from "./status-findings.ts";
+export { textDifference } from "./text-difference.ts";
+export { type SetupSource, skippedChecks, stillSkipped } from "./skipped-checks.ts";

@@ -2,24 +2,24 @@
 import { parsePrefix, prefixesOverlap } from "../../protocols/ip/index.ts";
 import type { InterfaceSetup } from "../../model/speaker-api/index.ts";
 import { poolsOn } from "./announced-interfaces.ts";
+import { type SetupFault, forSetup } from "./check.ts";
 import { runOnNode } from "./distribution.ts";
 import { greater } from "./kernel-findings.ts";
 import { configOf, type NodePool } from "./node-config.ts";
-import {
-  distributionIn,
-  listed,
-  type NodeFacts,
-  type SetupFacts,
-  type SetupFinding,
-} from "./setup-finding.ts";
+import { distributionIn, listed, type NodeFacts, type SetupFacts } from "./setup-finding.ts";
 import { command } from "./shell-command.ts";
 
-export function interfaceFindings(facts: SetupFacts): readonly SetupFinding[] {
-  return [
-    ...missingInterfaces(facts),
-    ...facts.nodes.flatMap((node) => withoutAddress(facts, node)),
-  ];
-}
+export const interfaceChecks = forSetup([
+  {
+    code: "DOC-30",
+    title: "An L2Advertisement names an interface that is missing, or has no address",
+    needs: ["config", "node"],
+    find: (facts) => [
+      ...missingInterfaces(facts),
+      ...facts.nodes.flatMap((node) => withoutAddress(facts, node)),
+    ],
+  },
+]);
 
 function leadsTo(networks: readonly string[], { prefixes }: NodePool): boolean {
   return networks
@@ -33,7 +33,7 @@ function advertisementsOn({ self }: NodeFacts, pool: NodePool): NodePool["l2Adve
 }
 
 /** Nodes often differ in the names of their interfaces, and one that lacks them leaves the address to another. */
-function missingInterfaces({ cluster, nodes }: SetupFacts): readonly SetupFinding[] {
+function missingInterfaces({ cluster, nodes }: SetupFacts): readonly SetupFault[] {
   const uses = nodes.flatMap((node) =>
     (configOf(cluster, node)?.pools ?? []).flatMap((pool) =>
       advertisementsOn(node, pool).map((advertisement) => ({ node, pool, advertisement })),
@@ -51,7 +51,6 @@ function missingInterfaces({ cluster, nodes }: SetupFacts): readonly SetupFindin
     const usable = node.network.interfaces.filter(({ answers }) => answers).map(({ name }) => name);
     const without = listed([...new Set(all.map((one) => one.node.self))]);
     return {
-      code: "DOC-30",
       // A node that was not examined may have it.
       severity: nodes.length === cluster?.view.speakers?.size ? "error" : "warning",
       object: `L2Advertisement ${namespace}/${advertisement.name}`,
@@ -62,7 +61,7 @@ function missingInterfaces({ cluster, nodes }: SetupFacts): readonly SetupFindin
   });
 }
 
-function withoutAddress(facts: SetupFacts, node: NodeFacts): readonly SetupFinding[] {
+function withoutAddress(facts: SetupFacts, node: NodeFacts): readonly SetupFault[] {
   return node.network.interfaces.flatMap((one) => {
     const pool = poolsOn(facts.cluster, node, one).find(
       (candidate) =>
@@ -72,7 +71,6 @@ function withoutAddress(facts: SetupFacts, node: NodeFacts): readonly SetupFindi
     if (pool === undefined) return [];
     const add = command`ip address add ADDRESS/LENGTH dev ${one.name}`;
     return {
-      code: "DOC-30",
       severity: "warning",
       object: `Node ${node.self}`,
       evidence: `an L2Advertisement names ${one.name}, which has no address or route for the network of pool "${pool.name}"`,

@@ -7,44 +7,51 @@ import {
   poolsOn,
   routesTo,
   usesLayer2,
+  layer2Nodes,
 } from "./announced-interfaces.ts";
+import { type SetupFault, forEach } from "./check.ts";
 import { type Distribution, kubeProxyFix, runOnNode, sysctlFix } from "./distribution.ts";
 import {
   answersEverywhere,
   readKubeProxyConfig,
   type KubeProxyConfig,
 } from "./kube-proxy-config.ts";
-import {
-  distributionIn,
-  listed,
-  type NodeFacts,
-  type SetupFacts,
-  type SetupFinding,
-} from "./setup-finding.ts";
+import { distributionIn, listed, type NodeFacts, type SetupFacts } from "./setup-finding.ts";
 import type { Ipv4Settings } from "../../model/speaker-api/index.ts";
 
-export function kernelFindings({ cluster, nodes }: SetupFacts): readonly SetupFinding[] {
-  if (!usesLayer2({ cluster, nodes })) return [];
-  const text = cluster?.kubeProxy;
-  const kubeProxy = text === undefined ? undefined : readKubeProxyConfig(text);
-  const answering = nodes.flatMap((node) => {
-    const on = answersForAll(node);
-    return on.length === 0 ? [] : [{ node: node.self, on }];
-  });
-  const strictArp =
-    kubeProxy !== undefined && answersEverywhere(kubeProxy)
-      ? [withoutStrictArp(answering.map(({ node }) => node))]
-      : answering.map(({ node, on }) =>
-          answeringKernel(node, on, fixOfKernel(distributionIn({ cluster, nodes }), kubeProxy)),
-        );
-  return [
-    ...strictArp,
-    ...nodes.flatMap((node) => [
-      ...droppedPackets({ cluster, nodes }, node),
-      ...proxyArp({ cluster, nodes }, node),
-    ]),
-  ];
-}
+export const kernelChecks = [
+  forEach(
+    (facts) => (usesLayer2(facts) ? [facts] : []),
+    [
+      {
+        code: "DOC-1",
+        title: "kube-proxy runs in IPVS mode without `strictARP`",
+        needs: ["kubeProxy"],
+        find: withoutStrictArp,
+      },
+      {
+        code: "DOC-2",
+        title: "The kernel of a node answers ARP for every Service: `arp_ignore` is 0",
+        needs: ["node"],
+        find: answeringKernels,
+      },
+    ],
+  ),
+  forEach(layer2Nodes, [
+    {
+      code: "DOC-3",
+      title: "Strict `rp_filter` drops packets from clients of other networks",
+      needs: ["config", "node"],
+      find: droppedPackets,
+    },
+    {
+      code: "DOC-4",
+      title: "The kernel of a node answers for a pool by proxy ARP",
+      needs: ["config", "node"],
+      find: proxyArp,
+    },
+  ]),
+];
 
 /** The interfaces on which the node's kernel answers ARP for every Service. */
 export function answersForAll({ network }: NodeFacts): readonly string[] {
@@ -56,27 +63,41 @@ export function answersForAll({ network }: NodeFacts): readonly string[] {
   );
 }
 
-function withoutStrictArp(nodes: readonly string[]): SetupFinding {
-  const seen = nodes.length === 0 ? "" : `; arp_ignore is 0 on ${listed(nodes)}`;
-  return {
-    code: "DOC-1",
-    severity: "error",
-    object: "ConfigMap kube-system/kube-proxy",
-    evidence: `mode is ipvs, and strictARP is not true${seen}`,
-    message: "the kernel of every node answers ARP for every Service, whichever node announces it",
-    fix: "metallb prepare kube-proxy --apply",
-  };
+function kubeProxyOf({ cluster }: SetupFacts): KubeProxyConfig | undefined {
+  return cluster?.kubeProxy === undefined ? undefined : readKubeProxyConfig(cluster.kubeProxy);
 }
 
-function answeringKernel(node: string, on: readonly string[], fix: string): SetupFinding {
-  return {
-    code: "DOC-2",
+function withoutStrictArp(facts: SetupFacts): readonly SetupFault[] {
+  const kubeProxy = kubeProxyOf(facts);
+  if (kubeProxy === undefined || !answersEverywhere(kubeProxy)) return [];
+  const nodes = facts.nodes
+    .filter((node) => answersForAll(node).length > 0)
+    .map(({ self }) => self);
+  const seen = nodes.length === 0 ? "" : `; arp_ignore is 0 on ${listed(nodes)}`;
+  return [
+    {
+      severity: "error",
+      object: "ConfigMap kube-system/kube-proxy",
+      evidence: `mode is ipvs, and strictARP is not true${seen}`,
+      message:
+        "the kernel of every node answers ARP for every Service, whichever node announces it",
+      fix: "metallb prepare kube-proxy --apply",
+    },
+  ];
+}
+
+/** If kube-proxy's settings are the cause, only they are reported. */
+function answeringKernels(facts: SetupFacts): readonly SetupFault[] {
+  if (withoutStrictArp(facts).length > 0) return [];
+  const answering = facts.nodes.filter((node) => answersForAll(node).length > 0);
+  const fix = fixOfKernel(distributionIn(facts), kubeProxyOf(facts));
+  return answering.map((node) => ({
     severity: "error",
-    object: `Node ${node}`,
-    evidence: `kube-ipvs0 exists, and arp_ignore is 0 on ${listed(on)}`,
+    object: `Node ${node.self}`,
+    evidence: `kube-ipvs0 exists, and arp_ignore is 0 on ${listed(answersForAll(node))}`,
     message: "the node's kernel answers ARP for every Service, whichever node announces it",
     fix,
-  };
+  }));
 }
 
 function fixOfKernel(distribution: Distribution, kubeProxy: KubeProxyConfig | undefined): string {
@@ -96,7 +117,7 @@ function fixOfKernel(distribution: Distribution, kubeProxy: KubeProxyConfig | un
  * Strict `rp_filter` drops what arrives on another interface than that of the route back. Clients of other networks are
  * reached by the default route.
  */
-function droppedPackets(facts: SetupFacts, node: NodeFacts): readonly SetupFinding[] {
+function droppedPackets(node: NodeFacts, facts: SetupFacts): readonly SetupFault[] {
   const { interfaces, settings } = node.network;
   const ways = bestDefaultRoutes(node, 4);
   return interfaces.flatMap((one) => {
@@ -109,7 +130,6 @@ function droppedPackets(facts: SetupFacts, node: NodeFacts): readonly SetupFindi
     if (pool === undefined) return [];
     const back = ways.map((way) => way.interface).join(", ");
     return {
-      code: "DOC-3",
       severity: "warning",
       object: `Node ${node.self}`,
       evidence: `rp_filter is 1 on ${one.name}, and the default route uses ${back}`,
@@ -120,7 +140,7 @@ function droppedPackets(facts: SetupFacts, node: NodeFacts): readonly SetupFindi
 }
 
 /** With proxy ARP the kernel answers for every address to which it has a route by another interface. */
-function proxyArp(facts: SetupFacts, node: NodeFacts): readonly SetupFinding[] {
+function proxyArp(node: NodeFacts, facts: SetupFacts): readonly SetupFault[] {
   const { interfaces, settings } = node.network;
   return interfaces.flatMap((one) => {
     if (greater(settings, one.settings, "proxy_arp") !== 1) return [];
@@ -133,7 +153,6 @@ function proxyArp(facts: SetupFacts, node: NodeFacts): readonly SetupFinding[] {
     const set = [...(settings.proxy_arp === 1 ? ["all"] : []), one.name];
     const changes = set.map((name) => [sysctlName(name, "proxy_arp"), 0] as const);
     return {
-      code: "DOC-4",
       severity: "warning",
       object: `Node ${node.self}`,
       evidence: `proxy_arp is 1 on ${one.name}`,

@@ -11,8 +11,9 @@ import {
 } from "../../protocols/ip/index.ts";
 import type { Node } from "../../model/kube/index.ts";
 import { withoutPrefix } from "./address-entry-edit.ts";
+import { type SetupFault, forEach } from "./check.ts";
 import { type NodeConfig, type NodePool, sharedConfig } from "./node-config.ts";
-import { listed, type ClusterFacts, type SetupFacts, type SetupFinding } from "./setup-finding.ts";
+import { listed, type ClusterFacts, type SetupFacts } from "./setup-finding.ts";
 import { command } from "./shell-command.ts";
 
 /** Addresses that are in use, and their use as the beginning of a sentence about them. */
@@ -21,10 +22,35 @@ interface UsedNetwork {
   readonly use: string;
 }
 
-export function poolFindings({ cluster, nodes }: SetupFacts): readonly SetupFinding[] {
+export const poolChecks = forEach(poolsAmongNetworks, [
+  {
+    code: "DOC-11",
+    title: "A pool contains the default gateway of a node",
+    needs: ["config", "node"],
+    find: (source) =>
+      overlapping(
+        source,
+        source.routers,
+        "a Service that gets this address cuts the nodes and their clients off from other networks",
+      ),
+  },
+  {
+    code: "DOC-12",
+    title: "A pool overlaps the network of pods or of cluster IPs",
+    needs: ["cluster"],
+    find: (source) =>
+      overlapping(
+        source,
+        source.inner,
+        "a Service that gets such an address takes it from a pod or a Service inside the cluster",
+      ),
+  },
+]);
+
+/** Each pool with the networks that it must keep clear of, which are collected once. */
+function poolsAmongNetworks({ cluster, nodes }: SetupFacts) {
   const config = sharedConfig({ cluster, nodes });
   if (config === undefined || config.pools.length === 0) return [];
-  const source = { ...config, cluster };
   const gateways = Map.groupBy(
     nodes.flatMap(({ self, network }) =>
       network.defaultRoutes.map(({ gateway }) => ({ gateway, self })),
@@ -38,22 +64,7 @@ export function poolFindings({ cluster, nodes }: SetupFacts): readonly SetupFind
     ),
   );
   const inner = cluster === undefined ? [] : innerNetworks(cluster);
-  return config.pools.flatMap((pool) => [
-    ...overlapping(source, pool, routers).map((found) => ({
-      code: "DOC-11",
-      severity: "error" as const,
-      ...found,
-      message:
-        "a Service that gets this address cuts the nodes and their clients off from other networks",
-    })),
-    ...overlapping(source, pool, inner).map((found) => ({
-      code: "DOC-12",
-      severity: "error" as const,
-      ...found,
-      message:
-        "a Service that gets such an address takes it from a pod or a Service inside the cluster",
-    })),
-  ]);
+  return config.pools.map((pool) => ({ ...config, cluster, pool, routers, inner }));
 }
 
 /** Where pools are written. Only the cluster has their entries as the user wrote them. */
@@ -61,10 +72,10 @@ type PoolSource = Pick<NodeConfig, "namespace" | "generation"> & Pick<SetupFacts
 
 /** One finding for each pool, with the first network that it overlaps. */
 function overlapping(
-  { namespace, generation, cluster }: PoolSource,
-  pool: NodePool,
+  { namespace, generation, cluster, pool }: PoolSource & { readonly pool: NodePool },
   networks: readonly UsedNetwork[],
-): readonly Pick<SetupFinding, "object" | "evidence" | "fix">[] {
+  message: string,
+): readonly SetupFault[] {
   const found = networks.find(({ prefix }) =>
     pool.prefixes.some((own) => prefixesOverlap(own, prefix)),
   );
@@ -76,11 +87,13 @@ function overlapping(
   const edit = withoutPrefix(addresses, found.prefix);
   return [
     {
+      severity: "error",
       object:
         generation === "legacy"
           ? `ConfigMap ${namespace}/config`
           : `IPAddressPool ${namespace}/${pool.name}`,
       evidence: `pool "${pool.name}" contains ${shown}, ${found.use}`,
+      message,
       fix:
         edit === undefined
           ? `take ${shown} out of the addresses of pool "${pool.name}"`

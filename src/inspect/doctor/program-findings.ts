@@ -2,7 +2,8 @@
 import { evacuatedSince, isNotReady } from "../../announce/election/index.ts";
 import type { KubeObject } from "../../model/kube/index.ts";
 import { isSpeaker } from "../plan/index.ts";
-import type { ClusterFacts, NodeFacts, SetupFacts, SetupFinding } from "./setup-finding.ts";
+import { type SetupFault, forCluster, forSetup } from "./check.ts";
+import type { ClusterFacts, NodeFacts, SetupFacts } from "./setup-finding.ts";
 import { command } from "./shell-command.ts";
 import { ownControllers } from "./workload.ts";
 
@@ -26,16 +27,30 @@ interface Pod extends KubeObject {
   };
 }
 
-export function programFindings({ cluster, nodes }: SetupFacts): readonly SetupFinding[] {
-  if (cluster === undefined)
-    return nodes.flatMap((one) => evacuation(one.self, one.evacuatedSince));
-  return [
-    ...missingPods(cluster),
-    ...deadSpeakers(cluster, nodes),
-    ...controllerFindings(cluster),
-    ...[...cluster.view.nodes].flatMap(([name, node]) => evacuation(name, evacuatedSince(node))),
-  ];
-}
+export const programChecks = [
+  forCluster([
+    {
+      code: "DOC-19",
+      title: "A speaker or the controller does not run",
+      needs: ["metallb", "loadBalancers"],
+      find: stoppedPrograms,
+    },
+    {
+      code: "DOC-28",
+      title: "The API server does not reach the webhooks",
+      needs: ["webhooks"],
+      find: unreachedWebhooks,
+    },
+  ]),
+  forSetup([
+    {
+      code: "DOC-27",
+      title: "A node is evacuated",
+      needs: ["cluster"],
+      find: evacuatedNodes,
+    },
+  ]),
+];
 
 function speakerPods({ objects }: ClusterFacts): readonly Pod[] {
   return objects.filter(({ kind, metadata }) => kind === "Pod" && isSpeaker(metadata.labels));
@@ -47,7 +62,7 @@ export function hasMetallb(cluster: ClusterFacts): boolean {
   return cluster.speakers !== undefined || others > 0;
 }
 
-function missingPods(cluster: ClusterFacts): readonly SetupFinding[] {
+function missingPods(cluster: ClusterFacts): readonly SetupFault[] {
   const { namespace, speakers, podRefusal } = cluster;
   // Without the right to list pods there seem to be none.
   if (speakers === undefined || cluster.areProgramsHidden === true) return [];
@@ -58,7 +73,6 @@ function missingPods(cluster: ClusterFacts): readonly SetupFinding[] {
   const isPodSecurity = podRefusal?.includes("violates PodSecurity") === true;
   return [
     {
-      code: "DOC-19",
       severity: "error",
       object: `DaemonSet ${namespace}/${name}`,
       evidence: podRefusal ?? (count === 0 ? "it has no pod" : `it has ${count} of ${wanted} pods`),
@@ -76,7 +90,7 @@ function missingPods(cluster: ClusterFacts): readonly SetupFinding[] {
 /** A pod that takes longer to start or to stop is stuck. */
 const longestChangeMs = 60_000;
 
-/** The nodes on which the DaemonSet is starting or stopping the speaker, with no sign of trouble so far. */
+/** The nodes on which the DaemonSet is starting or stopping the speaker, with no sign of a failure so far. */
 export function nodesInRollOut(cluster: ClusterFacts): ReadonlySet<string> {
   const { ageMs, speakers, view } = cluster;
   if (ageMs === undefined || !speakers?.status?.observedGeneration) return new Set();
@@ -99,7 +113,7 @@ export function nodesInRollOut(cluster: ClusterFacts): ReadonlySet<string> {
 }
 
 /** A node may have an old pod beside the one that runs. */
-function deadSpeakers(cluster: ClusterFacts, nodes: readonly NodeFacts[]): readonly SetupFinding[] {
+function deadSpeakers(cluster: ClusterFacts, nodes: readonly NodeFacts[]): readonly SetupFault[] {
   const alive = new Set([...nodes.map(({ self }) => self), ...nodesInRollOut(cluster)]);
   const byNode = Map.groupBy(speakerPods(cluster), ({ spec, metadata }) =>
     spec?.nodeName ? `Node ${spec.nodeName}` : `Pod ${cluster.namespace}/${metadata.name}`,
@@ -114,7 +128,6 @@ function deadSpeakers(cluster: ClusterFacts, nodes: readonly NodeFacts[]): reado
       : (podProblem(pod) ?? silence(pod, nodes));
     if (alive.has(node) || evidence === undefined) return [];
     return {
-      code: "DOC-19",
       severity: "error",
       object,
       evidence,
@@ -149,21 +162,33 @@ function silence({ status }: Pod, nodes: readonly NodeFacts[]): string | undefin
     : undefined;
 }
 
+function stoppedPrograms(cluster: ClusterFacts, { nodes }: SetupFacts): readonly SetupFault[] {
+  const more = lacksWebhookServer(cluster)
+    ? ", and without its webhooks the configuration cannot be changed"
+    : "";
+  const controller = absentController(cluster).map((one) => ({
+    ...one,
+    message: one.message + more,
+  }));
+  return [...missingPods(cluster), ...deadSpeakers(cluster, nodes), ...controller];
+}
+
+function absentController(cluster: ClusterFacts): readonly SetupFault[] {
+  return [...missingController(cluster), ...stoppedController(cluster)];
+}
+
 /** The controller serves the webhooks, so without it their failure is no second fault. */
-function controllerFindings(cluster: ClusterFacts): readonly SetupFinding[] {
-  const absent = [...missingController(cluster), ...stoppedController(cluster)];
+function lacksWebhookServer(cluster: ClusterFacts): boolean {
   const isEffect = /metallb\.io".*(no endpoints|connection refused)/s.test(
     cluster.webhookFailure ?? "",
   );
-  if (absent.length === 0 || !isEffect) return [...absent, ...unreachedWebhooks(cluster)];
-  const more = "and without its webhooks the configuration cannot be changed";
-  return absent.map((one) => ({ ...one, message: `${one.message}, ${more}` }));
+  return isEffect && absentController(cluster).length > 0;
 }
 
 const withoutController = "no controller runs, so new Services get no address";
 
 /** A chart with `nameOverride` has other labels on its Deployment, but its pods have the component. */
-function missingController(cluster: ClusterFacts): readonly SetupFinding[] {
+function missingController(cluster: ClusterFacts): readonly SetupFault[] {
   const hasPod = cluster.objects.some(
     ({ kind, metadata: { labels = {} } }) =>
       kind === "Pod" &&
@@ -173,7 +198,6 @@ function missingController(cluster: ClusterFacts): readonly SetupFinding[] {
   if (mayRun || !hasMetallb(cluster)) return [];
   return [
     {
-      code: "DOC-19",
       severity: "error",
       object: `Namespace ${cluster.namespace}`,
       evidence: "it has speakers, and neither a Deployment nor a pod of the controller",
@@ -183,7 +207,7 @@ function missingController(cluster: ClusterFacts): readonly SetupFinding[] {
   ];
 }
 
-function stoppedController(cluster: ClusterFacts): readonly SetupFinding[] {
+function stoppedController(cluster: ClusterFacts): readonly SetupFault[] {
   const controllers = ownControllers(cluster);
   const [first] = controllers;
   const isStopped = controllers.every(
@@ -195,7 +219,6 @@ function stoppedController(cluster: ClusterFacts): readonly SetupFinding[] {
   const isScaledDown = first.spec?.replicas === 0;
   return [
     {
-      code: "DOC-19",
       severity: "error",
       object: `Deployment ${cluster.namespace}/${first.metadata.name}`,
       evidence: isScaledDown ? "spec.replicas is 0" : "none of its pods is available",
@@ -224,8 +247,9 @@ const webhookFixes: readonly (readonly [RegExp, string])[] = [
   ],
 ];
 
-function unreachedWebhooks({ webhookFailure }: ClusterFacts): readonly SetupFinding[] {
-  if (webhookFailure === undefined) return [];
+function unreachedWebhooks(cluster: ClusterFacts): readonly SetupFault[] {
+  const { webhookFailure } = cluster;
+  if (webhookFailure === undefined || lacksWebhookServer(cluster)) return [];
   const [, name = "", why = webhookFailure] =
     /failed calling webhook "([^"]*)": (?:failed to call webhook: )?(?:Post "[^"]*": )?(.*)/s.exec(
       webhookFailure,
@@ -233,7 +257,6 @@ function unreachedWebhooks({ webhookFailure }: ClusterFacts): readonly SetupFind
   const isOurs = name === "" || name.endsWith("metallb.io");
   return [
     {
-      code: "DOC-28",
       severity: "error",
       object: `Webhook ${name || "of IPAddressPools"}`,
       evidence: `a dry run of a new pool fails: ${why}`,
@@ -245,12 +268,17 @@ function unreachedWebhooks({ webhookFailure }: ClusterFacts): readonly SetupFind
   ];
 }
 
+function evacuatedNodes({ cluster, nodes }: SetupFacts): readonly SetupFault[] {
+  if (cluster === undefined)
+    return nodes.flatMap((one) => evacuation(one.self, one.evacuatedSince));
+  return [...cluster.view.nodes].flatMap(([name, node]) => evacuation(name, evacuatedSince(node)));
+}
+
 /** Empty unless `since` is set. */
-function evacuation(node: string, since: string | undefined): readonly SetupFinding[] {
+function evacuation(node: string, since: string | undefined): readonly SetupFault[] {
   if (since === undefined) return [];
   return [
     {
-      code: "DOC-27",
       severity: "warning",
       object: `Node ${node}`,
       evidence: `metallb evacuate marked it${since && ` at ${since}`}`,

@@ -4,24 +4,75 @@ import { endpointsOfObject, endpointsOfSlices } from "../../announce/election/in
 import { formatAddress, parseAddress } from "../../protocols/ip/index.ts";
 import { podsOf, type Service, viewService } from "../../model/kube/index.ts";
 import { type ClusterView, planCluster, type ServicePlan } from "../plan/index.ts";
-import { listed, type ClusterFacts, type SetupFinding } from "./setup-finding.ts";
+import { type SetupFault, forCluster, forEach } from "./check.ts";
+import { hasMetallb } from "./program-findings.ts";
+import { listed, type ClusterFacts, type SetupFacts } from "./setup-finding.ts";
 import { command } from "./shell-command.ts";
 
-export function brokenServices(cluster: ClusterFacts): readonly SetupFinding[] {
+export const serviceChecks = [
+  forEach(plannedServices, [
+    {
+      code: "DOC-21",
+      title: "A Service is pending, or has an address that is in no pool",
+      needs: ["metallb"],
+      find: findingOf(withoutAddress),
+    },
+    {
+      code: "DOC-22",
+      title: "A Service has no ready endpoint",
+      needs: ["metallb"],
+      find: findingOf(withoutEndpoints, [withoutAddress]),
+    },
+    {
+      code: "DOC-23",
+      title: "No node announces the address of a Service",
+      needs: ["metallb"],
+      find: findingOf(unannounced, [withoutAddress, withoutEndpoints]),
+    },
+  ]),
+  forCluster([
+    {
+      code: "DOC-29",
+      title: "The address of a Service is in `externalIPs` of another one",
+      needs: ["metallb"],
+      find: takenAddresses,
+    },
+  ]),
+];
+
+interface PlannedService {
+  readonly cluster: ClusterFacts;
+  readonly key: string;
+  readonly service: Service;
+  readonly plan: ServicePlan;
+}
+
+/** None if the namespace has no MetalLB. */
+function ownServices(cluster: ClusterFacts): readonly (readonly [string, Service])[] {
+  if (!hasMetallb(cluster)) return [];
+  return balanced(cluster.view).filter(([, one]) => classOf(one) === cluster.loadBalancerClass);
+}
+
+function plannedServices({ cluster }: SetupFacts): readonly PlannedService[] {
+  if (cluster === undefined || !hasMetallb(cluster)) return [];
   const { view, namespace, loadBalancerClass } = cluster;
-  const services = balanced(view).filter(([, one]) => classOf(one) === loadBalancerClass);
   const plans = planCluster(view, { namespace, loadBalancerClass }).services;
-  const found = services.flatMap(([key, service]) => {
+  return ownServices(cluster).flatMap(([key, service]) => {
     const plan = plans[key];
-    if (plan === undefined) return [];
-    const fault =
-      withoutAddress(cluster, service, plan) ??
-      withoutEndpoints(view, key, service) ??
-      unannounced(plan);
-    if (fault === undefined) return [];
-    return { fix: explainCommand(key), ...fault, object: `Service ${key}` };
+    return plan === undefined ? [] : { cluster, key, service, plan };
   });
-  return [...found, ...takenAddresses(view, services)];
+}
+
+/** Without a fix, `metallb explain` has it. */
+type Fault = Omit<SetupFault, "object" | "fix"> & { readonly fix?: string };
+type FindFault = (one: PlannedService) => Fault | undefined;
+
+/** A fault is not reported if one of its `causes` is. */
+function findingOf(find: FindFault, causes: readonly FindFault[] = []) {
+  return (one: PlannedService): readonly SetupFault[] => {
+    const fault = causes.some((cause) => cause(one)) ? undefined : find(one);
+    return fault ? [{ fix: explainCommand(one.key), ...fault, object: `Service ${one.key}` }] : [];
+  };
 }
 
 /** Pending Services of other classes, which may be misspelt. */
@@ -59,15 +110,12 @@ function canonical(texts: readonly string[]): readonly string[] {
   return texts.flatMap((text) => parseAddress(text) ?? []).map(formatAddress);
 }
 
-/** Without a fix, `metallb explain` has it. */
-type Fault = Omit<SetupFinding, "object" | "fix"> & { readonly fix?: string };
-
-function withoutAddress(
-  { config, namespace }: ClusterFacts,
-  service: Service,
-  plan: ServicePlan,
-): Fault | undefined {
-  const fault = { code: "DOC-21", severity: "error" } as const;
+function withoutAddress({
+  cluster: { config, namespace },
+  service,
+  plan,
+}: PlannedService): Fault | undefined {
+  const fault = { severity: "error" } as const;
   const shown = addressesOf(service);
   if (shown.length > 0) {
     const strange = config && shown.find((ip) => !poolContaining(config, parseAddress(ip)!));
@@ -90,7 +138,7 @@ function withoutAddress(
 }
 
 /** A warning, as a workload may be scaled to zero on purpose. */
-function withoutEndpoints(view: ClusterView, key: string, service: Service): Fault | undefined {
+function withoutEndpoints({ cluster: { view }, key, service }: PlannedService): Fault | undefined {
   const [slices, object] = [view.slices.get(key), view.endpoints.get(key)];
   const endpoints = slices ? endpointsOfSlices(slices) : object ? endpointsOfObject(object) : [];
   if (endpoints.some(({ canServe }) => canServe)) return undefined;
@@ -100,7 +148,6 @@ function withoutEndpoints(view: ClusterView, key: string, service: Service): Fau
     .join(",");
   const none = selector ? `its selector ${selector} matches no running pod` : "it has no selector";
   return {
-    code: "DOC-22",
     severity: "warning",
     evidence: endpoints.length === 0 ? none : `0 of its ${endpoints.length} endpoints are ready`,
     message: "the Service has no ready endpoint, so no node announces its address",
@@ -110,10 +157,11 @@ function withoutEndpoints(view: ClusterView, key: string, service: Service): Fau
   };
 }
 
-function unannounced({ unannounced: evidence }: ServicePlan): Fault | undefined {
+function unannounced({ plan }: PlannedService): Fault | undefined {
+  const { unannounced: evidence } = plan;
   if (evidence === undefined) return undefined;
   const message = "no node announces the Service's address";
-  return { code: "DOC-23", severity: "error", evidence, message };
+  return { severity: "error", evidence, message };
 }
 
 /** Then it does not matter which of the two gets a connection (IPAM-81). */
@@ -123,11 +171,8 @@ function haveSamePods(a: Service, b: Service): boolean {
 }
 
 /** kube-proxy forwards `externalIPs` like the addresses of load balancers, and has one rule for an address and port. */
-function takenAddresses(
-  view: ClusterView,
-  services: readonly (readonly [string, Service])[],
-): readonly SetupFinding[] {
-  const claims = [...view.services].flatMap(([key, service]) =>
+function takenAddresses(cluster: ClusterFacts): readonly SetupFault[] {
+  const claims = [...cluster.view.services].flatMap(([key, service]) =>
     // Services that share the address were checked by the controller.
     canonical(service.spec.externalIPs ?? [])
       .filter((ip) => !addressesOf(service).includes(ip))
@@ -136,7 +181,7 @@ function takenAddresses(
   const byAddress = Map.groupBy(claims, ({ ip }) => ip);
   const portsOf = ({ spec }: Service): readonly string[] =>
     (spec.ports ?? []).map(({ port, protocol = "TCP" }) => `${protocol}/${port}`);
-  return services.flatMap(([key, service]) =>
+  return ownServices(cluster).flatMap(([key, service]) =>
     addressesOf(service)
       .flatMap((ip) => byAddress.get(ip) ?? [])
       .filter((other) => !haveSamePods(service, other.service))
@@ -144,7 +189,6 @@ function takenAddresses(
         const common = portsOf(service).filter((port) => portsOf(other.service).includes(port));
         const { name, namespace = "" } = other.service.metadata;
         return {
-          code: "DOC-29",
           severity: common.length > 0 ? "error" : "warning",
           object: `Service ${key}`,
           evidence: `${other.ip} is in spec.externalIPs of Service ${other.key} too`,

@@ -1,30 +1,51 @@
 /** What keeps speakers from hearing each other or from answering: ports, keys, clocks, capabilities, other programs. */
 import { formatAddress } from "../../protocols/ip/index.ts";
-import { clockFix, type Distribution, openPortFix } from "./distribution.ts";
+import { type SetupFault, forEach, forSetup } from "./check.ts";
+import { clockFix, openPortFix } from "./distribution.ts";
 import { missingPeers } from "./node-config.ts";
 import type { GossipSetup } from "../../model/speaker-api/index.ts";
-import {
-  distributionIn,
-  listed,
-  type ClusterFacts,
-  type NodeFacts,
-  type SetupFacts,
-  type SetupFinding,
-} from "./setup-finding.ts";
+import { distributionIn, listed, type NodeFacts, type SetupFacts } from "./setup-finding.ts";
 import { command } from "./shell-command.ts";
 
-export function speakerFindings({ cluster, nodes }: SetupFacts): readonly SetupFinding[] {
-  return [
-    ...otherKeys(nodes, cluster),
-    ...closedPorts(nodes, cluster),
-    ...wrongClocks(nodes, distributionIn({ cluster, nodes })),
-    ...nodes.flatMap((node) => [
-      ...withoutPacketSockets(node),
-      ...unavailableFeatures(node),
-      ...otherBgpSpeaker(node, cluster),
-    ]),
-  ];
-}
+export const speakerChecks = [
+  forSetup([
+    {
+      code: "DOC-5",
+      title: "Speakers have different gossip keys",
+      needs: ["speaker", "otherNodes"],
+      find: otherKeys,
+    },
+    {
+      code: "DOC-6",
+      title: "The gossip port is closed between nodes, for UDP or TCP",
+      needs: ["speaker"],
+      find: closedPorts,
+    },
+    {
+      code: "DOC-7",
+      title: "The clock of a node differs from the others",
+      needs: ["speaker", "otherNodes"],
+      find: wrongClocks,
+    },
+  ]),
+  forEach(
+    ({ nodes }) => nodes,
+    [
+      {
+        code: "DOC-8",
+        title: "A speaker lacks a capability or a kernel feature",
+        needs: ["speaker"],
+        find: (node) => [...withoutPacketSockets(node), ...unavailableFeatures(node)],
+      },
+      {
+        code: "DOC-9",
+        title: "Another program of a node has the BGP session with the router of a BGPPeer",
+        needs: ["config", "node"],
+        find: otherBgpSpeaker,
+      },
+    ],
+  ),
+];
 
 type Gossiping = NodeFacts & { readonly gossip: GossipSetup };
 
@@ -33,17 +54,13 @@ function gossiping(nodes: readonly NodeFacts[]): readonly Gossiping[] {
 }
 
 /** The key that most speakers have is taken to be the right one. */
-function otherKeys(
-  nodes: readonly NodeFacts[],
-  cluster: ClusterFacts | undefined,
-): readonly SetupFinding[] {
+function otherKeys({ cluster, nodes }: SetupFacts): readonly SetupFault[] {
   const byKey = Map.groupBy(gossiping(nodes), ({ gossip }) => gossip.keyMark);
   const [usual, ...others] = [...byKey].sort(([, a], [, b]) => b.length - a.length);
   if (usual === undefined) return [];
   const [usualKey, majority] = usual;
   const restart = command`kubectl rollout restart daemonset -n ${cluster?.namespace ?? "metallb-system"} ${cluster?.speakers?.metadata.name ?? "speaker"}`;
   return others.map(([key, deviating]) => ({
-    code: "DOC-5",
     severity: "error",
     object: `Node ${listed(deviating.map(({ self }) => self))}`,
     evidence: `the mark of the gossip key is ${key}, and ${usualKey} on ${listed(majority.map(({ self }) => self))}`,
@@ -54,10 +71,7 @@ function otherKeys(
 }
 
 /** Each speaker asks all others. Those with another key cannot answer, and have a finding of their own. */
-function closedPorts(
-  nodes: readonly NodeFacts[],
-  cluster: ClusterFacts | undefined,
-): readonly SetupFinding[] {
+function closedPorts({ cluster, nodes }: SetupFacts): readonly SetupFault[] {
   const speakers = gossiping(nodes);
   const byAddress = new Map(speakers.map((one) => [one.gossip.address, one]));
   const closed = speakers.flatMap(({ self, gossip }) =>
@@ -75,7 +89,6 @@ function closedPorts(
   const port = speakers[0]?.gossip.port ?? 7946;
   return [
     {
-      code: "DOC-6",
       severity: "error",
       object: `Node ${listed(blockedNodes(closed))}`,
       evidence: `no answer on port ${port}: ${listed(paths)}`,
@@ -102,10 +115,7 @@ function isSameKey(a: GossipSetup, b: GossipSetup): boolean {
 const maxAheadMs = 5000;
 
 /** A clock is wrong if it differs from most others, one of which is that of this machine. */
-function wrongClocks(
-  nodes: readonly NodeFacts[],
-  distribution: Distribution,
-): readonly SetupFinding[] {
+function wrongClocks({ cluster, nodes }: SetupFacts): readonly SetupFault[] {
   if (nodes.length < 2) return [];
   const middle = ([min, max]: NodeFacts["clockAheadMs"]): number => (min + max) / 2;
   const clocks = [0, ...nodes.map(({ clockAheadMs }) => middle(clockAheadMs))];
@@ -115,24 +125,22 @@ function wrongClocks(
     if (Math.abs(ahead) < maxAheadMs) return [];
     const seconds = Math.round(Math.abs(ahead) / 1000);
     return {
-      code: "DOC-7",
       severity: "warning",
       object: `Node ${self}`,
       evidence: `its clock is ${seconds} s ${ahead > 0 ? "ahead of" : "behind"} the others`,
       message:
         "certificates and address probes fail if clocks differ by minutes, and the times of logs and events do not fit",
-      fix: clockFix(distribution),
+      fix: clockFix(distributionIn({ cluster, nodes })),
     } as const;
   });
 }
 
-function withoutPacketSockets({ self, network }: NodeFacts): readonly SetupFinding[] {
+function withoutPacketSockets({ self, network }: NodeFacts): readonly SetupFault[] {
   const { packetSocketError: error } = network;
   if (error === undefined) return [];
   const isRight = error === "EPERM" || error === "EACCES";
   return [
     {
-      code: "DOC-8",
       severity: "error",
       object: `Node ${self}`,
       evidence: `opening a packet socket fails with ${error}`,
@@ -144,9 +152,8 @@ function withoutPacketSockets({ self, network }: NodeFacts): readonly SetupFindi
   ];
 }
 
-function unavailableFeatures({ self, unavailable = [] }: NodeFacts): readonly SetupFinding[] {
+function unavailableFeatures({ self, unavailable = [] }: NodeFacts): readonly SetupFault[] {
   return unavailable.map(({ feature, problem, fix }) => ({
-    code: "DOC-8",
     severity: "warning",
     object: `Node ${self}`,
     evidence: problem,
@@ -163,17 +170,13 @@ export const otherSourceFix =
  * A router takes one session from an address. A program that only listens, or talks to other routers, is not in the way. With
  * frr-k8s, or an FRR in the pod, the program is that one.
  */
-function otherBgpSpeaker(
-  node: NodeFacts,
-  cluster: ClusterFacts | undefined,
-): readonly SetupFinding[] {
+function otherBgpSpeaker(node: NodeFacts, { cluster }: SetupFacts): readonly SetupFault[] {
   const { self, bgpType, network } = node;
   if (bgpType !== "native") return [];
   return missingPeers(cluster, node).flatMap(({ name, address }) => {
     const router = address && formatAddress(address);
     if (router === undefined || network.otherBgpPeers?.includes(router) !== true) return [];
     return {
-      code: "DOC-9",
       severity: "warning",
       object: `Node ${self}`,
       evidence: `another program has a BGP connection with ${router}`,

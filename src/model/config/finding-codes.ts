@@ -1,4 +1,4 @@
-/** The meaning of every code of a finding. Reports use it, and `docs/reference.md` is written from it. */
+/** The meaning of the codes of `lint`, `plan` and `migrate`. Reports use it, and `docs/reference.md` is written from it. */
 
 export const findingCodes: Readonly<Record<string, string>> = {
   YAML: "The text cannot be read as YAML or JSON, or is no Kubernetes object",
@@ -98,37 +98,6 @@ export const findingCodes: Readonly<Record<string, string>> = {
   "HINT-10": "No node of a BGPAdvertisement has one of its peers",
   "HINT-20": "`localPref` or prepending of a BGPAdvertisement is sent to none of its peers",
   "HINT-21": "A BGPPeer is alone in its redundancy group",
-
-  "DOC-1": "kube-proxy runs in IPVS mode without `strictARP`",
-  "DOC-2": "The kernel of a node answers ARP for every Service: `arp_ignore` is 0",
-  "DOC-3": "Strict `rp_filter` drops packets from clients of other networks",
-  "DOC-4": "The kernel of a node answers for a pool by proxy ARP",
-  "DOC-5": "Speakers have different gossip keys",
-  "DOC-6": "The gossip port is closed between nodes, for UDP or TCP",
-  "DOC-7": "The clock of a node differs from the others",
-  "DOC-8": "A speaker lacks a capability or a kernel feature",
-  "DOC-9": "Another program of a node has the BGP session with the router of a BGPPeer",
-  "DOC-10": "All nodes that could announce a pool have the exclude label",
-  "DOC-11": "A pool contains the default gateway of a node",
-  "DOC-12": "A pool overlaps the network of pods or of cluster IPs",
-  "DOC-13": "Two controllers serve the same class of Services",
-  "DOC-14": "Addresses are announced on a Wi-Fi interface",
-  "DOC-15": "An L2Advertisement names a port of a bridge",
-  "DOC-16": "Strict `rp_filter` drops what a BGP router sends to a second interface",
-  "DOC-17": "A BGPPeer selects nodes of other networks",
-  "DOC-18": "kube-proxy updates its rules too rarely for node failover",
-  "DOC-19": "A speaker or the controller does not run",
-  "DOC-20": "A speaker is not ready, or refuses the configuration or a part of it",
-  "DOC-21": "A Service is pending, or has an address that is in no pool",
-  "DOC-22": "A Service has no ready endpoint",
-  "DOC-23": "No node announces the address of a Service",
-  "DOC-24": "An address has a conflict, or is not seen on the network",
-  "DOC-25": "A port of a Service is not reached",
-  "DOC-26": "A BGP session is down, or FRR lacks the configuration",
-  "DOC-27": "A node is evacuated",
-  "DOC-28": "The API server does not reach the webhooks",
-  "DOC-29": "The address of a Service is in `externalIPs` of another one",
-  "DOC-30": "An L2Advertisement names an interface that is missing, or has no address",
 
   "PLAN-1": "There are no Nodes, so one is assumed that every node selector selects",
   "PLAN-2":

@@ -1,34 +1,68 @@
-/** The faults that a speaker reports on its page `/status`. They decide the exit status of `status`, and `doctor` shows them. */
-import {
-  explainCommand,
-  listed,
-  otherSourceFix,
-  type SetupFinding,
-  type SkippedChecks,
-} from "../../inspect/doctor/index.ts";
-import { missingBgpSessions } from "./bgp-status-text.ts";
-import { missingFrrK8sSessions, hasFrrProblem } from "./frr-status-text.ts";
-import type { NodeResponse, StatusResponse, WireResults } from "../../model/speaker-api/index.ts";
-import { conflictText, isWireFailure } from "./wire-status-text.ts";
+/** The faults that a speaker reports at `/status`. They decide the exit status of `status`, and `doctor` shows them. */
+import { missingSessions } from "../../model/config/index.ts";
+import type {
+  NodeResponse,
+  StatusResponse,
+  WireResults,
+  AddressCheckStatus,
+  FrrK8sSession,
+  FrrK8sStatus,
+  FrrStatus,
+  PeerStatus,
+  WireConflict,
+} from "../../model/speaker-api/index.ts";
+import type { Check, SetupFault, SkippedChecks } from "./check.ts";
+import { explainCommand } from "./service-findings.ts";
+import { listed, type SetupFinding } from "./setup-finding.ts";
+import { otherSourceFix } from "./speaker-findings.ts";
+
+type StatusCheck = Omit<Check<never>, "find"> & {
+  readonly find: (view: StatusResponse) => readonly SetupFault[];
+};
+
+export const statusChecks: readonly StatusCheck[] = [
+  {
+    code: "DOC-20",
+    title: "A speaker is not ready, or refuses the configuration or a part of it",
+    needs: ["status"],
+    find: unreadySpeaker,
+  },
+  {
+    code: "DOC-26",
+    title: "A BGP session is down, or FRR lacks the configuration",
+    needs: ["status"],
+    find: downSessions,
+  },
+  {
+    code: "DOC-24",
+    title: "An address has a conflict, or is not seen on the network",
+    needs: ["status"],
+    find: ({ self, wire }) => (wire === undefined || "off" in wire ? [] : ofWire(self, wire)),
+  },
+  {
+    code: "DOC-25",
+    title: "A port of a Service is not reached",
+    needs: ["status"],
+    find: unreachedPorts,
+  },
+];
 
 export function statusFindings(view: StatusResponse): readonly SetupFinding[] {
-  const { self, wire, ports } = view;
+  const [ofSpeaker = [], ...others] = statusChecks.map(({ code, find }) =>
+    find(view).map((one) => ({ code, ...one })),
+  );
+  return [ofSpeaker, ofKernel(view), ...others].flat();
+}
+
+function unreachedPorts({ ports }: StatusResponse): readonly SetupFault[] {
   const unreached = (ports?.checks ?? []).filter(({ reached }) => reached === "False");
-  return [
-    ...[...ofSpeaker(view), ...ofKernel(view), ...ofSessions(view)].map((one) => ({
-      ...one,
-      object: `Node ${self}`,
-    })),
-    ...(wire === undefined || "off" in wire ? [] : ofWire(self, wire)),
-    ...unreached.map(({ service, port, message, reason }) => ({
-      code: "DOC-25",
-      severity: "error" as const,
-      object: `Service ${service}`,
-      evidence: `${port}: ${message}`,
-      message: `clients do not reach port ${port}`,
-      fix: portFixes[reason] ?? explainCommand(service),
-    })),
-  ];
+  return unreached.map(({ service, port, message, reason }) => ({
+    severity: "error",
+    object: `Service ${service}`,
+    evidence: `${port}: ${message}`,
+    message: `clients do not reach port ${port}`,
+    fix: portFixes[reason] ?? explainCommand(service),
+  }));
 }
 
 /** What the speakers cannot check, although they announce addresses. */
@@ -99,10 +133,8 @@ export function unseenSessions(
     .map(({ self }) => ({ object: `Node ${self}`, reason, codes: ["DOC-26"] }));
 }
 
-type NodeFault = Omit<SetupFinding, "object">;
-
-function ofSpeaker({ configuration, unready }: StatusResponse): readonly NodeFault[] {
-  const fault = { code: "DOC-20", severity: "error" } as const;
+function unreadySpeaker({ self, configuration, unready }: StatusResponse): readonly SetupFault[] {
+  const fault = { severity: "error", object: `Node ${self}` } as const;
   if (configuration?.errors !== undefined) {
     const { state, effect, errors } = configuration;
     const message = `the configuration is ${state.replace("-", " ")}: ${effect}`;
@@ -114,12 +146,14 @@ function ofSpeaker({ configuration, unready }: StatusResponse): readonly NodeFau
   return [{ ...fault, evidence: unready, message: "the speaker is not ready", fix }];
 }
 
-function ofKernel({ advice, layer2 }: StatusResponse): readonly NodeFault[] {
-  const faults: NodeFault[] = [];
+/** `doctor` has checks of its own with these codes, so only `status` shows these. */
+function ofKernel({ self, advice, layer2 }: StatusResponse): readonly SetupFinding[] {
+  const faults: SetupFinding[] = [];
   if (advice !== undefined) {
     faults.push({
       code: "DOC-2",
       severity: "error",
+      object: `Node ${self}`,
       evidence: advice,
       message: "the node's kernel answers ARP for every Service",
       fix: "metallb prepare kube-proxy",
@@ -129,6 +163,7 @@ function ofKernel({ advice, layer2 }: StatusResponse): readonly NodeFault[] {
     faults.push({
       code: "DOC-8",
       severity: "warning",
+      object: `Node ${self}`,
       evidence: layer2.explanation,
       message: "the responder in the kernel has failed, and the speaker answers by packet sockets",
       fix: "read the speaker's log, and restart it",
@@ -137,9 +172,9 @@ function ofKernel({ advice, layer2 }: StatusResponse): readonly NodeFault[] {
   return faults;
 }
 
-function ofWire(self: string, wire: WireResults): SetupFinding[] {
-  const fault = { code: "DOC-24", severity: "error" } as const;
-  const stranger = "give that machine another address, or take this one out of the pool";
+function ofWire(self: string, wire: WireResults): SetupFault[] {
+  const fault = { severity: "error" } as const;
+  const otherAddress = "give that machine another address, or take this one out of the pool";
   const conflict = { ...fault, message: "address conflict: another machine uses the address" };
   const about = (ip: string, services: readonly string[] = []): string =>
     `Address ${ip}${services.length === 0 ? "" : ` of ${services.join(", ")}`}`;
@@ -150,7 +185,7 @@ function ofWire(self: string, wire: WireResults): SetupFinding[] {
       ...conflict,
       object: about(one.ip, one.services),
       evidence: `${self} reports: ${conflictText(one)}`,
-      fix: `${one.cause ?? stranger}. This finding stays until that machine has been silent for three minutes`,
+      fix: `${one.cause ?? otherAddress}. This finding stays until that machine has been silent for three minutes`,
     })),
     ...checks.map(({ ip, services, owners, seen, strangers }) => {
       const asked = { object: about(ip, services) };
@@ -168,7 +203,7 @@ function ofWire(self: string, wire: WireResults): SetupFinding[] {
             ...conflict,
             ...asked,
             evidence: `${owner}, and ${macs} answers ${self}`,
-            fix: stranger,
+            fix: otherAddress,
           };
     }),
     ...(wire.setupConflicts ?? []).map(({ service, message }) => ({
@@ -189,8 +224,8 @@ const portFixes: Readonly<Record<string, string>> = {
   ReversePathFilter: "set rp_filter to 2 on the interface on which clients arrive",
 };
 
-function ofSessions({ bgp = {}, frr, frrK8s = {} }: StatusResponse): readonly NodeFault[] {
-  const fault = { code: "DOC-26", severity: "error" } as const;
+function downSessions({ self, bgp = {}, frr, frrK8s = {} }: StatusResponse): readonly SetupFault[] {
+  const fault = { severity: "error", object: `Node ${self}` } as const;
   const down = [
     ...missingBgpSessions(bgp).map(({ name, peer, state, lastError, bfdProblem }) => ({
       name: `BGPPeer "${name}"`,
@@ -222,4 +257,37 @@ function ofSessions({ bgp = {}, frr, frrK8s = {} }: StatusResponse): readonly No
     })),
     ...(frr !== undefined && hasFrrProblem(frr) ? [refused] : []),
   ];
+}
+
+const failingResults: ReadonlySet<string> = new Set([
+  "nobody",
+  "wrong",
+  "two",
+] satisfies AddressCheckStatus["seen"][]);
+
+/** Whether the address needs an operator. */
+function isWireFailure({ seen }: AddressCheckStatus): boolean {
+  return failingResults.has(seen);
+}
+
+export function conflictText({ ip, mac, on, kind }: WireConflict): string {
+  return `${mac} ${kind} ${ip} (heard on ${on})`;
+}
+
+function hasFrrProblem({ lastLoad, error }: FrrStatus): boolean {
+  return lastLoad === "failure" || error !== undefined;
+}
+
+export function missingFrrK8sSessions({ sessions = [] }: FrrK8sStatus): readonly FrrK8sSession[] {
+  return missingSessions(sessions, ({ state }) => state === "Established");
+}
+
+/** Those that are down, and that no other one of their group replaces. */
+export function missingBgpSessions(
+  view: NonNullable<StatusResponse["bgp"]>,
+): readonly (PeerStatus & { readonly name: string })[] {
+  return missingSessions(
+    Object.entries(view).map(([name, one]) => ({ ...one, name })),
+    ({ state }) => state === "established",
+  );
 }
