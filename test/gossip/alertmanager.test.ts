@@ -6,13 +6,13 @@ import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, before, describe, it } from "node:test";
-import { enterPrivateNetwork, whyNoNamespaces } from "../support/index.ts";
+import { after, before, describe } from "node:test";
+import { whyNoNamespaces } from "../support/index.ts";
+import { scenario } from "../support/scenario.ts";
 import { Alertmanager, fetchAlertmanager } from "./alertmanager.ts";
 import { MixedRing } from "./mixed-ring.ts";
 
-const skip = whyNoNamespaces("nft", "setpriv", "nsenter") ?? fetchAlertmanager();
-if (skip === false) enterPrivateNetwork();
+const skip = whyNoNamespaces("nft", "setpriv") ?? fetchAlertmanager();
 
 describe("a ring with Debian's prometheus-alertmanager", { skip, timeout: 300_000 }, () => {
   const data = mkdtempSync(join(tmpdir(), "alertmanager-"));
@@ -32,7 +32,9 @@ describe("a ring with Debian's prometheus-alertmanager", { skip, timeout: 300_00
     rmSync(data, { recursive: true });
   });
 
-  it("ML-27d, ML-70: it joins with its state, and both sides list each other", async () => {
+  const step = scenario("has it as a member from its join to its leave");
+
+  step("ML-27d, ML-70: it joins with its state, and both sides list each other", async () => {
     const peers = ours.map((member) => ring.address(member));
     const place = { address: ring.hosts.address(9), port: ring.port, peers, data };
     manager = new Alertmanager(ring.hosts.on("am"), place);
@@ -42,15 +44,18 @@ describe("a ring with Debian's prometheus-alertmanager", { skip, timeout: 300_00
     await ring.soon(Promise.all(ours.map((one) => ring.member(one).sees([...ours, name]))));
   });
 
-  it("ML-102, ML-106: it declares a dead metallb-ts member dead, and sees it return", async () => {
-    await ring.kill("ours1");
-    await ring.soon(manager.members(2));
-    ring.start("ours1");
-    await ring.soon(manager.members(3));
-    await ring.soon(Promise.all(ours.map((one) => ring.member(one).sees([...ours, name]))));
-  });
+  step(
+    "ML-102, ML-106: it declares a dead metallb-ts member dead, and sees it return",
+    async () => {
+      await ring.kill("ours1");
+      await ring.soon(manager.members(2));
+      ring.start("ours1");
+      await ring.soon(manager.members(3));
+      await ring.soon(Promise.all(ours.map((one) => ring.member(one).sees([...ours, name]))));
+    },
+  );
 
-  it("ML-108: its message that it leaves takes effect at once", async () => {
+  step("ML-108: its message that it leaves takes effect at once", async () => {
     await manager.stop("SIGTERM");
     await ring.agree();
     const left = ring

@@ -3,14 +3,13 @@
  * members; and IPv6.
  */
 import assert from "node:assert/strict";
-import { after, before, describe, it } from "node:test";
-import { enterPrivateNetwork, whyNoNamespaces } from "../support/index.ts";
+import { after, before, beforeEach, describe, it } from "node:test";
+import { whyNoNamespaces } from "../support/index.ts";
 import { buildGoMembers } from "./go-member.ts";
 import { MixedRing } from "./mixed-ring.ts";
 import { type CapturedPacket, PacketCapture } from "./packet-capture.ts";
 
-const skip = whyNoNamespaces("nft", "setpriv", "nsenter", "tcpdump") ?? buildGoMembers();
-if (skip === false) enterPrivateNetwork();
+const skip = whyNoNamespaces("nft", "setpriv", "tcpdump") ?? buildGoMembers();
 
 const timeout = 600_000;
 /** The first byte of a packet that is neither compressed nor encrypted. */
@@ -21,9 +20,8 @@ describe("half-broken mixed rings", { skip, concurrency: 3, timeout }, () => {
     let ring: MixedRing;
     before(async () => {
       ring = await MixedRing.prepare({ ours: 2, go: 2 }, { compress: false, heartbeatMs: 0 });
-      ring.startAll();
-      await ring.agree();
     });
+    beforeEach(() => ring.restore());
     after(async () => await ring?.remove());
 
     it("ML-83, ML-87: two members that do not reach each other ask the others of both kinds, and declare no member dead", async () => {

@@ -6,18 +6,17 @@ import assert from "node:assert/strict";
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { connect } from "node:net";
-import { after, before, describe, it } from "node:test";
+import { after, before, beforeEach, describe, it } from "node:test";
 import { compressLzw } from "../../src/protocols/memberlist/codec/lzw.ts";
 import { encodeStream } from "../../src/protocols/memberlist/codec/index.ts";
 import { LineProgram } from "../support/line-program.ts";
 import { seededRandom } from "../simulation/seeded-random.ts";
-import { enterPrivateNetwork, whyNoNamespaces } from "../support/index.ts";
+import { whyNoNamespaces } from "../support/index.ts";
 import { buildGoMembers } from "./go-member.ts";
 import { MixedRing } from "./mixed-ring.ts";
 import { PacketCapture } from "./packet-capture.ts";
 
-const skip = whyNoNamespaces("nft", "setpriv", "nsenter", "tcpdump") ?? buildGoMembers();
-if (skip === false) enterPrivateNetwork();
+const skip = whyNoNamespaces("nft", "setpriv", "tcpdump") ?? buildGoMembers();
 
 const key = Buffer.alloc(32, 7).toString("base64");
 const otherKey = Buffer.alloc(32, 8).toString("base64");
@@ -42,14 +41,12 @@ async function dial(ring: MixedRing, name: string, bytes: Uint8Array): Promise<v
   await once(socket, "close");
 }
 
-describe("a mixed ring with a key and a label", { skip, timeout }, () => {
+const withKeyAndLabel = (): void => {
   let ring: MixedRing;
   before(async () => {
     ring = await MixedRing.prepare({ ours: 2, go: 2 }, { key, label: "blue", heartbeatMs: 0 });
-    ring.start("ours0");
-    ring.start("go0");
-    await ring.agree();
   });
+  beforeEach(() => ring.restore(["ours0", "go0"]));
   after(async () => await ring?.remove());
 
   for (const name of ["ours1", "go1"]) {
@@ -61,14 +58,14 @@ describe("a mixed ring with a key and a label", { skip, timeout }, () => {
     ] as const) {
       it(`${what}: ${name} stays outside`, async () => {
         const before = ring.member("ours0").lines.length;
-        const stranger = ring.start(name, settings);
+        const outsider = ring.start(name, settings);
         const dropped = ring
           .member("ours0")
           .line(({ detail = "" }) => new RegExp(`^(${reason})$`).test(detail), before);
-        const joined = await ring.soon(stranger.line(({ event }) => event === "joined"));
+        const joined = await ring.soon(outsider.line(({ event }) => event === "joined"));
         assert.match(joined.detail ?? "", /^0 of 3/);
         await ring.soon(dropped);
-        assert.deepEqual(stranger.members, [name]);
+        assert.deepEqual(outsider.members, [name]);
         await ring.kill(name);
         await ring.agree();
       });
@@ -102,7 +99,7 @@ describe("a mixed ring with a key and a label", { skip, timeout }, () => {
     await ring.agree();
     assert.deepEqual(ring.falseDeaths("go0"), []);
   });
-});
+};
 
 /** Sends these packets again and again from the address and port of a former member. */
 const replayer = `
@@ -120,13 +117,12 @@ const replayer = `
   process.stdin.resume().on("end", () => process.exit());
 `;
 
-describe("a ring of our own", { skip, timeout }, () => {
+const ofOurOwn = (): void => {
   let ring: MixedRing;
   before(async () => {
     ring = await MixedRing.prepare({ ours: 4 }, { key });
-    ring.startAll();
-    await ring.agree();
   });
+  beforeEach(() => ring.restore());
   after(async () => await ring?.remove());
 
   it("a dead speaker is found, and stays dead, while its packets are sent again from its own address", async () => {
@@ -156,15 +152,14 @@ describe("a ring of our own", { skip, timeout }, () => {
       await program.stop("SIGTERM");
     }
   });
-});
+};
 
-describe("a plain mixed ring", { skip, timeout }, () => {
+const plain = (): void => {
   let ring: MixedRing;
   before(async () => {
     ring = await MixedRing.prepare({ ours: 2, go: 1, old: 1 }, { heartbeatMs: 0 });
-    ring.startAll();
-    await ring.agree();
   });
+  beforeEach(() => ring.restore());
   after(async () => await ring?.remove());
 
   /** All members still receive messages of all others, and there were no false deaths. */
@@ -232,6 +227,12 @@ describe("a plain mixed ring", { skip, timeout }, () => {
     await ring.soon(member.line(isTooLarge, after));
     await isWell();
   });
+};
+
+describe("hostile clients", { skip, concurrency: true, timeout }, () => {
+  describe("a mixed ring with a key and a label", { concurrency: 1 }, withKeyAndLabel);
+  describe("a ring of our own", { concurrency: 1 }, ofOurOwn);
+  describe("a plain mixed ring", { concurrency: 1 }, plain);
 });
 
 /** The message for compression around data that is already compressed: a map with `Algo` and a 32-bit `Buf`. */

@@ -179,6 +179,18 @@ export class MixedRing {
     await Promise.all(names.map((name) => this.#take(name).leave()));
   }
 
+  /**
+   * The state in which a test begins, whatever the one before has left: no packet is lost, and exactly these members run
+   * and agree.
+   */
+  async restore(names: readonly string[] = this.names): Promise<void> {
+    this.hosts.heal();
+    for (const member of this.#running.values()) member.signal("SIGCONT");
+    await this.leave(...this.running.filter((name) => !names.includes(name)));
+    for (const name of names) if (!this.#running.has(name)) this.start(name);
+    await this.agree();
+  }
+
   /** Gives its host an unused address, which the member has after a restart. */
   move(name: string): void {
     const index = this.#nextIndex++;

@@ -1,12 +1,11 @@
 /** Running speakers in rings with members of the real library, from the first join to the last loss. */
 import assert from "node:assert/strict";
-import { after, before, describe, it } from "node:test";
-import { enterPrivateNetwork, whyNoNamespaces } from "../support/index.ts";
+import { after, before, beforeEach, describe, it } from "node:test";
+import { whyNoNamespaces } from "../support/index.ts";
 import { buildGoMembers } from "./go-member.ts";
 import { type Kind, MixedRing, type RingSettings } from "./mixed-ring.ts";
 
-const skip = whyNoNamespaces("nft", "setpriv", "nsenter") ?? buildGoMembers();
-if (skip === false) enterPrivateNetwork();
+const skip = whyNoNamespaces("nft", "setpriv") ?? buildGoMembers();
 
 const key = (bytes: number): string => Buffer.alloc(bytes, 7).toString("base64");
 
@@ -49,7 +48,7 @@ const rings: readonly RingCase[] = [
 
 const timeout = 600_000;
 
-describe("mixed rings", { skip, concurrency: 4, timeout }, () => {
+describe("mixed rings", { skip, concurrency: true, timeout }, () => {
   for (const { title, kinds, settings } of rings) {
     describe(title, { concurrency: 1 }, () => {
       let ring: MixedRing;
@@ -61,11 +60,14 @@ describe("mixed rings", { skip, concurrency: 4, timeout }, () => {
       const pair = ["ours0", "go0"] as const;
 
       it("ML-70, ML-160: all that start at once find each other", async () => {
+        await ring.restore([]);
+        ring.forgetDeaths();
         ring.startAll();
         await ring.agree();
       });
 
       it("ML-108, ML-109: a member that leaves is removed at once, and may return with a new address", async () => {
+        await ring.restore();
         await ring.leave(...pair);
         await ring.agree();
         for (const name of pair) ring.move(name);
@@ -74,6 +76,7 @@ describe("mixed rings", { skip, concurrency: 4, timeout }, () => {
       });
 
       it("ML-106, ML-107, ML-142: all members find a killed one dead, and it may return", async () => {
+        await ring.restore();
         await ring.kill(...pair);
         await ring.agree();
         for (const name of pair) ring.start(name);
@@ -81,12 +84,14 @@ describe("mixed rings", { skip, concurrency: 4, timeout }, () => {
       });
 
       it("ML-105: a member that restarts unnoticed announces itself with a higher incarnation", async () => {
+        await ring.restore();
         await ring.kill(...pair);
         for (const name of pair) ring.start(name);
         await ring.agree();
       });
 
       it("ML-83, ML-104: with 5 % loss no healthy member is declared dead, and a real death is found", async () => {
+        await ring.restore();
         ring.hosts.lose(5);
         await ring.kill("go0");
         await ring.agree();
@@ -96,7 +101,9 @@ describe("mixed rings", { skip, concurrency: 4, timeout }, () => {
         if (settings.heartbeatMs === 0) assert.deepEqual(ring.falseDeaths(...pair), []);
       });
 
-      it("ML-91, ML-110: with 30 % loss of datagrams, members still notice one that leaves, one that returns, and one that dies", async () => {
+      it("ML-91, ML-110: with 30 % loss of datagrams, members still notice one that leaves, one that returns, and one that dies", async (t) => {
+        await ring.restore();
+        t.after(() => ring.forgetDeaths());
         ring.hosts.loseDatagrams(30);
         await ring.leave("go0");
         await ring.agree();
@@ -110,7 +117,9 @@ describe("mixed rings", { skip, concurrency: 4, timeout }, () => {
         await ring.agree();
       });
 
-      it("ML-159: both sides of a partition go on, and are one ring when it heals", async () => {
+      it("ML-159: both sides of a partition go on, and are one ring when it heals", async (t) => {
+        await ring.restore();
+        t.after(() => ring.forgetDeaths());
         const side = ring.names.filter((_, at) => at % 2 === 0);
         const otherSide = ring.names.filter((_, at) => at % 2 === 1);
         ring.hosts.part(side);
@@ -125,9 +134,8 @@ describe("mixed rings", { skip, concurrency: 4, timeout }, () => {
     let ring: MixedRing;
     before(async () => {
       ring = await MixedRing.prepare({ ours: 2, go: 2 }, { gossipToTheDeadMs: 3000 });
-      ring.startAll();
-      await ring.agree();
     });
+    beforeEach(() => ring.restore());
     after(async () => await ring?.remove());
 
     for (const name of ["ours0", "go0"]) {
