@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, describe, it } from "node:test";
+import { after, before, describe, it } from "node:test";
 import { eventually } from "../../test/support/eventually.ts";
 import { type Lab, openLab, startLab, stopLab } from "./lab.ts";
 import { claimStateFolder, identify, isAlive, readState, writeState } from "./state-folder.ts";
@@ -19,10 +19,12 @@ const knock = ["bash", "-c", "timeout 1 bash -c '</dev/tcp/192.168.1.11/9' 2>&1 
 describe("a lab of network namespaces", { timeout: 120_000 }, () => {
   let lab: Lab;
   const stateDir = join(folder, "one");
+  before(async () => {
+    lab = await startLab({ stateDir, ...networkOnly });
+  });
   after(() => stopLab(stateDir));
 
   it("joins client and nodes by a LAN with readable addresses", async () => {
-    lab = await startLab({ stateDir, ...networkOnly });
     await lab.run("client", knock);
     const neighbour = await lab.run("client", ["ip", "neigh", "show", "192.168.1.11"]);
     assert.match(neighbour, /lladdr 02:00:00:00:00:11/);
@@ -48,7 +50,7 @@ describe("a lab of network namespaces", { timeout: 120_000 }, () => {
     await lab.setLink("knode1", "down");
     assert.notEqual((await lab.exec("client", knock)).status, 0);
     await lab.setLink("knode1", "up");
-    await lab.run("client", knock);
+    await eventually(() => lab.run("client", knock));
   });
 
   it("is refused a second time in the same folder, and the error names the process and the fix", async () => {
@@ -58,7 +60,10 @@ describe("a lab of network namespaces", { timeout: 120_000 }, () => {
     });
   });
 
-  it("leaves no process and no file behind when it is stopped", async () => {
+  it("leaves no process and no file behind when it is stopped", async (t) => {
+    const stateDir = join(folder, "stopped");
+    t.after(() => stopLab(stateDir));
+    const lab = await startLab({ stateDir, ...networkOnly });
     const child = lab.spawn("client", ["sleep", "1000"], { stdio: "ignore" });
     const ended = once(child, "exit");
     const holder = readState(stateDir)?.holder;

@@ -21,8 +21,8 @@ after(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-function shell(script: string, place = "lan"): Promise<string> {
-  return lab.run(place, ["bash", "-c", script]);
+function shell(script: string, place = "lan", where = lab): Promise<string> {
+  return where.run(place, ["bash", "-c", script]);
 }
 
 interface PodOptions {
@@ -50,13 +50,13 @@ async function createPod(
 }
 
 /** Watches an object until a JSONPath of it matches. (`kubectl wait` knows only conditions before 1.23.) */
-function waitFor(object: string, path: string, pattern: string): Promise<string> {
+function waitFor(object: string, path: string, pattern: string, where = lab): Promise<string> {
   const watch = `timeout 30 kubectl get ${object} --watch -o jsonpath='${path}{"\\n"}'`;
   // The watch runs longer than grep, so it must not keep the shell's standard error open.
-  return shell(`grep -qm1 -xE '${pattern}' <(${watch} 2>/dev/null)`);
+  return shell(`grep -qm1 -xE '${pattern}' <(${watch} 2>/dev/null)`, "lan", where);
 }
 
-describe("a lab node's kubelet", () => {
+describe("a lab node's kubelet", { concurrency: 3 }, () => {
   it("INS-18: keeps a container waiting until its secret exists, and then starts it", async () => {
     const secretKeyRef = { name: "memberlist", key: "secretkey" };
     const env = [{ name: "KEY", valueFrom: { secretKeyRef } }];
@@ -158,28 +158,29 @@ describe("a lab node's kubelet", () => {
 
 describe("the lab's service proxy", () => {
   it("leads cluster address and node port to a ready pod on another node", async () => {
-    await shell("kubectl create deployment web --image=grafana/grafana --replicas=1");
-    await shell("kubectl rollout status deployment web --timeout=30s");
-    await shell("kubectl expose deployment web --type=NodePort --port=80 --target-port=3000");
-    await waitFor("service/web", "{.spec.type}", "NodePort");
+    await exposeWeb("web", "NodePort");
     const [ip = "", port = ""] = (
       await shell(
         "kubectl get service web -o jsonpath='{.spec.clusterIP} {.spec.ports[0].nodePort}'",
       )
     ).split(" ");
-    const retry =
-      "--retry 20 --retry-connrefused --retry-delay 1 --retry-all-errors -sS --max-time 2";
-    assert.match(await shell(`curl ${retry} http://${ip}/`, "knode1"), /stand-in/);
-    assert.match(await shell(`curl ${retry} http://192.168.1.10:${port}/`, "client"), /stand-in/);
-    assert.match(await shell(`curl ${retry} http://192.168.1.11:${port}/`, "client"), /stand-in/);
+    for (const [url, place] of [
+      [`http://${ip}/`, "knode1"],
+      [`http://192.168.1.10:${port}/`, "client"],
+      [`http://192.168.1.11:${port}/`, "client"],
+    ]) {
+      await eventually(async () =>
+        assert.match(await shell(`curl -sS --max-time 2 ${url}`, place), /stand-in/),
+      );
+    }
   });
 
   it("L2-190 L2-191 L2-192: kernels answer for service addresses in ipvs mode until strictARP is set", async () => {
     const address = "192.168.1.200";
-    await shell(`kubectl patch service web -p '{"spec": {"type": "LoadBalancer"}}'`);
-    const service = JSON.parse(await shell("kubectl get service web -o json")) as Service;
+    await exposeWeb("balanced", "LoadBalancer");
+    const service = JSON.parse(await shell("kubectl get service balanced -o json")) as Service;
     service.status = { loadBalancer: { ingress: [{ ip: address }] } };
-    const path = "/api/v1/namespaces/default/services/web/status";
+    const path = "/api/v1/namespaces/default/services/balanced/status";
     await shell(`kubectl replace --raw ${path} -f - <<'EOF'\n${JSON.stringify(service)}\nEOF`);
     await configureProxy('s/mode: ""/mode: "ipvs"/');
     assert.match(await askForAddress(address), /lladdr 02:00:00:00:00:1[01]/);
@@ -197,9 +198,14 @@ spec: {addresses: ["${addresses}"]}
 EOF`;
   const own = "kubectl -n metallb-system";
 
-  it("serves its webhook at the first start, and the API server reports when it is not served", async () => {
+  before(async () => {
     await shell("kubectl apply -f manifests/metallb-native.yaml");
     await shell(`${own} rollout status deploy/controller --timeout=60s`);
+  });
+  // It would change the Services of other tests.
+  after(() => shell(`${own} delete deploy/controller ds/speaker`));
+
+  it("serves its webhook at the first start, and the API server reports when it is not served", async () => {
     const refused = await lab.exec("lan", ["bash", "-c", pool("nowhere")]);
     assert.match(refused.stderr, /admission webhook .* denied the request: .*nowhere/);
     await shell(pool("192.168.1.200-192.168.1.220"));
@@ -211,25 +217,40 @@ EOF`;
 
   it("shows the ring by kubectl exec", async () => {
     await shell(`${own} rollout status ds/speaker --timeout=60s`);
-    assert.match(
-      await shell(`${own} exec ds/speaker -- metallb members`),
-      /sees 2 members, 2 alive/,
-    );
+    await eventually(async () => {
+      assert.match(
+        await shell(`${own} exec ds/speaker -- metallb members`),
+        /sees 2 members, 2 alive/,
+      );
+    });
   });
 });
 
 describe("the node monitor", () => {
+  // The other tests need their nodes.
+  const ownDir = join(folder, "monitor");
+  after(() => stopLab(ownDir));
+
   it("L2-172: drops the endpoints of a node whose power was cut", async () => {
-    const node = (
-      await shell("kubectl get pods -l app=web -o jsonpath='{.items[0].spec.nodeName}'")
-    ).trim();
-    await lab.cutPower(node);
-    await waitFor(`node/${node}`, '{.status.conditions[?(@.type=="Ready")].status}', "Unknown");
-    await waitFor("endpoints/web", "{.subsets[0].notReadyAddresses[0].ip}", ".+");
+    const own = await startLab({ stateDir: ownDir, nodeNames: ["knode1"], nodeGraceMs: 3000 });
+    await exposeWeb("web", "NodePort", own);
+    await waitFor("endpoints/web", "{.subsets[0].addresses[0].ip}", ".+", own);
+    await own.cutPower("knode1");
+    await waitFor("node/knode1", '{.status.conditions[?(@.type=="Ready")].status}', "Unknown", own);
+    await waitFor("endpoints/web", "{.subsets[0].notReadyAddresses[0].ip}", ".+", own);
     const ready = "kubectl get endpoints web -o jsonpath='{.subsets[*].addresses[*].ip}'";
-    assert.equal(await shell(ready), "");
+    assert.equal(await shell(ready, "lan", own), "");
   });
 });
+
+/** A Service with one ready pod. */
+async function exposeWeb(name: string, type: string, where = lab): Promise<void> {
+  const script = `kubectl create deployment ${name} --image=grafana/grafana --replicas=1 &&
+    kubectl rollout status deployment ${name} --timeout=30s &&
+    kubectl expose deployment ${name} --type=${type} --port=80 --target-port=3000`;
+  await shell(script, "lan", where);
+  await waitFor(`service/${name}`, "{.spec.type}", type, where);
+}
 
 /** Waits until a pod has written a text. */
 async function logged(pod: string, text: string): Promise<void> {

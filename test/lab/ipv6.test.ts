@@ -5,9 +5,10 @@ import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, before, describe, it } from "node:test";
+import { after, before, describe } from "node:test";
 import { type Lab, measureOutage, startLab, stopLab } from "../../sandbox/lab/index.ts";
 import { eventually } from "../support/eventually.ts";
+import { scenario } from "../support/scenario.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "lab-six-"));
 const stateDir = join(folder, "lab");
@@ -61,23 +62,33 @@ describe("an IPv6 address in the lab", { timeout: 240_000 }, () => {
     rmSync(folder, { recursive: true, force: true });
   });
 
-  it("L2-10 L2-117: is given, announced by one node, resolved by the client and served", async () => {
-    await eventually(
-      () => shell("kubectl describe service web"),
-      (text) => text.includes("nodeAssigned"),
-    );
-    await shell(
-      `kubectl get service web -o jsonpath='{.status.loadBalancer.ingress[0].ip}' | grep -x ${address}`,
-    );
-    assert.match(await eventually(page), /stand-in/);
-    const events = await shell("kubectl describe service web");
-    assert.match(events, new RegExp(`announcing from node "${await announcer()}"`));
-  });
+  const step = scenario("serves the client before and after the death of its node");
 
-  it("L2-136 L2-171: gets an advertisement from the other node when the first one loses power, and is served again", async () => {
-    const node = await announcer();
-    const outage = await measureOutage(lab, { node, address, port: 80 });
-    assert.notEqual(await announcer(), node);
-    assert.equal(outage.newMac, lab.topology.nodes.find(({ name }) => name !== node)?.mac);
-  });
+  step(
+    "L2-10 L2-117: is given, announced by one node, resolved by the client and served",
+    async () => {
+      await eventually(
+        () => shell("kubectl describe service web"),
+        (text) => text.includes("nodeAssigned"),
+      );
+      await shell(
+        `kubectl get service web -o jsonpath='{.status.loadBalancer.ingress[0].ip}' | grep -x ${address}`,
+      );
+      assert.match(await eventually(page), /stand-in/);
+      await eventually(async () => {
+        const events = await shell("kubectl describe service web");
+        assert.match(events, new RegExp(`announcing from node "${await announcer()}"`));
+      });
+    },
+  );
+
+  step(
+    "L2-136 L2-171: gets an advertisement from the other node when the first one loses power, and is served again",
+    async () => {
+      const node = await announcer();
+      const outage = await measureOutage(lab, { node, address, port: 80 });
+      assert.notEqual(await announcer(), node);
+      assert.equal(outage.newMac, lab.topology.nodes.find(({ name }) => name !== node)?.mac);
+    },
+  );
 });
