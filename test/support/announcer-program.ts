@@ -1,6 +1,6 @@
 /**
  * Announces addresses in its network namespace, with the responder in its argument: `kernel`, `packet` or `auto` (the
- * default). Commands on standard input: `announce IP`, `withdraw IP`, `counters IP`, `drops`, `way`. Each is confirmed
+ * default). Commands on standard input: `announce IP`, `withdraw IP`, `counters IP`, `drops`, `responder`. Each is confirmed
  * when it was carried out.
  */
 
@@ -14,8 +14,8 @@ import { countsByAddress } from "../../src/speaker/layer2/layer2-counts.ts";
 import { chooseResponder } from "../../src/speaker/layer2/layer2-responder.ts";
 
 const logger = createLogger({ form: "legacy" });
-const way = chooseResponder({ choice: process.argv[2] ?? "auto", logsRequests: false });
-const announcer = new Layer2Announcer({ logger, responder: way });
+const responder = chooseResponder({ choice: process.argv[2] ?? "auto", logsRequests: false });
+const announcer = new Layer2Announcer({ logger, responder });
 /** The sum of both responders. */
 const counters = () =>
   new Map(countsByAddress(announcer.addresses.counters(), announcer.kernelCounts()?.answers));
@@ -35,7 +35,7 @@ createInterface(process.stdin).on("line", (line) => {
       .map(({ protocol, drops }) => [protocol, Object.fromEntries(drops)]);
     logger.info({ drops: Object.fromEntries(counts) });
   }
-  if (verb === "way") logger.info({ way: announcer.responder });
+  if (verb === "responder") logger.info({ responder: announcer.responder });
   logger.info({ taken: line });
 });
 await stopSignal();

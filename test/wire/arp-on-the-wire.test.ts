@@ -1,19 +1,14 @@
 import assert from "node:assert/strict";
-import { after, afterEach, before, beforeEach, describe, it } from "node:test";
-import { fileURLToPath } from "node:url";
-import { CabledNamespaces, LineProgram, whyNoNamespaces } from "../support/index.ts";
+import { afterEach, beforeEach, describe, it } from "node:test";
+import { type LineProgram, whyNoNamespaces } from "../support/index.ts";
 import { requireKernelPrograms } from "../support/kernel-rights.ts";
+import { type Announcer, nodeCommand, responder, WireRig } from "./wire-rig.ts";
 
 const vip = "10.99.0.240";
 const clientMac = "020000000001";
 const padding = "00".repeat(18);
 const allOnes = "ffffffffffff";
 
-const program = (name: string) => [
-  process.execPath,
-  "--disable-warning=ExperimentalWarning",
-  fileURLToPath(new URL(`../support/${name}-program.ts`, import.meta.url)),
-];
 const bare = (mac: string) => mac.replaceAll(":", "");
 /** Who has the address? Asked by a made-up station 10.99.0.7. */
 const requestFor = (ipHex = "0a6300f0", mac = clientMac) =>
@@ -23,54 +18,27 @@ const replyOf = (mac: string) =>
 const gratuitous = (mac: string, operation: string) =>
   `got ${allOnes}${mac}08060001080006040${operation}${mac}0a6300f0${allOnes}0a6300f0${padding}`;
 
-const suite = (way: string) => () => {
-  let wire: CabledNamespaces;
-  let speaker: LineProgram;
-  const programs: LineProgram[] = [];
+const suite = (mode: string) => () => {
+  let wire: WireRig;
+  let speaker: Announcer;
+  const openPort = (): Promise<LineProgram> => wire.openPort("arp");
+  const announce = (): Promise<void> => speaker.announce(vip);
 
-  function start(end: "node" | "client", name: string, ...args: string[]): LineProgram {
-    const started = new LineProgram(wire.at(end, [...program(name), ...args]));
-    programs.push(started);
-    return started;
+  async function requestsAndResponses(): Promise<unknown[]> {
+    const { requestsReceived, responsesSent } = await speaker.counters(vip);
+    return [requestsReceived, responsesSent];
   }
 
-  async function openPort(): Promise<LineProgram> {
-    const port = start("client", "frame-port", "arp");
-    await port.line((line) => line === "ready");
-    return port;
-  }
-
-  const responderMade = (line: string) => line.includes("created ARP responder for interface");
-
-  async function announce(): Promise<void> {
-    speaker.write(`announce ${vip}`);
-    await speaker.line((line) => line.includes(`announce ${vip}`));
-  }
-
-  before(() => {
-    if (way === "kernel") requireKernelPrograms();
-    wire = new CabledNamespaces("l2t-w");
-  });
-  after(() => wire?.remove());
   beforeEach(async () => {
-    speaker = start("node", "announcer", way);
-    await speaker.line((line) => responderMade(line) && line.includes('"eth0"'));
+    if (mode === "kernel") requireKernelPrograms();
+    wire = await WireRig.create();
+    speaker = await wire.startAnnouncer(mode);
   });
-  afterEach(async () => {
-    for (const running of programs.splice(0)) await running.stop();
-  });
+  afterEach(() => wire?.close());
 
   it("L2-95 L2-82 L2-195: the client's kernel resolves an announced address that no interface has", async () => {
     await announce();
-    const monitor = new LineProgram(wire.at("client", ["ip", "monitor", "neigh"]));
-    programs.push(monitor);
-    const resolved = `${vip} dev eth0 lladdr ${wire.mac("node")} REACHABLE`;
-    // The monitor says nothing when it is ready, so the request may have to be put twice.
-    const ask = setInterval(
-      () => wire.run("client", ["bash", "-c", `echo > /dev/udp/${vip}/9`]),
-      100,
-    );
-    await monitor.line((line) => line.includes(resolved)).finally(() => clearInterval(ask));
+    await wire.expectResolved(vip);
   });
 
   it("L2-99 L2-209 L2-140 L2-141: the reply is right in every byte and counted", async () => {
@@ -79,14 +47,12 @@ const suite = (way: string) => () => {
     port.write(requestFor());
     const reply = replyOf(bare(wire.mac("node")));
     assert.equal(await port.line((line) => line.startsWith(`got ${clientMac}`)), reply);
-    speaker.write(`counters ${vip}`);
-    const counters = await speaker.line((line) => line.includes('"counters":'));
-    assert.match(counters, /"requestsReceived":1,"responsesSent":1/);
+    assert.deepEqual(await requestsAndResponses(), [1, 1]);
   });
 
   it("a client that asks from another MAC address has it in the node's own neighbour table from then on", async () => {
     // The kernel takes no second change within this time.
-    wire.configure("node", "ipv4/neigh/eth0/locktime", "0");
+    wire.sysctl("node", "ipv4/neigh/eth0/locktime", "0");
     wire.ip("node", "neigh replace 10.99.0.7 dev eth0 lladdr 02:00:00:00:00:01 nud stale");
     await announce();
     const port = await openPort();
@@ -106,8 +72,7 @@ const suite = (way: string) => () => {
 
   it("L2-94 L2-73: nothing is answered before the announcement and after the withdrawal", async () => {
     const port = await openPort();
-    speaker.write("announce 10.99.0.241");
-    await speaker.line((line) => line.includes("announce 10.99.0.241"));
+    await speaker.order("announce 10.99.0.241");
     const answers = () => port.lines.filter((line) => line.startsWith(`got ${clientMac}`));
     /**
      * Asks for the address, then for the other one, whose answer shows that both have been handled: with a priority tag,
@@ -120,8 +85,7 @@ const suite = (way: string) => () => {
     };
     await ask(0);
     await announce();
-    speaker.write(`withdraw ${vip}`);
-    await speaker.line((line) => line.includes(`withdraw ${vip}`));
+    await speaker.order(`withdraw ${vip}`);
     await ask(1);
     assert.equal(answers().length, 2);
     assert.ok(answers().every((line) => line.includes("0a6300f1")));
@@ -130,7 +94,7 @@ const suite = (way: string) => () => {
   it("L2-135 L2-132: an announcement is five rounds of both gratuitous forms", async () => {
     const port = await openPort();
     const mac = bare(wire.mac("node"));
-    speaker.write("announce 10.99.0.241");
+    await speaker.order("announce 10.99.0.241");
     await announce();
     const forms = [gratuitous(mac, "001"), gratuitous(mac, "002")];
     const ours = () => port.lines.filter((line) => forms.includes(line));
@@ -149,9 +113,7 @@ const suite = (way: string) => () => {
     await port.line(
       () => port.lines.filter((line) => line.startsWith(`got ${clientMac}`)).length >= 2,
     );
-    speaker.write(`counters ${vip}`);
-    const counters = await speaker.line((line) => line.includes('"counters":'));
-    assert.match(counters, /"requestsReceived":2,"responsesSent":2/);
+    assert.deepEqual(await requestsAndResponses(), [2, 2]);
   });
 
   it("L2-91 L2-93: truncated and foreign frames leave the responder working and are counted", async () => {
@@ -161,12 +123,9 @@ const suite = (way: string) => () => {
     port.write(requestFor().replace(allOnes, "020000000099"));
     port.write(requestFor());
     await port.line((line) => line === replyOf(bare(wire.mac("node"))));
-    speaker.write(`counters ${vip}`);
-    const counters = await speaker.line((line) => line.includes('"counters":'));
-    assert.match(counters, /"requestsReceived":1,/);
-    speaker.write("drops");
-    const drops = await speaker.line((line) => line.includes('"drops":'));
-    assert.match(drops, /"arp":\{"error":28,"ethernet-destination":1,/);
+    assert.equal((await speaker.counters(vip))["requestsReceived"], 1);
+    const drops = await speaker.drops("arp");
+    assert.deepEqual([drops["error"], drops["ethernet-destination"]], [28, 1]);
   });
 
   it("L2-87: a changed MAC address is announced and answered at once", async () => {
@@ -184,12 +143,12 @@ const suite = (way: string) => () => {
 
   it("L2-205 L2-83 L2-87: a link that goes down and up is answered on again, with a burst", async () => {
     await announce();
-    const from = speaker.lines.length;
+    const later = speaker.log.fromNow();
     wire.ip("node", "link set eth0 down");
-    await speaker.line((line) => line.includes("deleted ARP responder"), from);
+    await later.expect(responder("deleted", "ARP"));
     const port = await openPort();
     wire.ip("node", "link set eth0 up");
-    await speaker.line(responderMade, from);
+    await later.expect(responder("created", "ARP"));
     await port.line((line) => line === gratuitous(bare(wire.mac("node")), "002"));
     port.write(requestFor());
     await port.line((line) => line === replyOf(bare(wire.mac("node"))));
@@ -197,11 +156,11 @@ const suite = (way: string) => () => {
 
   it("L2-205 L2-80: an interface deleted under its socket is followed by the next one of that name", async () => {
     await announce();
-    const from = speaker.lines.length;
+    const later = speaker.log.fromNow();
     wire.unplug();
-    await speaker.line((line) => line.includes("deleted ARP responder"), from);
-    wire.plug();
-    await speaker.line(responderMade, from);
+    await later.expect(responder("deleted", "ARP"));
+    await wire.plug();
+    await later.expect(responder("created", "ARP"));
     const port = await openPort();
     port.write(requestFor());
     await port.line((line) => line === replyOf(bare(wire.mac("node"))));
@@ -212,18 +171,13 @@ const suite = (way: string) => () => {
     // A stopped program cannot read, so its socket overflows.
     speaker.signal("SIGSTOP");
     const commands = names.map((name) => `link add ${name} type bridge\nlink set ${name} up\n`);
-    wire.batch("node", commands.join(""));
+    wire.ip("node", commands.join(""));
     speaker.signal("SIGCONT");
-    for (const name of names) {
-      await speaker.line((line) => responderMade(line) && line.includes(`"${name}"`));
-    }
-    wire.batch("node", names.map((name) => `link del ${name}\n`).join(""));
+    for (const name of names) await speaker.log.expect(responder("created", "ARP", name));
   });
 
   it("L2-200 L2-206 L2-208: the kernel hands over ARP requests only, also long ones", async () => {
-    const picky = new LineProgram(wire.at("node", [...program("frame-port"), "arp-requests"]));
-    programs.push(picky);
-    await picky.line((line) => line === "ready");
+    const picky = await wire.openPort("arp-requests", "node");
     const port = await openPort();
     port.write(requestFor().replace("0806", "0800"));
     port.write(requestFor().replace("06040001", "06040002"));
@@ -241,44 +195,46 @@ const suite = (way: string) => () => {
     await announce();
     // Before the bridge is there: its burst ends after five seconds, and a program may start slowly.
     const port = await openPort();
-    const from = speaker.lines.length;
+    const later = speaker.log.fromNow();
     wire.ip("node", "link add br0 type bridge");
     wire.ip("node", "link set br0 address 02:00:00:00:0b:00 up");
     wire.ip("node", "link set eth0 master br0");
-    await speaker.line((line) => line.includes("deleted ARP responder"), from);
-    await speaker.line((line) => responderMade(line) && line.includes('"br0"'), from);
+    await later.expect(responder("deleted", "ARP"));
+    await later.expect(responder("created", "ARP", "br0"));
     // The bridge learns its port after a moment: its burst tells that frames pass.
     await port.line((line) => line === gratuitous("020000000b00", "002"));
     port.write(requestFor());
     await port.line((line) => line === replyOf("020000000b00"));
-    wire.ip("node", "link del br0");
   });
 
   it("L2-163 L2-84: without CAP_NET_RAW the error names the capability and the fix, once, and the program continues", async () => {
     const drop = ["setpriv", "--bounding-set=-net_raw", "--inh-caps=-net_raw"];
-    const poor = new LineProgram(wire.at("node", [...drop, ...program("announcer"), way]));
-    programs.push(poor);
-    const reported = (line: string) =>
-      line.includes("CAP_NET_RAW") && line.includes("ARP") && line.includes('"eth0"');
-    const line = await poor.line(reported);
-    assert.match(line, /securityContext\.capabilities\.add: \[\\"NET_RAW\\"\]/);
-    poor.write(`announce ${vip}`);
-    await poor.line((text) => text.includes("taken"));
-    assert.equal(poor.lines.filter(reported).length, 1);
+    const poor = wire.spawnAnnouncer(mode, [...drop, ...nodeCommand]);
+    const refusal = { op: "createARPResponder", interface: "eth0", error: /CAP_NET_RAW/ };
+    const { error } = await poor.log.expect(refusal);
+    assert.match(String(error), /securityContext\.capabilities\.add: \["NET_RAW"\]/);
+    await poor.announce(vip);
+    assert.equal(poor.log.all(refusal).length, 1);
     wire.ip("node", "link set eth0 mtu 1400");
     wire.ip("node", "link set eth0 down");
     // The program reads all interfaces at once: when it reports a newer one, it has seen that eth0 is down.
-    wire.ip("node", "link add newer0 up type veth peer name newer1");
-    wire.ip("node", "link set newer1 up");
-    await poor.line((text) => text.includes('"newer0"'));
+    await wire.add({
+      links: [
+        [
+          { host: "node", name: "newer0" },
+          { host: "node", name: "newer1" },
+        ],
+      ],
+    });
+    await poor.log.expect({ interface: "newer0" });
     wire.ip("node", "link del newer0");
     wire.ip("node", "link set eth0 up");
-    await poor.line(reported, poor.lines.indexOf(line) + 1);
+    await poor.log.expect(refusal, 2);
     assert.equal(poor.exitCode, null);
   });
 };
 
-for (const way of ["packet", "kernel"]) {
-  const title = `ARP on a real wire, answered by way of ${way}`;
-  describe(title, { skip: whyNoNamespaces("setpriv", "bash") }, suite(way));
+for (const mode of ["packet", "kernel"]) {
+  const title = `ARP on a real wire, answered in the mode ${mode}`;
+  describe(title, { skip: whyNoNamespaces("setpriv", "bash") }, suite(mode));
 }

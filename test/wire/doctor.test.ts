@@ -3,14 +3,15 @@ import assert from "node:assert/strict";
 import { execFile, execFileSync } from "node:child_process";
 import { chmodSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
-import { after, before, describe, it } from "node:test";
+import { after, afterEach, before, describe, it, type TestContext } from "node:test";
 import { fileURLToPath } from "node:url";
 import { runDoctor } from "../../src/cli/doctor/doctor.ts";
 import type { SetupFinding, SkippedChecks } from "../../src/inspect/doctor/index.ts";
 import { eventually } from "../support/eventually.ts";
-import { enterPrivateNetwork, LineProgram } from "../support/index.ts";
-import { lanObstacle } from "../kube/lan.ts";
-import { cli, nodeCommand, WatchedLan } from "./watched-lan.ts";
+import { LineProgram, type LinkPlan, whyNoNamespaces } from "../support/index.ts";
+import { metallbCommand } from "../support/metallb-process.ts";
+import { type Json, WatchedLan } from "./watched-lan.ts";
+import { nodeCommand } from "./wire-rig.ts";
 
 const pathOf = (path: string) => fileURLToPath(new URL(`../../${path}`, import.meta.url));
 const resources = "/apis/metallb.io/v1beta1/namespaces/metallb-system";
@@ -25,8 +26,7 @@ interface Report {
 const effects = new Set(["DOC-20", "DOC-23", "DOC-24", "DOC-26"]);
 const causesIn = ({ findings }: Report) => findings.filter(({ code }) => !effects.has(code));
 
-const skip = lanObstacle() ?? false;
-if (skip === false) enterPrivateNetwork();
+const skip = whyNoNamespaces("setpriv", "nft");
 
 describe("metallb doctor", { skip, timeout: 600_000 }, () => {
   let world: WatchedLan;
@@ -34,15 +34,14 @@ describe("metallb doctor", { skip, timeout: 600_000 }, () => {
 
   before(async () => {
     world = await WatchedLan.start({
-      prefix: "dr",
       nodes: ["n1", "n2"],
-      others: ["router", "dmz", "pod"],
+      others: ["router"],
       services: { web: "192.168.1.240" },
       hasRing: true,
       launcher: ["env", `NODE_OPTIONS=--import=${pathOf("test/kube/jumping-clock.mjs")}`],
     });
     for (const node of ["n1", "n2"]) {
-      world.ip(node, `route add default via ${world.lan.address("router")} dev eth0`);
+      world.lan.ip(node, `route add default via ${world.lan.address("router")} dev eth0`);
     }
     env = {
       PATH: [world.folder, process.env["PATH"]].join(delimiter),
@@ -74,15 +73,7 @@ esac
 `;
     writeFileSync(join(world.folder, "kubectl"), kubectl);
     chmodSync(join(world.folder, "kubectl"), 0o755);
-    const kubeconfig = join(world.folder, "admin");
-    const config = {
-      "current-context": "lab",
-      contexts: [{ name: "lab", context: { cluster: "lab", user: "admin" } }],
-      clusters: [{ name: "lab", cluster: { server: world.cluster.url } }],
-      users: [{ name: "admin", user: { token: world.cluster.tokens.admin } }],
-    };
-    writeFileSync(kubeconfig, JSON.stringify(config));
-    return kubeconfig;
+    return world.writeKubeconfig("admin");
   }
 
   const examine = async (): Promise<readonly SetupFinding[]> => causesIn(await examineAll());
@@ -98,14 +89,7 @@ esac
 
   /** Runs the command on a node, where there is no kubeconfig. */
   async function examineOn(node: string): Promise<Report> {
-    const [program, ...words] = [
-      ...world.lan.on(node),
-      ...nodeCommand,
-      cli,
-      "doctor",
-      "-o",
-      "json",
-    ];
+    const [program, ...words] = [...world.lan.on(node), ...metallbCommand, "doctor", "-o", "json"];
     const place = { env: { ...env, KUBECONFIG: "", HOME: world.folder } };
     const [status, text] = await new Promise<[unknown, string]>((resolve) => {
       execFile(program, words, place, (error, out) => resolve([error?.code ?? 0, out]));
@@ -144,44 +128,61 @@ esac
   const change = (path: string, spec: object) => send("PATCH", `${resources}/${path}`, { spec });
 
   /** `prefix`: the command that starts it. */
-  async function restart(node: string, ...prefix: string[]): Promise<void> {
-    await world.speakers.get(node)?.stop();
-    await world.startSpeaker(node, prefix).line((line) => line.includes('"msg":"serving"'));
+  const restart = (node: string, ...prefix: string[]) => world.startSpeaker(node, prefix);
+
+  /** Creates an object until the test ends. */
+  async function create(t: TestContext, path: string, object: Json): Promise<void> {
+    await send("POST", path, object);
+    t.after(() => send("DELETE", `${path}/${object.metadata.name}`));
   }
 
+  /** Adds a bridge until the test ends. */
+  function addBridge(t: TestContext, node: string, name: string): void {
+    world.lan.ip(node, `link add ${name} type bridge`);
+    t.after(() => world.lan.ip(node, `link del ${name}`));
+  }
+
+  /** Adds a link until the test ends. */
+  async function addLink(t: TestContext, link: LinkPlan): Promise<void> {
+    await world.lan.add({ links: [link] });
+    t.after(() => world.lan.ip(link[0].host, `link del ${link[0].name}`));
+  }
+
+  afterEach(async () => {
+    await change("ipaddresspools/lan", { addresses });
+    await change("l2advertisements/lan", { interfaces: null, ipAddressPools: null });
+  });
+
   it("finds nothing while all is well", async () => {
-    // A speaker is ready only after it has met the other one.
+    // The Service would keep the conflicts of other tests for minutes.
+    await world.renewService("web");
     await eventually(async () => assert.deepEqual((await examineAll()).findings, []));
   });
 
-  it("DOC-2: a kernel that answers for all Services", () =>
+  it("DOC-2: a kernel that answers for all Services", (t) =>
     proves(
       () => {
-        world.ip("n1", "link add kube-ipvs0 type bridge");
-        world.sysctl("n1", "ipv4/conf/all/arp_ignore", "0");
+        addBridge(t, "n1", "kube-ipvs0");
+        world.lan.sysctl("n1", "ipv4/conf/all/arp_ignore", "0");
       },
       /^DOC-2 Node n1: kube-ipvs0 exists, and arp_ignore is 0 on eth0, mgmt$/,
-      () => world.sysctl("n1", "ipv4/conf/all/arp_ignore", "1"),
+      () => world.lan.sysctl("n1", "ipv4/conf/all/arp_ignore", "1"),
     ));
 
-  it("DOC-3, DOC-4: strict rp_filter, and proxy ARP, on a second interface with the name of a VLAN", async () => {
-    world.ip("n1", "link add eth0.100 type veth peer name other");
-    world.ip("n1", "addr add 10.9.0.1/24 dev eth0.100");
-    world.ip("n1", "link set other up");
-    world.ip("n1", "link set eth0.100 up");
+  it("DOC-3, DOC-4: strict rp_filter, and proxy ARP, on a second interface with the name of a VLAN", async (t) => {
+    const vlan = { host: "n1", name: "eth0.100", addresses: ["10.9.0.1/24"] };
+    await addLink(t, [vlan, { host: "n1", name: "other" }]);
     await change("ipaddresspools/lan", { addresses: [...addresses, "10.9.0.240/29"] });
     await proves(
-      () => world.sysctl("n1", "ipv4/conf/eth0.100/rp_filter", "1"),
+      () => world.lan.sysctl("n1", "ipv4/conf/eth0.100/rp_filter", "1"),
       /^DOC-3 Node n1: rp_filter is 1 on eth0\.100, and the default route uses eth0$/,
       followFix("n1"),
     );
     await proves(
-      () => world.sysctl("n1", "ipv4/conf/eth0.100/proxy_arp", "1"),
+      () => world.lan.sysctl("n1", "ipv4/conf/eth0.100/proxy_arp", "1"),
       /^DOC-4 Node n1: proxy_arp is 1 on eth0\.100$/,
       followFix("n1"),
     );
-    world.ip("n1", "link del eth0.100");
-    await change("ipaddresspools/lan", { addresses });
   });
 
   it("DOC-6: a firewall that closes the gossip port, for UDP or for TCP", async () => {
@@ -219,7 +220,7 @@ esac
     };
     const peers = resources.replace("v1beta1", "v1beta2");
     await proves(
-      () => world.cluster.request("POST", `${peers}/bgppeers`, peer),
+      () => create(t, `${peers}/bgppeers`, peer),
       /^DOC-9 Node n2: another program has a BGP connection with 192\.168\.1\.\d+$/,
       () => program.stop(),
     );
@@ -228,33 +229,30 @@ esac
       down.map(({ object }) => object),
       ["Node n1", "Node n2"],
     );
-    await world.cluster.request("DELETE", `${peers}/bgppeers/tor`);
   });
 
-  it("DOC-16: a BGP router on a second interface, whose clients reach a pod after the commands of the fix", async () => {
-    const ip = (host: string, ...commands: string[]) =>
-      commands.forEach((one) => world.ip(host, one));
+  it("DOC-16: a BGP router on a second interface, whose clients reach a pod after the commands of the fix", async (t) => {
     for (const [host, network] of [
       ["dmz", "10.8.0"],
       ["pod", "10.7.0"],
     ] as const) {
-      ip(host, "link del eth0");
-      ip(
-        "n1",
-        `link add to-${host} type veth peer name eth0 netns ${world.lan.namespace(host)}`,
-        `addr add ${network}.1/24 dev to-${host}`,
-        `link set to-${host} up`,
-      );
-      ip(
-        host,
-        `addr add ${network}.2/24 dev eth0`,
-        "link set eth0 up",
-        `route add default via ${network}.1`,
-      );
+      await addLink(t, [
+        { host: "n1", name: `to-${host}`, addresses: [`${network}.1/24`] },
+        { host, name: "eth0", addresses: [`${network}.2/24`] },
+      ]);
+      world.lan.ip(host, `route add default via ${network}.1`);
     }
-    ip("dmz", "addr add 198.51.100.9/32 dev lo");
+    world.lan.ip("dmz", "addr add 198.51.100.9/32 dev lo");
+    const priorities = (): string[] => world.lan.ip("n1", "rule show").match(/^\d+/gm) ?? [];
+    const usual = priorities();
+    t.after(() => {
+      const added = priorities().filter((one) => !usual.includes(one));
+      for (const one of added) world.lan.ip("n1", `rule del priority ${one}`);
+      world.on("n1", "nft", "flush", "ruleset");
+      world.lan.sysctl("n1", "ipv4/ip_forward", 0);
+    });
     for (const name of ["ipv4/ip_forward", "ipv4/conf/to-dmz/rp_filter"])
-      world.sysctl("n1", name, "1");
+      world.lan.sysctl("n1", name, "1");
     world.on(
       "n1",
       "nft",
@@ -271,7 +269,7 @@ esac
     const pathTo = (version: string, kind: string) =>
       `${resources.replace("v1beta1", version)}/${kind.toLowerCase()}s`;
     for (const [version, kind, spec] of made) {
-      await world.cluster.request("POST", pathTo(version, kind), {
+      await create(t, pathTo(version, kind), {
         apiVersion: `metallb.io/${version}`,
         kind,
         metadata: { name: "dmz" },
@@ -287,42 +285,41 @@ esac
     followFix("n1")(found[0]!);
     assert.equal(answer(), "ECONNREFUSED");
     assert.deepEqual(await examine(), []);
-    for (const [version, kind] of made)
-      await world.cluster.request("DELETE", `${pathTo(version, kind)}/dmz`);
   });
 
   it("DOC-11: a default gateway that is in a pool", () =>
     proves(
-      () => world.ip("n1", "route replace default via 192.168.1.250 dev eth0"),
+      () => world.lan.ip("n1", "route replace default via 192.168.1.250 dev eth0"),
       /^DOC-11 IPAddressPool metallb-system\/lan: .* 192\.168\.1\.250, the default gateway of n1$/,
-      () => world.ip("n1", `route replace default via ${world.lan.address("router")} dev eth0`),
+      () => world.lan.ip("n1", `route replace default via ${world.lan.address("router")} dev eth0`),
     ));
 
-  it("DOC-15: an L2Advertisement that names a port of a bridge", async () => {
-    world.ip("n2", "link add br0 type bridge");
-    world.ip("n2", "link add eno1 type veth peer name other");
-    world.ip("n2", "link set eno1 master br0");
+  it("DOC-15: an L2Advertisement that names a port of a bridge", async (t) => {
+    addBridge(t, "n2", "br0");
+    await addLink(t, [
+      { host: "n2", name: "eno1" },
+      { host: "n2", name: "other" },
+    ]);
+    world.lan.ip("n2", "link set eno1 master br0");
     await proves(
       () => change("l2advertisements/lan", { interfaces: ["eno1"] }),
       /^DOC-15 L2Advertisement .*\/lan: spec\.interfaces names eno1, which is a port of br0 on n2$/,
       () => change("l2advertisements/lan", { interfaces: ["br0"] }),
     );
-    await change("l2advertisements/lan", { interfaces: null });
   });
 
-  it("DOC-30: an L2Advertisement that names an interface without an address or a route", async () => {
-    world.ip("n2", "link set br0 up");
-    world.sysctl("n2", "ipv4/conf/br0/rp_filter", "2");
+  it("DOC-30: an L2Advertisement that names an interface without an address or a route", async (t) => {
+    addBridge(t, "n2", "br0");
+    world.lan.ip("n2", "link set br0 up");
+    world.lan.sysctl("n2", "ipv4/conf/br0/rp_filter", "2");
     await proves(
       () => change("l2advertisements/lan", { interfaces: ["eth0", "br0"] }),
       /^DOC-30 Node n2: .* br0, which has no address or route for the network of pool "lan"$/,
-      () => world.ip("n2", "route add 192.168.1.248/29 dev br0"),
+      () => world.lan.ip("n2", "route add 192.168.1.248/29 dev br0"),
     );
-    await change("l2advertisements/lan", { interfaces: null });
-    world.ip("n2", "link del br0");
   });
 
-  it("DOC-1: the ConfigMap of a kube-proxy in IPVS mode without strictARP", async () => {
+  it("DOC-1: the ConfigMap of a kube-proxy in IPVS mode without strictARP", async (t) => {
     const configMaps = "/api/v1/namespaces/kube-system/configmaps";
     const withStrictArp = (value: boolean) => ({
       metadata: { name: "kube-proxy" },
@@ -331,7 +328,7 @@ esac
       },
     });
     await proves(
-      () => send("POST", configMaps, withStrictArp(false)),
+      () => create(t, configMaps, withStrictArp(false)),
       /^DOC-1 ConfigMap kube-system\/kube-proxy: mode is ipvs, and strictARP is not true$/,
       () => send("PATCH", `${configMaps}/kube-proxy`, withStrictArp(true)),
     );
@@ -349,8 +346,9 @@ esac
     );
   });
 
-  it("DOC-12: a pool in the network of a node's pods", async () => {
+  it("DOC-12: a pool in the network of a node's pods", async (t) => {
     await send("PATCH", "/api/v1/nodes/n2", { spec: { podCIDRs: ["10.244.2.0/24"] } });
+    t.after(() => send("PATCH", "/api/v1/nodes/n2", { spec: { podCIDRs: null } }));
     await proves(
       () => change("ipaddresspools/lan", { addresses: [...addresses, "10.244.2.128/28"] }),
       /^DOC-12 IPAddressPool metallb-system\/lan: .* 10\.244\.2\.0\/24, the network of pods on n2$/,
@@ -358,7 +356,7 @@ esac
     );
   });
 
-  it("DOC-13: the controller of the manifest once more, with another metrics port", async () => {
+  it("DOC-13: the controller of the manifest once more, with another metrics port", async (t) => {
     const deployments = (place: string) => `/apis/apps/v1/namespaces/${place}/deployments`;
     const { metadata, spec } = await send("GET", `${deployments("metallb-system")}/controller`);
     const { args } = spec.template.spec.containers[0];
@@ -366,7 +364,7 @@ esac
     args[0] = "--port=7472";
     const second = { metadata: { name: "controller", labels: metadata.labels }, spec };
     await proves(
-      () => send("POST", deployments("default"), second),
+      () => create(t, deployments("default"), second),
       /^DOC-13 Deployment default\/controller: .* with the same --lb-class$/,
       () => {
         args.push("--lb-class=example.com/other");
@@ -375,7 +373,7 @@ esac
     );
   });
 
-  it("HINT-1: a pool that is not advertised", async () => {
+  it("HINT-1: a pool that is not advertised", async (t) => {
     await change("l2advertisements/lan", { ipAddressPools: ["lan"] });
     const pool = {
       apiVersion: "metallb.io/v1beta1",
@@ -384,11 +382,10 @@ esac
       spec: { addresses: ["192.168.1.200/29"] },
     };
     await proves(
-      () => send("POST", `${resources}/ipaddresspools`, pool),
+      () => create(t, `${resources}/ipaddresspools`, pool),
       /^HINT-1 IPAddressPool metallb-system\/more: /,
       () => change("l2advertisements/lan", { ipAddressPools: null }),
     );
-    await send("DELETE", `${resources}/ipaddresspools/more`);
   });
 
   it("HINT-4: a node's address in a pool", () =>
@@ -406,13 +403,17 @@ esac
     return proves(jump, /^DOC-7 Node n2: its clock is 3\d{3} s ahead of the others$/, jump);
   });
 
-  it("DOC-14: a Wi-Fi interface, for which a made-up sysfs folder stands in, as this kernel has no radio", async () => {
+  it("DOC-14: a Wi-Fi interface, for which a made-up sysfs folder stands in, as this kernel has no radio", async (t) => {
     // `ip netns exec` gave the speaker mounts of its own. The folder has the interface's real files, and `wireless`.
     const inMounts = (script: string) => {
       const words = [`--target=${world.speakers.get("n2")?.pid}`, "--mount", "sh", "-ec", script];
       execFileSync("nsenter", words);
     };
     const [real, madeUp] = [join(world.folder, "eth0"), join(world.folder, "wifi")];
+    t.after(() => {
+      inMounts(`umount /sys/class/net/eth0 ${real}`);
+      world.lan.ip("n2", "link set eth0 promisc off");
+    });
     await proves(
       () =>
         inMounts(`mkdir -p ${real} ${madeUp}/wireless
@@ -423,13 +424,11 @@ esac
       /^DOC-14 Node n2: eth0 is a Wi-Fi interface, and not in promiscuous mode$/,
       followFix("n2"),
     );
-    inMounts(`umount /sys/class/net/eth0 ${real}`);
-    world.ip("n2", "link set eth0 promisc off");
   });
 
   it("DOC-4: on a node without a kubeconfig, with the pools that its speaker knows", () =>
     proves(
-      () => world.sysctl("n2", "ipv4/conf/mgmt/proxy_arp", "1"),
+      () => world.lan.sysctl("n2", "ipv4/conf/mgmt/proxy_arp", "1"),
       /^DOC-4 Node n2: proxy_arp is 1 on mgmt$/,
       followFix("n2"),
       async () => {
@@ -442,15 +441,16 @@ esac
       },
     ));
 
-  it("DOC-2: on a node without a kubeconfig whose speaker is stopped", async () => {
+  it("DOC-2: on a node without a kubeconfig whose speaker is stopped", async (t) => {
     await world.speakers.get("n2")?.stop();
+    t.after(() => restart("n2"));
     await proves(
       () => {
-        world.ip("n2", "link add kube-ipvs0 type bridge");
-        world.sysctl("n2", "ipv4/conf/all/arp_ignore", "0");
+        addBridge(t, "n2", "kube-ipvs0");
+        world.lan.sysctl("n2", "ipv4/conf/all/arp_ignore", "0");
       },
       /^DOC-2 Node .*: kube-ipvs0 exists, and arp_ignore is 0 on eth0, mgmt$/,
-      () => world.sysctl("n2", "ipv4/conf/all/arp_ignore", "1"),
+      () => world.lan.sysctl("n2", "ipv4/conf/all/arp_ignore", "1"),
       async () => {
         const { findings, skipped } = await examineOn("n2");
         const left = new Set(skipped.flatMap(({ codes }) => codes));
@@ -470,8 +470,9 @@ esac
       () => restart("n2"),
     ));
 
-  it("DOC-8: a speaker with node failover and without the capability NET_ADMIN", () => {
+  it("DOC-8: a speaker with node failover and without the capability NET_ADMIN", (t) => {
     const failover = ["env", "METALLB_NODE_FAILOVER=true"];
+    t.after(() => restart("n2"));
     return proves(
       () => restart("n2", ...failover, "setpriv", "--bounding-set=-net_admin", "--"),
       /^DOC-8 Node n2: the speaker lacks the capability NET_ADMIN$/,

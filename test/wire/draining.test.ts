@@ -6,26 +6,27 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { after, afterEach, before, describe, it } from "node:test";
-import { lanObstacle } from "../kube/lan.ts";
+import { after, afterEach, before, describe } from "node:test";
 import { eventually } from "../support/eventually.ts";
 import { HeldConnections } from "../support/held-connections.ts";
-import { enterPrivateNetwork, LineProgram, whyNoNamespaces } from "../support/index.ts";
-import { cli, nodeCommand, WatchedLan } from "./watched-lan.ts";
+import { LineProgram, whyNoNamespaces } from "../support/index.ts";
+import { metallbCommand } from "../support/metallb-process.ts";
+import { scenario } from "../support/scenario.ts";
+import { WatchedLan } from "./watched-lan.ts";
+import { nodeCommand } from "./wire-rig.ts";
 
 const nodes = ["n1", "n2", "n3"];
 const [four, six] = ["192.168.1.240", "fd00:1::240"];
 const webServer = fileURLToPath(new URL("../cluster/web-server.ts", import.meta.url));
 
-const skip = lanObstacle() ?? whyNoNamespaces("nft") ?? false;
-if (skip === false) enterPrivateNetwork();
+const skip = whyNoNamespaces("setpriv", "nft");
 
 describe("open connections in an evacuation", { skip, timeout: 300_000 }, () => {
   let world: WatchedLan;
   const servers: LineProgram[] = [];
 
   const metallb = (...words: string[]): LineProgram =>
-    new LineProgram([...nodeCommand, cli, ...words], {
+    new LineProgram([...metallbCommand, ...words], {
       KUBECONFIG: join(world.folder, "admin"),
       PATH: [world.folder, process.env["PATH"]].join(delimiter),
     });
@@ -43,27 +44,19 @@ describe("open connections in an evacuation", { skip, timeout: 300_000 }, () => 
     });
   const hold = (host: string) => HeldConnections.open(world.lan.on("client"), { host });
   const clientUses = (node: string, address: string): Promise<void> =>
-    eventually(() =>
-      assert.match(world.ip("client", `neigh show ${address}`), new RegExp(world.lan.mac(node))),
-    );
+    world.lan.expectNeighbour("client", address, world.lan.mac(node));
   const tablesOn = (node: string): string => world.on(node, "nft", "list", "tables");
 
   /** There is no kubelet for `kubectl exec`, so a script runs the command on the pod's node. */
   function writeAccess(): void {
-    const config = {
-      "current-context": "lab",
-      contexts: [{ name: "lab", context: { cluster: "lab", user: "admin" } }],
-      clusters: [{ name: "lab", cluster: { server: world.cluster.url } }],
-      users: [{ name: "admin", user: { token: world.cluster.tokens.admin } }],
-    };
-    writeFileSync(join(world.folder, "admin"), JSON.stringify(config));
-    const command = [...world.lan.on("$node"), ...nodeCommand, cli].join(" ");
+    world.writeKubeconfig("admin");
+    const command = [...world.lan.on("$node"), ...metallbCommand].join(" ");
     const script = `#!/bin/sh\nnode=\${4#speaker-}; shift 8; exec ${command} "$@"\n`;
     writeFileSync(join(world.folder, "kubectl"), script, { mode: 0o755 });
   }
 
   before(async () => {
-    const options = { prefix: "oc", nodes, others: ["client"], services: {}, hasRing: true };
+    const options = { nodes, others: ["client"], services: {}, hasRing: true };
     world = await WatchedLan.start(options);
     writeAccess();
     for (const [index, node] of nodes.entries()) {
@@ -88,56 +81,67 @@ describe("open connections in an evacuation", { skip, timeout: 300_000 }, () => 
     await world?.remove();
   });
 
-  it("changes no rule of a node before the first evacuation", async () => {
+  const step = scenario("go on through evacuations and restores, until their node is gone");
+
+  step("changes no rule of a node before the first evacuation", async () => {
     const preview = await run("evacuate", await ownerOf(four), "--dry-run");
     assert.doesNotMatch(preview, /warning/);
     for (const node of nodes) assert.equal(tablesOn(node), "table inet proxy\n");
   });
 
   for (const address of [four, six]) {
-    it(`EVAC-6, EVAC-7, EVAC-8: those to ${address} go on until their client closes them, and through the restore`, async () => {
-      const owner = await ownerOf(address);
-      const old = await hold(address);
-      const evacuation = metallb("evacuate", owner);
-      await evacuation.line((line) => line.endsWith(`10 open connections through ${owner}.`));
-      const next = await ownerOf(address);
-      assert.notEqual(next, owner);
-      await clientUses(next, address);
-      const fresh = await hold(address);
-      assert.deepEqual([await old.broken(), evacuation.exitCode], [0, null]);
-      await old.close();
-      assert.equal(await evacuation.ended(), 0);
-      assert.match(evacuation.lines.at(-1) ?? "", /may be switched off/);
+    step(
+      `EVAC-6, EVAC-7, EVAC-8: those to ${address} go on until their client closes them, and through the restore`,
+      async () => {
+        const owner = await ownerOf(address);
+        const old = await hold(address);
+        const evacuation = metallb("evacuate", owner);
+        await evacuation.line((line) => line.endsWith(`10 open connections through ${owner}.`));
+        const next = await ownerOf(address);
+        assert.notEqual(next, owner);
+        await clientUses(next, address);
+        const fresh = await hold(address);
+        assert.deepEqual([await old.broken(), evacuation.exitCode], [0, null]);
+        await old.close();
+        assert.equal(await evacuation.ended(), 0);
+        assert.match(evacuation.lines.at(-1) ?? "", /may be switched off/);
 
-      await run("restore", owner);
-      await clientUses(owner, address);
-      assert.equal(await fresh.broken(), 0);
-      await fresh.close();
-    });
+        await run("restore", owner);
+        await clientUses(owner, address);
+        assert.equal(await fresh.broken(), 0);
+        await fresh.close();
+      },
+    );
   }
 
-  it("EVAC-6: a connection finds its node after two moves, and is reset when that node is gone", async () => {
-    const first = await ownerOf(four);
-    const held = await hold(four);
-    const evacuation = metallb("evacuate", first);
-    await evacuation.line((line) => line.startsWith("All addresses have moved"));
-    await evacuation.stop();
-    const second = await ownerOf(four);
-    await run("evacuate", second);
-    await clientUses(
-      nodes.find((name) => name !== first && name !== second)!,
-      four,
-    );
-    assert.equal(await held.broken(), 0);
+  step(
+    "EVAC-6: a connection finds its node after two moves, and is reset when that node is gone",
+    async () => {
+      const first = await ownerOf(four);
+      const held = await hold(four);
+      const evacuation = metallb("evacuate", first);
+      await evacuation.line((line) => line.startsWith("All addresses have moved"));
+      await evacuation.stop();
+      const second = await ownerOf(four);
+      await run("evacuate", second);
+      await clientUses(
+        nodes.find((name) => name !== first && name !== second)!,
+        four,
+      );
+      assert.equal(await held.broken(), 0);
 
-    const again = await run("evacuate", first, "--timeout=1");
-    assert.match(again, /would break 10 open connections:\n {2}default\/web \(192.168.1.240\): 10/);
-    assert.doesNotMatch(again, /may be switched off/);
+      const again = await run("evacuate", first, "--timeout=1");
+      assert.match(
+        again,
+        /would break 10 open connections:\n {2}default\/web \(192.168.1.240\): 10/,
+      );
+      assert.doesNotMatch(again, /may be switched off/);
 
-    world.ip(first, "link set eth0 down");
-    await world.speakers.get(first)?.stop("SIGKILL");
-    assert.equal(await held.broken(), 10);
-    assert.equal(tablesOn(first), "table inet proxy\n", "a killed speaker leaves its rules");
-    await held.close();
-  });
+      world.lan.ip(first, "link set eth0 down");
+      await world.speakers.get(first)?.stop("SIGKILL");
+      assert.equal(await held.broken(), 10);
+      assert.equal(tablesOn(first), "table inet proxy\n", "a killed speaker leaves its rules");
+      await held.close();
+    },
+  );
 });

@@ -1,14 +1,12 @@
 /** A LAN with a flood of valid and invalid requests. Heartbeats, watches and other addresses must continue to work. */
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import { fileURLToPath } from "node:url";
 import { eventually } from "../support/eventually.ts";
-import { enterPrivateNetwork, LineProgram } from "../support/index.ts";
+import { LineProgram, whyNoNamespaces } from "../support/index.ts";
 import { requireKernelPrograms } from "../support/kernel-rights.ts";
-import { lanObstacle } from "../kube/lan.ts";
-import { type Json, nodeCommand, WatchedLan } from "./watched-lan.ts";
+import { type Json, WatchedLan } from "./watched-lan.ts";
+import { programCommand } from "./wire-rig.ts";
 
-const floodProgram = fileURLToPath(new URL("../support/flood-program.ts", import.meta.url));
 /** Each speaker must have seen this number of frames without an answer before the flood may end. */
 const enough = 20_000;
 const nodes = ["n1", "n2"];
@@ -16,22 +14,20 @@ const services = { four: "192.168.1.240", six: "fd00:1::242" };
 /** An address that is announced during the flood. */
 const later = { "later-four": "192.168.1.245", "later-six": "fd00:1::245" };
 
-const skip = lanObstacle() ?? false;
-if (skip === false) enterPrivateNetwork();
+const skip = whyNoNamespaces("setpriv");
 
-for (const way of ["packet", "kernel"]) {
-  describe(`a flood of questions, answered by way of ${way}`, { skip, timeout: 120_000 }, () => {
+for (const mode of ["packet", "kernel"]) {
+  describe(`a flood of requests, answered in the mode ${mode}`, { skip, timeout: 120_000 }, () => {
     let world: WatchedLan;
     let flood: LineProgram;
 
     before(async () => {
-      if (way === "kernel") requireKernelPrograms();
+      if (mode === "kernel") requireKernelPrograms();
       world = await WatchedLan.start({
-        prefix: way === "kernel" ? "fk" : "fp",
         nodes,
         others: ["client", "flooder"],
         services,
-        flags: [`--layer2-responder=${way}`],
+        flags: [`--layer2-responder=${mode}`],
         hasRing: true,
       });
     });
@@ -49,12 +45,7 @@ for (const way of ["packet", "kernel"]) {
 
     it("stops neither beats nor watches nor answers, and ends without a trace", async () => {
       const targets = [...Object.values(services), "192.168.1.200", "fd00:1::200"];
-      flood = new LineProgram([
-        ...world.lan.on("flooder"),
-        ...nodeCommand,
-        floodProgram,
-        ...targets,
-      ]);
+      flood = new LineProgram(world.lan.on("flooder", programCommand("flood", ...targets)));
       await flood.line((line) => line === "flooding");
       for (const node of nodes) {
         const before = dropsOf(node);
@@ -81,7 +72,7 @@ for (const way of ["packet", "kernel"]) {
           members.map(({ name, state }: Json) => `${name} ${state}`).sort(),
           nodes.map((name) => `${name} alive`),
         );
-        assert.equal(layer2Of(node).way, way);
+        assert.equal(layer2Of(node).way, mode);
         assert.equal(world.speakers.get(node)?.exitCode, null);
       }
       const { body } = await world.cluster.request("GET", "/api/v1/namespaces/default/events");

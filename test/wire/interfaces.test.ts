@@ -1,43 +1,37 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import { fileURLToPath } from "node:url";
 import type { NetworkInterface } from "../../src/protocols/layer2/index.ts";
-import { eventually } from "../support/eventually.ts";
-import { CabledNamespaces, whyNoNamespaces } from "../support/index.ts";
-
-const interfacesProgram = fileURLToPath(
-  new URL("../support/interfaces-program.ts", import.meta.url),
-);
+import { whyNoNamespaces } from "../support/index.ts";
+import { programCommand, WireRig } from "./wire-rig.ts";
 
 describe("network interfaces", { skip: whyNoNamespaces() }, () => {
-  let wire: CabledNamespaces;
+  let wire: WireRig;
   let fromNetlink: NetworkInterface[];
   let fromScan: NetworkInterface[];
 
   before(async () => {
-    wire = new CabledNamespaces("l2t-i");
-    wire.batch(
-      "node",
+    wire = await WireRig.create();
+    const link = (one: string, other: string) =>
       [
-        "link add br0 type bridge",
-        "link set eth0 master br0",
-        "link add off0 type veth peer name eth0.100",
-        "addr add 10.99.7.1/24 dev br0",
-        "addr add fd00:7::1/64 dev br0 nodad",
-        "link set br0 up",
-        // Without a carrier, duplicate address detection is impossible.
-        "link add dark0 type veth peer name dark1",
-        "link set dark0 up",
-        "addr add fd00:8::1/64 dev dark0",
-        "addr add fd00:8::2/64 dev dark0 nodad",
-      ].join("\n"),
+        { host: "node", name: one },
+        { host: "node", name: other },
+      ] as const;
+    await wire.add({
+      bridges: [{ host: "node", name: "br0", addresses: ["10.99.7.1/24", "fd00:7::1/64"] }],
+      links: [link("off0", "eth0.100"), link("dark0", "dark1")],
+    });
+    wire.ip(
+      "node",
+      "link set eth0 master br0",
+      ...["off0", "eth0.100", "dark0", "dark1"].map((name) => `link set ${name} down`),
+      // Without a carrier, duplicate address detection is impossible.
+      "link set dark0 up",
+      "addr add fd00:8::1/64 dev dark0",
+      "addr add fd00:8::2/64 dev dark0 nodad",
     );
     // Until then the scan shows none of its addresses.
-    await eventually(
-      () => wire.ip("node", "link show br0"),
-      (shown) => shown.includes("state UP"),
-    );
-    const command = [process.execPath, "--disable-warning=ExperimentalWarning", interfacesProgram];
+    await wire.ready("node", "br0");
+    const command = programCommand("interfaces");
     const [netlink = "", scan = ""] = wire.run("node", command).stdout.split("\n");
     const byName = (a: NetworkInterface, b: NetworkInterface) => (a.name < b.name ? -1 : 1);
     fromNetlink = (JSON.parse(netlink) as NetworkInterface[]).sort(byName);
@@ -78,9 +72,7 @@ describe("network interfaces", { skip: whyNoNamespaces() }, () => {
   });
 
   it("L2-260: changes are followed also after more of them than the kernel could queue", () => {
-    const program = interfacesProgram.replace("interfaces-program", "link-burst-program");
-    const command = [process.execPath, "--disable-warning=ExperimentalWarning", program];
-    assert.equal(wire.run("node", command).stdout, "200\n");
+    assert.equal(wire.run("node", programCommand("link-burst")).stdout, "200\n");
   });
 
   it("L2-80: the scan, which stands in for netlink, sees the same but addresses of links that are down", () => {

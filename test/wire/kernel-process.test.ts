@@ -1,12 +1,12 @@
 /** The program in the kernel exists as long as its process. Without the rights it is refused. */
 import assert from "node:assert/strict";
 import { after, afterEach, before, describe, it } from "node:test";
-import { fileURLToPath } from "node:url";
 import { addressBytes, type IpAddress, parseAddress } from "../../src/protocols/ip/index.ts";
 import { requestFrame } from "../../src/protocols/layer2/index.ts";
 import { eventually } from "../support/eventually.ts";
-import { CabledNamespaces, LineProgram } from "../support/index.ts";
+import { type LineProgram, spawnMetallb } from "../support/index.ts";
 import { requireKernelPrograms } from "../support/kernel-rights.ts";
+import { programCommand, WireRig } from "./wire-rig.ts";
 
 const serviceAddress = "10.99.0.240";
 const vip6 = "fd00:99::240";
@@ -19,49 +19,34 @@ type Family = (typeof families)[number];
 const clientMac = "02:00:00:00:00:01";
 const longMs = "600000";
 
-const program = (name: string, ...args: string[]) => [
-  process.execPath,
-  "--disable-warning=ExperimentalWarning",
-  fileURLToPath(new URL(`../support/${name}-program.ts`, import.meta.url)),
-  ...args,
-];
-const cli = fileURLToPath(new URL("../../src/cli/main.ts", import.meta.url));
 const address = (text: string) => parseAddress(text) as IpAddress;
 const hexOf = (ip: string) => Buffer.from(addressBytes(address(ip))).toString("hex");
 
 describe("the process of the responder in the kernel", () => {
-  let wire: CabledNamespaces;
+  let wire: WireRig;
   const ports = new Map<string, LineProgram>();
   const running: LineProgram[] = [];
   let asked = 0;
 
   before(async () => {
     requireKernelPrograms();
-    wire = new CabledNamespaces("l2t-k");
-    wire.ip("node", "addr add 10.99.0.2/24 dev eth0");
-    wire.ip("node", "addr add fd00:99::2/64 dev eth0 nodad");
-    for (const { port: name } of families) {
-      const port = new LineProgram(wire.at("client", program("frame-port", name)));
-      ports.set(name, port);
-      await port.line((line) => line === "ready");
-    }
+    wire = await WireRig.create();
+    wire.ip("node", "addr add 10.99.0.2/24 dev eth0", "addr add fd00:99::2/64 dev eth0 nodad");
+    for (const { port } of families) ports.set(port, await wire.openPort(port));
   });
   afterEach(async () => {
     for (const one of running.splice(0)) await one.stop("SIGKILL");
   });
-  after(async () => {
-    for (const port of ports.values()) await port.stop();
-    wire?.remove();
-  });
+  after(() => wire?.close());
 
   async function start(limitMs: string): Promise<LineProgram> {
-    const responder = run(program("kernel-responder", limitMs, serviceAddress, vip6));
+    const responder = run(programCommand("kernel-responder", limitMs, serviceAddress, vip6));
     assert.equal(await responder.line(() => true), "ready");
     return responder;
   }
 
   function run(command: readonly string[]): LineProgram {
-    const one = new LineProgram(wire.at("node", command));
+    const one = wire.start("node", command);
     running.push(one);
     return one;
   }
@@ -98,7 +83,7 @@ describe("the process of the responder in the kernel", () => {
       for (let times = 0; times < 50; times++) assert.ok(await isAnswered(family));
     });
 
-    it(`but not beyond the limit of the heartbeat, and again when the process goes on (${protocol})`, async () => {
+    it(`answers ${protocol} for a stopped process only within the limit of the heartbeat, and again when it goes on`, async () => {
       const responder = await start("200");
       await eventually(() => isAnswered(family), Boolean);
       responder.signal("SIGSTOP");
@@ -127,7 +112,7 @@ describe("the process of the responder in the kernel", () => {
 
     it(`L2-163: CAP_BPF and CAP_NET_ADMIN are all the rights that it needs to answer ${protocol}`, async () => {
       const bounds = "--bounding-set=-all,+bpf,+net_admin";
-      const command = program("kernel-responder", longMs, family.vip);
+      const command = programCommand("kernel-responder", longMs, family.vip);
       const responder = run(["setpriv", bounds, "--", ...command]);
       assert.equal(await responder.line(() => true), "ready");
       assert.ok(await isAnswered(family));
@@ -149,15 +134,7 @@ describe("the process of the responder in the kernel", () => {
 
   it("L2-82 L2-121: the client's kernel resolves announced addresses of both families", async () => {
     await start(longMs);
-    const monitor = new LineProgram(wire.at("client", ["ip", "monitor", "neigh"]));
-    running.push(monitor);
-    for (const target of [serviceAddress, vip6]) {
-      const resolved = `${target} dev eth0 lladdr ${wire.mac("node")} REACHABLE`;
-      // The monitor says nothing when it is ready, so the request may have to be put twice.
-      const command = ["bash", "-c", `echo > /dev/udp/${target}/9`];
-      const ask = setInterval(() => wire.run("client", command), 100);
-      await monitor.line((line) => line.includes(resolved)).finally(() => clearInterval(ask));
-    }
+    for (const target of [serviceAddress, vip6]) await wire.expectResolved(target);
   });
 
   const reduced: [what: string, bounds: string][] = [
@@ -167,7 +144,12 @@ describe("the process of the responder in the kernel", () => {
   ];
   for (const [what, bounds] of reduced) {
     it(`L2-163: without ${what} it is refused with the capabilities that it needs`, async () => {
-      const command = ["setpriv", `--bounding-set=${bounds}`, "--", ...program("kernel-responder")];
+      const command = [
+        "setpriv",
+        `--bounding-set=${bounds}`,
+        "--",
+        ...programCommand("kernel-responder"),
+      ];
       const responder = run(command);
       assert.match(
         await responder.line(() => true),
@@ -178,12 +160,15 @@ describe("the process of the responder in the kernel", () => {
     });
 
     it(`L2-163 FL-2: a speaker that must answer in the kernel does not start without ${what}, and says what to do`, async () => {
-      const speaker = [cli, "speaker", "--node-name=n1", "--layer2-responder=kernel"];
-      const node = [process.execPath, "--disable-warning=ExperimentalWarning", ...speaker];
-      const running = run(["setpriv", `--bounding-set=${bounds}`, "--", ...node]);
-      const line = await running.line((text) => text.includes("--layer2-responder=kernel: "));
-      assert.match(line, /capabilities\.add: .*; fix that, or let --layer2-responder=auto/);
-      assert.equal(await running.ended(), 1);
+      const words = ["speaker", "--node-name=n1", "--layer2-responder=kernel"];
+      const launcher = wire.on("node", ["setpriv", `--bounding-set=${bounds}`, "--"]);
+      const speaker = wire.keep(spawnMetallb(words, { launcher }));
+      const { error } = await speaker.log.expect({ error: /--layer2-responder=kernel: / });
+      assert.match(
+        String(error),
+        /capabilities\.add: .*; fix that, or let --layer2-responder=auto/,
+      );
+      assert.equal(await speaker.ended(), 1);
     });
   }
 });

@@ -1,18 +1,17 @@
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { after, afterEach, before, beforeEach, describe, it } from "node:test";
-import { fileURLToPath } from "node:url";
+import { once } from "node:events";
+import type { IncomingMessage } from "node:http";
+import { get } from "node:https";
+import { afterEach, beforeEach, describe, it } from "node:test";
+import { customResourceDefinitions } from "../../src/model/crds/index.ts";
 import { eventually } from "../support/eventually.ts";
-import { CabledNamespaces, LineProgram, whyNoNamespaces } from "../support/index.ts";
+import { type LineProgram, whyNoNamespaces } from "../support/index.ts";
 import { requireKernelPrograms } from "../support/kernel-rights.ts";
+import { SingleNode } from "./single-node.ts";
 import type { Json } from "./watched-lan.ts";
+import { responder } from "./wire-rig.ts";
 
-const api = "http://127.0.0.1:16443";
-const nodeCommand = [process.execPath, "--disable-warning=ExperimentalWarning"];
-const cli = fileURLToPath(new URL("../../src/cli/main.ts", import.meta.url));
-const crds = fileURLToPath(new URL("../../src/model/crds/index.ts", import.meta.url));
+const announced = { event: "serviceAnnounced" };
 const system = "/api/v1/namespaces/metallb-system";
 const metallb = "/apis/metallb.io/v1beta1/namespaces/metallb-system";
 const services = "/api/v1/namespaces/default/services";
@@ -21,39 +20,12 @@ const nodes = "/api/v1/nodes";
 const both = ["10.99.0.240", "fd00:99::240"];
 const poolRanges = ["10.99.0.240-10.99.0.250", "fd00:99::240-fd00:99::250"];
 
-const suite = (way: string) => () => {
-  let wire: CabledNamespaces;
-  let folder: string;
-  let server: LineProgram;
+const suite = (mode: string) => () => {
+  let wire: SingleNode;
   let speaker: LineProgram;
+  const kube = (method: string, path: string, body?: object) => wire.kube(method, path, body);
 
-  /** Runs JavaScript in the node's namespace, and returns its output. */
-  function inside(code: string): string {
-    const { status, stdout } = wire.run("node", [
-      ...nodeCommand,
-      "--input-type=module",
-      "-e",
-      code,
-    ]);
-    assert.equal(status, 0, stdout);
-    return stdout;
-  }
-
-  const send = `const send = async (method, path, body) => {
-    const type = method === "PATCH" ? "application/merge-patch+json" : "application/json";
-    const headers = { "content-type": type };
-    const reply = await fetch("${api}" + path, { method, headers, body: body && JSON.stringify(body) });
-    const text = await reply.text();
-    if (!reply.ok) throw new Error(method + " " + path + ": " + text);
-    return text;
-  };`;
-  const kube = (method: string, path: string, body?: object): Json =>
-    JSON.parse(
-      inside(`${send} process.stdout.write(await send(${JSON.stringify(method)},
-        ${JSON.stringify(path)}, ${JSON.stringify(body) ?? "undefined"}))`),
-    );
-
-  function createWorld(): void {
+  async function createWorld(): Promise<void> {
     const meta = (name: string, rest: object = {}) => ({ metadata: { name, ...rest } });
     const spec = { containers: [{ name: "speaker", image: "none" }] };
     const labels = { "kubernetes.io/service-name": "web" };
@@ -85,12 +57,10 @@ const suite = (way: string) => () => {
         },
       ],
     ];
-    inside(`${send}
-      const { customResourceDefinitions } = await import(${JSON.stringify(crds)});
-      const definitions = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
-      for (const one of customResourceDefinitions) await send("POST", definitions, one);
-      for (const [path, body] of ${JSON.stringify(objects)}) await send("POST", path, body);
-      await send("PATCH", "${services}/web/status", ${JSON.stringify(ingress(...both))});`);
+    const definitions = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
+    for (const one of customResourceDefinitions) await kube("POST", definitions, one);
+    for (const [path, body] of objects) await kube("POST", path, body);
+    await kube("PATCH", `${services}/web/status`, ingress(...both));
   }
 
   const resource = (kind: string, spec: object) => ({
@@ -103,18 +73,14 @@ const suite = (way: string) => () => {
   const ingress = (...ips: string[]) => ({
     status: { loadBalancer: { ingress: ips.map((ip) => ({ ip })) } },
   });
-  const readvertise = (spec: object): void =>
+  const readvertise = (spec: object): Promise<Json> =>
     kube("PATCH", `${metallb}/l2advertisements/lan`, { spec });
 
   function startSpeaker(env: Record<string, string> = {}): LineProgram {
-    const place = ["--kubeconfig", join(folder, "kubeconfig"), "--namespace=metallb-system"];
-    const command = [...nodeCommand, cli, "speaker", `--layer2-responder=${way}`, ...place];
     const own = { METALLB_NODE_NAME: "n1", METALLB_POD_NAME: "speaker-x" };
-    return new LineProgram(wire.at("node", command), { ...process.env, ...own, ...env });
+    return wire.spawnSpeaker([`--layer2-responder=${mode}`], { env: { ...own, ...env } });
   }
 
-  const announcements = () =>
-    speaker.lines.filter((line) => line.includes('"event":"serviceAnnounced"'));
   const answered = (...ips: string[]): Promise<string[]> => wire.answered(ips);
 
   /** Repeats the request until the answer fits, because the program writes objects after its log lines. */
@@ -123,27 +89,16 @@ const suite = (way: string) => () => {
   const statuses = (fits: (items: Json[]) => boolean): Promise<Json> =>
     untilFound(`${metallb}/servicel2statuses`, ({ items }) => fits(items));
 
-  before(() => {
-    if (way === "kernel") requireKernelPrograms();
-    wire = new CabledNamespaces("l2t-m");
-  });
-  after(() => wire?.remove());
   beforeEach(async () => {
-    folder = mkdtempSync(join(tmpdir(), "l2t-"));
-    const flags = ["--data-file", join(folder, "db"), "--listen", api.slice("http://".length)];
-    const out = ["--kubeconfig-out", join(folder, "kubeconfig")];
-    server = new LineProgram(wire.at("node", [...nodeCommand, cli, "apiserver", ...flags, ...out]));
-    await server.line((line) => line.includes("serving on"));
-    createWorld();
+    if (mode === "kernel") requireKernelPrograms();
+    wire = await SingleNode.create();
+    await wire.startServer();
+    await createWorld();
     speaker = startSpeaker();
-    await speaker.line((line) => line.includes('"event":"serviceAnnounced"'));
-    await speaker.line((line) => line.includes("created NDP responder for interface"));
+    await speaker.log.expect(announced);
+    await speaker.log.expect(responder("created", "NDP"));
   });
-  afterEach(async () => {
-    await speaker.stop();
-    await server.stop();
-    rmSync(folder, { recursive: true });
-  });
+  afterEach(() => wire?.close());
 
   it("L2-10 L2-23 L2-150 ST-10 ST-20 MET-1 MET-2: announces, answers, and reports in its objects and pages", async () => {
     assert.deepEqual(await answered(...both), both);
@@ -172,24 +127,28 @@ const suite = (way: string) => () => {
         state.status?.conditions?.[0]?.type === "configReconcilerValid" &&
         state.status.result === "Valid",
     );
-    const pages = inside(`process.env.NODE_TLS_REJECT_UNAUTHORIZED = "0";
-      const health = await fetch("http://127.0.0.1:17472/healthz");
-      const metrics = await fetch("https://127.0.0.1:9120/metrics");
-      process.stdout.write([health.status, metrics.status].join());`);
-    assert.equal(pages, "200,401");
+    await speaker.log.expect({ op: "startup", msg: "serving" });
+    await wire.fetch("http://127.0.0.1:17472/healthz");
+    // The speaker makes its own certificate.
+    const request = get("https://127.0.0.1:9120/metrics", {
+      rejectUnauthorized: false,
+      agent: false,
+    });
+    const [metrics] = (await once(request, "response")) as [IncomingMessage];
+    assert.equal(metrics.resume().statusCode, 401);
   });
 
   it("L2-74 L2-75 L2-86 L2-151 ST-20: announces on the chosen interfaces only, and says when it has none of them", async () => {
     wire.ip("node", "link add other0 type bridge");
     wire.ip("node", "link set other0 up");
-    await speaker.line((line) => line.includes('"other0"'));
-    readvertise({ interfaces: ["other0", "nowhere0"] });
-    await speaker.line(() => announcements().length === 2);
+    await speaker.log.expect({ interface: "other0" });
+    await readvertise({ interfaces: ["other0", "nowhere0"] });
+    await speaker.log.expect(announced, 2);
     assert.deepEqual(await answered(...both), []);
     const names = [{ name: "nowhere0" }, { name: "other0" }];
     await statuses(([one]) => JSON.stringify(one?.status?.interfaces) === JSON.stringify(names));
-    readvertise({ interfaces: ["late0"] });
-    await speaker.line(() => announcements().length === 3);
+    await readvertise({ interfaces: ["late0"] });
+    await speaker.log.expect(announced, 3);
     await statuses((found) => found.length === 0);
     const events = await untilFound("/api/v1/namespaces/default/events", ({ items }) =>
       items.some(({ reason }: Json) => reason === "announceFailed"),
@@ -199,10 +158,10 @@ const suite = (way: string) => () => {
     wire.ip("node", "link add late0 type bridge");
     await statuses((found) => found[0]?.status?.interfaces?.[0]?.name === "late0");
     wire.ip("node", "link del late0");
-    readvertise({ interfaces: ["eth0"] });
-    const before = announcements().length;
-    await speaker.line(() => announcements().length > before);
-    assert.deepEqual(await answered(...both), both);
+    const later = speaker.log.fromNow();
+    await readvertise({ interfaces: ["eth0"] });
+    await later.expect(announced);
+    await eventually(async () => assert.deepEqual(await answered(...both), both));
   });
 
   it("ST-20 L2-154 L2-155: the new owner deletes the objects of a dead node, and keeps those of other programs", async () => {
@@ -219,9 +178,9 @@ const suite = (way: string) => () => {
         },
       },
     });
-    kube("POST", `${metallb}/servicel2statuses`, left("l2-dead", "n2", "web"));
-    kube("POST", `${metallb}/servicel2statuses`, left("l2-other", "n2", "api"));
-    kube("POST", `${metallb}/servicel2statuses`, left("l2-stale", "n1", "api"));
+    await kube("POST", `${metallb}/servicel2statuses`, left("l2-dead", "n2", "web"));
+    await kube("POST", `${metallb}/servicel2statuses`, left("l2-other", "n2", "api"));
+    await kube("POST", `${metallb}/servicel2statuses`, left("l2-stale", "n1", "api"));
     speaker = startSpeaker();
     const labels = ({ metadata }: Json): string =>
       `${metadata.labels["metallb.io/service-name"]} on ${metadata.labels["metallb.io/node"]}`;
@@ -235,12 +194,12 @@ const suite = (way: string) => () => {
     const peer = { myASN: 64512, peerASN: 64513, peerAddress: "10.99.0.2" };
     const router = { ...resource("BGPPeer", peer), apiVersion: "metallb.io/v1beta2" };
     const bgp = metallb.replace("v1beta1", "v1beta2");
-    kube("POST", `${metallb}/bgpadvertisements`, {
+    await kube("POST", `${metallb}/bgpadvertisements`, {
       ...resource("BGPAdvertisement", {}),
       metadata: { name: "all" },
     });
-    kube("POST", `${bgp}/bgppeers`, { ...router, metadata: { name: "tor" } });
-    kube("POST", `${bgp}/bgppeers`, {
+    await kube("POST", `${bgp}/bgppeers`, { ...router, metadata: { name: "tor" } });
+    await kube("POST", `${bgp}/bgppeers`, {
       ...router,
       spec: { ...peer, peerAddress: "10.99.0.3" },
       metadata: { name: "attic" },
@@ -248,18 +207,20 @@ const suite = (way: string) => () => {
     const { items } = await peers(["attic", "tor"]);
     assert.match(items[0].metadata.name, /^bgp-/);
     assert.equal(items[0].metadata.labels["metallb.io/service-name"], "web");
-    kube("DELETE", `${bgp}/bgppeers/attic`);
+    await kube("DELETE", `${bgp}/bgppeers/attic`);
     await peers(["tor"]);
-    kube("DELETE", `${metallb}/bgpadvertisements/all`);
+    await kube("DELETE", `${metallb}/bgpadvertisements/all`);
     await peers();
     assert.deepEqual(await answered(...both), both);
   });
 
-  if (way === "packet") {
+  if (mode === "packet") {
     it("CFG-60 MET-30: after a restart a faulty pool makes it not ready, and a faulty peer costs no address", async () => {
-      const readiness = (): string =>
-        inside(`const reply = await fetch("http://127.0.0.1:17472/readyz").catch(() => undefined);
-          process.stdout.write(await reply?.text() ?? "");`);
+      const readiness = (): Promise<string> =>
+        fetch("http://127.0.0.1:17472/readyz", { headers: { connection: "close" } }).then(
+          (response) => response.text(),
+          () => "",
+        );
       const spec = {
         myASN: 1,
         peerASN: 2,
@@ -268,19 +229,17 @@ const suite = (way: string) => () => {
       };
       const peer = { apiVersion: "metallb.io/v1beta2", kind: "BGPPeer", spec };
       await speaker.stop();
-      kube("POST", `${metallb.replace("v1beta1", "v1beta2")}/bgppeers`, {
+      await kube("POST", `${metallb.replace("v1beta1", "v1beta2")}/bgppeers`, {
         ...peer,
         metadata: { name: "tor" },
       });
-      kube("POST", `${metallb}/ipaddresspools`, { ...pool("x"), metadata: { name: "bad" } });
+      await kube("POST", `${metallb}/ipaddresspools`, { ...pool("x"), metadata: { name: "bad" } });
       speaker = startSpeaker();
       await eventually(readiness, (text) =>
         text.startsWith("not ready: the configuration is refused"),
       );
-      kube("DELETE", `${metallb}/ipaddresspools/bad`);
-      await speaker.line((line) =>
-        line.includes("partly refused; left out: BGPPeer metallb-system/tor"),
-      );
+      await kube("DELETE", `${metallb}/ipaddresspools/bad`);
+      await speaker.log.expect({ msg: /partly refused; left out: BGPPeer metallb-system\/tor/ });
       await eventually(readiness, (text) => text === "ok");
       assert.deepEqual(await answered(...both), both);
       await untilFound(
@@ -293,34 +252,33 @@ const suite = (way: string) => () => {
   it("CFG-53 L2-14: a pool is not taken away under an announced address, until the service was updated", async () => {
     const moved = ["10.99.0.100", "fd00:99::100"];
     const ranges = ["10.99.0.100-10.99.0.110", "fd00:99::100-fd00:99::110"];
-    kube("PATCH", `${metallb}/ipaddresspools/lan`, { spec: pool(...ranges).spec });
-    const refused = (line: string): boolean => line.includes('"event":"configStale"');
-    const line = await speaker.line(refused);
-    assert.match(line, /10\.99\.0\.240/);
+    await kube("PATCH", `${metallb}/ipaddresspools/lan`, { spec: pool(...ranges).spec });
+    const refusal = await speaker.log.expect({ event: "configStale" });
+    assert.match(JSON.stringify(refusal), /10\.99\.0\.240/);
     assert.deepEqual(await answered(...both), both);
-    kube("PATCH", `${services}/web/status`, ingress(...moved));
-    await speaker.line((text) => text.includes("10.99.0.100") && text.includes("serviceAnnounced"));
+    await kube("PATCH", `${services}/web/status`, ingress(...moved));
+    await speaker.log.expect({ ...announced, ips: moved });
     assert.deepEqual(await answered(...moved, ...both), moved);
   });
 
   it("L2-24 L2-58: the label that excludes a node withdraws, and without it the address is back", async () => {
-    const label = (value: string | null): void =>
+    const label = (value: string | null): Promise<Json> =>
       kube("PATCH", `${nodes}/n1`, {
         metadata: { labels: { "node.kubernetes.io/exclude-from-external-load-balancers": value } },
       });
-    label("");
-    await speaker.line((line) => line.includes('"event":"serviceWithdrawn"'));
+    await label("");
+    await speaker.log.expect({ event: "serviceWithdrawn" });
     assert.deepEqual(await answered(...both), []);
     await statuses((found) => found.length === 0);
-    label(null);
-    await speaker.line(() => announcements().length === 2);
+    await label(null);
+    await speaker.log.expect(announced, 2);
     assert.deepEqual(await answered(...both), both);
   });
 
   it("FL-2 INS-34 ST-10: without its own pod the program ends with status 1 and says how to name it", async () => {
     const lost = startSpeaker({ METALLB_POD_NAME: "" });
-    const line = await lost.line((text) => text.includes('"op":"startup"'));
-    assert.match(line, /METALLB_POD_NAME/);
+    const record = await lost.log.expect({ op: "startup" });
+    assert.match(JSON.stringify(record), /METALLB_POD_NAME/);
     assert.equal(await lost.ended(), 1);
   });
 
@@ -330,7 +288,7 @@ const suite = (way: string) => () => {
   });
 };
 
-for (const way of ["packet", "kernel"]) {
-  const title = `the speaker of v0.16 as a program, which answers by way of ${way}`;
-  describe(title, { skip: whyNoNamespaces("setpriv") }, suite(way));
+for (const mode of ["packet", "kernel"]) {
+  const title = `the speaker of v0.16 as a program, which answers in the mode ${mode}`;
+  describe(title, { skip: whyNoNamespaces("setpriv") }, suite(mode));
 }

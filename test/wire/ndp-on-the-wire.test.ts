@@ -1,7 +1,6 @@
 /** The NDP responder with real peers: the client's kernel, ndisc6, tcpdump, and frames of the test. */
 import assert from "node:assert/strict";
-import { after, afterEach, before, beforeEach, describe, it } from "node:test";
-import { fileURLToPath } from "node:url";
+import { afterEach, beforeEach, describe, it } from "node:test";
 import {
   addressBytes,
   formatAddress,
@@ -19,8 +18,9 @@ import {
   encodeNeighborSolicitation,
 } from "../../src/protocols/layer2/ndp-packet.ts";
 import { eventually } from "../support/eventually.ts";
-import { CabledNamespaces, LineProgram, whyNoNamespaces } from "../support/index.ts";
+import { type LineProgram, whyNoNamespaces } from "../support/index.ts";
 import { requireKernelPrograms } from "../support/kernel-rights.ts";
+import { type Announcer, nodeCommand, responder, WireRig } from "./wire-rig.ts";
 
 const vip = "fd00:99::240";
 /** A made-up station. */
@@ -28,12 +28,6 @@ const station = { ip: "fd00:99::7", mac: "02:00:00:00:00:01" };
 const ip = (text: string): IpAddress => parseAddress(text)!;
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
 const bare = (mac: string): string => mac.replaceAll(":", "");
-
-const program = (name: string) => [
-  process.execPath,
-  "--disable-warning=ExperimentalWarning",
-  fileURLToPath(new URL(`../support/${name}-program.ts`, import.meta.url)),
-];
 
 interface Request {
   readonly target?: string;
@@ -76,43 +70,16 @@ function advertisement(
   return `got ${hex(encodeEthernetFrame(frame))}`;
 }
 
-const suite = (way: string) => () => {
-  let wire: CabledNamespaces;
-  let speaker: LineProgram;
-  const programs: LineProgram[] = [];
+const arrives = (port: LineProgram, frame: string) => port.line((line) => line === frame);
 
-  function run(end: "node" | "client", command: readonly string[]): LineProgram {
-    const started = new LineProgram(wire.at(end, command));
-    programs.push(started);
-    return started;
-  }
-
-  async function openPort(what = "ndp"): Promise<LineProgram> {
-    const port = run("client", [...program("frame-port"), what]);
-    await port.line((line) => line === "ready");
-    return port;
-  }
-
-  const responderMade = (line: string) => line.includes("created NDP responder for interface");
-  const responderGone = (line: string) => line.includes("deleted NDP responder for interface");
-
-  /** Sends a command to the speaker, and waits until it was carried out. */
-  async function order(words: string): Promise<void> {
-    const from = speaker.lines.length;
-    speaker.write(words);
-    await speaker.line((line) => line.includes(`"taken":"${words}"`), from);
-  }
-  const announce = (address = vip) => order(`announce ${address}`);
-
-  async function reported(words: string, key: string): Promise<Record<string, never>> {
-    const from = speaker.lines.length;
-    speaker.write(words);
-    const line = await speaker.line((text) => text.includes(`"${key}":`), from);
-    return (JSON.parse(line) as Record<string, Record<string, never>>)[key]!;
-  }
-  const counters = (): Promise<Record<string, number>> => reported(`counters ${vip}`, "counters");
-  const drops = async (): Promise<Record<string, number>> =>
-    (await reported("drops", "drops"))["ndp"]!;
+const suite = (mode: string) => () => {
+  let wire: WireRig;
+  let speaker: Announcer;
+  const openPort = (): Promise<LineProgram> => wire.openPort("ndp");
+  const announce = (address = vip) => speaker.announce(address);
+  const counters = () => speaker.counters(vip);
+  const drops = () => speaker.drops("ndp");
+  const [created, deleted] = [responder("created", "NDP"), responder("deleted", "NDP")];
 
   function linkLocalOf(name: string): IpAddress {
     const [link] = JSON.parse(wire.ip("node", `-json -6 addr show dev ${name} scope link`)) as {
@@ -133,50 +100,28 @@ const suite = (way: string) => () => {
     );
   }
 
-  before(() => {
-    if (way === "kernel") requireKernelPrograms();
-    wire = new CabledNamespaces("l2t-6");
-  });
-  after(() => wire?.remove());
   beforeEach(async () => {
-    speaker = run("node", [...program("announcer"), way]);
-    await speaker.line((line) => responderMade(line) && line.includes('"eth0"'));
+    if (mode === "kernel") requireKernelPrograms();
+    wire = await WireRig.create();
+    speaker = await wire.startAnnouncer(mode);
   });
-  afterEach(async () => {
-    for (const running of programs.splice(0)) await running.stop();
-  });
-
-  /** Repeats the request until `ip monitor` prints the line, because it does not report when it is ready. */
-  async function seenOnAsking(line: string, ask: () => void): Promise<void> {
-    const monitor = run("client", ["ip", "monitor", "neigh"]);
-    const asking = setInterval(ask, 100);
-    try {
-      await monitor.line((text) => text.includes(line));
-    } finally {
-      clearInterval(asking);
-    }
-  }
-  const touch = (address: string): void => {
-    wire.ip("client", "neigh flush dev eth0");
-    wire.run("client", ["bash", "-c", `echo > /dev/udp/${address}/9`]);
-  };
-  const reachable = () => `${vip} dev eth0 lladdr ${wire.mac("node")} REACHABLE`;
+  afterEach(() => wire?.close());
 
   it("L2-117 L2-122 L2-82: the client's kernel resolves an announced address that no interface has", async () => {
     await announce();
-    await seenOnAsking(reachable(), () => touch(vip));
+    await wire.expectResolved(vip);
   });
 
   it("L2-120: a client that doubts asks us alone, by unicast, and is answered", async () => {
     await announce();
-    const seen = run("node", [...program("frame-port"), "ndp-requests"]);
-    await seen.line((line) => line === "ready");
+    const seen = await wire.openPort("ndp-requests", "node");
     const mac = wire.mac("node");
     const probe = `-6 neigh replace ${vip} lladdr ${mac} dev eth0 nud probe`;
-    await seenOnAsking(reachable(), () => wire.ip("client", probe));
+    wire.ip("client", probe);
+    await wire.expectNeighbour("client", vip, mac, "REACHABLE");
     const isAboutVip = new RegExp(`8700.{4}0{8}${hex(addressBytes(ip(vip)))}`);
     // Other programs on the node do not receive requests that the kernel answered.
-    if (way === "packet") await seen.line((line) => isAboutVip.test(line));
+    if (mode === "packet") await seen.line((line) => isAboutVip.test(line));
     const others = seen.lines.filter(
       (line) => isAboutVip.test(line) && !line.startsWith(`got ${bare(mac)}`),
     );
@@ -196,7 +141,7 @@ const suite = (way: string) => () => {
 
   it("L2-123 L2-136: tcpdump accepts checksum, hop limit and flags of answers and of unsolicited advertisements", async () => {
     // ndisc6 only asks here: it takes no answer from another address than the target, MetalLB's neither (L2-110).
-    const dump = run("client", ["tcpdump", "-l", "-n", "-vv", "-i", "eth0", "icmp6"]);
+    const dump = wire.start("client", ["tcpdump", "-l", "-n", "-vv", "-i", "eth0", "icmp6"]);
     await dump.complaint(/listening on/);
     await announce();
     wire.run("client", ["ndisc6", "-r1", "-w1", "-n", vip, "eth0"]);
@@ -230,7 +175,7 @@ const suite = (way: string) => () => {
     await ask(0);
     await announce();
     await groupsJoined(vip);
-    await order(`withdraw ${vip}`);
+    await speaker.order(`withdraw ${vip}`);
     assert.ok(!groupsOf("eth0").includes(groupText(vip)));
     await ask(1);
     assert.deepEqual(answers(), Array(2).fill(advertisement(here(), { target: "fd00:99::241" })));
@@ -250,18 +195,16 @@ const suite = (way: string) => () => {
     port.write(requestFor({ source: "::", sourceMac: null }));
     port.write(requestFor({ sourceMac: null }));
     port.write(requestFor());
-    await port.line((line) => line === advertisement(here()));
+    await arrives(port, advertisement(here()));
     assert.equal((await drops())["no-source-lla"], 2);
     // The client's kernel, in earnest; what is unasked it would take for a conflict, so that has to be over.
     const unasked = advertisement(here(), { isUnasked: true });
     await port.line(() => port.lines.filter((line) => line === unasked).length >= 5);
-    wire.configure("client", "ipv6/conf/eth0/dad_transmits", "1");
+    wire.sysctl("client", "ipv6/conf/eth0/dad_transmits", "1");
     wire.ip("client", `-6 addr add ${vip}/128 dev eth0`);
     const shown = () => wire.ip("client", `-6 addr show dev eth0 to ${vip}`);
     await eventually(shown, (text) => !text.includes("tentative"));
     assert.match(shown(), /240\/128 scope global\s*\n/, "detection ended without a conflict");
-    wire.ip("client", `-6 addr del ${vip}/128 dev eth0`);
-    wire.configure("client", "ipv6/conf/eth0/dad_transmits", "0");
     assert.equal((await drops())["no-source-lla"], 3);
   });
 
@@ -272,7 +215,8 @@ const suite = (way: string) => () => {
       const request = requestFor();
       return `${request.slice(0, 24)}8100${tag}${request.slice(24)}`;
     };
-    const answers = () => port.lines.filter((line) => line === advertisement(here())).length;
+    const answer = advertisement(here());
+    const answers = () => port.lines.filter((line) => line === answer).length;
     port.write(tagged("0064"));
     port.write(tagged("e000"));
     await port.line(() => answers() >= 1);
@@ -293,7 +237,7 @@ const suite = (way: string) => () => {
     port.write(at(57, request.slice(114, 116) === "00" ? "01" : "00"));
     port.write(requestFor({ to: "02:00:00:00:00:99" }));
     port.write(request);
-    await port.line((line) => line === advertisement(here()));
+    await arrives(port, advertisement(here()));
     assert.equal((await counters())["requestsReceived"], 1);
     const counted = await drops();
     assert.deepEqual(
@@ -303,9 +247,7 @@ const suite = (way: string) => () => {
   });
 
   it("L2-208 L2-206: the kernel hands over solicitations only, also long ones", async () => {
-    const picky = new LineProgram(wire.at("node", [...program("frame-port"), "ndp-requests"]));
-    programs.push(picky);
-    await picky.line((line) => line === "ready");
+    const picky = await wire.openPort("ndp-requests", "node");
     const port = await openPort();
     const request = requestFor();
     port.write(request.replace("86dd", "0800"));
@@ -325,89 +267,86 @@ const suite = (way: string) => () => {
     await announce();
     const port = await openPort();
     wire.ip("node", "link set eth0 address 02:aa:bb:cc:dd:ee");
-    await port.line((line) => line === advertisement(here(), { isUnasked: true }));
+    await arrives(port, advertisement(here(), { isUnasked: true }));
     port.write(requestFor());
-    await port.line((line) => line === advertisement(here()));
+    await arrives(port, advertisement(here()));
   });
 
   it("L2-205 L2-83 L2-87 L2-111: a link that goes down and up is in its groups again, is answered on, with a burst", async () => {
     await announce();
-    const from = speaker.lines.length;
+    const later = speaker.log.fromNow();
     wire.ip("node", "link set eth0 down");
-    await speaker.line(responderGone, from);
+    await later.expect(deleted);
     const port = await openPort();
     wire.ip("node", "link set eth0 up");
-    await speaker.line(responderMade, from);
-    await port.line((line) => line === advertisement(here(), { isUnasked: true }));
+    await later.expect(created);
+    await arrives(port, advertisement(here(), { isUnasked: true }));
     await groupsJoined(vip);
     port.write(requestFor());
-    await port.line((line) => line === advertisement(here()));
+    await arrives(port, advertisement(here()));
   });
 
   it("L2-205 L2-80 L2-72: an interface deleted under its socket is followed by the next one of that name", async () => {
     await announce();
-    const from = speaker.lines.length;
+    const later = speaker.log.fromNow();
     wire.unplug();
-    await speaker.line(responderGone, from);
-    wire.plug();
-    await speaker.line(responderMade, from);
+    await later.expect(deleted);
+    await wire.plug();
+    await later.expect(created);
     await groupsJoined(vip);
     const port = await openPort();
     port.write(requestFor());
-    await port.line((line) => line === advertisement(here()));
+    await arrives(port, advertisement(here()));
   });
 
   it("L2-81 L2-204: the member of a bridge is not answered on, the bridge is, with its own addresses", async () => {
     await announce();
     // Before the bridge is there: its burst ends after five seconds, and a program may start slowly.
     const port = await openPort();
-    const from = speaker.lines.length;
+    const later = speaker.log.fromNow();
     wire.ip("node", "link add br0 type bridge");
     wire.ip("node", "link set br0 address 02:00:00:00:0b:00 up");
     wire.ip("node", "link set eth0 master br0");
-    await speaker.line(responderGone, from);
-    await speaker.line((line) => responderMade(line) && line.includes('"br0"'), from);
+    await later.expect(deleted);
+    await later.expect(responder("created", "NDP", "br0"));
     // The bridge learns its port after a moment: its burst tells that frames pass.
-    await port.line((line) => line === advertisement(here("br0"), { isUnasked: true }));
+    await arrives(port, advertisement(here("br0"), { isUnasked: true }));
     port.write(requestFor());
-    await port.line((line) => line === advertisement(here("br0")));
-    wire.ip("node", "link del br0");
+    await arrives(port, advertisement(here("br0")));
   });
 
   it("L2-87 L2-110: a link-local address is waited for while it is tentative, and followed when it goes", async () => {
     await announce();
     const port = await openPort();
-    let from = speaker.lines.length;
+    let later = speaker.log.fromNow();
     wire.ip("node", `-6 addr flush dev eth0 scope link`);
-    await speaker.line(responderGone, from);
-    from = speaker.lines.length;
-    wire.configure("node", "ipv6/conf/eth0/dad_transmits", "1");
+    await later.expect(deleted);
+    later = speaker.log.fromNow();
+    wire.sysctl("node", "ipv6/conf/eth0/dad_transmits", "1");
     wire.ip("node", "-6 addr add fe80::77/64 dev eth0");
     const tentative = () => wire.ip("node", "-6 addr show dev eth0 tentative");
     assert.match(tentative(), /fe80::77/);
-    await speaker.line(responderMade, from);
+    await later.expect(created);
     assert.equal(tentative(), "");
-    await port.line((line) => line === advertisement(here(), { isUnasked: true }));
+    await arrives(port, advertisement(here(), { isUnasked: true }));
     port.write(requestFor());
-    await port.line((line) => line === advertisement(here()));
+    await arrives(port, advertisement(here()));
     assert.equal(formatAddress(here().linkLocal), "fe80::77");
-    wire.configure("node", "ipv6/conf/eth0/dad_transmits", "0");
   });
 
   it("L2-81 L2-83: where IPv6 is turned off IPv4 goes on, and NDP returns with IPv6", async () => {
     await announce();
     await announce("10.99.0.240");
-    let from = speaker.lines.length;
-    wire.configure("node", "ipv6/conf/eth0/disable_ipv6", "1");
-    await speaker.line(responderGone, from);
-    const four = `10.99.0.240 dev eth0 lladdr ${wire.mac("node")} REACHABLE`;
-    await seenOnAsking(four, () => touch("10.99.0.240"));
-    from = speaker.lines.length;
-    wire.configure("node", "ipv6/conf/eth0/disable_ipv6", "0");
-    await speaker.line(responderMade, from);
+    let later = speaker.log.fromNow();
+    wire.sysctl("node", "ipv6/conf/eth0/disable_ipv6", "1");
+    await later.expect(deleted);
+    await wire.expectResolved("10.99.0.240");
+    later = speaker.log.fromNow();
+    wire.sysctl("node", "ipv6/conf/eth0/disable_ipv6", "0");
+    await later.expect(created);
     const port = await openPort();
     port.write(requestFor());
-    await port.line((line) => line === advertisement(here()));
+    await arrives(port, advertisement(here()));
   });
 
   it("L2-196: the node's kernel does not answer for an address of another interface, so only we do", async () => {
@@ -418,7 +357,7 @@ const suite = (way: string) => () => {
     await announce("fd00:99::241");
     port.write(requestFor());
     port.write(requestFor({ target: "fd00:99::241" }));
-    await port.line((line) => line === advertisement(here(), { target: "fd00:99::241" }));
+    await arrives(port, advertisement(here(), { target: "fd00:99::241" }));
     const aboutVip = port.lines.filter(
       (line) =>
         line.startsWith(`got ${bare(station.mac)}`) && line.includes(hex(addressBytes(ip(vip)))),
@@ -426,20 +365,19 @@ const suite = (way: string) => () => {
     assert.deepEqual(aboutVip, []);
     await announce();
     port.write(requestFor());
-    await port.line((line) => line === advertisement(here()));
-    wire.ip("node", "link del svc0");
+    await arrives(port, advertisement(here()));
   });
 
   it("L2-72 L2-111 L2-139: 2,000 addresses are in their groups although a socket holds few, and are announced and answered", async () => {
-    wire.configure("node", "core/optmem_max", "8192");
+    wire.sysctl("node", "core/optmem_max", "8192");
     const port = await openPort();
     const addresses = Array.from({ length: 2000 }, (_, index) =>
       formatAddress({ family: 6, value: ip("fd00:99::1:0").value + BigInt(index) }),
     );
     for (const address of addresses) speaker.write(`announce ${address}`);
-    await speaker.line((line) => line.includes(`"taken":"announce ${addresses.at(-1)}"`));
+    await speaker.log.expect({ taken: `announce ${addresses.at(-1)}` });
     await groupsJoined(...addresses);
-    assert.ok(!speaker.lines.some((line) => line.includes("watchMulticastGroup")));
+    assert.deepEqual(speaker.log.all({ op: /watchMulticastGroup/ }), []);
     const target = addresses.at(-1)!;
     const { mac, linkLocal } = here();
     const unasked = addresses.map((address) =>
@@ -449,9 +387,9 @@ const suite = (way: string) => () => {
     const missed = new Set(unasked);
     await port.line((line) => missed.delete(line) && missed.size === 0);
     port.write(requestFor({ target }));
-    await port.line((line) => line === advertisement({ mac, linkLocal }, { target }));
+    await arrives(port, advertisement({ mac, linkLocal }, { target }));
     for (const address of addresses) speaker.write(`withdraw ${address}`);
-    await speaker.line((line) => line.includes(`"taken":"withdraw ${target}"`));
+    await speaker.log.expect({ taken: `withdraw ${target}` });
     const left = groupsOf("eth0");
     assert.deepEqual(
       addresses.filter((address) => left.includes(groupText(address))),
@@ -461,19 +399,17 @@ const suite = (way: string) => () => {
 
   it("L2-163 L2-84: without CAP_NET_RAW the error names the capability and the fix, once, and the program continues", async () => {
     const drop = ["setpriv", "--bounding-set=-net_raw", "--inh-caps=-net_raw"];
-    const poor = run("node", [...drop, ...program("announcer"), way]);
-    const isTold = (line: string) =>
-      line.includes("CAP_NET_RAW") && line.includes("NDP") && line.includes('"eth0"');
-    const line = await poor.line(isTold);
-    assert.match(line, /securityContext\.capabilities\.add: \[\\"NET_RAW\\"\]/);
-    poor.write(`announce ${vip}`);
-    await poor.line((text) => text.includes("taken"));
-    assert.equal(poor.lines.filter(isTold).length, 1);
+    const poor = wire.spawnAnnouncer(mode, [...drop, ...nodeCommand]);
+    const refusal = { op: "createNDPResponder", interface: "eth0", error: /CAP_NET_RAW/ };
+    const { error } = await poor.log.expect(refusal);
+    assert.match(String(error), /securityContext\.capabilities\.add: \["NET_RAW"\]/);
+    await poor.announce(vip);
+    assert.equal(poor.log.all(refusal).length, 1);
     assert.equal(poor.exitCode, null);
   });
 };
 
-for (const way of ["packet", "kernel"]) {
-  const title = `NDP on a real wire, answered by way of ${way}`;
-  describe(title, { skip: whyNoNamespaces("setpriv", "ndisc6", "tcpdump") }, suite(way));
+for (const mode of ["packet", "kernel"]) {
+  const title = `NDP on a real wire, answered in the mode ${mode}`;
+  describe(title, { skip: whyNoNamespaces("setpriv", "ndisc6", "tcpdump") }, suite(mode));
 }

@@ -1,13 +1,15 @@
 /**
  * Port checks while the cluster changes: a pod starts, addresses are handed over, speakers restart with other flags. Three
- * speakers, of which that of n2 has port checks off. The cases wait side by side, as each takes half a minute.
+ * speakers, of which that of n2 has port checks off. The cases wait side by side, as each takes half a minute:
+ * the holds have their real values here.
  */
 import assert from "node:assert/strict";
-import { after, before, describe, it } from "node:test";
-import { lanObstacle } from "../kube/lan.ts";
+import { after, before, describe } from "node:test";
 import { eventually } from "../support/eventually.ts";
-import { enterPrivateNetwork, LineProgram, whyNoNamespaces } from "../support/index.ts";
-import { nodeCommand, WatchedLan } from "./watched-lan.ts";
+import { LineProgram, whyNoNamespaces } from "../support/index.ts";
+import { scenario } from "../support/scenario.ts";
+import { WatchedLan } from "./watched-lan.ts";
+import { nodeCommand } from "./wire-rig.ts";
 
 const nodes = ["n1", "n2", "n3"];
 const server = `require("net").createServer((socket) => socket.on("error", () => {}).resume())
@@ -41,8 +43,7 @@ const cases = {
   unchecked: { ip: "192.168.1.241", rules: { n3: refuse } },
 } satisfies Record<string, Case>;
 
-const skip = lanObstacle() ?? whyNoNamespaces("nft") ?? false;
-if (skip === false) enterPrivateNetwork();
+const skip = whyNoNamespaces("setpriv", "nft");
 
 describe("port checks in a cluster that changes", { skip, timeout: 600_000 }, () => {
   let world: WatchedLan;
@@ -57,9 +58,8 @@ describe("port checks in a cluster that changes", { skip, timeout: 600_000 }, ()
   }
 
   async function restartWithoutChecks(node: string): Promise<void> {
-    await world.speakers.get(node)?.stop();
     flags.length = 0;
-    world.startSpeaker(node);
+    await world.startSpeaker(node);
   }
 
   /** A stand-in for kube-proxy. The chain of each Service comes before the rule that leads to the pod. */
@@ -85,18 +85,14 @@ describe("port checks in a cluster that changes", { skip, timeout: 600_000 }, ()
 
   before(async () => {
     const hosts = { nodes, others: [] };
-    world = await WatchedLan.start({ prefix: "pg", ...hosts, services: {}, hasRing: true, flags });
+    world = await WatchedLan.start({ ...hosts, services: {}, hasRing: true, flags });
     await restartWithoutChecks("n2");
     for (const node of nodes) {
       addProxy(node);
       pods.push(new LineProgram([...world.lan.on(node), ...nodeCommand, "-e", server]));
     }
     for (const pod of pods) await pod.line((line) => line === "ready");
-    // In a part of the ring other speakers would own and check the addresses.
-    for (const speaker of world.speakers.values()) {
-      for (const node of nodes)
-        await speaker.line((line) => line.includes(`"node name":"${node}"`));
-    }
+    await world.ringComplete();
     for (const [name, one] of Object.entries(cases)) await addService(name, one);
   });
   after(async () => {
@@ -114,38 +110,50 @@ describe("port checks in a cluster that changes", { skip, timeout: 600_000 }, ()
     assert.deepEqual(await world.eventsOf(name, "PortNotReached"), []);
   }
 
-  it("PORT-4: a handover causes no alarm, though checks fail at the old owner and at the new one", async () => {
-    await world.condition("passing", "Reached", "PodAnswers");
-    // Each look starts a process, so they are rare.
-    const wakeOn = (look: () => void) => setTimeout(look, 250);
-    await eventually(() => assert.ok(refusedBy("n1", "moving") >= refusals), undefined, { wakeOn });
-    const labels = { "node.kubernetes.io/exclude-from-external-load-balancers": "" };
-    await world.cluster.request("PATCH", "/api/v1/nodes/n1", { metadata: { labels } });
-    await answersWithoutAlarm("moving");
-  });
+  const step = scenario("follow a handover, a fix and a restart");
 
-  it("PORT-4: a handover causes no alarm if another speaker checks the new owner", () =>
-    answersWithoutAlarm("passing"));
+  step(
+    "PORT-4: a handover causes no alarm, though checks fail at the old owner and at the new one",
+    async () => {
+      await world.condition("passing", "Reached", "PodAnswers");
+      // Each look starts a process, so they are rare.
+      const wakeOn = (look: () => void) => setTimeout(look, 250);
+      await eventually(() => assert.ok(refusedBy("n1", "moving") >= refusals), undefined, {
+        wakeOn,
+      });
+      const labels = { "node.kubernetes.io/exclude-from-external-load-balancers": "" };
+      await world.cluster.request("PATCH", "/api/v1/nodes/n1", { metadata: { labels } });
+      await answersWithoutAlarm("moving");
+    },
+  );
 
-  it("PORT-4: a pod that refuses its first checks causes no alarm", () =>
-    answersWithoutAlarm("starting"));
+  step("PORT-4: a handover causes no alarm if another speaker checks the new owner", () =>
+    answersWithoutAlarm("passing"),
+  );
 
-  it("PORT-5: silence that the owner does not trace is reported as Silent, and as nothing else", async () => {
-    const { status, message } = await world.condition("silent", "Reached", "Silent");
-    assert.equal(status, "False");
-    assert.match(message, /node "n2" does not report .* tcpdump -ni any host 192.168.1.12 /);
-    assert.equal((await world.event("silent", "PortNotReached", message)).type, "Warning");
-    assert.equal((await world.eventsOf("silent", "PortNotReached")).length, 1);
-    assert.equal((await world.conditionOf("silent", "Seen")).status, "True");
-  });
+  step("PORT-4: a pod that refuses its first checks causes no alarm", () =>
+    answersWithoutAlarm("starting"),
+  );
 
-  it("PORT-4: Silent is cleared when its fault is fixed", async () => {
+  step(
+    "PORT-5: silence that the owner does not trace is reported as Silent, and as nothing else",
+    async () => {
+      const { status, message } = await world.condition("silent", "Reached", "Silent");
+      assert.equal(status, "False");
+      assert.match(message, /node "n2" does not report .* tcpdump -ni any host 192.168.1.12 /);
+      assert.equal((await world.event("silent", "PortNotReached", message)).type, "Warning");
+      assert.equal((await world.eventsOf("silent", "PortNotReached")).length, 1);
+      assert.equal((await world.condition("silent", "Seen", "OwnerAnswers")).status, "True");
+    },
+  );
+
+  step("PORT-4: Silent is cleared when its fault is fixed", async () => {
     nft("n2", "flush chain ip proxy silent");
     await world.condition("silent", "Reached", "PodAnswers");
     await world.event("silent", "PortReached", "a pod answers");
   });
 
-  it("PORT-6: a speaker that restarts without port checks takes its results back", async () => {
+  step("PORT-6: a speaker that restarts without port checks takes its results back", async () => {
     await world.condition("broken", "Reached", "Refused");
     for (const node of ["n1", "n3"]) await restartWithoutChecks(node);
     for (const name of ["broken", "starting"]) {
@@ -155,8 +163,11 @@ describe("port checks in a cluster that changes", { skip, timeout: 600_000 }, ()
     }
   });
 
-  it("PORT-6: a Service whose ports were never checked gets no condition about them", async () => {
-    await world.condition("unchecked", "Seen", "OwnerAnswers");
-    assert.equal(await world.conditionOf("unchecked", "Reached"), undefined);
-  });
+  step(
+    "PORT-6: a Service whose ports were never checked gets no condition about them",
+    async () => {
+      await world.condition("unchecked", "Seen", "OwnerAnswers");
+      assert.equal(await world.conditionOf("unchecked", "Reached"), undefined);
+    },
+  );
 });

@@ -4,11 +4,13 @@
  */
 import assert from "node:assert/strict";
 import { execFile, spawnSync } from "node:child_process";
-import { after, before, describe, it } from "node:test";
+import { after, before, describe } from "node:test";
 import { promisify } from "node:util";
-import { lanObstacle } from "../kube/lan.ts";
-import { enterPrivateNetwork, LineProgram, whyNoNamespaces } from "../support/index.ts";
-import { cli, metallb, nodeCommand, slices, WatchedLan } from "./watched-lan.ts";
+import { LineProgram, whyNoNamespaces } from "../support/index.ts";
+import { metallbCommand } from "../support/metallb-process.ts";
+import { scenario } from "../support/scenario.ts";
+import { metallb, slices, WatchedLan } from "./watched-lan.ts";
+import { nodeCommand } from "./wire-rig.ts";
 
 /** It prints each connection that it gets. */
 const server = `require("net").createServer((socket) => {
@@ -130,8 +132,7 @@ function countsOf(reasons: readonly string[]): Record<string, number> {
   return Object.fromEntries([...groups].map(([labels, { length }]) => [labels, length]));
 }
 
-const skip = lanObstacle() ?? whyNoNamespaces("nft") ?? false;
-if (skip === false) enterPrivateNetwork();
+const skip = whyNoNamespaces("setpriv", "nft");
 
 describe("port checks on a LAN", { skip, timeout: 600_000 }, () => {
   let world: WatchedLan;
@@ -139,10 +140,10 @@ describe("port checks on a LAN", { skip, timeout: 600_000 }, () => {
   const nft = (host: string, ...commands: string[]) => world.on(host, "nft", commands.join("; "));
   const faultsOf = (host: string) => `${host === "switch" ? "bridge" : "inet"} faults`;
   const status = () =>
-    spawnSync("env", [...world.lan.on("n2"), ...nodeCommand, cli, "status"], { encoding: "utf8" });
+    spawnSync("env", [...world.lan.on("n2"), ...metallbCommand, "status"], { encoding: "utf8" });
 
   /** The speaker asks the API server in this process about the token, so the request must not block it. */
-  async function metricsPage(): Promise<string> {
+  async function metricsText(): Promise<string> {
     const headers = { authorization: `Bearer ${world.cluster.tokens.admin}` };
     // The speaker makes its own certificate.
     const code = `process.env.NODE_TLS_REJECT_UNAUTHORIZED = "0";
@@ -156,44 +157,39 @@ describe("port checks on a LAN", { skip, timeout: 600_000 }, () => {
   /** The series of a metric of the speaker that checks: labels -> value. */
   async function scrape(metric: string): Promise<Record<string, number>> {
     const series = new RegExp(`^metallb_speaker_${metric}\\{(.*)\\} (.*)$`, "gm");
-    const found = [...(await metricsPage()).matchAll(series)];
+    const found = [...(await metricsText()).matchAll(series)];
     return Object.fromEntries(found.map(([, labels, value]) => [labels, Number(value)]));
   }
 
-  function connectHosts(): void {
-    const ip = (host: string, ...commands: string[]) =>
-      commands.forEach((one) => world.ip(host, one));
-    ip("pod", "link del eth0");
-    ip(
-      "n1",
-      `link add cni0 type veth peer name eth0 netns ${world.lan.namespace("pod")}`,
-      "link set cni0 up",
-    );
-    ip("n1", "addr add 10.1.0.1/24 dev cni0", "addr add fd00:2::1/64 dev cni0 nodad");
-    ip(
-      "pod",
-      "link set eth0 up",
-      "addr add 10.1.0.2/24 dev eth0",
-      "addr add fd00:2::2/64 dev eth0 nodad",
-    );
-    ip("pod", "route add default via 10.1.0.1", "route add default via fd00:2::1");
-    // The owner's route to two further networks of clients leads the wrong way.
-    ip(
-      "n1",
-      `link add eth1 type veth peer name eth1 netns ${world.lan.namespace("n2")}`,
-      "link set eth1 up",
-    );
-    ip("n1", "addr add 10.71.0.1/32 dev eth1", "route add 10.64.0.0/12 via 10.1.0.2");
-    ip(
-      "n2",
-      "link set eth1 up",
-      "addr add 10.71.0.2/24 dev eth1",
-      "addr add 10.72.0.2/24 dev eth0",
-    );
-    for (const name of ["all", "eth0"]) world.sysctl("n1", `ipv4/conf/${name}/rp_filter`, "0");
-    for (const name of ["ipv4/conf/eth1/rp_filter", "ipv4/ip_forward", "ipv6/conf/all/forwarding"])
-      world.sysctl("n1", name, "1");
-    world.sysctl("pod", "ipv4/ip_forward", "0");
+  async function connectHosts(): Promise<void> {
+    const sysctls = {
+      "ipv4/conf/all/rp_filter": 0,
+      "ipv4/conf/eth0/rp_filter": 0,
+      "ipv4/conf/eth1/rp_filter": 1,
+      "ipv4/ip_forward": 1,
+      "ipv6/conf/all/forwarding": 1,
+    };
+    await world.lan.add({
+      hosts: {
+        // The owner's route to two further networks of clients leads the wrong way.
+        n1: { sysctls, routes: ["10.64.0.0/12 via 10.1.0.2"] },
+        pod: {
+          sysctls: { "ipv4/ip_forward": 0 },
+          routes: ["default via 10.1.0.1", "default via fd00:2::1"],
+        },
+      },
+      links: [
+        [
+          { host: "n1", name: "cni0", addresses: ["10.1.0.1/24", "fd00:2::1/64"] },
+          { host: "pod", name: "eth0", addresses: ["10.1.0.2/24", "fd00:2::2/64"] },
+        ],
+        [
+          { host: "n1", name: "eth1", addresses: ["10.71.0.1/32"] },
+          { host: "n2", name: "eth1", addresses: ["10.71.0.2/24"] },
+        ],
+      ],
+    });
+    world.lan.ip("n2", "addr add 10.72.0.2/24 dev eth0");
   }
 
   function addRules(): void {
@@ -237,18 +233,19 @@ describe("port checks on a LAN", { skip, timeout: 600_000 }, () => {
   }
 
   before(async () => {
-    const hosts = { nodes: ["n1", "n2"], others: ["pod"] };
+    const hosts = { nodes: ["n1", "n2"], others: [] };
     world = await WatchedLan.start({
-      prefix: "pc",
       ...hosts,
       services: {},
       hasRing: true,
       flags: ["--port-check"],
+      // port-check-changes.test.ts has the real ones.
+      holds: { portFailureMs: 8000, portDoubtedMs: 500, portFailingMs: 1000 },
       // The speaker's pod has NET_RAW alone. The other capability lets root read the checkout of another user.
       launcher: ["setpriv", "--bounding-set=-all,+net_raw,+dac_override", "--"],
-      prepare: (made) => {
+      prepare: async (made) => {
         world = made;
-        connectHosts();
+        await connectHosts();
         addRules();
       },
     });
@@ -263,63 +260,77 @@ describe("port checks on a LAN", { skip, timeout: 600_000 }, () => {
     await world?.remove();
   });
 
+  const step = scenario("report each fault, and clear the report after its fix");
+
   for (const [name, { reason, says }] of Object.entries(faults)) {
-    it(`PORT-5: the fault "${name}" is reported as ${reason}, and as nothing else`, async () => {
+    step(`PORT-5: the fault "${name}" is reported as ${reason}, and as nothing else`, async () => {
       const condition = await world.condition(name, "Reached", reason);
       assert.equal(condition.status, "False");
       assert.match(condition.message, says);
       assert.equal((await world.event(name, "PortNotReached", condition.message)).type, "Warning");
       assert.equal((await world.eventsOf(name, "PortNotReached")).length, 1);
-      assert.equal((await world.conditionOf(name, "Seen")).status, "True");
+      assert.equal((await world.condition(name, "Seen", "OwnerAnswers")).status, "True");
     });
   }
 
   for (const [name, { reason, says }] of Object.entries(harmless)) {
-    it(`PORT-1, PORT-3, PORT-6: the Service "${name}" has ${reason}, and no alarm`, async () => {
+    step(`PORT-1, PORT-3, PORT-6: the Service "${name}" has ${reason}, and no alarm`, async () => {
       assert.match((await world.condition(name, "Reached", reason)).message, says);
       assert.deepEqual(await world.eventsOf(name, "PortNotReached"), []);
     });
   }
 
-  it("PORT-6: source ranges that exclude the node are told once, in an event that is no warning", async () => {
-    const { type } = await world.event("office", "PortRestricted", "exclude 192.168.1.11");
-    assert.equal(type, "Normal");
-    for (const { name } of services) {
-      const events = await world.eventsOf(name, "PortRestricted");
-      assert.equal(events.length, name === "office" ? 1 : 0, name);
-    }
-  });
+  step(
+    "PORT-6: source ranges that exclude the node are reported once, in an event that is no warning",
+    async () => {
+      const { type } = await world.event("office", "PortRestricted", "exclude 192.168.1.11");
+      assert.equal(type, "Normal");
+      for (const { name } of services) {
+        const events = await world.eventsOf(name, "PortRestricted");
+        assert.equal(events.length, name === "office" ? 1 : 0, name);
+      }
+    },
+  );
 
-  it("metrics name each port that is not reached, and count ports by reason and checks by outcome", async () => {
-    const unreached = services
-      .filter(({ name }) => name in faults)
-      .map(({ name, ip, reason }) => {
-        const port = `${ip.includes(":") ? `[${ip}]` : ip}:80/TCP`;
-        return [`service="default/${name}",port="${port}",reason="${reason}"`, 1];
-      });
-    assert.deepEqual(await scrape("port_unreached"), Object.fromEntries(unreached));
-    assert.deepEqual(await scrape("ports"), countsOf(services.map(({ reason }) => reason)));
-    const checks = await scrape("port_checks_total");
-    for (const outcome of ["answered", "reset", "unreachable", "prohibited", "silent"]) {
-      assert.ok((checks[`outcome="${outcome}"`] ?? 0) > 0, `${outcome}: ${JSON.stringify(checks)}`);
-    }
-  });
+  step(
+    "metrics name each port that is not reached, and count ports by reason and checks by outcome",
+    async () => {
+      const unreached = services
+        .filter(({ name }) => name in faults)
+        .map(({ name, ip, reason }) => {
+          const port = `${ip.includes(":") ? `[${ip}]` : ip}:80/TCP`;
+          return [`service="default/${name}",port="${port}",reason="${reason}"`, 1];
+        });
+      assert.deepEqual(await scrape("port_unreached"), Object.fromEntries(unreached));
+      assert.deepEqual(await scrape("ports"), countsOf(services.map(({ reason }) => reason)));
+      const checks = await scrape("port_checks_total");
+      for (const outcome of ["answered", "reset", "unreachable", "prohibited", "silent"]) {
+        assert.ok(
+          (checks[`outcome="${outcome}"`] ?? 0) > 0,
+          `${outcome}: ${JSON.stringify(checks)}`,
+        );
+      }
+    },
+  );
 
-  it("PORT-2, PORT-6: the pod sees no connection, and a Service that opted out gets no packet", () => {
-    assert.deepEqual(pod.lines, ["ready"]);
-    assert.match(nft("n1", "list table inet faults"), /counter packets 0 /);
-  });
+  step(
+    "PORT-2, PORT-6: the pod sees no connection, and a Service that opted out gets no packet",
+    () => {
+      assert.deepEqual(pod.lines, ["ready"]);
+      assert.match(nft("n1", "list table inet faults"), /counter packets 0 /);
+    },
+  );
 
-  it("metallb status shows the faults", () => {
+  step("metallb status shows the faults", () => {
     const { status: exitStatus, stdout } = status();
     assert.match(stdout, /default\/refused +192.168.1.200:80\/TCP +refused: /);
     assert.equal(exitStatus, 1);
   });
 
-  it("PORT-4: each report is cleared when its fault is fixed", async () => {
+  step("PORT-4: each report is cleared when its fault is fixed", async () => {
     for (const host of ["n1", "switch"]) nft(host, `delete table ${faultsOf(host)}`);
-    world.ip("n1", "route add 10.71.0.0/24 dev eth1");
-    world.ip("n1", "route add 10.72.0.0/24 dev eth0");
+    world.lan.ip("n1", "route add 10.71.0.0/24 dev eth1");
+    world.lan.ip("n1", "route add 10.72.0.0/24 dev eth0");
     await world.cluster.request("PATCH", `${slices}/portless-1`, { ports: [{ port: 3000 }] });
     for (const name of Object.keys(faults)) {
       await world.condition(name, "Reached", "PodAnswers");
@@ -329,7 +340,7 @@ describe("port checks on a LAN", { skip, timeout: 600_000 }, () => {
     assert.equal(exitStatus, 0, stdout);
   });
 
-  it("metrics have no series of a fault that is fixed", async () => {
+  step("metrics have no series of a fault that is fixed", async () => {
     assert.deepEqual(await scrape("port_unreached"), {});
     // The Service with source ranges is checked rarely, and may not have its new result yet.
     const labelled = Object.keys(await scrape("ports")).filter(

@@ -1,66 +1,33 @@
 /** Kernels that refuse calls: frames that are not sent (EPERM, ENOBUFS), no TCX, no IPv6. */
 import assert from "node:assert/strict";
-import { after, afterEach, before, describe, it } from "node:test";
+import { afterEach, beforeEach, describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
-import { CabledNamespaces, LineProgram, whyNoNamespaces } from "../support/index.ts";
+import { whyNoNamespaces } from "../support/index.ts";
 import { requireKernelPrograms } from "../support/kernel-rights.ts";
+import { metallbCommand } from "../support/metallb-process.ts";
+import { nodeCommand, responder, WireRig } from "./wire-rig.ts";
 
-const pathOf = (path: string) => fileURLToPath(new URL(`../../${path}`, import.meta.url));
-const node = [process.execPath, "--disable-warning=ExperimentalWarning"];
-/** The first output of a program whose kernel refuses the calls in REFUSES. */
-const refusedNode = [...node, "--import", pathOf("test/support/refusing-kernel.ts")];
-const announcerProgram = pathOf("test/support/announcer-program.ts");
-const cli = pathOf("src/cli/main.ts");
+const refusing = fileURLToPath(new URL("../support/refusing-kernel.ts", import.meta.url));
+/** Node on a kernel that refuses the calls in REFUSES. */
+const refusedNode = [...nodeCommand, "--import", refusing];
+const envWith = (refuses: string) => ({ ...process.env, REFUSES: refuses });
 
 const families = [
   { protocol: "ARP", vip: "10.99.0.240", nft: "ether type arp" },
   { protocol: "NDP", vip: "fd00:99::240", nft: "icmpv6 type nd-neighbor-advert" },
 ] as const;
 
-const suite = (way: string) => () => {
-  let wire: CabledNamespaces;
-  const programs: LineProgram[] = [];
+const suite = (mode: string) => () => {
+  let wire: WireRig;
 
-  before(() => {
-    if (way === "kernel") requireKernelPrograms();
-    wire = new CabledNamespaces("l2t-r");
+  beforeEach(async () => {
+    if (mode === "kernel") requireKernelPrograms();
+    wire = await WireRig.create();
   });
-  after(() => wire?.remove());
-  afterEach(async () => {
-    for (const running of programs.splice(0)) await running.stop();
-    wire.run("node", ["nft", "flush", "ruleset"]);
-    for (const name of ["all", "eth0"])
-      wire.configure("node", `ipv6/conf/${name}/disable_ipv6`, "0");
-  });
+  afterEach(() => wire?.close());
 
-  function run(command: readonly string[], refuses = ""): LineProgram {
-    const env = { ...process.env, REFUSES: refuses };
-    const started = new LineProgram(wire.at("node", command), env);
-    programs.push(started);
-    return started;
-  }
-
-  async function startAnnouncer(refuses: string): Promise<LineProgram> {
-    const announcer = run([...refusedNode, announcerProgram, way], refuses);
-    for (const { protocol } of families) {
-      await announcer.line((line) => line.includes(`created ${protocol} responder for interface`));
-    }
-    return announcer;
-  }
-
-  async function order(announcer: LineProgram, words: string): Promise<void> {
-    const from = announcer.lines.length;
-    announcer.write(words);
-    await announcer.line((line) => line.includes(`"taken":"${words}"`), from);
-  }
-
-  async function reported<T>(announcer: LineProgram, words: string, key: string): Promise<T> {
-    const from = announcer.lines.length;
-    announcer.write(words);
-    const line = await announcer.line((text) => text.includes(`"${key}":`), from);
-    return (JSON.parse(line) as Record<string, T>)[key] as T;
-  }
-
+  const startAnnouncer = (refuses: string, wanted = mode) =>
+    wire.startAnnouncer(wanted, refusedNode, envWith(refuses));
   const isAnswered = async (vip: string): Promise<boolean> =>
     (await wire.answered([vip])).length === 1;
 
@@ -89,30 +56,22 @@ const suite = (way: string) => () => {
       it(`L2-101: ${code} when ${protocol} frames are sent is counted, said once and survived`, async () => {
         const announcer = await startAnnouncer(refuses);
         begin(nft);
-        await order(announcer, `announce ${vip}`);
-        const isTold = (line: string) => line.includes(`"op":"send${protocol}"`);
-        const line = await announcer.line(isTold);
-        assert.match(line, new RegExp(`"interface":"eth0","error":"send: ${code}"`));
+        await announcer.announce(vip);
+        const refusal = { op: `send${protocol}` };
+        const record = await announcer.log.expect(refusal);
+        assert.deepEqual([record["interface"], record["error"]], ["eth0", `send: ${code}`]);
         // Answers of the kernel use neither this system call nor the filters for outgoing packets.
-        assert.equal(await isAnswered(vip), way === "kernel");
-        const counters = await reported<Record<string, number>>(
-          announcer,
-          `counters ${vip}`,
-          "counters",
-        );
-        const drops = await reported<Record<string, Record<string, number>>>(
-          announcer,
-          "drops",
-          "drops",
-        );
-        const notSent = drops[protocol.toLowerCase()]?.["not-sent"] ?? 0;
-        assert.ok((drops[protocol.toLowerCase()]?.["unasked-not-sent"] ?? 0) >= 1);
-        if (way === "packet") {
+        assert.equal(await isAnswered(vip), mode === "kernel");
+        const counters = await announcer.counters(vip);
+        const drops = await announcer.drops(protocol.toLowerCase());
+        const notSent = drops["not-sent"] ?? 0;
+        assert.ok((drops["unasked-not-sent"] ?? 0) >= 1);
+        if (mode === "packet") {
           assert.ok((counters["requestsReceived"] ?? 0) >= 1);
           assert.equal(counters["responsesSent"], 0);
           assert.equal(notSent, counters["requestsReceived"]);
         }
-        assert.equal(announcer.lines.filter(isTold).length, 1);
+        assert.equal(announcer.log.all(refusal).length, 1);
         wire.run("node", ["nft", "flush", "ruleset"]);
         if (code === "ENOBUFS")
           assert.ok(await isAnswered(vip), "it answers once frames are taken again");
@@ -122,65 +81,59 @@ const suite = (way: string) => () => {
   }
 
   it("L2-83: on a kernel without IPv6 addresses of IPv4 are announced and answered, and nothing complains", async () => {
-    wire.configure("node", "ipv6/conf/eth0/disable_ipv6", "1");
-    wire.configure("node", "ipv6/conf/all/disable_ipv6", "1");
-    const announcer = run([...refusedNode, announcerProgram, way], "ipv6");
-    await announcer.line((line) => line.includes("created ARP responder for interface"));
-    await order(announcer, "announce 10.99.0.240");
-    await order(announcer, "announce fd00:99::240");
+    wire.sysctl("node", "ipv6/conf/eth0/disable_ipv6", "1");
+    wire.sysctl("node", "ipv6/conf/all/disable_ipv6", "1");
+    const announcer = wire.spawnAnnouncer(mode, refusedNode, envWith("ipv6"));
+    await announcer.log.expect(responder("created", "ARP"));
+    await announcer.announce("10.99.0.240");
+    await announcer.announce("fd00:99::240");
     assert.deepEqual(await wire.answered(["10.99.0.240", "fd00:99::240"]), ["10.99.0.240"]);
     // The only message is the one about the address for which no interface can answer.
-    await announcer.line((line) => line.includes("no interface can answer for them"));
-    const complaints = announcer.lines.filter((line) => /"(op|error)":/.test(line));
-    assert.equal(complaints.length, 1, complaints.join("\n"));
+    await announcer.log.expect({ msg: /no interface can answer for them/ });
+    const complaints = announcer.log.all((record) => "op" in record || "error" in record);
+    assert.equal(complaints.length, 1, announcer.log.text());
   });
 
   it("L2-200 L2-201: on a kernel that knows fewer options of packet sockets both families are answered", async () => {
     const announcer = await startAnnouncer("outgoing");
     for (const { vip } of families) {
-      await order(announcer, `announce ${vip}`);
+      await announcer.announce(vip);
       assert.ok(await isAnswered(vip), vip);
     }
   });
 
-  if (way === "kernel") {
+  if (mode === "kernel") {
     it("L2-163 FL-2: without TCX a speaker that must answer in the kernel ends, and names Linux 6.6", async () => {
       const flags = ["speaker", "--node-name=n1", "--layer2-responder=kernel"];
-      const speaker = run([...refusedNode, cli, ...flags], "tcx");
-      const line = await speaker.line((text) => text.includes("--layer2-responder=kernel: "));
+      const speaker = wire.start(
+        "node",
+        [...refusedNode, metallbCommand.at(-1)!, ...flags],
+        envWith("tcx"),
+      );
+      const { error } = await speaker.log.expect({ error: /--layer2-responder=kernel: / });
       assert.match(
-        line,
+        String(error),
         /EINVAL: TCX is needed, which Linux has since version 6\.6; fix that, or let --layer2-responder=auto/,
       );
       assert.equal(await speaker.ended(), 1);
     });
 
     it("L2-163: without TCX auto answers by packet sockets", async () => {
-      const announcer = run([...refusedNode, announcerProgram, "auto"], "tcx");
-      await announcer.line((line) => line.includes("created ARP responder for interface"));
-      await announcer.line((line) => line.includes("created NDP responder for interface"));
+      const announcer = await startAnnouncer("tcx", "auto");
       for (const { vip } of families) {
-        await order(announcer, `announce ${vip}`);
+        await announcer.announce(vip);
         assert.ok(await isAnswered(vip));
-        const { responsesSent } = await reported<Record<string, number>>(
-          announcer,
-          `counters ${vip}`,
-          "counters",
-        );
+        const { responsesSent } = await announcer.counters(vip);
         assert.ok((responsesSent ?? 0) >= 1);
       }
-      const { mode: used, reason } = await reported<Record<string, string>>(
-        announcer,
-        "way",
-        "way",
-      );
+      const { mode: used, reason } = await announcer.report<Record<string, string>>("responder");
       assert.deepEqual([used, reason], ["packet", "EINVAL"]);
     });
   }
 };
 
-for (const way of ["packet", "kernel"]) {
-  const title = `a kernel that refuses, answered by way of ${way}`;
+for (const mode of ["packet", "kernel"]) {
+  const title = `a kernel that refuses, answered in the mode ${mode}`;
   const skip = whyNoNamespaces("setpriv", "nft");
-  describe(title, { skip, timeout: 600_000 }, suite(way));
+  describe(title, { skip, timeout: 600_000 }, suite(mode));
 }

@@ -1,17 +1,14 @@
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { after, afterEach, before, beforeEach, describe, it } from "node:test";
-import { fileURLToPath } from "node:url";
-import { CabledNamespaces, LineProgram, whyNoNamespaces } from "../support/index.ts";
-import type { StatusResponse } from "../../src/model/speaker-api/index.ts";
+import { afterEach, beforeEach, describe, it } from "node:test";
+import { eventually } from "../support/eventually.ts";
+import { type LineProgram, whyNoNamespaces } from "../support/index.ts";
 import { requireKernelPrograms } from "../support/kernel-rights.ts";
+import { metallbCommand } from "../support/metallb-process.ts";
+import { SingleNode } from "./single-node.ts";
+import { responder } from "./wire-rig.ts";
+import type { StatusResponse } from "../../src/model/speaker-api/index.ts";
 
-const api = "http://127.0.0.1:16443";
 const metricsUrl = "http://127.0.0.1:17472";
-const node = [process.execPath, "--disable-warning=ExperimentalWarning"];
-const cli = fileURLToPath(new URL("../../src/cli/main.ts", import.meta.url));
 const secret = "correct-horse-battery-staple";
 /** A program that does not stop fails its test, and does not block the suite. */
 const limit = { timeout: 120_000 };
@@ -27,56 +24,37 @@ interface KubeEvent {
   involvedObject: { name: string };
 }
 
-type Call = readonly [method: string, url: string, body?: object | undefined];
+type Call = readonly [method: string, path: string, body?: object | undefined];
 
-const suite = (way: string) => () => {
-  let wire: CabledNamespaces;
-  let folder: string;
+const suite = (mode: string) => () => {
+  let wire: SingleNode;
   let server: LineProgram;
   let speaker: LineProgram;
+  const kube = (...call: Call) => wire.kube(...call);
+  const scrape = (): Promise<string> => wire.fetch(`${metricsUrl}/metrics`);
 
-  /** Sends requests from the node's namespace, one after the other. A body that is an object is sent as JSON. */
-  function fetchInside(...requests: Call[]): string {
-    const code = `for (const [method, url, body] of ${JSON.stringify(requests)}) {
-      const type = method === "PATCH" ? "application/merge-patch+json" : "application/json";
-      const r = await fetch(url, {method, headers: {"content-type": type}, body: body && JSON.stringify(body)});
-      process.stdout.write(await r.text() + "\\n"); if (!r.ok) process.exit(1); }`;
-    const { status, stdout } = wire.run("node", [...node, "--input-type=module", "-e", code]);
-    assert.equal(status, 0, `${JSON.stringify(requests)}: ${stdout}`);
-    return stdout;
-  }
-  const toKube = ([method, path, body]: Call): Call => [method, `${api}${path}`, body];
-  const kube = (...call: Call): unknown => JSON.parse(fetchInside(toKube(call)));
-
-  async function startServer(): Promise<void> {
-    const flags = ["--data-file", join(folder, "db"), "--listen", api.slice("http://".length)];
-    const out = ["--kubeconfig-out", join(folder, "kubeconfig")];
-    server = new LineProgram(wire.at("node", [...node, cli, "apiserver", ...flags, ...out]));
-    await server.line((line) => line.includes("serving on"));
-  }
-
-  function startSpeaker(nodeName = "n1", port = 17472, responder = way): LineProgram {
-    const place = ["--kubeconfig", join(folder, "kubeconfig"), "--namespace=metallb-system"];
-    const page = [`--port=${port}`, "--host=127.0.0.1", "--config=config"];
-    const flags = [`--layer2-responder=${responder}`, ...page, ...place];
+  function startSpeaker(nodeName = "n1", port = 17472, wanted = mode): LineProgram {
+    const flags = [
+      `--layer2-responder=${wanted}`,
+      `--port=${port}`,
+      "--host=127.0.0.1",
+      "--config=config",
+    ];
     // Linux before 6.6 and most containers do not allow this, and then the kernel cannot answer.
-    const poor = responder === "auto" ? ["setpriv", "--bounding-set=-bpf,-sys_admin", "--"] : [];
-    const command = [...poor, ...node, cli, "speaker", ...flags];
+    const launcher = wanted === "auto" ? ["setpriv", "--bounding-set=-bpf,-sys_admin", "--"] : [];
     const env = { METALLB_NODE_NAME: nodeName, METALLB_ML_SECRET_KEY: secret };
-    return new LineProgram(wire.at("node", command), { ...process.env, ...env });
+    return wire.spawnSpeaker(flags, { launcher, env });
   }
 
-  const is = (event: string, service: string) => (line: string) =>
-    line.includes(`"event":"${event}"`) && line.includes(`"service":"default/${service}"`);
-  const announcements = (service: string) => speaker.lines.filter(is("serviceAnnounced", service));
+  const is = (event: string, service: string) => ({ event, service: `default/${service}` });
+  const announcements = (service: string) => speaker.log.all(is("serviceAnnounced", service));
   /** Waits until both Services were announced this many times. */
-  async function announced(times: number): Promise<void> {
-    for (const service of ["web", "web-six"]) {
-      await speaker.line(() => announcements(service).length >= times);
-    }
+  async function announced(times: number, by = speaker): Promise<void> {
+    for (const service of ["web", "web-six"])
+      await by.log.expect(is("serviceAnnounced", service), times);
   }
   async function withdrawn(by = speaker): Promise<void> {
-    for (const service of ["web", "web-six"]) await by.line(is("serviceWithdrawn", service));
+    for (const service of ["web", "web-six"]) await by.log.expect(is("serviceWithdrawn", service));
   }
   /** The Services whose address is answered. */
   async function answered(): Promise<string[]> {
@@ -86,7 +64,7 @@ const suite = (way: string) => () => {
     );
   }
 
-  function createWorld(): void {
+  async function createWorld(): Promise<void> {
     const config = [
       "address-pools:",
       "- {name: lan, protocol: layer2, addresses: [10.99.0.240-10.99.0.250]}",
@@ -102,8 +80,7 @@ const suite = (way: string) => () => {
       ],
       ...Object.entries(serviceAddresses).flatMap(([name, ip]) => serviceRequests(name, ip)),
     ];
-    // In one process, because each start takes a while.
-    fetchInside(...requests.map(toKube));
+    for (const request of requests) await kube(...request);
   }
 
   function serviceRequests(name: string, ip: string): Call[] {
@@ -124,35 +101,32 @@ const suite = (way: string) => () => {
     ];
   }
 
-  before(() => {
-    if (way === "kernel") requireKernelPrograms();
-    wire = new CabledNamespaces("l2t-p");
-  });
-  after(() => wire?.remove());
   beforeEach(async () => {
-    folder = mkdtempSync(join(tmpdir(), "l2t-"));
-    await startServer();
-    createWorld();
+    if (mode === "kernel") requireKernelPrograms();
+    wire = await SingleNode.create();
+    server = await wire.startServer();
+    await createWorld();
     speaker = startSpeaker();
     await announced(1);
-    await speaker.line((line) => line.includes("created NDP responder"));
+    await speaker.log.expect(responder("created", "NDP"));
+    await speaker.log.expect({ op: "startup", msg: "serving" });
   });
-  afterEach(async () => {
-    await speaker.stop();
-    await server.stop();
-    rmSync(folder, { recursive: true });
-  });
+  afterEach(() => wire?.close());
 
-  function eventsOf(service: string): KubeEvent[] {
-    const { items } = kube("GET", "/api/v1/namespaces/default/events") as { items: KubeEvent[] };
-    return items.filter(({ involvedObject }) => involvedObject.name === service);
+  /** The speaker writes it after its log record. */
+  function firstEventOf(service: string): Promise<KubeEvent | undefined> {
+    const find = async (): Promise<KubeEvent | undefined> => {
+      const { items } = await kube("GET", "/api/v1/namespaces/default/events");
+      return items.find(({ involvedObject }: KubeEvent) => involvedObject.name === service);
+    };
+    return eventually(find, Boolean);
   }
 
   it("L2-10 L2-143 L2-145 L2-150 LC-42: a Service is announced and answered, with an event and metrics", async () => {
     assert.deepEqual(await answered(), ["web", "web-six"]);
-    const metrics = fetchInside(["GET", `${metricsUrl}/metrics`]);
+    const metrics = await scrape();
     for (const [service, ip] of Object.entries(serviceAddresses)) {
-      const [event] = eventsOf(service);
+      const event = await firstEventOf(service);
       assert.equal(event?.reason, "nodeAssigned");
       assert.equal(event?.message, 'announcing from node "n1"');
       assert.equal(event?.source.component, "metallb-speaker");
@@ -177,24 +151,24 @@ const suite = (way: string) => () => {
     assert.ok(speaker.lines.every((line) => !line.includes(secret)));
   });
 
-  it("L2-140 L2-141: says which way answers and why, in the log, the metrics and metallb status, and counts its answers", async () => {
+  it("L2-140 L2-141: says which responder answers and why, in the log, the metrics and metallb status, and counts its answers", async () => {
     assert.deepEqual(await answered(), ["web", "web-six"]);
-    const reported = speaker.lines.filter((line) => line.includes('"op":"layer2Responder"'));
+    const reported = speaker.log.all({ op: "layer2Responder" });
     assert.equal(reported.length, 1);
-    assert.match(reported[0] ?? "", new RegExp(`"mode":"${way}","way":"${way}","reason":"forced"`));
-    const metrics = fetchInside(["GET", `${metricsUrl}/metrics`]);
-    const info = `metallb_speaker_layer2_responder_info{mode="${way}",way="${way}",reason="forced"} 1`;
+    assert.partialDeepStrictEqual(reported[0], { mode, way: mode, reason: "forced" });
+    const metrics = await scrape();
+    const info = `metallb_speaker_layer2_responder_info{mode="${mode}",way="${mode}",reason="forced"} 1`;
     assert.ok(metrics.includes(info), metrics);
-    const command = [...node, cli, "status", "--url", `${metricsUrl}/status`, "-o", "json"];
+    const command = [...metallbCommand, "status", "--url", `${metricsUrl}/status`, "-o", "json"];
     const { status, stdout } = wire.run("node", command);
     assert.equal(status, 0);
     const [{ self, layer2 }] = JSON.parse(stdout) as [StatusResponse];
-    assert.deepEqual([self, layer2?.mode, layer2?.way], ["n1", way, way]);
-    assert.equal(layer2?.kernel?.heartbeat.holdsMs, way === "kernel" ? 3000 : undefined);
+    assert.deepEqual([self, layer2?.mode, layer2?.way], ["n1", mode, mode]);
+    assert.equal(layer2?.kernel?.heartbeat.holdsMs, mode === "kernel" ? 3000 : undefined);
     for (const { interfaces, addresses, answers, answersInKernel } of layer2?.protocols ?? []) {
       assert.deepEqual([interfaces, addresses], [["eth0"], 1]);
       assert.ok(answers >= 1);
-      assert.ok(way === "kernel" ? answersInKernel >= 1 : answersInKernel === 0);
+      assert.ok(mode === "kernel" ? answersInKernel >= 1 : answersInKernel === 0);
     }
   });
 
@@ -202,41 +176,40 @@ const suite = (way: string) => () => {
     await speaker.stop();
     speaker = startSpeaker("n1", 17472, "auto");
     await announced(1);
-    await speaker.line((line) => line.includes("created NDP responder"));
+    await speaker.log.expect(responder("created", "NDP"));
     assert.deepEqual(await answered(), ["web", "web-six"]);
-    const reported = speaker.lines.filter((line) => line.includes("CAP_BPF"));
+    const reported = speaker.log.all((record) => JSON.stringify(record).includes("CAP_BPF"));
     assert.equal(reported.length, 1);
-    assert.match(reported[0] ?? "", /"way":"packet","reason":"EPERM".*capabilities\.add/);
+    assert.partialDeepStrictEqual(reported[0], { way: "packet", reason: "EPERM" });
+    assert.match(String(reported[0]?.["msg"]), /capabilities\.add/);
   });
 
   it("L2-40 L2-172: of two speakers one announces, and the other when that one's node is dead", async () => {
     const second = startSpeaker("n2", 17473);
-    try {
-      const endpoints = ["n1", "n2"].map((nodeName) => ({ addresses: ["10.1.0.1"], nodeName }));
-      await second.line((line) => line.includes("created NDP responder"));
-      for (const service of ["web", "web-six"]) {
-        const path = `/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/${service}-1`;
-        kube("PATCH", path, { endpoints });
-      }
-      // SHA-256 of "n2#default/web" and of "n2#default/web-six" is the smaller one.
-      for (const service of ["web", "web-six"]) await second.line(is("serviceAnnounced", service));
-      await withdrawn();
-      const conditions = [{ type: "Ready", status: "Unknown" }];
-      kube("PATCH", "/api/v1/nodes/n2/status", { status: { conditions } });
-      await withdrawn(second);
-      await announced(2);
-      assert.deepEqual(await answered(), ["web", "web-six"]);
-    } finally {
-      await second.stop();
+    const endpoints = ["n1", "n2"].map((nodeName) => ({ addresses: ["10.1.0.1"], nodeName }));
+    await second.log.expect(responder("created", "NDP"));
+    for (const service of ["web", "web-six"]) {
+      const path = `/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/${service}-1`;
+      await kube("PATCH", path, { endpoints });
     }
+    // SHA-256 of "n2#default/web" and of "n2#default/web-six" is the smaller one.
+    await announced(1, second);
+    await withdrawn();
+    const conditions = [{ type: "Ready", status: "Unknown" }];
+    await kube("PATCH", "/api/v1/nodes/n2/status", { status: { conditions } });
+    await withdrawn(second);
+    await announced(2);
+    assert.deepEqual(await answered(), ["web", "web-six"]);
   });
 
   it("L2-175 L2-138: a restart of the API server neither loses nor repeats the announcement", async () => {
     await server.stop("SIGKILL");
     assert.deepEqual(await answered(), ["web", "web-six"]);
-    await startServer();
+    await wire.startServer();
     for (const service of ["web", "web-six"]) {
-      kube("PATCH", `${services}/${service}`, { metadata: { annotations: { touched: "yes" } } });
+      await kube("PATCH", `${services}/${service}`, {
+        metadata: { annotations: { touched: "yes" } },
+      });
     }
     await announced(2);
     // The only pass is that of the change, and the event shows the same: two passes in all.
@@ -245,11 +218,11 @@ const suite = (way: string) => () => {
   });
 
   it("L2-1 L2-143: a deleted service is silent at once and leaves the gauge, not the counters", async () => {
-    kube("DELETE", `${services}/web`);
-    kube("DELETE", `${services}/web-six`);
+    await kube("DELETE", `${services}/web`);
+    await kube("DELETE", `${services}/web-six`);
     await withdrawn();
     assert.deepEqual(await answered(), []);
-    const metrics = fetchInside(["GET", `${metricsUrl}/metrics`]);
+    const metrics = await scrape();
     assert.ok(!metrics.includes("metallb_speaker_announced{"));
     for (const ip of Object.values(serviceAddresses)) {
       assert.match(metrics, new RegExp(`metallb_layer2_gratuitous_sent\\{ip="${ip}"\\} [1-9]`));
@@ -257,14 +230,14 @@ const suite = (way: string) => () => {
   });
 
   it("L2-22: the owner hands over while its node is not ready, and takes the address back afterwards", async () => {
-    const ready = (status: string) => {
+    const ready = async (status: string) => {
       const conditions = [{ type: "Ready", status }];
-      kube("PATCH", "/api/v1/nodes/n1/status", { status: { conditions } });
+      await kube("PATCH", "/api/v1/nodes/n1/status", { status: { conditions } });
     };
-    ready("Unknown");
+    await ready("Unknown");
     await withdrawn();
     assert.deepEqual(await answered(), []);
-    ready("True");
+    await ready("True");
     await announced(2);
     assert.deepEqual(await answered(), ["web", "web-six"]);
   });
@@ -286,34 +259,33 @@ const suite = (way: string) => () => {
   it("L2-198: with kube-ipvs0 and lax ARP the program warns once, with the fix", async () => {
     // Only its name matters, as some kernels have no dummy devices.
     wire.ip("node", "link add kube-ipvs0 type bridge");
-    const warns = (line: string) => line.includes("strictARP: true");
-    await speaker.line(warns);
+    const warning = { msg: /strictARP: true/ };
+    await speaker.log.expect(warning);
     wire.ip("node", "link set kube-ipvs0 mtu 1400");
     wire.ip("node", "link del kube-ipvs0");
     wire.ip("node", "link add later0 type bridge");
     wire.ip("node", "link set later0 up");
-    await speaker.line((line) => line.includes('"later0"'));
-    assert.equal(speaker.lines.filter(warns).length, 1);
-    wire.ip("node", "link del later0");
+    await speaker.log.expect({ interface: "later0" });
+    assert.equal(speaker.log.all(warning).length, 1);
   });
 
   it("L2-220 LC-43: without a node name the program ends with status 1 and says how to give one", async () => {
     const nameless = startSpeaker("");
-    const line = await nameless.line((text) => text.includes('"op":"startup"'));
-    assert.match(line, /METALLB_NODE_NAME/);
+    const record = await nameless.log.expect({ op: "startup" });
+    assert.match(JSON.stringify(record), /METALLB_NODE_NAME/);
     assert.equal(await nameless.ended(), 1);
   });
 
   it("LC-42: a metrics port that is taken gives one clear error, and announcing goes on", async () => {
     const second = startSpeaker();
-    const line = await second.line((text) => text.includes("cannot serve metrics"));
-    assert.match(line, /17472/);
-    await second.line((text) => text.includes('"event":"serviceAnnounced"'));
+    const record = await second.log.expect({ error: /cannot serve metrics/ });
+    assert.match(JSON.stringify(record), /17472/);
+    await second.log.expect({ event: "serviceAnnounced" });
     assert.equal(await second.stop(), 0);
   });
 };
 
-for (const way of ["packet", "kernel"]) {
-  const title = `the speaker as a program, which answers by way of ${way}`;
-  describe(title, { skip: whyNoNamespaces("setpriv") }, suite(way));
+for (const mode of ["packet", "kernel"]) {
+  const title = `the speaker as a program, which answers in the mode ${mode}`;
+  describe(title, { skip: whyNoNamespaces("setpriv") }, suite(mode));
 }

@@ -4,17 +4,22 @@
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
+import type { Holds } from "../../src/base/index.ts";
 import type { KubeEvent } from "../../src/model/kube/index.ts";
 import { eventually } from "../support/eventually.ts";
-import { LineProgram, type MetallbCluster, startMetallbCluster } from "../support/index.ts";
-import { Lan, managementAddress } from "../kube/lan.ts";
+import {
+  Lan,
+  type LineProgram,
+  managementAddress,
+  type MetallbCluster,
+  startMetallb,
+  startMetallbCluster,
+} from "../support/index.ts";
+import { nodeCommand } from "./wire-rig.ts";
 
-export const nodeCommand = [process.execPath, "--disable-warning=ExperimentalWarning"];
-export const cli = fileURLToPath(new URL("../../src/cli/main.ts", import.meta.url));
 const system = "/api/v1/namespaces/metallb-system";
 export const metallb = "/apis/metallb.io/v1beta1/namespaces/metallb-system";
 export const slices = "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices";
@@ -24,8 +29,6 @@ const servicesPath = "/api/v1/namespaces/default/services";
 export type Json = any;
 
 export interface WatchedLanOptions {
-  /** The prefix for namespaces and interfaces: two letters that no other test uses. */
-  readonly prefix: string;
   readonly nodes: readonly string[];
   /** Hosts on the LAN that are not nodes. */
   readonly others: readonly string[];
@@ -38,20 +41,23 @@ export interface WatchedLanOptions {
   /** The command that starts each speaker, such as `setpriv`. */
   readonly launcher?: readonly string[];
   /** Changes the network before the speakers start. */
-  readonly prepare?: (world: WatchedLan) => void;
+  readonly prepare?: (world: WatchedLan) => Promise<void>;
+  readonly holds?: Partial<Holds>;
 }
 
 /**
- * Needs `enterPrivateNetwork`. The hosts have fd00:1::1, ::2 and so on, and answer ARP only on the interface with the
+ * The hosts have fd00:1::1, ::2 and so on, and answer ARP only on the interface with the
  * address (strictARP).
  */
 export class WatchedLan {
   readonly lan: Lan;
   readonly cluster: MetallbCluster;
   readonly speakers = new Map<string, LineProgram>();
-  /** A temporary folder with the kubeconfig of each node. */
+  /** A temporary folder with the kubeconfigs. */
   readonly folder = mkdtempSync(join(tmpdir(), "wire-"));
   readonly #options: WatchedLanOptions;
+  /** Name of each Service -> its UID, as an earlier one of that name has left its events. */
+  readonly #uids = new Map<string, string>();
 
   private constructor(lan: Lan, cluster: MetallbCluster, options: WatchedLanOptions) {
     this.lan = lan;
@@ -59,20 +65,21 @@ export class WatchedLan {
     this.#options = options;
   }
 
-  /** Waits until all speakers run, and the wire checks of all Services have seen the owner. */
+  /** Waits until all speakers run and know each other, and the wire checks of all Services have seen the owner. */
   static async start(options: WatchedLanOptions): Promise<WatchedLan> {
-    const { prefix, nodes, others, services } = options;
-    const lan = new Lan([...nodes, ...others], prefix);
+    const { nodes, others, services } = options;
+    const lan = await Lan.create([...nodes, ...others]);
     const cluster = await startMetallbCluster({ host: managementAddress });
     const watched = new WatchedLan(lan, cluster, options);
     try {
       for (const [index, host] of [...nodes, ...others].entries()) {
-        watched.sysctl(host, "ipv4/conf/all/arp_ignore", "1");
-        watched.ip(host, `addr add fd00:1::${index + 1}/64 dev eth0 nodad`);
+        lan.sysctl(host, "ipv4/conf/all/arp_ignore", "1");
+        lan.ip(host, `addr add fd00:1::${index + 1}/64 dev eth0 nodad`);
       }
-      options.prepare?.(watched);
+      await options.prepare?.(watched);
       await watched.#createWorld();
-      for (const node of nodes) watched.startSpeaker(node);
+      await Promise.all(nodes.map((node) => watched.startSpeaker(node)));
+      if (options.hasRing) await watched.ringComplete();
       for (const service of Object.keys(services)) {
         await watched.condition(service, "Seen", "OwnerAnswers");
       }
@@ -97,18 +104,10 @@ export class WatchedLan {
     return execFileSync(program, words, { encoding: "utf8", stdio: ["ignore", "pipe", "pipe"] });
   }
 
-  ip(host: string, command: string): string {
-    return this.on(host, "ip", ...command.split(" "));
-  }
-
-  /** `name` is the path below /proc/sys/net. */
-  sysctl(host: string, name: string, value: string): void {
-    this.on(host, "sh", "-c", `echo ${value} > /proc/sys/net/${name}`);
-  }
-
-  async #make(path: string, object: object): Promise<void> {
+  async #make(path: string, object: object): Promise<Json> {
     const { status, body } = await this.cluster.request("POST", path, object);
     assert.equal(status, 201, JSON.stringify(body));
+    return body;
   }
 
   async #createWorld(): Promise<void> {
@@ -139,10 +138,11 @@ export class WatchedLan {
     more: Partial<Record<"metadata" | "spec" | "slice", object>> = {},
   ): Promise<void> {
     const spec = { type: "LoadBalancer", ports: [{ port: 80 }] };
-    await this.#make(servicesPath, {
+    const { metadata } = await this.#make(servicesPath, {
       metadata: { name: service, ...more.metadata },
       spec: { ...spec, allocateLoadBalancerNodePorts: false, ...more.spec },
     });
+    this.#uids.set(service, metadata.uid);
     await this.#make(slices, {
       metadata: { name: `${service}-1`, labels: { "kubernetes.io/service-name": service } },
       addressType: "IPv4",
@@ -153,24 +153,45 @@ export class WatchedLan {
     await this.cluster.request("PATCH", `${servicesPath}/${service}/status`, { status });
   }
 
-  /** `prefix`: a further command before the launcher, for this start only. */
-  startSpeaker(node: string, prefix: readonly string[] = []): LineProgram {
-    const kubeconfig = join(this.folder, node);
+  /**
+   * Replaces a Service of the options by a new one. The speakers remember a conflict for minutes, and forget it with its
+   * Service.
+   */
+  async renewService(service: string): Promise<void> {
+    for (const path of [`${servicesPath}/${service}`, `${slices}/${service}-1`]) {
+      await this.cluster.request("DELETE", path);
+    }
+    await eventually(async () => assert.equal(await this.#statusOf(service), undefined));
+    await this.addService(service, this.#options.services[service]!);
+    await this.condition(service, "Seen", "OwnerAnswers");
+  }
+
+  /** Waits until each speaker has met all others. In a part of the ring others would own and check the addresses. */
+  async ringComplete(): Promise<void> {
+    for (const { log } of this.speakers.values()) {
+      for (const node of this.#options.nodes) await log.expect({ "node name": node });
+    }
+  }
+
+  /** Returns the path. */
+  writeKubeconfig(user: "admin" | "speaker"): string {
+    const path = join(this.folder, user);
     const config = {
       "current-context": "lab",
-      contexts: [{ name: "lab", context: { cluster: "lab", user: "speaker" } }],
+      contexts: [{ name: "lab", context: { cluster: "lab", user } }],
       clusters: [{ name: "lab", cluster: { server: this.cluster.url } }],
-      users: [{ name: "speaker", user: { token: this.cluster.tokens.speaker } }],
+      users: [{ name: user, user: { token: this.cluster.tokens[user] } }],
     };
-    writeFileSync(kubeconfig, JSON.stringify(config));
-    const { flags = [], hasRing = false, launcher = [] } = this.#options;
-    const place = [
-      "--kubeconfig",
-      kubeconfig,
-      "--namespace=metallb-system",
-      "--port-check=false",
-      ...flags,
-    ];
+    // Another program may be reading it.
+    if (!existsSync(path)) writeFileSync(path, JSON.stringify(config));
+    return path;
+  }
+
+  /** Ends the node's speaker if it has one. `prefix`: a further command before the launcher, for this start only. */
+  async startSpeaker(node: string, prefix: readonly string[] = []): Promise<void> {
+    await this.speakers.get(node)?.stop();
+    const { flags = [], hasRing = false, launcher = [], holds } = this.#options;
+    const place = ["--kubeconfig", this.writeKubeconfig("speaker"), "--namespace=metallb-system"];
     const ring = {
       METALLB_ML_BIND_ADDR: this.lan.address(node),
       METALLB_ML_LABELS: "app=metallb,component=speaker",
@@ -180,21 +201,12 @@ export class WatchedLan {
       METALLB_POD_NAME: `speaker-${node}`,
       ...(hasRing && ring),
     };
-    const command = [
-      ...this.lan.on(node),
-      ...prefix,
-      ...launcher,
-      ...nodeCommand,
-      cli,
-      "speaker",
-      ...place,
-    ];
-    const speaker = new LineProgram(command, { ...process.env, ...env });
-    this.speakers.set(node, speaker);
-    return speaker;
+    const words = ["speaker", ...place, "--port-check=false", ...flags];
+    const options = { env, holds, launcher: this.lan.on(node, [...prefix, ...launcher]) };
+    this.speakers.set(node, await startMetallb(words, options));
   }
 
-  /** The content of a speaker's page. */
+  /** The response of a speaker's HTTP endpoint. */
   page(node: string, path: string): string {
     const code = `const r = await fetch("http://127.0.0.1:17472${path}"); console.log(await r.text())`;
     return this.on(node, ...nodeCommand, "--input-type=module", "-e", code);
@@ -220,7 +232,7 @@ export class WatchedLan {
   async eventsOf(service: string, reason: string): Promise<KubeEvent[]> {
     const { body } = await this.cluster.request("GET", "/api/v1/namespaces/default/events");
     return body.items.filter((one: KubeEvent) => {
-      return one.reason === reason && one.involvedObject.name === service;
+      return one.reason === reason && one.involvedObject.uid === this.#uids.get(service);
     });
   }
 

@@ -44,7 +44,7 @@ interface Known {
 }
 
 /** Time in which frames of the previous or the next owner count as a handover. */
-const handoverMs = 3000;
+export const handoverMs = 3000;
 /** A conflict ends after this silence, and not before the address was checked twice without that answer. */
 const silentMs = 180_000;
 const silentPeriods = 2.5;
