@@ -10,7 +10,7 @@ import { constants, setPriority } from "node:os";
 import { setTimeout as pause } from "node:timers/promises";
 import { eventually } from "../test/support/eventually.ts";
 import { type Frr, type FrrShell, startRouter } from "../test/support/routers/index.ts";
-import { CabledNamespaces, LineProgram } from "../test/support/index.ts";
+import { CabledHosts, LineProgram } from "../test/support/index.ts";
 import { listFlag, numberFlag, percentile, printRow } from "./rigs/numbers.ts";
 import { enterPrivateWorld } from "./rigs/world.ts";
 
@@ -28,14 +28,10 @@ export async function run(args: string[]): Promise<void> {
   const load = numberFlag(args, "load", 8);
   enterPrivateWorld();
   for (const intervalMs of intervals) {
-    const wires = new Map(contenders.map((who) => [who, openWire(who)]));
+    const wires = new Map<Who, CabledHosts>();
+    for (const who of contenders) wires.set(who, await openWire());
     for (const who of contenders) {
-      const found = await measureDeaths(
-        who,
-        wires.get(who) as CabledNamespaces,
-        intervalMs,
-        trials,
-      );
+      const found = await measureDeaths(who, wires.get(who) as CabledHosts, intervalMs, trials);
       const [p50_ms, max_ms] = [percentile(found, 0.5), percentile(found, 1)];
       printRow({
         experiment: "bfd",
@@ -63,8 +59,8 @@ export async function run(args: string[]): Promise<void> {
   }
 }
 
-function openWire(who: Who): CabledNamespaces {
-  const wire = new CabledNamespaces(`bfd-${who}`);
+async function openWire(): Promise<CabledHosts> {
+  const wire = await CabledHosts.create();
   wire.ip("node", `addr add ${nodeAddress}/24 dev eth0`);
   return wire;
 }
@@ -72,15 +68,15 @@ function openWire(who: Who): CabledNamespaces {
 /** Its session is with the router at the other end of the cable. */
 async function start(
   who: Who,
-  wire: CabledNamespaces,
+  wire: CabledHosts,
   intervalMs: number,
 ): Promise<{ stop(): Promise<unknown> }> {
   if (who === "ours") {
     return new LineProgram(
-      wire.at("node", [...node, programOf("speaker"), routerAddress, `${intervalMs}`]),
+      wire.on("node", [...node, programOf("speaker"), routerAddress, `${intervalMs}`]),
     );
   }
-  return startFrr(wire.at("node", []), routerAddress, intervalMs);
+  return startFrr(wire.on("node"), routerAddress, intervalMs);
 }
 
 async function startFrr(
@@ -97,13 +93,13 @@ async function startFrr(
 // oxlint-disable-next-line max-params
 async function measureDeaths(
   who: Who,
-  wire: CabledNamespaces,
+  wire: CabledHosts,
   intervalMs: number,
   trials: number,
 ): Promise<number[]> {
   const contender = await start(who, wire, intervalMs);
   const words = [programOf("router"), nodeAddress, routerAddress, `${intervalMs}`];
-  const router = new LineProgram(wire.at("client", [...node, ...words]));
+  const router = new LineProgram(wire.on("client", [...node, ...words]));
   const found: number[] = [];
   try {
     for (let trial = 0, from = 0; trial < trials; trial++) {
@@ -127,7 +123,7 @@ async function measureDeaths(
 
 // oxlint-disable-next-line max-params
 async function measureLoad(
-  wires: ReadonlyMap<Who, CabledNamespaces>,
+  wires: ReadonlyMap<Who, CabledHosts>,
   intervalMs: number,
   seconds: number,
   load: number,
@@ -140,7 +136,7 @@ async function measureLoad(
   };
   try {
     for (const [who, wire] of wires) {
-      const router = await startFrr(wire.at("client", []), nodeAddress, intervalMs);
+      const router = await startFrr(wire.on("client"), nodeAddress, intervalMs);
       running.push(router);
       // It stands for another machine, which this load does not concern.
       setPriority(router.host.pidOf("bfdd"), constants.priority.PRIORITY_HIGHEST);

@@ -4,7 +4,7 @@
  * more prefix after that.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import { CabledNamespaces, LineProgram } from "../test/support/index.ts";
+import { CabledHosts, LineProgram } from "../test/support/index.ts";
 import { manySessions, nodeAddress, type Sender } from "./rigs/bgp-senders.ts";
 import { listFlag, numberFlag, percentile, printRow } from "./rigs/numbers.ts";
 import { memoryMib, runTime } from "./rigs/processes.ts";
@@ -28,7 +28,7 @@ export async function run(args: string[]): Promise<void> {
   const trials = numberFlag(args, "trials", 3);
   const all = peerCounts.map((peers) => [peers, manySessions(firstRouter, peers)] as const);
   enterPrivateWorld();
-  const wire = new CabledNamespaces("bench-many");
+  const wire = await CabledHosts.create();
   wire.ip("node", `addr add ${nodeAddress}/16 dev eth0`);
   // The whole block is the router's.
   wire.ip("client", "route add local 10.99.1.0/24 dev lo");
@@ -46,14 +46,14 @@ export async function run(args: string[]): Promise<void> {
 
 // oxlint-disable-next-line max-params
 async function measure(
-  wire: CabledNamespaces,
+  wire: CabledHosts,
   sender: Sender,
   peers: number,
   prefixes: number,
 ): Promise<Found> {
   const node = [process.execPath, "--disable-warning=ExperimentalWarning"];
   const routers = new LineProgram(
-    wire.at("client", [...node, program, String(peers)]),
+    wire.on("client", [...node, program, String(peers)]),
     process.env,
     {
       withinMs: 60_000,

@@ -8,7 +8,7 @@
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { type FrrShell, startRouter } from "../test/support/routers/index.ts";
-import { CabledNamespaces } from "../test/support/index.ts";
+import { CabledHosts } from "../test/support/index.ts";
 import { nodeAddress, type Sender, senders } from "./rigs/bgp-senders.ts";
 import { listFlag, numberFlag, percentile, printRow } from "./rigs/numbers.ts";
 import { memoryMib, runTime } from "./rigs/processes.ts";
@@ -40,9 +40,9 @@ export async function run(args: string[]): Promise<void> {
   const trials = numberFlag(args, "trials", 5);
   const all = senders(listFlag(args, "who", "ours,metallb-0.16.1,gobgp,frr"));
   enterPrivateWorld();
-  const wire = new CabledNamespaces("bench-bgp");
+  const wire = await CabledHosts.create();
   wire.ip("node", `addr add ${nodeAddress}/24 dev eth0`);
-  const frr = await startRouter("frr", { launcher: wire.at("client", []), configuration });
+  const frr = await startRouter("frr", { launcher: wire.on("client"), configuration });
   const router = new RouterView(await frr.shell("bgpd"));
   try {
     for (const count of counts) {
@@ -60,7 +60,7 @@ export async function run(args: string[]): Promise<void> {
 }
 
 interface Turn {
-  readonly wire: CabledNamespaces;
+  readonly wire: CabledHosts;
   readonly router: RouterView;
   readonly count: number;
   /** By scenario and sender. */

@@ -44,6 +44,18 @@ describe("tidy", () => {
     assert.deepEqual(wrong, []);
   });
 
+  it("makes namespaces and veth pairs only in the builder of networks", () => {
+    const command = /netns[ ",]+add\b|type[ ",]+veth\b/;
+    const scripts = tracked.filter((path) => /\.(ts|mjs|sh)$/.test(path));
+    assert.deepEqual(scripts.filter((path) => command.test(read(path))).sort(), [
+      // The lab's kubelet, in place of a network plugin.
+      "sandbox/cluster/pod-network.ts",
+      "sandbox/lab/network-plan.ts",
+      // The burst of new links is the event under test.
+      "test/support/link-burst-program.ts",
+    ]);
+  });
+
   it("names only files that exist in its documents", () => {
     const missing: string[] = [];
     for (const path of tracked.filter((name) => name.endsWith(".md"))) {

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { startRouter } from "../../test/support/routers/index.ts";
-import { type CabledNamespaces, LineProgram } from "../../test/support/index.ts";
+import { type CabledHosts, LineProgram } from "../../test/support/index.ts";
 import { builtGoProgram } from "../../tools/go-programs.ts";
 import { buildGoProgram } from "./go-program.ts";
 
@@ -21,7 +21,7 @@ export interface RunningSender {
 export interface Sender {
   readonly who: string;
   /** With so many prefixes before the router takes a session. Without `setCount` they stay as many. */
-  start(wire: CabledNamespaces, count: number): Promise<RunningSender>;
+  start(wire: CabledHosts, count: number): Promise<RunningSender>;
 }
 
 const node = [process.execPath, "--disable-warning=ExperimentalWarning"];
@@ -61,7 +61,7 @@ function byLines(who: string, command: readonly string[]): Sender {
   return {
     who,
     start: async (wire, count) => {
-      const program = new LineProgram(wire.at("node", command));
+      const program = new LineProgram(wire.on("node", command));
       const setCount = (wanted: number): void => program.write(String(wanted));
       setCount(count);
       return { pid: program.pid, setCount, stop: async () => void (await program.stop("SIGKILL")) };
@@ -87,17 +87,17 @@ const goBgpConfig = `
 
 /** It has its routes from a session with our sender, as its own command line takes one at a time. */
 async function startGoBgp(
-  wire: CabledNamespaces,
+  wire: CabledHosts,
   command: string,
   count: number,
 ): Promise<RunningSender> {
   const file = join(tmpdir(), "gobgp.toml");
   writeFileSync(file, goBgpConfig);
   const program = new LineProgram(
-    wire.at("node", [command, "-t", "toml", "-f", file, "--pprof-disable"]),
+    wire.on("node", [command, "-t", "toml", "-f", file, "--pprof-disable"]),
   );
   const words = [nodeAddress, "1", "64512", "10.99.0.9"];
-  const feeder = new LineProgram(wire.at("node", [...node, ownProgram, ...words]));
+  const feeder = new LineProgram(wire.on("node", [...node, ownProgram, ...words]));
   feeder.write(String(count));
   await pause(3000);
   return {
@@ -109,7 +109,7 @@ async function startGoBgp(
   };
 }
 
-async function startFrr(wire: CabledNamespaces, count: number): Promise<RunningSender> {
+async function startFrr(wire: CabledHosts, count: number): Promise<RunningSender> {
   const networks = Array.from({ length: count }, (_, at) => {
     return `  network 198.${18 + (at >> 16)}.${(at >> 8) & 255}.${at & 255}/32`;
   });
@@ -124,6 +124,6 @@ router bgp 64512
 ${networks.join("\n")}
  exit-address-family
 `;
-  const frr = await startRouter("frr", { launcher: wire.at("node", []), configuration });
+  const frr = await startRouter("frr", { launcher: wire.on("node"), configuration });
   return { pid: frr.host.pidOf("bgpd"), stop: () => frr.stop() };
 }

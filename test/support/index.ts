@@ -6,8 +6,7 @@ export { Lan, managementAddress } from "./lan.ts";
 export { LanProbe, monotonicNow } from "./lan-probe.ts";
 export { LineProgram } from "./line-program.ts";
 export { spawnMetallb, startMetallb } from "./metallb-process.ts";
-export { CabledNamespaces } from "./network-namespaces.ts";
-export { enterPrivateNetwork, whyNoNamespaces, whyNoPrivateNetwork } from "./private-network.ts";
+export { enterPrivateNetwork, whyNoNamespaces } from "./private-network.ts";
 export { TestNetwork } from "./test-network.ts";
 export { whoHas } from "./who-has.ts";
 export {

@@ -1,6 +1,6 @@
 /**
- * The requirements of tests with programs in the kernel. If one is missing they fail and name it, because a skipped
- * test would prove nothing.
+ * The requirements of tests with programs in the kernel. Without root the tests on a wire skip, like all with namespaces.
+ * If anything else is missing they fail and name it, because a skipped test would prove nothing.
  */
 
 import { spawnSync } from "node:child_process";

@@ -16,10 +16,11 @@ export class Lan extends TestNetwork {
 
   static create(hosts: readonly string[]): Promise<Lan> {
     const lan = new Lan(hosts);
+    // The switch creates its links first, so eth0 comes before mgmt on each host.
     const links = hosts.flatMap((host, index): LinkPlan[] => [
       [
-        { host, name: "eth0", addresses: [`${lan.address(host)}/24`] },
         { host: "switch", name: lan.port(host), bridge: "lan" },
+        { host, name: "eth0", addresses: [`${lan.address(host)}/24`] },
       ],
       [
         { host: ownHost, name: `m${index}`, bridge: "mgmt" },

@@ -17,8 +17,6 @@ export function whyNoNamespaces(...programs: string[]): string | undefined {
   return stdout.trim() || undefined;
 }
 
-export const whyNoPrivateNetwork = (): string | undefined => whyNoNamespaces();
-
 /**
  * Moves this process into a new network namespace that has only loopback, once. Fixed ports are free there, and no
  * packet leaves the machine. Processes that it starts from now on are there too, and open sockets stay in the old one.

@@ -151,6 +151,7 @@ esac
   afterEach(async () => {
     await change("ipaddresspools/lan", { addresses });
     await change("l2advertisements/lan", { interfaces: null, ipAddressPools: null });
+    for (const [node, speaker] of world.speakers) if (speaker.hasEnded) await restart(node);
   });
 
   it("finds nothing while all is well", async () => {
@@ -443,7 +444,6 @@ esac
 
   it("DOC-2: on a node without a kubeconfig whose speaker is stopped", async (t) => {
     await world.speakers.get("n2")?.stop();
-    t.after(() => restart("n2"));
     await proves(
       () => {
         addBridge(t, "n2", "kube-ipvs0");

@@ -12,7 +12,7 @@ import {
 import { answerArp } from "../../src/protocols/layer2/arp-responder.ts";
 import { arpRequestFilter, PacketSocket } from "../../src/platform/linux/index.ts";
 import { KernelResponder } from "../../src/platform/bpf/index.ts";
-import { enterPrivateNetwork } from "../support/index.ts";
+import { whyNoNamespaces } from "../support/index.ts";
 import { requireKernelPrograms } from "../support/kernel-rights.ts";
 import { PrivateWire, stayOnOneProcessor } from "../support/private-wire.ts";
 
@@ -143,13 +143,12 @@ const anyRequest: fc.Arbitrary<Fields> = fc.record({
   ),
 });
 
-describe("ARP answered in the kernel", () => {
+describe("ARP answered in the kernel", { skip: whyNoNamespaces() }, () => {
   let both: Station;
   let userSpace: Station;
 
   before(async () => {
     requireKernelPrograms();
-    enterPrivateNetwork();
     stayOnOneProcessor();
     both = await Station.open("both0", KernelResponder.open({ heartbeatLimitMs: 600_000 }));
     userSpace = await Station.open("user0");

@@ -6,7 +6,7 @@ import * as fc from "fast-check";
 import type { KernelDropReason } from "../../src/protocols/bpf/index.ts";
 import { parseAddress } from "../../src/protocols/ip/index.ts";
 import { KernelResponder } from "../../src/platform/bpf/index.ts";
-import { enterPrivateNetwork } from "../support/index.ts";
+import { whyNoNamespaces } from "../support/index.ts";
 import { requireKernelPrograms } from "../support/kernel-rights.ts";
 import { PrivateWire, stayOnOneProcessor } from "../support/private-wire.ts";
 
@@ -136,14 +136,13 @@ const anySolicitation: fc.Arbitrary<Partial<Fields>> = fc.record({
   padding: often("", "00", "ff".repeat(20), "a5".repeat(1400)),
 });
 
-describe("NDP answered in the kernel", () => {
+describe("NDP answered in the kernel", { skip: whyNoNamespaces() }, () => {
   let wire: PrivateWire;
   let kernel: KernelResponder;
   let asked = 0;
 
   before(async () => {
     requireKernelPrograms();
-    enterPrivateNetwork();
     stayOnOneProcessor();
     kernel = KernelResponder.open({ heartbeatLimitMs: 600_000 });
     wire = await PrivateWire.lay("ndp0", ownMac.replace(/..(?=.)/g, "$&:"));

@@ -4,7 +4,7 @@ import { after, afterEach, before, describe, it } from "node:test";
 import { addressBytes, type IpAddress, parseAddress } from "../../src/protocols/ip/index.ts";
 import { requestFrame } from "../../src/protocols/layer2/index.ts";
 import { eventually } from "../support/eventually.ts";
-import { type LineProgram, spawnMetallb } from "../support/index.ts";
+import { type LineProgram, spawnMetallb, whyNoNamespaces } from "../support/index.ts";
 import { requireKernelPrograms } from "../support/kernel-rights.ts";
 import { programCommand, WireRig } from "./wire-rig.ts";
 
@@ -22,7 +22,7 @@ const longMs = "600000";
 const address = (text: string) => parseAddress(text) as IpAddress;
 const hexOf = (ip: string) => Buffer.from(addressBytes(address(ip))).toString("hex");
 
-describe("the process of the responder in the kernel", () => {
+describe("the process of the responder in the kernel", { skip: whyNoNamespaces() }, () => {
   let wire: WireRig;
   const ports = new Map<string, LineProgram>();
   const running: LineProgram[] = [];

@@ -28,7 +28,7 @@ import {
 } from "../../src/platform/bpf/index.ts";
 import { libc } from "../../src/platform/linux/libc.ts";
 import { eventually } from "../support/eventually.ts";
-import { ownHost } from "../support/index.ts";
+import { ownHost, whyNoNamespaces } from "../support/index.ts";
 import { requireKernelPrograms } from "../support/kernel-rights.ts";
 import { PrivateWire, stayOnOneProcessor, type WireEnd } from "../support/private-wire.ts";
 
@@ -436,7 +436,7 @@ for (const [family, protocol] of [
   [4, "ARP"],
   [6, "NDP"],
 ] as const) {
-  describe(`the responder in the kernel, ${protocol}`, suite(family));
+  describe(`the responder in the kernel, ${protocol}`, { skip: whyNoNamespaces() }, suite(family));
 }
 
 /** Sends a frame of which only the Ethernet header is contiguous in memory (PACKET_VNET_HDR of packet(7)). */

@@ -7,7 +7,7 @@ import {
   neighborSolicitationFilter,
   PacketSocket,
 } from "../../src/platform/linux/index.ts";
-import { enterPrivateNetwork, whyNoPrivateNetwork } from "../support/index.ts";
+import { enterPrivateNetwork, whyNoNamespaces } from "../support/index.ts";
 import { PrivateWire, stayOnOneProcessor } from "../support/private-wire.ts";
 
 const requestHex =
@@ -18,7 +18,7 @@ const solicitation =
   "8700ab6900000000fd0000010000000000000000000002400101001122334455";
 const frameCount = 1000;
 
-describe("packet socket", { skip: whyNoPrivateNetwork() ?? false, timeout: 120_000 }, () => {
+describe("packet socket", { skip: whyNoNamespaces("taskset"), timeout: 120_000 }, () => {
   let wire: PrivateWire;
 
   before(async () => {

@@ -21,7 +21,7 @@ import { sourcesOf } from "../../tools/bundled-sources.ts";
 import { bundleFiles } from "../../tools/release/bundle-files.ts";
 import { eventually } from "../support/eventually.ts";
 import { LineProgram } from "../support/line-program.ts";
-import { enterPrivateNetwork, whyNoPrivateNetwork } from "../support/private-network.ts";
+import { enterPrivateNetwork, whyNoNamespaces } from "../support/private-network.ts";
 
 const root = join(import.meta.dirname, "../..");
 const namespace = "metallb-system";
@@ -71,7 +71,7 @@ const optional = {
   ],
 } as const;
 
-describe("features of the speaker", { skip: whyNoPrivateNetwork(), timeout: 300_000 }, () => {
+describe("features of the speaker", { skip: whyNoNamespaces(), timeout: 300_000 }, () => {
   const folder = mkdtempSync(join(tmpdir(), "features-"));
   const kubeconfig = join(folder, "kubeconfig");
   const mains = {

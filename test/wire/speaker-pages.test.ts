@@ -8,7 +8,7 @@ import { createLogger, modernFlags, parseGoFlags } from "../../src/platform/proc
 import type { KubeClient } from "../../src/platform/kube/index.ts";
 import { Metrics } from "../../src/platform/metrics/index.ts";
 import { openPages } from "../../src/daemon/index.ts";
-import { enterPrivateNetwork, whyNoPrivateNetwork } from "../support/private-network.ts";
+import { enterPrivateNetwork, whyNoNamespaces } from "../support/private-network.ts";
 
 const [node, otherHost, port] = ["192.0.2.1", "192.0.2.2", 7472];
 const paths = ["/members", "/status", "/wire", "/node"];
@@ -40,7 +40,7 @@ async function open(context: TestContext, isRemote: boolean): Promise<void> {
 
 describe(
   "the pages of a speaker with --config",
-  { skip: whyNoPrivateNetwork(), timeout: 60_000 },
+  { skip: whyNoNamespaces(), timeout: 60_000 },
   () => {
     before(() => {
       enterPrivateNetwork();
