@@ -6,7 +6,7 @@ import {
   type NodeFacts,
   type SetupFinding,
 } from "../../src/inspect/doctor/index.ts";
-import { NodePageConfig } from "../../src/speaker/reports/node-page-config.ts";
+import { NodeConfigReport } from "../../src/speaker/reports/node-config-report.ts";
 
 export const namespace = "metallb-system";
 export const addressOf = (index: number): string => `192.168.1.${index + 10}`;
@@ -122,10 +122,10 @@ export function examine(world: World): readonly SetupFinding[] {
 }
 
 /** What the speaker of a node knows of this cluster. */
-export function configOfSpeaker(world: World, node: string): NodePageConfig {
+export function configOfSpeaker(world: World, node: string): NodeConfigReport {
   const { config, view } = clusterFacts({ ...world, namespace });
   assert.ok(config, "the configuration was refused");
-  const known = new NodePageConfig(node, namespace);
+  const known = new NodeConfigReport(node, namespace);
   known.setConfig(config);
   for (const [name, object] of view.nodes) known.setNode(name, object);
   return known;

@@ -6,8 +6,8 @@ import type { FailoverOffer } from "../node-failover/index.ts";
 import type { RingOffer } from "../ring/index.ts";
 import type { WireOffer } from "../wire-checks/index.ts";
 import { reportMetrics } from "./metrics.ts";
-import { NodePageConfig } from "./node-page-config.ts";
-import { nodePage } from "./node-page.ts";
+import { NodeConfigReport } from "./node-config-report.ts";
+import { nodeEndpoint } from "./node-endpoint.ts";
 import { UnannouncedWatch } from "./unannounced-watch.ts";
 import { unavailableFeatures } from "./unavailable-features.ts";
 
@@ -29,10 +29,10 @@ export function reports(needs: Needs) {
       const [wire, failover] = [offerOf(needs.wire), offerOf(needs.failover)];
       const metrics = speaker.addMetrics();
       const unannounced = new UnannouncedWatch({ ...speaker, layer2 });
-      const config = new NodePageConfig(self, namespace);
+      const config = new NodeConfigReport(self, namespace);
       return {
         endpoints: {
-          "/node": nodePage({
+          "/node": nodeEndpoint({
             ...speaker,
             config,
             peersDown: offerOf(needs.sessions).peersDown,

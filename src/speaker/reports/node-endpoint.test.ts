@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { configOfSpeaker, healthy, own } from "../../../test/support/doctor-world.ts";
 import { asNodeResponse } from "../../model/speaker-api/index.ts";
-import { keyMark, nodePage } from "./node-page.ts";
+import { keyMark, nodeEndpoint } from "./node-endpoint.ts";
 
 describe("the page /node", () => {
   const sources = {
@@ -16,7 +16,7 @@ describe("the page /node", () => {
   it("is what metallb doctor reads, with and without gossip", async () => {
     const checkReach = () => Promise.resolve({ address: "192.0.2.1", port: 7946, speakers: [] });
     for (const given of [checkReach, undefined]) {
-      const page = await nodePage({ ...sources, checkReach: given })();
+      const page = await nodeEndpoint({ ...sources, checkReach: given })();
       const read = asNodeResponse(JSON.parse(JSON.stringify(page)));
       assert.deepEqual([read?.self, read?.gossip?.port], ["n1", given && 7946]);
       assert.deepEqual(read?.peersDown, ["tor"]);
@@ -30,7 +30,7 @@ describe("the page /node", () => {
   it("DOC-8: lists the features that the speaker cannot use at the time of the request", async () => {
     const missing = { feature: "the kernel's responder", problem: "EPERM", fix: "add BPF" };
     let features = [missing];
-    const show = nodePage({ ...sources, checkReach: undefined, unavailable: () => features });
+    const show = nodeEndpoint({ ...sources, checkReach: undefined, unavailable: () => features });
     assert.deepEqual((await show()).unavailable, [missing]);
     features = [];
     assert.deepEqual((await show()).unavailable, []);
@@ -43,7 +43,7 @@ describe("the page /node", () => {
     const nodeSelectors = [{ matchLabels: { rack: "n1" } }];
     world.objects.push(own("BGPPeer", "rack", { ...peer, nodeSelectors }, "v1beta2"));
     const pageOf = (node: string) =>
-      nodePage({ ...sources, checkReach: undefined, config: configOfSpeaker(world, node) })();
+      nodeEndpoint({ ...sources, checkReach: undefined, config: configOfSpeaker(world, node) })();
     const page = await pageOf("n1");
     const tor = { name: "tor", address: "192.168.1.1" };
     assert.deepEqual(page.config?.peers, [{ name: "rack", address: "10.0.0.1" }, tor]);
@@ -60,7 +60,7 @@ describe("the page /node", () => {
       await Promise.resolve();
       return { address: "192.0.2.1", port: 7946, speakers: [] };
     };
-    const show = nodePage({ ...sources, checkReach });
+    const show = nodeEndpoint({ ...sources, checkReach });
     await Promise.all([show(), show(), show()]);
     assert.equal(checks, 1);
     await show();

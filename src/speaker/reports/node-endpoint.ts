@@ -1,4 +1,4 @@
-/** Makes the page `/node`, for `metallb doctor`. */
+/** Answers `/node`, for `metallb doctor`. */
 
 import { createHmac } from "node:crypto";
 import type {
@@ -7,9 +7,9 @@ import type {
   UnavailableFeature,
 } from "../../model/speaker-api/index.ts";
 import { readNodeNetwork } from "../../platform/linux/index.ts";
-import type { NodePageConfig } from "./node-page-config.ts";
+import type { NodeConfigReport } from "./node-config-report.ts";
 
-export interface NodePageSources {
+export interface NodeEndpointSources {
   readonly nodeName: string;
   readonly bgpType: string;
   /** Undefined if this speaker has no sessions itself. */
@@ -21,13 +21,13 @@ export interface NodePageSources {
   /** Undefined if gossip is off. */
   readonly checkReach: (() => Promise<Omit<GossipSetup, "keyMark">>) | undefined;
   /** The pools and peers, for the checks that run without a kubeconfig. */
-  readonly config?: NodePageConfig;
+  readonly config?: NodeConfigReport;
   /** The features that the speaker was asked to use, and cannot. */
   readonly unavailable?: () => readonly UnavailableFeature[];
 }
 
 /** Requests at the same time share one check of the other speakers. */
-export function nodePage(sources: NodePageSources): () => Promise<NodeResponse> {
+export function nodeEndpoint(sources: NodeEndpointSources): () => Promise<NodeResponse> {
   const { nodeName, bgpType, peersDown, exclusion, secret, checkReach, unavailable } = sources;
   let running: ReturnType<NonNullable<typeof checkReach>> | undefined;
   return async () => {

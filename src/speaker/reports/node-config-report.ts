@@ -1,4 +1,4 @@
-/** Follows the configuration, the node and its interfaces for the page `/node`, so that `metallb doctor` can check a node without a kubeconfig. */
+/** Follows the configuration, the node and its interfaces for `/node`, so that `metallb doctor` can check a node without a kubeconfig. */
 import { matchesAnySelector, type Config, type Pool } from "../../model/config/index.ts";
 import { evacuatedSince } from "../../announce/election/index.ts";
 import { formatAddress, formatPrefix } from "../../protocols/ip/index.ts";
@@ -6,7 +6,7 @@ import type { Node } from "../../model/kube/index.ts";
 import type { InterfacePlan, NetworkInterface } from "../../protocols/layer2/index.ts";
 import type { ReportedConfig, ReportedPool } from "../../model/speaker-api/index.ts";
 
-export class NodePageConfig {
+export class NodeConfigReport {
   readonly #nodeName: string;
   readonly #namespace: string;
   #config: Config | undefined;
