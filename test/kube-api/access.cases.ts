@@ -1,6 +1,6 @@
 /** Authentication and authorisation: tokens, RBAC, reviews, service account tokens. */
 import assert from "node:assert/strict";
-import { before, describe, it } from "node:test";
+import { beforeEach, describe, it } from "node:test";
 import { eventually } from "../support/eventually.ts";
 import {
   newNamespace,
@@ -18,7 +18,7 @@ export function accessCases({ api, nobodyToken, aliceToken }: ServerUnderTest): 
   const nobody = api.as(nobodyToken);
   let namespace: string;
   let core: string;
-  before(async () => {
+  beforeEach(async () => {
     namespace = await newNamespace(api);
     core = `/api/v1/namespaces/${namespace}`;
     succeeded(await api.post(`${core}/configmaps`, { metadata: { name: "seen" } }), 201);

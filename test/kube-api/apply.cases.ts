@@ -1,13 +1,13 @@
 /** Server-side apply: ownership of fields, conflicts, removal. */
 import assert from "node:assert/strict";
-import { before, describe, it } from "node:test";
+import { beforeEach, describe, it } from "node:test";
 import { newNamespace, refused, succeeded, type Json, type Reply } from "./api-client.ts";
 import type { ServerUnderTest } from "./servers.ts";
 
 export function applyCases({ api }: ServerUnderTest): void {
   let maps: string;
   let services: string;
-  before(async () => {
+  beforeEach(async () => {
     const namespace = await newNamespace(api);
     maps = `/api/v1/namespaces/${namespace}/configmaps`;
     services = `/api/v1/namespaces/${namespace}/services`;

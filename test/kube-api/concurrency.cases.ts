@@ -1,6 +1,6 @@
 /** Many clients at once: only one can win a conflict, and no change is lost. */
 import assert from "node:assert/strict";
-import { before, describe, it } from "node:test";
+import { beforeEach, describe, it } from "node:test";
 import { newNamespace, succeeded, type Json } from "./api-client.ts";
 import type { ServerUnderTest } from "./servers.ts";
 
@@ -9,7 +9,7 @@ const crowd = Array.from({ length: 16 }, (_, index) => index);
 export function concurrencyCases({ api }: ServerUnderTest): void {
   let namespace: string;
   let maps: string;
-  before(async () => {
+  beforeEach(async () => {
     namespace = await newNamespace(api);
     maps = `/api/v1/namespaces/${namespace}/configmaps`;
   });

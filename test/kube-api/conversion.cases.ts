@@ -83,7 +83,8 @@ export function conversionCases({ api, scratch }: ServerUnderTest): void {
       ({ status }) => status === 200,
     );
   });
-  beforeEach(() => {
+  beforeEach(async () => {
+    namespace = await newNamespace(api);
     answer = convert;
     server.reviews.length = 0;
   });
@@ -134,7 +135,7 @@ export function conversionCases({ api, scratch }: ServerUnderTest): void {
       server.reviews.length = 0;
       const { items } = succeeded(await api.get(paths("v1beta1")));
       const specs = items.map(({ metadata, spec }: Json) => `${metadata.name} ${spec.old}`);
-      assert.deepEqual(specs.slice(-2), ["c 1", "d 2"]);
+      assert.deepEqual(specs, ["c 1", "d 2"]);
       assert.ok(server.reviews.length <= 1, `${server.reviews.length} calls`);
       succeeded(await api.patch(paths("v1beta1", "/d"), "merge", { spec: { old: "3" } }));
       assert.equal(succeeded(await api.get(paths("v1beta2", "/d"))).spec.new, "3");

@@ -1,7 +1,7 @@
 /** CustomResourceDefinitions: life cycle, schemas, defaults, pruning, columns, status. */
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
-import { before, describe, it } from "node:test";
+import { before, beforeEach, describe, it } from "node:test";
 import { eventually } from "../support/eventually.ts";
 import { newNamespace, refused, succeeded, type ApiClient, type Json } from "./api-client.ts";
 import type { ServerUnderTest } from "./servers.ts";
@@ -78,11 +78,13 @@ export function customResourceCases({ api }: ServerUnderTest): void {
   let path: string;
   before(async () => {
     const made = definition();
-    namespace = await newNamespace(api);
     group = made.group;
-    path = `/apis/${group}/v1/namespaces/${namespace}/widgets`;
     succeeded(await api.post(definitions, made.body), 201);
     await established(api, `widgets.${group}`);
+  });
+  beforeEach(async () => {
+    namespace = await newNamespace(api);
+    path = `/apis/${group}/v1/namespaces/${namespace}/widgets`;
   });
   const widget = (name: string, spec: object | undefined, rest: object = {}): object => ({
     apiVersion: `${group}/v1`,

@@ -1,13 +1,13 @@
 /** Deletion: finalizers, preconditions, collections, grace, namespaces. */
 import assert from "node:assert/strict";
-import { before, describe, it } from "node:test";
+import { beforeEach, describe, it } from "node:test";
 import { newNamespace, refused, succeeded, type Json } from "./api-client.ts";
 import type { ServerUnderTest } from "./servers.ts";
 
 export function deletionCases({ api }: ServerUnderTest): void {
   let namespace: string;
   let path: string;
-  before(async () => {
+  beforeEach(async () => {
     namespace = await newNamespace(api);
     path = `/api/v1/namespaces/${namespace}/configmaps`;
   });
@@ -119,7 +119,7 @@ export function deletionCases({ api }: ServerUnderTest): void {
       spec: { containers: [{ name: "main", image: "example.com/none" }], ...spec },
     });
     let pods: string;
-    before(async () => {
+    beforeEach(async () => {
       pods = `/api/v1/namespaces/${namespace}/pods`;
       const account = { metadata: { name: "default" } };
       const accounts = `/api/v1/namespaces/${namespace}/serviceaccounts`;

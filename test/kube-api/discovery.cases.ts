@@ -1,6 +1,6 @@
 /** Discovery, version, health and tables, which kubectl requests before and after other requests. */
 import assert from "node:assert/strict";
-import { before, describe, it } from "node:test";
+import { beforeEach, describe, it } from "node:test";
 import { newNamespace, succeeded, type Json } from "./api-client.ts";
 import type { ServerUnderTest } from "./servers.ts";
 
@@ -121,7 +121,7 @@ export function discoveryCases({ api }: ServerUnderTest): void {
 
   describe("tables", () => {
     let core: string;
-    before(async () => {
+    beforeEach(async () => {
       core = `/api/v1/namespaces/${await newNamespace(api)}`;
     });
     const columns = (table: Json): string[] =>

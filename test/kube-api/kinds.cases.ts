@@ -1,13 +1,13 @@
 /** Special rules of single kinds: ConfigMaps, Secrets, Deployments, Nodes, Events, Leases, endpoints. */
 import assert from "node:assert/strict";
-import { before, describe, it } from "node:test";
+import { beforeEach, describe, it } from "node:test";
 import { newNamespace, refused, succeeded } from "./api-client.ts";
 import type { ServerUnderTest } from "./servers.ts";
 
 export function kindCases({ api }: ServerUnderTest): void {
   let namespace: string;
   let core: string;
-  before(async () => {
+  beforeEach(async () => {
     namespace = await newNamespace(api);
     core = `/api/v1/namespaces/${namespace}`;
   });

@@ -1,6 +1,6 @@
 /** Lists: pages of one snapshot, label and field selectors. */
 import assert from "node:assert/strict";
-import { before, describe, it } from "node:test";
+import { beforeEach, describe, it } from "node:test";
 import { newNamespace, refused, succeeded, type Json } from "./api-client.ts";
 import type { ServerUnderTest } from "./servers.ts";
 
@@ -9,7 +9,7 @@ const names = (list: Json): string[] => list.items.map((item: Json) => item.meta
 export function listCases({ api }: ServerUnderTest): void {
   describe("lists", () => {
     let path: string;
-    before(async () => {
+    beforeEach(async () => {
       path = `/api/v1/namespaces/${await newNamespace(api)}/configmaps`;
       for (const name of ["e", "b", "a", "d", "c"]) {
         succeeded(await api.post(path, { metadata: { name } }), 201);
@@ -110,7 +110,7 @@ export function listCases({ api }: ServerUnderTest): void {
 
   describe("lists: label selectors", () => {
     let path: string;
-    before(async () => {
+    beforeEach(async () => {
       path = `/api/v1/namespaces/${await newNamespace(api)}/configmaps`;
       const objects = {
         "web-1": { app: "web", tier: "front" },
@@ -152,7 +152,7 @@ export function listCases({ api }: ServerUnderTest): void {
 
   describe("lists: field selectors", () => {
     let namespace: string;
-    before(async () => {
+    beforeEach(async () => {
       namespace = await newNamespace(api);
       const services = `/api/v1/namespaces/${namespace}/services`;
       const ports = [{ port: 80 }];

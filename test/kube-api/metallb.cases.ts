@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { before, it } from "node:test";
+import { before, beforeEach, it } from "node:test";
 import { parseAllDocuments } from "yaml";
 import { eventually } from "../support/eventually.ts";
 import { newNamespace, refused, succeeded, type Json } from "./api-client.ts";
@@ -57,6 +57,11 @@ export function metallbCases({ api }: ServerUnderTest): void {
       .filter(({ field }: Json) => field !== "<nil>")
       .map(({ field }: Json) => field);
 
+  const useNewNamespace = async (): Promise<void> => {
+    group = `/apis/metallb.io/v1beta1/namespaces/${await newNamespace(api)}`;
+  };
+
+  beforeEach(useNewNamespace);
   before(async () => {
     for (const object of objects) {
       const reply = await api.patch(pathOf(object) + force, "apply", object);
@@ -67,7 +72,7 @@ export function metallbCases({ api }: ServerUnderTest): void {
     const webhooks = objects.find(({ kind }) => kind === webhookKind);
     assert.ok(webhooks);
     succeeded(await api.delete(pathOf(webhooks)));
-    group = `/apis/metallb.io/v1beta1/namespaces/${await newNamespace(api)}`;
+    await useNewNamespace();
     for (const plural of plurals.values()) {
       await eventually(
         () => api.get(`${group}/${plural}`),
@@ -320,6 +325,7 @@ export function metallbCases({ api }: ServerUnderTest): void {
       "Interfaces string 0",
       "Node Selectors string 10",
     ]);
+    succeeded(await make("IPAddressPool", "lan", { spec: { addresses: [] } }), 201);
     const { body } = await api.get(`${group}/ipaddresspools`, table);
     assert.deepEqual(body.rows[0].cells, ["lan", true, false, "[]"]);
   });

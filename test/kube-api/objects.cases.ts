@@ -1,12 +1,12 @@
 /** Objects of any kind: create, read, update, names, conflicts, dry runs. */
 import assert from "node:assert/strict";
-import { before, describe, it } from "node:test";
+import { beforeEach, describe, it } from "node:test";
 import { newNamespace, refused, succeeded } from "./api-client.ts";
 import type { ServerUnderTest } from "./servers.ts";
 
 export function objectCases({ api }: ServerUnderTest): void {
   let path: string;
-  before(async () => {
+  beforeEach(async () => {
     path = `/api/v1/namespaces/${await newNamespace(api)}/configmaps`;
   });
 
@@ -75,7 +75,7 @@ export function objectCases({ api }: ServerUnderTest): void {
     });
 
     it("answers an unknown resource or group with 404", async () => {
-      const reply = await api.get("/apis/metallb.io/v1beta1/nothings");
+      const reply = await api.get("/apis/nothing.example.com/v1beta1/nothings");
       assert.equal(reply.status, 404);
       assert.equal(reply.body, "404 page not found\n");
       const known = await api.get("/api/v1/nothings");

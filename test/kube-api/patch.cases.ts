@@ -1,13 +1,13 @@
 /** Patches: JSON merge, JSON patch, strategic merge. */
 import assert from "node:assert/strict";
-import { before, describe, it } from "node:test";
+import { beforeEach, describe, it } from "node:test";
 import { newNamespace, refused, succeeded, type Json } from "./api-client.ts";
 import type { ServerUnderTest } from "./servers.ts";
 
 export function patchCases({ api }: ServerUnderTest): void {
   let namespace: string;
   let maps: string;
-  before(async () => {
+  beforeEach(async () => {
     namespace = await newNamespace(api);
     maps = `/api/v1/namespaces/${namespace}/configmaps`;
   });
@@ -124,7 +124,7 @@ export function patchCases({ api }: ServerUnderTest): void {
   describe("patch: strategic merge", () => {
     let services: string;
     let deployments: string;
-    before(() => {
+    beforeEach(() => {
       services = `/api/v1/namespaces/${namespace}/services`;
       deployments = `/apis/apps/v1/namespaces/${namespace}/deployments`;
     });

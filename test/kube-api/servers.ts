@@ -8,6 +8,7 @@ import { eventually } from "../support/eventually.ts";
 import {
   compactEtcd,
   freePort,
+  logTail,
   realkubeBinaries,
   startDaemon,
   startRealApiServer,
@@ -168,7 +169,9 @@ async function startKillableEmbedded(scratch: string, port: number): Promise<Kil
   const daemon = startDaemon(process.execPath, args, { logFile });
   const url = `http://127.0.0.1:${port}`;
   let failure: string | undefined;
-  void daemon.ended.then((how) => (failure = `the embedded server ended: ${how}; see ${logFile}`));
+  void daemon.ended.then(
+    (how) => (failure = `the embedded server ended: ${how}\n${logTail(logFile)}`),
+  );
   const ready = async (): Promise<boolean> => {
     if (failure !== undefined) throw new Error(failure);
     const reply = await fetch(`${url}/readyz`).catch(() => undefined);

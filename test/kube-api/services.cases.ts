@@ -1,6 +1,6 @@
 /** Services: defaults, address and port allocation, changes of type, status. */
 import assert from "node:assert/strict";
-import { before, describe, it } from "node:test";
+import { beforeEach, describe, it } from "node:test";
 import { newNamespace, refused, succeeded, type Json } from "./api-client.ts";
 import type { ServerUnderTest } from "./servers.ts";
 
@@ -8,7 +8,7 @@ const port = { port: 80 };
 
 export function serviceCases({ api }: ServerUnderTest): void {
   let path: string;
-  before(async () => {
+  beforeEach(async () => {
     path = `/api/v1/namespaces/${await newNamespace(api)}/services`;
   });
   const create = (name: string, spec: object): ReturnType<typeof api.post> =>

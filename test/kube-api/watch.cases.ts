@@ -1,13 +1,13 @@
 /** Watches: where they start, which events they deliver, and how they end. */
 import assert from "node:assert/strict";
-import { before, describe, it } from "node:test";
+import { beforeEach, describe, it } from "node:test";
 import { newNamespace, refused, succeeded, type Json } from "./api-client.ts";
 import type { ServerUnderTest } from "./servers.ts";
 
 export function watchCases(server: ServerUnderTest): void {
   const { api } = server;
   let path: string;
-  before(async () => {
+  beforeEach(async () => {
     path = `/api/v1/namespaces/${await newNamespace(api)}/configmaps`;
   });
   const make = async (name: string, labels: object = {}): Promise<Json> =>
@@ -82,7 +82,7 @@ export function watchCases(server: ServerUnderTest): void {
 
   describe("watch: from the present", () => {
     let own: string;
-    before(async () => {
+    beforeEach(async () => {
       own = `/api/v1/namespaces/${await newNamespace(api)}/configmaps`;
       for (const name of ["b", "a"]) succeeded(await api.post(own, { metadata: { name } }), 201);
     });
@@ -188,7 +188,7 @@ export function watchCases(server: ServerUnderTest): void {
   // The real server has no watch cache for Leases, so compaction has an effect at once.
   describe("watch: forgotten history", () => {
     let leases: string;
-    before(async () => {
+    beforeEach(async () => {
       leases = `/apis/coordination.k8s.io/v1/namespaces/${await newNamespace(api)}/leases`;
       for (const name of ["a", "b"]) succeeded(await api.post(leases, { metadata: { name } }), 201);
     });
@@ -222,7 +222,7 @@ export function watchCases(server: ServerUnderTest): void {
       const rest = succeeded(await api.get(`${leases}?limit=9&continue=${inconsistent}`));
       assert.deepEqual(
         rest.items.map((item: Json) => item.metadata.name),
-        ["b", "c", "d", "x", "y"],
+        ["b", "c", "d"],
         "the token in the refusal goes on from the same key, at the present",
       );
     });

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, before, describe, it } from "node:test";
+import { after, before, beforeEach, describe, it } from "node:test";
 import { eventually } from "../support/eventually.ts";
 import { makeAuthority } from "../../tools/realkube/index.ts";
 import { newNamespace, refused, succeeded, type Json, type Reply } from "./api-client.ts";
@@ -25,6 +25,9 @@ export function webhookCases({ api, scratch }: ServerUnderTest): void {
       reviews = server.reviews;
       namespace = await newNamespace(api);
       maps = `/api/v1/namespaces/${namespace}/configmaps`;
+    });
+    beforeEach(() => {
+      answer = () => ({ allowed: true });
     });
     after(async () => {
       for (const path of installed) await api.delete(path);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
-import { after, before, describe, it } from "node:test";
+import { afterEach, beforeEach, describe, it } from "node:test";
 import { startMetallbCluster, type MetallbCluster } from "../../../test/support/index.ts";
 import type { OwnerCheck } from "../../model/speaker-api/index.ts";
 import { runEvacuate, runRestore } from "./evacuate.ts";
@@ -13,9 +13,9 @@ const metallb = "/apis/metallb.io/v1beta1/namespaces/metallb-system";
 
 describe("metallb evacuate and metallb restore", () => {
   let cluster: MetallbCluster;
-  const folder = mkdtempSync(join(tmpdir(), "metallb-evacuate-"));
-  const kubeconfig = join(folder, "config");
-  after(async () => {
+  let folder: string;
+  let kubeconfig: string;
+  afterEach(async () => {
     rmSync(folder, { recursive: true });
     await cluster?.close();
   });
@@ -55,7 +55,9 @@ describe("metallb evacuate and metallb restore", () => {
     });
   };
 
-  before(async () => {
+  beforeEach(async () => {
+    folder = mkdtempSync(join(tmpdir(), "metallb-evacuate-"));
+    kubeconfig = join(folder, "config");
     cluster = await startMetallbCluster();
     const config = {
       apiVersion: "v1",
@@ -142,8 +144,6 @@ describe("metallb evacuate and metallb restore", () => {
     assert.match((await evacuateWith("Announced")).err, /no speaker has seen the new owner/);
     await run(runRestore, owner);
     assert.match((await evacuateWith("Announced", "Seen")).out, /may be switched off/);
-    await run(runRestore, owner);
-    await cluster.request("DELETE", `${path}/web`);
   });
 
   it("changes nothing if an address would be announced by no node, unless that is accepted", async () => {
@@ -155,7 +155,6 @@ describe("metallb evacuate and metallb restore", () => {
     assert.equal((await nodeOf("n1")).labels?.[label], undefined);
     await run(runEvacuate, "n1", "--force", "--timeout", "1");
     assert.equal((await nodeOf("n1")).labels[label], "");
-    await run(runRestore, "n1");
   });
 
   it("EVAC-7: ends an evacuation that was interrupted before it excluded the node", async () => {
@@ -174,6 +173,7 @@ describe("metallb evacuate and metallb restore", () => {
   });
 
   it("EVAC-4: leaves a node the label that it had before its evacuation", async () => {
+    await cluster.request("PATCH", "/api/v1/nodes/n2", { metadata: { labels: { [label]: "" } } });
     assert.equal((await run(runEvacuate, "n2")).status, 0);
     assert.match((await run(runRestore, "n2")).out, /it keeps the label/);
     const { labels, annotations = {} } = await nodeOf("n2");
@@ -192,7 +192,8 @@ describe("metallb evacuate and metallb restore", () => {
         ],
       });
 
-    before(async () => {
+    beforeEach(async () => {
+      await serve("local", "192.0.2.2", "Local");
       const containers = [{ name: "speaker", image: "x", args: ["--ignore-exclude-lb"] }];
       const path = "/apis/apps/v1/namespaces/metallb-system/daemonsets/speaker";
       await cluster.request("PATCH", path, { spec: { template: { spec: { containers } } } });
@@ -220,6 +221,8 @@ describe("metallb evacuate and metallb restore", () => {
     });
 
     it("asks the speakers whether the node still announces", async () => {
+      showRing(true);
+      show("n1", "status", { services: ["default/local"] });
       show("n2", "status", { services: ["default/web"] });
       const { err } = await run(runEvacuate, "n1", "--force", "--timeout=1");
       assert.match(err, /n1 still announces default\/local/);
@@ -228,7 +231,8 @@ describe("metallb evacuate and metallb restore", () => {
     });
 
     it("EVAC-5: counts for BGP only nodes that live, and whose router gets the route", async () => {
-      await run(runRestore, "n1");
+      showRing(true);
+      show("n1", "status", { services: [] });
       const metadata = { name: "tor" };
       await create(`${metallb.replace("v1beta1", "v1beta2")}/bgppeers`, {
         apiVersion: "metallb.io/v1beta2",
