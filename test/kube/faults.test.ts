@@ -1,6 +1,6 @@
 /**
  * Controller and speakers behind an API server that refuses, is slow, cuts connections, forgets and restarts, and clocks that
- * jump, while Services come and go and a client asks for their addresses. By default three minutes of it;
+ * jump, while Services come and go and a client asks for their addresses. By default each fault comes three times;
  * FAULT_MINUTES=120 FAULT_SEED=7 npm run test:kube -- test/kube/faults.test.ts   goes on for longer, and replays.
  */
 import assert from "node:assert/strict";
@@ -15,13 +15,13 @@ import {
 } from "../support/index.ts";
 import type { Json } from "../kube-api/api-client.ts";
 import { reasonToSkip } from "./cluster.ts";
-import { allFaults, Faults } from "./faults.ts";
+import { allFaults, type Fault, Faults } from "./faults.ts";
 import { addService, LanSpeakers } from "./lan-speakers.ts";
 import { ingress, services } from "./native-cluster.ts";
 
 const skip = (await reasonToSkip()) ?? whyNoNamespaces() ?? false;
 if (skip === false) enterPrivateNetwork();
-const minutes = Number(process.env["FAULT_MINUTES"] ?? 3);
+const minutes = Number(process.env["FAULT_MINUTES"] ?? 0);
 const seed = Number(process.env["FAULT_SEED"] ?? Math.floor(Math.random() * 1e6));
 const nodes = ["node1", "node2"];
 const clock = `--import=${new URL("jumping-clock.mjs", import.meta.url).pathname}`;
@@ -35,8 +35,17 @@ function chance(): (below: number) => number {
   };
 }
 
+/** Each fault once in the order of the list, then twice in a random order, and then random ones until the time is over. */
+function* schedule(choose: (below: number) => number): Generator<Fault> {
+  const endMs = performance.now() + minutes * 60_000;
+  yield* allFaults;
+  const rest = [...allFaults, ...allFaults];
+  while (rest.length > 0) yield* rest.splice(choose(rest.length), 1);
+  while (performance.now() < endMs) yield allFaults[choose(allFaults.length)]!;
+}
+
 // The test has this limit too, because one on the command line would replace that of the suite.
-const timeout = (minutes + 5) * 60_000;
+const timeout = (minutes + 10) * 60_000;
 
 describe("an API server with faults", { skip, timeout }, () => {
   let lan: LanSpeakers;
@@ -82,8 +91,17 @@ describe("an API server with faults", { skip, timeout }, () => {
     if (new Set(given).size < given.length) wrongs.push(`given twice: ${given.sort().join(" ")}`);
   }
 
-  /** Each Service has an address for which one node answers, and its events say so. */
-  async function allIsWell(names: readonly string[]): Promise<void> {
+  /** One node answers the client for the address of each Service. */
+  async function expectAnswers(names: readonly string[]): Promise<void> {
+    const asked = names.map((name) => addresses.get(name) ?? "");
+    await eventually(
+      () => lan.lan.whoHasEach("client", asked),
+      (answers) => answers.every((macs) => macs.length === 1),
+    );
+  }
+
+  /** Each Service has an address that one speaker announces, and its events say so. */
+  async function expectRecovery(names: readonly string[]): Promise<void> {
     await eventually(
       async () => {
         await look();
@@ -91,10 +109,10 @@ describe("an API server with faults", { skip, timeout }, () => {
       },
       (without) => without.length === 0,
     );
-    const asked = names.map((name) => addresses.get(name) ?? "");
     await eventually(
-      () => lan.lan.whoHasEach("client", asked),
-      (answers) => answers.every((macs) => macs.length === 1),
+      () => [...lan.announced()].map(([service]) => service),
+      (announced) =>
+        names.every((name) => announced.filter((one) => one === `default/${name}`).length === 1),
     );
     const wanted = names.flatMap((name) => [`${name} IPAllocated`, `${name} nodeAssigned`]);
     await eventually(
@@ -113,25 +131,32 @@ describe("an API server with faults", { skip, timeout }, () => {
   it(title, { timeout }, async () => {
     const choose = chance();
     const names: string[] = [];
-    const endMs = performance.now() + minutes * 60_000;
-    for (let round = 0; performance.now() < endMs || round < allFaults.length; round++) {
-      // Each fault once, and then random ones.
-      const fault = allFaults[round] ?? allFaults[choose(allFaults.length)]!;
-      const name = `s${round}`;
-      await faults.during(fault, async () => {
+    let round = 0;
+    for (const fault of schedule(choose)) {
+      const name = `s${round++}`;
+      const gone = names.length >= 6 ? names.splice(choose(names.length - 1), 1) : [];
+      const change = async (): Promise<void> => {
         await addService(lan.cluster, name);
-        names.push(name);
-        const gone = names.length > 6 ? names.splice(choose(names.length - 1), 1) : [];
         for (const one of gone) await lan.cluster.api.delete(`${services}/${one}`);
         for (let times = 0; times < 4 + choose(8); times++) {
           await pass(250);
           await look();
         }
-      });
-      await allIsWell(names).catch((cause: unknown) => {
-        throw new Error(`after "${fault}":\n${lan.cluster.logs()}`, { cause });
-      });
+      };
+      try {
+        // The client needs seconds to be sure of a single answer, so it asks during the next fault.
+        await Promise.all([expectAnswers(names), faults.during(fault, change)]);
+        names.push(name);
+        await expectRecovery(names);
+      } catch (cause) {
+        throw new Error(
+          `around "${fault}" in round ${round}:
+${lan.cluster.logs()}`,
+          { cause },
+        );
+      }
       assert.deepEqual(wrongs, [], `after "${fault}"`);
     }
+    await expectAnswers(names);
   });
 });
