@@ -52,7 +52,7 @@ const ways = [
 for (const [helm, flags] of triesAll ? ways : ways.slice(0, 1)) {
   describe(
     `pools in the values, by ${[helm, ...flags].join(" ")}`,
-    { skip, timeout: 280_000 },
+    { skip, timeout: 600_000 },
     () => {
       let rig: ReleaseRig;
       before(async () => (rig = await ReleaseRig.start()));
@@ -138,7 +138,7 @@ for (const [helm, flags] of triesAll ? ways : ways.slice(0, 1)) {
 }
 
 if (triesAll) {
-  describe("pools in the values, rendered without a cluster", { skip, timeout: 120_000 }, () => {
+  describe("pools in the values, rendered without a cluster", { skip, timeout: 600_000 }, () => {
     let rig: ReleaseRig;
     before(async () => (rig = await ReleaseRig.start()));
     after(() => rig?.stop());

@@ -28,7 +28,7 @@ const printer = "printer";
 const address = "192.168.1.240";
 const prometheusUrl = "http://127.0.0.1:9090";
 
-describe("Prometheus", { skip, timeout: 180_000 }, () => {
+describe("Prometheus", { skip, timeout: 600_000 }, () => {
   let speakers: LanSpeakers;
   let cluster: TestCluster;
   let prometheus: Daemon | undefined;

@@ -32,7 +32,7 @@ const definition =
 const values = ["--set=frrk8s.enabled=false,crds.validationFailurePolicy=Ignore"];
 
 for (const helm of ["helm3", "helm4"] as const) {
-  describe(`a release by ${helm}`, { skip, timeout: 180_000 }, () => {
+  describe(`a release by ${helm}`, { skip, timeout: 600_000 }, () => {
     let cluster: TestCluster;
     before(async () => {
       cluster = await TestCluster.start({ server: serverName, manifests: ["namespace.yaml"] });

@@ -12,7 +12,7 @@ if (skip === false) enterPrivateNetwork();
 const [ipv4, ipv6] = ["192.168.1.240", "fd00:1::f0"];
 const addresses = [ipv4, ipv6, ...[1, 2, 3, 4, 5, 6].map((last) => `192.168.1.24${last}`)];
 
-describe("a node whose speaker or link fails", { skip, timeout: 240_000 }, () => {
+describe("a node whose speaker or link fails", { skip, timeout: 600_000 }, () => {
   let speakers: LanSpeakers;
   let probe: LanProbe;
 

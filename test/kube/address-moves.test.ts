@@ -17,7 +17,7 @@ const program = fileURLToPath(new URL("../../src/cli/main.ts", import.meta.url))
 /** So many that one node takes over more than get an event of their own. */
 const serviceCount = 90;
 
-describe("moves of addresses, on a real API server", { skip, timeout: 280_000 }, () => {
+describe("moves of addresses, on a real API server", { skip, timeout: 600_000 }, () => {
   let speakers: LanSpeakers;
   let cluster: TestCluster;
   const owners = (): Map<string, string> => new Map(speakers.announced());

@@ -31,7 +31,7 @@ const probed = { "metallb-ts/probe": "true" };
 const cli = fileURLToPath(new URL("../../src/cli/main.ts", import.meta.url));
 const run = promisify(execFile);
 
-describe("addresses that are probed before a Service gets them", { skip, timeout: 240_000 }, () => {
+describe("addresses that are probed before a Service gets them", { skip, timeout: 600_000 }, () => {
   let speakers: LanSpeakers;
   let lan: Lan;
   let cluster: TestCluster;

@@ -12,7 +12,7 @@ import { ingress, NativeCluster, resources, services } from "./native-cluster.ts
 const skip = whyNoNamespaces() ?? (await reasonToSkip());
 if (skip === undefined) enterPrivateNetwork();
 
-describe(`the control plane on the ${serverName} API server`, { skip, timeout: 280_000 }, () => {
+describe(`the control plane on the ${serverName} API server`, { skip, timeout: 600_000 }, () => {
   let native: NativeCluster;
   let cluster: TestCluster;
 

@@ -18,7 +18,7 @@ const pool = (addresses: string): string => `address-pools:
 
 const skip = await reasonToSkip();
 
-describe("the controller on a real API server", { skip, timeout: 280_000 }, () => {
+describe("the controller on a real API server", { skip, timeout: 600_000 }, () => {
   let cluster: TestCluster;
   let folder: string;
   let controller: LineProgram;

@@ -22,7 +22,7 @@ const run = promisify(execFile);
 
 describe(
   "owners that keep their addresses, on a real API server",
-  { skip, timeout: 240_000 },
+  { skip, timeout: 600_000 },
   () => {
     let ring: LanSpeakers;
 

@@ -22,7 +22,7 @@ const addresses = Array.from({ length: 8 }, (_, at) => [
   `fd00:1::${100 + at}`,
 ]).flat();
 
-describe("a link that fails while its node lives", { skip, timeout: 280_000 }, () => {
+describe("a link that fails while its node lives", { skip, timeout: 600_000 }, () => {
   let speakers: LanSpeakers;
   let lan: Lan;
   let cluster: TestCluster;

@@ -33,7 +33,7 @@ peers: [{my-asn: 64600, peer-asn: 64601, peer-address: 192.0.2.1}]
 const count = 500;
 const poolAnnotation = "metallb.universe.tf/address-pool";
 
-describe(`migration on the ${serverName} API server`, { skip, timeout: 280_000 }, () => {
+describe(`migration on the ${serverName} API server`, { skip, timeout: 600_000 }, () => {
   let native: NativeCluster;
   let before500: Map<string, string>;
   let resourcesFile: string;

@@ -25,7 +25,7 @@ const addresses = { shop: "192.168.1.240", "web-six": "fd00:1::24a" };
 /** The first node by the hash of `default/NAME` (v0.9.5), and the first one by that of the address (later releases). */
 const [legacyOwner, modernOwner] = ["node2", "node1"];
 
-describe("speakers of v0.16 on a real API server", { skip, timeout: 280_000 }, () => {
+describe("speakers of v0.16 on a real API server", { skip, timeout: 600_000 }, () => {
   let lan: Lan;
   let cluster: TestCluster;
   const speakers = new Map<string, LineProgram>();

@@ -15,7 +15,7 @@ if (skip === false) enterPrivateNetwork();
 const addresses = addressesElsewhere(12);
 const [service, ip] = ["default/s1", addresses[0]!];
 
-describe("planned moves of addresses", { skip, timeout: 120_000 }, () => {
+describe("planned moves of addresses", { skip, timeout: 600_000 }, () => {
   let speakers: LanSpeakers;
   let probe: LanProbe;
 

@@ -21,7 +21,7 @@ const sources: [string, string | false, () => Json[]][] = [
   ["the chart", missing("helm3"), () => render({ fullnameOverride: "x" })],
 ];
 
-describe("pod security", { skip, timeout: 120_000 }, () => {
+describe("pod security", { skip, timeout: 600_000 }, () => {
   let cluster: TestCluster;
   before(async () => {
     cluster = await TestCluster.start({

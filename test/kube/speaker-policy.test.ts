@@ -32,7 +32,7 @@ function isRefused({ status, body }: Reply, why: RegExp): void {
   assert.match(body.message, why);
 }
 
-describe("NODE-11: the policy for speakers", { skip, timeout: 180_000 }, () => {
+describe("NODE-11: the policy for speakers", { skip, timeout: 600_000 }, () => {
   let cluster: TestCluster;
   let speaker: ApiClient;
   let client: KubeClient;

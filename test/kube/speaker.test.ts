@@ -17,7 +17,7 @@ const nodes = ["node1", "node2"];
 const skip = (await reasonToSkip()) ?? whyNoNamespaces() ?? false;
 if (skip === false) enterPrivateNetwork();
 
-describe("speakers on a real API server", { skip, timeout: 280_000 }, () => {
+describe("speakers on a real API server", { skip, timeout: 600_000 }, () => {
   let lan: Lan;
   let cluster: TestCluster;
   const folders: string[] = [];

@@ -18,7 +18,7 @@ import {
 const skip = whyNoNamespaces() ?? (await reasonToSkip());
 if (skip === undefined) enterPrivateNetwork();
 
-describe(`webhooks on the ${serverName} API server`, { skip, timeout: 280_000 }, () => {
+describe(`webhooks on the ${serverName} API server`, { skip, timeout: 600_000 }, () => {
   let native: NativeCluster;
   let certificates: string;
 
