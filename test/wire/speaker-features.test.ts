@@ -199,7 +199,7 @@ describe("features of the speaker", { skip: whyNoNamespaces(), timeout: 300_000 
         const loaded = Object.entries<readonly string[]>(optional).filter(
           ([feature, declaration]) =>
             sources.some((path) => {
-              const [, file] = path.split(`src/speaker/${feature}/`);
+              const [, file] = path.split(new RegExp(`src/(?:speaker|announce)/${feature}/`));
               return file !== undefined && !declaration.includes(file.replace(/\.ts$/, ""));
             }),
         );

@@ -4,7 +4,7 @@ import * as fc from "fast-check";
 import { parseAddress } from "../../protocols/ip/index.ts";
 import { CheckConnection, type ConnectionStep } from "./check-connection.ts";
 import { decodeTraceMessage, encodeTraceMessage } from "./port-trace.ts";
-import { ACK, decodeCheckPacket, encodeTcpPacket, RST, SYN } from "./tcp-packet.ts";
+import { ACK, decodeCheckPacket, encodeTcpPacket, RST, SYN } from "../../protocols/tcp/index.ts";
 
 const [client, server] = [parseAddress("192.0.2.1")!, parseAddress("192.0.2.240")!];
 const ends = { source: client, sourcePort: 40_000, destination: server, destinationPort: 80 };

@@ -12,7 +12,7 @@ import {
   SYN,
   type TcpEnds,
   type TcpSegment,
-} from "./tcp-packet.ts";
+} from "../../protocols/tcp/index.ts";
 
 export type ConnectionOutcome = "answered" | "reset" | IcmpRefusal | "silent";
 

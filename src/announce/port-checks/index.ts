@@ -22,4 +22,3 @@ export {
   traceWith,
 } from "./port-trace.ts";
 export { type AnnouncedPort, announcedPorts, type ClientPath } from "./service-ports.ts";
-export { ACK, checkIdOf, decodeCheckPacket, encodeTcpPacket } from "./tcp-packet.ts";

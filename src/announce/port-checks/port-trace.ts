@@ -3,7 +3,7 @@
  * packets of one check on all its interfaces, and gets a report. Both are user messages of the ring.
  */
 import { formatAddress, type IpAddress } from "../../protocols/ip/index.ts";
-import { ACK, SYN, type TcpSegment } from "./tcp-packet.ts";
+import { ACK, SYN, type TcpSegment } from "../../protocols/tcp/index.ts";
 
 /** What the owner saw. Each field is absent if the packets did not get that far. */
 export interface PortTrace {

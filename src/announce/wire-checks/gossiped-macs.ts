@@ -1,8 +1,6 @@
 /** The MAC addresses that metallb-ts speakers publish in the gossip. */
 import type { MacAddress } from "../../protocols/ip/index.ts";
-
-/** A speaker publishes at most this many. If it publishes as many, its node may have more. */
-export const maxGossipedMacs = 8;
+import { maxGossipedMacs } from "../../protocols/ring/index.ts";
 
 export class GossipedMacs {
   #nodes: ReadonlyMap<MacAddress, string> = new Map();

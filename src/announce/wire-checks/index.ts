@@ -1,10 +1,9 @@
-/** Checks on the network: which machine answers for an address, address conflicts, and free addresses. */
+/** Checks on the network: which machine answers for an address, and address conflicts. */
 export { Assignments, type OwnedService } from "./assignments.ts";
 export { type ForeignUse, type Conflict, Conflicts, type ConflictChange } from "./conflicts.ts";
 export { type CheckResult, isAnsweredByOthers, isFailure } from "./check-result.ts";
 export { identityFreshMs, IdentityRequests, identityWindowMs } from "./identity-requests.ts";
 export { wireConditions } from "./condition-reasons.ts";
-export { maxGossipedMacs } from "./gossiped-macs.ts";
 export {
   announcedBy,
   resultText,
@@ -15,4 +14,3 @@ export {
   type WireCondition,
 } from "./seen-condition.ts";
 export { periodMs, WireCheck, type WireCommand, type WireEvent } from "./wire-check.ts";
-export { type ProbeStep, type WireProbeResult, WireProbes } from "./wire-probes.ts";

@@ -11,6 +11,7 @@ export {
   decodeSpeakerMeta,
   encodeSpeakerMeta,
   type SpeakerMeta,
+  maxGossipedMacs,
   waitField,
 } from "./speaker-meta.ts";
 export {

@@ -61,3 +61,6 @@ export const waitField = "wait";
 export function waitsForSpeakers({ meta }: { readonly meta: Uint8Array }): boolean {
   return decodeSpeakerMeta(meta)?.fields.has(waitField) === true;
 }
+
+/** A speaker publishes at most this many MAC addresses. If it publishes as many, its node may have more. */
+export const maxGossipedMacs = 8;

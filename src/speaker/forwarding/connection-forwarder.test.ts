@@ -20,7 +20,7 @@ import { knownService } from "../../announce/announcing/known-service.ts";
 import { parseAddress } from "../../protocols/ip/index.ts";
 import { CheckSocket } from "../../platform/linux/index.ts";
 import { NetfilterSocket } from "../../platform/linux/netfilter-socket.ts";
-import { ACK, encodeTcpPacket } from "../../announce/port-checks/index.ts";
+import { ACK, encodeTcpPacket } from "../../protocols/tcp/index.ts";
 import { projectService } from "../core/projections.ts";
 import { ConnectionForwarder } from "./connection-forwarder.ts";
 

@@ -9,7 +9,7 @@ import {
 } from "../../protocols/ip/index.ts";
 import { type AddressAndPort, trialRules, trialTable } from "../../protocols/netfilter/index.ts";
 import { CheckSocket, NftTable } from "../../platform/linux/index.ts";
-import { ACK, encodeTcpPacket } from "../../announce/port-checks/index.ts";
+import { ACK, encodeTcpPacket } from "../../protocols/tcp/index.ts";
 import type { ForwardingObstacle } from "../../model/speaker-api/index.ts";
 
 /** Addresses for documentation. */

@@ -4,13 +4,11 @@ import { type CapturedPacket, CheckSocket, reserveTcpPort } from "../../platform
 import {
   type AnnouncedPort,
   CheckConnection,
-  checkIdOf,
   type ClientPath,
   type ConnectionOutcome,
   type ConnectionStep,
-  decodeCheckPacket,
-  encodeTcpPacket,
 } from "../../announce/port-checks/index.ts";
+import { checkIdOf, decodeCheckPacket, encodeTcpPacket } from "../../protocols/tcp/index.ts";
 
 interface OpenConnection {
   readonly connection: CheckConnection;

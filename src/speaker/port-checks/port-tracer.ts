@@ -10,13 +10,12 @@ import {
   routeTo,
 } from "../../platform/linux/index.ts";
 import {
-  checkIdOf,
-  decodeCheckPacket,
   maxOpenChecks,
   type PortTrace,
   traceMs,
   traceWith,
 } from "../../announce/port-checks/index.ts";
+import { checkIdOf, decodeCheckPacket } from "../../protocols/tcp/index.ts";
 import { setTimeout as delay } from "node:timers/promises";
 
 interface RunningTrace {

@@ -12,11 +12,7 @@ import { type Logger, monotonicMs, NamedTimers } from "../../platform/process/in
 import type { Metric } from "../../platform/metrics/index.ts";
 import { MulticastMemberships } from "../../platform/linux/index.ts";
 import type { SpeakerAnswer } from "../../daemon/index.ts";
-import {
-  type ProbeStep,
-  type WireProbeResult,
-  WireProbes,
-} from "../../announce/wire-checks/index.ts";
+import { type ProbeStep, type WireProbeResult, WireProbes } from "../../announce/probes/index.ts";
 import { KnownMacs } from "../lan/known-macs.ts";
 import { ownInterface, probePlace } from "./probe-places.ts";
 import { type GroupMemberships, SolicitedNodeGroups } from "../lan/solicited-node-groups.ts";

@@ -1,8 +1,7 @@
 /** The MAC addresses that metallb-ts speakers publish in the gossip. Other speakers recognise a node by them. */
 
 import type { MacAddress } from "../../protocols/ip/index.ts";
-import { type Ring, waitField } from "../../protocols/ring/index.ts";
-import { maxGossipedMacs } from "../../announce/wire-checks/index.ts";
+import { type Ring, waitField, maxGossipedMacs } from "../../protocols/ring/index.ts";
 
 /** The metadata field that holds them. It comes after `l2`, which is more important if not all fields fit. */
 export const macField = "mac";

@@ -1,10 +1,5 @@
 /** IP packets of a port check: TCP segments (RFC 9293), and the ICMP errors that refuse them. */
-import {
-  addressBytes,
-  addressFromBytes,
-  type IpAddress,
-  internetChecksum,
-} from "../../protocols/ip/index.ts";
+import { addressBytes, addressFromBytes, type IpAddress, internetChecksum } from "../ip/index.ts";
 
 export const [SYN, RST, ACK] = [0x02, 0x04, 0x10];
 const [ICMP, TCP, ICMPV6] = [1, 6, 58];
