@@ -1,7 +1,6 @@
 /** Connects the decision who allocates to the API server: reads, writes and watches the Lease. */
 
 import { createHash } from "node:crypto";
-import { setTimeout as sleep } from "node:timers/promises";
 import {
   Leadership,
   type Lease,
@@ -11,7 +10,13 @@ import {
 } from "../ipam/assignment/index.ts";
 import type { KubeObject } from "../model/kube/index.ts";
 import { hasStatus, Informer, type KubeClient, type ResourceRef } from "../platform/kube/index.ts";
-import { monotonicMs, NamedTimers, timestamp, type Logger } from "../platform/process/index.ts";
+import {
+  monotonicMs,
+  NamedTimers,
+  timestamp,
+  type Logger,
+  within,
+} from "../platform/process/index.ts";
 
 export interface LeaseOptions {
   readonly client: KubeClient;
@@ -191,14 +196,4 @@ function leaseNameOf(loadBalancerClass: string): string {
   if (loadBalancerClass === "") return "metallb-controller";
   const hash = createHash("sha256").update(loadBalancerClass).digest("hex");
   return `metallb-controller-${hash.slice(0, 8)}`;
-}
-
-/** The result of `work`, or undefined if it takes longer than `ms`. */
-async function within<T>(ms: number, work: Promise<T>): Promise<T | undefined> {
-  const ended = new AbortController();
-  try {
-    return await Promise.race([work, sleep(ms, undefined, { signal: ended.signal, ref: false })]);
-  } finally {
-    ended.abort();
-  }
 }

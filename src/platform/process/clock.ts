@@ -1,5 +1,7 @@
 /** Wall time, monotonic time and named timers. No other file reads the machine's clocks. */
 
+import { setTimeout as sleep } from "node:timers/promises";
+
 /** Milliseconds since an arbitrary moment; never goes back. */
 export function monotonicMs(): number {
   return performance.now();
@@ -84,5 +86,15 @@ export class NamedTimers<Name extends string = string> {
 
   cancelAll(): void {
     for (const name of this.#timers.keys()) this.cancel(name);
+  }
+}
+
+/** The result of `work`, or undefined if it takes longer than `ms`. */
+export async function within<T>(ms: number, work: Promise<T>): Promise<T | undefined> {
+  const ended = new AbortController();
+  try {
+    return await Promise.race([work, sleep(ms, undefined, { signal: ended.signal, ref: false })]);
+  } finally {
+    ended.abort();
   }
 }

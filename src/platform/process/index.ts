@@ -8,6 +8,7 @@ export {
   timestampMs,
   timestampOfSecond,
   monotonicNs,
+  within,
 } from "./clock.ts";
 export {
   parseGoFlags,

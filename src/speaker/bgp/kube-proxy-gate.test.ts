@@ -20,7 +20,6 @@ async function open(context: TestContext, maxMs = 600_000) {
   const sent: string[] = [];
   const gate = behindKubeProxy(
     {
-      name: "bgp",
       announce: (service, { pool }) => sent.push(`${service} ${pool}`),
       withdraw: () => undefined,
     },

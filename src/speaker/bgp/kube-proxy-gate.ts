@@ -52,7 +52,6 @@ export function behindKubeProxy(
   };
 
   return {
-    name: edge.name,
     announce: (service, announcement) => {
       const held = waiting.get(service);
       const mayWait = hasPassed && !announced.has(service) && waiting.size < maxWaiting;

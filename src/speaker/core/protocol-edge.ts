@@ -3,8 +3,6 @@ import type { Announcement } from "../../announce/announcing/index.ts";
 import type { SpeakerObserver } from "./speaker-observer.ts";
 
 export interface ProtocolEdge<Payload = unknown> extends SpeakerObserver {
-  /** The protocol's name, as in its announcements. */
-  readonly name: string;
   /** Also to be called for a Service that is announced already, to update clients again. */
   announce(service: string, announcement: Announcement<Payload>): void;
   withdraw(service: string): void;

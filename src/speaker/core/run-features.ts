@@ -1,7 +1,7 @@
 /** Opens the core and the features of a speaker, serves their HTTP endpoints, and ends all at a signal. */
 import { clientMetrics, openPages, readOwnPod, retryWhileUnready } from "../../daemon/index.ts";
 import type { KubeObject } from "../../model/kube/index.ts";
-import { EventRecorder, type KubeClient, openCluster } from "../../platform/kube/index.ts";
+import { type KubeClient, openCluster } from "../../platform/kube/index.ts";
 import { keepHeapSmall, keepReturningMemory } from "../../platform/linux/index.ts";
 import { Metrics } from "../../platform/metrics/index.ts";
 import { type ProgramOutput, startProgram, stopSignal } from "../../platform/process/index.ts";
@@ -16,7 +16,6 @@ import type {
   SpeakerSetup,
 } from "./feature.ts";
 import { speakerMetrics } from "./metrics.ts";
-import { MoveLog } from "./move-log.ts";
 import { SpeakerLoop } from "./speaker-loop.ts";
 import type { StatusResponse } from "../../model/speaker-api/index.ts";
 
@@ -63,39 +62,30 @@ export function runFeatures(
 }
 
 async function run(features: readonly AnyFeature[], setup: SpeakerSetup): Promise<void> {
-  const { flags, env, logger, nodeName } = setup;
   const prepared = new Map(features.map((one) => [one, one.prepare?.(setup as never)]));
-  const { client, namespace } = openCluster(flags, env, "speaker");
+  const { client, namespace } = openCluster(setup.flags, setup.env, "speaker");
   const ended = new AbortController();
   // Before anything is awaited, so that a signal is not lost while a feature loads.
   const stopped = stopSignal(ended.signal);
-  const ownEvents = new EventRecorder(
-    client,
-    { component: "metallb-speaker", host: nodeName },
-    logger,
-  );
+  let loop: SpeakerLoop | undefined;
+  let servers: Awaited<ReturnType<typeof openPages>> | undefined;
   try {
-    const pod = await ownPod(setup, client, namespace);
+    const parts = { ...setup, client, namespace, pod: await ownPod(setup, client, namespace) };
     const metrics = new Metrics();
-    const shared = { ...setup, client, namespace, pod, ownEvents, moves: new MoveLog() };
-    const loop = new SpeakerLoop(shared, metrics.add({ ...clientMetrics, ...speakerMetrics }));
-    let pages: Awaited<ReturnType<typeof openPages>> | undefined;
-    try {
-      const context = { ...shared, cluster: loop.view, send: loop.take.bind(loop) };
-      const opened = await openFeatures(prepared, context, { loop, metrics });
-      for (const feature of opened) await feature.listen?.();
-      loop.start();
-      // Announcing does not wait for the HTTP servers.
-      pages = await serve(opened, context, metrics);
-      logger.info({ op: "shutdown", signal: await stopped, msg: "stopping" });
-      await loop.leave();
-    } finally {
-      loop.stop();
-      ownEvents.stop();
-      await pages?.close();
-    }
+    loop = new SpeakerLoop(parts, metrics.add({ ...clientMetrics, ...speakerMetrics }));
+    const { view: cluster, ownEvents, moves } = loop;
+    const context = { ...parts, cluster, ownEvents, moves, send: loop.take.bind(loop) };
+    const opened = await openFeatures(prepared, context, { loop, metrics });
+    for (const feature of opened) await feature.listen?.();
+    loop.start();
+    // Announcing does not wait for the HTTP servers.
+    servers = await serve(opened, context, metrics);
+    setup.logger.info({ op: "shutdown", signal: await stopped, msg: "stopping" });
+    await loop.leave();
   } finally {
     ended.abort();
+    loop?.stop();
+    await servers?.close();
     // A request that hangs would keep the process.
     await client.close();
   }

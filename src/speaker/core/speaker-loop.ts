@@ -12,7 +12,7 @@ import { type ClientMetrics, ConfigurationStateWriter, ConfigWatch } from "../..
 import { type ClusterEvent, ClusterWatch } from "./cluster-watch.ts";
 import { InterfacePace } from "./interface-pace.ts";
 import { addressesIn, MoveEvents } from "./move-events.ts";
-import type { MoveGroup } from "./move-log.ts";
+import { type MoveGroup, MoveLog } from "./move-log.ts";
 import { drainMs, isOutOfService } from "./node-maintenance.ts";
 import type { ProtocolEdge } from "./protocol-edge.ts";
 import { SpeakerReadiness } from "./readiness.ts";
@@ -26,13 +26,15 @@ import {
 import type { SpeakerChange, SpeakerObserver } from "./speaker-observer.ts";
 import type { ServiceStatusKind } from "../../model/status/index.ts";
 import type { SpeakerView } from "./speaker-view.ts";
-import type { OpenFeature, SpeakerContext } from "./feature.ts";
+import type { OpenFeature, SpeakerContext, SpeakerSetup } from "./feature.ts";
 
-type LoopParts = Omit<SpeakerContext, "cluster" | "send" | "addMetrics" | "offerOf">;
+type LoopParts = SpeakerSetup & Pick<SpeakerContext, "client" | "namespace" | "pod">;
 
 /** Handles one event at a time, and carries out its commands before the next (L2-16). */
 export class SpeakerLoop {
   readonly view: SpeakerView;
+  readonly ownEvents: EventRecorder;
+  readonly moves = new MoveLog();
   readonly #parts: LoopParts;
   readonly #metrics: ClientMetrics & SpeakerMetrics;
   readonly #speaker: Speaker<unknown, ProtocolCommand>;
@@ -76,11 +78,9 @@ export class SpeakerLoop {
       awaitsMembers: false,
       protocols: [],
     });
-    this.#recorder = new EventRecorder(
-      client,
-      { component: "metallb-speaker", host: nodeName },
-      logger,
-    );
+    const source = { component: "metallb-speaker", host: nodeName };
+    this.#recorder = new EventRecorder(client, source, logger);
+    this.ownEvents = new EventRecorder(client, source, logger);
     this.#moveEvents = new MoveEvents(nodeName, monotonicMs());
     this.#source = new ConfigSource({
       ...parts,
@@ -183,6 +183,7 @@ export class SpeakerLoop {
     this.#recorder.stop();
     this.#interfaces?.close();
     for (const observer of this.#observers) observer.close?.();
+    this.ownEvents.stop();
   }
 
   /** Takes what other speakers say. */
@@ -262,39 +263,25 @@ export class SpeakerLoop {
       case "continue":
         this.#nextTurn ??= setImmediate(() => this.#continue());
         return;
+      case "moved":
+        this.#moved(command);
+        return;
       default:
         this.#passOn(command);
     }
   }
 
-  #passOn(
-    command: Exclude<Command, { kind: "announce" | "withdraw" | "passed-all" | "continue" }>,
-  ): void {
-    switch (command.kind) {
-      case "moved":
-        return this.#moved(command);
-      case "record-event":
-      case "log":
-      case "count-update":
-      case "config-state":
-        return this.#report(command);
-      default:
-        return this.#notify(command);
-    }
-  }
-
-  #report(command: Extract<SpeakerCommand, { kind: ReportKind }>): void {
-    const [{ logger }, metrics] = [this.#parts, this.#metrics];
+  #passOn(command: Exclude<Command, { kind: "announce" | "withdraw" | "continue" }>): void {
+    const { updates, updateErrors, configStale, configLoaded } = this.#metrics;
     if (command.kind === "record-event") this.#recorder.record(command.note);
-    if (command.kind === "log") logger[command.level](command.fields);
-    if (command.kind === "count-update") {
-      metrics.updates.inc();
-      if (command.hasFailed) metrics.updateErrors.inc();
-    }
-    if (command.kind === "config-state") {
-      metrics.configStale.set(command.isStale ? 1 : 0);
-      if (!command.isStale) metrics.configLoaded.set(1);
-    }
+    else if (command.kind === "log") this.#parts.logger[command.level](command.fields);
+    else if (command.kind === "count-update") {
+      updates.inc();
+      if (command.hasFailed) updateErrors.inc();
+    } else if (command.kind === "config-state") {
+      configStale.set(command.isStale ? 1 : 0);
+      if (!command.isStale) configLoaded.set(1);
+    } else this.#notify(command);
   }
 
   #announce(command: Extract<SpeakerCommand<unknown>, { kind: "announce" }>): void {
@@ -310,7 +297,7 @@ export class SpeakerLoop {
   }
 
   #moved(move: Extract<SpeakerCommand, { kind: "moved" }>): void {
-    this.#parts.moves.moved(move, { nowMs: monotonicMs(), at: timestamp() });
+    this.moves.moved(move, { nowMs: monotonicMs(), at: timestamp() });
     this.#timers.setOnce("moves", gatherMs);
     this.#notify(move);
   }
@@ -326,10 +313,10 @@ export class SpeakerLoop {
 
   #reportMoves(): void {
     this.#timers.cancel("moves");
-    const groups = this.#parts.moves.takeUnreported();
+    const groups = this.moves.takeUnreported();
     for (const group of groups) this.#logMoves(group);
     const notes = this.#moveEvents.notes(groups, monotonicMs());
-    for (const note of notes) this.#parts.ownEvents.record(note);
+    for (const note of notes) this.ownEvents.record(note);
   }
 
   /** Writes one line for all addresses that moved together. */
@@ -369,7 +356,6 @@ export class SpeakerLoop {
 }
 
 type Command = SpeakerCommand<unknown> | ProtocolCommand;
-type ReportKind = "record-event" | "log" | "count-update" | "config-state";
 
 /** Moves within this time are reported together, outside of a pass over all Services. */
 const gatherMs = 1000;

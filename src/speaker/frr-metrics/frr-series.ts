@@ -1,10 +1,6 @@
 /** Makes metrics from the output of `vtysh` (BGP-106 to BGP-109). Names and labels are MetalLB's. */
 
-interface Series {
-  readonly name: string;
-  readonly help: string;
-  readonly type: "gauge" | "counter";
-}
+import { counter, gauge, type MetricOptions } from "../../platform/metrics/index.ts";
 
 export interface Sample {
   readonly name: string;
@@ -40,21 +36,17 @@ const bfdCounts: Counted = [
 
 const [bgp, bfd] = ["metallb_bgp_", "metallb_bfd_"];
 
-export const frrSeries: readonly Series[] = [
-  { name: `${bgp}session_up`, type: "gauge", help: "1 while the BGP session is established" },
-  {
-    name: `${bgp}announced_prefixes_total`,
-    type: "gauge",
-    help: "Prefixes that the peer was sent",
-  },
-  ...countersOf(bgp, messages),
-  { name: `${bfd}session_up`, type: "gauge", help: "1 while the BFD session is up" },
-  ...countersOf(bfd, bfdCounts),
+const labelNames = ["peer", "vrf"];
+
+export const frrSeries: readonly MetricOptions[] = [
+  gauge(`${bgp}session_up`, "1 while the BGP session is established", labelNames),
+  gauge(`${bgp}announced_prefixes_total`, "Prefixes that the peer was sent", labelNames),
+  ...messages.map(([name, , help]) => counter(bgp + name, help, labelNames)),
+  gauge(`${bfd}session_up`, "1 while the BFD session is up", labelNames),
+  ...bfdCounts.map(([name, , help]) => counter(bfd + name, help, labelNames)),
 ];
 
-function countersOf(start: string, counted: Counted): Series[] {
-  return counted.map(([name, , help]) => ({ name: start + name, type: "counter", help }));
-}
+export const frrMetrics = Object.fromEntries(frrSeries.map((one) => [one.name, one]));
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -121,8 +113,3 @@ export function missingDaemons(answer: string): string[] {
   const running = new Set(answer.trim().split(/\s+/));
   return daemons.filter((name) => !running.has(name));
 }
-
-/** By name. */
-export const frrMetrics = Object.fromEntries(
-  frrSeries.map((one) => [one.name, { ...one, labelNames: ["peer", "vrf"] }]),
-);

@@ -20,7 +20,6 @@ export function layer2Edge(
     logger.warn({ op: "checkSetup", msg });
   };
   return {
-    name: "layer2",
     announce: (service, { ips, payload }) => {
       for (const ip of ips) announcer.announce(service, ip, payload.interfaces ?? "all");
     },

@@ -110,7 +110,7 @@ async function readNamespaces({
   }
 }
 
-/** NODE-10. Whoever writes "no" or "False" wants to opt out, and a mark could move their database. */
+/** NODE-10. A user who writes "no" or "False" wants to opt out, and a mark could move their database. */
 function choiceOf(
   kind: string,
   { metadata }: KubeObject,

@@ -1,8 +1,8 @@
-/** Finds out, when a speaker is told to stop, whether another one follows on its node or the node shuts down (L2-232). */
-import { setTimeout as delay } from "node:timers/promises";
+/** Finds out, when a speaker is to stop, whether another one follows on its node or the node shuts down (L2-232). */
 import { formatAddress } from "../../protocols/ip/index.ts";
 import { internalAddresses, type KubeObject, type Node } from "../../model/kube/index.ts";
 import type { KubeClient } from "../../platform/kube/index.ts";
+import { within } from "../../platform/process/index.ts";
 import { isEnding } from "../core/node-maintenance.ts";
 import { knock } from "../lan/knock.ts";
 import { kubeletPortOf } from "./node-asker.ts";
@@ -27,8 +27,7 @@ export async function isShuttingDown(signs: ShutdownSigns): Promise<boolean> {
   if (node === undefined || isEnding(node)) return true;
   const isCordoned = node.spec?.unschedulable === true;
   if (!isCordoned && kubeletPortOf(node) === undefined) return false;
-  const late = delay(maxMs, false, { ref: false });
-  if (await Promise.race([isPodDeleted(signs, node), late])) return false;
+  if (await within(maxMs, isPodDeleted(signs, node))) return false;
   return isCordoned || isKubeletGone(node);
 }
 

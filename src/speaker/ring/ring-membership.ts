@@ -1,6 +1,7 @@
 /** The ring with the parts that carry out its commands: sockets, timers, the pod list, log lines. */
 
 import { EventEmitter } from "node:events";
+import { setTimeout as sleep } from "node:timers/promises";
 import { addressFromBytes, formatAddress, parseAddress } from "../../protocols/ip/index.ts";
 import type { Node } from "../../model/kube/index.ts";
 import { type InterfacePlan, RingNeighbors } from "../../protocols/layer2/index.ts";
@@ -17,6 +18,7 @@ import {
   monotonicMs,
   NamedTimers,
   restartNumber,
+  within,
 } from "../../platform/process/index.ts";
 import type { RingMetrics } from "./metrics.ts";
 import { sendFrame } from "../../platform/linux/index.ts";
@@ -286,13 +288,7 @@ export class RingMembership {
     });
     const hasOthers = this.#ring.gossip.members.size > 1;
     this.#step({ kind: "leave" });
-    const longest = new Promise<void>((resolve) => {
-      setTimeout(resolve, maxLeaveMs).unref();
-    });
-    const answering = new Promise<void>((resolve) => {
-      setTimeout(resolve, hasOthers ? answerAfterLeaveMs : 0);
-    });
-    await Promise.all([Promise.race([departed, longest]), answering]);
+    await Promise.all([within(maxLeaveMs, departed), sleep(hasOthers ? answerAfterLeaveMs : 0)]);
   }
 
   close(): void {

@@ -37,27 +37,8 @@ export function wireChecks({ ring, responder }: Needs) {
           status: () => ({ wire: off }),
         };
       }
-      const { WireChecker } = await import("./wire-checker.ts");
-      const { ConditionWriter } = await import("./condition-writer.ts");
-      const { client, logger, namespace, pod } = speaker;
-      const [{ membership }, { proxy }] = [speaker.offerOf(ring), speaker.offerOf(responder)];
-      const wire = new WireChecker({
-        ...speaker,
-        metrics: speaker.addMetrics(),
-        hasRing: membership !== undefined,
-        ...(membership && { reach: () => membership.reach() }),
-        proxyAnswers: (ip) => proxy.answersFor(ip),
-        conditions: pod && new ConditionWriter({ client, logger, namespace }),
-      });
-      return {
-        offer: wire,
-        firstConditions: { layer2: (service: string) => wire.firstConditions(service) },
-        endpoints: { "/wire": () => wire.show() },
-        status: () => ({ wire: wire.show() }),
-        beforeScrape: () => wire.showMetrics(),
-        on: (change) => wire.on(change),
-        close: () => wire.close(),
-      };
+      const { openWireChecks } = await import("./open-wire-checks.ts");
+      return openWireChecks(speaker, speaker.offerOf(ring), speaker.offerOf(responder));
     },
   });
 }

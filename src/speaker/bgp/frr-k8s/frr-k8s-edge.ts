@@ -28,7 +28,6 @@ export interface FrrK8sOptions extends Pick<FrrNeeds, "nodeName" | "secretsIn"> 
 }
 
 export class FrrK8sEdge implements ProtocolEdge<BgpRoutes> {
-  readonly name = "bgp";
   readonly #options: FrrK8sOptions;
   readonly #ref: ResourceRef;
   readonly #object: string;

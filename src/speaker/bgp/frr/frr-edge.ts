@@ -23,7 +23,6 @@ export interface FrrOptions {
 }
 
 export class FrrEdge implements ProtocolEdge<BgpRoutes> {
-  readonly name = "bgp";
   readonly #options: FrrOptions;
   readonly #announced: PacedAnnouncements;
   readonly #timers = new NamedTimers<"check">(() => this.#check());

@@ -60,7 +60,6 @@ function stop(running: Running, sent: Notice | undefined): Promise<void> {
 }
 
 export class BgpEdge implements ProtocolEdge<BgpRoutes> {
-  readonly name = "bgp";
   readonly #options: BgpEdgeOptions;
   /** By the name of the BGPPeer. */
   #running = new Map<string, Running>();
