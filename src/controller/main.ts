@@ -19,7 +19,7 @@ import { openCluster, type KubeClient } from "../platform/kube/index.ts";
 import { TlsPoster } from "../platform/http/index.ts";
 import {
   ConfigurationStateWriter,
-  openPages,
+  openHttpServers,
   retryWhileUnready,
   readOwnPod,
   clientMetrics,
@@ -94,13 +94,13 @@ async function run(setting: ControllerContext): Promise<number> {
   const signal = stopSignal();
   if (state === undefined) lease.start();
   else state.start();
-  const pages = await openPages({ processInterface, flags, metrics, client, logger });
+  const servers = await openHttpServers({ processInterface, flags, metrics, client, logger });
   const webhooks = isModern ? openWebhooks(setting) : undefined;
   const status = await untilStopped(roles, signal, { logger, processInterface });
   state?.stop();
   await lease.release(roles.stop());
   await webhooks?.close();
-  await pages.close();
+  await servers.close();
   return status;
 }
 

@@ -7,7 +7,7 @@ export {
 export { ApiFailures } from "./api-failures.ts";
 export { type ClientMetrics, clientMetrics } from "./metrics.ts";
 export { ObjectKeeper } from "./object-keeper.ts";
-export { openPages } from "./pages.ts";
+export { openHttpServers } from "./http-servers.ts";
 export {
   maxProbeAddresses,
   openReply,

@@ -9,27 +9,27 @@ import {
 } from "../platform/process/index.ts";
 import { KubeApiError } from "../platform/kube/index.ts";
 import { isOutage } from "./api-failures.ts";
-import { openWaitingPage, type WaitingPageOptions } from "./pages.ts";
+import { openWaitingServer, type WaitingServerOptions } from "./http-servers.ts";
 
 const pauseMs = 1_000;
 /** For this time a 403 is not final, because an API server refuses everything until it has read its roles. */
 const maxRefusalMs = 10_000;
 const logIntervalMs = 30_000;
-/** Nearly every start has its answer earlier, and needs no page meanwhile. */
-const pageAfterMs = 300;
+/** Nearly every start has its answer earlier, and needs no HTTP server meanwhile. */
+const serverAfterMs = 300;
 
 /**
- * Repeats the request while the API server is not ready for it, so that this does not end the program. Meanwhile the page
+ * Repeats the request while the API server is not ready for it, so that this does not end the program. Meanwhile the endpoint
  * of the liveness probe answers. Throws other errors, and `StoppedAtStart` if a signal asks to stop.
  */
 export async function retryWhileUnready<T>(
   logger: Logger,
   ask: () => Promise<T>,
-  page?: WaitingPageOptions,
+  server?: WaitingServerOptions,
 ): Promise<T> {
   const ended = new AbortController();
-  let opened: ReturnType<typeof openWaitingPage> | undefined;
-  const opening = setTimeout(() => (opened = page && openWaitingPage(page)), pageAfterMs);
+  let opened: ReturnType<typeof openWaitingServer> | undefined;
+  const opening = setTimeout(() => (opened = server && openWaitingServer(server)), serverAfterMs);
   const stopped = stopSignal(ended.signal).then((signal) => {
     throw new StoppedAtStart(signal);
   });

@@ -46,7 +46,7 @@ export class ScrapeAccess {
   readonly #allowedUntilMs = new Map<string, number>();
   readonly #turns = new FairTurns(reviewLimits);
 
-  /** The path of the page that a token must allow. */
+  /** The path of the endpoint that a token must allow. */
   readonly path: string;
 
   constructor(client: KubeClient, path: string) {

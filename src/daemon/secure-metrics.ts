@@ -41,8 +41,8 @@ export interface SecureMetricsOptions {
    * Returns the answer to the body of a POST to `/probe`, which has its own authentication (src/daemon/probe-exchange.ts).
    */
   readonly postEndpoints?: PostEndpoints;
-  /** Pages by path that need no authorisation. */
-  readonly openPages?: Readonly<Record<string, () => Promise<HttpsAnswer>>>;
+  /** Endpoints by path that need no authorisation. */
+  readonly publicEndpoints?: Readonly<Record<string, () => Promise<HttpsAnswer>>>;
 }
 
 /** Enough for the 128 addresses of a probe request. */
@@ -52,7 +52,7 @@ const failureLogIntervalMs = 60_000;
 /** Rejects with a readable message if the certificate cannot be read or the port is taken. */
 export async function serveSecureMetrics(options: SecureMetricsOptions): Promise<HttpServer> {
   const { metrics, client, logger, host, port, tls, certDir, postEndpoints = {} } = options;
-  const { path = "/metrics", openPages = {} } = options;
+  const { path = "/metrics", publicEndpoints = {} } = options;
   const access = new ScrapeAccess(client, path);
   const logFailure = atMostEvery(failureLogIntervalMs, (error: unknown) => {
     const msg = "the API server cannot say who may read the metrics";
@@ -72,8 +72,10 @@ export async function serveSecureMetrics(options: SecureMetricsOptions): Promise
         const text = await postEndpoints[request.path]!(await request.text());
         return { status: 200, contentType: "application/json", text };
       }
-      const openPage = Object.hasOwn(openPages, request.path) ? openPages[request.path] : undefined;
-      if (openPage !== undefined) return openPage();
+      const endpoint = Object.hasOwn(publicEndpoints, request.path)
+        ? publicEndpoints[request.path]
+        : undefined;
+      if (endpoint !== undefined) return endpoint();
       if (request.path !== path) throw new RequestRefused(404, `404: see ${path}`);
       await authorize(access, request, logFailure);
       return { status: 200, ...(await metrics.expose()) };

@@ -7,8 +7,8 @@ import { before, describe, it, type TestContext } from "node:test";
 import { createLogger, modernFlags, parseGoFlags } from "../../src/platform/process/index.ts";
 import type { KubeClient } from "../../src/platform/kube/index.ts";
 import { Metrics } from "../../src/platform/metrics/index.ts";
-import { openPages } from "../../src/daemon/index.ts";
 import { enterPrivateNetwork, whyNoNamespaces } from "../support/private-network.ts";
+import { openHttpServers } from "../../src/daemon/index.ts";
 
 const [node, otherHost, port] = ["192.0.2.1", "192.0.2.2", 7472];
 const paths = ["/members", "/status", "/wire", "/node"];
@@ -26,14 +26,14 @@ function statuses(host: string, localAddress: string): Promise<(number | undefin
 async function open(context: TestContext, isRemote: boolean): Promise<void> {
   const parsed = parseGoFlags("test", modernFlags, [], {});
   assert.ok(parsed.ok);
-  const pages = await openPages({
+  const pages = await openHttpServers({
     processInterface: "legacy",
     flags: { ...parsed.values, port, "remote-pages": isRemote },
     metrics: new Metrics(),
     client: {} as KubeClient,
     logger: createLogger({ form: "modern", write: () => {} }),
     metricsHost: node,
-    morePages: Object.fromEntries(paths.map((path) => [path, () => ({})])),
+    endpoints: Object.fromEntries(paths.map((path) => [path, () => ({})])),
   });
   context.after(() => pages.close());
 }

@@ -76,7 +76,7 @@ export async function servePlain(pages: PlainPages): Promise<HttpServer> {
 type Address = Pick<PlainPages, "host" | "port">;
 
 /** Further pages by path, as JSON. The value may be a promise. */
-export type JsonPages = Readonly<Record<string, () => unknown>>;
+export type JsonEndpoints = Readonly<Record<string, () => unknown>>;
 
 /** Returns why the program cannot serve now; undefined if it is ready. */
 export type Unreadiness = () => string | undefined;
@@ -85,7 +85,7 @@ export type Unreadiness = () => string | undefined;
 export function serveMetrics(
   metrics: Metrics,
   { remotePaths = [], ...address }: Address & { readonly remotePaths?: readonly string[] },
-  more: JsonPages = {},
+  more: JsonEndpoints = {},
   whyUnready?: Unreadiness,
 ): Promise<HttpServer> {
   // The port is open to the LAN and to all pods, which may read only metrics and health.
@@ -107,7 +107,7 @@ const healthPaths = /^\/(?:healthz(?:\/(?:healthz)?)?|readyz(?:\/(?:readyz)?)?)$
 /** MET-2: a process that answers is alive. It is ready unless `whyUnready` has a reason. */
 export function serveHealth(
   address: Address,
-  more: JsonPages = {},
+  more: JsonEndpoints = {},
   whyUnready: Unreadiness = () => undefined,
 ): Promise<HttpServer> {
   const page: PlainPages["page"] = (path, asked) =>
@@ -129,7 +129,7 @@ function isLocal({ remoteAddress = "", localAddress }: Socket): boolean {
   return remoteAddress === localAddress || /^(?:::ffff:)?127\.|^::1$/.test(remoteAddress);
 }
 
-function jsonPage(pages: JsonPages, path: string): Promise<Page> | undefined {
+function jsonPage(pages: JsonEndpoints, path: string): Promise<Page> | undefined {
   const content = Object.hasOwn(pages, path) ? pages[path] : undefined;
   return content && asJson(content);
 }

@@ -5,7 +5,7 @@ export {
   serveHealth,
   serveMetrics,
   type HttpServer,
-  type JsonPages,
+  type JsonEndpoints,
   type Unreadiness,
 } from "./http-server.ts";
 export {

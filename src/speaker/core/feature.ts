@@ -9,7 +9,7 @@ import type { PostEndpoints } from "../../daemon/index.ts";
 import type { KubeObject } from "../../model/kube/index.ts";
 import type { SpeakerEndpoints, StatusResponse } from "../../model/speaker-api/index.ts";
 import type { ServiceStatusKind } from "../../model/status/index.ts";
-import type { JsonPages } from "../../platform/http/index.ts";
+import type { JsonEndpoints } from "../../platform/http/index.ts";
 import type { EventRecorder, KubeClient } from "../../platform/kube/index.ts";
 import type { MetricsOf, MetricTable } from "../../platform/metrics/index.ts";
 import type { FlagSpecs, FlagValues, Logger } from "../../platform/process/index.ts";
@@ -105,7 +105,7 @@ export interface OpenFeature extends SpeakerObserver {
     Record<string, (service: string) => readonly WireCondition[]>
   >;
   /** HTTP endpoints by path, which respond to GET with JSON. */
-  readonly endpoints?: Partial<SpeakerEndpoints> & JsonPages;
+  readonly endpoints?: Partial<SpeakerEndpoints> & JsonEndpoints;
   /** On the HTTPS server, which other hosts reach. */
   readonly postEndpoints?: PostEndpoints;
   /** Its fields of `/status`. */

@@ -1,5 +1,10 @@
 /** Opens the core and the features of a speaker, serves their HTTP endpoints, and ends all at a signal. */
-import { clientMetrics, openPages, readOwnPod, retryWhileUnready } from "../../daemon/index.ts";
+import {
+  clientMetrics,
+  openHttpServers,
+  readOwnPod,
+  retryWhileUnready,
+} from "../../daemon/index.ts";
 import type { KubeObject } from "../../model/kube/index.ts";
 import { type KubeClient, openCluster } from "../../platform/kube/index.ts";
 import { keepHeapSmall, keepReturningMemory } from "../../platform/linux/index.ts";
@@ -68,7 +73,7 @@ async function run(features: readonly AnyFeature[], setup: SpeakerSetup): Promis
   // Before anything is awaited, so that a signal is not lost while a feature loads.
   const stopped = stopSignal(ended.signal);
   let loop: SpeakerLoop | undefined;
-  let servers: Awaited<ReturnType<typeof openPages>> | undefined;
+  let servers: Awaited<ReturnType<typeof openHttpServers>> | undefined;
   try {
     const parts = { ...setup, client, namespace, pod: await ownPod(setup, client, namespace) };
     const metrics = new Metrics();
@@ -119,11 +124,11 @@ function serve(
   features: readonly OpenFeature[],
   context: SharedContext,
   metrics: Metrics,
-): ReturnType<typeof openPages> {
+): ReturnType<typeof openHttpServers> {
   const { flags, logger, client, nodeName, cluster } = context;
   const status = (): StatusResponse =>
     Object.assign({ self: nodeName }, ...features.map((one) => one.status?.()));
-  return openPages({
+  return openHttpServers({
     processInterface: context.isModern ? "modern" : "legacy",
     flags,
     logger,
@@ -131,7 +136,7 @@ function serve(
     metrics,
     metricsHost: flags.host,
     healthHost,
-    morePages: Object.assign({ "/status": status }, ...features.map((one) => one.endpoints)),
+    endpoints: Object.assign({ "/status": status }, ...features.map((one) => one.endpoints)),
     postEndpoints: Object.assign({}, ...features.map((one) => one.postEndpoints)),
     whyUnready: () => cluster.readiness.whyUnready(),
   });

@@ -128,12 +128,12 @@ export class ConnectionForwarder {
     const refusal = checkNetfilter();
     // A node that leaves takes nothing over, and is asked every second.
     if (refusal === undefined && !isLeaving) for (const family of families) await this.#try(family);
-    const page = this.#showForwarding(refusal);
-    if (refusal !== undefined || !isLeaving) return page;
+    const response = this.#showForwarding(refusal);
+    if (refusal !== undefined || !isLeaving) return response;
     try {
-      return { ...page, ...(await this.#countOpen()) };
+      return { ...response, ...(await this.#countOpen()) };
     } catch (error) {
-      return { ...page, failure: failureOf(netfilterProblem(error)) };
+      return { ...response, failure: failureOf(netfilterProblem(error)) };
     }
   }
 
@@ -236,7 +236,7 @@ export class ConnectionForwarder {
     const isNews = obstacle?.problem !== this.#obstacles.get(family)?.problem;
     if (obstacle?.isCertain && isNews) this.#warn(obstacle);
     this.#obstacles.set(family, obstacle);
-    // Writing without need would keep the page from ever showing that all is written.
+    // Writing without need would keep `/draining` from ever showing that all is written.
     if (isNews) this.#writePaths();
   }
 

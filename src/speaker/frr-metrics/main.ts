@@ -1,5 +1,5 @@
 /**
- * The exporter of FRR's metrics. It runs in FRR's image, in a container of the speaker's pod, and has the flags and pages of
+ * The exporter of FRR's metrics. It runs in FRR's image, in a container of the speaker's pod, and has the flags and endpoints of
  * MetalLB's exporter (BGP-106 to BGP-112).
  */
 import { basename, dirname } from "node:path";
@@ -99,7 +99,7 @@ function serve(
     path: values["metrics-path"],
     tls: tls.options,
     certDir: certificateFolder(values),
-    openPages: { "/livez": livenessPage(logger) },
+    publicEndpoints: { "/livez": livenessPage(logger) },
   });
 }
 
@@ -143,7 +143,7 @@ async function readSamples(logger: Logger): Promise<Sample[]> {
   return found;
 }
 
-/** This page needs no token, so all requests that come at the same time share one call of vtysh. */
+/** This endpoint needs no token, so all requests that come at the same time share one call of vtysh. */
 function livenessPage(logger: Logger): () => Promise<HttpsAnswer> {
   let asking: Promise<HttpsAnswer> | undefined;
   const ask = async (): Promise<HttpsAnswer> => {

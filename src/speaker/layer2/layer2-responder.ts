@@ -11,12 +11,12 @@ export type KernelTable = Pick<
   "setInterfaces" | "announce" | "withdraw" | "answers" | "drops" | "beat" | "close"
 >;
 
-/** Which responder is in use, and why. The page `/status` shows these fields. */
+/** Which responder is in use, and why. `/status` shows these fields. */
 export interface ResponderInUse {
   readonly mode: "kernel" | "packet";
   /** One word, for a metric's label: `forced`, `possible`, `log-level`, `gave-up`, or the code of an error. */
   readonly reason: string;
-  /** A sentence for the log and the status page. */
+  /** A sentence for the log and `/status`. */
   readonly explanation: string;
 }
 

@@ -49,7 +49,7 @@ export interface PortCheckerOptions {
   readonly send: (member: string, payload: Uint8Array) => void;
 }
 
-/** Limit of the ports on the page, and of those with a problem in metrics. */
+/** Limit of the ports in `/status`, and of those with a problem in metrics. */
 const maxShown = 1000;
 const warnEveryMs = 600_000;
 
@@ -105,7 +105,7 @@ export class PortChecker implements SpeakerObserver {
       this.#traces.set(message.id, message.trace);
   }
 
-  /** The data for the page `/status`. Ports with a problem come first. */
+  /** The data for `/status`. Ports with a problem come first. */
   show(): PortsStatus {
     const counts: Record<string, number> = {};
     const checks: PortCheckStatus[] = [];

@@ -76,7 +76,7 @@ export interface WireCheckerOptions {
 type Unstamped<E> = E extends WireEvent ? Omit<E, "nowMs"> : never;
 type OwnerChanged = Extract<ProtocolCommand, { kind: "owner-changed" }>;
 
-/** Limit of the addresses on the page, and of those with a problem in metrics. Addresses with a problem come first. */
+/** Limit of the addresses in `/status`, and of those with a problem in metrics. Addresses with a problem come first. */
 const maxShown = 1000;
 
 export class WireChecker {

@@ -89,7 +89,7 @@ export class FrrK8sEdge implements ProtocolEdge<BgpRoutes> {
     this.#announced.complete();
   }
 
-  /** The part `frrK8s` of the page `/status`. */
+  /** The part `frrK8s` of `/status`. */
   status(): FrrK8sStatus {
     const sessions = this.#sessions.show(this.#announced.peers);
     return sessions === undefined ? {} : { sessions };

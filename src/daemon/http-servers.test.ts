@@ -9,11 +9,11 @@ import {
 } from "../platform/process/index.ts";
 import { KubeClient } from "../platform/kube/index.ts";
 import { Metrics } from "../platform/metrics/index.ts";
-import { openPages } from "./pages.ts";
+import { openHttpServers } from "./http-servers.ts";
 
 const specs = { ...modernFlags, port: { kind: "port", default: 0, usage: "" } } as const;
 
-describe("openPages", () => {
+describe("openHttpServers", () => {
   let lines: Record<string, unknown>[];
   let logger: Logger;
   let client: KubeClient;
@@ -42,7 +42,7 @@ describe("openPages", () => {
     assert.ok(parsed.ok);
     const hosts = { metricsHost: "127.0.0.1", healthHost: "127.0.0.1" };
     const common = { flags: parsed.values, metrics: new Metrics(), client, logger };
-    opened.push(await openPages({ processInterface, ...common, ...hosts, ...more }));
+    opened.push(await openHttpServers({ processInterface, ...common, ...hosts, ...more }));
     const ports = lines.findLast(({ msg }) => msg === "serving")?.["ports"] as number[];
     return ports;
   }
