@@ -64,3 +64,20 @@ describe("BGP-89: the first route to a Service with the policy Local", () => {
     assert.deepEqual(sent, ["local a", "local b"]);
   });
 });
+
+describe("the gate before BGP", () => {
+  it("passes every change on to the edge, also those that it reads itself", () => {
+    const seen: unknown[] = [];
+    const gate = behindKubeProxy(
+      { announce: () => {}, withdraw: () => {}, on: (change) => seen.push(change) },
+      { nodeName: "n1", healthPortOf: () => undefined },
+    );
+    const changes = [
+      { kind: "passed-all" },
+      { kind: "node", name: "n1", node: undefined },
+      { kind: "ready" },
+    ] as const;
+    for (const change of changes) gate.on?.(change);
+    assert.deepEqual(seen, changes);
+  });
+});
