@@ -1,5 +1,5 @@
 /** Who sends routes to a router: the speaker's BGP, that of MetalLB, GoBGP and FRR, each with one session. */
-import { writeFileSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
@@ -41,12 +41,22 @@ export function senders(names: readonly string[]): readonly Sender[] {
     frr: () => ({ who: "frr", start: startFrr }),
   };
   return names.map((name) => {
+    if (name.startsWith("at:"))
+      return byLines(name, [...node, senderOf(name.slice(3)), routerAddress]);
     const make = makers[name];
     if (make === undefined) {
       throw new Error(`--who: unknown "${name}"; one or more of ${Object.keys(makers).join()}`);
     }
     return make();
   });
+}
+
+/** The program of another checkout, which may be older than the folder of rigs. */
+function senderOf(checkout: string): string {
+  const paths = ["bench/rigs/bgp-sender-program.ts", "bench/lib-bgp-sender-program.ts"];
+  const found = paths.map((path) => join(checkout, path)).find((path) => existsSync(path));
+  if (found === undefined) throw new Error(`--who: ${checkout} has no ${paths[0]}`);
+  return found;
 }
 
 /** The speaker's BGP and that of MetalLB with sessions to so many routers, which have consecutive addresses. */
