@@ -82,6 +82,22 @@ describe("layout", () => {
     );
   });
 
+  it("has no files that import each other in a circle", () => {
+    assert.deepEqual(circles(imports), []);
+  });
+
+  it("keeps the library for CEL out of controller and speaker", () => {
+    const reached = new Set(["src/controller/index.ts", "src/speaker/index.ts"]);
+    const next = Map.groupBy(imports, ({ from }) => from);
+    for (const path of reached) for (const { to } of next.get(path) ?? []) reached.add(to);
+    assert.ok(reached.size > 200, `only ${reached.size} files were reached`);
+    const users = code.filter((path) => read(path).includes("@marcbachmann/cel-js"));
+    assert.deepEqual(
+      users.map((path) => [path, reached.has(path)]),
+      [["src/model/schema/cel.ts", false]],
+    );
+  });
+
   it("has no modules that import each other in a circle", () => {
     const edges = imports.map(({ from, to }) => ({ from: moduleOf(from), to: moduleOf(to) }));
     assert.deepEqual(circles(edges.filter(({ from, to }) => from !== to)), []);

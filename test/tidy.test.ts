@@ -109,6 +109,42 @@ describe("tidy", () => {
     assert.deepEqual(repeated, []);
   });
 
+  it("gives an exported type one meaning, in the sandbox too", () => {
+    const definition = /^export (?:abstract )?(?:class|interface|type) (\w+)/gm;
+    const types = code.flatMap((path) =>
+      [...read(path).matchAll(definition)].map(([, name]) => ({ name, path })),
+    );
+    const repeated = [...Map.groupBy(types, ({ name }) => name).values()].filter(
+      ({ length }) => length > 1,
+    );
+    assert.deepEqual(repeated.flat(), []);
+  });
+
+  it("exports nothing under a second name", () => {
+    const renaming = /^export (?:type )?\{[^}]*\bas\b/m;
+    assert.deepEqual(
+      code.filter((path) => renaming.test(read(path))),
+      [],
+    );
+  });
+
+  it("names constants in camelCase, except those from the kernel's headers", () => {
+    const families =
+      "AF CLONE CTA ETH IFA IFF IFLA IP IPPROTO IPS IPV6 MSG NETLINK NLM NLMSG PACKET RTM RTMGRP SO SOCK SOL TCP TCX";
+    const alone = "ACK EINPROGRESS ICMP ICMPV6 RST SYN";
+    const ofKernel = new Set(`${families} ${alone}`.split(" "));
+    const wrong = tracked
+      .filter((path) => /\.(ts|mjs)$/.test(path))
+      .flatMap((path) =>
+        [...read(path).matchAll(/^\s*(?:export )?const (\w+|\[[\w\s,]+\])/gm)]
+          .flatMap(([, names = ""]) => names.match(/\w+/g) ?? [])
+          .filter((name) => /^[A-Z][A-Z\d_]+$/.test(name))
+          .filter((name) => !ofKernel.has(name.split("_")[0] as string))
+          .map((name) => `${path}: ${name}`),
+      );
+    assert.deepEqual(wrong, []);
+  });
+
   it("pins every dependency exactly, and none has an install script", () => {
     const manifest = JSON.parse(read("package.json")) as Record<string, Record<string, string>>;
     const loose = ["dependencies", "devDependencies", "optionalDependencies"]

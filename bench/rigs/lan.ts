@@ -8,7 +8,7 @@
 import { execFileSync } from "node:child_process";
 import { buildNetwork, removeNetwork } from "../../sandbox/lab/network.ts";
 import {
-  type InterfacePlan,
+  type PlannedInterface,
   type LinkPlan,
   type NetworkPlan,
   ownHost,
@@ -109,7 +109,7 @@ export class BenchLan {
   }
 }
 
-function toSwitch(cable: Cable, end: InterfacePlan): LinkPlan {
+function toSwitch(cable: Cable, end: PlannedInterface): LinkPlan {
   return [{ host: ownHost, name: portOf(end.host, cable), bridge: cable }, end];
 }
 

@@ -10,7 +10,7 @@ import {
 import type { ApiObject } from "./api-object.ts";
 import type { Column } from "./resource.ts";
 
-export interface DefinitionVersion {
+export interface ServedVersion {
   name: string;
   served: boolean;
   storage: boolean;
@@ -24,7 +24,7 @@ export interface DefinitionVersion {
 /** The field errors of a definition. */
 export function definitionErrors({ metadata, spec = {} }: ApiObject): Cause[] {
   const { group, names = {}, scope = "" } = spec;
-  const versions: DefinitionVersion[] = spec.versions ?? [];
+  const versions: ServedVersion[] = spec.versions ?? [];
   const missing = [
     ...(group ? [] : ["spec.group"]),
     ...["plural", "kind"].filter((field) => !names[field]).map((field) => `spec.names.${field}`),
@@ -41,7 +41,7 @@ export function definitionErrors({ metadata, spec = {} }: ApiObject): Cause[] {
   ];
 }
 
-function versionErrors(version: DefinitionVersion, path: string): Cause[] {
+function versionErrors(version: ServedVersion, path: string): Cause[] {
   const field = `${path}.schema.openAPIV3Schema`;
   const schema = version.schema?.openAPIV3Schema;
   if (!schema) return [fieldError.required(field, "schemas are required")];

@@ -2,7 +2,7 @@
 import { type Json, isSameJson } from "../../src/base/index.ts";
 import type { Schema } from "../../src/model/schema/index.ts";
 import { type ApiObject, timestamp } from "./api-object.ts";
-import type { DefinitionVersion } from "./custom-resource-errors.ts";
+import type { ServedVersion } from "./custom-resource-errors.ts";
 import { typeSchema } from "./builtin-schema.ts";
 import { allVerbs, storageOf, type Resource } from "./resource.ts";
 import type { ServerState } from "./server-state.ts";
@@ -29,14 +29,14 @@ export function serveCustomResources(state: ServerState): () => void {
 }
 
 function register(state: ServerState, definition: ApiObject): void {
-  const versions: DefinitionVersion[] = definition.spec.versions;
+  const versions: ServedVersion[] = definition.spec.versions;
   for (const version of versions)
     if (version.served) state.registry.add(resourceOf(definition, version));
 }
 
-function resourceOf(definition: ApiObject, version: DefinitionVersion): Resource {
+function resourceOf(definition: ApiObject, version: ServedVersion): Resource {
   const { group, names, scope, versions } = definition.spec;
-  const stored = (versions as DefinitionVersion[]).find((one) => one.storage)!;
+  const stored = (versions as ServedVersion[]).find((one) => one.storage)!;
   const { status, scale } = version.subresources ?? {};
   return {
     group,
@@ -57,7 +57,7 @@ function resourceOf(definition: ApiObject, version: DefinitionVersion): Resource
   };
 }
 
-function deprecationOf({ spec }: ApiObject, version: DefinitionVersion): string {
+function deprecationOf({ spec }: ApiObject, version: ServedVersion): string {
   const { name, deprecationWarning } = version;
   return deprecationWarning ?? `${spec.group}/${name} ${spec.names.kind} is deprecated`;
 }
@@ -77,7 +77,7 @@ function withObjectFields(schema: Schema): Schema {
 function establish(state: ServerState, definition: ApiObject): void {
   const { names, versions } = definition.spec;
   const now = timestamp(state.now());
-  const stored = (versions as DefinitionVersion[]).find((one) => one.storage)!.name;
+  const stored = (versions as ServedVersion[]).find((one) => one.storage)!.name;
   const earlier: string[] = definition.status?.storedVersions ?? [];
   const storedVersions = earlier.includes(stored) ? earlier : [...earlier, stored];
   const finalizers = definition.metadata.finalizers ?? [];

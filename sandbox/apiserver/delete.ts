@@ -11,15 +11,15 @@ import { isHeld, ownContext, type WriteContext } from "./write.ts";
 const policies = ["Background", "Foreground", "Orphan"];
 const keptNamespaces = new Set(["default", "kube-system", "kube-public"]);
 
-export interface DeleteOptions {
+export interface DeleteRequest {
   gracePeriodSeconds?: number;
   propagationPolicy?: string;
   preconditions?: { uid?: string; resourceVersion?: string };
 }
 
 /** Options are in the body, and some of them also in the query. */
-export function deleteOptions(body: Json | undefined, query: URLSearchParams): DeleteOptions {
-  const options: DeleteOptions = isRecord(body) ? { ...(body as JsonObject & DeleteOptions) } : {};
+export function deleteOptions(body: Json | undefined, query: URLSearchParams): DeleteRequest {
+  const options: DeleteRequest = isRecord(body) ? { ...(body as JsonObject & DeleteRequest) } : {};
   const grace = query.get("gracePeriodSeconds");
   if (grace) options.gracePeriodSeconds = Number(grace);
   const policy = query.get("propagationPolicy");
@@ -49,7 +49,7 @@ export function discard(state: ServerState, resource: Resource, { metadata }: Ap
 /** Deletes one object, or marks it for deletion. `gone` says which. */
 export async function remove(
   context: WriteContext,
-  options: DeleteOptions,
+  options: DeleteRequest,
 ): Promise<{ object: ApiObject; gone: boolean }> {
   const { state, resource, namespace, name = "" } = context;
   const current = state.store.get(storageOf(resource), namespace, name);
@@ -85,7 +85,7 @@ export async function remove(
   return { object, gone };
 }
 
-function checkPreconditions(current: ApiObject, resource: Resource, options: DeleteOptions): void {
+function checkPreconditions(current: ApiObject, resource: Resource, options: DeleteRequest): void {
   const { name, uid, resourceVersion } = current.metadata;
   const subject = { ...resource, plural: resource.kind };
   const asked = options.preconditions ?? {};
@@ -102,7 +102,7 @@ function checkPreconditions(current: ApiObject, resource: Resource, options: Del
 function withPolicy(
   state: ServerState,
   live: ApiObject,
-  options: DeleteOptions,
+  options: DeleteRequest,
   resource: Resource,
 ): ApiObject {
   const { finalizers: _finalizers, ...rest } = live.metadata;
@@ -138,7 +138,7 @@ function deletionTimes({ metadata }: ApiObject, grace: number, now: Date): Parti
 }
 
 /** Only pods that run on a kubelet need time to stop. */
-function gracePeriod(object: ApiObject, options: DeleteOptions, resource: Resource): number {
+function gracePeriod(object: ApiObject, options: DeleteRequest, resource: Resource): number {
   const isPod = resource.kind === "Pod" && !resource.custom;
   if (!isPod || !object.spec?.nodeName) return 0;
   if (object.status?.phase === "Failed" || object.status?.phase === "Succeeded") return 0;

@@ -7,7 +7,7 @@ import { isReview } from "./builtin-resources.ts";
 import { converted } from "./conversion.ts";
 import { deleteOptions, remove } from "./delete.ts";
 import { patch } from "./patch.ts";
-import { get, list, type ListResult } from "./read.ts";
+import { get, list, type StoredList } from "./read.ts";
 import { fieldManagerOf, verbOf, type ApiRequest, type Target } from "./request.ts";
 import { groupVersion, inVersion, type Resource } from "./resource.ts";
 import type { ServerState } from "./server-state.ts";
@@ -100,7 +100,7 @@ function dryRunOf(query: URLSearchParams, method: string): boolean {
 
 async function listBody(
   { state, resource }: WriteContext,
-  { items: kept, ...metadata }: ListResult,
+  { items: kept, ...metadata }: StoredList,
 ): Promise<JsonObject> {
   const items = await converted(state, kept, resource);
   return {

@@ -6,7 +6,7 @@ import { type Schema, fieldSchema } from "../../src/model/schema/index.ts";
  * Fields by place with their values; undefined stands for a container that is looked into. A place is its steps, such
  * as `f:spec`, `k:{"port":80}` and `v:"a"`, joined by a line break, which no step contains.
  */
-export type Fields = Map<string, Json | undefined>;
+export type FieldValues = Map<string, Json | undefined>;
 
 const joint = "\n";
 
@@ -28,8 +28,8 @@ export function fieldsOf(
   object: JsonObject,
   schema: Schema | undefined,
   containers: Containers,
-): Fields {
-  const fields: Fields = new Map();
+): FieldValues {
+  const fields: FieldValues = new Map();
   collect(object, schema, { path: "", fields, containers });
   for (const field of fields.keys()) {
     const [top, second = ""] = field.split(joint, 2);
@@ -55,7 +55,7 @@ export function isWithin(field: string, container: string): boolean {
 
 interface Place {
   path: string;
-  fields: Fields;
+  fields: FieldValues;
   containers: Containers;
 }
 

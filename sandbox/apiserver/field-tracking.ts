@@ -3,24 +3,24 @@
  */
 import { isSameJson } from "../../src/base/index.ts";
 import { type ApiObject, type ManagedFieldsEntry } from "./api-object.ts";
-import { fieldsOf, fromFieldsV1, toFieldsV1, type Fields } from "./field-set.ts";
+import { fieldsOf, fromFieldsV1, toFieldsV1, type FieldValues } from "./field-set.ts";
 import { groupVersion, type Resource } from "./resource.ts";
 
 /** The writer. A manager has a separate set of fields for each operation and each subresource. */
-export interface Writer {
+export interface FieldWriter {
   manager: string;
   operation: ManagedFieldsEntry["operation"];
   subresource: string | undefined;
   now: string;
 }
 
-export function isBy({ manager, operation, subresource }: Writer) {
+export function isBy({ manager, operation, subresource }: FieldWriter) {
   return (entry: ManagedFieldsEntry): boolean =>
     entry.manager === manager && entry.operation === operation && entry.subresource === subresource;
 }
 
 export function entryBy(
-  by: Writer,
+  by: FieldWriter,
   resource: Resource,
   fields: Iterable<string>,
 ): ManagedFieldsEntry {
@@ -41,7 +41,7 @@ export function trackWrite(
   object: ApiObject,
   old: ApiObject | undefined,
   resource: Resource,
-  by: Writer,
+  by: FieldWriter,
 ): ApiObject {
   const given = object.metadata.managedFields;
   if (old && given && given.every((entry) => !entry.manager)) return withEntries(object, []);
@@ -49,7 +49,7 @@ export function trackWrite(
   const containers = resource.custom ? "all" : "without named fields";
   const fields = (one: ApiObject) => fieldsOf(one, resource.schema, containers);
   const after = fields(object);
-  const before: Fields = old ? fields(old) : new Map();
+  const before: FieldValues = old ? fields(old) : new Map();
   const changed = [...after].filter(
     ([field, value]) => !before.has(field) || !isSameJson(before.get(field), value),
   );

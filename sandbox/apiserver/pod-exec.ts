@@ -10,7 +10,7 @@ import { type JsonObject, formatJson } from "../../src/base/index.ts";
 import { ApiError, badRequest } from "./api-error.ts";
 import { targetOf } from "./request.ts";
 import type { ServerState } from "./server-state.ts";
-import { acceptKey, encodeMessage, MessageReader, opcodes } from "./websocket.ts";
+import { acceptKey, encodeMessage, WebSocketReader, opcodes } from "./websocket.ts";
 
 /** The first byte of each message says which stream it belongs to. */
 const channels = { stdin: 0, stdout: 1, stderr: 2, status: 3, close: 255 } as const;
@@ -90,7 +90,7 @@ function connect(child: ChildProcess, socket: Duplex): void {
   child.on("error", (error) => end({ status: "Failure", message: error.message }));
   child.on("close", (code, signal) => end(statusOf(code ?? (signal === "SIGKILL" ? 137 : 143))));
   socket.on("close", () => child.kill("SIGKILL"));
-  const reader = new MessageReader();
+  const reader = new WebSocketReader();
   socket.on("data", (chunk: Buffer) => {
     try {
       for (const message of reader.push(chunk)) receive(message, child, socket);

@@ -25,7 +25,7 @@ export function decodeProtobuf(body: Buffer): JsonObject {
   const kind = bytesOf(typeMeta, 2).toString();
   const group = apiVersion.includes("/") ? apiVersion.slice(0, apiVersion.indexOf("/")) : "";
   const schema = builtinSchema(group, kind) ?? typeSchema(kind);
-  // DeleteOptions and similar kinds, of which no field is needed for the requests that kubectl sends in protobuf.
+  // DeleteRequest and similar kinds, of which no field is needed for the requests that kubectl sends in protobuf.
   const fields = schema ? messageToJson(readMessage(bytesOf(unknown, 2)), schema) : {};
   return { apiVersion, kind, ...fields };
 }

@@ -13,7 +13,7 @@ import { storageOf, type Resource } from "./resource.ts";
 import { objectMatcher } from "./selectors.ts";
 import type { ServerState } from "./server-state.ts";
 
-export interface ListResult {
+export interface StoredList {
   items: ApiObject[];
   resourceVersion: string;
   continue?: string;
@@ -44,7 +44,7 @@ export function get({
 }
 
 /** Throws 400, 410, 422 or 504 like the real server for invalid versions and expired pages. */
-export function list(scope: Scope, query: URLSearchParams): ListResult {
+export function list(scope: Scope, query: URLSearchParams): StoredList {
   const { state, resource } = scope;
   const [labelSelector, fieldSelector] = [query.get("labelSelector"), query.get("fieldSelector")];
   const matches = objectMatcher({ labelSelector, fieldSelector }, resource);

@@ -19,7 +19,7 @@ import {
   itemStep,
   shownField,
   stepsOf,
-  type Fields,
+  type FieldValues,
 } from "./field-set.ts";
 import { entryBy, isBy, shrunk, withEntries } from "./field-tracking.ts";
 import { storageOf } from "./resource.ts";
@@ -81,7 +81,7 @@ function applied({ live, wanted, context, force, now }: Applying): ApiObject {
   const own = entries.find(isBy(by));
   const others = entries.filter((entry) => entry !== own);
   const fields = fieldsOf(wanted, schema, "none");
-  const current: Fields = live ? fieldsOf(live, schema, "none") : new Map();
+  const current: FieldValues = live ? fieldsOf(live, schema, "none") : new Map();
   const taken = conflicts(others, fields, current);
   if (taken.length > 0 && !force) throw conflictError(taken);
   const lost = new Set(taken.map(({ field }) => field));
@@ -101,7 +101,7 @@ function applied({ live, wanted, context, force, now }: Applying): ApiObject {
 function abandoned(
   own: ManagedFieldsEntry | undefined,
   others: readonly ManagedFieldsEntry[],
-  fields: Fields,
+  fields: FieldValues,
 ): string[] {
   const claimed = others.flatMap((entry) => [...fromFieldsV1(entry.fieldsV1)]);
   const before = own ? [...fromFieldsV1(own.fieldsV1)] : [];
@@ -110,7 +110,7 @@ function abandoned(
   );
 }
 
-function inside(fields: Fields, container: string): boolean {
+function inside(fields: FieldValues, container: string): boolean {
   for (const field of fields.keys()) if (isWithin(field, container)) return true;
   return false;
 }
@@ -122,8 +122,8 @@ interface Taken {
 
 function conflicts(
   others: readonly ManagedFieldsEntry[],
-  wanted: Fields,
-  current: Fields,
+  wanted: FieldValues,
+  current: FieldValues,
 ): Taken[] {
   return others.flatMap((by) =>
     [...fromFieldsV1(by.fieldsV1)]

@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 
 export const opcodes = { binary: 2, close: 8, ping: 9, pong: 10 } as const;
 
-export interface Message {
+export interface WebSocketMessage {
   readonly opcode: number;
   readonly payload: Buffer;
 }
@@ -27,20 +27,20 @@ export function encodeMessage(opcode: number, payload: Uint8Array): Buffer {
   return Buffer.concat([head, payload]);
 }
 
-interface Frame extends Message {
+interface Frame extends WebSocketMessage {
   readonly isLast: boolean;
   readonly bytes: number;
 }
 
 /** Reads messages from the received data, which may be split anywhere. */
-export class MessageReader {
+export class WebSocketReader {
   #rest: Buffer = Buffer.alloc(0);
-  #begun: Message | undefined;
+  #begun: WebSocketMessage | undefined;
 
   /** Throws if a message is too long. */
-  push(chunk: Buffer): Message[] {
+  push(chunk: Buffer): WebSocketMessage[] {
     this.#rest = Buffer.concat([this.#rest, chunk]);
-    const messages: Message[] = [];
+    const messages: WebSocketMessage[] = [];
     for (
       let frame = decodeFrame(this.#rest);
       frame !== undefined;
@@ -54,7 +54,7 @@ export class MessageReader {
   }
 
   /** Control frames may come between the parts of a message. */
-  #take({ opcode, payload, isLast }: Frame): Message | undefined {
+  #take({ opcode, payload, isLast }: Frame): WebSocketMessage | undefined {
     if (opcode >= opcodes.close) return { opcode, payload };
     const before = this.#begun ?? { opcode, payload: Buffer.alloc(0) };
     const whole = { opcode: before.opcode, payload: Buffer.concat([before.payload, payload]) };

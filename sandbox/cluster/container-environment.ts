@@ -3,12 +3,12 @@ import type { ConfigMap, Secret } from "../../src/model/kube/index.ts";
 import type { Container, EnvVar, KeySelector, Pod } from "./objects.ts";
 
 /** The ConfigMaps and Secrets of the pod's namespace. */
-export interface References {
+export interface ReferencedObjects {
   readonly secrets: readonly Secret[];
   readonly configMaps: readonly ConfigMap[];
 }
 
-export interface NodeFacts {
+export interface PodHost {
   readonly nodeName: string;
   readonly hostIP: string;
   readonly podIP: string;
@@ -28,7 +28,7 @@ export class ContainerConfigError extends Error {
 export function contentOf(
   kind: "secret" | "configmap",
   name: string,
-  { secrets, configMaps }: References,
+  { secrets, configMaps }: ReferencedObjects,
 ): Record<string, Buffer> | undefined {
   const objects: readonly (Secret | ConfigMap)[] = kind === "secret" ? secrets : configMaps;
   const found = objects.find(({ metadata }) => metadata.name === name);
@@ -41,7 +41,7 @@ export function contentOf(
 export function containerEnvironment(
   pod: Pod,
   container: Container,
-  { references, facts }: { references: References; facts: NodeFacts },
+  { references, facts }: { references: ReferencedObjects; facts: PodHost },
 ): Record<string, string> {
   const values: Record<string, string> = {};
   for (const variable of container.env ?? []) {
@@ -61,7 +61,7 @@ export function expand(text: string, values: Readonly<Record<string, string>>): 
 function variableValue(
   { name, value, valueFrom }: EnvVar,
   pod: Pod,
-  { references, facts }: { references: References; facts: NodeFacts },
+  { references, facts }: { references: ReferencedObjects; facts: PodHost },
 ): string | undefined {
   if (valueFrom === undefined) return value ?? "";
   const { fieldRef, secretKeyRef, configMapKeyRef } = valueFrom;
@@ -74,7 +74,7 @@ function variableValue(
 function referredValue(
   kind: "secret" | "configmap",
   { name, key, optional }: KeySelector,
-  { pod, references }: { pod: Pod; references: References },
+  { pod, references }: { pod: Pod; references: ReferencedObjects },
 ): string | undefined {
   const content = contentOf(kind, name, references);
   const stored = content?.[key];
@@ -84,7 +84,7 @@ function referredValue(
   throw new ContainerConfigError(`couldn't find key ${key} in ${where}`);
 }
 
-function fieldValue(path: string, pod: Pod, facts: NodeFacts): string {
+function fieldValue(path: string, pod: Pod, facts: PodHost): string {
   const { metadata, spec } = pod;
   const keyed = /^metadata\.(labels|annotations)\['(.+)'\]$/.exec(path);
   if (keyed) return metadata[keyed[1] as "labels" | "annotations"]?.[keyed[2] ?? ""] ?? "";

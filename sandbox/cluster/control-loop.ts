@@ -17,7 +17,7 @@ import { type Logger, monotonicMs } from "../../src/platform/process/index.ts";
 import { refOf, write, type Action } from "./actions.ts";
 import { planEndpoints } from "./endpoints.ts";
 import { NodeMonitor } from "./node-monitor.ts";
-import type { Lease, Pod, Workload } from "./objects.ts";
+import type { NodeLease, Pod, Workload } from "./objects.ts";
 import { planServiceAccounts } from "./service-accounts.ts";
 import { planWorkloads } from "./workloads.ts";
 
@@ -95,7 +95,7 @@ export class ControlLoop {
   async #watchNodes(): Promise<void> {
     try {
       const [leases, nodes, pods] = await Promise.all([
-        this.#list<Lease>("leases"),
+        this.#list<NodeLease>("leases"),
         this.#list<Node>("nodes"),
         this.#list<Pod>("pods"),
       ]);

@@ -15,7 +15,7 @@ import {
 } from "../../src/platform/kube/index.ts";
 import { silentLogger } from "../../src/platform/process/index.ts";
 import { refOf } from "./actions.ts";
-import type { Lease, Pod } from "./objects.ts";
+import type { NodeLease, Pod } from "./objects.ts";
 import { PodNetworks } from "./pod-network.ts";
 import { type KubeletOptions, type NodeContext, PodWorker } from "./pod-worker.ts";
 
@@ -122,7 +122,7 @@ async function beat(client: KubeClient, options: KubeletOptions): Promise<void> 
   if (!isReady(node)) await postReady(client, options);
 }
 
-async function createOrPatch(client: KubeClient, plural: string, object: Node | Lease) {
+async function createOrPatch(client: KubeClient, plural: string, object: Node | NodeLease) {
   const { name, namespace } = object.metadata;
   const { spec } = object;
   try {

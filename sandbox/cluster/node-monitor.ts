@@ -7,7 +7,7 @@
  */
 import type { Node, NodeCondition } from "../../src/model/kube/index.ts";
 import { setStatus, type Action } from "./actions.ts";
-import type { Lease, Pod } from "./objects.ts";
+import type { NodeLease, Pod } from "./objects.ts";
 
 export class NodeMonitor {
   readonly #graceMs: number;
@@ -17,7 +17,7 @@ export class NodeMonitor {
     this.#graceMs = graceMs;
   }
 
-  plan(view: { nodes: Node[]; pods: Pod[]; leases: Lease[] }, nowMs: number): Action[] {
+  plan(view: { nodes: Node[]; pods: Pod[]; leases: NodeLease[] }, nowMs: number): Action[] {
     for (const { metadata } of view.leases) {
       const version = metadata.resourceVersion ?? "";
       if (this.#lastBeat.get(metadata.name)?.version !== version) {

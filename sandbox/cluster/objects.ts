@@ -116,6 +116,6 @@ export interface Workload extends KubeObject {
   status?: Record<string, unknown>;
 }
 
-export interface Lease extends KubeObject {
+export interface NodeLease extends KubeObject {
   spec: { holderIdentity?: string; renewTime?: string; leaseDurationSeconds?: number };
 }

@@ -3,7 +3,11 @@ import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync }
 import { dirname, join } from "node:path";
 import type { Mount } from "./container-command.ts";
 import { isMountable } from "./mount-script.ts";
-import { ContainerConfigError, contentOf, type References } from "./container-environment.ts";
+import {
+  ContainerConfigError,
+  contentOf,
+  type ReferencedObjects,
+} from "./container-environment.ts";
 import type { Container, Pod, Volume } from "./objects.ts";
 
 const tokenFolder = "/run/secrets/kubernetes.io/serviceaccount";
@@ -14,7 +18,11 @@ type Files = Record<string, string | Buffer>;
 export function prepareMounts(
   pod: Pod,
   container: Container,
-  { folder, references, account }: { folder: string; references: References; account: Files },
+  {
+    folder,
+    references,
+    account,
+  }: { folder: string; references: ReferencedObjects; account: Files },
 ): Mount[] {
   const mounts = (container.volumeMounts ?? [])
     .filter(({ mountPath }) => !mountPath.endsWith("/kubernetes.io/serviceaccount"))
@@ -43,7 +51,7 @@ export function usesReference(pod: Pod, kind: "secrets" | "configmaps", name: st
  * Updates mounted volumes after a change of their objects. If an object is deleted its files stay, as with the real
  * kubelet.
  */
-export function renewVolumes(pod: Pod, folder: string, references: References): void {
+export function renewVolumes(pod: Pod, folder: string, references: ReferencedObjects): void {
   for (const volume of pod.spec.volumes ?? []) {
     const place = join(folder, "volumes", volume.name);
     const [kind, name] = volume.secret
@@ -59,7 +67,7 @@ export function renewVolumes(pod: Pod, folder: string, references: References): 
   }
 }
 
-function filesOf({ name, secret, configMap }: Volume, references: References): Files {
+function filesOf({ name, secret, configMap }: Volume, references: ReferencedObjects): Files {
   const source = secret ?? configMap;
   if (source === undefined) return {};
   const [kind, wanted] = secret

@@ -19,7 +19,7 @@ import {
   ContainerConfigError,
   containerEnvironment,
   expand,
-  type References,
+  type ReferencedObjects,
 } from "./container-environment.ts";
 import { type Launch, RunningContainer } from "./container.ts";
 import type { Container, Pod } from "./objects.ts";
@@ -157,7 +157,7 @@ export class PodWorker {
     if (!this.#isEnding) renewVolumes(this.#pod, this.#folder, references);
   }
 
-  async #references(): Promise<References> {
+  async #references(): Promise<ReferencedObjects> {
     const { client } = this.#context;
     const { namespace } = this.#pod.metadata;
     const [secrets, configMaps] = await Promise.all([

@@ -12,7 +12,7 @@ export interface HostPlan {
   readonly routes?: readonly string[];
 }
 
-export interface InterfacePlan {
+export interface PlannedInterface {
   readonly host: string;
   readonly name: string;
   /** Each with its prefix length. */
@@ -27,12 +27,12 @@ export interface InterfacePlan {
 }
 
 /** A pair of veth interfaces. */
-export type LinkPlan = readonly [InterfacePlan, InterfacePlan];
+export type LinkPlan = readonly [PlannedInterface, PlannedInterface];
 
 /** Each host that it names is created, unless it exists. So a plan can also extend a network. */
 export interface NetworkPlan {
   readonly hosts?: Readonly<Record<string, HostPlan>>;
-  readonly bridges?: readonly InterfacePlan[];
+  readonly bridges?: readonly PlannedInterface[];
   readonly links?: readonly LinkPlan[];
 }
 
@@ -44,7 +44,7 @@ export interface InterfaceState {
   readonly addr_info: readonly { local?: string; tentative?: boolean }[];
 }
 
-export function interfacesOf({ bridges = [], links = [] }: NetworkPlan): InterfacePlan[] {
+export function interfacesOf({ bridges = [], links = [] }: NetworkPlan): PlannedInterface[] {
   return [...bridges, ...links.flat()];
 }
 
@@ -90,12 +90,12 @@ export function buildScript(plan: NetworkPlan, prefix = ""): string {
   ].join("\n");
 }
 
-function identity({ name, mac, mtu, index }: InterfacePlan): string {
+function identity({ name, mac, mtu, index }: PlannedInterface): string {
   const given = Object.entries({ name, address: mac, mtu, index });
   return given.flatMap(([word, value]) => (value === undefined ? [] : [word, value])).join(" ");
 }
 
-function bridgeLine(bridge: InterfacePlan): string {
+function bridgeLine(bridge: PlannedInterface): string {
   return `link add ${identity(bridge)} type bridge forward_delay 0 mcast_snooping 0`;
 }
 
@@ -125,7 +125,7 @@ function sysctlCommand(prefix: string, host: string, sysctls: object): string[] 
 
 function configurationLines(plan: NetworkPlan, host: string): string[] {
   const { loopback = [], routes = [] } = plan.hosts?.[host] ?? {};
-  const lo: InterfacePlan = { host, name: "lo", addresses: loopback };
+  const lo: PlannedInterface = { host, name: "lo", addresses: loopback };
   return [
     ...[lo, ...interfacesOf(plan).filter((one) => one.host === host)].flatMap(
       ({ name, addresses = [], bridge }) => [
@@ -140,7 +140,7 @@ function configurationLines(plan: NetworkPlan, host: string): string[] {
 }
 
 /** The interfaces that get a carrier: all but bridges without ports. */
-export function connectedInterfaces(plan: NetworkPlan): InterfacePlan[] {
+export function connectedInterfaces(plan: NetworkPlan): PlannedInterface[] {
   const ends = (plan.links ?? []).flat();
   const bridges = (plan.bridges ?? []).filter(({ host, name }) =>
     ends.some((end) => end.host === host && end.bridge === name),
@@ -149,7 +149,7 @@ export function connectedInterfaces(plan: NetworkPlan): InterfacePlan[] {
 }
 
 /** What keeps an interface from carrying traffic; undefined if it is ready. */
-export function whyNotReady(wanted: InterfacePlan, state: InterfaceState): string | undefined {
+export function whyNotReady(wanted: PlannedInterface, state: InterfaceState): string | undefined {
   // Until the kernel has noticed the carrier, which can take a second, it drops what is sent.
   if (state.operstate !== "UP") return `is ${state.operstate}`;
   const port = state.linkinfo?.info_slave_data?.state;

@@ -6,7 +6,7 @@ import {
   buildScript,
   connectedInterfaces,
   hostsOf,
-  type InterfacePlan,
+  type PlannedInterface,
   type InterfaceState,
   interfacesOf,
   ipBatch,
@@ -46,7 +46,7 @@ export function removeNetwork(plans: readonly NetworkPlan[], prefix = ""): void 
 
 /** Waits for carrier, forwarding ports and usable addresses. At the deadline it names what is missing. */
 export async function interfacesReady(
-  interfaces: readonly InterfacePlan[],
+  interfaces: readonly PlannedInterface[],
   site: NetworkSite = {},
 ): Promise<void> {
   const deadline = performance.now() + readyWithinMs;
@@ -66,9 +66,9 @@ export async function interfacesReady(
 
 /** A request for a single interface also makes a recent kernel notice its carrier at once. */
 async function readStates(
-  interfaces: readonly InterfacePlan[],
+  interfaces: readonly PlannedInterface[],
   site: NetworkSite,
-): Promise<{ one: InterfacePlan; reason: string | undefined }[]> {
+): Promise<{ one: PlannedInterface; reason: string | undefined }[]> {
   const byHost = Map.groupBy(interfaces, ({ host }) => host);
   const script = [...byHost].map(([host, own]) => {
     const lines = own.map(({ name }) => `addr show dev ${name}`);

@@ -13,7 +13,7 @@ import {
 import { ethertypeArp, ethertypeIpv6 } from "../../src/protocols/layer2/index.ts";
 import { PacketSocket } from "../../src/platform/linux/index.ts";
 
-export interface Sighting {
+export interface OutageSighting {
   /** Date.now() at that time. */
   readonly at: number;
   readonly kind: "opened" | "announced";
@@ -25,8 +25,8 @@ const connectEveryMs = 20;
 const giveUpMs = 500;
 const acceptAll = [[0x06, 0, 0, 0xffff_ffff]] as const;
 
-function report(kind: Sighting["kind"], what = ""): void {
-  const sighting: Sighting = { at: Date.now(), kind, what };
+function report(kind: OutageSighting["kind"], what = ""): void {
+  const sighting: OutageSighting = { at: Date.now(), kind, what };
   process.stdout.write(`${JSON.stringify(sighting)}\n`);
 }
 

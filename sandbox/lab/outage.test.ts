@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { splitOutage } from "./outage.ts";
-import type { Sighting } from "./outage-probe.ts";
+import type { OutageSighting } from "./outage-probe.ts";
 
 const cut = { node: "knode1", oldMac: "02:00:00:00:00:11", cutAt: 1000 };
-const seen: Sighting[] = [
+const seen: OutageSighting[] = [
   { at: 990, kind: "opened", what: "" },
   { at: 5110, kind: "announced", what: "02:00:00:00:00:11" },
   { at: 5130, kind: "announced", what: "02:00:00:00:00:12" },

@@ -2,7 +2,7 @@
 import { createInterface } from "node:readline";
 import { join } from "node:path";
 import type { Lab } from "./lab.ts";
-import type { Sighting } from "./outage-probe.ts";
+import type { OutageSighting } from "./outage-probe.ts";
 import { home, ownProgram } from "./own-files.ts";
 
 export interface Outage {
@@ -30,13 +30,13 @@ export async function measureOutage(
   const child = lab.spawn("client", [...argv, address, String(port)], {
     stdio: ["pipe", "pipe", "inherit"], // the probe ends when its input is closed
   });
-  const seen: Sighting[] = [];
+  const seen: OutageSighting[] = [];
   const lines = createInterface({ input: child.stdout ?? process.stdin });
   const timer = setTimeout(() => child.stdin?.end(), limitMs);
   let cutAt: number | undefined;
   try {
     for await (const line of lines) {
-      seen.push(JSON.parse(line) as Sighting);
+      seen.push(JSON.parse(line) as OutageSighting);
       if (cutAt === undefined && isServed(seen)) {
         cutAt = Date.now();
         await lab.cutPower(node);
@@ -51,17 +51,17 @@ export async function measureOutage(
   throw new Error(`${address}:${port} was not served again within ${limitMs / 1000} s`);
 }
 
-function isServed(seen: readonly Sighting[]): boolean {
+function isServed(seen: readonly OutageSighting[]): boolean {
   return seen.some(({ kind }) => kind === "opened");
 }
 
 /** Undefined until the probe has seen a new owner and then a connection. */
 export function splitOutage(
-  seen: readonly Sighting[],
+  seen: readonly OutageSighting[],
   { node, oldMac, cutAt }: { node: string; oldMac: string; cutAt: number },
 ): Outage | undefined {
   const after = (ms: number) => seen.filter(({ at }) => at >= ms);
-  const isNews = ({ kind, what }: Sighting) => kind === "announced" && what !== oldMac;
+  const isNews = ({ kind, what }: OutageSighting) => kind === "announced" && what !== oldMac;
   const announced = after(cutAt).find(isNews);
   if (!announced) return undefined;
   const served = after(announced.at).find(({ kind }) => kind === "opened");

@@ -1,7 +1,7 @@
 /** The demo's second act: the tutorial's Service, announced over BGP to a router. */
 import { nodesAsn, routerAsn, startRouter } from "../router.ts";
 import { router, visitor } from "../topology.ts";
-import type { StepContext } from "./narrator.ts";
+import type { DemoContext } from "./narrator.ts";
 
 const bgpConfig = `cat <<EOF | kubectl apply -f -
 apiVersion: v1
@@ -23,7 +23,7 @@ data:
 EOF`;
 
 export async function announceOverBgp(
-  { narrator, lab }: StepContext,
+  { narrator, lab }: DemoContext,
   address: string,
 ): Promise<void> {
   const program = await startRouter(lab);
@@ -42,7 +42,7 @@ export async function announceOverBgp(
 }
 
 export async function visitFromBehindRouter(
-  { narrator }: StepContext,
+  { narrator }: DemoContext,
   address: string,
 ): Promise<void> {
   const isNoticed = (text: string): boolean => text.includes("NotReady");

@@ -72,7 +72,7 @@ export class Narrator {
 }
 
 /** What each step of the demo gets. */
-export interface StepContext {
+export interface DemoContext {
   readonly lab: Lab;
   readonly narrator: Narrator;
   readonly screenshot: string;

@@ -6,7 +6,7 @@ import { join, resolve } from "node:path";
 import { type Lab, openLab, startLab, stopLab } from "../lab.ts";
 import { demoCommand, home } from "../own-files.ts";
 import { LabError } from "../private-namespaces.ts";
-import { CheckFailed, Narrator, type StepContext } from "./narrator.ts";
+import { CheckFailed, Narrator, type DemoContext } from "./narrator.ts";
 import { steps } from "./steps.ts";
 
 // The user may have no name here, for example in a container.
@@ -119,7 +119,7 @@ function keepPicture(picture: string, target: string): string {
   }
 }
 
-async function runSteps(context: StepContext, interrupted: AbortSignal): Promise<boolean> {
+async function runSteps(context: DemoContext, interrupted: AbortSignal): Promise<boolean> {
   const { lab, narrator } = context;
   const { nodes, client } = lab.topology;
   const hosts = [...nodes, client].map(({ name, address }) => `${name} ${address}`);

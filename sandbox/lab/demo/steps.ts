@@ -2,11 +2,11 @@
 import { measureOutage, type Outage } from "../outage.ts";
 import { openInBrowser } from "./browser.ts";
 import { announceOverBgp, visitFromBehindRouter } from "./bgp-steps.ts";
-import type { StepContext } from "./narrator.ts";
+import type { DemoContext } from "./narrator.ts";
 
-export interface Step {
+export interface DemoStep {
   readonly title: string;
-  readonly run: (context: StepContext) => Promise<void>;
+  readonly run: (context: DemoContext) => Promise<void>;
 }
 
 const address = "192.168.1.240";
@@ -28,7 +28,7 @@ data:
       - 192.168.1.240-192.168.1.249
 EOF`;
 
-export const steps: readonly Step[] = [
+export const steps: readonly DemoStep[] = [
   { title: "1. How is kube-proxy set up?", run: lookAtKubeProxy },
   { title: "2. Turn strict ARP on", run: turnStrictArpOn },
   { title: "3. Install MetalLB", run: installMetallb },
@@ -45,7 +45,7 @@ export const steps: readonly Step[] = [
   },
 ];
 
-async function lookAtKubeProxy({ narrator }: StepContext): Promise<void> {
+async function lookAtKubeProxy({ narrator }: DemoContext): Promise<void> {
   const { stdout } = await narrator.type(`${readProxyConfig} | grep -E '(mode|strictARP)'`);
   const lines = stdout.trim().split("\n");
   const found = lines.map((line) => line.trim());
@@ -55,7 +55,7 @@ async function lookAtKubeProxy({ narrator }: StepContext): Promise<void> {
   );
 }
 
-async function turnStrictArpOn({ narrator, lab }: StepContext): Promise<void> {
+async function turnStrictArpOn({ narrator, lab }: DemoContext): Promise<void> {
   const pipe = `${readProxyConfig} | \\\n${edit} | \\\n`;
   const diff = await narrator.type(`${pipe}kubectl diff -f - -n kube-system`);
   const changes = diff.stdout
@@ -95,7 +95,7 @@ async function turnStrictArpOn({ narrator, lab }: StepContext): Promise<void> {
   );
 }
 
-async function installMetallb({ narrator }: StepContext): Promise<void> {
+async function installMetallb({ narrator }: DemoContext): Promise<void> {
   await narrator.type("kubectl apply -f manifests/namespace.yaml");
   const apply = await narrator.type("kubectl apply -f manifests/metallb.yaml");
   if (apply.stderr.includes("PodSecurityPolicy")) {
@@ -128,7 +128,7 @@ async function installMetallb({ narrator }: StepContext): Promise<void> {
   narrator.check(count(" 1/1 ")(after.stdout) === 4, "controller and three speakers run");
 }
 
-async function exposeGrafana({ narrator }: StepContext): Promise<void> {
+async function exposeGrafana({ narrator }: DemoContext): Promise<void> {
   const before = await narrator.type("kubectl get service,pods -n monitoring -o wide");
   narrator.check(
     /service\/grafana +NodePort/.test(before.stdout) && before.stdout.includes(" 1/1 "),
@@ -154,14 +154,14 @@ const managedFieldsLine =
   /^[+-] +(f:.*|\.: \{\}|- apiVersion: .*|fieldsType: .*|fieldsV1:|manager: .*|operation: .*|time: .*)$/;
 
 /** The node with the MAC address that the client has learned for the address. */
-async function announcingNode({ narrator, lab }: StepContext): Promise<string> {
+async function announcingNode({ narrator, lab }: DemoContext): Promise<string> {
   const { stdout } = await narrator.type(`ip neigh show ${address}`, "client");
   const node = lab.topology.nodes.find(({ mac }) => stdout.includes(`lladdr ${mac}`));
   narrator.check(node !== undefined, `the client has ${node?.name}'s MAC for ${address}`);
   return node?.name ?? "";
 }
 
-async function lookFromClient(context: StepContext): Promise<void> {
+async function lookFromClient(context: DemoContext): Promise<void> {
   const { narrator, lab, screenshot } = context;
   const url = `http://${address}:3000/`;
   const page = await narrator.type(`curl -sS --max-time 5 ${url}`, "client");
@@ -183,7 +183,7 @@ async function lookFromClient(context: StepContext): Promise<void> {
   }
 }
 
-async function killAnnouncer(context: StepContext): Promise<void> {
+async function killAnnouncer(context: DemoContext): Promise<void> {
   const { narrator, lab } = context;
   const node = await announcingNode(context);
   narrator.say(`Power cut: all processes of ${node} are killed and its link goes down.`);

@@ -18,7 +18,7 @@ import {
   type SetupFacts,
 } from "./setup-finding.ts";
 import { command } from "./shell-command.ts";
-import { classOf, type Workload } from "./workload.ts";
+import { classOf, type ProgramWorkload } from "./workload.ts";
 
 export const announcementChecks = [
   forCluster([
@@ -93,7 +93,7 @@ function inclusionFix({ view, distribution }: ClusterFacts, nodes: readonly stri
 
 function otherControllers({ namespace, loadBalancers }: ClusterFacts): readonly SetupFault[] {
   const controllers = loadBalancers.filter(
-    (one: Workload) => one.kind === "Deployment" && one.spec?.replicas !== 0,
+    (one: ProgramWorkload) => one.kind === "Deployment" && one.spec?.replicas !== 0,
   );
   const own = controllers.find(({ metadata }) => metadata.namespace === namespace);
   if (own === undefined) return [];

@@ -5,7 +5,7 @@ import type { KubeObject } from "../../model/kube/index.ts";
 import type { ClusterView } from "../plan/index.ts";
 import type { Distribution } from "./distribution.ts";
 import type { NodeResponse } from "../../model/speaker-api/index.ts";
-import type { Workload } from "./workload.ts";
+import type { ProgramWorkload } from "./workload.ts";
 
 export interface SetupFinding {
   /** Scripts can rely on it. */
@@ -33,7 +33,7 @@ export interface ClusterFacts {
   /** Undefined while there is none, or it is refused. */
   readonly config: Config | undefined;
   /** The DaemonSet that runs the speakers. */
-  readonly speakers: Workload | undefined;
+  readonly speakers: ProgramWorkload | undefined;
   /** `--lb-class` of the programs; empty: they serve Services without a class. */
   readonly loadBalancerClass: string;
   readonly distribution: Distribution;

@@ -1,7 +1,7 @@
 /** The Deployments and DaemonSets of load balancers, and the Services that each one serves. */
 import type { KubeObject } from "../../model/kube/index.ts";
 
-export interface Workload extends KubeObject {
+export interface ProgramWorkload extends KubeObject {
   readonly spec?: {
     readonly replicas?: number;
     readonly template?: {
@@ -29,14 +29,14 @@ export function ownControllers({
 }: {
   readonly loadBalancers: readonly KubeObject[];
   readonly namespace: string;
-}): readonly Workload[] {
+}): readonly ProgramWorkload[] {
   return loadBalancers.filter(
     ({ kind, metadata }) => kind === "Deployment" && metadata.namespace === namespace,
   );
 }
 
 /** The value of the last `--lb-class`; empty: Services without a class. */
-export function classOf({ spec }: Workload): string {
+export function classOf({ spec }: ProgramWorkload): string {
   const words = (spec?.template?.spec?.containers ?? []).flatMap(({ command = [], args = [] }) => [
     ...command,
     ...args,

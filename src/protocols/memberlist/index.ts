@@ -21,7 +21,7 @@ export {
   gossipKeys,
   Keyring,
   type SecretKeys,
-  type PacketProblem,
+  type DecodeProblem,
   type ProblemReason,
   StreamReader,
 } from "./codec/index.ts";

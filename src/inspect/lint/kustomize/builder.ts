@@ -7,7 +7,7 @@ import type { BuildFiles } from "./build-files.ts";
 import { generate } from "./generators.ts";
 import { hasConfiguration, Layer } from "./layer.ts";
 import type { References } from "./references.ts";
-import { resourceOf, type Resource } from "./resource.ts";
+import { resourceOf, type KustomizeResource } from "./resource.ts";
 import type { Resources } from "./step.ts";
 import { itemsAt, manifestOfTraced, partAt, textAt, traced, type Traced } from "./traced.ts";
 import { applyBuiltin, transform } from "./transformers.ts";
@@ -199,7 +199,7 @@ interface Gathering {
   readonly seen: Set<string>;
 }
 
-function isNew({ id, node }: Resource, { at, seen }: Gathering, layer: Layer): boolean {
+function isNew({ id, node }: KustomizeResource, { at, seen }: Gathering, layer: Layer): boolean {
   const title = `${id.kind} ${id.namespace}/${id.name}`;
   if (seen.size < seen.add(`${id.group}/${id.version} ${title}`).size) return true;
   if (!isChecked(manifestOfTraced(node))) return true;

@@ -3,7 +3,7 @@ import { isRecord, formatJson } from "../../../base/index.ts";
 import { shortened } from "../../../model/kube/index.ts";
 import { applyOperation } from "./json-patch.ts";
 import { builtinMergeKeys, mergePatch } from "./merge-patch.ts";
-import { changed, isSameId, resourceIdOf, selectorOf, type Resource } from "./resource.ts";
+import { changed, isSameId, resourceIdOf, selectorOf, type KustomizeResource } from "./resource.ts";
 import type { Resources, StepContext } from "./step.ts";
 import { itemsAt, partAt, textAt, valued, withoutPart, withPart, type Traced } from "./traced.ts";
 
@@ -53,7 +53,11 @@ function patchesOf(entry: Traced, context: StepContext): readonly Traced[] {
 }
 
 /** Without a target a patch is for the object whose version, kind, name and namespace it has. */
-function namedBy(patch: Traced, all: Resources, context: StepContext): (one: Resource) => boolean {
+function namedBy(
+  patch: Traced,
+  all: Resources,
+  context: StepContext,
+): (one: KustomizeResource) => boolean {
   const id = resourceIdOf(patch);
   const found = all.find(({ ids }) => ids.some((one) => isSameId(one, id)));
   if (found === undefined) {
@@ -78,7 +82,11 @@ const annotations = ["metadata", "annotations"];
 /** Copies can double an object with each operation. */
 const maxCopied = 1_000_000;
 
-function withOperations(resource: Resource, patch: Traced, context: StepContext): Resource {
+function withOperations(
+  resource: KustomizeResource,
+  patch: Traced,
+  context: StepContext,
+): KustomizeResource {
   const { kind, name } = resource.id;
   // Kustomize keeps annotations of its own on each object, so a patch can always add one.
   const hasAnnotations = Boolean(partAt(resource.node, ...annotations)?.json);
@@ -103,7 +111,7 @@ function withOperations(resource: Resource, patch: Traced, context: StepContext)
 }
 
 /** The object keeps its identity, unless the options of the entry allow another name or kind. */
-function withMerged(resource: Resource, patch: Traced, entry: Traced): Resources {
+function withMerged(resource: KustomizeResource, patch: Traced, entry: Traced): Resources {
   const { node, id } = resource;
   if (!isRecord(patch.json)) return [resource];
   const keys =

@@ -1,6 +1,6 @@
 /** The end of a build: hashes in names, the references to renamed objects, and `vars`. */
 import { expand } from "./replacements.ts";
-import { changed, type Resource } from "./resource.ts";
+import { changed, type KustomizeResource } from "./resource.ts";
 import type { Resources } from "./step.ts";
 import { itemsAt, partAt, partsOf, textAt, valued, withPart, type Traced } from "./traced.ts";
 
@@ -28,7 +28,7 @@ export function finishBuild(all: Resources, { nameReferences, vars }: References
 }
 
 /** The value of the hash matters to no check. */
-function withHash(resource: Resource): Resource {
+function withHash(resource: KustomizeResource): KustomizeResource {
   const { node, id } = resource;
   return changed(resource, withPart(node, ["metadata", "name"], valued(node, `${id.name}-HASH`)));
 }

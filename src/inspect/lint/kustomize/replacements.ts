@@ -1,7 +1,7 @@
 /** The field `replacements`: it copies a value of one object into others. */
 import { textOf, type Json } from "../../../base/index.ts";
 import { quoted } from "../../../model/kube/index.ts";
-import { changed, selectorOf, type Resource } from "./resource.ts";
+import { changed, selectorOf, type KustomizeResource } from "./resource.ts";
 import type { Resources, StepContext } from "./step.ts";
 import {
   itemsAt,
@@ -86,10 +86,10 @@ interface Replacement {
 }
 
 function withValue(
-  resource: Resource,
+  resource: KustomizeResource,
   { target, value }: Replacement,
   context: StepContext,
-): Resource {
+): KustomizeResource {
   const given = itemsAt(target, "fieldPaths");
   const creates = partAt(target, "options", "create")?.json === true;
   let { node } = resource;
@@ -106,7 +106,7 @@ function withValue(
 }
 
 /** Kustomize can also write into YAML that is the text of a field, which matters only for other products. */
-function refuse({ id: { kind, name } }: Resource, at: Traced, context: StepContext): void {
+function refuse({ id: { kind, name } }: KustomizeResource, at: Traced, context: StepContext): void {
   const message = `${kind} ${quoted(name)} has no ${quoted(textAt(at))} to replace`;
   const fix = "correct the path, or add `options: {create: true}`";
   if (kind !== "ConfigMap" && kind !== "Secret") context.fault({ at, message, fix, kind });

@@ -12,7 +12,7 @@ export interface ResourceId {
   readonly namespace: string;
 }
 
-export interface Resource {
+export interface KustomizeResource {
   readonly node: Traced;
   readonly id: ResourceId;
   /** The current identity and all earlier ones. An overlay may use the name that an object has in its base. */
@@ -28,7 +28,7 @@ export function resourceIdOf({ json }: Traced): ResourceId {
   return { group, version, kind: textOf(fieldAt(json, "kind")), name, namespace };
 }
 
-export function resourceOf(node: Traced): Resource {
+export function resourceOf(node: Traced): KustomizeResource {
   const id = resourceIdOf(node);
   return { node, id, ids: [id] };
 }
@@ -45,7 +45,7 @@ export function isClusterWide({ kind }: ResourceId): boolean {
 }
 
 /** The resource with another content. */
-export function changed(resource: Resource, node: Traced): Resource {
+export function changed(resource: KustomizeResource, node: Traced): KustomizeResource {
   const id = resourceIdOf(node);
   return {
     ...resource,
@@ -58,7 +58,7 @@ export function changed(resource: Resource, node: Traced): Resource {
 const idFields = ["group", "version", "kind", "name", "namespace"] as const;
 
 /** The test for a `target` or `select`. Its names are regular expressions. */
-export function selectorOf(selector: Traced): (resource: Resource) => boolean {
+export function selectorOf(selector: Traced): (resource: KustomizeResource) => boolean {
   const tests = idFields.flatMap((field) => {
     const pattern = textAt(selector, field);
     return pattern === "" ? [] : [{ field, matches: matcherOf(pattern) }];

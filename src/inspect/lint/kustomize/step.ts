@@ -1,6 +1,6 @@
 /** What a step of a build, such as a patch or a generator, can ask of the build. */
 import type { ManifestFile } from "../manifest.ts";
-import type { Resource } from "./resource.ts";
+import type { KustomizeResource } from "./resource.ts";
 import type { Traced } from "./traced.ts";
 
 export interface BuildFault {
@@ -28,4 +28,4 @@ export interface StepContext {
   readonly spend: (steps: number) => void;
 }
 
-export type Resources = readonly Resource[];
+export type Resources = readonly KustomizeResource[];

@@ -1,7 +1,7 @@
 /** The fields of a kustomization that change its objects, in the order of Kustomize. */
 import { applyPatch } from "./patches.ts";
 import { applyReplacements } from "./replacements.ts";
-import { changed, isClusterWide, type Resource } from "./resource.ts";
+import { changed, isClusterWide, type KustomizeResource } from "./resource.ts";
 import type { Resources, StepContext } from "./step.ts";
 import {
   itemsAt,
@@ -26,7 +26,7 @@ export function transform(all: Resources, spec: Traced, context: StepContext): R
 }
 
 /** Kustomize writes each annotation as a text, also a number without quotes. */
-function withTextAnnotations(resource: Resource): Resource {
+function withTextAnnotations(resource: KustomizeResource): KustomizeResource {
   const keys = ["metadata", "annotations"];
   let { node } = resource;
   for (const [key, value] of partsOf(partAt(node, ...keys))) {
@@ -36,7 +36,7 @@ function withTextAnnotations(resource: Resource): Resource {
   return node === resource.node ? resource : changed(resource, node);
 }
 
-function withMetadata(resource: Resource, spec: Traced): Resource {
+function withMetadata(resource: KustomizeResource, spec: Traced): KustomizeResource {
   let { node } = resource;
   const addAll = (keys: readonly string[], pairs: Traced | undefined): void => {
     for (const [key, value] of partsOf(pairs))
@@ -55,7 +55,10 @@ function withMetadata(resource: Resource, spec: Traced): Resource {
   return withAffixes(withNamespace(labelled, partAt(spec, "namespace")), spec);
 }
 
-export function withNamespace(resource: Resource, namespace: Traced | undefined): Resource {
+export function withNamespace(
+  resource: KustomizeResource,
+  namespace: Traced | undefined,
+): KustomizeResource {
   const { node, id } = resource;
   if (!namespace?.json || (isClusterWide(id) && id.kind !== "Namespace")) return resource;
   const field = id.kind === "Namespace" ? "name" : "namespace";
@@ -65,7 +68,7 @@ export function withNamespace(resource: Resource, namespace: Traced | undefined)
   );
 }
 
-function withAffixes(resource: Resource, spec: Traced): Resource {
+function withAffixes(resource: KustomizeResource, spec: Traced): KustomizeResource {
   const [prefix, suffix] = [partAt(spec, "namePrefix"), partAt(spec, "nameSuffix")];
   const { node, id } = resource;
   const affix = prefix ?? suffix;

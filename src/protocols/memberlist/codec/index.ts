@@ -12,7 +12,7 @@ export type {
   PushPull,
   PushPullNode,
   StreamMessage,
-  User,
+  UserMessage,
   UserStream,
 } from "./messages.ts";
 export { encodeMessage, encodeStreamMessage } from "./encode-message.ts";
@@ -21,7 +21,7 @@ export { encodePacket, type PacketEncoding } from "./encode-packet.ts";
 export { decodePacket, type DecodedPacket, type PacketDecoding } from "./decode-packet.ts";
 export { encodeStream, type StreamEncoding } from "./encode-stream.ts";
 export { type StreamDecoding, type StreamRead, StreamReader } from "./stream-reader.ts";
-export type { DecodeProblem as PacketProblem, ProblemReason } from "./problem.ts";
+export type { DecodeProblem, ProblemReason } from "./problem.ts";
 export { gossipKey, gossipKeys } from "./key.ts";
 export { Keyring, type SecretKeys } from "./keyring.ts";
 export { gossipRoom, messageCost, piggybackRoom, type RoomSettings } from "./message-room.ts";

@@ -55,7 +55,7 @@ export interface Alive {
   readonly vsn: Uint8Array;
 }
 
-export interface User {
+export interface UserMessage {
   readonly kind: "user";
   readonly payload: Uint8Array;
 }
@@ -90,6 +90,6 @@ export interface UserStream {
   readonly payload: Uint8Array;
 }
 
-export type PacketMessage = Ping | IndirectPing | Ack | Nack | SuspectOrDead | Alive | User;
+export type PacketMessage = Ping | IndirectPing | Ack | Nack | SuspectOrDead | Alive | UserMessage;
 export type StreamMessage = Ping | Ack | PushPull | ErrorAnswer | UserStream;
 export type Message = PacketMessage | StreamMessage;
