@@ -23,7 +23,7 @@ const configuration = `bfd
   detect-multiplier 3
   echo transmit-interval ${intervalMs}
   echo-mode
-${torConfiguration(...neighbourLines(nodeAddress, "passive", "bfd profile quick"))}`;
+${torConfiguration(...neighbourLines(nodeAddress, "passive"))}`;
 const profile = {
   name: "p",
   receiveIntervalMs: intervalMs,
@@ -39,10 +39,13 @@ async function start(t: TestContext, first = profile) {
     for (const end of ["node", "client"]) wire.sysctl(end, "ipv4/ip_forward", 1);
     return wire;
   });
-  const { wire, frr, speaker } = await startFrrAndSpeaker(t, configuration, cable);
+  const { wire, frr, speaker, bgp } = await startFrrAndSpeaker(t, configuration, cable);
+  // BGP comes first, as FRR 10 starts a BFD session anew when BGP comes up.
+  speaker.order({ peers: [tor] });
+  await frr.expectSession(nodeAddress);
+  await bgp(`neighbor ${nodeAddress} bfd profile quick`);
   speaker.order({ profiles: [first], peers: [peer] });
   await speaker.establishedWithBfd();
-  await frr.expectSession(nodeAddress);
   await frr.expectBfd(nodeAddress);
   /** The speaker's metrics of the router, all of one moment. */
   const scrape = async (): Promise<(name: string) => number> => {

@@ -129,12 +129,13 @@ describe("BGP with FRR", withFrr, () => {
     speaker.order({ peers: [{ ...tor, holdTimeSeconds: 3 }], announce: web });
     await speaker.established();
     await frr.expectRoute(webPrefix);
+    const before = await frr.sessionCount(nodeAddress);
     frr.pause(true);
     const silent = await speaker.until(({ state }) => state !== "established");
     assert.match(silent.lastError ?? "", /silent for 3 s/);
     frr.pause(false);
     await speaker.established();
-    await frr.expect(async () => assert.equal(await frr.sessionCount(nodeAddress), 2));
+    await frr.expect(async () => assert.ok((await frr.sessionCount(nodeAddress)) > before));
     await frr.expectRoute(webPrefix);
   });
 

@@ -69,7 +69,8 @@ export class Frr extends Router {
   #expectInterfaces(): Promise<void> {
     return this.expect(async () => {
       const known = await this.show("show bgp martian next-hop");
-      const interfaces = await this.#ask("zebra", "show interface brief");
+      const all = (await this.#ask("zebra", "show interface brief")).split(/^(?=\S)/m);
+      const interfaces = all.filter((one) => /^(?!lo )\S+ +up /.test(one)).join("");
       for (const [, address] of interfaces.matchAll(/ (?!fe80:)([\d.:a-f]+)\/\d+$/gm)) {
         assert.ok(known.includes(`addr: ${address},`), `bgpd does not know ${address}: ${known}`);
       }
