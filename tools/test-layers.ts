@@ -25,18 +25,25 @@ export const layers = {
   },
   loopback: {
     about: "programs on loopback and with the embedded API server",
-    files: ["{src,sandbox,tools}/**/*.test.ts", "test/*.test.ts", "test/support/**/*.test.ts"],
+    files: ["{src,sandbox,tools}/**/*.test.ts", "test/*.test.ts", "test/support/*.test.ts"],
+    // These fail without the rights to load eBPF.
+    except: ["src/platform/bpf/**"],
     filesPerCore: 2,
   },
   smoke: {
     about: "each protocol once on real frames",
-    files: [],
+    files: [
+      "test/wire/{arp-on-the-wire,ndp-on-the-wire,draining}.test.ts",
+      "test/bgp/lab-router.test.ts",
+      // These two need no root where users may have namespaces.
+      "test/lab/{ipv6,router}.test.ts",
+    ],
     filesPerCore: 2,
   },
   integration: {
     about:
       "real routers, gossip peers and kernels, API faults, simulations, the chart and packages",
-    files: ["test/**/*.test.ts"],
+    files: ["{src,test}/**/*.test.ts"],
     except: ["test/{cluster,ipvs}/**"],
     filesPerCore: 2,
   },
