@@ -465,7 +465,10 @@ esac
 
   it("DOC-8: a speaker that started without the capability NET_RAW", () =>
     proves(
-      () => restart("n2", "setpriv", "--bounding-set=-net_raw", "--"),
+      async () => {
+        const { log } = await restart("n2", "setpriv", "--bounding-set=-net_raw", "--");
+        await log.expect({ op: "createARPResponder" });
+      },
       /^DOC-8 Node n2: opening a packet socket fails with EPERM$/,
       () => restart("n2"),
     ));
@@ -474,7 +477,17 @@ esac
     const failover = ["env", "METALLB_NODE_FAILOVER=true"];
     t.after(() => restart("n2"));
     return proves(
-      () => restart("n2", ...failover, "setpriv", "--bounding-set=-net_admin", "--"),
+      async () => {
+        const { log } = await restart(
+          "n2",
+          ...failover,
+          "setpriv",
+          "--bounding-set=-net_admin",
+          "--",
+        );
+        // It finds out with its first Service, which it may read after it has begun to serve.
+        await log.expect({ op: "detour", msg: /NET_ADMIN/ });
+      },
       /^DOC-8 Node n2: the speaker lacks the capability NET_ADMIN$/,
       () => restart("n2", ...failover),
     );

@@ -188,7 +188,7 @@ export class WatchedLan {
   }
 
   /** Ends the node's speaker if it has one. `prefix`: a further command before the launcher, for this start only. */
-  async startSpeaker(node: string, prefix: readonly string[] = []): Promise<void> {
+  async startSpeaker(node: string, prefix: readonly string[] = []): Promise<LineProgram> {
     await this.speakers.get(node)?.stop();
     const { flags = [], hasRing = false, launcher = [], holds } = this.#options;
     const place = ["--kubeconfig", this.writeKubeconfig("speaker"), "--namespace=metallb-system"];
@@ -203,7 +203,9 @@ export class WatchedLan {
     };
     const words = ["speaker", ...place, "--port-check=false", ...flags];
     const options = { env, holds, launcher: this.lan.on(node, [...prefix, ...launcher]) };
-    this.speakers.set(node, await startMetallb(words, options));
+    const speaker = await startMetallb(words, options);
+    this.speakers.set(node, speaker);
+    return speaker;
   }
 
   /** The response of a speaker's HTTP endpoint. */
