@@ -51,7 +51,9 @@ async function createPod(
 
 /** Watches an object until a JSONPath of it matches. (`kubectl wait` knows only conditions before 1.23.) */
 function waitFor(object: string, path: string, pattern: string, where = lab): Promise<string> {
-  const watch = `timeout 30 kubectl get ${object} --watch -o jsonpath='${path}{"\\n"}'`;
+  // As a list: for a single object kubectl drops the first event, and with it a change between its read and its watch.
+  const list = object.replace("/", " --field-selector metadata.name=");
+  const watch = `timeout 30 kubectl get ${list} --watch -o jsonpath='${path}{"\\n"}'`;
   // The watch runs longer than grep, so it must not keep the shell's standard error open.
   return shell(`grep -qm1 -xE '${pattern}' <(${watch} 2>/dev/null)`, "lan", where);
 }
