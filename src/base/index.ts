@@ -1,5 +1,5 @@
 /** Small things that every layer may use. */
-export { concatBytes } from "./bytes.ts";
+export { concatBytes, readUint16 } from "./bytes.ts";
 export { durationFix, goDuration, parseDuration, parseDurationSeconds } from "./duration.ts";
 export { defaultHolds, type Holds } from "./holds.ts";
 export {
@@ -10,6 +10,9 @@ export {
   textOf,
   type Json,
   type JsonObject,
+  definedOnly,
+  isPrimitive,
+  tryParseJson,
 } from "./json.ts";
 export { isSameJson, isSameList, isSameValue } from "./same-value.ts";
 export { type Misfit, misfitsOf, type Shape } from "./shape.ts";

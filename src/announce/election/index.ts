@@ -17,6 +17,8 @@ export {
   objectionOf,
   refusalOf,
   type ServiceObjection,
+  type OwnerStanding,
+  standingWords,
 } from "./election-outcome.ts";
 export {
   evacuatingAnnotation,
@@ -32,7 +34,6 @@ export { interfacesOn } from "./layer2-advertisements.ts";
 export { layer2Candidates, type Layer2Candidate, speakerNotAlive } from "./layer2-candidates.ts";
 export { LegacyElection } from "./legacy-election.ts";
 export { ModernElection } from "./modern-election.ts";
-export { type OwnerStanding, standingWords } from "./owner-standing.ts";
 export { preemptProblem } from "./ownership.ts";
 export {
   endpointsOfObject,

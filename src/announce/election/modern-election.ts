@@ -15,12 +15,12 @@ import {
   type ElectionSubject,
   isLocal,
   refusalOfAll,
+  type OwnerStanding,
 } from "./election-outcome.ts";
 import type { Electorate } from "./electorate.ts";
 import { advertisementsFor, scoresOf, selectsNode } from "./layer2-advertisements.ts";
 import { electionKey, electionOrder, leadingNodes, type Scores } from "./layer2-election.ts";
 import { type Ownership, ownershipOf } from "./ownership.ts";
-import type { OwnerStanding } from "./owner-standing.ts";
 import { servingNodes } from "./service-endpoints.ts";
 import { SpreadCandidates } from "./spread-candidates.ts";
 import type { SpreadAddress } from "./spread-groups.ts";

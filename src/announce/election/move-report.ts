@@ -1,4 +1,5 @@
 /** The move of an address to another node: its reason as data for an event, and as a sentence. */
+import { tryParseJson } from "../../base/index.ts";
 import { type AddressMove, moveReasons } from "../../model/speaker-api/index.ts";
 
 /** The annotation of an event that has an `AddressMove` as JSON. */
@@ -70,12 +71,7 @@ export function duration(milliseconds: number): string {
 
 /** Parses the annotation of an event. Undefined if it is invalid, as any program may have written it. */
 export function parseMove(text: string): AddressMove | undefined {
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    return undefined;
-  }
+  const value = tryParseJson(text);
   return isMove(value) ? value : undefined;
 }
 

@@ -13,7 +13,6 @@ export {
   statusOfPort,
 } from "./port-result.ts";
 export {
-  addressWithPort,
   decodeTraceMessage,
   encodeTraceMessage,
   type PortTrace,

@@ -2,6 +2,7 @@
  * A trace shows where a connection without an answer ends. The speaker that checks a port asks the owner to watch the
  * packets of one check on all its interfaces, and gets a report. Both are user messages of the ring.
  */
+import { tryParseJson } from "../../base/index.ts";
 import { formatAddress, type IpAddress } from "../../protocols/ip/index.ts";
 import { ACK, SYN, type TcpSegment } from "../../protocols/tcp/index.ts";
 
@@ -87,11 +88,7 @@ export function decodeTraceMessage(bytes: Uint8Array): TraceMessage | undefined 
 }
 
 function fieldsOf(text: string): Record<string, unknown> {
-  try {
-    return text.startsWith(magic) ? Object(JSON.parse(text.slice(magic.length))) : {};
-  } catch {
-    return {};
-  }
+  return text.startsWith(magic) ? Object(tryParseJson(text.slice(magic.length))) : {};
 }
 
 /** These texts become part of commands that users copy, so they may have only the characters of names and addresses. */

@@ -1,6 +1,6 @@
 /** Finds faults in the setup of a cluster and its nodes that keep clients from Services. */
 export type { SkippedChecks } from "./check.ts";
-export { clusterFacts, type ClusterReading } from "./cluster-facts.ts";
+export { clusterFacts } from "./cluster-facts.ts";
 export { distributionOf, kubeProxyFix, rancherPrograms, serviceLbLabel } from "./distribution.ts";
 export { examineSetup, setupNotes, doctorChecks } from "./examine-setup.ts";
 export { answersForAll } from "./kernel-findings.ts";
@@ -11,17 +11,9 @@ export {
   settingText,
   withSetting,
 } from "./kube-proxy-config.ts";
-export {
-  type ClusterFacts,
-  listed,
-  type NodeFacts,
-  type SetupFacts,
-  type SetupFinding,
-} from "./setup-finding.ts";
+export type { ClusterFacts, NodeFacts, SetupFacts, SetupFinding } from "./setup-finding.ts";
 export { hasMetallb, nodesInRollOut } from "./program-findings.ts";
-export { explainCommand } from "./service-findings.ts";
 export { command } from "./shell-command.ts";
-export { otherSourceFix } from "./speaker-findings.ts";
 export {
   conflictText,
   missingBgpSessions,

@@ -1,5 +1,4 @@
 /** Converts the ConfigMap to custom resources. */
 export { migrate, type Migration } from "./migrate.ts";
-export type { Renaming } from "./notes.ts";
 export { findInlineConfigs } from "./inline-config.ts";
 export { chartValuesOf } from "./chart-values.ts";

@@ -1,8 +1,7 @@
 /** Converts a peer of the ConfigMap to a BGPPeer (MIG-7). */
-import { goDuration, parseDurationSeconds } from "../../base/index.ts";
+import { goDuration, parseDurationSeconds, definedOnly } from "../../base/index.ts";
 import type { LegacyDocument } from "../../model/config/index.ts";
 import type { BGPPeer, LabelSelector } from "../../model/kube/index.ts";
-import { givenFields } from "./given-fields.ts";
 import type { Notes } from "./notes.ts";
 
 type LegacyPeer = LegacyDocument["peers"][number];
@@ -16,7 +15,7 @@ export function migratePeer(peer: LegacyPeer, path: string, notes: Notes): BGPPe
     myASN: peer["my-asn"] ?? 0,
     holdTime: holdTime(peer["hold-time"], `${path}.hold-time`, notes),
     passwordSecret: {},
-    ...givenFields({
+    ...definedOnly({
       peerASN: peer["peer-asn"] || undefined,
       peerAddress: peer["peer-address"] || undefined,
       sourceAddress: peer["source-address"] || undefined,

@@ -1,9 +1,13 @@
 /** Converts the document of a ConfigMap to custom resources (MIG-5..MIG-8). */
+import { definedOnly } from "../../base/index.ts";
 import type { LegacyDocument, ResourceSet } from "../../model/config/index.ts";
-import type { BFDProfile, KubeObject } from "../../model/kube/index.ts";
-import { givenFields } from "./given-fields.ts";
+import type {
+  BFDProfile,
+  KubeObject,
+  BGPAdvertisement,
+  IPAddressPool,
+} from "../../model/kube/index.ts";
 import { migratePeer } from "./migrate-peer.ts";
-import { migrateAdvertisements, migratePool } from "./migrate-pool.ts";
 import type { Notes } from "./notes.ts";
 
 /** The resources by kind, in the order of the output (MIG-4). */
@@ -59,7 +63,7 @@ function migrateProfile(profile: LegacyDocument["bfd-profiles"][number]): BFDPro
   return {
     echoMode: profile["echo-mode"] ?? false,
     passiveMode: profile["passive-mode"] ?? false,
-    ...givenFields({
+    ...definedOnly({
       receiveInterval: profile["receive-interval"],
       transmitInterval: profile["transmit-interval"],
       detectMultiplier: profile["detect-multiplier"],
@@ -74,4 +78,36 @@ function aliasLists(document: LegacyDocument): { name?: string; value: string }[
   const aliases = [...document["bgp-communities"]].sort(([a], [b]) => (a < b ? -1 : 1));
   if (aliases.length === 0) return [];
   return [aliases.map(([name, value]) => ({ ...(name !== "" && { name }), value }))];
+}
+
+type LegacyPool = LegacyDocument["address-pools"][number];
+
+/** Converts a pool of the ConfigMap to an IPAddressPool and its advertisements (MIG-7, MIG-8). */
+function migratePool(pool: LegacyPool): IPAddressPool["spec"] {
+  return {
+    addresses: pool.addresses.map((entry) => entry ?? ""),
+    ...definedOnly({
+      autoAssign: pool["auto-assign"],
+      avoidBuggyIPs: pool["avoid-buggy-ips"] || undefined,
+    }),
+  };
+}
+
+/** The protocol does not matter here. A `bgp` pool without a list gets an advertisement that only names the pool. */
+function migrateAdvertisements(
+  pool: LegacyPool,
+  name: string,
+): NonNullable<BGPAdvertisement["spec"]>[] {
+  const ipAddressPools = [name];
+  const list = pool["bgp-advertisements"].map((one) => ({
+    ipAddressPools,
+    ...definedOnly({
+      aggregationLength: one["aggregation-length"],
+      aggregationLengthV6: one["aggregation-length-v6"],
+      localPref: one.localpref || undefined,
+      communities:
+        one.communities.length > 0 ? one.communities.map((text) => text ?? "") : undefined,
+    }),
+  }));
+  return list.length === 0 && pool.protocol === "bgp" ? [{ ipAddressPools }] : list;
 }

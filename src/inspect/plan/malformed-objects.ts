@@ -1,5 +1,5 @@
 /** Checks whether an object that a user wrote has the shape that the rules need. */
-import { isRecord, type Misfit, misfitsOf, type Shape } from "../../base/index.ts";
+import { isRecord, type Misfit, misfitsOf, type Shape, isPrimitive } from "../../base/index.ts";
 import type { Finding } from "../../model/config/index.ts";
 import { quoted, type KubeObject } from "../../model/kube/index.ts";
 
@@ -61,7 +61,7 @@ export function findMalformed(object: KubeObject): Finding | undefined {
     : [{ path: "metadata.name", wanted: text }];
   if (fault === undefined) return undefined;
   // LOG-3: a secret without its quotes is still a secret, so it is not shown.
-  const isShown = isScalar(fault.value) && kind !== "Secret";
+  const isShown = isPrimitive(fault.value) && kind !== "Secret";
   const shown = isShown ? ` ${quoted(String(fault.value))}` : "";
   const problem = isNamed
     ? `the value${shown} is not ${words[fault.wanted]}`
@@ -77,11 +77,7 @@ export function findMalformed(object: KubeObject): Finding | undefined {
 }
 
 function fixOf({ wanted, value }: Misfit): string {
-  if (wanted === text && isScalar(value)) return "put it in quotes, so that it is text";
+  if (wanted === text && isPrimitive(value)) return "put it in quotes, so that it is text";
   const isNumber = typeof value === "string" && /^\d+$/.test(value);
   return wanted === "integer" && isNumber ? "write it without quotes" : `write ${words[wanted]}`;
-}
-
-function isScalar(value: unknown): boolean {
-  return ["string", "number", "boolean"].includes(typeof value);
 }

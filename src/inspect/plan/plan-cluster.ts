@@ -1,10 +1,11 @@
 /** Converts an outlook to the stable form that is printed and compared. */
+import { carriesFamily } from "../../announce/routes/index.ts";
+import type { Config, Pool } from "../../model/config/index.ts";
 import { formatAddress } from "../../protocols/ip/index.ts";
 import type { ClusterView } from "./cluster-view.ts";
 import type { Assigned } from "./assign-addresses.ts";
 import { lookAhead, reasonIn, type Outlook, type PlanOptions } from "./outlook.ts";
-import type { Plan, ServicePlan } from "./plan.ts";
-import { poolPlans } from "./pool-plans.ts";
+import type { Plan, ServicePlan, PoolPlan } from "./plan.ts";
 
 /** Computes the address of each Service of type LoadBalancer, and the nodes that would announce it. Never throws. */
 export function planCluster(view: ClusterView, options: PlanOptions): Plan {
@@ -25,4 +26,19 @@ function planService(outlook: Outlook, key: string, assigned: Assigned): Service
     reason: reasonIn(outlook, assigned),
     ...outlook.announcements.of(key),
   };
+}
+
+/** How each pool would be announced. A repository often has no Services, as charts make them. */
+function poolPlans(config: Config, bgpType: string): Record<string, PoolPlan> {
+  const peersOf = ({ prefixes, bgpAdvertisements }: Pool): string[] =>
+    config.peers
+      .filter((peer) => bgpAdvertisements.some(({ peers }) => peers?.has(peer.name) ?? true))
+      .filter((peer) => prefixes.some(({ family }) => carriesFamily(peer, family, bgpType)))
+      .map(({ name }) => name);
+  return Object.fromEntries(
+    [...config.pools].map(([name, pool]) => [
+      name,
+      { layer2: pool.l2Advertisements.length > 0, peers: peersOf(pool) },
+    ]),
+  );
 }

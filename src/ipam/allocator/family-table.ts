@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { isBuggyAddress, type Pool, type Reservation } from "../../model/config/index.ts";
 import type { Family, IpAddress } from "../../protocols/ip/index.ts";
 import { AddressOrder } from "./address-order.ts";
-import { FreeAddresses } from "./free-address.ts";
+import { LowestFirst } from "./lowest-first.ts";
 import { SharedAddresses } from "./shared-addresses.ts";
 import { SharedUse, type AddressUse, type Sharer, type SharingTerms } from "./sharing.ts";
 
@@ -151,3 +151,39 @@ const maxEmptyEntries = 1024;
  * Then no further address is tried, or probes would go through the whole pool.
  */
 const maxWithheld = 256;
+
+/**
+ * The free numbers below `size`. Neither time nor memory depends on `size`. A frontier separates the numbers that were never
+ * reached from those that were. Of the latter, only numbers that were given back are stored, ordered by value. Each
+ * operation takes amortised O(log n), where n is how many were given back.
+ */
+class FreeAddresses {
+  readonly #size: bigint;
+  readonly #isOpen: (position: bigint) => boolean;
+  /** Invariant: each open number below the frontier is in `#returned`. */
+  #frontier = 0n;
+  /** Created when the first number is given back. */
+  #returned: LowestFirst<bigint> | undefined;
+
+  /** `isOpen` says whether a number can be given now. It is false for taken numbers and for those that are never given. */
+  constructor(size: bigint, isOpen: (position: bigint) => boolean) {
+    this.#size = size;
+    this.#isOpen = isOpen;
+  }
+
+  /** The lowest open number, or undefined if there is none. */
+  lowest(): bigint | undefined {
+    const returned = this.#returned?.lowest();
+    if (returned !== undefined) return returned;
+    // The frontier never goes back, so this loop passes each number once at most.
+    while (this.#frontier < this.#size && !this.#isOpen(this.#frontier)) this.#frontier += 1n;
+    return this.#frontier < this.#size ? this.#frontier : undefined;
+  }
+
+  /** Must be called when the number becomes free again. */
+  giveBack(position: bigint): void {
+    if (position >= this.#frontier) return;
+    this.#returned ??= new LowestFirst(this.#isOpen);
+    this.#returned.add(position);
+  }
+}

@@ -5,6 +5,5 @@ export { isPinnedTo, orderPools } from "./choose-pool.ts";
 export { isMetBy } from "./host-part.ts";
 export { LowestFirst } from "./lowest-first.ts";
 export type { FamilyWishes } from "./pool-fitness.ts";
-export { refusalText, type Refusal, type RefusalReason } from "./refusal.ts";
-export type { SharingTerms } from "./sharing.ts";
+export { refusalText, type Refusal } from "./refusal.ts";
 export type { ExternalUse } from "./external-addresses.ts";

@@ -14,7 +14,7 @@ import {
 } from "../../protocols/ip/index.ts";
 import type { AddressRequest } from "./address-choice.ts";
 import { Allocator } from "./allocator.ts";
-import { findViolation } from "./invariants.ts";
+import { findViolation } from "../../../test/support/allocator-invariants.ts";
 import type { FamilyWishes } from "./pool-fitness.ts";
 
 type Pools = ReadonlyMap<string, Pool>;

@@ -5,11 +5,12 @@ import {
   type Family,
   type IpAddress,
   type Prefix,
+  prefixLast,
+  prefixSize,
 } from "../../protocols/ip/index.ts";
 import { quoted } from "../../model/kube/index.ts";
 import { FamilyTable } from "./family-table.ts";
 import { NewAddressRules } from "./new-address-rules.ts";
-import { poolCapacity, saturate } from "./pool-usage.ts";
 import type { PoolUsage } from "../../model/status/index.ts";
 import type { Refusal } from "./refusal.ts";
 import { refuseSharing, SharedUse, type Sharer } from "./sharing.ts";
@@ -171,4 +172,28 @@ function hasSameAddresses(a: Pool, b: Pool): boolean {
       return comparePrefixes(prefix, other) === 0;
     })
   );
+}
+
+const maxInt64 = 2n ** 63n - 1n;
+
+/** For metrics and status (MET-10). How many addresses of the family the pool can give. */
+function poolCapacity(pool: Pool, family: Family): bigint {
+  const prefixes = pool.prefixes.filter((prefix) => prefix.family === family);
+  return saturate(prefixes.reduce((sum, one) => sum + usableCount(one, pool.avoidBuggyIps), 0n));
+}
+
+/** Limits a number to the maximum of int64. MetalLB overflows here. */
+function saturate(count: bigint): bigint {
+  return count > maxInt64 ? maxInt64 : count;
+}
+
+function usableCount(prefix: Prefix, avoidBuggyIps: boolean): bigint {
+  const size = prefixSize(prefix);
+  if (size >= 2n ** 62n) return maxInt64;
+  if (!avoidBuggyIps || prefix.family === 6) return size;
+  // Every /24 inside the prefix loses its first and its last address. A longer prefix loses only those that it contains.
+  if (prefix.bits <= 24) return size - 2n * (size >> 8n);
+  const startsBuggy = (prefix.first & 0xffn) === 0n;
+  const endsBuggy = (prefixLast(prefix) & 0xffn) === 0xffn;
+  return size - BigInt(startsBuggy) - BigInt(endsBuggy);
 }

@@ -3,9 +3,8 @@ import { describe, it } from "node:test";
 import type { Config, Pool } from "../../model/config/index.ts";
 import type { Service } from "../../model/kube/index.ts";
 import { dual, loadBalancer, pool, poolsByName } from "../../../test/support/pools-and-services.ts";
-import type { ProbeAnswer } from "./probe-answer.ts";
 import { Reconciler } from "./reconciler.ts";
-import type { ReconcilerCommand, ReconcilerEvent } from "./reconciler-messages.ts";
+import type { ReconcilerCommand, ReconcilerEvent, ProbeAnswer } from "./reconciler-messages.ts";
 
 const foreign = { kind: "used", mac: "02:00:00:00:00:99", node: "n1", on: "eth0" } as const;
 const used: ProbeAnswer = { ...foreign, how: "has" };

@@ -7,10 +7,9 @@ import type { Pool } from "../../model/config/index.ts";
 import { formatAddress, type IpAddress, parseAddress } from "../../protocols/ip/index.ts";
 import type { Service } from "../../model/kube/index.ts";
 import { Deadlines } from "./deadlines.ts";
-import type { AddressDecision } from "./address-decision.ts";
-import type { ProbeAnswer } from "./probe-answer.ts";
 import { ProbeReporter } from "./probe-reporter.ts";
-import type { ReconcilerCommand } from "./reconciler-messages.ts";
+import type { ReconcilerCommand, ProbeAnswer } from "./reconciler-messages.ts";
+import type { AddressDecision } from "./service-outcome.ts";
 
 export interface WithheldAddress {
   readonly address: string;

@@ -7,14 +7,12 @@ export {
   type ControllerRole,
 } from "./leadership.ts";
 export { tryPools, type PoolTrial } from "./pool-trials.ts";
-export type { ProbeAnswer } from "./probe-answer.ts";
-export { Reconciler, type ReconcilerOptions } from "./reconciler.ts";
+export { Reconciler } from "./reconciler.ts";
 export type {
-  EvaluationOptions,
   EvaluateService,
   PoolUsageChange,
   ReconcilerCommand,
   ReconcilerEvent,
+  ProbeAnswer,
 } from "./reconciler-messages.ts";
-export { readAnnotation } from "./service-annotations.ts";
-export { addressRequestOf } from "./address-request.ts";
+export { readAnnotation } from "./service-wish.ts";

@@ -7,7 +7,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Allocator, Holding } from "../allocator/index.ts";
-import { findViolation } from "../allocator/invariants.ts";
+import { findViolation } from "../../../test/support/allocator-invariants.ts";
 import type { Config, ConfigOutcome, Generation, Pool } from "../../model/config/index.ts";
 import { parseAddress } from "../../protocols/ip/index.ts";
 import type { Service } from "../../model/kube/index.ts";

@@ -13,9 +13,9 @@ import { objectKey, viewService, type Service } from "../../model/kube/index.ts"
 import { familyWishes, readAddresses } from "./address-families.ts";
 import { reconcileModern } from "./reconcile-modern.ts";
 import { reconcileService } from "./reconcile-service.ts";
-import { readAnnotation } from "./service-annotations.ts";
 import { addressRequestOf, externalUseOf } from "./address-request.ts";
 import { readConfigMapWish } from "./configmap-wish.ts";
+import { readAnnotation } from "./service-wish.ts";
 
 export interface PoolTrial {
   readonly pool: string;

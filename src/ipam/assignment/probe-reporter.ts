@@ -1,8 +1,7 @@
 /** Events, log lines and metrics about address probes. */
 import type { Family } from "../../protocols/ip/index.ts";
 import { quoted, type Service } from "../../model/kube/index.ts";
-import type { ProbeAnswer } from "./probe-answer.ts";
-import type { ReconcilerCommand } from "./reconciler-messages.ts";
+import type { ReconcilerCommand, ProbeAnswer } from "./reconciler-messages.ts";
 
 export interface ProbeReport {
   readonly address: string;

@@ -19,12 +19,21 @@ import {
   readAddresses,
 } from "./address-families.ts";
 import type { EvaluationOptions } from "./reconciler-messages.ts";
-import { deprecatedKeys, readAnnotation } from "./service-annotations.ts";
 import { addressRequestOf, nameField } from "./address-request.ts";
 import { Journal, type ServiceOutcome } from "./service-outcome.ts";
-import { readWish, wishToMove, type ServiceWish } from "./service-wish.ts";
-import { readLastAddresses, rememberAddresses } from "./last-addresses.ts";
-import { showAddresses, showPool } from "./shown-addresses.ts";
+import {
+  readWish,
+  wishToMove,
+  type ServiceWish,
+  deprecatedKeys,
+  readAnnotation,
+} from "./service-wish.ts";
+import {
+  showAddresses,
+  showPool,
+  readLastAddresses,
+  rememberAddresses,
+} from "./shown-addresses.ts";
 
 /** What all steps of the evaluation of one Service use. */
 interface Evaluation {
@@ -55,7 +64,7 @@ export function reconcileModern(
     // Another load balancer serves this class. If the class or the type has just changed, the Service may still hold
     // addresses of this controller, which become free (IPAM-62).
     const isFreed = allocator.unassign(view.key) !== undefined;
-    if (isFreed) logCleared(evaluation, "notOurClass");
+    if (isFreed) evaluation.journal.cleared("notOurClass");
     if (!isFreed || view.type === "LoadBalancer") return journal.done(service, service);
   }
   if (!options.mayAllocate) {
@@ -205,7 +214,7 @@ function clearRefused(evaluation: Evaluation, refusal: Refusal): void {
   const what = `current IP for "${view.key}" not allowed by config`;
   const message = `${what}, will attempt for new IP assignment: ${error}`;
   journal.event("Normal", "ClearAssignment", message);
-  logCleared(evaluation, "notAllowedByConfig", error);
+  evaluation.journal.cleared("notAllowedByConfig", error);
   allocator.unassign(view.key);
 }
 
@@ -223,7 +232,7 @@ function move(evaluation: Evaluation, { wish, own, reason, kept }: Move): void {
     const keeps = `; it keeps ${kept.addresses.map(formatAddress).join(" ")}`;
     return failAllocation(evaluation, refusalText(given.refusal) + keeps);
   }
-  logCleared(evaluation, reason);
+  evaluation.journal.cleared(reason);
   reportAssigned(evaluation, given.holding);
   return addSecondFamily(evaluation, given.holding, own);
 }
@@ -313,12 +322,7 @@ function reportAssigned({ journal }: Evaluation, { addresses, pool }: Holding): 
 function release(evaluation: Evaluation, reason: string): void {
   const { view, allocator } = evaluation;
   const isHolder = allocator.unassign(view.key) !== undefined;
-  if (isHolder || view.ingress.length > 0) logCleared(evaluation, reason);
-}
-
-function logCleared({ journal }: Evaluation, reason: string, error?: string): void {
-  const fields = { event: "clearAssignment", reason, ...(error !== undefined && { error }) };
-  journal.log("info", { ...fields, msg: "address taken back from the service" });
+  if (isHolder || view.ingress.length > 0) evaluation.journal.cleared(reason);
 }
 
 function reportUnknownFamilies(

@@ -34,7 +34,7 @@ export function reconcileService(
   const wish = readConfigMapWish(service);
   if (typeof wish === "string") {
     // There is no event, and no other Service is evaluated (LC-25).
-    if (allocator.unassign(key) !== undefined) logCleared(journal, wish);
+    if (allocator.unassign(key) !== undefined) journal.cleared(wish);
     return journal.done(service, showAddresses(service, []));
   }
   const kept = keepAddress(service, wish, allocator, journal);
@@ -64,14 +64,14 @@ function keepAddress(
 ): IpAddress | undefined {
   const shown = shownAddress(service);
   if (shown === undefined) return undefined;
-  if (shown.family !== wish.family) return logCleared(journal, "nolbIPsIPFamily");
+  if (shown.family !== wish.family) return journal.cleared("nolbIPsIPFamily");
   const assignment = allocator.assign(wish.request, [shown]);
   if (!assignment.ok) {
     const error = refusalText(assignment.refusal);
     const what = `current IP for "${wish.request.service}" not allowed by config`;
     const message = `${what}, will attempt for new IP assignment: ${error}`;
     journal.event("Normal", "ClearAssignment", message);
-    return logCleared(journal, "notAllowedByConfig", error);
+    return journal.cleared("notAllowedByConfig", error);
   }
   return shown;
 }
@@ -112,7 +112,7 @@ function moveOrStay(
   }
   const moved = allocateAddress(wish, allocator, journal, shown);
   if (moved === undefined) return shown;
-  logCleared(journal, reason);
+  journal.cleared(reason);
   return moved;
 }
 
@@ -174,9 +174,4 @@ function otherFamily(text: string, family: Family): Refusal {
   const problem = `spec.loadBalancerIP: ${quoted(text)} is not of the family of spec.clusterIP`;
   const fix = `use an IPv${family} address of a pool, or remove the field`;
   return { reason: "unfit-addresses", problem, fix };
-}
-
-function logCleared(journal: Journal, reason: string, error?: string): undefined {
-  const fields = { event: "clearAssignment", reason, ...(error !== undefined && { error }) };
-  journal.log("info", { ...fields, msg: "address taken back from the service" });
 }

@@ -1,9 +1,9 @@
 /** The events that the controller's state machine takes, and the commands that it returns. */
+import type { MacAddress } from "../../protocols/ip/index.ts";
 import type { Allocator } from "../allocator/index.ts";
 import type { PoolUsage } from "../../model/status/index.ts";
 import type { ConfigOutcome } from "../../model/config/index.ts";
 import type { Service } from "../../model/kube/index.ts";
-import type { ProbeAnswer } from "./probe-answer.ts";
 import type { ServiceLog, ServiceNote, ServiceOutcome } from "./service-outcome.ts";
 
 export type ReconcilerEvent =
@@ -83,4 +83,25 @@ export interface EvaluationOptions {
   readonly whyNoPools?: string | undefined;
   /** The class of the Services that this controller serves; empty: those without a class (IPAM-62). */
   readonly loadBalancerClass: string;
+}
+
+/** The result of an address probe. */
+export type ProbeAnswer =
+  | { readonly kind: "free"; readonly node: string }
+  | UsedAddress
+  /** A metallb-ts speaker still announces the address. */
+  | { readonly kind: "ours"; readonly node: string }
+  /** No speaker could probe the address; `why` says the reason. */
+  | { readonly kind: "unasked"; readonly why: string };
+
+interface UsedAddress {
+  readonly kind: "used";
+  readonly mac: MacAddress;
+  /** The node that received the answer, and its interface. */
+  readonly node: string;
+  readonly on: string;
+  /** `has`: the machine uses the address; `probes`: it probes the address at the same time (RFC 5227 section 2.1.1). */
+  readonly how: "has" | "probes";
+  /** The node that has the MAC address, if it is known. */
+  readonly whose?: string;
 }

@@ -11,7 +11,6 @@ import { AddressProbes, type WithheldAddress } from "./address-probes.ts";
 import { externalUseOf } from "./address-request.ts";
 import { ChangingSharers } from "./changing-sharers.ts";
 import { ConfigReporter } from "./config-reporter.ts";
-import type { AddressDecision, EvaluationEnd } from "./address-decision.ts";
 import { isSameVersion, KnownServices } from "./known-services.ts";
 import { MissingPools } from "./missing-pools.ts";
 import { reconcileModern } from "./reconcile-modern.ts";
@@ -24,7 +23,7 @@ import type {
   ReconcilerCommand,
   ReconcilerEvent,
 } from "./reconciler-messages.ts";
-import type { ServiceOutcome } from "./service-outcome.ts";
+import type { ServiceOutcome, AddressDecision, EvaluationEnd } from "./service-outcome.ts";
 import { ServiceWrites } from "./service-writes.ts";
 import { ingressCount, showsSame } from "./shown-addresses.ts";
 import { UsageReport } from "./usage-report.ts";

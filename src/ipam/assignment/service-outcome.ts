@@ -1,5 +1,7 @@
 /** The result of the evaluation of one Service: the Service to store, events and log lines. */
+import type { Config } from "../../model/config/index.ts";
 import type { EventNote, Service } from "../../model/kube/index.ts";
+import type { Holding } from "../allocator/index.ts";
 
 export interface ServiceOutcome {
   /**
@@ -37,6 +39,12 @@ export class Journal {
     this.#logs.push({ level, fields });
   }
 
+  /** Logs that the Service has lost its addresses. */
+  cleared(reason: string, error?: string): undefined {
+    const fields = { event: "clearAssignment", reason, ...(error !== undefined && { error }) };
+    this.log("info", { ...fields, msg: "address taken back from the service" });
+  }
+
   /** The Service asks for an address that it cannot have now. */
   wait(): void {
     this.#result = "waiting";
@@ -61,4 +69,25 @@ export class Journal {
   retry(): ServiceOutcome {
     return { result: "retry", notes: this.#notes, logs: this.#logs };
   }
+}
+
+/** How one evaluation ended, and what caused it. */
+export interface EvaluationEnd {
+  readonly result: ServiceOutcome["result"];
+  /** True: the Service itself changed. False: a pass evaluated it with others. */
+  readonly isOwnChange: boolean;
+}
+
+/** What the rules decided about the addresses of one Service, before the decision is carried out. */
+export interface AddressDecision {
+  readonly key: string;
+  /** The Service as the API server has it. */
+  readonly service: Service;
+  /** The Service that the rules evaluated: the same one, or the one that a failed write was to store. */
+  readonly proposal: Service;
+  readonly config: Config;
+  /** What the Service held before the evaluation. */
+  readonly before: Holding | undefined;
+  readonly outcome: ServiceOutcome;
+  readonly isOwnChange: boolean;
 }

@@ -3,7 +3,6 @@ import { type Holding, isMetBy, type Refusal } from "../allocator/index.ts";
 import type { IpAddress } from "../../protocols/ip/index.ts";
 import type { ServiceView } from "../../model/kube/index.ts";
 import { readAddresses } from "./address-families.ts";
-import { readAnnotation, type Annotation } from "./service-annotations.ts";
 
 export interface ServiceWish {
   /** Present if the requested addresses cannot be read. */
@@ -55,4 +54,31 @@ function areMet(asked: readonly IpAddress[], held: readonly IpAddress[]): boolea
   return (
     asked.length === held.length && asked.every((one) => held.some((other) => isMetBy(one, other)))
   );
+}
+
+const prefix = "metallb.io";
+const deprecatedPrefix = "metallb.universe.tf";
+
+interface Annotation {
+  /** The key as the user wrote it, or with the current prefix if there is no such annotation. */
+  readonly key: string;
+  /** Empty if there is no such annotation. */
+  readonly value: string;
+}
+
+/** Reads one annotation. The current prefix takes precedence over the deprecated one, even with an empty value (IPAM-70). */
+export function readAnnotation(
+  { annotations }: ServiceView,
+  name: "address-pool" | "loadBalancerIPs" | "allow-shared-ip",
+): Annotation {
+  for (const key of [`${prefix}/${name}`, `${deprecatedPrefix}/${name}`]) {
+    const value = Object.hasOwn(annotations, key) ? annotations[key] : undefined;
+    if (value !== undefined) return { key, value };
+  }
+  return { key: `${prefix}/${name}`, value: "" };
+}
+
+/** IPAM-71: the keys that are still written with the deprecated prefix. */
+export function deprecatedKeys({ annotations }: ServiceView): readonly string[] {
+  return Object.keys(annotations).filter((key) => key.startsWith(deprecatedPrefix));
 }

@@ -1,7 +1,7 @@
 /** Writes of the status of Services: those without an answer yet, and those that failed, from which the retry goes on. */
+import type { EvaluationEnd } from "./service-outcome.ts";
 import { shownIn } from "./shown-addresses.ts";
 import type { Service } from "../../model/kube/index.ts";
-import type { EvaluationEnd } from "./address-decision.ts";
 import { isSameVersion } from "./known-services.ts";
 
 export interface ServiceWrite extends EvaluationEnd {

@@ -1,6 +1,8 @@
-/** The addresses in the status of a Service, and the annotation that names their pool. */
+/** The addresses in the status of a Service, and the annotations with their pool and the last addresses. */
+import { lastAddressesAnnotation } from "../../model/config/index.ts";
 import { formatAddress, type IpAddress } from "../../protocols/ip/index.ts";
 import type { LoadBalancerIngress, Service } from "../../model/kube/index.ts";
+import { readAddresses } from "./address-families.ts";
 
 /** The controller writes this annotation when custom resources are in force; users only read it (IPAM-72). */
 const allocatedPoolAnnotation = "metallb.io/ip-allocated-from-pool";
@@ -46,4 +48,30 @@ export function showsSame(a: Service, b: Service): boolean {
 
 function isJust(entry: LoadBalancerIngress | undefined, ip: string): boolean {
   return entry?.ip === ip && !entry.hostname;
+}
+
+/**
+ * The status is lost when a Service is restored from a backup or moved to another cluster, and it is emptied when the pool
+ * is gone. By an annotation the Service gets its last addresses again if they are free. The addresses in the status, else
+ * those in the annotation. An annotation that cannot be read is ignored without an event.
+ */
+export function readLastAddresses(service: Service): {
+  readonly lastAddresses?: readonly IpAddress[];
+} {
+  const text = shownIn(service) || service.metadata.annotations?.[lastAddressesAnnotation];
+  const read = text === undefined ? undefined : readAddresses(text.split(","));
+  return read?.ok === true ? { lastAddresses: read.addresses } : {};
+}
+
+/**
+ * Writes the last addresses into the annotation of `changed`, which is about to replace `former`. A Service that is no
+ * LoadBalancer any more loses the annotation.
+ */
+export function rememberAddresses(changed: Service, former: Service): Service {
+  const shown =
+    shownIn(changed) || shownIn(former) || changed.metadata.annotations?.[lastAddressesAnnotation];
+  const { [lastAddressesAnnotation]: _last, ...rest } = changed.metadata.annotations ?? {};
+  const isForgotten = changed.spec?.type !== "LoadBalancer" || shown === undefined;
+  const annotations = isForgotten ? rest : { ...rest, [lastAddressesAnnotation]: shown };
+  return { ...changed, metadata: { ...changed.metadata, annotations } };
 }

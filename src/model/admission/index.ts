@@ -1,11 +1,5 @@
 /** The answers of the webhooks, and the decision when to renew their certificates. */
-export {
-  failed,
-  readAdmissionReview,
-  writeAdmissionReview,
-  type AdmissionRequest,
-  type AdmissionResponse,
-} from "./admission-review.ts";
+export { failed, readAdmissionReview, writeAdmissionReview } from "./admission-review.ts";
 export {
   bundleOfPods,
   bundleWith,

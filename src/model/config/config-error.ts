@@ -1,4 +1,5 @@
 /** The errors in a ConfigMap: each with its element, its position in the text, the problem and the fix. */
+import { isPrimitive } from "../../base/index.ts";
 import type { Finding } from "./finding.ts";
 import type { DocumentLocation } from "./document-location.ts";
 
@@ -79,7 +80,7 @@ export class Faults {
       path,
       line: position?.line,
       column: position?.column,
-      value: isScalarValue(value) ? value : undefined,
+      value: isPrimitive(value) ? value : undefined,
       problem,
       fix,
       message: `${elementOf(path)}${path || "document"}${where}: ${problem}; ${fix}`,
@@ -120,10 +121,6 @@ export function findingOf(error: ConfigError, object: string): Finding {
     ...(line !== undefined && { line }),
     ...(column !== undefined && { column }),
   };
-}
-
-function isScalarValue(value: unknown): value is string | number | boolean {
-  return ["string", "number", "boolean"].includes(typeof value);
 }
 
 const elementPath = /^([a-z-]+)\[(\d+)\]/;

@@ -11,7 +11,6 @@ export {
   type Generation,
   type Layer2Advertisement,
   type NamespaceLimits,
-  type NodeNames,
   type Peer,
   type PeerSource,
   type Pool,
@@ -28,12 +27,7 @@ export { explainYamlFault, type YamlFault } from "./yaml/yaml-fix.ts";
 export { nearestName } from "./nearest-name.ts";
 export { findOddCharacter, withPlainCharacters } from "./odd-character.ts";
 export { hasPlaceholder, placeholderFix } from "./placeholder.ts";
-export type { ConfigError, ConfigErrorCode } from "./config-error.ts";
-export {
-  compileConfigMap,
-  type CompileResult,
-  type ConfigMapGeneration,
-} from "./configmap/from-configmap.ts";
+export { compileConfigMap } from "./configmap/from-configmap.ts";
 export { readLegacyDocument, type LegacyDocument } from "./configmap/legacy-document.ts";
 export {
   preempt,
@@ -44,17 +38,12 @@ export { limitAnnotation, limitOf } from "./annotations/namespace-limits.ts";
 export { reservedAnnotation } from "./annotations/reservations.ts";
 export { formatCommunity } from "./configmap/communities.ts";
 export { matchesAnySelector } from "./selector.ts";
-export {
-  findStrandedAddress,
-  type HeldAddress,
-  type TransitionRefusal,
-} from "./source/transitions.ts";
+export { findStrandedAddress, type HeldAddress } from "./source/transitions.ts";
 export {
   ConfigSource,
   type ConfigInput,
   type ConfigOutcome,
   type ConfigSourceOptions,
-  type HeldAddresses,
 } from "./source/config-source.ts";
 export {
   compileResources,

@@ -5,19 +5,13 @@ export type * from "./resources.ts";
 export { type UserAnnotation, userAnnotations } from "./annotations.ts";
 export { conditionStatus, isReady } from "./conditions.ts";
 export { EventCorrelator, type EventAction, type EventNote } from "./event-correlator.ts";
-export { eventReasons, type EventReason } from "./event-reasons.ts";
+export type { EventReason } from "./event-reasons.ts";
 export { matchesLabels, type LabelExpression, type LabelSelector } from "./label-selector.ts";
 export { internalAddresses } from "./node-addresses.ts";
 export { nodeReference, objectKey, serviceKey } from "./object-key.ts";
 export { PageTokens } from "./page-tokens.ts";
 export { isOlderVersion } from "./resource-version.ts";
-export {
-  Reflector,
-  type Failure,
-  type ReflectorCommand,
-  type ReflectorEvent,
-  type ReflectorOptions,
-} from "./reflector.ts";
+export { Reflector, type Failure, type ReflectorCommand } from "./reflector.ts";
 export { podsOf, viewService, type ServiceView, selectorKey } from "./service-view.ts";
 export { printable, quoted, shortened, shortenedTo } from "./user-text.ts";
 export { WorkQueue } from "./work-queue.ts";

@@ -2,8 +2,7 @@
 import { isRecord, type Json } from "../../base/index.ts";
 import { fieldError, unless, type Cause } from "./field-error.ts";
 import { compileRule } from "./cel.ts";
-import { fieldSchema, type Schema } from "./schema.ts";
-import { jsonType } from "./value-type.ts";
+import { fieldSchema, type Schema, jsonType } from "./schema.ts";
 
 /** The field errors from the rules of a value and of everything in it. Rules about oldSelf apply only to updates. */
 export function celErrors(value: Json, schema: Schema, path: string, old?: Json): Cause[] {

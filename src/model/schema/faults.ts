@@ -1,6 +1,5 @@
 /** Finds what the API server would refuse, drop or warn about in a custom resource, without a server. */
 import { isRecord, type Json, type JsonObject } from "../../base/index.ts";
-import { metadataSchema } from "./object-metadata-schema.ts";
 import { applyDefaults, withoutUnknownFields } from "./schema-fields.ts";
 import type { Schema } from "./schema.ts";
 import { validateObject } from "./validation.ts";
@@ -82,3 +81,30 @@ function valueAt(value: Json | undefined, path: string): Json | undefined {
     ? undefined
     : valueAt(value[key], path.slice(key.length).replace(/^\./, ""));
 }
+
+const text: Schema = { type: "string", nullable: true };
+const number: Schema = { type: "integer", nullable: true };
+const texts: Schema = { type: "object", nullable: true, additionalProperties: { type: "string" } };
+const anything: Schema = { "x-kubernetes-preserve-unknown-fields": true };
+
+/** The schema of `metadata`. It is the same for all kinds, so their own schemas do not contain it. */
+export const metadataSchema: Schema = {
+  type: "object",
+  properties: {
+    name: text,
+    generateName: text,
+    namespace: text,
+    labels: texts,
+    annotations: texts,
+    finalizers: anything,
+    ownerReferences: anything,
+    managedFields: anything,
+    uid: text,
+    selfLink: text,
+    resourceVersion: text,
+    generation: number,
+    creationTimestamp: text,
+    deletionTimestamp: text,
+    deletionGracePeriodSeconds: number,
+  },
+};

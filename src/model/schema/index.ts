@@ -1,5 +1,5 @@
 /** Applies schemas of Kubernetes to objects: defaults, unknown fields, faults. */
-export { metadataFaults, objectFaults, type Fault } from "./faults.ts";
+export { metadataFaults, objectFaults, type Fault, metadataSchema } from "./faults.ts";
 export { hasRules } from "./cel-rules.ts";
 export {
   fieldError,
@@ -10,7 +10,5 @@ export {
   type Cause,
 } from "./field-error.ts";
 export { applyDefaults, withoutEmptyFields, withoutUnknownFields } from "./schema-fields.ts";
-export { metadataSchema } from "./object-metadata-schema.ts";
-export { fieldSchema, isClosed, type Schema } from "./schema.ts";
+export { fieldSchema, type Schema, fits, jsonType } from "./schema.ts";
 export { validateObject } from "./validation.ts";
-export { fits, jsonType } from "./value-type.ts";

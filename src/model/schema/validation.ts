@@ -3,8 +3,7 @@ import { isSameJson, isRecord, type Json, type JsonObject } from "../../base/ind
 import { parseAddress } from "../../protocols/ip/index.ts";
 import { fieldError, hidesRules, unless, type Cause } from "./field-error.ts";
 import { celErrors } from "./cel-rules.ts";
-import { fits, jsonType } from "./value-type.ts";
-import { fieldSchema, type Schema } from "./schema.ts";
+import { fieldSchema, type Schema, fits, jsonType } from "./schema.ts";
 
 /** All field errors of `value`; `path` is "" for the object itself. */
 export function validateObject(value: Json, schema: Schema, path: string, old?: Json): Cause[] {

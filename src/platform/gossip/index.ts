@@ -5,4 +5,4 @@ export {
   type KeyAnswer,
   ofOtherSecrets,
 } from "./gossip-reach.ts";
-export { GossipSockets, type GossipSocketOptions } from "./gossip-sockets.ts";
+export { GossipSockets } from "./gossip-sockets.ts";

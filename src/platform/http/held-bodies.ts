@@ -1,6 +1,5 @@
 /** Limits the memory for the bodies of all requests that a server reads or answers at the same time. */
 import type { IncomingMessage } from "node:http";
-import { RequestRefused } from "./request-refused.ts";
 
 const mebibyte = 1024 * 1024;
 const maxTogether = 64 * mebibyte;
@@ -69,5 +68,16 @@ async function readEach(request: IncomingMessage, hold: (chunk: Buffer) => void)
   } catch (error) {
     if (error instanceof RequestRefused) throw error;
     throw new RequestRefused(400, "the body ended too early");
+  }
+}
+
+/** An error that refuses a request. Its message is the whole answer. */
+export class RequestRefused extends Error {
+  readonly status: number;
+
+  constructor(status: number, message: string) {
+    super(message);
+    this.name = "RequestRefused";
+    this.status = status;
   }
 }

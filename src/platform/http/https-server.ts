@@ -2,6 +2,7 @@
  * An HTTPS server for clients that are not authenticated. It limits connections, time and memory. A request that it
  * cannot serve gets a short answer in plain text, and no log line.
  */
+export { RequestRefused } from "./held-bodies.ts";
 
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
@@ -9,13 +10,10 @@ import type { Server as TlsServer } from "node:tls";
 import { once } from "node:events";
 import { type KeyPair, prepareAtFirstCall, type TlsOptions } from "../tls/index.ts";
 import type { HttpServer } from "./http-server.ts";
-import { HeldBodies } from "./held-bodies.ts";
+import { HeldBodies, RequestRefused } from "./held-bodies.ts";
 import type { Logger } from "../process/index.ts";
 import { https } from "./node-http.ts";
 import { OpenConnections } from "./open-connections.ts";
-import { RequestRefused } from "./request-refused.ts";
-
-export { RequestRefused } from "./request-refused.ts";
 
 export interface HttpsRequest {
   /** The address of the client. */

@@ -12,7 +12,6 @@ export {
   RequestRefused,
   serveHttps,
   type HttpsAnswer,
-  type HttpsOptions,
   type HttpsRequest,
   type HttpsServer,
 } from "./https-server.ts";

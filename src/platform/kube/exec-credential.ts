@@ -4,6 +4,7 @@
 
 import { spawnSync } from "node:child_process";
 import { dirname, resolve } from "node:path";
+import { tryParseJson } from "../../base/index.ts";
 import type { Renewed } from "./renewed-file.ts";
 
 /** The `exec` section of a kubeconfig's user. */
@@ -131,14 +132,10 @@ function whyOf({ error, status }: { error?: Error; status: number | null }): str
 }
 
 function readStatus(text: string, apiVersion: string): CredentialStatus | undefined {
-  try {
-    const answer = JSON.parse(text) as { apiVersion?: string; status?: CredentialStatus } | null;
-    const status = answer?.apiVersion === apiVersion ? answer.status : undefined;
-    const isUsable = status?.token ?? (status?.clientCertificateData && status.clientKeyData);
-    return isUsable ? status : undefined;
-  } catch {
-    return undefined;
-  }
+  const answer = tryParseJson(text) as { apiVersion?: string; status?: CredentialStatus } | null;
+  const status = answer?.apiVersion === apiVersion ? answer.status : undefined;
+  const isUsable = status?.token ?? (status?.clientCertificateData && status.clientKeyData);
+  return isUsable ? status : undefined;
 }
 
 function refuseAnswer(command: string, where: string, apiVersion: string): never {

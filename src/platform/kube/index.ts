@@ -6,18 +6,9 @@ export { hasStatus, KubeApiError } from "./kube-api-error.ts";
 export {
   KubeClient,
   resourcePath,
-  type DeleteOptions,
   type ListOptions,
-  type ListResult,
-  type PatchOptions,
   type ResourceRef,
   type Selectors,
-  type WatchOptions,
 } from "./kube-client.ts";
-export {
-  KubeConfigError,
-  loadKubeConnection,
-  type KubeConfigSource,
-  type KubeConnection,
-} from "./kube-config.ts";
+export { KubeConfigError, loadKubeConnection } from "./kube-config.ts";
 export { chooseContext } from "./kubeconfig-files.ts";

@@ -1,5 +1,6 @@
 /** Refusals of the API server and failures of the network, as errors with a stable code. */
 
+import { tryParseJson } from "../../base/index.ts";
 import type { Failure, Status } from "../../model/kube/index.ts";
 
 const codeOfStatus: Readonly<Record<number, string>> = {
@@ -95,12 +96,8 @@ export function hasStatus(error: unknown, ...statuses: number[]): boolean {
 }
 
 function parseStatus(body: string): Status {
-  try {
-    const value: unknown = JSON.parse(body);
-    return typeof value === "object" && value !== null ? value : {};
-  } catch {
-    return {};
-  }
+  const value = tryParseJson(body);
+  return typeof value === "object" && value !== null ? value : {};
 }
 
 /** The innermost cause with a code. `AggregateError` contains the relevant error. */

@@ -1,6 +1,8 @@
 /** Finds the API server and the credentials, from inside a pod or from kubeconfig files. */
 
 import { join, resolve, dirname } from "node:path";
+import { definedOnly } from "../../base/index.ts";
+import { readIfThere } from "../process/index.ts";
 import { execCredential } from "./exec-credential.ts";
 import {
   chooseContext,
@@ -12,7 +14,7 @@ import {
   type KubeconfigUser,
   readOrRefuse,
 } from "./kubeconfig-files.ts";
-import { readIfThere, type Renewed, renewedFiles } from "./renewed-file.ts";
+import { type Renewed, renewedFiles } from "./renewed-file.ts";
 import { proxyOf } from "./server-proxy.ts";
 
 export { KubeConfigError } from "./kubeconfig-files.ts";
@@ -205,13 +207,4 @@ function checkProxy(proxy: string, where: string): string {
 function tokenFromFile(path: string): Renewed<string | undefined> {
   const read = renewedFiles({ token: path });
   return (options) => read(options).token?.trim();
-}
-
-type Defined<T> = { [K in keyof T]?: Exclude<T[K], undefined> };
-
-/** The same object without keys whose value is undefined. */
-function definedOnly<T extends object>(object: T): Defined<T> {
-  return Object.fromEntries(
-    Object.entries(object).filter(([, value]) => value !== undefined),
-  ) as Defined<T>;
 }

@@ -3,8 +3,8 @@ import { readFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { parse as parseYaml, YAMLParseError } from "yaml";
 import type { ExecSection } from "./exec-credential.ts";
-import { textOfBytes } from "../process/index.ts";
-import { readIfThere, type Renewed, renewedFiles } from "./renewed-file.ts";
+import { textOfBytes, readIfThere } from "../process/index.ts";
+import { type Renewed, renewedFiles } from "./renewed-file.ts";
 
 /** The configuration cannot be used. The message names the file, the field and the fix. */
 export class KubeConfigError extends Error {

@@ -1,6 +1,5 @@
 /** Reads files that other programs renew while this one runs: tokens, authorities and client certificates. */
-import { readFileSync } from "node:fs";
-import { monotonicMs } from "../process/index.ts";
+import { monotonicMs, readIfThere } from "../process/index.ts";
 
 /** The current content. `renew` reads the files again, regardless of their age. */
 export type Renewed<T> = (options?: { readonly renew?: boolean }) => T;
@@ -25,12 +24,4 @@ export function renewedFiles<Name extends string>(
     }
     return texts;
   };
-}
-
-export function readIfThere(path: string): string | undefined {
-  try {
-    return readFileSync(path, "utf8");
-  } catch {
-    return undefined;
-  }
 }

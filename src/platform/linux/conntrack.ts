@@ -1,8 +1,8 @@
 /** Reads the TCP connections that the kernel tracks, by netlink, with the numbers of nfnetlink_conntrack.h. */
-import { readFileSync } from "node:fs";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { addressFromBytes, type IpAddress } from "../../protocols/ip/index.ts";
 import { conntrackRequest } from "../../protocols/netfilter/index.ts";
+import { readNumberIfThere } from "../process/index.ts";
 import { attributeIn, bodyOf, NetfilterSocket } from "./netfilter-socket.ts";
 import { netlinkMessagesIn, parseAttributes } from "./netlink-messages.ts";
 
@@ -28,11 +28,7 @@ export function isConntrackLoose(): boolean {
 }
 
 function readSetting(name: string): number | undefined {
-  try {
-    return Number(readFileSync(`/proc/sys/net/netfilter/nf_conntrack_tcp_${name}`, "utf8"));
-  } catch {
-    return undefined;
-  }
+  return readNumberIfThere(`/proc/sys/net/netfilter/nf_conntrack_tcp_${name}`);
 }
 
 /** While data is not acknowledged, or is sent again and again, a shorter time than that of the state applies. */

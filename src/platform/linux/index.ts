@@ -8,19 +8,17 @@ export {
 } from "./bfd-socket.ts";
 export { type CapturedPacket, CheckSocket, reserveTcpPort } from "./check-socket.ts";
 export { isConntrackLoose, readOpenConnections } from "./conntrack.ts";
-export { defaultRouteOf } from "./default-route.ts";
-export { type Dial, type DialEvents, type DialOptions, dialTcp } from "./dial-tcp.ts";
+export { type Dial, type DialEvents, dialTcp } from "./dial-tcp.ts";
 export { findRouter } from "./find-router.ts";
 export { libc } from "./libc.ts";
 export { MulticastMemberships } from "./multicast-memberships.ts";
 export { checkNetfilter, type NetfilterProblem, netfilterProblem } from "./netfilter-socket.ts";
-export { routeTo } from "./netlink.ts";
+export { routeTo, defaultRouteOf } from "./netlink.ts";
 export {
   readArpIgnore,
   readForwarding,
   scanNetworkInterfaces,
   watchNetworkInterfaces,
-  type InterfaceWatchOptions,
 } from "./network-interfaces.ts";
 export { NftTable } from "./nft-table.ts";
 export { readNodeNetwork, readRpFilter } from "./node-network.ts";

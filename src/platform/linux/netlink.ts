@@ -1,7 +1,7 @@
 /** Follows the kernel's tables of links and addresses through a netlink socket, with one dump and then events. */
 
 import { getSystemErrorName } from "node:util";
-import type { IpAddress } from "../../protocols/ip/index.ts";
+import { type IpAddress, type Family, parseAddress } from "../../protocols/ip/index.ts";
 import type { NetworkInterface } from "../../protocols/layer2/index.ts";
 import { InterfaceTable } from "./interface-table.ts";
 import { libc, SystemCallError } from "./libc.ts";
@@ -157,5 +157,17 @@ export class NetlinkWatcher {
   #fail(call: string, code: string): void {
     this.close();
     this.#options.onFailure(new SystemCallError(call, code));
+  }
+}
+
+/** Addresses for documentation. No network has them, so the default route leads there. */
+const elsewhere = { 4: parseAddress("198.51.100.255")!, 6: parseAddress("2001:db8:ffff::")! };
+
+/** The default route of this machine. Undefined if there is none, or netlink is not allowed. */
+export function defaultRouteOf(family: Family): ReturnType<typeof routeTo> {
+  try {
+    return routeTo(elsewhere[family]);
+  } catch {
+    return undefined;
   }
 }

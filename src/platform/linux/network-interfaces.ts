@@ -12,6 +12,7 @@ import {
   parsePrefix,
 } from "../../protocols/ip/index.ts";
 import type { AddressLifetime, NetworkInterface } from "../../protocols/layer2/index.ts";
+import { readNumberIfThere, readIfThere } from "../process/index.ts";
 import { interfaceOfFlags, lifetimesOf } from "./interface-table.ts";
 import { NetlinkWatcher } from "./netlink.ts";
 import { isTentative, lifetimeOf } from "./netlink-messages.ts";
@@ -92,12 +93,8 @@ export function scanNetworkInterfaces(): NetworkInterface[] {
  */
 function readIpv6Addresses(): Map<string, ScannedAddress[]> {
   const byName = new Map<string, ScannedAddress[]>();
-  let table: string;
-  try {
-    table = readFileSync(ipv6Addresses, "utf8");
-  } catch {
-    return byName;
-  }
+  const table = readIfThere(ipv6Addresses);
+  if (table === undefined) return byName;
   // The columns are: address in hexadecimal, index, length of the prefix, scope, flags, name.
   const line = /^([0-9a-f]{32}) +\S+ +([0-9a-f]+) +\S+ +([0-9a-f]+) +(\S+)$/gm;
   for (const [, digits = "", bits = "", flags = "", name = ""] of table.matchAll(line)) {
@@ -157,9 +154,5 @@ export function readForwarding(name: string): boolean | undefined {
 }
 
 function readSetting(interfaceName: string, setting: string): number | undefined {
-  try {
-    return Number(readFileSync(`/proc/sys/net/ipv4/conf/${interfaceName}/${setting}`, "utf8"));
-  } catch {
-    return undefined;
-  }
+  return readNumberIfThere(`/proc/sys/net/ipv4/conf/${interfaceName}/${setting}`);
 }

@@ -1,9 +1,10 @@
 /** Reads the setup of this machine's network for `metallb doctor`: settings of the kernel, kinds of interfaces, routes. */
 
-import { existsSync, readdirSync, readFileSync, readlinkSync } from "node:fs";
+import { existsSync, readdirSync, readlinkSync } from "node:fs";
 import { join } from "node:path";
 import { addressFromBytes, formatAddress } from "../../protocols/ip/index.ts";
 import { type NetworkInterface, planInterfaces } from "../../protocols/layer2/index.ts";
+import { readIfThere } from "../process/index.ts";
 import { libc, SystemCallError } from "./libc.ts";
 import { scanNetworkInterfaces } from "./network-interfaces.ts";
 import { AF_PACKET } from "./packet-socket.ts";
@@ -173,9 +174,5 @@ function findPacketSocketError(): string | undefined {
 }
 
 function readOrNothing(path: string): string {
-  try {
-    return readFileSync(path, "utf8");
-  } catch {
-    return "";
-  }
+  return readIfThere(path) ?? "";
 }

@@ -10,31 +10,12 @@ export {
   monotonicNs,
   within,
 } from "./clock.ts";
-export {
-  parseGoFlags,
-  type FlagResult,
-  type FlagSpec,
-  type FlagSpecs,
-  type FlagValues,
-} from "./go-flags.ts";
-export {
-  createLogger,
-  logLevels,
-  silentLogger,
-  type LogFields,
-  type Logger,
-  type LoggerOptions,
-  type LogLevel,
-} from "./logger.ts";
+export { parseGoFlags, type FlagResult, type FlagSpecs, type FlagValues } from "./go-flags.ts";
+export { createLogger, silentLogger, type Logger } from "./logger.ts";
 export { modernFlags, modernOnly, parseTlsFlags, switchFlag, textFlag } from "./modern-flags.ts";
-export {
-  standardStreams,
-  StoppedAtStart,
-  stopSignal,
-  type ProgramOutput,
-  type StopSignal,
-} from "./process.ts";
+export { readIfThere, readNumberIfThere } from "./optional-file.ts";
+export { standardStreams, StoppedAtStart, stopSignal, type ProgramOutput } from "./process.ts";
 export { traceSources } from "./source-lines.ts";
-export { startProgram, type ProcessInterface, type ProgramStart } from "./start-program.ts";
+export { startProgram, type ProcessInterface } from "./start-program.ts";
 export { holds } from "./test-holds.ts";
 export { textOfBytes } from "./text-of-bytes.ts";

@@ -1,4 +1,6 @@
 /** Bytes of a message, written one field after another in network order. */
+import { readUint16 } from "../../base/index.ts";
+
 export class ByteWriter {
   #bytes: Uint8Array;
   #length = 0;
@@ -43,10 +45,6 @@ export class ByteWriter {
     bytes.set(this.#bytes.subarray(0, this.#length));
     this.#bytes = bytes;
   }
-}
-
-export function readUint16(bytes: Uint8Array, offset: number): number {
-  return ((bytes[offset] ?? 0) << 8) | (bytes[offset + 1] ?? 0);
 }
 
 export function readUint32(bytes: Uint8Array, offset: number): number {

@@ -1,6 +1,6 @@
 /** BGP messages as they travel in a TCP stream (RFC 4271, section 4.1). */
-import { concatBytes } from "../../base/index.ts";
-import { ByteWriter, readUint16 } from "./byte-writer.ts";
+import { concatBytes, readUint16 } from "../../base/index.ts";
+import { ByteWriter } from "./byte-writer.ts";
 
 const messageTypes = {
   open: 1,

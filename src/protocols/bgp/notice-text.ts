@@ -1,7 +1,7 @@
 /** Explains NOTIFICATIONs to the user, with a fix where there is one. */
-import { readUint16, readUint32 } from "./byte-writer.ts";
-import { codesIn } from "./capabilities.ts";
-import { capabilityName } from "./capability-words.ts";
+import { readUint16 } from "../../base/index.ts";
+import { readUint32 } from "./byte-writer.ts";
+import { codesIn, capabilityName } from "./capabilities.ts";
 import type { Notice } from "./message.ts";
 
 /** MetalLB's words, by code and subcode. */
@@ -143,4 +143,38 @@ function shutdownText(data: Uint8Array): string {
 export function shutdownData(text: string): Uint8Array {
   const bytes = new TextEncoder().encode(text).subarray(0, 128);
   return new Uint8Array([bytes.length, ...bytes]);
+}
+
+/** FRR's hold time. It stands for ours where that is 0. */
+const usualHoldSeconds = 180;
+const maxRemembered = 8;
+
+/** What a router's NOTIFICATIONs since the last session mean together (BGP-49). */
+export function isCease({ code, subcode }: Notice, ...subcodes: readonly number[]): boolean {
+  return code === 6 && subcodes.includes(subcode);
+}
+
+export class NoticeHistory {
+  readonly #texts = new Set<string>();
+  /** Since when the router answers every attempt with a collision. */
+  #collidesSinceMs: number | undefined;
+
+  /** Returns whether the text is new. A router that goes on refusing repeats it every few seconds. */
+  add(received: Notice, text: string, nowMs: number): boolean {
+    this.#collidesSinceMs = isCease(received, 7) ? (this.#collidesSinceMs ?? nowMs) : undefined;
+    const isNew = !this.#texts.has(text);
+    if (this.#texts.size < maxRemembered) this.#texts.add(text);
+    return isNew;
+  }
+
+  /** After a power cut the router keeps this node's last session, for the hold time at most. */
+  showsOtherSpeaker(holdSeconds: number, nowMs: number): boolean {
+    return nowMs - (this.#collidesSinceMs ?? nowMs) > 1000 * (holdSeconds || usualHoldSeconds);
+  }
+
+  /** There is a session, or the router is away. */
+  clear(): void {
+    this.#texts.clear();
+    this.#collidesSinceMs = undefined;
+  }
 }

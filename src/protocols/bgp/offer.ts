@@ -9,8 +9,8 @@ import {
   type GracefulRestart,
   refusedFamily,
   type Role,
+  capabilityName,
 } from "./capabilities.ts";
-import { capabilityName } from "./capability-words.ts";
 import type { Notice } from "./message.ts";
 import { encodeOpen } from "./open-message.ts";
 

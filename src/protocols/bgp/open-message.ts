@@ -1,6 +1,7 @@
 /** Encodes and decodes the OPEN message (RFC 4271, section 4.2; RFC 9072). */
+import { readUint16 } from "../../base/index.ts";
 import { addressBytes, addressFromBytes, type IpAddress } from "../ip/index.ts";
-import { ByteWriter, readUint16 } from "./byte-writer.ts";
+import { ByteWriter } from "./byte-writer.ts";
 import { type Capabilities, decodeCapabilities, encodeCapabilities } from "./capabilities.ts";
 import { encodeBgpMessage, notice, type Notice } from "./message.ts";
 

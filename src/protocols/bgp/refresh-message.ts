@@ -1,6 +1,7 @@
 /** ROUTE-REFRESH messages: a peer asks for all routes again (RFC 2918, RFC 7313). */
+import { readUint16 } from "../../base/index.ts";
 import type { Family } from "../ip/index.ts";
-import { ByteWriter, readUint16 } from "./byte-writer.ts";
+import { ByteWriter } from "./byte-writer.ts";
 import { afiOf, familyOf } from "./capabilities.ts";
 import { encodeBgpMessage } from "./message.ts";
 

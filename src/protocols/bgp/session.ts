@@ -12,8 +12,7 @@ import {
   notice,
   type Notice,
 } from "./message.ts";
-import { isCease, NoticeHistory } from "./notice-history.ts";
-import { explainNotice, noticeDetail, noticeText } from "./notice-text.ts";
+import { explainNotice, noticeDetail, noticeText, isCease, NoticeHistory } from "./notice-text.ts";
 import { Offer } from "./offer.ts";
 import { decodeOpen, isNotice, type Open } from "./open-message.ts";
 import { requestedFamily } from "./refresh-message.ts";

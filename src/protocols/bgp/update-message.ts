@@ -1,5 +1,5 @@
 /** UPDATE messages: routes that are announced and withdrawn (RFC 4271, section 4.3; RFC 4760; RFC 8950). */
-import { concatBytes, isSameList } from "../../base/index.ts";
+import { concatBytes, isSameList, readUint16 } from "../../base/index.ts";
 import {
   addressBytes,
   addressFromBytes,
@@ -9,7 +9,7 @@ import {
   prefixAround,
   type Prefix,
 } from "../ip/index.ts";
-import { ByteWriter, readUint16 } from "./byte-writer.ts";
+import { ByteWriter } from "./byte-writer.ts";
 import { familyOf } from "./capabilities.ts";
 import { encodeBgpMessage, headerBytes, maxMessageBytes } from "./message.ts";
 import { asTrans } from "./open-message.ts";

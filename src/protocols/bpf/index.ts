@@ -1,5 +1,4 @@
 /** eBPF: an assembler, and the program that answers ARP and NDP in the kernel. */
-export { type ResponderProgramOptions } from "./answer-steps.ts";
 export { type KernelDropReason } from "./drop-reasons.ts";
 export {
   addressKey,

@@ -1,6 +1,7 @@
 /** ARP packets for IPv4 over Ethernet (RFC 826), 28 bytes. */
+import { readUint16 } from "../../base/index.ts";
 import { formatMac, type IpAddress, type MacAddress } from "../ip/index.ts";
-import { uint16At, writeMac } from "./ethernet-frame.ts";
+import { writeMac } from "./ethernet-frame.ts";
 
 export const arpRequestOperation = 1;
 export const arpReplyOperation = 2;
@@ -24,7 +25,7 @@ export function decodeArpPacket(bytes: Uint8Array): ArpPacket | undefined {
   if (bytes.length < packetBytes) return undefined;
   if (bytes[4] !== hardwareAddressBytes || bytes[5] !== protocolAddressBytes) return undefined;
   return {
-    operation: uint16At(bytes, 6),
+    operation: readUint16(bytes, 6),
     senderMac: formatMac(bytes.subarray(8, 14)),
     senderIp: ipv4At(bytes, 14),
     targetMac: formatMac(bytes.subarray(18, 24)),
@@ -51,7 +52,7 @@ export function encodeArpPacket(packet: ArpPacket): Uint8Array {
 }
 
 function ipv4At(bytes: Uint8Array, offset: number): IpAddress {
-  const value = uint16At(bytes, offset) * 0x1_0000 + uint16At(bytes, offset + 2);
+  const value = readUint16(bytes, offset) * 0x1_0000 + readUint16(bytes, offset + 2);
   return { family: 4, value: BigInt(value) };
 }
 

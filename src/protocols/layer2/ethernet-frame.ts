@@ -1,4 +1,5 @@
 /** Ethernet II frames: a header of 14 bytes, and up to two VLAN tags, which are skipped. */
+import { readUint16 } from "../../base/index.ts";
 import { formatMac, type MacAddress } from "../ip/index.ts";
 
 export const ethertypeArp = 0x0806;
@@ -23,12 +24,12 @@ export interface EthernetFrame {
 export function decodeEthernetFrame(bytes: Uint8Array): EthernetFrame | undefined {
   if (bytes.length < headerBytes) return undefined;
   let offset = headerBytes;
-  let etherType = uint16At(bytes, offset - 2);
+  let etherType = readUint16(bytes, offset - 2);
   let vlanId: number | undefined;
   for (let tags = 0; tags < 2 && tagEthertypes.has(etherType); tags++) {
     if (bytes.length < offset + tagBytes) return undefined;
-    vlanId ||= uint16At(bytes, offset) & 0xfff;
-    etherType = uint16At(bytes, offset + 2);
+    vlanId ||= readUint16(bytes, offset) & 0xfff;
+    etherType = readUint16(bytes, offset + 2);
     offset += tagBytes;
   }
   return {
@@ -62,9 +63,4 @@ export function writeMac(bytes: Uint8Array, offset: number, mac: MacAddress): vo
 /** The value of a hexadecimal digit. The low bits of a letter's code, in both cases, are its value minus 9. */
 function nibble(code: number): number {
   return (code & 0xf) + (code >> 6) * 9;
-}
-
-/** In network byte order. */
-export function uint16At(bytes: Uint8Array, offset: number): number {
-  return ((bytes[offset] ?? 0) << 8) | (bytes[offset + 1] ?? 0);
 }

@@ -30,7 +30,7 @@ export {
   type AskingInterface,
   canAsk,
 } from "./interface-plan.ts";
-export { hasCarrier, isContainerInterface, LinkWatch, type LinkStateReport } from "./link-watch.ts";
+export { hasCarrier, isContainerInterface, LinkWatch } from "./link-watch.ts";
 export { solicitedNodeGroup } from "./multicast-address.ts";
 export { probeFrames, requestFrame } from "./request-frames.ts";
 export type { Drop, ReceivedFrame, Reply } from "./resolution.ts";

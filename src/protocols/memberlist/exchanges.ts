@@ -3,8 +3,7 @@
  * do not answer over UDP (ML-70 to ML-76, ML-110, ML-154).
  */
 
-import { type GossipCommand, logLine } from "./gossip-messages.ts";
-import { Joins } from "./joins.ts";
+import { type GossipCommand, logLine, type FailedJoin } from "./gossip-messages.ts";
 import { type Member, memberStates, type SocketAddress } from "./member.ts";
 import { messageOfNode, ownState, versionConflict } from "./push-pull.ts";
 import type { Timings } from "./timings.ts";
@@ -147,4 +146,52 @@ const probePrefix = "probe-";
 /** The name of the connection for a ping over TCP. */
 export function probeStream(seqNo: number): string {
   return `${probePrefix}${seqNo}`;
+}
+
+interface Join {
+  /** By the name of the connection. */
+  readonly open: Map<string, SocketAddress>;
+  readonly failed: FailedJoin[];
+  reached: number;
+}
+
+/** Joins that are in progress: an exchange of tables with each address, and the results (ML-154). */
+class Joins {
+  readonly #byStream = new Map<string, Join>();
+  #next = 0;
+
+  /**
+   * All exchanges begin at the same time, so that a silent address does not delay the others by its timeout of ten
+   * seconds.
+   */
+  begin(
+    addresses: readonly SocketAddress[],
+    message: PushPull,
+    timeoutMs: number,
+  ): GossipCommand[] {
+    const join: Join = { open: new Map(), failed: [], reached: 0 };
+    if (addresses.length === 0) return [joined(join)];
+    return addresses.map((to) => {
+      const stream = `join-${this.#next++}`;
+      join.open.set(stream, to);
+      this.#byStream.set(stream, join);
+      return { kind: "dial", stream, to, message, timeoutMs };
+    });
+  }
+
+  /** `error` is undefined if the exchange succeeded. Returns undefined if the connection belongs to no join. */
+  onEnd(stream: string, error: string | undefined): GossipCommand[] | undefined {
+    const join = this.#byStream.get(stream);
+    const to = join?.open.get(stream);
+    if (join === undefined || to === undefined) return undefined;
+    this.#byStream.delete(stream);
+    join.open.delete(stream);
+    if (error === undefined) join.reached++;
+    else join.failed.push({ to, error });
+    return join.open.size === 0 ? [joined(join)] : [];
+  }
+}
+
+function joined({ reached, failed }: Join): GossipCommand {
+  return { kind: "joined", reached, failed };
 }

@@ -2,7 +2,6 @@
 export { Gossip } from "./gossip.ts";
 export type { GossipOptions } from "./gossip-options.ts";
 export type {
-  FailedJoin,
   GossipCommand,
   GossipEvent,
   MemberChange,
@@ -11,17 +10,15 @@ export type {
 export { isUsable, type Member, type MemberState, type SocketAddress } from "./member.ts";
 export { socketAddressOf } from "./packet-sender.ts";
 export { lanTimings, broadcastMs, type Timings, wanTimings } from "./timings.ts";
-export type { SuspectOrDead, PacketMessage, PushPull, StreamMessage } from "./codec/index.ts";
+export type { SuspectOrDead, PacketMessage, StreamMessage } from "./codec/index.ts";
 export {
   decodePacket,
   encodeMessage,
   encodePacket,
   encodeStream,
-  gossipKey,
   gossipKeys,
   Keyring,
   type SecretKeys,
-  type DecodeProblem,
   type ProblemReason,
   StreamReader,
 } from "./codec/index.ts";

@@ -3,6 +3,7 @@
  * and leaves their addresses alone. They come before the claims: magic bytes, four bytes of length, and JSON.
  */
 
+import { tryParseJson } from "../../base/index.ts";
 import type { AskedMember } from "./node-requests.ts";
 
 export interface SharedAbsence {
@@ -45,12 +46,8 @@ export function splitAbsences(bytes: Uint8Array): {
 }
 
 function rowsOf(bytes: Uint8Array): readonly unknown[] {
-  try {
-    const rows: unknown = JSON.parse(decoder.decode(bytes));
-    return Array.isArray(rows) ? rows : [];
-  } catch {
-    return [];
-  }
+  const rows = tryParseJson(decoder.decode(bytes));
+  return Array.isArray(rows) ? rows : [];
 }
 
 function absenceOf(row: unknown): SharedAbsence[] {

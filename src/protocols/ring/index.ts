@@ -10,17 +10,9 @@ export type { AskedMember } from "./node-requests.ts";
 export {
   decodeSpeakerMeta,
   encodeSpeakerMeta,
-  type SpeakerMeta,
   maxGossipedMacs,
   waitField,
 } from "./speaker-meta.ts";
-export {
-  defaultHeartbeatMs,
-  Ring,
-  type RingCommand,
-  type RingEvent,
-  type RingOptions,
-} from "./ring.ts";
+export { defaultHeartbeatMs, Ring, type RingCommand, type RingEvent } from "./ring.ts";
 export { watchersOf, watchesBefore } from "./watchers.ts";
-export type { WatchedMember } from "./detector/watched-members.ts";
 export type { NodeAnswer } from "./detector/detector-tools.ts";

@@ -9,7 +9,6 @@ import {
   type YamlFault,
 } from "../../../model/config/index.ts";
 import { jsonOfYaml } from "./json-of-yaml.ts";
-import { jsonStreamStarts } from "./json-stream.ts";
 import { findBeyondKubectl, parseLikeKubectl } from "./kubectl-yaml.ts";
 import type { Position, Source } from "../manifest.ts";
 import type { Unreadable } from "../text-findings.ts";
@@ -96,4 +95,28 @@ function parsePart(text: string, origin: Position, isKustomized = false): Parsed
 function sourceText(text: string): string {
   const plain = text.includes("\r") ? text.replace(/\r(?!\n)/g, "\n") : text;
   return plain.includes("\ufeff") ? plain.replace(/^\ufeff+/gm, "") : plain;
+}
+
+/**
+ * kubectl accepts JSON objects that follow each other without a separator, as `jq '.items[]'` prints them. The offsets at
+ * which the objects begin.
+ */
+function jsonStreamStarts(text: string): readonly number[] {
+  const starts: number[] = [];
+  let depth = 0;
+  for (let at = 0; at < text.length; at += 1) {
+    const character = text[at];
+    if (character === '"') at = endOfString(text, at);
+    else if (character === "{" || character === "[") {
+      if (depth === 0) starts.push(at);
+      depth += 1;
+    } else if (character === "}" || character === "]") depth -= 1;
+  }
+  return starts;
+}
+
+function endOfString(text: string, start: number): number {
+  let at = start + 1;
+  while (at < text.length && text[at] !== '"') at += text[at] === "\\" ? 2 : 1;
+  return at;
 }

@@ -1,4 +1,5 @@
 /** BFD profiles in a ConfigMap, which releases after 0.9.5 know (LC-4; ranges of CRD-17). */
+import { definedOnly } from "../../../base/index.ts";
 import type { BfdProfile } from "../config.ts";
 import type { Faults } from "../config-error.ts";
 import { flag, integer, mapping, text, type Located, type ShapeOf } from "../yaml/strict-yaml.ts";
@@ -40,9 +41,8 @@ function compileNumbers(raw: ShapeOf<typeof bfdProfileShape>): Omit<BfdProfile, 
     echoIntervalMs: raw["echo-interval"].value,
     minimumTtl: raw["minimum-ttl"].value,
   };
-  const given = Object.entries(numbers).filter(([, value]) => value !== undefined);
   return {
-    ...(Object.fromEntries(given) as Partial<Record<keyof typeof numbers, number>>),
+    ...definedOnly(numbers),
     echoMode: raw["echo-mode"].value ?? false,
     passiveMode: raw["passive-mode"].value ?? false,
   };

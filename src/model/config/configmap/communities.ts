@@ -1,16 +1,15 @@
 /** BGP communities in a ConfigMap: literals such as `65000:8`, and aliases that the document defines (LC-12). */
 import type { Faults } from "../config-error.ts";
 import { intendedCommunity } from "../intended-community.ts";
+import { parseCommunity } from "../resources/communities.ts";
 import type { Located } from "../yaml/strict-yaml.ts";
 
 export type ConfigMapAliases = ReadonlyMap<string, number>;
 
-/** A community `A:B` as one number with A in its upper 16 bits (RFC 1997); undefined if the text is no such pair. */
-function parseCommunity(text: string): number | undefined {
-  const match = /^(\d+):(\d+)$/.exec(text);
-  const high = Number(match?.[1]);
-  const low = Number(match?.[2]);
-  return high <= 0xffff && low <= 0xffff ? high * 0x10000 + low : undefined;
+/** A ConfigMap has no large communities. */
+function parseStandard(text: string): number | undefined {
+  const parsed = parseCommunity(text);
+  return parsed.ok && "standard" in parsed.value ? parsed.value.standard : undefined;
 }
 
 /** The community as `A:B`. */
@@ -27,7 +26,7 @@ export function compileConfigMapAliases(
 ): ConfigMapAliases {
   const aliases = new Map<string, number>();
   for (const [name, alias] of raw) {
-    const community = parseCommunity(alias.value);
+    const community = parseStandard(alias.value);
     if (community === undefined && !faults.isBroken(alias.location)) {
       const problem = `alias "${name}" has no community value: "${alias.value}"`;
       faults.add("bad-community", alias, problem, fix);
@@ -46,7 +45,7 @@ export function compileConfigMapCommunities(
 ): number[] {
   const communities = raw.map((one) => {
     const text = one.value ?? "";
-    const community = aliases.get(text) ?? parseCommunity(text);
+    const community = aliases.get(text) ?? parseStandard(text);
     if (community === undefined) {
       const problem = `"${text}" is neither an alias of bgp-communities nor a community`;
       const meant = intendedCommunity(text);

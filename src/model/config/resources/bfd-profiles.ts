@@ -1,9 +1,11 @@
 /** Compiles BFDProfiles. Numbers must be in their ranges, and names unique (CFG-36, CRD-17). */
-import type { BFDProfile } from "../../kube/index.ts";
-import type { BfdProfile } from "../config.ts";
+import { definedOnly } from "../../../base/index.ts";
+import type { BFDProfile, BGPPeer } from "../../kube/index.ts";
+import type { BfdProfile, Peer } from "../config.ts";
 import { nameOf, type FindingList } from "../finding-list.ts";
 import { warnOfUnknown } from "../annotations/own-annotations.ts";
 import { Fields } from "./fields.ts";
+import type { PoolDraft } from "./pools.ts";
 
 export function compileBfdProfiles(
   objects: readonly BFDProfile[],
@@ -34,11 +36,45 @@ function compileProfile(name: string, spec: Fields): BfdProfile {
     minimumTtl: spec.integer("minimumTtl", 1, 254),
     echoIntervalMs: spec.integer("echoInterval", 10, 60_000),
   };
-  const given = Object.entries(numbers).filter(([, value]) => value !== undefined);
   return {
     name,
-    ...(Object.fromEntries(given) as Partial<Record<keyof typeof numbers, number>>),
+    ...definedOnly(numbers),
     echoMode: spec.flag("echoMode"),
     passiveMode: spec.flag("passiveMode"),
   };
+}
+
+/**
+ * Refuses IPv6 routes to a peer whose BFD profile has echo mode (CFG-35). Reports each such peer once, with the first pool
+ * and advertisement that concern it.
+ */
+export function refuseEchoWithIpv6(
+  pools: Iterable<PoolDraft>,
+  peers: {
+    readonly objects: readonly BGPPeer[];
+    readonly compiled: readonly Peer[];
+    readonly bfdProfiles: ReadonlyMap<string, BfdProfile>;
+  },
+  findings: FindingList,
+): void {
+  const echoing = new Map<string, Peer>();
+  for (const peer of peers.compiled) {
+    if (peers.bfdProfiles.get(peer.bfdProfile ?? "")?.echoMode) echoing.set(peer.name, peer);
+  }
+  for (const pool of pools) {
+    if (pool.narrowest[6] === undefined) continue;
+    for (const { name, peers: reached } of pool.bgpAdvertisements) {
+      for (const peer of echoing.values()) {
+        if (reached?.has(peer.name) === false) continue;
+        echoing.delete(peer.name);
+        const object = peers.objects.find((one) => nameOf(one) === peer.name) as BGPPeer;
+        const message =
+          `the BFD profile "${peer.bfdProfile}" has echo mode, which IPv6 does not allow, but ` +
+          `BGPAdvertisement "${name}" advertises the IPv6 addresses of pool "${pool.name}" here`;
+        const fix = "turn echoMode off, or name only other peers in the advertisement";
+        const at = { code: "CFG-35", path: "spec.bfdProfile", value: peer.bfdProfile };
+        findings.begin("BGPPeer", object).add({ ...at, message, fix });
+      }
+    }
+  }
 }

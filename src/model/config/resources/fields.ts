@@ -1,5 +1,5 @@
 /** Reads fields of objects of any shape. A value that the API server would refuse becomes a problem in the report. */
-import { isRecord } from "../../../base/index.ts";
+import { isRecord, isPrimitive } from "../../../base/index.ts";
 import type { Labels } from "../../kube/index.ts";
 import type { ObjectReport } from "../finding-list.ts";
 
@@ -121,7 +121,7 @@ export class Fields {
     if (this.#broken?.has(path)) return;
     this.#broken = (this.#broken ?? new Set()).add(path);
     const message = `${path || "the object"} is not ${expected}`;
-    const shown = isShowable(value) && !path.includes("password") ? { value } : {};
+    const shown = isPrimitive(value) && !path.includes("password") ? { value } : {};
     this.report.add({ code: this.#rule, path, ...shown, message, fix: `write ${expected} there` });
   }
 }
@@ -136,8 +136,4 @@ export function labelsOf(object: unknown): Labels {
       return typeof entry[1] === "string";
     }),
   );
-}
-
-function isShowable(value: unknown): boolean {
-  return ["string", "number", "boolean"].includes(typeof value);
 }

@@ -2,7 +2,6 @@
 import { compareText } from "../../../base/index.ts";
 import type { KubeObject } from "../../kube/index.ts";
 import type { Config } from "../config.ts";
-import { refuseEchoWithIpv6 } from "./echo-conflicts.ts";
 import { type Finding, isError } from "../finding.ts";
 import { FindingList, nameOf } from "../finding-list.ts";
 import { hasFrr, refuseForFrr } from "./frr-limits.ts";
@@ -11,7 +10,7 @@ import { refuseForNative } from "./native-limits.ts";
 import { standbyPrependsOf } from "../annotations/path-annotations.ts";
 import { PoolCache } from "./pool-cache.ts";
 import { targetsOf } from "./attachment.ts";
-import { compileBfdProfiles } from "./bfd-profiles.ts";
+import { compileBfdProfiles, refuseEchoWithIpv6 } from "./bfd-profiles.ts";
 import { attachBgpAdvertisements, refuseEqualBgpAdvertisements } from "./bgp-advertisements.ts";
 import { compileAliases } from "./communities.ts";
 import { Fields } from "./fields.ts";

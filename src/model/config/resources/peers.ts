@@ -1,7 +1,7 @@
 /** Compiles BGPPeers (CFG-20..CFG-25). */
 import { parseAddress, type IpAddress } from "../../../protocols/ip/index.ts";
 import type { BGPPeer } from "../../kube/index.ts";
-import type { BfdProfile, Peer } from "../config.ts";
+import type { BfdProfile, Peer, PeerAsns } from "../config.ts";
 import { nameOf, type FindingList } from "../finding-list.ts";
 import { addressFix } from "../intended-addresses.ts";
 import { annotationsOn, warnOfUnknown } from "../annotations/own-annotations.ts";
@@ -13,7 +13,6 @@ import { compilePeerAnnotations } from "../annotations/peer-connection-annotatio
 import { Fields } from "./fields.ts";
 import { compilePassword, type SecretKnowledge } from "./passwords.ts";
 import { SelectorList } from "./selectors.ts";
-import { compileAsns } from "./asns.ts";
 import { compileDuration, compileTimers } from "./timers.ts";
 import { isSameValue } from "../../../base/index.ts";
 
@@ -140,4 +139,51 @@ function readProfile(spec: Fields, { bfdProfiles }: PeerContext): string {
     spec.report.add({ ...at, message, fix, isTransient: true });
   }
   return name;
+}
+
+const max = 0xffff_ffff;
+
+/** Reads the AS numbers (CFG-20). A number of a wrong type is reported once, and not also as missing. */
+function compileAsns(spec: Fields): PeerAsns {
+  const localAsn = spec.integer("myASN", 0, max) ?? 0;
+  if (localAsn === 0 && !spec.isBroken("myASN")) {
+    const fix = "give the AS number, from 1 to 4294967295";
+    refuse(spec, "myASN", { message: "missing local ASN", fix });
+  }
+  const peerAsn = spec.integer("peerASN", 0, max) ?? 0;
+  const dynamicAsn = compileDynamicAsn(spec, peerAsn);
+  if (peerAsn !== 0 && peerAsn === localAsn && spec.flag("ebgpMultiHop")) {
+    const message = `ebgpMultiHop does not fit an internal peer (both AS numbers are ${peerAsn})`;
+    const fix = "remove ebgpMultiHop, or correct the AS numbers";
+    refuse(spec, "ebgpMultiHop", { value: true, message, fix });
+  }
+  const shownAsn = spec.integer("localASN", 0, max);
+  return { localAsn, peerAsn, ...(dynamicAsn && { dynamicAsn }), ...(shownAsn && { shownAsn }) };
+}
+
+/** Reads `dynamicASN`. Exactly one of `peerASN` and `dynamicASN` must be given. */
+function compileDynamicAsn(spec: Fields, peerAsn: number): PeerAsns["dynamicAsn"] {
+  const kind = spec.text("dynamicASN");
+  if (kind === "") {
+    if (peerAsn !== 0 || spec.isBroken("peerASN", "dynamicASN")) return undefined;
+    const message = "missing peer ASN and dynamicASN";
+    refuse(spec, "peerASN", { message, fix: "give one of the two" });
+    return undefined;
+  }
+  if (peerAsn !== 0) {
+    const message = "both peer ASN and dynamicASN are given";
+    refuse(spec, "dynamicASN", { value: kind, message, fix: "remove one of the two" });
+  }
+  if (kind === "internal" || kind === "external") return kind;
+  const message = `"${kind}" is not a kind of dynamic ASN`;
+  refuse(spec, "dynamicASN", { value: kind, message, fix: "use internal or external" });
+  return undefined;
+}
+
+function refuse(
+  spec: Fields,
+  key: string,
+  problem: { readonly value?: unknown; readonly message: string; readonly fix: string },
+): void {
+  spec.report.add({ code: "CFG-20", path: spec.pathOf(key), ...problem });
 }

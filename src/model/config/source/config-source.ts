@@ -17,8 +17,7 @@ import { PoolCache } from "../resources/pool-cache.ts";
 import type { ConfigKind, ResourceSet } from "../resource-set.ts";
 import { ResourceStore, type ConfigObject } from "./resource-store.ts";
 import { isSameValue } from "../../../base/index.ts";
-import { refuseTakeOver, refuseStranding } from "./take-over.ts";
-import type { HeldAddress } from "./transitions.ts";
+import { type HeldAddress, refuseTakeOver, refuseStranding } from "./transitions.ts";
 
 interface Remarks {
   readonly warnings: readonly Finding[];

@@ -1,6 +1,6 @@
 /** The checksum layer of packets: a CRC-32 in front of the rest (ML-33, ML-34). */
 import * as zlib from "node:zlib";
-import { messageType } from "./message-type.ts";
+import { messageType } from "./messages.ts";
 import type { DecodeProblem } from "./problem.ts";
 
 const headerBytes = 5;

@@ -1,5 +1,5 @@
 /** Several messages in one packet: count, lengths, parts (ML-28, ML-29). */
-import { messageType } from "./message-type.ts";
+import { messageType } from "./messages.ts";
 import type { DecodeProblem } from "./problem.ts";
 
 const headerBytes = 2;

@@ -1,7 +1,7 @@
 /** The compression layer: a message that contains another one, compressed by LZW (ML-30..32). */
 import { compressLzw, decompressLzw } from "./lzw.ts";
 import { compressFields } from "./message-fields.ts";
-import { messageType } from "./message-type.ts";
+import { messageType } from "./messages.ts";
 import { newCursor, readFields } from "./msgpack/msgpack-reader.ts";
 import { newWriter, writeByte, writeMap, written } from "./msgpack/msgpack-writer.ts";
 import type { DecodeProblem } from "./problem.ts";

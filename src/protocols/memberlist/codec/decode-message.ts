@@ -9,8 +9,14 @@ import {
   pingFields,
   pushPullNodeFields,
 } from "./message-fields.ts";
-import { messageType } from "./message-type.ts";
-import type { Ack, Alive, PacketMessage, Ping, PushPullNode } from "./messages.ts";
+import {
+  type Ack,
+  type Alive,
+  type PacketMessage,
+  type Ping,
+  type PushPullNode,
+  messageType,
+} from "./messages.ts";
 import { type Cursor, newCursor, readFields } from "./msgpack/msgpack-reader.ts";
 import type { DecodeProblem } from "./problem.ts";
 

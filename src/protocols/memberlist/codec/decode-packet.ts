@@ -6,8 +6,7 @@ import { decodeMessage } from "./decode-message.ts";
 import { decrypt, type Opening } from "./encryption.ts";
 import { labelLength, noLabel } from "./label.ts";
 import { maxPacketBytes, maxPacketNesting, maxPacketParts } from "./limits.ts";
-import { messageType } from "./message-type.ts";
-import type { PacketMessage } from "./messages.ts";
+import { type PacketMessage, messageType } from "./messages.ts";
 import type { DecodeProblem } from "./problem.ts";
 
 export interface PacketDecoding extends Opening {

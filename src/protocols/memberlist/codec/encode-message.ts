@@ -11,16 +11,16 @@ import {
   pushPullNodeFields,
   userHeaderFields,
 } from "./message-fields.ts";
-import { messageType } from "./message-type.ts";
-import type {
-  SuspectOrDead,
-  Alive,
-  ErrorAnswer,
-  IndirectPing,
-  Message,
-  Ping,
-  PushPull,
-  UserStream,
+import {
+  type SuspectOrDead,
+  type Alive,
+  type ErrorAnswer,
+  type IndirectPing,
+  type Message,
+  type Ping,
+  type PushPull,
+  type UserStream,
+  messageType,
 } from "./messages.ts";
 import {
   newWriter,

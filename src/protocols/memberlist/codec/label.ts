@@ -1,5 +1,5 @@
 /** The label at the start of packets and streams, which keeps clusters apart (ML-60..62). */
-import { messageType } from "./message-type.ts";
+import { messageType } from "./messages.ts";
 import type { DecodeProblem } from "./problem.ts";
 
 const headerBytes = 2;

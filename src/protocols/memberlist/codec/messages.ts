@@ -93,3 +93,22 @@ export interface UserStream {
 export type PacketMessage = Ping | IndirectPing | Ack | Nack | SuspectOrDead | Alive | UserMessage;
 export type StreamMessage = Ping | Ack | PushPull | ErrorAnswer | UserStream;
 export type Message = PacketMessage | StreamMessage;
+
+/** The first byte of messages and layers. */
+export const messageType = {
+  ping: 0,
+  indirectPing: 1,
+  ack: 2,
+  suspect: 3,
+  alive: 4,
+  dead: 5,
+  pushPull: 6,
+  compound: 7,
+  user: 8,
+  compress: 9,
+  encrypt: 10,
+  nack: 11,
+  checksum: 12,
+  error: 13,
+  label: 244,
+} as const;

@@ -2,8 +2,7 @@
 import { readAck, readPing, readPushPullNode } from "./decode-message.ts";
 import { maxFrameBytes, maxMetaBytes, maxPushPullNodes, maxStreamBytes } from "./limits.ts";
 import { errorFields, pushPullHeaderFields, userHeaderFields } from "./message-fields.ts";
-import { messageType } from "./message-type.ts";
-import type { PushPullNode, StreamMessage } from "./messages.ts";
+import { type PushPullNode, type StreamMessage, messageType } from "./messages.ts";
 import { type Cursor, newCursor, readFields } from "./msgpack/msgpack-reader.ts";
 import { type Scan, scanValues } from "./msgpack/msgpack-scan.ts";
 import type { DecodeProblem } from "./problem.ts";

@@ -2,7 +2,7 @@
 import { concatBytes } from "../../../base/index.ts";
 import { decrypt, type Opening } from "./encryption.ts";
 import { maxFrameBytes } from "./limits.ts";
-import { messageType } from "./message-type.ts";
+import { messageType } from "./messages.ts";
 import type { DecodeProblem } from "./problem.ts";
 import { type StreamBuffer, waitFor } from "./stream-buffer.ts";
 

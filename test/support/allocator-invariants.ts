@@ -1,8 +1,8 @@
 /** Checks what must be true of the allocator's tables after every step. Tests and the simulation use this. */
-import { isAvoided, type Pool } from "../../model/config/index.ts";
-import { formatAddress, prefixContains } from "../../protocols/ip/index.ts";
-import type { Allocator, Holding } from "./allocator.ts";
-import { refuseSharing, SharedUse } from "./sharing.ts";
+import { isAvoided, type Pool } from "../../src/model/config/index.ts";
+import { formatAddress, prefixContains } from "../../src/protocols/ip/index.ts";
+import type { Allocator, Holding } from "../../src/ipam/allocator/allocator.ts";
+import { refuseSharing, SharedUse } from "../../src/ipam/allocator/sharing.ts";
 
 /** Describes the first violation; undefined if there is none. */
 export function findViolation(
