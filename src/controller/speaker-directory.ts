@@ -1,6 +1,6 @@
 /** Finds the speakers' pods, and the key that authenticates the controller to them, which comes from the gossip secret. */
 
-import { isReady, type KubeObject, type Secret } from "../model/kube/index.ts";
+import { isReady, type Secret, type KubePod } from "../model/kube/index.ts";
 import type { KubeClient } from "../platform/kube/index.ts";
 import { probeKey } from "../daemon/index.ts";
 
@@ -13,18 +13,6 @@ export interface SpeakerAddress {
 export interface SpeakerAccess {
   readonly speakers: readonly SpeakerAddress[];
   readonly key: Uint8Array;
-}
-
-interface Pod extends KubeObject {
-  readonly spec?: {
-    readonly containers?: readonly {
-      readonly ports?: readonly { readonly name?: string; readonly containerPort?: number }[];
-    }[];
-  };
-  readonly status?: {
-    readonly podIP?: string;
-    readonly conditions?: readonly { readonly type: string; readonly status: string }[];
-  };
 }
 
 /** The labels of speakers: first those of the manifests of both projects, then those of MetalLB's Helm chart. */
@@ -71,7 +59,7 @@ async function listSpeakers(
 ): Promise<SpeakerAddress[]> {
   const pods = { group: "", version: "v1", plural: "pods", namespace };
   for (const labelSelector of labelSelectors) {
-    const { items } = await client.list<Pod>(pods, { labelSelector });
+    const { items } = await client.list<KubePod>(pods, { labelSelector });
     const running = items.filter(
       ({ metadata, status }) => status?.podIP && metadata.deletionTimestamp === undefined,
     );
@@ -82,7 +70,7 @@ async function listSpeakers(
   return [];
 }
 
-function addressOfPod(pod: Pod): SpeakerAddress {
+function addressOfPod(pod: KubePod): SpeakerAddress {
   const ports = (pod.spec?.containers ?? []).flatMap(({ ports: of = [] }) => of);
   const named = ports.find(({ name }) => name === metricsPortName)?.containerPort;
   const annotated = Number(pod.metadata.annotations?.["prometheus.io/port"]);

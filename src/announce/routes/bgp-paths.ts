@@ -1,29 +1,15 @@
 /** The prefixes and attributes that the matching BGP advertisements produce from the addresses of a Service. */
 import type { BgpAdvertisement, Generation, Peer } from "../../model/config/index.ts";
-import {
-  formatPrefix,
-  prefixAround,
-  type IpAddress,
-  type Prefix,
-} from "../../protocols/ip/index.ts";
+import type { Route } from "../../protocols/bgp/index.ts";
+import { formatPrefix, prefixAround, type IpAddress } from "../../protocols/ip/index.ts";
 import type { Node } from "../../model/kube/index.ts";
 import type { ServiceEndpoint } from "../election/index.ts";
 
-export interface BgpPath {
-  readonly prefix: Prefix;
-  readonly localPref: number;
-  /** Unique 32-bit numbers in ascending order (RFC 1997). */
-  readonly communities: readonly number[];
-  /** Unique values `A:B:C` in ascending order (RFC 8092). */
-  readonly largeCommunities: readonly string[];
-  /** How many more times the node repeats its AS number. Only for peers in another AS. */
-  readonly prepends?: number;
-  /** MULTI_EXIT_DISC */
-  readonly med?: number;
-  /** The node's share of the traffic: its ready endpoints, at least 1. It is sent as link bandwidth. */
-  readonly weight?: number;
-  /** The node leaves, so the path has the worst ORIGIN. */
-  readonly isLastResort?: true;
+/**
+ * Its communities are unique and in ascending order. The weight is the node's share of the traffic: its ready endpoints, at
+ * least 1. The path of a node that leaves is the last resort.
+ */
+export interface BgpPath extends Route {
   /** The prepends that the path needs to lose against that of every standby node. */
   readonly standbyPrepends?: number;
 }

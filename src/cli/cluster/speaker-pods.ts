@@ -1,5 +1,5 @@
 /** Finds the speakers of a cluster and their pods. */
-import type { KubeObject } from "../../model/kube/index.ts";
+import type { KubePod } from "../../model/kube/index.ts";
 import { isSpeaker } from "../../inspect/plan/index.ts";
 import { withCluster, type ClusterPlace } from "./read-cluster.ts";
 
@@ -14,14 +14,6 @@ export interface SpeakerPod {
   readonly endpointsAt?: string;
 }
 
-interface Pod extends KubeObject {
-  readonly spec?: {
-    readonly nodeName?: string;
-    readonly containers?: readonly { readonly name?: string; readonly args?: readonly string[] }[];
-  };
-  readonly status?: { readonly phase?: string; readonly hostIP?: string };
-}
-
 export const speakerContainer = "speaker";
 
 /** The labels of MetalLB's manifests, and of the charts. */
@@ -34,12 +26,12 @@ export async function listSpeakerPods(
 ): Promise<readonly SpeakerPod[]> {
   const { namespace } = place;
   const ref = { group: "", version: "v1", plural: "pods", namespace };
-  const { items } = await withCluster(place, env, (client) => client.list<Pod>(ref));
+  const { items } = await withCluster(place, env, (client) => client.list<KubePod>(ref));
   const speakers = items.filter(({ metadata }) => isSpeaker(metadata.labels));
   return speakers.map(speakerIn).sort((a, b) => (a.node < b.node ? -1 : 1));
 }
 
-function speakerIn(pod: Pod): SpeakerPod {
+function speakerIn(pod: KubePod): SpeakerPod {
   const { metadata, spec, status } = pod;
   const isEnding = metadata.deletionTimestamp !== undefined;
   const state = isEnding ? "Terminating" : (status?.phase ?? "Unknown");
@@ -54,7 +46,7 @@ function speakerIn(pod: Pod): SpeakerPod {
 }
 
 /** With the flags of v0.9.5 all pages have one port on the node's address. Otherwise they are beside the health pages. */
-function endpointsAddress({ spec, status }: Pod): string | undefined {
+function endpointsAddress({ spec, status }: KubePod): string | undefined {
   const container = spec?.containers?.find(({ name }) => name === speakerContainer);
   const args = container?.args ?? [];
   const portOf = (flag: string): string | undefined =>

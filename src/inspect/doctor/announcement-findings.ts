@@ -1,5 +1,6 @@
 /** What keeps nodes from announcing, or makes announcements useless: labels, interfaces, other load balancers. */
 import { excludeLabel, isEvacuated } from "../../announce/election/index.ts";
+import type { KubeWorkload } from "../../model/kube/index.ts";
 import { poolsOn, layer2Nodes } from "./announced-interfaces.ts";
 import { type SetupFault, forCluster, forEach, forSetup } from "./check.ts";
 import {
@@ -18,7 +19,7 @@ import {
   type SetupFacts,
 } from "./setup-finding.ts";
 import { command } from "./shell-command.ts";
-import { classOf, type ProgramWorkload } from "./workload.ts";
+import { classOf } from "./workload.ts";
 
 export const announcementChecks = [
   forCluster([
@@ -93,7 +94,7 @@ function inclusionFix({ view, distribution }: ClusterFacts, nodes: readonly stri
 
 function otherControllers({ namespace, loadBalancers }: ClusterFacts): readonly SetupFault[] {
   const controllers = loadBalancers.filter(
-    (one: ProgramWorkload) => one.kind === "Deployment" && one.spec?.replicas !== 0,
+    (one: KubeWorkload) => one.kind === "Deployment" && one.spec?.replicas !== 0,
   );
   const own = controllers.find(({ metadata }) => metadata.namespace === namespace);
   if (own === undefined) return [];

@@ -1,31 +1,11 @@
 /** Whether speakers, controller and webhooks run at all, and on which nodes the speakers are out of service. */
 import { evacuatedSince, isNotReady } from "../../announce/election/index.ts";
-import type { KubeObject } from "../../model/kube/index.ts";
+import type { KubePod } from "../../model/kube/index.ts";
 import { isSpeaker } from "../plan/index.ts";
 import { type SetupFault, forCluster, forSetup } from "./check.ts";
 import type { ClusterFacts, NodeFacts, SetupFacts } from "./setup-finding.ts";
 import { command } from "./shell-command.ts";
 import { ownControllers } from "./workload.ts";
-
-interface Pod extends KubeObject {
-  readonly spec?: { readonly nodeName?: string };
-  readonly status?: {
-    readonly phase?: string;
-    readonly podIP?: string;
-    readonly conditions?: readonly {
-      readonly type: string;
-      readonly status?: string;
-      readonly message?: string;
-    }[];
-    readonly containerStatuses?: readonly {
-      readonly restartCount?: number;
-      readonly state?: {
-        readonly waiting?: { readonly reason?: string; readonly message?: string };
-        readonly terminated?: { readonly reason?: string; readonly exitCode?: number };
-      };
-    }[];
-  };
-}
 
 export const programChecks = [
   forCluster([
@@ -52,7 +32,7 @@ export const programChecks = [
   ]),
 ];
 
-function speakerPods({ objects }: ClusterFacts): readonly Pod[] {
+function speakerPods({ objects }: ClusterFacts): readonly KubePod[] {
   return objects.filter(({ kind, metadata }) => kind === "Pod" && isSpeaker(metadata.labels));
 }
 
@@ -139,7 +119,7 @@ function deadSpeakers(cluster: ClusterFacts, nodes: readonly NodeFacts[]): reado
   });
 }
 
-function podProblem({ metadata, status = {} }: Pod): string | undefined {
+function podProblem({ metadata, status = {} }: KubePod): string | undefined {
   if (metadata.deletionTimestamp !== undefined) return "its pod is Terminating";
   const { phase = "Unknown", containerStatuses = [], conditions = [] } = status;
   const [waiting] = containerStatuses.flatMap(({ state }) => state?.waiting ?? []);
@@ -153,7 +133,7 @@ function podProblem({ metadata, status = {} }: Pod): string | undefined {
 }
 
 /** MetalLB's speakers have no page, but they answer gossip. */
-function silence({ status }: Pod, nodes: readonly NodeFacts[]): string | undefined {
+function silence({ status }: KubePod, nodes: readonly NodeFacts[]): string | undefined {
   const tries = nodes
     .flatMap(({ gossip }) => gossip?.speakers ?? [])
     .filter(({ address }) => address === status?.podIP);

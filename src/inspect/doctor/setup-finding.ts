@@ -1,11 +1,10 @@
 /** One fault in the setup of a cluster or its nodes, and the facts in which it is looked for. */
 import { firstFew } from "../../base/index.ts";
 import type { Config } from "../../model/config/index.ts";
-import type { KubeObject } from "../../model/kube/index.ts";
+import type { KubeObject, KubeWorkload } from "../../model/kube/index.ts";
 import type { ClusterView } from "../plan/index.ts";
 import type { Distribution } from "./distribution.ts";
 import type { NodeResponse } from "../../model/speaker-api/index.ts";
-import type { ProgramWorkload } from "./workload.ts";
 
 export interface SetupFinding {
   /** Scripts can rely on it. */
@@ -33,7 +32,7 @@ export interface ClusterFacts {
   /** Undefined while there is none, or it is refused. */
   readonly config: Config | undefined;
   /** The DaemonSet that runs the speakers. */
-  readonly speakers: ProgramWorkload | undefined;
+  readonly speakers: KubeWorkload | undefined;
   /** `--lb-class` of the programs; empty: they serve Services without a class. */
   readonly loadBalancerClass: string;
   readonly distribution: Distribution;

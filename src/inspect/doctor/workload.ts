@@ -1,26 +1,5 @@
 /** The Deployments and DaemonSets of load balancers, and the Services that each one serves. */
-import type { KubeObject } from "../../model/kube/index.ts";
-
-export interface ProgramWorkload extends KubeObject {
-  readonly spec?: {
-    readonly replicas?: number;
-    readonly template?: {
-      readonly spec?: {
-        readonly containers?: readonly {
-          readonly args?: readonly string[];
-          readonly command?: readonly string[];
-        }[];
-      };
-    };
-  };
-  readonly status?: {
-    /** Absent until Kubernetes has processed the object. */
-    readonly observedGeneration?: number;
-    readonly availableReplicas?: number;
-    readonly desiredNumberScheduled?: number;
-    readonly currentNumberScheduled?: number;
-  };
-}
+import type { KubeObject, KubeWorkload } from "../../model/kube/index.ts";
 
 /** The controllers in the namespace of MetalLB, also those without replicas. */
 export function ownControllers({
@@ -29,14 +8,14 @@ export function ownControllers({
 }: {
   readonly loadBalancers: readonly KubeObject[];
   readonly namespace: string;
-}): readonly ProgramWorkload[] {
+}): readonly KubeWorkload[] {
   return loadBalancers.filter(
     ({ kind, metadata }) => kind === "Deployment" && metadata.namespace === namespace,
   );
 }
 
 /** The value of the last `--lb-class`; empty: Services without a class. */
-export function classOf({ spec }: ProgramWorkload): string {
+export function classOf({ spec }: KubeWorkload): string {
   const words = (spec?.template?.spec?.containers ?? []).flatMap(({ command = [], args = [] }) => [
     ...command,
     ...args,

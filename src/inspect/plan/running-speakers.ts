@@ -1,35 +1,5 @@
 /** Finds the nodes with a running speaker from the pods of a cluster. No other node can announce. */
-import type { KubeObject, Labels } from "../../model/kube/index.ts";
-
-interface Pod extends KubeObject {
-  readonly spec?: { readonly nodeName?: string };
-  readonly status?: {
-    readonly phase?: string;
-    readonly containerStatuses?: readonly {
-      readonly name?: string;
-      readonly state?: { readonly waiting?: object };
-    }[];
-  };
-}
-
-interface DaemonSet extends KubeObject {
-  readonly spec?: {
-    readonly template?: {
-      readonly spec?: {
-        readonly containers?: readonly {
-          readonly args?: readonly string[];
-          readonly command?: readonly string[];
-          readonly env?: readonly { readonly name?: string; readonly value?: string }[];
-        }[];
-      };
-    };
-  };
-  readonly status?: {
-    readonly desiredNumberScheduled?: number;
-    /** Absent until the controller of the DaemonSet has processed it. */
-    readonly observedGeneration?: number;
-  };
-}
+import type { KubeObject, Labels, KubePod, KubeWorkload } from "../../model/kube/index.ts";
 
 export const noSpeaker = "no speaker runs on the node";
 
@@ -55,7 +25,7 @@ export function runsNodeFailover(object: KubeObject): boolean {
 /** The last use of the flag counts, and the variable only without one. */
 function isSwitchedOn(object: KubeObject, flag: string, variable?: string): boolean | undefined {
   if (object.kind !== "DaemonSet" || !isSpeaker(object.metadata.labels)) return undefined;
-  const { spec } = object as DaemonSet;
+  const { spec } = object as KubeWorkload;
   const containers = spec?.template?.spec?.containers ?? [];
   const pattern = new RegExp(`^--?${flag}(?:=|$)`);
   return containers.some(({ args = [], command = [], env = [] }) => {
@@ -74,16 +44,16 @@ export function runningSpeakers(
   namespace: string,
 ): ReadonlySet<string> | undefined {
   const own = objects.filter(({ metadata }) => metadata.namespace === namespace);
-  const pods: readonly Pod[] = own.filter(({ kind }) => kind === "Pod");
+  const pods: readonly KubePod[] = own.filter(({ kind }) => kind === "Pod");
   if (pods.length > 0) return new Set(pods.flatMap(nodeOf));
-  const isNowhere = (own as readonly DaemonSet[]).some(
+  const isNowhere = (own as readonly KubeWorkload[]).some(
     ({ status }) => status?.desiredNumberScheduled === 0 && Boolean(status.observedGeneration),
   );
   return isNowhere ? new Set() : undefined;
 }
 
 /** A node is left out if its speaker does not run: it has not started yet, has ended, or crashes repeatedly. */
-function nodeOf({ metadata, spec, status }: Pod): string[] {
+function nodeOf({ metadata, spec, status }: KubePod): string[] {
   const { phase, containerStatuses } = status ?? {};
   const isWaiting = containerStatuses?.some(
     ({ name, state }) => name === "speaker" && state?.waiting !== undefined,

@@ -90,6 +90,54 @@ export interface Node extends KubeObject {
   };
 }
 
+export interface KubePodSpec {
+  nodeName?: string;
+  readinessGates?: readonly { conditionType: string }[];
+  containers?: readonly {
+    name?: string;
+    command?: readonly string[];
+    args?: readonly string[];
+    env?: readonly { name?: string; value?: string }[];
+    ports?: readonly { name?: string; containerPort?: number }[];
+    volumeMounts?: readonly { name: string; mountPath: string }[];
+  }[];
+  volumes?: readonly {
+    name: string;
+    secret?: { secretName?: string; items?: readonly unknown[] };
+  }[];
+}
+
+export interface KubePod extends KubeObject {
+  spec?: KubePodSpec;
+  status?: {
+    phase?: string;
+    podIP?: string;
+    hostIP?: string;
+    conditions?: readonly NodeCondition[];
+    containerStatuses?: readonly {
+      name?: string;
+      ready?: boolean;
+      restartCount?: number;
+      state?: {
+        waiting?: { reason?: string; message?: string };
+        terminated?: { reason?: string; exitCode?: number };
+      };
+    }[];
+  };
+}
+
+/** A Deployment or a DaemonSet. */
+export interface KubeWorkload extends KubeObject {
+  spec?: { replicas?: number; template?: { spec?: KubePodSpec } };
+  status?: {
+    /** Absent until Kubernetes has processed the object. */
+    observedGeneration?: number;
+    availableReplicas?: number;
+    desiredNumberScheduled?: number;
+    currentNumberScheduled?: number;
+  };
+}
+
 export interface ObjectReference {
   kind?: string;
   apiVersion?: string;

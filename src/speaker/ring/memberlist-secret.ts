@@ -2,7 +2,7 @@
 
 import { existsSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import type { KubeObject } from "../../model/kube/index.ts";
+import type { KubePod } from "../../model/kube/index.ts";
 import type { RingFlags } from "./flags.ts";
 
 /** A shorter secret is padded with known bytes (INS-15). */
@@ -40,20 +40,8 @@ export function readExtraSecret(flags: SecretFlags, isModern: boolean): string {
   return isMounted ? readSecretFile(folder, "extrakey") : flags["ml-extra-key"];
 }
 
-interface Pod extends KubeObject {
-  readonly spec?: {
-    readonly containers?: readonly {
-      readonly volumeMounts?: readonly { readonly name: string; readonly mountPath: string }[];
-    }[];
-    readonly volumes?: readonly {
-      readonly name: string;
-      readonly secret?: { readonly secretName?: string; readonly items?: readonly unknown[] };
-    }[];
-  };
-}
-
 /** The Secret that the pod mounts at the folder. Undefined if there is none, or if its keys have other names there. */
-export function mountedSecretName({ spec }: Pod, folder: string): string | undefined {
+export function mountedSecretName({ spec }: KubePod, folder: string): string | undefined {
   const mounts = spec?.containers?.flatMap(({ volumeMounts }) => volumeMounts ?? []);
   const mount = mounts?.find(({ mountPath }) => resolve(mountPath) === resolve(folder));
   const secret = spec?.volumes?.find(({ name }) => name === mount?.name)?.secret;
