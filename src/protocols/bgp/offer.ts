@@ -8,22 +8,11 @@ import {
   codesOf,
   type GracefulRestart,
   refusedFamily,
-  type Role,
   capabilityName,
 } from "./capabilities.ts";
 import type { Notice } from "./message.ts";
 import { encodeOpen } from "./open-message.ts";
-
-interface OfferOptions {
-  readonly peer: string;
-  readonly localAsn: number;
-  readonly peerAsn: number | "internal" | "external";
-  readonly holdSeconds: number;
-  readonly routerId?: IpAddress;
-  readonly nodeName: string;
-  readonly restartSeconds?: number;
-  readonly role?: Role;
-}
+import type { SessionSettings } from "./session-messages.ts";
 
 const families: readonly Family[] = [4, 6];
 
@@ -33,7 +22,7 @@ interface End {
 }
 
 export class Offer {
-  #options: OfferOptions;
+  #options: SessionSettings;
   readonly #refused = new Set<number>();
   /** The peer refuses all optional parameters. */
   #isPlain = false;
@@ -47,12 +36,12 @@ export class Offer {
   #routerId: IpAddress | undefined;
   #offered: Capabilities = { families, asn: undefined };
 
-  constructor(options: OfferOptions) {
+  constructor(options: SessionSettings) {
     this.#options = options;
   }
 
   /** They apply to the next OPEN. */
-  setOptions(options: OfferOptions): void {
+  setOptions(options: SessionSettings): void {
     this.#options = options;
   }
 

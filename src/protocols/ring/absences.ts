@@ -4,15 +4,10 @@
  * limited time (L2-230). And a speaker that may be cut off takes no addresses over (L2-234).
  */
 
-import {
-  type GossipCommand,
-  isUsable,
-  type Member,
-  type SocketAddress,
-  socketAddressOf,
-} from "../memberlist/index.ts";
+import { type GossipCommand, isUsable, type Member, socketAddressOf } from "../memberlist/index.ts";
 import type { SharedAbsence } from "./absence-state.ts";
 import { encodeDetectorMessage } from "./detector/detector-messages.ts";
+import type { GossipTools } from "./detector/detector-tools.ts";
 import {
   type AskedMember,
   type AskNodeCommand,
@@ -29,11 +24,7 @@ export interface AbsenceTimes {
   readonly graceMs: number;
 }
 
-export interface AbsenceTools extends AbsenceTimes {
-  /** The name of this speaker. */
-  readonly name: string;
-  members(): ReadonlyMap<string, Member>;
-  user(to: SocketAddress, payload: Uint8Array): GossipCommand;
+export interface AbsenceTools extends AbsenceTimes, GossipTools {
   ping(name: string, nowMs: number): GossipCommand[];
 }
 

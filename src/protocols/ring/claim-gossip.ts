@@ -5,25 +5,17 @@
  */
 
 import { defaultHolds, type Holds } from "../../base/index.ts";
-import {
-  type GossipCommand,
-  isUsable,
-  type Member,
-  type SocketAddress,
-  socketAddressOf,
-} from "../memberlist/index.ts";
+import { type GossipCommand, isUsable, type Member, socketAddressOf } from "../memberlist/index.ts";
 import { claimMessages, decodeClaims, encodeClaims } from "./claim-messages.ts";
 import { type ClaimedAddressUse, type Claim, Claims } from "./claims.ts";
+import type { GossipTools } from "./detector/detector-tools.ts";
 import { decodeSpeakerMeta } from "./speaker-meta.ts";
 import { batchIntervalMs, batchSize, UnsentClaims } from "./unsent-claims.ts";
 
-export interface ClaimGossipTools {
-  readonly name: string;
+export interface ClaimGossipTools extends GossipTools {
   readonly holds?: Holds | undefined;
   /** At least 0 and below 1. */
   readonly random: () => number;
-  members(): ReadonlyMap<string, Member>;
-  user(to: SocketAddress, payload: Uint8Array): GossipCommand;
 }
 
 export interface ClaimChanges {

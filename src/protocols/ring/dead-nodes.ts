@@ -3,24 +3,11 @@
  * speaker asks the node itself, and sends the result to the watchers of the dead member. A node counts as dead if more
  * than half of the ring get no answer.
  */
-import {
-  type GossipCommand,
-  isUsable,
-  type Member,
-  type SocketAddress,
-  socketAddressOf,
-} from "../memberlist/index.ts";
+import { type GossipCommand, isUsable, type Member, socketAddressOf } from "../memberlist/index.ts";
 import { encodeDetectorMessage, type NodeMessage } from "./detector/detector-messages.ts";
-import type { CheckNodeCommand } from "./detector/detector-tools.ts";
+import type { CheckNodeCommand, GossipTools } from "./detector/detector-tools.ts";
 import { decodeSpeakerMeta } from "./speaker-meta.ts";
 import { watchersOf } from "./watchers.ts";
-
-export interface DeadNodesTools {
-  /** The name of this speaker's node. */
-  readonly name: string;
-  members(): ReadonlyMap<string, Member>;
-  user(to: SocketAddress, payload: Uint8Array): GossipCommand;
-}
 
 export type DeadNodeCommand =
   | GossipCommand
@@ -66,11 +53,11 @@ interface NodeCase {
 }
 
 export class DeadNodes {
-  readonly #tools: DeadNodesTools;
+  readonly #tools: GossipTools;
   readonly #cases = new Map<string, NodeCase>();
   #pods = 0;
 
-  constructor(tools: DeadNodesTools) {
+  constructor(tools: GossipTools) {
     this.#tools = tools;
   }
 

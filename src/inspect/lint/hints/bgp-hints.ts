@@ -14,16 +14,9 @@ import { formatAddress } from "../../../protocols/ip/index.ts";
 import type { Labels } from "../../../model/kube/index.ts";
 import { hint, type LintFinding } from "../lint-finding.ts";
 import { metadataOf, type Manifest } from "../manifest.ts";
+import type { Everything } from "./reference-hints.ts";
 
-interface Objects {
-  /** The custom resources of MetalLB's namespace. */
-  readonly own: readonly Manifest[];
-  readonly all: readonly Manifest[];
-  readonly config: Config | undefined;
-  readonly namespace: string;
-}
-
-export function bgpHints({ own, all, config, namespace }: Objects): readonly LintFinding[] {
+export function bgpHints({ own, all, config, namespace }: Everything): readonly LintFinding[] {
   if (config === undefined) return [];
   const manifests = new Map(
     own.flatMap((one) => (one.kind === "BGPPeer" ? [[metadataOf(one.object).name, one]] : [])),
@@ -82,7 +75,7 @@ function advertisementsIn(
 
 /** HINT-20: LOCAL_PREF is sent only inside an AS, and an AS path only between two. */
 function unsentAttributes(
-  { own, namespace }: Pick<Objects, "own" | "namespace">,
+  { own, namespace }: Pick<Everything, "own" | "namespace">,
   { pools, peers }: Config,
 ): readonly LintFinding[] {
   return advertisementsIn(own, pools).flatMap(([manifest, advertisement]) => {
@@ -125,7 +118,7 @@ function loneGroups(
 
 /** HINT-10: an advertisement whose nodes have none of its peers. It needs the Node objects. */
 function peerlessAdvertisements(
-  { own, all, namespace }: Omit<Objects, "config">,
+  { own, all, namespace }: Omit<Everything, "config" | "configMaps">,
   { pools, peers }: Config,
 ): readonly LintFinding[] {
   const nodes = nodesIn(all);
@@ -188,7 +181,7 @@ function localServices(
 function sharedRouterIds(
   peers: readonly Peer[],
   manifests: ReadonlyMap<string, Manifest>,
-  { all, namespace }: Pick<Objects, "all" | "namespace">,
+  { all, namespace }: Pick<Everything, "all" | "namespace">,
 ): readonly LintFinding[] {
   const nodes = nodesIn(all);
   return peers.flatMap(({ name, routerId, nodeSelectors }) => {

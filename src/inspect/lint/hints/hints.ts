@@ -2,23 +2,12 @@
  * Finds configuration that MetalLB accepts but that is probably a mistake. These are warnings, because the missing
  * objects may exist in the cluster.
  */
-import type { Config } from "../../../model/config/index.ts";
 import { bgpHints } from "./bgp-hints.ts";
 import { exampleOf } from "../example.ts";
 import { hint, type LintFinding } from "../lint-finding.ts";
-import { metadataOf, type Manifest } from "../manifest.ts";
+import { metadataOf } from "../manifest.ts";
 import { nodeHints } from "./node-hints.ts";
-import { referenceHints } from "./reference-hints.ts";
-
-export interface Everything {
-  /** The custom resources in MetalLB's namespace. */
-  readonly own: readonly Manifest[];
-  readonly configMaps: readonly Manifest[];
-  readonly all: readonly Manifest[];
-  /** The configuration from these resources; undefined if they have errors. */
-  readonly config: Config | undefined;
-  readonly namespace: string;
-}
+import { referenceHints, type Everything } from "./reference-hints.ts";
 
 export function hints(everything: Everything): readonly LintFinding[] {
   const references = referenceHints(everything);

@@ -2,9 +2,19 @@
  * HINT-2: finds names of pools and peers that do not exist. MetalLB ignores them, as the object may be created later.
  */
 import { isRecord, type Json } from "../../../base/index.ts";
-import { nearestName } from "../../../model/config/index.ts";
+import { nearestName, type Config } from "../../../model/config/index.ts";
 import { hint, type LintFinding } from "../lint-finding.ts";
 import { metadataOf, type Manifest } from "../manifest.ts";
+
+export interface Everything {
+  /** The custom resources in MetalLB's namespace. */
+  readonly own: readonly Manifest[];
+  readonly configMaps: readonly Manifest[];
+  readonly all: readonly Manifest[];
+  /** The configuration from these resources; undefined if they have errors. */
+  readonly config: Config | undefined;
+  readonly namespace: string;
+}
 
 /** Limits the search for similar names, which would take minutes for thousands of wrong names. */
 const maxGuesses = 50;
@@ -18,15 +28,8 @@ interface Reference {
   readonly target: "IPAddressPool" | "BGPPeer";
 }
 
-interface Objects {
-  /** The custom resources of MetalLB's namespace. */
-  readonly own: readonly Manifest[];
-  readonly all: readonly Manifest[];
-  readonly namespace: string;
-}
-
 /** Also suggests the intended name. If the input has no object of a kind, references to this kind are not checked. */
-export function referenceHints({ own, all, namespace }: Objects): {
+export function referenceHints({ own, all, namespace }: Everything): {
   readonly findings: readonly LintFinding[];
   readonly meant: ReadonlySet<string>;
 } {

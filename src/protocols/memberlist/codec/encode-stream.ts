@@ -2,17 +2,13 @@
 import { concatBytes } from "../../../base/index.ts";
 import { compress } from "./compression.ts";
 import { encodeStreamMessage } from "./encode-message.ts";
+import type { PacketEncoding } from "./encode-packet.ts";
 import { encrypt, encryptionOverhead } from "./encryption.ts";
 import { addLabel, noLabel } from "./label.ts";
 import type { Message } from "./messages.ts";
 import { frameHeader } from "./stream-frame.ts";
 
-export interface StreamEncoding {
-  readonly label?: Uint8Array;
-  /** The first key encrypts. Empty: plain text. */
-  readonly keys: readonly Uint8Array[];
-  readonly compresses: boolean;
-  readonly nonce: (length: number) => Uint8Array;
+export interface StreamEncoding extends Omit<PacketEncoding, "withChecksum"> {
   /** This is the answer on a stream that the other side opened, so it has no label header (ML-62). */
   readonly isAnswer?: boolean;
 }

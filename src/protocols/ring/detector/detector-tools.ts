@@ -30,9 +30,16 @@ export interface NodeAnswer {
   readonly gatewayAnswers?: boolean;
 }
 
-export interface DetectorTools {
-  /** The name of this speaker. */
+/** What every part of a ring needs of its gossip. */
+export interface GossipTools {
+  /** The name of this speaker, which is that of its node. */
   readonly name: string;
+  members(): ReadonlyMap<string, Member>;
+  /** A message that only metallb-ts speakers read. */
+  user(to: SocketAddress, payload: Uint8Array): GossipCommand;
+}
+
+export interface DetectorTools extends GossipTools {
   /** The first sequence number of this process. It is above those of every earlier process of this speaker. */
   readonly firstSeq: number;
   /** Whether each inquiry asks the member's node too. */
@@ -45,9 +52,6 @@ export interface DetectorTools {
   isNodeDoubted?(name: string, nowMs: number): boolean;
   /** Whether the death of the member would move the addresses of a node that answers. */
   isDeathHarmful?(name: string, nowMs: number): boolean;
-  members(): ReadonlyMap<string, Member>;
-  /** A message that only metallb-ts speakers read. */
-  user(to: SocketAddress, payload: Uint8Array): GossipCommand;
   /** Pings the member, directly and through `helpers`. "ping-answered" follows if it answers. */
   ping(name: string, helpers: readonly Member[], nowMs: number): GossipCommand[];
   declareDead(name: string, nowMs: number): GossipCommand[];
