@@ -135,7 +135,7 @@ async function prepare(preparation: Preparation): Promise<number> {
   const config = text === undefined ? undefined : readKubeProxyConfig(text);
   if (text === undefined || config === undefined) {
     const problem = `ConfigMap ${namespace}/${name} has no configuration of kube-proxy under ${key}, so kube-proxy is set up in another way`;
-    throw new UnreadableError(`${problem}: ${await otherWay(preparation)}`);
+    throw new UnreadableError(`${problem}: ${await alternative(preparation)}`);
   }
   const settings = missingSettings(config, preparation.hasNodeFailover);
   if (settings.length === 0) return resume(preparation, configMap, config.mode);
@@ -218,7 +218,7 @@ function change(text: string, setting: KubeProxySetting): string {
 }
 
 /** What the user has to do where kube-proxy has its settings in the files of a distribution. */
-async function otherWay({ client, hasNodeFailover }: Preparation): Promise<string> {
+async function alternative({ client, hasNodeFailover }: Preparation): Promise<string> {
   const nodes = { group: "", version: "v1", plural: "nodes" } as const;
   const { items } = await client.list<Node>(nodes, { limit: 10 }).catch(nothingIfRefused);
   const distribution = distributionOf(items);
@@ -241,7 +241,7 @@ async function readConfigMap(preparation: Preparation): Promise<ConfigMap> {
   } catch (error) {
     if (!hasStatus(error, 404)) throw error;
     const problem = `this cluster has no ConfigMap ${namespace}/${name}, so nothing was checked`;
-    throw new UnreadableError(`${problem}: ${await otherWay(preparation)}`, { cause: error });
+    throw new UnreadableError(`${problem}: ${await alternative(preparation)}`, { cause: error });
   }
 }
 

@@ -113,7 +113,7 @@ function arpClient(): () => void {
       // A gratuitous frame moves clients as an answer does.
       if (!seen.macs.includes(heard.mac)) {
         seen.macs.push(heard.mac);
-        note(`${heard.mac} ${heard.isUnasked ? "announces" : "answers for"} the address`);
+        note(`${heard.mac} ${heard.isUnrequested ? "announces" : "answers for"} the address`);
       }
       if (frame.toString("hex", 0, 6) === mac.replaceAll(":", "")) endWait();
     },

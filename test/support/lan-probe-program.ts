@@ -66,8 +66,8 @@ function onFrame(frame: Uint8Array): void {
   if (reported === undefined) return;
   const at = nowMs();
   const { mac } = reported;
-  if (!reported.isUnasked) onAnswer(reported, at);
-  const by: SightingKind = reported.isUnasked ? "gratuitous" : "answer";
+  if (!reported.isUnrequested) onAnswer(reported, at);
+  const by: SightingKind = reported.isUnrequested ? "gratuitous" : "answer";
   if (heard.has(mac + by)) return;
   heard.add(mac + by);
   tell({ kind: "heard", watch, mac, by, at });

@@ -19,7 +19,7 @@ import { encodeNeighborSolicitation } from "../../src/protocols/layer2/ndp-packe
 export interface Heard {
   readonly mac: MacAddress;
   /** A gratuitous announcement to all hosts. */
-  readonly isUnasked: boolean;
+  readonly isUnrequested: boolean;
   /** The number of the answered request, if the answer contains it. */
   readonly number?: number;
 }
@@ -51,10 +51,10 @@ export function arpRequests(target: IpAddress, ownMac: MacAddress, own?: IpAddre
       const arp = frame.subarray(14);
       if (!wanted.equals(arp.subarray(14, 18))) return undefined;
       const found = formatMac(arp.subarray(8, 14));
-      if (wanted.equals(arp.subarray(24, 28))) return { mac: found, isUnasked: true };
+      if (wanted.equals(arp.subarray(24, 28))) return { mac: found, isUnrequested: true };
       // A machine that only asks for other addresses does not answer for this one.
       if (arp.readUInt16BE(6) !== arpReplyOperation) return undefined;
-      return { mac: found, isUnasked: false, number: arp.readUInt16BE(26) };
+      return { mac: found, isUnrequested: false, number: arp.readUInt16BE(26) };
     },
   };
 }
@@ -76,8 +76,8 @@ export function ndpRequests(target: IpAddress, ownMac: MacAddress): Requests {
     ask: () => request,
     read(frame) {
       if (frame[54] !== 136 || !wanted.equals(frame.subarray(62, 78))) return undefined;
-      const isUnasked = ((frame[58] ?? 0) & 0x40) === 0;
-      return { mac: formatMac(frame.subarray(80, 86)), isUnasked };
+      const isUnrequested = ((frame[58] ?? 0) & 0x40) === 0;
+      return { mac: formatMac(frame.subarray(80, 86)), isUnrequested };
     },
   };
 }

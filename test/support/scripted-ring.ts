@@ -306,7 +306,7 @@ export class ScriptedRing {
         this.#sentSeqs.add(message.seq);
         if (message.isReconnect) return "reconnect";
         return message.isLast ? "last" : "heartbeat";
-      case "question":
+      case "request":
         this.#ids.set(`${target} ${message.about}`, message.id);
         return `question ${message.about}`;
       case "answer":

@@ -43,7 +43,7 @@ function onFrame(frame: Buffer): void {
   const etherType = frame.readUInt16BE(12);
   for (const { text, requests } of asked) {
     const heard = requests.etherType === etherType ? requests.read(frame) : undefined;
-    if (heard === undefined || heard.isUnasked) continue;
+    if (heard === undefined || heard.isUnrequested) continue;
     process.stdout.write(`${text} ${heard.mac}\n`);
     waiting.delete(text);
   }

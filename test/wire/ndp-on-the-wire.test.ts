@@ -55,17 +55,17 @@ function requestFor({ target = vip, source = station.ip, ...more }: Request = {}
 /** What the port prints of an advertisement that a node sends for an address. */
 function advertisement(
   node: { readonly mac: string; readonly linkLocal: IpAddress },
-  { target = vip, isUnasked = false } = {},
+  { target = vip, isUnrequested = false } = {},
 ): string {
   const payload = encodeNeighborAdvertisement({
     source: node.linkLocal,
-    destination: isUnasked ? allNodes : ip(station.ip),
+    destination: isUnrequested ? allNodes : ip(station.ip),
     target: ip(target),
     targetMac: node.mac,
-    isSolicited: !isUnasked,
-    isOverriding: isUnasked,
+    isSolicited: !isUnrequested,
+    isOverriding: isUnrequested,
   });
-  const destination = isUnasked ? multicastMac(allNodes) : station.mac;
+  const destination = isUnrequested ? multicastMac(allNodes) : station.mac;
   const frame = { destination, source: node.mac, etherType: 0x86dd, payload };
   return `got ${hex(encodeEthernetFrame(frame))}`;
 }
@@ -185,7 +185,7 @@ const suite = (mode: string) => () => {
     const port = await openPort();
     await announce("fd00:99::241");
     await announce();
-    const form = advertisement(here(), { isUnasked: true });
+    const form = advertisement(here(), { isUnrequested: true });
     await port.line(() => port.lines.filter((line) => line === form).length >= 5);
   });
 
@@ -198,7 +198,7 @@ const suite = (mode: string) => () => {
     await arrives(port, advertisement(here()));
     assert.equal((await drops())["no-source-lla"], 2);
     // The client's kernel, in earnest; what is unasked it would take for a conflict, so that has to be over.
-    const unasked = advertisement(here(), { isUnasked: true });
+    const unasked = advertisement(here(), { isUnrequested: true });
     await port.line(() => port.lines.filter((line) => line === unasked).length >= 5);
     wire.sysctl("client", "ipv6/conf/eth0/dad_transmits", "1");
     wire.ip("client", `-6 addr add ${vip}/128 dev eth0`);
@@ -267,7 +267,7 @@ const suite = (mode: string) => () => {
     await announce();
     const port = await openPort();
     wire.ip("node", "link set eth0 address 02:aa:bb:cc:dd:ee");
-    await arrives(port, advertisement(here(), { isUnasked: true }));
+    await arrives(port, advertisement(here(), { isUnrequested: true }));
     port.write(requestFor());
     await arrives(port, advertisement(here()));
   });
@@ -280,7 +280,7 @@ const suite = (mode: string) => () => {
     const port = await openPort();
     wire.ip("node", "link set eth0 up");
     await later.expect(created);
-    await arrives(port, advertisement(here(), { isUnasked: true }));
+    await arrives(port, advertisement(here(), { isUnrequested: true }));
     await groupsJoined(vip);
     port.write(requestFor());
     await arrives(port, advertisement(here()));
@@ -310,7 +310,7 @@ const suite = (mode: string) => () => {
     await later.expect(deleted);
     await later.expect(responder("created", "NDP", "br0"));
     // The bridge learns its port after a moment: its burst tells that frames pass.
-    await arrives(port, advertisement(here("br0"), { isUnasked: true }));
+    await arrives(port, advertisement(here("br0"), { isUnrequested: true }));
     port.write(requestFor());
     await arrives(port, advertisement(here("br0")));
   });
@@ -328,7 +328,7 @@ const suite = (mode: string) => () => {
     assert.match(tentative(), /fe80::77/);
     await later.expect(created);
     assert.equal(tentative(), "");
-    await arrives(port, advertisement(here(), { isUnasked: true }));
+    await arrives(port, advertisement(here(), { isUnrequested: true }));
     port.write(requestFor());
     await arrives(port, advertisement(here()));
     assert.equal(formatAddress(here().linkLocal), "fe80::77");
@@ -381,7 +381,7 @@ const suite = (mode: string) => () => {
     const target = addresses.at(-1)!;
     const { mac, linkLocal } = here();
     const unasked = addresses.map((address) =>
-      advertisement({ mac, linkLocal }, { target: address, isUnasked: true }),
+      advertisement({ mac, linkLocal }, { target: address, isUnrequested: true }),
     );
     // The port may have been too slow for some frames, which are repeated.
     const missed = new Set(unasked);

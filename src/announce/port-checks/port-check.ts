@@ -146,9 +146,9 @@ export class PortCheck {
 }
 
 function settingsOf({ owner, name, targetPort, path, isOutsideRanges }: AnnouncedPort): string {
-  const way =
+  const via =
     typeof path === "string" ? [path] : [path.interfaceIndex, path.source.value, path.ownerMac];
-  return [owner, name, targetPort, isOutsideRanges, ...way].join();
+  return [owner, name, targetPort, isOutsideRanges, ...via].join();
 }
 
 /** A port waits at least `waitMs`. Checks begin at least `gapMs` apart, so the rate does not grow with the number of ports. */

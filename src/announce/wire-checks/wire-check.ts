@@ -85,7 +85,7 @@ export type WireCommand =
       readonly isNewProblem: boolean;
     };
 
-/** One check on the pages `/wire` and `/status`, whose field `strangers` has the answers of other machines. */
+/** One check in `/wire` and `/status`, whose field `strangers` has the answers of other machines. */
 export interface ShownCheck extends CheckResult {
   readonly ip: string;
   readonly owners: readonly string[];

@@ -57,7 +57,7 @@ export function bgpPathNotes(facts: SetupFacts): readonly string[] {
   const notes = routerPaths(facts).flatMap((path) => {
     const { link, router, prefixes } = path;
     if (link === undefined || prefixes.length === 0 || droppedRequests(path).length > 0) return [];
-    const back = otherWayBack(path);
+    const back = otherReturnInterface(path);
     if (back !== undefined) {
       return `requests from ${formatAddress(router)} arrive on ${link.name}, and the default route uses ${back}. If answers are dropped as spoofed there, ${runOnNode(path.distribution)}: ${routeCommands(path)}`;
     }
@@ -88,9 +88,9 @@ function routerPaths({ cluster, nodes }: SetupFacts): readonly RouterPath[] {
 }
 
 /** The interface of the default route, if that does not lead into the router's network. */
-function otherWayBack({ node, router, link }: RouterPath): string | undefined {
-  const ways = bestDefaultRoutes(node, router.family);
-  return ways.some((way) => way.interface === link?.name) ? undefined : ways[0]?.interface;
+function otherReturnInterface({ node, router, link }: RouterPath): string | undefined {
+  const routes = bestDefaultRoutes(node, router.family);
+  return routes.some((route) => route.interface === link?.name) ? undefined : routes[0]?.interface;
 }
 
 /**
@@ -117,7 +117,7 @@ function droppedRequests(path: RouterPath): readonly SetupFault[] {
     link,
     prefixes: [prefix],
   } = path;
-  const back = otherWayBack(path);
+  const back = otherReturnInterface(path);
   if (link === undefined || back === undefined || prefix === undefined || router.family !== 4)
     return [];
   if (greater(node.network.settings, link.settings, "rp_filter") !== 1) return [];

@@ -119,16 +119,17 @@ function fixOfKernel(distribution: Distribution, kubeProxy: KubeProxyConfig | un
  */
 function droppedPackets(node: NodeFacts, facts: SetupFacts): readonly SetupFault[] {
   const { interfaces, settings } = node.network;
-  const ways = bestDefaultRoutes(node, 4);
+  const routes = bestDefaultRoutes(node, 4);
   return interfaces.flatMap((one) => {
     const isStrict = greater(settings, one.settings, "rp_filter") === 1;
-    const isWayBack = ways.length === 0 || ways.some((way) => way.interface === one.name);
-    if (!isStrict || isWayBack) return [];
+    const isReturnPath =
+      routes.length === 0 || routes.some((route) => route.interface === one.name);
+    if (!isStrict || isReturnPath) return [];
     const pool = poolsOn(facts.cluster, node, one).find((candidate) =>
       firstIpv4(candidate).some((address) => hasSubnetOf(one, address)),
     );
     if (pool === undefined) return [];
-    const back = ways.map((way) => way.interface).join(", ");
+    const back = routes.map((route) => route.interface).join(", ");
     return {
       severity: "warning",
       object: `Node ${node.self}`,

@@ -24,13 +24,13 @@ function typingErrors(given: string, meant: string): number {
     for (let j = 0; j <= meant.length; j++) {
       const [letter, wanted] = [given[i - 1], meant[j - 1]];
       const isSwapped = letter === meant[j - 2] && wanted === given[i - 2];
-      const ways = [
+      const costs = [
         between(i - 1, j) + 1,
         between(i, j - 1) + 1,
         between(i - 1, j - 1) + (letter === wanted ? 0 : 1),
         isSwapped ? between(i - 2, j - 2) + 1 : Infinity,
       ];
-      row.push(i + j === 0 ? 0 : Math.min(...ways));
+      row.push(i + j === 0 ? 0 : Math.min(...costs));
     }
   }
   return between(given.length, meant.length);

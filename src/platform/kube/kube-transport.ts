@@ -25,7 +25,7 @@ const keepAliveProbeAfterMs = 15_000;
 /** Longer than most pauses between changes, so that the first write after a pause needs no handshake. */
 const idleConnectionMs = 60_000;
 
-interface Way {
+interface Connector {
   readonly agent: Agent;
   /** The TLS options of each connection. */
   readonly tls: ConnectionOptions;
@@ -37,7 +37,7 @@ export class KubeTransport {
   readonly #server: URL;
   readonly #isTls: boolean;
   readonly #agents = new Set<Agent>();
-  #way: Promise<Way> | undefined;
+  #connector: Promise<Connector> | undefined;
   #certificates: Certificates = {};
   #areCertificatesDoubted = false;
 
@@ -100,18 +100,21 @@ export class KubeTransport {
   }
 
   /** Renewed certificates are used for new connections. Open ones continue. */
-  #wayNow(): Promise<Way> {
+  #wayNow(): Promise<Connector> {
     const renew = this.#areCertificatesDoubted;
     this.#areCertificatesDoubted = false;
     const found = this.#connection.certificates?.({ renew }) ?? {};
-    if (this.#way === undefined || !areSame(found, this.#certificates)) {
+    if (this.#connector === undefined || !areSame(found, this.#certificates)) {
       this.#certificates = found;
-      this.#way = this.#open(found, this.#way);
+      this.#connector = this.#open(found, this.#connector);
     }
-    return this.#way;
+    return this.#connector;
   }
 
-  async #open(certificates: Certificates, before: Promise<Way> | undefined): Promise<Way> {
+  async #open(
+    certificates: Certificates,
+    before: Promise<Connector> | undefined,
+  ): Promise<Connector> {
     let tls: ConnectionOptions = {};
     try {
       if (this.#isTls) tls = tlsOptions(this.#connection, certificates);

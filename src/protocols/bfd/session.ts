@@ -170,8 +170,9 @@ export class BfdSession {
    */
   #followEchoFailure(): void {
     const { echoMs, returnedEchoMs } = this.#settings;
-    const isUnasked = echoMs === undefined && returnedEchoMs !== undefined && !this.#dropsEchoes;
-    if (!isUnasked || this.#remote?.diagnostic !== diagnostics.echoFailed) return;
+    const isUnrequested =
+      echoMs === undefined && returnedEchoMs !== undefined && !this.#dropsEchoes;
+    if (!isUnrequested || this.#remote?.diagnostic !== diagnostics.echoFailed) return;
     this.#dropsEchoes = true;
     this.#do({ kind: "echo-dropped" });
   }

@@ -39,7 +39,7 @@ export interface ResponderProgramOptions {
 
 /** Set by `findInterface`: the map value of the interface that received the packet. */
 const interfaceValue: Register = r7;
-/** Set by `findAddress`: the map value of the address that the question is about. */
+/** Set by `findAddress`: the map value of the address that the request is about. */
 const addressValue: Register = r8;
 
 export const ownMac: Memory = at(interfaceValue, interfaceValueLayout.mac);
@@ -89,7 +89,7 @@ export function passWithoutHeartbeat(options: ResponderProgramOptions): Step[] {
 
 /**
  * Changes the packet into the answer, and sends it through the interface that it came from. No other program on this
- * node sees the question. If the kernel has no memory, the question is still complete and is passed on.
+ * node sees the request. If the kernel has no memory, the request is still complete and is passed on.
  */
 export function sendAnswer(bytes: number): Step[] {
   return [

@@ -23,7 +23,7 @@ export interface Sighting {
   readonly mac: MacAddress;
   /**
    * `answers`: a reply to one machine. `claims`: a gratuitous announcement to all (RFC 4861 section 7.2.6). `uses`: a
-   * request for another address, sent from this one (RFC 5227 section 2.4). `probes`: the question whether the address
+   * request for another address, sent from this one (RFC 5227 section 2.4). `probes`: a request whether the address
    * is free (RFC 5227 section 2.1.1, RFC 4862 section 5.4.2).
    */
   readonly kind: "answers" | "claims" | "uses" | "probes";

@@ -32,7 +32,7 @@ export type DeadNodeCommand =
     };
 
 const [markTimer, checkTimer] = ["dead-node ", "check-node "];
-/** A node may die after its speaker, and a vote may be lost. So the question is repeated, and old votes expire. */
+/** A node may die after its speaker, and a vote may be lost. So the request is repeated, and old votes expire. */
 const checkAgainMs = 1000;
 const voteMs = 3000;
 /** The time for the first watcher before the second one acts, and for further deaths to become known. */

@@ -91,7 +91,7 @@ function keysOf({ manifests, isBuilt, trail, folder }: Unit): ReadonlySet<string
   return has("Pool") && has("Advertisement") ? keys.add("whole configuration") : keys;
 }
 
-function wayTo({ trail }: Unit, depth: number): string {
+function forkAt({ trail }: Unit, depth: number): string {
   return trail.slice(0, depth).join("/");
 }
 
@@ -99,8 +99,8 @@ function wayTo({ trail }: Unit, depth: number): string {
 function forksOf(all: readonly Omit<Candidate, "branches">[]): Forks {
   const forks: Forks = new Map();
   const add = (unit: Unit, depth: number): void => {
-    const [way, name] = [wayTo(unit, depth), unit.trail[depth]];
-    if (name !== undefined) forks.set(way, (forks.get(way) ?? new Set<string>()).add(name));
+    const [fork, name] = [forkAt(unit, depth), unit.trail[depth]];
+    if (name !== undefined) forks.set(fork, (forks.get(fork) ?? new Set<string>()).add(name));
   };
   const last = new Map<string, Unit>();
   for (const { unit, keys } of all.toSorted((a, b) =>
@@ -127,8 +127,8 @@ function isNested(a: Unit, b: Unit): boolean {
 }
 
 function branchesOf(unit: Unit, forks: Forks): ReadonlyMap<string, string> {
-  const steps = unit.trail.map((name, depth) => [wayTo(unit, depth), name] as const);
-  return new Map(steps.filter(([way, name]) => forks.get(way)?.has(name)));
+  const steps = unit.trail.map((name, depth) => [forkAt(unit, depth), name] as const);
+  return new Map(steps.filter(([fork, name]) => forks.get(fork)?.has(name)));
 }
 
 /** The units of the cluster of `seed`, in their given order. */
@@ -139,7 +139,7 @@ function membersWith(seed: Candidate, all: readonly Candidate[], forks: Forks): 
   const members = new Set<Unit>();
   // `apps/east` belongs to `metallb/east`, though their forks differ.
   const fits = ({ unit, branches }: Candidate): boolean =>
-    [...branches].every(([way, name]) => (chosen.get(way) ?? name) === name) &&
+    [...branches].every(([fork, name]) => (chosen.get(fork) ?? name) === name) &&
     (unit.trail.some((name) => own.has(name)) || !unit.trail.some((name) => others.has(name)));
   // A plain folder is applied together with those below it, so there two objects of one name are a fault.
   const clashes = ({ unit, keys }: Candidate): boolean =>
@@ -153,9 +153,9 @@ function membersWith(seed: Candidate, all: readonly Candidate[], forks: Forks): 
     if (!fits(one) || clashes(one)) continue;
     members.add(one.unit);
     for (const key of one.keys) owners.set(key, one.unit);
-    for (const [way, name] of one.branches) {
-      if (!chosen.has(way)) for (const other of forks.get(way) ?? []) others.add(other);
-      chosen.set(way, name);
+    for (const [fork, name] of one.branches) {
+      if (!chosen.has(fork)) for (const other of forks.get(fork) ?? []) others.add(other);
+      chosen.set(fork, name);
       own.add(name);
     }
   }

@@ -44,7 +44,7 @@ export function readRepository(
     files,
     builder: new Builder(files),
   });
-  const { clusters, elsewhere } = clustersOf(withVariables(units.all).map(withoutStrangers));
+  const { clusters, elsewhere } = clustersOf(withVariables(units.all).map(withoutOtherProducts));
   const unused = new Set(units.unused);
   const texts = [...new Set([...given, ...files.included])].filter(
     (one) => !isKustomization(one) && (files.included.has(one) || !files.inputs.has(one)),
@@ -95,7 +95,7 @@ function matters(one: Manifest): boolean {
 }
 
 /** Other products have kinds named `Node` or `Service` too, and Kustomize keeps local configuration to itself. */
-function withoutStrangers(unit: Unit): Unit {
+function withoutOtherProducts(unit: Unit): Unit {
   const isKept = ({ apiVersion, kind, object }: Manifest): boolean => {
     if (apiVersion.includes(".") && /^(?:Node|Namespace|Service|Secret|ConfigMap)$/.test(kind))
       return false;

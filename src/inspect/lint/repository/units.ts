@@ -193,13 +193,13 @@ export class Units {
         throw new BuildLimitError("too many applications apply each other");
       return buildApplication(application, this.#building);
     });
-    const way =
+    const above =
       destination === undefined
         ? parent
           ? [...parent.trail, name]
           : []
         : ["clusters", destination, name];
-    const trail = [...way, ...segmentsOf(folder)];
+    const trail = [...above, ...segmentsOf(folder)];
     const manifests = built.resources.map(({ node }) => manifestOfTraced(node));
     this.#add({
       folder,

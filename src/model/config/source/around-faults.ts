@@ -73,7 +73,7 @@ export function compileAroundFaults(
         ? errors.slice(0, conflicts++ < maxSingleConflicts ? 1 : undefined)
         : own.filter(({ object }) => repair.listOf(object) === first);
     for (const [object, ofObject] of Map.groupBy(next, (one) => one.object)) {
-      if (!repair.mend(object, ofObject)) return undefined;
+      if (!repair.apply(object, ofObject)) return undefined;
     }
   }
 }
@@ -155,7 +155,7 @@ class Repair {
   }
 
   /** Takes the next step for a faulty object. False if there is none but to remove what is in force. */
-  mend(text: string, errors: readonly Finding[]): boolean {
+  apply(text: string, errors: readonly Finding[]): boolean {
     const [list, object] = this.#objects.get(text) as [List, KubeObject];
     const earlier = this.#earlier.get(text);
     if (earlier === undefined) {

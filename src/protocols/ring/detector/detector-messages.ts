@@ -23,7 +23,7 @@ export type DetectorMessage =
     }
   /** Can the receiver reach the member `about`? */
   | {
-      readonly kind: "question";
+      readonly kind: "request";
       readonly name: string;
       readonly id: number;
       readonly about: string;
@@ -55,7 +55,7 @@ const magic = [0x6d, 0x74, 0x73, 0x01]; // "mts" and the version
 /** The index is the type on the wire. */
 const types = [
   "heartbeat",
-  "question",
+  "request",
   "answer",
   "counted-dead",
   "node-silent",
@@ -109,11 +109,9 @@ export function decodeDetectorMessage(bytes: Uint8Array): DetectorMessage | unde
   if (kind === "heartbeat") return heartbeatOf(bytes, name);
   if (kind === "counted-dead") return { kind, name, incarnation: number };
   if (!about) return undefined;
-  if (kind !== "question" && kind !== "answer") return { kind, name, about };
+  if (kind !== "request" && kind !== "answer") return { kind, name, about };
   const request = { name, id: number, about };
-  return kind === "question"
-    ? { kind, ...request }
-    : { kind, ...request, isReachable: flags === 1 };
+  return kind === "request" ? { kind, ...request } : { kind, ...request, isReachable: flags === 1 };
 }
 
 function heartbeatOf(bytes: Uint8Array, name: string): DetectorMessage {

@@ -38,7 +38,7 @@ const anyMessage: fc.Arbitrary<DetectorMessage> = fc.oneof(
     isLast: fc.boolean(),
     isReconnect: fc.boolean(),
   }),
-  fc.record({ kind: fc.constant("question" as const), name, id: number, about: name }),
+  fc.record({ kind: fc.constant("request" as const), name, id: number, about: name }),
   fc.record({
     kind: fc.constant("answer" as const),
     name,

@@ -44,9 +44,9 @@ describe("silence", () => {
   it("starts an inquiry once it is longer than the limit, and not before", () => {
     const ring = ringOf();
     ring.live(untilAskedMs - 2, ...helpers);
-    assert.deepEqual(ring.take("question", "ping"), []);
+    assert.deepEqual(ring.take("request", "ping"), []);
     ring.pass(2);
-    assert.deepEqual(ring.take("question", "ping").sort(), [
+    assert.deepEqual(ring.take("request", "ping").sort(), [
       `ping ${x}>${x}`,
       `question ${x}>a`,
       `question ${x}>b`,
@@ -104,7 +104,7 @@ describe("silence", () => {
     assert.deepEqual(lines.filter((line) => line.endsWith("]"))[0], `decided ${x} isolated []`);
     assert.ok(lines.every((line) => line.startsWith("decided") && line.endsWith("isolated []")));
     ring.pass(inquiryMs);
-    assert.ok(ring.take("question").includes(`question ${x}>a`));
+    assert.ok(ring.take("request").includes(`question ${x}>a`));
     assert.ok(isAlive(ring));
   });
 
@@ -126,7 +126,7 @@ describe("silence", () => {
   it("of the only other member is decided by this speaker's pings alone", () => {
     const ring = ringOf([x]);
     ring.pass(untilAskedMs);
-    assert.deepEqual(ring.take("question", "decided", "ping"), [`ping ${x}>${x}`]);
+    assert.deepEqual(ring.take("request", "decided", "ping"), [`ping ${x}>${x}`]);
     ring.pass(inquiryMs);
     assert.deepEqual(ring.take("decided"), [`decided ${x} dead []`]);
     const answering = ringOf([x]);
@@ -141,18 +141,18 @@ describe("silence", () => {
     const y = nameWatchedByOthers(others);
     const ring = ringOf([...others, y]);
     ring.live(silenceLimitMs + inquiryMs, ...others);
-    assert.deepEqual(ring.take("question", "decided"), []);
+    assert.deepEqual(ring.take("request", "decided"), []);
   });
 
   it("is not awaited if memberlist suspects a member that sends this speaker no heartbeats; a watched one needs no inquiry", () => {
     const ring = ringOf();
     ring.live(6000, ...helpers, x);
     ring.reportDead(x);
-    assert.deepEqual(ring.take("question"), []);
+    assert.deepEqual(ring.take("request"), []);
     ring.alive(x, { incarnation: 2 });
     ring.heartbeat([x], { isLast: true });
     ring.reportDead(x, 2);
-    assert.deepEqual(ring.take("question").sort(), [`question ${x}>a`, `question ${x}>b`]);
+    assert.deepEqual(ring.take("request").sort(), [`question ${x}>a`, `question ${x}>b`]);
   });
 });
 
@@ -196,14 +196,14 @@ describe("a suspicion of memberlist's detector", () => {
     let isSuspect = false;
     for (let leftMs = turnMs; leftMs > 0; leftMs -= 50) {
       ring.live(50, ...others);
-      if (ring.take("question").length > 0) for (const name of others) ring.answer(name, y, true);
+      if (ring.take("request").length > 0) for (const name of others) ring.answer(name, y, true);
       const { state } = ring.ring.gossip.members.get(y)!;
       if (state === "suspect" && !isSuspect) leftMs = longestMs;
       isSuspect ||= state === "suspect";
     }
     assert.ok(isSuspect && isAlive(ring, y));
     ring.live(100, ...others);
-    assert.ok(ring.take("question").length > 0);
+    assert.ok(ring.take("request").length > 0);
     return ring;
   }
 
@@ -213,7 +213,7 @@ describe("a suspicion of memberlist's detector", () => {
     ring.answering = helpers;
     ring.live(longestMs + 4000, ...helpers, x);
     assert.equal(ring.ring.gossip.members.get(x)!.state, "suspect");
-    assert.deepEqual(ring.take("leave", "question"), []);
+    assert.deepEqual(ring.take("leave", "request"), []);
     ring.live(longestMs, ...helpers);
     assert.ok(!isAlive(ring));
   });
@@ -226,7 +226,7 @@ describe("a suspicion of memberlist's detector", () => {
     const live = (ms: number): void => {
       for (let leftMs = ms; leftMs > 0; leftMs -= 50) {
         ring.live(50, ...helpers, x);
-        if (ring.take("question").length === 0) continue;
+        if (ring.take("request").length === 0) continue;
         for (const name of helpers) ring.answer(name, x, isAnswered);
       }
     };
@@ -252,7 +252,7 @@ describe("a suspicion of memberlist's detector", () => {
     for (let leftMs = 2 * longestMs; leftMs > 0; leftMs -= 50) {
       ring.live(50, ...others);
       if (ring.ring.gossip.members.get(y)!.state === "suspect") suspectMs += 50;
-      const isAsked = ring.take("question").length > 0 && suspectMs >= longestMs - 50;
+      const isAsked = ring.take("request").length > 0 && suspectMs >= longestMs - 50;
       if (isAsked) for (const name of others) ring.answer(name, y, true);
     }
     assert.ok(suspectMs > longestMs);
@@ -272,13 +272,13 @@ describe("a speaker that was paused", () => {
     ring.stop(silenceLimitMs + inquiryMs);
     ring.pass(0);
     assert.deepEqual(
-      ring.take("paused", "question", "decided").map((line) => line.split(" ")[0]),
+      ring.take("paused", "request", "decided").map((line) => line.split(" ")[0]),
       ["paused"],
     );
     ring.live(heartbeatMs, ...helpers);
-    assert.deepEqual(ring.take("question"), []);
+    assert.deepEqual(ring.take("request"), []);
     ring.live(3 * heartbeatMs, ...helpers);
-    assert.ok(ring.take("question").includes(`question ${x}>a`));
+    assert.ok(ring.take("request").includes(`question ${x}>a`));
   });
 
   it("ignores it also if the packets that waited arrive before the timers fire", () => {
@@ -287,7 +287,7 @@ describe("a speaker that was paused", () => {
     ring.heartbeat(["a"]);
     ring.pass(0);
     assert.deepEqual(
-      ring.take("paused", "question").map((line) => line.split(" ")[0]),
+      ring.take("paused", "request").map((line) => line.split(" ")[0]),
       ["paused"],
     );
   });
@@ -295,7 +295,7 @@ describe("a speaker that was paused", () => {
   it("ignores it before it answers a question that waited, so it does not report the member as unreachable", () => {
     const ring = ringOf();
     ring.stop(silenceLimitMs + inquiryMs);
-    ring.hear({ kind: "question", name: "a", id: 1, about: x });
+    ring.hear({ kind: "request", name: "a", id: 1, about: x });
     assert.deepEqual(ring.take("paused", "answer", "ping").slice(1), [`ping ${x}>${x}`]);
   });
 
@@ -353,8 +353,8 @@ describe("a speaker that was paused", () => {
     ring.live(silenceLimitMs - heartbeatMs, ...helpers);
     ring.stop(pauseMs / 2);
     ring.pass(heartbeatMs);
-    const lines = ring.take("paused", "question").map((line) => line.split(" ")[0]);
-    assert.ok(lines.includes("question") && !lines.includes("paused"), lines.join());
+    const lines = ring.take("paused", "request").map((line) => line.split(" ")[0]);
+    assert.ok(lines.includes("request") && !lines.includes("paused"), lines.join());
   });
 
   it("does not send the heartbeats that it missed", () => {
@@ -381,7 +381,7 @@ describe("own heartbeats", () => {
     ring.leave();
     assert.ok(ring.take("last").length >= 2);
     ring.live(10 * silenceLimitMs, "a");
-    assert.deepEqual(ring.take("heartbeat", "question", "decided"), []);
+    assert.deepEqual(ring.take("heartbeat", "request", "decided"), []);
   });
 });
 

@@ -230,7 +230,7 @@ export class Detector {
     switch (message.kind) {
       case "heartbeat":
         return [...notified, ...this.#onAnyHeartbeat(message, from, nowMs)];
-      case "question":
+      case "request":
         return [...notified, ...this.#inquiries.onRequest(message, nowMs)];
       case "answer":
         if (!this.#inquiries.isAwaited(message)) return notified;

@@ -31,7 +31,7 @@ function asking({ helpers, metallb = [] }: Roles): { ring: ScriptedRing; x: stri
 }
 
 const asked = (ring: ScriptedRing): string[] => {
-  return ring.take("question").map((line) => line.slice(line.indexOf(">") + 1));
+  return ring.take("request").map((line) => line.slice(line.indexOf(">") + 1));
 };
 
 describe("an inquiry", () => {
@@ -174,7 +174,7 @@ describe("a member that is asked", () => {
     const ring = new ScriptedRing({ others: ["a", "b"] });
     ring.live(livedMs, "a", "b");
     ring.take();
-    ring.hear({ kind: "question", name: "a", id: 7, about });
+    ring.hear({ kind: "request", name: "a", id: 7, about });
     return ring;
   }
 
@@ -207,7 +207,7 @@ describe("a member that is asked", () => {
     ring.live(10 * heartbeatMs, ...others, y);
     ring.live(6000, ...others);
     ring.take();
-    ring.hear({ kind: "question", name: "h0", id: 7, about: y });
+    ring.hear({ kind: "request", name: "h0", id: 7, about: y });
     for (let seq = 1; seq < 5; seq++) ring.heartbeat([y], { seq });
     assert.deepEqual(ring.take("answer"), []);
     assert.ok(!ring.ring.watched().some(({ name }) => name === y));
@@ -225,14 +225,14 @@ describe("a member that is asked", () => {
     ring.live(10 * heartbeatMs, "a", "b");
     ring.live(untilAskedMs - 2, "a");
     ring.stop(3);
-    ring.hear({ kind: "question", name: "a", id: 7, about: "b" });
-    assert.deepEqual(ring.take("answer", "question"), ["answer b unreachable #7>a"]);
+    ring.hear({ kind: "request", name: "a", id: 7, about: "b" });
+    assert.deepEqual(ring.take("answer", "request"), ["answer b unreachable #7>a"]);
     assert.deepEqual(askedAbout("stranger").take("answer"), ["answer stranger unreachable #7>a"]);
   });
 
   it("treats a repeated question as the same one", () => {
     const ring = askedAbout("b");
-    ring.hear({ kind: "question", name: "a", id: 7, about: "b" });
+    ring.hear({ kind: "request", name: "a", id: 7, about: "b" });
     assert.deepEqual(ring.take("ping"), ["ping b>b"]);
     ring.ack("b");
     assert.deepEqual(ring.take("answer"), ["answer b reachable #7>a"]);
@@ -242,15 +242,15 @@ describe("a member that is asked", () => {
     const ring = new ScriptedRing({ others: ["a", "b", "c"] });
     ring.live(10 * heartbeatMs, "a", "b", "c");
     ring.take();
-    ring.hear({ kind: "question", name: "a", id: 7, about: "b" });
-    ring.hear({ kind: "question", name: "c", id: 9, about: "b" });
+    ring.hear({ kind: "request", name: "a", id: 7, about: "b" });
+    ring.hear({ kind: "request", name: "c", id: 9, about: "b" });
     ring.ack("b");
     assert.deepEqual(ring.take("answer"), ["answer b reachable #7>a", "answer b reachable #9>c"]);
   });
 
   it("ignores a flood: more than 256 open questions get no answer", () => {
     const ring = askedAbout("b");
-    for (let id = 100; id < 400; id++) ring.hear({ kind: "question", name: "a", id, about: "b" });
+    for (let id = 100; id < 400; id++) ring.hear({ kind: "request", name: "a", id, about: "b" });
     ring.ack("b");
     assert.equal(ring.take("answer").length, 256);
   });

@@ -43,7 +43,7 @@ const maxAskedMembers = 3;
 /** Further requests get no answer. */
 const maxRequests = 256;
 const inquiryPrefix = "inquiry-";
-const requestPrefix = "question-";
+const requestPrefix = "request-";
 
 /** The result of an inquiry. `metallb members` shows these fields under their names. */
 export interface InquiryOutcome {
@@ -170,7 +170,7 @@ export class Inquiries {
 
   /** Another member asks about `about`. This speaker pings it, and answers when it knows the result. */
   onRequest(
-    message: Extract<DetectorMessage, { kind: "question" }>,
+    message: Extract<DetectorMessage, { kind: "request" }>,
     nowMs: number,
   ): GossipCommand[] {
     const { name: from, id, about } = message;
@@ -237,7 +237,7 @@ export class Inquiries {
   #ask(member: Member, id: number, about: string, nowMs: number): GossipCommand[] {
     const { name } = this.#tools;
     if (sendsHeartbeats(member)) {
-      return [sendMessage(this.#tools, member, { kind: "question", name, id, about })];
+      return [sendMessage(this.#tools, member, { kind: "request", name, id, about })];
     }
     // A MetalLB speaker cannot report a failed indirect ping, but its own answer shows that this speaker is not cut off.
     return this.#tools.ping(member.name, [], nowMs);

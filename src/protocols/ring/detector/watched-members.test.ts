@@ -60,7 +60,7 @@ function sendElsewhere(ring: ScriptedRing, ms: number): void {
 const from = (first: number, count: number): number[] => {
   return Array.from({ length: count }, (_, index) => (first + index) >>> 0);
 };
-const isAsked = (ring: ScriptedRing): boolean => ring.take("question").includes(`question ${x}>a`);
+const isAsked = (ring: ScriptedRing): boolean => ring.take("request").includes(`question ${x}>a`);
 const watched = (ring: ScriptedRing): string[] => ring.ring.watched().map(({ name }) => name);
 
 describe("recorded heartbeats", () => {
@@ -103,7 +103,7 @@ describe("recorded heartbeats", () => {
 
   it("do not count if the member answered a ping for another one just before it died", () => {
     const ring = ringOf();
-    ring.hear({ kind: "question", name: "a", id: 1, about: x });
+    ring.hear({ kind: "request", name: "a", id: 1, about: x });
     ring.ack(x);
     replay(ring, from(1, 20), silenceLimitMs);
     assert.ok(isAsked(ring));
@@ -164,7 +164,7 @@ describe("heartbeats", () => {
   it("count when their numbers wrap around", () => {
     const ring = new ScriptedRing({ others: [...helpers, x] });
     replay(ring, from(0xffff_fffe, 30), 30 * heartbeatMs);
-    assert.deepEqual(ring.take("question"), []);
+    assert.deepEqual(ring.take("request"), []);
   });
 
   it("count if they were sent while this speaker was paused, even if the first of them or all are lost", () => {
@@ -174,7 +174,7 @@ describe("heartbeats", () => {
       ring.pass(0);
       for (const seq of heard) ring.heartbeat([x], { seq });
       replay(ring, from(51, 30), 30 * heartbeatMs);
-      assert.deepEqual(ring.take("question"), [], `heard ${heard.length}`);
+      assert.deepEqual(ring.take("request"), [], `heard ${heard.length}`);
     }
   });
 
@@ -185,7 +185,7 @@ describe("heartbeats", () => {
       assert.ok(isAsked(ring));
       ring.ack(x);
       replay(ring, from(first + 10, 30), 30 * heartbeatMs);
-      assert.deepEqual(ring.take("question"), []);
+      assert.deepEqual(ring.take("request"), []);
     }
   });
 
@@ -208,7 +208,7 @@ describe("heartbeats", () => {
     assert.ok(isAsked(ring));
     ring.ack(x);
     sendElsewhere(ring, 3 * silenceLimitMs);
-    assert.deepEqual(ring.take("question", "decided"), []);
+    assert.deepEqual(ring.take("request", "decided"), []);
   });
 
   it("ML-109: of a member that has moved count from its new address at once", () => {
@@ -216,7 +216,7 @@ describe("heartbeats", () => {
     ring.packet("a", { kind: "suspect", node: x, incarnation: 1, from: "a" });
     ring.alive(x, { incarnation: 2, addr: Uint8Array.of(10, 0, 0, 99) });
     sendElsewhere(ring, 3 * silenceLimitMs);
-    assert.deepEqual(ring.take("question", "update"), [`update ${x} alive`]);
+    assert.deepEqual(ring.take("request", "update"), [`update ${x} alive`]);
   });
 });
 
@@ -228,7 +228,7 @@ describe("a last heartbeat", () => {
     const ring = ringOf();
     last(ring, 20);
     ring.live(2 * silenceLimitMs, ...helpers);
-    assert.deepEqual(ring.take("question"), []);
+    assert.deepEqual(ring.take("request"), []);
   });
 
   it("ends an inquiry", () => {
