@@ -26,8 +26,6 @@ export const layers = {
   loopback: {
     about: "programs on loopback and with the embedded API server",
     files: ["{src,sandbox,tools}/**/*.test.ts", "test/*.test.ts", "test/support/*.test.ts"],
-    // These fail without the rights to load eBPF.
-    except: ["src/platform/bpf/**"],
     filesPerCore: 2,
   },
   smoke: {
@@ -43,7 +41,7 @@ export const layers = {
   integration: {
     about:
       "real routers, gossip peers and kernels, API faults, simulations, the chart and packages",
-    files: ["{src,test}/**/*.test.ts"],
+    files: ["test/**/*.test.ts"],
     except: ["test/{cluster,ipvs}/**"],
     filesPerCore: 2,
   },

@@ -16,8 +16,7 @@ import {
   textDifference,
   withSetting,
 } from "../inspect/doctor/index.ts";
-import type { ConfigMap, KubeObject, Node } from "../model/kube/index.ts";
-import { printable } from "../model/kube/index.ts";
+import { type ConfigMap, type KubeObject, type Node, printable } from "../model/kube/index.ts";
 import { runsNodeFailover } from "../inspect/plan/index.ts";
 import { hasStatus, type KubeClient } from "../platform/kube/index.ts";
 import { monotonicMs, timestampOfSecond } from "../platform/process/index.ts";

@@ -28,6 +28,7 @@ export {
   isEvacuated,
   isNotReady,
   unfitness,
+  evacuatedReason,
 } from "./eligible-nodes.ts";
 export { Electorate, type NodeObjection } from "./electorate.ts";
 export { interfacesOn } from "./layer2-advertisements.ts";
@@ -43,4 +44,3 @@ export {
   serviceOfSlice,
   whyNoLocalEndpoints,
 } from "./service-endpoints.ts";
-export { evacuatedReason } from "./eligible-nodes.ts";

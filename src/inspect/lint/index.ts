@@ -8,8 +8,15 @@ export { kustomizationNames, type FileTree } from "./repository/file-tree.ts";
 export { readRepository, type Repository } from "./repository/read-repository.ts";
 export type { LintFinding, LintReport } from "./lint-finding.ts";
 export { nodeHints } from "./hints/node-hints.ts";
-export { fieldAt, isChecked, isLoadBalancer, metadataOf, objectTitle } from "./manifest.ts";
-export type { Manifest, ManifestFile } from "./manifest.ts";
+export {
+  fieldAt,
+  isChecked,
+  isLoadBalancer,
+  metadataOf,
+  objectTitle,
+  type Manifest,
+  type ManifestFile,
+} from "./manifest.ts";
 export { readManifests } from "./read-manifests.ts";
 export { reportJson } from "./report/report-json.ts";
 export { asStored, withoutValues } from "./resource-set-of.ts";

@@ -6,8 +6,8 @@ import {
   lookUp,
   ownMac,
   sendAnswer,
+  type ResponderProgramOptions,
 } from "./answer-steps.ts";
-import type { ResponderProgramOptions } from "./answer-steps.ts";
 import {
   addressOf,
   answer,

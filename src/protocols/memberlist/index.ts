@@ -10,8 +10,10 @@ export type {
 export { isUsable, type Member, type MemberState, type SocketAddress } from "./member.ts";
 export { socketAddressOf } from "./packet-sender.ts";
 export { lanTimings, broadcastMs, type Timings, wanTimings } from "./timings.ts";
-export type { SuspectOrDead, PacketMessage, StreamMessage } from "./codec/index.ts";
 export {
+  type SuspectOrDead,
+  type PacketMessage,
+  type StreamMessage,
   decodePacket,
   encodeMessage,
   encodePacket,

@@ -1,8 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import * as fc from "fast-check";
-import type { AliveMessage } from "./member.ts";
-import { isUsable, ourVersions } from "./member.ts";
+import { type AliveMessage, isUsable, ourVersions } from "./member.ts";
 import { Membership, type MembershipEffect } from "./membership.ts";
 import { lanTimings } from "./timings.ts";
 

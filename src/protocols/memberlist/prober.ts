@@ -4,8 +4,7 @@
  */
 
 import { probeStream } from "./exchanges.ts";
-import type { GossipCommand } from "./gossip-messages.ts";
-import { logLine, setTimer } from "./gossip-messages.ts";
+import { type GossipCommand, logLine, setTimer } from "./gossip-messages.ts";
 import { type Member, type SocketAddress, protocolMax } from "./member.ts";
 import { ProbeOrder, type Random } from "./probe-order.ts";
 import type { Timings } from "./timings.ts";

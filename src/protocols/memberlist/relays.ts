@@ -1,7 +1,6 @@
 /** Indirect pings that this speaker sends for other members (ML-87). */
 
-import type { GossipCommand } from "./gossip-messages.ts";
-import { setTimer } from "./gossip-messages.ts";
+import { type GossipCommand, setTimer } from "./gossip-messages.ts";
 import type { SocketAddress } from "./member.ts";
 import type { PacketMessage } from "./codec/index.ts";
 

@@ -5,8 +5,7 @@
 import { compareText } from "../../../base/index.ts";
 import type { BfdProfile, Peer } from "../../../model/config/index.ts";
 import { type BgpPath, carriesFamily } from "../../../announce/routes/index.ts";
-import type { Family } from "../../../protocols/ip/index.ts";
-import { formatAddress } from "../../../protocols/ip/index.ts";
+import { type Family, formatAddress } from "../../../protocols/ip/index.ts";
 import {
   byCommunity,
   byLocalPref,

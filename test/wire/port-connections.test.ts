@@ -7,18 +7,18 @@ import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { eventually } from "../../../test/support/eventually.ts";
+import { eventually } from "../support/eventually.ts";
 import {
   enterPrivateNetwork,
   Lan,
   LineProgram,
   managementAddress,
   whyNoNamespaces,
-} from "../../../test/support/index.ts";
-import { inDebianServers, noDebianServers } from "../../../tools/debian-servers.ts";
-import { parseAddress } from "../../protocols/ip/index.ts";
-import type { AnnouncedPort, ClientPath } from "../../announce/port-checks/index.ts";
-import { PortConnections } from "./port-connections.ts";
+} from "../support/index.ts";
+import { inDebianServers, noDebianServers } from "../../tools/debian-servers.ts";
+import { parseAddress } from "../../src/protocols/ip/index.ts";
+import type { AnnouncedPort, ClientPath } from "../../src/announce/port-checks/index.ts";
+import { PortConnections } from "../../src/speaker/port-checks/port-connections.ts";
 
 const skip = whyNoNamespaces() ?? noDebianServers() ?? false;
 if (skip === false) enterPrivateNetwork();

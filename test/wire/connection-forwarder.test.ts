@@ -8,21 +8,21 @@ import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { createServer, type Socket } from "node:net";
 import { after, before, describe, it, type TestContext } from "node:test";
-import { eventually } from "../../../test/support/eventually.ts";
+import { eventually } from "../support/eventually.ts";
 import {
   enterPrivateNetwork,
   Lan,
   LineProgram,
   managementAddress,
   whyNoNamespaces,
-} from "../../../test/support/index.ts";
-import { knownService } from "../../announce/announcing/known-service.ts";
-import { parseAddress } from "../../protocols/ip/index.ts";
-import { CheckSocket } from "../../platform/linux/index.ts";
-import { NetfilterSocket } from "../../platform/linux/netfilter-socket.ts";
-import { ACK, encodeTcpPacket } from "../../protocols/tcp/index.ts";
-import { projectService } from "../core/projections.ts";
-import { ConnectionForwarder } from "./connection-forwarder.ts";
+} from "../support/index.ts";
+import { knownService } from "../../src/announce/announcing/known-service.ts";
+import { parseAddress } from "../../src/protocols/ip/index.ts";
+import { CheckSocket } from "../../src/platform/linux/index.ts";
+import { NetfilterSocket } from "../../src/platform/linux/netfilter-socket.ts";
+import { ACK, encodeTcpPacket } from "../../src/protocols/tcp/index.ts";
+import { projectService } from "../../src/speaker/core/projections.ts";
+import { ConnectionForwarder } from "../../src/speaker/forwarding/connection-forwarder.ts";
 
 const skip = whyNoNamespaces("nft") ?? false;
 if (skip === false) enterPrivateNetwork();

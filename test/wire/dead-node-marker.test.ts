@@ -3,14 +3,17 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { createServer } from "node:net";
 import { afterEach, beforeEach, describe, it, type TestContext } from "node:test";
-import { eventually } from "../../../test/support/eventually.ts";
-import { enterPrivateNetwork, Lan, whyNoNamespaces } from "../../../test/support/index.ts";
-import { planInterfaces } from "../../protocols/layer2/index.ts";
-import { KubeApiError } from "../../platform/kube/index.ts";
-import { Metrics } from "../../platform/metrics/index.ts";
-import { watchNetworkInterfaces } from "../../platform/linux/index.ts";
-import { type DeadNodeOptions, DeadNodeMarker } from "./dead-node-marker.ts";
-import { failoverMetrics } from "./metrics.ts";
+import { eventually } from "../support/eventually.ts";
+import { enterPrivateNetwork, Lan, whyNoNamespaces } from "../support/index.ts";
+import { planInterfaces } from "../../src/protocols/layer2/index.ts";
+import { KubeApiError } from "../../src/platform/kube/index.ts";
+import { Metrics } from "../../src/platform/metrics/index.ts";
+import { watchNetworkInterfaces } from "../../src/platform/linux/index.ts";
+import {
+  type DeadNodeOptions,
+  DeadNodeMarker,
+} from "../../src/speaker/node-failover/dead-node-marker.ts";
+import { failoverMetrics } from "../../src/speaker/node-failover/metrics.ts";
 
 const skip = whyNoNamespaces("nft") ?? false;
 if (skip === false) enterPrivateNetwork();

@@ -2,14 +2,24 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { before, describe, it } from "node:test";
-import { assemble } from "../../protocols/bpf/assembler.ts";
-import { at, exit, load, move, r0, r1, r2, type Step } from "../../protocols/bpf/instruction.ts";
-import { requireKernelPrograms } from "../../../test/support/kernel-rights.ts";
-import { attachToIngress, loadProgram, mustHaveTcx } from "./bpf-program.ts";
+import { assemble } from "../../src/protocols/bpf/assembler.ts";
+import {
+  at,
+  exit,
+  load,
+  move,
+  r0,
+  r1,
+  r2,
+  type Step,
+} from "../../src/protocols/bpf/instruction.ts";
+import { whyNoNamespaces } from "../support/index.ts";
+import { requireKernelPrograms } from "../support/kernel-rights.ts";
+import { attachToIngress, loadProgram, mustHaveTcx } from "../../src/platform/bpf/bpf-program.ts";
 
 const passing = assemble([move(r0, -1), exit()]);
 
-describe("BPF program", { timeout: 60_000 }, () => {
+describe("BPF program", { skip: whyNoNamespaces(), timeout: 60_000 }, () => {
   before(() => requireKernelPrograms());
 
   it("is loaded, and the kernel has TCX", () => {

@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import type { MapShape } from "../../protocols/bpf/index.ts";
-import { requireKernelPrograms } from "../../../test/support/kernel-rights.ts";
-import type { BpfError } from "./bpf-call.ts";
-import { BpfMap, type MapFullError } from "./bpf-map.ts";
+import type { MapShape } from "../../src/protocols/bpf/index.ts";
+import { whyNoNamespaces } from "../support/index.ts";
+import { requireKernelPrograms } from "../support/kernel-rights.ts";
+import type { BpfError } from "../../src/platform/bpf/bpf-call.ts";
+import { BpfMap, type MapFullError } from "../../src/platform/bpf/bpf-map.ts";
 
 const testShape: MapShape = { name: "test_map", type: "hash", keyBytes: 4, valueBytes: 16 };
 
@@ -14,7 +15,7 @@ function key(number: number): Buffer {
 }
 const value = (fill: number) => Buffer.alloc(16, fill);
 
-describe("BPF map", () => {
+describe("BPF map", { skip: whyNoNamespaces() }, () => {
   const maps: BpfMap[] = [];
   function make(shape: MapShape, maxEntries: number): BpfMap {
     const map = new BpfMap(shape, maxEntries);

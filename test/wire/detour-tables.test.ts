@@ -7,21 +7,21 @@ import { execFile, execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { after, before, describe, it, type TestContext } from "node:test";
 import { promisify } from "node:util";
-import { eventually } from "../../../test/support/eventually.ts";
+import { eventually } from "../support/eventually.ts";
 import {
   enterPrivateNetwork,
   Lan,
   LineProgram,
   managementAddress,
   whyNoNamespaces,
-} from "../../../test/support/index.ts";
-import { knownService, type KnownService } from "../../announce/announcing/known-service.ts";
-import { Metrics } from "../../platform/metrics/index.ts";
-import { clusterServices } from "../core/speaker-view.ts";
-import { EndpointIndex } from "../core/endpoint-index.ts";
-import { projectService } from "../core/projections.ts";
-import { DetourTables } from "./detour-tables.ts";
-import { failoverMetrics } from "./metrics.ts";
+} from "../support/index.ts";
+import { knownService, type KnownService } from "../../src/announce/announcing/known-service.ts";
+import { Metrics } from "../../src/platform/metrics/index.ts";
+import { clusterServices } from "../../src/speaker/core/speaker-view.ts";
+import { EndpointIndex } from "../../src/speaker/core/endpoint-index.ts";
+import { projectService } from "../../src/speaker/core/projections.ts";
+import { DetourTables } from "../../src/speaker/node-failover/detour-tables.ts";
+import { failoverMetrics } from "../../src/speaker/node-failover/metrics.ts";
 
 const skip = whyNoNamespaces("nft") ?? false;
 if (skip === false) enterPrivateNetwork();
