@@ -13,10 +13,14 @@ export class Gobgp extends Router {
     const options = ["--pprof-disable", "--api-hosts", "127.0.0.1:50051"];
     await this.host.startDaemon("gobgpd", ["gobgpd", "-t", "toml", "-f", file, ...options]);
     await this.expectListener();
-    // It adds its neighbours one by one, and refuses each while that is idle.
+    // It adds its neighbours one by one, and refuses each while that is idle. One that was up may be idle again.
     await this.expect(async () => {
-      const ready = (await this.show("neighbor")).match(/ (Active|Establ) /g);
-      assert.equal(ready?.length, configuration.match(/\[\[neighbors\]\]/g)?.length);
+      const table = await this.show("neighbor");
+      assert.equal(
+        table.match(/^\S+ +\d+ /gm)?.length,
+        configuration.match(/\[\[neighbors\]\]/g)?.length,
+      );
+      assert.doesNotMatch(table, / never +Idle/);
     });
   }
 
