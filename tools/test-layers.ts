@@ -31,7 +31,7 @@ export const layers = {
   smoke: {
     about: "each protocol once on real frames",
     files: [
-      "test/wire/{arp-on-the-wire,ndp-on-the-wire,draining}.test.ts",
+      "test/wire/{arp-on-the-wire,ndp-on-the-wire,port-check}.test.ts",
       "test/bgp/lab-router.test.ts",
       // These two need no root where users may have namespaces.
       "test/lab/{ipv6,router}.test.ts",

@@ -316,7 +316,7 @@ export const harmMutations: readonly Omit<RingMutation, "wishes">[] = [
   },
   {
     name: "the heartbeats of a deaf speaker count",
-    edits: [["ring/isolation.ts", "const deafAfterMs = 1200;", "const deafAfterMs = Infinity;"]],
+    edits: [["ring/presence.ts", "const deafAfterMs = 1200;", "const deafAfterMs = Infinity;"]],
   },
   {
     name: "a member is declared dead before the failover time",

@@ -18,6 +18,9 @@ const connections = Array.from({ length: Number(count) }, () => {
   const connection = { socket, answers: 0 };
   const ask = (): unknown => socket.writable && socket.write(request);
   socket.on("connect", ask).on("error", () => undefined);
+  // A client whose request was acknowledged only waits, and would never get the reset of a server that is gone. Servers
+  // ignore an empty line before a request.
+  setInterval(() => socket.writable && socket.write("\r\n"), 1000).unref();
   socket.on("data", (data: Buffer) => {
     if (!data.includes("HTTP/1.1 200")) return;
     connection.answers++;

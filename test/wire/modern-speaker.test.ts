@@ -150,10 +150,14 @@ const suite = (mode: string) => () => {
     await readvertise({ interfaces: ["late0"] });
     await speaker.log.expect(announced, 3);
     await statuses((found) => found.length === 0);
-    const events = await untilFound("/api/v1/namespaces/default/events", ({ items }) =>
-      items.some(({ reason }: Json) => reason === "announceFailed"),
-    );
-    for (const ip of both) assert.ok(JSON.stringify(events).includes(`LB IP \\"${ip}\\"`), ip);
+    for (const ip of both) {
+      await untilFound("/api/v1/namespaces/default/events", ({ items }) =>
+        items.some(
+          ({ reason, message }: Json) =>
+            reason === "announceFailed" && message.includes(`LB IP "${ip}"`),
+        ),
+      );
+    }
     wire.ip("node", "link del other0");
     wire.ip("node", "link add late0 type bridge");
     await statuses((found) => found[0]?.status?.interfaces?.[0]?.name === "late0");

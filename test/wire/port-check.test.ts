@@ -168,6 +168,9 @@ describe("port checks on a LAN", { skip, timeout: 600_000 }, () => {
       "ipv4/conf/eth1/rp_filter": 1,
       "ipv4/ip_forward": 1,
       "ipv6/conf/all/forwarding": 1,
+      // With the short holds, checks come more often than the kernel would refuse them by ICMP.
+      "ipv4/icmp_ratelimit": 0,
+      "ipv6/icmp/ratelimit": 0,
     };
     await world.lan.add({
       hosts: {

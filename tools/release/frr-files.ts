@@ -11,11 +11,11 @@ const root = dirname(dirname(import.meta.dirname));
 /** `path` is the root folder of the image. It must contain Node.js and the bundle already. */
 export function installFrrFiles(architecture: Architecture, path: string): void {
   const scripts = {
-    "frr-reloader.sh": "frr/frr-reloader.sh",
-    "frr-metrics": "frr-metrics/frr-metrics.sh",
+    "frr-reloader.sh": "src/speaker/bgp/frr/frr-reloader.sh",
+    "frr-metrics": "src/speaker/frr-metrics/frr-metrics.sh",
   };
   for (const [name, source] of Object.entries(scripts)) {
-    copyFileSync(join(root, "src/speaker", source), join(path, name));
+    copyFileSync(join(root, source), join(path, name));
     chmodSync(join(path, name), 0o755);
   }
   // These are links, as the image has the files already. cp-tool copies their targets.
