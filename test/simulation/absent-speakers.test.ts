@@ -46,7 +46,7 @@ describe("the node of an absent speaker", () => {
     assert.equal(counting(3), 0);
   });
 
-  it("L2-235: a real death needs no time for questions, on any member of a large ring", () => {
+  it("L2-235: a real death needs no time for requests, on any member of a large ring", () => {
     const { simulation, pass, counting } = ringOf(30);
     simulation.kill(3);
     pass(555);

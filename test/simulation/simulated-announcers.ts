@@ -132,7 +132,7 @@ export class SimulatedAnnouncers {
     return this.#announced[index]!.userCount(this.subjects[subject]!.ip) > 0;
   }
 
-  /** Whether the responder answers the question of a client. */
+  /** Whether the responder answers the request of a client. */
   answers({ index }: SimulatedNode, subject: number): boolean {
     const { ip } = this.subjects[subject]!;
     const announced = this.#announced[index]!;

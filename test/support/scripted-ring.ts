@@ -308,7 +308,7 @@ export class ScriptedRing {
         return message.isLast ? "last" : "heartbeat";
       case "request":
         this.#ids.set(`${target} ${message.about}`, message.id);
-        return `question ${message.about}`;
+        return `request ${message.about}`;
       case "answer":
         return `answer ${message.about} ${message.isReachable ? "reachable" : "unreachable"} #${message.id}`;
       case "node-silent":

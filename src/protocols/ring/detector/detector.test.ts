@@ -48,8 +48,8 @@ describe("silence", () => {
     ring.pass(2);
     assert.deepEqual(ring.take("request", "ping").sort(), [
       `ping ${x}>${x}`,
-      `question ${x}>a`,
-      `question ${x}>b`,
+      `request ${x}>a`,
+      `request ${x}>b`,
     ]);
   });
 
@@ -104,7 +104,7 @@ describe("silence", () => {
     assert.deepEqual(lines.filter((line) => line.endsWith("]"))[0], `decided ${x} isolated []`);
     assert.ok(lines.every((line) => line.startsWith("decided") && line.endsWith("isolated []")));
     ring.pass(inquiryMs);
-    assert.ok(ring.take("request").includes(`question ${x}>a`));
+    assert.ok(ring.take("request").includes(`request ${x}>a`));
     assert.ok(isAlive(ring));
   });
 
@@ -152,7 +152,7 @@ describe("silence", () => {
     ring.alive(x, { incarnation: 2 });
     ring.heartbeat([x], { isLast: true });
     ring.reportDead(x, 2);
-    assert.deepEqual(ring.take("request").sort(), [`question ${x}>a`, `question ${x}>b`]);
+    assert.deepEqual(ring.take("request").sort(), [`request ${x}>a`, `request ${x}>b`]);
   });
 });
 
@@ -278,7 +278,7 @@ describe("a speaker that was paused", () => {
     ring.live(heartbeatMs, ...helpers);
     assert.deepEqual(ring.take("request"), []);
     ring.live(3 * heartbeatMs, ...helpers);
-    assert.ok(ring.take("request").includes(`question ${x}>a`));
+    assert.ok(ring.take("request").includes(`request ${x}>a`));
   });
 
   it("ignores it also if the packets that waited arrive before the timers fire", () => {
@@ -292,7 +292,7 @@ describe("a speaker that was paused", () => {
     );
   });
 
-  it("ignores it before it answers a question that waited, so it does not report the member as unreachable", () => {
+  it("ignores it before it answers a request that waited, so it does not report the member as unreachable", () => {
     const ring = ringOf();
     ring.stop(silenceLimitMs + inquiryMs);
     ring.hear({ kind: "request", name: "a", id: 1, about: x });
@@ -386,7 +386,7 @@ describe("own heartbeats", () => {
 });
 
 describe("a link that returns", () => {
-  it("causes a heartbeat at once, after questions for the hardware addresses of the watchers", () => {
+  it("causes a heartbeat at once, after requests for the hardware addresses of the watchers", () => {
     const ring = ringOf();
     ring.live(heartbeatMs, "a", "b", x);
     ring.pass(heartbeatMs / 4);
@@ -446,7 +446,7 @@ describe("a dead member", () => {
     assert.equal(lines[lines.indexOf("resolve a") + 1], "reconnect>a");
   });
 
-  it("is left to the kernel's own questions after an hour, so that a rack without power causes no flood of broadcasts", () => {
+  it("is left to the kernel's own requests after an hour, so that a rack without power causes no flood of broadcasts", () => {
     const ring = ringWithDead();
     ring.stop(3_600_000);
     ring.live(10 * heartbeatMs, "b", x);

@@ -87,7 +87,7 @@ describe("an inquiry", () => {
     assert.deepEqual(again.ring.take("decided"), []);
   });
 
-  it("takes no answer to an earlier question for one to a later question, whatever it says", () => {
+  it("takes no answer to an earlier request for one to a later request, whatever it says", () => {
     const { ring, x } = asking({ helpers: ["a", "b"] });
     const id = ring.idOf("a", x);
     ring.heartbeat([x]);
@@ -230,7 +230,7 @@ describe("a member that is asked", () => {
     assert.deepEqual(askedAbout("stranger").take("answer"), ["answer stranger unreachable #7>a"]);
   });
 
-  it("treats a repeated question as the same one", () => {
+  it("treats a repeated request as the same one", () => {
     const ring = askedAbout("b");
     ring.hear({ kind: "request", name: "a", id: 7, about: "b" });
     assert.deepEqual(ring.take("ping"), ["ping b>b"]);
@@ -238,7 +238,7 @@ describe("a member that is asked", () => {
     assert.deepEqual(ring.take("answer"), ["answer b reachable #7>a"]);
   });
 
-  it("answers each member that asks, with the number of its question", () => {
+  it("answers each member that asks, with the number of its request", () => {
     const ring = new ScriptedRing({ others: ["a", "b", "c"] });
     ring.live(10 * heartbeatMs, "a", "b", "c");
     ring.take();
@@ -248,7 +248,7 @@ describe("a member that is asked", () => {
     assert.deepEqual(ring.take("answer"), ["answer b reachable #7>a", "answer b reachable #9>c"]);
   });
 
-  it("ignores a flood: more than 256 open questions get no answer", () => {
+  it("ignores a flood: more than 256 open requests get no answer", () => {
     const ring = askedAbout("b");
     for (let id = 100; id < 400; id++) ring.hear({ kind: "request", name: "a", id, about: "b" });
     ring.ack("b");

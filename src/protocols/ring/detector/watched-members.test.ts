@@ -60,7 +60,7 @@ function sendElsewhere(ring: ScriptedRing, ms: number): void {
 const from = (first: number, count: number): number[] => {
   return Array.from({ length: count }, (_, index) => (first + index) >>> 0);
 };
-const isAsked = (ring: ScriptedRing): boolean => ring.take("request").includes(`question ${x}>a`);
+const isAsked = (ring: ScriptedRing): boolean => ring.take("request").includes(`request ${x}>a`);
 const watched = (ring: ScriptedRing): string[] => ring.ring.watched().map(({ name }) => name);
 
 describe("recorded heartbeats", () => {
