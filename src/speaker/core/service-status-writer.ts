@@ -67,14 +67,14 @@ export class ServiceStatusWriter {
       next: (service) => this.#next(service),
       atOnce: concurrency,
       queue: new WorkQueue(),
-      failures: failures,
+      failures,
     });
     this.#others = new ObjectKeeper({
       read: (services) => this.#objectsOfOthers(services),
       next: (service, found) => this.#deleteNext(service, found),
       together: Infinity,
       queue: new GatheringQueue({ gatherMs: clearAfterMs }),
-      failures: failures,
+      failures,
     });
     this.#informer = new Informer<ServiceStatus>(client, this.#ref, {
       labelSelector: statusesOfNode(node),
