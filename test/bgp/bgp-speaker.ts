@@ -24,6 +24,12 @@ export class BgpSpeaker {
     this.#program.write(JSON.stringify(order));
   }
 
+  /** Resolves when it has read the node's interfaces, and takes orders. */
+  async ready(): Promise<void> {
+    this.order({});
+    await this.#program.line(isReport);
+  }
+
   /** Waits until the session with a peer is as the test wants it, after all orders; fails with what it was last. */
   async until(accepts: (status: PeerStatus) => boolean, name = "tor"): Promise<PeerStatus> {
     const read = (line: string): PeerStatus | undefined => {

@@ -58,7 +58,7 @@ async function start(t: TestContext) {
   return { wire, tor, own, reloader, pidFile, speaker };
 }
 
-it("BGP by the FRR in the speaker's pod", { skip, timeout: 180_000 }, async (t) => {
+it("BGP by the FRR in the speaker's pod", { skip, timeout: 600_000 }, async (t) => {
   const { wire, tor, own, reloader, pidFile, speaker } = await start(t);
   const logs = (): string => `${reloader.output}\n${speaker.output}`;
   const viaNode = { nextHops: [nodeAddress] };

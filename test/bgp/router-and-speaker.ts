@@ -76,5 +76,6 @@ export async function startFrrAndSpeaker(
   const wire = await cable;
   const speaker = startSpeaker(t, wire);
   const frr = await startFrr(t, wire.on("client"), configuration);
+  await speaker.ready();
   return { wire, frr, speaker, bgp: (...lines) => frr.configure("router bgp 64513", ...lines) };
 }

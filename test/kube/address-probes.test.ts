@@ -65,9 +65,10 @@ describe("addresses that are probed before a Service gets them", { skip, timeout
     const pool = (name: string, ...addresses: string[]): Promise<void> =>
       speakers.configure("IPAddressPool", name, { addresses, autoAssign: false }, probed);
     await pool("lan", "192.168.1.200-192.168.1.215", "fd00:1::200-fd00:1::20f");
+    await pool("first", "192.168.1.224/28");
     await pool("far", "203.0.113.0/28");
     await pool("routed", "192.168.1.240/28");
-    await speakers.configure("L2Advertisement", "lan", { ipAddressPools: ["lan", "far"] });
+    await speakers.configure("L2Advertisement", "lan", { ipAddressPools: ["lan", "first", "far"] });
     await speakers.configure("BGPAdvertisement", "routed", { ipAddressPools: ["routed"] });
   }
 
@@ -78,14 +79,14 @@ describe("addresses that are probed before a Service gets them", { skip, timeout
 
   /**
    * On a busy machine the controller may find the speakers too late for the first Service, which then gets its address
-   * without a probe.
+   * without a probe. These Services have a pool of their own, as an address that was just left is reported differently.
    */
   async function untilAsked(): Promise<void> {
     let round = 0;
     await eventually(
       async () => {
         const name = `first-${++round}`;
-        await make(name, "lan");
+        await make(name, "first");
         await addressesOf(name);
         succeeded(await cluster.api.delete(`${services}/${name}`));
         return controller.log.all({ answer: "free" });

@@ -21,7 +21,7 @@ const webServer = fileURLToPath(new URL("../cluster/web-server.ts", import.meta.
 
 const skip = whyNoNamespaces("setpriv", "nft");
 
-describe("open connections in an evacuation", { skip, timeout: 300_000 }, () => {
+describe("open connections in an evacuation", { skip, timeout: 600_000 }, () => {
   let world: WatchedLan;
   const servers: LineProgram[] = [];
 

@@ -93,9 +93,12 @@ describe("PORT-2: a port check", { skip, timeout: 120_000 }, () => {
     await checkFiveTimes(22);
     const { from } = await visit(22);
     await sshd.line((line) => line.includes(from));
-    const others = sshd.lines.filter(
-      (one) => one.includes(managementAddress) && !one.includes(from),
+    // What follows the first line about the visit is about the visit too, but may lack its port.
+    const earlier = sshd.lines.slice(
+      0,
+      sshd.lines.findIndex((line) => line.includes(from)),
     );
+    const others = earlier.filter((line) => line.includes(managementAddress));
     assert.deepEqual(others, []);
   });
 });
