@@ -3,7 +3,7 @@
  * rest. `--services N`: with this number of Services, which first get addresses from the controller.
  */
 import { contenders, type Contender, type ProgramName } from "./rigs/contenders.ts";
-import { cpuMs, memoryMib, settled } from "./rigs/processes.ts";
+import { memoryMib, runTime, settled } from "./rigs/processes.ts";
 import { numberFlag, percentile, printRow } from "./rigs/numbers.ts";
 import { createServices, enterPrivateNetwork, openStage, type Stage } from "./rigs/stage.ts";
 
@@ -58,9 +58,9 @@ async function atRest(
   try {
     await ready(contender);
     await settled(running.pid);
-    const before = cpuMs(running.pid);
+    const before = runTime(running.pid).ranMs;
     await pause(restSeconds * 1000);
-    const cpu_ms_per_s = (cpuMs(running.pid) - before) / restSeconds;
+    const cpu_ms_per_s = (runTime(running.pid).ranMs - before) / restSeconds;
     const rss_mib = memoryMib(running.pid, "VmRSS");
     const { who } = contender;
     printRow({ experiment: "idle", program, who, services, rss_mib, cpu_ms_per_s });

@@ -1,4 +1,4 @@
-/** A reporter for Node's test runner that writes the counts of a run as JSON, so that several runs get one summary. */
+/** A reporter for Node's test runner that writes the counts of a run as JSON for the summary. */
 import { relative } from "node:path";
 import type { TestEvent } from "node:test/reporters";
 

@@ -10,8 +10,6 @@ interface Layer {
   readonly about: string;
   readonly files: readonly string[];
   readonly except?: readonly string[];
-  /** Files that run at the same time. Most tests beyond the pure ones wait more than they compute. */
-  readonly filesPerCore: number;
 }
 
 export const layers = {
@@ -21,12 +19,10 @@ export const layers = {
       ...pureFolders.map((folder) => `${folder}/**/*.test.ts`),
       "test/{layout,links,rules,tidy}.test.ts",
     ],
-    filesPerCore: 1,
   },
   loopback: {
     about: "programs on loopback and with the embedded API server",
     files: ["{src,sandbox,tools}/**/*.test.ts", "test/*.test.ts", "test/support/*.test.ts"],
-    filesPerCore: 2,
   },
   smoke: {
     about: "each protocol once on real frames",
@@ -36,14 +32,12 @@ export const layers = {
       // These two need no root where users may have namespaces.
       "test/lab/{ipv6,router}.test.ts",
     ],
-    filesPerCore: 2,
   },
   integration: {
     about:
       "real routers, gossip peers and kernels, API faults, simulations, the chart and packages",
     files: ["test/**/*.test.ts"],
     except: ["test/{cluster,ipvs}/**"],
-    filesPerCore: 2,
   },
 } satisfies Record<string, Layer>;
 

@@ -13,14 +13,10 @@ import { filesOf, type LayerName, layers } from "./test-layers.ts";
 
 const root = dirname(import.meta.dirname);
 
-/** The files of one start of the runner. */
-interface Run {
-  readonly files: readonly string[];
-  readonly concurrency: number;
-}
-
 interface Suite {
-  readonly runs: readonly Run[];
+  readonly files: readonly string[];
+  /** Files that run at the same time. */
+  readonly concurrency?: number;
   readonly env?: Readonly<Record<string, string>>;
   /** Real programs that are built first if they are missing. */
   readonly builds?: readonly Component[];
@@ -28,35 +24,31 @@ interface Suite {
   readonly leaves?: readonly LayerName[];
 }
 
-function together(...names: LayerName[]): Run {
-  const perCore = Math.max(...names.map((name) => layers[name].filesPerCore));
+function together(...names: LayerName[]): Suite {
   return {
     // The runner starts files in the order of their paths, so the pure tests, which take long, come first.
     files: names.flatMap((name) =>
       name === "pure" ? join(root, "tools/run-pure-tests.ts") : filesOf(name),
     ),
-    // Each file starts programs and servers, so memory limits their number too.
-    concurrency: Math.max(1, perCore * Math.min(availableParallelism(), 4)),
+    // Most tests wait more than they compute. Each file starts programs and servers, so memory limits their number.
+    concurrency: 2 * Math.min(availableParallelism(), 4),
   };
 }
 
-const matching = (...patterns: string[]): Run => ({
-  files: globSync(patterns, { cwd: root }),
-  concurrency: 2,
-});
+const matching = (...patterns: string[]): string[] => globSync(patterns, { cwd: root });
 
 const suites: Readonly<Record<string, () => Suite>> = {
-  pure: () => ({ runs: [together("pure")] }),
-  quick: () => ({ runs: [together("pure", "loopback", "smoke")], leaves: ["integration"] }),
-  rest: () => ({ runs: [together("integration")] }),
-  all: () => ({ runs: [together("pure", "loopback", "smoke", "integration")] }),
+  pure: () => together("pure"),
+  quick: () => ({ ...together("pure", "loopback", "smoke"), leaves: ["integration"] }),
+  rest: () => together("integration"),
+  all: () => together("pure", "loopback", "smoke", "integration"),
   kube: () => ({
-    runs: [matching("test/kube-api/**/*.test.ts", "test/kube/**/*.test.ts")],
+    files: matching("test/kube-api/**/*.test.ts", "test/kube/**/*.test.ts"),
     env: { KUBE_API_UNDER_TEST: "real", REALKUBE_BUILD: "1", REQUIRE_REALKUBE: "1" },
     builds: ["etcd", "kube-apiserver"],
   }),
-  cluster: () => ({ runs: [matching("test/cluster/*.test.ts")], builds: clusterComponents }),
-  ipvs: () => ({ runs: [matching("test/ipvs/kube-proxy.test.ts")], builds: ["kube-proxy"] }),
+  cluster: () => ({ files: matching("test/cluster/*.test.ts"), builds: clusterComponents }),
+  ipvs: () => ({ files: matching("test/ipvs/kube-proxy.test.ts"), builds: ["kube-proxy"] }),
 };
 
 const [name = "quick", ...words] = process.argv.slice(2);
@@ -71,17 +63,17 @@ if (suite.builds !== undefined) {
 }
 const named = words.filter((word) => !word.startsWith("-"));
 const flags = words.filter((word) => word.startsWith("-"));
-const results = (named.length > 0 ? [{ files: named, concurrency: 2 }] : suite.runs).map(start);
+const { status, counts } = start(named.length > 0 ? { files: named } : suite);
 // Another reporter's output may be read by a program.
 if (!flags.some(isReporter))
-  process.stdout.write(summary(named.length > 0 ? [] : (suite.leaves ?? [])));
-process.exit(results.every(({ status }) => status === 0) ? 0 : 1);
+  process.stdout.write(summary(counts, named.length > 0 ? [] : (suite.leaves ?? [])));
+process.exit(status === 0 ? 0 : 1);
 
 function isReporter(flag: string): boolean {
   return flag.startsWith("--test-reporter");
 }
 
-function start({ files, concurrency }: Run): { status: number | null; counts?: TestCounts } {
+function start({ files, concurrency = 2 }: Suite): { status: number | null; counts: TestCounts } {
   const folder = mkdtempSync(join(tmpdir(), "metallb-tests-"));
   const countsFile = join(folder, "counts.json");
   const reporters = [
@@ -90,7 +82,7 @@ function start({ files, concurrency }: Run): { status: number | null; counts?: T
     `--test-reporter=${join(root, "tools/test-counts.ts")}`,
     `--test-reporter-destination=${countsFile}`,
   ];
-  const { status } = spawnSync(
+  const run = spawnSync(
     process.execPath,
     [
       "--disable-warning=ExperimentalWarning",
@@ -115,23 +107,23 @@ function start({ files, concurrency }: Run): { status: number | null; counts?: T
     },
   );
   try {
-    return { status, counts: JSON.parse(readFileSync(countsFile, "utf8")) as TestCounts };
+    return {
+      status: run.status,
+      counts: JSON.parse(readFileSync(countsFile, "utf8")) as TestCounts,
+    };
   } catch {
-    return { status };
+    // A runner that ended before its counts has failed.
+    return { status: run.status, counts: { passed: 0, failed: 1, skipped: 0, slowest: [] } };
   } finally {
     rmSync(folder, { recursive: true });
   }
 }
 
-function summary(left: readonly LayerName[]): string {
-  // A runner that ended before its counts has failed.
-  const all = results.map(
-    ({ counts }) => counts ?? { passed: 0, failed: 1, skipped: 0, slowest: [] },
-  );
-  const sum = (kind: "passed" | "failed" | "skipped"): number =>
-    all.reduce((total, counts) => total + counts[kind], 0);
-  const slowest = all
-    .flatMap((counts) => counts.slowest)
+function summary(
+  { passed, failed, skipped, slowest: times }: TestCounts,
+  left: readonly LayerName[],
+): string {
+  const slowest = times
     .filter(({ seconds }) => seconds >= 10)
     .sort((a, b) => b.seconds - a.seconds)
     .slice(0, 5)
@@ -143,7 +135,7 @@ function summary(left: readonly LayerName[]): string {
       (layer) =>
         `Left to \`npm run test:all\`: ${filesOf(layer).length} files with ${layers[layer].about}.`,
     ),
-    ...(sum("skipped") > 0 ? [`${sum("skipped")} skipped, each with its reason above.`] : []),
-    `${sum("passed")} passed, ${sum("failed")} failed\n`,
+    ...(skipped > 0 ? [`${skipped} skipped, each with its reason above.`] : []),
+    `${passed} passed, ${failed} failed\n`,
   ].join("\n");
 }

@@ -1,16 +1,6 @@
 /** The usage of pools, and the address probes of the controller. Both are read at each scrape. */
+import type { PoolUsage } from "../model/status/index.ts";
 import { counter, gauge, type Metric, type Metrics } from "../platform/metrics/index.ts";
-
-export interface PoolUsageRow {
-  readonly pool: string;
-  readonly capacity: bigint;
-  readonly capacityV4: bigint;
-  readonly capacityV6: bigint;
-  /** The number of different addresses that Services have. */
-  readonly inUse: bigint;
-  readonly inUseV4: bigint;
-  readonly inUseV6: bigint;
-}
 
 const perPool = (name: string, help: string) => gauge(`metallb_allocator_${name}`, help, ["pool"]);
 
@@ -52,7 +42,7 @@ export const controllerMetrics = { poolMetrics, familyMetrics, assignmentMetrics
 /** The series of a pool are removed with it (MET-11). */
 export function addPoolMetrics(
   metrics: Metrics,
-  readUsage: () => Iterable<PoolUsageRow>,
+  readUsage: () => Iterable<PoolUsage>,
   showsFamilies: boolean,
 ): void {
   const { unset: _, ...gauges } = metrics.add({

@@ -87,7 +87,7 @@ function started(nodeName: string, spec: Partial<Service["spec"]> = {}) {
   return { step, moves };
 }
 
-const told = ({ from, to, because, detail }: AddressMove) => [from, to, because, detail];
+const fieldsOf = ({ from, to, because, detail }: AddressMove) => [from, to, because, detail];
 
 describe("moves of addresses", () => {
   it("are reported by the new owner if the ring lost the old one, and not by others", () => {
@@ -97,7 +97,10 @@ describe("moves of addresses", () => {
     ] as const) {
       const { moves } = started(node);
       assert.deepEqual(moves(members("kmaster", "knode1", "knode2")), []);
-      assert.deepEqual(moves(members("kmaster", "knode1")).map(told), expected ? [expected] : []);
+      assert.deepEqual(
+        moves(members("kmaster", "knode1")).map(fieldsOf),
+        expected ? [expected] : [],
+      );
     }
   });
 
@@ -117,7 +120,7 @@ describe("moves of addresses", () => {
   it("are reported by the old owner if the new one just joined the ring, since that one cannot know", () => {
     const { moves } = started("knode1");
     moves(members("kmaster", "knode1", "knode2"), members("kmaster", "knode1"));
-    assert.deepEqual(moves(members("kmaster", "knode1", "knode2")).map(told), [
+    assert.deepEqual(moves(members("kmaster", "knode1", "knode2")).map(fieldsOf), [
       ["knode1", "knode2", "joined", undefined],
     ]);
     const returned = speakerOn("knode2", true);
@@ -132,13 +135,15 @@ describe("moves of addresses", () => {
     const other = started("knode1");
     assert.deepEqual(other.moves(links(all)), []);
     const detail = 'node "knode2" cannot answer: its interface eth0 has no carrier';
-    assert.deepEqual(other.moves(links(during)).map(told), [["knode2", "knode1", "link", detail]]);
+    assert.deepEqual(other.moves(links(during)).map(fieldsOf), [
+      ["knode2", "knode1", "link", detail],
+    ]);
     assert.deepEqual(other.moves(links({ ...all, knode2: settling }), links(all)), []);
     const owner = started("knode2");
     assert.deepEqual(owner.moves(links(all), links(during)), []);
     assert.deepEqual(owner.moves(links({ ...all, knode2: settling })), []);
     const back = 'node "knode2" can answer again, and comes first';
-    assert.deepEqual(owner.moves(links(all)).map(told), [["knode1", "knode2", "link", back]]);
+    assert.deepEqual(owner.moves(links(all)).map(fieldsOf), [["knode1", "knode2", "link", back]]);
   });
 
   it("name the subnet if an advertisement asks for a node in it", () => {
@@ -147,7 +152,9 @@ describe("moves of addresses", () => {
     const aware = { ...advertisement(), isSubnetAware: true };
     const detail =
       'node "knode2" cannot answer: none of its interfaces has an address in the subnet of 192.168.1.240';
-    assert.deepEqual(moves(accepted(lan(aware))).map(told), [["knode2", "knode1", "link", detail]]);
+    assert.deepEqual(moves(accepted(lan(aware))).map(fieldsOf), [
+      ["knode2", "knode1", "link", detail],
+    ]);
     const nowhere = "eth0:10.0.0.0/8";
     step(links({ kmaster: nowhere, knode1: nowhere, knode2: nowhere }));
     const alone = step({
@@ -165,14 +172,14 @@ describe("moves of addresses", () => {
     assert.deepEqual(moves(links({ kmaster: up, knode1: up, knode2: settling })), []);
     const back = moves(links({ kmaster: up, knode1: up, knode2: up }));
     assert.deepEqual(
-      back.map(told).map(([from, to, because]) => [from, to, because]),
+      back.map(fieldsOf).map(([from, to, because]) => [from, to, because]),
       [["knode1", "knode2", "link"]],
     );
   });
 
   it("L2-24: name the label that excludes the old owner, and the node that takes over when it is removed", () => {
     const { moves } = started("knode1");
-    assert.deepEqual(moves(nodeEvent("knode2", { [exclude]: "" })).map(told), [
+    assert.deepEqual(moves(nodeEvent("knode2", { [exclude]: "" })).map(fieldsOf), [
       [
         "knode2",
         "knode1",
@@ -182,7 +189,7 @@ describe("moves of addresses", () => {
     ]);
     const { moves: ofFirst } = started("knode2");
     assert.deepEqual(ofFirst(nodeEvent("knode2", { [exclude]: "" })), []);
-    assert.deepEqual(ofFirst(nodeEvent("knode2")).map(told), [
+    assert.deepEqual(ofFirst(nodeEvent("knode2")).map(fieldsOf), [
       ["knode1", "knode2", "node", 'node "knode2" may announce again, and is first in the order'],
     ]);
   });
@@ -201,7 +208,7 @@ describe("moves of addresses", () => {
   it("L2-30, L2-44: name a new configuration as the reason", () => {
     const { moves } = started("knode1");
     const onlyHere = accepted(lan(advertisement({ nodes: new Set(["knode1"]) })));
-    assert.deepEqual(moves(onlyHere).map(told), [
+    assert.deepEqual(moves(onlyHere).map(fieldsOf), [
       [
         "knode2",
         "knode1",
@@ -212,7 +219,7 @@ describe("moves of addresses", () => {
     assert.deepEqual(moves(onlyHere), [], "the same again is no move");
     const { moves: ofOther } = started("kmaster");
     const preferred = accepted(lan(advertisement({ preference: new Map([["kmaster", 1]]) })));
-    assert.deepEqual(ofOther(preferred).map(told), [
+    assert.deepEqual(ofOther(preferred).map(fieldsOf), [
       [
         "knode2",
         "kmaster",
@@ -226,7 +233,7 @@ describe("moves of addresses", () => {
     const { moves } = started("knode1");
     moves(accepted(lan(advertisement({ nodes: new Set(["kmaster"]) }))));
     const onlyHere = accepted(lan(advertisement({ nodes: new Set(["knode1"]) })));
-    assert.deepEqual(moves(onlyHere).map(told)[0]?.slice(0, 3), [
+    assert.deepEqual(moves(onlyHere).map(fieldsOf)[0]?.slice(0, 3), [
       "kmaster",
       "knode1",
       "configuration",
@@ -236,11 +243,11 @@ describe("moves of addresses", () => {
   it("L2-23, L2-51: follow the endpoints, also after a time without any", () => {
     const { moves } = started("knode2", local);
     const gone = "externalTrafficPolicy is Local and no endpoint on it can serve";
-    assert.deepEqual(moves(endpointsOn(), endpointsOn("knode2")).map(told), [
+    assert.deepEqual(moves(endpointsOn(), endpointsOn("knode2")).map(fieldsOf), [
       ["knode1", "knode2", "endpoints", `node "knode1" may not announce it any more: ${gone}`],
     ]);
     const both = started("knode2", local);
-    assert.deepEqual(both.moves(endpointsOn("knode1", "knode2")).map(told), [
+    assert.deepEqual(both.moves(endpointsOn("knode1", "knode2")).map(fieldsOf), [
       [
         "knode1",
         "knode2",
@@ -325,7 +332,7 @@ describe("moves of addresses", () => {
     );
     assert.deepEqual(wanted, ["192.168.1.241"]);
     const detail = 'so that the nodes\' shares of addresses are even, node "kmaster" claimed it';
-    assert.deepEqual(moves(claim("192.168.1.241", "kmaster", 2)).map(told), [
+    assert.deepEqual(moves(claim("192.168.1.241", "kmaster", 2)).map(fieldsOf), [
       ["knode2", "kmaster", "spread", detail],
     ]);
   });
@@ -347,7 +354,7 @@ describe("moves of addresses", () => {
     const machines = new Map(all.map((name) => [name, speakerOn(name, true)]));
     const wakeOn = (...events: SpeakerEvent[]) =>
       [...machines].flatMap(([name, { moves }]) =>
-        moves(...events).map((move) => [name, ...told(move)]),
+        moves(...events).map((move) => [name, ...fieldsOf(move)]),
       );
     const start = [serviceEvent(), endpointsOn("knode1"), keeps, { kind: "synced" }] as const;
     assert.deepEqual(wakeOn({ kind: "claims", claims }, ...start, ring()), []);

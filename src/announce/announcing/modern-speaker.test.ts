@@ -155,9 +155,9 @@ describe("speaker of later releases", () => {
     const reason = "Warning OwnershipByOrderOnly";
     const { step } = speakerWith(sticky, [{}], { awaitsMembers: true });
     step(claimsOf("knode1"));
-    const told = step(membersOf(allNodes, ["kmaster", "knode1"]));
-    assert.deepEqual(changes(told), oneAnnouncement);
-    assert.equal(notes(told).filter((note) => note.startsWith(reason)).length, 2);
+    const result = step(membersOf(allNodes, ["kmaster", "knode1"]));
+    assert.deepEqual(changes(result), oneAnnouncement);
+    assert.equal(notes(result).filter((note) => note.startsWith(reason)).length, 2);
     const again = step(membersOf(allNodes, ["kmaster", "knode1"]));
     assert.deepEqual(
       notes(again).filter((note) => note.startsWith(reason)),

@@ -97,8 +97,8 @@ for (const [family, prefix, vip] of [
 
     it("reports the owner's interfaces on every node, and when there is no owner any more", () => {
       const { step, ready } = cluster();
-      const told = [`${ready[0]?.join()} eth1`];
-      assert.deepEqual(step(lan({ interfaces: new Set(["eth1"]) })), [told, told]);
+      const expected = [`${ready[0]?.join()} eth1`];
+      assert.deepEqual(step(lan({ interfaces: new Set(["eth1"]) })), [expected, expected]);
       assert.deepEqual(step(service()), [["nobody"], ["nobody"]]);
       assert.deepEqual(step(service()), [[], []]);
     });

@@ -7,12 +7,13 @@ import { serveHealth, serveMetrics } from "../http/http-server.ts";
 import { Metrics } from "./metrics.ts";
 import { serveProfiles } from "../http/profiler.ts";
 import { clientMetrics } from "../../daemon/index.ts";
-import { addPoolMetrics, addProbeMetrics, type PoolUsageRow } from "../../controller/metrics.ts";
+import { addPoolMetrics, addProbeMetrics } from "../../controller/metrics.ts";
+import type { PoolUsage } from "../../model/status/index.ts";
 import { layer2Metrics } from "../../speaker/layer2/metrics.ts";
 import { speakerMetrics } from "../../speaker/core/metrics.ts";
 import { wireMetrics } from "../../speaker/wire-checks/metrics.ts";
 
-const lan: PoolUsageRow = {
+const lan: PoolUsage = {
   pool: "lan",
   capacity: 10n,
   capacityV4: 10n,

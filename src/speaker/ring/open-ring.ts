@@ -1,4 +1,5 @@
 /** Connects the ring to the speaker, and publishes this machine's links and MAC addresses in it. */
+import { isLoopback, parseAddress } from "../../protocols/ip/index.ts";
 import { type AbsenceTimes, waitField } from "../../protocols/ring/index.ts";
 import type { OpenFeature, SpeakerContext } from "../core/feature.ts";
 import type { ringFlags } from "./flags.ts";
@@ -22,13 +23,14 @@ export function openRing(
 ) {
   const { flags, logger, client, send } = speaker;
   // On loopback all speakers share one machine, whose answer would say nothing.
-  const isLoopback = /^127\.|^::1$/.test(settings.bindAddress);
+  const bound = parseAddress(settings.bindAddress);
+  const isOneMachine = bound !== undefined && isLoopback(bound);
   const apiHost = new URL(client.connection.server).hostname;
   const ring = new RingMembership({
     ...speaker,
     settings,
     metrics: speaker.addMetrics(),
-    absence: isLoopback ? undefined : { ...times, apiHost },
+    absence: isOneMachine ? undefined : { ...times, apiHost },
     onMembers: send,
     onClaims: (claims) => send({ kind: "claims", claims }),
     onOtherKey: () => secrets.read(),
