@@ -35,7 +35,7 @@ export const layers = {
   },
   integration: {
     about:
-      "real routers, gossip peers and kernels, API faults, simulations, the chart and packages",
+      "real routers, gossip peers, kernels and kube-proxy, API faults, simulations, the chart and packages",
     files: ["test/**/*.test.ts"],
     except: ["test/{cluster,ipvs}/**"],
   },

@@ -72,7 +72,7 @@ function tableRules(family: Family, view: ProxyView): string {
       `meta mark and ${masqueradeMark} != 0 masquerade`,
     ]),
     ...["input", "forward", "output"].flatMap((hook) =>
-      chain(`refuse-${hook}`, [`type filter hook ${hook} priority 0`, "jump refuse"]),
+      chain(`refuse-${hook}`, [`type filter hook ${hook} priority 0`, "ct state new jump refuse"]),
     ),
     "}",
     "",

@@ -23,6 +23,13 @@ export const defaultHolds = {
   unannouncedMs: 10_000,
   /** The same if it has no endpoint, as pods take longer. */
   noEndpointsMs: 25_000,
+  /**
+   * After the living nodes have changed, a segment that no node knows is dropped for this long. A node whose cable was
+   * out for 3 s is back in the ring well before.
+   */
+  unknownSegmentMs: 8000,
+  /** The path to a living node fails when its probes have had no answer for this long. */
+  pathFailureMs: 10_000,
 };
 
 export type Holds = Readonly<typeof defaultHolds>;

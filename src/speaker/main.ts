@@ -30,7 +30,7 @@ export const speakerFeatures = [
   addressProbes({ ring, responder }),
   sessions,
   failover,
-  forwarding(),
+  forwarding({ ring }),
   reports({ ring, responder, wire, sessions, failover }),
 ] as const;
 

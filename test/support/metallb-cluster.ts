@@ -29,6 +29,8 @@ export interface MetallbClusterOptions {
   webhooks?: boolean;
   /** The address on which the server listens; default: 127.0.0.1. */
   host?: string;
+  /** Whether Services may have cluster IPs of both families. Default: false. */
+  isDualStack?: boolean | undefined;
 }
 
 const admin = "admin-token";
@@ -42,6 +44,7 @@ const webhookKind = "ValidatingWebhookConfiguration";
 export async function startMetallbCluster({
   webhooks = false,
   host = "127.0.0.1",
+  isDualStack,
 }: MetallbClusterOptions = {}): Promise<MetallbCluster> {
   const groups = ["system:masters", "system:authenticated"];
   const server = await startApiServer({
@@ -50,6 +53,7 @@ export async function startMetallbCluster({
     port: 0,
     tokens: { [admin]: { name: "admin", groups } },
     rbac: true,
+    ...(isDualStack && { serviceCidr: "10.96.0.0/16,fd00:96::/112" }),
   });
   const request: MetallbCluster["request"] = (method, path, body, token = admin) =>
     send(server.url, { method, path, body, token });

@@ -23,6 +23,7 @@ import { NetfilterSocket } from "../../src/platform/linux/netfilter-socket.ts";
 import { ACK, encodeTcpPacket } from "../../src/protocols/tcp/index.ts";
 import { projectService } from "../../src/speaker/core/projections.ts";
 import { ConnectionForwarder } from "../../src/speaker/forwarding/connection-forwarder.ts";
+import { drainingResponse } from "../../src/speaker/forwarding/draining-endpoint.ts";
 
 const skip = whyNoNamespaces("nft") ?? false;
 if (skip === false) enterPrivateNetwork();
@@ -50,7 +51,7 @@ describe("connection draining on a node", { skip, timeout: 120_000 }, () => {
   });
 
   /** `leaving` is the node that is evacuated. */
-  function open(context: TestContext, ips: string[], leaving?: string): ConnectionForwarder {
+  function open(context: TestContext, ips: string[], leaving?: string) {
     const known = knownService(
       projectService({
         metadata: { name: "web", namespace: "a" },
@@ -58,19 +59,28 @@ describe("connection draining on a node", { skip, timeout: 120_000 }, () => {
         status: { loadBalancer: { ingress: ips.map((ip) => ({ ip })) } },
       }),
     );
+    const services = { lbClass: "", keys: () => ["a/web"], get: () => known, slicesOf: () => [] };
     const program = new ConnectionForwarder({
       nodeName: "self",
       logger: { info: () => undefined, warn: () => undefined } as never,
-      services: { lbClass: "", keys: () => ["a/web"], get: () => known, slicesOf: () => [] },
+      services,
+      isBalanced: () => false,
+      keepsConnections: false,
+      hasGossip: false,
+      leaseMs: 60_000,
+      onWritten: () => undefined,
     });
-    context.after(() => program.close());
+    context.after(() => program.close(false));
     program.setInterfaces({
       arp: [{ subnets: ["169.254.231.0/24", "fd00:9::/64"] }],
       ndp: [],
+      asking: [],
+      all: [],
     } as never);
     setNode(program, "self", leaving);
     setNode(program, "other", leaving);
-    return program;
+    program.start();
+    return Object.assign(program, { show: () => drainingResponse(program, services) });
   }
 
   function setNode(program: ConnectionForwarder, name: string, leaving: string | undefined): void {
@@ -168,7 +178,7 @@ describe("connection draining on a node", { skip, timeout: 120_000 }, () => {
   });
 
   it("EVAC-9: passes the trial without a trace, also behind a firewall with the rule that the fix names", async (context) => {
-    firewall(context, "ct state untracked meta l4proto tcp accept;");
+    firewall(context, "ct state untracked accept;");
     const page = await open(context, ["192.0.2.4", "fd00:b::4"]).show();
     assert.deepEqual([page.failure, page.obstacles], [undefined, { 4: undefined, 6: undefined }]);
     assert.doesNotMatch(nft("list tables"), /metallb/);
@@ -178,7 +188,7 @@ describe("connection draining on a node", { skip, timeout: 120_000 }, () => {
     firewall(context);
     const program = open(context, ["192.0.2.5", "fd00:b::5"], "other");
     const forwards = (family: string) =>
-      nft(`list table ${family} metallb-ts-draining`).includes("dup to");
+      nft(`list table ${family} metallb-ts-forwarding`).includes("dup to");
     await eventually(() => assert.deepEqual([forwards("ip"), forwards("ip6")], [false, false]));
     assert.match(
       (await program.show()).failure?.problem ?? "",

@@ -3,14 +3,11 @@
  * for kube-proxy, and leads to a web server there. `test/cluster` has the real kube-proxy, and BGP.
  */
 import assert from "node:assert/strict";
-import { writeFileSync } from "node:fs";
-import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { after, afterEach, before, describe } from "node:test";
 import { eventually } from "../support/eventually.ts";
 import { HeldConnections } from "../support/held-connections.ts";
 import { LineProgram, whyNoNamespaces } from "../support/index.ts";
-import { metallbCommand } from "../support/metallb-process.ts";
 import { scenario } from "../support/scenario.ts";
 import { WatchedLan } from "./watched-lan.ts";
 import { nodeCommand } from "./wire-rig.ts";
@@ -25,11 +22,7 @@ describe("open connections in an evacuation", { skip, timeout: 600_000 }, () => 
   let world: WatchedLan;
   const servers: LineProgram[] = [];
 
-  const metallb = (...words: string[]): LineProgram =>
-    new LineProgram([...metallbCommand, ...words], {
-      KUBECONFIG: join(world.folder, "admin"),
-      PATH: [world.folder, process.env["PATH"]].join(delimiter),
-    });
+  const metallb = (...words: string[]): LineProgram => world.metallb(...words);
   const run = async (...words: string[]): Promise<string> => {
     const program = metallb(...words);
     assert.equal(await program.ended(), 0, program.lines.join("\n"));
@@ -47,24 +40,11 @@ describe("open connections in an evacuation", { skip, timeout: 600_000 }, () => 
     world.lan.expectNeighbour("client", address, world.lan.mac(node));
   const tablesOn = (node: string): string => world.on(node, "nft", "list", "tables");
 
-  /** There is no kubelet for `kubectl exec`, so a script runs the command on the pod's node. */
-  function writeAccess(): void {
-    world.writeKubeconfig("admin");
-    const command = [...world.lan.on("$node"), ...metallbCommand].join(" ");
-    const script = `#!/bin/sh\nnode=\${4#speaker-}; shift 8; exec ${command} "$@"\n`;
-    writeFileSync(join(world.folder, "kubectl"), script, { mode: 0o755 });
-  }
-
   before(async () => {
-    const options = { nodes, others: ["client"], services: {}, hasRing: true };
+    const options = { nodes, others: ["client"], services: {}, hasRing: true, isDualStack: true };
     world = await WatchedLan.start(options);
-    writeAccess();
     for (const [index, node] of nodes.entries()) {
       const ips = [world.lan.address(node), `fd00:1::${index + 1}`];
-      const addresses = ips.map((address) => ({ type: "InternalIP", address }));
-      await world.cluster.request("PATCH", `/api/v1/nodes/${node}/status`, {
-        status: { addresses },
-      });
       const rules = `tcp dport 80 dnat ip to ${ips[0]}:3000; tcp dport 80 dnat ip6 to [${ips[1]}]:3000;`;
       const chain = `chain services { type nat hook prerouting priority -100; ${rules} };`;
       world.on(node, "nft", `table inet proxy { ${chain} }`);

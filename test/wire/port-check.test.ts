@@ -3,9 +3,8 @@
  * time. A rule of nftables stands in for kube-proxy; `test/cluster` has the real one.
  */
 import assert from "node:assert/strict";
-import { execFile, spawnSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { after, before, describe } from "node:test";
-import { promisify } from "node:util";
 import { LineProgram, whyNoNamespaces } from "../support/index.ts";
 import { metallbCommand } from "../support/metallb-process.ts";
 import { scenario } from "../support/scenario.ts";
@@ -142,22 +141,10 @@ describe("port checks on a LAN", { skip, timeout: 600_000 }, () => {
   const status = () =>
     spawnSync("env", [...world.lan.on("n2"), ...metallbCommand, "status"], { encoding: "utf8" });
 
-  /** The speaker asks the API server in this process about the token, so the request must not block it. */
-  async function metricsText(): Promise<string> {
-    const headers = { authorization: `Bearer ${world.cluster.tokens.admin}` };
-    // The speaker makes its own certificate.
-    const code = `process.env.NODE_TLS_REJECT_UNAUTHORIZED = "0";
-      const page = await fetch("https://127.0.0.1:9120/metrics", ${JSON.stringify({ headers })});
-      if (!page.ok) throw new Error(await page.text());
-      console.log(await page.text());`;
-    const command = [...world.lan.on("n2"), ...nodeCommand, "--input-type=module", "-e", code];
-    return (await promisify(execFile)("env", command)).stdout;
-  }
-
   /** The series of a metric of the speaker that checks: labels -> value. */
   async function scrape(metric: string): Promise<Record<string, number>> {
     const series = new RegExp(`^metallb_speaker_${metric}\\{(.*)\\} (.*)$`, "gm");
-    const found = [...(await metricsText()).matchAll(series)];
+    const found = [...(await world.metrics("n2")).matchAll(series)];
     return Object.fromEntries(found.map(([, labels, value]) => [labels, Number(value)]));
   }
 

@@ -56,6 +56,7 @@ const optional = {
   "bgp/frr": [],
   "bgp/frr-k8s": [],
   "node-failover": ["index", "metrics"],
+  forwarding: ["index", "flags", "metrics"],
   "port-checks": ["index", "metrics"],
   "wire-checks": ["index", "metrics"],
   probes: ["index", "metrics"],
@@ -169,7 +170,12 @@ describe("features of the speaker", { skip: whyNoNamespaces(), timeout: 300_000 
   const cases: readonly (readonly [name: string, argv: string[], env: object, loads: string[]])[] =
     [
       ["the defaults", [], gossip, [...native, ...checks, "probes", "ring"]],
-      ["--wire-check=false", ["--wire-check=false"], gossip, [...native, "probes", "ring"]],
+      [
+        "--wire-check=false and --keep-connections",
+        ["--wire-check=false", "--keep-connections"],
+        gossip,
+        [...native, "forwarding", "probes", "ring"],
+      ],
       [
         "--config and no gossip",
         ["--config=config", "--port-check=false", "--node-failover"],

@@ -3,21 +3,23 @@
  * checks.
  */
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
+import { execFile, execFileSync } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { delimiter, join } from "node:path";
+import { promisify } from "node:util";
 import type { Holds } from "../../src/base/index.ts";
 import type { KubeEvent } from "../../src/model/kube/index.ts";
 import { eventually } from "../support/eventually.ts";
 import {
   Lan,
-  type LineProgram,
+  LineProgram,
   managementAddress,
   type MetallbCluster,
   startMetallb,
   startMetallbCluster,
 } from "../support/index.ts";
+import { metallbCommand } from "../support/metallb-process.ts";
 import { nodeCommand } from "./wire-rig.ts";
 
 const system = "/api/v1/namespaces/metallb-system";
@@ -38,6 +40,8 @@ export interface WatchedLanOptions {
   readonly flags?: readonly string[];
   /** Whether the speakers use gossip over the LAN; default: false. */
   readonly hasRing?: boolean;
+  /** Whether Nodes and Services have both families; default: false. */
+  readonly isDualStack?: boolean;
   /** The command that starts each speaker, such as `setpriv`. */
   readonly launcher?: readonly string[];
   /** Changes the network before the speakers start. */
@@ -69,7 +73,10 @@ export class WatchedLan {
   static async start(options: WatchedLanOptions): Promise<WatchedLan> {
     const { nodes, others, services } = options;
     const lan = await Lan.create([...nodes, ...others]);
-    const cluster = await startMetallbCluster({ host: managementAddress });
+    const cluster = await startMetallbCluster({
+      host: managementAddress,
+      isDualStack: options.isDualStack,
+    });
     const watched = new WatchedLan(lan, cluster, options);
     try {
       for (const [index, host] of [...nodes, ...others].entries()) {
@@ -104,6 +111,24 @@ export class WatchedLan {
     return execFileSync(program, words, { encoding: "utf8", stdio: ["ignore", "pipe", "pipe"] });
   }
 
+  /** Runs a script on a host, while this process goes on serving the API. */
+  async run(host: string, script: string): Promise<void> {
+    const program = new LineProgram(this.lan.on(host, ["bash", "-ec", script]));
+    assert.equal(await program.ended(), 0, program.output);
+  }
+
+  /** Runs `metallb` as an administrator. There is no kubelet for `kubectl exec`, so a script runs the command on the pod's node. */
+  metallb(...words: string[]): LineProgram {
+    const kubectl = join(this.folder, "kubectl");
+    const command = [...this.lan.on("$node"), ...metallbCommand].join(" ");
+    const script = `#!/bin/sh\nnode=\${4#speaker-}; shift 8; exec ${command} "$@"\n`;
+    if (!existsSync(kubectl)) writeFileSync(kubectl, script, { mode: 0o755 });
+    return new LineProgram([...metallbCommand, ...words], {
+      KUBECONFIG: this.writeKubeconfig("admin"),
+      PATH: [this.folder, process.env["PATH"]].join(delimiter),
+    });
+  }
+
   async #make(path: string, object: object): Promise<Json> {
     const { status, body } = await this.cluster.request("POST", path, object);
     assert.equal(status, 201, JSON.stringify(body));
@@ -111,7 +136,7 @@ export class WatchedLan {
   }
 
   async #createWorld(): Promise<void> {
-    const { nodes, services } = this.#options;
+    const { nodes, services, isDualStack } = this.#options;
     const meta = { apiVersion: "metallb.io/v1beta1", metadata: { name: "lan" } };
     const spec = { addresses: ["192.168.1.240-192.168.1.250", "fd00:1::240-fd00:1::250"] };
     await this.#make(`${metallb}/ipaddresspools`, { ...meta, kind: "IPAddressPool", spec });
@@ -119,11 +144,17 @@ export class WatchedLan {
     for (const name of nodes) {
       const address = this.lan.address(name);
       const conditions = [{ type: "Ready", status: "True" }];
-      const addresses = [{ type: "InternalIP", address }];
-      await this.#make("/api/v1/nodes", { metadata: { name }, status: { conditions, addresses } });
+      const ips = [address, ...(isDualStack ? [`fd00:1::${nodes.indexOf(name) + 1}`] : [])];
+      const addresses = ips.map((one) => ({ type: "InternalIP", address: one }));
+      const metadata = { name, labels: { "kubernetes.io/hostname": name } };
+      await this.#make("/api/v1/nodes", { metadata, status: { conditions, addresses } });
       await this.#make(`${system}/pods`, {
         metadata: { name: `speaker-${name}`, labels: { app: "metallb", component: "speaker" } },
-        spec: { nodeName: name, containers: [{ name: "speaker", image: "none" }] },
+        spec: {
+          nodeName: name,
+          terminationGracePeriodSeconds: 2,
+          containers: [{ name: "speaker", image: "none" }],
+        },
       });
       const status = { phase: "Running", podIP: address, podIPs: [{ ip: address }] };
       await this.cluster.request("PATCH", `${system}/pods/speaker-${name}/status`, { status });
@@ -212,6 +243,18 @@ export class WatchedLan {
   page(node: string, path: string): string {
     const code = `const r = await fetch("http://127.0.0.1:17472${path}"); console.log(await r.text())`;
     return this.on(node, ...nodeCommand, "--input-type=module", "-e", code);
+  }
+
+  /** The speaker asks the API server in this process about the token, so the request must not block it. */
+  async metrics(node: string): Promise<string> {
+    const headers = { authorization: `Bearer ${this.cluster.tokens.admin}` };
+    // The speaker makes its own certificate.
+    const code = `process.env.NODE_TLS_REJECT_UNAUTHORIZED = "0";
+      const page = await fetch("https://127.0.0.1:9120/metrics", ${JSON.stringify({ headers })});
+      if (!page.ok) throw new Error(await page.text());
+      console.log(await page.text());`;
+    const command = [...this.lan.on(node), ...nodeCommand, "--input-type=module", "-e", code];
+    return (await promisify(execFile)("env", command, { maxBuffer: 2 ** 24 })).stdout;
   }
 
   async #statusOf(service: string): Promise<Json> {

@@ -7,6 +7,7 @@ export {
   type AnnounceableService,
   type KnownService,
   knownService,
+  sharerOf,
 } from "./known-service.ts";
 export { type Layer2Payload, Layer2Protocol } from "./layer2-protocol.ts";
 export type { Protocol } from "./protocol.ts";

@@ -3,13 +3,17 @@
  * (L2-1..L2-6, L2-11).
  */
 import {
+  type BalanceWish,
+  balanceWishOf,
   type Config,
+  isBalanced,
   type Generation,
   type Pool,
   poolContaining,
 } from "../../model/config/index.ts";
-import type { ServiceEndpoint } from "../election/index.ts";
-import { type IpAddress, parseAddress } from "../../protocols/ip/index.ts";
+import type { SharerWishes } from "../balancing/index.ts";
+import { isShared, type ServiceEndpoint } from "../election/index.ts";
+import { formatAddress, type IpAddress, parseAddress } from "../../protocols/ip/index.ts";
 import {
   type ObjectReference,
   type Service,
@@ -46,6 +50,8 @@ export interface AnnounceableService {
   readonly pool: Pool;
   readonly generation: Generation;
   readonly endpoints: readonly ServiceEndpoint[];
+  /** It is balanced, and so are all Services that share its address. So its owner may be a node without a pod. */
+  readonly needsNoPod?: true;
 }
 
 /** Why a Service has nothing to announce, as `reason` in the log. */
@@ -66,6 +72,8 @@ export interface ServiceQuery {
   readonly config: Config | undefined;
   /** `--lb-class`; empty: this speaker serves only Services without a class (L2-13). */
   readonly lbClass: string;
+  /** The combined wish of all Services with its address, if it may share it. */
+  readonly sharers?: { readonly wish: BalanceWish } | undefined;
 }
 
 const noEndpoints: readonly ServiceEndpoint[] = [];
@@ -77,6 +85,7 @@ export function announceable({
   endpoints,
   config,
   lbClass,
+  sharers,
 }: ServiceQuery): AnnounceableService | NothingToAnnounce | undefined {
   // For v0.9.5 a Service without Endpoints counts as deleted (L2-11, K8S-8).
   const isForgotten = endpoints === undefined && config?.generation === "legacy";
@@ -89,7 +98,24 @@ export function announceable({
   const { ips = [] } = service;
   const pool = commonPool(config, ips);
   if (pool === undefined) return "ipNotAllowed";
-  return { key, service, ips, pool, generation, endpoints: endpoints ?? noEndpoints };
+  const found = { key, service, ips, pool, generation, endpoints: endpoints ?? noEndpoints };
+  return withBalancing(found, sharers);
+}
+
+function withBalancing(
+  found: AnnounceableService,
+  sharers: ServiceQuery["sharers"],
+): AnnounceableService {
+  const wish = sharers ? sharers.wish : balanceWishOf(found.service.view);
+  return isBalanced(wish, found.pool) ? { ...found, needsNoPod: true } : found;
+}
+
+/** Undefined unless the Service has an address, and lets others share it. */
+export function sharerOf({ view, ips = [] }: KnownService): Parameters<SharerWishes["set"]>[1] {
+  const [ip] = ips;
+  return ip && isShared(view)
+    ? { address: formatAddress(ip), wish: balanceWishOf(view) }
+    : undefined;
 }
 
 /** v0.9.5 serves one address and ignores classes; later releases serve any number of addresses (L2-4, L2-5). */

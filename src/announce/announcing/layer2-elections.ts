@@ -73,7 +73,7 @@ export function electModern(
   service: AnnounceableService,
   { self, electorate }: ElectionContext,
 ): Elected {
-  const subject = subjectOf(service);
+  const subject = subjectOf(service, electorate);
   if (subject === undefined) return noOwner;
   const outcome = election.elect(subject);
   const { owner, standing, claimed, claimant, advertisements } = outcome;
@@ -98,11 +98,10 @@ const noOwner: Elected = {
   objectionTo: () => undefined,
 };
 
-export function subjectOf({
-  service,
-  ips: [ip],
-  pool,
-  endpoints,
-}: AnnounceableService): ElectionSubject | undefined {
-  return ip && { service: service.view, ip, pool, endpoints };
+export function subjectOf(
+  { service, ips: [ip], pool, endpoints, needsNoPod }: AnnounceableService,
+  electorate: Electorate,
+): ElectionSubject | undefined {
+  const balancers = needsNoPod ? electorate.balancers : undefined;
+  return ip && { service: service.view, ip, pool, endpoints, balancers };
 }

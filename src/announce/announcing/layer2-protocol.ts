@@ -1,5 +1,6 @@
 /** Layer 2 as a protocol: one elected node answers ARP and NDP for the addresses of a Service. */
 import { type Config, spreadsAddresses } from "../../model/config/index.ts";
+import { Balancers } from "../balancing/index.ts";
 import {
   AddressClaims,
   type ElectionSubject,
@@ -43,6 +44,8 @@ export interface Layer2Options {
   readonly ignoresExcludeLabel: boolean;
   /** Gossip is on. Without it the API shows which nodes are ready, and no claims are known. */
   readonly hasGossip: boolean;
+  /** They count until the first members are known. */
+  readonly balancers?: Balancers;
 }
 
 export interface Layer2Payload {
@@ -71,9 +74,10 @@ export class Layer2Protocol implements Protocol<Layer2Payload, Layer2Command> {
   #interfaces: ReadonlySet<string> | undefined;
   #config: Config | undefined;
 
-  constructor({ nodeName, ignoresExcludeLabel, hasGossip }: Layer2Options) {
+  constructor({ nodeName, ignoresExcludeLabel, hasGossip, balancers }: Layer2Options) {
     this.#self = nodeName;
     this.#electorate = new Electorate(ignoresExcludeLabel);
+    if (balancers) this.#electorate.balancers = balancers;
     const claims = new AddressClaims();
     const modern = new ModernElection(this.#electorate, claims);
     this.#elections = { legacy: new LegacyElection(), modern };
@@ -108,7 +112,9 @@ export class Layer2Protocol implements Protocol<Layer2Payload, Layer2Command> {
     }
   }
 
-  #takeMembers({ alive, metallbSpeakers = noNames, abilities = new Map() }: Members): PassCause {
+  #takeMembers(members: Members): PassCause {
+    const { alive, metallbSpeakers = noNames, abilities = new Map() } = members;
+    this.#electorate.balancers = new Balancers(alive, members.forwarding);
     const { isOnlyOfLinks } = this.#electorate.setMembers(alive, abilities, metallbSpeakers);
     const isOfClaims = this.#agreed.setMembers(alive, metallbSpeakers);
     this.#agreed.touch();
@@ -132,7 +138,7 @@ export class Layer2Protocol implements Protocol<Layer2Payload, Layer2Command> {
 
   compare(services: () => Iterable<AnnounceableService>): Iterable<string> {
     const spreads = spreadsAddresses(this.#config);
-    return this.#agreed.spread(() => (spreads ? subjectsOf(services()) : []));
+    return this.#agreed.spread(() => (spreads ? subjectsOf(services(), this.#electorate) : []));
   }
 
   /** The Services whose addresses the node owns. */
@@ -148,7 +154,7 @@ export class Layer2Protocol implements Protocol<Layer2Payload, Layer2Command> {
 
   /** Every node's place in the election, with the reason. `hasReports`: speakers have reported their interfaces. */
   candidates(service: AnnounceableService, hasReports: boolean): readonly Layer2Candidate[] {
-    const subject = subjectOf(service);
+    const subject = subjectOf(service, this.#electorate);
     if (subject === undefined) return [];
     const contest = {
       generation: service.generation,
@@ -162,7 +168,8 @@ export class Layer2Protocol implements Protocol<Layer2Payload, Layer2Command> {
 
   /** The claim that some speaker is to make so that the shares are even. Only addresses of custom resources have claims. */
   dueClaim(service: AnnounceableService): readonly [address: string, owner: string] | undefined {
-    const subject = service.generation === "modern" ? subjectOf(service) : undefined;
+    const subject =
+      service.generation === "modern" ? subjectOf(service, this.#electorate) : undefined;
     const { claimed, claimant } = (subject && this.#elections.modern.elect(subject)) ?? {};
     return claimed === undefined || claimant === undefined ? undefined : [claimed, claimant];
   }
@@ -351,9 +358,12 @@ function isSame(a: IpAddress | undefined, b: IpAddress | undefined): boolean {
 }
 
 /** Addresses of the ConfigMap of v0.9.5 are never spread. */
-function* subjectsOf(services: Iterable<AnnounceableService>): Iterable<ElectionSubject> {
+function* subjectsOf(
+  services: Iterable<AnnounceableService>,
+  electorate: Electorate,
+): Iterable<ElectionSubject> {
   for (const service of services) {
-    const subject = subjectOf(service);
+    const subject = subjectOf(service, electorate);
     if (subject !== undefined && service.generation === "modern") yield subject;
   }
 }

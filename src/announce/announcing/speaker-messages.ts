@@ -26,6 +26,8 @@ export type SpeakerEvent =
       readonly metallbSpeakers?: ReadonlySet<string>;
       /** What the interfaces of metallb-ts speakers can answer, by name of the member. Default: not known. */
       readonly abilities?: ReadonlyMap<string, AnsweringAbility>;
+      /** What each speaker that knows balancing reports of its paths (`forwardingField`). Default: none does. */
+      readonly forwarding?: ReadonlyMap<string, string>;
     }
   /** Claims of other speakers that changed. */
   | { readonly kind: "claims"; readonly claims: ClaimChanges }

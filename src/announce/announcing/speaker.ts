@@ -3,6 +3,7 @@
  * announce and withdraw. It knows Services and their addresses; protocols decide which of them this node announces.
  */
 import type { Config, HeldAddress } from "../../model/config/index.ts";
+import { SharerWishes } from "../balancing/index.ts";
 import type { ServiceEndpoint } from "../election/index.ts";
 import { formatAddress, type IpAddress, isSameAddress } from "../../protocols/ip/index.ts";
 import { type Announcement, AnnouncementTable } from "./announcement-table.ts";
@@ -12,6 +13,7 @@ import {
   type AnnounceableService,
   type KnownService,
   knownService,
+  sharerOf,
 } from "./known-service.ts";
 import type { AnnouncementDecision, Occasion, PassCause, Protocol, Review } from "./protocol.ts";
 import { nodeAssigned } from "./service-events.ts";
@@ -48,6 +50,7 @@ export class Speaker<Payload = unknown, Own extends { readonly kind: string } = 
   readonly #protocols: Protocol<Payload, Own>[];
   readonly #services = new Map<string, KnownService>();
   readonly #endpoints = new Map<string, readonly ServiceEndpoint[]>();
+  readonly #sharers = new SharerWishes();
   readonly #announced = new AnnouncementTable<Payload>();
   /** Names of nodes and of members. */
   readonly #nodes = new Set<string>();
@@ -140,9 +143,11 @@ export class Speaker<Payload = unknown, Own extends { readonly kind: string } = 
 
   #takeService(event: Extract<SpeakerEvent, { kind: "service" }>): Commands<Payload, Own> {
     const { key, service } = event;
-    setOrDelete(this.#services, key, service && knownService(service));
+    const known = service && knownService(service);
+    setOrDelete(this.#services, key, known);
+    const sharers = this.#sharers.set(key, known && sharerOf(known));
     this.#notifyProtocols(event);
-    return this.#handleOne(key, "service");
+    return [key, ...sharers].flatMap((one) => this.#handleOne(one, "service"));
   }
 
   /** Endpoints are often written without a change that matters to an election. Such events are ignored. */
@@ -266,6 +271,7 @@ export class Speaker<Payload = unknown, Own extends { readonly kind: string } = 
       endpoints: this.#endpoints.get(key) ?? ifMissing,
       config: this.#config,
       lbClass: this.#options.lbClass,
+      sharers: this.#sharers.of(key),
     });
   }
 

@@ -3,6 +3,7 @@ import type { Layer2Advertisement, Pool } from "../../model/config/index.ts";
 import type { IpAddress } from "../../protocols/ip/index.ts";
 import type { ServiceView } from "../../model/kube/index.ts";
 import type { AnsweringAbility } from "../../protocols/layer2/index.ts";
+import type { Balancers } from "../balancing/index.ts";
 import { notReadyBy } from "./advertised-readiness.ts";
 import { isSharedButSelected, selectsNode } from "./layer2-advertisements.ts";
 import { type ServiceEndpoint, servingNodes } from "./service-endpoints.ts";
@@ -14,6 +15,8 @@ export interface ElectionSubject {
   readonly ip: IpAddress;
   readonly pool: Pool;
   readonly endpoints: readonly ServiceEndpoint[];
+  /** Present if the Service is balanced, and so are all that share its address. */
+  readonly balancers?: Balancers | undefined;
 }
 
 /** Why no node announces the Service, or why this one does not. These words are in the log. */
@@ -78,7 +81,7 @@ export function objectionOf(
   if (!selectsNode(advertisements, node)) {
     return { because: "configuration", detail: "no matching L2Advertisement selects it" };
   }
-  if (isLocal(subject) && !servingNodes(subject.endpoints).has(node)) {
+  if (isLocal(subject) && !localNodes(subject).has(node)) {
     const detail = "externalTrafficPolicy is Local and no endpoint on it can serve";
     return { because: "endpoints", detail };
   }
@@ -86,7 +89,19 @@ export function objectionOf(
   return detail === undefined ? undefined : { because: "link", detail };
 }
 
-/** If true, only nodes with an endpoint that can serve are candidates (L2-23). */
+/** The nodes with an endpoint that can serve (L2-23), and those that hand packets to one (BAL-3). */
+export function localNodes({
+  endpoints,
+  balancers,
+  service,
+}: ElectionSubject): ReadonlySet<string> {
+  const serving = servingNodes(endpoints);
+  if (balancers === undefined) return serving;
+  const families = service.ingress.map(({ ip = "" }) => (ip.includes(":") ? 6 : 4));
+  return new Set([...serving, ...balancers.nodesFor(serving, families)]);
+}
+
+/** If true, only `localNodes` are candidates. */
 export function isLocal({ service }: ElectionSubject): boolean {
   return service.externalTrafficPolicy === "Local";
 }

@@ -2,6 +2,7 @@
 import type { Generation } from "../../model/config/index.ts";
 import type { Node } from "../../model/kube/index.ts";
 import type { AnsweringAbility } from "../../protocols/layer2/index.ts";
+import { Balancers } from "../balancing/index.ts";
 import { evacuatedReason, isEvacuated, isNotReady, unfitness } from "./eligible-nodes.ts";
 
 /** Whether a change of nodes may change the results of elections, by generation. */
@@ -25,6 +26,8 @@ export class Electorate {
   #metallbSpeakers: ReadonlySet<string> = new Set();
   #abilities: ReadonlyMap<string, AnsweringAbility> = new Map();
   #names: ReadonlySet<string> = new Set();
+  /** Which nodes may own the address of a balanced Service without a pod. */
+  balancers = new Balancers([]);
 
   constructor(ignoresExcludeLabel: boolean) {
     this.#ignoresExcludeLabel = ignoresExcludeLabel;

@@ -52,3 +52,8 @@ export function isNotReady(node: Node): boolean {
 export function evacuatedSince(node: Node | undefined): string | undefined {
   return isEvacuated(node) ? node?.metadata.annotations?.[evacuationAnnotation] : undefined;
 }
+
+/** `metallb evacuate` is about to take the node's addresses away, or has done so. */
+export function isBeingEvacuated(node: Node): boolean {
+  return evacuatingAnnotation in (node.metadata.annotations ?? {}) || isEvacuated(node);
+}

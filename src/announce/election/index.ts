@@ -25,13 +25,14 @@ export {
   evacuationAnnotation,
   excludeLabel,
   evacuatedSince,
+  isBeingEvacuated,
   isEvacuated,
   isNotReady,
   unfitness,
   evacuatedReason,
 } from "./eligible-nodes.ts";
 export { Electorate, type NodeObjection } from "./electorate.ts";
-export { interfacesOn } from "./layer2-advertisements.ts";
+export { interfacesOn, isShared } from "./layer2-advertisements.ts";
 export { layer2Candidates, type Layer2Candidate, speakerNotAlive } from "./layer2-candidates.ts";
 export { LegacyElection } from "./legacy-election.ts";
 export { ModernElection } from "./modern-election.ts";
@@ -42,5 +43,6 @@ export {
   endpointsOfSlices,
   type ServiceEndpoint,
   serviceOfSlice,
+  servingNodes,
   whyNoLocalEndpoints,
 } from "./service-endpoints.ts";

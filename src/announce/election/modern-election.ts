@@ -14,6 +14,7 @@ import {
   type ElectionOutcome,
   type ElectionSubject,
   isLocal,
+  localNodes,
   refusalOfAll,
   type OwnerStanding,
 } from "./election-outcome.ts";
@@ -21,7 +22,6 @@ import type { Electorate } from "./electorate.ts";
 import { advertisementsFor, scoresOf, selectsNode } from "./layer2-advertisements.ts";
 import { electionKey, electionOrder, leadingNodes, type Scores } from "./layer2-election.ts";
 import { type Ownership, ownershipOf } from "./ownership.ts";
-import { servingNodes } from "./service-endpoints.ts";
 import { SpreadCandidates } from "./spread-candidates.ts";
 import type { SpreadAddress } from "./spread-groups.ts";
 
@@ -265,7 +265,7 @@ export class ModernElection {
 
   #base(subject: ElectionSubject, advertisements: Advertisements): Names {
     if (!isLocal(subject)) return this.#shared(advertisements);
-    const names = [...servingNodes(subject.endpoints)];
+    const names = [...localNodes(subject)];
     return new Set(names.filter((name) => selectsNode(advertisements, name)));
   }
 
@@ -324,6 +324,10 @@ function advertisedAddressOf({ subject, advertisements }: Ranking): AdvertisedAd
 
 function isSame(a: ElectionSubject, b: ElectionSubject): boolean {
   return (
-    a.service === b.service && a.ip === b.ip && a.pool === b.pool && a.endpoints === b.endpoints
+    a.service === b.service &&
+    a.ip === b.ip &&
+    a.pool === b.pool &&
+    a.endpoints === b.endpoints &&
+    a.balancers === b.balancers
   );
 }

@@ -44,6 +44,8 @@ export interface AnnouncedPort {
 
 export interface PortSurroundings {
   readonly interfaces: readonly NetworkInterface[];
+  /** The Service is balanced, and only this node has pods. It would drop a check that comes back with its own address. */
+  readonly isServedHere?: boolean;
   readonly wire: {
     /** The result of the wire check for an address. */
     resultOf(ip: string): CheckResult | undefined;
@@ -82,11 +84,11 @@ export function announcedPorts(
 function pathTo(
   ip: IpAddress,
   owner: string,
-  { interfaces, wire }: PortSurroundings,
+  { interfaces, wire, isServedHere }: PortSurroundings,
 ): ClientPath | NoPath {
   const result = wire.resultOf(formatAddress(ip));
   if (result === undefined) return "Pending";
-  if (result.seen !== "yes") return "NotChecked";
+  if (result.seen !== "yes" || isServedHere) return "NotChecked";
   const paths = interfaces.flatMap(({ index, name, addresses, subnets = [] }) => {
     const near = subnets.filter((subnet) => isIn([subnet], ip));
     // The result has only the answers from the network of the owner's InternalIP.

@@ -3,6 +3,7 @@
  * page.
  */
 import { readFile } from "node:fs/promises";
+import { forwardingField } from "../../announce/balancing/index.ts";
 import { parseAbility } from "../../protocols/layer2/index.ts";
 import { fetchText } from "../../platform/http/index.ts";
 import type { PlanOptions } from "../../inspect/plan/index.ts";
@@ -48,7 +49,13 @@ export function ringOf(
     alive: new Set([...there.map(({ name }) => name), ...kept]),
     metallbSpeakers: new Set(there.flatMap(({ name, isOurs }) => (isOurs ? [] : name))),
     abilities: new Map(there.flatMap(abilityIn)),
+    forwarding: new Map(there.flatMap(forwardingIn)),
   };
+}
+
+function forwardingIn({ name, says }: MemberStatus): [string, string][] {
+  const text = says?.[forwardingField];
+  return typeof text === "string" ? [[name, text]] : [];
 }
 
 function abilityIn({ name, says }: MemberStatus): [string, ReturnType<typeof parseAbility>][] {

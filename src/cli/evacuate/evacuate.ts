@@ -12,7 +12,12 @@ import {
 import type { Node } from "../../model/kube/index.ts";
 import { hasStatus, type KubeClient } from "../../platform/kube/index.ts";
 import { monotonicMs, timestampOfSecond } from "../../platform/process/index.ts";
-import { type EvacuatedAddress, planEvacuation } from "../../inspect/plan/index.ts";
+import { balanceSetting, ownAnnotations } from "../../model/config/index.ts";
+import {
+  type ClusterView,
+  type EvacuatedAddress,
+  planEvacuation,
+} from "../../inspect/plan/index.ts";
 import {
   type ConnectionRisk,
   connectionRisks,
@@ -26,7 +31,7 @@ import {
 } from "./evacuation-connections.ts";
 import { readAnnouncements, type Announcements } from "./evacuation-progress.ts";
 import { withSentRoutes } from "./evacuation-routes.ts";
-import { askAboutEvacuation, type ClusterAccess } from "./evacuation-speakers.ts";
+import { askAboutEvacuation, askRing, type ClusterAccess } from "./evacuation-speakers.ts";
 import {
   closingText,
   notMovedText,
@@ -105,7 +110,10 @@ async function evacuate({
   const speakers = isLabelEnough
     ? undefined
     : await askAboutEvacuation(name, { place, env, isLegacy });
-  const planned = planEvacuation(view, name, { ...options, ring: speakers?.ring });
+  // Only the speakers know whether a node without a pod can take a balanced Service over.
+  const ring =
+    speakers?.ring ?? (mentionsBalancing(view) ? await askRing(name, { place, env }) : undefined);
+  const planned = planEvacuation(view, name, { ...options, ring, assumesBalancing: false });
   const routes = planned.flatMap((one) => one.routes ?? []);
   const addresses = withSentRoutes(planned, await readSessions(routes, place, env));
   output.out(previewText(name, addresses));
@@ -174,6 +182,11 @@ async function drain(
     endMs,
   });
   output.out(quietText(name, quiet) + closingText(name, left));
+}
+
+function mentionsBalancing({ services, resources }: ClusterView): boolean {
+  const objects = [...services.values(), ...resources.pools];
+  return objects.some((object) => ownAnnotations(object)[balanceSetting.name] === "true");
 }
 
 function unknownNode(name: string, known: Iterable<string>): string {

@@ -26,6 +26,17 @@ interface Cluster extends ClusterAccess {
   readonly isLegacy: boolean;
 }
 
+/** The ring as the node's speaker sees it. Undefined if that cannot be asked. */
+export async function askRing(node: string, cluster: ClusterAccess): Promise<PlanOptions["ring"]> {
+  try {
+    const view = (await askForResponses("members", [node], cluster)).pages.get(node);
+    return view?.members && ringOf(view.members, view.absent);
+  } catch (error) {
+    if (error instanceof UnreadableError) return undefined;
+    throw error;
+  }
+}
+
 /** Throws `UnreadableError` if the speakers would not agree on the new owners (EVAC-3). */
 export async function askAboutEvacuation(
   node: string,

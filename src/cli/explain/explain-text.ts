@@ -1,4 +1,5 @@
 /** The explanation as text for people, from the request down to the nodes. */
+import { counted } from "../../base/index.ts";
 import { attributeTexts, type Explanation, type NodeDecision } from "../../inspect/plan/index.ts";
 import { painter, type Output } from "../terminal/output.ts";
 import { findingLines } from "../plan/plan-text.ts";
@@ -39,6 +40,7 @@ export function explainText(
     ...section(title("Who holds addresses of these pools"), holderLines(found)),
     ...section(title("Shares its address with"), found.sharesWith),
     ...section(title("Layer 2"), layer2Lines(found)),
+    ...section(title("Balanced"), shareLines(found)),
     ...section(title("On the wire"), report === undefined ? [] : wireLines(found, report.wire)),
     ...section(title("Moved lately"), report === undefined ? [] : moveLines(found, report.moves)),
     ...section(title("BGP"), bgpLines(found)),
@@ -97,6 +99,19 @@ function layer2Lines({ l2 }: Explanation): string[] {
     });
     return [printable(head), ...indented(textTable(rows))];
   });
+}
+
+function shareLines({ shares }: Explanation): string[] {
+  if (shares === undefined) return [];
+  const rows = shares.map(({ node, pods, percent }) => [
+    node,
+    counted(pods, "pod"),
+    `${percent} %`,
+  ]);
+  return [
+    ...textTable(rows),
+    "metallb status shows whether balancing is on, and the shares in each subnet",
+  ];
 }
 
 function moveLines({ l2, shown }: Explanation, answer: MovesAnswer): string[] {

@@ -38,6 +38,7 @@ const reasons = [
   "PortNotReached",
   "PortReached",
   "PortRestricted",
+  "NotBalanced",
   // The address was probed before the Service got it (metallb-ts/probe).
   "AddressInUse",
 ];

@@ -11,6 +11,7 @@ import {
 } from "../../inspect/plan/index.ts";
 import { painter, type Output } from "../terminal/output.ts";
 import { printable } from "../../model/kube/index.ts";
+import { sharesText } from "../status/forwarding-status-text.ts";
 import { textTable } from "../terminal/text-table.ts";
 
 type Paint = ReturnType<typeof painter>;
@@ -50,7 +51,10 @@ function planLines({ services, pools = {} }: Plan, paint: Paint): string[] {
     const why = silence(service);
     return why === undefined ? [] : `${paint("yellow", printable(key))} ${printable(why)}`;
   });
-  const notes = [...sentences, ...warnings];
+  const balanced = entries.flatMap(([key, { shares }]) =>
+    shares === undefined ? [] : printable(`${key} is balanced: ${sharesText(shares)}`),
+  );
+  const notes = [...balanced, ...sentences, ...warnings];
   const sum = `${entries.length - without.length} of ${entries.length} Services have an address.`;
   return [paint("bold", first), ...rest, "", ...notes, sum];
 }

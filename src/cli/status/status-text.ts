@@ -2,6 +2,7 @@
 import { command } from "../../inspect/doctor/index.ts";
 import { printable } from "../../model/kube/index.ts";
 import { bgpLines, peerLines, sessionsText } from "./bgp-status-text.ts";
+import { allBalancedLines, forwardingLines } from "./forwarding-status-text.ts";
 import { frrK8sLines, frrLines } from "./frr-status-text.ts";
 import { textTable } from "../terminal/text-table.ts";
 import { seenText, wireLines } from "./wire-status-text.ts";
@@ -26,6 +27,7 @@ export function statusText(view: StatusResponse): string {
     ...(layer2 === undefined ? [] : layer2Lines(layer2)),
     ...(wire === undefined ? [] : ["", ...wireLines(self, wire)]),
     ...portLines(view.ports),
+    ...(view.forwarding ? ["", ...forwardingLines(view.forwarding)] : []),
     ...(sessions.length === 0 ? [] : ["", ...sessions]),
   ];
   return `${lines.map(printable).join("\n")}\n`;
@@ -66,7 +68,7 @@ export function statusTable(views: readonly StatusResponse[]): string {
   const more = [...(hasBgp ? ["BGP SESSIONS"] : []), ...(hasPorts ? ["PORTS"] : [])];
   const titles = ["NODE", "ANSWERED BY", "ADDRESSES", "ANSWERS", "SEEN ON THE WIRE", ...more];
   const peers = peerLines(views).map(printable);
-  return `${[...textTable([titles, ...rows]), ...peers].join("\n")}\n`;
+  return `${[...textTable([titles, ...rows]), ...peers, ...allBalancedLines(views)].join("\n")}\n`;
 }
 
 function layer2Lines(layer2: Layer2Status): string[] {

@@ -45,6 +45,12 @@ export const statusChecks: readonly StatusCheck[] = [
     needs: ["status"],
     find: unreachedPorts,
   },
+  {
+    code: "DOC-31",
+    title: "A node does not keep connections or balance Services, though it is asked to",
+    needs: ["status"],
+    find: notForwarded,
+  },
 ];
 
 export function statusFindings(view: StatusResponse): readonly SetupFinding[] {
@@ -52,6 +58,28 @@ export function statusFindings(view: StatusResponse): readonly SetupFinding[] {
     find(view).map((one) => ({ code, ...one })),
   );
   return [ofSpeaker, ofKernel(view), ...others].flat();
+}
+
+function notForwarded({ self, forwarding }: StatusResponse): readonly SetupFault[] {
+  return (forwarding?.subnets ?? []).flatMap(({ family, subnet, problem, balancingOff }) => {
+    const cause = problem ?? balancingOff;
+    if (cause === undefined) return [];
+    const effects = [
+      ...(problem && forwarding?.keepsConnections
+        ? ["open connections break when their address moves"]
+        : []),
+      ...(balancingOff || !forwarding?.keepsConnections ? ["Services are not balanced"] : []),
+    ];
+    const object = problem ? `Node ${self}` : `Subnet ${subnet ?? `of ${self}`}`;
+    const message = `${effects.join(", and ")} (IPv${family})`;
+    return {
+      severity: "warning",
+      object,
+      evidence: cause.problem,
+      message,
+      fix: cause.fix,
+    } as const;
+  });
 }
 
 function unreachedPorts({ ports }: StatusResponse): readonly SetupFault[] {

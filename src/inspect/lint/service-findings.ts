@@ -1,6 +1,8 @@
 /** Finds faults in the annotations of Services, which neither the API server nor a webhook checks. */
 import { isRecord, type Json, type JsonObject } from "../../base/index.ts";
 import {
+  balanceProblem,
+  balanceSetting,
   lastAddressesAnnotation,
   misplacedAnnotation,
   nearestName,
@@ -15,14 +17,18 @@ import { formatAddress, parseAddress, type IpAddress } from "../../protocols/ip/
 import type { Manifest } from "./manifest.ts";
 
 const settings = [preempt, portCheckSetting];
-const settingNames = settings.map(({ name }) => name);
+const settingNames = [...settings, balanceSetting].map(({ name }) => name);
 
 /** `title` names the object in findings. */
 export function serviceFindings({ kind, object }: Manifest, title: string): readonly Finding[] {
   if (kind !== "Service") return [];
   const own = ownAnnotations(object as unknown as KubeObject);
-  const problems = settings.flatMap((one) => settingProblem(one, own[one.name]) ?? []);
-  const { metadata } = object;
+  const { metadata, spec } = object;
+  const policy = isRecord(spec) ? spec["externalTrafficPolicy"] : undefined;
+  const problems = [
+    ...settings.map((one) => settingProblem(one, own[one.name])),
+    balanceProblem(own[balanceSetting.name], policy),
+  ].filter((one) => one !== undefined);
   const annotations = isRecord(metadata) ? metadata["annotations"] : undefined;
   const keys = Object.keys(isRecord(annotations) ? annotations : {});
   return [

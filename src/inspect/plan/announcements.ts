@@ -3,10 +3,13 @@ import {
   announceable,
   type AnnounceableService,
   knownService,
+  sharerOf,
   whyUnannounced,
 } from "../../announce/announcing/index.ts";
-import type { Config } from "../../model/config/index.ts";
-import { endpointsOfObject } from "../../announce/election/index.ts";
+import { SharerWishes, sharesOf, weightsOf } from "../../announce/balancing/index.ts";
+import { balanceWishOf, type Config, isBalanced } from "../../model/config/index.ts";
+import { endpointsOfObject, isEvacuated } from "../../announce/election/index.ts";
+import type { Node } from "../../model/kube/index.ts";
 import { legacyBgpEndpoints } from "../../announce/routes/index.ts";
 import type { Assigned } from "./assign-addresses.ts";
 import { assumedCluster } from "./assumed-node.ts";
@@ -25,11 +28,13 @@ export interface SpeakerSettings {
   readonly ignoresExcludeLabel?: boolean;
   /** Who of the speakers is there, and what they can answer; absent: Node objects say who is there. */
   readonly ring?: RingState | undefined;
+  /** False: without a ring, only a node with a pod counts as able to own a balanced Service's address. */
+  readonly assumesBalancing?: boolean;
   /** The protocols of the speakers besides layer 2 and BGP. */
   readonly protocols?: readonly ProtocolOnNode[];
 }
 
-export type Announced = Pick<ServicePlan, "l2" | "bgp" | "protocols" | "unannounced">;
+export type Announced = Pick<ServicePlan, "l2" | "bgp" | "protocols" | "unannounced" | "shares">;
 
 export interface PlannedAnnouncements {
   of(key: string): Announced;
@@ -55,21 +60,31 @@ export function announcements(
 ): PlannedAnnouncements {
   const { bgpType, ring, protocols = [], loadBalancerClass: lbClass = "" } = settings;
   const { config, nodes, endpointsFor } = assumedCluster(view, compiled, ring !== undefined);
+  const sharers = new SharerWishes();
+  for (const [key, { service }] of assigned)
+    if (isShared(key)) sharers.set(key, sharerOf(knownService(service)));
   const serviceOf = (key: string): AnnounceableService | undefined => {
     const { service, pool: name } = assigned.get(key) ?? {};
     const pool = name === undefined ? undefined : config.pools.get(name);
     if (service === undefined || pool === undefined) return undefined;
     const fromObject = pool.protocol === "bgp" ? legacyBgpEndpoints : endpointsOfObject;
     const endpoints = endpointsFor(endpointsOf(view, key, fromObject));
-    const found = announceable({ key, service: knownService(service), endpoints, config, lbClass });
+    const own = { key, service: knownService(service), sharers: sharers.of(key) };
+    const found = announceable({ ...own, endpoints, config, lbClass });
     return typeof found === "object" ? found : undefined;
   };
   let all: readonly AnnounceableService[] | undefined;
   const services = (): readonly AnnounceableService[] =>
     (all ??= [...assigned.keys()].sort().flatMap((key) => serviceOf(key) ?? []));
+  const { assumesBalancing = true } = settings;
   const ignoresExcludeLabel = settings.ignoresExcludeLabel === true || !!view.ignoresExcludeLabel;
   const input = { config, nodes, services, ignoresExcludeLabel, speakers: view.speakers };
-  const layer2 = new Layer2Preview({ ...input, ring, announcers: view.announcers });
+  const layer2 = new Layer2Preview({
+    ...input,
+    ring,
+    assumesBalancing,
+    announcers: view.announcers,
+  });
   const bgp = new BgpPreview({ ...input, bgpType, isShared });
   const decide = decisionsOf(protocols, input);
   return {
@@ -90,9 +105,23 @@ export function announcements(
       return {
         l2: layer2Plans(candidates, service.ips),
         bgp: routes,
+        ...sharesIn(service, nodes),
         ...(protocols.length > 0 && { protocols: others }),
         ...(why !== undefined && { unannounced: why.message }),
       };
     },
   };
+}
+
+/** By the endpoints of the first address's family. */
+function sharesIn(
+  { service, pool, endpoints, ips }: AnnounceableService,
+  nodes: ReadonlyMap<string, Node>,
+): Pick<ServicePlan, "shares"> {
+  if (!isBalanced(balanceWishOf(service.view), pool)) return {};
+  const own = endpoints.filter(({ isIpv6 = false }) => isIpv6 === (ips[0]?.family === 6));
+  const counted = (own.length > 0 ? own : endpoints).map((one) =>
+    isEvacuated(nodes.get(one.nodeName ?? "")) ? { ...one, isReady: false } : one,
+  );
+  return { shares: sharesOf(weightsOf(counted)) };
 }

@@ -5,6 +5,7 @@ import {
   type SpeakerEvent,
   startProtocol,
 } from "../../announce/announcing/index.ts";
+import { assumedReports, Balancers } from "../../announce/balancing/index.ts";
 import type { Config } from "../../model/config/index.ts";
 import {
   isNotReady,
@@ -24,6 +25,8 @@ export interface RingState {
   readonly metallbSpeakers: ReadonlySet<string>;
   /** What the interfaces of our speakers' nodes can answer, by name. */
   readonly abilities: ReadonlyMap<string, AnsweringAbility>;
+  /** What the speakers that know balancing report of their paths. */
+  readonly forwarding?: ReadonlyMap<string, string>;
 }
 
 export interface Layer2PreviewInput {
@@ -35,6 +38,8 @@ export interface Layer2PreviewInput {
   readonly ring?: RingState | undefined;
   /** Nodes on which speakers run; absent: on every node. */
   readonly speakers?: ReadonlySet<string> | undefined;
+  /** Without a ring, whether all nodes count as able to balance. */
+  readonly assumesBalancing: boolean;
   readonly services: () => Iterable<AnnounceableService>;
   /** The node that announces a Service now, if that is known. */
   readonly announcers: ReadonlyMap<string, string>;
@@ -59,7 +64,10 @@ export class Layer2Preview {
       if ((speakers?.size ?? 0) > 0 && this.#isWithoutSpeaker(node)) this.#absent.add(node);
       if (!owners.has(formatAddress(ip))) owners.set(formatAddress(ip), node);
     }
-    const protocol = new Layer2Protocol({ nodeName: "", ignoresExcludeLabel, hasGossip: true });
+    const { nodes } = input;
+    const balancers = new Balancers(nodes.keys(), this.#assumedReports(nodes.keys()));
+    const options = { nodeName: "", ignoresExcludeLabel, hasGossip: true, balancers };
+    const protocol = new Layer2Protocol(options);
     const ring = [...this.#members(), claimsOf(owners)];
     this.#protocol = startProtocol(protocol, { ...input, ring });
   }
@@ -87,7 +95,12 @@ export class Layer2Preview {
       const node = nodes.get(name);
       return node === undefined || !isNotReady(node);
     };
-    return [{ kind: "members", alive: new Set([...speakers, ...this.#absent].filter(isReady)) }];
+    const alive = new Set([...speakers, ...this.#absent].filter(isReady));
+    return [{ kind: "members", alive, forwarding: this.#assumedReports(alive) }];
+  }
+
+  #assumedReports(nodes: Iterable<string>): ReadonlyMap<string, string> {
+    return assumedReports(this.#input.assumesBalancing ? nodes : []);
   }
 
   #isWithoutSpeaker(node: string): boolean {

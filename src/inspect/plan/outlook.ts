@@ -52,7 +52,7 @@ export function lookAhead(view: ClusterView, given: PlanOptions): Outlook {
   const complete = withClusterIps(view.services, controller);
   const services = inOrder(complete.services, order);
   const assigned = assignAddresses(services, controller, loadBalancerClass);
-  const balanced = [...assigned].filter(([, { service }]) => isBalanced(service));
+  const balanced = [...assigned].filter(([, { service }]) => isLoadBalancer(service));
   const sharersOf = sharersIn(assigned);
   const scene = { view, assigned, isShared: (key: string) => sharersOf(key).length > 0 };
   return {
@@ -63,7 +63,7 @@ export function lookAhead(view: ClusterView, given: PlanOptions): Outlook {
     configuration,
     bgpType,
     assigned: new Map(balanced),
-    others: [...services.values()].filter((one) => !isBalanced(one)),
+    others: [...services.values()].filter((one) => !isLoadBalancer(one)),
     sharersOf,
     findings: [
       ...configuration.findings,
@@ -109,6 +109,6 @@ function sharersIn(assigned: ReadonlyMap<string, Assigned>): (key: string) => re
   };
 }
 
-function isBalanced({ spec }: Service): boolean {
+function isLoadBalancer({ spec }: Service): boolean {
   return spec.type === "LoadBalancer";
 }

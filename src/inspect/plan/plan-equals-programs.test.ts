@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { assumedReports, Balancers } from "../../announce/balancing/index.ts";
 import * as fc from "fast-check";
 import {
   BgpProtocol,
@@ -64,6 +65,7 @@ const annotationValues: Record<UserAnnotation, readonly string[]> = {
   // A probe needs a network, and a plan takes every address as free.
   "metallb-ts/probe": ["false"],
   "metallb-ts/preempt": ["true", "false"],
+  "metallb-ts/balance": ["true", "false"],
   "metallb-ts/port-check": ["true", "false"],
   "metallb-ts/node-failover": ["true", "false"],
   "metallb-ts/spread": ["bounded"],
@@ -353,9 +355,11 @@ function runSpeakers(world: World, services: ReadonlyMap<string, Service>) {
   for (const { metadata } of world.nodes) {
     const nodeName = metadata.name;
     const own = { nodeName, ignoresExcludeLabel: false };
+    const names = world.nodes.map((one) => one.metadata.name);
+    const balancers = new Balancers(names, assumedReports(names));
     const speaker = new Speaker<unknown, ProtocolCommand>({
       ...own,
-      protocols: [new Layer2Protocol({ ...own, hasGossip: true }), new BgpProtocol(own)],
+      protocols: [new Layer2Protocol({ ...own, hasGossip: true, balancers }), new BgpProtocol(own)],
       configName: `${namespace}/config`,
       lbClass: "",
       awaitsMembers: false,

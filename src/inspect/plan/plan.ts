@@ -1,5 +1,6 @@
 /** The data that `metallb plan -o json` prints. It is stable, so scripts can rely on it. */
 import type { Finding } from "../../model/config/index.ts";
+import type { NodeShare } from "../../model/speaker-api/index.ts";
 import type { ProtocolDecisions } from "./protocol-decisions.ts";
 
 export interface Plan {
@@ -31,6 +32,8 @@ export interface ServicePlan {
   readonly l2: Readonly<Record<string, Layer2Plan>>;
   /** By node, then peer. */
   readonly bgp: readonly BgpPlan[];
+  /** Present if the Service is balanced: the nodes that serve it while balancing is on, if all are in one subnet. */
+  readonly shares?: readonly NodeShare[];
   /** The decisions of nodes by other protocols, by the name of the protocol; absent if the speakers have no others. */
   readonly protocols?: ProtocolDecisions;
   /** Why no node announces its addresses, and the fix; absent if one does, or if the addresses are not MetalLB's. */

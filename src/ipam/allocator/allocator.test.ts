@@ -402,6 +402,33 @@ describe("assigning given addresses", () => {
     );
   });
 
+  it("BAL-5: balanced Services share whatever their pods are, by their own word or that of the pool", () => {
+    const local = (service: string, backendKey: string, balance?: boolean) =>
+      request(service, {
+        sharingKey: "s",
+        backendKey,
+        ports: [service],
+        ...(balance !== undefined && { balance }),
+      });
+    const allocator = allocatorWith(lan);
+    const shared = [address("198.18.1.0")];
+    assert.ok(
+      allocator.assign(local("w/a", "app=x"), shared).ok &&
+        allocator.assign(local("w/b", "app=x"), shared).ok,
+    );
+    // Those that share already may be changed one at a time.
+    assert.equal(reason(allocator.assign(local("w/a", "app=x", true), shared)), "given");
+    assert.equal(reason(allocator.assign(local("w/c", "app=y", true), shared)), "address-in-use");
+    assert.equal(reason(allocator.assign(local("w/b", "app=x", true), shared)), "given");
+    assert.equal(outcome(allocator.allocate(local("w/c", "app=y", true), v4)), "198.18.1.0");
+    assert.equal(reason(allocator.assign(local("w/d", "app=x"), shared)), "address-in-use");
+
+    allocator.setPools(new Map([[lan.name, { ...lan, balance: true }]]));
+    assert.equal(outcome(allocator.allocate(local("w/d", "app=z"), v4)), "198.18.1.0");
+    assert.equal(reason(allocator.assign(local("w/e", "app=z", false), shared)), "address-in-use");
+    assert.equal(reason(allocator.assign(local("w/e", ""), shared)), "address-in-use");
+  });
+
   it("IPAM-41: a sharer takes the first address that admits it, fresh or shared", () => {
     const allocator = allocatorWith(wan);
     const friend = request("w/a", { sharingKey: "s" });

@@ -95,13 +95,14 @@ export class Allocator {
     if (table === undefined) return { ok: false, refusal: this.#refuseOutside(addresses) };
     const refusal = this.#refuseAssign(request, addresses, table.pool);
     if (refusal !== undefined) return { ok: false, refusal };
-    const { service, sharingKey, backendKey, ports } = request;
+    const { service, sharingKey, backendKey, ports, balance } = request;
     const pool = table.pool.name;
     if (poolName !== undefined && poolName !== pool) {
       return { ok: false, refusal: refuseOtherPool(addresses, pool, poolName) };
     }
     const former = this.#holdings.get(service);
-    const holding = { service, pool, addresses, sharingKey, backendKey, ports };
+    const terms = { sharingKey, backendKey, ports, ...(balance !== undefined && { balance }) };
+    const holding = { service, pool, addresses, ...terms };
     if (former !== undefined && isSameHolding(former, holding))
       return { ok: true, holding: former };
     if (former !== undefined) this.#vacate(former);
@@ -375,6 +376,7 @@ function isSameHolding(a: Holding, b: Holding): boolean {
     a.pool === b.pool &&
     a.sharingKey === b.sharingKey &&
     a.backendKey === b.backendKey &&
+    a.balance === b.balance &&
     a.ports.join() === b.ports.join() &&
     a.addresses.length === b.addresses.length &&
     a.addresses.every((one, index) => isSameAddress(one, b.addresses[index] as IpAddress))

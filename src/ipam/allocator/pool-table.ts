@@ -40,8 +40,9 @@ export class PoolTable {
    * Takes over the settings of a new version of the pool. If its addresses changed, returns undefined: it needs a new table.
    */
   withSettingsOf(pool: Pool): PoolTable | undefined {
-    if (!hasSameAddresses(this.#pool, pool) || this.#pool.sharing !== pool.sharing)
-      return undefined;
+    const { sharing, balance } = this.#pool;
+    const hasSameTerms = sharing === pool.sharing && balance === pool.balance;
+    if (!hasSameAddresses(this.#pool, pool) || !hasSameTerms) return undefined;
     this.#pool = pool;
     this.#applySettings();
     return this;
@@ -141,8 +142,10 @@ export class PoolTable {
     return { ...refusal, fix: `${refusal.fix}; ${rule}` };
   }
 
-  /** If the pool restricts sharing to one namespace, the namespace becomes a part of the sharing key. */
-  #termsOf(sharer: Sharer): Sharer {
+  /** A Service may be balanced by the pool. If that restricts sharing to one namespace, the namespace becomes a part of the sharing key. */
+  #termsOf(given: Sharer): Sharer {
+    const inherits = this.#pool.balance && given.balance === undefined && given.backendKey !== "";
+    const sharer = inherits ? { ...given, balance: true } : given;
     if (this.#pool.sharing === undefined || sharer.sharingKey === "") return sharer;
     const namespace = sharer.service.slice(0, sharer.service.indexOf("/"));
     return { ...sharer, sharingKey: `${namespace}/${sharer.sharingKey}` };

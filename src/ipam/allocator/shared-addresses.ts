@@ -1,6 +1,12 @@
 /** An index of shared addresses. It finds one that a Service may join without a check of each address. */
 import { LowestFirst } from "./lowest-first.ts";
-import { sharingIdentity, type SharedUse, type SharingTerms } from "./sharing.ts";
+import {
+  sharingIdentity,
+  type SharedUse,
+  type SharingKind,
+  sharingKinds,
+  type SharingTerms,
+} from "./sharing.ts";
 
 /** Addresses on which the same ports are taken. A Service that may join one of them may join all, so it gets the lowest. */
 interface Group {
@@ -15,14 +21,32 @@ interface Group {
 const maxPortsInGroupName = 32;
 
 export class SharedAddresses {
+  readonly #indexes = sharingKinds.map((kind) => new IndexOfKind(kind));
+
+  /** The lowest address whose holders may share with the Service, and use none of its ports. */
+  lowestFor(request: SharingTerms): bigint | undefined {
+    const found = this.#indexes.flatMap((index) => index.lowestFor(request) ?? []);
+    return found.sort((a, b) => Number(a - b))[0];
+  }
+
+  update(position: bigint, use: SharedUse): void {
+    for (const index of this.#indexes) index.update(position, use);
+  }
+}
+
+class IndexOfKind {
+  readonly #kind: SharingKind;
   /** Groups by sharing identity, and then by name. */
   readonly #groups = new Map<string, Map<string, Group>>();
   /** The group of each address. */
   readonly #groupOf = new Map<bigint, Group>();
 
-  /** The lowest address whose holders have the same keys and use none of the requested ports. */
+  constructor(kind: SharingKind) {
+    this.#kind = kind;
+  }
+
   lowestFor(request: SharingTerms): bigint | undefined {
-    const identity = sharingIdentity(request);
+    const identity = sharingIdentity(request, this.#kind);
     if (identity === undefined) return undefined;
     let best: bigint | undefined;
     for (const { ports, addresses } of this.#groups.get(identity)?.values() ?? []) {
@@ -48,7 +72,8 @@ export class SharedAddresses {
     if (former !== undefined) this.#leave(former);
   }
 
-  #groupFor(position: bigint, { identity, ports }: SharedUse): Group | undefined {
+  #groupFor(position: bigint, use: SharedUse): Group | undefined {
+    const [identity, { ports }] = [use.identity(this.#kind), use];
     if (identity === undefined) return undefined;
     const isSmall = ports.size <= maxPortsInGroupName;
     const name = isSmall ? [...ports.keys()].sort().join() : `at ${position}`;

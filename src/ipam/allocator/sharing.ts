@@ -8,6 +8,8 @@ export interface SharingTerms {
   readonly sharingKey: string;
   /** The selector of a Service with `externalTrafficPolicy: Local`; empty for all others (IPAM-6). */
   readonly backendKey: string;
+  /** It is balanced, so it may share with other balanced ones whatever their pods are (BAL-5). Absent: its pool decides. */
+  readonly balance?: boolean;
   /** Such as `TCP/80`. */
   readonly ports: readonly string[];
 }
@@ -19,10 +21,11 @@ export interface Sharer extends SharingTerms {
 /** The holders of one address: a single Service without a sharing key, which is by far the most common case, or sharers. */
 export type AddressUse = Sharer | SharedUse;
 
-/** Services that share one address. All have the same keys, and no two use the same port. */
+/** Services that share one address. All have the same keys or are balanced, and no two use the same port. */
 export class SharedUse {
   readonly #holders = new Map<string, Sharer>();
   readonly #serviceOnPort = new Map<string, string>();
+  readonly #balanced = new Set<string>();
 
   get isEmpty(): boolean {
     return this.#holders.size === 0;
@@ -32,25 +35,34 @@ export class SharedUse {
     return this.#holders.values();
   }
 
+  get hasBalanced(): boolean {
+    return this.#balanced.size > 0;
+  }
+
   /** The ports in use, each with its Service. */
   get ports(): ReadonlyMap<string, string> {
     return this.#serviceOnPort;
   }
 
-  /** The keys that another Service needs to join; undefined if no Service holds the address. */
-  get identity(): string | undefined {
-    const [any] = this.#holders.values();
-    return any && sharingIdentity(any);
+  /** The identity of this kind that all holders have; undefined if they differ, or if there is none. */
+  identity(kind: SharingKind): string | undefined {
+    const [any, ...others] = this.#holders.values().take(this.hasBalanced ? Infinity : 1);
+    const identity = any && sharingIdentity(any, kind);
+    const isCommon = (one: Sharer): boolean =>
+      kind === "balanced" ? one.balance === true : one.backendKey === any?.backendKey;
+    return others.every(isCommon) ? identity : undefined;
   }
 
   add(holder: Sharer): void {
     this.#holders.set(holder.service, holder);
+    if (holder.balance) this.#balanced.add(holder.service);
     for (const port of holder.ports) this.#serviceOnPort.set(port, holder.service);
   }
 
   remove(service: string): void {
     for (const port of this.#holders.get(service)?.ports ?? []) this.#serviceOnPort.delete(port);
     this.#holders.delete(service);
+    this.#balanced.delete(service);
   }
 }
 
@@ -67,7 +79,10 @@ export function refuseSharing(
   const others = othersThan(request, use);
   const { value: other } = others.next() as { value: Sharer | undefined };
   if (other === undefined) return undefined;
-  if (!haveSameKeys(request, other)) return refuseKey(request, [other, ...others], address);
+  // Only balanced holders differ in their keys.
+  const rest = use instanceof SharedUse && use.hasBalanced ? [...others] : [];
+  if (![other, ...rest].every((one) => mayShare(request, one)))
+    return refuseKey(request, [other, ...rest, ...others], address);
   const ports = use instanceof SharedUse ? use.ports : new Map<string, string>();
   for (const port of request.ports) {
     const taker = ports.get(port);
@@ -87,7 +102,7 @@ function* othersThan(request: Sharer, use: AddressUse | undefined): Generator<Sh
 /** Why two Services with the same sharing key cannot share an address; undefined if they can. */
 export function whyNotShared(request: Sharer, holder: Sharer): string | undefined {
   const name = `"${holder.service}", which has the same allow-shared-ip`;
-  if (request.backendKey !== holder.backendKey) {
+  if (!haveFittingPods(request, holder)) {
     const policyOf = ({ backendKey }: Sharer): string => (backendKey === "" ? "Cluster" : "Local");
     const [here, there] = [policyOf(request), policyOf(holder)];
     const why =
@@ -100,13 +115,24 @@ export function whyNotShared(request: Sharer, holder: Sharer): string | undefine
   return port === undefined ? undefined : `it cannot share with ${name}: both use port ${port}`;
 }
 
-/** Both keys as one text, which is equal for Services that may share; undefined if the Service does not share. */
-export function sharingIdentity({ sharingKey, backendKey }: SharingTerms): string | undefined {
-  return sharingKey === "" ? undefined : JSON.stringify([sharingKey, backendKey]);
+/** Services share because they have the same backend key, or because all are balanced. */
+export const sharingKinds = ["same pods", "balanced"] as const;
+export type SharingKind = (typeof sharingKinds)[number];
+
+/** A text that is equal for Services that may share in this way; undefined if the Service does not. */
+export function sharingIdentity(terms: SharingTerms, kind: SharingKind): string | undefined {
+  const { sharingKey, backendKey, balance } = terms;
+  if (sharingKey === "") return undefined;
+  if (kind === "balanced") return balance ? sharingKey : undefined;
+  return JSON.stringify([sharingKey, backendKey]);
 }
 
-function haveSameKeys(a: SharingTerms, b: SharingTerms): boolean {
-  return a.sharingKey !== "" && a.sharingKey === b.sharingKey && a.backendKey === b.backendKey;
+function mayShare(a: SharingTerms, b: SharingTerms): boolean {
+  return a.sharingKey !== "" && a.sharingKey === b.sharingKey && haveFittingPods(a, b);
+}
+
+function haveFittingPods(a: SharingTerms, b: SharingTerms): boolean {
+  return a.backendKey === b.backendKey || (a.balance === true && b.balance === true);
 }
 
 const maxNames = 5;
@@ -119,7 +145,7 @@ function refuseKey(request: Sharer, others: readonly Sharer[], address: IpAddres
     `can't change sharing key for "${request.service}", ` +
     `address also in use by ${names.join(", ")} (${formatAddress(address)})`;
   const fix = isSameKey
-    ? "give all of them externalTrafficPolicy: Cluster, or one and the same selector"
+    ? "give all of them externalTrafficPolicy: Cluster, or one and the same selector, or Local and metallb-ts/balance"
     : "ask for another address, or give all of them the same allow-shared-ip annotation";
   return { reason: "address-in-use", problem, fix };
 }

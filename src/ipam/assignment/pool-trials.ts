@@ -13,7 +13,7 @@ import { objectKey, viewService, type Service } from "../../model/kube/index.ts"
 import { familyWishes, readAddresses } from "./address-families.ts";
 import { reconcileModern } from "./reconcile-modern.ts";
 import { reconcileService } from "./reconcile-service.ts";
-import { addressRequestOf, externalUseOf } from "./address-request.ts";
+import { modernRequestOf, externalUseOf } from "./address-request.ts";
 import { readConfigMapWish } from "./configmap-wish.ts";
 import { readAnnotation } from "./service-wish.ts";
 
@@ -74,7 +74,7 @@ function askModern(service: Service): Asked | undefined {
   const view = viewService(service);
   const clusterIps = readAddresses(view.clusterIps);
   if (!clusterIps.ok) return undefined;
-  const request = addressRequestOf(view, readAnnotation(view, "allow-shared-ip").value);
+  const request = modernRequestOf(view, readAnnotation(view, "allow-shared-ip").value);
   return { request, wishes: familyWishes(view, clusterIps.addresses) };
 }
 

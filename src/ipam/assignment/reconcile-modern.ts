@@ -19,7 +19,7 @@ import {
   readAddresses,
 } from "./address-families.ts";
 import type { EvaluationOptions } from "./reconciler-messages.ts";
-import { addressRequestOf, nameField } from "./address-request.ts";
+import { modernRequestOf, nameField } from "./address-request.ts";
 import { Journal, type ServiceOutcome } from "./service-outcome.ts";
 import {
   readWish,
@@ -56,7 +56,7 @@ export function reconcileModern(
   const view = viewService(service);
   const journal = new Journal();
   const request = {
-    ...addressRequestOf(view, readAnnotation(view, "allow-shared-ip").value),
+    ...modernRequestOf(view, readAnnotation(view, "allow-shared-ip").value),
     ...readLastAddresses(service),
   };
   const evaluation = { view, request, allocator, journal, options };

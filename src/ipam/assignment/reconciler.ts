@@ -425,8 +425,8 @@ function leavesRoom(before: Holding | undefined, after: Holding | undefined): bo
   return after === undefined || termsOf(before) !== termsOf(after);
 }
 
-function termsOf({ addresses, sharingKey, backendKey, ports }: Holding): string {
-  return [addresses.map(formatAddress), sharingKey, backendKey, ports].join("\n");
+function termsOf({ addresses, sharingKey, backendKey, ports, balance }: Holding): string {
+  return [addresses.map(formatAddress), sharingKey, backendKey, ports, balance].join("\n");
 }
 
 /** The Services that wait for an address, in the order in which they began to wait. */

@@ -30,6 +30,8 @@ export interface Pool {
   readonly spread?: "bounded";
   /** An address is probed before a Service gets it (`metallb-ts/probe`). */
   readonly probe?: true;
+  /** Its Services with the policy Local are balanced, unless they say otherwise (`metallb-ts/balance`). */
+  readonly balance?: true;
   /** Services share its addresses within their namespace only (`metallb-ts/sharing`). */
   readonly sharing?: "namespace";
   /** Addresses that are kept for certain Services, which need not exist yet (`metallb-ts/reserved`). */

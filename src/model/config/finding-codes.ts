@@ -79,6 +79,7 @@ export const findingCodes: Readonly<Record<string, string>> = {
   "OWN-11": "`metallb-ts/bgp-role` has a wrong value, or the router has the AS number of the node",
   "OWN-14": "`metallb-ts/drain-on-cordon` has a wrong value",
   "OWN-15": "`metallb-ts/port-check` has a wrong value",
+  "OWN-16": "`metallb-ts/balance` has a wrong value, or the policy of its Service is not Local",
   "OWN-12": "`metallb-ts/ttl-security` has a wrong value, or the peer has `ebgpMultiHop` too",
   "OWN-13": "`metallb-ts/source` has a wrong value, or one that does not fit the peer",
   "OWN-20": "`metallb-ts/as-path-prepend` has a wrong value, or no effect",

@@ -68,6 +68,13 @@ export {
   portCheckSetting,
   settingProblem,
 } from "./annotations/own-annotations.ts";
+export {
+  balanceProblem,
+  balanceSetting,
+  type BalanceWish,
+  balanceWishOf,
+  isBalanced,
+} from "./annotations/balance-annotation.ts";
 export { prependSetting } from "./annotations/path-annotations.ts";
 export { missingSessions } from "./peer-groups.ts";
 export { peersByRouter } from "./resources/same-router.ts";

@@ -78,6 +78,13 @@ export const userAnnotations = {
     effect: "`false`: a node that returns does not take its addresses back.",
     page: "concepts/ownership.md",
   },
+  "metallb-ts/balance": {
+    on: "IPAddressPool, Service",
+    values: "`true`, `false`",
+    effect:
+      "All nodes with a pod serve a Service with `externalTrafficPolicy: Local`. That of the Service counts first.",
+    page: "concepts/balancing.md",
+  },
   "metallb-ts/port-check": {
     on: "Service",
     values: "`true`, `false`",

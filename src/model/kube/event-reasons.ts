@@ -226,6 +226,22 @@ export const eventReasons = {
     page: "concepts/failover.md",
     isOwn: true,
   },
+  NotBalanced: {
+    on: "Service",
+    type: "Warning",
+    by: "speaker",
+    when: "`metallb-ts/balance` has no effect. The event says why",
+    page: "concepts/balancing.md#when-it-stays-off",
+    isOwn: true,
+  },
+  ConnectionsNotKept: {
+    on: "Node",
+    type: "Warning",
+    by: "speaker",
+    when: "the node cannot forward packets, though `--keep-connections` asks for it",
+    page: "concepts/balancing.md#when-it-stays-off",
+    isOwn: true,
+  },
   PortNotReached: {
     on: "Service",
     type: "Warning",

@@ -4,7 +4,7 @@
  */
 import type { AnnouncementsResponse } from "./announcements.ts";
 import type { BgpResponse } from "./bgp.ts";
-import type { DrainingResponse } from "./draining.ts";
+import type { DrainingResponse } from "./forwarding.ts";
 import type { MembersResponse } from "./members.ts";
 import type { NodeResponse } from "./node.ts";
 import type { StatusResponse } from "./status.ts";
@@ -30,7 +30,7 @@ export type SpeakerEndpoints = {
 export * from "./address-move.ts";
 export type * from "./announcements.ts";
 export type * from "./bgp.ts";
-export type * from "./draining.ts";
+export type * from "./forwarding.ts";
 export type * from "./members.ts";
 export * from "./node.ts";
 export type * from "./node-network.ts";

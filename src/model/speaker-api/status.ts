@@ -1,5 +1,6 @@
 /** `/status` of a speaker: what it currently does, with one part for each of its features. */
 import type { FrrK8sStatus, FrrStatus, PeerStatus } from "./bgp.ts";
+import type { ForwardingStatus } from "./forwarding.ts";
 import type { WireResponse } from "./wire.ts";
 import { has, isString, listOf, optional } from "./shape.ts";
 
@@ -18,6 +19,8 @@ export interface StatusResponse {
   readonly evacuatedSince?: string | undefined;
   /** Absent if port checks are off. */
   readonly ports?: PortsStatus;
+  /** Present if connections are kept or a Service is balanced. */
+  readonly forwarding?: ForwardingStatus;
   /** By the name of the BGPPeer. Absent if FRR has the sessions. */
   readonly bgp?: Readonly<Record<string, PeerStatus>>;
   /** Present: the FRR in the speaker's pod has the sessions. */
@@ -118,6 +121,12 @@ export function isStatusResponse(value: unknown): value is StatusResponse {
     wire: optional((wire) => has({ off: isString })(wire) || checks(wire)),
     configuration: optional(has({ state: isString, errors: optional(Array.isArray) })),
     ports: optional(has({ checks: objects })),
+    forwarding: optional(
+      has({
+        subnets: listOf(has({ proved: Array.isArray })),
+        balanced: listOf(has({ shares: objects })),
+      }),
+    ),
     bgp: optional((peers) => has()(peers) && objects(Object.values(peers as object))),
     frr: optional(has()),
     frrK8s: optional(has({ sessions: optional(objects) })),

@@ -20,7 +20,7 @@ export {
   scanNetworkInterfaces,
   watchNetworkInterfaces,
 } from "./network-interfaces.ts";
-export { NftTable } from "./nft-table.ts";
+export { type ElementCounts, hasNftTable, NftTable, removeNftTable } from "./nft-table.ts";
 export { readNodeNetwork, readRpFilter } from "./node-network.ts";
 export { OwnedDescriptor } from "./owned-descriptor.ts";
 export {

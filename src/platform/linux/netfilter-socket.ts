@@ -8,6 +8,7 @@ import { checked, openRawSocket } from "./readable-descriptor.ts";
 
 const [AF_NETLINK, NETLINK_NETFILTER] = [16, 12];
 const MSG_DONTWAIT = 0x40;
+const [SOL_SOCKET, SO_SNDBUF, SO_SNDBUFFORCE] = [1, 7, 32];
 /** The kernel writes datagrams of at most 32 KiB. */
 const datagramBytes = 32_768;
 
@@ -20,7 +21,16 @@ export class NetfilterSocket extends OwnedDescriptor {
   }
 
   send(request: Uint8Array): void {
+    if (request.length > datagramBytes) this.#makeRoom(request.length);
     checked("send", libc().send(this.fd, request, request.length, 0));
+  }
+
+  /** A transaction is one datagram. In a user namespace only the first option works, up to the kernel's limit. */
+  #makeRoom(bytes: number): void {
+    const size = Buffer.alloc(4);
+    size.writeInt32LE(bytes);
+    for (const name of [SO_SNDBUF, SO_SNDBUFFORCE])
+      libc().setsockopt(this.fd, SOL_SOCKET, name, size, size.length);
   }
 
   /** The kernel writes each answer within the previous call. Undefined: there is none. The bytes are valid until the next call. */

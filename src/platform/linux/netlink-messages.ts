@@ -256,17 +256,20 @@ export function lifetimeOf(flags: number, family: Family): AddressLifetime | und
 
 /** By type, in their order. */
 export function parseAttributes(bytes: Buffer): Map<number, Buffer> {
-  const attributes = new Map<number, Buffer>();
+  return new Map(attributesIn(bytes));
+}
+
+/** For lists, whose items have the same type. */
+export function* attributesIn(bytes: Buffer): Generator<[type: number, value: Buffer]> {
   let offset = 0;
   while (offset + 4 <= bytes.length) {
     const length = bytes.readUInt16LE(offset);
     if (length < 4 || offset + length > bytes.length) break;
     // The two highest bits are flags.
     const type = bytes.readUInt16LE(offset + 2) & 0x3fff;
-    attributes.set(type, bytes.subarray(offset + 4, offset + length));
+    yield [type, bytes.subarray(offset + 4, offset + length)];
     offset += aligned(length);
   }
-  return attributes;
 }
 
 function aligned(length: number): number {

@@ -1,16 +1,23 @@
 /**
- * A table of nftables that belongs to this process. The kernel removes it when the process ends, however that happens.
- * After an error it is removed too, so that no outdated rule stays in force.
+ * A table of nftables that this process writes. Changes are gathered, and `commit` applies them at once. After an error the
+ * table is removed, so that no outdated rule stays in force.
  */
+import { hash } from "node:crypto";
 import {
+  chainMessage,
+  chainRemovalMessage,
   elementMessages,
-  maxElements,
+  elementsRequest,
+  flushMessage,
   type NftRule,
+  removalMessages,
   ruleMessages,
   rulesRequest,
   type SetElement,
   type TableLayout,
   tableMessages,
+  type TableName,
+  tableRequest,
   transaction,
 } from "../../protocols/netfilter/index.ts";
 import {
@@ -20,7 +27,7 @@ import {
   netfilterProblem,
   NetfilterSocket,
 } from "./netfilter-socket.ts";
-import { netlinkMessagesIn } from "./netlink-messages.ts";
+import { attributesIn, netlinkMessagesIn } from "./netlink-messages.ts";
 
 const hex = (bytes: Uint8Array = new Uint8Array()): string => Buffer.from(bytes).toString("hex");
 
@@ -35,16 +42,26 @@ interface KnownSet {
   readonly waiting: Map<string, ElementChange>;
 }
 
+export interface ElementCounts {
+  readonly packets: bigint;
+  readonly bytes: bigint;
+}
+
 export class NftTable {
-  readonly #layout: TableLayout;
+  #layout: TableLayout;
   readonly #onFailure: (problem: NetfilterProblem) => void;
   readonly #sets = new Map<string, KnownSet>();
+  /** The digests of the rules that the kernel has, by chain. */
+  readonly #chains = new Map<string, string>();
+  /** The messages with the new rules, by chain. Undefined: the chain is to be deleted. */
+  readonly #waitingChains = new Map<string, Buffer | undefined>();
+  readonly #waitingTimeouts = new Map<string, readonly SetElement[]>();
   #socket: NetfilterSocket | undefined;
-  #writtenRules = "";
-  #nextTurn: NodeJS.Immediate | undefined;
+  /** The kernel's number of the table. Undefined: the next commit creates it. */
+  #handle: string | undefined;
   #failure: NetfilterProblem | undefined;
 
-  /** `onFailure` is called once at most. From then on the table does nothing. */
+  /** The first commit creates it. `onFailure` is called once at most. From then on the table does nothing. */
   constructor(layout: TableLayout, onFailure: (problem: NetfilterProblem) => void) {
     this.#layout = layout;
     this.#onFailure = onFailure;
@@ -53,29 +70,39 @@ export class NftTable {
     } catch (error) {
       this.#fail(error);
     }
-    this.#commit(tableMessages(layout));
   }
 
   get failure(): NetfilterProblem | undefined {
     return this.#failure;
   }
 
-  /** Whether the kernel has all elements. */
-  get isWritten(): boolean {
-    return this.#socket !== undefined && this.#nextTurn === undefined;
-  }
-
-  /** Replaces the rules of these chains at once, if they differ. */
-  setRules(byChain: Readonly<Record<string, readonly NftRule[]>>): void {
-    const messages = Object.entries(byChain).flatMap(([chain, rules]) =>
-      ruleMessages(this.#layout, chain, rules),
+  /** Whether another program has removed or replaced the table, as `nft flush ruleset` does with a lasting one. */
+  get isLost(): boolean {
+    const [socket, handle] = [this.#socket, this.#handle];
+    return (
+      socket !== undefined && handle !== undefined && handleOf(this.#layout, socket) !== handle
     );
-    const text = messages.map((one) => hex(one)).join();
-    if (text !== this.#writtenRules) this.#commit(messages);
-    this.#writtenRules = text;
   }
 
-  /** Elements are written in the next turns, some hundred in each, so that heartbeats do not wait for thousands. */
+  /** Begins with an empty table, whose layout `replaces`. The old one stays in force until the next commit. */
+  reset(layout: TableLayout): void {
+    this.#layout = layout;
+    this.#handle = undefined;
+    this.#forget();
+  }
+
+  /** Replaces the rules of these chains, if they differ. A chain that does not exist is created. */
+  setRules(byChain: Readonly<Record<string, readonly NftRule[]>>): void {
+    if (this.#socket === undefined) return;
+    for (const [chain, rules] of Object.entries(byChain))
+      this.#waitingChains.set(chain, Buffer.concat(ruleMessages(this.#layout, chain, rules)));
+  }
+
+  deleteChain(chain: string): void {
+    if (this.#chains.has(chain)) this.#waitingChains.set(chain, undefined);
+    else this.#waitingChains.delete(chain);
+  }
+
   setElement(set: string, element: SetElement): void {
     this.#change(set, { element, isWanted: true });
   }
@@ -84,25 +111,71 @@ export class NftTable {
     this.#change(set, { element, isWanted: false });
   }
 
-  /** The packets that the counter at the end of the chain's first rule has seen. Throws `SystemCallError`. */
-  counted(chain: string): number {
-    const counts: number[] = [];
-    this.#socket?.send(rulesRequest(this.#layout, chain));
-    for (let datagram; (datagram = this.#socket?.receive());) {
-      for (const message of netlinkMessagesIn(datagram)) {
-        // NFTA_RULE_EXPRESSIONS, the last NFTA_LIST_ELEM, NFTA_EXPR_DATA, NFTA_COUNTER_PACKETS
-        const packets = attributeIn(bodyOf(message), 4, 1, 2, 2);
-        counts.push(packets?.length === 8 ? Number(packets.readBigUInt64BE()) : 0);
-      }
-    }
-    return counts[0] ?? 0;
+  /** Replaces all elements of a set with timeouts. */
+  setTimed(set: string, keys: readonly Uint8Array[], timeoutMs: number): void {
+    this.#waitingTimeouts.set(
+      set,
+      keys.map((key) => ({ key, timeoutMs })),
+    );
   }
 
+  /** The kernel answers only if it refuses the transaction. */
+  commit(): void {
+    const socket = this.#socket;
+    const messages = socket === undefined ? [] : this.#takeMessages();
+    if (socket === undefined || messages.length === 0) return;
+    try {
+      socket.send(Buffer.concat(transaction(messages)));
+      socket.receive();
+      this.#handle ??= handleOf(this.#layout, socket);
+    } catch (error) {
+      if (this.#layout.isLasting) this.#reopen(socket);
+      if (!this.#layout.isLasting || !this.isLost) this.#fail(error);
+    }
+  }
+
+  /** The packets that the counter at the end of the chain's first rule has seen. Throws `SystemCallError`. */
+  counted(chain: string): number {
+    // NFTA_RULE_EXPRESSIONS, the last NFTA_LIST_ELEM, NFTA_EXPR_DATA
+    const counts = this.#list(rulesRequest(this.#layout, chain)).map((body) =>
+      countsIn(attributeIn(body, 4, 1, 2)),
+    );
+    return Number([...counts][0]?.packets ?? 0);
+  }
+
+  /** The counters of a set's elements, by their keys in hexadecimal. Throws `SystemCallError`. */
+  countedElements(set: string): Map<string, ElementCounts> {
+    // NFTA_SET_ELEM_LIST_ELEMENTS; in each NFTA_SET_ELEM_KEY and NFTA_SET_ELEM_EXPR
+    const elements = this.#list(elementsRequest(this.#layout, set)).flatMap((body) =>
+      attributesIn(attributeIn(body, 3) ?? Buffer.alloc(0)),
+    );
+    return new Map(
+      elements.map(([, one]) => [hex(attributeIn(one, 1, 1)), countsIn(attributeIn(one, 7, 2))]),
+    );
+  }
+
+  /** A lasting table stays. */
   close(): void {
-    clearImmediate(this.#nextTurn);
     this.#socket?.close();
     this.#socket = undefined;
-    this.#sets.clear();
+    this.#forget();
+  }
+
+  remove(): void {
+    this.close();
+    if (this.#layout.replaces) removeNftTable(this.#layout);
+  }
+
+  /** Each is valid until the next one is taken. */
+  *#list(request: Uint8Array): Generator<Buffer> {
+    if (this.#handle !== undefined) this.#socket?.send(request);
+    for (let datagram; (datagram = this.#socket?.receive());)
+      yield* netlinkMessagesIn(datagram).map(bodyOf);
+  }
+
+  #forget(): void {
+    for (const known of [this.#sets, this.#chains, this.#waitingChains, this.#waitingTimeouts])
+      known.clear();
   }
 
   #change(name: string, change: ElementChange): void {
@@ -110,48 +183,110 @@ export class NftTable {
     const set = this.#sets.get(name) ?? { written: new Map(), waiting: new Map() };
     this.#sets.set(name, set);
     set.waiting.set(hex(change.element.key), change);
-    this.#nextTurn ??= setImmediate(() => this.#writeElements());
   }
 
-  #writeElements(): void {
-    this.#nextTurn = undefined;
-    for (const [name, set] of this.#sets) {
-      this.#commit(elementMessages(this.#layout, name, takeChanges(set)));
-    }
-    if (this.#sets.values().some(({ waiting }) => waiting.size > 0)) {
-      this.#nextTurn = setImmediate(() => this.#writeElements());
-    }
+  /** A chain exists before anything jumps to it, and is deleted when nothing does. */
+  #takeMessages(): Uint8Array[] {
+    const table = this.#layout;
+    const removal = table.replaces ? removalMessages(table) : [];
+    const creation = this.#handle === undefined ? [...removal, ...tableMessages(table)] : [];
+    const { created, rules, deleted } = this.#takeChains();
+    const elements = [...this.#sets].flatMap(([name, set]) =>
+      elementMessages(table, name, takeChanges(set)),
+    );
+    const timed = [...this.#waitingTimeouts].flatMap(([name, added]) => [
+      flushMessage(table, name),
+      ...elementMessages(table, name, { deleted: [], added }),
+    ]);
+    this.#waitingTimeouts.clear();
+    return [creation, created, rules, elements, timed, deleted].flat();
   }
 
-  /** The kernel answers only if it refuses the transaction. */
-  #commit(messages: readonly Uint8Array[]): void {
-    if (this.#socket === undefined || messages.length === 0) return;
-    try {
-      this.#socket.send(transaction(messages));
-      this.#socket.receive();
-    } catch (error) {
-      this.#fail(error);
+  #takeChains(): Record<"created" | "rules" | "deleted", Uint8Array[]> {
+    const table = this.#layout;
+    const [created, rules, deleted] = [[], [], []] as [Uint8Array[], Uint8Array[], Uint8Array[]];
+    for (const [chain, messages] of this.#waitingChains) {
+      if (messages === undefined) {
+        this.#chains.delete(chain);
+        deleted.push(chainRemovalMessage(table, chain));
+        continue;
+      }
+      const [before, digest] = [this.#chains.get(chain), hash("sha1", messages, "base64")];
+      if (before === undefined && !(chain in table.chains))
+        created.push(chainMessage(table, chain));
+      if (before !== digest) rules.push(messages);
+      this.#chains.set(chain, digest);
     }
+    this.#waitingChains.clear();
+    return { created, rules, deleted };
+  }
+
+  /** The old socket has an error for each further message of the transaction. */
+  #reopen(old: NetfilterSocket): void {
+    this.#socket = new NetfilterSocket();
+    old.close();
   }
 
   #fail(error: unknown): void {
-    this.close();
+    this.remove();
     this.#failure = netfilterProblem(error);
     this.#onFailure(this.#failure);
   }
 }
 
-/** Takes as many changes as one message has room for, and counts them as written. */
+/** Takes the changes, and counts them as written. */
 function takeChanges({ written, waiting }: KnownSet): Parameters<typeof elementMessages>[2] {
   const [deleted, added] = [[] as SetElement[], [] as SetElement[]];
-  for (const [key, { element, isWanted }] of waiting.entries().take(maxElements)) {
-    waiting.delete(key);
-    const value = isWanted ? hex(element.value) : undefined;
+  for (const [key, { element, isWanted }] of waiting) {
+    const value = isWanted ? (element.chain ?? hex(element.value)) : undefined;
     if (written.get(key) === value) continue;
     if (written.delete(key)) deleted.push(element);
     if (value === undefined) continue;
     written.set(key, value);
     added.push(element);
   }
+  waiting.clear();
   return { deleted, added };
+}
+
+/** From NFTA_COUNTER_BYTES and NFTA_COUNTER_PACKETS. */
+function countsIn(counter: Buffer | undefined): ElementCounts {
+  const [bytes = 0n, packets = 0n] = [1, 2].map((type) => {
+    const value = attributeIn(counter, type);
+    return value?.length === 8 ? value.readBigUInt64BE() : 0n;
+  });
+  return { packets, bytes };
+}
+
+/** NFTA_TABLE_HANDLE. Undefined: there is no such table. */
+function handleOf(table: TableName, socket: NetfilterSocket): string | undefined {
+  try {
+    socket.send(tableRequest(table));
+    const answer = socket.receive();
+    return answer && hex(attributeIn(bodyOf(answer), 4));
+  } catch {
+    return undefined;
+  }
+}
+
+/** Undefined if the process may not use nftables. */
+function withSocket<T>(use: (socket: NetfilterSocket) => T): T | undefined {
+  let socket: NetfilterSocket | undefined;
+  try {
+    socket = new NetfilterSocket();
+    return use(socket);
+  } catch {
+    return undefined;
+  } finally {
+    socket?.close();
+  }
+}
+
+export function hasNftTable(table: TableName): boolean {
+  return withSocket((socket) => handleOf(table, socket)) !== undefined;
+}
+
+/** Removes a lasting table, if there is one. */
+export function removeNftTable(table: TableName): void {
+  withSocket((socket) => socket.send(Buffer.concat(transaction(removalMessages(table)))));
 }

@@ -17,9 +17,20 @@ export interface AddressAndPort {
   readonly port: number;
 }
 
-/** A port of a Service's address, with the pods that get its connections. */
-export interface Detour extends AddressAndPort {
+/** A port of a Service's address. */
+export interface ServedPort extends AddressAndPort {
   readonly protocol: keyof typeof protocolNumbers;
+}
+
+const portBytes = (number: number): Uint8Array => Uint8Array.of(number >> 8, number);
+
+/** Address, protocol and port as the key of a set. */
+export function portKey({ ip, protocol, port }: ServedPort): Uint8Array {
+  return joinAligned(addressBytes(ip), Uint8Array.of(protocolNumbers[protocol]), portBytes(port));
+}
+
+/** A port with the pods that get its connections. */
+export interface Detour extends ServedPort {
   /** Never empty. */
   readonly pods: readonly AddressAndPort[];
 }
@@ -82,11 +93,10 @@ export function detourRules(
 }
 
 /** The elements of the map `pods`. */
-export function detourElements({ ip, protocol, port, pods }: Detour): SetElement[] {
-  const portBytes = (number: number): Uint8Array => Uint8Array.of(number >> 8, number);
-  const front = [addressBytes(ip), Uint8Array.of(protocolNumbers[protocol]), portBytes(port)];
+export function detourElements(detour: Detour): SetElement[] {
+  const { pods } = detour;
   return pods.map((pod, index) => ({
-    key: joinAligned(...front, machineNumber(lowestNumber(pods.length) + index)),
+    key: joinAligned(portKey(detour), machineNumber(lowestNumber(pods.length) + index)),
     value: joinAligned(addressBytes(pod.ip), portBytes(pod.port)),
   }));
 }

@@ -34,8 +34,10 @@ export const packetFields = {
   source: (family: Family): PacketField => (family === 4 ? [1, 12, 4] : [1, 8, 16]),
   destination: (family: Family): PacketField => (family === 4 ? [1, 16, 4] : [1, 24, 16]),
   ttl: (family: Family): PacketField => [1, family === 4 ? 8 : 7, 1],
+  sourcePort: [2, 0, 2],
   destinationPort: [2, 2, 2],
   tcpSequence: [2, 4, 4],
+  tcpAcknowledgement: [2, 8, 4],
   tcpFlags: [2, 13, 1],
 } as const;
 
@@ -43,13 +45,30 @@ function placeOf([header, offset, length]: PacketField): Uint8Array[] {
   return [numberAttribute(2, header), numberAttribute(3, offset), numberAttribute(4, length)];
 }
 
-const metaKeys = { mark: 3, protocol: 16 } as const;
+const metaKeys = { mark: 3, interfaceName: 6, protocol: 16 } as const;
 const conntrackKeys = { state: 0, status: 2 } as const;
-const operators = { "==": 0, "!=": 1, "<=": 3, ">=": 5 } as const;
+const operators = { "==": 0, "!=": 1, "<": 2 } as const;
 
-function verdict(code: number, ...more: readonly Uint8Array[]): NftStep {
-  const data = nested(2, nested(2, numberAttribute(1, code), ...more));
-  return step("immediate", numberAttribute(1, verdictRegister), data);
+const verdictCodes = { drop: 0, accept: 1, jump: -3, goTo: -4, return: -5 } as const;
+const interfaceNameBytes = 16;
+
+/** A verdict as the data of a step or of a map's element. */
+export function verdictData(name: keyof typeof verdictCodes, chain?: string): Uint8Array {
+  const target = chain === undefined ? [] : [textAttribute(2, chain)];
+  return nested(2, nested(2, numberAttribute(1, verdictCodes[name]), ...target));
+}
+
+function verdict(name: keyof typeof verdictCodes, chain?: string): NftStep {
+  return step("immediate", numberAttribute(1, verdictRegister), verdictData(name, chain));
+}
+
+/** A step whose attributes are numbers, with the types 1, 2 and so on. */
+function numbersStep(name: string, ...values: readonly number[]): NftStep {
+  return step(name, ...values.map((value, index) => numberAttribute(index + 1, value)));
+}
+
+function lookupStep(set: string, ...more: readonly Uint8Array[]): NftStep {
+  return step("lookup", textAttribute(1, set), numberAttribute(2, first), ...more);
 }
 
 /** `at` is the position of a register. */
@@ -69,10 +88,12 @@ export const nft = {
     step("ct", numberAttribute(1, first), numberAttribute(2, conntrackKeys[key])),
   /** One of `count` numbers from `lowest` on. */
   random: (lowest: number, count: number, at: number): NftStep =>
-    step(
-      "numgen",
-      ...[register(at), count, 1, lowest].map((value, index) => numberAttribute(index + 1, value)),
-    ),
+    numbersStep("numgen", register(at), count, 1, lowest),
+  /** Replaces so many bytes by their jhash below `range`, with its highest byte first, as comparisons need it. */
+  hash: (bytes: number, range: number, seed: number): NftRule => [
+    numbersStep("hash", first, first, bytes, range, seed),
+    numbersStep("byteorder", first, first, 1, 4, 4),
+  ],
   /** Keeps the bits of `mask`, and then flips those of `flipped`. */
   bits: (mask: Uint8Array, flipped: Uint8Array = new Uint8Array(mask.length), at = 0): NftStep =>
     step(
@@ -90,10 +111,27 @@ export const nft = {
       numberAttribute(2, operators[operator]),
       valueAttribute(3, bytes),
     ),
-  isIn: (set: string): NftStep => step("lookup", textAttribute(1, set), numberAttribute(2, first)),
+  /** Both ends count. */
+  isBetween: (operator: "==" | "!=", from: Uint8Array, to: Uint8Array): NftStep =>
+    step(
+      "range",
+      numberAttribute(1, first),
+      numberAttribute(2, operators[operator]),
+      valueAttribute(3, from),
+      valueAttribute(4, to),
+    ),
+  /** Goes on unless the packet came in by this interface. */
+  isNotFrom: (name: string): NftRule => {
+    const padded = new Uint8Array(interfaceNameBytes);
+    new TextEncoder().encodeInto(name, padded);
+    return [nft.meta("interfaceName"), nft.is("!=", padded)];
+  },
+  isIn: (set: string): NftStep => lookupStep(set),
+  isNotIn: (set: string): NftStep => lookupStep(set, numberAttribute(5, 1)),
   /** Replaces a key by its value in the map. */
-  lookUp: (map: string): NftStep =>
-    step("lookup", textAttribute(1, map), numberAttribute(2, first), numberAttribute(3, first)),
+  lookUp: (map: string): NftStep => lookupStep(map, numberAttribute(3, first)),
+  /** Jumps to the chain that the map has for the key. */
+  follow: (map: string): NftStep => lookupStep(map, numberAttribute(3, verdictRegister)),
   /** Sends a copy of the packet to the neighbour with this address. Its destination stays as it is. */
   duplicate: (): NftStep => step("dup", numberAttribute(1, first)),
   /** Changes the destination of the connection to an address and the port behind it. */
@@ -108,9 +146,11 @@ export const nft = {
   /** With random ports, as kube-proxy does it, so that new connections do not race for the same one. */
   masquerade: (): NftStep => step("masq", numberAttribute(1, 0x10)),
   count: (): NftStep => step("counter"),
-  drop: (): NftStep => verdict(0),
-  accept: (): NftStep => verdict(1),
-  goTo: (chain: string): NftStep => verdict(-4, textAttribute(2, chain)),
+  drop: (): NftStep => verdict("drop"),
+  accept: (): NftStep => verdict("accept"),
+  goTo: (chain: string): NftStep => verdict("goTo", chain),
+  jump: (chain: string): NftStep => verdict("jump", chain),
+  return: (): NftStep => verdict("return"),
 } as const;
 
 /** The steps that go on only if the loaded number has one of these bits. */

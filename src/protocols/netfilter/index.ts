@@ -1,30 +1,45 @@
-/** nftables: its netlink messages, and the rules of detours and of connection draining. */
+/** nftables: its netlink messages, and the rules of detours and of forwarding. */
 export {
   type AddressAndPort,
   type Detour,
   detourElements,
   detourRules,
   detourTable,
+  portKey,
   protocolNumbers,
+  type ServedPort,
 } from "./detour-rules.ts";
-export {
-  addressElement,
-  drainingRules,
-  drainingTable,
-  type ForwardingPath,
-  maxForwardingNodes,
-} from "./draining-rules.ts";
 export type { NftRule } from "./expressions.ts";
 export {
+  addressElement,
+  type ForwardingPath,
+  forwardingRules,
+  forwardingTable,
+  maxForwardingNodes,
+  neighborRules,
+  type NeighborPath,
+  probeRules,
+  probeSources,
+  probeTtl,
+  timedKeys,
+} from "./forwarding-rules.ts";
+export { type Choice, nodeNumber, rendezvousRules } from "./rendezvous-rules.ts";
+export {
+  chainMessage,
+  chainRemovalMessage,
   conntrackRequest,
   elementMessages,
+  elementsRequest,
+  flushMessage,
   generationRequest,
-  maxElements,
+  removalMessages,
   ruleMessages,
   rulesRequest,
   type SetElement,
   type TableLayout,
   tableMessages,
+  type TableName,
+  tableRequest,
   transaction,
 } from "./table-messages.ts";
 export { trialRules, trialTable } from "./trial-rules.ts";

@@ -1,6 +1,7 @@
 /** The netlink messages that create and change a table of nftables. The kernel applies a transaction whole or not at all. */
 import type { Family } from "../ip/index.ts";
 import {
+  attribute,
   joinAligned,
   machineNumber,
   nested,
@@ -8,20 +9,33 @@ import {
   textAttribute,
   valueAttribute,
 } from "./attributes.ts";
-import { addressLengths, netfilterFamilies, type NftRule } from "./expressions.ts";
+import { addressLengths, netfilterFamilies, type NftRule, verdictData } from "./expressions.ts";
 
 /** The kernel needs only the length of a field. The type lets `nft list` print it. */
 type FieldType = "address" | "protocol" | "port" | "number";
 
-export interface TableLayout {
+export interface TableName {
   readonly family: Family;
   readonly name: string;
+}
+
+export interface TableLayout extends TableName {
+  /** It stays when the process ends. Otherwise it belongs to the process, and no other program can change it. */
+  readonly isLasting?: boolean;
+  /** It takes the place of a table of its name. Otherwise the kernel refuses it if there is one. */
+  readonly replaces?: boolean;
+  readonly sets: Readonly<Record<string, SetLayout>>;
+  /** The chains with a hook. Those with a lower priority see a packet first. */
+  readonly chains: Readonly<Record<string, ChainHook>>;
+}
+
+interface SetLayout {
+  readonly key: readonly FieldType[];
   /** A set with values is a map. */
-  readonly sets: Readonly<
-    Record<string, { readonly key: readonly FieldType[]; readonly value?: readonly FieldType[] }>
-  >;
-  /** Other chains jump to a chain without a hook. Hooks with a lower priority see a packet first. */
-  readonly chains: Readonly<Record<string, ChainHook | undefined>>;
+  readonly value?: readonly FieldType[] | "verdict";
+  readonly hasTimeouts?: boolean;
+  /** Each element counts the packets that match it. */
+  readonly hasCounters?: boolean;
 }
 
 interface ChainHook {
@@ -33,18 +47,25 @@ interface ChainHook {
 export interface SetElement {
   readonly key: Uint8Array;
   readonly value?: Uint8Array;
+  /** In a map of verdicts: the chain to jump to. */
+  readonly chain?: string;
+  readonly timeoutMs?: number;
 }
 
-const hooks = { prerouting: 0, postrouting: 4 } as const;
+const hooks = { prerouting: 0, forward: 2, postrouting: 4 } as const;
 const subsystem = 10;
 const types = {
   newTable: 0,
+  getTable: 1,
+  deleteTable: 2,
   newChain: 3,
+  deleteChain: 5,
   newRule: 6,
   getRules: 7,
   deleteRules: 8,
   newSet: 9,
   newElements: 12,
+  getElements: 13,
   deleteElements: 14,
   getGeneration: 16,
 } as const;
@@ -57,7 +78,8 @@ const flags = {
 } as const;
 /** NFT_TABLE_F_OWNER, since Linux 5.12: no other program can change the table, and it ends with its socket. */
 const ownedFlag = 2;
-const mapFlag = 8;
+const setFlags = { map: 8, timeouts: 0x10 } as const;
+const verdictType = 0xffff_ff00;
 
 interface MessageHead {
   readonly type: number;
@@ -77,7 +99,7 @@ function message(head: MessageHead, ...attributes: readonly Uint8Array[]): Uint8
 
 /** All messages about a table have its name as their first attribute. */
 function about(
-  { family, name }: TableLayout,
+  { family, name }: TableName,
   [type, more]: readonly [type: keyof typeof types, flags?: number],
   ...attributes: readonly Uint8Array[]
 ): Uint8Array {
@@ -85,49 +107,80 @@ function about(
   return message({ ...head, flags: more ?? 0 }, textAttribute(1, name), ...attributes);
 }
 
-export function transaction(messages: readonly Uint8Array[]): Uint8Array {
-  const [begin, end] = [16, 17].map((type) => message({ type, resource: subsystem }));
-  return joinAligned(begin!, ...messages, end!);
+/** The messages to send at once, in their order. */
+export function transaction(messages: readonly Uint8Array[]): Uint8Array[] {
+  return [
+    message({ type: 16, resource: subsystem }),
+    ...messages,
+    message({ type: 17, resource: subsystem }),
+  ];
+}
+
+/** Removes the table if there is one. */
+export function removalMessages(table: TableName): Uint8Array[] {
+  return [about(table, ["newTable", flags.create]), about(table, ["deleteTable"])];
 }
 
 /** Creates the table with empty sets and chains. */
 export function tableMessages(table: TableLayout): Uint8Array[] {
-  const sets = Object.entries(table.sets).map(([name, { key, value }], id) =>
+  const sets = Object.entries(table.sets).map(([name, set], id) =>
     about(
       table,
       ["newSet", flags.create],
       textAttribute(2, name),
-      numberAttribute(3, value === undefined ? 0 : mapFlag),
-      ...typeAttributes(4, key, table.family),
-      ...(value === undefined ? [] : typeAttributes(6, value, table.family)),
+      ...setAttributes(set, table.family),
       numberAttribute(10, id),
     ),
   );
-  const chains = Object.entries(table.chains).map(([name, hook]) =>
-    about(table, ["newChain", flags.create], textAttribute(3, name), ...hookAttributes(hook)),
-  );
+  const chains = Object.entries(table.chains).map(([name, { type, hook, priority }]) => {
+    const place = nested(4, numberAttribute(1, hooks[hook]), numberAttribute(2, priority));
+    return chainMessage(table, name, place, textAttribute(7, type));
+  });
   const create = flags.create | flags.exclusive;
-  return [about(table, ["newTable", create], numberAttribute(2, ownedFlag)), ...sets, ...chains];
+  const owner = numberAttribute(2, table.isLasting ? 0 : ownedFlag);
+  return [about(table, ["newTable", create], owner), ...sets, ...chains];
 }
 
-/** The type of several fields has six bits for each. Its length is the next attribute. */
+function setAttributes(set: SetLayout, family: Family): Uint8Array[] {
+  const { key, value = [], hasTimeouts, hasCounters } = set;
+  return [
+    numberAttribute(
+      3,
+      (value.length > 0 ? setFlags.map : 0) | (hasTimeouts ? setFlags.timeouts : 0),
+    ),
+    ...typeAttributes(4, key, family),
+    ...(value === "verdict" ? [numberAttribute(6, verdictType)] : typeAttributes(6, value, family)),
+    ...(hasCounters ? [nested(17, textAttribute(1, "counter"))] : []),
+  ];
+}
+
+/** The type of several fields has six bits for each, and each is filled up to four bytes. Its length is the next attribute. */
 function typeAttributes(type: number, fields: readonly FieldType[], family: Family): Uint8Array[] {
+  if (fields.length === 0) return [];
   const numbers = { address: family === 4 ? 7 : 8, protocol: 12, port: 13, number: 19 };
-  const lengthOf = (field: FieldType): number => (field === "address" ? addressLengths[family] : 4);
+  const lengths = { address: addressLengths[family], protocol: 1, port: 2, number: 4 };
+  const shortest = fields.length === 1 ? 1 : 4;
   const number = fields.reduce((sum, field) => (sum << 6) | numbers[field], 0);
-  const length = fields.reduce((sum, field) => sum + lengthOf(field), 0);
+  const length = fields.reduce((sum, field) => sum + Math.max(lengths[field], shortest), 0);
   return [numberAttribute(type, number), numberAttribute(type + 1, length)];
 }
 
-function hookAttributes(chain: ChainHook | undefined): Uint8Array[] {
-  if (chain === undefined) return [];
-  const place = [numberAttribute(1, hooks[chain.hook]), numberAttribute(2, chain.priority)];
-  return [nested(4, ...place), textAttribute(7, chain.type)];
+/** Creates a chain. Other chains jump to one without a hook. */
+export function chainMessage(
+  table: TableName,
+  chain: string,
+  ...hook: readonly Uint8Array[]
+): Uint8Array {
+  return about(table, ["newChain", flags.create], textAttribute(3, chain), ...hook);
+}
+
+export function chainRemovalMessage(table: TableName, chain: string): Uint8Array {
+  return about(table, ["deleteChain"], textAttribute(3, chain));
 }
 
 /** Replaces all rules of a chain. */
 export function ruleMessages(
-  table: TableLayout,
+  table: TableName,
   chain: string,
   rules: readonly NftRule[],
 ): Uint8Array[] {
@@ -138,30 +191,53 @@ export function ruleMessages(
   return [about(table, ["deleteRules"], name), ...added];
 }
 
+export function tableRequest(table: TableName): Uint8Array {
+  return about(table, ["getTable"]);
+}
+
+/** The request to list the elements of a set, with their counters. */
+export function elementsRequest(table: TableName, set: string): Uint8Array {
+  return about(table, ["getElements", flags.dump], textAttribute(2, set));
+}
+
 /** The request to list the rules of a chain, with their counters. */
 export function rulesRequest(table: TableLayout, chain: string): Uint8Array {
   return about(table, ["getRules", flags.dump], textAttribute(2, chain));
 }
 
 /** The length of an attribute has 16 bits, and so many of our longest elements fit into one. */
-export const maxElements = 500;
+const maxElements = 200;
 
 /** To change the value of a key, the same transaction deletes it first. */
 export function elementMessages(
-  table: TableLayout,
+  table: TableName,
   set: string,
   changes: { readonly deleted: readonly SetElement[]; readonly added: readonly SetElement[] },
 ): Uint8Array[] {
-  const listOf = (type: "newElements" | "deleteElements", list: readonly SetElement[]) => {
-    const elements = list.map(({ key, value }) =>
-      value === undefined || type === "deleteElements"
-        ? nested(1, valueAttribute(1, key))
-        : nested(1, valueAttribute(1, key), valueAttribute(2, value)),
-    );
-    if (elements.length === 0) return [];
-    return [about(table, [type], textAttribute(2, set), nested(3, ...elements))];
-  };
-  return [...listOf("deleteElements", changes.deleted), ...listOf("newElements", changes.added)];
+  const messagesOf = (type: "newElements" | "deleteElements", all: readonly SetElement[]) =>
+    Array.from({ length: Math.ceil(all.length / maxElements) }, (_, part) => {
+      const some = all.slice(part * maxElements, (part + 1) * maxElements);
+      return about(table, [type], textAttribute(2, set), nested(3, ...some.map(elementAttribute)));
+    });
+  const keys = changes.deleted.map(({ key }) => ({ key }));
+  return [...messagesOf("deleteElements", keys), ...messagesOf("newElements", changes.added)];
+}
+
+function elementAttribute({ key, value, chain, timeoutMs }: SetElement): Uint8Array {
+  const wide = (ms: number): Uint8Array =>
+    joinAligned(machineNumber(0), machineNumber(ms).reverse());
+  return nested(
+    1,
+    valueAttribute(1, key),
+    ...(value === undefined ? [] : [valueAttribute(2, value)]),
+    ...(chain === undefined ? [] : [verdictData("jump", chain)]),
+    ...(timeoutMs === undefined ? [] : [attribute(4, wide(timeoutMs))]),
+  );
+}
+
+/** Deletes all elements of a set. */
+export function flushMessage(table: TableName, set: string): Uint8Array {
+  return about(table, ["deleteElements"], textAttribute(2, set));
 }
 
 /** A request that changes nothing, and that the kernel refuses like any other without the capability NET_ADMIN. */

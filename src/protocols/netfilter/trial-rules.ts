@@ -1,5 +1,5 @@
 /**
- * The rules of a trial of connection draining (EVAC-9). They forward made-up segments as the real rules do, count them
+ * The rules of a trial of forwarding (EVAC-9). They forward made-up segments as the real rules do, count them
  * before and behind the node's firewall, and drop them there. So none leaves the node.
  */
 import { addressBytes, type Family, type IpAddress } from "../ip/index.ts";

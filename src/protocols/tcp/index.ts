@@ -1,2 +1,2 @@
-/** The TCP segments that the speaker makes itself, for port checks and for the trial of forwarding. */
+/** The TCP segments that the speaker makes itself, for port checks, and to try forwarding. */
 export * from "./tcp-packet.ts";

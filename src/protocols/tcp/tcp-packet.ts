@@ -6,7 +6,6 @@ const [ICMP, TCP, ICMPV6] = [1, 6, 58];
 const [ipv4Bytes, ipv6Bytes, tcpBytes, icmpBytes] = [20, 40, 20, 8];
 /** An ICMP error has at least this much of the segment: the ports and the sequence number. */
 const quotedBytes = 8;
-const hopLimit = 64;
 const dontFragment = 0x4000;
 const windowBytes = 8192;
 /** The option for segments of at most 1220 bytes, which fit every path. Some firewalls drop a SYN without it. */
@@ -44,7 +43,7 @@ const refusals: Readonly<Record<string, IcmpRefusal>> = {
 };
 
 /** A whole IP packet with a segment that has no data. */
-export function encodeTcpPacket(segment: TcpSegment): Uint8Array {
+export function encodeTcpPacket(segment: TcpSegment, hopLimit = 64): Uint8Array {
   const { source, destination, flags } = segment;
   const options = (flags & SYN) === 0 ? [] : segmentSizeOption;
   const length = tcpBytes + options.length;

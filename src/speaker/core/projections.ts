@@ -3,7 +3,7 @@
  * memory.
  */
 
-import { portCheckSetting, preemptAnnotation } from "../../model/config/index.ts";
+import { balanceSetting, portCheckSetting, preemptAnnotation } from "../../model/config/index.ts";
 import type { ObjectMeta, Service, ServiceL2Status } from "../../model/kube/index.ts";
 import type { ServiceStatus } from "../../model/status/index.ts";
 
@@ -13,6 +13,7 @@ const readAnnotations = [
   "metallb.universe.tf/allow-shared-ip",
   preemptAnnotation,
   portCheckSetting.name,
+  balanceSetting.name,
 ];
 
 export function projectService({ metadata, spec, status }: Service): Service {

@@ -1,286 +1,403 @@
-/** Connection draining: while a node is evacuated, open connections go on through the node where they began. */
-import { setImmediate as nextTurn } from "node:timers/promises";
-import type {
-  AddressMove,
-  DrainingResponse,
-  ForwardingObstacle,
-  ForwardingProblem,
-  OpenAddress,
-} from "../../model/speaker-api/index.ts";
+/**
+ * Decides for which addresses this node forwards packets, and keeps the table of each family up to date. All addresses
+ * count with `--keep-connections` and during an evacuation, and otherwise those of balanced Services (FWD-1).
+ */
+import { Balancers, reportsText } from "../../announce/balancing/index.ts";
 import { isSameValue } from "../../base/index.ts";
-import {
-  type Family,
-  formatAddress,
-  type IpAddress,
-  parseAddress,
-  parsePrefix,
-  type Prefix,
-} from "../../protocols/ip/index.ts";
 import type { Node } from "../../model/kube/index.ts";
-import type { InterfacePlan } from "../../protocols/layer2/index.ts";
-import {
-  type AddressAndPort,
-  addressElement,
-  drainingRules,
-  drainingTable,
-} from "../../protocols/netfilter/index.ts";
-import {
-  checkNetfilter,
-  isConntrackLoose,
-  type NetfilterProblem,
-  netfilterProblem,
-  NftTable,
-  readOpenConnections,
-} from "../../platform/linux/index.ts";
+import type { AddressMove } from "../../model/speaker-api/index.ts";
+import { hasNftTable, removeNftTable } from "../../platform/linux/index.ts";
 import { type Logger, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
+import { type Family, type IpAddress, parsePrefix } from "../../protocols/ip/index.ts";
+import type { InterfacePlan } from "../../protocols/layer2/index.ts";
+import type { RingMembers } from "../core/speaker-observer.ts";
 import { type ClusterServices, tableName } from "../core/speaker-view.ts";
+import { ForwardingTable, type Surroundings } from "./forwarding-table.ts";
 import {
-  type DrainingNode,
-  drainingNode,
-  forwardingPath,
-  isLocalClient,
-  type Neighborhood,
-  neighborsIn,
+  type ForwardingNode,
+  clientInterfaces,
+  forwardingNode,
+  subnetPeers,
 } from "./forwarding-path.ts";
-import { tryForwarding } from "./forwarding-trial.ts";
+import { ForwardingTrials, portsToTry } from "./forwarding-trial.ts";
+import { kubeProxyDelayMs, portChoices, StartingNodes } from "./port-choices.ts";
 
-export interface DrainingOptions {
+export interface ForwarderOptions {
   readonly nodeName: string;
   readonly logger: Logger;
   readonly services: ClusterServices;
+  readonly isBalanced: (service: string) => boolean;
+  /** `--keep-connections` */
+  readonly keepsConnections: boolean;
+  readonly hasGossip: boolean;
+  /** How long lasting rules count without the speaker. */
+  readonly leaseMs: number;
+  /** By address: when it came to this node before the forwarder was there. */
+  readonly arrivedMs?: ReadonlyMap<string, number>;
+  /** Called after each write, with the text for the gossip. */
+  readonly onWritten: (reports: string) => void;
 }
 
-/** `metallb restore` moves the addresses again. After this time kube-proxy's nodes forget an idle connection too. */
-const afterRestoreMs = 24 * 3_600_000;
-/** A node tracks a connection for a day if it does not see its end, as after a move. Most keep-alives come within this time. */
-const quietMs = 30_000;
-const families = [4, 6] as const;
+export const families = [4, 6] as const;
+/** Connections may still be on other nodes. After this time kube-proxy's nodes forget an idle one too. */
+const afterUseMs = 24 * 3_600_000;
+/** Heartbeats must not wait for thousands of Services. */
+const servicesPerTurn = 50;
+const periodsMs = { look: 2000, renew: 20_000 } as const;
 
 export class ConnectionForwarder {
-  readonly #options: DrainingOptions;
-  readonly #nodes = new Map<string, DrainingNode>();
-  /** Undefined while nothing is forwarded. A family gets its table with its first address. */
-  #tables: Map<Family, NftTable> | undefined;
-  /** By address. In a large cluster they spare a segment the round of all nodes. */
-  readonly #formerOwners = new Map<string, { readonly ip: IpAddress; readonly node: string }>();
-  readonly #timers = new NamedTimers<"end">(() => this.#end());
-  #subnets: readonly Prefix[] = [];
-  #alive: ReadonlySet<string> | undefined;
-  #speakers: ReadonlySet<string> | undefined;
-  /** The neighbours for which the rules were last written. */
-  #neighbors = new Map<Family, ReadonlyMap<string, IpAddress>>();
-  /** The result of the last trial. A family is absent until its first one in an evacuation. */
-  readonly #obstacles = new Map<Family, ForwardingObstacle | undefined>();
-  readonly #trials = new Map<Family, Promise<void>>();
-  /** By address: when it last came to this node without forwarding. That ended the connections of its earlier time here. */
-  readonly #arrivedMs = new Map<string, number>();
+  readonly #options: ForwarderOptions;
+  readonly trials: ForwardingTrials;
+  readonly #nodes = new Map<string, ForwardingNode>();
+  /** A family gets its table with its first address. */
+  readonly #tables = new Map<Family, ForwardingTable>();
+  /** The addresses in the tables, by Service. */
+  readonly #covered = new Map<string, readonly IpAddress[]>();
+  readonly #balanced = new Set<string>();
+  /** Services whose ports are to be written. */
+  readonly #waiting = new Set<string>();
+  readonly #starting = new StartingNodes();
+  readonly #startTimers = new NamedTimers((service) => this.endpointsChanged(service));
+  readonly #timers = new NamedTimers<"evacuation" | "balancing" | "look" | "renew">((name) =>
+    this.#onTimer(name),
+  );
+  /** Why tables exist, besides the flag. Each reason ends a day after its last use. */
+  readonly #reasons = new Set<"evacuation" | "balancing">();
+  readonly #arrivedMs: Map<string, number>;
+  #subnets: Surroundings["subnets"] = [];
+  /** Those with an address in a network of the node. */
+  #interfaces: Parameters<typeof clientInterfaces>[0] = [];
+  #linksUp: ReadonlySet<string> = new Set();
+  #members: Pick<Surroundings, "alive" | "speakers" | "balancers">;
+  /** The nodes of this one's subnets, for which the ports were written. */
+  readonly #near = new Map<Family, ReadonlySet<string>>();
+  /** The families whose table or one of whose paths has failed. */
+  readonly #failing = new Set<Family>();
+  #hasIpvs = false;
+  #isStarted = false;
+  #arePathsDue = false;
+  #nextTurn: NodeJS.Immediate | undefined;
 
-  constructor(options: DrainingOptions) {
+  constructor(options: ForwarderOptions) {
     this.#options = options;
+    this.#arrivedMs = new Map(options.arrivedMs);
+    const balancers = options.hasGossip ? new Balancers([]) : undefined;
+    this.#members = { alive: undefined, speakers: undefined, balancers };
+    this.trials = new ForwardingTrials({
+      ...options,
+      around: () => this.around,
+      onNews: () => this.#pathsChanged(),
+    });
+  }
+
+  get tables(): ReadonlyMap<Family, ForwardingTable> {
+    return this.#tables;
+  }
+
+  get balanced(): ReadonlySet<string> {
+    return this.#balanced;
+  }
+
+  /** By address: when it last came to this node without forwarding. */
+  get arrivedMs(): ReadonlyMap<string, number> {
+    return this.#arrivedMs;
+  }
+
+  get coversAll(): boolean {
+    return this.#options.keepsConnections || this.#reasons.has("evacuation");
+  }
+
+  /** An evacuation alone leaves no rules behind, as its user has asked for none. */
+  get isLasting(): boolean {
+    return this.#options.keepsConnections || this.#reasons.has("balancing");
+  }
+
+  get isWritten(): boolean {
+    return this.#isStarted && this.#nextTurn === undefined;
+  }
+
+  get around(): Omit<Surroundings, "interfaces" | "needsProofs"> {
+    const [self, nodes] = [this.#options.nodeName, this.#nodes];
+    return { self, nodes, subnets: this.#subnets, hasIpvs: this.#hasIpvs, ...this.#members };
+  }
+
+  /** All objects are known. A table of an earlier speaker is replaced, or removed if nothing needs it. */
+  start(): void {
+    this.#isStarted = true;
+    this.allChanged();
+    for (const family of families) {
+      const table = { family, name: this.#tableName };
+      if (!this.#tables.has(family) && hasNftTable(table)) removeNftTable(table);
+    }
+    this.#pathsChanged();
+    this.#write();
+  }
+
+  allChanged(): void {
+    for (const service of this.#options.services.keys()) this.serviceChanged(service);
+  }
+
+  serviceChanged(service: string): void {
+    if (!this.#isStarted) return;
+    const { services, isBalanced } = this.#options;
+    const ips = services.get(service)?.ips ?? [];
+    this.#setBalanced(service, ips.length > 0 && isBalanced(service));
+    // The connections of a Service that is no longer balanced are still on other nodes.
+    const isCovered = this.coversAll || this.#balanced.has(service) || this.#covered.has(service);
+    if (isCovered) this.#cover(service, ips);
+  }
+
+  endpointsChanged(service: string): void {
+    if (this.#balanced.has(service)) this.#queue(service);
   }
 
   setNode(name: string, object: Node | undefined): void {
-    const [before, now] = [this.#nodes.get(name), object && drainingNode(object)];
+    const [before, now] = [this.#nodes.get(name), object && forwardingNode(object)];
     if (now === undefined) this.#nodes.delete(name);
     else this.#nodes.set(name, now);
     // The kubelet's heartbeats change nothing of this.
     if (isSameValue(before, now)) return;
-    if (now?.isLeaving && !before?.isLeaving) this.#begin();
-    else if (before?.isLeaving && !this.#nodes.values().some(({ isLeaving }) => isLeaving))
-      this.#timers.set("end", afterRestoreMs);
-    this.#writePaths();
+    if (now?.isLeaving && !before?.isLeaving) this.#beginEvacuation();
+    else if (before?.isLeaving && !now?.isLeaving) this.#endEvacuation();
+    this.#pathsChanged();
   }
 
-  setInterfaces({ arp, ndp }: InterfacePlan): void {
-    const texts = [...arp, ...ndp].flatMap(({ subnets = [] }) => subnets);
-    this.#subnets = texts.flatMap((text) => parsePrefix(text) ?? []);
-    this.#writePaths();
+  setInterfaces({ all, arp, ndp, asking }: InterfacePlan): void {
+    const texts = new Set([...arp, ...ndp].flatMap(({ subnets = [] }) => subnets));
+    const subnets = [...texts].flatMap((text) => parsePrefix(text) ?? []);
+    const indexes = new Set(asking.map(({ index }) => index));
+    const own = all.filter(({ index }) => indexes.has(index));
+    const up = clientInterfaces(
+      own.filter(({ operState }) => operState === "up"),
+      undefined,
+    );
+    // Clients may come back to this node before it has met the nodes that served them meanwhile.
+    const hasReturned = up.some((name) => !this.#linksUp.has(name));
+    if (hasReturned) for (const table of this.#tables.values()) table.hold();
+    this.#linksUp = new Set(up);
+    const interfaces = own.map(({ name, addresses }) => ({ name, addresses }));
+    const now = [subnets, interfaces, all.some(({ name }) => name === "kube-ipvs0")] as const;
+    if (!hasReturned && isSameValue(now, [this.#subnets, this.#interfaces, this.#hasIpvs])) return;
+    [this.#subnets, this.#interfaces, this.#hasIpvs] = now;
+    this.#pathsChanged();
   }
 
-  setAlive(alive: ReadonlySet<string>, speakers: ReadonlySet<string>): void {
-    [this.#alive, this.#speakers] = [alive, speakers];
-    this.#writePaths();
-  }
-
-  /** Addresses stay in the set: Services may share one, and no packets come for one that is not announced. */
-  serviceChanged(service: string): void {
-    if (this.#tables === undefined) return;
-    for (const ip of this.#options.services.get(service)?.ips ?? []) {
-      this.#tableOf(ip.family)?.setElement("addresses", addressElement(ip));
-    }
+  /** The rules are written at once, before the speaker announces what it takes over. */
+  setMembers({
+    alive,
+    speakers,
+    forwarding,
+  }: Pick<RingMembers, "alive" | "speakers" | "forwarding">): void {
+    this.#members = { alive, speakers, balancers: new Balancers(alive, forwarding) };
+    this.#arePathsDue = true;
+    if (this.#isStarted) this.#write();
   }
 
   moved({ ips, from, to }: AddressMove): void {
     if (to !== this.#options.nodeName) return;
-    for (const text of ips) {
-      if (this.#tables === undefined) {
-        this.#arrivedMs.set(text, monotonicMs());
-        continue;
-      }
-      const ip = parseAddress(text)!;
-      this.#formerOwners.set(text, { ip, node: from });
-      this.#writeFormerOwner(ip, from);
+    for (const address of ips) {
+      if (!this.coversAll) this.#arrivedMs.set(address, monotonicMs());
+      this.#tables.get(address.includes(":") ? 6 : 4)?.setFormerOwner(address, from);
     }
+    if (this.#tables.size > 0) this.#schedule();
   }
 
-  async show(): Promise<DrainingResponse> {
-    const isLeaving = this.#nodes.get(this.#options.nodeName)?.isLeaving === true;
-    const refusal = checkNetfilter();
-    // A node that leaves takes nothing over, and is asked every second.
-    if (refusal === undefined && !isLeaving) for (const family of families) await this.#try(family);
-    const response = this.#showForwarding(refusal);
-    if (refusal !== undefined || !isLeaving) return response;
-    try {
-      return { ...response, ...(await this.#countOpen()) };
-    } catch (error) {
-      return { ...response, failure: failureOf(netfilterProblem(error)) };
-    }
-  }
-
-  #showForwarding(refusal: NetfilterProblem | undefined): DrainingResponse {
-    const tables = [...(this.#tables?.values() ?? [])];
-    const namesOf = (family: Family): string[] => [...neighborsIn(this.#around(), family).keys()];
-    const obstacles = [...this.#obstacles.values()];
-    const blocked = obstacles.every((one) => one?.isCertain) ? obstacles[0] : undefined;
-    const ofTable = tables.find((table) => table.failure)?.failure;
-    const failure = refusal ? failureOf(refusal) : (blocked ?? (ofTable && failureOf(ofTable)));
-    return {
-      self: this.#options.nodeName,
-      isForwarding:
-        this.#tables !== undefined && !blocked && tables.every(({ isWritten }) => isWritten),
-      neighbors: { 4: namesOf(4), 6: namesOf(6) },
-      obstacles: Object.fromEntries(this.#obstacles),
-      ...(failure && { failure }),
-    };
-  }
-
-  close(): void {
+  /** `isRemoved`: lasting tables end too. */
+  close(isRemoved: boolean): void {
+    this.#isStarted = false;
+    clearImmediate(this.#nextTurn);
     this.#timers.cancelAll();
-    for (const table of this.#tables?.values() ?? []) table.close();
-    this.#tables = undefined;
-    this.#formerOwners.clear();
+    this.#startTimers.cancelAll();
+    this.#closeTables([...this.#tables.keys()], isRemoved);
+  }
+
+  get #tableName(): string {
+    return tableName("forwarding", this.#options.services);
+  }
+
+  #setBalanced(service: string, isBalanced: boolean): void {
+    if (!isBalanced && !this.#balanced.delete(service)) return;
+    this.#queue(service);
+    if (isBalanced) {
+      this.#balanced.add(service);
+      this.#timers.cancel("balancing");
+      this.#setReason("balancing", true);
+    } else if (this.#balanced.size === 0) this.#timers.set("balancing", afterUseMs);
   }
 
   /** Each evacuation tries the tables again that the kernel has refused. */
-  #begin(): void {
-    this.#timers.cancel("end");
-    this.#obstacles.clear();
-    const { logger, services } = this.#options;
-    const msg = "a node is evacuated: writing rules that forward open connections to their nodes";
-    if (this.#tables === undefined) logger.info({ op: "drainConnections", msg });
-    this.#tables = new Map([...(this.#tables ?? [])].filter(([, table]) => !table.failure));
-    for (const service of services.keys()) this.serviceChanged(service);
+  #beginEvacuation(): void {
+    this.#timers.cancel("evacuation");
+    this.trials.clear();
+    this.#setReason("evacuation", true);
+    this.#retryFailed();
+    this.allChanged();
   }
 
-  #end(): void {
-    const msg =
-      "the last evacuation ended a day ago: removing the rules that forward open connections";
-    this.#options.logger.info({ op: "drainConnections", msg });
-    this.close();
+  #endEvacuation(): void {
+    for (const service of this.#balanced) this.#queue(service);
+    const isAny = this.#nodes.values().some(({ isLeaving }) => isLeaving);
+    if (!isAny) this.#timers.set("evacuation", afterUseMs);
   }
 
-  #tableOf(family: Family): NftTable | undefined {
-    if (this.#tables?.has(family) === false) {
-      const layout = drainingTable(family, tableName("draining", this.#options.services));
-      this.#tables.set(family, new NftTable(layout, (failure) => this.#warn(failure)));
-      this.#writePaths();
+  #setReason(reason: "evacuation" | "balancing", holds: boolean): void {
+    if (this.#reasons.has(reason) === holds) return;
+    const wasLasting = this.isLasting;
+    if (holds) this.#reasons.add(reason);
+    else this.#reasons.delete(reason);
+    this.#options.logger.info({ op: "forward", msg: reasonTexts[reason][holds ? 0 : 1] });
+    if (!this.coversAll && !this.isLasting) this.#closeTables([...this.#tables.keys()], true);
+    if (this.isLasting !== wasLasting)
+      for (const table of this.#tables.values()) table.rewrite(this.isLasting);
+    if (!holds && !this.coversAll)
+      for (const service of this.#covered.keys())
+        if (!this.#balanced.has(service)) this.#cover(service, []);
+    this.#pathsChanged();
+  }
+
+  #onTimer(name: "evacuation" | "balancing" | "look" | "renew"): void {
+    if (name === "evacuation" || name === "balancing") return this.#setReason(name, false);
+    if (name === "renew") this.#retryFailed();
+    for (const table of this.#tables.values()) {
+      if (name === "renew") table.renewLease();
+      if (!table.isLost) continue;
+      const msg = `another program has removed or replaced the table ${this.#tableName} of nftables: writing it again`;
+      this.#options.logger.warn({ op: "forward", msg });
+      table.rewrite(this.isLasting);
+      this.#pathsChanged();
     }
-    return this.#tables?.get(family);
+    if (name === "renew") this.#schedule();
+    if (this.isLasting) this.#timers.set(name, periodsMs[name]);
   }
 
-  #warn({ problem, fix }: NetfilterProblem): void {
-    const msg = `open connections break when their address moves, as ${problem}`;
-    this.#options.logger.warn({ op: "drainConnections", msg, fix });
+  #retryFailed(): void {
+    const failed = families.filter((family) => this.#tables.get(family)?.failure);
+    if (failed.length === 0) return;
+    this.#closeTables(failed, true);
+    this.allChanged();
   }
 
-  #around(): Neighborhood {
-    const [self, nodes, subnets] = [this.#options.nodeName, this.#nodes, this.#subnets];
-    return { self, nodes, subnets, alive: this.#alive, speakers: this.#speakers };
+  #closeTables(closed: readonly Family[], isRemoved: boolean): void {
+    for (const family of closed) {
+      this.#tables.get(family)?.close(isRemoved);
+      this.#tables.delete(family);
+      this.#near.delete(family);
+    }
+    for (const [service, ips] of this.#covered)
+      this.#covered.set(
+        service,
+        ips.filter(({ family }) => !closed.includes(family)),
+      );
+  }
+
+  #cover(service: string, ips: readonly IpAddress[]): void {
+    const before = this.#covered.get(service) ?? [];
+    if (ips.length > 0) this.#covered.set(service, ips);
+    else this.#covered.delete(service);
+    if (isSameValue(before, ips)) return;
+    for (const ip of ips) this.#tableOf(ip.family).addAddress(ip);
+    for (const ip of before) this.#tables.get(ip.family)?.removeAddress(ip);
+    this.#schedule();
+  }
+
+  #tableOf(family: Family): ForwardingTable {
+    const known = this.#tables.get(family);
+    if (known !== undefined) return known;
+    const { services } = this.#options;
+    const probeTarget = () => portsToTry(services, this.#covered.keys(), family).next().value;
+    const own = {
+      family,
+      name: this.#tableName,
+      probeTarget,
+      onChange: () => this.#pathsChanged(),
+    };
+    const table = new ForwardingTable({ ...this.#options, ...own }, this.isLasting);
+    this.#tables.set(family, table);
+    this.#pathsChanged();
+    return table;
+  }
+
+  #queue(service: string): void {
+    this.#waiting.add(service);
+    this.#schedule();
+  }
+
+  #pathsChanged(): void {
+    this.#arePathsDue = true;
+    this.#schedule();
+  }
+
+  #schedule(): void {
+    if (!this.#isStarted) return;
+    this.#nextTurn ??= setImmediate(() => {
+      this.#nextTurn = undefined;
+      this.#write(servicesPerTurn);
+    });
+  }
+
+  #write(maxServices = 0): void {
+    if (this.#arePathsDue) this.#writePaths();
+    for (const service of this.#waiting.values().take(maxServices)) this.#writePorts(service);
+    const [around, isWhole] = [this.around, this.#waiting.size === 0];
+    if (!isWhole) this.#schedule();
+    const areMembersKnown = around.alive !== undefined || !this.#options.hasGossip;
+    for (const table of this.#tables.values()) table.commit(isWhole && areMembersKnown);
+    if (this.isLasting)
+      for (const name of ["look", "renew"] as const) this.#timers.setOnce(name, periodsMs[name]);
+    const reports = [...this.#tables.values()].flatMap(
+      (table) => table.report(around, isWhole) ?? [],
+    );
+    this.#options.onWritten(reportsText(reports));
   }
 
   #writePaths(): void {
-    if (this.#tables === undefined) return;
-    const around = this.#around();
+    this.#arePathsDue = false;
+    const { around } = this;
+    const isEvacuating = this.#reasons.has("evacuation");
+    const interfaces = clientInterfaces(this.#interfaces, this.#nodes.get(around.self));
     for (const [family, table] of this.#tables) {
-      const neighbors = neighborsIn(around, family);
-      this.#neighbors.set(family, neighbors);
       // Segments that the firewall drops would leave their clients waiting. Without forwarding they are reset at once.
-      const isBlocked = this.#obstacles.get(family)?.isCertain === true;
-      const path = isBlocked ? undefined : forwardingPath(around, neighbors);
-      table.setRules(drainingRules(family, path, isConntrackLoose()));
-      if (path && !table.failure && !this.#obstacles.has(family)) void this.#try(family);
+      const needsProofs = !isEvacuating || this.trials.obstacles.get(family)?.isCertain === true;
+      table.setSurroundings({ ...around, interfaces, needsProofs });
+      const hasFailed =
+        table.failure !== undefined || table.proofs.nodesThatAre("failed").length > 0;
+      // An earlier trial may be older than the cause.
+      if (hasFailed && !this.#failing.has(family)) void this.trials.try(family);
+      else if (isEvacuating) this.trials.tryOnce(family);
+      if (hasFailed) this.#failing.add(family);
+      else this.#failing.delete(family);
+      const near = new Set([around.self, ...subnetPeers(around, family)]);
+      const before = this.#near.get(family);
+      this.#near.set(family, near);
+      if (before?.symmetricDifference(near).size !== 0)
+        for (const service of this.#balanced) this.#queue(service);
     }
-    for (const { ip, node } of this.#formerOwners.values()) this.#writeFormerOwner(ip, node);
   }
 
-  /** EVAC-9. Callers share a trial that is under way. */
-  #try(family: Family): Promise<void> {
-    const trial =
-      this.#trials.get(family) ?? this.#runTrial(family).finally(() => this.#trials.delete(family));
-    this.#trials.set(family, trial);
-    return trial;
-  }
-
-  async #runTrial(family: Family): Promise<void> {
-    // At the start of an evacuation the rules come first.
-    await nextTurn();
-    const around = this.#around();
-    const neighbor = forwardingPath(around, neighborsIn(around, family))?.first;
-    const targets = this.#targetsOf(family);
-    if (neighbor === undefined || targets.length === 0) return;
-    const obstacle = await tryForwarding(
-      tableName("trial", this.#options.services),
-      neighbor,
-      targets,
-    );
-    const isNews = obstacle?.problem !== this.#obstacles.get(family)?.problem;
-    if (obstacle?.isCertain && isNews) this.#warn(obstacle);
-    this.#obstacles.set(family, obstacle);
-    // Writing without need would keep `/draining` from ever showing that all is written.
-    if (isNews) this.#writePaths();
-  }
-
-  /** The first TCP port at each address. */
-  #targetsOf(family: Family): AddressAndPort[] {
-    const { services } = this.#options;
-    return [...services.keys()].flatMap((service) => {
-      const { ips = [], view } = services.get(service) ?? {};
-      const port = view?.ports.find(({ protocol = "TCP" }) => protocol === "TCP")?.port;
-      return ips.flatMap((ip) => (ip.family === family && port !== undefined ? { ip, port } : []));
-    });
-  }
-
-  #writeFormerOwner(ip: IpAddress, node: string): void {
-    const table = this.#tables?.get(ip.family);
-    const address = this.#neighbors.get(ip.family)?.get(node);
-    if (address === undefined) table?.deleteElement("former-owners", addressElement(ip));
-    else table?.setElement("former-owners", addressElement(ip, address));
-  }
-
-  async #countOpen(): Promise<Pick<DrainingResponse, "open" | "quiet">> {
-    const { nodeName, services } = this.#options;
-    const uses = [...services.keys()].flatMap((service) =>
-      (services.get(service)?.ips ?? []).map((ip) => ({ service, address: formatAddress(ip) })),
-    );
-    const byAddress = Map.groupBy(uses, ({ address }) => address);
-    const [open, quiet] = [new Map<string, number>(), new Map<string, number>()];
-    await readOpenConnections(({ source, destination, idleMs }) => {
-      const address = formatAddress(destination);
-      if (!byAddress.has(address) || isLocalClient(this.#nodes.get(nodeName), source)) return;
-      const hereForMs = monotonicMs() - (this.#arrivedMs.get(address) ?? -Infinity);
-      const counts = idleMs > Math.min(quietMs, hereForMs + 1000) ? quiet : open;
-      counts.set(address, (counts.get(address) ?? 0) + 1);
-    });
-    const listOf = (counts: ReadonlyMap<string, number>): OpenAddress[] =>
-      [...counts].map(([address, connections]) => ({
-        address,
-        services: byAddress.get(address)!.map(({ service }) => service),
-        connections,
-      }));
-    return { open: listOf(open), quiet: listOf(quiet) };
+  #writePorts(service: string): void {
+    const { services, nodeName: self } = this.#options;
+    this.#waiting.delete(service);
+    const known = this.#balanced.has(service) ? services.get(service) : undefined;
+    const slices = services.slicesOf(service);
+    const starting = this.#starting.of(service, slices, monotonicMs());
+    if (known === undefined) this.#starting.forget(service);
+    else if (starting.size > 0) this.#startTimers.setOnce(service, kubeProxyDelayMs + 10);
+    const isLeaving = (node: string): boolean => this.#nodes.get(node)?.isLeaving === true;
+    for (const [family, table] of this.#tables) {
+      const near = this.#near.get(family)!;
+      const places = { family, self, near, starting, isLeaving };
+      table.ports.set(service, known && !table.failure ? portChoices(known, slices, places) : []);
+    }
   }
 }
 
-function failureOf({ problem, fix }: NetfilterProblem): ForwardingProblem {
-  return { problem, fix };
-}
+const reasonTexts = {
+  evacuation: [
+    "a node is evacuated: open connections are forwarded to their nodes",
+    "the last evacuation ended a day ago",
+  ],
+  balancing: [
+    "a Service is balanced: its packets are forwarded to the nodes with its pods",
+    "the last Service was balanced a day ago",
+  ],
+} as const;

@@ -2,16 +2,18 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { formatAddress, parseAddress, parsePrefix } from "../../protocols/ip/index.ts";
 import {
-  type DrainingNode,
-  drainingNode,
-  forwardingPath,
+  clientInterfaces,
+  type ForwardingNode,
+  forwardingNode,
   isLocalClient,
   type Neighborhood,
   neighborsIn,
+  ownSubnet,
+  roundOf,
 } from "./forwarding-path.ts";
 
 const nodeAt = (address: string, annotations = {}, ready = "True") =>
-  drainingNode({
+  forwardingNode({
     metadata: { name: "any", annotations },
     spec: { podCIDRs: ["10.244.1.0/24"] },
     status: {
@@ -27,18 +29,21 @@ function pathOf(self: string, more: Partial<Neighborhood> = {}, changed = {}, fa
   const all = Object.fromEntries(names.map((name) => [name, nodeAt(`10.0.0.${name[1]}`)]));
   const around = {
     self,
-    nodes: new Map(Object.entries<DrainingNode>({ ...all, ...changed })),
+    nodes: new Map(Object.entries<ForwardingNode>({ ...all, ...changed })),
     subnets: [parsePrefix("10.0.0.0/24")!],
     alive: new Set(names),
     speakers: new Set(names),
     ...more,
   };
-  const path = forwardingPath(around, neighborsIn(around, family));
+  const usable = neighborsIn(around, family);
+  const members = new Map([...usable].filter(([name]) => around.speakers?.has(name) ?? true));
+  const { path, paths } = roundOf(around, usable, members);
+  const first = paths.get(path?.first ?? "");
   const last = (ip: Parameters<typeof formatAddress>[0]) => Number(formatAddress(ip).split(".")[3]);
-  return path && [last(path.first), last(path.next), path.nodes];
+  return path && first && [last(first.address), last(path.next), first.following + 1];
 }
 
-describe("EVAC-6: the path of a segment", () => {
+describe("EVAC-6, FWD-2: the path of a segment", () => {
   it("goes round all nodes", () => {
     assert.deepEqual(
       names.map((name) => pathOf(name)?.[1]),
@@ -48,8 +53,8 @@ describe("EVAC-6: the path of a segment", () => {
 
   it("begins at a node that leaves, also if that has a MetalLB speaker", () => {
     const n4 = nodeAt("10.0.0.4", leaving);
-    assert.deepEqual(pathOf("n1", {}, { n4 }), [4, 2, 4]);
-    assert.deepEqual(pathOf("n3", { speakers: new Set(["n1", "n3"]) }, { n4 }), [4, 1, 2]);
+    assert.deepEqual(pathOf("n1", {}, { n4 }), [4, 2, 6]);
+    assert.deepEqual(pathOf("n3", { speakers: new Set(["n1", "n3"]) }, { n4 }), [4, 1, 3]);
     assert.deepEqual(pathOf("n3", { speakers: new Set(["n3"]) }, { n4 }), [4, 4, 1]);
   });
 
@@ -64,14 +69,53 @@ describe("EVAC-6: the path of a segment", () => {
     assert.deepEqual(pathOf("n1", { alive: undefined, speakers: undefined }, { n2 }), [3, 3, 3]);
   });
 
-  it("has 64 nodes at most", () => {
-    const many = Array.from({ length: 100 }, (_, index) => [`m${index}`, nodeAt("10.0.0.9")]);
-    const everybody = { alive: undefined, speakers: undefined };
-    assert.equal(pathOf("n1", everybody, Object.fromEntries(many))?.[2], 64);
+  it("ends where it began, after all nodes, whichever is asked first", () => {
+    const nodes = new Map(names.map((name) => [name, nodeAt(`10.0.0.${name[1]}`)]));
+    const around = {
+      nodes,
+      subnets: [parsePrefix("10.0.0.0/24")!],
+      alive: undefined,
+      speakers: undefined,
+    };
+    const roundAt = (self: string) => {
+      const usable = neighborsIn({ ...around, self }, 4);
+      return roundOf({ ...around, self }, usable, usable);
+    };
+    for (const self of names) {
+      for (const [first, { following }] of roundAt(self).paths) {
+        const visited = [first];
+        while (visited.length <= following) visited.push(roundAt(visited.at(-1)!).path!.first);
+        assert.deepEqual([visited.at(-1), new Set(visited).size], [self, 4]);
+      }
+    }
+  });
+
+  it("has the widest subnet of the node's address as its own", () => {
+    const subnets = ["fd00::1/128", "fd00::/64", "10.0.0.0/24"].map((text) => parsePrefix(text)!);
+    const around = {
+      self: "n1",
+      nodes: new Map([["n1", nodeAt("fd00::1")]]),
+      subnets,
+      alive: undefined,
+      speakers: undefined,
+    };
+    assert.deepEqual([ownSubnet(around, 6), ownSubnet(around, 4)], [subnets[1], undefined]);
   });
 });
 
 describe("the clients of a node", () => {
+  it("BAL-2: do not arrive by the gateway of a pod network", () => {
+    const addresses = {
+      eth0: "10.0.0.1",
+      "bond0.7": "10.7.0.1",
+      "antrea-gw0": "10.244.1.1",
+      weave: "10.32.0.1",
+      docker0: "172.17.0.1",
+    };
+    const interfaces = Object.entries(addresses).map(([name, one]) => ({ name, addresses: [one] }));
+    assert.deepEqual(clientInterfaces(interfaces, nodeAt("10.0.0.1")), ["eth0", "bond0.7"]);
+  });
+
   it("EVAC-8: are not the node and its pods", () => {
     const isLocal = (ip: string) => isLocalClient(nodeAt("10.0.0.1"), parseAddress(ip)!);
     assert.deepEqual(["10.0.0.1", "10.244.1.7", "10.0.0.2"].map(isLocal), [true, true, false]);

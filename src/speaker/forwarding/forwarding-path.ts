@@ -1,17 +1,19 @@
-/** Decides to which nodes this one forwards the segments of connections that it does not know (EVAC-6). */
-import { evacuatingAnnotation, isEvacuated, isNotReady } from "../../announce/election/index.ts";
+/** Decides to which nodes this one forwards packets, and in which order an unknown segment visits them (FWD-2). */
+import { isBeingEvacuated, isNotReady } from "../../announce/election/index.ts";
 import {
   type Family,
   type IpAddress,
+  parseAddress,
   parsePrefix,
   type Prefix,
   prefixContains,
   isSameAddress,
 } from "../../protocols/ip/index.ts";
 import { internalAddresses, type Node } from "../../model/kube/index.ts";
-import { type ForwardingPath, maxForwardingNodes } from "../../protocols/netfilter/index.ts";
+import { isContainerInterface, type NetworkInterface } from "../../protocols/layer2/index.ts";
+import type { ForwardingPath, NeighborPath } from "../../protocols/netfilter/index.ts";
 
-export interface DrainingNode {
+export interface ForwardingNode {
   readonly addresses: readonly IpAddress[];
   readonly podRanges: readonly Prefix[];
   readonly isReady: boolean;
@@ -19,19 +21,18 @@ export interface DrainingNode {
   readonly isLeaving: boolean;
 }
 
-export function drainingNode(node: Node): DrainingNode {
-  const { annotations = {} } = node.metadata;
+export function forwardingNode(node: Node): ForwardingNode {
   return {
     addresses: internalAddresses(node),
     podRanges: (node.spec?.podCIDRs ?? []).flatMap((text) => parsePrefix(text) ?? []),
     isReady: !isNotReady(node),
-    isLeaving: evacuatingAnnotation in annotations || isEvacuated(node),
+    isLeaving: isBeingEvacuated(node),
   };
 }
 
 export interface Neighborhood {
   readonly self: string;
-  readonly nodes: ReadonlyMap<string, DrainingNode>;
+  readonly nodes: ReadonlyMap<string, ForwardingNode>;
   /** The subnets of this node's interfaces. */
   readonly subnets: readonly Prefix[];
   /** The members that are alive, and the metallb-ts speakers among them. Undefined: gossip is off. */
@@ -39,45 +40,89 @@ export interface Neighborhood {
   readonly speakers: ReadonlySet<string> | undefined;
 }
 
-/**
- * The other living nodes in this node's subnets, with their addresses. A segment keeps its destination, so a router
- * could not bring it to a node. And a dead node would leave the client waiting, instead of resetting the connection.
- */
-export function neighborsIn(around: Neighborhood, family: Family): Map<string, IpAddress> {
-  const isNear = (ip: IpAddress): boolean =>
-    ip.family === family && around.subnets.some((subnet) => prefixContains(subnet, ip));
-  const neighbors = new Map<string, IpAddress>();
-  for (const [name, { addresses, isReady }] of around.nodes) {
-    const address = addresses.find(isNear);
-    const isAlive = around.alive?.has(name) ?? isReady;
-    if (address !== undefined && isAlive && name !== around.self) neighbors.set(name, address);
+/** The other nodes in this node's subnets, with their addresses. A packet keeps its destination, so it cannot pass a router. */
+export function nearNodes(around: Neighborhood, family: Family): Map<string, IpAddress> {
+  const near = new Map<string, IpAddress>();
+  for (const [name, { addresses }] of around.nodes) {
+    const address = addresses.find((ip) => ip.family === family && subnetOf(around, ip));
+    if (address !== undefined && name !== around.self) near.set(name, address);
   }
-  return neighbors;
+  return near;
+}
+
+/** The living ones among them. A dead node would leave the client waiting, instead of resetting the connection. */
+export function neighborsIn(around: Neighborhood, family: Family): Map<string, IpAddress> {
+  const isAlive = (name: string): boolean =>
+    around.alive?.has(name) ?? around.nodes.get(name)!.isReady;
+  return new Map([...nearNodes(around, family)].filter(([name]) => isAlive(name)));
+}
+
+/** The subnet of this node's InternalIP. */
+export function ownSubnet(around: Neighborhood, family: Family): Prefix | undefined {
+  const addresses = around.nodes.get(around.self)?.addresses ?? [];
+  return addresses.flatMap((ip) => (ip.family === family && subnetOf(around, ip)) || [])[0];
+}
+
+/** The names of the other nodes in that subnet. Balancing stays among them, also on a node with a leg in another one. */
+export function subnetPeers(around: Neighborhood, family: Family): string[] {
+  const subnet = ownSubnet(around, family);
+  const near = [...nearNodes(around, family)];
+  return near.flatMap(([name, ip]) => (subnet && prefixContains(subnet, ip) ? name : []));
+}
+
+/** The widest one, as an address from DHCPv6 has a /128 of its own. */
+function subnetOf({ subnets }: Neighborhood, ip: IpAddress): Prefix | undefined {
+  return subnets.filter((subnet) => prefixContains(subnet, ip)).sort((a, b) => a.bits - b.bits)[0];
+}
+
+export interface Round {
+  readonly path: ForwardingPath | undefined;
+  readonly paths: ReadonlyMap<string, NeighborPath>;
 }
 
 /**
- * A node that leaves comes first, as it has most of the connections. From there a segment visits the others in the
- * order of their names: a router that loses one of its paths may move connections between the remaining ones too.
- * MetalLB's own speakers forward nothing, so that round leaves them out.
+ * A segment may be sent to any of the `usable` nodes. From there it visits the `members` in the order of their names, and
+ * ends here. A node that leaves comes first, as it has most of the connections.
  */
-export function forwardingPath(
-  { self, nodes, speakers }: Neighborhood,
-  neighbors: ReadonlyMap<string, IpAddress>,
-): ForwardingPath | undefined {
-  const names = [...neighbors.keys()].sort();
-  const round = names.filter((name) => speakers?.has(name) ?? true);
-  const leaving = names.find((name) => nodes.get(name)?.isLeaving);
-  const next = round.find((name) => name > self) ?? round[0] ?? leaving;
-  if (next === undefined) return undefined;
+export function roundOf(
+  { self, nodes }: Neighborhood,
+  usable: ReadonlyMap<string, IpAddress>,
+  members: ReadonlyMap<string, IpAddress>,
+): Round {
+  const order = [self, ...members.keys()].sort();
+  const [count, own] = [order.length, order.indexOf(self)];
+  const leaving = [...usable.keys()].sort().find((name) => nodes.get(name)?.isLeaving);
+  const next = count > 1 ? order[(own + 1) % count] : leaving;
+  if (next === undefined) return { path: undefined, paths: new Map() };
+  const followingOf = (name: string): number =>
+    name === next ? count - 1 : count + ((own - order.indexOf(name) + count) % count);
   return {
-    first: neighbors.get(leaving ?? next)!,
-    next: neighbors.get(next)!,
-    nodes: Math.min(round.length + 1, maxForwardingNodes),
+    path: { first: leaving ?? next, next: members.get(next) ?? usable.get(next)! },
+    paths: new Map(
+      [...usable].map(([name, address]) => [name, { address, following: followingOf(name) }]),
+    ),
   };
 }
 
+/** Gateways of pod networks that take their addresses from elsewhere than the Node's `podCIDRs`. */
+const podGateways = /^(?:weave|ovn)/;
+
+/** The names of the interfaces by which clients arrive, and no pods. */
+export function clientInterfaces(
+  interfaces: readonly Pick<NetworkInterface, "name" | "addresses">[],
+  node: ForwardingNode | undefined,
+): string[] {
+  const isOfPods = (text: string): boolean => {
+    const ip = parseAddress(text);
+    return ip !== undefined && (node?.podRanges ?? []).some((range) => prefixContains(range, ip));
+  };
+  return interfaces.flatMap(({ name, addresses }) =>
+    isContainerInterface(name) || podGateways.test(name) || addresses.some(isOfPods) ? [] : name,
+  );
+}
+
 /** Whether a connection comes from the node itself or from one of its pods, and so needs no announcement. */
-export function isLocalClient(node: DrainingNode | undefined, source: IpAddress): boolean {
+export function isLocalClient(node: ForwardingNode | undefined, source: IpAddress): boolean {
   const { addresses = [], podRanges = [] } = node ?? {};
   return (
     addresses.some((own) => isSameAddress(own, source)) ||

@@ -1,6 +1,6 @@
 /** Finds out whether this node can forward segments, before an address moves to it (EVAC-9). */
 import { randomInt } from "node:crypto";
-import { setTimeout as sleep } from "node:timers/promises";
+import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import {
   type Family,
   type IpAddress,
@@ -11,17 +11,89 @@ import { type AddressAndPort, trialRules, trialTable } from "../../protocols/net
 import { CheckSocket, NftTable } from "../../platform/linux/index.ts";
 import { ACK, encodeTcpPacket } from "../../protocols/tcp/index.ts";
 import type { ForwardingObstacle } from "../../model/speaker-api/index.ts";
+import { type ClusterServices, tableName } from "../core/speaker-view.ts";
+import { type Neighborhood, neighborsIn } from "./forwarding-path.ts";
 
 /** Addresses for documentation. */
 const clients = { 4: parseAddress("198.51.100.254")!, 6: parseAddress("2001:db8:ffff::fe")! };
-const [loopbackIndex, loopbackMac] = [1, "00:00:00:00:00:00" as MacAddress];
+export const [loopbackIndex, loopbackMac] = [1, "00:00:00:00:00:00" as MacAddress];
 /** A firewall treats the addresses of a pool alike, so a sample will do. */
 const maxTargets = 64;
 /** The kernel mostly handles a packet of the loopback interface before `send` returns. */
 const [maxLooks, lookMs] = [50, 10];
 
+export interface TrialOptions {
+  readonly services: ClusterServices;
+  readonly around: () => Neighborhood;
+  /** A trial has another result than the one before. */
+  readonly onNews: () => void;
+}
+
+export class ForwardingTrials {
+  readonly #options: TrialOptions;
+  /** The result of the last trial. A family is absent until its first one. */
+  readonly #obstacles = new Map<Family, ForwardingObstacle | undefined>();
+  readonly #running = new Map<Family, Promise<void>>();
+
+  constructor(options: TrialOptions) {
+    this.#options = options;
+  }
+
+  get obstacles(): ReadonlyMap<Family, ForwardingObstacle | undefined> {
+    return this.#obstacles;
+  }
+
+  clear(): void {
+    this.#obstacles.clear();
+  }
+
+  tryOnce(family: Family): void {
+    if (!this.#obstacles.has(family)) void this.try(family);
+  }
+
+  /** Callers share a trial that is under way. */
+  try(family: Family): Promise<void> {
+    const trial =
+      this.#running.get(family) ?? this.#run(family).finally(() => this.#running.delete(family));
+    this.#running.set(family, trial);
+    return trial;
+  }
+
+  async #run(family: Family): Promise<void> {
+    const { services, around, onNews } = this.#options;
+    // At the start of an evacuation the rules come first.
+    await nextTurn();
+    const [neighbor] = neighborsIn(around(), family).values();
+    const targets = [...portsToTry(services, services.keys(), family)];
+    if (neighbor === undefined || targets.length === 0) return;
+    const obstacle = await tryForwarding(tableName("trial", services), neighbor, targets);
+    const isNews = obstacle?.problem !== this.#obstacles.get(family)?.problem;
+    this.#obstacles.set(family, obstacle);
+    // Writing without need would keep `/draining` from ever showing that all is written.
+    if (isNews) onNews();
+  }
+}
+
+/** One port at each address of these Services. Those with TCP come first, as a proxy in eBPF takes only their segments. */
+export function* portsToTry(
+  services: ClusterServices,
+  keys: Iterable<string>,
+  family: Family,
+): Generator<AddressAndPort, undefined> {
+  const others: AddressAndPort[] = [];
+  for (const service of keys) {
+    const { ips = [], view } = services.get(service) ?? {};
+    const tcp = view?.ports.find(({ protocol = "TCP" }) => protocol === "TCP");
+    const port = (tcp ?? view?.ports[0])?.port;
+    const targets = ips.flatMap((ip) => (ip.family === family && port ? { ip, port } : []));
+    if (tcp === undefined) others.push(...targets);
+    else yield* targets;
+  }
+  yield* others;
+}
+
 /** Undefined: the segments for these addresses would get to the neighbour's link. `name` is that of the trial's table. */
-export async function tryForwarding(
+async function tryForwarding(
   name: string,
   neighbor: IpAddress,
   targets: readonly AddressAndPort[],
@@ -35,9 +107,11 @@ export async function tryForwarding(
   try {
     // In two steps, to tell a kernel without `dup` from one without nftables.
     table.setRules(trialRules({ ...trial, neighbor: undefined }));
+    table.commit();
     const { failure } = table;
     if (failure !== undefined) return untried(failure.problem, failure.fix);
     table.setRules(trialRules(trial));
+    table.commit();
     if (table.failure !== undefined) return withoutDup(family);
     socket = new CheckSocket(family, () => undefined);
     for (const { ip, port } of sample) {
@@ -81,7 +155,7 @@ function dropped(family: Family, isCertain: boolean): ForwardingObstacle {
   return {
     isCertain,
     problem: `the firewall drops forwarded segments${isCertain ? "" : " for some addresses"} in its output or postrouting chain`,
-    fix: `accept untracked TCP packets there on all nodes: "ct state untracked meta l4proto tcp accept", or ${iptables} -I OUTPUT -p tcp -m conntrack --ctstate UNTRACKED -j ACCEPT`,
+    fix: `accept untracked packets there on all nodes: "ct state untracked accept", or ${iptables} -I OUTPUT -m conntrack --ctstate UNTRACKED -j ACCEPT`,
   };
 }
 

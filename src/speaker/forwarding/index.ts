@@ -1,24 +1,70 @@
-/** Forwarding: segments of an open connection go on to the node where it began, when its address has moved. */
-import { clusterServices } from "../core/speaker-view.ts";
-import { defineFeature } from "../core/feature.ts";
-import { ConnectionForwarder } from "./connection-forwarder.ts";
+/**
+ * Forwarding: a packet goes on to the node where its connection began, or to the one that balancing picks. Its code is
+ * loaded when the flag, an evacuation or an annotation first asks for it.
+ */
+import { forwardingField } from "../../announce/balancing/index.ts";
+import { isBeingEvacuated } from "../../announce/election/index.ts";
+import { balanceSetting } from "../../model/config/index.ts";
+import { hasNftTable } from "../../platform/linux/index.ts";
+import { monotonicMs } from "../../platform/process/index.ts";
+import { defineFeature, type Offering } from "../core/feature.ts";
+import type { SpeakerChange } from "../core/speaker-observer.ts";
+import { clusterServices, tableName } from "../core/speaker-view.ts";
+import type { RingOffer } from "../ring/index.ts";
+import { forwardingFlags } from "./flags.ts";
+import { forwardingMetrics } from "./metrics.ts";
+import type { OpenForwarding } from "./open-forwarding.ts";
 
-export function forwarding() {
+/** The last of each is all that the code has missed, besides what the view of the cluster has. */
+const lastingChanges = ["interfaces", "members", "ready"] as const;
+
+export function forwarding(needs: { readonly ring: Offering<RingOffer> }) {
   return defineFeature({
-    open({ flags, nodeName, logger, cluster }) {
+    flags: forwardingFlags,
+    metrics: forwardingMetrics,
+    async open(speaker) {
+      const { flags, cluster, nodeName } = speaker;
+      const ring = speaker.offerOf(needs.ring);
+      ring.membership?.setMetaFields({ [forwardingField]: "" });
       const services = clusterServices(flags["lb-class"], cluster);
-      const forwarder = new ConnectionForwarder({ nodeName, logger, services });
+      const [missed, arrivedMs] = [new Map<string, SpeakerChange>(), new Map<string, number>()];
+      let opened: OpenForwarding | undefined;
+      let isClosed = false;
+      const load = async (): Promise<OpenForwarding> => {
+        const { openForwarding } = await import("./open-forwarding.ts");
+        if (opened !== undefined) return opened;
+        opened = openForwarding(speaker, { ring, services, arrivedMs });
+        if (!isClosed) opened.catchUp(lastingChanges.flatMap((kind) => missed.get(kind) ?? []));
+        return opened;
+      };
+      const name = tableName("forwarding", services);
+      const hasRules = ([4, 6] as const).some((family) => hasNftTable({ family, name }));
+      if (flags["keep-connections"] || hasRules) await load();
       return {
-        endpoints: { "/draining": () => forwarder.show() },
+        endpoints: { "/draining": async () => (await load()).draining() },
+        status: () => opened?.status() ?? {},
+        beforeScrape: () => opened?.showMetrics(),
         on(change) {
-          if (change.kind === "service") forwarder.serviceChanged(change.key);
-          if (change.kind === "node") forwarder.setNode(change.name, change.node);
-          if (change.kind === "interfaces") forwarder.setInterfaces(change.plan);
-          if (change.kind === "members") forwarder.setAlive(change.alive, change.speakers);
-          if (change.kind === "moved") forwarder.moved(change.move);
+          if (opened !== undefined) return opened.on(change);
+          if (lastingChanges.some((kind) => kind === change.kind)) missed.set(change.kind, change);
+          if (change.kind === "moved" && change.move.to === nodeName)
+            for (const address of change.move.ips) arrivedMs.set(address, monotonicMs());
+          if (asksForForwarding(change)) void load();
         },
-        close: () => forwarder.close(),
+        close() {
+          isClosed = true;
+          opened?.close();
+        },
       };
     },
   });
+}
+
+function asksForForwarding(change: SpeakerChange): boolean {
+  if (change.kind === "node") return change.node !== undefined && isBeingEvacuated(change.node);
+  if (change.kind === "config-accepted")
+    return change.config.pools.values().some((pool) => pool.balance);
+  return (
+    change.kind === "service" && balanceSetting.name in (change.service?.metadata.annotations ?? {})
+  );
 }

@@ -41,7 +41,10 @@ export class DetourTables {
   /** The Services to look at, and whether the reason is a node that has fallen silent. */
   readonly #waiting = new Map<string, boolean>();
   /** By Service: its detours end, as no pod on a silent node has served for a while. */
-  readonly #endings = new NamedTimers((service) => this.#write(service, []));
+  readonly #endings = new NamedTimers((service) => {
+    this.#write(service, []);
+    this.#commit();
+  });
   #nextTurn: NodeJS.Immediate | undefined;
   #isToReport = false;
 
@@ -90,6 +93,7 @@ export class DetourTables {
       this.#waiting.delete(service);
       this.#decide(service, hasFallenSilent);
     }
+    this.#commit();
     this.#nextTurn = this.#waiting.size > 0 ? setImmediate(() => this.#decideNext()) : undefined;
     if (this.#nextTurn !== undefined || !this.#isToReport) return;
     this.#isToReport = false;
@@ -128,6 +132,10 @@ export class DetourTables {
     if (this.#detours.size === 0) this.#removeTables();
   }
 
+  #commit(): void {
+    for (const table of this.#tables.values()) table.commit();
+  }
+
   #addRuleFor(pods: number): void {
     if (this.#podCounts.has(pods)) return;
     this.#podCounts.add(pods);
@@ -146,6 +154,7 @@ export class DetourTables {
     this.#failures.set(family, undefined);
     const table = this.#open(family);
     table.setRules(detourRules(family, [1]));
+    table.commit();
     table.close();
   }
 

@@ -1,4 +1,5 @@
 /** Port checks: the speaker that checks an address connects to its TCP ports too. */
+import { servingNodes } from "../../announce/election/index.ts";
 import { defineFeature, type Offering } from "../core/feature.ts";
 import type { RingOffer } from "../ring/index.ts";
 import type { WireOffer } from "../wire-checks/index.ts";
@@ -32,6 +33,10 @@ export function portChecks(needs: Needs) {
         wire,
         serviceOf: (service) => cluster.serviceOf(service),
         hasEndpoint: ({ service, name, ip }) => cluster.endpoints.hasPort(service, name, ip.family),
+        isServedHere(service) {
+          const { needsNoPod, endpoints = [] } = cluster.announceable(service) ?? {};
+          return needsNoPod === true && [...servingNodes(endpoints)].join() === speaker.nodeName;
+        },
         send: (member, payload) => membership?.send(member, payload),
       });
       wire.followResults((service) => ports.serviceChanged(service));

@@ -45,6 +45,8 @@ export interface PortCheckerOptions {
   readonly serviceOf: (service: string) => KnownService | undefined;
   /** Whether a ready endpoint has the port; undefined: not known. */
   readonly hasEndpoint: (port: AnnouncedPort) => boolean | undefined;
+  /** Whether the Service is balanced, and this node alone has pods of it. */
+  readonly isServedHere?: (service: string) => boolean;
   /** Sends a message to another member of the ring. It may be lost. */
   readonly send: (member: string, payload: Uint8Array) => void;
 }
@@ -76,7 +78,7 @@ export class PortChecker implements SpeakerObserver {
   }
 
   on(change: SpeakerChange): void {
-    if (change.kind === "service") this.serviceChanged(change.key);
+    if (change.kind === "service" || change.kind === "endpoints") this.serviceChanged(change.key);
     if (change.kind === "owner-changed") this.serviceChanged(change.service);
     if (change.kind === "interfaces") this.#interfaces = change.plan.all;
     if (change.kind !== "members") return;
@@ -90,7 +92,8 @@ export class PortChecker implements SpeakerObserver {
   serviceChanged(service: string): void {
     const { wire, serviceOf } = this.#options;
     const [owned, known] = [wire.checkedHere(service), serviceOf(service)];
-    const surroundings = { interfaces: this.#interfaces, wire };
+    const isServedHere = owned !== undefined && this.#options.isServedHere?.(service) === true;
+    const surroundings = { interfaces: this.#interfaces, wire, isServedHere };
     const ports = owned && known ? announcedPorts(owned, known.view, surroundings) : [];
     if (!this.#check.setPorts(service, ports, monotonicMs())) return;
     this.#writeCondition(service);

@@ -15,8 +15,17 @@ export interface RingOffer {
   /** Absent if gossip is off. Elections then include every node that is ready in the API (ML-150, L2-22). */
   readonly membership?: Pick<
     RingMembership,
-    "events" | "port" | "silenceLimitMs" | "send" | "reach" | "checkReach" | "checkNodesWith"
+    | "events"
+    | "port"
+    | "silenceLimitMs"
+    | "send"
+    | "reach"
+    | "checkReach"
+    | "checkNodesWith"
+    | "setMetaFields"
   >;
+  /** `--restart-grace` */
+  readonly restartGraceMs: number;
 }
 
 export function gossipRing() {
@@ -41,7 +50,7 @@ export function gossipRing() {
       }
       const msg = `${gossip.off}: no gossip between speakers, a dead node is noticed through the API only`;
       speaker.logger.info({ op: "startup", msg });
-      const offer: RingOffer = { secrets };
+      const offer: RingOffer = { secrets, restartGraceMs: times.graceMs };
       return { offer, endpoints: { "/members": () => gossip }, close: () => secrets.stop() };
     },
   });

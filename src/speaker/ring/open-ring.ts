@@ -47,7 +47,7 @@ export function openRing(
       }),
   });
   return {
-    offer: { secrets, membership: ring },
+    offer: { secrets, membership: ring, restartGraceMs: times.graceMs },
     sendsMembers: true,
     endpoints: { "/members": () => ring.members() },
     beforeScrape: () => ring.showMetrics(),

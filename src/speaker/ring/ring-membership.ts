@@ -2,6 +2,7 @@
 
 import { EventEmitter } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
+import { forwardingField } from "../../announce/balancing/index.ts";
 import { addressFromBytes, formatAddress, parseAddress } from "../../protocols/ip/index.ts";
 import type { Node } from "../../model/kube/index.ts";
 import { type InterfacePlan, RingNeighbors } from "../../protocols/layer2/index.ts";
@@ -471,7 +472,13 @@ export class RingMembership {
     const metallbSpeakers = new Set(ring.metallbSpeakers());
     const macs = memberMacs(ring);
     const speakers = new Set([...alive].filter((name) => !metallbSpeakers.has(name)));
-    this.#options.onMembers({ kind: "members", alive, speakers, metallbSpeakers, abilities, macs });
+    const forwarding = new Map<string, string>();
+    for (const name of speakers) {
+      const text = ring.speakerMeta(name)?.fields.get(forwardingField);
+      if (text !== undefined) forwarding.set(name, text);
+    }
+    const members = { alive, speakers, metallbSpeakers, abilities, forwarding, macs };
+    this.#options.onMembers({ kind: "members", ...members });
   }
 
   #found(news: DetectorNews): void {

@@ -109,6 +109,15 @@ describe("a hint", () => {
     }
   });
 
+  it("OWN-16: reports a wrong value of the annotation for balancing, and a policy that is not Local", () => {
+    const text = service("metallb-ts/balance");
+    assert.match(hintsOf(text).join(), /^OWN-16 .*"lan" is neither/);
+    assert.match(
+      hintsOf(text.replace(": lan", ': "true"')).join(),
+      /^OWN-16 .*externalTrafficPolicy is not Local/,
+    );
+  });
+
   it("OWN-15: reports a wrong value of the annotation for port checks, and a wrong name", () => {
     assert.match(hintsOf(service("metallb-ts/port-check")).join(), /^OWN-15 .*"lan" is neither/);
     assert.match(hintsOf(service("metallb-ts/portcheck")).join(), /write metallb-ts\/port-check$/);

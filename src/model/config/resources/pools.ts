@@ -17,6 +17,7 @@ import { spread } from "../annotations/ownership-annotations.ts";
 import type { PoolCache, PoolEntry } from "./pool-cache.ts";
 import { findOverlaps } from "../prefix-overlap.ts";
 import { readReservations, reservedAnnotation } from "../annotations/reservations.ts";
+import { balanceSetting } from "../annotations/balance-annotation.ts";
 import { Fields, labelsOf, type Word } from "./fields.ts";
 import { SelectorList } from "./selectors.ts";
 
@@ -31,7 +32,7 @@ const sharing: OwnSetting = {
   fix: 'write "namespace", so that Services share within their namespace only, or remove the annotation',
 };
 
-const ownSettings = [subnetAware, spread, probe, sharing].map(({ name }) => name);
+const ownSettings = [subnetAware, spread, probe, sharing, balanceSetting].map(({ name }) => name);
 
 /** The widest prefix of an entry. */
 interface Block {
@@ -133,6 +134,7 @@ function compilePool(object: IPAddressPool, context: PoolContext, report: Object
       autoAssign: spec.flag("autoAssign", true),
       ...(readSetting(object, spread, report) === "bounded" && { spread: "bounded" }),
       ...(readSetting(object, probe, report) === "true" && { probe: true }),
+      ...(readSetting(object, balanceSetting, report) === "true" && { balance: true }),
       ...(readSetting(object, sharing, report) === "namespace" && { sharing: "namespace" }),
       ...(reserved.length > 0 && { reserved }),
       ...(namespaceLimits && { namespaceLimits }),

@@ -1,5 +1,6 @@
-/** `/draining` of a speaker, by which `metallb evacuate` follows open connections. */
+/** What a speaker says about forwarding. */
 
+/** `/draining`, by which `metallb evacuate` follows open connections. */
 export interface DrainingResponse {
   /** The name of its node. */
   readonly self: string;
@@ -31,4 +32,39 @@ export interface OpenAddress {
   readonly address: string;
   readonly services: readonly string[];
   readonly connections: number;
+}
+
+/** The part of `/status` of a speaker that keeps connections or balances a Service. */
+export interface ForwardingStatus {
+  /** `--keep-connections` */
+  readonly keepsConnections: boolean;
+  /** One for each family of which a Service has an address. */
+  readonly subnets: readonly ForwardingSubnet[];
+  /** Those that this node balances now; at most a thousand. */
+  readonly balanced: readonly BalancedService[];
+}
+
+export interface ForwardingSubnet {
+  readonly family: 4 | 6;
+  /** That of the node's InternalIP. */
+  readonly subnet?: string | undefined;
+  /** The nodes to which the path is proved. */
+  readonly proved: readonly string[];
+  /** Why this node does not forward, or not to all nodes. */
+  readonly problem?: ForwardingProblem | undefined;
+  /** Why no node of the subnet balances. */
+  readonly balancingOff?: ForwardingProblem | undefined;
+}
+
+export interface BalancedService {
+  readonly service: string;
+  readonly address: string;
+  readonly shares: readonly NodeShare[];
+}
+
+export interface NodeShare {
+  readonly node: string;
+  readonly pods: number;
+  /** Of the new connections. */
+  readonly percent: number;
 }

@@ -1,0 +1,70 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { advertisement, configOf, poolOf } from "../../../test/support/layer2-config.ts";
+import { layer2Speaker } from "../../../test/support/layer2-speaker.ts";
+import { loadBalancer } from "../../../test/support/pools-and-services.ts";
+import { assumedReports } from "../balancing/index.ts";
+import type { SpeakerEvent } from "./speaker-messages.ts";
+
+/** In the order of the election for the address (L2-41). Only the last one has a pod. */
+const nodes = ["knode2", "knode1", "kmaster"];
+
+function service(key: string, balance: string): SpeakerEvent[] {
+  const annotations = { "metallb-ts/balance": balance, "metallb.io/allow-shared-ip": "key" };
+  const fields = {
+    annotations,
+    spec: { externalTrafficPolicy: "Local" },
+    ingress: [{ ip: "192.168.1.240" }],
+  };
+  return [
+    { kind: "service", key, service: loadBalancer(key, fields) },
+    { kind: "endpoints", key, endpoints: [{ nodeName: "kmaster", isReady: true, canServe: true }] },
+  ];
+}
+
+const members = (...knowing: string[]): SpeakerEvent => ({
+  kind: "members",
+  alive: new Set(nodes),
+  forwarding: assumedReports(knowing),
+});
+
+/** Returns the function that gives events to all speakers, and says which node announces which Services then. */
+function cluster(): (...events: SpeakerEvent[]) => Record<string, string> {
+  const options = {
+    configName: "a/config",
+    lbClass: "",
+    ignoresExcludeLabel: false,
+    awaitsMembers: true,
+  };
+  const speakers = nodes.map(
+    (nodeName) => [nodeName, layer2Speaker({ ...options, nodeName })] as const,
+  );
+  const after = (...events: SpeakerEvent[]) => {
+    for (const [, speaker] of speakers) for (const event of events) speaker.step(event);
+    const owners = speakers.filter(([, { announced }]) => announced.size > 0);
+    return Object.fromEntries(
+      owners.map(([node, { announced }]) => [node, [...announced.keys()].sort().join()]),
+    );
+  };
+  const config = configOf(poolOf("lan", ["192.168.1.0/24"], [advertisement()]));
+  after(
+    { kind: "config", outcome: { kind: "accepted", config, warnings: [] } },
+    { kind: "synced" },
+  );
+  return after;
+}
+
+describe("BAL-3: the owner of a balanced Service", () => {
+  it("needs no pod while all speakers balance", () => {
+    const after = cluster();
+    assert.deepEqual(after(members(...nodes), ...service("a/web", "true")), { knode2: "a/web" });
+    assert.deepEqual(after(members("knode2", "kmaster")), { kmaster: "a/web" });
+  });
+
+  it("needs one while a Service with the same address is not balanced", () => {
+    const after = cluster();
+    after(members(...nodes), ...service("a/web", "true"));
+    assert.deepEqual(after(...service("a/dns", "false")), { kmaster: "a/dns,a/web" });
+    assert.deepEqual(after(...service("a/dns", "true")), { knode2: "a/dns,a/web" });
+  });
+});

@@ -1,0 +1,128 @@
+/**
+ * In which subnets Services are balanced (BAL-4). Each speaker reports the state of its paths in the gossip, and all draw
+ * the same conclusion from the same reports.
+ */
+import { hash } from "node:crypto";
+import { andMore } from "../../base/index.ts";
+import type { ForwardingProblem } from "../../model/speaker-api/index.ts";
+import { type Family, formatPrefix, type Prefix } from "../../protocols/ip/index.ts";
+import { maxForwardingNodes } from "../../protocols/netfilter/index.ts";
+
+/** The field of a member's metadata. Each speaker that knows balancing has it, and it is empty while nothing is forwarded. */
+export const forwardingField = "fwd";
+
+const stateMarks = {
+  /** The node has its rules, and has not proved all paths yet. */
+  proving: "?",
+  ready: "",
+  /** A path to another node does not work, or not for new connections. */
+  failing: "-",
+  /** The node cannot write its rules. */
+  incapable: "!",
+} as const;
+
+export type PathState = keyof typeof stateMarks;
+
+export interface PathReport {
+  /** Its `subnetTag`. */
+  readonly subnet: string;
+  readonly state: PathState;
+}
+
+/** The family and five digits of a hash, as the metadata has little room. */
+export function subnetTag(subnet: Prefix): string {
+  return `${subnet.family}${hash("sha256", formatPrefix(subnet)).slice(0, 5)}`;
+}
+
+export function reportsText(reports: readonly PathReport[]): string {
+  return reports.map(({ subnet, state }) => `${subnet}${stateMarks[state]}`).join(",");
+}
+
+/** The fields of nodes that are all ready, in one subnet of each family. */
+export function assumedReports(nodes: Iterable<string>): ReadonlyMap<string, string> {
+  return new Map([...nodes].map((node) => [node, "400000,600000"]));
+}
+
+function parseReports(text: string): PathReport[] {
+  return text.split(",").flatMap((item) => {
+    const [subnet, mark] = [item.slice(0, 6), item.slice(6)];
+    const states = Object.keys(stateMarks) as PathState[];
+    // A state of a later release keeps balancing off.
+    const state = states.find((one) => stateMarks[one] === mark) ?? "failing";
+    return /^[46][0-9a-f]{5}$/.test(subnet) ? { subnet, state } : [];
+  });
+}
+
+export class Balancers {
+  /** Living members that do not know balancing. They would elect other owners. */
+  readonly #others: readonly string[];
+  readonly #reports = new Map<string, readonly PathReport[]>();
+  /** By subnet, then by node. */
+  readonly #states = new Map<string, Map<string, PathState>>();
+  /** The ready nodes of each subnet in which balancing is on. */
+  readonly #ready = new Map<string, ReadonlySet<string>>();
+
+  /** `fields` has the value of `forwardingField` by member. */
+  constructor(alive: Iterable<string>, fields: ReadonlyMap<string, string> = new Map()) {
+    const members = [...alive].sort();
+    this.#others = members.filter((node) => !fields.has(node));
+    for (const node of members) {
+      const reports = parseReports(fields.get(node) ?? "");
+      this.#reports.set(node, reports);
+      for (const { subnet, state } of reports)
+        this.#states.set(subnet, (this.#states.get(subnet) ?? new Map()).set(node, state));
+    }
+    for (const subnet of this.#states.keys()) {
+      if (this.whyOff(subnet) === undefined)
+        this.#ready.set(subnet, new Set(this.#nodesIn(subnet, "ready")));
+    }
+  }
+
+  /** The member that reports what all know. */
+  get reporter(): string | undefined {
+    return this.#reports.keys().find((node) => !this.#others.includes(node));
+  }
+
+  stateOf(node: string, subnet: string): PathState | undefined {
+    return this.#states.get(subnet)?.get(node);
+  }
+
+  isOn(node: string, subnet: string): boolean {
+    return this.#ready.get(subnet)?.has(node) === true;
+  }
+
+  /** The reason that holds for all nodes of the subnet. `isOfNodes`: these nodes know more about it. */
+  whyOff(subnet: string): (ForwardingProblem & { readonly isOfNodes?: true }) | undefined {
+    if (this.#others.length > 0) {
+      return {
+        problem: `the speaker on ${andMore(this.#others, 3)} is MetalLB's own, or older than balancing`,
+        fix: "finish the roll-out of the speakers",
+      };
+    }
+    if ((this.#states.get(subnet)?.size ?? 0) > maxForwardingNodes) {
+      return {
+        problem: `the subnet has more than ${maxForwardingNodes} speakers`,
+        fix: "run speakers on fewer of its nodes",
+      };
+    }
+    const blocked = this.#nodesIn(subnet, "incapable", "failing");
+    if (blocked.length === 0) return undefined;
+    const problem = `${andMore(blocked, 3)} cannot forward packets`;
+    return { problem, fix: "run metallb doctor", isOfNodes: true };
+  }
+
+  /** The nodes that can hand packets of all these families to one of the serving nodes. */
+  nodesFor(serving: ReadonlySet<string>, families: readonly Family[]): string[] {
+    const reached = [...this.#ready].filter(([, nodes]) => !nodes.isDisjointFrom(serving));
+    const [first = new Set<string>(), ...others] = families.map((family) => {
+      const groups = reached.filter(([subnet]) => subnet.startsWith(String(family)));
+      return new Set(groups.flatMap(([, nodes]) => [...nodes]));
+    });
+    return [...first].filter((node) => others.every((nodes) => nodes.has(node)));
+  }
+
+  #nodesIn(subnet: string, ...wanted: readonly PathState[]): string[] {
+    const states = [...(this.#states.get(subnet) ?? [])];
+    return states.flatMap(([node, state]) => (wanted.includes(state) ? node : []));
+  }
+}

@@ -1,0 +1,12 @@
+/** Balanced Services: in which subnets they are balanced, and which node serves which share. */
+export {
+  assumedReports,
+  Balancers,
+  forwardingField,
+  type PathReport,
+  type PathState,
+  reportsText,
+  subnetTag,
+} from "./balancers.ts";
+export { SharerWishes } from "./sharer-wishes.ts";
+export { podsByNode, sharesOf, weightsOf } from "./shares.ts";

@@ -1,0 +1,298 @@
+/**
+ * The rules by which a node forwards packets for the addresses of Services to other nodes of its subnet (FWD-1..FWD-5).
+ * A packet keeps its addresses, so the node that serves it answers the client directly.
+ *
+ * A packet of a connection that this node tracks stays here. Any other packet for a balanced port goes to the node that
+ * its hash picks. Only the node where a connection began has its NAT state, so a TCP segment that finds none there goes
+ * round all nodes. If none knows it, it is handled as usual where the round began, and the client gets a reset.
+ */
+import { addressBytes, type Family, type IpAddress, parseAddress } from "../ip/index.ts";
+import { machineNumber } from "./attributes.ts";
+import { protocolNumbers } from "./detour-rules.ts";
+import { hasAnyBit, nft, type NftRule, packetFields } from "./expressions.ts";
+import type { SetElement, TableLayout } from "./table-messages.ts";
+
+export const maxForwardingNodes = 64;
+
+/**
+ * The TTL with which a packet arrives says how far it has come. Clients begin with 64, 128 or 255, so their packets have
+ * none of these. A rule only ever lowers a TTL of this range, so no packet loops, whatever nodes believe.
+ */
+const ttls = {
+  /** The hash has picked this node. */
+  picked: 209,
+  /** This is the second choice for a datagram. */
+  second: 206,
+  /** In a round, above `last`: the number of nodes that follow. */
+  firstOfRound: 140 + maxForwardingNodes,
+  /** The packet is not forwarded again. The values below it are a margin, as hosts without these rules may route it back. */
+  last: 140,
+  lowest: 129,
+} as const;
+
+const conntrackStates = { invalid: 1, new: 8 } as const;
+const confirmedStatus = 8;
+const icmp = { 4: 1, 6: 58 } as const;
+const [finFlag, synFlag, rstFlag] = [1, 2, 4];
+/** A rule has at most 128 steps. */
+const maxInterfaces = 60;
+
+/** The source of probes: addresses for documentation, which no machine has. */
+export const probeSources = {
+  4: parseAddress("198.51.100.253")!,
+  6: parseAddress("2001:db8:ffff::fd")!,
+} as const;
+/** A probe starts with this TTL, reaches the neighbour with one less, and comes back with two less. */
+export const probeTtl = 3;
+
+export function forwardingTable(family: Family, name: string, isLasting: boolean): TableLayout {
+  const byPort = { key: ["address", "protocol", "port"], value: "verdict" } as const;
+  return {
+    family,
+    name,
+    isLasting,
+    replaces: true,
+    sets: {
+      addresses: { key: ["address"] },
+      "former-owners": { key: ["address"], value: "verdict" },
+      /** The chains that pick a node. */
+      first: byPort,
+      /** The same for the ports without a pod on this node. */
+      instead: byPort,
+      /** The chains that pick the node which would be first without this one. */
+      second: byPort,
+      served: { key: byPort.key, hasCounters: true },
+      /** Protocols. The kernel removes them when their time is over, also if the speaker has ended. */
+      lease: { key: ["protocol"], hasTimeouts: true },
+      hold: { key: ["protocol"], hasTimeouts: true },
+    },
+    // Connection tracking has the priority -200, and kube-proxy's first rules have -110.
+    chains: {
+      prerouting: { type: "filter", hook: "prerouting", priority: -150 },
+      count: { type: "filter", hook: "prerouting", priority: -149 },
+      forward: { type: "filter", hook: "forward", priority: -150 },
+    },
+  };
+}
+
+export interface ForwardingPath {
+  /** The node that gets unknown segments first, unless their address has a better one. */
+  readonly first: string;
+  /** Follows this node in the round. */
+  readonly next: IpAddress;
+}
+
+export interface ForwardingSetup {
+  readonly family: Family;
+  /** The rules count only while the set `lease` has its elements. */
+  readonly isLasting: boolean;
+  /** Connection tracking takes a segment of an unknown connection for a new one (`nf_conntrack_tcp_loose`). */
+  readonly isLoose: boolean;
+  /** Undefined: no node can be asked. */
+  readonly path: ForwardingPath | undefined;
+  /** The interfaces by which clients arrive. Undefined: nothing is balanced. */
+  readonly balancedOn: readonly string[] | undefined;
+}
+
+/** The steps that rules of one family share. */
+function stepsOf(family: Family) {
+  const ttl = packetFields.ttl(family);
+  const destination = nft.field(packetFields.destination(family));
+  const after = packetFields.destination(family)[2] / 4;
+  return {
+    destination,
+    port: [
+      destination,
+      nft.meta("protocol", after),
+      nft.field(packetFields.destinationPort, after + 1),
+    ],
+    ttlIs: (value: number): NftRule => [nft.field(ttl), nft.is("==", Uint8Array.of(value))],
+    ttlIn: (from: number, to: number, operator: "==" | "!=" = "=="): NftRule => [
+      nft.field(ttl),
+      nft.isBetween(operator, Uint8Array.of(from), Uint8Array.of(to)),
+    ],
+    /** The kernel lowers the TTL of the copy and computes its checksum. */
+    arriveWith: (value: number): NftRule => [
+      nft.value(Uint8Array.of(value + 1)),
+      nft.setField(ttl),
+    ],
+    /** The dropped packet leaves no state behind. */
+    sendTo: (node: IpAddress): NftRule => [
+      nft.value(addressBytes(node)),
+      nft.duplicate(),
+      nft.drop(),
+    ],
+  };
+}
+
+const hasState = (state: number): NftRule => [nft.conntrack("state"), ...hasAnyBit(state)];
+const [isNew, isInvalid] = [hasState(conntrackStates.new), hasState(conntrackStates.invalid)];
+
+function isProtocol(number: number, operator: "==" | "!=" = "=="): NftRule {
+  return [nft.meta("protocol"), nft.is(operator, Uint8Array.of(number))];
+}
+
+function tcpFlags(mask: number, operator: "==" | "!="): NftRule {
+  return [
+    ...isProtocol(protocolNumbers.TCP),
+    nft.field(packetFields.tcpFlags),
+    nft.bits(Uint8Array.of(mask)),
+    nft.is(operator, Uint8Array.of(0)),
+  ];
+}
+
+/** By chain. */
+export function forwardingRules(setup: ForwardingSetup): Record<string, readonly NftRule[]> {
+  const { family, isLasting, isLoose, balancedOn } = setup;
+  const { destination, port, ttlIn } = stepsOf(family);
+  // A FIN or RST, and an ICMP error such as "packet too big", of an unknown connection are invalid. But so is a segment
+  // beyond the window of a known one. The last node would take that for new, and its pod would reset the connection.
+  const passedOn = isLoose ? [tcpFlags(finFlag | rstFlag, "!="), isProtocol(icmp[family])] : [[]];
+  const balancing = balancedOn && balancingRules(family, balancedOn);
+  const isProbe = [
+    nft.field(packetFields.source(family)),
+    nft.is("==", addressBytes(probeSources[family])),
+  ];
+  return {
+    pick: balancing?.pick ?? [],
+    unknown: unknownRules(setup),
+    // For a segment that no node knows. Without NAT this node's kernel may answer an invalid one.
+    last: [
+      [nft.meta("protocol"), nft.isIn("hold"), nft.drop()],
+      ...(isLoose ? [[...ttlIn(ttls.lowest, ttls.last), ...isInvalid, nft.drop()]] : []),
+    ],
+    prerouting: [
+      [destination, nft.isNotIn("addresses"), nft.accept()],
+      [nft.conntrack("status"), ...hasAnyBit(confirmedStatus), nft.accept()],
+      ...(isLasting ? [[nft.meta("protocol"), nft.isNotIn("lease"), nft.accept()]] : []),
+      [...isProbe, nft.goTo("probe")],
+      [...ttlIn(ttls.lowest, ttls.picked, "!="), nft.jump("pick")],
+      [...isNew, ...tcpFlags(synFlag, "=="), nft.goTo("unknown")],
+      ...passedOn.map((is) => [...isInvalid, ...is, nft.goTo("unknown")]),
+      ...(balancing?.newConnections ?? []),
+    ],
+    count: balancedOn ? [[...port, nft.isIn("served")]] : [],
+    // Without NAT the packet would be routed back to the owner. The TTL is one lower here.
+    forward: [
+      [...ttlIn(ttls.lowest - 1, ttls.picked - 1), destination, nft.isIn("addresses"), nft.drop()],
+    ],
+  };
+}
+
+function balancingRules(
+  family: Family,
+  interfaces: readonly string[],
+): Record<"pick" | "newConnections", readonly NftRule[]> {
+  const { port, ttlIs, ttlIn } = stepsOf(family);
+  // kube-proxy leads the connections of pods to any endpoint itself.
+  const isFromPod = interfaces.slice(0, maxInterfaces).flatMap((name) => nft.isNotFrom(name));
+  return {
+    pick: [
+      [...isFromPod, nft.return()],
+      [...port, nft.follow("first")],
+    ],
+    newConnections: [
+      // The sender has not heard yet that the last pod of this node is gone.
+      [...isNew, ...ttlIs(ttls.picked), ...port, nft.follow("instead")],
+      // No datagram says whether it is the first of its flow. So it goes to the second choice, and back if that does not know it.
+      [...isNew, ...ttlIs(ttls.second), nft.goTo("pick")],
+      [...isProtocol(protocolNumbers.TCP), nft.accept()],
+      [...ttlIn(ttls.lowest, ttls.picked - 1), nft.accept()],
+      [...isFromPod, nft.accept()],
+      [...isNew, ...port, nft.follow("second")],
+    ],
+  };
+}
+
+function unknownRules({ family, path, balancedOn }: ForwardingSetup): NftRule[] {
+  const { destination, port, ttlIn, sendTo } = stepsOf(family);
+  const isLast = ttlIn(ttls.lowest, ttls.last);
+  const round = path && [
+    [...isLast, nft.goTo("last")],
+    [...ttlIn(ttls.last + 1, ttls.firstOfRound), ...sendTo(path.next)],
+    ...(balancedOn ? [[...port, nft.follow("second")]] : []),
+    [destination, nft.follow("former-owners")],
+    [nft.jump(askChain(path.first))],
+  ];
+  return [...(round ?? []), [nft.goTo("last")]];
+}
+
+/** A chain's name has at most 255 bytes. */
+export const handChain = (node: string): string => `to-${node.slice(0, 250)}`;
+export const askChain = (node: string): string => `ask-${node.slice(0, 250)}`;
+
+export interface NeighborPath {
+  readonly address: IpAddress;
+  /** The number of nodes that follow it, until a segment has visited all and is back here. */
+  readonly following: number;
+}
+
+/**
+ * The two chains that lead to a node. Those of a node without a path are empty, so a packet goes on to the next choice,
+ * and no chain of a Service changes when a node dies.
+ */
+export function neighborRules(
+  node: string,
+  path: NeighborPath | undefined,
+  isProved: boolean,
+): Record<string, readonly NftRule[]> {
+  if (path === undefined) return { [handChain(node)]: [], [askChain(node)]: [] };
+  const { address, following } = path;
+  const { ttlIn, arriveWith, sendTo } = stepsOf(address.family);
+  // A node drops packets that come with its own address, such as those of its port checks.
+  const notItsOwn = [
+    nft.field(packetFields.source(address.family)),
+    nft.is("==", addressBytes(address)),
+    nft.return(),
+  ];
+  const send = sendTo(address);
+  const handOver = [
+    notItsOwn,
+    [...ttlIn(ttls.lowest, ttls.picked, "!="), ...arriveWith(ttls.picked), ...send],
+    [...arriveWith(ttls.last), ...send],
+  ];
+  return {
+    [handChain(node)]: isProved ? handOver : [],
+    [askChain(node)]: [
+      notItsOwn,
+      [...isNew, ...isProtocol(protocolNumbers.TCP, "!="), ...arriveWith(ttls.second), ...send],
+      [...arriveWith(ttls.last + Math.min(following, maxForwardingNodes)), ...send],
+    ],
+  };
+}
+
+/**
+ * The chain `probe`. A probe has the number of the neighbour as its sequence number, and that of the sender as its
+ * acknowledgement number. It goes there and back as a forwarded packet does, without the neighbour's speaker.
+ */
+export function probeRules(
+  family: Family,
+  neighbors: Iterable<readonly [number: number, address: IpAddress]>,
+): NftRule[] {
+  const { ttlIs, sendTo } = stepsOf(family);
+  const ways = [
+    [probeTtl, packetFields.tcpSequence],
+    [probeTtl - 1, packetFields.tcpAcknowledgement],
+  ] as const;
+  const rules = [...neighbors].flatMap(([number, address]) =>
+    ways.map(([ttl, field]) => [
+      ...ttlIs(ttl),
+      ...isProtocol(protocolNumbers.TCP),
+      nft.field(field),
+      nft.is("==", machineNumber(number).reverse()),
+      ...sendTo(address),
+    ]),
+  );
+  return [...rules, [nft.drop()]];
+}
+
+/** An element of `addresses`, or with a node one of `former-owners`. */
+export function addressElement(address: IpAddress, node?: string): SetElement {
+  return { key: addressBytes(address), ...(node !== undefined && { chain: askChain(node) }) };
+}
+
+/** The keys of the sets with timeouts. */
+export function timedKeys(set: "lease" | "hold", family: Family): Uint8Array[] {
+  const all = [...Object.values(protocolNumbers), icmp[family]];
+  return (set === "hold" ? [protocolNumbers.TCP] : all).map((number) => Uint8Array.of(number));
+}

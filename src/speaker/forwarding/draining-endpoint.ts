@@ -1,0 +1,55 @@
+/** `/draining`: whether this node keeps the connections of an evacuation, and how many still go through it (EVAC-7, EVAC-8). */
+import type { DrainingResponse } from "../../model/speaker-api/index.ts";
+import {
+  checkNetfilter,
+  netfilterProblem,
+  type NetfilterProblem,
+} from "../../platform/linux/index.ts";
+import type { Family } from "../../protocols/ip/index.ts";
+import type { ClusterServices } from "../core/speaker-view.ts";
+import { type ConnectionForwarder, families } from "./connection-forwarder.ts";
+import { neighborsIn } from "./forwarding-path.ts";
+import { countOpenConnections } from "./open-connections.ts";
+
+export async function drainingResponse(
+  forwarder: ConnectionForwarder,
+  services: ClusterServices,
+): Promise<DrainingResponse> {
+  const { self, nodes } = forwarder.around;
+  const isLeaving = nodes.get(self)?.isLeaving === true;
+  const refusal = checkNetfilter();
+  // A node that leaves takes nothing over, and is asked every second.
+  if (refusal === undefined && !isLeaving)
+    for (const family of families) await forwarder.trials.try(family);
+  const response = forwardingPart(forwarder, refusal);
+  if (refusal !== undefined || !isLeaving) return response;
+  try {
+    return {
+      ...response,
+      ...(await countOpenConnections(services, nodes.get(self), forwarder.arrivedMs)),
+    };
+  } catch (error) {
+    return { ...response, failure: netfilterProblem(error) };
+  }
+}
+
+function forwardingPart(
+  forwarder: ConnectionForwarder,
+  refusal: NetfilterProblem | undefined,
+): DrainingResponse {
+  const { around, tables, trials } = forwarder;
+  const namesOf = (family: Family): string[] => {
+    const failed = tables.get(family)?.proofs.nodesThatAre("failed") ?? [];
+    return [...neighborsIn(around, family).keys()].filter((node) => !failed.includes(node));
+  };
+  const obstacles = [...trials.obstacles.values()];
+  const blocked = obstacles.every((one) => one?.isCertain) ? obstacles[0] : undefined;
+  const failure = refusal ?? blocked ?? tables.values().find((table) => table.failure)?.failure;
+  return {
+    self: around.self,
+    isForwarding: forwarder.coversAll && forwarder.isWritten && failure === undefined,
+    neighbors: { 4: namesOf(4), 6: namesOf(6) },
+    obstacles: Object.fromEntries(trials.obstacles),
+    ...(failure && { failure }),
+  };
+}

@@ -1,0 +1,193 @@
+/** Says who serves which share, and why this node does not forward: in `/status`, metrics, the log and events (BAL-6). */
+import { sharesOf, subnetTag } from "../../announce/balancing/index.ts";
+import { andMore, TokenBucket } from "../../base/index.ts";
+import { balanceProblem, balanceSetting } from "../../model/config/index.ts";
+import type { ObjectReference } from "../../model/kube/index.ts";
+import type {
+  BalancedService,
+  ForwardingProblem,
+  ForwardingStatus,
+} from "../../model/speaker-api/index.ts";
+import { monotonicMs } from "../../platform/process/index.ts";
+import { type Family, formatAddress, formatPrefix } from "../../protocols/ip/index.ts";
+import type { SpeakerContext } from "../core/feature.ts";
+import type { ClusterServices } from "../core/speaker-view.ts";
+import type { ConnectionForwarder } from "./connection-forwarder.ts";
+import { ownSubnet } from "./forwarding-path.ts";
+import type { ForwardingTable } from "./forwarding-table.ts";
+import type { ForwardingMetrics } from "./metrics.ts";
+
+export interface ReportOptions extends Pick<SpeakerContext, "nodeName" | "logger" | "ownEvents"> {
+  readonly forwarder: ConnectionForwarder;
+  readonly services: ClusterServices;
+  readonly keepsConnections: boolean;
+}
+
+const maxShown = 1000;
+
+const withoutGossip = {
+  problem: "gossip between the speakers is off",
+  fix: "set METALLB_ML_BIND_ADDR and METALLB_ML_LABELS, as the manifests do",
+};
+
+const withIpvs = {
+  problem: "kube-proxy is in IPVS mode, which takes new connections before they are handed over",
+  fix: "use its mode nftables or iptables, and then delete the interface kube-ipvs0",
+};
+
+export class ForwardingReport {
+  readonly #options: ReportOptions;
+  /** The last message about each Service, and about this node under the empty key. */
+  readonly #said = new Map<string, string>();
+  readonly #budget = new TokenBucket(50, 10_000);
+  /** Services whose annotation has no effect. */
+  readonly #misannotated = new Set<string>();
+  #state = "";
+
+  constructor(options: ReportOptions) {
+    this.#options = options;
+  }
+
+  /** To be called after each write. */
+  update(): void {
+    const { forwarder, keepsConnections, nodeName, logger } = this.#options;
+    const used = [...forwarder.tables.keys()];
+    const problems = used.flatMap((family) => this.#ownProblem(family) ?? []);
+    const ofAll = used.map((family) => this.#whyOff(family));
+    const state = JSON.stringify([problems, ofAll, this.#isReporter]);
+    if (state === this.#state) return;
+    this.#state = state;
+    const [first] = problems;
+    const msg =
+      first && `open connections break when their address moves, as ${first.problem}; ${first.fix}`;
+    if (msg !== undefined && msg !== this.#said.get("")) logger.warn({ op: "forward", msg });
+    const node = { kind: "Node", apiVersion: "v1", name: nodeName, uid: nodeName };
+    this.#say("", keepsConnections ? node : undefined, msg);
+    for (const service of [...forwarder.balanced, ...this.#misannotated])
+      this.serviceChanged(service);
+  }
+
+  serviceChanged(service: string): void {
+    const { services, forwarder } = this.#options;
+    const known = services.get(service);
+    const value = known?.view.annotations[balanceSetting.name];
+    const wrong = balanceProblem(value, known?.view.externalTrafficPolicy);
+    if (wrong === undefined) this.#misannotated.delete(service);
+    else this.#misannotated.add(service);
+    const ips = forwarder.balanced.has(service) ? (known?.ips ?? []) : [];
+    const [off] = ips.flatMap(({ family }) => this.#causeToReport(family) ?? []);
+    const messages = [
+      off &&
+        `it is not balanced, and is served as without ${balanceSetting.name}: ${off.problem}; ${off.fix}`,
+      wrong && this.#isReporter
+        ? `${balanceSetting.name}: ${wrong.message}; ${wrong.fix}`
+        : undefined,
+    ];
+    this.#say(service, known?.reference, messages.find(Boolean));
+  }
+
+  /** One speaker reports what all know. Without gossip each does. */
+  get #isReporter(): boolean {
+    const { forwarder, nodeName } = this.#options;
+    const { balancers } = forwarder.around;
+    return balancers === undefined || balancers.reporter === nodeName;
+  }
+
+  #causeToReport(family: Family): ForwardingProblem | undefined {
+    const ofAll = this.#isReporter ? this.#whyOff(family) : undefined;
+    return this.#ownProblem(family) ?? (ofAll && "isOfNodes" in ofAll ? undefined : ofAll);
+  }
+
+  /** Undefined unless connections are kept or a Service is balanced. */
+  status(): ForwardingStatus | undefined {
+    const { forwarder, keepsConnections } = this.#options;
+    if (!forwarder.isLasting) return undefined;
+    const subnets = [...forwarder.tables].map(([family, { subnet, proofs }]) => ({
+      family,
+      subnet: subnet && formatPrefix(subnet),
+      proved: proofs.nodesThatAre("proved"),
+      problem: this.#ownProblem(family),
+      balancingOff: forwarder.balanced.size > 0 ? problemOf(this.#whyOff(family)) : undefined,
+    }));
+    const balanced = forwarder.tables.values().flatMap((table) => this.#sharesIn(table));
+    return { keepsConnections, subnets, balanced: [...balanced.take(maxShown)] };
+  }
+
+  showMetrics({ packets, bytes, problems }: ForwardingMetrics): void {
+    const { forwarder, nodeName: node } = this.#options;
+    const subnets = this.status()?.subnets ?? [];
+    problems.set(subnets.filter((one) => one.problem ?? one.balancingOff).length);
+    for (const metric of [packets, bytes]) metric.reset();
+    for (const table of forwarder.tables.values().filter(({ isLost }) => !isLost)) {
+      for (const [service, counts] of table.ports.counts()) {
+        packets.inc(Number(counts.packets), { service, node });
+        bytes.inc(Number(counts.bytes), { service, node });
+      }
+    }
+  }
+
+  /** By the first port of each address. Nodes without a proved path get nothing. */
+  *#sharesIn({ ports, proofs, subnet }: ForwardingTable): Generator<BalancedService> {
+    const { forwarder, nodeName } = this.#options;
+    if (!subnet || !forwarder.around.balancers?.isOn(nodeName, subnetTag(subnet))) return;
+    const usable = new Set([nodeName, ...proofs.nodesThatAre("proved")]);
+    for (const [service, [port]] of ports.byService) {
+      const weights = [...port!.first.weights].filter(([node]) => usable.has(node));
+      yield { service, address: formatAddress(port!.ip), shares: sharesOf(new Map(weights)) };
+    }
+  }
+
+  #say(key: string, object: ObjectReference | undefined, message: string | undefined): void {
+    if (message === this.#said.get(key)) return;
+    if (message === undefined) return void this.#said.delete(key);
+    this.#said.set(key, message);
+    if (object === undefined || !this.#budget.spend(monotonicMs())) return;
+    const reason = key === "" ? "ConnectionsNotKept" : "NotBalanced";
+    this.#options.ownEvents.record({ object, type: "Warning", reason, message });
+  }
+
+  /** Why this node does not forward the family, or not to all neighbours. */
+  #ownProblem(family: Family): ForwardingProblem | undefined {
+    const { forwarder, nodeName } = this.#options;
+    const table = forwarder.tables.get(family);
+    if (table === undefined) return undefined;
+    const obstacle = forwarder.trials.obstacles.get(family);
+    // Without gossip a node that does not answer may have no speaker.
+    const failed = forwarder.around.balancers ? table.proofs.nodesThatAre("failed") : [];
+    const isInTheWay =
+      obstacle?.isCertain && (!forwarder.isLasting || failed.length > 0 || table.failure);
+    const own = isInTheWay ? obstacle : table.failure;
+    if (own !== undefined) return { problem: `on ${nodeName} ${own.problem}`, fix: own.fix };
+    if (failed.length > 0) return lostProbes(nodeName, failed);
+    return forwarder.isLasting && ownSubnet(forwarder.around, family) === undefined
+      ? withoutSubnet(nodeName, family)
+      : undefined;
+  }
+
+  #whyOff(family: Family): ForwardingProblem | undefined {
+    const { tables, around } = this.#options.forwarder;
+    if (around.hasIpvs) return withIpvs;
+    const subnet = tables.get(family)?.subnet;
+    return around.balancers === undefined
+      ? withoutGossip
+      : subnet && around.balancers.whyOff(subnetTag(subnet));
+  }
+}
+
+function problemOf(found: ForwardingProblem | undefined): ForwardingProblem | undefined {
+  return found && { problem: found.problem, fix: found.fix };
+}
+
+function lostProbes(self: string, nodes: readonly string[]): ForwardingProblem {
+  return {
+    problem: `packets that ${self} forwards to ${andMore(nodes, 3)} do not come back`,
+    fix: "let the nodes send from any address (source guard of the switch, spoofing protection of the hypervisor), and use kube-proxy: a proxy in eBPF takes packets before netfilter",
+  };
+}
+
+function withoutSubnet(self: string, family: Family): ForwardingProblem {
+  return {
+    problem: `${self} has no IPv${family} InternalIP on an Ethernet interface`,
+    fix: `give the kubelet's --node-ip an IPv${family} address in a subnet with other nodes, or switch off what needs it`,
+  };
+}

@@ -1,0 +1,118 @@
+/** Connects the forwarder and its reports to the speaker. */
+import { forwardingField } from "../../announce/balancing/index.ts";
+import { balanceWishOf, isBalanced } from "../../model/config/index.ts";
+import type { DrainingResponse, StatusResponse } from "../../model/speaker-api/index.ts";
+import type { KnownSlice } from "../core/endpoint-index.ts";
+import type { SpeakerContext } from "../core/feature.ts";
+import type { SpeakerChange } from "../core/speaker-observer.ts";
+import type { ClusterServices, SpeakerView } from "../core/speaker-view.ts";
+import type { RingOffer } from "../ring/index.ts";
+import { ConnectionForwarder } from "./connection-forwarder.ts";
+import { drainingResponse } from "./draining-endpoint.ts";
+import type { forwardingFlags } from "./flags.ts";
+import { ForwardingReport } from "./forwarding-report.ts";
+import type { ForwardingMetrics, forwardingMetrics } from "./metrics.ts";
+import { UninstallNotice } from "./uninstall-notice.ts";
+
+interface ForwardingParts {
+  readonly ring: RingOffer;
+  readonly services: ClusterServices;
+  /** By address: when it has come to this node so far. */
+  readonly arrivedMs: ReadonlyMap<string, number>;
+}
+
+export interface OpenForwarding {
+  /** Takes the cluster as it is, and then these changes. */
+  catchUp(changes: readonly SpeakerChange[]): void;
+  on(change: SpeakerChange): void;
+  draining(): Promise<DrainingResponse>;
+  status(): Pick<StatusResponse, "forwarding">;
+  showMetrics(): void;
+  close(): void;
+}
+
+/** Lasting rules count this much longer than a node keeps its addresses without its speaker. */
+const leaseMarginMs = 60_000;
+
+export function openForwarding(
+  speaker: SpeakerContext<typeof forwardingFlags, typeof forwardingMetrics>,
+  { ring: { membership, restartGraceMs }, services, arrivedMs }: ForwardingParts,
+): OpenForwarding {
+  const { flags, cluster } = speaker;
+  const shared = { ...speaker, services, keepsConnections: flags["keep-connections"] };
+  let published = "";
+  let lasting:
+    | { readonly notice: UninstallNotice; readonly metrics: ForwardingMetrics }
+    | undefined;
+  const forwarder = new ConnectionForwarder({
+    ...shared,
+    arrivedMs,
+    services: { ...services, slicesOf: (service) => slicesIn(cluster, service) },
+    isBalanced: (service) => isBalancedIn(cluster, service),
+    hasGossip: membership !== undefined,
+    leaseMs: restartGraceMs + leaseMarginMs,
+    onWritten(reports) {
+      if (reports !== published) membership?.setMetaFields({ [forwardingField]: reports });
+      published = reports;
+      if (forwarder.isLasting)
+        lasting ??= { notice: new UninstallNotice(speaker), metrics: speaker.addMetrics() };
+      report.update();
+    },
+  });
+  const report: ForwardingReport = new ForwardingReport({ ...shared, forwarder });
+  return {
+    catchUp(changes) {
+      for (const [name, node] of cluster.nodes) forwarder.setNode(name, node);
+      for (const change of changes) follow(forwarder, change);
+      for (const service of cluster.services()) report.serviceChanged(service);
+    },
+    on(change) {
+      follow(forwarder, change);
+      if (change.kind === "service") report.serviceChanged(change.key);
+    },
+    draining: () => drainingResponse(forwarder, services),
+    status() {
+      const forwarding = report.status();
+      return forwarding === undefined ? {} : { forwarding };
+    },
+    showMetrics: () => lasting && report.showMetrics(lasting.metrics),
+    close() {
+      lasting?.notice.stop();
+      forwarder.close(lasting?.notice.isGiven === true);
+    },
+  };
+}
+
+/** With the rights of v0.9.5 a speaker knows only Endpoints. Each of those counts for all ports. */
+function slicesIn(cluster: SpeakerView, service: string): readonly KnownSlice[] {
+  const slices = cluster.endpoints.slicesOf(service);
+  const found = slices.length === 0 ? cluster.announceable(service) : undefined;
+  if (found === undefined) return slices;
+  const { ips, endpoints } = found;
+  const ports = found.service.view.ports.map(({ name = "" }) => ({ name }));
+  return ips.map(({ family }) => ({
+    key: service,
+    addressType: `IPv${family}`,
+    addresses: [],
+    endpoints,
+    ports,
+  }));
+}
+
+function isBalancedIn(cluster: SpeakerView, service: string): boolean {
+  const view = cluster.serviceOf(service)?.view;
+  const wish = view === undefined ? false : balanceWishOf(view);
+  const pool = wish === false ? undefined : cluster.announceable(service)?.pool;
+  return pool !== undefined && isBalanced(wish, pool);
+}
+
+function follow(forwarder: ConnectionForwarder, change: SpeakerChange): void {
+  if (change.kind === "ready") forwarder.start();
+  if (change.kind === "config-changed") forwarder.allChanged();
+  if (change.kind === "service") forwarder.serviceChanged(change.key);
+  if (change.kind === "endpoints") forwarder.endpointsChanged(change.key);
+  if (change.kind === "node") forwarder.setNode(change.name, change.node);
+  if (change.kind === "interfaces") forwarder.setInterfaces(change.plan);
+  if (change.kind === "members") forwarder.setMembers(change);
+  if (change.kind === "moved") forwarder.moved(change.move);
+}

@@ -1,0 +1,104 @@
+/**
+ * Sends probes to the neighbours (FWD-6). A probe is a reset from a foreign address to a port of a Service. It enters this
+ * node by the loopback interface, and the rules of both nodes forward it there and back.
+ */
+import { type CapturedPacket, CheckSocket } from "../../platform/linux/index.ts";
+import { holds, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
+import type { Family } from "../../protocols/ip/index.ts";
+import {
+  type AddressAndPort,
+  nodeNumber,
+  probeSources,
+  probeTtl,
+} from "../../protocols/netfilter/index.ts";
+import { ACK, decodeCheckPacket, encodeTcpPacket, RST } from "../../protocols/tcp/index.ts";
+import { loopbackIndex, loopbackMac } from "./forwarding-trial.ts";
+import { PathProofs } from "./path-proofs.ts";
+
+export interface ProverOptions {
+  readonly family: Family;
+  readonly nodeName: string;
+  /** Undefined: no probe can be sent now. */
+  readonly target: () => AddressAndPort | undefined;
+  /** A path was proved, or has failed. */
+  readonly onChange: () => void;
+}
+
+export class PathProver {
+  readonly #options: ProverOptions;
+  readonly #proofs = new PathProofs(holds.pathFailureMs);
+  readonly #timers = new NamedTimers<"probe" | "news">((name) =>
+    name === "probe" ? this.#probe() : this.#report(),
+  );
+  readonly #ownNumber: number;
+  #byNumber: ReadonlyMap<number, string> = new Map();
+  /** It is open only while an answer is awaited, as the kernel runs its filter on each packet. */
+  #socket: CheckSocket | undefined;
+  #reported = "";
+
+  constructor(options: ProverOptions) {
+    this.#options = options;
+    this.#ownNumber = nodeNumber(options.nodeName);
+  }
+
+  get proofs(): Pick<PathProofs, "nodesThatAre"> {
+    return this.#proofs;
+  }
+
+  setNeighbors(nodes: readonly string[], isProved: (node: string) => boolean): void {
+    this.#proofs.setNeighbors(nodes, isProved);
+    this.#byNumber = new Map(nodes.map((node) => [nodeNumber(node), node]));
+    this.#timers.set("probe", 0);
+  }
+
+  close(): void {
+    this.#timers.cancelAll();
+    this.#closeSocket();
+  }
+
+  #probe(): void {
+    const due = this.#proofs.takeDue(monotonicMs());
+    const target = due.length > 0 ? this.#options.target() : undefined;
+    try {
+      if (target !== undefined) for (const node of due) this.#send(node, target);
+    } catch {
+      // The path fails, and the trial of forwarding then names the error.
+    }
+    this.#report();
+  }
+
+  #send(node: string, { ip, port }: AddressAndPort): void {
+    const { family } = this.#options;
+    if (this.#socket === undefined) {
+      this.#socket = new CheckSocket(family, (packet) => this.#take(packet));
+      this.#socket.setChecks([this.#ownNumber]);
+    }
+    const from = { source: probeSources[family], sourcePort: 49_152 };
+    const numbers = { seq: nodeNumber(node), ack: this.#ownNumber };
+    const probe = { ...from, destination: ip, destinationPort: port, ...numbers, flags: RST | ACK };
+    this.#socket.send(encodeTcpPacket(probe, probeTtl), loopbackIndex, loopbackMac);
+  }
+
+  #take({ bytes }: CapturedPacket): void {
+    const ttl = bytes[this.#options.family === 4 ? 8 : 7];
+    const node = this.#byNumber.get(decodeCheckPacket(bytes)?.seq ?? -1);
+    if (node === undefined || ttl !== probeTtl - 2) return;
+    this.#proofs.answered(node, monotonicMs());
+    this.#timers.setOnce("news", 0);
+  }
+
+  #report(): void {
+    const waitMs = this.#proofs.nextMs - monotonicMs();
+    if (Number.isFinite(waitMs)) this.#timers.set("probe", Math.max(0, Math.ceil(waitMs)) + 1);
+    if (!this.#proofs.isWaiting) this.#closeSocket();
+    const states = (["proved", "failed"] as const).map((one) => this.#proofs.nodesThatAre(one));
+    if (states.join(" ") === this.#reported) return;
+    this.#reported = states.join(" ");
+    this.#options.onChange();
+  }
+
+  #closeSocket(): void {
+    this.#socket?.close();
+    this.#socket = undefined;
+  }
+}

@@ -1,0 +1,72 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { knownService } from "../../announce/announcing/index.ts";
+import { portChoices, StartingNodes } from "./port-choices.ts";
+
+const ports = [
+  { name: "web", port: 80 },
+  { name: "dns", port: 53, protocol: "UDP" },
+];
+const known = knownService({
+  metadata: { name: "web" },
+  spec: { type: "LoadBalancer", ports },
+  status: { loadBalancer: { ingress: [{ ip: "192.0.2.1" }] } },
+});
+
+/** A node's name with `~` is a terminating pod. */
+const slice = (pods: string[], name = "web", addressType = "IPv4") => ({
+  key: "any",
+  addressType,
+  addresses: [],
+  ports: [{ name, port: 3000 }],
+  endpoints: pods.map((pod) => ({
+    nodeName: pod[0]!,
+    isReady: !pod.endsWith("~"),
+    canServe: true,
+  })),
+});
+
+function choicesOn(self: string, slices: ReturnType<typeof slice>[], starting: string[] = []) {
+  const places = {
+    family: 4,
+    self,
+    near: new Set("abcde"),
+    isLeaving: (node: string) => node === "e",
+    starting: new Set(starting),
+  } as const;
+  return portChoices(known, slices, places).map(({ port, first, second, isWithoutPod }) => [
+    port,
+    [...first.weights].join(" "),
+    second && [...second.weights].join(" "),
+    isWithoutPod,
+  ]);
+}
+
+describe("BAL-2, FWD-3: the choices for a port", () => {
+  it("are the nodes of the subnet whose pods have the port and the family", () => {
+    const slices = [slice(["a", "b", "b", "z"]), slice(["c"], "dns"), slice(["d"], "web", "IPv6")];
+    assert.deepEqual(choicesOn("a", slices), [
+      [80, "a,1 b,2", "b,2", false],
+      [53, "c,1", undefined, true],
+    ]);
+    assert.deepEqual(choicesOn("a", [slice(["z"])]), []);
+  });
+
+  it("have a terminating pod, or one on an evacuated node, only as the second one", () => {
+    assert.deepEqual(choicesOn("a", [slice(["a", "e"])]), [[80, "a,1", "e,1", false]]);
+    assert.deepEqual(choicesOn("a", [slice(["e"])]), [[80, "e,1", undefined, true]]);
+    assert.deepEqual(choicesOn("a", [slice(["a", "b~"])]), [[80, "a,1", "b,1", false]]);
+    assert.deepEqual(choicesOn("b", [slice(["a", "b~"])]), [[80, "a,1", "a,1", true]]);
+  });
+
+  it("leave out a node whose first pod is new, unless there is no other", () => {
+    assert.deepEqual(choicesOn("a", [slice(["a", "b"])], ["b"]), [[80, "a,1", undefined, false]]);
+    assert.deepEqual(choicesOn("a", [slice(["b"])], ["b"]), [[80, "b,1", undefined, true]]);
+    const nodes = new StartingNodes();
+    const at = (ms: number, ...pods: string[]) => [...nodes.of("web", [slice(pods)], ms)];
+    assert.deepEqual(
+      [at(0, "a"), at(10, "a", "a", "b"), at(2009, "a", "b"), at(2010, "a", "b")],
+      [[], ["b"], ["b"], []],
+    );
+  });
+});

@@ -1,0 +1,85 @@
+/** Decides among which nodes the packets for each port of a balanced Service are shared (BAL-2). */
+import type { KnownService } from "../../announce/announcing/index.ts";
+import { podsByNode, weightsOf } from "../../announce/balancing/index.ts";
+import type { Family } from "../../protocols/ip/index.ts";
+import { type Choice, protocolNumbers, type ServedPort } from "../../protocols/netfilter/index.ts";
+import type { KnownSlice } from "../core/endpoint-index.ts";
+
+export interface PortChoices extends ServedPort {
+  readonly first: Choice;
+  /** Where a connection may be that this node does not know. Absent if this node or no other one has a pod. */
+  readonly second: Choice | undefined;
+  /** This node has no pod for new connections. */
+  readonly isWithoutPod: boolean;
+}
+
+export interface PodPlaces {
+  readonly family: Family;
+  readonly self: string;
+  /** This node, and the others of its subnet. */
+  readonly near: ReadonlySet<string>;
+  /** The pods of a node that is evacuated count as terminating. */
+  readonly isLeaving: (node: string) => boolean;
+  /** Nodes whose first pod has just become ready. Their kube-proxy may still drop its packets. */
+  readonly starting: ReadonlySet<string>;
+}
+
+/** Ports without a pod in the subnet are left to kube-proxy. */
+export function portChoices(
+  { view, ips = [] }: KnownService,
+  slices: readonly KnownSlice[],
+  { family, self, near, isLeaving, starting }: PodPlaces,
+): PortChoices[] {
+  const ip = ips.find((one) => one.family === family);
+  if (ip === undefined) return [];
+  const choice = (kind: Choice["kind"], weights: Choice["weights"]): Choice => ({
+    family,
+    kind,
+    weights,
+    hasAffinity: view.hasAffinity,
+  });
+  return view.ports.flatMap(({ port, name = "", protocol = "TCP" }) => {
+    const serving = slices
+      .filter(({ addressType }) => addressType === `IPv${family}`)
+      .filter(({ ports }) => ports.some((one) => (one.name ?? "") === name))
+      .flatMap(({ endpoints }) => endpoints)
+      .filter(({ canServe, nodeName = "" }) => canServe && near.has(nodeName))
+      .map((one) => (isLeaving(one.nodeName!) ? { ...one, isReady: false } : one));
+    if (serving.length === 0 || !Object.hasOwn(protocolNumbers, protocol)) return [];
+    const settled = serving.filter(({ nodeName = "" }) => !starting.has(nodeName));
+    const others = podsByNode(settled);
+    others.delete(self);
+    const mayBePicked = serving.some(({ nodeName }) => nodeName === self);
+    return {
+      ip,
+      port,
+      protocol: protocol as ServedPort["protocol"],
+      first: choice("first", weightsOf(settled.length > 0 ? settled : serving)),
+      second: mayBePicked && others.size > 0 ? choice("second", others) : undefined,
+      isWithoutPod: !weightsOf(serving).has(self),
+    };
+  });
+}
+
+/** kube-proxy writes its rules at most once a second by default. */
+export const kubeProxyDelayMs = 2000;
+
+/** Remembers since when each node serves a Service. */
+export class StartingNodes {
+  readonly #sinceMs = new Map<string, ReadonlyMap<string, number>>();
+
+  /** The nodes that have begun to serve within `kubeProxyDelayMs`. There are none in the first call for a Service. */
+  of(service: string, slices: readonly KnownSlice[], nowMs: number): ReadonlySet<string> {
+    const before = this.#sinceMs.get(service);
+    const serving = slices.flatMap(({ endpoints }) => endpoints.filter(({ canServe }) => canServe));
+    const times = [...podsByNode(serving).keys()].map(
+      (node) => [node, before === undefined ? -Infinity : (before.get(node) ?? nowMs)] as const,
+    );
+    this.#sinceMs.set(service, new Map(times));
+    return new Set(times.flatMap(([node, ms]) => (nowMs - ms < kubeProxyDelayMs ? node : [])));
+  }
+
+  forget(service: string): void {
+    this.#sinceMs.delete(service);
+  }
+}

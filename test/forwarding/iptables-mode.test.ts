@@ -1,0 +1,3 @@
+import { openConnectionCases } from "./open-connections.cases.ts";
+
+openConnectionCases("iptables");

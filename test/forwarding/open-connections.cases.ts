@@ -1,0 +1,258 @@
+/** Open connections through every kind of move, with layer 2 and with ECMP by a real FRR, in both families. */
+import assert from "node:assert/strict";
+import { after, before, describe } from "node:test";
+import { excludeLabel } from "../../src/announce/election/index.ts";
+import { eventually } from "../support/eventually.ts";
+import { type Frr, startRouter, whyNoRouter } from "../support/routers/index.ts";
+import { scenario } from "../support/scenario.ts";
+import { countBy, type Flows } from "./flows.ts";
+import { balanced, nodeOfPod, ProxiedLan, type ProxyMode, whyNoProxy } from "./proxied-lan.ts";
+
+const nodes = ["n1", "n2", "n3", "n4"];
+const pods = ["n1", "n2", "n3"];
+const services = {
+  plain: { ips: ["192.168.1.240", "fd00:1::240"], pods },
+  web: { ips: ["192.168.1.241", "fd00:1::241"], pods, ...balanced },
+  "routed-plain": { ips: ["203.0.113.1", "fd00:b::1"], pods },
+  "routed-web": { ips: ["203.0.113.2", "fd00:b::2"], pods, ...balanced },
+};
+const balancedNames = ["web", "routed-web"] as const;
+const balancedIps = balancedNames.flatMap((name) => services[name].ips);
+
+const routerConfiguration = `
+router bgp 64513
+ bgp router-id 192.168.1.14
+ no bgp ebgp-requires-policy
+ neighbor nodes peer-group
+ neighbor nodes remote-as 64512
+ bgp listen range 192.168.1.0/24 peer-group nodes
+ address-family ipv6 unicast
+  neighbor nodes activate
+`;
+
+class Scene {
+  lan!: ProxiedLan;
+  router: Frr | undefined;
+  flows!: Flows;
+
+  async start(mode: ProxyMode): Promise<void> {
+    const lan = (this.lan = await ProxiedLan.start({ nodes, mode, flags: ["--keep-connections"] }));
+    this.router = await startRouter("frr", {
+      launcher: lan.world.lan.on("router"),
+      configuration: routerConfiguration,
+    });
+    await lan.announceFrom(undefined);
+    await lan.configure("IPAddressPool", "routed", {
+      addresses: ["203.0.113.0/28", "fd00:b::/124"],
+    });
+    await lan.configure("BGPAdvertisement", "routed", { ipAddressPools: ["routed"] });
+    // The router forgets a silent node after 3 s.
+    const session = {
+      myASN: 64_512,
+      peerASN: 64_513,
+      holdTime: "3s",
+      connectTime: "1s",
+      dualStackAddressFamily: true,
+    };
+    await lan.configure("BGPPeer", "router", { ...session, peerAddress: "192.168.1.14" });
+    for (const [name, plan] of Object.entries(services)) await lan.addService(name, plan);
+    await lan.proxiesFollow();
+    await this.settle();
+  }
+
+  /** 200 connections, and 40 flows of UDP to the balanced Services. */
+  async open(): Promise<void> {
+    const tcp = Object.values(services).flatMap(({ ips }) =>
+      ips.map((host) => ({ host, count: 25 })),
+    );
+    this.flows = await this.lan.open(
+      ...tcp,
+      ...balancedIps.map((host) => ({ host, count: 10, isUdp: true })),
+    );
+    await this.flows.expectAllServed();
+  }
+
+  async expectNextHops(count: number): Promise<void> {
+    for (const ip of services["routed-plain"].ips) {
+      const route = () =>
+        this.lan.world.lan.ip("router", `-${ip.includes(":") ? 6 : 4} route show ${ip}`);
+      await eventually(() => assert.equal(route().match(/via/g)?.length, count, route()));
+    }
+  }
+
+  async expectShares(weights: Readonly<Record<string, number>>, on = nodes): Promise<void> {
+    for (const name of balancedNames) await this.lan.expectShares(name, weights, on);
+  }
+
+  async settle(): Promise<void> {
+    await this.lan.pathsProved();
+    await this.expectShares({ n1: 1, n2: 1, n3: 1 });
+    await this.expectNextHops(4);
+    for (const name of ["plain", "web"]) await this.lan.owner(name);
+  }
+
+  async setPods(wanted: readonly string[]): Promise<void> {
+    for (const name of balancedNames) await this.lan.setPods(name, wanted);
+    await this.lan.proxiesFollow();
+    await this.expectShares(
+      countBy(
+        wanted.filter((pod) => !pod.endsWith("~")),
+        String,
+      ),
+    );
+  }
+
+  exclude(node: string, isExcluded: boolean): Promise<void> {
+    const labels = { [excludeLabel]: isExcluded ? "" : null };
+    return this.lan.request("PATCH", `/api/v1/nodes/${node}`, { metadata: { labels } });
+  }
+
+  /** With priority, so that a busy machine does not make a blink longer. */
+  blink(node: string, seconds: number): Promise<unknown> {
+    const set = `ip link set ${this.lan.world.lan.port(node)}`;
+    return this.lan.world.run(
+      "switch",
+      `renice -n -20 $$ || true; ${set} down; sleep ${seconds}; ${set} up`,
+    );
+  }
+
+  async announceFrom(node: string): Promise<void> {
+    await this.lan.announceFrom(node);
+    for (const name of ["plain", "web"]) await this.lan.owner(name, (owner) => owner === node);
+  }
+}
+
+export function openConnectionCases(mode: ProxyMode): void {
+  const skip = whyNoProxy(mode) || whyNoRouter("frr");
+  describe(`open connections with kube-proxy in ${mode} mode`, { skip, timeout: 900_000 }, () => {
+    const scene = new Scene();
+    before(() => scene.start(mode));
+    after(async () => {
+      await scene.router?.stop();
+      await scene.lan?.remove();
+    });
+    moveCases(scene);
+    faultCases(scene);
+  });
+}
+
+function moveCases(scene: Scene): void {
+  const step = scenario("survive each change that leaves their nodes alive");
+
+  step("FWD-2: the owner is excluded, so the router loses a next hop too", async () => {
+    await scene.open();
+    const owner = await scene.lan.owner("plain");
+    await scene.exclude(owner, true);
+    await scene.lan.owner("plain", (node) => node !== owner);
+    await scene.expectNextHops(3);
+    await scene.flows.expectAllServed();
+    const later = await scene.lan.open(
+      ...[...services.plain.ips, ...services["routed-plain"].ips].map((host) => ({
+        host,
+        count: 25,
+      })),
+    );
+    await later.expectAllServed();
+    await scene.exclude(owner, false);
+    await scene.lan.owner("plain", (node) => node === owner);
+    await scene.expectNextHops(4);
+    for (const flows of [scene.flows, later]) await flows.expectAllServed();
+  });
+
+  step(
+    "FWD-2, BAL-3: the advertisement names one node after another, also the one without a pod",
+    async () => {
+      for (const node of nodes) {
+        await scene.announceFrom(node);
+        await scene.flows.expectAllServed();
+      }
+    },
+  );
+
+  step("FWD-7: the speakers are rolled out, and one is killed", async () => {
+    const { world } = scene.lan;
+    for (const node of nodes) {
+      await world.speakers.get(node)!.stop(node === "n4" ? "SIGKILL" : "SIGTERM");
+      await scene.flows.expectAllServed();
+      await world.startSpeaker(node);
+      await scene.settle();
+    }
+    await scene.flows.expectAllServed();
+  });
+
+  step("BAL-2, FWD-3: pods are added, and others terminate", async () => {
+    await scene.setPods([...pods, "n4"]);
+    await scene.flows.expectAllServed();
+    await scene.setPods(pods);
+    await scene.setPods(["n1~", "n2", "n3"]);
+    await scene.flows.expectAllServed();
+    const fresh = await scene.lan.served(...balancedIps.map((host) => ({ host, count: 20 })));
+    assert.deepEqual(Object.keys(countBy(fresh, ({ pod }) => nodeOfPod(pod))), ["n2", "n3"]);
+  });
+
+  step("FWD-2: all pods are replaced by some on another node", async () => {
+    await scene.setPods(["n1~", "n2~", "n3~", "n4", "n4"]);
+    const flows = (await scene.flows.look()).filter(({ isUdp }) => !isUdp);
+    assert.deepEqual(
+      countBy(flows, ({ state }) => state),
+      { served: 200 },
+    );
+    await scene.lan.closeFlows();
+    await scene.setPods(pods);
+    await scene.lan.announceFrom(undefined);
+  });
+}
+
+function faultCases(scene: Scene): void {
+  const step = scenario("survive a blink, and end with their node");
+  const servedTcp = async () =>
+    countBy(
+      (await scene.flows.look()).filter(({ isUdp }) => !isUdp),
+      ({ state }) => state,
+    );
+
+  for (const seconds of [1, 3]) {
+    step(`FWD-4: the cable of an owner is out for ${seconds} s`, async () => {
+      await scene.settle();
+      if (seconds === 1) await scene.open();
+      const owner = await scene.lan.owner(seconds === 1 ? "plain" : "web");
+      await scene.blink(owner, seconds);
+      await scene.settle();
+      assert.deepEqual(await servedTcp(), { served: 200 });
+    });
+  }
+
+  step(
+    "FWD-2, FWD-4: an owner loses power, and only the connections that it served are reset",
+    async () => {
+      const { lan } = scene;
+      await lan.closeFlows();
+      const owner = await lan.owner("web");
+      const dead = pods.includes(owner) ? owner : "n1";
+      const flows = await lan.open(...balancedIps.map((host) => ({ host, count: 50 })));
+      const before = await flows.expectAllServed();
+      lan.world.lan.ip("switch", `link set ${lan.world.lan.port(dead)} down`);
+      await lan.world.speakers.get(dead)!.stop("SIGKILL");
+      const expected = before.map(({ pod }) => (nodeOfPod(pod) === dead ? "broken" : "served"));
+      assert.ok(expected.includes("broken"));
+      assert.deepEqual(
+        (await flows.look()).map(({ state }) => state),
+        expected,
+      );
+
+      const later = await lan.open(...balancedIps.map((host) => ({ host, count: 50 })));
+      await later.expectAllServed();
+      // The node boots without rules and without its connections, and takes its share back.
+      lan.world.on(
+        dead,
+        "sh",
+        "-c",
+        "for ip in ip ip6; do nft delete table $ip metallb-ts-forwarding; done",
+      );
+      lan.world.lan.ip("switch", `link set ${lan.world.lan.port(dead)} up`);
+      await lan.world.startSpeaker(dead);
+      await scene.settle();
+      await later.expectAllServed();
+    },
+  );
+}
