@@ -41,7 +41,12 @@ describe("manifests and chart", () => {
       execFileSync(process.execPath, [join(root, "tools/manifests.ts"), "--to", folder], {
         env: { ...process.env, METALLB_IMAGES: `${home}/` },
       });
-      for (const name of ["metallb.yaml", "metallb-native.yaml", "metallb-frr.yaml"]) {
+      for (const name of [
+        "metallb.yaml",
+        "metallb-native.yaml",
+        "metallb-recommended.yaml",
+        "metallb-frr.yaml",
+      ]) {
         const text = readFileSync(join(folder, "manifests", name), "utf8");
         const images = [...text.matchAll(/^ +image: (.*)$/gm)].map(([, image]) => image);
         const named = [...new Set(images)].filter((image) => !image?.includes("/frr:")).sort();

@@ -15,6 +15,7 @@ import { parse, parseAllDocuments, stringify } from "yaml";
 import { customResourceDefinitions } from "../src/model/crds/index.ts";
 import { withObjectSchemas } from "./chart-schema.ts";
 import { withFrr } from "./frr-manifest.ts";
+import { withRecommendedOptions } from "./recommended-manifest.ts";
 import { imageHome, imageReference, releaseVersion, type ImageName } from "./image-names.ts";
 
 const root = dirname(import.meta.dirname);
@@ -33,7 +34,7 @@ export function releaseFiles(home: string = imageHome()): Map<string, string> {
   return files;
 }
 
-/** manifests/native contains the parts of metallb-native.yaml and metallb-frr.yaml, which are not applied one by one. */
+/** manifests/native contains the parts of metallb-native.yaml and its variants, which are not applied one by one. */
 function filesBelow(folder: string): string[] {
   if (!existsSync(join(root, folder))) return [];
   return readdirSync(join(root, folder), { recursive: true, withFileTypes: true })
@@ -53,18 +54,26 @@ function generatedFiles(): Map<string, string> {
     text: stringify(crd, { aliasDuplicateObjects: false, lineWidth: 100 }),
   }));
   const part = (name: string) => read(`manifests/native/${name}.yaml`);
-  const whole = (workloads: string): string =>
+  const whole = (...rest: string[]): string =>
     [
       part("namespace"),
       ...crds.map(({ text }) => text),
       ...["access", "webhooks"].map(part),
-      workloads,
+      ...rest,
     ].join("---\n");
+  // The policy comes before the rights that it confines. The comments of these files are about applying them alone.
+  const options = ["speaker-policy", "node-failover"].map((name) =>
+    read(`manifests/${name}.yaml`).replace(/^(#.*\n)+/, ""),
+  );
   const source = `${origin} from src/model/crds and manifests/native.\n`;
   const fromCrds = `${origin} from src/model/crds.\n`;
   return new Map([
     ...crds.map(({ name, text }) => [`manifests/${name}`, fromCrds + text] as const),
     ["manifests/metallb-native.yaml", source + whole(part("workloads"))],
+    [
+      "manifests/metallb-recommended.yaml",
+      source + whole(...options, withRecommendedOptions(part("workloads"))),
+    ],
     ["manifests/metallb-frr.yaml", source + whole(withFrr(part("workloads"), part("frr")))],
     ...crds.map(({ name, text }) => [`${chart}/files/${name}`, fromCrds + text] as const),
     ...chartFacts(),

@@ -271,7 +271,9 @@ speaker:
   nodeFailover: false
   # Ours: confine what a speaker may write by a ValidatingAdmissionPolicy, where the cluster has them (Kubernetes 1.30).
   admissionPolicy: true
-  # Ours: add the capability NET_ADMIN, with which open connections survive metallb evacuate.
+  # Ours: open TCP connections survive when their address moves. It adds the capability NET_ADMIN.
+  keepConnections: false
+  # Ours: add the capability NET_ADMIN, with which Services can be balanced, and open connections survive metallb evacuate.
   netAdmin: false
   # Ours: see on the wire whether addresses of other nodes are answered, and who else uses ours.
   wireCheck: true

@@ -5,7 +5,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:f
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { parseAllDocuments } from "yaml";
+import { parse, parseAllDocuments } from "yaml";
 import { goProgram, missing } from "../../tools/go-programs.ts";
 import {
   changesOf,
@@ -174,6 +174,19 @@ describe("the chart beside the manifest", { skip: missing("helm3") }, () => {
     const more = changesFromManifest("metallb-frr.yaml", values).filter((line) => !plain.has(line));
     const others = more.filter((line) => !/ objects \.metadata\.labels|livenessProbe/.test(line));
     assert.deepEqual(others, []);
+  });
+
+  it("FWD-8: has the options of metallb-recommended.yaml with values-recommended.yaml, and a notice for the uninstall", () => {
+    const values = parse(readFileSync(join(chartFolder, "values-recommended.yaml"), "utf8"));
+    const plain = new Set(changesFromManifest("metallb-native.yaml", {}));
+    const more = changesFromManifest("metallb-recommended.yaml", values).filter(
+      (line) => !plain.has(line),
+    );
+    assert.deepEqual(
+      more.filter((line) => /DaemonSet|Deployment/.test(line) && !line.includes("matchLabels")),
+      [],
+    );
+    assert.ok(more.includes("+ ConfigMap metallb-ts-uninstall"), more.join("\n"));
   });
 
   it("INS-20: brings the same definitions, which an uninstall keeps unless crds.keep is false", () => {

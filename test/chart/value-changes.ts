@@ -105,6 +105,7 @@ export const valueChanges: readonly ValueChanges[] = [
       "speaker.wireCheck": false,
       "speaker.portCheck": false,
       "speaker.nodeFailover": true,
+      "speaker.keepConnections": true,
       "speaker.netAdmin": true,
       "speaker.layer2Responder": "auto",
       "speaker.excludeInterfaces.enabled": false,

@@ -70,6 +70,7 @@ export const installs = {
     whole: (cluster) => cluster.rolledOut(),
   },
   default: { ...byManifest(() => "manifests/metallb-native.yaml"), whole: ringIsWhole },
+  recommended: { ...byManifest(() => "manifests/metallb-recommended.yaml"), whole: ringIsWhole },
   tutorial: {
     apply: async (cluster) => {
       // PodSecurityPolicies cause an error, which the tutorial announces.

@@ -7,6 +7,7 @@ import { eventually } from "../support/eventually.ts";
 import { commandsOf, follow } from "./manual.ts";
 import { answer } from "./probe.ts";
 import type { RealCluster } from "./real-cluster.ts";
+import { tablesOnNodes } from "./recommended.cases.ts";
 
 const [byManifest, byHelm] = commandsOf("install.md", "2.");
 const [firstPool] = commandsOf("install.md", "3.");
@@ -21,7 +22,7 @@ async function isServed(cluster: RealCluster, service: string): Promise<void> {
   assert.match(await answer(cluster.lab, `http://${address}/`), /^pod=web-/);
 }
 
-async function remove(cluster: RealCluster): Promise<void> {
+export async function removeManifest(cluster: RealCluster): Promise<void> {
   await cluster.kubectl("delete", "-f", "manifests/metallb-native.yaml", "--timeout=90s");
   const left = await cluster.kubectl("get", "namespaces,customresourcedefinitions", "-o=name");
   assert.doesNotMatch(left, /metallb/);
@@ -30,7 +31,7 @@ async function remove(cluster: RealCluster): Promise<void> {
 export function manifestCases(cluster: RealCluster): void {
   const step = scenario("removal and a new install by the manifest");
 
-  step("INS-51: goes without a trace but for the Services", () => remove(cluster));
+  step("INS-51: goes without a trace but for the Services", () => removeManifest(cluster));
 
   step(
     "takes the first pool as soon as the controller is ready, and Services are served again",
@@ -59,7 +60,6 @@ export function helmCases(cluster: RealCluster): void {
   step(
     "installs by Helm, takes the first pool as soon as its pods are ready, and serves",
     async () => {
-      await remove(cluster);
       await follow(cluster, byHelm);
       await cluster.rolledOut("metallb-");
       await follow(cluster, firstPool);
@@ -74,7 +74,7 @@ export function helmCases(cluster: RealCluster): void {
       const ipAddressPools = [
         { name: "lan", spec: { addresses: ["192.168.1.240-192.168.1.250"] } },
       ];
-      const values = `--set-json='configuration=${JSON.stringify({ ipAddressPools })}'`;
+      const values = `--set speaker.keepConnections=true --set-json='configuration=${JSON.stringify({ ipAddressPools })}'`;
       await follow(
         cluster,
         `helm upgrade metallb dist/release/*-chart.tgz -n metallb-system ${values}`,
@@ -86,12 +86,15 @@ export function helmCases(cluster: RealCluster): void {
   );
 
   step(
-    "INS-51: leaves definitions, pools and the Services' addresses when Helm removes it",
+    "INS-51, FWD-8: leaves definitions, pools and the Services' addresses when Helm removes it, and no rules",
     async () => {
       const address = await cluster.addressOf("web");
+      await cluster.rolledOut("metallb-");
+      assert.equal((await tablesOnNodes(cluster)).length, cluster.nodeNames.length);
       await follow(cluster, "helm uninstall metallb -n metallb-system");
       const ns = ["-n", "metallb-system"];
       await cluster.kubectl(...ns, "wait", "pods", "--all", "--for=delete", "--timeout=30s");
+      assert.deepEqual(await tablesOnNodes(cluster), []);
       const kinds = "ipaddresspools,l2advertisements";
       assert.equal(
         await cluster.kubectl(...ns, "get", kinds, "-o=name"),

@@ -15,7 +15,8 @@ import { manyServicesCases } from "./many-services.cases.ts";
 import { migrationCases } from "./migration.cases.ts";
 import { mistakeCases } from "./mistake.cases.ts";
 import { RealCluster } from "./real-cluster.ts";
-import { helmCases, manifestCases } from "./reinstall.cases.ts";
+import { recommendedCases } from "./recommended.cases.ts";
+import { helmCases, manifestCases, removeManifest } from "./reinstall.cases.ts";
 import { serveWeb, serviceCases } from "./services.cases.ts";
 import { standbyCases } from "./standby.cases.ts";
 import { swapCases } from "./swap.cases.ts";
@@ -69,7 +70,8 @@ const lives: Record<string, Chapter>[] = [
       addsNode: true,
     },
     standby: { cases: standbyCases, needs: [installs.default.apply] },
-    helm: { cases: helmCases, needs: native },
+    recommended: { cases: recommendedCases, needs: native },
+    helm: { cases: helmCases, needs: [...native, removeManifest] },
   },
   {
     migration: { cases: migrationCases, needs: tutorial },

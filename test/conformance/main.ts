@@ -1,6 +1,7 @@
 /**
  * Kubernetes' own end-to-end tests of load balancers against the release's images on a real cluster: once where IPv4 is
- * the first family, once where IPv6 is. Words: `ipv4` or `ipv6` for one of them; flags, such as --focus=TEXT, are ginkgo's.
+ * the first family, once where IPv6 is. Words: `ipv4` or `ipv6` for one of them; `recommended` for that manifest in place of
+ * metallb-native.yaml; flags, such as --focus=TEXT, are ginkgo's.
  */
 import { once } from "node:events";
 import { mkdirSync, openSync, readFileSync, rmSync } from "node:fs";
@@ -45,7 +46,7 @@ async function prepare(cluster: RealCluster): Promise<void> {
   const quiet = "--disable-warning=ExperimentalWarning";
   const argv = [process.execPath, quiet, dns, lab.kubeconfig, lab.topology.server.address];
   lab.spawn("lan", argv, { stdio: "inherit" });
-  await cluster.kubectl("apply", "-f", join(root, "manifests/metallb-native.yaml"));
+  await cluster.kubectl("apply", "-f", join(root, `manifests/metallb-${manifest}.yaml`));
   await cluster.rolledOut();
   await cluster.kubectl("apply", "-f", join(import.meta.dirname, "cluster.yaml"));
 }
@@ -92,7 +93,8 @@ async function runSuite(
   return results;
 }
 
-const words = process.argv.slice(2);
+const manifest = process.argv.includes("recommended") ? "recommended" : "native";
+const words = process.argv.slice(2).filter((word) => word !== "recommended");
 const flags = words.filter((word) => word.startsWith("-"));
 const families = ([4, 6] as const).filter(
   (family) => words.length === flags.length || words.includes(`ipv${family}`),

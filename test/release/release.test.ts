@@ -51,7 +51,13 @@ describe("a release", () => {
     const part = (name: string) => `metallb-ts-${version}-${name}`;
     const names = [`images-${architecture}.tar`, "chart.tgz", "manifests.tgz", "npm.tgz"];
     const parts = [...names, "sbom.cdx.json"].map(part);
-    const applied = ["namespace.yaml", "metallb.yaml", "metallb-native.yaml", "metallb-frr.yaml"];
+    const applied = [
+      "namespace.yaml",
+      "metallb.yaml",
+      "metallb-native.yaml",
+      "metallb-recommended.yaml",
+      "metallb-frr.yaml",
+    ];
     assert.deepEqual(readdirSync(first).sort(), [...parts, ...applied, "SHA256SUMS"].sort());
     const checked = run("sha256sum", ["--check", "--strict", "SHA256SUMS"], { cwd: first });
     assert.equal(checked.status, 0, checked.stdout + checked.stderr);

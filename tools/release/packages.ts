@@ -6,7 +6,13 @@ import { compress, packFolder, run } from "./commands.ts";
 
 const root = dirname(dirname(import.meta.dirname));
 /** Files that users apply by their URL, without unpacking anything. */
-const applied = ["namespace.yaml", "metallb.yaml", "metallb-native.yaml", "metallb-frr.yaml"];
+const applied = [
+  "namespace.yaml",
+  "metallb.yaml",
+  "metallb-native.yaml",
+  "metallb-recommended.yaml",
+  "metallb-frr.yaml",
+];
 
 /** `file` is the name of a part of the release. All parts are in one folder. */
 export function writePackages(file: (part: string) => string, work: string): void {

@@ -106,3 +106,10 @@ command: [{{ . | quote }}]
 {{- end }}
 {{- end }}
 {{- end }}
+
+{{/* Not empty if the speakers get the capability NET_ADMIN. */}}
+{{- define "metallb.hasNetAdmin" -}}
+{{- with .Values.speaker }}
+{{- if or .netAdmin .keepConnections .nodeFailover (ne (.layer2Responder | default "packet") "packet") }}true{{ end }}
+{{- end }}
+{{- end }}

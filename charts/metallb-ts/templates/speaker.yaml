@@ -2,7 +2,7 @@
 {{- if .Values.speaker.enabled }}
 {{- $own := .Values.speaker }}
 {{- $responder := $own.layer2Responder | default "packet" }}
-{{- $capabilities := ternary (list "NET_RAW") (list "NET_ADMIN" "NET_RAW") (not (or $own.netAdmin $own.nodeFailover)) }}
+{{- $capabilities := ternary (list "NET_RAW") (list "NET_ADMIN" "NET_RAW") (not (include "metallb.hasNetAdmin" .)) }}
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
@@ -116,6 +116,10 @@ spec:
             # Our own settings are variables, not flags: MetalLB's speaker, which may take this one's place, ignores them.
             - name: METALLB_LAYER2_RESPONDER
               value: {{ $responder }}
+            {{- if $own.keepConnections }}
+            - name: METALLB_KEEP_CONNECTIONS
+              value: "true"
+            {{- end }}
             {{- if $own.nodeFailover }}
             - name: METALLB_NODE_FAILOVER
               value: "true"
