@@ -1,7 +1,7 @@
 /**
- * Row `harm`: what faults cost the clients of a Service, with MetalLB v0.16.1 and with both installs of metallb-ts. Each
+ * Row `harm`: what faults cost the clients of a Service, with MetalLB v0.16.1 and with each install of metallb-ts. Each
  * has a cluster of real nodes, and all run side by side. The faults are those of test/cluster/faults.ts.
- * `--faults NAME,NAME` (all), `--who metallb,default,tutorial`. A table in Markdown follows on standard error. The exit
+ * `--faults NAME,NAME` (all), `--who metallb,default,recommended,tutorial`. A table in Markdown follows on standard error. The exit
  * status is 1 if metallb-ts is worse where it must not be.
  */
 import { type ClusterParts, clusterParts } from "../test/cluster/cluster-parts.ts";

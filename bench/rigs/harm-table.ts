@@ -13,6 +13,7 @@ export interface HarmRow {
 const headings: Record<Contender, string> = {
   metallb: "MetalLB v0.16.1",
   default: "metallb-ts, default install",
+  recommended: "metallb-ts, recommended install",
   tutorial: "metallb-ts, tutorial's install",
 };
 
