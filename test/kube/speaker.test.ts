@@ -1,6 +1,6 @@
 /** Controller and speakers on a real kube-apiserver: which node answers ARP and NDP, and which one takes over. */
 import assert from "node:assert/strict";
-import { writeFileSync } from "node:fs";
+import { renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, afterEach, before, describe, it } from "node:test";
 import {
@@ -170,8 +170,11 @@ describe("speakers on a real API server", { skip, timeout: 600_000 }, () => {
     await cluster.create(accounts, { metadata: { name: "speaker" } });
     await cluster.restartApiServer(); // a restarted server does not know the old token
     await answeredBy(address, [lan.mac("node1")]);
-    for (const folder of folders)
-      writeFileSync(join(folder, "token"), await cluster.token("speaker"));
+    for (const folder of folders) {
+      // At once, as the kubelet does it: the speakers are reading the file, and would keep an empty token.
+      writeFileSync(join(folder, "token.new"), await cluster.token("speaker"));
+      renameSync(join(folder, "token.new"), join(folder, "token"));
+    }
     await setEndpoints("renewed", ["node2"]);
     await answeredBy(address, [lan.mac("node2")]);
   });
