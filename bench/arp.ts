@@ -63,13 +63,13 @@ export async function run(args: string[]): Promise<void> {
     const own = { lan, program, ip: lan.ownAddress(lan.nodes[0]?.name ?? "", family), seconds };
     printRow({ ...head, who: "kernel", addresses: 1, ...(await measureKernel(own)) });
     for (const count of counts) {
-      const ips = await createAnnounced(stage.client, lan.nodes, count, family);
+      const ips = await createAnnounced(stage, lan.nodes, count, family);
       const plan = { stage, lan, program, ip: ips.at(-1) ?? "", seconds };
       for (const contender of all) {
         const found = await measure(contender, plan);
         printRow({ ...head, who: contender.who, addresses: count, ...found });
       }
-      await deleteAnnounced(stage.client, count);
+      await deleteAnnounced(stage);
     }
     await deleteNodes(stage.client, lan.nodes);
   } finally {

@@ -57,7 +57,7 @@ export async function run(args: string[]): Promise<void> {
   };
   try {
     await createNodes(stage.client, lan.nodes);
-    const ip = (await createAnnounced(stage.client, lan.nodes, services, 4)).at(-1) ?? "";
+    const ip = (await createAnnounced(stage, lan.nodes, services, 4)).at(-1) ?? "";
     await new LineProgram(["ip", "-n", node.name, "addr", "add", `${ip}/32`, "dev", "lo"]).ended();
     await start(node.name, "answer", ip).line((line) => line === "answering");
     const plan = { stage, lan, services, trials, shell, asker: start(lan.client, "ask", ip) };

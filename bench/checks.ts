@@ -65,7 +65,7 @@ async function runArm(stage: Stage, lan: BenchLan, arm: Arm): Promise<void> {
   const ring = new SpeakerRing({ contender, lan, apiServer, env });
   try {
     await eventually(() => ring.isWhole(), Boolean);
-    await createAnnounced(stage.client, lan.nodes, services, 4);
+    await createAnnounced(stage, lan.nodes, services, 4);
     await untilRest(stage, services);
     const pids = lan.nodes.map(({ name }) => ring.speaker(name).pid);
     const found = await measure(stage, pids, seconds);

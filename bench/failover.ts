@@ -88,7 +88,7 @@ async function measureWith(
   const { stage, faults, outageMs, all, family } = what;
   const lan = await BenchLan.create(nodes);
   await createNodes(stage.client, lan.nodes);
-  const ips = await createAnnounced(stage.client, lan.nodes, addressCount, family);
+  const ips = await createAnnounced(stage, lan.nodes, addressCount, family);
   const results = new Map<string, Results>(
     all.map(({ who }) => [who, new Map(faults.map((fault) => [fault, []]))]),
   );
@@ -109,7 +109,7 @@ async function measureWith(
   for (const [who, byFault] of results) {
     for (const [fault, found] of byFault) printResult({ who, nodes, family, fault, found });
   }
-  await deleteAnnounced(stage.client, addressCount);
+  await deleteAnnounced(stage);
   await deleteNodes(stage.client, lan.nodes);
   lan.remove();
 }

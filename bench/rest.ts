@@ -43,13 +43,13 @@ export async function run(args: string[]): Promise<void> {
   try {
     const lan = await BenchLan.create(nodes);
     await createNodes(stage.client, lan.nodes);
-    await createAnnounced(stage.client, lan.nodes, addressCount, 4);
+    await createAnnounced(stage, lan.nodes, addressCount, 4);
     for (const contender of all) {
       await stage.configure(contender);
       const chosen = contender.who === "ours" ? ways : [{ way: "packet", env: {} }];
       for (const way of chosen) await measure({ stage, lan, contender, warmMs, seconds, ...way });
     }
-    await deleteAnnounced(stage.client, addressCount);
+    await deleteAnnounced(stage);
     await deleteNodes(stage.client, lan.nodes);
     lan.remove();
   } finally {

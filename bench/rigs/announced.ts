@@ -1,18 +1,12 @@
 /** The objects that speakers find in a cluster with these nodes: pods, and Services that already have addresses. */
-import type { KubeObject, Service } from "../../src/model/kube/index.ts";
-import { KubeApiError, type KubeClient, type ResourceRef } from "../../src/platform/kube/index.ts";
+import type { KubeObject } from "../../src/model/kube/index.ts";
+import type { KubeClient, ResourceRef } from "../../src/platform/kube/index.ts";
 import type { LanNode } from "./lan.ts";
+import { addressIn, identity, serviceObjects, sliceObject } from "./made-up-objects.ts";
 import { podLabels, podName } from "./ring.ts";
-import { eachAtOnce, inSystem, metallbKind, plainService, services } from "./stage.ts";
+import { inSystem, metallbKind, type Stage } from "./stage.ts";
 
 const nodes: ResourceRef = { group: "", version: "v1", plural: "nodes" };
-const endpoints: ResourceRef = { ...services, plural: "endpoints" };
-const slices: ResourceRef = {
-  group: "discovery.k8s.io",
-  version: "v1",
-  plural: "endpointslices",
-  namespace: "default",
-};
 
 /** Contains the configuration for both generations. */
 export async function createNodes(client: KubeClient, lan: readonly LanNode[]): Promise<void> {
@@ -47,48 +41,43 @@ export const announcedRanges = { 4: "10.128.0.0/16", 6: "fd00:128::/112" } as co
 
 /** Creates Services with endpoints on all nodes, and returns their addresses. */
 export async function createAnnounced(
-  client: KubeClient,
+  stage: Stage,
   lan: readonly LanNode[],
   count: number,
   family: 4 | 6,
 ): Promise<string[]> {
   const ips = Array.from({ length: count }, (_, index) => announcedAddress(index + 1, family));
-  await eachAtOnce([...ips.entries()], async ([index, ip]) => {
-    const name = `web-${index}`;
-    const service: Service = plainService(name);
-    await createWithStatus(client, services, service, { loadBalancer: { ingress: [{ ip }] } });
-    const places = lan.map(({ name: nodeName }, at) => ({ ip: `10.1.${at}.1`, nodeName }));
-    const subsets = [{ addresses: places, ports: [{ port: 80 }] }];
-    await client.create(endpoints, { metadata: { name }, subsets } as KubeObject);
-    const slice = {
-      metadata: { name: `${name}-1`, labels: { "kubernetes.io/service-name": name } },
-      addressType: "IPv4",
-      ports: [{ port: 80 }],
-      endpoints: places.map(({ ip: address, nodeName }) => ({ addresses: [address], nodeName })),
-    };
-    await client.create(slices, slice);
+  const places = lan.map(({ name: nodeName }, at) => ({ ip: `10.1.${at}.1`, nodeName }));
+  const endpoints = places.map(({ ip, nodeName }) => ({ addresses: [ip], nodeName }));
+  // MetalLB v0.9.6 reads only Endpoints objects.
+  const subsets = [{ addresses: places, ports: [{ port: 80 }] }];
+  const objects = ips.values().flatMap((address, index) => {
+    const [name, namespace] = [`web-${index}`, "default"];
+    const service = { name, namespace, address, clusterIP: addressIn(98, index + 1) };
+    const metadata = identity("Endpoints", name, namespace);
+    const older = { apiVersion: "v1", kind: "Endpoints", metadata, subsets } as const;
+    return [...serviceObjects(service), older, sliceObject(service, 0, endpoints)];
   });
+  await stage.store(objects);
   return ips;
 }
 
 function announcedAddress(number: number, family: 4 | 6): string {
-  if (family === 6) return `fd00:128::${number.toString(16)}`;
-  return `10.128.${number >> 8}.${number & 0xff}`;
+  return family === 6 ? `fd00:128::${number.toString(16)}` : addressIn(128, number);
 }
 
-export async function deleteAnnounced(client: KubeClient, count: number): Promise<void> {
-  const names = Array.from({ length: count }, (_, index) => `web-${index}`);
-  await eachAtOnce(names, async (name) => {
-    await client.delete(services, name);
-    for (const [ref, other] of [
-      [endpoints, name],
-      [slices, `${name}-1`],
-    ] as const) {
-      await client.delete(ref, other).catch((error: unknown) => {
-        if (!(error instanceof KubeApiError) || error.status !== 404) throw error;
-      });
-    }
-  });
+export async function deleteAnnounced(stage: Stage): Promise<void> {
+  for (const kind of ["Service", "Endpoints", "EndpointSlice"] as const) {
+    await stage.remove(kind, "default/web-");
+  }
+  await stage.remove("IPAddress", "10.98.");
+}
+
+/** Deletes what speakers have written, so that the next contender finds what the first one found. */
+export async function deleteReports(stage: Stage): Promise<void> {
+  for (const kind of ["ServiceL2Status", "ServiceBGPStatus", "Event"] as const) {
+    await stage.remove(kind);
+  }
 }
 
 /** New nodes have a taint until a controller removes it, which does not matter here. */

@@ -15,7 +15,9 @@ import {
   startRealApiServer,
   type RealApiServer,
 } from "../../tools/realkube/index.ts";
+import { eventually } from "../../test/support/eventually.ts";
 import type { Contender, ProgramName } from "./contenders.ts";
+import { putObjects, removeObjects, type StoredKind, type StoredObject } from "./etcd-objects.ts";
 
 const root = join(import.meta.dirname, "../..");
 export const namespace = "metallb-system";
@@ -65,8 +67,14 @@ export interface Stage {
   /** The folder that a pod finds at /var/run/secrets/kubernetes.io/serviceaccount. */
   readonly account: string;
   readonly port: number;
-  /** The number of requests, and of writes among them, that the programs have made so far. */
-  requests(): { all: number; writes: number };
+  /** The number of requests, and of writes among them, that the programs have begun so far; all, or from one address. */
+  requests(from?: string): { all: number; writes: number };
+  /** Writes many objects into etcd, and waits until the API server has them. */
+  store(objects: Iterable<StoredObject>): Promise<void>;
+  /** The same for a few, without the wait. */
+  change(objects: Iterable<StoredObject>): Promise<void>;
+  /** Deletes the objects of a kind from etcd: all, or those whose `NAMESPACE/NAME` begins with the prefix. */
+  remove(kind: StoredKind, prefix?: string): Promise<void>;
   /**
    * Ends the API server and starts it again with its data. A write before that prevents watches from continuing where
    * they ended.
@@ -84,7 +92,7 @@ export interface Running {
 /** Counts only the programs, and not the client that prepares the objects. */
 const auditPolicy = `apiVersion: audit.k8s.io/v1
 kind: Policy
-omitStages: [RequestReceived, ResponseStarted]
+omitStages: [ResponseStarted, ResponseComplete]
 rules:
   - level: Metadata
     users: [program]
@@ -137,12 +145,13 @@ export async function openStage(options: StageOptions = {}): Promise<Stage> {
       const logFile = join(folder, `${basename(contender.who)}-${program}-${count++}.log`);
       return startProgram({ contender, program, account, logFile, port: server.port });
     },
-    requests: () => {
-      const lines = readFileSync(audit, "utf8").split("\n").filter(Boolean);
-      const isRead = /"verb":"(get|list|watch)"/;
-      const writes = lines.filter((line) => !isRead.test(line)).length;
-      return { all: lines.length, writes };
+    requests: (from) => countRequests(audit, from),
+    store: async (objects) => {
+      await putObjects(server.etcdUrl, objects);
+      await untilCached(client);
     },
+    change: (objects) => putObjects(server.etcdUrl, objects),
+    remove: (kind, prefix) => removeObjects(server.etcdUrl, kind, prefix),
     restart: async (awayMs = 0) => {
       await client.create(inSystem("configmaps"), { metadata: { generateName: "restart-" } });
       await server.stop();
@@ -155,6 +164,28 @@ export async function openStage(options: StageOptions = {}): Promise<Stage> {
       rmSync(folder, { recursive: true });
     },
   };
+}
+
+function countRequests(auditLog: string, from?: string): { all: number; writes: number } {
+  const source = from === undefined ? '"sourceIPs"' : `"sourceIPs":["${from}"]`;
+  const lines = readFileSync(auditLog, "utf8")
+    .split("\n")
+    .filter((line) => line.includes(source));
+  const isRead = /"verb":"(get|list|watch)"/;
+  return { all: lines.length, writes: lines.filter((line) => !isRead.test(line)).length };
+}
+
+/** The API server answers a list from its cache once that has caught up with etcd, or fails after some seconds. */
+async function untilCached(client: KubeClient): Promise<void> {
+  const large: ResourceRef[] = [
+    { group: "", version: "v1", plural: "nodes" },
+    { group: "", version: "v1", plural: "services" },
+    { group: "discovery.k8s.io", version: "v1", plural: "endpointslices" },
+  ];
+  for (const ref of large) {
+    const list = () => client.list(ref, { labelSelector: "none=none" }).catch(() => undefined);
+    await eventually(list, Boolean, { withinMs: 300_000 });
+  }
 }
 
 /** A Service of type LoadBalancer without special requests. */
