@@ -17,7 +17,7 @@ export function noDebianRouters(): string | false {
   return "no current routers here: `node tools/debian-routers.ts` fetches Debian's";
 }
 
-if (import.meta.main) {
+export function fetchDebianRouters(): void {
   // `vtysh` asks whether its user may come in.
   const permit = "auth required pam_permit.so\naccount required pam_permit.so\n";
   fetchDebianRoot(debianRoutersRoot, ["frr", "bird2", "gobgpd", "exabgp", "dash"], {
@@ -27,5 +27,9 @@ if (import.meta.main) {
     "etc/pam.d/frr": permit,
     "etc/pam.d/other": permit,
   });
+}
+
+if (import.meta.main) {
+  fetchDebianRouters();
   process.stdout.write(`${debianRoutersRoot}\n`);
 }

@@ -85,7 +85,7 @@ const verbs = {
     run: ["test/conformance/main.ts"],
     needsRoot: true,
   },
-  soak: { programs: lab, build: false, run: ["tools/soak.ts"] },
+  soak: { programs: lab, build: true, run: ["tools/soak/main.ts"] },
   check: { programs: {}, build: false, run: ["tools/check.ts"] },
   build: { programs: {}, build: true, run: undefined },
   manifests: { programs: {}, build: false, run: ["tools/manifests.ts"] },

@@ -1,0 +1,140 @@
+/** All that runs in the soak: an API server, the controller, a speaker on each node, pods, routers and clients. */
+import { mkdtempSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { contenders, type ProgramName } from "../../bench/rigs/contenders.ts";
+import {
+  LineProgram,
+  type MetallbCluster,
+  startMetallbCluster,
+  whyNoNamespaces,
+} from "../../test/support/index.ts";
+import { type Bird, startRouter, whyNoRouter } from "../../test/support/routers/index.ts";
+import { fetchDebianRouters } from "../debian-routers.ts";
+import { Clients } from "./clients.ts";
+import { GaugedProgram, writeGauge } from "./gauged-program.ts";
+import { addresses, nodeAddress, podAddress, SoakNetwork } from "./network.ts";
+import { asns, SoakObjects, speakerLabels, system } from "./objects.ts";
+
+export const gossipSecret = "a secret of nobody, for the soak";
+
+const root = join(import.meta.dirname, "../..");
+/** With 2 % loss, three packets in a row are lost several times in a run. */
+const bfd = { intervalMs: 300, multiplier: 6 };
+/** As in metallb-recommended.yaml. */
+const recommended = {
+  METALLB_LAYER2_RESPONDER: "auto",
+  METALLB_KEEP_CONNECTIONS: "true",
+  METALLB_NODE_FAILOVER: "true",
+  METALLB_ANSWER_PING: "true",
+};
+
+export interface SoakWorld {
+  readonly nodes: readonly string[];
+  readonly network: SoakNetwork;
+  readonly cluster: MetallbCluster;
+  readonly objects: SoakObjects;
+  readonly router: Bird;
+  readonly controller: GaugedProgram;
+  readonly speakers: readonly GaugedProgram[];
+  readonly clients: Clients;
+  /** It has the logs. */
+  readonly folder: string;
+}
+
+/** All processes end with this one. */
+export async function startWorld(members: number): Promise<SoakWorld> {
+  const obstacle = whyNoNamespaces("nft", "setpriv");
+  if (obstacle !== undefined) throw new Error(obstacle);
+  const version = whyNoRouter("bird") === false ? "installed" : "current";
+  // Before this process leaves the machine's network.
+  if (whyNoRouter("bird", version) !== false) fetchDebianRouters();
+  const nodes = Array.from({ length: members }, (_, index) => `n${index + 1}`);
+  const network = await SoakNetwork.create(nodes);
+  const cluster = await startMetallbCluster({ host: addresses.api });
+  const objects = new SoakObjects(cluster);
+  await createObjects(objects, nodes);
+  const configuration = birdConfiguration(nodes);
+  const router = await startRouter("bird", {
+    launcher: network.on("router"),
+    configuration,
+    version,
+  });
+  const startOn = (host: string, file: string, ...words: string[]): Promise<string> =>
+    new LineProgram(network.on(host, [process.execPath, join(root, file), ...words])).line(Boolean);
+  await startOn("pods", "test/forwarding/pod-program.ts", ...nodes.map((one) => podAddress(one)));
+  await startOn("peers", "bench/rigs/bgp-routers-program.ts");
+  const folder = prepareFolder(cluster);
+  const controller = new GaugedProgram({
+    name: "controller",
+    address: addresses.api,
+    command: [...commandOf("controller", folder), "--webhook-mode=disabled"],
+    env: { METALLB_POD_NAME: "controller" },
+    folder,
+  });
+  const speakers = nodes.map((name) => startSpeaker(name, network, folder));
+  const clients = new Clients(network.on("client"));
+  return { nodes, network, cluster, objects, router, controller, speakers, clients, folder };
+}
+
+async function createObjects(objects: SoakObjects, nodes: readonly string[]): Promise<void> {
+  await objects.addPod("controller", "controller");
+  for (const node of nodes) {
+    await objects.addNode(node, nodeAddress(node));
+    await objects.addPod(`speaker-${node}`, "speaker", node);
+  }
+  await objects.configure("BFDProfile", "bfd", {
+    receiveInterval: bfd.intervalMs,
+    transmitInterval: bfd.intervalMs,
+    detectMultiplier: bfd.multiplier,
+  });
+  const peer = { ...asns, peerAddress: addresses.router, bfdProfile: "bfd" };
+  await objects.configure("BGPPeer", "router", peer);
+}
+
+/** The programs sign in as an administrator, because the server has only the roles of metallb-native.yaml. */
+function prepareFolder({ url, tokens }: MetallbCluster): string {
+  const folder = mkdtempSync(join(tmpdir(), "metallb-soak-"));
+  const kubeconfig = {
+    "current-context": "soak",
+    contexts: [{ name: "soak", context: { cluster: "soak", user: "soak" } }],
+    clusters: [{ name: "soak", cluster: { server: url } }],
+    users: [{ name: "soak", user: { token: tokens.admin } }],
+  };
+  writeFileSync(join(folder, "kubeconfig"), JSON.stringify(kubeconfig));
+  writeFileSync(join(folder, "secretkey"), gossipSecret);
+  writeGauge(folder);
+  return folder;
+}
+
+function commandOf(program: ProgramName, folder: string): string[] {
+  const place = [`--kubeconfig=${join(folder, "kubeconfig")}`, `--namespace=${system}`];
+  return [...contenders([], "ours")[0]!.command(program), ...place, "--port=9120"];
+}
+
+function startSpeaker(name: string, network: SoakNetwork, folder: string): GaugedProgram {
+  const address = nodeAddress(name);
+  const env = {
+    ...recommended,
+    METALLB_NODE_NAME: name,
+    METALLB_POD_NAME: `speaker-${name}`,
+    METALLB_HOST: address,
+    METALLB_ML_BIND_ADDR: address,
+    METALLB_ML_LABELS: speakerLabels,
+    METALLB_ML_SECRET_KEY_PATH: folder,
+  };
+  const command = network.on(name, commandOf("speaker", folder));
+  return new GaugedProgram({ name, address, command, env, folder });
+}
+
+function birdConfiguration(nodes: readonly string[]): string {
+  const sessionWith = (node: string): string => `protocol bgp ${node} {
+    local ${addresses.router} as ${asns.peerASN}; neighbor ${nodeAddress(node)} as ${asns.myASN};
+    passive on; bfd on; error wait time 1, 2; ipv4 { import all; export none; };
+  }`;
+  return `router id ${addresses.router};
+    protocol device {}
+    protocol kernel { merge paths on; ipv4 { export where source = RTS_BGP; }; }
+    protocol bfd { interface "eth0" { interval ${bfd.intervalMs} ms; multiplier ${bfd.multiplier}; }; }
+    ${nodes.map(sessionWith).join("\n")}`;
+}
