@@ -110,6 +110,24 @@ describe("Reflector", () => {
     assert.deepEqual(kinds(commands), ["cancelWatch", "cancelTimer", "list"]);
   });
 
+  it("K8S-23: many clients spread their lists over the time that the server needs, 30 s at most", () => {
+    const afterExpiry = (clients: number, objects: number, random: number) => {
+      const reflector = new Reflector({ random: () => random, clientCount: () => clients });
+      const items = Array.from({ length: objects }, (_, at) => object(`o${at}`, 1));
+      reflector.step({ kind: "start" });
+      reflector.step({ kind: "page", items, resourceVersion: "5" });
+      const failure = { status: 410, message: "too old" };
+      const last = reflector.step({ kind: "watchEnded", lastedMs: 0, failure }).at(-1)!;
+      if (last.kind !== "setTimer") return last.kind;
+      assert.deepEqual(kinds(reflector.step({ kind: "timer", name: last.name })), ["list"]);
+      return last.ms;
+    };
+    assert.equal(afterExpiry(3, 1000, 0.5), "list");
+    assert.equal(afterExpiry(1000, 2, 0.5), "list");
+    assert.equal(afterExpiry(51, 1000, 0.5), 1250);
+    assert.deepEqual([afterExpiry(1000, 1000, 0.1), afterExpiry(1000, 1000, 0.9)], [3000, 27_000]);
+  });
+
   it("a server that answers 410 to every watch is not asked in a tight loop", () => {
     const reflector = watching();
     const failure = { status: 410, message: "too old" };

@@ -55,6 +55,8 @@ export type ReflectorCommand<T> =
 export interface ReflectorOptions {
   /** Returns a number in [0, 1), which spreads the retries of many clients. */
   readonly random: () => number;
+  /** How many clients watch the same objects; default 1. */
+  readonly clientCount?: () => number;
   readonly pageSize?: number;
   readonly timeoutSeconds?: number;
 }
@@ -68,6 +70,8 @@ const healthyWatchMs = 5_000;
 /** After this number of refusals without a clear reason the objects are listed again, as the version may be the cause. */
 const refusalsBeforeRelist = 5;
 const watchdogFactor = 1.2;
+/** About what one object of a list costs an API server. */
+const listMsPerObject = 0.05;
 
 /**
  * Jittered exponential back-off of 0.2 s to 30 s.
@@ -83,6 +87,7 @@ export class Reflector<T extends KubeObject> {
   /** The version of every object that was reported and not deleted; undefined if the object has none. */
   readonly #versions = new Map<string, string | undefined>();
   readonly #random: () => number;
+  readonly #clientCount: () => number;
   readonly #pageSize: number;
   readonly #timeoutSeconds: number;
   /** The version from which the next watch continues; undefined: the objects must be listed first. */
@@ -102,6 +107,7 @@ export class Reflector<T extends KubeObject> {
 
   constructor(options: ReflectorOptions) {
     this.#random = options.random;
+    this.#clientCount = options.clientCount ?? (() => 1);
     this.#pageSize = options.pageSize ?? pageSizeDefault;
     this.#timeoutSeconds = options.timeoutSeconds ?? timeoutSecondsDefault;
   }
@@ -242,12 +248,23 @@ export class Reflector<T extends KubeObject> {
       if (this.#expiries++ === 0) {
         // The API server answers again, so earlier failures no longer count. After a restart it has no old versions.
         this.#failures = 0;
-        return [...commands, this.#next()];
+        return [...commands, this.#listInTurn()];
       }
     } else if (mayConcernVersion(failure) && ++this.#refusals >= refusalsBeforeRelist) {
       this.#resumeFrom = undefined;
     }
     return [...commands, ...this.#retryAfter(failure, "watch")];
+  }
+
+  /**
+   * All clients lose their version at the same moment. Each waits for a random part of the time in which the server can
+   * list the objects for the others (K8S-23).
+   */
+  #listInTurn(): ReflectorCommand<T> {
+    const othersMs = (this.#clientCount() - 1) * this.#versions.size * listMsPerObject;
+    if (othersMs < backOffFirstMs) return this.#next();
+    const ms = Math.round(Math.min(othersMs, backOffLastMs) * this.#random());
+    return { kind: "setTimer", name: "retry", ms };
   }
 
   #onWatchdog(): ReflectorCommand<T>[] {

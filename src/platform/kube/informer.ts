@@ -53,6 +53,7 @@ export class Informer<T extends KubeObject> {
     this.#options = options;
     this.#reflector = new Reflector<T>({
       random: Math.random,
+      clientCount: () => client.clientCount,
       ...(options.pageSize === undefined ? {} : { pageSize: options.pageSize }),
       ...(options.timeoutSeconds === undefined ? {} : { timeoutSeconds: options.timeoutSeconds }),
     });

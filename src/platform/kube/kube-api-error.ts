@@ -24,6 +24,7 @@ const wordsOfCause: Readonly<Record<string, string>> = {
   ECONNREFUSED: "connection refused: nothing listens there",
   ECONNRESET: "the connection was cut",
   ERR_STREAM_PREMATURE_CLOSE: "the connection was cut",
+  ERR_HTTP2_STREAM_ERROR: "the request was cut",
   ENOTFOUND: "the host name is unknown",
   EAI_AGAIN: "the host name cannot be looked up now",
   EHOSTUNREACH: "no route to the host",

@@ -1,15 +1,15 @@
-/** A small Kubernetes client: REST verbs and a streaming watch over kept-alive connections. */
+/** A small Kubernetes client: REST verbs and a streaming watch. */
 
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
-import type { IncomingMessage } from "node:http";
 import { formatJson } from "../../base/index.ts";
 import { PageTokens, type WatchEvent } from "../../model/kube/index.ts";
 import { monotonicMs } from "../process/index.ts";
 import { parseCounts } from "./exact-counts.ts";
+import { decodedBody, type HttpAnswer, readText } from "./http-call.ts";
 import { KubeApiError } from "./kube-api-error.ts";
 import { loadKubeConnection, type KubeConfigSource, type KubeConnection } from "./kube-config.ts";
 import { ListParser, pieceBytes } from "./kube-list-parser.ts";
-import { KubeTransport, readText } from "./kube-transport.ts";
+import { KubeTransport } from "./kube-transport.ts";
 import { LineSplitter } from "./line-splitter.ts";
 import { ServerReturn } from "./server-return.ts";
 
@@ -72,6 +72,8 @@ interface Call {
   readonly contentType?: string;
   readonly signal?: AbortSignal;
   readonly isStream?: boolean;
+  /** The answer may be compressed. */
+  readonly isList?: boolean;
   readonly exactKeys?: ReadonlySet<string> | undefined;
 }
 
@@ -94,6 +96,8 @@ const patchContentType = {
 /** Each process has one. Every failure is a `KubeApiError`, except an abort by `signal`, which throws its reason. */
 export class KubeClient {
   readonly connection: KubeConnection;
+  /** How many programs of the cluster watch what this one does. They take turns to list it again (K8S-23). */
+  clientCount = 1;
   readonly #transport: KubeTransport;
   readonly #userAgent: string;
   readonly #return = new ServerReturn(() => this.isAvailable());
@@ -120,7 +124,7 @@ export class KubeClient {
       metadata?: { resourceVersion?: string; continue?: string };
     }
     const { exactKeys, ...query } = options;
-    const call: Call = { method: "GET", path: resourcePath(ref), query, exactKeys };
+    const call: Call = { method: "GET", path: resourcePath(ref), query, exactKeys, isList: true };
     const answer = (await this.#objectList(call)) as Answer;
     return {
       items: answer.items ?? [],
@@ -219,7 +223,7 @@ export class KubeClient {
     let turnBeganMs = monotonicMs();
     try {
       for await (const chunk of body) {
-        for (const line of splitter.push(chunk as Uint8Array)) {
+        for (const line of splitter.push(chunk)) {
           yield parseWatchLine<T>(line, call);
           if (monotonicMs() - turnBeganMs < longestParseMs) continue;
           await nextTurn();
@@ -261,7 +265,7 @@ export class KubeClient {
     const answer = await this.#request(call);
     const parser = new ListParser((text) => parse(text, call));
     try {
-      for await (const chunk of answer as AsyncIterable<Buffer>) {
+      for await (const chunk of decodedBody(answer)) {
         for (let at = 0; at < chunk.length; at += pieceBytes) {
           if (parser.push(chunk.subarray(at, at + pieceBytes))) await nextTurn();
         }
@@ -283,7 +287,7 @@ export class KubeClient {
    * Sends a request, and repeats it if the API server asks for that with Retry-After and the status 429 or 5xx. A
    * server that is busy or has just started does so, and it is no failure. Throws for all other statuses except 2xx.
    */
-  async #request(call: Call): Promise<IncomingMessage> {
+  async #request(call: Call): Promise<HttpAnswer> {
     for (let tries = 1; ; tries++) {
       const answer = await this.#sendAuthorized(call);
       const { statusCode = 0 } = answer;
@@ -298,7 +302,7 @@ export class KubeClient {
   }
 
   /** After a 401 the token and the certificate are read again, and the request is repeated once. */
-  async #sendAuthorized(call: Call): Promise<IncomingMessage> {
+  async #sendAuthorized(call: Call): Promise<HttpAnswer> {
     const answer = await this.#send(call);
     const { token, certificates } = this.connection;
     if (answer.statusCode !== 401 || (token ?? certificates) === undefined) return answer;
@@ -346,12 +350,13 @@ export class KubeClient {
     }
   }
 
-  async #send(call: Call): Promise<IncomingMessage> {
+  async #send(call: Call): Promise<HttpAnswer> {
     const { method, signal, isStream = false, body, contentType = "application/json" } = call;
     const token = this.connection.token?.();
     const headers = {
       ...this.connection.headers,
       accept: "application/json",
+      ...(call.isList && { "accept-encoding": "gzip" }),
       "user-agent": this.#userAgent,
       ...(token ? { authorization: `Bearer ${token}` } : {}),
       ...(body === undefined ? {} : { "content-type": contentType }),
@@ -365,7 +370,7 @@ export class KubeClient {
     }
   }
 
-  async #textOf(answer: IncomingMessage, { signal }: Call): Promise<string> {
+  async #textOf(answer: HttpAnswer, { signal }: Call): Promise<string> {
     try {
       return await readText(answer);
     } catch (error) {
@@ -424,7 +429,7 @@ function isObjectList(answer: unknown): boolean {
 }
 
 /** How long to wait, if the API server says so. */
-function askedPauseMs({ statusCode = 0, headers }: IncomingMessage): number | undefined {
+function askedPauseMs({ statusCode = 0, headers }: HttpAnswer): number | undefined {
   const asked = headers["retry-after"] ?? "";
   if ((statusCode !== 429 && statusCode < 500) || !/^\d{1,6}$/.test(asked)) return undefined;
   const ms = Number(asked) * 1000;

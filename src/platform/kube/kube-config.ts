@@ -38,6 +38,8 @@ export interface KubeConnection {
   readonly certificates?: Renewed<Certificates>;
   /** Further headers of each request: a user name and password, and the user to impersonate. */
   readonly headers?: Readonly<Record<string, string | string[]>>;
+  /** Whether to offer HTTP/2, by which all requests share one connection. It needs TLS and no proxy. */
+  readonly usesHttp2?: boolean;
   readonly tlsServerName?: string;
   readonly insecureSkipTlsVerify?: boolean;
   /** The namespace of this pod, or of the kubeconfig's context. */

@@ -74,7 +74,7 @@ describe("a long list", () => {
     async (context) => {
       // All of it has arrived, as after a pause of this process.
       const body = Buffer.from(JSON.stringify({ metadata: {}, items: objects(2000) }));
-      const answer = Object.assign(Readable.from([body]), { statusCode: 200 });
+      const answer = Object.assign(Readable.from([body]), { statusCode: 200, headers: {} });
       context.mock.method(KubeTransport.prototype, "send", () => Promise.resolve(answer));
       const client = new KubeClient({ server: "http://127.0.0.1:1", origin: "the test" });
       const turn = turns(context);

@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
 import dns from "node:dns";
 import { once } from "node:events";
-import { createServer, type RequestListener, type Server } from "node:http";
+import { createServer, type IncomingMessage, type RequestListener, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { afterEach, describe, it } from "node:test";
-import { KubeTransport, readText } from "./kube-transport.ts";
+import { readText } from "./http-call.ts";
+import { KubeTransport } from "./kube-transport.ts";
 
 describe("KubeTransport", { timeout: 60_000 }, () => {
   let server: Server;
@@ -61,7 +62,7 @@ describe("KubeTransport", { timeout: 60_000 }, () => {
     isStreaming = true;
     const streaming = new AbortController();
     const answer = await transport.send({ ...get, isStream: true, signal: streaming.signal });
-    await once(answer, "readable");
+    await once(answer as IncomingMessage, "readable");
     streaming.abort();
     await assert.rejects(readText(answer));
   });

@@ -1,27 +1,19 @@
-/** Sends HTTP requests to one API server over kept-alive connections, with Node's own client. */
+/** Sends HTTP requests to one API server with Node's own clients: over one shared connection, or over kept-alive ones. */
 
-import type { Agent, AgentOptions, IncomingMessage, OutgoingHttpHeaders } from "node:http";
-import type { Socket } from "node:net";
-import { type ConnectionOptions, createSecureContext } from "node:tls";
+import type { Agent, AgentOptions, IncomingMessage } from "node:http";
+import { type ConnectionOptions, createSecureContext, type TLSSocket } from "node:tls";
 import type { Certificates, KubeConnection } from "./kube-config.ts";
 import { http, https } from "../http/index.ts";
+import {
+  connectTimeoutMs,
+  type HttpAnswer,
+  type HttpCall,
+  keepAliveProbeAfterMs,
+  requestTimeoutMs,
+  silenceError,
+} from "./http-call.ts";
+import { dialTls, SharedConnection } from "./shared-connection.ts";
 
-export interface HttpCall {
-  readonly method: string;
-  /** The path with the query, as in the request line. */
-  readonly path: string;
-  readonly headers: OutgoingHttpHeaders;
-  readonly body?: string;
-  readonly signal?: AbortSignal | undefined;
-  /** The answer has no time limit and may have pauses of any length. */
-  readonly isStream?: boolean;
-}
-
-const connectTimeoutMs = 10_000;
-/** The maximum time without data, for a request that is no stream. */
-const requestTimeoutMs = 30_000;
-/** The kernel detects a dead connection this long after its last byte, plus ten probes of one second each. */
-const keepAliveProbeAfterMs = 15_000;
 /** Longer than most pauses between changes, so that the first write after a pause needs no handshake. */
 const idleConnectionMs = 60_000;
 
@@ -31,13 +23,22 @@ interface Connector {
   readonly tls: ConnectionOptions;
 }
 
+/** The server has not begun to work on a request that ends so, for example because it has just sent GOAWAY. */
+const refusedStream = /NGHTTP2_REFUSED_STREAM/;
+
 /** Each client has one. Errors are Node's own, with their `code`. */
 export class KubeTransport {
   readonly #connection: KubeConnection;
   readonly #server: URL;
+  readonly #host: string;
   readonly #isTls: boolean;
   readonly #agents = new Set<Agent>();
   #connector: Promise<Connector> | undefined;
+  #shared: SharedConnection | undefined;
+  #dialling: Promise<void> | undefined;
+  readonly #sharedSockets = new Set<TLSSocket>();
+  /** False once the server has chosen HTTP/1.1. */
+  #mayShare: boolean;
   #certificates: Certificates = {};
   #areCertificatesDoubted = false;
 
@@ -45,28 +46,68 @@ export class KubeTransport {
     this.#connection = connection;
     this.#server = new URL(connection.server);
     this.#isTls = this.#server.protocol === "https:";
+    // IPv6 addresses have brackets only in a URL.
+    this.#host = this.#server.hostname.replace(/^\[(.*)\]$/, "$1");
+    this.#mayShare = connection.usesHttp2 === true && this.#isTls && connection.proxy === undefined;
   }
 
   /** Resolves as soon as the headers of the answer have arrived. The caller must read or destroy the body. */
-  async send(call: HttpCall): Promise<IncomingMessage> {
-    const { method, headers, body, signal } = call;
-    const { agent, tls } = await this.#wayNow();
+  async send(given: HttpCall): Promise<HttpAnswer> {
+    const { body, headers } = given;
+    const call = {
+      ...given,
+      path: this.#server.pathname.replace(/\/$/, "") + given.path,
+      headers: body === undefined ? headers : { ...headers, ...lengthOf(body) },
+    };
+    const connector = await this.#connectorNow();
+    try {
+      return await this.#sendOnce(call, connector).catch((error: Error) => {
+        if (refusedStream.test(error.message)) return this.#sendOnce(call, connector);
+        throw error;
+      });
+    } catch (error) {
+      if (isAboutCertificates(error as NodeJS.ErrnoException)) this.doubtCertificates();
+      throw error;
+    }
+  }
+
+  async #sendOnce(call: HttpCall, connector: Connector): Promise<HttpAnswer> {
+    if (this.#mayShare && this.#shared?.isUsable !== true) {
+      this.#dialling ??= this.#dial(connector.tls).finally(() => (this.#dialling = undefined));
+      await untilAborted(this.#dialling, call.signal);
+    }
+    // A connection that has ended since is not dialled again: the caller decides when to retry.
+    return this.#shared?.send(call) ?? this.#sendAlone(call, connector);
+  }
+
+  async #dial(tls: ConnectionOptions): Promise<void> {
+    const port = Number(this.#server.port || 443);
+    const [socket, opened] = dialTls({ ...tls, host: this.#host, port });
+    this.#sharedSockets.add(socket.on("close", () => this.#sharedSockets.delete(socket)));
+    await opened;
+    this.#mayShare = socket.alpnProtocol === "h2";
+    this.#shared = this.#mayShare ? new SharedConnection(this.#server.origin, socket) : undefined;
+    if (!this.#mayShare) socket.destroy();
+  }
+
+  /** HTTP/1.1, where a connection carries one request at a time. */
+  #sendAlone(call: HttpCall, { agent, tls }: Connector): Promise<IncomingMessage> {
+    const { method, path, headers, body, signal } = call;
     return new Promise((resolve, reject) => {
       let answer: IncomingMessage | undefined;
       const request = (this.#isTls ? https : http).request({
         ...tls,
         agent,
-        // IPv6 addresses have brackets only in a URL.
-        host: this.#server.hostname.replace(/^\[(.*)\]$/, "$1"),
+        host: this.#host,
         port: this.#server.port,
-        path: this.#server.pathname.replace(/\/$/, "") + call.path,
+        path,
         method,
-        headers: body === undefined ? headers : { ...headers, ...lengthOf(body) },
+        headers,
         timeout: connectTimeoutMs,
         ...(signal ? { signal } : {}),
       });
       // With a proxy it may take some time until there is a socket.
-      const opening = setTimeout(() => request.destroy(silence(null)), connectTimeoutMs);
+      const opening = setTimeout(() => request.destroy(silenceError(false)), connectTimeoutMs);
       request.on("close", () => clearTimeout(opening));
       request.on("socket", (socket) => {
         clearTimeout(opening);
@@ -74,17 +115,16 @@ export class KubeTransport {
         if (socket.connecting) socket.once(this.#isTls ? "secureConnect" : "connect", connected);
         else connected();
       });
-      request.on("timeout", () => (answer ?? request).destroy(silence(request.socket)));
+      request.on("timeout", () => {
+        (answer ?? request).destroy(silenceError(request.socket?.connecting === false));
+      });
       request.on("response", (response) => {
         // A stream may be silent. The kernel's probes and the caller's watchdog detect a dead connection.
         if (call.isStream) response.socket.setTimeout(0);
         answer = response;
         resolve(response);
       });
-      request.on("error", (error: NodeJS.ErrnoException) => {
-        if (isAboutCertificates(error)) this.doubtCertificates();
-        reject(error);
-      });
+      request.on("error", reject);
       request.end(body);
     });
   }
@@ -97,10 +137,11 @@ export class KubeTransport {
   /** Closes all connections. Requests without an answer fail. */
   close(): void {
     for (const agent of this.#agents) agent.destroy();
+    for (const socket of this.#sharedSockets) socket.destroy();
   }
 
   /** Renewed certificates are used for new connections. Open ones continue. */
-  #wayNow(): Promise<Connector> {
+  #connectorNow(): Promise<Connector> {
     const renew = this.#areCertificatesDoubted;
     this.#areCertificatesDoubted = false;
     const found = this.#connection.certificates?.({ renew }) ?? {};
@@ -123,6 +164,7 @@ export class KubeTransport {
       if (before === undefined) throw error;
       return before;
     }
+    this.#shared?.retire();
     const options = {
       keepAlive: true,
       keepAliveMsecs: keepAliveProbeAfterMs,
@@ -146,11 +188,15 @@ async function proxyAgent(proxy: string, options: AgentOptions): Promise<Agent> 
   return new HttpsProxyAgent(proxy, options);
 }
 
-/** The whole body as text. Rejects if the connection breaks before its end. */
-export async function readText(answer: IncomingMessage): Promise<string> {
-  const chunks: Buffer[] = [];
-  for await (const chunk of answer) chunks.push(chunk as Buffer);
-  return Buffer.concat(chunks).toString("utf8");
+/** Other requests may wait for the same connection, so one that is aborted does not end the attempt. */
+function untilAborted(work: Promise<void>, signal: AbortSignal | undefined): Promise<void> {
+  if (signal === undefined) return work;
+  return new Promise((resolve, reject) => {
+    const onAbort = (): void => reject(signal.reason as Error);
+    if (signal.aborted) onAbort();
+    signal.addEventListener("abort", onAbort);
+    void work.then(resolve, reject).finally(() => signal.removeEventListener("abort", onAbort));
+  });
 }
 
 /** Node adds this header only for some methods, and not for DELETE. */
@@ -180,9 +226,4 @@ function tlsOptions(connection: KubeConnection, { ca, cert, key }: Certificates)
 
 function isAboutCertificates({ code = "" }: NodeJS.ErrnoException): boolean {
   return /CERT|SSL|TLS|SIGNATURE/.test(code);
-}
-
-function silence(socket: Socket | null): Error {
-  const code = socket?.connecting === false ? "ERR_KUBE_SILENT" : "ETIMEDOUT";
-  return Object.assign(new Error("no answer in time"), { code });
 }

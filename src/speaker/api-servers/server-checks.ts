@@ -70,7 +70,8 @@ export class ServerChecks {
     }
     const origin = "the endpoints of the Service default/kubernetes";
     return urls.map((server) => {
-      const connection = { ...this.#connection, server, origin, tlsServerName };
+      // A check that times out must leave no connection behind.
+      const connection = { ...this.#connection, server, origin, tlsServerName, usesHttp2: false };
       if (!this.#clients.has(server))
         this.#clients.set(server, new KubeClient(connection, "speaker"));
       return this.#clients.get(server)!;

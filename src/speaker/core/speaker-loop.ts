@@ -204,6 +204,8 @@ export class SpeakerLoop {
   #takeEvent(event: ClusterEvent): void {
     if (event.kind === "node" && event.node === undefined) this.#nodes.delete(event.name);
     if (event.kind === "node" && event.node !== undefined) this.#nodes.set(event.name, event.node);
+    // Each node has a speaker, which lists the same objects.
+    if (event.kind === "node") this.#parts.client.clientCount = this.#nodes.size;
     this.#step(event);
     if (event.kind === "synced") this.#readiness.synced();
     this.#notify(event);
