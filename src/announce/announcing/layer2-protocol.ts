@@ -62,6 +62,7 @@ const name = "layer2";
 
 export class Layer2Protocol implements Protocol<Layer2Payload, Layer2Command> {
   readonly name = name;
+  readonly hasOneOwner = true;
   readonly #self: string;
   readonly #electorate: Electorate;
   readonly #elections: { readonly legacy: LegacyElection; readonly modern: ModernElection };

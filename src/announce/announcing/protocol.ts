@@ -70,6 +70,8 @@ export interface Review {
 export interface Protocol<Payload = unknown, Own = unknown> {
   /** The name in logs, events and metrics, and in a ConfigMap's `protocol`. */
   readonly name: string;
+  /** True: one node at a time announces an address. */
+  readonly hasOneOwner?: boolean;
   /** Decides whether this node announces the Service. */
   decide(service: AnnounceableService, occasion: Occasion): AnnouncementDecision<Payload, Own>;
   /** What the Service's status object shows of an announcement. Undefined: there is to be no such object. */

@@ -89,6 +89,22 @@ describe("several protocols", () => {
     );
   });
 
+  it("L2-150: repeat no event for a changed pod, and after a change of the ring only the owner's", () => {
+    const { step, endpointsOn } = speakerOn("n1");
+    const service: SpeakerEvent = { kind: "service", key, service: web("192.0.2.1") };
+    const members = (...names: string[]): SpeakerEvent => ({
+      kind: "members",
+      alive: new Set(names),
+    });
+    const reported = (event: SpeakerEvent) =>
+      said(step(event)).flatMap((text) => /with protocol "(.*)"/.exec(text)?.[1] ?? []);
+    step(members("n1"), endpointsOn("n1"));
+    assert.deepEqual(reported(service), ["layer2", "everywhere"]);
+    assert.deepEqual(reported(endpointsOn("n1", "n2")), []);
+    assert.deepEqual(reported(members("n1", "n3")), ["layer2"]);
+    assert.deepEqual(reported(service), ["layer2", "everywhere"]);
+  });
+
   it("all withdraw a Service that was deleted, or has another address", () => {
     const { speaker, step, endpointsOn } = speakerOn("n1");
     step(endpointsOn("n1"), { kind: "service", key, service: web("192.0.2.1") });

@@ -349,32 +349,35 @@ export class Speaker<Payload = unknown, Own extends { readonly kind: string } = 
     }
     const withdrawn =
       changed === undefined ? [] : this.#withdraw(protocol, key, { reason: changed });
-    return [...withdrawn, ...this.#announce(protocol, service, { decision, moved })];
+    const isNews = isWorthReporting(protocol, occasion);
+    return [...withdrawn, ...this.#announce(protocol, service, { decision, moved, isNews })];
   }
 
   #announce(
     protocol: Protocol<Payload, Own>,
     { key, service, ips, pool, generation }: AnnounceableService,
-    {
-      decision,
-      moved,
-    }: { readonly decision: Announce<Payload, Own>; readonly moved: Commands<Payload, Own> },
+    { decision, moved, isNews }: Announcing<Payload, Own>,
   ): Commands<Payload, Own> {
     const { payload, notes = [] } = decision;
     const announcement = { ips, pool: pool.name, protocol: protocol.name, payload };
     this.#announced.set(key, announcement);
+    const commands: Commands<Payload, Own> = [
+      { kind: "announce", service: key, announcement, status: protocol.statusOf?.(payload) },
+      // The move comes directly after the announcement, since its time is measured here.
+      ...moved,
+    ];
+    const events = notes.map((note) => ({ kind: "record-event", note }) as const);
+    if (!isNews) return [...commands, ...events];
     const fields = { event: "serviceAnnounced", msg: "service has IP, announcing" };
     const assigned = nodeAssigned(service.reference, this.#options.nodeName, {
       protocol: protocol.name,
       generation,
     });
     return [
-      { kind: "announce", service: key, announcement, status: protocol.statusOf?.(payload) },
-      // The move comes directly after the announcement, since its time is measured here.
-      ...moved,
+      ...commands,
       { kind: "log", level: "info", fields: { ...fields, ...logFields(key, announcement) } },
-      // Events are repeated with every pass; the recorder combines repetitions (L2-150).
-      ...[...notes, assigned].map((note) => ({ kind: "record-event", note }) as const),
+      ...events,
+      { kind: "record-event", note: assigned },
     ];
   }
 
@@ -394,7 +397,24 @@ export class Speaker<Payload = unknown, Own extends { readonly kind: string } = 
   }
 }
 
-type Announce<Payload, Own> = Extract<AnnouncementDecision<Payload, Own>, { kind: "announce" }>;
+interface Announcing<Payload, Own> {
+  readonly decision: Extract<AnnouncementDecision<Payload, Own>, { kind: "announce" }>;
+  readonly moved: Commands<Payload, Own>;
+  /** Whether it gets a log line and the event `nodeAssigned`. */
+  readonly isNews: boolean;
+}
+
+/**
+ * An announcement that goes on is reported again after a user's change. A single owner also does so after a change of
+ * the nodes, since another one may have announced meanwhile, and the newest event must name the owner (L2-150).
+ */
+function isWorthReporting(
+  { hasOneOwner = false }: Pick<Protocol, "hasOneOwner">,
+  { announced, isChanged, cause }: Occasion,
+): boolean {
+  if (announced === undefined || isChanged) return true;
+  return cause === "service" || cause === "configuration" || (hasOneOwner && cause !== "endpoints");
+}
 
 interface Withdrawal {
   readonly reason: string;

@@ -17,7 +17,7 @@ import {
 import { type Logger, NamedTimers } from "../../platform/process/index.ts";
 import { type ConfigWatch, findServed, OptionalInformer } from "../../daemon/index.ts";
 import { EndpointIndex } from "./endpoint-index.ts";
-import { projectService } from "./projections.ts";
+import { projectNode, projectService } from "./projections.ts";
 import type { SpeakerEvent } from "../../announce/announcing/index.ts";
 
 const serviceResource: ResourceRef = { group: "", version: "v1", plural: "services" };
@@ -102,6 +102,7 @@ export class ClusterWatch {
   #watchNodes(): void {
     const { config } = this.#options;
     this.#watch<Node>(nodeResource, {
+      project: projectNode,
       onChange: (name, node) => {
         this.#emit({ kind: "node", name, node });
         config.setNode(name, node && (node.metadata.labels ?? {}));

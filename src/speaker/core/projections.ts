@@ -9,7 +9,7 @@ import {
   portCheckSetting,
   preemptAnnotation,
 } from "../../model/config/index.ts";
-import type { ObjectMeta, Service, ServiceL2Status } from "../../model/kube/index.ts";
+import type { Node, ObjectMeta, Service, ServiceL2Status } from "../../model/kube/index.ts";
 import { leaseConditionOf, type ServiceStatus } from "../../model/status/index.ts";
 
 /** Annotations that a speaker reads; all others are dropped. */
@@ -21,6 +21,8 @@ const readAnnotations = [
   balanceSetting.name,
   apiServerSetting.name,
 ];
+
+const readConditions = ["Ready", "NetworkUnavailable"];
 
 export function projectService(service: Service): Service {
   const { metadata, spec, status } = service;
@@ -34,7 +36,7 @@ export function projectService(service: Service): Service {
   return {
     metadata: {
       ...projectMetadata(metadata),
-      ...projectLabels(metadata),
+      ...(type === "LoadBalancer" && projectLabels(metadata)),
       ...(creationTimestamp !== undefined && { creationTimestamp }),
       ...(annotations.length > 0 && { annotations: Object.fromEntries(annotations) }),
     },
@@ -67,6 +69,22 @@ function projectPorts({
     ...(loadBalancerSourceRanges !== undefined && { loadBalancerSourceRanges }),
     ...(healthCheckNodePort !== undefined && { healthCheckNodePort }),
     ...(sessionAffinity === "ClientIP" && { sessionAffinity }),
+  };
+}
+
+/** The list of images is most of a Node object, and the conditions of pressure come next. */
+export function projectNode({ metadata, spec, status = {} }: Node): Node {
+  const { addresses, conditions, daemonEndpoints } = status;
+  return {
+    metadata,
+    ...(spec !== undefined && { spec }),
+    status: {
+      ...(addresses !== undefined && { addresses }),
+      ...(daemonEndpoints !== undefined && { daemonEndpoints }),
+      ...(conditions !== undefined && {
+        conditions: conditions.filter(({ type }) => readConditions.includes(type)),
+      }),
+    },
   };
 }
 
