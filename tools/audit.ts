@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { programs } from "../sandbox/lab/own-files.ts";
 import { counted } from "../src/base/index.ts";
 import { bundle, bundlePage } from "./bundle.ts";
+import { bundleDaemons } from "./bundle-daemons.ts";
 import { packagesIn } from "./bundled-sources.ts";
 import { architectures } from "./release/architectures.ts";
 import { lockedPackages } from "./release/npm-packages.ts";
@@ -34,8 +35,9 @@ const failing: ReadonlySet<string> = new Set(["high", "critical"]);
 /** The packages with code in a fresh bundle, and those that the images have beside it. */
 async function shippedPackages(work: string): Promise<Packages> {
   await bundle(programs, work);
+  await bundleDaemons(work);
   await bundlePage(work);
-  const bundled = packagesIn(globSync(join(work, "*.mjs")));
+  const bundled = packagesIn(globSync(join(work, "*.[cm]js")));
   const native = architectures.flatMap(({ node }) => [
     `node-linux-${node}`,
     `@koromix/koffi-linux-${node}`,

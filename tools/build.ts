@@ -1,6 +1,6 @@
 /**
- * Bundles the programs into dist/: metallb.mjs (controller, speaker and command line), and the programs of the lab.
- * Each verb is a separate chunk, so that a program loads only what it needs.
+ * Bundles the programs into dist/: metallb.mjs (the command line), the controller and the speaker, which it
+ * starts, and the programs of the lab. Each verb is a separate chunk, so that a program loads only what it needs.
  */
 import {
   copyFileSync,
@@ -16,6 +16,7 @@ import { dirname, join } from "node:path";
 import { programs } from "../sandbox/lab/own-files.ts";
 import { buildStamps, bundleInputs, inputsRecord } from "./bundle-inputs.mjs";
 import { bundle, bundlePage, isChunk } from "./bundle.ts";
+import { bundleDaemons, compileDaemons } from "./bundle-daemons.ts";
 import { packagesIn } from "./bundled-sources.ts";
 import { licenceText } from "./licences.ts";
 
@@ -30,12 +31,15 @@ mkdirSync(output, { recursive: true });
 // Another build may run at the same time, so each writes into its own folder and then moves its files.
 const draft = mkdtempSync(join(output, ".draft-"));
 try {
-  await bundle(programs, draft, {
+  const stamps = {
     ...stamp("METALLB_BUILD_COMMIT", commit),
     ...stamp("METALLB_BUILD_BRANCH", branch),
-  });
+  };
+  await bundle(programs, draft, stamps);
+  await bundleDaemons(draft, stamps);
+  compileDaemons(draft);
   await bundlePage(draft);
-  const files = readdirSync(draft).filter((name) => name.endsWith(".mjs"));
+  const files = readdirSync(draft).filter((name) => /\.[cm]js$/.test(name));
   const packages = packagesIn(files.map((name) => join(draft, name)));
   writeFileSync(join(draft, "LICENSES.txt"), licenceText(packages));
   for (const name of readdirSync(tutorial)) copyFileSync(join(tutorial, name), join(draft, name));
@@ -63,7 +67,7 @@ function moveIntoPlace(): void {
   writeFileSync(join(output, ".npmignore"), ["*", ...packed.sort(), ""].join("\n"));
   for (const file of readdirSync(output)) {
     const path = join(output, file);
-    const isOld = /\.mjs(?:\.lines)?$/.test(file) && !built.includes(file);
+    const isOld = /\.[cm]js(?:\.\w+)?$/.test(file) && !built.includes(file);
     if (isOld && Date.now() - statSync(path).mtimeMs > staleAfterMs) rmSync(path, { force: true });
   }
 }

@@ -16,6 +16,8 @@ const besideSources = [
   "package-lock.json",
   "tools/build.ts",
   "tools/bundle.ts",
+  "tools/bundle-daemons.ts",
+  "tools/bytecode.mjs",
   "tools/source-lines.ts",
 ];
 

@@ -9,14 +9,14 @@ const root = dirname(import.meta.dirname);
 
 /** Whether a file is a part that several programs share. Such a file is named by its content. */
 export function isChunk(file: string): boolean {
-  return /-[0-9a-f]{12}\.mjs(?:\.lines)?$/.test(file);
+  return /-[0-9a-f]{12}\.[cm]js(?:\.\w+)?$/.test(file);
 }
 
 /**
  * The YAML parser asks the environment at each token whether to print it. That takes a tenth of the time of a large
  * file, and would print passwords.
  */
-const withoutYamlTraces: Plugin = {
+export const withoutYamlTraces: Plugin = {
   name: "without-yaml-traces",
   transform: {
     filter: { id: /node_modules\/yaml\/.*\/(?:parser|composer)\.js$/ },
@@ -73,12 +73,17 @@ export async function bundlePage(folder: string): Promise<void> {
   writeChunks(output, folder);
 }
 
-function writeChunks(output: RolldownOutput["output"], folder: string): void {
+/** Writes each file with its table of source lines. `revise` must move no line. */
+export function writeChunks(
+  output: RolldownOutput["output"],
+  folder: string,
+  revise = (code: string): string => code,
+): void {
   const chunks = output.filter((file): file is OutputChunk => file.type === "chunk");
   mkdirSync(folder, { recursive: true });
   for (const { fileName, code, map } of chunks) {
     const path = join(folder, fileName);
-    writeFileSync(path, code);
+    writeFileSync(path, revise(code));
     const sources = map?.sources.map((source) => relative(root, resolve(folder, source ?? "")));
     writeFileSync(path + tableEnding, sourceLineTable(sources ?? [], map?.mappings ?? ""));
   }

@@ -1,6 +1,7 @@
 /** Finds the programs and files of the lab, in a checkout or in an installed package, which contains only bundles. */
 import { existsSync } from "node:fs";
 import { join, relative } from "node:path";
+import { isBundled } from "../../src/platform/process/index.ts";
 
 /** The programs by the names of their bundles, which tools/build.ts creates. */
 export const programs = {
@@ -15,8 +16,6 @@ export const programs = {
   "grafana-stand-in": "sandbox/lab/grafana-stand-in.ts",
   browser: "sandbox/lab/demo/browser-main.ts",
 } as const;
-
-const isBundled = import.meta.url.endsWith(".mjs");
 
 /** The folder that contains manifests/. */
 export const home = join(import.meta.dirname, isBundled ? ".." : "../..");

@@ -1,4 +1,5 @@
 /** All verbs of the command line. Each is loaded only when it is called. */
+import { loadDaemon } from "./daemons.ts";
 import type { CliFlags, CliVerb } from "./terminal/command-line.ts";
 import type { VerbProgram } from "./terminal/verb-program.ts";
 
@@ -106,12 +107,12 @@ export const verbGroups: Readonly<Record<string, Readonly<Record<string, Verb>>>
     controller: {
       summary: "give addresses to Services (the program of the Deployment)",
       isService: true,
-      load: async () => (await import("../controller/index.ts")).runController,
+      load: () => loadDaemon("controller"),
     },
     speaker: {
       summary: "announce addresses from this node (the program of the DaemonSet)",
       isService: true,
-      load: async () => (await import("../speaker/index.ts")).runSpeaker,
+      load: () => loadDaemon("speaker"),
     },
     "frr-metrics": {
       summary: "show the metrics of the FRR in the speaker's pod (its container frr-metrics)",

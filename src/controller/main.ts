@@ -86,7 +86,6 @@ export function runController(
 
 /** Opens everything in the order of dependence, and waits. An error on the way ends the program. */
 async function run(setting: ControllerContext): Promise<number> {
-  keepHeapSmall();
   const { flags, logger, processInterface, client } = setting;
   const isModern = processInterface === "modern";
   await makeMemberlistSecret(setting);
@@ -102,6 +101,7 @@ async function run(setting: ControllerContext): Promise<number> {
   else state.start();
   const servers = await openHttpServers({ processInterface, flags, metrics, client, logger });
   const webhooks = isModern ? openWebhooks(setting) : undefined;
+  keepHeapSmall();
   const status = await untilStopped(roles, signal, { logger, processInterface });
   state?.stop();
   await lease.release(roles.stop());

@@ -13,7 +13,7 @@ const architecture = process.arch === "x64" ? "amd64" : process.arch;
 /** `npm run build` must run first. */
 export function releaseImages(): string {
   const hash = createHash("sha256");
-  const parts = ["dist/*.mjs", "tools/release/*.ts", "tools/image-names.ts", "package*.json"];
+  const parts = ["dist/*.[cm]js", "tools/release/*.ts", "tools/image-names.ts", "package*.json"];
   for (const name of globSync(parts, { cwd: root }).sort()) {
     hash.update(name).update(readFileSync(join(root, name)));
   }

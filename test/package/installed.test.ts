@@ -67,7 +67,7 @@ describe("the installed package", { timeout: 600_000 }, () => {
     const { stdout } = run("tar", "-tzf", join(folder, "metallb-ts.tgz"));
     const names = stdout.trim().split("\n");
     const isWanted =
-      /^package\/(?:bin\/[\w-]+\.mjs|dist\/[\w.-]+\.(?:mjs|lines|yaml|txt)|manifests\/.+|package\.json|README\.md|LICENSE)$/;
+      /^package\/(?:bin\/[\w-]+\.mjs|dist\/[\w.-]+\.(?:[cm]js|code|lines|yaml|txt)|manifests\/.+|package\.json|README\.md|LICENSE)$/;
     assert.deepEqual(
       names.filter((name) => !isWanted.test(name)),
       [],

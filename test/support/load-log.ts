@@ -4,6 +4,15 @@
  */
 import { registerHooks } from "node:module";
 import { fileURLToPath } from "node:url";
+import vm from "node:vm";
+
+// The bundles of the daemons are scripts, which no hook sees.
+vm.Script = class extends vm.Script {
+  constructor(source: string, options: vm.ScriptOptions) {
+    super(source, options);
+    console.log(JSON.stringify({ loaded: fileURLToPath(options.filename!) }));
+  }
+};
 
 registerHooks({
   load(url, context, nextLoad) {

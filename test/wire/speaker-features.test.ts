@@ -17,6 +17,7 @@ import { type RunningApiServer, startApiServer } from "../../sandbox/apiserver/i
 import { programs } from "../../sandbox/lab/own-files.ts";
 import { KubeClient } from "../../src/platform/kube/index.ts";
 import { bundle } from "../../tools/bundle.ts";
+import { bundleDaemons } from "../../tools/bundle-daemons.ts";
 import { sourcesOf } from "../../tools/bundled-sources.ts";
 import { bundleFiles } from "../../tools/release/bundle-files.ts";
 import { eventually } from "../support/eventually.ts";
@@ -107,6 +108,7 @@ describe("features of the speaker", { skip: whyNoNamespaces(), timeout: 300_000 
     await client.close();
     symlinkSync(join(root, "node_modules"), join(folder, "node_modules"));
     await bundle(programs, join(folder, "dist"));
+    await bundleDaemons(join(folder, "dist"));
     for (const name of bundleFiles(join(folder, "dist")).names) {
       cpSync(join(folder, "dist", name), join(folder, "image", name));
     }

@@ -15,7 +15,7 @@ export interface BundleFiles {
 }
 
 export function bundleFiles(folder: string): BundleFiles {
-  const reached = new Set(["metallb.mjs", "bfd-worker.mjs"]);
+  const reached = new Set(["metallb.mjs", "bfd-worker.mjs", "controller.cjs", "speaker.cjs"]);
   for (const name of reached) {
     const text = readFileSync(join(folder, name), "utf8");
     for (const [, call, imported] of text.matchAll(importOfPart)) {
@@ -49,7 +49,7 @@ function needsWorkstation(folder: string, name: string): boolean {
 }
 
 /**
- * `import("./part.mjs")` loads a part when a verb needs it. `from "./part.mjs"` and `import "./part.mjs"` load it at
+ * `import("./part.mjs")` and `require("./part.cjs")` load a part when it is needed. `from "./part.mjs"` and `import "./part.mjs"` load it at
  * once.
  */
-const importOfPart = /(?:from|import)\s*(\(?)\s*["'`]\.\/([\w.-]+\.mjs)["'`]/g;
+const importOfPart = /(?:from|import|require)\s*(\(?)\s*["'`]\.\/([\w.-]+\.[cm]js)["'`]/g;

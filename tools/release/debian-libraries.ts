@@ -13,7 +13,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import type { Architecture } from "./architectures.ts";
+import { type Architecture, architectures } from "./architectures.ts";
 import { run } from "./commands.ts";
 
 /** The Debian packages, with the libraries that are taken from each. */
@@ -60,6 +60,22 @@ export function installLibraries(
     if (!existsSync(join(documents, holder))) apt.download([holder]).forEach(unpack);
     return { name, version: field("Version"), copyright: join(documents, holder, "copyright") };
   });
+}
+
+/** The path of QEMU's program that runs programs of this architecture on this machine. It needs no library. */
+export function fetchEmulator({ triplet }: Architecture, work: string): string {
+  const own = architectures.find(({ node }) => node === process.arch);
+  if (own === undefined) throw new Error(`a release cannot be made on ${process.arch}`);
+  const [unpacked, apt] = [join(work, "unpacked"), new PrivateApt(own, join(work, "apt"))];
+  const program = `qemu-${triplet.split("-")[0]}`;
+  // Since Debian 13 the plain package has the static programs.
+  const places = { "qemu-user-static": `${program}-static`, "qemu-user": program };
+  for (const [name, file] of Object.entries(places)) {
+    for (const archive of apt.download([name])) run("dpkg-deb", ["-x", archive, unpacked]);
+    const path = join(unpacked, "usr/bin", file);
+    if (existsSync(path)) return path;
+  }
+  throw new Error(`Debian's packages have no ${program}`);
 }
 
 /** apt for one architecture, with separate lists and downloads, and with the package sources of this machine. */

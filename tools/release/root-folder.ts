@@ -3,11 +3,12 @@
  */
 import { chmodSync, copyFileSync, cpSync, mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { compileDaemons } from "../bundle-daemons.ts";
 import type { Architecture } from "./architectures.ts";
 import { bundleFiles } from "./bundle-files.ts";
 import { run } from "./commands.ts";
 import { installFrrFiles } from "./frr-files.ts";
-import { installLibraries, type DebianPackage } from "./debian-libraries.ts";
+import { fetchEmulator, installLibraries, type DebianPackage } from "./debian-libraries.ts";
 import { fetchPackage, fetchUnlockedPackage, lockedPackages } from "./npm-packages.ts";
 
 const root = dirname(dirname(import.meta.dirname));
@@ -36,6 +37,7 @@ export function makeRootFolder(
   installNativeModule(architecture, path, work);
   const { names, packages } = bundleFiles(bundle);
   for (const name of names) copyFileSync(join(bundle, name), join(path, "app/dist", name));
+  compileDaemons(join(path, "app/dist"), nodeOfImage(architecture, path, work));
   copyFileSync(join(root, "LICENSE"), join(licences, "metallb-ts"));
   copyFileSync(join(bundle, "LICENSES.txt"), join(licences, "npm-packages"));
   writeFileSync(
@@ -56,6 +58,14 @@ function installNode(architecture: Architecture, path: string, work: string): vo
   // The names of functions are only for debuggers, and take a fifth of the file.
   run(`${architecture.triplet}-strip`, [program]);
   copyFileSync(join(node, "LICENSE"), join(path, "licenses/node"));
+}
+
+/** The command that starts the image's Node on this machine, with the image's libraries. */
+function nodeOfImage(architecture: Architecture, path: string, work: string): string[] {
+  const loader = [join(path, architecture.loader), "--library-path"];
+  const node = [...loader, join(path, "lib", architecture.triplet), join(path, "bin/node")];
+  if (architecture.node === process.arch) return node;
+  return [fetchEmulator(architecture, join(work, "emulator")), ...node];
 }
 
 /** The build for musl is left out, because the image has glibc. */

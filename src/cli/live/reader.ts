@@ -2,6 +2,7 @@
 import { fork } from "node:child_process";
 import type { Examination } from "../../inspect/overview/index.ts";
 import type { ClusterPlace } from "../cluster/read-cluster.ts";
+import { isBundled } from "../../platform/process/compiled-code.ts";
 
 export interface ReaderJobs {
   readonly examine: {
@@ -23,7 +24,6 @@ export type ReaderRequest = {
   } & ReaderJobs[Job]["given"];
 }[keyof ReaderJobs];
 
-const isBundled = import.meta.url.endsWith(".mjs");
 const program = new URL(isBundled ? "./live-reader.mjs" : "./reader-main.ts", import.meta.url);
 const timeout = 300_000;
 

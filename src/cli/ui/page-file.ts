@@ -2,8 +2,8 @@
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import type { Snapshot } from "./snapshot.ts";
+import { isBundled } from "../../platform/process/compiled-code.ts";
 
-const isBundled = import.meta.url.endsWith(".mjs");
 const script = new URL(isBundled ? "./ui-page.mjs" : "../../../dist/ui-page.mjs", import.meta.url);
 
 /** Without a snapshot the page follows the server that it came from. */

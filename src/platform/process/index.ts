@@ -10,6 +10,7 @@ export {
   monotonicNs,
   within,
 } from "./clock.ts";
+export { isBundled } from "./compiled-code.ts";
 export { parseGoFlags, type FlagResult, type FlagSpecs, type FlagValues } from "./go-flags.ts";
 export { createLogger, silentLogger, type Logger } from "./logger.ts";
 export { modernFlags, modernOnly, parseTlsFlags, switchFlag, textFlag } from "./modern-flags.ts";

@@ -6,6 +6,7 @@
 
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
+import { isBundled } from "./compiled-code.ts";
 
 /** A position in a script. Lines and columns are counted from 1, and the name of the script is the one that V8 uses. */
 export interface ScriptPlace {
@@ -48,7 +49,7 @@ export function sourceLine(place: ScriptPlace): SourceLine {
 /** Makes stack traces of the bundle name source files, as they do when the sources run directly. */
 export function traceSources(): void {
   const format = Error.prepareStackTrace?.bind(Error);
-  if (!import.meta.url.endsWith(".mjs") || format === undefined) return;
+  if (!isBundled || format === undefined) return;
   Error.prepareStackTrace = (error, sites) => {
     return String(format(error, sites)).replace(placeInBundle, (text, scriptName, line, column) => {
       const place = { scriptName, lineNumber: Number(line), columnNumber: Number(column) };
@@ -58,10 +59,10 @@ export function traceSources(): void {
   };
 }
 
-const placeInBundle = /(file:\/\/[^\s()]+\.mjs):(\d+):(\d+)/g;
+const placeInBundle = /(file:\/\/[^\s()]+\.[cm]js):(\d+):(\d+)/g;
 
 function lookUp({ scriptName, lineNumber, columnNumber }: ScriptPlace): SourceLine | undefined {
-  if (!scriptName.startsWith("file:") || !scriptName.endsWith(".mjs")) return undefined;
+  if (!scriptName.startsWith("file:") || !/\.[cm]js$/.test(scriptName)) return undefined;
   const table = readTable(fileURLToPath(scriptName));
   if (table === undefined) return undefined;
   const start = table.indexOf("\n") + 1;

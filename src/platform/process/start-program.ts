@@ -10,6 +10,7 @@ import {
   unreadOutputBytes,
   type ProgramOutput,
 } from "./process.ts";
+import { traceSources } from "./source-lines.ts";
 import { shortenHolds } from "./test-holds.ts";
 
 /**
@@ -40,6 +41,7 @@ export async function startProgram<Specs extends FlagSpecs>(
   start: ProgramStart<Specs>,
 ): Promise<number> {
   const { name, parsed, output = standardStreams } = start;
+  traceSources();
   if (!parsed.ok) {
     (parsed.exitCode === 0 ? output.out : output.err)(parsed.text);
     return parsed.exitCode;

@@ -45,8 +45,6 @@ export function runFeatures(
     env,
     output,
     run: async (flags, logger, processInterface) => {
-      keepHeapSmall();
-      keepReturningMemory();
       const bgpType = env["METALLB_BGP_TYPE"] ?? "native";
       const bad = commandLine.check(flags, bgpType);
       if (bad !== undefined) throw new Error(bad);
@@ -85,6 +83,8 @@ async function run(features: readonly AnyFeature[], setup: SpeakerSetup): Promis
     loop.start();
     // Announcing does not wait for the HTTP servers.
     servers = await serve(opened, context, metrics);
+    keepHeapSmall();
+    keepReturningMemory();
     setup.logger.info({ op: "shutdown", signal: await stopped, msg: "stopping" });
     await loop.leave();
   } finally {

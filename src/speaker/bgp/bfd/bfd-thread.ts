@@ -3,7 +3,7 @@ import { Worker } from "node:worker_threads";
 import { type BfdState, diagnostics } from "../../../protocols/bfd/index.ts";
 import type { BfdProfile, Peer } from "../../../model/config/index.ts";
 import type { NetworkInterface } from "../../../protocols/layer2/index.ts";
-import type { Logger } from "../../../platform/process/index.ts";
+import { isBundled, type Logger } from "../../../platform/process/index.ts";
 import { readForwarding } from "../../../platform/linux/index.ts";
 import {
   type BfdCounts,
@@ -14,7 +14,6 @@ import {
 } from "./bfd-messages.ts";
 import { BfdPlan, type ConnectionEnds } from "./bfd-plan.ts";
 
-const isBundled = import.meta.url.endsWith(".mjs");
 const program = new URL(isBundled ? "./bfd-worker.mjs" : "./worker-main.ts", import.meta.url);
 
 const restartMs = 1000;

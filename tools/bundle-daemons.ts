@@ -1,0 +1,88 @@
+/**
+ * Bundles the controller and the speaker, each by itself, so that it has no code that only others use (decision 33). The
+ * files are scripts, as V8 takes bytecode for those. Bytecode fits any source of the same length, so files are named by their content.
+ */
+import { execFileSync } from "node:child_process";
+import { readdirSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { build, type InputOptions } from "rolldown";
+import { moduleWrapper } from "../src/platform/process/compiled-code.ts";
+import { tableEnding } from "../src/platform/process/source-lines.ts";
+import { isChunk, withoutYamlTraces, writeChunks } from "./bundle.ts";
+import { sourceLineTable } from "./source-lines.ts";
+
+const root = dirname(import.meta.dirname);
+
+/** `define` replaces expressions by JSON. */
+export async function bundleDaemons(
+  folder: string,
+  define: Readonly<Record<string, string>> = {},
+): Promise<void> {
+  const parser = await bundleScript(folder, "yaml-parser", {
+    input: "yaml",
+    plugins: [withoutYamlTraces],
+  });
+  // A fifth of a daemon's code, which custom resources do not need. This file loads it at its first use.
+  const onFirstUse = `new Proxy({}, { get: (_, name) => require("./${parser}")[name] })`;
+  writeScript(folder, "yaml.cjs", `Object.setPrototypeOf(exports, ${onFirstUse});`);
+  for (const name of ["controller", "speaker"]) {
+    const entry = await bundleScript(folder, name, {
+      input: join(root, "src", name, "index.ts"),
+      external: [/^@koromix\//, "yaml"],
+      transform: { define },
+    });
+    writeScript(folder, `${name}.cjs`, `Object.assign(exports, require("./${entry}"));`);
+  }
+}
+
+/** Writes the bytecode of the daemons' files in a folder. `node` is the command that starts the Node which will run them. */
+export function compileDaemons(folder: string, node: readonly string[] = [process.execPath]): void {
+  const files = readdirSync(folder).filter((file) => file.endsWith(".cjs") && isChunk(file));
+  // With a fixed seed the hashes of strings, and so the bytes of the files, are the same each time.
+  const words = ["--random-seed=1", "--no-warnings", join(root, "tools/bytecode.mjs")];
+  const [command = "", ...first] = node;
+  execFileSync(command, [...first, ...words, ...files.sort()], { cwd: folder, env: {} });
+}
+
+/** Returns the name of the entry's file. */
+async function bundleScript(folder: string, name: string, input: InputOptions): Promise<string> {
+  const { output } = await build({
+    ...input,
+    cwd: root,
+    platform: "node",
+    // Code that a later part shares with the entry stays in the entry, and makes no small file of its own.
+    preserveEntrySignatures: "allow-extension",
+    // A module is loaded for what it exports, and not because the index of its folder names it.
+    treeshake: { moduleSideEffects: (id) => id.includes("node_modules") },
+    output: {
+      dir: folder,
+      format: "cjs",
+      postBanner: moduleWrapper.banner,
+      postFooter: moduleWrapper.footer,
+      strict: true,
+      exports: "named",
+      dynamicImportInCjs: false,
+      paths: { yaml: "./yaml.cjs" },
+      sourcemap: "hidden",
+      comments: false,
+      entryFileNames: `${name}-[hash:12].cjs`,
+      chunkFileNames: `${name}-[name]-[hash:12].cjs`,
+      hashCharacters: "hex",
+    },
+    write: false,
+  });
+  writeChunks(output, folder, inAscii);
+  return output[0].fileName;
+}
+
+function writeScript(folder: string, name: string, code: string): void {
+  writeFileSync(join(folder, name), `${moduleWrapper.banner}${code}${moduleWrapper.footer}\n`);
+  writeFileSync(join(folder, name + tableEnding), sourceLineTable([], ""));
+}
+
+/** One other character makes V8 keep the whole source with two bytes for each. */
+function inAscii(code: string): string {
+  return code.replace(/[\u0080-\uffff]/g, (one) => {
+    return `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  });
+}
