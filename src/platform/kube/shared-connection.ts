@@ -18,7 +18,7 @@ import {
  * `pingAfterMs` causes a PING. Without its answer new requests take a new connection after `replaceAfterMs`, and this
  * one is given up after `giveUpAfterMs`.
  */
-export const connectionChecks = { pingAfterMs: 1000, replaceAfterMs: 1000, giveUpAfterMs: 15_000 };
+const connectionChecks = { pingAfterMs: 1000, replaceAfterMs: 1000, giveUpAfterMs: 15_000 };
 
 /** How much the server may send ahead of the reader, for one answer and for all. */
 const [streamWindowBytes, connectionWindowBytes] = [512 * 1024, 4 * 1024 * 1024];

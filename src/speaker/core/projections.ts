@@ -36,7 +36,7 @@ export function projectService(service: Service): Service {
   return {
     metadata: {
       ...projectMetadata(metadata),
-      ...(type === "LoadBalancer" && projectLabels(metadata)),
+      ...projectLabels(metadata),
       ...(creationTimestamp !== undefined && { creationTimestamp }),
       ...(annotations.length > 0 && { annotations: Object.fromEntries(annotations) }),
     },
