@@ -109,6 +109,10 @@ export class FakeKernel implements KernelTable {
     this.announced.delete(formatAddress(ip));
   }
 
+  forgetAnswers(text: string): void {
+    this.answered.delete(text);
+  }
+
   answers(): ReadonlyMap<string, number> {
     this.#called();
     return new Map(this.answered);

@@ -157,6 +157,9 @@ const suite = (family: 4 | 6) => () => {
     responder.announce(address(vip), "all");
     await answerers(vip);
     assert.deepEqual(counted(), { [vip]: 2, [other]: 3, [otherFamily]: 0 });
+    responder.withdraw(address(other));
+    responder.forgetAnswers(other);
+    assert.deepEqual(counted(), { [vip]: 2, [otherFamily]: 0 });
   });
 
   it("knows ten thousand addresses of each family, and counts all of them", async () => {

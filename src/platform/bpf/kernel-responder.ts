@@ -175,6 +175,11 @@ export class KernelResponder {
     if (value !== undefined) addTo(this.#earlierAnswers, known.text, answersOf(value));
   }
 
+  /** Forgets the answers for a withdrawn address, by its canonical text. */
+  forgetAnswers(text: string): void {
+    this.#earlierAnswers.delete(text);
+  }
+
   /**
    * The number of answered requests by the canonical text of the address, also for addresses that were withdrawn
    * (L2-144). Each counts as a request received and a response sent, because the kernel does not report when the queue

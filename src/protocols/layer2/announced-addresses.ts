@@ -4,7 +4,7 @@ import { type Family, formatAddress, type IpAddress } from "../ip/index.ts";
 /** Names of the interfaces on which an address is announced. */
 export type InterfaceSet = "all" | ReadonlySet<string>;
 
-/** The number of packets of one address since the start of the process. They are never reset (L2-144). */
+/** The number of packets of one address since it was first announced. A withdrawal does not reset them (L2-144). */
 export interface AddressCounters {
   requestsReceived: number;
   responsesSent: number;
@@ -116,6 +116,11 @@ export class AnnouncedAddresses {
   /** By canonical text of the address. Addresses that are not announced any more keep their counters (L2-144). */
   counters(): ReadonlyMap<string, Readonly<AddressCounters>> {
     return this.#counters;
+  }
+
+  /** For an address that is not announced, by its canonical text. */
+  forgetCounters(text: string): void {
+    this.#counters.delete(text);
   }
 
   #countersOf(ip: IpAddress): AddressCounters {

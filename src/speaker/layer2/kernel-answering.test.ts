@@ -42,6 +42,29 @@ describe("answering in the kernel", () => {
     );
   });
 
+  it("L2-144: the counters of an address go ten minutes after its withdrawal, unless it has returned", () => {
+    const countedAfterWithdrawal = (atMs: number, ...texts: string[]): string[][] => {
+      node.nowMs = atMs;
+      for (const text of texts) {
+        announce("shop/a", text);
+        kernel.answered.set(text, 1);
+      }
+      node.announcer.withdraw("shop/a");
+      return [[...node.announcer.addresses.counters().keys()], [...kernel.answered.keys()]];
+    };
+    const [gone, back, last] = ["192.0.2.1", "192.0.2.2", "192.0.2.3"] as const;
+    countedAfterWithdrawal(0, gone, back);
+    announce("shop/b", back);
+    assert.deepEqual(countedAfterWithdrawal(599_999, last), [
+      [gone, back, last],
+      [gone, back, last],
+    ]);
+    assert.deepEqual(countedAfterWithdrawal(600_000, last), [
+      [back, last],
+      [back, last],
+    ]);
+  });
+
   it("L2-85: the kernel does not answer on excluded interfaces", () => {
     const inKernel = { mode: "kernel", reason: "possible", explanation: "", kernel } as const;
     node = new FakeNode({ responder: inKernel });

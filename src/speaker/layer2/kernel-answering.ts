@@ -95,6 +95,11 @@ export class KernelAnswering {
     if (this.#withoutRoom.size === 0) this.#isLackOfRoomLogged = false;
   }
 
+  /** For an address that is not announced, by its canonical text. */
+  forgetAnswers(text: string): void {
+    this.#kernel?.forgetAnswers(text);
+  }
+
   /** Counts since the start. They remain after the kernel's responder was closed. */
   counts(): KernelCounts {
     this.#read();

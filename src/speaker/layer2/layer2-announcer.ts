@@ -39,6 +39,8 @@ const retryMs = 10_000;
 const reopenMs = 1000;
 /** Time for an interface to get its link-local address before a warning. */
 const linkLocalWaitMs = 10_000;
+/** The counters of a withdrawn address stay for at least this time, in which Prometheus reads their last values. */
+const countersKeptMs = 10 * 60_000;
 
 export interface AnnouncerOptions {
   readonly logger: Logger;
@@ -83,6 +85,8 @@ export class Layer2Announcer {
   readonly #arp: InterfaceResponders<ArpInterface>;
   readonly #ndp: InterfaceResponders<NdpInterface>;
   readonly #kernel: KernelAnswering | undefined;
+  /** When the addresses that still have counters were withdrawn, by their text. The oldest comes first. */
+  readonly #withdrawn = new Map<string, { readonly ip: IpAddress; readonly atMs: number }>();
   #responder: ResponderInUse;
   #isUnanswerableLogged = false;
 
@@ -147,8 +151,10 @@ export class Layer2Announcer {
   /** Stops answering at once; nothing is sent (L2-73, L2-76). */
   withdraw(service: string): void {
     const used = this.addresses.addressesOf(service);
-    for (const ip of this.addresses.withdraw(service)) this.#respondersFor(ip).addressRemoved(ip);
+    const unused = this.addresses.withdraw(service);
+    for (const ip of unused) this.#respondersFor(ip).addressRemoved(ip);
     for (const ip of used) this.#kernel?.follow(ip);
+    this.#ageCounters(unused);
   }
 
   counts(): ProtocolCounts[] {
@@ -179,6 +185,23 @@ export class Layer2Announcer {
     this.#timers.cancelAll();
     this.#arp.close();
     this.#ndp.close();
+  }
+
+  /** With DHCP or a large pool, new addresses come for as long as the speaker runs (L2-144). */
+  #ageCounters(withdrawn: readonly IpAddress[]): void {
+    const nowMs = this.#nowMs();
+    for (const ip of withdrawn) {
+      const text = formatAddress(ip);
+      this.#withdrawn.delete(text);
+      this.#withdrawn.set(text, { ip, atMs: nowMs });
+    }
+    for (const [text, { ip, atMs }] of this.#withdrawn) {
+      if (nowMs - atMs < countersKeptMs) return;
+      this.#withdrawn.delete(text);
+      if (this.addresses.userCount(ip) > 0) continue;
+      this.addresses.forgetCounters(text);
+      this.#kernel?.forgetAnswers(text);
+    }
   }
 
   #answerInKernel(kernel: KernelTable): KernelAnswering {

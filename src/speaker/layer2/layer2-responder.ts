@@ -8,7 +8,14 @@ export const responderChoices: readonly string[] = ["auto", "kernel", "packet"];
 /** The part of the responder in the kernel that the speaker uses. */
 export type KernelTable = Pick<
   KernelResponder,
-  "setInterfaces" | "announce" | "withdraw" | "answers" | "drops" | "beat" | "close"
+  | "setInterfaces"
+  | "announce"
+  | "withdraw"
+  | "answers"
+  | "forgetAnswers"
+  | "drops"
+  | "beat"
+  | "close"
 >;
 
 /** Which responder is in use, and why. `/status` shows these fields. */
