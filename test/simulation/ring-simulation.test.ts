@@ -74,6 +74,40 @@ describe("a large ring", () => {
     assert.ok(Math.abs(many - few) < 2, `${many} with 512, ${few} with 8`);
   });
 
+  it("ML-153, ML-154: takes a dead member back at once, for a few exchanges of tables", () => {
+    const simulation = new RingSimulation({ seed: 1, nodes: 128, transcriptLines: 0 });
+    simulation.startComplete();
+    simulation.run(500);
+    simulation.kill(0);
+    simulation.run(2000);
+    const knowing = () =>
+      simulation.nodes.filter(({ isUp, ring }) => isUp && ring.isAlive("node0")).length;
+    assert.equal(knowing(), 0);
+    const { streams } = simulation;
+    simulation.start(0, [...simulation.nodes.keys()]);
+    simulation.run(2010);
+    assert.equal(knowing(), 128);
+    assert.ok(simulation.streams - streams <= 40, `${simulation.streams - streams} exchanges`);
+  });
+
+  it("ML-110: exchanges tables more rarely in proportion to its size, if heartbeats compare them", () => {
+    const intervalMs = (heartbeatMs: number): number | undefined => {
+      const simulation = new RingSimulation({
+        seed: 1,
+        nodes: 128,
+        heartbeatMs,
+        transcriptLines: 0,
+      });
+      simulation.startComplete();
+      simulation.run(500);
+      const node =
+        simulation.nodes.find(({ ring }) => ring.watched().length > 0) ?? simulation.node(0);
+      simulation.step(node, { kind: "timer", name: "push-pull" });
+      return node.timers.get("push-pull")! - simulation.nowMs;
+    };
+    assert.deepEqual([defaultHeartbeatMs, 0].map(intervalMs), [120_000, 90_000]);
+  });
+
   it("of 1000 members moves the addresses of a dead one within the time limit", () => {
     const simulation = new RingSimulation({ seed: 1000, nodes: 1000, transcriptLines: 0 });
     simulation.startComplete();

@@ -38,6 +38,8 @@ export interface SimulationOptions {
   readonly ring?: typeof Ring;
   /** Absent: metallb-ts speakers ask no nodes, and do not wait for absent speakers. */
   readonly absence?: AbsenceTimes | undefined;
+  /** As with node failover. Default: false. */
+  readonly findsDeadNodes?: boolean;
   readonly transcriptLines?: number;
 }
 
@@ -273,6 +275,7 @@ export class RingSimulation {
         return this.#dial(node, command);
       case "ask-node":
       case "ask-network":
+      case "check-node":
         return this.machines.ask(node, command);
       case "departed":
         return this.#depart(node);
@@ -456,6 +459,7 @@ export class RingSimulation {
       random: this.#random,
       heartbeatMs: index >= metallbFrom ? 0 : heartbeatMs,
       absence: this.#absenceOf(index),
+      findsDeadNodes: this.#options.findsDeadNodes ?? false,
       firstSeq: (earliestSeq + Math.floor((this.nowMs + wallOffsetMs) / 50)) >>> 0,
     });
   }

@@ -4,13 +4,15 @@ import type { RingCommand } from "../../src/protocols/ring/index.ts";
 import type { RingSimulation } from "./ring-simulation.ts";
 import { addressOfText, type SimulatedNode } from "./simulated-node.ts";
 
-type Request = Extract<RingCommand, { kind: "ask-node" | "ask-network" }>;
+type Request = Extract<RingCommand, { kind: "ask-node" | "ask-network" | "check-node" }>;
 
 /** What a machine's link does. `cable`: it has no carrier. `switch`: it has one, and nothing passes. */
 export type LinkFault = "cable" | "switch" | "deaf" | "mute";
 
 /** The kernel keeps packets for so long while it asks for a hardware address, and sends them when the link is back. */
 const queuedForMs = 3000;
+/** Node failover asks a node for this long. */
+const silentAfterMs = 200;
 
 export class SimulatedMachines {
   /** Whether the LAN has a gateway that speakers can ask. Without one they go by their carrier. */
@@ -64,6 +66,7 @@ export class SimulatedMachines {
 
   ask(from: SimulatedNode, request: Request): void {
     const simulation = this.#simulation;
+    if (request.kind === "check-node") return this.#check(from, request.node);
     const { network, nodes } = simulation;
     const isOnLan = this.sends(from.index) && this.receives(from.index);
     if (request.kind === "ask-network") {
@@ -79,5 +82,13 @@ export class SimulatedMachines {
     if (passes && network.arrivals().length > 0) {
       simulation.answer(from, { kind: "node-answered", node: name });
     }
+  }
+
+  /** Only the power of the machine and its link decide. */
+  #check(from: SimulatedNode, node: string): void {
+    const simulation = this.#simulation;
+    const isSilent = !this.works(simulation.nodes.find(({ name }) => name === node)!);
+    const answer = (): void => simulation.answer(from, { kind: "node-checked", node, isSilent });
+    simulation.at(simulation.nowMs + (isSilent ? silentAfterMs : 0), answer);
   }
 }

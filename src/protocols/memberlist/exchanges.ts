@@ -3,8 +3,9 @@
  * do not answer over UDP (ML-70 to ML-76, ML-110, ML-154).
  */
 
-import { type GossipCommand, logLine, type FailedJoin } from "./gossip-messages.ts";
-import { type Member, memberStates, type SocketAddress } from "./member.ts";
+import { type GossipCommand, logLine } from "./gossip-messages.ts";
+import { Joins, type JoinTools } from "./joins.ts";
+import { memberStates, type SocketAddress } from "./member.ts";
 import { messageOfNode, ownState, versionConflict } from "./push-pull.ts";
 import type { Timings } from "./timings.ts";
 import type { PacketMessage, PushPull, StreamMessage } from "./codec/index.ts";
@@ -16,10 +17,9 @@ const exchangePrefix = "push-pull-";
 type Dial = Extract<GossipCommand, { kind: "dial" }>;
 
 /** What the exchanges need from the rest of gossip. */
-export interface ExchangeTools {
+export interface ExchangeTools extends Omit<JoinTools, "dial"> {
   readonly name: string;
   readonly timings: Timings;
-  members(): Iterable<Member>;
   /** The state that is sent with the table. MetalLB speakers ignore it (ML-27d). */
   userState(): Uint8Array;
   /** Handles a member of a received table like a message from a packet. */
@@ -31,20 +31,23 @@ export interface ExchangeTools {
 
 export class Exchanges {
   readonly #tools: ExchangeTools;
-  readonly #joins = new Joins();
+  readonly #joins: Joins;
   /** The addresses of open connections, by the name of the connection. */
   readonly #dialled = new Map<string, SocketAddress>();
   #count = 0;
 
   constructor(tools: ExchangeTools) {
     this.#tools = tools;
+    this.#joins = new Joins({ ...tools, dial: (streams) => this.#dialToJoin(streams) });
   }
 
   join(addresses: readonly SocketAddress[]): GossipCommand[] {
-    const { tcpTimeoutMs } = this.#tools.timings;
-    const commands = this.#joins.begin(addresses, this.#ownState(true), tcpTimeoutMs);
-    for (const command of commands) if (command.kind === "dial") this.#addDial(command);
-    return commands;
+    return this.#joins.begin(addresses);
+  }
+
+  /** Undefined if the timer belongs to another part of gossip. */
+  onTimer(name: string): GossipCommand[] | undefined {
+    return this.#joins.onTimer(name);
   }
 
   begin(to: SocketAddress): GossipCommand {
@@ -104,6 +107,14 @@ export class Exchanges {
     return ownState(this.#tools.members(), isJoin, this.#tools.userState());
   }
 
+  #dialToJoin(streams: ReadonlyMap<string, SocketAddress>): Dial[] {
+    const message = this.#ownState(true);
+    const { tcpTimeoutMs: timeoutMs } = this.#tools.timings;
+    return [...streams].map(([stream, to]) =>
+      this.#addDial({ kind: "dial", stream, to, message, timeoutMs }),
+    );
+  }
+
   #addDial(dial: Dial): Dial {
     this.#dialled.set(dial.stream, dial.to);
     return dial;
@@ -146,52 +157,4 @@ const probePrefix = "probe-";
 /** The name of the connection for a ping over TCP. */
 export function probeStream(seqNo: number): string {
   return `${probePrefix}${seqNo}`;
-}
-
-interface Join {
-  /** By the name of the connection. */
-  readonly open: Map<string, SocketAddress>;
-  readonly failed: FailedJoin[];
-  reached: number;
-}
-
-/** Joins that are in progress: an exchange of tables with each address, and the results (ML-154). */
-class Joins {
-  readonly #byStream = new Map<string, Join>();
-  #next = 0;
-
-  /**
-   * All exchanges begin at the same time, so that a silent address does not delay the others by its timeout of ten
-   * seconds.
-   */
-  begin(
-    addresses: readonly SocketAddress[],
-    message: PushPull,
-    timeoutMs: number,
-  ): GossipCommand[] {
-    const join: Join = { open: new Map(), failed: [], reached: 0 };
-    if (addresses.length === 0) return [joined(join)];
-    return addresses.map((to) => {
-      const stream = `join-${this.#next++}`;
-      join.open.set(stream, to);
-      this.#byStream.set(stream, join);
-      return { kind: "dial", stream, to, message, timeoutMs };
-    });
-  }
-
-  /** `error` is undefined if the exchange succeeded. Returns undefined if the connection belongs to no join. */
-  onEnd(stream: string, error: string | undefined): GossipCommand[] | undefined {
-    const join = this.#byStream.get(stream);
-    const to = join?.open.get(stream);
-    if (join === undefined || to === undefined) return undefined;
-    this.#byStream.delete(stream);
-    join.open.delete(stream);
-    if (error === undefined) join.reached++;
-    else join.failed.push({ to, error });
-    return join.open.size === 0 ? [joined(join)] : [];
-  }
-}
-
-function joined({ reached, failed }: Join): GossipCommand {
-  return { kind: "joined", reached, failed };
 }

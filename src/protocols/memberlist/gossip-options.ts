@@ -12,6 +12,8 @@ export interface GossipOptions extends PacketSenderOptions {
   readonly extendSuspicion?: (name: string, nowMs: number) => SuspicionExtension | undefined;
   /** Whether this speaker hears nobody. Then it passes no suspicion or death on (ML-181). Absent: as in MetalLB. */
   readonly isIsolated?: (nowMs: number) => boolean;
+  /** Whether this speaker notices by other means when its table differs from others (ML-110). Absent: as in MetalLB. */
+  readonly comparesTables?: () => boolean;
   /** Whether the member is known to be alive. Then a report of its death is only a suspicion (ML-182). */
   readonly isFresh?: (name: string, nowMs: number) => boolean;
 }

@@ -361,7 +361,7 @@ describe("a join", () => {
     port: 7946,
   }));
 
-  it("ML-154: exchanges tables with all addresses at the same time, while MetalLB does so one by one", () => {
+  it("ML-154: exchanges tables with a few addresses at the same time, while MetalLB does so one by one", () => {
     const dials = ringOf(0)
       .step({ kind: "join", addresses }, 1)
       .filter((one) => one.kind === "dial");
@@ -417,6 +417,62 @@ describe("a join", () => {
     );
     assert.deepEqual(answers.map(sent), [["alive>10.0.0.1"], ["alive>10.0.0.2"], []]);
     assert.equal(gossip.self!.incarnation, 2);
+  });
+
+  describe("of many addresses", () => {
+    const many = Array.from({ length: 100 }, (_, at) => ({
+      address: `10.0.0.${at + 1}`,
+      port: 7946,
+    }));
+    const dialsIn = (commands: readonly GossipCommand[]) =>
+      commands.filter((one) => one.kind === "dial");
+
+    it("ML-154: dials eight, and sends one datagram to each other member of the first table", () => {
+      const gossip = ringOf(0);
+      const dials = dialsIn(gossip.step({ kind: "join", addresses: many }, 1));
+      assert.equal(dials.length, 8);
+      const message = ownState(ringOf(100).members.values(), true);
+      const commands = dials.flatMap(({ stream }) =>
+        gossip.step({ kind: "stream-answer", stream, message }, 2),
+      );
+      const others = many.filter((one) => !dials.some(({ to }) => to === one));
+      assert.deepEqual(
+        sent(commands),
+        others.map(({ address }) => `alive>${address}`),
+      );
+      assert.deepEqual(dialsIn(commands), []);
+      assert.deepEqual(commands.at(-1), { kind: "joined", reached: 100, failed: [] });
+    });
+
+    it("ML-154: dials all in growing waves while none answers, and does not wait for a timeout", () => {
+      const gossip = ringOf(0);
+      const waves = [gossip.step({ kind: "join", addresses: many }, 0)];
+      while (timer(waves.at(-1)!, "join-wave-0") === 200)
+        waves.push(ring(gossip, "join-wave-0", 200 * waves.length));
+      assert.deepEqual(
+        waves.map((one) => dialsIn(one).length),
+        [8, 8, 16, 32, 36],
+      );
+      assert.deepEqual(new Set(dialsIn(waves.flat()).map(({ to }) => to)), new Set(many));
+    });
+
+    it("ML-154: dials the addresses that the first tables lack, and reports those that fail", () => {
+      const gossip = ringOf(0);
+      const message = ownState(ringOf(80).members.values(), true);
+      const commands = gossip.step({ kind: "join", addresses: many }, 1);
+      for (const command of commands) {
+        if (command.kind !== "dial") continue;
+        const { stream, to } = command;
+        const answer = { kind: "stream-answer", stream, message } as const;
+        const failure = { kind: "stream-failed", stream, error: "refused" } as const;
+        commands.push(...gossip.step(many.indexOf(to) < 80 ? answer : failure, 2));
+      }
+      const joined = commands.filter((one) => one.kind === "joined");
+      assert.deepEqual(
+        joined.map(({ reached, failed }) => [reached, failed.length]),
+        [[80, 20]],
+      );
+    });
   });
 
   it("ML-154: without addresses ends at once", () => {

@@ -59,7 +59,9 @@ export class Gossip {
     this.#exchanges = new Exchanges({
       name: options.name,
       timings,
+      random: options.random,
       members: () => this.members.values(),
+      introduce: (members) => this.#introduce(members),
       userState: options.userState ?? (() => nothing),
       take: (message, nowMs) => this.#take(message, nowhere, nowMs),
       refute: (incarnation, to, nowMs) => this.refute(incarnation, to, nowMs),
@@ -218,8 +220,8 @@ export class Gossip {
     if (name.startsWith(suspicionPrefix)) {
       return this.#onSuspicionTimer(name.slice(suspicionPrefix.length), late, nowMs);
     }
-    const probed = this.#prober.onTimer(name, nowMs);
-    if (probed !== undefined) return probed;
+    const commands = this.#prober.onTimer(name, nowMs) ?? this.#exchanges.onTimer(name);
+    if (commands !== undefined) return commands;
     const relayed = this.#relays.onTimer(name);
     return relayed === undefined
       ? []
@@ -318,6 +320,13 @@ export class Gossip {
     ];
   }
 
+  #introduce(members: readonly Member[]): GossipCommand[] {
+    const { self } = this;
+    return self === undefined || this.isLeaving
+      ? []
+      : this.#packets.sendToAll(members, aliveMessageOf(self));
+  }
+
   #leave(nowMs: number): GossipCommand[] {
     if (this.#membership.isLeaving) return [];
     const others = this.#others(isUsable);
@@ -411,8 +420,11 @@ export class Gossip {
   }
 
   #pushPull(): GossipCommand[] {
-    const { timings, random } = this.#options;
-    const next = setTimer("push-pull", pushPullIntervalMs(timings, this.members.size));
+    const { timings, random, comparesTables } = this.#options;
+    const next = setTimer(
+      "push-pull",
+      pushPullIntervalMs(timings, this.members.size, comparesTables?.()),
+    );
     const others = this.#others(({ state }) => state === "alive");
     const [partner] = pick(others, 1, random);
     return partner === undefined ? [next] : [next, this.#exchanges.begin(socketAddressOf(partner))];

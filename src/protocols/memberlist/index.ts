@@ -9,6 +9,7 @@ export type {
 } from "./gossip-messages.ts";
 export { isUsable, type Member, type MemberState, type SocketAddress } from "./member.ts";
 export { socketAddressOf } from "./packet-sender.ts";
+export { pick } from "./probe-order.ts";
 export { lanTimings, broadcastMs, type Timings, wanTimings } from "./timings.ts";
 export {
   type SuspectOrDead,

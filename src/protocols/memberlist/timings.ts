@@ -74,8 +74,12 @@ export function broadcastMs(timings: Timings, members: number): number {
   return Math.ceil(retransmitLimit(timings, members) / gossipNodes) * gossipIntervalMs;
 }
 
-/** Above 32 members the tables are exchanged less often (ML-110). */
-export function pushPullIntervalMs(timings: Timings, members: number): number {
+/**
+ * Above 32 members the tables are exchanged less often (ML-110). If they are compared by checksums meanwhile, the
+ * interval grows as the table does, so that the traffic of a member stays the same.
+ */
+export function pushPullIntervalMs(timings: Timings, members: number, areCompared = false): number {
   const { pushPullIntervalMs: interval } = timings;
-  return members <= 32 ? interval : interval * (Math.ceil(Math.log2(members) - 5) + 1);
+  if (members <= 32) return interval;
+  return interval * (areCompared ? Math.ceil(members / 32) : Math.ceil(Math.log2(members) - 5) + 1);
 }

@@ -5,7 +5,13 @@
  */
 
 import { defaultHolds, type Holds } from "../../base/index.ts";
-import { type GossipCommand, isUsable, type Member, socketAddressOf } from "../memberlist/index.ts";
+import {
+  type GossipCommand,
+  isUsable,
+  type Member,
+  pick,
+  socketAddressOf,
+} from "../memberlist/index.ts";
 import { claimMessages, decodeClaims, encodeClaims } from "./claim-messages.ts";
 import { type ClaimedAddressUse, type Claim, Claims } from "./claims.ts";
 import type { GossipTools } from "./detector/detector-tools.ts";
@@ -166,10 +172,7 @@ export class ClaimGossip {
   }
 
   #some(members: Member[]): Member[] {
-    while (members.length > fanout) {
-      members.splice(Math.floor(this.#tools.random() * members.length), 1);
-    }
-    return members;
+    return members.length > fanout ? pick(members, fanout, this.#tools.random) : members;
   }
 
   #time(ms = claimIntervalMs): ClaimCommand[] {

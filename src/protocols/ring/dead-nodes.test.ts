@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { describe, it } from "node:test";
+import { describe, it, mock } from "node:test";
 import type { GossipCommand, Member, MemberState } from "../memberlist/index.ts";
 import { type DeadNodeCommand, DeadNodes } from "./dead-nodes.ts";
 import { decodeDetectorMessage } from "./detector/detector-messages.ts";
@@ -109,6 +109,27 @@ describe("dead nodes", () => {
     // If the first one is cut off from the API server, the second one does it.
     ring.pass(3000);
     assert.match(ring.log[1]!, new RegExp(`^${second}: n5 is dead`));
+  });
+
+  it("cost a watcher no pass over the members for each vote", () => {
+    const names = Array.from({ length: 300 }, (_, at) => `n${at}`);
+    const meta = encodeSpeakerMeta(200);
+    const members = new Map(
+      names.map((name) => [
+        name,
+        { name, meta, state: name === "n0" ? "dead" : "alive" } as Member,
+      ]),
+    );
+    const passes = mock.method(members, "values");
+    const [name = ""] = watchersOf("n0", names);
+    const user = (): GossipCommand => ({ kind: "departed" });
+    const watcher = new DeadNodes({ name, members: () => members, user });
+    watcher.checked("n0", true, 0);
+    const commands = names.flatMap((voter) =>
+      watcher.onMessage({ kind: "node-silent", name: voter, about: "n0" }, 0),
+    );
+    assert.ok(commands.some(({ kind }) => kind === "node-dead"));
+    assert.ok(passes.mock.callCount() < 10, `${passes.mock.callCount()} passes`);
   });
 
   it("are no dead nodes if only the speaker died, or left", () => {

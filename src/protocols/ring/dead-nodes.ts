@@ -40,7 +40,7 @@ const graceMs = 1500;
 
 /** What is known about the node of a dead member. */
 interface NodeCase {
-  /** The speakers that get no answer from it, with the time of their last vote. */
+  /** The speakers that get no answer from it, with the time of their last vote. The oldest comes first. */
   readonly votes: Map<string, number>;
   /** The first watcher when this speaker last voted. */
   votedTo?: string | undefined;
@@ -52,10 +52,21 @@ interface NodeCase {
   isMarked?: boolean;
 }
 
+/** What follows from the table of members. A watcher needs it for the vote of each of them. */
+interface TableFacts {
+  /** A member that is forgotten changes the table without an event. */
+  readonly size: number;
+  /** The members that have not left. */
+  readonly speakers: number;
+  /** By the dead node. */
+  readonly watchers: Map<string, readonly string[]>;
+}
+
 export class DeadNodes {
   readonly #tools: GossipTools;
   readonly #cases = new Map<string, NodeCase>();
   #pods = 0;
+  #facts: TableFacts | undefined;
 
   constructor(tools: GossipTools) {
     this.#tools = tools;
@@ -67,6 +78,7 @@ export class DeadNodes {
   }
 
   onMember(change: "join" | "leave" | "update", { name }: Member): DeadNodeCommand[] {
+    this.#facts = undefined;
     if (change !== "leave") return this.#forget(name);
     // Votes that went to this member are lost, so they are cast again.
     const unheard = [...this.#cases].flatMap(([node, { votedTo, state }]) =>
@@ -126,35 +138,36 @@ export class DeadNodes {
     const known = this.#caseOf(node);
     if (known.state !== "waiting") return [];
     known.state = "open";
-    const silentFor = this.#majority(known, nowMs);
-    return silentFor === undefined ? [] : this.#declareDead(node, silentFor);
+    return this.#hasMajority(known, nowMs) ? this.#declareDead(node) : [];
   }
 
   /** NODE-2. If two thirds have voted, no more than a third can be silent, so there is no need to wait. */
   #vote(node: string, voter: string, nowMs: number): DeadNodeCommand[] {
     const known = this.#caseOf(node);
+    known.votes.delete(voter);
     known.votes.set(voter, nowMs);
     if (known.state === "closed" || !this.#isDead(node)) return [];
-    const silentFor = this.#majority(known, nowMs);
-    if (silentFor === undefined) return [];
+    if (!this.#hasMajority(known, nowMs)) return [];
     const place = this.#watchers(node).indexOf(this.#tools.name);
-    const isClear = 3 * silentFor.length >= 2 * this.#speakers();
-    if (place === 0 && isClear) return this.#declareDead(node, silentFor);
+    const isClear = 3 * known.votes.size >= 2 * this.#speakers();
+    if (place === 0 && isClear) return this.#declareDead(node);
     if (place < 0 || known.state === "waiting") return [];
     known.state = "waiting";
     const ms = (isClear ? place : place + 1) * graceMs;
     return [{ kind: "set-timer", name: markTimer + node, ms }];
   }
 
-  /** The speakers that get no answer, if they are more than half and this one is among them. */
-  #majority({ votes }: NodeCase, nowMs: number): string[] | undefined {
-    const names = [...votes].flatMap(([name, atMs]) => (nowMs - atMs <= voteMs ? name : []));
-    return names.includes(this.#tools.name) && 2 * names.length > this.#speakers()
-      ? names
-      : undefined;
+  /** Drops old votes. Whether more than half of the speakers get no answer, and this one is among them. */
+  #hasMajority({ votes }: NodeCase, nowMs: number): boolean {
+    for (const [name, atMs] of votes) {
+      if (nowMs - atMs <= voteMs) break;
+      votes.delete(name);
+    }
+    return votes.has(this.#tools.name) && 2 * votes.size > this.#speakers();
   }
 
-  #declareDead(node: string, silentFor: string[]): DeadNodeCommand[] {
+  #declareDead(node: string): DeadNodeCommand[] {
+    const silentFor = [...this.#caseOf(node).votes.keys()];
     const fault = this.#networkFault();
     this.#closeAsMarked(node);
     return (
@@ -210,12 +223,25 @@ export class DeadNodes {
 
   /** All speakers that belong to the ring, dead ones too. So a small part of a divided ring has no majority. */
   #speakers(): number {
-    const members = [...this.#tools.members().values()];
-    return Math.max(this.#pods, members.filter(({ state }) => state !== "left").length);
+    return Math.max(this.#pods, this.#tableFacts().speakers);
+  }
+
+  #tableFacts(): TableFacts {
+    const members = this.#tools.members();
+    if (this.#facts?.size === members.size) return this.#facts;
+    const speakers = [...members.values()].filter(({ state }) => state !== "left").length;
+    this.#facts = { size: members.size, speakers, watchers: new Map() };
+    return this.#facts;
+  }
+
+  #watchers(node: string): readonly string[] {
+    const { watchers } = this.#tableFacts();
+    if (!watchers.has(node)) watchers.set(node, this.#findWatchers(node));
+    return watchers.get(node)!;
   }
 
   /** MetalLB speakers do not take part. */
-  #watchers(node: string): string[] {
+  #findWatchers(node: string): string[] {
     const names = [...this.#tools.members().values()].flatMap((member) => {
       const isMetallbTs =
         member.name === this.#tools.name || decodeSpeakerMeta(member.meta) !== undefined;

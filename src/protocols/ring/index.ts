@@ -14,5 +14,5 @@ export {
   waitField,
 } from "./speaker-meta.ts";
 export { defaultHeartbeatMs, Ring, type RingCommand, type RingEvent } from "./ring.ts";
-export { watchersOf, watchesBefore } from "./watchers.ts";
+export { isAmongFew, watchersOf, watchesBefore } from "./watchers.ts";
 export type { NodeAnswer } from "./detector/detector-tools.ts";

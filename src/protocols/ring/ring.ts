@@ -39,7 +39,7 @@ import type { WatchedMember } from "./detector/watched-members.ts";
 
 export interface RingOptions extends Omit<
   GossipOptions,
-  "meta" | "extendSuspicion" | "isIsolated" | "isFresh"
+  "meta" | "extendSuspicion" | "isIsolated" | "isFresh" | "comparesTables"
 > {
   /** The time between two heartbeats; 0 switches the fast detector off. */
   readonly heartbeatMs: number;
@@ -128,6 +128,7 @@ export class Ring {
       extendSuspicion: (name, nowMs) => this.#detector?.extendSuspicion(name, nowMs),
       isIsolated: (nowMs) => this.#presence?.isIsolated(nowMs) === true,
       isFresh: (name, nowMs) => this.#detector?.isFresh(name, nowMs) === true,
+      comparesTables: () => this.#detector?.isWatching === true,
       userState: () => withAbsences(this.absent(this.#nowMs), this.#claimGossip.state()),
     });
     const { gossip } = this;

@@ -43,6 +43,17 @@ export function watchesBefore(one: string, another: string, name: string): boole
   return isNearer(rankedFor(name, one), rankedFor(name, another));
 }
 
+/** So many members are enough for a task that any of them could do. That none is chosen has a chance of 1 in 9 million. */
+const few = 16;
+
+/**
+ * Whether `own` is one of about sixteen members that deal with `about`, in a ring of this size. In a ring of up to
+ * sixteen all do. If all of a large ring sent their tables to one speaker, it would read the square of their number.
+ */
+export function isAmongFew(own: string, about: string, members: number): boolean {
+  return members <= few || hashOf(own, "\n", about) % members < few;
+}
+
 interface Ranked {
   readonly other: string;
   readonly distance: number;

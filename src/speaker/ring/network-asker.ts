@@ -43,6 +43,8 @@ export class NetworkAsker {
   #subnets: readonly string[] = [];
   #asked: readonly IpAddress[] = [];
   #isAnswerAwaited = false;
+  /** As of the last request. After a death every member sends frames, and none may cost a pass over all members. */
+  #memberMacs: ReadonlyMap<MacAddress, string> = new Map();
 
   constructor(options: NetworkAskerOptions) {
     this.#options = options;
@@ -65,9 +67,9 @@ export class NetworkAsker {
 
   ask(): void {
     if (this.#interfaces.length === 0) return;
-    const members = this.#options.memberMacs();
+    this.#memberMacs = this.#options.memberMacs();
     // Without such a neighbour the carrier is all that is known.
-    if (this.#neighbors.values().every((mac) => members.has(mac))) {
+    if (this.#neighbors.values().every((mac) => this.#memberMacs.has(mac))) {
       this.#timers.setOnce("answer", 0);
       return;
     }
@@ -111,7 +113,7 @@ export class NetworkAsker {
   #take({ ip, mac, kind }: Sighting): void {
     const isAsked = kind === "answers" && this.#asked.some(({ value }) => value === ip.value);
     if (isAsked) this.#neighbors.set(ip.value, mac);
-    if (!this.#isAnswerAwaited || this.#options.memberMacs().has(mac)) return;
+    if (!this.#isAnswerAwaited || this.#memberMacs.has(mac)) return;
     this.#isAnswerAwaited = false;
     this.#options.onAnswer();
   }

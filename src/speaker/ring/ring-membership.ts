@@ -147,6 +147,7 @@ export class RingMembership {
     this.#peers = new RingPeers({
       client,
       logger,
+      nodeName,
       namespace: settings.namespace,
       labels: settings.labels,
       memberAddresses: () => this.#memberAddresses(),

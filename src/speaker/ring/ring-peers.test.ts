@@ -13,7 +13,7 @@ const pod = (podIP?: string): Pod => ({
 /** Waits until all pending callbacks have run. */
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-function searchFor(answers: (Pod[] | Error)[], members: string[] = ["192.0.2.1"]) {
+function searchFor(answers: (Pod[] | Error)[], members: string[] = ["192.0.2.1"], nodeName = "n1") {
   const calls: { selector: string | undefined; namespace: string | undefined }[] = [];
   const joins: string[][] = [];
   const seen: string[][] = [];
@@ -28,6 +28,7 @@ function searchFor(answers: (Pod[] | Error)[], members: string[] = ["192.0.2.1"]
   const peers = new RingPeers({
     client: { list } as never,
     logger: silentLogger,
+    nodeName,
     namespace: "metallb-system",
     labels: "app=metallb,component=speaker",
     memberAddresses: () => known,
@@ -37,6 +38,8 @@ function searchFor(answers: (Pod[] | Error)[], members: string[] = ["192.0.2.1"]
   });
   return { peers, calls, joins, seen, known, settled: () => settled };
 }
+
+const many = Array.from({ length: 200 }, (_, at) => `192.0.2.${at + 1}`);
 
 describe("the search for other speakers", () => {
   it("ML-152: lists the pods with the labels, and skips those without an address", async () => {
@@ -108,6 +111,33 @@ describe("the search for other speakers", () => {
     await turn();
     assert.equal(calls.length, 2);
     peers.stop();
+  });
+
+  it("ML-152: lists 200 pods every twenty minutes, and after five if they are not the members", async (context) => {
+    context.mock.timers.enable({ apis: ["setTimeout"] });
+    const { peers, calls, known } = searchFor([many.map(pod)], many);
+    const listsAfterFiveMinutes = async (): Promise<number> => {
+      await turn();
+      context.mock.timers.tick(5 * 60_000);
+      return calls.length;
+    };
+    peers.start();
+    for (const lists of [1, 1, 1, 2, 2]) assert.equal(await listsAfterFiveMinutes(), lists);
+    known.add("198.51.100.1");
+    assert.equal(await listsAfterFiveMinutes(), 3);
+    known.delete("192.0.2.1");
+    assert.equal(await listsAfterFiveMinutes(), 4);
+    peers.stop();
+  });
+
+  it("ML-153: in a large ring only some members join a missing speaker", async () => {
+    const members = many.slice(1);
+    const searches = members.map((name) => searchFor([many.map(pod)], members, name));
+    for (const { peers } of searches) peers.start();
+    await turn();
+    for (const { peers } of searches) peers.stop();
+    const joining = searches.filter(({ joins }) => joins.length > 0).length;
+    assert.ok(joining >= 8 && joining <= 32, `${joining} members join`);
   });
 
   it("repeats a join that did not reach all speakers soon, with growing pauses", async (context) => {

@@ -6,10 +6,12 @@
 import type { KubeObject } from "../../model/kube/index.ts";
 import type { KubeClient } from "../../platform/kube/index.ts";
 import { type Logger, NamedTimers } from "../../platform/process/index.ts";
+import { isAmongFew } from "../../protocols/ring/index.ts";
 
 export interface RingPeersOptions {
   readonly client: Pick<KubeClient, "list">;
   readonly logger: Logger;
+  readonly nodeName: string;
   readonly namespace: string;
   readonly labels: string;
   /** Addresses of all current members, including this speaker. */
@@ -23,6 +25,8 @@ export interface RingPeersOptions {
 type Pod = KubeObject & { readonly status?: { readonly podIP?: string } };
 
 const listEveryMs = 5 * 60_000;
+/** While pods and members are the same, a speaker reads about this many pods in that time, however many there are. */
+const podsPerInterval = 50;
 /** Anybody on the LAN can cause a conflict, and so a further list. */
 const listAgainMs = 30_000;
 const joinEveryMs = 60_000;
@@ -34,12 +38,13 @@ const firstRejoinMs = 1000;
 export class RingPeers {
   readonly #options: RingPeersOptions;
   readonly #timers = new NamedTimers<"list" | "join" | "rest">((name) => {
-    if (name === "list") void this.#list();
+    if (name === "list") this.#listIfDue();
     else if (name === "join") this.#join();
     else this.#mayListAgain = true;
   });
   #addresses: readonly string[] = [];
   #isListed = false;
+  #listsToSkip = 0;
   #mayListAgain = true;
   #rejoinMs = firstRejoinMs;
   #isJoining = false;
@@ -101,7 +106,16 @@ export class RingPeers {
     this.#isJoinRequested = false;
   }
 
+  /** A new speaker joins by itself, and a removed one leaves. So a ring that matches the list shows that it still holds. */
+  #listIfDue(): void {
+    const matches =
+      this.missing.length === 0 && this.#options.memberAddresses().size === this.#addresses.length;
+    if (matches && this.#listsToSkip-- > 0) this.#timers.set("list", listEveryMs);
+    else void this.#list();
+  }
+
   async #list(): Promise<void> {
+    this.#listsToSkip = 0;
     const { client, namespace, labels, logger, onAddresses } = this.#options;
     try {
       const ref = { group: "", version: "v1", plural: "pods", namespace };
@@ -111,6 +125,7 @@ export class RingPeers {
       this.#addresses = [...new Set(found)];
       this.#isErrorLogged = false;
       this.#isListed = true;
+      this.#listsToSkip = Math.ceil(items.length / podsPerInterval) - 1;
       onAddresses(new Set(found));
       this.#timers.set("list", listEveryMs);
       this.joinMissing();
@@ -129,7 +144,9 @@ export class RingPeers {
   #join(): void {
     if (!this.#isListed) return;
     this.#timers.set("join", joinEveryMs);
-    const { missing } = this;
+    const { nodeName, memberAddresses } = this.#options;
+    const { size } = memberAddresses();
+    const missing = this.missing.filter((address) => isAmongFew(nodeName, address, size));
     if (missing.length === 0) this.#options.onSettled();
     if (missing.length === 0 || this.#isStopped) return;
     this.#isJoining = true;

@@ -11,6 +11,7 @@ import {
   socketAddressOf,
   type SuspicionExtension,
 } from "../../memberlist/index.ts";
+import { isAmongFew } from "../watchers.ts";
 import { AckTimes } from "./ack-times.ts";
 import { ChecksumComparison } from "./checksum-comparison.ts";
 import type { DetectorMessage } from "./detector-messages.ts";
@@ -170,9 +171,10 @@ export class Detector {
     if (change === "join") this.#ackTimes.forget(member.name);
     if (change !== "join" || !this.#sender.deadMembers.delete(member.name)) return [];
     // Two parts of a partitioned ring may meet here, and each may know members that the other one does not.
+    const exchanges = isAmongFew(this.#tools.name, member.name, this.#tools.members().size);
     return [
       newsCommand({ kind: "returned", name: member.name }),
-      ...this.#tools.exchange(socketAddressOf(member)),
+      ...(exchanges ? this.#tools.exchange(socketAddressOf(member)) : []),
     ];
   }
 
