@@ -74,7 +74,8 @@ export class SpeakerRing {
     const { nodes } = this.#options.lan;
     return nodes.every(({ name }) => {
       const speaker = this.speaker(name);
-      return speaker.isRunning && nodes.every((other) => speaker.members().has(other.name));
+      const members = speaker.members();
+      return speaker.isRunning && nodes.every((other) => members.has(other.name));
     });
   }
 
@@ -130,6 +131,7 @@ export class Speaker {
   readonly logFile: string;
   readonly #child: ChildProcess;
   readonly #members = new Set<string>();
+  readonly #deaths: string[] = [];
   readonly #log: number;
   #unread = "";
 
@@ -188,12 +190,18 @@ export class Speaker {
     }
   }
 
+  /** The members that it has found dead since the last call. */
+  takeDeaths(): string[] {
+    this.members();
+    return this.#deaths.splice(0);
+  }
+
   #read(line: string): void {
     if (!line.includes('"node event - forcing sync"')) return;
     const fields = JSON.parse(line) as Record<string, unknown>;
     const name = String(fields["node name"]);
-    if (fields["node event"] === "NodeLeave") this.#members.delete(name);
-    else this.#members.add(name);
+    if (fields["node event"] !== "NodeLeave") this.#members.add(name);
+    else if (this.#members.delete(name)) this.#deaths.push(name);
   }
 }
 

@@ -109,7 +109,7 @@ export class Churn {
   /** Speakers know the name of a pod's interface. They publish one with another name to the ring. */
   async #addLink(number: number): Promise<Round["link"]> {
     const { network, nodes } = this.#world;
-    const node = nodes[number % nodes.length]!;
+    const node = nodes[Math.floor(number / livingRounds) % nodes.length]!;
     const name = `${number % livingRounds === 0 ? "extra" : "veth"}${number}`;
     await network.add({
       links: [

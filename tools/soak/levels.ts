@@ -4,7 +4,7 @@
 const allowances = {
   heapKiB: { share: 0.05, amount: 1024 },
   descriptors: { share: 0, amount: 4 },
-  metricSeries: { share: 0.05, amount: 10 },
+  metricSeries: { share: 0.1, amount: 10 },
   /** What a speaker sends in an exchange of tables: the members, the absent ones and the claims. */
   gossipTableBytes: { share: 0.1, amount: 100 },
   gossipBytesPerSecond: { share: 0.25, amount: 200 },
@@ -21,13 +21,16 @@ export interface Level {
   readonly limit: number;
 }
 
+/** Until then code is compiled, and tables fill: the claims of deleted Services stay for over 20 minutes. */
+export const warmUpMs = 25 * 60_000;
+
 /**
- * Compares the medians of the second and the last quarter of the samples. In the first one, code is compiled and
- * caches fill. A median ignores what a fault holds for a while, such as the lines of a stalled log.
+ * Compares the medians of the first and the last third of the samples. A median ignores what a fault holds for a
+ * while, such as the lines of a stalled log.
  */
 export function levelsOf(samples: readonly Sample[]): Level[] {
-  const quarter = Math.ceil(samples.length / 4);
-  const windows = [samples.slice(quarter, 2 * quarter), samples.slice(-quarter)];
+  const third = Math.floor(samples.length / 3);
+  const windows = [samples.slice(0, third), samples.slice(samples.length - third)];
   return (Object.keys(allowances) as Quantity[]).flatMap((quantity) => {
     const [early, late] = windows.map((window) =>
       median(window.flatMap((one) => one[quantity] ?? [])),

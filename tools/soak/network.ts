@@ -57,6 +57,12 @@ export class SoakNetwork extends TestNetwork {
   }
 }
 
+/** As a real router does. By default Linux takes a number from the sending socket, which draws a new one after a loss. */
+const hashesByFields = {
+  "ipv4/fib_multipath_hash_fields": 0x37,
+  "ipv4/fib_multipath_hash_policy": 3,
+};
+
 function planOf(nodes: readonly string[]): NetworkPlan {
   const toLan = (host: string, address: string): LinkPlan => [
     { host: ownHost, name: host, bridge: "lan" },
@@ -74,7 +80,7 @@ function planOf(nodes: readonly string[]): NetworkPlan {
   return {
     hosts: {
       ...Object.fromEntries(nodes.map((node) => [node, { sysctls: forwards, routes }])),
-      router: { sysctls: { ...forwards, "ipv4/fib_multipath_hash_policy": 1 } },
+      router: { sysctls: { ...forwards, ...hashesByFields } },
       peers: { routes: [`local ${ranges.peers}.0.0/16 dev lo`] },
       client: { routes: ["default via 198.51.100.1"] },
     },

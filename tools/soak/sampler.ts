@@ -10,7 +10,7 @@ import {
   gossipKeys,
 } from "../../src/protocols/memberlist/index.ts";
 import type { GaugedProgram } from "./gauged-program.ts";
-import type { Sample } from "./levels.ts";
+import { type Sample, warmUpMs } from "./levels.ts";
 import { addresses, gossipPort } from "./network.ts";
 import { printLine, secondsAt } from "./output.ts";
 import { gossipSecret, type SoakWorld } from "./world.ts";
@@ -37,10 +37,12 @@ export async function scrape(
 }
 
 export class Sampler {
+  /** Those after the warm-up. */
   readonly samples = new Map<GaugedProgram, Sample[]>();
   readonly #world: SoakWorld;
   #sent: ReadonlyMap<string, number>;
   #sentMs = performance.now();
+  readonly #warmMs = performance.now() + warmUpMs;
 
   constructor(world: SoakWorld) {
     this.#world = world;
@@ -64,7 +66,7 @@ export class Sampler {
           gossipBytesPerSecond: Math.round((sent - before.get(name)!) / seconds),
         }),
       };
-      samples.push(sample);
+      if (this.#sentMs >= this.#warmMs) samples.push(sample);
       printLine({ experiment: "soak-sample", atSeconds: secondsAt(), member: name, ...sample });
     }
   }

@@ -11,9 +11,7 @@ import { Sampler } from "./sampler.ts";
 import { type SoakWorld, startWorld } from "./world.ts";
 
 const roundMs = 5000;
-/** Samples are this far apart, or nearer in a short soak. */
-const longestSampleMs = 60_000;
-const fewestSamples = 20;
+const sampleMs = 30_000;
 
 export async function soakSpeakers(
   plan: SoakPlan & { readonly hasLoadPhases: boolean },
@@ -54,7 +52,6 @@ async function churnAndSample(
   { churn, sampler }: { readonly churn: Churn; readonly sampler: Sampler },
   untilMs: number,
 ): Promise<void> {
-  const sampleMs = Math.min(longestSampleMs, (untilMs - performance.now()) / fewestSamples);
   let sampleDueMs = performance.now() + sampleMs;
   while (performance.now() < untilMs) {
     await Promise.all([churn.round(), pause(roundMs)]);
@@ -69,6 +66,8 @@ async function churnAndSample(
 
 /** Prints a line for each program, and returns what has grown. */
 function judgeMembers({ samples }: Sampler): string[] {
+  if (samples.values().some((own) => levelsOf(own).length === 0))
+    say("this soak is too short to compare levels");
   return [...samples].flatMap(([{ name, pid, longestPause = null }, own]) => {
     const levels = levelsOf(own);
     const byQuantity = Object.fromEntries(levels.map(({ quantity, ...rest }) => [quantity, rest]));
