@@ -16,6 +16,7 @@ import {
   createNodes,
   deleteAnnounced,
   deleteNodes,
+  deleteReports,
 } from "./rigs/announced.ts";
 import { Asker } from "./rigs/asker.ts";
 import { type Contender, contenders } from "./rigs/contenders.ts";
@@ -68,6 +69,7 @@ export async function run(args: string[]): Promise<void> {
       for (const contender of all) {
         const found = await measure(contender, plan);
         printRow({ ...head, who: contender.who, addresses: count, ...found });
+        await deleteReports(stage);
       }
       await deleteAnnounced(stage);
     }

@@ -3,15 +3,14 @@
  * gave it, while this speaker is stopped (`term`) or killed (`kill`) and starts again at once. `--services N` (1000) have
  * addresses, `--trials N` (5). Ours has graceful restart on, which MetalLB's native mode does not know.
  */
-import type { KubeObject } from "../src/model/kube/index.ts";
 import { type FrrShell, startRouter } from "../test/support/routers/index.ts";
 import { LineProgram } from "../test/support/index.ts";
-import { announcedRanges, createAnnounced, createNodes } from "./rigs/announced.ts";
+import { advertiseByBgp, announcedRanges, createAnnounced, createNodes } from "./rigs/announced.ts";
 import { type Contender, contenders } from "./rigs/contenders.ts";
 import { apiServerAddress, BenchLan, layManagement } from "./rigs/lan.ts";
 import { numberFlag, percentile, printRow } from "./rigs/numbers.ts";
 import { SpeakerRing } from "./rigs/ring.ts";
-import { metallbKind, openStage, type Stage } from "./rigs/stage.ts";
+import { openStage, type Stage } from "./rigs/stage.ts";
 import { enterPrivateWorld } from "./rigs/world.ts";
 import { eventually } from "../test/support/eventually.ts";
 
@@ -85,7 +84,8 @@ async function measure(contender: Contender, plan: Plan): Promise<void> {
   const { stage, lan, services, trials, shell, asker } = plan;
   const isGraceful = contender.who === "ours";
   await stage.configure(contender);
-  await announceByBgp(stage, isGraceful);
+  const router = { peerAddress: routerAddress, ...(isGraceful && { enableGracefulRestart: true }) };
+  await advertiseByBgp(stage.client, [router]);
   const apiServer = { host: apiServerAddress, port: stage.port, account: stage.account };
   const ring = new SpeakerRing({ contender, lan, apiServer });
   const [{ name: node, address } = { name: "", address: "" }] = lan.nodes;
@@ -132,28 +132,6 @@ async function measure(contender: Contender, plan: Plan): Promise<void> {
   } finally {
     await ring.stop();
   }
-}
-
-async function announceByBgp({ client }: Stage, isGraceful: boolean): Promise<void> {
-  const peers = { ...metallbKind("bgppeers"), version: "v1beta2" };
-  const advertisements = metallbKind("bgpadvertisements");
-  for (const ref of [peers, advertisements]) {
-    for (const { metadata } of (await client.list<KubeObject>(ref)).items)
-      await client.delete(ref, metadata.name);
-  }
-  const spec = { myASN: 64512, peerASN: 64513, peerAddress: routerAddress };
-  await client.create(peers, {
-    apiVersion: "metallb.io/v1beta2",
-    kind: "BGPPeer",
-    metadata: { name: "tor" },
-    spec: { ...spec, ...(isGraceful && { enableGracefulRestart: true }) },
-  });
-  await client.create(advertisements, {
-    apiVersion: "metallb.io/v1beta1",
-    kind: "BGPAdvertisement",
-    metadata: { name: "all" },
-    spec: {},
-  });
 }
 
 function printFound(

@@ -6,20 +6,20 @@ import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
 import { eventually } from "../test/support/eventually.ts";
-import { LineProgram } from "../test/support/index.ts";
-import { announcedRanges, createAnnounced, createNodes } from "./rigs/announced.ts";
+import {
+  announcedRanges,
+  createAnnounced,
+  createNodes,
+  serveAllAddresses,
+} from "./rigs/announced.ts";
 import { contenders } from "./rigs/contenders.ts";
 import { apiServerAddress, BenchLan, layManagement } from "./rigs/lan.ts";
 import { numberFlag, percentile, printRow } from "./rigs/numbers.ts";
 import { memoryMib, runTime } from "./rigs/processes.ts";
 import { SpeakerRing } from "./rigs/ring.ts";
-import { openStage, type Stage } from "./rigs/stage.ts";
+import { openStage, type Stage, untilNoWrites } from "./rigs/stage.ts";
 import { enterPrivateWorld } from "./rigs/world.ts";
 
-const redirect =
-  "table ip proxy { chain c { type nat hook prerouting priority -100; tcp dport 80 redirect; }; }";
-const serve =
-  'require("net").createServer((socket) => socket.on("error", () => {}).resume()).listen(80)';
 /** Speakers count as resting when they have not written for this long. */
 const quietMs = 30_000;
 
@@ -35,10 +35,7 @@ export async function run(args: string[]): Promise<void> {
   enterPrivateWorld();
   await layManagement();
   const lan = await BenchLan.create(3);
-  const servers = lan.nodes.map(({ name }) => {
-    execFileSync("env", [...lan.on(name), "nft", redirect]);
-    return new LineProgram([...lan.on(name), process.execPath, "-e", serve]);
-  });
+  const servers = serveAllAddresses(lan);
   try {
     for (const checks of [true, false]) {
       // On a used stage the speakers would compare the statuses of the other arm with their results, and not rest.
@@ -66,7 +63,9 @@ async function runArm(stage: Stage, lan: BenchLan, arm: Arm): Promise<void> {
   try {
     await eventually(() => ring.isWhole(), Boolean);
     await createAnnounced(stage, lan.nodes, services, 4);
-    await untilRest(stage, services);
+    // The first wire check of all addresses takes this long, and may need no write.
+    await pause(services * 10);
+    await untilNoWrites(stage, quietMs);
     const pids = lan.nodes.map(({ name }) => ring.speaker(name).pid);
     const found = await measure(stage, pids, seconds);
     const reached = portsReached(lan);
@@ -79,19 +78,6 @@ async function runArm(stage: Stage, lan: BenchLan, arm: Arm): Promise<void> {
   } finally {
     await ring.stop();
   }
-}
-
-async function untilRest(stage: Stage, services: number): Promise<void> {
-  // The first wire check of all addresses takes this long, and may need no write.
-  await pause(services * 10);
-  let writes = -1;
-  const isQuiet = async (): Promise<boolean> => {
-    const before = writes;
-    await pause(quietMs);
-    ({ writes } = stage.requests());
-    return writes === before;
-  };
-  await eventually(isQuiet, Boolean, { withinMs: 1_800_000 });
 }
 
 /** Each figure is the median of the speakers, except for the writes, which are those of all. */

@@ -1,7 +1,9 @@
 /** The objects that speakers find in a cluster with these nodes: pods, and Services that already have addresses. */
+import { execFileSync } from "node:child_process";
 import type { KubeObject } from "../../src/model/kube/index.ts";
 import type { KubeClient, ResourceRef } from "../../src/platform/kube/index.ts";
-import type { LanNode } from "./lan.ts";
+import { LineProgram } from "../../test/support/index.ts";
+import type { BenchLan, LanNode } from "./lan.ts";
 import { addressIn, identity, serviceObjects, sliceObject } from "./made-up-objects.ts";
 import { podLabels, podName } from "./ring.ts";
 import { inSystem, metallbKind, type Stage } from "./stage.ts";
@@ -34,6 +36,33 @@ export async function deleteNodes(client: KubeClient, lan: readonly LanNode[]): 
     await client.delete(inSystem("pods"), podName(name));
   }
   await client.delete(metallbKind("l2advertisements"), "all");
+}
+
+/** Replaces the BGPPeers by one for each router, with these fields, and advertises all pools to them. */
+export async function advertiseByBgp(
+  client: KubeClient,
+  routers: readonly object[],
+): Promise<void> {
+  const peers = { ...metallbKind("bgppeers"), version: "v1beta2" };
+  const advertisements = metallbKind("bgpadvertisements");
+  for (const ref of [peers, advertisements]) {
+    for (const { metadata } of (await client.list<KubeObject>(ref)).items)
+      await client.delete(ref, metadata.name);
+  }
+  for (const [at, router] of routers.entries()) {
+    await client.create(peers, {
+      apiVersion: "metallb.io/v1beta2",
+      kind: "BGPPeer",
+      metadata: { name: `router-${at + 1}` },
+      spec: { myASN: 64512, peerASN: 64513, ...router },
+    });
+  }
+  await client.create(advertisements, {
+    apiVersion: "metallb.io/v1beta1",
+    kind: "BGPAdvertisement",
+    metadata: { name: "all" },
+    spec: {},
+  });
 }
 
 /** The pool of each family that contains the announced addresses. */
@@ -78,6 +107,18 @@ export async function deleteReports(stage: Stage): Promise<void> {
   for (const kind of ["ServiceL2Status", "ServiceBGPStatus", "Event"] as const) {
     await stage.remove(kind);
   }
+}
+
+/** A rule of nftables and a server on each node stand in for kube-proxy and the pods, so that port checks succeed. */
+export function serveAllAddresses(lan: BenchLan): LineProgram[] {
+  const redirect =
+    "table ip proxy { chain c { type nat hook prerouting priority -100; tcp dport 80 redirect; }; }";
+  const serve =
+    'require("net").createServer((socket) => socket.on("error", () => {}).resume()).listen(80)';
+  return lan.nodes.map(({ name }) => {
+    execFileSync("env", [...lan.on(name), "nft", redirect]);
+    return new LineProgram([...lan.on(name), process.execPath, "-e", serve]);
+  });
 }
 
 /** New nodes have a taint until a controller removes it, which does not matter here. */

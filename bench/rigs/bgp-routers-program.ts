@@ -1,6 +1,7 @@
 /**
  * Many routers in one process, one for each local address that a speaker connects to. They accept every session and only count: a line
- * each time that all of them have as many prefixes as the number on the last line of input.
+ * each time that all of them have as many prefixes as the number on the last line of input. The line `fewest` asks for the
+ * number of prefixes of the router that has the fewest.
  */
 import { createServer, type Socket } from "node:net";
 import { createInterface } from "node:readline";
@@ -16,6 +17,11 @@ let messages = 0;
 let wanted = -1;
 
 createInterface(process.stdin).on("line", (line) => {
+  if (line === "fewest") {
+    const fewest = prefixes.size < routers ? 0 : Math.min(...prefixes.values());
+    process.stdout.write(`${JSON.stringify({ fewest })}\n`);
+    return;
+  }
   wanted = Number(line);
   messages = 0;
   report();

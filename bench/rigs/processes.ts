@@ -23,8 +23,8 @@ export function runTime(pid: number): { readonly ranMs: number; readonly wakes: 
   return { ranMs: sum(ranNs) / 1e6, wakes: sum(wakes) };
 }
 
-/** The resident memory now (`VmRSS`) or at its maximum (`VmHWM`), in MiB. */
-export function memoryMib(pid: number, what: "VmRSS" | "VmHWM"): number {
+/** The resident memory now (`VmRSS`), its anonymous part (`RssAnon`), or at its maximum (`VmHWM`), in MiB. */
+export function memoryMib(pid: number, what: "VmRSS" | "RssAnon" | "VmHWM"): number {
   const status = readFileSync(`/proc/${pid}/status`, "utf8");
   return Math.round(Number(new RegExp(`${what}:\\s+(\\d+)`).exec(status)?.[1]) / 1024);
 }

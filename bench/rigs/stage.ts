@@ -61,7 +61,7 @@ export interface Stage {
    * Starts a contender's program in an environment like that of its pod, with its kind of configuration. stop() ends it
    * at once.
    */
-  start(contender: Contender, program: ProgramName): Promise<Running>;
+  start(contender: Contender, program: ProgramName, env?: NodeJS.ProcessEnv): Promise<Running>;
   /** Creates one pool for the contender's generation, and removes that of the other one. */
   configure(contender: Contender): Promise<void>;
   /** The folder that a pod finds at /var/run/secrets/kubernetes.io/serviceaccount. */
@@ -120,6 +120,8 @@ export async function openStage(options: StageOptions = {}): Promise<Stage> {
       binaries: found.dir,
       stateDir,
       apiServerFlags,
+      // It reads a large cluster before it is ready.
+      readyTimeoutMs: 600_000,
       ...(port !== undefined && { port }),
       ...(address !== undefined && { address }),
     });
@@ -140,10 +142,10 @@ export async function openStage(options: StageOptions = {}): Promise<Stage> {
     account,
     port: server.port,
     configure: prepare,
-    start: async (contender, program) => {
+    start: async (contender, program, env = {}) => {
       await prepare(contender);
       const logFile = join(folder, `${basename(contender.who)}-${program}-${count++}.log`);
-      return startProgram({ contender, program, account, logFile, port: server.port });
+      return startProgram({ contender, program, account, logFile, port: server.port, env });
     },
     requests: (from) => countRequests(audit, from),
     store: async (objects) => {
@@ -164,6 +166,16 @@ export async function openStage(options: StageOptions = {}): Promise<Stage> {
       rmSync(folder, { recursive: true });
     },
   };
+}
+
+/** Waits until the programs have written nothing for so long. */
+export async function untilNoWrites(stage: Stage, quietMs = 10_000): Promise<void> {
+  const isQuiet = async (): Promise<boolean> => {
+    const before = stage.requests().writes;
+    await new Promise((resolve) => setTimeout(resolve, quietMs));
+    return stage.requests().writes === before;
+  };
+  await eventually(isQuiet, Boolean, { withinMs: 1_800_000 });
 }
 
 function countRequests(auditLog: string, from?: string): { all: number; writes: number } {
@@ -280,6 +292,7 @@ function startProgram(what: {
   account: string;
   logFile: string;
   port: number;
+  env: NodeJS.ProcessEnv;
 }): Running {
   const { contender, program } = what;
   const old = contender.generation === "configmap";
@@ -308,6 +321,7 @@ function startProgram(what: {
       METALLB_NAMESPACE: namespace,
       METALLB_POD_NAME: program,
       METALLB_BGP_TYPE: "native",
+      ...what.env,
     },
   });
   return {
