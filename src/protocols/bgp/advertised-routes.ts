@@ -10,16 +10,16 @@ export interface RouteDifference {
 
 /** A table that the caller owns, by `routeKey`. It lists its changes, so that one change needs no scan of all routes. */
 export interface RouteTable {
-  readonly routes: ReadonlyMap<string, Route>;
+  readonly routes: Pick<ReadonlyMap<string, Route>, "size" | "get" | "keys" | "values">;
   /**
-   * The keys of routes that were added, changed or removed since the last call. The session takes the set over.
+   * The keys of routes that were added, changed or removed since the last call. Other sessions may get the same set.
    * Undefined: any route may have changed.
    */
-  readonly changed: Set<string> | undefined;
+  readonly changed: ReadonlySet<string> | undefined;
 }
 
 export class AdvertisedRoutes {
-  #wanted: ReadonlyMap<string, Route> = new Map();
+  #wanted: RouteTable["routes"] = new Map();
   readonly #sent = new Map<string, Route>();
   /** Keys whose route may differ from what the peer has; undefined: any may. */
   #open: Set<string> | undefined = new Set();
@@ -53,8 +53,7 @@ export class AdvertisedRoutes {
         : { routes: new Map(wanted.map((one) => [routeKey(one), one])), changed: undefined };
     const isOther = this.#wanted !== routes;
     this.#wanted = routes;
-    if (this.#open?.size === 0) this.#open = changed;
-    else for (const key of changed ?? []) this.#open?.add(key);
+    for (const key of changed ?? []) this.#open?.add(key);
     // Without a session the changes pile up. At some point a full scan is cheaper.
     const isLong = (this.#open?.size ?? 0) > this.#wanted.size + this.#sent.size;
     if (isOther || changed === undefined || isLong) this.#open = undefined;
@@ -90,12 +89,17 @@ export class AdvertisedRoutes {
     else this.#oversized.delete(key);
   }
 
+  #allKeys(): string[] {
+    const gone = this.#sent.keys().filter((key) => this.#wanted.get(key) === undefined);
+    return [...this.#wanted.keys(), ...gone];
+  }
+
   /** Returns the difference for these families, and records it as sent. */
   take(families: readonly Family[]): RouteDifference {
     const announced: Route[] = [];
     const withdrawn: Prefix[] = [];
     if (this.#open === undefined) this.#oversized.clear();
-    for (const key of this.#open ?? new Set([...this.#wanted.keys(), ...this.#sent.keys()])) {
+    for (const key of this.#open ?? this.#allKeys()) {
       const wanted = this.#wanted.get(key);
       const sent = this.#sent.get(key);
       this.#noteSize(key, wanted);

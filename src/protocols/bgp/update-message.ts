@@ -75,7 +75,14 @@ const roomInMessage = maxMessageBytes - headerBytes - 4;
 
 /** Routes with equal attributes share messages (BGP-61). Routes without a next hop are left out. */
 export function encodeRoutes(routes: Iterable<Route>, facts: SessionFacts): Uint8Array[] {
-  const groups = Map.groupBy(routes, (route) => attributesKey(route));
+  let last: { readonly route: Route; readonly key: string } | undefined;
+  const groups = Map.groupBy(routes, (route) => {
+    // Most routes have the attributes of the one before, and comparing them is cheaper than making the key.
+    if (last === undefined || !hasSameAttributes(last.route, route)) {
+      last = { route, key: attributesKey(route) };
+    }
+    return last.key;
+  });
   return [...groups.values()].flatMap((group) => {
     const byFamily = Map.groupBy(group, ({ prefix }) => prefix.family);
     return [...byFamily].flatMap(([family, ofFamily]) => encodeGroup(family, ofFamily, facts));

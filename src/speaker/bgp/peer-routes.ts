@@ -1,28 +1,56 @@
-/** Merges the paths of all Services into the routes of one peer, one for each prefix (BGP-36..BGP-38). */
-import type { RouteTable } from "../../protocols/bgp/index.ts";
+/** Merges the paths of all Services into the routes of some peers, one for each prefix (BGP-36..BGP-38). */
 import { type BgpPath, uniteAttributes } from "../../announce/routes/index.ts";
+
+const noChanges: ReadonlySet<string> = new Set();
 
 /** All maps use the text of the prefix as their key. */
 export class PeerRoutes {
+  /** The names of the peers that have these routes. */
+  readonly peers = new Set<string>();
   readonly #routes = new Map<string, BgpPath>();
   /** The Service that contributes the route. If there are several, it is a map with the path of each. */
   readonly #contributors = new Map<string, string | Map<string, BgpPath>>();
-  /** Undefined until the first `take`: the modes with FRR never call it, and would keep every prefix that ever was. */
+  /** Undefined until the first `takeChanges`: the modes with FRR never call it, and would keep every prefix that ever was. */
   #changed: Set<string> | undefined;
+  /** By peer, the changes before `#changed` that it has not taken. A peer that is further behind has no entry. */
+  readonly #untaken = new Map<string, ReadonlySet<string>>();
 
   get isEmpty(): boolean {
     return this.#routes.size === 0;
   }
 
-  all(): Iterable<BgpPath> {
-    return this.#routes.values();
+  get all(): ReadonlyMap<string, BgpPath> {
+    return this.#routes;
   }
 
-  /** All routes, with those that changed since the last time. */
-  take(): RouteTable {
-    const changed = this.#changed;
-    this.#changed = new Set();
-    return { routes: this.#routes, changed };
+  /** The prefixes whose routes changed since this peer's last call. Undefined: any may have. */
+  takeChanges(peer: string): ReadonlySet<string> | undefined {
+    const latest = this.#changed ?? noChanges;
+    if (latest.size > 0) {
+      for (const [other, untaken] of this.#untaken) {
+        if (untaken === noChanges) this.#untaken.set(other, latest);
+        else this.#untaken.delete(other);
+      }
+    }
+    if (latest.size > 0 || this.#changed === undefined) this.#changed = new Set();
+    const changed = this.#untaken.get(peer);
+    this.#untaken.set(peer, noChanges);
+    return changed;
+  }
+
+  leave(peer: string): void {
+    this.peers.delete(peer);
+    this.#untaken.delete(peer);
+  }
+
+  /** The same routes, without peers. */
+  copy(): PeerRoutes {
+    const copy = new PeerRoutes();
+    for (const [prefix, path] of this.#routes) copy.#routes.set(prefix, path);
+    for (const [prefix, giver] of this.#contributors) {
+      copy.#contributors.set(prefix, typeof giver === "string" ? giver : new Map(giver));
+    }
+    return copy;
   }
 
   /** Adds or replaces the path of a Service. */

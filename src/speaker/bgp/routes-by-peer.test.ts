@@ -15,24 +15,28 @@ describe("routes of each peer", () => {
   it("BGP-36, BGP-37: are all that the Services give it, and a change names no others", () => {
     const service = fc.constantFrom("s1", "s2", "s3", "s4");
     const paths = fc.uniqueArray(fc.tuple(fc.nat(3), fc.nat(5)), { selector: ([last]) => last });
-    const announced = fc.uniqueArray(fc.tuple(fc.constantFrom(...peers), paths), {
+    const some = fc.subarray(peers);
+    const ofEach = fc.uniqueArray(fc.tuple(fc.constantFrom(...peers), paths), {
       selector: ([peer]) => peer,
     });
+    const alike = fc
+      .tuple(fc.oneof(some, fc.constant(peers)), paths)
+      .map(([names, list]) => names.map((peer): [string, typeof list] => [peer, list]));
+    const announced = fc.oneof(ofEach, { arbitrary: alike, weight: 4 });
     fc.assert(
-      fc.property(fc.array(fc.tuple(service, announced)), (changes) => {
+      fc.property(fc.array(fc.tuple(service, announced, some)), (changes) => {
         const routes = new RoutesByPeer(() => {});
         routes.setPeers(peers);
         const given = new Map<string, (typeof changes)[number][1]>();
         const told = new Map(peers.map((peer) => [peer, new Map<string, BgpPath>()]));
-        for (const [name, now] of changes) {
-          const lists = now.map(
-            ([peer, list]) => [peer, list.map(([last, one]) => path(last, one))] as const,
-          );
-          routes.set(name, new Map(lists));
+        for (const [name, now, busy] of changes) {
+          const lists = new Map(now.map(([, list]) => [list, list.map((one) => path(...one))]));
+          routes.set(name, new Map(now.map(([peer, list]) => [peer, lists.get(list)!])));
           given.set(name, now);
           for (const [peer, table] of told) {
+            if (busy.includes(peer)) continue;
             const { routes: all, changed } = routes.take(peer);
-            for (const key of changed ?? all.keys()) {
+            for (const key of changed ?? [...all.keys(), ...table.keys()]) {
               const route = all.get(key);
               if (route === undefined) table.delete(key);
               else table.set(key, route);
@@ -71,6 +75,30 @@ describe("routes of each peer", () => {
     assert.equal(routes.take("a").changed, undefined);
     routes.set("s2", new Map([["a", [path(2, 0)]]]));
     assert.deepEqual(routes.take("a").changed, new Set(["192.0.2.2/32"]));
+  });
+
+  it("keeps one table for peers that get the same paths, until one gets others", () => {
+    const routes = new RoutesByPeer(() => {});
+    const give = (service: string, names: readonly string[], last: number) => {
+      const paths = [path(last, 0)];
+      routes.set(service, new Map(names.map((name) => [name, paths])));
+    };
+    routes.setPeers(peers);
+    give("s1", peers, 1);
+    routes.drain("s1");
+    for (const peer of peers) routes.take(peer);
+    give("s2", peers, 2);
+    for (const peer of peers) {
+      assert.deepEqual(routes.take(peer).changed, new Set(["192.0.2.2/32"]));
+    }
+    assert.equal(routes.size, 1);
+    const read = peers.map((peer) => routes.take(peer).routes);
+    give("s3", ["a"], 3);
+    assert.equal(routes.size, 2);
+    assert.deepEqual(
+      read.map(({ size }) => size),
+      [3, 2, 2],
+    );
   });
 
   it("forgets a deleted peer, whether its routes go before or after it", () => {

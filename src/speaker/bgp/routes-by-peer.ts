@@ -1,4 +1,7 @@
-/** Gathers the routes for each peer of this node from the Services. */
+/**
+ * Gathers the routes for each peer of this node from the Services. Peers share one table for as long as every Service
+ * gives them the same list of paths, which is the usual case.
+ */
 import type { RouteTable } from "../../protocols/bgp/index.ts";
 import { type BgpPath, lastResort } from "../../announce/routes/index.ts";
 import { formatPrefix } from "../../protocols/ip/index.ts";
@@ -12,7 +15,7 @@ const noPaths: readonly BgpPath[] = [];
 export class RoutesByPeer {
   readonly #onChange: (peer: string) => void;
   /** By the name of the BGPPeer. */
-  readonly #routes = new Map<string, PeerRoutes>();
+  readonly #routes = new Map<string, PeerView>();
   /** The current paths of each Service. */
   readonly #given = new Map<string, PathsByPeer>();
   #peers: ReadonlySet<string> = new Set();
@@ -22,12 +25,13 @@ export class RoutesByPeer {
   }
 
   of(peer: string): readonly BgpPath[] {
-    return [...(this.#routes.get(peer)?.all() ?? [])];
+    return [...(this.#routes.get(peer)?.values() ?? [])];
   }
 
   /** All routes of a peer, with those that changed since the last time. */
   take(peer: string): RouteTable {
-    return this.#routesOf(peer).take();
+    const routes = this.#viewOf(peer);
+    return { routes, changed: routes.table.takeChanges(peer) };
   }
 
   /** Takes the names of the peers that exist. The tables of others are dropped once they have no routes. */
@@ -38,7 +42,7 @@ export class RoutesByPeer {
 
   /** The number of tables. */
   get size(): number {
-    return this.#routes.size;
+    return new Set(this.#tables()).size;
   }
 
   /** Replaces the routes of a Service. An empty map withdraws them. */
@@ -46,44 +50,107 @@ export class RoutesByPeer {
     const before = this.#given.get(service) ?? noRoutes;
     if (routes.size === 0) this.#given.delete(service);
     else this.#given.set(service, routes);
-    const prefixesOf = prefixReader();
-    for (const [peer, paths] of before) {
-      const wanted = prefixesOf(routes.get(peer) ?? noPaths);
-      const gone = prefixesOf(paths).filter((one) => !wanted.includes(one));
-      for (const prefix of gone) this.#routesOf(peer).remove(prefix, service);
-      if (gone.length > 0) this.#onChange(peer);
-      this.#dropIfUnused(peer);
+    const shared = new Set<PeerRoutes>();
+    for (const peer of before.keys()) shared.add(this.#viewOf(peer).table);
+    for (const peer of routes.keys()) shared.add(this.#viewOf(peer).table);
+    const changed: string[] = [];
+    for (const table of [...shared].flatMap((one) => this.#split(one, routes))) {
+      const [peer = ""] = table.peers;
+      const [old = noPaths, now = noPaths] = [before.get(peer), routes.get(peer)];
+      replacePaths(table, service, old, now);
+      if (old.length + now.length > 0) changed.push(...table.peers);
     }
-    for (const [peer, paths] of routes) {
-      const own = this.#routesOf(peer);
-      const prefixes = prefixesOf(paths);
-      for (const [at, path] of paths.entries()) own.add(prefixes[at] ?? "", service, path);
+    for (const peer of changed) {
       this.#onChange(peer);
+      this.#dropIfUnused(peer);
     }
   }
 
   /** Routers are to use the routes of the Service only while they have no others. */
   drain(service: string): void {
     const given = [...(this.#given.get(service) ?? noRoutes)];
-    this.set(service, new Map(given.map(([peer, paths]) => [peer, paths.map(lastResort)])));
+    const drained = new Map(given.map(([, paths]) => [paths, paths.map(lastResort)]));
+    this.set(service, new Map(given.map(([peer, paths]) => [peer, drained.get(paths)!])));
+  }
+
+  /** Returns the table, and a copy for each other list of paths that some of its peers get. */
+  #split(table: PeerRoutes, routes: PathsByPeer): PeerRoutes[] {
+    const tables = new Map<readonly BgpPath[] | undefined, PeerRoutes>();
+    for (const peer of table.peers) {
+      const paths = routes.get(peer);
+      if (!tables.has(paths)) tables.set(paths, tables.size === 0 ? table : table.copy());
+      const own = tables.get(paths)!;
+      if (own !== table) this.#viewOf(peer).moveTo(own);
+    }
+    return [...tables.values()];
   }
 
   #dropIfUnused(peer: string): void {
-    if (!this.#peers.has(peer) && this.#routes.get(peer)?.isEmpty) this.#routes.delete(peer);
+    const view = this.#peers.has(peer) ? undefined : this.#routes.get(peer);
+    if (!view?.table.isEmpty) return;
+    view.moveTo(new PeerRoutes());
+    this.#routes.delete(peer);
   }
 
-  #routesOf(peer: string): PeerRoutes {
-    const known = this.#routes.get(peer) ?? new PeerRoutes();
-    this.#routes.set(peer, known);
-    return known;
+  #tables(): IteratorObject<PeerRoutes> {
+    return this.#routes.values().map(({ table }) => table);
+  }
+
+  /** A new peer shares the table of others that have no routes. */
+  #viewOf(peer: string): PeerView {
+    const known = this.#routes.get(peer);
+    if (known !== undefined) return known;
+    const empty = this.#tables().find(({ isEmpty }) => isEmpty) ?? new PeerRoutes();
+    const view = new PeerView(peer, empty);
+    this.#routes.set(peer, view);
+    return view;
   }
 }
 
-/** The prefixes as texts. Most peers get the same paths, which are read once. */
-function prefixReader(): (paths: readonly BgpPath[]) => readonly string[] {
-  let [last, texts]: [readonly BgpPath[], readonly string[]] = [noPaths, []];
-  return (paths) => {
-    if (paths !== last) [last, texts] = [paths, paths.map(({ prefix }) => formatPrefix(prefix))];
-    return texts;
-  };
+/** The routes of one peer, whichever table has them. Its session reads them at any time, also between two changes. */
+class PeerView {
+  readonly #peer: string;
+  table: PeerRoutes;
+
+  constructor(peer: string, table: PeerRoutes) {
+    this.#peer = peer;
+    this.table = table;
+    table.peers.add(peer);
+  }
+
+  moveTo(table: PeerRoutes): void {
+    this.table.leave(this.#peer);
+    this.table = table;
+    table.peers.add(this.#peer);
+  }
+
+  get size(): number {
+    return this.table.all.size;
+  }
+
+  get(prefix: string): BgpPath | undefined {
+    return this.table.all.get(prefix);
+  }
+
+  keys(): MapIterator<string> {
+    return this.table.all.keys();
+  }
+
+  values(): MapIterator<BgpPath> {
+    return this.table.all.values();
+  }
+}
+
+function replacePaths(
+  table: PeerRoutes,
+  service: string,
+  old: readonly BgpPath[],
+  now: readonly BgpPath[],
+): void {
+  const wanted = now.map(({ prefix }) => formatPrefix(prefix));
+  for (const { prefix } of old) {
+    const text = formatPrefix(prefix);
+    if (!wanted.includes(text)) table.remove(text, service);
+  }
+  for (const [at, path] of now.entries()) table.add(wanted[at]!, service, path);
 }
