@@ -14,6 +14,8 @@ const SOL_PACKET = 263;
 const PACKET_STATISTICS = 6;
 const PACKET_IGNORE_OUTGOING = 23;
 const MSG_DONTWAIT = 0x40;
+/** EINTR and EAGAIN. Every wake-up ends with one of them, so their names are not looked up. */
+const [interrupted, drained] = [4, 11];
 const sockaddrLlBytes = 20;
 const packetTypeOffset = 10;
 /** Longer frames are cut. ARP needs 42 bytes and two tags (L2-206), NDP needs 86 bytes and a few options. */
@@ -149,11 +151,18 @@ export interface PacketSocketOptions {
   readonly onLost?: (frames: number) => void;
 }
 
+/**
+ * Small frames are sent from here. V8 keeps up to 64 bytes in its heap, and for a native call would move them to memory
+ * that it must allocate and sweep.
+ */
+const smallFrame = new Uint8Array(64);
+
 export class PacketSocket {
   readonly #descriptor: ReadableDescriptor;
-  readonly #frame = Buffer.alloc(frameBytes);
-  readonly #sender = Buffer.alloc(sockaddrLlBytes);
-  readonly #senderLength = Buffer.alloc(4);
+  // Not Buffers, whose methods are JavaScript that is slow until V8 has optimised it.
+  readonly #frame = new Uint8Array(frameBytes);
+  readonly #sender = new Uint8Array(sockaddrLlBytes);
+  readonly #senderLength = new Uint8Array(4);
   readonly #options: PacketSocketOptions;
 
   /**
@@ -179,7 +188,10 @@ export class PacketSocket {
   /** Sends a whole frame. Returns false if the kernel refused it. */
   send(frame: Uint8Array): boolean {
     if (!this.#descriptor.isOpen) return false;
-    const sent = libc().send(this.#descriptor.fd, frame, frame.length, MSG_DONTWAIT);
+    const isSmall = frame.length <= smallFrame.length;
+    if (isSmall) smallFrame.set(frame);
+    const bytes = isSmall ? smallFrame : frame;
+    const sent = libc().send(this.#descriptor.fd, bytes, frame.length, MSG_DONTWAIT);
     if (sent < 0) this.#options.onNotSent?.(libc().errorCode());
     return sent === frame.length;
   }
@@ -206,10 +218,10 @@ export class PacketSocket {
     for (; frames < framesPerWakeUp && this.#descriptor.isOpen; frames++) {
       const length = this.#receive();
       if (length < 0) {
-        this.#stopUnlessDrained(libc().errorCode());
+        this.#stopUnlessDrained(libc().errorNumber());
         break;
       }
-      const packetType = this.#sender.readUInt8(packetTypeOffset);
+      const packetType = this.#sender[packetTypeOffset] ?? 0;
       this.#options.onFrame({ bytes: this.#frame.subarray(0, length), packetType });
     }
     if (frames >= framesWithoutLoss) this.reportLost();
@@ -217,7 +229,7 @@ export class PacketSocket {
 
   #receive(): number {
     // The kernel overwrites the length.
-    this.#senderLength.writeUInt32LE(sockaddrLlBytes);
+    this.#senderLength[0] = sockaddrLlBytes;
     return libc().recvfrom(
       this.#descriptor.fd,
       this.#frame,
@@ -228,10 +240,10 @@ export class PacketSocket {
     );
   }
 
-  #stopUnlessDrained(code: string): void {
-    if (code === "EAGAIN" || code === "EINTR") return;
+  #stopUnlessDrained(errno: number): void {
+    if (errno === drained || errno === interrupted) return;
     this.close();
-    this.#options.onFailure(new SystemCallError("recvfrom", code));
+    this.#options.onFailure(new SystemCallError("recvfrom", libc().errorName(errno)));
   }
 }
 

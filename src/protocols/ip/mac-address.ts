@@ -4,7 +4,7 @@
 export type MacAddress = string;
 
 const macPattern = /^[0-9a-f]{2}(?::[0-9a-f]{2}){5}$/i;
-/** A table, because the ARP responder converts in both directions for every packet. */
+/** A table, because the NDP responder converts several addresses for every packet. */
 const hexOfByte = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"));
 
 /** The six bytes of a text with colons, or undefined. */
@@ -17,8 +17,9 @@ export function parseMac(text: string): Uint8Array | undefined {
   return bytes;
 }
 
-/** The text of six bytes, with colons. */
-export function formatMac(bytes: Uint8Array): MacAddress {
-  const [a = 0, b = 0, c = 0, d = 0, e = 0, f = 0] = bytes;
-  return `${hexOfByte[a]}:${hexOfByte[b]}:${hexOfByte[c]}:${hexOfByte[d]}:${hexOfByte[e]}:${hexOfByte[f]}`;
+/** The text of the six bytes at the offset, with colons. */
+export function formatMac(bytes: Uint8Array, offset = 0): MacAddress {
+  let text = hexOfByte[bytes[offset] ?? 0] ?? "";
+  for (let index = 1; index < 6; index++) text += `:${hexOfByte[bytes[offset + index] ?? 0]}`;
+  return text;
 }

@@ -17,19 +17,35 @@ export interface ArpPacket {
   readonly targetIp: IpAddress;
 }
 
+/** The offsets of the fields. */
+export const arpFields = {
+  operation: 6,
+  senderMac: 8,
+  senderIp: 14,
+  targetMac: 18,
+  targetIp: 24,
+} as const;
+
 /**
- * Undefined if the packet is cut short, or its length fields are not those of Ethernet and IPv4 (L2-91). Trailing
- * padding is ignored (L2-207), and so are hardware and protocol type (L2-97).
+ * False if the packet at the offset is cut short, or its length fields are not those of Ethernet and IPv4 (L2-91).
+ * Trailing padding is ignored (L2-207), and so are hardware and protocol type (L2-97).
  */
+export function isArpPacket(bytes: Uint8Array, offset: number): boolean {
+  return (
+    bytes.length >= offset + packetBytes &&
+    bytes[offset + 4] === hardwareAddressBytes &&
+    bytes[offset + 5] === protocolAddressBytes
+  );
+}
+
 export function decodeArpPacket(bytes: Uint8Array): ArpPacket | undefined {
-  if (bytes.length < packetBytes) return undefined;
-  if (bytes[4] !== hardwareAddressBytes || bytes[5] !== protocolAddressBytes) return undefined;
+  if (!isArpPacket(bytes, 0)) return undefined;
   return {
-    operation: readUint16(bytes, 6),
-    senderMac: formatMac(bytes.subarray(8, 14)),
-    senderIp: ipv4At(bytes, 14),
-    targetMac: formatMac(bytes.subarray(18, 24)),
-    targetIp: ipv4At(bytes, 24),
+    operation: readUint16(bytes, arpFields.operation),
+    senderMac: formatMac(bytes, arpFields.senderMac),
+    senderIp: ipv4At(bytes, arpFields.senderIp),
+    targetMac: formatMac(bytes, arpFields.targetMac),
+    targetIp: ipv4At(bytes, arpFields.targetIp),
   };
 }
 
@@ -42,16 +58,16 @@ export function encodeArpPacket(packet: ArpPacket): Uint8Array {
   bytes[2] = 0x08;
   bytes[4] = hardwareAddressBytes;
   bytes[5] = protocolAddressBytes;
-  bytes[6] = packet.operation >> 8;
-  bytes[7] = packet.operation;
-  writeMac(bytes, 8, packet.senderMac);
-  writeIpv4(bytes, 14, packet.senderIp);
-  writeMac(bytes, 18, packet.targetMac);
-  writeIpv4(bytes, 24, packet.targetIp);
+  bytes[arpFields.operation] = packet.operation >> 8;
+  bytes[arpFields.operation + 1] = packet.operation;
+  writeMac(bytes, arpFields.senderMac, packet.senderMac);
+  writeIpv4(bytes, arpFields.senderIp, packet.senderIp);
+  writeMac(bytes, arpFields.targetMac, packet.targetMac);
+  writeIpv4(bytes, arpFields.targetIp, packet.targetIp);
   return bytes;
 }
 
-function ipv4At(bytes: Uint8Array, offset: number): IpAddress {
+export function ipv4At(bytes: Uint8Array, offset: number): IpAddress {
   const value = readUint16(bytes, offset) * 0x1_0000 + readUint16(bytes, offset + 2);
   return { family: 4, value: BigInt(value) };
 }

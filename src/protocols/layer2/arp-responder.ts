@@ -1,17 +1,27 @@
-/** The ARP responder: returns the reply to a received frame, or the reason why there is none. */
+/**
+ * The ARP responder: returns the reply to a received frame, or the reason why there is none. It works on the bytes of
+ * the frame, because requests are too rare for V8 to optimise it, and garbage delays later answers.
+ */
+import { readUint16 } from "../../base/index.ts";
+import { formatMac, type IpAddress } from "../ip/index.ts";
 import type { AnnouncedAddresses } from "./announced-addresses.ts";
 import {
+  arpFields,
   arpReplyOperation,
-  type ArpPacket,
   arpRequestOperation,
-  decodeArpPacket,
   encodeArpPacket,
+  ipv4At,
+  isArpPacket,
 } from "./arp-packet.ts";
 import {
   broadcastMac,
-  decodeEthernetFrame,
+  decodeEthernetHeader,
   encodeEthernetFrame,
+  ethernetFields,
+  ethernetHeaderBytes,
   ethertypeArp,
+  hasMac,
+  writeMac,
 } from "./ethernet-frame.ts";
 import {
   type ReceivingInterface,
@@ -37,40 +47,70 @@ export function answerArp(
   on: ReceivingInterface,
   addresses: AnnouncedAddresses,
 ): ArpOutcome {
-  const frame = decodeEthernetFrame(received.bytes);
-  if (frame === undefined) return drop("error");
-  if (frame.etherType !== ethertypeArp) return drop("not-arp");
-  if (isOwn(received, frame, on.mac)) return drop("own-frame");
-  const packet = decodeArpPacket(frame.payload);
-  if (packet === undefined) return drop("error");
-  if (packet.operation !== arpRequestOperation) return drop("not-a-request");
-  if (frame.destination !== broadcastMac && frame.destination !== on.mac) {
+  const { bytes } = received;
+  const header = decodeEthernetHeader(bytes);
+  if (header === undefined) return drop("error");
+  if (header.etherType !== ethertypeArp) return drop("not-arp");
+  if (isOwn(received, on.mac)) return drop("own-frame");
+  const at = header.payloadOffset;
+  if (!isArpPacket(bytes, at)) return drop("error");
+  const operation = readUint16(bytes, at + arpFields.operation);
+  if (operation !== arpRequestOperation) return drop("not-a-request");
+  const { destination } = ethernetFields;
+  if (!hasMac(bytes, destination, broadcastMac) && !hasMac(bytes, destination, on.mac)) {
     return drop("ethernet-destination");
   }
-  if (isOfAnotherVlan(received, frame)) return drop("other-vlan");
-  const { targetIp: target, senderIp, senderMac } = packet;
+  if (isOfAnotherVlan(received, header)) return drop("other-vlan");
+  const target = ipv4At(bytes, at + arpFields.targetIp);
   const address = addresses.lookup(target, on.name);
   if (!address.found) return { kind: "drop", reason: address.reason, target };
   const { counters } = address;
   counters.requestsReceived++;
-  const request = { target, senderIp, senderMac };
-  return { kind: "reply", frame: arpReply(packet, on), request, counters };
+  const request = () => ({
+    target,
+    senderIp: ipv4At(bytes, at + arpFields.senderIp),
+    senderMac: formatMac(bytes, at + arpFields.senderMac),
+  });
+  return { kind: "reply", frame: arpReply(bytes, at, on, target), request, counters };
 }
 
+const noMac = "00:00:00:00:00:00";
+const noIp: IpAddress = { family: 4, value: 0n };
+/** A reply whose addresses are yet to be filled in. */
+const blankReply = encodeEthernetFrame({
+  destination: noMac,
+  source: noMac,
+  etherType: ethertypeArp,
+  payload: encodeArpPacket({
+    operation: arpReplyOperation,
+    senderMac: noMac,
+    senderIp: noIp,
+    targetMac: noMac,
+    targetIp: noIp,
+  }),
+});
+
 /** The reply goes to the sender that the request names, even if the frame came from another address (L2-98). */
-function arpReply(packet: ArpPacket, { mac, macFor }: ReceivingInterface): Uint8Array {
-  return encodeEthernetFrame({
-    destination: packet.senderMac,
-    source: mac,
-    etherType: ethertypeArp,
-    payload: encodeArpPacket({
-      operation: arpReplyOperation,
-      senderMac: macFor?.(packet.targetIp) ?? mac,
-      senderIp: packet.targetIp,
-      targetMac: packet.senderMac,
-      targetIp: packet.senderIp,
-    }),
-  });
+function arpReply(
+  request: Uint8Array,
+  at: number,
+  { mac, macFor }: ReceivingInterface,
+  target: IpAddress,
+): Uint8Array {
+  const { senderMac, senderIp, targetMac, targetIp } = arpFields;
+  const reply = blankReply.slice();
+  const to = ethernetHeaderBytes;
+  writeMac(reply, ethernetFields.source, mac);
+  writeMac(reply, to + senderMac, macFor?.(target) ?? mac);
+  for (let index = 0; index < 6; index++) {
+    reply[ethernetFields.destination + index] = request[at + senderMac + index]!;
+    reply[to + targetMac + index] = request[at + senderMac + index]!;
+  }
+  for (let index = 0; index < 4; index++) {
+    reply[to + senderIp + index] = request[at + targetIp + index]!;
+    reply[to + targetIp + index] = request[at + senderIp + index]!;
+  }
+  return reply;
 }
 
 function drop(reason: ArpDropReason): ArpOutcome {

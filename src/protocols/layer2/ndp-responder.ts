@@ -42,7 +42,7 @@ export function answerNdp(
   const frame = decodeEthernetFrame(received.bytes);
   if (frame === undefined) return drop("error");
   if (frame.etherType !== ethertypeIpv6) return drop("not-ndp");
-  if (isOwn(received, frame, on.mac)) return drop("own-frame");
+  if (isOwn(received, on.mac)) return drop("own-frame");
   const solicitation = decodeNeighborSolicitation(frame.payload);
   if (typeof solicitation === "string") return drop(solicitation);
   if (solicitation.source.value === on.linkLocal.value) return drop("own-frame");
@@ -58,7 +58,12 @@ export function answerNdp(
   const { counters } = address;
   counters.requestsReceived++;
   const request = { target, senderIp, senderMac };
-  return { kind: "reply", frame: solicitedAdvertisement(request, on), request, counters };
+  return {
+    kind: "reply",
+    frame: solicitedAdvertisement(request, on),
+    request: () => request,
+    counters,
+  };
 }
 
 /**

@@ -1,7 +1,7 @@
 /** What the responders for ARP and NDP have in common: the received frame, its interface, and the result. */
 import type { IpAddress, MacAddress } from "../ip/index.ts";
 import type { AddressCounters } from "./announced-addresses.ts";
-import type { EthernetFrame } from "./ethernet-frame.ts";
+import { ethernetFields, hasMac } from "./ethernet-frame.ts";
 
 /** A frame as a packet socket delivers it. */
 export interface ReceivedFrame {
@@ -41,7 +41,8 @@ export type CommonDropReason =
 export interface Reply {
   readonly kind: "reply";
   readonly frame: Uint8Array;
-  readonly request: Request;
+  /** For the log. It may read the received frame, so it must be called while that is valid. */
+  readonly request: () => Request;
   readonly counters: AddressCounters;
 }
 
@@ -60,14 +61,17 @@ const PACKET_OTHERHOST = 3;
 const PACKET_OUTGOING = 4;
 
 /** Whether this node sent the frame, even if it came back through a loop or a bridge with hairpin mode (L2-201). */
-export function isOwn(received: ReceivedFrame, frame: EthernetFrame, mac: MacAddress): boolean {
-  return received.packetType === PACKET_OUTGOING || frame.source === mac;
+export function isOwn({ bytes, packetType }: ReceivedFrame, mac: MacAddress): boolean {
+  return packetType === PACKET_OUTGOING || hasMac(bytes, ethernetFields.source, mac);
 }
 
 /**
  * The kernel removes the tag of a VLAN, but marks the frame as one for another host, even if it was a broadcast
  * (L2-202). Priority tags with ID 0 belong to no VLAN, and such frames are answered.
  */
-export function isOfAnotherVlan(received: ReceivedFrame, frame: EthernetFrame): boolean {
+export function isOfAnotherVlan(
+  received: ReceivedFrame,
+  frame: { readonly vlanId?: number | undefined },
+): boolean {
   return received.packetType === PACKET_OTHERHOST || (frame.vlanId ?? 0) !== 0;
 }

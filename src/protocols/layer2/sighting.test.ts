@@ -112,7 +112,7 @@ describe("the use of an address, found by ARP", () => {
     addresses.announce("shop/web", ip(vip), "all");
     const reply = answerArp({ bytes, packetType: 1 }, owner, addresses);
     assert.ok(reply.kind === "reply");
-    assert.equal(formatAddress(reply.request.senderIp), "192.168.1.3");
+    assert.equal(formatAddress(reply.request().senderIp), "192.168.1.3");
     assert.equal(shown(sightArp({ bytes, packetType: 1 }, owner)), `${on.mac} uses 192.168.1.3`);
     const answer = sightArp({ bytes: reply.frame, packetType: 0 }, on);
     assert.equal(shown(answer), `${owner.mac} answers ${vip}`);

@@ -66,6 +66,6 @@ function foreignFrame(
 ): EthernetFrame | undefined {
   const frame = decodeEthernetFrame(received.bytes);
   if (frame?.etherType !== etherType) return undefined;
-  if (isOwn(received, frame, on.mac) || isOfAnotherVlan(received, frame)) return undefined;
+  if (isOwn(received, on.mac) || isOfAnotherVlan(received, frame)) return undefined;
   return frame;
 }

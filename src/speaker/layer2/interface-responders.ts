@@ -355,7 +355,7 @@ export class InterfaceResponders<On extends ArpInterface> {
   #logRequest({ name, mac }: On, outcome: Reply | Drop<string>): void {
     const { protocol, logger } = this.#options;
     if (outcome.kind === "reply") {
-      const { senderIp, senderMac, target } = outcome.request;
+      const { senderIp, senderMac, target } = outcome.request();
       logger.debug({
         interface: name,
         ip: formatAddress(target),
