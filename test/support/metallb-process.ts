@@ -1,4 +1,5 @@
 /** The controller or the speaker as a child process of a test. */
+import { setPriority } from "node:os";
 import { fileURLToPath } from "node:url";
 import type { Holds } from "../../src/base/index.ts";
 import { LineProgram } from "./line-program.ts";
@@ -34,10 +35,23 @@ export function startMetallb(
 export async function untilServing(program: LineProgram): Promise<LineProgram> {
   try {
     await program.log.expect({ op: "startup", msg: "serving" });
+    prioritize(program);
     return program;
   } catch (error) {
     await program.stop("SIGKILL");
     throw error;
+  }
+}
+
+/**
+ * On a node a pod's request gives it the processor beside busy neighbours. Here other tests would stop a speaker for
+ * seconds, which its ring rightly takes for a death.
+ */
+function prioritize({ pid }: LineProgram): void {
+  try {
+    setPriority(pid, -15);
+  } catch {
+    // Only root may, and the program may have ended.
   }
 }
 
