@@ -62,8 +62,9 @@ async function atRest(
     await pause(restSeconds * 1000);
     const cpu_ms_per_s = (runTime(running.pid).ranMs - before) / restSeconds;
     const rss_mib = memoryMib(running.pid, "VmRSS");
+    const anonymous_mib = memoryMib(running.pid, "RssAnon");
     const { who } = contender;
-    printRow({ experiment: "idle", program, who, services, rss_mib, cpu_ms_per_s });
+    printRow({ experiment: "idle", program, who, services, rss_mib, anonymous_mib, cpu_ms_per_s });
   } finally {
     await running.stop();
   }

@@ -90,6 +90,7 @@ async function measure(what: {
       cpu_ms_per_s: percentile(perSecond("ranMs"), 0.5),
       wakes_per_s: percentile(perSecond("wakes"), 0.5),
       rss_mib: memoryMib(pids[0] ?? 0, "VmRSS"),
+      anonymous_mib: memoryMib(pids[0] ?? 0, "RssAnon"),
     });
   } finally {
     await ring.stop();
