@@ -88,7 +88,7 @@ data:
   });
 
   it("makes another bundle for a changed source and for another commit", (context) => {
-    const source = join(checkout, "src/cli/main.ts");
+    const source = join(checkout, "src/cli/run-verb.ts");
     const original = readFileSync(source, "utf8");
     assert.equal(npmRun(["help"]).status, 0, "there is a bundle to replace");
     context.after(() => writeFileSync(source, original));
