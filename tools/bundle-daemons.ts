@@ -29,7 +29,8 @@ export async function bundleDaemons(
     const entry = await bundleScript(folder, name, {
       input: join(root, "src", name, "index.ts"),
       external: [/^@koromix\//, "yaml"],
-      transform: { define },
+      // `-h` runs on the oldest Node of the command line too.
+      transform: { target: "node22", define },
     });
     writeScript(folder, `${name}.cjs`, `Object.assign(exports, require("./${entry}"));`);
   }

@@ -1,6 +1,7 @@
 /** A request to the API server and its answer, in either version of HTTP. */
 
 import type { IncomingMessage, OutgoingHttpHeaders } from "node:http";
+import { pipeline } from "node:stream";
 
 export interface HttpCall {
   readonly method: string;
@@ -36,10 +37,9 @@ export async function readText(answer: HttpAnswer): Promise<string> {
 }
 
 /** The body as the server meant it. An API server compresses answers above 128 KiB, if the request allows that. */
-export function decodedBody(answer: HttpAnswer): AsyncIterable<Buffer> {
+export async function decodedBody(answer: HttpAnswer): Promise<AsyncIterable<Buffer>> {
   if (answer.headers["content-encoding"] !== "gzip") return answer;
-  const { createGunzip } = process.getBuiltinModule("node:zlib");
-  const { pipeline } = process.getBuiltinModule("node:stream");
+  const { createGunzip } = await import("node:zlib");
   // An error on the way reaches the reader of the last stream.
   return pipeline(answer, createGunzip({ chunkSize: 64 * 1024 }), () => undefined);
 }

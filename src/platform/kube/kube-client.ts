@@ -265,7 +265,7 @@ export class KubeClient {
     const answer = await this.#request(call);
     const parser = new ListParser((text) => parse(text, call));
     try {
-      for await (const chunk of decodedBody(answer)) {
+      for await (const chunk of await decodedBody(answer)) {
         for (let at = 0; at < chunk.length; at += pieceBytes) {
           if (parser.push(chunk.subarray(at, at + pieceBytes))) await nextTurn();
         }

@@ -25,6 +25,8 @@ const [streamWindowBytes, connectionWindowBytes] = [512 * 1024, 4 * 1024 * 1024]
 /** Beyond this Node refuses streams. The windows keep a connection far below it. */
 const maxSessionMegabytes = 256;
 const cancelCode = 8;
+/** As Node's client of HTTP/1.1 names it. */
+const cutCode = "ECONNRESET";
 
 /** Begins a TLS connection that offers both versions of HTTP. The promise rejects if it fails or is destroyed. */
 export function dialTls(
@@ -136,5 +138,5 @@ async function* bodyOf(stream: ClientHttp2Stream): AsyncGenerator<Buffer> {
 }
 
 function cutError(): Error {
-  return Object.assign(new Error("the connection was cut"), { code: "ECONNRESET" });
+  return Object.assign(new Error("the connection was cut"), { code: cutCode });
 }

@@ -3,6 +3,11 @@
  * (decision 33). V8 refuses bytecode of another version, architecture or set of flags, and then compiles the source.
  */
 
+import type * as Fs from "node:fs";
+import { createRequire } from "node:module";
+import { fileURLToPath } from "node:url";
+import type * as Vm from "node:vm";
+
 /** The suffix that is added to the name of a file for its bytecode. */
 const bytecodeEnding = ".code";
 
@@ -24,10 +29,10 @@ type ModuleFunction = (
 
 /** The exports of a file beside this one. The parts that it requires are loaded in the same way. */
 export function loadCompiled(entry: string): unknown {
-  const { readFileSync, existsSync } = process.getBuiltinModule("node:fs");
-  const { Script } = process.getBuiltinModule("node:vm");
-  const { fileURLToPath } = process.getBuiltinModule("node:url");
-  const requireOther = process.getBuiltinModule("node:module").createRequire(import.meta.url);
+  const requireOther = createRequire(import.meta.url);
+  // An import would evaluate all exports of these modules, and load many more of Node's.
+  const { readFileSync, existsSync } = requireOther("node:fs") as typeof Fs;
+  const { Script } = requireOther("node:vm") as typeof Vm;
   const loaded = new Map<string, object>();
   const load = (name: string): unknown => {
     if (!name.startsWith("./")) return requireOther(name);
