@@ -1,4 +1,4 @@
-/** The soak of whole speakers: its course, and its verdict. */
+/** The soak of whole speakers: its course, and its result. */
 import { rmSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
 import { cpuMs } from "../../bench/rigs/processes.ts";

@@ -31,6 +31,19 @@ describe("EventCorrelator", () => {
     assert.equal(correlator.take(note, 1).kind, "create");
   });
 
+  it("CTL-15: after 15 minutes without it, an event is a new one and takes no memory", () => {
+    const correlator = new EventCorrelator();
+    const first = correlator.take(note, 0);
+    assert.ok(first.kind === "create");
+    correlator.created(first.key, "web.1");
+    for (let uid = 2; uid < 100; uid++)
+      correlator.take({ ...note, object: { ...note.object, uid: `${uid}` } }, 0);
+    assert.equal(correlator.take(note, 840_000).kind, "patch");
+    assert.equal(correlator.take(note, 1_680_000).kind, "patch");
+    assert.equal(correlator.size, 2);
+    assert.equal(correlator.take(note, 2_580_000).kind, "create");
+  });
+
   it("events of one object are limited after 25, those of others are not", () => {
     const correlator = new EventCorrelator();
     const kinds = Array.from({ length: 30 }, () => correlator.take(note, 0).kind);

@@ -28,27 +28,52 @@ export type EventAction =
 const maxEntries = 4096;
 const burstPerObject = 25;
 const refillMs = 300_000;
+/** An event that comes again after this time is a new one. Else those of deleted objects would fill the table. */
+const keptMs = 900_000;
+const sweepMs = 60_000;
 
-/** Stores the last 4096 distinct events, and how many more each object may have: 25, and then one every 5 minutes. */
+interface KnownEvent {
+  readonly name?: string;
+  readonly count: number;
+  readonly lastMs: number;
+}
+
+/** Stores up to 4096 recent events, and how many more each object may have: 25, and then one every 5 minutes. */
 export class EventCorrelator {
-  readonly #known = new Map<string, { name?: string; count: number }>();
+  readonly #known = new Map<string, KnownEvent>();
   readonly #budgets = new Map<string, TokenBucket>();
+  #sweepDueMs = 0;
+
+  /** The entries of both tables. */
+  get size(): number {
+    return this.#known.size + this.#budgets.size;
+  }
 
   /** Decides what to do with an event. `nowMs` are monotonic milliseconds. */
   take(note: EventNote<string>, nowMs: number): EventAction {
+    if (nowMs >= this.#sweepDueMs) this.#sweep(nowMs);
     if (!this.#spend(objectText(note.object), nowMs)) return { kind: "drop" };
     const key = [objectText(note.object), note.type, note.reason, note.message].join("\n");
     const known = this.#known.get(key);
     const count = (known?.count ?? 0) + 1;
-    setNewest(this.#known, key, { ...known, count });
+    setNewest(this.#known, key, { ...known, count, lastMs: nowMs });
     if (known?.name === undefined) return { kind: "create", key, count: 1 };
     return { kind: "patch", key, name: known.name, count };
   }
 
   /** Stores the name under which the event of `key` was created; undefined: the API server has deleted it. */
   created(key: string, name: string | undefined): void {
+    const { count = 1, lastMs = this.#sweepDueMs } = this.#known.get(key) ?? {};
     if (name === undefined) this.#known.delete(key);
-    else setNewest(this.#known, key, { name, count: this.#known.get(key)?.count ?? 1 });
+    else setNewest(this.#known, key, { name, count, lastMs });
+  }
+
+  #sweep(nowMs: number): void {
+    this.#sweepDueMs = nowMs + sweepMs;
+    for (const [key, { lastMs }] of this.#known)
+      if (nowMs - lastMs >= keptMs) this.#known.delete(key);
+    for (const [object, budget] of this.#budgets)
+      if (budget.available(nowMs) >= burstPerObject) this.#budgets.delete(object);
   }
 
   #spend(object: string, nowMs: number): boolean {
