@@ -4,6 +4,7 @@
 import { defaultHeartbeatMs } from "../../src/protocols/ring/index.ts";
 import { eventually } from "../support/eventually.ts";
 import { LineProgram } from "../support/line-program.ts";
+import { prioritize } from "../support/metallb-process.ts";
 import type { MemberLine, MemberSettings } from "../support/ring-member.ts";
 import { BridgedHosts } from "./bridged-hosts.ts";
 import { goMemberProgram } from "./go-member.ts";
@@ -46,6 +47,9 @@ export class Member {
     const program = kind === "ours" ? ourProgram : [goMemberProgram(versions[kind])];
     const command = [...on, ...program, JSON.stringify(settings)];
     this.#program = new LineProgram(command, process.env, { withinMs: memberWaitMs });
+    // Node starts for long, which is work like any other. Go has threads, which inherit a priority when they begin.
+    const started = kind === "ours" ? this.#program.line(Boolean) : Promise.resolve();
+    started.then(() => prioritize(this.#program)).catch(() => undefined);
   }
 
   get lines(): readonly MemberLine[] {
