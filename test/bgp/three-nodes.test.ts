@@ -21,10 +21,20 @@ const configuration = frrSetup.configuration(
   }),
 );
 
+/** With the usual 3, a pause of the router for 180 ms ends all three sessions, and requests are lost. */
+const detectMultiplier = 30;
+const profile = {
+  name: "patient",
+  receiveIntervalMs: 60,
+  transmitIntervalMs: 60,
+  detectMultiplier,
+};
+
 async function start(t: TestContext) {
   const net = await startRoutedNodes(t, nodes);
   const router = await startRouter("frr", { launcher: net.on("router"), version, configuration });
   t.after(() => router.stop());
+  await router.configure("bfd", "profile quick", `detect-multiplier ${detectMultiplier}`);
   /** Resolves at its first line. */
   const startProgram = async (host: string, name: string): Promise<LineProgram> => {
     const file = `${import.meta.dirname}/udp-${name}-program.ts`;
@@ -35,8 +45,9 @@ async function start(t: TestContext) {
   };
   const announceFrom = ({ name, gateway }: RoutedNode): BgpSpeaker => {
     const speaker = startSpeaker(t, net, name);
-    const more = { bfdProfile: "fast", gracefulRestart: true, connectTimeSeconds: 1 };
-    speaker.order({ peers: [{ name: "tor", address: gateway, ...more }], announce: web });
+    const more = { bfdProfile: profile.name, gracefulRestart: true, connectTimeSeconds: 1 };
+    const peers = [{ name: "tor", address: gateway, ...more }];
+    speaker.order({ profiles: [profile], peers, announce: web });
     return speaker;
   };
   /** The kernel of the router sends new connections to these. */
