@@ -243,7 +243,21 @@ describe("the speaker's own BGP", () => {
     await tor?.hears([`+${web}`, `+${dns}`, "end of RIB", "end of RIB"]);
   });
 
+  it("BGP-50: the first pass sends the routes of several turns in one message", async (context) => {
+    edge.setPeers([peerAt("tor")], noProfiles);
+    await tor?.hears([`+${web}`]);
+    const mail = "203.0.113.7/32";
+    context.mock.timers.enable({ apis: ["setTimeout"] });
+    announce("shop/dns", dns);
+    await nextTurn();
+    announce("shop/mail", mail);
+    edge.passedAll();
+    context.mock.timers.reset();
+    await tor?.hears([`+${web}`, `+${dns} +${mail}`]);
+  });
+
   it("BGP-50, BGP-47: a router that does not read gets what came of many changes, and not each of them", async () => {
+    edge.passedAll();
     edge.setPeers([peerAt("tor")], noProfiles);
     await tor?.hears([`+${web}`]);
     tor?.pause(true);

@@ -13,7 +13,7 @@ import type { InterfacePlan } from "../../../protocols/layer2/index.ts";
 import { lastResort } from "../../../announce/routes/index.ts";
 import type { BgpMetrics } from "../metrics.ts";
 import type { EventRecorder } from "../../../platform/kube/index.ts";
-import { type Logger, monotonicMs } from "../../../platform/process/index.ts";
+import { type Logger, monotonicMs, NamedTimers } from "../../../platform/process/index.ts";
 import type { ConnectionEnds } from "../bfd/bfd-plan.ts";
 import { BfdThread } from "../bfd/bfd-thread.ts";
 import type { ProtocolEdge } from "../../core/protocol-edge.ts";
@@ -46,6 +46,8 @@ interface Running {
 
 /** This many changes fill several messages, so they are sent without waiting for more. */
 const maxChangesAtOnce = 2000;
+/** The first pass decides 20 Services in a turn, which would be a message for each peer. Its end sends the rest at once. */
+const firstPassGatherMs = 50;
 /** Half of the time for which routers keep routes through a restart. */
 const passMs = 60_000;
 /** The time that routers get to move traffic to other nodes. */
@@ -68,6 +70,7 @@ export class BgpEdge implements ProtocolEdge<BgpRoutes> {
   /** Peers whose routes changed in this turn of the event loop, and how often. */
   readonly #changed = new Map<string, number>();
   #flush: NodeJS.Immediate | undefined;
+  readonly #timers = new NamedTimers<"first-pass">(() => this.#sendChanged());
   /** All Services were evaluated once. */
   #areAllKnown = false;
   /** A BGPPeer was renamed, and not all Services have given their routes for the new name yet. */
@@ -299,6 +302,7 @@ export class BgpEdge implements ProtocolEdge<BgpRoutes> {
   /** Routes stay at the peers that keep them through a restart. */
   close(): void {
     clearImmediate(this.#flush);
+    this.#timers.cancelAll();
     clearTimeout(this.#passDeadline);
     const text = "the speaker of this node stops";
     const farewell = notice(6, adminShutdown, shutdownData(text));
@@ -319,10 +323,13 @@ export class BgpEdge implements ProtocolEdge<BgpRoutes> {
     this.#changed.set(owner, changes);
     // The router can process the first messages while further changes are gathered.
     if (changes === maxChangesAtOnce) this.#send(owner);
-    this.#flush ??= setImmediate(() => {
-      this.#flush = undefined;
-      for (const one of this.#changed.keys()) this.#send(one);
-    });
+    if (this.#areAllKnown) this.#flush ??= setImmediate(() => this.#sendChanged());
+    else this.#timers.setOnce("first-pass", firstPassGatherMs);
+  }
+
+  #sendChanged(): void {
+    this.#flush = undefined;
+    for (const name of this.#changed.keys()) this.#send(name);
   }
 
   #send(name: string): void {
