@@ -3,8 +3,8 @@
  * by ARP, or by NDP with `--family 6`. `--addresses 1,1000,10000` (these), `--who NAME,NAME`, `--seconds N` (5) of
  * answers counted with each window.
  *
- * From start to the first answer; memory and processor time at rest; round trips one after the other; answers a second
- * with 64, 256 or 1024 requests under way (`window` is the one that gives most); round trips, a millisecond apart,
+ * From the start until all addresses are answered for; memory and processor time at rest; round trips one after the
+ * other; answers a second with 64, 256 or 1024 requests under way (`window` is the one that gives most); round trips, a millisecond apart,
  * while the API server starts anew and the speaker lists everything again; and how long a stopped process is answered
  * for. The first row, `kernel`, is the bar for answers in the kernel: the node's own kernel, asked for its own address.
  *
@@ -29,6 +29,7 @@ import { openStage, type Stage } from "./rigs/stage.ts";
 import { enterPrivateWorld } from "./rigs/world.ts";
 
 const roundTrips = 5000;
+const sampleSize = 50;
 const restSeconds = 10;
 const firstAnswerLimitMs = 300_000;
 /** Longer than any heartbeat is valid. */
@@ -43,7 +44,8 @@ interface Plan {
   readonly stage: Stage;
   readonly lan: BenchLan;
   readonly program: string;
-  readonly ip: string;
+  /** All count for the start, and the last one for all else. */
+  readonly ips: readonly string[];
   readonly seconds: number;
 }
 
@@ -61,11 +63,11 @@ export async function run(args: string[]): Promise<void> {
   const head = { experiment: "arp", ...(family === 6 && { family }) };
   try {
     await createNodes(stage.client, lan.nodes);
-    const own = { lan, program, ip: lan.ownAddress(lan.nodes[0]?.name ?? "", family), seconds };
+    const own = { lan, program, ips: [lan.ownAddress(lan.nodes[0]?.name ?? "", family)], seconds };
     printRow({ ...head, who: "kernel", addresses: 1, ...(await measureKernel(own)) });
     for (const count of counts) {
       const ips = await createAnnounced(stage, lan.nodes, count, family);
-      const plan = { stage, lan, program, ip: ips.at(-1) ?? "", seconds };
+      const plan = { stage, lan, program, ips: sampleOf(ips), seconds };
       for (const contender of all) {
         const found = await measure(contender, plan);
         printRow({ ...head, who: contender.who, addresses: count, ...found });
@@ -80,9 +82,18 @@ export async function run(args: string[]): Promise<void> {
   }
 }
 
+/**
+ * The last address, and others at equal distances. Contenders announce in different orders, so a single address would
+ * be the last of one and an early one of another.
+ */
+function sampleOf(ips: readonly string[]): string[] {
+  const step = Math.ceil(ips.length / sampleSize);
+  return ips.filter((_, at) => (ips.length - 1 - at) % step === 0);
+}
+
 /** The kernel of the node, which is asked for its own address. */
 async function measureKernel(plan: Omit<Plan, "stage">): Promise<Record<string, number>> {
-  const asker = await Asker.start(plan.lan, plan.program, plan.ip);
+  const asker = await Asker.start(plan.lan, plan.program, plan.ips);
   try {
     await asker.order(`first ${firstAnswerLimitMs}`);
     const calm = await asker.order(`roundtrips ${roundTrips}`);
@@ -95,7 +106,7 @@ async function measureKernel(plan: Omit<Plan, "stage">): Promise<Record<string, 
 async function measure(contender: Contender, plan: Plan): Promise<Record<string, number>> {
   const { stage, lan, seconds } = plan;
   await stage.configure(contender);
-  const asker = await Asker.start(lan, plan.program, plan.ip);
+  const asker = await Asker.start(lan, plan.program, plan.ips);
   const apiServer = { host: apiServerAddress, port: stage.port, account: stage.account };
   const ring = new SpeakerRing({ contender, lan, apiServer });
   const speaker = ring.speaker(lan.nodes[0]?.name ?? "");

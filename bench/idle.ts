@@ -13,7 +13,7 @@ export async function run(args: string[]): Promise<void> {
   const trials = numberFlag(args, "trials", 5);
   const serviceCount = args.includes("--services") ? numberFlag(args, "services", 1) : 0;
   // This must happen before the network becomes private, because missing programs are built through Go's module proxy.
-  const all = contenders(args, "ours,metallb-0.16.1,ours-configmap,metallb-0.9.6");
+  const all = contenders(args, "ours,metallb-0.16.1,bare-node,ours-configmap,metallb-0.9.6");
   enterPrivateNetwork();
   const stage = await openStage();
   try {

@@ -1,5 +1,6 @@
 /** `npm run -s bench -- NAME [flags]`: runs one row of the benchmark table, and prints lines of JSON. */
 import { readdirSync } from "node:fs";
+import { makeImage } from "./rigs/image.ts";
 
 interface Benchmark {
   run: (args: string[]) => Promise<void>;
@@ -17,5 +18,6 @@ if (name === undefined || !names.includes(name)) {
   );
   process.exit(name === undefined ? 0 : 2);
 }
+if (args.includes("--images")) await makeImage();
 const { run } = (await import(`./${name}.ts`)) as Benchmark;
 await run(args);

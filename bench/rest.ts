@@ -37,7 +37,7 @@ export async function run(args: string[]): Promise<void> {
   const nodes = numberFlag(args, "nodes", 3);
   const [warmMs, seconds] = [numberFlag(args, "warm", 60) * 1000, numberFlag(args, "seconds", 30)];
   enterPrivateWorld();
-  const all = contenders(args, "ours,metallb-0.16.1", ["speaker"]);
+  const all = contenders(args, "ours,metallb-0.16.1,bare-node", ["speaker"]);
   await layManagement();
   const stage = await openStage({ address: apiServerAddress, pool: announcedRanges[4] });
   try {

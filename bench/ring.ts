@@ -74,10 +74,11 @@ async function measure(lan: BenchLan, ips: readonly string[], plan: Plan): Promi
   await stage.configure(contender);
   const apiServer = { host: apiServerAddress, port: stage.port, account: stage.account };
   const startedMs = performance.now();
-  const ring = new SpeakerRing({ contender, lan, apiServer });
+  const ring = new SpeakerRing({ contender, lan, apiServer, waits: true });
   const probe = new LanProbe(lan.on(lan.client));
   const world: TrialStage = { lan, ring, probe, outageMs: 0 };
   try {
+    await ring.startInTurn();
     await calmOwner(world, ips[0]!);
     const wholeMs = Math.round(performance.now() - startedMs);
     await pause(calmMs);

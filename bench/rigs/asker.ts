@@ -1,4 +1,4 @@
-/** Runs the program `go-asker` on the client, which asks for one address. It gets orders and returns results. */
+/** Runs the program `go-asker` on the client, which asks for addresses. It gets orders and returns results. */
 import type { BenchLan } from "./lan.ts";
 import { LineProgram } from "../../test/support/index.ts";
 
@@ -12,8 +12,8 @@ export class Asker {
   }
 
   /** `program` is the built go-asker. It is ready when the promise resolves. */
-  static async start(lan: BenchLan, program: string, ip: string): Promise<Asker> {
-    const asker = new Asker([...lan.on(lan.client), program, ip]);
+  static async start(lan: BenchLan, program: string, ips: readonly string[]): Promise<Asker> {
+    const asker = new Asker([...lan.on(lan.client), program, ...ips]);
     await asker.#answer();
     return asker;
   }

@@ -5,6 +5,7 @@ import {
   type ProgramName,
   type ReferenceVersion,
 } from "../../tools/metallb-reference.ts";
+import { image } from "./image.ts";
 import { listFlag } from "./numbers.ts";
 
 export type { ProgramName } from "../../tools/metallb-reference.ts";
@@ -28,8 +29,9 @@ export function contenders(
   programs: readonly ProgramName[] = ["controller", "speaker"],
 ): Contender[] {
   const wanted = listFlag(args, "who", otherwise);
-  const command = (program: ProgramName, checkout = root): string[] => [
-    process.execPath,
+  const { node = [process.execPath], app = root } = image() ?? {};
+  const command = (program: ProgramName, checkout = app): string[] => [
+    ...node,
     "--disable-warning=ExperimentalWarning",
     join(checkout, "dist/metallb.mjs"),
     program,
@@ -44,6 +46,11 @@ export function contenders(
     "ours-kernel": () => answering("kernel"),
     "ours-packet": () => answering("packet"),
     "ours-configmap": () => ({ who: "ours-configmap", generation: "configmap", command }),
+    "bare-node": () => ({
+      who: "bare-node",
+      generation: "resources",
+      command: () => [...node, join(import.meta.dirname, "bare-program.cjs")],
+    }),
     "metallb-0.9.6": () => reference("v0.9.6", programs),
     "metallb-0.16.1": () => reference("v0.16.1", programs),
   };

@@ -11,6 +11,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { eventually } from "../../test/support/eventually.ts";
 import type { Contender } from "./contenders.ts";
 import type { BenchLan, LanNode } from "./lan.ts";
 import { namespace } from "./stage.ts";
@@ -27,6 +28,8 @@ export interface RingOptions {
   readonly lan: BenchLan;
   readonly apiServer: { readonly host: string; readonly port: number; readonly account: string };
   readonly env?: Record<string, string>;
+  /** The speakers wait for `startInTurn`. */
+  readonly waits?: boolean;
 }
 
 export class SpeakerRing {
@@ -41,7 +44,16 @@ export class SpeakerRing {
     writeFileSync(join(secretMount, "secretkey"), secret);
     mkdirSync(dirname(accountMount), { recursive: true });
     linkFolder(account, accountMount);
-    for (const { name } of options.lan.nodes) this.start(name);
+    if (!options.waits) for (const { name } of options.lan.nodes) this.start(name);
+  }
+
+  /** Each starts when the one before is in the ring. Here all nodes share a few processors, which a start takes whole. */
+  async startInTurn(): Promise<void> {
+    for (const { name } of this.#options.lan.nodes) {
+      this.start(name);
+      const patience = { withinMs: 120_000, logs: () => this.describe() };
+      await eventually(() => this.speaker(name).members().has(name), Boolean, patience);
+    }
   }
 
   /**

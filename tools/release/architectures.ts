@@ -1,4 +1,5 @@
 /** The architectures of the images, with the names that different projects use for them. */
+import { join } from "node:path";
 
 export interface Architecture {
   /** The name in OCI, Debian and Kubernetes. */
@@ -25,3 +26,8 @@ export const architectures: readonly Architecture[] = [
     loader: "/lib/ld-linux-aarch64.so.1",
   },
 ];
+
+/** The command that starts the Node in an image's root folder, with the libraries there. */
+export function nodeIn({ loader, triplet }: Architecture, root: string): string[] {
+  return [join(root, loader), "--library-path", join(root, "lib", triplet), join(root, "bin/node")];
+}

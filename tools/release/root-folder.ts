@@ -4,7 +4,7 @@
 import { chmodSync, copyFileSync, cpSync, mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { compileDaemons } from "../bundle-daemons.ts";
-import type { Architecture } from "./architectures.ts";
+import { type Architecture, nodeIn } from "./architectures.ts";
 import { bundleFiles } from "./bundle-files.ts";
 import { run } from "./commands.ts";
 import { installFrrFiles } from "./frr-files.ts";
@@ -62,8 +62,7 @@ function installNode(architecture: Architecture, path: string, work: string): vo
 
 /** The command that starts the image's Node on this machine, with the image's libraries. */
 function nodeOfImage(architecture: Architecture, path: string, work: string): string[] {
-  const loader = [join(path, architecture.loader), "--library-path"];
-  const node = [...loader, join(path, "lib", architecture.triplet), join(path, "bin/node")];
+  const node = nodeIn(architecture, path);
   if (architecture.node === process.arch) return node;
   return [fetchEmulator(architecture, join(work, "emulator")), ...node];
 }

@@ -1,7 +1,7 @@
-// Asks on the LAN of eth0 for the address of its argument, by ARP or NDP: for the row `arp`. Obeys lines on standard
+// Asks on the LAN of eth0 for the address of its last argument, by ARP or NDP: for the row `arp`. Obeys lines on standard
 // input and prints one line of JSON for each; the first line says that it is ready.
 //
-//	first MS       milliseconds until somebody answers; ends the program where nobody does for so long
+//	first MS       milliseconds until all arguments are answered for; ends the program if that takes so long
 //	roundtrips N   so many questions, one after the other
 //	while          the same, a millisecond between them, until the line `end`
 //	window MS      answers a second with many questions under way, so long with each size of the window
@@ -25,24 +25,28 @@ func main() {
 	// What it measures are microseconds: no other thread in between, and no garbage collector.
 	runtime.LockOSThread()
 	debug.SetGCPercent(-1)
-	if len(os.Args) != 2 {
-		fail("usage: go-asker ADDRESS")
+	if len(os.Args) < 2 {
+		fail("usage: go-asker ADDRESS...")
 	}
-	target, err := netip.ParseAddr(os.Args[1])
-	check(err)
-	question, err := questionFor(target)
-	check(err)
-	wire, err := openWire(question)
+	var questions []*question
+	for _, argument := range os.Args[1:] {
+		target, err := netip.ParseAddr(argument)
+		check(err)
+		question, err := questionFor(target)
+		check(err)
+		questions = append(questions, question)
+	}
+	wire, err := openWire(questions[len(questions)-1])
 	check(err)
 	orders := make(chan string)
 	go readLines(orders)
 	tell("ready", nil)
 	for order := range orders {
-		tell(order, obey(order, wire, orders))
+		tell(order, obey(order, wire, questions, orders))
 	}
 }
 
-func obey(order string, wire *wire, orders <-chan string) any {
+func obey(order string, wire *wire, questions []*question, orders <-chan string) any {
 	verb, rest, hasNumber := strings.Cut(order, " ")
 	if verb == "while" && !hasNumber {
 		return roundTripsUntil(wire, orders)
@@ -54,7 +58,7 @@ func obey(order string, wire *wire, orders <-chan string) any {
 	over := time.Duration(number) * time.Millisecond
 	switch verb {
 	case "first":
-		return firstAnswer(wire, over)
+		return firstAnswers(wire, questions, over)
 	case "roundtrips":
 		return roundTrips(wire, number)
 	case "window":

@@ -37,14 +37,18 @@ type paused struct {
 	AnsweredForMs int64 `json:"paused_answered_for_ms"`
 }
 
-func firstAnswer(wire *wire, limit time.Duration) first {
+// One address after the other. The pause is short at first, as most are answered for by the time they are asked.
+func firstAnswers(wire *wire, questions []*question, limit time.Duration) first {
 	began := time.Now()
-	for wire.take() == 0 {
-		if time.Since(began) > limit {
-			fail(fmt.Sprintf("no answer within %v", limit))
+	for _, question := range questions {
+		wire.use(question)
+		for pause := firstEvery / 50; wire.take() == 0; pause = min(2*pause, firstEvery) {
+			if time.Since(began) > limit {
+				fail(fmt.Sprintf("no answer within %v", limit))
+			}
+			wire.ask(1)
+			time.Sleep(pause)
 		}
-		wire.ask(1)
-		time.Sleep(firstEvery)
 	}
 	return first{time.Since(began).Milliseconds()}
 }

@@ -56,9 +56,8 @@ func openWire(question *question) (*wire, error) {
 	if err := syscall.Bind(fd, &syscall.SockaddrLinklayer{Protocol: swapped, Ifindex: question.interfaceIndex}); err != nil {
 		return nil, fmt.Errorf("bind to eth0: %w", err)
 	}
-	w := &wire{fd: uintptr(fd), question: question}
-	w.asks = syscall.Iovec{Base: &question.frame[0]}
-	w.asks.SetLen(len(question.frame))
+	w := &wire{fd: uintptr(fd)}
+	w.use(question)
 	for i := range w.parts {
 		w.parts[i].Base = &w.frames[i][0]
 		w.parts[i].SetLen(frameBytes)
@@ -66,6 +65,13 @@ func openWire(question *question) (*wire, error) {
 		w.sent[i].header.Iov, w.sent[i].header.Iovlen = &w.asks, 1
 	}
 	return w, nil
+}
+
+// From now on it sends this question, which must be of the same family.
+func (w *wire) use(question *question) {
+	w.question = question
+	w.asks = syscall.Iovec{Base: &question.frame[0]}
+	w.asks.SetLen(len(question.frame))
 }
 
 // Asks so many times, one batch at most; gives how many questions the kernel took.
