@@ -54,12 +54,12 @@ export class EventRecorder<Reason extends string = EventReason> {
     this.#logger = logger;
   }
 
-  /** Queues an event with the current time. It is dropped if 10,000 are waiting, as no program depends on events. */
-  record({ message: said, ...rest }: EventNote<Reason>): void {
+  /** Queues an event that happened at a time. It is dropped if 10,000 are waiting, as no program depends on events. */
+  record({ message: said, ...rest }: EventNote<Reason>, at = timestampOfSecond()): void {
     if (this.#pending.length >= pendingLimit || this.#stopped.signal.aborted) return;
     // The text may contain text of users, and kubectl prints it unchanged.
     const message = printable(shortenedTo(longestMessage, said));
-    const recorded = { note: { ...rest, message }, at: timestampOfSecond() };
+    const recorded = { note: { ...rest, message }, at };
     this.#pending.push(recorded);
     this.#onRecord?.(this.#event(recorded));
     if (!this.#isSending) void this.#sendAll();

@@ -6,7 +6,12 @@ import type { Node } from "../../model/kube/index.ts";
 import { type NetworkInterface, planInterfaces } from "../../protocols/layer2/index.ts";
 import type { SpeakerMetrics } from "./metrics.ts";
 import { EventRecorder } from "../../platform/kube/index.ts";
-import { monotonicMs, NamedTimers, timestamp } from "../../platform/process/index.ts";
+import {
+  monotonicMs,
+  NamedTimers,
+  timestamp,
+  timestampOfSecond,
+} from "../../platform/process/index.ts";
 import { watchNetworkInterfaces } from "../../platform/linux/index.ts";
 import { type ClientMetrics, ConfigurationStateWriter, ConfigWatch } from "../../daemon/index.ts";
 import { type ClusterEvent, ClusterWatch } from "./cluster-watch.ts";
@@ -16,6 +21,7 @@ import { type MoveGroup, MoveLog } from "./move-log.ts";
 import { drainMs, isOutOfService } from "./node-maintenance.ts";
 import type { ProtocolEdge } from "./protocol-edge.ts";
 import { SpeakerReadiness } from "./readiness.ts";
+import { ReportBacklog } from "./report-backlog.ts";
 import { ServiceStatusWriter } from "./service-status-writer.ts";
 import {
   Speaker,
@@ -64,6 +70,7 @@ export class SpeakerLoop {
   readonly #awaited = new Set(["synced", "config"]);
   readonly #nodes = new Map<string, Node>();
   readonly #readiness = new SpeakerReadiness();
+  readonly #reports = new ReportBacklog();
 
   constructor(parts: LoopParts, metrics: ClientMetrics & SpeakerMetrics) {
     const { flags, nodeName, namespace, client, logger, pod } = parts;
@@ -180,6 +187,7 @@ export class SpeakerLoop {
     clearImmediate(this.#nextInterfaces);
     this.#handedOver.cancelAll();
     this.#timers.cancelAll();
+    this.#reports.flush();
     this.#recorder.stop();
     this.#interfaces?.close();
     for (const observer of this.#observers) observer.close?.();
@@ -254,6 +262,7 @@ export class SpeakerLoop {
   #continue(): void {
     this.#nextTurn = undefined;
     this.#step({ kind: "continue" });
+    if (this.#nextTurn === undefined) this.#reports.release();
   }
 
   #run(command: Command): void {
@@ -272,6 +281,7 @@ export class SpeakerLoop {
         this.#readiness.decided();
         return;
       case "continue":
+        this.#reports.hold();
         this.#nextTurn ??= setImmediate(() => this.#continue());
         return;
       case "moved":
@@ -284,9 +294,13 @@ export class SpeakerLoop {
 
   #passOn(command: Exclude<Command, { kind: "announce" | "withdraw" | "continue" }>): void {
     const { updates, updateErrors, configStale, configLoaded } = this.#metrics;
-    if (command.kind === "record-event") this.#recorder.record(command.note);
-    else if (command.kind === "log") this.#parts.logger[command.level](command.fields);
-    else if (command.kind === "count-update") {
+    if (command.kind === "record-event") {
+      // The newest event names the owner (L2-150), so it has the time of the decision.
+      const at = timestampOfSecond();
+      this.#reports.add(() => this.#recorder.record(command.note, at));
+    } else if (command.kind === "log") {
+      this.#reports.add(() => this.#parts.logger[command.level](command.fields));
+    } else if (command.kind === "count-update") {
       updates.inc();
       if (command.hasFailed) updateErrors.inc();
     } else if (command.kind === "config-state") {
