@@ -1,4 +1,5 @@
 /** Opens the core and the features of a speaker, serves their HTTP endpoints, and ends all at a signal. */
+import { setImmediate as nextTurn } from "node:timers/promises";
 import {
   clientMetrics,
   openHttpServers,
@@ -79,9 +80,11 @@ async function run(features: readonly AnyFeature[], setup: SpeakerSetup): Promis
     const { view: cluster, ownEvents, moves } = loop;
     const context = { ...parts, cluster, ownEvents, moves, send: loop.take.bind(loop) };
     const opened = await openFeatures(prepared, context, { loop, metrics });
+    await nextTurn();
     for (const feature of opened) await feature.listen?.();
     loop.start();
-    // Announcing does not wait for the HTTP servers.
+    // Announcing does not wait for the HTTP servers: the first requests leave in this turn.
+    await nextTurn();
     servers = await serve(opened, context, metrics);
     keepHeapSmall();
     keepReturningMemory();
