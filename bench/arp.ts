@@ -1,12 +1,13 @@
 /**
  * Row `arp`: a real speaker announces so many addresses, and a client at the other end of its cable asks for one of them
  * by ARP, or by NDP with `--family 6`. `--addresses 1,1000,10000` (these), `--who NAME,NAME`, `--seconds N` (5) of
- * answers counted with each window.
+ * answers counted with each window. `--start-only` measures nothing but the start.
  *
  * From the start until all addresses are answered for; memory and processor time at rest; round trips one after the
- * other; answers a second with 64, 256 or 1024 requests under way (`window` is the one that gives most); round trips, a millisecond apart,
- * while the API server starts anew and the speaker lists everything again; and how long a stopped process is answered
- * for. The first row, `kernel`, is the bar for answers in the kernel: the node's own kernel, asked for its own address.
+ * other; answers a second with 64, 256 or 1024 requests under way (`window` is the one that gives most); round trips, a
+ * millisecond apart, while the API server starts anew and the speaker lists everything again; and how long a stopped
+ * process is answered for. The first row, `kernel`, is the bar for answers in the kernel: the node's own kernel, asked
+ * for its own address.
  *
  * Who asks is a program in Go, `go-asker`, that reads without ever waiting, so that only the responder's time counts.
  */
@@ -47,6 +48,7 @@ interface Plan {
   /** All count for the start, and the last one for all else. */
   readonly ips: readonly string[];
   readonly seconds: number;
+  readonly isStartOnly?: boolean;
 }
 
 export async function run(args: string[]): Promise<void> {
@@ -60,6 +62,7 @@ export async function run(args: string[]): Promise<void> {
   await layManagement();
   const stage = await openStage({ address: apiServerAddress, pool: announcedRanges[family] });
   const lan = await BenchLan.create(1, "cable");
+  const isStartOnly = args.includes("--start-only");
   const head = { experiment: "arp", ...(family === 6 && { family }) };
   try {
     await createNodes(stage.client, lan.nodes);
@@ -67,7 +70,7 @@ export async function run(args: string[]): Promise<void> {
     printRow({ ...head, who: "kernel", addresses: 1, ...(await measureKernel(own)) });
     for (const count of counts) {
       const ips = await createAnnounced(stage, lan.nodes, count, family);
-      const plan = { stage, lan, program, ips: sampleOf(ips), seconds };
+      const plan = { stage, lan, program, ips: sampleOf(ips), seconds, isStartOnly };
       for (const contender of all) {
         const found = await measure(contender, plan);
         printRow({ ...head, who: contender.who, addresses: count, ...found });
@@ -112,6 +115,7 @@ async function measure(contender: Contender, plan: Plan): Promise<Record<string,
   const speaker = ring.speaker(lan.nodes[0]?.name ?? "");
   try {
     const first = await asker.order(`first ${firstAnswerLimitMs}`);
+    if (plan.isStartOnly) return first;
     await settled(speaker.pid);
     const before = cpuMs(speaker.pid);
     await new Promise((rest) => setTimeout(rest, restSeconds * 1000));

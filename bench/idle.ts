@@ -5,9 +5,17 @@
 import { contenders, type Contender, type ProgramName } from "./rigs/contenders.ts";
 import { memoryMib, runTime, settled } from "./rigs/processes.ts";
 import { numberFlag, percentile, printRow } from "./rigs/numbers.ts";
-import { createServices, enterPrivateNetwork, openStage, type Stage } from "./rigs/stage.ts";
+import {
+  createServices,
+  enterPrivateNetwork,
+  openStage,
+  type Stage,
+  untilNoWrites,
+} from "./rigs/stage.ts";
 
 const restSeconds = 10;
+/** Programs that have Services to write about may wait before they begin, and return memory only some time after. */
+const quietMs = 20_000;
 
 export async function run(args: string[]): Promise<void> {
   const trials = numberFlag(args, "trials", 5);
@@ -57,6 +65,7 @@ async function atRest(
   const running = await stage.start(contender, program);
   try {
     await ready(contender);
+    if (services > 0) await untilNoWrites(stage, quietMs);
     await settled(running.pid);
     const before = runTime(running.pid).ranMs;
     await pause(restSeconds * 1000);

@@ -33,7 +33,7 @@ export async function createNodes(client: KubeClient, lan: readonly LanNode[]): 
 export async function deleteNodes(client: KubeClient, lan: readonly LanNode[]): Promise<void> {
   for (const { name } of lan) {
     await client.delete(nodes, name);
-    await client.delete(inSystem("pods"), podName(name));
+    await client.delete(inSystem("pods"), podName(name), { gracePeriodSeconds: 0 });
   }
   await client.delete(metallbKind("l2advertisements"), "all");
 }
