@@ -30,6 +30,21 @@ const find = (kind: string, name: string): Manifest => {
   return found;
 };
 
+it("INS-6: the other manifests request what the page on sizing gives for 50 nodes", () => {
+  const page = readFileSync(join(import.meta.dirname, "../docs/reference/sizing.md"), "utf8");
+  const row = /^\| 50 .*/m.exec(page)?.[0] ?? "";
+  const wanted = [...row.matchAll(/(\d+m), (\d+Mi)/g)].map(([, cpu, memory]) => {
+    return { requests: { cpu, memory } };
+  });
+  for (const file of ["metallb-native.yaml", "metallb-recommended.yaml", "metallb-frr.yaml"]) {
+    const containers = load(file).flatMap(({ spec }) => spec?.template?.spec.containers ?? []);
+    const found = ["controller", "speaker"].map(
+      (program) => containers.find(({ name }) => name === program).resources,
+    );
+    assert.deepEqual(found, wanted, file);
+  }
+});
+
 describe("manifests of the tutorial", () => {
   it("INS-1: keep the namespace and its label", () => {
     assert.deepEqual(namespace, [
