@@ -21,7 +21,7 @@ const configuration = frrSetup.configuration(
   }),
 );
 
-/** With the usual 3, a pause of the router for 180 ms ends all three sessions, and requests are lost. */
+/** The test allows no lost request, and with the usual 3 a router on a busy machine may pause for only 180 ms. */
 const detectMultiplier = 30;
 const profile = {
   name: "patient",

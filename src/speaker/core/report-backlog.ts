@@ -24,13 +24,12 @@ export class ReportBacklog {
   hold(): void {
     this.#isHeld = true;
     clearImmediate(this.#nextTurn);
-    this.#nextTurn = undefined;
   }
 
   /** Makes the first reports now, and the others in the next turns of the event loop. */
   release(): void {
-    this.hold();
     this.#isHeld = false;
+    clearImmediate(this.#nextTurn);
     this.#make(reportsPerTurn);
     if (this.#waiting.size > 0) this.#nextTurn = setImmediate(() => this.release());
   }

@@ -115,6 +115,7 @@ export class BgpEdge implements ProtocolEdge<BgpRoutes> {
     this.#areAllKnown = true;
     this.#isRenaming = false;
     clearTimeout(this.#passDeadline);
+    this.#timers.cancel("first-pass");
     for (const name of this.#running.keys()) this.#touch(name);
   }
 
