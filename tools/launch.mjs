@@ -23,6 +23,7 @@ const testing = {
   chromium: "chromium",
   conntrack: "conntrack",
   git: "git",
+  iptables: "iptables",
   ndisc6: "ndisc6",
   ping: "iputils-ping",
   tmux: "tmux",
