@@ -66,12 +66,12 @@ export class BridgedHosts extends TestNetwork {
 
   /** From now on this percentage of all packets on the bridge is lost. */
   lose(percent: number): void {
-    this.#rules(percent === 0 ? [] : [`numgen random mod 100 < ${percent} drop`]);
+    this.#rules(percent === 0 ? [] : [dropRule(percent)]);
   }
 
   /** Only datagrams are lost, because with much loss the kernel would repeat TCP segments for a long time. */
   loseDatagrams(percent: number): void {
-    this.#rules([`ip protocol udp numgen random mod 100 < ${percent} drop`]);
+    this.#rules([`ip protocol udp ${dropRule(percent)}`]);
   }
 
   /** These hosts and the others cannot reach each other. */
@@ -103,8 +103,15 @@ export class BridgedHosts extends TestNetwork {
 
   #rules(rules: readonly string[]): void {
     const chain = `bridge ${this.#bridge} forward`;
-    nft([`flush chain ${chain}`, ...rules.map((rule) => `add rule ${chain} ${rule}`)].join("\n"));
+    // A chain sees the packets of every bridge in this network, so also those of other rings.
+    const all = [`iifname != "${this.port("*")}" accept`, ...rules];
+    nft([`flush chain ${chain}`, ...all.map((rule) => `add rule ${chain} ${rule}`)].join("\n"));
   }
+}
+
+/** `<=`, because nft refuses a bound above the largest number, which `<` would need for 100 %. */
+function dropRule(percent: number): string {
+  return `numgen random mod 10000 <= ${Math.ceil(percent * 100) - 1} drop`;
 }
 
 function nft(lines: string): void {
