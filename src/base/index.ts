@@ -1,6 +1,7 @@
 /** Small things that every layer may use. */
 export { concatBytes, readUint16 } from "./bytes.ts";
 export { durationFix, goDuration, parseDuration, parseDurationSeconds } from "./duration.ts";
+export { groupByKeys } from "./group-by-keys.ts";
 export { defaultHolds, type Holds } from "./holds.ts";
 export {
   clone,

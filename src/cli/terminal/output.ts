@@ -33,9 +33,11 @@ function endUnwritten({ code, errno = 0, message }: NodeJS.ErrnoException): void
   process.exit(2);
 }
 
-export type Style = "bold" | "red" | "yellow" | "cyan";
+export type Style = Extract<Parameters<typeof styleText>[0], string>;
 
 /** The text with the escape codes for a terminal, if the output is one. */
-export function painter({ hasColours }: Output): (style: Style, text: string) => string {
+export function painter({
+  hasColours,
+}: Pick<Output, "hasColours">): (style: Style, text: string) => string {
   return (style, text) => (hasColours ? styleText(style, text, { validateStream: false }) : text);
 }

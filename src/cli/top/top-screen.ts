@@ -1,5 +1,4 @@
 /** Lays the tables of `metallb top` out as the lines of a terminal, or as plain text (VIEW-6). */
-import { styleText } from "node:util";
 import truncate from "cli-truncate";
 import stringWidth from "string-width";
 import wrapAnsi from "wrap-ansi";
@@ -11,6 +10,7 @@ import {
   type Overview,
 } from "../../inspect/overview/index.ts";
 import { printable } from "../../model/kube/index.ts";
+import { painter, type Style } from "../terminal/output.ts";
 import { textTable } from "../terminal/text-table.ts";
 import { cursorIn, selectedRow, type TopState } from "./top-keys.ts";
 import { type TopRow, type TopTable, topTables } from "./top-tables.ts";
@@ -22,8 +22,6 @@ export interface Screen {
   readonly nowMs: number;
 }
 
-type Look = Extract<Parameters<typeof styleText>[0], string>;
-
 const colours = { error: "red", warning: "yellow", unknown: "dim", ok: "green" } as const;
 const [gap, detailLines, maxNoticeLines, minText] = [2, 3, 4, 28];
 /** From this height on, empty lines between the tables are worth their room. */
@@ -32,8 +30,8 @@ const roomyHeight = 24;
 const frameLines = 3;
 
 /** With NO_COLOR there are no escape codes at all: the cursor and each state have a character. */
-function paint({ hasColours }: Screen, look: Look | undefined, text: string): string {
-  return hasColours && look ? styleText(look, text, { validateStream: false }) : text;
+function paint(screen: Screen, style: Style | undefined, text: string): string {
+  return style === undefined ? text : painter(screen)(style, text);
 }
 
 function marked(screen: Screen, health: Health, text: string): string {
@@ -224,15 +222,15 @@ function tableLines(
     const mark = health === undefined ? " " : healthMarks[health];
     if (first + at === cursor)
       return paint(screen, "inverse", fit(`>${mark} ${cells.join("  ")}`, screen.columns));
-    const look = health && colours[health];
+    const style = health && colours[health];
     const painted = cells.map((cell, column) =>
       paint(
         screen,
-        column === stateColumn ? look : isFresh && column === 2 ? "cyan" : undefined,
+        column === stateColumn ? style : isFresh && column === 2 ? "cyan" : undefined,
         cell,
       ),
     );
-    return ` ${paint(screen, look, mark)} ${painted.join("  ")}`.trimEnd();
+    return ` ${paint(screen, style, mark)} ${painted.join("  ")}`.trimEnd();
   });
   return [
     paint(screen, cursor < 0 ? undefined : "cyan", heading),

@@ -3,7 +3,7 @@ import { compareText } from "../../base/index.ts";
 import type { Pool } from "../../model/config/index.ts";
 import type { Condition, ServiceBGPStatus, ServiceL2Status } from "../../model/kube/index.ts";
 import { serviceOfStatus } from "../../model/status/index.ts";
-import { byKeys, type Report } from "./reports.ts";
+import type { Report } from "./reports.ts";
 import type { Sight } from "./sight.ts";
 
 export interface Owners {
@@ -27,7 +27,7 @@ export function ownersFinder(sight: Sight): (service: string, pool: Pool | undef
   const { all, config, reports } = sight;
   const byService = <T extends ServiceL2Status>(kind: string) => {
     const objects = config?.generation === "legacy" ? undefined : all<T>(kind)?.values();
-    return objects && byKeys(objects, (one) => [serviceOfStatus(one) ?? ""]);
+    return objects && Map.groupBy(objects, (one) => serviceOfStatus(one) ?? "");
   };
   const ofLayer2 = byService<ServiceL2Status>("ServiceL2Status");
   const ofBgp = byService<ServiceBGPStatus>("ServiceBGPStatus");

@@ -1,6 +1,12 @@
 /** The fill and the map of each pool, for each address family by itself (VIEW-3). */
 import { definedOnly } from "../../base/index.ts";
-import { type Config, isAvoided, type Pool, poolContaining } from "../../model/config/index.ts";
+import {
+  buggyAddressCount,
+  type Config,
+  isAvoided,
+  type Pool,
+  poolContaining,
+} from "../../model/config/index.ts";
 import {
   comparePrefixes,
   type Family,
@@ -80,7 +86,9 @@ function rowOf(space: Space, cells: number): PoolRow {
   const text = (value: bigint): string => formatAddress({ family, value });
   const length = spans.reduce((sum, { first, last }) => sum + last - first + 1n, 0n);
   const avoided =
-    pool.avoidBuggyIps && family === 4 ? spans.reduce((sum, span) => sum + buggyIn(span), 0n) : 0n;
+    pool.avoidBuggyIps && family === 4
+      ? spans.reduce((sum, span) => sum + buggyAddressCount(span.first, span.last), 0n)
+      : 0n;
   const size = length - avoided;
   const fill = size === 0n ? 1 : holders.length / Number(size);
   return {
@@ -95,12 +103,6 @@ function rowOf(space: Space, cells: number): PoolRow {
     ...poolState(pool, size, fill),
     ...mapOf(space, length, cells),
   };
-}
-
-/** The addresses that end in .0 or .255. */
-function buggyIn({ first, last }: Span): bigint {
-  const below = (value: bigint): bigint => (value + 255n) / 256n + value / 256n;
-  return below(last + 1n) - below(first);
 }
 
 /** A pool of one address, or one that Services must name, is often meant to be full. */

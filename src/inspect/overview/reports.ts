@@ -1,4 +1,5 @@
 /** What events and the doctor say about Services and nodes, and which of the two is the later news (VIEW-2). */
+import { groupByKeys } from "../../base/index.ts";
 import {
   type HistoryEntry,
   type HistoryKind,
@@ -74,12 +75,12 @@ export class Reports {
   setExamination(examination: Examination): void {
     const { findings, speakers } = examination;
     this.#examination = examination;
-    this.#findings = byKeys(findings, (one) => [
+    this.#findings = groupByKeys(findings, (one) => [
       one.object.replace(/^Node /, "node/"),
       ...servicesOfFinding(one).map((service) => `service/${service}`),
     ]);
     this.#answers = new Map(speakers.map((one) => [one.node, one]));
-    this.#announcers = byKeys(
+    this.#announcers = groupByKeys(
       speakers.map(({ node }) => node),
       (node) => this.#answers.get(node)?.announced ?? [],
     );
@@ -126,20 +127,4 @@ export class Reports {
     if (found !== undefined || this.#examination?.hasAllSpeakers) return found;
     return warning && nowMs - warning.atMs < warningLastsMs ? warning.message : undefined;
   }
-}
-
-/** Like `Map.groupBy`, where an item may have several keys. */
-export function byKeys<T>(
-  items: Iterable<T>,
-  keysOf: (item: T) => Iterable<string>,
-): Map<string, T[]> {
-  const groups = new Map<string, T[]>();
-  for (const item of items) {
-    for (const key of keysOf(item)) {
-      const group = groups.get(key);
-      if (group === undefined) groups.set(key, [item]);
-      else group.push(item);
-    }
-  }
-  return groups;
 }

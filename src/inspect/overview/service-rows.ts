@@ -9,7 +9,6 @@ import { endpointEvidence } from "../doctor/index.ts";
 import type { SeenNode } from "./node-rows.ts";
 import type { ServiceRow, State } from "./overview.ts";
 import { type Owners, ownersFinder } from "./owners.ts";
-import { byKeys } from "./reports.ts";
 import { protocolOf, type Sight, stateOf } from "./sight.ts";
 
 interface ServiceSight {
@@ -29,7 +28,7 @@ interface ServiceSight {
 export function serviceRows(sight: Sight, nodes: ReadonlyMap<string, SeenNode>): ServiceRow[] {
   const { all, config, loadBalancerClass } = sight;
   const allSlices = all<EndpointSlice>("EndpointSlice")?.values();
-  const slicesOf = allSlices && byKeys(allSlices, (one) => [serviceOfSlice(one) ?? ""]);
+  const slicesOf = allSlices && Map.groupBy(allSlices, (one) => serviceOfSlice(one) ?? "");
   const ownersOf = ownersFinder(sight);
   const own = [...(all<Service>("Service") ?? [])].filter(
     ([, { spec }]) => (spec.loadBalancerClass ?? "") === loadBalancerClass,

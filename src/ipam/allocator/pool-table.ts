@@ -1,5 +1,5 @@
 /** The addresses of one pool, with the Services that hold them, and the next free address. */
-import type { Pool } from "../../model/config/index.ts";
+import { buggyAddressCount, type Pool } from "../../model/config/index.ts";
 import {
   comparePrefixes,
   type Family,
@@ -194,9 +194,5 @@ function usableCount(prefix: Prefix, avoidBuggyIps: boolean): bigint {
   const size = prefixSize(prefix);
   if (size >= 2n ** 62n) return maxInt64;
   if (!avoidBuggyIps || prefix.family === 6) return size;
-  // Every /24 inside the prefix loses its first and its last address. A longer prefix loses only those that it contains.
-  if (prefix.bits <= 24) return size - 2n * (size >> 8n);
-  const startsBuggy = (prefix.first & 0xffn) === 0n;
-  const endsBuggy = (prefixLast(prefix) & 0xffn) === 0xffn;
-  return size - BigInt(startsBuggy) - BigInt(endsBuggy);
+  return size - buggyAddressCount(prefix.first, prefixLast(prefix));
 }

@@ -232,3 +232,9 @@ export function isAvoided(pool: Pick<Pool, "avoidBuggyIps">, address: IpAddress)
 export function isBuggyAddress({ family, value }: IpAddress): boolean {
   return family === 4 && ((value & 0xffn) === 0n || (value & 0xffn) === 0xffn);
 }
+
+/** How many IPv4 addresses from `first` to `last` end in .0 or .255. */
+export function buggyAddressCount(first: bigint, last: bigint): bigint {
+  const below = (value: bigint): bigint => (value + 255n) / 256n + value / 256n;
+  return below(last + 1n) - below(first);
+}

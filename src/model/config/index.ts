@@ -1,6 +1,7 @@
 /** Compiles a ConfigMap or custom resources to one validated configuration. */
 export {
   isAvoided,
+  buggyAddressCount,
   isBuggyAddress,
   isInternalPeer,
   poolContaining,

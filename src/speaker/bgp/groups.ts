@@ -1,5 +1,5 @@
 /** Groups peers by router, and routes by local preference and community. The configurations for FRR and for frr-k8s share this. */
-import { compareText } from "../../base/index.ts";
+import { compareText, groupByKeys } from "../../base/index.ts";
 import { formatCommunity, type Peer } from "../../model/config/index.ts";
 import type { BgpPath } from "../../announce/routes/index.ts";
 import { formatAddress, formatPrefix } from "../../protocols/ip/index.ts";
@@ -29,15 +29,7 @@ export function byLocalPref(paths: readonly BgpPath[]): Map<number, BgpPath[]> {
 }
 
 export function byCommunity(paths: readonly BgpPath[]): Map<string, BgpPath[]> {
-  const found = new Map<string, BgpPath[]>();
-  for (const path of paths) {
-    for (const community of communitiesOf(path)) {
-      const known = found.get(community);
-      if (known === undefined) found.set(community, [path]);
-      else known.push(path);
-    }
-  }
-  return found;
+  return groupByKeys(paths, communitiesOf);
 }
 
 /** The prefixes, sorted, each once. */
