@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { closeSync, mkdtempSync, openSync, rmSync, writeFileSync } from "node:fs";
+import { closeSync, mkdtempSync, openSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
@@ -50,6 +50,16 @@ describe("metallb", () => {
       const { status, stderr } = metallb([verb, flag]);
       const line = `metallb ${verb}: unknown flag ${flag}; did you mean ${meant}?\n`;
       assert.deepEqual([status, stderr], [2, line]);
+    }
+  });
+
+  it("MIG-1: is the converter under a link of that name, also if a word names another program", () => {
+    const link = join(folder, "configmaptocrs");
+    symlinkSync(main, link);
+    for (const words of [["-h"], ["speaker", "-h"], ["controller", "-h"]]) {
+      const linked = spawnSync(process.execPath, [link, ...words], { encoding: "utf8" });
+      const { status, stdout } = metallb(["configmaptocrs", ...words]);
+      assert.deepEqual([linked.status, linked.stdout], [status, stdout], words.join(" "));
     }
   });
 

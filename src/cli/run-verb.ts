@@ -1,5 +1,4 @@
 /** Finds the verb of a command line, and runs it. */
-import { basename } from "node:path";
 import { getSystemErrorMap } from "node:util";
 import { quoted } from "../model/kube/user-text.ts";
 import { traceSources } from "../platform/process/source-lines.ts";
@@ -19,7 +18,8 @@ function usage(): string {
 }
 
 /** Runs the verb of the command line, and returns the exit status (2 if the verb does not exist). */
-async function runCli(argv: string[], env: NodeJS.ProcessEnv): Promise<number> {
+export async function runCommandLine(argv: string[], env: NodeJS.ProcessEnv): Promise<number> {
+  traceSources();
   const [name = "", ...rest] = verbFirst(argv);
   const verb = Object.hasOwn(verbs, name) ? verbs[name] : undefined;
   if (!verb?.isService) endWithoutOutput();
@@ -86,13 +86,4 @@ function problemOf(error: unknown, name: string, { isService }: Verb): string | 
   const [, reason = code] = getSystemErrorMap().get(errno) ?? [];
   const what = path === undefined ? syscall : `${syscall} ${JSON.stringify(path)}`;
   return ` ${name}: cannot ${what}: ${reason}`;
-}
-
-/** A link with this name makes the program replace MetalLB's converter (MIG-1). */
-const converter = "configmaptocrs";
-
-/** `path` is that by which the program was started. Returns the exit status. */
-export function runCommandLine(path: string, words: string[]): Promise<number> {
-  traceSources();
-  return runCli(basename(path) === converter ? [converter, ...words] : words, process.env);
 }
