@@ -1,17 +1,12 @@
-/** The types of all fields of the configuration, which the webhooks check first (WH-8). */
+/** The webhooks first check the types of all fields, as the definitions give them (WH-8). */
 
 import { isRecord, misfitsOf, type Shape } from "../../base/index.ts";
 import type { ConfigKind } from "../config/index.ts";
+import { customResourceDefinitions } from "../crds/index.ts";
+import type { Schema } from "../schema/index.ts";
 import type { UncheckedObject } from "./untrusted-json.ts";
 
-const texts: Shape = ["string"];
 const textMap: Shape = { "*": "string" };
-const selector: Shape = {
-  matchLabels: textMap,
-  matchExpressions: [{ key: "string", operator: "string", values: texts }],
-};
-const selectors: Shape = [selector];
-
 const metadata: Shape = {
   name: "string",
   generateName: "string",
@@ -20,71 +15,20 @@ const metadata: Shape = {
   annotations: textMap,
 };
 
-const specs: Readonly<Record<ConfigKind, Shape>> = {
-  IPAddressPool: {
-    addresses: texts,
-    autoAssign: "boolean",
-    avoidBuggyIPs: "boolean",
-    serviceAllocation: {
-      priority: "number",
-      namespaces: texts,
-      namespaceSelectors: selectors,
-      serviceSelectors: selectors,
-    },
-  },
-  L2Advertisement: {
-    ipAddressPools: texts,
-    ipAddressPoolSelectors: selectors,
-    nodeSelectors: selectors,
-    interfaces: texts,
-    serviceSelectors: selectors,
-    preferredNodeSelectors: [{ weight: "number", preference: selector }],
-  },
-  BGPAdvertisement: {
-    aggregationLength: "number",
-    aggregationLengthV6: "number",
-    localPref: "number",
-    communities: texts,
-    ipAddressPools: texts,
-    ipAddressPoolSelectors: selectors,
-    nodeSelectors: selectors,
-    serviceSelectors: selectors,
-    peers: texts,
-  },
-  BGPPeer: {
-    myASN: "number",
-    peerASN: "number",
-    dynamicASN: "string",
-    localASN: "number",
-    peerAddress: "string",
-    interface: "string",
-    sourceAddress: "string",
-    peerPort: "number",
-    holdTime: "string",
-    keepaliveTime: "string",
-    connectTime: "string",
-    routerID: "string",
-    nodeSelectors: selectors,
-    password: "string",
-    passwordSecret: { name: "string", namespace: "string" },
-    bfdProfile: "string",
-    enableGracefulRestart: "boolean",
-    ebgpMultiHop: "boolean",
-    vrf: "string",
-    disableMP: "boolean",
-    dualStackAddressFamily: "boolean",
-  },
-  BFDProfile: {
-    receiveInterval: "number",
-    transmitInterval: "number",
-    detectMultiplier: "number",
-    echoInterval: "number",
-    echoMode: "boolean",
-    passiveMode: "boolean",
-    minimumTtl: "number",
-  },
-  Community: { communities: [{ name: "string", value: "string" }] },
-};
+/** The spec of the stored version, which is the one that the webhooks get. */
+function specShape(kind: ConfigKind): Shape {
+  const definition = customResourceDefinitions.find(({ spec }) => spec.names.kind === kind)!;
+  const stored = definition.spec.versions.find(({ storage }) => storage)!;
+  return shapeOf(stored.schema.openAPIV3Schema.properties!["spec"]!);
+}
+
+function shapeOf({ type, items, properties = {}, additionalProperties }: Schema): Shape {
+  if (type === "string" || type === "boolean") return type;
+  if (type === "integer" || type === "number") return "number";
+  if (items !== undefined) return [shapeOf(items)];
+  if (typeof additionalProperties === "object") return { "*": shapeOf(additionalProperties) };
+  return Object.fromEntries(Object.entries(properties).map(([name, one]) => [name, shapeOf(one)]));
+}
 
 /**
  * The first field with a wrong type, as `spec.addresses[0]: must be text`; undefined if there is none. Unknown fields are
@@ -93,7 +37,7 @@ const specs: Readonly<Record<ConfigKind, Shape>> = {
 export function shapeFault(kind: ConfigKind, object: UncheckedObject): string | undefined {
   if (!isRecord(object.metadata)) return "metadata: must be an object";
   // Go's decoder takes null for any type.
-  const misfit = misfitsOf({ metadata, spec: specs[kind] }, object).find(
+  const misfit = misfitsOf({ metadata, spec: specShape(kind) }, object).find(
     ({ value }) => value !== null,
   );
   return misfit && `${misfit.path}: must be ${words[misfit.wanted] ?? `a ${misfit.wanted}`}`;

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { emptyResourceSet, type ResourceSet } from "../config/index.ts";
+import { customResourceDefinitions } from "../crds/index.ts";
 import type { AdmissionRequest } from "./admission-review.ts";
 import { reviewAdmission } from "./review-admission.ts";
 import { validatingWebhooks, type ValidatingWebhook } from "./validating-webhooks.ts";
@@ -268,6 +269,17 @@ describe("admission", () => {
     const existing = { peers: [objectOf("new", spec)] };
     assert.deepEqual(review(spec, { ...native, operation: "UPDATE", existing }), { allowed: true });
     assert.deepEqual(review(spec, { kind: "BGPPeer" }), { allowed: true });
+  });
+
+  it("WH-8: every field that a definition has is checked for its type", () => {
+    for (const { kind } of validatingWebhooks) {
+      const { spec } = customResourceDefinitions.find((one) => one.spec.names.kind === kind)!;
+      const fields = spec.versions.at(-1)!.schema.openAPIV3Schema.properties!["spec"]!.properties!;
+      for (const [name, { type }] of Object.entries(fields)) {
+        const answer = review({ [name]: type === "string" ? 5 : "5" }, { kind });
+        assert.match(message(answer), new RegExp(`^${kind}: spec\\.${name}: must be `));
+      }
+    }
   });
 
   it("WH-8: an object of wrong types, or none, is answered 400; an allowed one gets no message", () => {
