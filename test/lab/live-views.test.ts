@@ -195,6 +195,12 @@ describe("the live views of a running cluster", { skip, timeout: 600_000 }, () =
     },
   );
 
+  step("VIEW-6: top goes on after Ctrl-Z where no shell can suspend it", async () => {
+    tmux("send-keys", "C-z", "/", "grafana", "Enter");
+    await shows(/SERVICES \(1\)/);
+    assert.equal(tmux("display", "-p", "#{alternate_on} #{cursor_flag}"), "1 0\n");
+  });
+
   step("VIEW-6: q gives the terminal back as it was", async () => {
     tmux("send-keys", "q");
     await shows(/^before\nstatus 0$/m);

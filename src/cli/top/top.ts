@@ -50,14 +50,14 @@ class Terminal {
     emitKeypressEvents(stdin, { escapeCodeTimeout } as unknown as Interface);
     stdin.on("keypress", (_, key: Key) => this.#press(key)).on("end", this.#quit.resolve);
     stdout.on("resize", redraw);
-    process.on("SIGCONT", () => this.#enter()).on("exit", leave);
+    process.on("SIGCONT", redraw).on("exit", leave);
     for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => this.#quit.resolve());
     this.#enter();
     this.ended = this.#quit.promise.then(() => {
       unfollow();
       clearInterval(clock);
       stdout.off("resize", redraw);
-      process.off("exit", leave);
+      process.off("SIGCONT", redraw).off("exit", leave);
       leave();
       stdin.removeAllListeners("keypress").pause();
     });
@@ -115,6 +115,8 @@ class Terminal {
       leave();
       // The whole job, with a launcher such as kubectl, as the terminal would.
       process.kill(0, "SIGTSTP");
+      // Not at SIGCONT: timers would draw on the shell's screen before it, and without job control it never comes.
+      this.#enter();
     } else void this.#explain(command.explain);
   }
 
