@@ -9,12 +9,16 @@ const root = dirname(import.meta.dirname);
 const read = (path: string): string => readFileSync(join(root, path), "utf8");
 const code = globSync("{src,sandbox}/**/*.ts", { cwd: root, exclude: ["**/*.test.ts"] });
 
-/** Imports of types and imports at run time count too. */
-const imports = code.flatMap((from) =>
-  [...read(from).matchAll(/(?:from|import)\s*\(?\s*"(\.{1,2}\/[^"]+\.ts)"/g)].map((match) => ({
+const importsIn = (from: string, text: string) =>
+  [...text.matchAll(/(?:from|import)\s*\(?\s*"(\.{1,2}\/[^"]+\.ts)"/g)].map((match) => ({
     from,
     to: posix.join(dirname(from), match[1] as string),
-  })),
+  }));
+/** Imports of types and imports at run time count too. */
+const imports = code.flatMap((from) => importsIn(from, read(from)));
+/** Without `import type`, which loads no code. */
+const loads = code.flatMap((from) =>
+  importsIn(from, read(from).replace(/^import type [^;]*;/gm, "")),
 );
 
 const first = (path: string, parts: number): string => path.split("/").slice(0, parts).join("/");
@@ -88,7 +92,7 @@ describe("layout", () => {
 
   it("keeps the library for CEL out of controller and speaker", () => {
     const reached = new Set(["src/controller/index.ts", "src/speaker/index.ts"]);
-    const next = Map.groupBy(imports, ({ from }) => from);
+    const next = Map.groupBy(loads, ({ from }) => from);
     for (const path of reached) for (const { to } of next.get(path) ?? []) reached.add(to);
     assert.ok(reached.size > 200, `only ${reached.size} files were reached`);
     const users = code.filter((path) => read(path).includes("@marcbachmann/cel-js"));
