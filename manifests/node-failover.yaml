@@ -2,6 +2,7 @@
 #
 #   kubectl apply -f manifests/speaker-policy.yaml    # Kubernetes 1.30 or later: confines these rights
 #   kubectl apply -f manifests/node-failover.yaml
+#   kubectl patch daemonset speaker -n metallb-system --type=json --patch-file=manifests/net-admin/speaker.yaml    # for detours
 #   kubectl set env -n metallb-system daemonset/speaker METALLB_NODE_FAILOVER=true
 #
 # Deleting the other manifests leaves these two objects: kubectl delete -f manifests/node-failover.yaml
