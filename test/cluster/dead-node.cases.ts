@@ -3,7 +3,8 @@ import assert from "node:assert/strict";
 import { setTimeout as pass } from "node:timers/promises";
 import { scenario } from "../support/scenario.ts";
 import { eventually } from "../support/eventually.ts";
-import { killSpeaker } from "./disturbance.cases.ts";
+import { killSpeaker, signalKubelet } from "./faults.ts";
+import { commandsOf } from "./manual.ts";
 import { losesNothing } from "./probe.ts";
 import type { RealCluster } from "./real-cluster.ts";
 
@@ -13,16 +14,6 @@ export function deadNodeCases(cluster: RealCluster): void {
   const { lab } = cluster;
   const readyOf = (kind: string): Promise<string> =>
     cluster.kubectl("get", kind, '-o=jsonpath={.status.conditions[?(@.type=="Ready")].status}');
-  const switchTo = async (value: string): Promise<void> => {
-    await cluster.kubectl(
-      ...ns,
-      "set",
-      "env",
-      "daemonset/speaker",
-      `METALLB_NODE_FAILOVER${value}`,
-    );
-    await cluster.rolledOut();
-  };
   /** A node that does not announce the Service, so that only its pods are lost. */
   const otherNode = async (): Promise<string> => {
     const owner = await cluster.announcerOf(await cluster.addressOf("web"));
@@ -46,9 +37,10 @@ export function deadNodeCases(cluster: RealCluster): void {
   step(
     "NODE-6, NODE-9: takes the pods of a node without power out of all Services, and brings them back with it",
     async () => {
-      await cluster.kubectl("apply", "-f", "manifests/speaker-policy.yaml");
-      await cluster.kubectl("apply", "-f", "manifests/node-failover.yaml");
-      await switchTo("=true");
+      const [commands] = commandsOf("concepts/dead-nodes.md", "Switch it on");
+      const { status, stderr } = await cluster.shell(`set -e\n${commands}`);
+      assert.equal(status, 0, stderr);
+      await cluster.rolledOut();
       const url = `http://${await cluster.addressOf("web")}/`;
       const node = await otherNode();
       const pod = await podOn(node);
@@ -86,8 +78,14 @@ export function deadNodeCases(cluster: RealCluster): void {
   step("leaves the pods of a node alone whose speaker died", async () => {
     const node = await otherNode();
     const pod = await podOn(node);
-    await lab.run("lan", ["bash", "-c", killSpeaker(node)]);
-    await cluster.eventSays(new RegExp(`NodeAnswers +node/${node} `), "default");
+    // The kubelet may start a new speaker before the others have found the old one dead.
+    await lab.run("lan", ["bash", "-c", signalKubelet(node, "STOP")]);
+    try {
+      await lab.run("lan", ["bash", "-c", killSpeaker(node)]);
+      await cluster.eventSays(new RegExp(`NodeAnswers +node/${node} `), "default");
+    } finally {
+      await lab.run("lan", ["bash", "-c", signalKubelet(node, "CONT")]);
+    }
     assert.equal(await readyOf(pod), "True");
   });
 
@@ -96,7 +94,7 @@ export function deadNodeCases(cluster: RealCluster): void {
     async () => {
       const owner = await cluster.announcerOf(await cluster.addressOf("web"));
       const others = lab.topology.nodes.map(({ name }) => name).filter((name) => name !== owner);
-      // The owner has been drained before.
+      // The owner needs a pod, and may have been drained before.
       await cluster.kubectl("scale", "deployment/web", "--replicas=6");
       await cluster.kubectl("rollout", "status", "deployment/web", "--timeout=60s");
       await eventually(servingNodes, (nodes) => nodes.includes(owner ?? "none"));
@@ -126,7 +124,8 @@ export function deadNodeCases(cluster: RealCluster): void {
       for (const pod of pods) {
         await cluster.kubectl("wait", pod, "--for=condition=Ready", "--timeout=90s");
       }
-      await switchTo("-");
+      await cluster.kubectl(...ns, "set", "env", "daemonset/speaker", "METALLB_NODE_FAILOVER-");
+      await cluster.rolledOut();
     },
   );
 }

@@ -5,8 +5,6 @@ import { eventually } from "../support/eventually.ts";
 import { losesNothing } from "./probe.ts";
 import type { RealCluster } from "./real-cluster.ts";
 
-export { killSpeaker } from "./faults.ts";
-
 async function announcerOf(cluster: RealCluster, service: string): Promise<string> {
   const node = await cluster.announcerOf(await cluster.addressOf(service));
   assert.ok(node, `nobody answers for ${service}`);

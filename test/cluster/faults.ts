@@ -41,6 +41,10 @@ speaker=$(for pid in $(ip netns pids ${node}); do ! grep -sqzx /speaker /proc/$p
 /** Kills the speaker of a node, as the kernel does if memory is short. */
 export const killSpeaker = (node: string): string => `${findSpeaker(node)}; kill -KILL $speaker`;
 
+/** Pauses the kubelet of a node, or lets it go on. */
+export const signalKubelet = (node: string, signal: "STOP" | "CONT"): string =>
+  `kill -${signal} $(for pid in $(ip netns pids ${node}); do ! grep -sqx kubelet /proc/$pid/comm || echo $pid; done)`;
+
 /** The speaker's container gets 50 ms of each second, and a busy process in it uses them up. For both kinds of cgroups. */
 const throttle = `
 if [ -e /sys/fs/cgroup/cgroup.controllers ]; then
