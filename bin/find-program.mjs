@@ -17,6 +17,7 @@ const marks = {
   diff: { ask: ["--version"], says: /GNU diffutils/ },
   unshare: { ask: ["--version"], says: /util-linux/ },
   setpriv: { ask: ["--version"], says: /util-linux/ },
+  sysctl: { ask: ["--version"], says: /procps/ },
   pgrep: { ask: ["--version"], says: /procps/ },
   tcpdump: { ask: ["--version"], says: /^tcpdump/m },
   git: { ask: ["--version"], says: /^git version/ },

@@ -16,7 +16,7 @@ export const labPrograms = {
   diff: "diffutils",
   unshare: "util-linux",
   setpriv: "util-linux",
-  pgrep: "procps",
+  sysctl: "procps",
 };
 
 /**

@@ -1,8 +1,6 @@
 /** The patches that give speakers more capabilities: manifests/layer2-kernel and manifests/net-admin. */
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { parse, parseAllDocuments } from "yaml";
@@ -38,24 +36,6 @@ describe("the patch for answering in the kernel", () => {
       assert.deepEqual(after, before);
     });
   }
-
-  const hasKubectl = spawnSync("kubectl", ["kustomize", "--help"]).status === 0;
-  it("is a component that kustomize takes", { skip: hasKubectl ? false : "needs kubectl" }, () => {
-    const place = mkdtempSync(join(tmpdir(), "kustomize-"));
-    try {
-      cpSync(folder, join(place, "manifests"), { recursive: true });
-      const wish = `resources: [manifests/metallb-native.yaml]\ncomponents: [manifests/layer2-kernel]\n`;
-      writeFileSync(join(place, "kustomization.yaml"), wish);
-      const { stdout, stderr } = spawnSync("kubectl", ["kustomize", place], { encoding: "utf8" });
-      const speaker = speakerIn(stdout);
-      assert.ok(speaker, stderr);
-      const [{ args, securityContext }] = speaker.spec.template.spec.containers;
-      assert.equal(args.at(-1), "--layer2-responder=auto");
-      assert.deepEqual(securityContext.capabilities.add, ["BPF", "NET_ADMIN", "NET_RAW"]);
-    } finally {
-      rmSync(place, { recursive: true });
-    }
-  });
 });
 
 describe("the patch for rules of nftables", () => {

@@ -1,6 +1,6 @@
 /** Nothing that users rely on goes away. */
 import assert from "node:assert/strict";
-import { execFileSync, spawnSync } from "node:child_process";
+import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
@@ -13,6 +13,7 @@ import {
   readPromised,
 } from "../tools/surface/promised.ts";
 import { publicSurface } from "../tools/surface/public-surface.ts";
+import { whyNot } from "./support/needs.ts";
 
 const root = dirname(import.meta.dirname);
 
@@ -51,7 +52,7 @@ describe("the public surface", { timeout: 300_000 }, () => {
 });
 
 describe("the list of the public surface", () => {
-  const skip = spawnSync("git", ["--version"]).status !== 0 && "needs git";
+  const skip = whyNot("git");
   it(
     "PUB-2: only grows by its tool, and its history shows a line that was removed by hand",
     { skip },

@@ -34,16 +34,11 @@ export function goProgram(name: GoProgram): string {
   return join(folderOf(name), basename(programs[name].source));
 }
 
-/**
- * The reason why a test cannot run without these programs, or false, for `skip`. With REQUIRE_REALKUBE=1 it is thrown
- * as an error.
- */
+/** The reason why a test cannot run without these programs, or false, for `skip`. */
 export function missing(...names: GoProgram[]): string | false {
   const absent = names.filter((name) => !existsSync(goProgram(name)));
   if (absent.length === 0) return false;
-  const reason = `no ${absent.join(", ")} here: \`node tools/go-programs.ts\` builds it, with Go`;
-  if (process.env["REQUIRE_REALKUBE"] === "1") throw new Error(reason);
-  return reason;
+  return `no ${absent.join(", ")} here: \`node tools/go-programs.ts\` builds it, with Go`;
 }
 
 /** The path of the program, which is built first if it is missing. */

@@ -12,81 +12,35 @@ import { fileURLToPath } from "node:url";
 import { handOver } from "../bin/hand-over.mjs";
 import { installPrograms, labPrograms } from "../bin/programs.mjs";
 import { pinnedNode, refresh } from "./refresh.mjs";
+import { measuring, releasing, routerPrograms, suitePrograms } from "./suite-programs.mjs";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 
-// The Debian package for each program that a verb needs.
-const lab = labPrograms;
-const measuring = { ...lab, tcpdump: "tcpdump" };
-const testing = {
-  ...measuring,
-  chromium: "chromium",
-  conntrack: "conntrack",
-  git: "git",
-  iptables: "iptables",
-  ndisc6: "ndisc6",
-  ping: "iputils-ping",
-  tmux: "tmux",
-};
+/** Files that are named may be of any layer. */
+const namesFiles = process.argv.slice(3).some((word) => !word.startsWith("-"));
 
-/** For emulated machines: the programs that run them, and those of this machine that are copied into them. */
-const emulating = {
-  ...lab,
-  busybox: "busybox-static",
-  depmod: "kmod",
-  ipset: "ipset",
-  iptables: "iptables",
-  "qemu-system-x86_64": "qemu-system-x86",
-};
-
-const releasing = {
-  "aarch64-linux-gnu-strip": "binutils-aarch64-linux-gnu",
-  "x86_64-linux-gnu-strip": "binutils-x86-64-linux-gnu",
-  "dpkg-deb": "dpkg",
-  git: "git",
-  "libdeflate-gzip": "libdeflate-tools",
-  tar: "tar",
-};
-
-const cluster = {
-  ...lab,
-  ...releasing,
-  runc: "runc",
-  ping: "iputils-ping",
-  iptables: "iptables",
-  conntrack: "conntrack",
-  busybox: "busybox-static",
-  "/usr/lib/cni/bridge": "containernetworking-plugins",
-};
+function suite(name) {
+  const programs = { ...suitePrograms[name], ...(namesFiles && suitePrograms.all) };
+  return { programs, build: true, run: ["tools/test.ts", name] };
+}
 
 const verbs = {
-  demo: { programs: lab, build: true, run: ["src/cli/main.ts", "demo"], takesPaths: true },
-  // Tests of the quick suite skip if a program is missing. Files that are named may be of any layer.
-  test: {
-    programs: process.argv.slice(3).some((word) => !word.startsWith("-"))
-      ? testing
-      : { ...lab, git: "git" },
-    worksWithout: true,
-    build: true,
-    run: ["tools/test.ts", "quick"],
-  },
-  "test:rest": { programs: testing, build: true, run: ["tools/test.ts", "rest"] },
-  "test:all": { programs: testing, build: true, run: ["tools/test.ts", "all"] },
-  "test:kube": { programs: testing, build: true, run: ["tools/test.ts", "kube"] },
-  "test:cluster": {
-    programs: cluster,
-    build: true,
-    run: ["tools/test.ts", "cluster"],
-    needsRoot: true,
-  },
-  "test:ipvs": { programs: emulating, build: true, run: ["tools/test.ts", "ipvs"] },
+  demo: { programs: labPrograms, build: true, run: ["src/cli/main.ts", "demo"], takesPaths: true },
+  // A test whose program cannot be installed is skipped.
+  test: { ...suite("quick"), worksWithout: true },
+  "test:rest": suite("rest"),
+  "test:all": suite("all"),
+  "test:kube": suite("kube"),
+  "test:cluster": { ...suite("cluster"), needsRoot: true },
+  "test:ipvs": suite("ipvs"),
   "test:conformance": {
-    programs: { ...cluster, "nc.openbsd": "netcat-openbsd" },
+    programs: suitePrograms.conformance,
     build: true,
     run: ["test/conformance/main.ts"],
     needsRoot: true,
   },
-  soak: { programs: lab, build: true, run: ["tools/soak/main.ts"] },
+  soak: { programs: labPrograms, build: true, run: ["tools/soak/main.ts"] },
+  routers: { programs: routerPrograms, build: false, run: ["tools/debian-routers.ts"] },
   check: { programs: {}, build: false, run: ["tools/check.ts"] },
   build: { programs: {}, build: true, run: undefined },
   manifests: { programs: {}, build: false, run: ["tools/manifests.ts"] },
@@ -97,7 +51,7 @@ const verbs = {
   release: { programs: releasing, build: true, run: ["tools/release/main.ts"] },
   bench: {
     programs: ["dead-node", "harm", "strangers"].includes(process.argv[3] ?? "")
-      ? cluster
+      ? suitePrograms.cluster
       : measuring,
     build: true,
     run: ["bench/main.ts"],
@@ -113,7 +67,7 @@ function main(verb, args) {
   }
   if (plan.needsRoot && process.getuid() !== 0) {
     process.stderr.write(`${verb}: skipped, it needs root for containers and network namespaces\n`);
-    process.exit(process.env.REQUIRE_REALKUBE === "1" ? 1 : 0);
+    process.exit(process.env.REQUIRE_ALL_TESTS === "1" ? 1 : 0);
   }
   const unready = refresh({ bundle: plan.run === undefined ? "always" : plan.build });
   if (unready !== undefined) fail(unready);

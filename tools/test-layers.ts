@@ -17,7 +17,7 @@ export const layers = {
     about: "pure code and the rules of the repository",
     files: [
       ...pureFolders.map((folder) => `${folder}/**/*.test.ts`),
-      "test/{layout,links,rules,tidy}.test.ts",
+      "test/{layout,links,rules,suite-programs,tidy}.test.ts",
     ],
   },
   loopback: {

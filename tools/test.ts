@@ -1,55 +1,27 @@
 /**
  * Runs a suite with Node's own runner: `node tools/test.ts SUITE [FILE...] [FLAG of the runner...]`. Files that are
- * named replace those of the suite.
+ * named replace those of the suite. With REQUIRE_ALL_TESTS=1 a skipped test is a failure.
  */
 import { spawnSync } from "node:child_process";
-import { globSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { availableParallelism, tmpdir } from "node:os";
-import { dirname, join } from "node:path";
-import { clusterComponents, realkubeBinaries } from "./realkube/index.ts";
-import type { Component } from "./realkube/versions.ts";
-import type { TestCounts } from "./test-counts.ts";
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { delimiter, dirname, join, resolve } from "node:path";
+import { realkubeBinaries } from "./realkube/index.ts";
+import { basePrograms, suitePrograms } from "./suite-programs.mjs";
+import { forbiddenSkips, skipLines, type TestCounts } from "./test-counts.ts";
 import { filesOf, type LayerName, layers } from "./test-layers.ts";
+import { type Suite, suites } from "./test-suites.ts";
 
 const root = dirname(import.meta.dirname);
-
-interface Suite {
-  readonly files: readonly string[];
-  /** Files that run at the same time. */
-  readonly concurrency?: number;
-  readonly env?: Readonly<Record<string, string>>;
-  /** Real programs that are built first if they are missing. */
-  readonly builds?: readonly Component[];
-  /** The layers that it leaves to `npm run test:all`. */
-  readonly leaves?: readonly LayerName[];
-}
-
-function together(...names: LayerName[]): Suite {
-  return {
-    // The runner starts files in the order of their paths, so the pure tests, which take long, come first.
-    files: names.flatMap((name) =>
-      name === "pure" ? join(root, "tools/run-pure-tests.ts") : filesOf(name),
-    ),
-    // Most tests wait more than they compute. Each file starts programs and servers, so memory limits their number.
-    concurrency: 2 * Math.min(availableParallelism(), 4),
-  };
-}
-
-const matching = (...patterns: string[]): string[] => globSync(patterns, { cwd: root });
-
-const suites: Readonly<Record<string, () => Suite>> = {
-  pure: () => together("pure"),
-  quick: () => ({ ...together("pure", "loopback", "smoke"), leaves: ["integration"] }),
-  rest: () => together("integration"),
-  all: () => together("pure", "loopback", "smoke", "integration"),
-  kube: () => ({
-    files: matching("test/kube-api/**/*.test.ts", "test/kube/**/*.test.ts"),
-    env: { KUBE_API_UNDER_TEST: "real", REALKUBE_BUILD: "1", REQUIRE_REALKUBE: "1" },
-    builds: ["etcd", "kube-apiserver"],
-  }),
-  cluster: () => ({ files: matching("test/cluster/*.test.ts"), builds: clusterComponents }),
-  ipvs: () => ({ files: matching("test/ipvs/kube-proxy.test.ts"), builds: ["kube-proxy"] }),
-};
+const requiresAll = process.env["REQUIRE_ALL_TESTS"] === "1";
 
 const [name = "quick", ...words] = process.argv.slice(2);
 const suite = suites[name]?.();
@@ -59,15 +31,20 @@ if (suite === undefined) {
 }
 if (suite.builds !== undefined) {
   // Built once here, because otherwise each test file would build them at the same time.
-  await realkubeBinaries({ components: [...suite.builds], build: true });
+  const built = await realkubeBinaries({ components: [...suite.builds], build: true });
+  if (!built.ok) {
+    process.stderr.write(`${built.reason}\n`);
+    process.exit(1);
+  }
 }
 const named = words.filter((word) => !word.startsWith("-"));
 const flags = words.filter((word) => word.startsWith("-"));
 const { status, counts } = start(named.length > 0 ? { files: named } : suite);
+const forbidden = requiresAll ? forbiddenSkips(counts.skips).length : 0;
 // Another reporter's output may be read by a program.
 if (!flags.some(isReporter))
   process.stdout.write(summary(counts, named.length > 0 ? [] : (suite.leaves ?? [])));
-process.exit(status === 0 ? 0 : 1);
+process.exit(status === 0 && forbidden === 0 ? 0 : 1);
 
 function isReporter(flag: string): boolean {
   return flag.startsWith("--test-reporter");
@@ -103,6 +80,7 @@ function start({ files, concurrency = 2 }: Suite): { status: number | null; coun
         NODE_COMPILE_CACHE: join(root, ".cache/compiled"),
         ...process.env,
         ...suite?.env,
+        ...(requiresAll && name === "quick" && named.length === 0 && { PATH: barePath(folder) }),
       },
     },
   );
@@ -113,14 +91,31 @@ function start({ files, concurrency = 2 }: Suite): { status: number | null; coun
     };
   } catch {
     // A runner that ended before its counts has failed.
-    return { status: run.status, counts: { passed: 0, failed: 1, skipped: 0, slowest: [] } };
+    return { status: run.status, counts: { passed: 0, failed: 1, skips: [], slowest: [] } };
   } finally {
     rmSync(folder, { recursive: true });
   }
 }
 
+/**
+ * A directory with only the programs that a new machine has after the launcher has run. On it, a test that needs
+ * another one fails in CI too, whatever else is installed there.
+ */
+function barePath(parent: string): string {
+  const bin = join(parent, "bin");
+  mkdirSync(bin);
+  // Some tests run programs as another user.
+  chmodSync(parent, 0o755);
+  const directories = (process.env["PATH"] ?? "").split(delimiter);
+  for (const program of new Set([...basePrograms, ...Object.keys(suitePrograms.quick)])) {
+    const path = directories.map((directory) => resolve(directory, program)).find(existsSync);
+    if (path !== undefined) symlinkSync(path, join(bin, program));
+  }
+  return bin;
+}
+
 function summary(
-  { passed, failed, skipped, slowest: times }: TestCounts,
+  { passed, failed, skips, slowest: times }: TestCounts,
   left: readonly LayerName[],
 ): string {
   const slowest = times
@@ -135,7 +130,8 @@ function summary(
       (layer) =>
         `Left to \`npm run test:all\`: ${filesOf(layer).length} files with ${layers[layer].about}.`,
     ),
-    ...(skipped > 0 ? [`${skipped} skipped, each with its reason above.`] : []),
-    `${passed} passed, ${failed} failed\n`,
+    ...skipLines(skips),
+    ...(forbidden > 0 ? [`REQUIRE_ALL_TESTS=1 counts ${forbidden} of these skips as failed.`] : []),
+    `${passed} passed, ${failed + forbidden} failed\n`,
   ].join("\n");
 }

@@ -8,15 +8,17 @@ import { after, before, describe, it } from "node:test";
 import { eventually } from "../../test/support/eventually.ts";
 import { type Lab, openLab, startLab, stopLab } from "./lab.ts";
 import { claimStateFolder, identify, isAlive, readState, writeState } from "./state-folder.ts";
+import { whyNot } from "../../test/support/needs.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "lab-test-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
+const skip = whyNot("lab");
 const networkOnly = { withCluster: false, nodeNames: ["kmaster", "knode1"] };
 
 /** Ends with 0 if the kernel of the node answers, even with a refusal. */
 const knock = ["bash", "-c", "timeout 1 bash -c '</dev/tcp/192.168.1.11/9' 2>&1 | grep -q refused"];
 
-describe("a lab of network namespaces", { timeout: 120_000 }, () => {
+describe("a lab of network namespaces", { skip, timeout: 120_000 }, () => {
   let lab: Lab;
   const stateDir = join(folder, "one");
   before(async () => {
@@ -75,7 +77,7 @@ describe("a lab of network namespaces", { timeout: 120_000 }, () => {
   });
 });
 
-describe("a lab whose starter is killed", { timeout: 120_000 }, () => {
+describe("a lab whose starter is killed", { skip, timeout: 120_000 }, () => {
   const stateDir = join(folder, "killed");
   const module = new URL("lab.ts", import.meta.url).href;
   const program = `

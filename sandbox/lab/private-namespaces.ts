@@ -19,13 +19,21 @@ export class LabError extends Error {
 
 const sealed = ["--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc"];
 
+/**
+ * Root in a container may be allowed to make namespaces and still lack CAP_NET_ADMIN or CAP_NET_RAW (bits 12 and 13).
+ * In a user namespace it has both.
+ */
+const probe = `held=0x$(sed -n 's/^CapEff:[[:space:]]*//p' /proc/self/status)
+  [ $((held >> 12 & 3)) = 3 ] || { echo "no CAP_NET_ADMIN or CAP_NET_RAW" >&2; exit 1; }
+  echo 1 > /proc/sys/net/ipv4/ip_forward`;
+
 /** The beginning of a command line that runs the rest of it as the first process of new namespaces. */
 export function unshareCommand(): string[] {
   const asRoot = ["unshare", ...sealed, "--propagation", "private", "--"];
   const asUser = ["unshare", "--user", "--map-root-user", ...asRoot.slice(1)];
   const refusals: string[] = [];
   for (const command of process.getuid?.() === 0 ? [asRoot, asUser] : [asUser]) {
-    const attempt = spawnSync(command[0] ?? "", [...command.slice(1), "true"], {
+    const attempt = spawnSync(command[0] ?? "", [...command.slice(1), "sh", "-ec", probe], {
       encoding: "utf8",
     });
     if (attempt.status === 0) return command;

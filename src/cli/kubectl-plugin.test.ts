@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { after, describe, it } from "node:test";
+import { whyNot } from "../../test/support/needs.ts";
 
 const root = join(import.meta.dirname, "../..");
 const folder = mkdtempSync(join(tmpdir(), "metallb-plugin-"));
@@ -18,7 +19,7 @@ function kubectl(binFolder: string, ...argv: string[]) {
   });
 }
 
-describe("bin/kubectl-metallb", () => {
+describe("bin/kubectl-metallb", { skip: whyNot("kubectl") }, () => {
   it("is found by kubectl and passes on arguments and the exit status", () => {
     const bin = join(root, "bin");
     const paths = ["docs/examples/smaller-pools.yaml", "--against", "docs/examples/shop.yaml"];

@@ -11,6 +11,7 @@ import {
   webPrefix,
   withFrr,
 } from "./router-and-speaker.ts";
+import { noVrfs } from "../../tools/test-counts.ts";
 
 /** `neighbours`: the addresses from which the router takes sessions. */
 const start = (t: TestContext, neighbours = [nodeAddress]) =>
@@ -75,7 +76,7 @@ describe("connections with FRR", withFrr, () => {
   it("BGP-85: has a session in a VRF", async (t) => {
     const { wire, frr, speaker } = await start(t);
     if (wire.run("node", ["sh", "-c", "ip link add red up type vrf table 10 2>&1"]).status !== 0) {
-      t.skip("this kernel has no VRFs");
+      t.skip(noVrfs);
       return;
     }
     wire.ip("node", "link set eth0 master red");

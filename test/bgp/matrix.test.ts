@@ -25,8 +25,9 @@ describe("BGP with each router", { concurrency: Object.keys(routers).length }, (
       const idle: Scene[] = [];
       after(() => Promise.all(idle.map((scene) => scene.stop())));
 
-      for (const { title, cannot = {}, spoilsScene, run } of situations) {
-        it(title, { skip: cannot[router.kind] ?? false }, async () => {
+      const applicable = situations.filter(({ cannot }) => cannot?.[router.kind] === undefined);
+      for (const { title, spoilsScene, run } of applicable) {
+        it(title, async () => {
           const scene = idle.pop() ?? (await Scene.start(router));
           try {
             await scene.settled();

@@ -31,15 +31,11 @@ export type ProxyMode = "nftables" | "iptables";
 const binaries = await realkubeBinaries({ components: ["kube-proxy"] });
 
 export function whyNoProxy(mode: ProxyMode): string | false {
-  if (process.getuid?.() !== 0) return "kube-proxy needs root";
-  const needed = [
-    "setpriv",
-    "nft",
-    "curl",
-    "conntrack",
-    ...(mode === "iptables" ? ["iptables", "ip6tables"] : []),
-  ];
-  return whyNoNamespaces(...needed) ?? (!binaries.ok && binaries.reason);
+  return (
+    whyNoNamespaces("nft", "curl", "conntrack", "sysctl") ??
+    (mode === "iptables" ? whyNoNamespaces("iptables") : undefined) ??
+    (!binaries.ok && binaries.reason)
+  );
 }
 
 export const clientAddresses = { 4: "198.51.100.9", 6: "fd00:c::9" } as const;

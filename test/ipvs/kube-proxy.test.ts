@@ -12,6 +12,7 @@ import { excludeLabel } from "../../src/announce/election/index.ts";
 import { whoHas } from "../support/index.ts";
 import { realkubeBinaries } from "../../tools/realkube/index.ts";
 import { EmulatedNodes } from "./emulated-nodes.ts";
+import { whyNot } from "../support/needs.ts";
 
 const checkout = join(import.meta.dirname, "../..");
 const vip = "192.168.1.240";
@@ -40,7 +41,7 @@ function shell(script: string, place = "lan"): Promise<string> {
 
 describe("kube-proxy", { timeout: 900_000 }, () => {
   before(async () => {
-    const obstacle = whyNot();
+    const obstacle = whyNoEmulation();
     if (obstacle !== undefined) throw new Error(`npm run test:ipvs ${obstacle}`);
     const found = await realkubeBinaries({ components: ["kube-proxy"] });
     if (!found.ok) throw new Error(found.reason);
@@ -174,10 +175,9 @@ describe("kube-proxy", { timeout: 900_000 }, () => {
   });
 });
 
-function whyNot(): string | undefined {
-  if (process.getuid?.() !== 0) return "needs root, for the emulated machines' network";
+function whyNoEmulation(): string | undefined {
   if (process.arch !== "x64") return `needs an x86-64 machine, and this one is ${process.arch}`;
-  return undefined;
+  return whyNot("namespaces", "lab-cluster");
 }
 
 /** Changes kube-proxy's ConfigMap and restarts the pods, like the tutorial. */

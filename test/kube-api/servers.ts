@@ -42,13 +42,11 @@ export interface RestartableServer {
 
 export const serverName = process.env["KUBE_API_UNDER_TEST"] === "real" ? "real" : "embedded";
 
-/** The reason why the server is not available here, or undefined. With REQUIRE_REALKUBE=1 it is thrown as an error. */
+/** The reason why the server is not available here, or undefined. */
 export async function reasonToSkip(): Promise<string | undefined> {
   if (serverName === "embedded") return undefined;
   const answer = await realkubeBinaries({ components: ["etcd", "kube-apiserver"] });
-  if (answer.ok) return undefined;
-  if (process.env["REQUIRE_REALKUBE"] === "1") throw new Error(answer.reason);
-  return answer.reason;
+  return answer.ok ? undefined : answer.reason;
 }
 
 export function startServerUnderTest(): Promise<ServerUnderTest> {

@@ -29,13 +29,9 @@ export const systemNamespace = "metallb-system";
 /** Kinds in v0.9.5's manifest that current servers do not have, or that are not needed here. */
 const oldKinds = ["PodSecurityPolicy", "Deployment", "DaemonSet"];
 
-/**
- * The reason why the real API server is not available here, or undefined. With REQUIRE_REALKUBE=1 it is thrown as an
- * error.
- */
+/** The reason why the real API server is not available here, or undefined. */
 export async function reasonToSkip(): Promise<string | undefined> {
   const answer = await realkubeBinaries({ components: ["etcd", "kube-apiserver"] });
-  if (!answer.ok && process.env["REQUIRE_REALKUBE"] === "1") throw new Error(answer.reason);
   return answer.ok ? undefined : answer.reason;
 }
 

@@ -13,7 +13,7 @@ import { systemNamespace, type TestCluster } from "./cluster.ts";
 import { LanSpeakers } from "./lan-speakers.ts";
 
 const nodes = ["node1", "node2", "node3"];
-const skip = whyNoNamespaces() ?? false;
+const skip = whyNoNamespaces("curl") ?? false;
 if (skip === false) enterPrivateNetwork();
 const metallb = `/apis/metallb.io/v1beta1/namespaces/${systemNamespace}`;
 /** Services of both families, so that each node has some of each. */

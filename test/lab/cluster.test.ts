@@ -7,12 +7,15 @@ import { after, before, describe, it } from "node:test";
 import type { Service } from "../../src/model/kube/index.ts";
 import { type Lab, startLab, stopLab } from "../../sandbox/lab/index.ts";
 import { eventually } from "../support/eventually.ts";
+import { whyNot } from "../support/needs.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "cluster-test-"));
 const stateDir = join(folder, "lab");
+const skip = whyNot("lab-cluster", "pgrep");
 let lab: Lab;
 
 before(async () => {
+  if (skip) return;
   const programs = { "test/sh": ["sh"] };
   lab = await startLab({ stateDir, nodeNames: ["knode1", "knode2"], programs, nodeGraceMs: 3000 });
 });
@@ -58,7 +61,7 @@ function waitFor(object: string, path: string, pattern: string, where = lab): Pr
   return shell(`grep -qm1 -xE '${pattern}' <(${watch} 2>/dev/null)`, "lan", where);
 }
 
-describe("a lab node's kubelet", { concurrency: 3 }, () => {
+describe("a lab node's kubelet", { skip, concurrency: 3 }, () => {
   it("INS-18: keeps a container waiting until its secret exists, and then starts it", async () => {
     const secretKeyRef = { name: "memberlist", key: "secretkey" };
     const env = [{ name: "KEY", valueFrom: { secretKeyRef } }];
@@ -158,7 +161,7 @@ describe("a lab node's kubelet", { concurrency: 3 }, () => {
   });
 });
 
-describe("the lab's service proxy", () => {
+describe("the lab's service proxy", { skip }, () => {
   it("leads cluster address and node port to a ready pod on another node", async () => {
     await exposeWeb("web", "NodePort");
     const [ip = "", port = ""] = (
@@ -191,7 +194,7 @@ describe("the lab's service proxy", () => {
   });
 });
 
-describe("the released manifest in the lab", () => {
+describe("the released manifest in the lab", { skip }, () => {
   const pool = (addresses: string) => `kubectl apply -f - <<'EOF'
 apiVersion: metallb.io/v1beta1
 kind: IPAddressPool
@@ -228,7 +231,7 @@ EOF`;
   });
 });
 
-describe("the node monitor", () => {
+describe("the node monitor", { skip }, () => {
   // The other tests need their nodes.
   const ownDir = join(folder, "monitor");
   after(() => stopLab(ownDir));

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { findBrowser } from "../../sandbox/lab/demo/browser.ts";
 import { eventually } from "../support/eventually.ts";
+import { whyNot } from "../support/needs.ts";
 
 const checkout = join(import.meta.dirname, "../..");
 const folder = mkdtempSync(join(tmpdir(), "demo-test-"));
@@ -64,7 +65,7 @@ function processesOf(stateDir: string): string[] {
     });
 }
 
-describe("npm run demo", { timeout: 600_000 }, () => {
+describe("npm run demo", { skip: whyNot("lab-cluster"), timeout: 600_000 }, () => {
   it("L2-191 L2-193: runs the tutorial to its end, and refuses a second demo meanwhile", async () => {
     const stateDir = join(folder, "whole");
     const picture = join(folder, "grafana.png");
@@ -122,8 +123,7 @@ describe("npm run demo", { timeout: 600_000 }, () => {
 });
 
 describe("without root", { timeout: 600_000 }, () => {
-  const isRoot = process.getuid?.() === 0;
-  const skip = isRoot ? false : "these tests run without root already";
+  const skip = whyNot("root", "lab-cluster");
 
   it("starts a whole lab as any user, in a user namespace", { skip }, async () => {
     const stateDir = join(folder, "nobody");

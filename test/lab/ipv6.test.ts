@@ -9,6 +9,7 @@ import { after, before, describe } from "node:test";
 import { type Lab, measureOutage, startLab, stopLab } from "../../sandbox/lab/index.ts";
 import { eventually } from "../support/eventually.ts";
 import { scenario } from "../support/scenario.ts";
+import { whyNot } from "../support/needs.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "lab-six-"));
 const stateDir = join(folder, "lab");
@@ -27,7 +28,7 @@ const service = {
   },
 };
 
-describe("an IPv6 address in the lab", { timeout: 240_000 }, () => {
+describe("an IPv6 address in the lab", { skip: whyNot("lab-cluster"), timeout: 240_000 }, () => {
   let lab: Lab;
 
   const shell = (script: string, place = "lan"): Promise<string> =>

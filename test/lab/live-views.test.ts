@@ -16,7 +16,7 @@ import { whyNoNamespaces } from "../support/index.ts";
 import { scenario } from "../support/scenario.ts";
 
 const executablePath = findBrowser() ?? "";
-const skip = whyNoNamespaces("tmux", "kubectl") ?? (executablePath === "" && "needs Chromium");
+const skip = whyNoNamespaces("lab-cluster", "tmux", "chromium");
 const metallb = [
   process.execPath,
   "--disable-warning=ExperimentalWarning",

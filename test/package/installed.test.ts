@@ -9,6 +9,7 @@ import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { after, before, describe, it } from "node:test";
+import { whyNot } from "../support/needs.ts";
 
 const root = join(import.meta.dirname, "../..");
 const folder = mkdtempSync(join(tmpdir(), "metallb-package-"));
@@ -131,17 +132,21 @@ describe("the installed package", { timeout: 600_000 }, () => {
     assert.deepEqual([status, stderr], [2, refusal]);
   });
 
-  it("L2-193: runs the demo, whose programs find all files that they need", async () => {
-    const demo = spawn("metallb", ["demo"], { cwd: project, env });
-    const closed = once(demo, "close");
-    let output = "";
-    for (const stream of [demo.stdout, demo.stderr]) {
-      stream.on("data", (bytes: Buffer) => {
-        output += bytes.toString();
-        // The next steps need native calls, and test/lab/demo.test.ts tests them.
-        if (output.includes("✔ its address is")) demo.kill("SIGTERM");
-      });
-    }
-    assert.deepEqual(await closed, [143, null], output);
-  });
+  it(
+    "L2-193: runs the demo, whose programs find all files that they need",
+    { skip: whyNot("lab-cluster") },
+    async () => {
+      const demo = spawn("metallb", ["demo"], { cwd: project, env });
+      const closed = once(demo, "close");
+      let output = "";
+      for (const stream of [demo.stdout, demo.stderr]) {
+        stream.on("data", (bytes: Buffer) => {
+          output += bytes.toString();
+          // The next steps need native calls, and test/lab/demo.test.ts tests them.
+          if (output.includes("✔ its address is")) demo.kill("SIGTERM");
+        });
+      }
+      assert.deepEqual(await closed, [143, null], output);
+    },
+  );
 });

@@ -10,6 +10,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import packageJson from "../../package.json" with { type: "json" };
+import { whyNot } from "../support/needs.ts";
 
 const root = join(import.meta.dirname, "../..");
 const architecture = process.arch === "x64" ? "amd64" : "arm64";
@@ -114,8 +115,7 @@ describe("a release", () => {
     }
   });
 
-  const isRoot = process.getuid?.() === 0;
-  it("INS-4: starts both programs without a shell", { skip: isRoot ? false : "needs root" }, () => {
+  it("INS-4: starts both programs without a shell", { skip: whyNot("namespaces") }, () => {
     const inside = (...words: string[]) => run("chroot", [files, ...words]);
     assert.match(
       inside("/bin/metallb", "version").stdout,
@@ -134,7 +134,7 @@ describe("a release", () => {
 
   it(
     "INS-4: gives FRR's image an exporter that runs with its own libraries",
-    { skip: isRoot ? false : "needs root" },
+    { skip: whyNot("namespaces") },
     (context) => {
       const apart = join(files, "shared");
       mkdirSync(apart);

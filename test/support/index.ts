@@ -6,7 +6,8 @@ export { Lan, managementAddress } from "./lan.ts";
 export { LanProbe, monotonicNow } from "./lan-probe.ts";
 export { LineProgram } from "./line-program.ts";
 export { spawnMetallb, startMetallb } from "./metallb-process.ts";
-export { enterPrivateNetwork, whyNoNamespaces } from "./private-network.ts";
+export { responderNeeds, whyNoNamespaces, whyNot } from "./needs.ts";
+export { enterPrivateNetwork } from "./private-network.ts";
 export { TestNetwork } from "./test-network.ts";
 export { whoHas } from "./who-has.ts";
 export {

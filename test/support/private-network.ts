@@ -1,21 +1,11 @@
 /** Namespaces for this process alone. The kernel removes them with the process, however that ends. */
-import { execFileSync, spawnSync } from "node:child_process";
+import { execFileSync } from "node:child_process";
 import { closeSync, openSync } from "node:fs";
 import { createRequire } from "node:module";
 
 const CLONE_NEWNS = 0x00020000;
 const CLONE_NEWNET = 0x40000000;
 let entered = 0;
-
-/** For `skip`: why namespaces cannot be created here, or which program is missing; undefined if all is there. */
-export function whyNoNamespaces(...programs: string[]): string | undefined {
-  if (process.getuid?.() !== 0) return "needs root, to make network namespaces";
-  const script = `for name; do command -v "$name" >/dev/null || { echo "needs $name"; exit; }; done
-    unshare --net --mount true || echo "network namespaces are not allowed here"`;
-  const needed = ["ip", "nsenter", "unshare", ...programs];
-  const { stdout } = spawnSync("sh", ["-c", script, "sh", ...needed], { encoding: "utf8" });
-  return stdout.trim() || undefined;
-}
 
 /**
  * Moves this process into a new network namespace that has only loopback, once. Fixed ports are free there, and no

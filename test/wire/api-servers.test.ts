@@ -13,7 +13,7 @@ import { eventually } from "../support/eventually.ts";
 import type { LineProgram } from "../support/line-program.ts";
 import { type MetallbCluster, startMetallbCluster } from "../support/metallb-cluster.ts";
 import { startMetallb } from "../support/metallb-process.ts";
-import { enterPrivateNetwork, whyNoNamespaces } from "../support/private-network.ts";
+import { enterPrivateNetwork, whyNoNamespaces } from "../support/index.ts";
 import { scenario } from "../support/scenario.ts";
 
 const annotation = "metallb-ts/api-server";

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it } from "node:test";
-import { type LineProgram, whyNoNamespaces } from "../support/index.ts";
-import { requireKernelPrograms } from "../support/kernel-rights.ts";
+import { type LineProgram, responderNeeds, whyNot } from "../support/index.ts";
 import { type Announcer, nodeCommand, responder, WireRig } from "./wire-rig.ts";
 
 const vip = "10.99.0.240";
@@ -30,7 +29,6 @@ const suite = (mode: string) => () => {
   }
 
   beforeEach(async () => {
-    if (mode === "kernel") requireKernelPrograms();
     wire = await WireRig.create();
     speaker = await wire.startAnnouncer(mode);
   });
@@ -236,5 +234,5 @@ const suite = (mode: string) => () => {
 
 for (const mode of ["packet", "kernel"]) {
   const title = `ARP on a real wire, answered in the mode ${mode}`;
-  describe(title, { skip: whyNoNamespaces("setpriv", "bash") }, suite(mode));
+  describe(title, { skip: whyNot(responderNeeds(mode)) }, suite(mode));
 }

@@ -1,8 +1,7 @@
 import assert from "node:assert/strict";
-import { after, before, describe, it } from "node:test";
+import { after, describe, it } from "node:test";
 import type { MapShape } from "../../src/protocols/bpf/index.ts";
-import { whyNoNamespaces } from "../support/index.ts";
-import { requireKernelPrograms } from "../support/kernel-rights.ts";
+import { whyNot } from "../support/index.ts";
 import type { BpfError } from "../../src/platform/bpf/bpf-call.ts";
 import { BpfMap, type MapFullError } from "../../src/platform/bpf/bpf-map.ts";
 
@@ -15,7 +14,7 @@ function key(number: number): Buffer {
 }
 const value = (fill: number) => Buffer.alloc(16, fill);
 
-describe("BPF map", { skip: whyNoNamespaces() }, () => {
+describe("BPF map", { skip: whyNot("ebpf") }, () => {
   const maps: BpfMap[] = [];
   function make(shape: MapShape, maxEntries: number): BpfMap {
     const map = new BpfMap(shape, maxEntries);
@@ -28,7 +27,6 @@ describe("BPF map", { skip: whyNoNamespaces() }, () => {
     map.visit((k, v) => found.set(k.readUInt32LE(), v.at(-1)!));
     return found;
   }
-  before(() => requireKernelPrograms());
   after(() => {
     for (const map of maps) map.close();
   });

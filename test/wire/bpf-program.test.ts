@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { before, describe, it } from "node:test";
+import { describe, it } from "node:test";
 import { assemble } from "../../src/protocols/bpf/assembler.ts";
 import {
   at,
@@ -13,15 +13,12 @@ import {
   r2,
   type Step,
 } from "../../src/protocols/bpf/instruction.ts";
-import { whyNoNamespaces } from "../support/index.ts";
-import { requireKernelPrograms } from "../support/kernel-rights.ts";
+import { whyNot } from "../support/index.ts";
 import { attachToIngress, loadProgram, mustHaveTcx } from "../../src/platform/bpf/bpf-program.ts";
 
 const passing = assemble([move(r0, -1), exit()]);
 
-describe("BPF program", { skip: whyNoNamespaces(), timeout: 60_000 }, () => {
-  before(() => requireKernelPrograms());
-
+describe("BPF program", { skip: whyNot("ebpf"), timeout: 60_000 }, () => {
   it("is loaded, and the kernel has TCX", () => {
     const program = loadProgram(passing, "test_pass");
     mustHaveTcx(program);

@@ -13,7 +13,7 @@ import { KubeClient } from "../../src/platform/kube/index.ts";
 import { openApiGate } from "../support/api-gate.ts";
 import { eventually } from "../support/eventually.ts";
 import { LineProgram } from "../support/line-program.ts";
-import { enterPrivateNetwork, whyNoNamespaces } from "../support/private-network.ts";
+import { enterPrivateNetwork, whyNoNamespaces } from "../support/index.ts";
 
 const root = join(import.meta.dirname, "../..");
 const namespace = "metallb-system";

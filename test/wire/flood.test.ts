@@ -2,8 +2,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { eventually } from "../support/eventually.ts";
-import { LineProgram, whyNoNamespaces } from "../support/index.ts";
-import { requireKernelPrograms } from "../support/kernel-rights.ts";
+import { LineProgram, responderNeeds, whyNot } from "../support/index.ts";
 import { type Json, WatchedLan } from "./watched-lan.ts";
 import { programCommand } from "./wire-rig.ts";
 
@@ -14,15 +13,13 @@ const services = { four: "192.168.1.240", six: "fd00:1::242" };
 /** An address that is announced during the flood. */
 const later = { "later-four": "192.168.1.245", "later-six": "fd00:1::245" };
 
-const skip = whyNoNamespaces("setpriv");
-
 for (const mode of ["packet", "kernel"]) {
+  const skip = whyNot(responderNeeds(mode));
   describe(`a flood of requests, answered in the mode ${mode}`, { skip, timeout: 120_000 }, () => {
     let world: WatchedLan;
     let flood: LineProgram;
 
     before(async () => {
-      if (mode === "kernel") requireKernelPrograms();
       world = await WatchedLan.start({
         nodes,
         others: ["client", "flooder"],

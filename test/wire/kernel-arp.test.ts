@@ -12,8 +12,7 @@ import {
 import { answerArp } from "../../src/protocols/layer2/arp-responder.ts";
 import { arpRequestFilter, PacketSocket } from "../../src/platform/linux/index.ts";
 import { KernelResponder } from "../../src/platform/bpf/index.ts";
-import { whyNoNamespaces } from "../support/index.ts";
-import { requireKernelPrograms } from "../support/kernel-rights.ts";
+import { whyNot } from "../support/index.ts";
 import { PrivateWire, stayOnOneProcessor } from "../support/private-wire.ts";
 
 const ownMac = "525400123456";
@@ -143,12 +142,11 @@ const anyRequest: fc.Arbitrary<Fields> = fc.record({
   ),
 });
 
-describe("ARP answered in the kernel", { skip: whyNoNamespaces() }, () => {
+describe("ARP answered in the kernel", { skip: whyNot("ebpf", "taskset") }, () => {
   let both: Station;
   let userSpace: Station;
 
   before(async () => {
-    requireKernelPrograms();
     stayOnOneProcessor();
     both = await Station.open("both0", KernelResponder.open({ heartbeatLimitMs: 600_000 }));
     userSpace = await Station.open("user0");

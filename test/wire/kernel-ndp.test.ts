@@ -6,8 +6,7 @@ import * as fc from "fast-check";
 import type { KernelDropReason } from "../../src/protocols/bpf/index.ts";
 import { parseAddress } from "../../src/protocols/ip/index.ts";
 import { KernelResponder } from "../../src/platform/bpf/index.ts";
-import { whyNoNamespaces } from "../support/index.ts";
-import { requireKernelPrograms } from "../support/kernel-rights.ts";
+import { whyNot } from "../support/index.ts";
 import { PrivateWire, stayOnOneProcessor } from "../support/private-wire.ts";
 
 const ownMac = "525400123456";
@@ -136,13 +135,12 @@ const anySolicitation: fc.Arbitrary<Partial<Fields>> = fc.record({
   padding: often("", "00", "ff".repeat(20), "a5".repeat(1400)),
 });
 
-describe("NDP answered in the kernel", { skip: whyNoNamespaces() }, () => {
+describe("NDP answered in the kernel", { skip: whyNot("ebpf", "taskset", "tcpdump") }, () => {
   let wire: PrivateWire;
   let kernel: KernelResponder;
   let asked = 0;
 
   before(async () => {
-    requireKernelPrograms();
     stayOnOneProcessor();
     kernel = KernelResponder.open({ heartbeatLimitMs: 600_000 });
     wire = await PrivateWire.lay("ndp0", ownMac.replace(/..(?=.)/g, "$&:"));

@@ -28,8 +28,7 @@ import {
 } from "../../src/platform/bpf/index.ts";
 import { libc } from "../../src/platform/linux/libc.ts";
 import { eventually } from "../support/eventually.ts";
-import { ownHost, whyNoNamespaces } from "../support/index.ts";
-import { requireKernelPrograms } from "../support/kernel-rights.ts";
+import { ownHost, whyNot } from "../support/index.ts";
 import { PrivateWire, stayOnOneProcessor, type WireEnd } from "../support/private-wire.ts";
 
 const clientMac = "001122334455";
@@ -83,7 +82,6 @@ const suite = (family: 4 | 6) => () => {
   let asked = 0;
 
   before(() => {
-    requireKernelPrograms();
     stayOnOneProcessor();
   });
   beforeEach(async () => {
@@ -439,7 +437,11 @@ for (const [family, protocol] of [
   [4, "ARP"],
   [6, "NDP"],
 ] as const) {
-  describe(`the responder in the kernel, ${protocol}`, { skip: whyNoNamespaces() }, suite(family));
+  describe(
+    `the responder in the kernel, ${protocol}`,
+    { skip: whyNot("ebpf", "taskset") },
+    suite(family),
+  );
 }
 
 /** Sends a frame of which only the Ethernet header is contiguous in memory (PACKET_VNET_HDR of packet(7)). */

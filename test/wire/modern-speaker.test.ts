@@ -5,8 +5,7 @@ import { get } from "node:https";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { customResourceDefinitions } from "../../src/model/crds/index.ts";
 import { eventually } from "../support/eventually.ts";
-import { type LineProgram, whyNoNamespaces } from "../support/index.ts";
-import { requireKernelPrograms } from "../support/kernel-rights.ts";
+import { type LineProgram, responderNeeds, whyNot } from "../support/index.ts";
 import { SingleNode } from "./single-node.ts";
 import type { Json } from "./watched-lan.ts";
 import { responder } from "./wire-rig.ts";
@@ -90,7 +89,6 @@ const suite = (mode: string) => () => {
     untilFound(`${metallb}/servicel2statuses`, ({ items }) => fits(items));
 
   beforeEach(async () => {
-    if (mode === "kernel") requireKernelPrograms();
     wire = await SingleNode.create();
     await wire.startServer();
     await createWorld();
@@ -294,5 +292,5 @@ const suite = (mode: string) => () => {
 
 for (const mode of ["packet", "kernel"]) {
   const title = `the speaker of v0.16 as a program, which answers in the mode ${mode}`;
-  describe(title, { skip: whyNoNamespaces("setpriv") }, suite(mode));
+  describe(title, { skip: whyNot(responderNeeds(mode)) }, suite(mode));
 }

@@ -18,8 +18,7 @@ import {
   encodeNeighborSolicitation,
 } from "../../src/protocols/layer2/ndp-packet.ts";
 import { eventually } from "../support/eventually.ts";
-import { type LineProgram, whyNoNamespaces } from "../support/index.ts";
-import { requireKernelPrograms } from "../support/kernel-rights.ts";
+import { type LineProgram, responderNeeds, whyNot } from "../support/index.ts";
 import { type Announcer, nodeCommand, responder, WireRig } from "./wire-rig.ts";
 
 const vip = "fd00:99::240";
@@ -101,7 +100,6 @@ const suite = (mode: string) => () => {
   }
 
   beforeEach(async () => {
-    if (mode === "kernel") requireKernelPrograms();
     wire = await WireRig.create();
     speaker = await wire.startAnnouncer(mode);
   });
@@ -411,5 +409,5 @@ const suite = (mode: string) => () => {
 
 for (const mode of ["packet", "kernel"]) {
   const title = `NDP on a real wire, answered in the mode ${mode}`;
-  describe(title, { skip: whyNoNamespaces("setpriv", "ndisc6", "tcpdump") }, suite(mode));
+  describe(title, { skip: whyNot(responderNeeds(mode), "ndisc6", "tcpdump") }, suite(mode));
 }

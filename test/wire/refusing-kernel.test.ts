@@ -2,8 +2,7 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
-import { whyNoNamespaces } from "../support/index.ts";
-import { requireKernelPrograms } from "../support/kernel-rights.ts";
+import { responderNeeds, whyNot } from "../support/index.ts";
 import { metallbCommand } from "../support/metallb-process.ts";
 import { nodeCommand, responder, WireRig } from "./wire-rig.ts";
 
@@ -21,7 +20,6 @@ const suite = (mode: string) => () => {
   let wire: WireRig;
 
   beforeEach(async () => {
-    if (mode === "kernel") requireKernelPrograms();
     wire = await WireRig.create();
   });
   afterEach(() => wire?.close());
@@ -134,6 +132,6 @@ const suite = (mode: string) => () => {
 
 for (const mode of ["packet", "kernel"]) {
   const title = `a kernel that refuses, answered in the mode ${mode}`;
-  const skip = whyNoNamespaces("setpriv", "nft");
+  const skip = whyNot(responderNeeds(mode), "nft");
   describe(title, { skip, timeout: 600_000 }, suite(mode));
 }

@@ -22,7 +22,7 @@ import { sourcesOf } from "../../tools/bundled-sources.ts";
 import { bundleFiles } from "../../tools/release/bundle-files.ts";
 import { eventually } from "../support/eventually.ts";
 import { LineProgram } from "../support/line-program.ts";
-import { enterPrivateNetwork, whyNoNamespaces } from "../support/private-network.ts";
+import { enterPrivateNetwork, whyNoNamespaces } from "../support/index.ts";
 
 const root = join(import.meta.dirname, "../..");
 const namespace = "metallb-system";

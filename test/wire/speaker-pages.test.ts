@@ -7,7 +7,7 @@ import { before, describe, it, type TestContext } from "node:test";
 import { createLogger, modernFlags, parseGoFlags } from "../../src/platform/process/index.ts";
 import type { KubeClient } from "../../src/platform/kube/index.ts";
 import { Metrics } from "../../src/platform/metrics/index.ts";
-import { enterPrivateNetwork, whyNoNamespaces } from "../support/private-network.ts";
+import { enterPrivateNetwork, whyNoNamespaces } from "../support/index.ts";
 import { openHttpServers } from "../../src/daemon/index.ts";
 
 const [node, otherHost, port] = ["192.0.2.1", "192.0.2.2", 7472];

@@ -1,8 +1,7 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { eventually } from "../support/eventually.ts";
-import { type LineProgram, whyNoNamespaces } from "../support/index.ts";
-import { requireKernelPrograms } from "../support/kernel-rights.ts";
+import { type LineProgram, responderNeeds, whyNot } from "../support/index.ts";
 import { metallbCommand } from "../support/metallb-process.ts";
 import { SingleNode } from "./single-node.ts";
 import { responder } from "./wire-rig.ts";
@@ -102,7 +101,6 @@ const suite = (mode: string) => () => {
   }
 
   beforeEach(async () => {
-    if (mode === "kernel") requireKernelPrograms();
     wire = await SingleNode.create();
     server = await wire.startServer();
     await createWorld();
@@ -287,5 +285,5 @@ const suite = (mode: string) => () => {
 
 for (const mode of ["packet", "kernel"]) {
   const title = `the speaker as a program, which answers in the mode ${mode}`;
-  describe(title, { skip: whyNoNamespaces("setpriv") }, suite(mode));
+  describe(title, { skip: whyNot(responderNeeds(mode)) }, suite(mode));
 }

@@ -15,10 +15,11 @@ import {
 import { KubeApiError } from "./kube-api-error.ts";
 import { KubeClient } from "./kube-client.ts";
 import type { Certificates, KubeConnection } from "./kube-config.ts";
+import { whyNot } from "../../../test/support/needs.ts";
 
 const namespaces = { group: "", version: "v1", plural: "namespaces" };
 
-describe("KubeClient over TLS", () => {
+describe("KubeClient over TLS", { skip: whyNot("openssl") }, () => {
   let folder: string;
   let authority: Authority;
   let server: Server;

@@ -13,6 +13,7 @@ import {
   makeServerCertificate,
   type KeyPair,
 } from "./certificates.ts";
+import { whyNot } from "../../../test/support/needs.ts";
 
 const name = "metallb-webhook-service.metallb-system.svc";
 const wish = { commonName: name, dnsNames: [name], days: 365 };
@@ -23,7 +24,7 @@ const authorityWish = {
   days: 3650,
 };
 
-describe("certificates", { timeout: 60_000 }, () => {
+describe("certificates", { skip: whyNot("openssl"), timeout: 60_000 }, () => {
   let folder: string;
   let authority: KeyPair;
   before(async () => {

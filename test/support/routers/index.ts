@@ -35,13 +35,8 @@ export function whyNoRouter(
   kind: RouterKind,
   version: RouterVersion = "installed",
 ): string | false {
-  const needed = [
-    "setpriv",
-    "unshare",
-    "nsenter",
-    ...(version === "current" ? [] : programs[kind]),
-  ];
-  return whyNoNamespaces(...needed) ?? (version === "current" && noDebianRouters());
+  if (version === "installed") return whyNoNamespaces(...programs[kind]) ?? false;
+  return whyNoNamespaces() ?? noDebianRouters();
 }
 
 /** Resolves when the router's daemons run, have loaded the configuration and take sessions. */

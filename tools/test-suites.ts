@@ -1,0 +1,46 @@
+/** The suites that the npm scripts run. Their programs are in suite-programs.mjs. */
+import { globSync } from "node:fs";
+import { availableParallelism } from "node:os";
+import { dirname } from "node:path";
+import { clusterComponents, type Component } from "./realkube/versions.ts";
+import { filesOf, type LayerName } from "./test-layers.ts";
+
+const root = dirname(import.meta.dirname);
+
+export const pureTests = "tools/run-pure-tests.ts";
+
+export interface Suite {
+  readonly files: readonly string[];
+  /** Files that run at the same time. */
+  readonly concurrency?: number;
+  readonly env?: Readonly<Record<string, string>>;
+  /** Real programs that are built first if they are missing. */
+  readonly builds?: readonly Component[];
+  /** The layers that it leaves to `npm run test:all`. */
+  readonly leaves?: readonly LayerName[];
+}
+
+function together(...names: LayerName[]): Suite {
+  return {
+    // The runner starts files in the order of their paths, so the pure tests, which take long, come first.
+    files: names.flatMap((name) => (name === "pure" ? `${root}/${pureTests}` : filesOf(name))),
+    // Most tests wait more than they compute. Each file starts programs and servers, so memory limits their number.
+    concurrency: 2 * Math.min(availableParallelism(), 4),
+  };
+}
+
+const matching = (...patterns: string[]): string[] => globSync(patterns, { cwd: root });
+
+export const suites: Readonly<Record<string, () => Suite>> = {
+  pure: () => together("pure"),
+  quick: () => ({ ...together("pure", "loopback", "smoke"), leaves: ["integration"] }),
+  rest: () => together("integration"),
+  all: () => together("pure", "loopback", "smoke", "integration"),
+  kube: () => ({
+    files: matching("test/kube-api/**/*.test.ts", "test/kube/**/*.test.ts"),
+    env: { KUBE_API_UNDER_TEST: "real", REALKUBE_BUILD: "1" },
+    builds: ["etcd", "kube-apiserver"],
+  }),
+  cluster: () => ({ files: matching("test/cluster/*.test.ts"), builds: clusterComponents }),
+  ipvs: () => ({ files: matching("test/ipvs/kube-proxy.test.ts"), builds: ["kube-proxy"] }),
+};
