@@ -151,8 +151,8 @@ export const variables: Readonly<Record<string, readonly [by: string, meaning: s
   KUBERNETES_SERVICE_HOST: ["controller, speaker", "the API server, as Kubernetes sets it in pods"],
   KUBERNETES_SERVICE_PORT: ["controller, speaker", "its port"],
   DISABLE_HTTP2: [
-    "controller, speaker",
-    "any text: HTTP/1.1 to the API server, with one connection for each watch",
+    "controller, speaker, command line",
+    "any text: HTTP/1.1 to the API server, with one connection for each watch and a new request for it every 9 s",
   ],
   KUBECONFIG: ["command line", "kubeconfig files, as for kubectl"],
   HOME: ["command line", "the folder of `.kube/config`"],

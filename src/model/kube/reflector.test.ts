@@ -191,11 +191,19 @@ describe("Reflector", () => {
     assert.deepEqual(reflector.step({ kind: "watchOpened" }), []);
   });
 
-  it("a quiet watch that the server ends in time is resumed soon, however often", () => {
+  it("K8S-24: a quiet watch that the server ends in time is resumed at once, however often", () => {
     const reflector = watching();
     for (let round = 0; round < 20; round++) {
       const commands = reflector.step({ kind: "watchEnded", lastedMs: 300_000 });
-      assert.deepEqual(commands.at(-1), { kind: "setTimer", name: "retry", ms: 150 });
+      assert.deepEqual(kinds(commands), ["cancelTimer", "watch", "setTimer"]);
+    }
+  });
+
+  it("K8S-24: the first silence is reported, and the first cut is not", () => {
+    for (const isSilence of [true, false]) {
+      const failure = { message: "no answer", isSilence };
+      const commands = watching().step({ kind: "watchEnded", lastedMs: 60_000, failure });
+      assert.equal(kinds(commands).includes("report"), isSilence);
     }
   });
 

@@ -12,6 +12,8 @@ export interface Failure {
   readonly status?: number;
   readonly reason?: string;
   readonly message: string;
+  /** The connection stayed open and carried nothing, so the client has been blind for some seconds. */
+  readonly isSilence?: boolean;
 }
 
 export type ReflectorEvent<T> =
@@ -242,6 +244,8 @@ export class Reflector<T extends KubeObject> {
     if (lastedMs >= healthyWatchMs) {
       this.#failures = 0;
       this.#expiries = 0;
+      // A change would have to wait for the end of a pause.
+      if (failure === undefined) return [...commands, ...this.#withWatchdog(this.#next())];
     }
     if (failure !== undefined && isGone(failure)) {
       this.#resumeFrom = undefined;
@@ -283,8 +287,9 @@ export class Reflector<T extends KubeObject> {
 
   #report(failure: Failure, during: "list" | "watch"): ReflectorCommand<T>[] {
     const kind = `${during} ${failure.status ?? failure.message}`;
-    // That a healthy watch is cut once is normal. An error status, or a second cut, is reported.
-    const isReportable = during === "list" || failure.status !== undefined || this.#failures > 0;
+    // That a healthy watch is cut once is normal. An error status, a silence, or a second cut is reported.
+    const isCut = failure.status === undefined && failure.isSilence !== true;
+    const isReportable = during === "list" || !isCut || this.#failures > 0;
     if (!isReportable || kind === this.#reported || isGone(failure)) return [];
     this.#reported = kind;
     return [{ kind: "report", failure, during }];

@@ -2,7 +2,6 @@
 
 import { type FlagSpecs, type FlagValues, textFlag } from "../process/index.ts";
 import { KubeClient } from "./kube-client.ts";
-import { loadKubeConnection } from "./kube-config.ts";
 
 /** Flags that v0.9.5 does not have, for running outside a pod (LC-41). */
 export const clusterFlags = {
@@ -22,9 +21,7 @@ export function openCluster(
   env: Readonly<Record<string, string | undefined>>,
   program: "controller" | "speaker",
 ): { client: KubeClient; namespace: string } {
-  const connection = loadKubeConnection({ kubeconfig: flags.kubeconfig, env });
-  // Go's client has this variable too.
-  const client = new KubeClient({ ...connection, usesHttp2: !env["DISABLE_HTTP2"] }, program);
+  const client = KubeClient.fromEnvironment({ kubeconfig: flags.kubeconfig, env }, program);
   const namespace = flags.namespace || flags["config-ns"] || client.connection.namespace;
   if (namespace === undefined) {
     throw new Error("the namespace of the configuration is unknown: give --namespace");

@@ -85,6 +85,7 @@ export class KubeApiError extends Error {
   toFailure(): Failure {
     return {
       message: this.message,
+      ...(causeOf(this.cause).code === "ERR_KUBE_SILENT" && { isSilence: true }),
       ...(this.status > 0 ? { status: this.status } : {}),
       ...(this.reason ? { reason: this.reason } : {}),
     };

@@ -5,7 +5,14 @@ import { formatJson } from "../../base/index.ts";
 import { PageTokens, type WatchEvent } from "../../model/kube/index.ts";
 import { monotonicMs } from "../process/index.ts";
 import { parseCounts } from "./exact-counts.ts";
-import { decodedBody, type HttpAnswer, readText } from "./http-call.ts";
+import {
+  decodedBody,
+  http1WatchSeconds,
+  type HttpAnswer,
+  readText,
+  type UntilAllowed,
+  whenAllowed,
+} from "./http-call.ts";
 import { KubeApiError } from "./kube-api-error.ts";
 import { loadKubeConnection, type KubeConfigSource, type KubeConnection } from "./kube-config.ts";
 import { ListParser, pieceBytes } from "./kube-list-parser.ts";
@@ -62,6 +69,21 @@ export interface DeleteOptions {
   readonly uid?: string;
 }
 
+/** What a client with `limitedBy` must observe. */
+export interface RequestLimits {
+  /** Ends all requests but lists and watches, also those that wait for another try, and refuses new ones. */
+  readonly signal: AbortSignal;
+  /** Asked before each try of a write. */
+  readonly untilWritable?: UntilAllowed;
+}
+
+/** What a client shares with those that `limitedBy` makes of it. */
+interface SharedParts {
+  readonly transport: KubeTransport;
+  readonly serverReturn: ServerReturn;
+  readonly closed: AbortController;
+}
+
 type Query = Readonly<Record<string, string | number | boolean | undefined>>;
 
 interface Call {
@@ -98,10 +120,9 @@ export class KubeClient {
   readonly connection: KubeConnection;
   /** How many programs of the cluster watch what this one does. They take turns to list it again (K8S-23). */
   clientCount = 1;
-  readonly #transport: KubeTransport;
-  readonly #userAgent: string;
-  readonly #return = new ServerReturn(() => this.isAvailable());
-  readonly #closed = new AbortController();
+  readonly #program: string | undefined;
+  #shared: SharedParts;
+  #limits: RequestLimits | undefined;
 
   /**
    * `program` is the name under which the API server records the writes of this program in `managedFields`. It is
@@ -109,8 +130,20 @@ export class KubeClient {
    */
   constructor(connection: KubeConnection, program?: string) {
     this.connection = connection;
-    this.#userAgent = program === undefined ? "metallb-ts" : `${program}/metallb-ts`;
-    this.#transport = new KubeTransport(connection);
+    this.#program = program;
+    this.#shared = {
+      transport: new KubeTransport(connection),
+      serverReturn: new ServerReturn(() => this.isAvailable()),
+      closed: new AbortController(),
+    };
+  }
+
+  /** A client on the same connections whose requests have these limits. */
+  limitedBy(limits: RequestLimits): KubeClient {
+    const client = new KubeClient(this.connection, this.#program);
+    client.#shared = this.#shared;
+    client.#limits = limits;
+    return client;
   }
 
   /** A client for the cluster of this pod, or for a kubeconfig file. Throws `KubeConfigError`. */
@@ -209,6 +242,9 @@ export class KubeClient {
     signal: AbortSignal,
   ): AsyncGenerator<WatchEvent<T>, void, undefined> {
     const { onOpen, exactKeys, ...query } = options;
+    if (!this.#shared.transport.hasPings) {
+      query.timeoutSeconds = Math.min(query.timeoutSeconds ?? Infinity, http1WatchSeconds);
+    }
     const call: Call = {
       method: "GET",
       path: resourcePath(ref),
@@ -241,17 +277,18 @@ export class KubeClient {
    * cancels this.
    */
   awaitReturn(callback: () => void): () => void {
-    return this.#return.await(callback);
+    return this.#shared.serverReturn.await(callback);
   }
 
   /** Closes all connections. Requests without an answer fail. */
   close(): Promise<void> {
-    this.#closed.abort();
-    this.#transport.close();
+    this.#shared.closed.abort();
+    this.#shared.transport.close();
     return Promise.resolve();
   }
 
-  async #json<T>(call: Call): Promise<T> {
+  async #json<T>(given: Call): Promise<T> {
+    const call = { ...given, ...(this.#limits && { signal: this.#limits.signal }) };
     const text = await this.#textOf(await this.#request(call), call);
     try {
       return parse(text, call) as T;
@@ -308,13 +345,13 @@ export class KubeClient {
     if (answer.statusCode !== 401 || (token ?? certificates) === undefined) return answer;
     await this.#textOf(answer, call);
     token?.({ renew: true });
-    this.#transport.doubtCertificates();
+    this.#shared.transport.doubtCertificates();
     return this.#send(call);
   }
 
   /** Waits a little longer than requested, because many clients got the same answer. */
   async #pause(ms: number, signal: AbortSignal | undefined): Promise<void> {
-    const ends = [this.#closed.signal, ...(signal === undefined ? [] : [signal])];
+    const ends = [this.#shared.closed.signal, ...(signal === undefined ? [] : [signal])];
     try {
       await sleep(ms * (1 + Math.random() / 4), undefined, { signal: AbortSignal.any(ends) });
     } catch (error) {
@@ -357,14 +394,17 @@ export class KubeClient {
       ...this.connection.headers,
       accept: "application/json",
       ...(call.isList && { "accept-encoding": "gzip" }),
-      "user-agent": this.#userAgent,
+      "user-agent": this.#program === undefined ? "metallb-ts" : `${this.#program}/metallb-ts`,
       ...(token ? { authorization: `Bearer ${token}` } : {}),
       ...(body === undefined ? {} : { "content-type": contentType }),
     };
     const path = call.path + queryText(call.query);
     const content = body === undefined ? {} : { body: formatJson(body) };
+    const untilAllowed = isWrite(call) ? this.#limits?.untilWritable : undefined;
     try {
-      return await this.#transport.send({ method, path, headers, signal, isStream, ...content });
+      const sent = { method, path, headers, signal, isStream, untilAllowed, ...content };
+      // The transport asks again when it has a connection.
+      return await whenAllowed(sent, () => this.#shared.transport.send(sent));
     } catch (error) {
       throw this.#asApiError(error, signal);
     }
@@ -393,6 +433,11 @@ export function resourcePath(ref: ResourceRef, name?: string, subresource?: stri
   if (name !== undefined) parts.push(name);
   if (subresource !== undefined) parts.push(subresource);
   return `/${parts.map(encodeURIComponent).join("/")}`;
+}
+
+/** A review of a token or a permission is a POST too, but stores nothing. */
+function isWrite({ method, path }: Call): boolean {
+  return method !== "GET" && !/^\/apis\/auth(entication|orization)\.k8s\.io\//.test(path);
 }
 
 function queryText(query: Query = {}): string {

@@ -64,7 +64,9 @@ export function loadKubeConnection({ kubeconfig, context, env }: KubeConfigSourc
   const wanted = paths.filter((path) => path !== "");
   const found = wanted.length > 0 ? fromFiles(wanted, context) : inCluster(env);
   const proxy = found.proxy ?? proxyOf(found.server, env);
-  return proxy === undefined ? found : { ...found, proxy };
+  // Go's client has this variable too.
+  const usesHttp2 = !env["DISABLE_HTTP2"];
+  return { ...found, usesHttp2, ...(proxy !== undefined && { proxy }) };
 }
 
 /** The folder with `token`, `ca.crt` and `namespace` of this pod. The lab sets METALLB_SERVICE_ACCOUNT_DIR. */

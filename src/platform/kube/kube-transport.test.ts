@@ -1,9 +1,16 @@
 import assert from "node:assert/strict";
 import dns from "node:dns";
 import { once } from "node:events";
-import { createServer, type IncomingMessage, type RequestListener, type Server } from "node:http";
+import {
+  createServer,
+  type IncomingMessage,
+  type RequestListener,
+  type Server,
+  type ServerResponse,
+} from "node:http";
 import type { AddressInfo } from "node:net";
 import { afterEach, describe, it } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { readText } from "./http-call.ts";
 import { KubeTransport } from "./kube-transport.ts";
 
@@ -12,12 +19,19 @@ describe("KubeTransport", { timeout: 60_000 }, () => {
   let transport: KubeTransport;
   const get = { method: "GET", path: "/", headers: {} };
 
-  async function serve(listener: RequestListener, host = "127.0.0.1"): Promise<void> {
+  async function serve(
+    listener: RequestListener,
+    host = "127.0.0.1",
+    maxSilenceMs?: number,
+  ): Promise<void> {
     server = createServer(listener).listen(0, host);
     await once(server, "listening");
     const { port } = server.address() as AddressInfo;
     const name = host.includes(":") ? `[${host}]` : host;
-    transport = new KubeTransport({ server: `http://${name}:${port}`, origin: "the test" });
+    transport = new KubeTransport(
+      { server: `http://${name}:${port}`, origin: "the test" },
+      maxSilenceMs,
+    );
   }
 
   afterEach(async () => {
@@ -99,5 +113,44 @@ describe("KubeTransport", { timeout: 60_000 }, () => {
   it("close() cuts what is in flight", async () => {
     await serve(() => transport.close());
     await assert.rejects(transport.send(get), { code: "ECONNRESET" });
+  });
+
+  for (const isStream of [true, false]) {
+    it(`K8S-24: gives up a silent ${isStream ? "watch" : "idle connection"}, and with it the other idle ones`, async () => {
+      const [ports, dead] = [new Set<unknown>(), new Set<unknown>()];
+      const listener: RequestListener = ({ socket: { remotePort } }, response) => {
+        ports.add(remotePort);
+        if (!dead.has(remotePort)) response.end("yes");
+        else if (isStream) response.flushHeaders();
+      };
+      await serve(listener, "127.0.0.1", 100);
+      await Promise.all([1, 2, 3].map(() => transport.send(get).then(readText)));
+      await nextTurn();
+      for (const port of ports) dead.add(port);
+      const silent = transport.send({ ...get, isStream }).then(readText);
+      await assert.rejects(silent, { code: "ERR_KUBE_SILENT" });
+      assert.equal(await readText(await transport.send(get)), "yes");
+    });
+  }
+
+  it("K8S-24: a pause of this process is no silence of the server", async () => {
+    let watch!: ServerResponse;
+    await serve((_, response) => (watch = response).flushHeaders(), "127.0.0.1", 500);
+    const body = readText(await transport.send({ ...get, isStream: true }));
+    await nextTurn();
+    watch.end("news");
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 600);
+    assert.equal(await body, "news");
+  });
+
+  it("K8S-10: asks whether a request may leave when the connection is ready", async () => {
+    const methods: unknown[] = [];
+    await serve(({ method }, response) => response.end(String(methods.push(method))));
+    const [term, connected] = [new AbortController(), once(server, "connection")];
+    const untilAllowed = () => connected.then(() => term.abort());
+    const write = { ...get, method: "PUT", body: "{}", signal: term.signal, untilAllowed };
+    await assert.rejects(transport.send(write), { name: "AbortError" });
+    await readText(await transport.send(get));
+    assert.deepEqual(methods, ["GET"]);
   });
 });

@@ -1,16 +1,20 @@
 /** Sends HTTP requests to one API server with Node's own clients: over one shared connection, or over kept-alive ones. */
 
-import type { Agent, AgentOptions, IncomingMessage } from "node:http";
+import type { Agent, AgentOptions, ClientRequest, IncomingMessage } from "node:http";
+import type { Socket } from "node:net";
 import { type ConnectionOptions, createSecureContext, type TLSSocket } from "node:tls";
 import type { Certificates, KubeConnection } from "./kube-config.ts";
 import { http, https } from "../http/index.ts";
 import {
+  checkSilence,
   connectTimeoutMs,
   type HttpAnswer,
   type HttpCall,
-  keepAliveProbeAfterMs,
+  maxSilenceMs,
   requestTimeoutMs,
   silenceError,
+  untilAborted,
+  whenAllowed,
 } from "./http-call.ts";
 import { dialTls, SharedConnection } from "./shared-connection.ts";
 
@@ -41,14 +45,21 @@ export class KubeTransport {
   #mayShare: boolean;
   #certificates: Certificates = {};
   #areCertificatesDoubted = false;
+  readonly #maxSilenceMs: number;
 
-  constructor(connection: KubeConnection) {
+  constructor(connection: KubeConnection, silenceMs = maxSilenceMs) {
+    this.#maxSilenceMs = silenceMs;
     this.#connection = connection;
     this.#server = new URL(connection.server);
     this.#isTls = this.#server.protocol === "https:";
     // IPv6 addresses have brackets only in a URL.
     this.#host = this.#server.hostname.replace(/^\[(.*)\]$/, "$1");
     this.#mayShare = connection.usesHttp2 === true && this.#isTls && connection.proxy === undefined;
+  }
+
+  /** Whether PINGs show that the connection of a watch is alive, which needs HTTP/2. */
+  get hasPings(): boolean {
+    return this.#mayShare;
   }
 
   /** Resolves as soon as the headers of the answer have arrived. The caller must read or destroy the body. */
@@ -76,8 +87,9 @@ export class KubeTransport {
       this.#dialling ??= this.#dial(connector.tls).finally(() => (this.#dialling = undefined));
       await untilAborted(this.#dialling, call.signal);
     }
+    if (this.#shared === undefined) return this.#sendAlone(call, connector);
     // A connection that has ended since is not dialled again: the caller decides when to retry.
-    return this.#shared?.send(call) ?? this.#sendAlone(call, connector);
+    return whenAllowed(call, () => this.#shared?.send(call) ?? this.#sendAlone(call, connector));
   }
 
   async #dial(tls: ConnectionOptions): Promise<void> {
@@ -86,6 +98,7 @@ export class KubeTransport {
     this.#sharedSockets.add(socket.on("close", () => this.#sharedSockets.delete(socket)));
     await opened;
     this.#mayShare = socket.alpnProtocol === "h2";
+    this.#shared?.retire();
     this.#shared = this.#mayShare ? new SharedConnection(this.#server.origin, socket) : undefined;
     if (!this.#mayShare) socket.destroy();
   }
@@ -94,7 +107,6 @@ export class KubeTransport {
   #sendAlone(call: HttpCall, { agent, tls }: Connector): Promise<IncomingMessage> {
     const { method, path, headers, body, signal } = call;
     return new Promise((resolve, reject) => {
-      let answer: IncomingMessage | undefined;
       const request = (this.#isTls ? https : http).request({
         ...tls,
         agent,
@@ -111,22 +123,47 @@ export class KubeTransport {
       request.on("close", () => clearTimeout(opening));
       request.on("socket", (socket) => {
         clearTimeout(opening);
-        const connected = (): void => void socket.setTimeout(requestTimeoutMs);
+        this.#limitSilence(request, socket, call.isStream === true);
+        const connected = (): void => {
+          // The server behind an idle connection may have died meanwhile.
+          const isDoubted = request.reusedSocket || call.isStream === true;
+          socket.setTimeout(isDoubted ? this.#maxSilenceMs : requestTimeoutMs);
+          whenAllowed(call, () => request.end(body)).catch((error: Error) =>
+            request.destroy(error),
+          );
+        };
         if (socket.connecting) socket.once(this.#isTls ? "secureConnect" : "connect", connected);
         else connected();
       });
-      request.on("timeout", () => {
-        (answer ?? request).destroy(silenceError(request.socket?.connecting === false));
-      });
-      request.on("response", (response) => {
-        // A stream may be silent. The kernel's probes and the caller's watchdog detect a dead connection.
-        if (call.isStream) response.socket.setTimeout(0);
-        answer = response;
-        resolve(response);
-      });
-      request.on("error", reject);
-      request.end(body);
+      request.on("response", resolve).on("error", reject);
     });
+  }
+
+  /** Ends the request when the timeout of its socket has passed. */
+  #limitSilence(request: ClientRequest, socket: Socket, isStream: boolean): void {
+    let answer: IncomingMessage | undefined;
+    const onTimeout = (): void =>
+      checkSilence(socket, socket.bytesRead, (isSilent) => {
+        if (!isSilent) return;
+        this.#closeIdleConnections();
+        (answer ?? request).destroy(silenceError(!socket.connecting));
+      });
+    socket.on("timeout", onTimeout);
+    request.on("response", (response) => {
+      answer = response;
+      socket.setTimeout(isStream ? this.#maxSilenceMs : requestTimeoutMs);
+    });
+    request.on("close", () => {
+      socket.off("timeout", onTimeout);
+      if (answer === undefined && request.reusedSocket) this.#closeIdleConnections();
+    });
+  }
+
+  /** After one connection has failed, the idle ones may lead to the same dead server. */
+  #closeIdleConnections(): void {
+    for (const { freeSockets } of this.#agents) {
+      for (const socket of Object.values(freeSockets).flat()) socket?.destroy();
+    }
   }
 
   /** One side refused the certificate of the other, so the certificates are read again before the next request. */
@@ -167,7 +204,7 @@ export class KubeTransport {
     this.#shared?.retire();
     const options = {
       keepAlive: true,
-      keepAliveMsecs: keepAliveProbeAfterMs,
+      keepAliveMsecs: idleConnectionMs,
       timeout: idleConnectionMs,
     };
     const { proxy } = this.#connection;
@@ -186,17 +223,6 @@ async function proxyAgent(proxy: string, options: AgentOptions): Promise<Agent> 
   }
   const { HttpsProxyAgent } = await import("https-proxy-agent");
   return new HttpsProxyAgent(proxy, options);
-}
-
-/** Other requests may wait for the same connection, so one that is aborted does not end the attempt. */
-function untilAborted(work: Promise<void>, signal: AbortSignal | undefined): Promise<void> {
-  if (signal === undefined) return work;
-  return new Promise((resolve, reject) => {
-    const onAbort = (): void => reject(signal.reason as Error);
-    if (signal.aborted) onAbort();
-    signal.addEventListener("abort", onAbort);
-    void work.then(resolve, reject).finally(() => signal.removeEventListener("abort", onAbort));
-  });
 }
 
 /** Node adds this header only for some methods, and not for DELETE. */

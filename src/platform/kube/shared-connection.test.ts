@@ -4,6 +4,7 @@ import { constants, createSecureServer, type ServerHttp2Stream } from "node:http
 import { createServer as createHttpsServer } from "node:https";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { before, describe, it, type TestContext } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
 import { eventually } from "../../../test/support/eventually.ts";
 import { type KeyPair, makeSelfSigned } from "../tls/index.ts";
@@ -170,7 +171,7 @@ describe("K8S-22: one connection for all requests", { timeout: 60_000 }, () => {
   });
 
   /** A connection through a relay that can stop to pass bytes on. */
-  async function relayed(context: TestContext, handle: Handler, giveUpAfterMs: number) {
+  async function relayed(context: TestContext, handle: Handler, checks: object) {
     const server = await serve(context, handle);
     const relay = await listen(
       context,
@@ -186,12 +187,13 @@ describe("K8S-22: one connection for all requests", { timeout: 60_000 }, () => {
     });
     await opened;
     context.after(() => socket.destroy());
-    const checks = { pingAfterMs: 1, replaceAfterMs: 1, giveUpAfterMs };
-    return { near: relay.sockets[0]!, shared: new SharedConnection("https://api", socket, checks) };
+    const times = { pingEveryMs: 60_000, pingAfterMs: 1, replaceAfterMs: 1, giveUpAfterMs: 500 };
+    const shared = new SharedConnection("https://api", socket, { ...times, ...checks });
+    return { near: relay.sockets[0]!, shared };
   }
 
   it("gives up a connection that answers no PING, with its watches", async (context) => {
-    const { near, shared } = await relayed(context, (stream) => stream.respond(), 500);
+    const { near, shared } = await relayed(context, (stream) => stream.respond(), {});
     const watch = shared.send({ ...get, isStream: true }).then(readText);
     near.unpipe();
     await assert.rejects(shared.send(get), { code: "ERR_KUBE_SILENT" });
@@ -199,12 +201,62 @@ describe("K8S-22: one connection for all requests", { timeout: 60_000 }, () => {
   });
 
   it("takes no new requests while a PING is unanswered, and still completes the old ones", async (context) => {
-    const { near, shared } = await relayed(context, answerList, 60_000);
+    const { near, shared } = await relayed(context, answerList, { giveUpAfterMs: 60_000 });
     near.pause();
     const answer = shared.send(get).then(readText);
     await eventually(() => assert.equal(shared.isUsable, false));
     near.resume();
     assert.deepEqual(JSON.parse(await answer), list);
-    await once(near, "close");
+    await eventually(() => assert.equal(shared.isUsable, true));
+  });
+
+  for (const hasGoaway of [false, true]) {
+    const idle = { pingEveryMs: 10, pingAfterMs: 60_000 };
+    const kind = hasGoaway ? "connection after a GOAWAY" : "idle connection";
+
+    it(`K8S-24: gives up a silent ${kind}, and keeps it while the server answers`, async (context) => {
+      const checked = Promise.withResolvers<void>();
+      let checks = 0;
+      const handle: Handler = (stream) => {
+        stream.respond();
+        if (hasGoaway) stream.session!.goaway(constants.NGHTTP2_NO_ERROR, stream.id);
+        const count = (): void => void (++checks === 5 && checked.resolve());
+        stream.session!.on(hasGoaway ? "remoteSettings" : "ping", count);
+      };
+      const { near, shared } = await relayed(context, handle, { ...idle, giveUpAfterMs: 1000 });
+      const watch = shared.send({ ...get, isStream: true }).then(readText);
+      await Promise.race([checked.promise, watch]);
+      near.unpipe();
+      await assert.rejects(watch, { code: "ERR_KUBE_SILENT" });
+    });
+  }
+
+  it("K8S-24: keeps a connection that delivers data while its PING has no answer", async (context) => {
+    let stream!: ServerHttp2Stream;
+    const handle: Handler = (opened) => (stream = opened).respond();
+    const { near, shared } = await relayed(context, handle, { pingEveryMs: 10, giveUpAfterMs: 50 });
+    const body = readText(await shared.send({ ...get, isStream: true }));
+    near.unpipe();
+    // Each turn writes, so that no pause of this process makes a silence.
+    for (const endMs = performance.now() + 300; performance.now() < endMs; await nextTurn())
+      stream.write(".");
+    assert.equal(shared.isUsable, false);
+    stream.end();
+    assert.match(await body, /^\.+$/);
+  });
+
+  it("K8S-10: asks whether a write may leave when the connection is ready", async (context) => {
+    const methods: unknown[] = [];
+    const { port, sockets } = await serve(context, (stream, headers) => {
+      methods.push(headers[":method"]);
+      answerList(stream, headers);
+    });
+    const term = new AbortController();
+    const client = clientOf(context, port);
+    const untilWritable = () => void (sockets.length > 0 && term.abort(new Error("lost")));
+    const limited = client.limitedBy({ signal: term.signal, untilWritable });
+    await assert.rejects(limited.create(services, {}), /lost/);
+    await client.list(services);
+    assert.deepEqual(methods, ["GET"]);
   });
 });

@@ -3,22 +3,26 @@
 import type { ClientHttp2Session, ClientHttp2Stream } from "node:http2";
 import { isIP } from "node:net";
 import { connect, type ConnectionOptions, type TLSSocket } from "node:tls";
-import { NamedTimers } from "../process/index.ts";
 import {
+  checkSilence,
   connectTimeoutMs,
   type HttpAnswer,
   type HttpCall,
-  keepAliveProbeAfterMs,
   requestTimeoutMs,
   silenceError,
 } from "./http-call.ts";
 
 /**
- * The kernel notices a dead connection only while nothing waits to be sent. So a request without an answer after
- * `pingAfterMs` causes a PING. Without its answer new requests take a new connection after `replaceAfterMs`, and this
- * one is given up after `giveUpAfterMs`.
+ * A TCP proxy keeps the connection to a dead server open, and so does the kernel under a server that hangs. So a PING is
+ * sent after `pingEveryMs`, and when a request has no answer after `pingAfterMs`. Without its answer new requests take a
+ * new connection after `replaceAfterMs`. If nothing at all arrives for `giveUpAfterMs`, this one is closed (K8S-24).
  */
-const connectionChecks = { pingAfterMs: 1000, replaceAfterMs: 1000, giveUpAfterMs: 15_000 };
+const connectionChecks = {
+  pingEveryMs: 5000,
+  pingAfterMs: 1000,
+  replaceAfterMs: 1000,
+  giveUpAfterMs: 6000,
+};
 
 /** How much the server may send ahead of the reader, for one answer and for all. */
 const [streamWindowBytes, connectionWindowBytes] = [512 * 1024, 4 * 1024 * 1024];
@@ -47,17 +51,17 @@ export function dialTls(
 
 export class SharedConnection {
   readonly #session: ClientHttp2Session;
+  readonly #socket: TLSSocket;
   readonly #checks: typeof connectionChecks;
-  readonly #timers = new NamedTimers<"replace" | "give-up">((name) => {
-    if (name === "replace") this.#isRetired = true;
-    else this.#session.destroy(silenceError(true));
-  });
+  /** The next PING, or the next step while one is unanswered. */
+  #timer: NodeJS.Timeout | undefined;
   #isPinging = false;
-  #isRetired = false;
+  #isPingLate = false;
+  #openStreams = 0;
 
   /** `socket` has agreed on HTTP/2. */
   constructor(origin: string, socket: TLSSocket, checks = connectionChecks) {
-    socket.setKeepAlive(true, keepAliveProbeAfterMs);
+    this.#socket = socket;
     this.#checks = checks;
     this.#session = process.getBuiltinModule("node:http2").connect(origin, {
       createConnection: () => socket,
@@ -68,21 +72,23 @@ export class SharedConnection {
     // Each request gets the error too.
     this.#session.on("error", () => undefined);
     this.#session.on("close", () => {
-      this.#timers.cancelAll();
+      clearTimeout(this.#timer);
       // Node waits for the server to close its side, which a dead one never does.
       socket.destroy();
     });
+    this.#countStreams(0);
+    this.#after(checks.pingEveryMs, () => this.#ping());
   }
 
   /** Whether new requests should use it. */
   get isUsable(): boolean {
-    return !this.#isRetired && !this.#session.closed && !this.#session.destroyed;
+    const { closed, destroyed } = this.#session;
+    return !this.#isPingLate && !closed && !destroyed;
   }
 
   /** Takes no more requests, and ends when those on it have. */
   retire(): void {
-    this.#isRetired = true;
-    if (!this.#isPinging) this.#session.close();
+    this.#session.close();
   }
 
   /** Resolves as soon as the headers of the answer have arrived. */
@@ -92,6 +98,7 @@ export class SharedConnection {
         { ...headers, ":method": method, ":path": path },
         { endStream: body === undefined, ...(signal && { signal }) },
       );
+      this.#countStreams(1);
       const unanswered = setTimeout(() => this.#ping(), this.#checks.pingAfterMs);
       stream.setTimeout(requestTimeoutMs, () => stream.destroy(silenceError(true)));
       stream.on("response", (answer) => {
@@ -102,6 +109,7 @@ export class SharedConnection {
       });
       stream.on("error", reject);
       stream.on("close", () => {
+        this.#countStreams(-1);
         // A caller that has given up says nothing about the connection, so the check goes on.
         if (signal?.aborted === true) unanswered.unref();
         else clearTimeout(unanswered);
@@ -111,17 +119,46 @@ export class SharedConnection {
     });
   }
 
+  /** An idle connection does not keep the process from ending. */
+  #countStreams(change: number): void {
+    this.#openStreams += change;
+    if (this.#openStreams > 0) this.#socket.ref();
+    else this.#socket.unref();
+  }
+
   #ping(): void {
     if (this.#isPinging || this.#session.destroyed) return;
+    const { pingEveryMs, replaceAfterMs } = this.#checks;
     this.#isPinging = true;
-    this.#timers.set("replace", this.#checks.replaceAfterMs);
-    this.#timers.set("give-up", this.#checks.giveUpAfterMs);
-    // It fails at once on a connection that is closing. Its watches are left to the kernel's probes.
-    this.#session.ping(() => {
-      this.#isPinging = false;
-      this.#timers.cancelAll();
-      if (this.#isRetired) this.#session.close();
+    this.#after(replaceAfterMs, () => {
+      this.#isPingLate = true;
+      this.#awaitData();
     });
+    const onAnswer = (error: Error | null): void => {
+      if (error !== null) return;
+      this.#isPinging = this.#isPingLate = false;
+      this.#after(pingEveryMs, () => this.#ping());
+    };
+    // Watches stay after a GOAWAY, when Node sends no PING any more. The server acknowledges SETTINGS just the same.
+    if (this.#session.closed) this.#session.settings({}, onAnswer);
+    else this.#session.ping(onAnswer);
+  }
+
+  /** On a slow link the answer to a PING may wait behind a long list, so any data keeps the connection. */
+  #awaitData(): void {
+    const { giveUpAfterMs, replaceAfterMs } = this.#checks;
+    const { bytesRead } = this.#socket;
+    this.#after(giveUpAfterMs - replaceAfterMs, () =>
+      checkSilence(this.#socket, bytesRead, (isSilent) => {
+        if (isSilent) this.#session.destroy(silenceError(true));
+        else if (this.#isPingLate) this.#awaitData();
+      }),
+    );
+  }
+
+  #after(ms: number, step: () => void): void {
+    clearTimeout(this.#timer);
+    if (!this.#session.destroyed) this.#timer = setTimeout(step, ms).unref();
   }
 }
 
