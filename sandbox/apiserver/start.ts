@@ -1,5 +1,6 @@
 /** Creates the server from its parts, and starts and closes it. */
 import type { ChildProcess } from "node:child_process";
+import type { Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { Access } from "./access.ts";
 import type { ApiObject } from "./api-object.ts";
@@ -45,7 +46,10 @@ export interface RunningApiServer {
   close(): Promise<void>;
 }
 
-export async function startApiServer(options: ApiServerOptions): Promise<RunningApiServer> {
+/** The server before it listens. A simulation gives it requests without a socket. */
+export async function openApiServer(
+  options: Omit<ApiServerOptions, "host" | "port">,
+): Promise<{ server: Server; close: () => Promise<void> }> {
   const store = new Store(options.dataFile, options.watchHistory ?? 10_000);
   const addresses = new ServiceAddresses(options.serviceCidr ?? "10.96.0.0/16", store);
   const registry = new Registry();
@@ -77,6 +81,18 @@ export async function startApiServer(options: ApiServerOptions): Promise<Running
   await bootstrap(state, addresses.first);
   const stopCollecting = collectGarbage(state);
   const server = createApiServer(state, options.tls);
+  const close = async (): Promise<void> => {
+    server.closeAllConnections();
+    await new Promise((resolve) => server.close(resolve));
+    stopCollecting();
+    stopServing();
+    store.close();
+  };
+  return { server, close };
+}
+
+export async function startApiServer(options: ApiServerOptions): Promise<RunningApiServer> {
+  const { server, close } = await openApiServer(options);
   await new Promise<void>((resolve, reject) => {
     server.once("error", reject);
     server.listen(options.port, options.host, () => resolve());
@@ -87,15 +103,5 @@ export async function startApiServer(options: ApiServerOptions): Promise<Running
   const token = Object.entries(options.tokens ?? {}).find(([, user]) =>
     user.groups.includes("system:masters"),
   )?.[0];
-  return {
-    url,
-    kubeconfig: kubeconfigFor(url, { ca: options.tls?.ca, token }),
-    async close() {
-      server.closeAllConnections();
-      await new Promise((resolve) => server.close(resolve));
-      stopCollecting();
-      stopServing();
-      store.close();
-    },
-  };
+  return { url, kubeconfig: kubeconfigFor(url, { ca: options.tls?.ca, token }), close };
 }

@@ -22,9 +22,10 @@ import type { HistoryWriter } from "./history-writer.ts";
 import type { DhcpClient } from "./dhcp-client.ts";
 import { PoolStatusWriter } from "./pool-status-writer.ts";
 import { type ManagedObject, rivalNote, statusWriterOf } from "./rival-writer.ts";
-import { StatusWrites, type UntilWritable } from "./status-writes.ts";
+import { StatusWrites } from "./status-writes.ts";
 
 export interface ControllerLoopOptions {
+  /** Its writes wait for the Lease, and end with the role (K8S-10). */
   readonly client: KubeClient;
   readonly logger: Logger;
   readonly metrics: ClientMetrics;
@@ -44,7 +45,6 @@ export interface ControllerLoopOptions {
   readonly history?: HistoryWriter;
   /** Present together with `prober`. */
   readonly dhcp?: DhcpClient;
-  readonly untilWritable?: UntilWritable;
   /** A standby only reads the configuration, so that its metrics about that are true. It writes nothing. */
   readonly isStandby?: boolean;
 }
@@ -104,11 +104,7 @@ export class ControllerLoop {
       options.history?.add(event),
     );
     this.#pools = new PoolStatusWriter(client, namespace, logger);
-    this.#writes = new StatusWrites(
-      client,
-      (answer) => this.#onAnswer(answer),
-      options.untilWritable,
-    );
+    this.#writes = new StatusWrites(client, (answer) => this.#onAnswer(answer));
     this.#services = new Informer<Service>(
       client,
       { group: "", version: "v1", plural: "services" },
@@ -159,14 +155,14 @@ export class ControllerLoop {
     this.#timers.cancelAll();
   }
 
-  /** Resolves when the writes to Services that were sent have been answered. */
-  writesEnded(): Promise<void> {
-    return this.#writes.ended();
+  /** Resolves when the writes to Services that were sent have been answered, and the history has what happened before `stop`. */
+  async writesEnded(): Promise<void> {
+    await Promise.all([this.#writes.ended(), this.#historyWritten]);
   }
 
-  /** Resolves when the history has what happened before `stop`. */
-  async historyWritten(): Promise<void> {
-    await this.#historyWritten;
+  /** Whether no write to a Service can still arrive, of this controller or of an earlier one. */
+  get isSettled(): boolean {
+    return this.#writes.isSettled && this.#machine.isFenced;
   }
 
   #onOutcome(outcome: ConfigOutcome): void {

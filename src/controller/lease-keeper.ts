@@ -1,6 +1,7 @@
 /** Connects the decision who allocates to the API server: reads, writes and watches the Lease. */
 
 import { createHash } from "node:crypto";
+import { setMaxListeners } from "node:events";
 import {
   Leadership,
   type Lease,
@@ -8,7 +9,13 @@ import {
   type LeaseRequest,
   type ControllerRole,
 } from "../ipam/assignment/index.ts";
-import { hasStatus, Informer, type KubeClient, type ResourceRef } from "../platform/kube/index.ts";
+import {
+  hasStatus,
+  Informer,
+  KubeApiError,
+  type KubeClient,
+  type ResourceRef,
+} from "../platform/kube/index.ts";
 import {
   monotonicMs,
   NamedTimers,
@@ -28,7 +35,23 @@ export interface LeaseOptions {
   readonly identity: string;
   /** The Deployment that owns the Lease, which is deleted with it; empty if unknown. */
   readonly deployment: string;
-  readonly onRole: (role: ControllerRole) => void;
+  readonly onTerm: (term: Term) => void;
+}
+
+/** The time in which a controller has one role. */
+export interface Term {
+  readonly role: ControllerRole;
+  /** Each try of a write waits until the Lease allows it, and all requests end with the term (K8S-10). */
+  readonly client: KubeClient;
+  /** The holder before did not release the Lease. */
+  readonly followsFailure: boolean;
+}
+
+/** What has to end before the Lease is released. */
+export interface LeaseUser {
+  stop(): Promise<void>;
+  /** Whether none of its writes to Services can still arrive. */
+  readonly isSettled: boolean;
 }
 
 export class LeaseKeeper {
@@ -44,6 +67,8 @@ export class LeaseKeeper {
   #lastError: unknown;
   #failuresInRow = 0;
   #isRunning = false;
+  #isEnding = false;
+  #term = new AbortController();
 
   constructor(options: LeaseOptions) {
     const { namespace, loadBalancerClass, identity } = options;
@@ -58,25 +83,36 @@ export class LeaseKeeper {
     this.#work();
   }
 
-  /** Undefined if a write to a Service may begin now. Else a promise after which to ask again. */
+  get role(): ControllerRole {
+    return this.#role;
+  }
+
+  /** Undefined if a write may be sent now. Else a promise after which to ask again. */
   untilWritable(): Promise<void> | undefined {
     const mayWrite = this.#machine.mayWrite(monotonicMs());
     this.#work();
     return mayWrite ? undefined : this.#answered.promise;
   }
 
-  /** Stops, and gives the Lease up once `writesEnded`, so that the next controller need not wait for its end (K8S-11). */
-  async release(writesEnded: Promise<void>): Promise<void> {
+  /** Stops, and gives the Lease up after the last write, so that the next controller need not wait for its end (K8S-11). */
+  async release(user: LeaseUser): Promise<void> {
+    this.#isEnding = true;
+    await within(lastWritesTimeoutMs, user.stop());
+    const { isSettled } = user;
+    this.#endTerm();
     this.#isRunning = false;
     this.#timers.cancelAll();
     this.#informer?.stop();
+    // A Lease that expires tells the next holder that a write may still arrive (K8S-25).
+    if (!isSettled) return;
     const releasing = async (): Promise<void> => {
-      await Promise.all([writesEnded, this.#underWay]);
+      await this.#underWay;
       // A standby may have written its annotation since the last version that is known here.
       for (let tries = 0; tries < 3; tries++) {
         const lease = this.#machine.resign();
         if (lease === undefined) return;
-        if ((await this.#answerTo({ kind: "hold", lease })).kind !== "conflict") return;
+        const answer = await this.#answerTo({ kind: "hold", lease }, this.#options.client);
+        if (answer.kind !== "conflict") return;
         await this.#send({ kind: "read" });
       }
     };
@@ -102,8 +138,12 @@ export class LeaseKeeper {
 
   async #send(request: LeaseRequest): Promise<void> {
     const sentMs = monotonicMs();
-    const answer = await within(this.#machine.timeoutMs, this.#answerTo(request));
-    if (answer === undefined) this.#lastError = "the API server does not answer in time";
+    const givenUp = new AbortController();
+    const client = this.#options.client.limitedBy({ signal: givenUp.signal });
+    const answer = await within(this.#machine.timeoutMs, this.#answerTo(request, client));
+    // Else the client would send it again after a pause that a busy server has asked for.
+    givenUp.abort(endedError("the API server does not answer in time"));
+    if (answer === undefined) this.#lastError = givenUp.signal.reason;
     const isFailed = answer === undefined || answer.kind === "failed";
     // A read that works says nothing about writes.
     if (!isFailed && request.kind !== "read") this.#failuresInRow = 0;
@@ -114,15 +154,16 @@ export class LeaseKeeper {
     this.#machine.answered(request, answer ?? { kind: "failed" }, sentMs, monotonicMs());
   }
 
-  async #answerTo(request: LeaseRequest): Promise<LeaseAnswer> {
-    const { client } = this.#options;
+  async #answerTo(request: LeaseRequest, client: KubeClient): Promise<LeaseAnswer> {
     const isNew = request.kind !== "read" && request.lease.metadata.resourceVersion === undefined;
     try {
       if (request.kind === "read") {
         return { kind: "stored", lease: await client.get<Lease>(this.#ref, this.#name) };
       }
       const body = { ...request.lease, apiVersion: "coordination.k8s.io/v1", kind: "Lease" };
-      const stored = isNew ? this.#create(body) : client.update(this.#ref, this.#name, body);
+      const stored = isNew
+        ? this.#create(body, client)
+        : client.update(this.#ref, this.#name, body);
       return { kind: "stored", lease: await stored };
     } catch (error) {
       this.#lastError = error;
@@ -133,17 +174,19 @@ export class LeaseKeeper {
     }
   }
 
-  async #create(lease: Lease): Promise<Lease> {
-    const { client, namespace, deployment } = this.#options;
+  async #create(lease: Lease, client: KubeClient): Promise<Lease> {
+    const { namespace, deployment } = this.#options;
     const ownerReferences = await ownedByDeployment(client, namespace, deployment);
     return client.create(this.#ref, { ...lease, metadata: { ...lease.metadata, ownerReferences } });
   }
 
   #followRole(): void {
-    const { role, holder } = this.#machine;
+    const { role, holder, followsFailure } = this.#machine;
     if (role === this.#role) return;
     this.#role = role;
-    const { logger, onRole } = this.#options;
+    this.#endTerm();
+    if (this.#isEnding) return;
+    const { client, logger, onTerm } = this.#options;
     const fields = { ...this.#logFields(), role };
     if (role === "unguarded") {
       const msg =
@@ -156,7 +199,15 @@ export class LeaseKeeper {
       logger.info({ ...fields, holder, msg });
       this.#informer ??= this.#watch();
     }
-    onRole(role);
+    this.#term = new AbortController();
+    // Every request of the term listens to it.
+    setMaxListeners(0, this.#term.signal);
+    const limits = { signal: this.#term.signal, untilWritable: () => this.untilWritable() };
+    onTerm({ role, followsFailure, client: client.limitedBy(limits) });
+  }
+
+  #endTerm(): void {
+    this.#term.abort(endedError("this controller no longer holds the Lease"));
   }
 
   #watch(): Informer<Lease> {
@@ -183,8 +234,13 @@ export class LeaseKeeper {
   }
 }
 
-/** The pod has two seconds to end (INS-7). */
+/** An API server that is away does not delay the end for longer than these two times. */
+const lastWritesTimeoutMs = 2_500;
 const releaseTimeoutMs = 1_500;
+
+function endedError(message: string): KubeApiError {
+  return new KubeApiError(message, { code: "ERR_KUBE_GIVEN_UP", status: 0, reason: "" });
+}
 
 /** A class may have characters that a name may not. */
 function leaseNameOf(loadBalancerClass: string): string {

@@ -11,7 +11,6 @@ import {
   standardStreams,
   startProgram,
   stopSignal,
-  within,
   type Logger,
   type ProgramOutput,
   type ProcessInterface,
@@ -46,9 +45,6 @@ type Environment = Readonly<Record<string, string | undefined>>;
 
 /** The name of the Secret in MetalLB's manifests. */
 const defaultSecretName = "memberlist";
-
-/** An API server that is away does not delay the end for longer. */
-const maxHistoryWriteMs = 3000;
 
 interface ControllerContext {
   readonly flags: ControllerFlags;
@@ -104,15 +100,14 @@ async function run(setting: ControllerContext): Promise<number> {
   keepHeapSmall();
   const status = await untilStopped(roles, signal, { logger, processInterface });
   state?.stop();
-  await lease.release(roles.stop());
-  await within(maxHistoryWriteMs, roles.historyWritten());
+  await lease.release(roles);
   await webhooks?.close();
   await servers.close();
   return status;
 }
 
 /** Nothing of it runs until the Lease is started. `pod` is absent if the program runs as v0.9.5. */
-function openAllocation(
+export function openAllocation(
   setting: ControllerContext,
   metrics: Metrics,
   pod: KubeObject | undefined,
@@ -121,21 +116,22 @@ function openAllocation(
   const loadBalancerClass = flags["lb-class"];
   addPoolMetrics(metrics, () => roles.usage(), pod !== undefined);
   const always = {
-    client,
     logger,
     metrics: metrics.add(clientMetrics),
     namespace,
     configName: flags.config,
     bgpType: bgpTypeOf(setting.env),
     ...(pod && { countProbe: addProbeMetrics(metrics, () => roles.withheld()) }),
-    untilWritable: () => lease.untilWritable(),
   };
-  const roles: ControllerRoles = new ControllerRoles(loadBalancerClass, (machine, isStandby) => {
-    const modern = pod && !isStandby && { state: openState(setting, pod), ...openProber(setting) };
+  const roles: ControllerRoles = new ControllerRoles(loadBalancerClass, (machine, term) => {
+    const isStandby = term.role === "standby";
+    const ofTerm = { ...always, client: term.client };
+    const context = { ...setting, client: term.client };
+    const modern = pod && !isStandby && { state: openState(context, pod), ...openProber(context) };
     const history = !isStandby && {
-      history: new HistoryWriter({ ...always, deployment: flags.deployment }),
+      history: new HistoryWriter({ ...ofTerm, deployment: flags.deployment }),
     };
-    return new ControllerLoop(machine, { ...always, ...history, ...modern, isStandby });
+    return new ControllerLoop(machine, { ...ofTerm, ...history, ...modern, isStandby });
   });
   const lease: LeaseKeeper = new LeaseKeeper({
     client,
@@ -144,7 +140,7 @@ function openAllocation(
     loadBalancerClass,
     identity: `${pod?.metadata.name ?? hostname()}_${randomBytes(4).toString("hex")}`,
     deployment: flags.deployment,
-    onRole: (role) => roles.become(role),
+    onTerm: (term) => roles.become(term),
   });
   return { roles, lease };
 }

@@ -71,26 +71,44 @@ describe("StatusWrites", () => {
     assert.deepEqual([...held.keys()].slice(16), ["newcomer"]);
   });
 
-  it("K8S-10: a write waits until it is allowed, and is dropped if the controller has lost the Lease by then", async () => {
-    const renewal = Promise.withResolvers<void>();
-    let waiting: Promise<void> | undefined = renewal.promise;
-    const open = () =>
-      new StatusWrites(
-        client,
-        () => {},
-        () => waiting,
-      );
-    const lost = (writes = open());
-    add("stale");
-    writes = open();
+  it("K8S-10: a write that was put off waits for the Lease again, and is dropped when the term ends", async () => {
+    const [term, asked] = [new AbortController(), Promise.withResolvers<void>()];
+    const untilWritable = () => {
+      if (!held.has("web")) return undefined;
+      asked.resolve();
+      return new Promise<void>(() => {});
+    };
+    const limited = client.limitedBy({ signal: term.signal, untilWritable });
+    writes = new StatusWrites(limited, (answer) => answers.push(answer));
     add("web");
-    assert.equal(writes.isIdle, false);
-    lost.stop();
-    waiting = undefined;
-    renewal.resolve();
     await until(() => held.has("web"));
-    assert.deepEqual([...held.keys()], ["web"]);
+    held.get("web")?.writeHead(429, { "retry-after": "0" }).end();
+    await asked.promise;
+    term.abort(new Error("lost"));
+    await until(() => answers.length === 1);
+    assert.deepEqual([answers[0]?.kind, requests.length], ["writeFailed", 1]);
   });
+
+  it("K8S-10: a review of a permission needs no Lease, as a standby makes it too", async () => {
+    const untilWritable = () => assert.fail("asked");
+    const limited = client.limitedBy({ signal: new AbortController().signal, untilWritable });
+    const reviews = { group: "authorization.k8s.io", version: "v1", plural: "reviews" };
+    const review = limited.create(reviews, {});
+    await Promise.race([review, until(() => held.has(""))]);
+    answer("", 201, { allowed: true });
+    assert.deepEqual(await review, { allowed: true });
+  });
+
+  for (const status of [200, 409, 504]) {
+    it(`K8S-11: after the answer ${status} a write ${status === 504 ? "may still" : "cannot"} be stored`, async () => {
+      add("web");
+      await until(() => held.has("web"));
+      assert.equal(writes.isSettled, false);
+      answer("web", status, { metadata: {} });
+      await until(() => answers.length === 1);
+      assert.equal(writes.isSettled, status !== 504);
+    });
+  }
 
   it("CTL-7: a refusal is returned with its reason, and the next write goes on", async () => {
     for (let index = 0; index < 17; index++) add(`s${index}`);

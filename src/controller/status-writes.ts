@@ -2,7 +2,8 @@
 
 import type { ReconcilerEvent } from "../ipam/assignment/index.ts";
 import type { Service } from "../model/kube/index.ts";
-import type { KubeClient, ResourceRef } from "../platform/kube/index.ts";
+import { KubeApiError, type KubeClient, type ResourceRef } from "../platform/kube/index.ts";
+import { monotonicMs } from "../platform/process/index.ts";
 
 export interface StatusWrite {
   readonly key: string;
@@ -11,12 +12,11 @@ export interface StatusWrite {
   readonly isAwaited: boolean;
 }
 
-/** Undefined if a write may begin now. Else a promise after which to ask again (K8S-10). */
-export type UntilWritable = () => Promise<void> | undefined;
-
 const services: ResourceRef = { group: "", version: "v1", plural: "services" };
 /** More parallel writes would only wait in the API server. */
 const writesAtOnce = 16;
+/** For about this long the kernel goes on sending a request after its connection was closed. */
+const maxArrivalMs = 120_000;
 
 /**
  * Services without an address are written first, so that new ones need not wait while thousands of others are brought up to
@@ -28,19 +28,20 @@ export class StatusWrites {
   readonly #onAnswer: (answer: ReconcilerEvent) => void;
   readonly #awaited: StatusWrite[] = [];
   readonly #others: StatusWrite[] = [];
-  readonly #untilWritable: UntilWritable;
   readonly #sent = new Set<Promise<unknown>>();
   #underWay = 0;
   #isStopped = false;
+  /** When a write last failed in a way that leaves open whether it will be stored. */
+  #unansweredMs = -Infinity;
 
-  constructor(
-    client: KubeClient,
-    onAnswer: (answer: ReconcilerEvent) => void,
-    untilWritable: UntilWritable = () => undefined,
-  ) {
+  constructor(client: KubeClient, onAnswer: (answer: ReconcilerEvent) => void) {
     this.#client = client;
     this.#onAnswer = onAnswer;
-    this.#untilWritable = untilWritable;
+  }
+
+  /** Whether no write can arrive at the API server any more. */
+  get isSettled(): boolean {
+    return this.isIdle && monotonicMs() >= this.#unansweredMs + maxArrivalMs;
   }
 
   get isIdle(): boolean {
@@ -63,13 +64,8 @@ export class StatusWrites {
   }
 
   async #run(write: StatusWrite): Promise<void> {
-    this.#underWay++;
-    while (!this.#isStopped) {
-      const waiting = this.#untilWritable();
-      if (waiting === undefined) break;
-      await waiting;
-    }
     if (this.#isStopped) return;
+    this.#underWay++;
     const sent = this.#store(write);
     this.#sent.add(sent);
     const answer = await sent;
@@ -94,7 +90,10 @@ export class StatusWrites {
       return { kind: "written", key, service: stored };
     } catch (error) {
       const text = error instanceof Error ? error.message : String(error);
-      return { kind: "writeFailed", key, error: text };
+      const status = error instanceof KubeApiError ? error.status : 0;
+      // A proxy or an API server that has given up waiting answers with 5xx, while the write may go on.
+      if (status === 0 || status >= 500) this.#unansweredMs = monotonicMs();
+      return { kind: "writeFailed", key, error: text, status };
     }
   }
 }

@@ -50,7 +50,9 @@ it(
     cluster.leadThrough(proxy.url, cluster.caFile);
     await cluster.addControllerPod();
     await cluster.create(`${resources}/ipaddresspools`, {
-      ...{ apiVersion: "metallb.io/v1beta1", kind: "IPAddressPool", metadata: { name: "lan" } },
+      apiVersion: "metallb.io/v1beta1",
+      kind: "IPAddressPool",
+      metadata: { name: "lan" },
       spec: { addresses: ["192.0.2.0/24"] },
     });
     const versions = { http2: {}, http1: { DISABLE_HTTP2: "1" } };

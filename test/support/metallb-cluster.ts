@@ -82,14 +82,14 @@ interface ManifestObject {
 }
 
 /** The objects of manifests/metallb-native.yaml, in their order. */
-function metallbManifest(): ManifestObject[] {
+export function metallbManifest(): ManifestObject[] {
   const file = join(import.meta.dirname, "../../manifests/metallb-native.yaml");
   const documents = parseAllDocuments(readFileSync(file, "utf8"));
   return documents.map((document) => document.toJS() as ManifestObject);
 }
 
 /** The API path of a kind. The kinds in the manifest have regular plurals. */
-function collectionOf({ apiVersion, kind, metadata }: ManifestObject): string {
+export function collectionOf({ apiVersion, kind, metadata }: ManifestObject): string {
   const root = apiVersion.includes("/") ? `/apis/${apiVersion}` : `/api/${apiVersion}`;
   const place = metadata.namespace ? `/namespaces/${metadata.namespace}` : "";
   return `${root}${place}/${kind.toLowerCase()}s`;

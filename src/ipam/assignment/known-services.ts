@@ -23,6 +23,10 @@ export class KnownServices {
     return this.#services.keys();
   }
 
+  entries(): IterableIterator<[string, Service]> {
+    return this.#services.entries();
+  }
+
   /** Takes an update from the watch; undefined: the Service was deleted. Returns false if the update has nothing new. */
   update(key: string, service: Service | undefined): boolean {
     if (service !== undefined && this.#isEcho(key, service)) return false;

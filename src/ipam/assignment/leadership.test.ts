@@ -170,6 +170,18 @@ describe("Leadership", () => {
     );
   });
 
+  it("K8S-25: tells a Lease that has expired from one that was released or is new", () => {
+    const { world, first, second } = worldOfTwo();
+    assert.equal(first.machine.followsFailure, false);
+    first.fault = "paused";
+    world.run(4_000);
+    assert.deepEqual([second.machine.role, second.machine.followsFailure], ["leader", true]);
+    world.store(second.machine.resign() as Lease);
+    second.fault = "paused";
+    const third = world.join();
+    assert.deepEqual([third.machine.role, third.machine.followsFailure], ["leader", false]);
+  });
+
   it("K8S-12: without the right it allocates at once, and stands by when it gets the right", () => {
     const world = new World();
     world.join();

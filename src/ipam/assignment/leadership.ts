@@ -1,7 +1,7 @@
 /**
  * Decides which of several controllers allocates, by a Lease (K8S-7, K8S-9 to K8S-12).
  *
- * Each write of the Lease lets its holder write to Services for two seconds, and another controller takes the Lease only
+ * Each write of the Lease lets its holder write other objects for two seconds, and another controller takes the Lease only
  * after three seconds without such a write. So a holder that has nothing to write need not renew, unless another controller
  * waits for its death. That one says so in an annotation. No clocks of two machines are compared.
  */
@@ -66,6 +66,7 @@ export class Leadership {
   #lastRequestMs = 0;
   #hasWritten = false;
   #refusedSinceMs: number | undefined;
+  #wasReleased = true;
 
   constructor(name: string, identity: string) {
     this.#name = name;
@@ -81,12 +82,17 @@ export class Leadership {
     return this.#lease?.spec?.holderIdentity ?? "";
   }
 
+  /** Whether the holder before did not release the Lease, so that writes of it may still be on their way (K8S-25). */
+  get followsFailure(): boolean {
+    return !this.#wasReleased;
+  }
+
   /** How long to wait for the answer to a request. A connection to a dead API server must not hold up a takeover. */
   get timeoutMs(): number {
     return Math.min(Math.max(1_500, 2 * this.#lastRequestMs), 15_000);
   }
 
-  /** Whether a write to a Service may begin now. The request itself makes a holder at rest renew. */
+  /** Whether a write may be sent now. The request itself makes a holder at rest renew. */
   mayWrite(nowMs: number): boolean {
     if (this.#role === "unguarded") return true;
     this.#isRenewalWanted = true;
@@ -148,6 +154,8 @@ export class Leadership {
     const wasOthers = this.holder !== "" && !this.#isHolder();
     this.#lease = lease;
     if (this.#isHolder()) return;
+    if (lease !== undefined) this.#wasReleased = this.holder === "";
+    else if (this.#role === "leader") this.#wasReleased = false;
     if (lease === undefined) {
       // The holder of a deleted Lease may not know that yet.
       if (known !== undefined) this.#freeAtMs = nowMs + (wasOthers ? durationMsOf(known) : 0);

@@ -16,11 +16,19 @@ export type ReconcilerEvent =
   | { readonly kind: "config"; readonly outcome: ConfigOutcome }
   /** The answer to `writeStatus`: the Service as it was stored, or the error. */
   | { readonly kind: "written"; readonly key: string; readonly service: Service }
-  | { readonly kind: "writeFailed"; readonly key: string; readonly error: string }
+  | WriteFailedEvent
   | ProbedEvent
   /** The answer to `lease`. */
   | { readonly kind: "leaseResult"; readonly id: number; readonly result: LeaseResult }
   | { readonly kind: "wake" };
+
+export interface WriteFailedEvent {
+  readonly kind: "writeFailed";
+  readonly key: string;
+  readonly error: string;
+  /** The HTTP status; absent if there was no answer. */
+  readonly status?: number;
+}
 
 /** The answer to `probe`. */
 export interface ProbedEvent {

@@ -24,15 +24,19 @@ import type {
   ProbedEvent,
   ReconcilerCommand,
   ReconcilerEvent,
+  WriteFailedEvent,
 } from "./reconciler-messages.ts";
 import type { ServiceOutcome, AddressDecision, EvaluationEnd } from "./service-outcome.ts";
 import { ServiceWrites } from "./service-writes.ts";
 import { ingressCount, showsSame } from "./shown-addresses.ts";
+import { mayGetAddress, TakeoverFence, withoutTakeoverCounter } from "./takeover-fence.ts";
 import { UsageReport } from "./usage-report.ts";
 
 export interface ReconcilerOptions {
   /** The value of `--lb-class`; empty: Services without a class. A ConfigMap knows no classes, so it has no effect there. */
   readonly loadBalancerClass?: string;
+  /** Writes of the controller before may still be on their way, as it did not release the Lease. */
+  readonly followsFailure?: boolean;
   /** Tests may replace the real rules. */
   readonly rules?: Readonly<Record<Generation, EvaluateService>>;
 }
@@ -72,12 +76,22 @@ export class Reconciler {
   readonly #waiting = new WaitingServices();
   readonly #writes = new ServiceWrites();
   readonly #sharers = new ChangingSharers(this.#allocator);
+  /** Keys whose Service was deleted since their last evaluation. Another Service may have the name by now. */
+  readonly #deletedKeys = new Set<string>();
+  readonly #fence: TakeoverFence;
   #commands: ReconcilerCommand[] = [];
 
-  constructor({ loadBalancerClass = "", rules = realRules }: ReconcilerOptions = {}) {
+  constructor(options: ReconcilerOptions = {}) {
+    const { loadBalancerClass = "", followsFailure = false, rules = realRules } = options;
+    this.#fence = new TakeoverFence(followsFailure);
     this.#loadBalancerClass = loadBalancerClass;
     this.#missingPools = new MissingPools(loadBalancerClass);
     this.#rules = rules;
+  }
+
+  /** Whether no write of an earlier controller can give an address any more. */
+  get isFenced(): boolean {
+    return this.#fence.isComplete;
   }
 
   /** The usage of each pool, for the metrics. */
@@ -132,7 +146,7 @@ export class Reconciler {
       case "written":
         return this.#onWritten(event.key, event.service, nowMs);
       case "writeFailed":
-        return this.#onWriteFailed(event.key, event.error, nowMs);
+        return this.#onWriteFailed(event, nowMs);
       case "probed":
         return this.#onProbed(event, nowMs);
       case "leaseResult":
@@ -145,7 +159,11 @@ export class Reconciler {
   }
 
   #onService(key: string, service: Service | undefined): void {
+    const known = this.#services.get(key);
     if (!this.#services.update(key, service)) return;
+    // After a new list, only the uid shows that a Service was deleted and created again.
+    const isReplaced = known !== undefined && known.metadata.uid !== service?.metadata.uid;
+    if (service === undefined || isReplaced) this.#deletedKeys.add(key);
     const isFreeing = this.#allocator.setExternal(key, externalUseOf(service));
     if (isFreeing && this.#waiting.size > 0) this.#queue.add(freedKey);
     // During a write the update is usually that write itself, which needs no evaluation. The answer to the write decides.
@@ -182,7 +200,16 @@ export class Reconciler {
 
   #reconcile(key: string, isOwnChange: boolean, nowMs: number): void {
     const service = this.#services.get(key);
-    if (service === undefined) return this.#onDeleted(key, nowMs);
+    if (this.#deletedKeys.delete(key) || service === undefined) this.#onDeleted(key, nowMs);
+    const fencing = service && this.#fence.writeFor(key, service, nowMs);
+    if (fencing === undefined && this.#fence.close(key)) this.#queue.add(replayedKey);
+    if (service === undefined) return this.#queue.done(key);
+    if (fencing !== undefined)
+      return this.#write(key, service, fencing, { result: "done", isOwnChange });
+    return this.#evaluate(key, service, isOwnChange, nowMs);
+  }
+
+  #evaluate(key: string, service: Service, isOwnChange: boolean, nowMs: number): void {
     const config = this.#config;
     // Nothing changes before there is a configuration (CTL-3, LC-20) and all Services are known (IPAM-53).
     if (config === undefined || (this.#isModern() && !this.#isListed)) {
@@ -238,18 +265,20 @@ export class Reconciler {
       this.#emit({ kind: "nameRival", service });
       return this.#queue.later(key, dueMs);
     }
-    if (isChanged) {
-      // The key stays in work until the write is answered, so no second write can overtake this one.
-      this.#writes.begin(key, { from: service, wanted: changed, result, isOwnChange });
-      // The write is the first command, because the user waits for the address and not for the log.
-      const isAwaited = ingressCount(service) === 0;
-      this.#emit({ kind: "writeStatus", key, service: changed, isAwaited });
-    }
+    // The write is the first command, because the user waits for the address and not for the log.
+    if (isChanged)
+      this.#write(key, service, withoutTakeoverCounter(changed), { result, isOwnChange });
     const logs = this.#waiting.update(key, outcome) || isOwnChange ? outcome.logs : [];
     this.#report(key, service, { ...outcome, logs });
     this.#probes.left(before, this.#allocator.holdingOf(key), nowMs);
     this.#followUp(key, before, { result, isOwnChange });
     if (!isChanged) this.#finish(key, { result, isOwnChange }, nowMs);
+  }
+
+  /** The key stays in work until the write is answered, so no second write can overtake this one. */
+  #write(key: string, from: Service, wanted: Service, end: EvaluationEnd): void {
+    this.#writes.begin(key, { from, wanted, ...end });
+    this.#emit({ kind: "writeStatus", key, service: wanted, isAwaited: ingressCount(from) === 0 });
   }
 
   // Address probes
@@ -302,7 +331,7 @@ export class Reconciler {
   }
 
   /**
-   * Frees what a deleted Service held, and evaluates the waiting Services (CTL-2). In v0.9.5 every deletion has them
+   * Frees what a deleted Service held, forgets all that is kept under its name (CTL-17), and evaluates the waiting Services (CTL-2). In v0.9.5 every deletion has them
    * evaluated, even if the Service held nothing (LC-22).
    */
   #onDeleted(key: string, nowMs: number): void {
@@ -311,7 +340,8 @@ export class Reconciler {
     this.#leases.forget(key, this.#wallMs);
     this.#waiting.delete(key);
     this.#writes.forget(key);
-    this.#queue.done(key);
+    this.#sharers.settled(key);
+    this.#queue.forget(key);
     if (held === undefined && this.#isModern()) return;
     this.#log("info", { event: "serviceDeleted", service: key, msg: "service deleted" });
     this.#queue.add(freedKey);
@@ -322,14 +352,16 @@ export class Reconciler {
     if (write === undefined) return;
     this.#services.stored(key, write.from, stored);
     this.#enqueueMissedUpdate(key, stored);
+    if (!this.#fence.isComplete) this.#queue.add(key);
     this.#log("info", { event: "serviceUpdated", service: key, msg: "updated service object" });
     this.#finish(key, write, nowMs);
   }
 
-  #onWriteFailed(key: string, error: string, nowMs: number): void {
+  #onWriteFailed({ key, error, status = 0 }: WriteFailedEvent, nowMs: number): void {
     const write = this.#writes.failed(key);
+    this.#fence.failed(key, status, nowMs);
     this.#enqueueMissedUpdate(key);
-    if (!this.#services.has(key)) return this.#queue.done(key);
+    if (!this.#services.has(key) || this.#deletedKeys.has(key)) return this.#queue.done(key);
     const fields = { op: "updateServiceStatus", service: key, error };
     this.#log("error", { ...fields, msg: "failed to update service status" });
     const isOwnChange = write?.isOwnChange ?? true;
@@ -385,10 +417,23 @@ export class Reconciler {
 
   #onReplayed(): void {
     this.#queue.done(replayedKey);
+    if (this.#mayAllocate) return undefined;
     if (this.#replayedUnder !== this.#config) return this.#replay();
+    if (!this.#fence.hasBegun) this.#beginFence();
+    if (!this.#fence.isComplete) return undefined;
     this.#mayAllocate = true;
     this.#log("info", { event: "stateSynced", msg: "controller synced, can allocate IPs now" });
     return this.#startPass();
+  }
+
+  #beginFence(): void {
+    const open = [...this.#services.entries()].filter(([key, service]) => {
+      const { loadBalancerClass = "" } = service.spec;
+      const isServedHere = !this.#isModern() || loadBalancerClass === this.#loadBalancerClass;
+      return isServedHere && mayGetAddress(service, this.#allocator.holdingOf(key));
+    });
+    this.#fence.begin(open);
+    for (const [key] of open) this.#queue.add(key);
   }
 
   // Configuration

@@ -47,6 +47,7 @@ export class ServiceWrites {
 
   forget(key: string): void {
     this.#failed.delete(key);
+    this.rivals.forget(key);
   }
 
   /**
@@ -96,6 +97,10 @@ class RivalWriters {
       if (nowMs - atMs < quietMs) break;
       this.#last.delete(old);
     }
+  }
+
+  forget(key: string): void {
+    this.#last.delete(key);
   }
 
   /** When `wanted` may replace `service`; undefined: at once. */

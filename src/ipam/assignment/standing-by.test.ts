@@ -20,6 +20,7 @@ class Cluster {
   readonly stored = new Map<string, Service>();
   readonly commands: ReconcilerCommand[] = [];
   nowMs = 0;
+  refusesWrites = false;
   #version = 0;
   readonly #machine = new Reconciler();
 
@@ -35,8 +36,9 @@ class Cluster {
     this.commands.push(...commands);
     for (const command of commands) {
       if (command.kind !== "writeStatus") continue;
-      const service = this.#store(command.key, command.service);
-      this.send({ kind: "written", key: command.key, service });
+      const { key } = command;
+      if (this.refusesWrites) this.send({ kind: "writeFailed", key, error: "no" });
+      else this.send({ kind: "written", key, service: this.#store(key, command.service) });
     }
   }
 
@@ -44,6 +46,10 @@ class Cluster {
     const { status, metadata } = this.stored.get(key) ?? {};
     const annotations = { ...metadata?.annotations, ...fields.annotations };
     const service = { ...loadBalancer(key, { ...fields, annotations }), ...(status && { status }) };
+    this.create(key, service);
+  }
+
+  create(key: string, service: Service): void {
     this.send({ kind: "service", key, service: this.#store(key, service) });
   }
 
@@ -157,5 +163,51 @@ describe("another program that writes the same status", () => {
     cluster.put("w/a", { annotations: { "metallb.io/loadBalancerIPs": "192.0.2.6" } });
     assert.deepEqual(cluster.ips("w/a"), ["192.0.2.6"]);
     assert.equal(cluster.count("nameRival"), 0);
+  });
+});
+
+describe("CTL-17: a Service that is created again under an old name", () => {
+  const again = (cluster: Cluster, uid: string, isDeletionSeen: boolean): void => {
+    if (isDeletionSeen) cluster.send({ kind: "service", key: "w/a", service: undefined });
+    const service = loadBalancer("w/a");
+    cluster.create("w/a", { ...service, metadata: { ...service.metadata, uid } });
+  };
+
+  for (const isDeletionSeen of [true, false]) {
+    it(`gets its address at once each second, if ${isDeletionSeen ? "the watch delivers the deletion" : "only its uid differs"}`, () => {
+      const cluster = new Cluster();
+      for (let times = 0; times < 10; times++) {
+        again(cluster, `uid-${times}`, isDeletionSeen);
+        assert.deepEqual(cluster.ips("w/a"), ["192.0.2.0"]);
+        cluster.pass(1000);
+      }
+      assert.equal(cluster.count("nameRival"), 0);
+    });
+  }
+
+  it("inherits no pause from the failed writes of the former one", () => {
+    const cluster = new Cluster();
+    const pauseMs = () => cluster.commands.findLast((command) => command.kind === "wakeAfter")?.ms;
+    cluster.refusesWrites = true;
+    again(cluster, "first", false);
+    const firstMs = pauseMs();
+    for (let times = 0; times < 10; times++) cluster.pass(60_000);
+    again(cluster, "second", false);
+    assert.equal(pauseMs(), firstMs);
+  });
+
+  it("may wait for its sharers, though the former one was deleted while it waited", () => {
+    const cluster = new Cluster();
+    const change = (): void => {
+      cluster.put("w/a", shares("dns", 53));
+      cluster.put("w/b", shares("dns", 54));
+      cluster.put("w/a", shares("other", 53));
+    };
+    change();
+    cluster.stored.delete("w/a");
+    cluster.send({ kind: "service", key: "w/a", service: undefined });
+    cluster.pass(60_000);
+    change();
+    assert.deepEqual(cluster.ips("w/a", "w/b"), ["192.0.2.0", "192.0.2.0"]);
   });
 });
