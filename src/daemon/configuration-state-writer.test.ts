@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, afterEach, before, beforeEach, describe, it } from "node:test";
 import type { ConfigOutcome } from "../model/config/index.ts";
 import type { ConfigurationState, KubeObject } from "../model/kube/index.ts";
-import { Informer, KubeClient } from "../platform/kube/index.ts";
+import { Informer, KubeApiError, KubeClient } from "../platform/kube/index.ts";
 import { silentLogger } from "../platform/process/index.ts";
 import { eventually } from "../../test/support/eventually.ts";
 import { startMetallbCluster, type MetallbCluster } from "../../test/support/index.ts";
@@ -161,6 +161,26 @@ describe("ConfigurationStateWriter", () => {
       JSON.stringify(patched.mock.calls.at(-1)?.arguments),
       /"fieldManager":"controller"/,
     );
+  });
+
+  it("ST-10: the status is written though the API server refuses a second owner", async (context) => {
+    const first = { apiVersion: "v1", kind: "Namespace", name: namespace };
+    const { uid } = (await cluster.request("GET", `/api/v1/namespaces/${namespace}`)).body.metadata;
+    await cluster.request("POST", path, {
+      apiVersion: "metallb.io/v1beta1",
+      kind: "ConfigurationState",
+      metadata: { name: "controller", ownerReferences: [{ ...first, uid }] },
+    });
+    const patch = client.patch.bind(client);
+    context.mock.method(client, "patch", (...call: Parameters<typeof patch>) =>
+      JSON.stringify(call[2]).includes("ownerReferences")
+        ? Promise.reject(KubeApiError.refused("PATCH", 403, "cannot set an ownerRef"))
+        : patch(...call),
+    );
+    writer.report(refused);
+    writer.start();
+    const { metadata } = await until(hasResult("Invalid"));
+    assert.deepEqual(metadata.labels, { "metallb.io/component-type": "controller" });
   });
 
   it("ST-10: removed labels are restored", async () => {

@@ -7,14 +7,14 @@ import {
   type ConfigurationState,
   type KubeObject,
 } from "../model/kube/index.ts";
-import { Informer, type KubeClient, type ResourceRef } from "../platform/kube/index.ts";
+import { hasStatus, Informer, type KubeClient, type ResourceRef } from "../platform/kube/index.ts";
 import { timestampOfSecond, type Logger } from "../platform/process/index.ts";
 import {
   conditionOf,
   configurationStateOf,
   fieldOwner,
-  isLabelledAs,
   labelPatch,
+  type LabelPatch,
   resultOf,
   type ConfigurationStateOwner,
 } from "../model/status/index.ts";
@@ -42,6 +42,8 @@ export class ConfigurationStateWriter {
   #condition: Condition | undefined;
   /** The condition that was written last; undefined if the object has none of this process. */
   #written: Condition | undefined;
+  /** The uid of the object that this process may not make its own. */
+  #refusedUid: string | undefined;
 
   constructor(options: ConfigurationStateOptions) {
     const { client, logger, namespace, owner, pod } = options;
@@ -98,16 +100,33 @@ export class ConfigurationStateWriter {
   }
 
   /** Sends the next write that is needed, and returns the stored object; undefined if nothing differs. */
-  #next(): Promise<ConfigurationState> | undefined {
+  #next(): Promise<ConfigurationState | undefined> | undefined {
     const { client } = this.#options;
-    const [stored, wanted] = [this.#stored, this.#wanted];
-    if (stored === undefined) return client.create<ConfigurationState>(this.#ref, wanted);
-    if (!isLabelledAs(stored, wanted)) {
-      const patch = labelPatch(stored, wanted);
-      return client.patch(this.#ref, wanted.metadata.name, patch, { type: "merge" });
-    }
+    const stored = this.#stored;
+    if (stored === undefined) return client.create<ConfigurationState>(this.#ref, this.#wanted);
+    const mayOwn = this.#refusedUid === undefined || this.#refusedUid !== stored.metadata.uid;
+    const patch = labelPatch(stored, this.#wanted, mayOwn);
+    if (patch !== undefined) return this.#label(stored, patch);
     const isReported = this.#condition === this.#written && !isResultWrong(stored);
     return isReported ? undefined : this.#apply(stored);
+  }
+
+  /**
+   * Under the admission plugin OwnerReferencesPermissionEnforcement only those who may delete an object can change its
+   * owners, and the roles do not allow that. The object then ends with its first owner, and is created again (ST-10).
+   */
+  async #label(
+    stored: ConfigurationState,
+    patch: LabelPatch,
+  ): Promise<ConfigurationState | undefined> {
+    const { name, uid } = stored.metadata;
+    try {
+      return await this.#options.client.patch(this.#ref, name, patch, { type: "merge" });
+    } catch (error) {
+      if (!hasStatus(error, 403) || patch.metadata.ownerReferences === undefined) throw error;
+      this.#refusedUid = uid;
+      return this.#stored;
+    }
   }
 
   /**

@@ -141,6 +141,8 @@ export function apiServerFlags(stateDir: string, port: number, address: string):
     `--service-account-key-file=${key("sa.pub")}`,
     `--service-account-signing-key-file=${key("sa.key")}`,
     "--authorization-mode=RBAC",
+    // Some distributions have it, and what works with it works without.
+    "--enable-admission-plugins=OwnerReferencesPermissionEnforcement",
     "--service-cluster-ip-range=10.96.0.0/12",
     // The endpoints of the Service "kubernetes" must not contain a loopback address.
     `--endpoint-reconciler-type=${address.startsWith("127.") ? "none" : "lease"}`,

@@ -6,7 +6,6 @@ import {
   conditionOf,
   configurationStateOf,
   fieldOwner,
-  isLabelledAs,
   labelPatch,
   resultOf,
   unknownErrorCode,
@@ -49,14 +48,14 @@ describe("ConfigurationState", () => {
     const wanted = configurationStateOf(controller, "metallb-system", pod);
     const { labels = {}, ownerReferences = [] } = wanted.metadata;
     const metadata = { ...wanted.metadata, labels: { ...labels, team: "net" } };
-    assert.ok(isLabelledAs({ metadata }, wanted));
-    assert.ok(!isLabelledAs({ metadata: { ...metadata, labels: { team: "net" } } }, wanted));
+    assert.equal(labelPatch({ metadata }, wanted), undefined);
+    const unlabelled = { metadata: { ...metadata, labels: { team: "net" } } };
+    assert.deepEqual(labelPatch(unlabelled, wanted), { metadata: { labels } });
     const former = ownerReferences.map((owner) => ({ ...owner, uid: "u0" }));
     const taken = { metadata: { ...metadata, ownerReferences: former } };
-    assert.ok(!isLabelledAs(taken, wanted));
+    assert.equal(labelPatch(taken, wanted, false), undefined);
     const patch = { metadata: { labels, ownerReferences: [...former, ...ownerReferences] } };
     assert.deepEqual(labelPatch(taken, wanted), patch);
-    assert.deepEqual(labelPatch(wanted, wanted).metadata, { labels, ownerReferences });
   });
 
   it("ST-11: each program has its condition and owns its fields by its name", () => {

@@ -67,29 +67,29 @@ export function configurationStateOf(
   };
 }
 
-/** Whether the object has the wanted labels and owner. Others that were added do not matter. */
-export function isLabelledAs(object: KubeObject, wanted: KubeObject): boolean {
-  const labels = object.metadata.labels ?? {};
-  const isLabelled = Object.entries(wanted.metadata.labels ?? {}).every(
-    ([key, value]) => labels[key] === value,
-  );
-  const [owner] = wanted.metadata.ownerReferences ?? [];
-  const owners = object.metadata.ownerReferences ?? [];
-  return isLabelled && owners.some(({ uid }) => uid === owner?.uid);
+export interface LabelPatch {
+  readonly metadata: Pick<ObjectMeta, "labels" | "ownerReferences">;
 }
 
 /**
- * The merge patch that adds the wanted labels and owner. Other owners stay, or in a rolling update two controllers would
- * remove each other again and again. The garbage collector of Kubernetes removes owners that no longer exist.
+ * The merge patch that adds the wanted labels, and the wanted owner if `mayOwn`; undefined if the object has them. Other
+ * owners stay, or in a rolling update two controllers would remove each other again and again. The garbage collector of
+ * Kubernetes removes owners that no longer exist.
  */
 export function labelPatch(
   object: KubeObject,
   wanted: KubeObject,
-): { readonly metadata: Partial<ObjectMeta> } {
+  mayOwn = true,
+): LabelPatch | undefined {
   const { labels = {}, ownerReferences = [] } = wanted.metadata;
-  const ours = new Set(ownerReferences.map(({ uid }) => uid));
-  const others = (object.metadata.ownerReferences ?? []).filter(({ uid }) => !ours.has(uid));
-  return { metadata: { labels, ownerReferences: [...others, ...ownerReferences] } };
+  const owners = object.metadata.ownerReferences ?? [];
+  const missing = ownerReferences.filter(({ uid }) => !owners.some((owner) => owner.uid === uid));
+  if (mayOwn && missing.length > 0)
+    return { metadata: { labels, ownerReferences: [...owners, ...missing] } };
+  const isLabelled = Object.entries(labels).every(
+    ([key, value]) => object.metadata.labels?.[key] === value,
+  );
+  return isLabelled ? undefined : { metadata: { labels } };
 }
 
 /**
