@@ -159,6 +159,11 @@ prometheus:
       enabled: true
       labels:
         severity: warning
+    # Ours, MetalLBControllerDown: for 5 minutes no controller has run and held the Lease.
+    controllerDown:
+      enabled: true
+      labels:
+        severity: critical
     # Ours, MetalLBAddressMovesOften: an address has changed its node more than 5 times in 30 minutes.
     addressMovesOften:
       enabled: true
@@ -271,7 +276,7 @@ speaker:
   nodeFailover: false
   # Ours: speakers may write EndpointSlices in their own namespace, for a Service with the annotation metallb-ts/api-server.
   apiServerAddress: false
-  # Ours: confine what a speaker may write by a ValidatingAdmissionPolicy, where the cluster has them (Kubernetes 1.30).
+  # Ours: confine what a speaker may write and who may write its events by ValidatingAdmissionPolicies, where the cluster has them (Kubernetes 1.30).
   admissionPolicy: true
   # Ours: open TCP connections survive when their address moves. It adds the capability NET_ADMIN.
   keepConnections: false

@@ -83,8 +83,9 @@ export class LeaseKeeper {
     this.#work();
   }
 
-  get role(): ControllerRole {
-    return this.#role;
+  /** False also for a holder that cannot renew, as none of its writes leaves. */
+  get isAllocating(): boolean {
+    return this.#role === "unguarded" || (this.#role === "leader" && this.#failuresInRow < 2);
   }
 
   /** Undefined if a write may be sent now. Else a promise after which to ask again. */

@@ -39,7 +39,7 @@ import { findSpeakers } from "./speaker-directory.ts";
 import { SpeakerProber } from "./speaker-prober.ts";
 import { ensureMemberlistSecret } from "./memberlist-secret.ts";
 import { startWebhooks, type Webhooks } from "./webhook-server.ts";
-import { addPoolMetrics, addProbeMetrics } from "./metrics.ts";
+import { addLeaseMetrics, addPoolMetrics, addProbeMetrics } from "./metrics.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -142,6 +142,7 @@ export function openAllocation(
     deployment: flags.deployment,
     onTerm: (term) => roles.become(term),
   });
+  addLeaseMetrics(metrics, () => lease.isAllocating);
   return { roles, lease };
 }
 

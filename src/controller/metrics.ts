@@ -37,7 +37,19 @@ const assignmentMetrics = {
   ),
 };
 
-export const controllerMetrics = { poolMetrics, familyMetrics, assignmentMetrics };
+const leaseMetrics = {
+  allocating: gauge(
+    "metallb_controller_allocating",
+    "1 if this controller allocates; 0 if it stands by, or cannot take or renew the Lease",
+  ),
+};
+
+export const controllerMetrics = { poolMetrics, familyMetrics, assignmentMetrics, leaseMetrics };
+
+export function addLeaseMetrics(metrics: Metrics, isAllocating: () => boolean): void {
+  const { allocating } = metrics.add(leaseMetrics);
+  metrics.onScrape(() => allocating.set(Number(isAllocating())));
+}
 
 /** The series of a pool are removed with it (MET-11). */
 export function addPoolMetrics(

@@ -209,7 +209,9 @@ describe("controller program of v0.16", { timeout: 240_000 }, () => {
       for await (const chunk of answer) text += String(chunk);
       return { status: answer.statusCode, text };
     };
+    await controller.log.expect({ op: "leaderElection", role: "leader" });
     const { status, text } = await read(cluster.tokens.admin);
+    assert.match(text, /^metallb_controller_allocating 1$/m);
     assert.equal(status, 200);
     assert.match(text, /^metallb_k8s_client_config_stale_bool 0$/m);
     assert.equal((await read(cluster.tokens.speaker)).status, 403);

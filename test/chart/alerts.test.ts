@@ -121,6 +121,12 @@ const owner = (node: string, protocol = "layer2"): string =>
   series("metallb_speaker_announced", { ...web, protocol, node });
 const speakerUp = series("up", { ...target, container: "speaker" });
 
+const ofController = (name: string, instance = "a"): string =>
+  series(`metallb_${name}`, { namespace: "lb", job: "metallb", instance });
+const allocating = (instance?: string): string => ofController("controller_allocating", instance);
+const poolSize = ofController("allocator_addresses_total");
+const loaded = ofController("k8s_client_config_loaded_bool");
+
 const histories: readonly HistoryCase[] = [
   {
     alert: "MetalLBPortUnreached",
@@ -174,6 +180,23 @@ const histories: readonly HistoryCase[] = [
         [owner("c")]: "_x8 1x3 stale",
       },
       { [owner("a", "bgp")]: "1 stale ".repeat(15), [owner("b", "bgp")]: "1x30" },
+    ],
+  },
+  {
+    alert: "MetalLBControllerDown",
+    panel: "No controller allocates",
+    labels: { namespace: "lb", severity: "critical" },
+    // Its pod is gone, both stand by, and the holder cannot renew.
+    ill: [
+      { [loaded]: "1x3 stale", [allocating()]: "1x3 stale" },
+      { [loaded]: "1x30", [allocating()]: "1x3 0x30", [allocating("b")]: "0x30" },
+      { [loaded]: "1x30", [allocating()]: "1x3 0x30", [poolSize]: "8x30" },
+    ],
+    // A takeover, the way back to MetalLB, and a Prometheus that knows no installation.
+    well: [
+      { [loaded]: "1x30", [allocating()]: "1x3 stale", [allocating("b")]: "0x6 1x30" },
+      { [loaded]: "1x30", [allocating()]: "1x3 stale", [poolSize]: "8x30" },
+      { [series("up", target)]: "1x30" },
     ],
   },
 ];
@@ -246,7 +269,7 @@ describe("alerts (INS-41, INS-42)", { skip: missing("promtool") }, () => {
   ) as { panels: { title: string; targets: { expr: string }[] }[] };
 
   for (const { alert, panel, labels, ill, well } of histories) {
-    it(`INS-69: ${alert} fires for a lasting fault, which its panel shows, and not for a roll-out`, () => {
+    it(`INS-69, MET-31: ${alert} fires for a lasting fault, which its panel shows, and not for a roll-out`, () => {
       const { annotations: _, expr, ...rule } = rules.find((one) => one.alert === alert)!;
       const shown = panels.find(({ title }) => title === panel)!.targets[0]!.expr;
       const input = (history: History): object[] =>

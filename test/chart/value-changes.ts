@@ -65,6 +65,7 @@ const alertChoices = Object.fromEntries(
     "portUnreached",
     "addressUnannounced",
     "speakerDown",
+    "controllerDown",
     "addressMovesOften",
   ].flatMap((name) =>
     Object.entries(alert).map(([key, to]) => [`prometheus.prometheusRule.${name}.${key}`, to]),

@@ -150,3 +150,19 @@ rules:
         in 30 minutes"
       description: Each move can break open connections. `metallb explain` lists the
         latest moves with their reasons.
+  - alert: MetalLBControllerDown
+    expr: >-
+      count by (namespace)
+      (last_over_time(metallb_k8s_client_config_loaded_bool[1d]))
+
+      unless on (namespace) (
+        metallb_controller_allocating == 1
+        or (metallb_allocator_addresses_total unless on (job, instance) metallb_controller_allocating))
+    for: 5m
+    labels:
+      severity: critical
+    annotations:
+      summary: No controller in {{ $labels.namespace }} gives addresses
+      description: The controller is down, holds no Lease, or Prometheus does not
+        reach it. Existing Services keep working, and new ones stay pending.
+        `kubectl get pods,leases -n {{ $labels.namespace }}` shows which.
