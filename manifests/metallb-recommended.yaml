@@ -1771,11 +1771,14 @@ spec:
       expression: variables.oldConditions.filter(one, one.type == "Ready")
     - name: marks
       expression: >-
-        variables.ready.map(one, one.status) == ["False"] && variables.oldReady.all(one, one.status == "True")
+        variables.ready.map(one, [one.status, one.?reason.orValue("")]) == [["False", "NodeDead"]] &&
+        variables.oldReady.map(one, one.status) == ["True"]
     - name: restores
       expression: >-
         variables.ready.map(one, one.status) == ["True"] &&
-        variables.oldReady.exists(one, one.?reason.orValue("") == "NodeDead") &&
+        variables.oldReady.map(one, [one.status, one.?reason.orValue("")]) == [["False", "NodeDead"]] &&
+        !(variables.was.status.?phase.orValue("") in ["Succeeded", "Failed"]) &&
+        variables.was.status.?containerStatuses.orValue([]).all(container, container.?ready.orValue(false)) &&
         variables.oldConditions.all(one, one.type != "ContainersReady" || one.status == "True") &&
         variables.was.spec.?readinessGates.orValue([]).all(gate,
         variables.oldConditions.exists(one, one.type == gate.conditionType && one.status == "True"))
@@ -1826,13 +1829,11 @@ spec:
         !variables.changesOthersSlice || variables.keepsMetadata && variables.now.?ports == variables.was.?ports &&
         variables.fixedParts[0] == variables.fixedParts[1]
     # That controller corrects each slice that another program has changed.
-    - message: a speaker makes endpoints serve only in slices of the EndpointSlice controller
+    - message: a speaker changes endpoints only in slices of the EndpointSlice controller
       reason: Forbidden
       expression: >-
         !variables.changesOthersSlice ||
-        variables.was.metadata.?labels[?"endpointslice.kubernetes.io/managed-by"].orValue("") == "endpointslice-controller.k8s.io" ||
-        variables.endpoints.all(one, !one.?conditions.?ready.orValue(true) && !one.?conditions.?serving.orValue(false) ||
-        one in variables.oldEndpoints)
+        variables.was.metadata.?labels[?"endpointslice.kubernetes.io/managed-by"].orValue("") == "endpointslice-controller.k8s.io"
     - message: a speaker writes status objects only in its own namespace
       reason: Forbidden
       expression: request.resource.group != "metallb.io" || request.namespace == variables.home
@@ -1863,6 +1864,49 @@ metadata:
     app: metallb
 spec:
   policyName: metallb-system-speaker
+  validationActions: [Deny]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: metallb-system-events
+  labels:
+    app: metallb
+spec:
+  # All events of the cluster pass here, so an error must not stop them.
+  failurePolicy: Ignore
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [events]
+  matchConditions:
+    # Without a component the API server takes reportingComponent as the source.
+    - name: names-our-programs
+      expression: >-
+        [dyn(object), dyn(oldObject)].exists(event, event != null &&
+        [event.?source.?component.orValue(""), event.?reportingComponent.orValue("")].exists(name,
+        name in ["metallb-controller", "metallb-speaker"]))
+    # The history ignores events in other places by itself (HIST-7).
+    - name: could-become-history
+      expression: >-
+        [dyn(object), dyn(oldObject)].exists(event, event != null && (event.involvedObject.?kind.orValue("") == "Node" ?
+        request.namespace == "default" : request.namespace == event.involvedObject.?namespace.orValue("")))
+  validations:
+    # No account is named, so that the programs of a second installation pass too.
+    - message: only those who may create events in all namespaces can write events of metallb-controller and metallb-speaker
+      reason: Forbidden
+      expression: authorizer.group("").resource("events").check("create").allowed()
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: metallb-system-events
+  labels:
+    app: metallb
+spec:
+  policyName: metallb-system-events
   validationActions: [Deny]
 ---
 apiVersion: rbac.authorization.k8s.io/v1

@@ -98,6 +98,10 @@ function chartFacts(): [string, string][] {
     file("frr.yaml", objectsOf("native/frr")[0]),
     file("webhooks.yaml", { webhooks: registration.webhooks }),
     file("speaker-policy.yaml", find("speaker-policy", "ValidatingAdmissionPolicy").spec),
+    file(
+      "events-policy.yaml",
+      objectsOf("speaker-policy").findLast(({ kind }) => kind === "ValidatingAdmissionPolicy").spec,
+    ),
     file("alerts.yaml", { rules: alerts.spec.groups[0].rules }),
     [`${chart}/files/excludel2.yaml`, find("native/workloads", "ConfigMap").data["excludel2.yaml"]],
     [`${chart}/files/dashboard.json`, read("manifests/monitoring/dashboard.json")],

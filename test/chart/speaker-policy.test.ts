@@ -26,6 +26,7 @@ describe("NODE-11: the chart's policy for speakers", { skip: missing("helm3") },
       "utf8",
     )
       .replaceAll("metallb-system-speaker", "metallb-speaker")
+      .replaceAll("metallb-system-events", "metallb-events")
       .replaceAll("metallb-system:speaker", "lb:metallb-speaker")
       .replaceAll("metallb-system", "lb");
     assert.deepEqual(
@@ -36,7 +37,7 @@ describe("NODE-11: the chart's policy for speakers", { skip: missing("helm3") },
 
   it("comes with node failover from Kubernetes 1.30 on", () => {
     const values = { speaker: { nodeFailover: true } };
-    assert.equal(policyOf(values, "--kube-version=1.30.0").length, 2);
+    assert.equal(policyOf(values, "--kube-version=1.30.0").length, 4);
     assert.deepEqual(policyOf(values, "--kube-version=1.29.9"), []);
   });
 

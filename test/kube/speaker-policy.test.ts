@@ -84,10 +84,10 @@ describe("NODE-11: the policy for speakers", { skip, timeout: 600_000 }, () => {
       new URL("../../manifests/speaker-policy.yaml", import.meta.url),
       "utf8",
     );
-    const [policy, binding] = parseAllDocuments(text).map((document) => document.toJS());
-    const admission = "/apis/admissionregistration.k8s.io/v1";
-    await cluster.create(`${admission}/validatingadmissionpolicies`, policy);
-    await cluster.create(`${admission}/validatingadmissionpolicybindings`, binding);
+    for (const object of parseAllDocuments(text).map((document) => document.toJS())) {
+      const plural = `${object.kind.toLowerCase()}s`.replace(/ys$/, "ies");
+      await cluster.create(`/apis/admissionregistration.k8s.io/v1/${plural}`, object);
+    }
     await cluster.create("/api/v1/namespaces", { metadata: { name: "db", annotations: optOut } });
     for (const namespace of ["default", "db"]) {
       await cluster.api.post(`/api/v1/namespaces/${namespace}/serviceaccounts`, {
@@ -201,16 +201,22 @@ describe("NODE-11: the policy for speakers", { skip, timeout: 600_000 }, () => {
     await addPod("unready", { conditions: conditions("False", "ContainersNotReady") });
     await addPod("crashed", { conditions: conditions("False", "NodeDead") });
     await addPod("gated", { conditions: [mark] }, { spec });
-    for (const name of ["unready", "crashed", "gated"]) {
+    await addPod("finished", { conditions: [mark], phase: "Succeeded" });
+    const container = { name: "c", image: "none", imageID: "", ready: false, restartCount: 0 };
+    await addPod("starting", { conditions: [mark], containerStatuses: [container] });
+    await addPod("pending", {});
+    for (const name of ["unready", "crashed", "gated", "finished", "starting", "pending"]) {
       isRefused(
         await speaker.patch(`${pods}/${name}/status`, "strategic", readyPatch("True")),
         /makes ready only/,
       );
     }
-    isRefused(
-      await speaker.patch(`${pods}/unready/status`, "strategic", readyPatch("False")),
-      /marks only a ready pod/,
-    );
+    for (const [name, reason] of [["unready"], ["pending"], ["shop", "Other"]]) {
+      isRefused(
+        await speaker.patch(`${pods}/${name}/status`, "strategic", readyPatch("False", reason)),
+        /marks only a ready pod/,
+      );
+    }
   });
 
   it("NODE-10: refuses to mark a pod that opted out, also by its namespace", async () => {
@@ -241,8 +247,52 @@ describe("NODE-11: the policy for speakers", { skip, timeout: 600_000 }, () => {
     ]) {
       isRefused(await change(body), /nothing of an EndpointSlice/);
     }
-    assert.equal((await change(endpoints("10.244.0.5", false))).status, 200);
-    isRefused(await change(endpoints("10.244.0.5", true)), /only in slices of/);
+  });
+
+  it("refuses to take an endpoint out of a slice that no controller would correct", async () => {
+    const out = { endpoints: [{ addresses: ["10.244.0.5"], conditions: { ready: false } }] };
+    for (const manager of ["", "staff", "endpointslicemirroring-controller.k8s.io"]) {
+      const { name } = (await addSlice(`by-${manager.length}`, manager, {})).metadata;
+      isRefused(await speaker.patch(`${slices}/${name}`, "merge", out), /only in slices of/);
+    }
+  });
+
+  it("HIST-7: lets no user of one namespace write or change an event of our programs", async () => {
+    const rbac = "/apis/rbac.authorization.k8s.io/v1/namespaces/default";
+    await cluster.create(`${rbac}/rolebindings`, {
+      metadata: { name: "edit" },
+      roleRef: { kind: "ClusterRole", name: "system:aggregate-to-edit" },
+      subjects: [{ kind: "Group", name: "system:authenticated" }],
+    });
+    const user = cluster.api.as(cluster.nobodyToken);
+    const events = "/api/v1/namespaces/default/events";
+    const about = { kind: "Service", namespace: "default", name: "web" };
+    const event = (component: string, involvedObject: object = about) => ({
+      metadata: { generateName: "e" },
+      involvedObject,
+      source: { component },
+    });
+    await eventually(async () => succeeded(await user.post(events, event("team")), 201));
+    const why = /events in all namespaces/;
+    await eventually(async () => isRefused(await user.post(events, event("metallb-speaker")), why));
+    isRefused(await user.post(events, event("metallb-speaker", { kind: "Node", name: "n1" })), why);
+    isRefused(
+      await user.post("/apis/events.k8s.io/v1/namespaces/default/events", {
+        metadata: { generateName: "e" },
+        regarding: about,
+        type: "Normal",
+        reason: "a",
+        eventTime: "2026-01-01T00:00:00.000000Z",
+        action: "a",
+        reportingInstance: "a",
+        reportingController: "metallb-controller",
+      }),
+      why,
+    );
+    const { metadata } = succeeded(await speaker.post(events, event("metallb-speaker")), 201);
+    const path = `${events}/${metadata.name}`;
+    isRefused(await user.patch(path, "merge", { message: "invented" }), why);
+    succeeded(await speaker.patch(path, "merge", { count: 2 }));
   });
 
   for (const [kind, plural] of [

@@ -71,13 +71,17 @@ variables:
   - name: oldReady
     expression: variables.oldConditions.filter(one, one.type == "Ready")
   - name: marks
-    expression: variables.ready.map(one, one.status) == ["False"] &&
-      variables.oldReady.all(one, one.status == "True")
+    expression: variables.ready.map(one, [one.status, one.?reason.orValue("")]) ==
+      [["False", "NodeDead"]] && variables.oldReady.map(one, one.status) ==
+      ["True"]
   - name: restores
     expression: variables.ready.map(one, one.status) == ["True"] &&
-      variables.oldReady.exists(one, one.?reason.orValue("") == "NodeDead") &&
-      variables.oldConditions.all(one, one.type != "ContainersReady" ||
-      one.status == "True") &&
+      variables.oldReady.map(one, [one.status, one.?reason.orValue("")]) ==
+      [["False", "NodeDead"]] && !(variables.was.status.?phase.orValue("") in
+      ["Succeeded", "Failed"]) &&
+      variables.was.status.?containerStatuses.orValue([]).all(container,
+      container.?ready.orValue(false)) && variables.oldConditions.all(one,
+      one.type != "ContainersReady" || one.status == "True") &&
       variables.was.spec.?readinessGates.orValue([]).all(gate,
       variables.oldConditions.exists(one, one.type == gate.conditionType &&
       one.status == "True"))
@@ -137,15 +141,11 @@ validations:
     expression: "!variables.changesOthersSlice || variables.keepsMetadata &&
       variables.now.?ports == variables.was.?ports && variables.fixedParts[0] ==
       variables.fixedParts[1]"
-  - message: a speaker makes endpoints serve only in slices of the EndpointSlice
-      controller
+  - message: a speaker changes endpoints only in slices of the EndpointSlice controller
     reason: Forbidden
     expression: '!variables.changesOthersSlice ||
       variables.was.metadata.?labels[?"endpointslice.kubernetes.io/managed-by"].orValue("")
-      == "endpointslice-controller.k8s.io" || variables.endpoints.all(one,
-      !one.?conditions.?ready.orValue(true) &&
-      !one.?conditions.?serving.orValue(false) || one in
-      variables.oldEndpoints)'
+      == "endpointslice-controller.k8s.io"'
   - message: a speaker writes status objects only in its own namespace
     reason: Forbidden
     expression: request.resource.group != "metallb.io" || request.namespace ==
