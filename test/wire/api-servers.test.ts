@@ -149,6 +149,17 @@ describe("the address of the API servers", { skip: whyNoNamespaces(), timeout: 3
     assert.deepEqual(seen, []);
   });
 
+  step("CTL-17: so does a new Service under its name", async () => {
+    const path = "/api/v1/namespaces/default/services/api";
+    // No round of the speaker may lie between the two.
+    speaker.signal("SIGSTOP");
+    await send("DELETE", path, {});
+    await addService("namespaces/default");
+    speaker.signal("SIGCONT");
+    const { uid } = (await cluster.request("GET", path)).body.metadata;
+    await eventSays("namespaces/default", new RegExp(`${uid}[^}]*}[^}]*ApiServersNotFollowed`));
+  });
+
   step(
     "CP-3: an event names the missing right, and with it the ready servers are the endpoints",
     async () => {

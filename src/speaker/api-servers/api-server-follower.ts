@@ -40,7 +40,7 @@ export class ApiServerFollower {
   readonly #checks: ServerChecks;
   readonly #writer = new SliceWriter();
   readonly #timers = new NamedTimers<"round">(() => void this.#round());
-  /** By Service: the last warning. */
+  /** By Service: its uid and the last warning. */
   readonly #reported = new Map<string, string>();
   /** Undefined: the endpoints of the API servers or a Node have changed. */
   #servers: readonly ApiServer[] | undefined;
@@ -183,8 +183,9 @@ export class ApiServerFollower {
       this.#writer.refusalOf(service) ??
       (this.#isFollowed(service) ? this.#whyNoServer(servers) : undefined);
     if (message === undefined) this.#reported.delete(service);
-    if (message === undefined || message === this.#reported.get(service)) return;
-    this.#reported.set(service, message);
+    const report = `${object.uid} ${message}`;
+    if (message === undefined || report === this.#reported.get(service)) return;
+    this.#reported.set(service, report);
     this.#speaker.logger.warn({ op: "followApiServers", service, msg: message });
     this.#speaker.ownEvents.record({
       object,
