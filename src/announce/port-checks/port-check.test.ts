@@ -61,6 +61,31 @@ class Checks {
 }
 
 describe("port checks", () => {
+  it("PORT-8: begin anew for a Service that is created again under its name", () => {
+    const checks = new Checks();
+    const renew = (uid: string) =>
+      checks.check.setPorts(
+        service,
+        portsOf().map((port) => ({ ...port, uid })),
+        checks.nowMs,
+      );
+    assert.deepEqual(
+      checks.pass(60, () => "Refused"),
+      ["changed Refused"],
+    );
+    renew("second");
+    assert.equal(reachedCondition(checks.check.portsOf(service)), undefined);
+    assert.deepEqual(
+      checks.pass(60, () => "Refused"),
+      ["changed Refused"],
+    );
+    renew("third");
+    assert.deepEqual(
+      checks.pass(60, () => "PodAnswers"),
+      ["changed PodAnswers"],
+    );
+  });
+
   it("PORT-4, PORT-7: report a lasting failure once, and its end", () => {
     const checks = new Checks();
     assert.deepEqual(

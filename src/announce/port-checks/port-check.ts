@@ -78,7 +78,8 @@ export class PortCheck {
   /** Takes the ports of a Service that this node checks; none: it does not check it. Returns whether any changed. */
   setPorts(service: string, ports: readonly AnnouncedPort[], nowMs: number): boolean {
     const before = this.portsOf(service);
-    const byTitle = new Map(before.map((one) => [one.port.title, one]));
+    const ofSame = before.filter(({ port }) => port.uid === ports[0]?.uid);
+    const byTitle = new Map(ofSame.map((one) => [one.port.title, one]));
     const after = ports.map((port) => this.#follow(port, byTitle.get(port.title), nowMs));
     const kept = new Set(after);
     const gone = before.filter((one) => !kept.has(one));

@@ -29,6 +29,8 @@ export type NoPath = "OptedOut" | "NotTcp" | "NotChecked" | "Pending";
 export interface AnnouncedPort {
   /** `namespace/name` */
   readonly service: string;
+  /** That of the Service: one that is created again under its name is another. */
+  readonly uid?: string | undefined;
   readonly owner: string;
   /** Such as `192.168.1.240:80/TCP`. */
   readonly title: string;

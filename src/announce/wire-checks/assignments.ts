@@ -1,6 +1,6 @@
 /**
- * Assigns a speaker to check each Service's addresses: never the owner, and if possible one in the owner's network. All
- * speakers with the same knowledge choose alike.
+ * Assigns a speaker to check each Service's addresses: never the owner, and if possible one in the subnet of the address,
+ * else in the owner's network. All speakers with the same knowledge choose alike.
  */
 import { formatAddress, type IpAddress } from "../../protocols/ip/index.ts";
 import { watchersOf, watchesBefore } from "../../protocols/ring/index.ts";
@@ -23,7 +23,12 @@ interface Assigned {
   readonly owned: OwnedService;
   /** The speaker that checks the Service; the owner itself if there is no other speaker. */
   readonly asker: string;
+  /** The choice by the owner's network alone, as released speakers make it. It stands unless it is outside the subnet. */
+  readonly neighbour: string;
 }
+
+/** A choice among hundreds of speakers for each of ten thousand Services would take seconds. */
+const maxInSubnet = 16;
 
 const noServices: readonly OwnedService[] = [];
 
@@ -40,16 +45,25 @@ export class Assignments {
    */
   readonly #byIp = new Map<string, readonly OwnedService[]>();
   readonly #neighboursOf: (node: string) => ReadonlySet<string>;
+  readonly #connectedTo: (ip: IpAddress) => ReadonlySet<string> | undefined;
   #speakers: ReadonlySet<string>;
   /** By owner, the speakers from which its askers were chosen last. */
   #choices = new Map<string, ReadonlySet<string>>();
   /** By set of neighbours, those that are alive: owners in one network share a set. */
   #living = new Map<ReadonlySet<string>, ReadonlySet<string>>();
 
-  /** `neighboursOf`: speakers that are known to be in a network with the node, possibly including itself. */
-  constructor(self: string, neighboursOf: (node: string) => ReadonlySet<string>) {
+  /**
+   * `neighboursOf`: speakers that are known to be in a network with the node, possibly including itself. `connectedTo`: those
+   * in the subnet of the address, in the same order on all nodes.
+   */
+  constructor(
+    self: string,
+    neighboursOf: (node: string) => ReadonlySet<string>,
+    connectedTo: (ip: IpAddress) => ReadonlySet<string> | undefined = () => undefined,
+  ) {
     this.#self = self;
     this.#neighboursOf = neighboursOf;
+    this.#connectedTo = connectedTo;
     this.#speakers = new Set([self]);
   }
 
@@ -93,8 +107,7 @@ export class Assignments {
 
   setService(owned: OwnedService): void {
     this.removeService(owned.service);
-    const asker = this.#askerFor(owned);
-    this.#services.set(owned.service, { owned, asker });
+    this.#services.set(owned.service, this.#assign(owned, this.#neighbourFor(owned)));
     for (const ip of owned.ips) {
       const text = formatAddress(ip);
       this.#byIp.set(text, [...this.servicesWith(text), owned]);
@@ -129,19 +142,32 @@ export class Assignments {
     this.#living = new Map();
     const gained: OwnedService[] = [];
     const added = new AddedNames();
-    for (const [service, { owned, asker }] of this.#services) {
+    for (const [service, { owned, asker, neighbour }] of this.#services) {
       const choice = this.#choiceFor(owned.owner);
       const old = before.get(owned.owner);
-      const isKept = old !== undefined && asker !== owned.owner && choice.has(asker);
-      const now = isKept ? firstOf(owned, asker, added.since(old, choice)) : this.#askerFor(owned);
-      if (now === asker) continue;
-      this.#services.set(service, { owned, asker: now });
-      if (now === this.#self) gained.push(owned);
+      const isKept = old !== undefined && neighbour !== owned.owner && choice.has(neighbour);
+      const next = isKept
+        ? firstOf(owned, neighbour, added.since(old, choice))
+        : this.#neighbourFor(owned);
+      const now = this.#assign(owned, next);
+      if (now.asker !== asker || next !== neighbour) this.#services.set(service, now);
+      if (now.asker !== asker && now.asker === this.#self) gained.push(owned);
     }
     return gained;
   }
 
-  #askerFor(owned: OwnedService): string {
+  #assign(owned: OwnedService, neighbour: string): Assigned {
+    const inSubnet = owned.ips[0] && this.#connectedTo(owned.ips[0]);
+    if (inSubnet === undefined || inSubnet.has(neighbour))
+      return { owned, neighbour, asker: neighbour };
+    const others = inSubnet
+      .values()
+      .filter((name) => name !== owned.owner && this.#speakers.has(name));
+    const [asker = neighbour] = watchersOf(keyOf(owned), [...others.take(maxInSubnet)]);
+    return { owned, neighbour, asker };
+  }
+
+  #neighbourFor(owned: OwnedService): string {
     const others = [...this.#choiceFor(owned.owner)].filter((name) => name !== owned.owner);
     return watchersOf(keyOf(owned), others)[0] ?? owned.owner;
   }

@@ -10,9 +10,9 @@ export type Seen = "yes" | "nobody" | "wrong" | "two" | "unknown";
 /**
  * `alone`: there is no other speaker that could ask; `apart`: the asker has no network in common with the owner;
  * `silent`: it had one, but the owner's own address is not answered any more either; `stranger`: a machine answers
- * where the owner's own address is not answered.
+ * where the owner's own address is not answered; `elsewhere`: the owner answers, but not in the subnet of the address.
  */
-export type WhyUnknown = "alone" | "apart" | "silent" | "stranger";
+export type WhyUnknown = "alone" | "apart" | "silent" | "stranger" | "elsewhere";
 
 export interface AddressAnswer {
   readonly mac: MacAddress;
@@ -26,7 +26,10 @@ export interface CheckResult {
   readonly answers: readonly AddressAnswer[];
   /** Answers of other machines. Empty with `two` and `wrong` if their MAC addresses change each time. */
   readonly otherAnswers: readonly AddressAnswer[];
-  readonly why?: WhyUnknown;
+  /** `outside` goes with `nobody`: the owner has no address in the subnet, and no machine answers there. */
+  readonly why?: WhyUnknown | "outside";
+  /** The subnet of the address, if a node is in it and the result depends on that. */
+  readonly subnet?: string;
 }
 
 export interface Evidence {
@@ -45,6 +48,17 @@ export interface Evidence {
   readonly wasSeenOn: (node: string, on: string) => boolean;
   /** The asker's interfaces on which the address should be answered, by the names in the advertisements. */
   readonly where: readonly string[];
+  /** Absent if no node has an interface in the subnet of the address. Then a router brings its packets, to any network. */
+  readonly home?: HomeNetwork | undefined;
+}
+
+/** The network in which clients ask for the address. */
+export interface HomeNetwork {
+  readonly subnet: string;
+  /** The asker's interfaces in it. */
+  readonly on: readonly string[];
+  /** The asker's link to it is up, and all owners are known to have no address in it. */
+  readonly isOwnerOutside: boolean;
 }
 
 /**
@@ -78,7 +92,23 @@ export function isAnsweredByOwner(evidence: Evidence): boolean {
   return evidence.answers.some((answer) => isRight(answer, evidence));
 }
 
+/** An owner answers in all its networks, and only an answer in the subnet of the address shows that clients get one. */
 export function judge(evidence: Evidence): CheckResult {
+  const result = judgeAnywhere(evidence);
+  const { answers, owners, home, isExcludedBy, wasSeenOn } = evidence;
+  if (home === undefined || owners.length === 0 || isFailure(result)) return result;
+  const atHome = answers.filter(({ on }) => home.on.includes(on));
+  const { subnet } = home;
+  if (atHome.some(({ mac }) => owners.some((owner) => !isExcludedBy(owner, mac))))
+    return { ...result, subnet };
+  // A node needs no address in a subnet to be on its link.
+  const isOnLink = home.on.some((on) => owners.some((owner) => wasSeenOn(owner, on)));
+  if (home.isOwnerOutside && atHome.length === 0 && !isOnLink)
+    return { seen: "nobody", why: "outside", subnet, answers: [], otherAnswers: [] };
+  return result.seen === "yes" ? { ...result, seen: "unknown", why: "elsewhere", subnet } : result;
+}
+
+function judgeAnywhere(evidence: Evidence): CheckResult {
   const { answers, owners, macsOf, isGossipedBy, wasSeenOn, where } = evidence;
   const otherAnswers = answersOfOthers(evidence);
   if (owners.length === 0) return { seen: "unknown", why: "alone", answers: [], otherAnswers };
@@ -115,7 +145,7 @@ export function isAnsweredByOthers(result: CheckResult | undefined): boolean {
 export function isSameResult(a: CheckResult | undefined, b: CheckResult): boolean {
   const list = (answers: readonly AddressAnswer[]): string[] =>
     answers.map(({ mac, on }) => `${mac} ${on}`).sort();
-  const text = ({ seen, why, answers, otherAnswers }: CheckResult): string =>
-    JSON.stringify([seen, why, list(answers), list(otherAnswers)]);
+  const text = ({ seen, why, subnet, answers, otherAnswers }: CheckResult): string =>
+    JSON.stringify([seen, why, subnet, list(answers), list(otherAnswers)]);
   return a !== undefined && text(a) === text(b);
 }

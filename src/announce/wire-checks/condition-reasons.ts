@@ -18,10 +18,16 @@ export const wireConditions = {
       "False",
       "No machine answers for the address, though the owner's node is there",
     ],
+    OwnerOutsideSubnet: [
+      "False",
+      "The owner has no address in the subnet of the address, and no machine answers there",
+    ],
     AnotherAnswers: ["False", "Another machine answers, and the owner does not"],
     TwoAnswer: ["False", "The owner answers, and so does another machine"],
     NoOtherSpeaker: ["Unknown", "There is no other metallb-ts speaker that could ask"],
     NoSharedNetwork: ["Unknown", "No other speaker has a network in common with the owner"],
+    OtherNetwork: ["Unknown", "The owner answers, but was not heard in the subnet of the address"],
+    NotChecked: ["Unknown", "The Service was created again a moment ago"],
     OwnerSilent: ["Unknown", "The owner node does not answer for its own address either"],
     OwnerNotRecognised: [
       "Unknown",

@@ -1,4 +1,5 @@
 /** Checks on the network: which machine answers for an address, and address conflicts. */
+export { outsideSubnetFix } from "./address-networks.ts";
 export type { OwnedService } from "./assignments.ts";
 export { type ForeignUse, type Conflict, Conflicts, type ConflictChange } from "./conflicts.ts";
 export { type CheckResult, isAnsweredByOthers, isFailure } from "./check-result.ts";

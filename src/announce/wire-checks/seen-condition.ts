@@ -24,6 +24,10 @@ const whyUnknown: Readonly<Record<WhyUnknown, readonly [reason: WireReason, text
       "off, or something between them filters broadcasts or multicasts",
   ],
   stranger: ["OwnerNotRecognised", "answers, but where the owner's own address is not answered"],
+  elsewhere: [
+    "OtherNetwork",
+    "the owner answers in another network, which does not show that clients get an answer in",
+  ],
 };
 
 /** The order of severity. With several addresses the worst result decides. */
@@ -66,6 +70,8 @@ export function seenOfService(
   if (worst === undefined) return undefined;
   const { seen, why } = worst[1];
   const message = results.map(([ip, result]) => resultText(ip, owner, result, nodeWith)).join("; ");
+  if (why === "outside")
+    return { type: "Seen", status: "False", reason: "OwnerOutsideSubnet", message };
   if (seen !== "unknown") {
     const [status, reason] = words[seen];
     return { type: "Seen", status, reason, message };
@@ -80,7 +86,10 @@ export function resultText(
   result: CheckResult,
   nodeWith: NodeWith = () => undefined,
 ): string {
-  const { seen, why } = result;
+  const { seen, why, subnet } = result;
+  if (why === "outside")
+    return `nobody answers for ${ip} in its subnet ${subnet}: node "${owner}" announces it, and has no address there`;
+  if (why === "elsewhere") return `${ip}: ${whyUnknown[why][1]} ${subnet}`;
   const own = macsOf(result.answers);
   const others =
     macsOf(result.otherAnswers, nodeWith) || "others, each time with another MAC address,";

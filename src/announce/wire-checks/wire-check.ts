@@ -2,7 +2,7 @@
  * Checks addresses of other nodes at a limited rate, and determines which machines answer. This is a state machine; its
  * clock and sockets are outside.
  */
-import { isSameList, TokenBucket } from "../../base/index.ts";
+import { defaultHolds, type Holds, isSameList, TokenBucket } from "../../base/index.ts";
 import {
   familyOfText,
   formatAddress,
@@ -12,11 +12,14 @@ import {
   type Prefix,
   isSameAddress,
 } from "../../protocols/ip/index.ts";
+import type { AnsweringAbility } from "../../protocols/layer2/index.ts";
+import { AddressNetworks } from "./address-networks.ts";
 import { Assignments, type OwnedService } from "./assignments.ts";
 import {
   type AddressAnswer,
   type Evidence,
   type CheckResult,
+  type HomeNetwork,
   isAnsweredByOthers,
   isAnsweredByOwner,
   isSameResult,
@@ -42,6 +45,7 @@ export type WireEvent = { readonly nowMs: number } & (
       readonly kind: "speakers";
       readonly names: ReadonlySet<string>;
       readonly subnets?: ReadonlyMap<string, readonly Prefix[]>;
+      readonly abilities?: ReadonlyMap<string, AnsweringAbility>;
     }
   /** MAC address -> node, as published by speakers that are alive. */
   | { readonly kind: "macs"; readonly macs: ReadonlyMap<MacAddress, string> }
@@ -94,7 +98,9 @@ export interface ShownCheck extends CheckResult {
 
 export class WireCheck {
   readonly assignments: Assignments;
+  readonly networks = new AddressNetworks();
   readonly #self: string;
+  readonly #holds: Holds;
   readonly #neighbours = new Neighbours();
   readonly #nodes = new NodeMacs(windowMs);
   readonly #addressesOf = new Map<string, readonly IpAddress[]>();
@@ -108,13 +114,20 @@ export class WireCheck {
   readonly #doubted = new Set<string>();
   /** MAC addresses of other machines that answered the last request. */
   readonly #otherAnswers = new Map<string, ReadonlySet<MacAddress>>();
+  /** Since when each check of an address has found its owner outside of its subnet. */
+  readonly #outsideSinceMs = new Map<string, number>();
   readonly #gossiped = new GossipedMacs();
   #interfaces: Readonly<Record<4 | 6, readonly string[]>> = { 4: [], 6: [] };
   #wakeMs = Number.POSITIVE_INFINITY;
 
-  constructor(self: string) {
+  constructor(self: string, holds: Holds = defaultHolds) {
     this.#self = self;
-    this.assignments = new Assignments(self, (node) => this.#neighbours.of(node));
+    this.#holds = holds;
+    this.assignments = new Assignments(
+      self,
+      (node) => this.#neighbours.of(node),
+      (ip) => this.networks.of(ip)?.connected,
+    );
   }
 
   step(event: WireEvent): WireCommand[] {
@@ -202,8 +215,11 @@ export class WireCheck {
     }
   }
 
-  #takeSpeakers({ names, subnets = new Map(), nowMs }: EventOf<"speakers">): void {
-    const isMoved = this.#neighbours.setSubnets(subnets);
+  #takeSpeakers(event: EventOf<"speakers">): void {
+    const { names, subnets = new Map(), abilities = new Map(), nowMs } = event;
+    const isMoved = [this.#neighbours.setSubnets(subnets), this.networks.set(abilities)].includes(
+      true,
+    );
     this.#takeOver(this.assignments.setSpeakers(names, isMoved), nowMs);
   }
 
@@ -248,6 +264,7 @@ export class WireCheck {
     this.#results.delete(ip);
     this.#doubted.delete(ip);
     this.#otherAnswers.delete(ip);
+    this.#outsideSinceMs.delete(ip);
   }
 
   #takeAnswer({ ip, on, mac, nowMs }: Extract<WireEvent, { kind: "answer" }>): void {
@@ -296,9 +313,15 @@ export class WireCheck {
       if (this.#pace.available(nowMs) < 1) return false;
       const evidence = this.#evidence(ip, answers, nowMs);
       const isMissed = isAnsweredByOthers(this.#results.get(ip)) && judge(evidence).seen === "yes";
-      return isMissed || !isAnsweredByOwner(evidence);
+      return isMissed || !isAnsweredByOwner(evidence) || this.#isMissedAtHome(evidence);
     });
     return this.#send(again, nowMs);
+  }
+
+  #isMissedAtHome({ home, answers }: Evidence): boolean {
+    return (
+      home !== undefined && home.on.length > 0 && !answers.some(({ on }) => home.on.includes(on))
+    );
   }
 
   #send(asked: readonly IpAddress[], nowMs: number): WireCommand[] {
@@ -332,11 +355,39 @@ export class WireCheck {
       isExcludedBy: (node, mac) => this.#gossiped.isExcludedBy(node, mac),
       wasSeenOn: (node, on) => this.#nodes.wasSeenOn(node, on),
       where: this.#whereAnnounced(ip),
+      home: this.#homeOf(ip),
     };
   }
 
+  #homeOf(text: string): HomeNetwork | undefined {
+    const ip = parseAddress(text);
+    const network = ip && this.networks.of(ip);
+    if (ip === undefined || network === undefined) return undefined;
+    const on = this.networks.interfacesOf(this.#self, ip);
+    const canAsk =
+      network.connected.has(this.#self) &&
+      on.some((name) => this.#interfaces[ip.family].includes(name));
+    const isOutside = [...this.#ownersOf(text)].every((owner) =>
+      this.networks.isOutside(owner, ip),
+    );
+    return { subnet: network.subnet, on, isOwnerOutside: canAsk && isOutside };
+  }
+
+  /** A node that starts may get its second address late, and a link may be down for a moment. */
+  #judgeWithHold(ip: string, evidence: Evidence, nowMs: number): CheckResult {
+    const judged = judge(evidence);
+    if (judged.why !== "outside" || evidence.home === undefined) {
+      this.#outsideSinceMs.delete(ip);
+      return judged;
+    }
+    const sinceMs = this.#outsideSinceMs.get(ip) ?? nowMs;
+    this.#outsideSinceMs.set(ip, sinceMs);
+    if (nowMs - sinceMs >= this.#holds.unannouncedMs) return judged;
+    return judge({ ...evidence, home: { ...evidence.home, isOwnerOutside: false } });
+  }
+
   #judge(ip: string, answers: readonly AddressAnswer[], nowMs: number): WireCommand[] {
-    const judged = judge(this.#evidence(ip, answers, nowMs));
+    const judged = this.#judgeWithHold(ip, this.#evidence(ip, answers, nowMs), nowMs);
     const isSecond = this.#doubted.delete(ip);
     const before = this.#results.get(ip);
     // The other machine may have missed only this request.

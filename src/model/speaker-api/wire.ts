@@ -29,8 +29,12 @@ export interface AddressCheckStatus {
   readonly ip: string;
   readonly owners: readonly string[];
   readonly seen: "yes" | "nobody" | "wrong" | "two" | "unknown";
-  /** Why the result is unknown. */
-  readonly why?: "alone" | "apart" | "silent" | "stranger" | undefined;
+  /** Why the result is unknown; or `outside` with `nobody`: the owner has no address in the subnet. */
+  readonly why?: "alone" | "apart" | "silent" | "stranger" | "elsewhere" | "outside" | undefined;
+  /** The subnet of the address. With `yes` the owner was heard in it. Absent if no node is in it, and in older speakers. */
+  readonly subnet?: string | undefined;
+  /** With `outside`: what to do. */
+  readonly fix?: string | undefined;
   /** Answers of the owner; all answers if its MAC address is not known. */
   readonly answers: readonly HeardMac[];
   /** Answers of other machines. Absent in older speakers, which have only `strangers`. */

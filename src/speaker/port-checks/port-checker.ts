@@ -95,7 +95,8 @@ export class PortChecker implements SpeakerObserver {
     const isServedHere = owned !== undefined && this.#options.isServedHere?.(service) === true;
     const surroundings = { interfaces: this.#interfaces, wire, isServedHere };
     const ports = owned && known ? announcedPorts(owned, known.view, surroundings) : [];
-    if (!this.#check.setPorts(service, ports, monotonicMs())) return;
+    const own = ports.map((port) => ({ ...port, uid: known?.reference.uid }));
+    if (!this.#check.setPorts(service, own, monotonicMs())) return;
     this.#writeCondition(service);
     this.#setTimer();
   }

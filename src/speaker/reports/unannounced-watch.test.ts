@@ -70,8 +70,13 @@ function start(t: TestContext, labels: Labels = {}) {
       step({ kind: "config", outcome: source.evaluate() ?? assert.fail() });
       watch.configChanged();
     },
-    serve(nodes: readonly string[], name = "web", externalTrafficPolicy = "Cluster"): void {
-      const [key, metadata] = [`shop/${name}`, { name, namespace: "shop" }];
+    serve(
+      nodes: readonly string[],
+      name = "web",
+      externalTrafficPolicy = "Cluster",
+      uid = "u1",
+    ): void {
+      const [key, metadata] = [`shop/${name}`, { name, namespace: "shop", uid }];
       const status = { loadBalancer: { ingress: [{ ip: "192.0.2.1" }] } };
       const service = { metadata, spec: { type: "LoadBalancer", externalTrafficPolicy }, status };
       step({ kind: "service", key, service });
@@ -128,6 +133,18 @@ describe("a Service that no node may announce", () => {
       rig.series().join(),
       /^metallb_speaker_unannounced\{(?=.*reason="no_node")(?=.*"shop\/web").*\} 1$/,
     );
+  });
+
+  it("PORT-8: has a grace and a Warning of its own if it is created again", (t) => {
+    const rig = start(t);
+    rig.configure("L2Advertisement", {});
+    for (const uid of ["u1", "u2"]) {
+      rig.serve([], "web", "Cluster", uid);
+      assert.deepEqual(
+        [rig.after(20).length, rig.series().length, rig.after(20).length],
+        [0, 0, 1],
+      );
+    }
   });
 
   it("L2-241: has none if the advertisement follows in time, and the metric ends with the cause", (t) => {

@@ -37,6 +37,8 @@ const turnMs = 4;
 export class UnannouncedWatch implements SpeakerObserver {
   readonly #parts: UnannouncedWatchParts;
   readonly #found = new UnannouncedServices(holds);
+  /** The uid of each Service in `#found`. */
+  readonly #uids = new Map<string, string | undefined>();
   readonly #nodes = new Map<string, Node>();
   readonly #changed = new Set<string>();
   readonly #budget = new TokenBucket(100, retryMs);
@@ -80,6 +82,7 @@ export class UnannouncedWatch implements SpeakerObserver {
     this.#isAlone = members.size <= 1;
     if (this.#isReporter) return;
     this.#found.clear();
+    this.#uids.clear();
     this.#changed.clear();
     this.#timers.cancelAll();
   }
@@ -120,8 +123,13 @@ export class UnannouncedWatch implements SpeakerObserver {
       this.#changed.delete(key);
       const service = source.announceable(key);
       const why = service && this.#why(service);
-      if (service === undefined || why === undefined) this.#found.delete(key);
-      else this.#found.set(service, why, nowMs);
+      const { uid } = service?.service.reference ?? {};
+      // A Service that is created again has a grace and an event of its own.
+      if (why === undefined || uid !== this.#uids.get(key)) this.#found.delete(key);
+      this.#uids.delete(key);
+      if (service === undefined || why === undefined) continue;
+      this.#found.set(service, why, nowMs);
+      this.#uids.set(key, uid);
     }
     return this.#awaitNext();
   }

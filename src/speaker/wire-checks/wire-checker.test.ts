@@ -157,11 +157,28 @@ describe("wire checks and conflicts of a speaker", () => {
   it("a queued condition is kept if only the reason for the owner changes", () => {
     meetConflict();
     watching.taken();
-    watching.own({ uid: "u2" });
     watching.own({ standing: ["KeepsAddress", "and keeps it"] });
     assert.ok(!watching.taken().some((text) => text.startsWith("forget")));
     watching.own({ owner: "n2" });
     assert.deepEqual(watching.taken(), ["forget shop/web"]);
+  });
+
+  it("PORT-8: a Service that is created again gets events of its own, and none of the earlier results", () => {
+    meetConflict();
+    watching.taken();
+    watching.own({ uid: "u2" });
+    assert.deepEqual(
+      watching.taken().map((text) => text.split(" ").slice(2, 4).join(" ")),
+      ["Seen Unknown", "Reached Unknown", "Conflict False"],
+    );
+    assert.deepEqual(watching.program.show().conflicts, []);
+    const status = { addresses: [{ type: "InternalIP", address: vip }] };
+    watching.program.setNode("n2", { metadata: { name: "n2" }, status });
+    watching.own({ uid: "u3" });
+    assert.deepEqual(
+      watching.notes.map(({ object }) => object.uid),
+      ["u1", "u2", "u3"],
+    );
   });
 
   it("conditions known at the start have low priority, later changes have normal priority", () => {
@@ -210,14 +227,14 @@ describe("wire checks and conflicts of a speaker", () => {
       program.setNode(name, { metadata: { name }, status });
     }
     program.setSpeakers(new Set(Object.keys(nodes)), new Map(Object.entries(nodes)));
-    const asked = (owner: string): boolean[] =>
+    const asked = (owner: string, prefix: string): boolean[] =>
       Array.from({ length: 20 }, (_, at) => {
-        watching.own({ owner, ip: `192.168.1.${at + 200}` });
+        watching.own({ owner, ip: `${prefix}${at + 200}` });
         watching.run(4000);
-        return watching.asks(`192.168.1.${at + 200}`);
+        return watching.asks(`${prefix}${at + 200}`);
       });
-    assert.ok(asked("n2").every((one) => one));
-    assert.ok(!asked("n3").some((one) => one));
+    assert.ok(asked("n2", "192.168.1.").every((one) => one));
+    assert.ok(!asked("n3", "10.0.0.").some((one) => one));
   });
 
   it("an owner reports at once that it announces, that no other speaker can check, and which conflicts are known", () => {

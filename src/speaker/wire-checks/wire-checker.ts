@@ -22,7 +22,7 @@ import {
   type Sighting,
 } from "../../protocols/layer2/index.ts";
 import type { EventRecorder } from "../../platform/kube/index.ts";
-import { type Logger, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
+import { holds, type Logger, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
 import type { WireMetrics } from "./metrics.ts";
 import {
   type ConflictChange,
@@ -40,11 +40,12 @@ import { type ConditionWriter, noConflict } from "./condition-writer.ts";
 import { ConflictWatch } from "./conflict-watch.ts";
 import { KnownMacs } from "../lan/known-macs.ts";
 import { NodeAddresses } from "./node-addresses.ts";
+import { OutsideOwners } from "./outside-owners.ts";
 import { SetupConflicts } from "./setup-conflicts.ts";
 import type { ProtocolCommand } from "../../announce/announcing/index.ts";
 import { watchedRanges } from "../lan/watched-ranges.ts";
 import type { Layer2Offer } from "../layer2/index.ts";
-import { portChecksOff, WireConditions } from "./wire-conditions.ts";
+import { notCheckedYet, portChecksOff, WireConditions } from "./wire-conditions.ts";
 import { WireReports } from "./wire-reports.ts";
 import { WireSockets, type WireSocketsOptions } from "../lan/wire-sockets.ts";
 import type {
@@ -88,11 +89,13 @@ export class WireChecker {
   readonly #conditions: WireConditions;
   readonly #sockets: WireSockets;
   readonly #reports: WireReports;
+  readonly #outside: OutsideOwners;
   readonly #objects = new Map<string, ObjectReference>();
   readonly #readyNodes = new Set<string>();
   /** Services that had an owner when this speaker started, by the condition that was not written for them yet. */
   readonly #initial = { Seen: new Set<string>(), Reached: new Set<string>() };
   #hasPassed = false;
+  #isLegacy = false;
   /** Undefined: port checks are off. */
   #onResult: ((service: string) => void) | undefined;
   readonly #timers = new NamedTimers<"check">(() => this.#step({ kind: "timer" }));
@@ -101,7 +104,11 @@ export class WireChecker {
   constructor(options: WireCheckerOptions) {
     const { nodeName, logger, metrics, openSocket } = options;
     this.#options = options;
-    this.#check = new WireCheck(nodeName);
+    this.#check = new WireCheck(nodeName, holds);
+    this.#outside = new OutsideOwners(this.#check, (service, event) => {
+      const object = this.#objects.get(service);
+      if (object !== undefined) this.#reports.outsideOver(service, object, event);
+    });
     this.#reports = new WireReports({
       ...options,
       ownersOf: (ip) => this.#ownersOf(ip),
@@ -117,6 +124,7 @@ export class WireChecker {
       check: this.#check,
       setup: this.#setup,
       conflicts: this.#conflicts,
+      isLegacy: () => this.#isLegacy,
     });
     this.#sockets = new WireSockets({
       logger,
@@ -150,6 +158,7 @@ export class WireChecker {
   setConfig(config: Config): void {
     this.#sockets.setRanges(watchedRanges(config));
     this.#conflicts.setConfig(config);
+    this.#isLegacy = config.generation === "legacy";
   }
 
   /** Takes the metallb-ts speakers that are alive, and what the interfaces of each can answer. Default: unknown. */
@@ -158,7 +167,8 @@ export class WireChecker {
     abilities: ReadonlyMap<string, AnsweringAbility> = new Map(),
   ): void {
     const subnets = new Map([...abilities].map(([name, one]) => [name, subnetsThatAnswer(one)]));
-    this.#step({ kind: "speakers", names, subnets });
+    this.#step({ kind: "speakers", names, subnets, abilities });
+    this.#outside.review();
     this.#conflicts.setSpeakers(names);
   }
 
@@ -190,15 +200,44 @@ export class WireChecker {
     const { service, owned } = change;
     const before = this.#check.assignments.ownedService(service);
     const hadConflict = before !== undefined && this.#conditions.conflictOf(before) !== undefined;
+    const isRenewed = this.#removeNamesake(change);
     this.#takeOwner(change);
     const isSame = isAboutSame(before, owned);
     if (!isSame) this.#options.conditions?.forget(service);
+    if (isRenewed) this.#resetConditions(service);
     for (const ip of ipsOf(before, owned)) this.#followOwner(ip);
-    if (before?.standing !== owned?.standing) this.#reportSeen(owned);
-    if (owned === undefined) this.#setup.forget(service);
-    else this.#checkSetup([owned]);
+    if (owned === undefined) this.#forgetReports(service);
+    else this.#reviewReports(owned, before);
     // The owner's status object remains, with the conflicts of the addresses that the Service had before.
-    if (hadConflict && !isSame) this.#reportConflictsOf(owned);
+    if (hadConflict && (!isSame || isRenewed)) this.#reportConflictsOf(owned);
+  }
+
+  /** After a new list, the deletion of a Service and the creation of its namesake are one change. Returns whether this is one. */
+  #removeNamesake({ service, object }: OwnerChanged): boolean {
+    const before = this.#check.assignments.ownedService(service);
+    if (!before || !object || this.#objects.get(service)?.uid === object.uid) return false;
+    this.#step({ kind: "no-owner", service });
+    for (const ip of before.ips) this.#followOwner(ip);
+    this.#forgetReports(service);
+    return true;
+  }
+
+  /** The owner keeps its status object, which names the Service and not its uid. */
+  #resetConditions(service: string): void {
+    const { owner } = this.checkedHere(service) ?? {};
+    if (owner === undefined) return;
+    for (const condition of notCheckedYet) this.#options.conditions?.set(service, owner, condition);
+  }
+
+  #reviewReports(owned: OwnedService, before: OwnedService | undefined): void {
+    if (before?.standing !== owned.standing) this.#reportSeen(owned);
+    this.#checkSetup([owned]);
+    this.#outside.review([owned.service]);
+  }
+
+  #forgetReports(service: string): void {
+    this.#setup.forget(service);
+    this.#outside.forget(service);
   }
 
   #takeOwner({ service, owned, object }: OwnerChanged): void {
@@ -275,10 +314,18 @@ export class WireChecker {
       node,
       seen: this.#check.counts(),
       checks: checks.slice(0, maxShown).map((one): AddressCheckStatus => {
-        const { ip, owners, seen, why } = one;
+        const { ip, owners, seen, why, subnet } = one;
         const [answers, otherAnswers] = [heard(one.answers), heard(one.otherAnswers)];
         const services = isFailure(one) ? servicesWith(ip) : undefined;
-        return { ip, owners, seen, why, answers, otherAnswers, strangers: otherAnswers, services };
+        const about = {
+          ip,
+          owners,
+          seen,
+          why,
+          subnet,
+          fix: why === "outside" ? this.#outsideFixOf(ip) : undefined,
+        };
+        return { ...about, answers, otherAnswers, strangers: otherAnswers, services };
       }),
       askedByOthers: owned.slice(0, maxShown).map(([ip, asker]) => ({ ip, asker })),
       conflicts: this.#conflicts.show().map(({ ip, mac, on, kind, cause }) => {
@@ -401,11 +448,19 @@ export class WireChecker {
   }
 
   #found(ip: string, result: CheckResult, before: CheckResult | undefined): void {
-    this.#reports.found(ip, result, before);
+    const isOutside = result.why === "outside";
+    this.#reports.found(ip, result, before, isOutside ? this.#outsideFixOf(ip) : undefined);
     for (const owned of this.#check.assignments.servicesWith(ip)) {
+      if (isOutside) this.#outside.reported(owned, ip);
+      else this.#outside.review([owned.service]);
       this.#reportSeen(owned);
       this.#onResult?.(owned.service);
     }
+  }
+
+  #outsideFixOf(ip: string): string | undefined {
+    const [owned] = this.#check.assignments.servicesWith(ip);
+    return owned && this.#conditions.outsideFixOf(owned);
   }
 
   #checkSetup(ownedServices: Iterable<OwnedService>): void {

@@ -1,10 +1,12 @@
 /** Builds the conditions of a Service's status object from the results of wire checks and the known conflicts. */
 
+import { andMore } from "../../base/index.ts";
 import { formatAddress, type IpAddress, type MacAddress } from "../../protocols/ip/index.ts";
 import {
   announcedBy,
   type Conflict,
   namedMac,
+  outsideSubnetFix,
   seenWithoutOthers,
   seenOfService,
   type OwnedService,
@@ -16,9 +18,11 @@ import type { SetupConflicts } from "./setup-conflicts.ts";
 
 export interface WireConditionsOptions {
   readonly self: string;
-  readonly check: Pick<WireCheck, "assignments" | "resultOf">;
+  readonly check: Pick<WireCheck, "assignments" | "resultOf" | "networks">;
   readonly conflicts: Pick<ConflictWatch, "conflicts" | "causeOf" | "nodeWith">;
   readonly setup: Pick<SetupConflicts, "of">;
+  /** Whether the configuration is the ConfigMap of v0.9.5. */
+  readonly isLegacy: () => boolean;
 }
 
 /** It names no node, so that another speaker that takes over the check has nothing to write. */
@@ -29,6 +33,14 @@ export const portChecksOff: WireCondition = {
   message: "unknown, the speaker that checks the address has --port-check=false",
 };
 
+/** They replace what a status object says about an earlier Service of this name, and are written nowhere else. */
+export const notCheckedYet = (["Seen", "Reached"] as const).map((type): WireCondition => ({
+  type,
+  status: "Unknown",
+  reason: "NotChecked",
+  message: "unknown, the Service is new and was not checked yet",
+}));
+
 export class WireConditions {
   readonly #options: WireConditionsOptions;
 
@@ -37,7 +49,8 @@ export class WireConditions {
   }
 
   /** Undefined: not all addresses were checked yet. */
-  seenOf({ ips, owner }: OwnedService): WireCondition | undefined {
+  seenOf(owned: OwnedService): WireCondition | undefined {
+    const { ips, owner } = owned;
     const { check, conflicts } = this.#options;
     const results = ips.map(formatAddress).flatMap((ip) => {
       const result = check.resultOf(ip);
@@ -49,7 +62,20 @@ export class WireConditions {
       results.flatMap(([, one]) => one.otherAnswers.map(({ mac }) => mac)),
     );
     const causes = this.#reported(ips).filter(({ mac }) => otherAnswers.has(mac));
-    return seen && { ...seen, message: `${seen.message}${this.#causesOf(causes)}` };
+    const message = [`${seen?.message}${this.#causesOf(causes)}`, this.outsideFixOf(owned) ?? []];
+    return seen && { ...seen, message: message.flat().join("; ") };
+  }
+
+  /** Undefined unless the owner was found outside of the subnet of an address. */
+  outsideFixOf({ ips, standing }: OwnedService): string | undefined {
+    const { check, isLegacy } = this.#options;
+    const ip = ips.find((own) => check.resultOf(formatAddress(own))?.why === "outside");
+    if (ip === undefined) return undefined;
+    return outsideSubnetFix({
+      inside: andMore([...(check.networks.of(ip)?.nodes ?? [])], 3),
+      isLegacy: isLegacy(),
+      isSubnetAware: standing?.[0] === "OutsideSubnets",
+    });
   }
 
   /** Undefined: no other machine uses the addresses, and this node's setup causes no conflict. */

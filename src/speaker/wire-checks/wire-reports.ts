@@ -3,7 +3,12 @@
 import type { ObjectReference } from "../../model/kube/index.ts";
 import type { EventRecorder } from "../../platform/kube/index.ts";
 import { type Logger, monotonicMs } from "../../platform/process/index.ts";
-import { type Conflict, type CheckResult, isFailure } from "../../announce/wire-checks/index.ts";
+import {
+  type Conflict,
+  type CheckResult,
+  isFailure,
+  resultText,
+} from "../../announce/wire-checks/index.ts";
 import {
   conflictOverEvent,
   conflictEvent,
@@ -51,8 +56,9 @@ export class WireReports {
     this.#record({ reason: "AddressConflict", message }, [object]);
   }
 
-  found(ip: string, result: CheckResult, before: CheckResult | undefined): void {
-    const wasFailure = before !== undefined && isFailure(before);
+  /** `fix` is for an owner outside of the subnet. `OutsideOwners` reports the end of that. */
+  found(ip: string, result: CheckResult, before: CheckResult | undefined, fix?: string): void {
+    const wasFailure = before !== undefined && isFailure(before) && before.why !== "outside";
     if (!wasFailure && !isFailure(result)) return;
     const { nodeName: self, logger, ownersOf } = this.#options;
     const { seen, answers, otherAnswers, why } = result;
@@ -61,8 +67,17 @@ export class WireReports {
     const fields = { event: "wireCheck", ip, owners, seen, macs, ...(why && { why }) };
     const msg = "asked on the wire for an address that another node announces";
     logger[isFailure(result) ? "warn" : "info"]({ ...fields, msg });
-    const event = resultEvent(ip, owners, result, self);
+    const message = `${resultText(ip, owners.join('", "'), result)} (asked from node "${self}"); ${fix}`;
+    const event =
+      fix === undefined
+        ? resultEvent(ip, owners, result, self)
+        : ({ reason: "AddressNotSeen", message } as const);
     if (event !== undefined) this.#recordOf(ip, event);
+  }
+
+  outsideOver(service: string, object: ObjectReference, event: WireEventText): void {
+    this.#options.logger.info({ event: "wireCheck", service, msg: event.message });
+    this.#record(event, [object]);
   }
 
   #recordOf(ip: string, event: WireEventText): void {

@@ -1,0 +1,92 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { formatAddress, parseAddress } from "../../protocols/ip/index.ts";
+import { parseAbility } from "../../protocols/layer2/index.ts";
+import { WireCheck, type WireEvent } from "./wire-check.ts";
+
+const [lan, second] = ["eth0:192.168.1.0/24", "eth1:10.20.0.0/24"];
+const [vip, ownAddress] = ["10.20.0.100", "192.168.1.2"];
+const mac = "02:00:00:00:00:02";
+
+type Unstamped<E> = E extends WireEvent ? Omit<E, "nowMs"> : never;
+
+/** The checks of one speaker. n2 owns the address, and a node without a text has a MetalLB speaker. */
+function start(self: string, texts: Readonly<Record<string, string | undefined>>) {
+  const check = new WireCheck(self);
+  const results: string[] = [];
+  let [nowMs, answersOn] = [0, ["eth0"]];
+  const step = (event: Unstamped<WireEvent>): void => {
+    for (const command of check.step({ ...event, nowMs })) {
+      if (command.kind === "found") results.push(command.result.why ?? command.result.seen);
+      if (command.kind !== "ask") continue;
+      for (const on of formatAddress(command.ip) === vip ? answersOn : ["eth0"])
+        step({ kind: "answer", ip: command.ip, on, mac });
+    }
+  };
+  const publish = (all: typeof texts): void => {
+    const known = Object.entries(all).filter(([, text]) => text !== undefined);
+    const abilities = new Map(known.map(([name, text]) => [name, parseAbility(text!)]));
+    step({ kind: "speakers", names: new Set(abilities.keys()), abilities });
+  };
+  publish(texts);
+  step({ kind: "interfaces", names: { 4: ["eth0", "eth1"], 6: [] } });
+  step({ kind: "node", name: "n2", addresses: [parseAddress(ownAddress)!] });
+  const owned = { service: "a/b", ips: [parseAddress(vip)!], owner: "n2", interfaces: undefined };
+  step({ kind: "owner-changed", owned });
+  /** The results that have changed in this time. */
+  const after = (seconds: number, on = ["eth0"]): string[] => {
+    answersOn = on;
+    for (const endMs = nowMs + 1000 * seconds; nowMs < endMs; nowMs += 100) step({ kind: "timer" });
+    return results.splice(0);
+  };
+  return { after, publish, asker: () => check.assignments.askerOf("a/b") };
+}
+
+describe("the wire check of an address whose subnet only some nodes have", () => {
+  const both = `${lan};${second}`;
+
+  it("DOC-40: is made by a speaker in the subnet, on which all agree", () => {
+    for (const inside of ["n1", "n3", "n4"]) {
+      const texts = { n1: lan, n2: lan, n3: lan, n4: lan };
+      for (const self of Object.keys(texts)) {
+        const { asker, publish } = start(self, texts);
+        const usual = asker();
+        publish({ ...texts, [inside]: both });
+        assert.equal(asker(), inside);
+        publish(texts);
+        assert.equal(asker(), usual);
+      }
+    }
+  });
+
+  it("DOC-40: finds the owner outside after 10 s, and well as soon as it answers there", () => {
+    const { after } = start("n1", { n1: both, n2: lan });
+    assert.deepEqual([after(10), after(60)], [["elsewhere"], ["outside"]]);
+    assert.deepEqual(after(5, ["eth0", "eth1"]), ["yes"]);
+  });
+
+  it("DOC-40: raises no alarm for a short silence of an owner that is on the link without an address", () => {
+    const { after } = start("n1", { n1: both, n2: `${lan};eth1` });
+    const onBoth = ["eth0", "eth1"];
+    assert.deepEqual([after(30, onBoth), after(8), after(30, onBoth)].flat(), [
+      "yes",
+      "elsewhere",
+      "yes",
+    ]);
+  });
+
+  for (const [title, n1, n2, expected] of [
+    ["no node is in the subnet", lan, lan, "yes"],
+    ["the only interface in the subnet was removed", `${lan};eth1!gone:10.20.0.0/24`, lan, "yes"],
+    ["only the owner is in the subnet", lan, both, "elsewhere"],
+    ["the owner's link is down", both, `${lan};eth1!carrier:10.20.0.0/24`, "elsewhere"],
+    ["the asker's link is down", `${lan};eth1!down:10.20.0.0/24`, lan, "elsewhere"],
+    ["the asker's link has just come back", `${lan};eth1?:10.20.0.0/24`, lan, "elsewhere"],
+    ["the owner has a MetalLB speaker", both, undefined, "elsewhere"],
+    ["the owner's list of interfaces is cut", both, `${lan};*:*`, "elsewhere"],
+  ] as const) {
+    it(`DOC-40: raises no alarm if ${title}`, () => {
+      assert.deepEqual(start("n1", { n1, n2 }).after(60), [expected]);
+    });
+  }
+});
