@@ -25,7 +25,7 @@ export type EndpointAnswer =
 
 export type ParsedAnswer<Response> =
   | { readonly response: Response; readonly text: string }
-  | { readonly from: string; readonly error: string };
+  | Extract<EndpointAnswer, { error: string }>;
 
 /** `parse` returns undefined for JSON of another shape, and may throw. */
 export function parseAnswer<Response>(
@@ -34,12 +34,12 @@ export function parseAnswer<Response>(
   ofOtherShape = "the page is not a speaker's",
 ): ParsedAnswer<Response> {
   if ("error" in answer) return answer;
-  const { from, text } = answer;
+  const { text, askedMs: _, ...asked } = answer;
   try {
     const response = parse(text);
-    return response === undefined ? { from, error: ofOtherShape } : { response, text };
+    return response === undefined ? { ...asked, error: ofOtherShape } : { response, text };
   } catch (error) {
-    return { from, error: (error as Error).message };
+    return { ...asked, error: (error as Error).message };
   }
 }
 
@@ -62,6 +62,8 @@ export const speakerChoiceFlags = {
 export interface SpeakerChoice extends GivenPlace {
   readonly urls: readonly string[];
   readonly node: readonly string[];
+  /** Called with each answer of a speaker in the cluster. It may end the wait for the others. */
+  readonly onAnswer?: (answer: EndpointAnswer, giveUp: () => void) => void;
 }
 
 /**
@@ -122,12 +124,22 @@ async function askCluster(
   const answers: EndpointAnswer[] = [];
   const waiting = pods.entries();
   const kubectl = { place, env, mayForward: true, isPassive: choice.isPassive === true };
+  const givenUp = new AbortController();
   const askOneByOne = async (): Promise<void> => {
-    for (const [index, pod] of waiting) answers[index] = await askPod(page, pod, kubectl);
+    for (const [index, pod] of waiting) {
+      const limits = pod.isOnLostNode ? [AbortSignal.timeout(lostNodeMs)] : [];
+      const answer = await askPod(page, pod, kubectl, AbortSignal.any([givenUp.signal, ...limits]));
+      answers[index] = answer;
+      choice.onAnswer?.(answer, () => givenUp.abort());
+    }
   };
   await Promise.all(Array.from({ length: maxAtOnce }, askOneByOne));
   return answers;
 }
+
+/** A node that Kubernetes has lost is mostly down, and kubectl would wait for it for most of a minute. */
+const lostNodeMs = 4000;
+const tooLate = "no answer in time";
 
 const unforwarded = {
   forbidden: "this user may not ask the speaker; grant create on pods/portforward in its namespace",
@@ -145,18 +157,20 @@ async function askPod(
   page: string,
   pod: SpeakerPod,
   kubectl: Kubectl & { mayForward: boolean; readonly isPassive: boolean },
+  signal: AbortSignal,
 ): Promise<EndpointAnswer> {
   const of = { from: `speaker of node ${pod.node}, pod ${pod.name}`, node: pod.node };
   if (pod.error !== undefined) return { ...of, error: pod.error };
   if (kubectl.mayForward) {
     const port = new URL(pod.endpointsAt ?? endpointOfThisNode(page)).port || "80";
-    const forwarded = await readForwarded(pod.name, { port, page }, kubectl);
+    const forwarded = await readForwarded(pod.name, { port, page }, { ...kubectl, signal });
     if (!("unreached" in forwarded)) return { ...of, ...forwarded };
+    if (signal.aborted) return { ...of, error: tooLate };
     if (kubectl.isPassive && forwarded.unreached !== "unsupported")
       return { ...of, error: unforwarded[forwarded.unreached] };
     if (forwarded.unreached === "forbidden") kubectl.mayForward = false;
   }
-  return { ...of, ...(await readByExec(page, pod, kubectl)) };
+  return { ...of, ...(await readByExec(page, pod, { ...kubectl, signal })) };
 }
 
 /**
@@ -166,16 +180,17 @@ async function askPod(
 function readByExec(
   page: string,
   pod: SpeakerPod,
-  { place, env }: Kubectl,
+  { place, env, signal }: Kubectl,
 ): Promise<Exclude<ForwardedResponse, { unreached: string }>> {
   const command = ["metallb", ...wordsFor(page, pod)];
   const words = [...place, "exec", pod.name, "--container", speakerContainer, "--", ...command];
   const sentMs = Date.now();
   return new Promise((resolve, reject) => {
-    execFile("kubectl", words, { env, timeout, maxBuffer }, (error, stdout, stderr) => {
+    execFile("kubectl", words, { env, timeout, maxBuffer, signal }, (error, stdout, stderr) => {
       // The program exits with status 1 if the speaker reports a problem, and kubectl does so if it reached no speaker.
       const hasAnswer = stdout !== "" && (error === null || error.code === 1);
       if (hasAnswer) resolve({ text: stdout, askedMs: [sentMs, Date.now()] });
+      else if (signal?.aborted) resolve({ error: tooLate });
       else if (error?.code === "ENOENT") reject(new UnreadableError(withoutKubectl));
       else resolve({ error: reasonIn(stderr) ?? error?.message ?? "no answer" });
     });

@@ -6,6 +6,8 @@ export interface Kubectl {
   /** Flags that name the cluster and the namespace. */
   readonly place: readonly string[];
   readonly env: NodeJS.ProcessEnv;
+  /** Ends the request early. */
+  readonly signal?: AbortSignal;
 }
 
 export type ForwardedResponse =
@@ -21,10 +23,10 @@ const startTimeoutMs = 15_000;
 export async function readForwarded(
   pod: string,
   { port, page }: { readonly port: string; readonly page: string },
-  { place, env }: Kubectl,
+  { place, env, signal }: Kubectl,
 ): Promise<ForwardedResponse> {
   const words = [...place, "port-forward", "--address=127.0.0.1", `pod/${pod}`, `:${port}`];
-  const child = spawn("kubectl", words, { env, stdio: ["ignore", "pipe", "pipe"] });
+  const child = spawn("kubectl", words, { env, signal, stdio: ["ignore", "pipe", "pipe"] });
   track(child);
   try {
     const local = await localPort(child);

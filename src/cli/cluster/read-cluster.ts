@@ -77,7 +77,12 @@ export async function withCluster<T>(
 ): Promise<T> {
   try {
     const context = place.context || undefined;
-    const client = KubeClient.fromEnvironment({ kubeconfig: pathsOf(place, env), context, env });
+    const kubeconfig = pathsOf(place, env);
+    if (kubeconfig === undefined && !env["KUBERNETES_SERVICE_HOST"]) {
+      const fix = "set KUBECONFIG, or give --kubeconfig FILE";
+      throw new UnreadableError(`no kubeconfig at ~/.kube/config: ${fix}`);
+    }
+    const client = KubeClient.fromEnvironment({ kubeconfig, context, env });
     try {
       return await use(client);
     } finally {

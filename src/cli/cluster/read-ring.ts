@@ -23,7 +23,7 @@ export async function readRing(
   source: string | undefined,
   place?: GivenPlace,
   env: NodeJS.ProcessEnv = {},
-): Promise<PlanOptions["ring"]> {
+): Promise<(NonNullable<PlanOptions["ring"]> & { readonly view: MembersResponse }) | undefined> {
   if (source === undefined) return undefined;
   const view = await readView(source, async () => place && askNode(source, place, env));
   if (!Array.isArray(view.members)) {
@@ -33,7 +33,7 @@ export async function readRing(
       `--ring ${source}: ${why}; give it what metallb members -o json prints`,
     );
   }
-  return ringOf(view.members, view.absent);
+  return { ...ringOf(view.members, view.absent), view };
 }
 
 /** `absent` nodes keep their addresses without a speaker, and so take part in elections (L2-230). */
@@ -109,15 +109,18 @@ async function readView(
   try {
     const isUrl = /^https?:\/\//.test(source);
     const text = isUrl ? await readUrl(source, askElsewhere) : await readFile(source, "utf8");
-    const views = responsesIn(text).map((view): MembersResponse => view ?? {});
-    // Chooses the view with the most members, as the other speakers may be cut off.
-    return views.reduce(
-      (best, view) => (countAlive(view) > countAlive(best) ? view : best),
-      views[0] ?? {},
-    );
+    return largestRing(responsesIn(text).map((view): MembersResponse => view ?? {}));
   } catch (error) {
     throw new UnreadableError(`--ring ${source}: ${(error as Error).message}`);
   }
+}
+
+/** The view with the most members, as the other speakers may be cut off. */
+export function largestRing(views: readonly MembersResponse[]): MembersResponse {
+  return views.reduce(
+    (best, view) => (countAlive(view) > countAlive(best) ? view : best),
+    views[0] ?? {},
+  );
 }
 
 function countAlive({ members }: MembersResponse): number {

@@ -1,5 +1,6 @@
 /** Reads the pages that a speaker shows on its own node. */
 import { fetchText } from "../../platform/http/index.ts";
+import { mayHaveSpeaker, type NodeState } from "../../inspect/plan/index.ts";
 import { printable } from "../../model/kube/index.ts";
 
 const timeoutMs = 5000;
@@ -14,15 +15,22 @@ export function fetchResponse(url: string): Promise<string> {
   return fetchText(url, timeoutMs);
 }
 
-/** The message for a page that cannot be read, with the fix. */
+/** The message for a page that cannot be read, with the fix. For a speaker that does not run, that is the reason. */
 export function requestFailure(
   verb: string,
-  { from, error }: { readonly from: string; readonly error: string },
+  {
+    from,
+    node = "",
+    error,
+  }: { readonly from: string; readonly node?: string; readonly error: string },
+  states?: ReadonlyMap<string, NodeState>,
 ): string {
+  const state = states?.get(node);
+  const reason = state && !mayHaveSpeaker(state) ? state.evidence : error;
   const fix =
     "run this where a speaker runs (kubectl exec into its pod), or give --url; with --config its page is that of the metrics";
   const more = from.startsWith("http") ? `; ${fix}` : "";
-  return `metallb ${verb}: ${printable(`${from}: ${error}`)}${more}\n`;
+  return `metallb ${verb}: ${printable(`${from}: ${reason}`)}${more}\n`;
 }
 
 /** For a word that is not a flag. Otherwise the verb would ignore the page that the user meant. */

@@ -1,6 +1,7 @@
 /** Finds the speakers of a cluster and their pods. */
-import type { KubePod } from "../../model/kube/index.ts";
+import { conditionStatus, isReady, type KubePod, type Node } from "../../model/kube/index.ts";
 import { isSpeaker } from "../../inspect/plan/index.ts";
+import { KubeApiError, type KubeClient } from "../../platform/kube/index.ts";
 import { withCluster, type ClusterPlace } from "./read-cluster.ts";
 
 export interface SpeakerPod {
@@ -10,9 +11,13 @@ export interface SpeakerPod {
   readonly address: string | undefined;
   /** The reason why the speaker cannot be asked. */
   readonly error?: string;
+  /** The kubelet of its node has stopped reporting. */
+  readonly isOnLostNode?: boolean;
   /** The address of the speaker's pages, if it is not the default. */
   readonly endpointsAt?: string;
 }
+
+const core = { group: "", version: "v1" } as const;
 
 export const speakerContainer = "speaker";
 
@@ -24,11 +29,39 @@ export async function listSpeakerPods(
   place: ClusterPlace,
   env: NodeJS.ProcessEnv,
 ): Promise<readonly SpeakerPod[]> {
-  const { namespace } = place;
-  const ref = { group: "", version: "v1", plural: "pods", namespace };
-  const { items } = await withCluster(place, env, (client) => client.list<KubePod>(ref));
-  const speakers = items.filter(({ metadata }) => isSpeaker(metadata.labels));
-  return speakers.map(speakerIn).sort((a, b) => (a.node < b.node ? -1 : 1));
+  return withCluster(place, env, async (client) => {
+    const pods = await readSpeakerPods(client, place.namespace);
+    // Kubernetes marks the pods of a node that it has lost as not ready, so a healthy cluster needs no second list.
+    const lost = pods.every(isReady) ? new Set() : await lostNodes(client);
+    return pods
+      .map((pod) => ({ ...speakerIn(pod), isOnLostNode: lost.has(pod.spec?.nodeName) }))
+      .sort((a, b) => (a.node < b.node ? -1 : 1));
+  });
+}
+
+export async function readSpeakerPods(client: KubeClient, namespace: string): Promise<KubePod[]> {
+  const { items } = await client.list<KubePod>({ ...core, plural: "pods", namespace });
+  return items.filter(({ metadata }) => isSpeaker(metadata.labels));
+}
+
+export async function readNodeObjects(client: KubeClient): Promise<ReadonlyMap<string, Node>> {
+  const nodes = new Map<string, Node>();
+  for await (const page of client.pages<Node>({ ...core, plural: "nodes" }))
+    for (const node of page) nodes.set(node.metadata.name, node);
+  return nodes;
+}
+
+/** Empty if the Nodes cannot be read: that only costs time. */
+async function lostNodes(client: KubeClient): Promise<ReadonlySet<string | undefined>> {
+  try {
+    const nodes = [...(await readNodeObjects(client))];
+    return new Set(
+      nodes.flatMap(([name, node]) => (conditionStatus(node, "Ready") === "Unknown" ? name : [])),
+    );
+  } catch (error) {
+    if (error instanceof KubeApiError) return new Set();
+    throw error;
+  }
 }
 
 function speakerIn(pod: KubePod): SpeakerPod {

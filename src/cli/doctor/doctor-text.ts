@@ -76,6 +76,12 @@ function skippedLines(skipped: readonly SkippedChecks[]): readonly string[] {
     const [first] = group;
     if (first === undefined) return [];
     const objects = named(group.map(({ object }) => object));
+    const { isNodeDown } = first;
+    if (isNodeDown !== undefined) {
+      const [is, its] = group.length > 1 ? ["are", "their"] : ["is", "its"];
+      const why = isNodeDown ? "down" : "without a speaker that answers";
+      return printable(`${objects} ${is} ${why}, so ${its} checks were skipped`);
+    }
     return `not checked: ${first.codes.join(", ")} (${printable(`${objects}: ${first.reason}`)})`;
   });
   return lines.length === 0 ? [] : [...lines, ""];

@@ -21,6 +21,7 @@ import {
   stillSkipped,
   undecidedPorts,
   unseenSessions,
+  withNodeStates,
 } from "../../inspect/doctor/index.ts";
 import type { ConfigMap, KubeEvent, KubeObject } from "../../model/kube/index.ts";
 import {
@@ -45,6 +46,7 @@ import {
   nothingIfRefused,
 } from "../cluster/find-namespace.ts";
 import { type ClusterPlace, readCluster, withCluster } from "../cluster/read-cluster.ts";
+import { askForRings } from "../cluster/read-node-states.ts";
 import { UnreadableError } from "../terminal/verb-program.ts";
 import { readCertificates } from "./read-certificates.ts";
 import { readStatus } from "../status/read-status.ts";
@@ -62,7 +64,7 @@ export interface ReadSetup {
 export function examineRead({ facts, statuses, skipped }: ReadSetup) {
   const limits = statusNotes(statuses);
   return {
-    findings: examineSetup(facts, statuses.flatMap(statusFindings)),
+    findings: examineSetup({ ...facts, statuses }, statuses.flatMap(statusFindings)),
     skipped: [...skipped, ...unseenSessions(statuses, facts.nodes), ...undecidedPorts(statuses)],
     notes: [...setupNotes(facts), ...limits],
     isLimited: limits.length > 0,
@@ -96,8 +98,13 @@ export async function readClusterSetup(
   const reason = "Kubernetes is starting or replacing its speaker; run this again in a minute";
   const later = [...replaced].map((node) => skippedChecks("node", `Node ${node}`, reason));
   const others = skipped.filter(({ object }) => !later.some((one) => one.object === object));
-  const missed = stillSkipped([...others, ...later], nodes);
-  return { facts: { cluster, nodes }, statuses, skipped: missed };
+  const names = answered.nodes.map(({ self }) => self);
+  // Only the others know whether a node that has not answered keeps its addresses.
+  const isAnyMissing = nodes.length < (cluster?.view.nodes.size ?? 0);
+  const rings = isAnyMissing ? await askForRings(names, place, env) : [];
+  const facts = { cluster, nodes, rings };
+  const missed = stillSkipped([...withNodeStates(others, facts), ...later], nodes);
+  return { facts, statuses, skipped: missed };
 }
 
 /** Asks all speakers of a cluster. Adds those that do not answer to `skipped`. */

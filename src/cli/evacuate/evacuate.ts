@@ -9,13 +9,16 @@ import {
   excludeLabel,
   isEvacuated,
 } from "../../announce/election/index.ts";
-import type { Node } from "../../model/kube/index.ts";
+import { type Node, printable } from "../../model/kube/index.ts";
 import { hasStatus, type KubeClient } from "../../platform/kube/index.ts";
 import { monotonicMs, timestampOfSecond } from "../../platform/process/index.ts";
 import { balanceSetting, ownAnnotations } from "../../model/config/index.ts";
 import {
   type ClusterView,
   type EvacuatedAddress,
+  mayHaveSpeaker,
+  nodeStateDetail,
+  nodeStates,
   planEvacuation,
 } from "../../inspect/plan/index.ts";
 import {
@@ -52,6 +55,7 @@ import {
   type VerbCall,
   verbProgram,
 } from "../terminal/verb-program.ts";
+import { hasDoubtfulNodes, withRing } from "../cluster/read-node-states.ts";
 import { readSessions } from "../cluster/read-sessions.ts";
 
 const wasExcludedAnnotation = "metallb-ts/was-excluded";
@@ -115,7 +119,13 @@ async function evacuate({
   // Only the speakers know whether a node without a pod can take a balanced Service over.
   const ring =
     speakers?.ring ?? (mentionsBalancing(view) ? await askRing(name, { place, env }) : undefined);
-  const planned = planEvacuation(view, name, { ...options, ring, assumesBalancing: false });
+  const { reports, stateOf } = await examineNodes(view, name, { place, env }, output);
+  const planned = planEvacuation(view, name, {
+    ...options,
+    ring,
+    reports,
+    assumesBalancing: false,
+  });
   const routes = planned.flatMap((one) => one.routes ?? []);
   const addresses = withSentRoutes(planned, await readSessions(routes, place, env));
   output.out(previewText(name, addresses));
@@ -134,12 +144,28 @@ async function evacuate({
     const move = { name, addresses, cluster, output, endMs };
     const lateRisks = await prepareSpeakers(client, move, { successors, risks });
     await exclude(client, node);
-    const read = speakers?.read ?? (() => readAnnouncements(client, place.namespace));
+    const read = speakers?.read ?? (() => readAnnouncements(client, place.namespace, stateOf));
     const left = await untilMoved(move, read);
     if (left.length > 0) output.err(notMovedText(name, left));
-    else await drain(move, lateRisks);
+    else if (mayHaveSpeaker(stateOf(name))) await drain(move, lateRisks);
+    else output.out(closingText(name));
     return left.length === 0 ? 0 : 1;
   });
+}
+
+/** Also says what is wrong with the node that is to be evacuated. */
+async function examineNodes(
+  view: ClusterView,
+  name: string,
+  { place, env }: ClusterAccess,
+  output: Output,
+) {
+  const { reports } = hasDoubtfulNodes(view) ? await withRing(view, place, env) : {};
+  const stateOf = nodeStates(view, reports);
+  const state = stateOf(name);
+  if (state.kind !== "healthy" && state.kind !== "unexamined")
+    output.out(`${printable(`${name}: ${nodeStateDetail(state)}`)}\n`);
+  return { reports, stateOf };
 }
 
 interface Move {

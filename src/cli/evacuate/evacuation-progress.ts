@@ -1,4 +1,5 @@
 /** Which nodes announce which Services now, as their speakers report it in the cluster. */
+import { mayHaveSpeaker, mayOwnAddresses, type NodeStates } from "../../inspect/plan/index.ts";
 import type { Condition, KubeObject } from "../../model/kube/index.ts";
 import { hasStatus, type KubeClient } from "../../platform/kube/index.ts";
 import type { AnnouncementsResponse } from "../../model/speaker-api/index.ts";
@@ -38,18 +39,21 @@ export function announcementsIn(pages: readonly AnnouncementsResponse[]): Announ
   };
 }
 
-/** From the status objects. */
+/** From the status objects, without those that a speaker has left behind. */
 export async function readAnnouncements(
   client: Pick<KubeClient, "list">,
   namespace: string,
+  stateOf: NodeStates,
 ): Promise<Announcements> {
-  const [layer2, bgp] = await Promise.all(
+  const [allLayer2 = [], allBgp = []] = await Promise.all(
     ["servicel2statuses", "servicebgpstatuses"].map((plural) =>
       listAll(client, { group: "metallb.io", version: "v1beta1", plural, namespace }),
     ),
   );
-  const byNode = Map.groupBy([...layer2!, ...bgp!].map(placeOf), ({ node }) => node);
-  const owners = new Map(layer2!.map((one) => [placeOf(one).service, one]));
+  const layer2 = allLayer2.filter((status) => mayOwnAddresses(stateOf(placeOf(status).node)));
+  const bgp = allBgp.filter((status) => mayHaveSpeaker(stateOf(placeOf(status).node)));
+  const byNode = Map.groupBy([...layer2, ...bgp].map(placeOf), ({ node }) => node);
+  const owners = new Map(layer2.map((one) => [placeOf(one).service, one]));
   return {
     byNode: new Map(
       [...byNode].map(([node, places]) => [node, new Set(places.map(({ service }) => service))]),

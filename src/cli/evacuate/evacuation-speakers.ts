@@ -55,7 +55,7 @@ export async function askAboutEvacuation(
       alternative,
     );
   }
-  const ring = view.members && ringOf(view.members);
+  const ring = view.members && ringOf(view.members, view.absent);
   const ignoring = [...(ring?.metallbSpeakers ?? [])].find(
     (name) => name === node || !cluster.isLegacy,
   );
@@ -65,7 +65,7 @@ export async function askAboutEvacuation(
       alternative,
     );
   }
-  refuseSilent(errors, ring);
+  refuseSilent(errors, view.members && ringOf(view.members));
   const read = async (): Promise<Announcements> => {
     const now = await askForResponses("announcements", [...pages.keys()], cluster);
     // A speaker that does not answer counts as announcing what it did before.

@@ -159,9 +159,12 @@ function moveLines({ l2, shown }: Explanation, answer: MovesAnswer): string[] {
 function wireLines({ l2 }: Explanation, answer: WireAnswer): string[] {
   const isAnnounced = Object.keys(l2).length > 0;
   if ("unknown" in answer) return isAnnounced ? [printable(`not known: ${answer.unknown}`)] : [];
-  const { conditions, events } = answer;
+  const { conditions, events, formerOwners = [] } = answer;
+  const former = formerOwners.map(
+    ({ node, reason }) => `the status object of ${node} is out of date: ${reason}`,
+  );
   if (!isAnnounced && events.length === 0) return [];
-  if (conditions.length === 0 && events.length === 0) {
+  if (conditions.length + events.length + former.length === 0) {
     return ["no reports: metallb status shows what the speakers see"];
   }
   const rows = conditions.map((one) => {
@@ -169,7 +172,7 @@ function wireLines({ l2 }: Explanation, answer: WireAnswer): string[] {
     return [type, status, reason, `${message} (since ${lastTransitionTime})`];
   });
   const news = events.map(({ at, reason, message }) => `${at}  ${reason}: ${message}`);
-  return [...textTable(rows), ...news.map(printable)];
+  return [...textTable(rows), ...[...former, ...news].map(printable)];
 }
 
 function bgpLines({ bgp, bgpNodes, externalPeers }: Explanation): string[] {

@@ -1,7 +1,15 @@
 /** `metallb explain service NAME`: why the Service has its address or none, and why each node announces it or not. */
 import { formatJson } from "../../base/index.ts";
 import { printable, type KubeObject } from "../../model/kube/index.ts";
-import { explainService, type Explanation, reservedFor } from "../../inspect/plan/index.ts";
+import {
+  type ClusterView,
+  explainService,
+  type PlanOptions,
+  type Explanation,
+  nodeStates,
+  type NodeStates,
+  reservedFor,
+} from "../../inspect/plan/index.ts";
 import { explainText, type ClusterReport } from "./explain-text.ts";
 import { findPlace, usualNamespace } from "../cluster/find-namespace.ts";
 import { absenceText, findService, namedService } from "./find-service.ts";
@@ -17,6 +25,7 @@ import {
   verbProgram,
 } from "../terminal/verb-program.ts";
 import { readMoves, readWire } from "./service-reports.ts";
+import { withRing } from "../cluster/read-node-states.ts";
 import { readSessions } from "../cluster/read-sessions.ts";
 import { placeFlags, kubeconfigFlags } from "../cluster/place-flags.ts";
 
@@ -26,7 +35,7 @@ const verb = {
   about: `Explains why the Service has its address or none: its request, the result of each pool, and the Services
 that share the address. For every node it says why that announces the address or not. In a cluster it also
 shows the results of the speakers' wire checks, and when and why the address moved.
-The Service is named as in kubectl: service web, svc/web -n shop, or service shop/web.
+The Service is named as in kubectl: service web, svc/web -n shop, or service shop/web; or just web.
 Reads the cluster, or the files of -f. Exit status 0; 2: something cannot be read, or the Service does not
 exist.`,
   flags: {
@@ -75,20 +84,23 @@ async function explain({ flags, words, env, output }: VerbCall<typeof verb>): Pr
     },
   });
   if (isOldFlag) output.err(`metallb explain: ${oldFlagNotice}\n`);
-  const options = { ...given, namespace: input.namespace };
+  const placed = { ...given, namespace: input.namespace };
+  const options = isFromCluster ? await withRing(input.view, placed, env) : placed;
   const found = explainService(input.view, key, options);
   const object = input.view.services.get(key);
   if (found === undefined || object === undefined) {
-    const kept = reservedFor(input.view, key, options).map(
-      ({ pool, ip }) => `${ip} of pool ${pool}`,
+    output.err(
+      `metallb explain: ${absenceText(key, input.view)}${reservationNote(input.view, key, options)}\n`,
     );
-    const note = kept.length === 0 ? "" : `; ${kept.join(" and ")} is reserved for it`;
-    output.err(`metallb explain: ${absenceText(key, input.view)}${printable(note)}\n`);
     return 2;
   }
   const { findings } = withInputFindings({ services: {}, findings: found.findings }, input);
   const report = isFromCluster
-    ? await readReport(object, found, { place: options, env })
+    ? await readReport(object, found, {
+        place: options,
+        env,
+        stateOf: nodeStates(input.view, options.reports),
+      })
     : undefined;
   const isJson = flags.output === "json";
   output.out(
@@ -97,6 +109,11 @@ async function explain({ flags, words, env, output }: VerbCall<typeof verb>): Pr
       : explainText({ ...found, findings }, report, output),
   );
   return 0;
+}
+
+function reservationNote(view: ClusterView, key: string, options: PlanOptions): string {
+  const kept = reservedFor(view, key, options).map(({ pool, ip }) => `${ip} of pool ${pool}`);
+  return kept.length === 0 ? "" : printable(`; ${kept.join(" and ")} is reserved for it`);
 }
 
 function explainJson(found: Explanation, report: ClusterReport | undefined): string {
@@ -128,12 +145,18 @@ function usualNamespaces(
   }
 }
 
+interface ReportSource {
+  readonly place: ClusterPlace;
+  readonly env: NodeJS.ProcessEnv;
+  readonly stateOf: NodeStates;
+}
+
 export async function readReport(
   service: KubeObject,
   { bgp }: Explanation,
-  { place, env }: { readonly place: ClusterPlace; readonly env: NodeJS.ProcessEnv },
+  { place, env, stateOf }: ReportSource,
 ): Promise<ClusterReport> {
-  const wire = await readWire(service, place, env);
+  const wire = await readWire(service, stateOf, place, env);
   const moves = await readMoves(service, place, env);
   return { wire, moves, routes: await readSessions(bgp, place, env) };
 }

@@ -10,14 +10,23 @@ export interface NamedService {
   readonly namespace: string | undefined;
 }
 
-/** `service web`, `svc/web` or `service shop/web`; undefined for anything else. */
+function isServiceKind(word: string): boolean {
+  return ["service", "services", "svc"].includes(word.toLowerCase());
+}
+
+/** With a slash, the first part could be a kind as well as a namespace. */
+function isBareName([word = "", ...more]: readonly string[]): boolean {
+  return more.length === 0 && /^[^/]+$/.test(word) && !isServiceKind(word);
+}
+
+/** `web`, `service web`, `svc/web` or `service shop/web`; undefined for anything else. */
 export function namedService(words: readonly string[]): NamedService | undefined {
   const [first = "", second] = words;
+  if (isBareName(words)) return { name: first, namespace: undefined };
   const isOne = words.length === 1 || (words.length === 2 && !first.includes("/"));
   const [kind = "", ...parts] =
     second === undefined ? first.split("/") : [first, ...second.split("/")];
-  const isService = ["service", "services", "svc"].includes(kind.toLowerCase());
-  if (!isOne || !isService || parts.length > 2 || parts.includes("")) return undefined;
+  if (!isOne || !isServiceKind(kind) || parts.length > 2 || parts.includes("")) return undefined;
   const name = parts.pop();
   return name === undefined ? undefined : { name, namespace: parts[0] };
 }

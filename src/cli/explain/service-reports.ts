@@ -4,7 +4,13 @@ import { readStoredHistory } from "../../platform/history/index.ts";
 import { hasStatus, KubeApiError, type KubeClient } from "../../platform/kube/index.ts";
 import { timestampMs } from "../../platform/process/index.ts";
 import { withCluster, type ClusterPlace } from "../cluster/read-cluster.ts";
-import { addressHistory, type PastMove } from "../../inspect/plan/index.ts";
+import {
+  addressHistory,
+  mayOwnAddresses,
+  type NodeStates,
+  nodeStateText,
+  type PastMove,
+} from "../../inspect/plan/index.ts";
 
 /** One report, the newest first. */
 interface WireNews {
@@ -20,6 +26,8 @@ export interface ReportedChecks {
    */
   readonly conditions: readonly Condition[];
   readonly events: readonly WireNews[];
+  /** Nodes that have left a status object and announce nothing any more. Their conditions are left out. */
+  readonly formerOwners?: readonly { readonly node: string; readonly reason: string }[];
 }
 
 /** Why nothing is known, such as a missing right. */
@@ -50,12 +58,24 @@ const maxRead = 500;
 
 export function readWire(
   service: KubeObject,
+  stateOf: NodeStates,
   place: ClusterPlace,
   env: NodeJS.ProcessEnv,
 ): Promise<WireAnswer> {
   return orUnknown(place, env, async (client) => {
-    const conditions = await conditionsOf(client, service, place.namespace);
-    return { conditions, events: newsIn(await eventsAbout(client, service), service) };
+    const statuses = await statusesOf(client, service, place.namespace);
+    const isCurrent = (status: ServiceL2Status): boolean =>
+      mayOwnAddresses(stateOf(nodeOf(status)));
+    const conditions = statuses
+      .filter(isCurrent)
+      .flatMap(({ status }) => status?.conditions ?? [])
+      .filter(({ type }) => order.includes(type))
+      .sort((a, b) => order.indexOf(a.type) - order.indexOf(b.type));
+    const formerOwners = statuses
+      .filter((status) => !isCurrent(status))
+      .map((status) => ({ node: nodeOf(status), reason: nodeStateText(stateOf(nodeOf(status))) }));
+    const events = newsIn(await eventsAbout(client, service), service);
+    return { conditions, events, ...(formerOwners.length > 0 && { formerOwners }) };
   });
 }
 
@@ -98,30 +118,32 @@ function orUnknown<T>(
   );
 }
 
+function nodeOf({ metadata, status }: ServiceL2Status): string {
+  return status?.node ?? metadata.labels?.["metallb.io/node"] ?? "";
+}
+
 /** Empty if the cluster does not have this kind, as with MetalLB before v0.13. */
-async function conditionsOf(
+async function statusesOf(
   client: KubeClient,
   { metadata }: KubeObject,
   namespace: string,
-): Promise<Condition[]> {
+): Promise<ServiceL2Status[]> {
   const ref = { group: "metallb.io", version: "v1beta1", plural: "servicel2statuses", namespace };
   const { namespace: of = "default", name } = metadata;
   const labelSelector = `metallb.io/service-name=${name},metallb.io/service-namespace=${of}`;
   try {
-    const { items } = await client.list<ServiceL2Status>(ref, { labelSelector });
-    const conditions = items.flatMap(({ status }) => status?.conditions ?? []);
-    return conditions
-      .filter(({ type }) => order.includes(type))
-      .sort((a, b) => order.indexOf(a.type) - order.indexOf(b.type));
+    return (await client.list<ServiceL2Status>(ref, { labelSelector })).items;
   } catch (error) {
     if (hasStatus(error, 404)) return [];
     throw error;
   }
 }
 
+/** Earlier Services of this name may have left more events than are read. */
 function eventsAbout(client: KubeClient, { metadata }: KubeObject): Promise<KubeEvent[]> {
-  const { namespace = "default", name } = metadata;
-  return eventsIn(client, namespace, `involvedObject.kind=Service,involvedObject.name=${name}`);
+  const { namespace = "default", name, uid } = metadata;
+  const fields = ["kind=Service", `name=${name}`, ...(uid ? [`uid=${uid}`] : [])];
+  return eventsIn(client, namespace, fields.map((field) => `involvedObject.${field}`).join());
 }
 
 async function eventsIn(

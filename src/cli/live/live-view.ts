@@ -190,7 +190,7 @@ export class LiveView {
     for (const listener of this.#listeners) listener(this.#overview);
     this.#updateNotBeforeMs = beganMs + 3 * (monotonicMs() - beganMs);
     if (this.#doctor !== "idle" || this.#overview.connection !== "live") return;
-    if (this.#examined === this.#situation()) return;
+    if (this.#examined === this.#situation() && !this.#cluster.hasRenewedServices) return;
     this.#doctor = "due";
     const waitMs = Math.max(examineAfterMs, this.#examineNotBeforeMs - monotonicMs());
     this.#timers.set("examine", this.#examined === undefined ? 0 : waitMs);

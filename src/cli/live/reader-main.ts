@@ -2,14 +2,15 @@
 import { once } from "node:events";
 import { constants, getPriority, setPriority } from "node:os";
 import { tryParseJson } from "../../base/index.ts";
-import { skippedChecks } from "../../inspect/doctor/index.ts";
+import { examinedStates, haveAllAnswered, skippedChecks } from "../../inspect/doctor/index.ts";
 import type { AskedSpeaker } from "../../inspect/overview/index.ts";
-import { explainService } from "../../inspect/plan/index.ts";
+import { explainService, nodeStates } from "../../inspect/plan/index.ts";
 import type { AnnouncementsResponse, StatusResponse } from "../../model/speaker-api/index.ts";
 import { monotonicMs } from "../../platform/process/index.ts";
 import { askSpeakers } from "../cluster/ask-speakers.ts";
 import type { ClusterPlace } from "../cluster/read-cluster.ts";
-import { examineRead, readClusterSetup } from "../doctor/read-setup.ts";
+import { withRing } from "../cluster/read-node-states.ts";
+import { examineRead, readClusterSetup, type ReadSetup } from "../doctor/read-setup.ts";
 import { explainText } from "../explain/explain-text.ts";
 import { readReport } from "../explain/explain.ts";
 import { clusterWord, readPlanInput } from "../plan/plan-input.ts";
@@ -40,9 +41,25 @@ async function examine(
     notes,
     skipped,
     speakers: read.statuses.map((status) => answerOf(status, announced?.get(status.self))),
-    hasAllSpeakers: asked.length > 0 && asked.length === cluster?.view.speakers?.size,
+    hasAllSpeakers: haveAllAnswered(read.facts, asked.length),
+    uids: Object.fromEntries(
+      [...(cluster?.view.services ?? [])].map(([key, { metadata }]) => [key, metadata.uid]),
+    ),
+    rings: read.facts.rings ?? [],
+    checkedOwners: checkedOwners(read),
     cpuMs: (user + system) / 1000,
   };
+}
+
+/** By address. Status objects are deleted with the pod of their speaker, while its node may keep the addresses. */
+function checkedOwners({ facts, statuses }: ReadSetup): Record<string, string> {
+  const stateOf = examinedStates(facts);
+  const checks = statuses.flatMap(({ wire }) => (wire && "checks" in wire ? wire.checks : []));
+  return Object.fromEntries(
+    checks.flatMap(({ ip, owners: [owner = ""] }) =>
+      stateOf(owner).kind === "absent" ? [[ip, owner]] : [],
+    ),
+  );
 }
 
 async function readAnnounced(place: ClusterPlace, node: readonly string[]) {
@@ -81,8 +98,10 @@ async function explain(
   place: ClusterPlace,
   { services, loadBalancerClass }: ReaderJobs["explain"]["given"],
 ) {
-  const options = { ...place, loadBalancerClass, bgpType: undefined };
-  const { view } = await readPlanInput([clusterWord], options, env);
+  const given = { ...place, loadBalancerClass, bgpType: undefined };
+  const { view } = await readPlanInput([clusterWord], given, env);
+  const options = await withRing(view, given, env);
+  const source = { place, env, stateOf: nodeStates(view, options.reports) };
   const output = { out: () => {}, err: () => {}, hasColours: false };
   const texts: Record<string, string> = {};
   const endMs = monotonicMs() + explainingMs;
@@ -92,7 +111,7 @@ async function explain(
     texts[key] =
       found === undefined || service === undefined
         ? "The Service does not exist any more.\n"
-        : explainText(found, await readReport(service, found, { place, env }), output);
+        : explainText(found, await readReport(service, found, source), output);
   }
   return texts;
 }

@@ -1,6 +1,7 @@
 /** The ring as text for people: a table of members, and recent events. */
 import { moveText, whyMoved } from "../../announce/election/index.ts";
 import { andMore } from "../../base/index.ts";
+import { mayHaveSpeaker, type NodeState, nodeStateNames } from "../../inspect/plan/index.ts";
 import { printable } from "../../model/kube/index.ts";
 import { textTable } from "../terminal/text-table.ts";
 import type { AddressMove, MembersResponse, MemberStatus } from "../../model/speaker-api/index.ts";
@@ -46,13 +47,22 @@ export function missedBy(view: MembersResponse, asked: readonly MembersResponse[
   ];
 }
 
-/** The views of several speakers, one line each. */
-export function membersTable(views: readonly MembersResponse[]): string {
+/** The views of several speakers, one line each. `unanswered`: a speaker soon forgets a dead member. */
+export function membersTable(
+  views: readonly MembersResponse[],
+  unanswered: ReadonlyMap<string, NodeState> = new Map(),
+): string {
   const rows = views.map((view) => {
     const { self = "?", off, members = [], fastFailover } = view;
     if (off !== undefined) return [self, "-", "-", `gossip is off: ${off}`];
     const alive = members.filter(({ state }) => state === "alive").length;
-    const missed = missedBy(view, views).join(", ");
+    const forgotten = [...unanswered]
+      .filter(
+        ([name, state]) =>
+          !mayHaveSpeaker(state) && !members.some((member) => member.name === name),
+      )
+      .map(([name, { kind }]) => `${name} (${nodeStateNames[kind]})`);
+    const missed = [...missedBy(view, views), ...forgotten].join(", ");
     return [self, String(alive), fastFailover ? "on" : "off", missed || "nobody"];
   });
   const titles = ["NODE", "SEES ALIVE", "FAST FAILOVER", "MISSES"];

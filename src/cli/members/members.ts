@@ -1,11 +1,5 @@
 /** `metallb members`: the ring of speakers, as seen by one of them. */
-import {
-  askSpeakers,
-  type EndpointAnswer,
-  parseAnswer,
-  type ParsedAnswer,
-  speakerChoiceFlags,
-} from "../cluster/ask-speakers.ts";
+import { askSpeakers, speakerChoiceFlags } from "../cluster/ask-speakers.ts";
 import { membersTable, membersText, missedBy } from "./members-text.ts";
 import { outputFlag, type VerbCall, verbProgram } from "../terminal/verb-program.ts";
 import {
@@ -13,7 +7,13 @@ import {
   endpointOfThisNode,
   endpointAfterUrl,
 } from "../cluster/speaker-endpoint.ts";
-import type { MembersResponse } from "../../model/speaker-api/index.ts";
+import {
+  failuresByNode,
+  readAskedNodes,
+  readMembers,
+  nothingIfUnreadable,
+  unansweredText,
+} from "../cluster/read-node-states.ts";
 
 const verb = {
   synopsis: "members [--node NAME]... [--url URL] [flags]",
@@ -40,27 +40,27 @@ export const runMembers = verbProgram(verb, showMembers);
 async function showMembers({ flags, env, output }: VerbCall<typeof verb>): Promise<number> {
   const choice = { ...flags, urls: flags.url === undefined ? [] : [flags.url] };
   const { answers, areOfCluster } = await askSpeakers("members", choice, env);
-  const read = answers.map(readAnswer);
+  const read = answers.map(readMembers);
   const pages = read.flatMap((answer) => ("response" in answer ? answer : []));
   const views = pages.map(({ response }) => response);
+  const failures = read.flatMap((answer) => ("error" in answer ? answer : []));
+  const answered = views.flatMap(({ self }) => self ?? []);
+  const asked = { node: flags.node, answered, errors: failuresByNode(failures), rings: views };
+  const isAnyMissing = areOfCluster && failures.length > 0;
+  const known = isAnyMissing
+    ? await readAskedNodes(asked, flags, env).catch(nothingIfUnreadable)
+    : undefined;
+  const { unanswered } = known ?? {};
   if (flags.output === "json") {
     // For a single named speaker it prints the page unchanged.
     const texts = pages.map(({ text }) => text);
     output.out(areOfCluster ? `${JSON.stringify(views, undefined, 2)}\n` : texts.join(""));
-  } else output.out(views.length > 1 ? membersTable(views) : views.map(membersText).join(""));
-  const failures = read.flatMap((answer) => ("error" in answer ? answer : []));
-  for (const failure of failures) output.err(requestFailure("members", failure));
+  } else {
+    const text =
+      views.length > 1 ? membersTable(views, unanswered) : views.map(membersText).join("");
+    output.out(text + unansweredText(unanswered));
+  }
+  for (const failure of failures) output.err(requestFailure("members", failure, unanswered));
   if (failures.length > 0) return 2;
   return views.some((view) => missedBy(view, views).length > 0) ? 1 : 0;
-}
-
-function readAnswer(answer: EndpointAnswer): ParsedAnswer<MembersResponse> {
-  return parseAnswer(answer, (text) => {
-    const ring = JSON.parse(text) as MembersResponse | null;
-    // If gossip is off there are no members.
-    const isValid = Array.isArray(ring?.members) || ring?.off !== undefined;
-    return isValid
-      ? { ...(answer.node !== undefined && { self: answer.node }), ...ring }
-      : undefined;
-  });
 }

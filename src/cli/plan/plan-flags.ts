@@ -39,12 +39,14 @@ export async function planOptions(given: GivenFlags, env: NodeJS.ProcessEnv) {
   // If both flags are given, --namespace is that of the Service.
   const own = "metallb-namespace" in flags ? flags["metallb-namespace"] : namespace;
   const speakers = { kubeconfig, context, namespace: own };
+  const ring = await readRing(flags.ring, speakers, env);
   return {
     bgpType: bgpTypes.find((known) => known === mode),
     namespace: namespace ?? usualNamespace,
     loadBalancerClass: flags["lb-class"] ?? "",
     ignoresExcludeLabel: flags["ignore-exclude-lb"],
-    ring: await readRing(flags.ring, speakers, env),
+    ring,
+    reports: ring && { rings: [ring.view] },
     kubeconfig,
     context,
   };

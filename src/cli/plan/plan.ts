@@ -16,6 +16,7 @@ import {
 import type { CliValues } from "../terminal/command-line.ts";
 import { fileFlag, planFlags, planOptions } from "./plan-flags.ts";
 import { findPlace } from "../cluster/find-namespace.ts";
+import { hasDoubtfulNodes, withRing } from "../cluster/read-node-states.ts";
 import { painter, type Output } from "../terminal/output.ts";
 import { clusterWord, type PlanCase, readPlanCases, withInputFindings } from "./plan-input.ts";
 import { planJson } from "./plan-json.ts";
@@ -83,7 +84,10 @@ async function work(flags: Flags, env: NodeJS.ProcessEnv): Promise<readonly Outc
   const options = { ...(await planOptions({ ...flags, namespace }, env)), order };
   const findsNamespace = namespace === undefined;
   const cases = await readPlanCases(flags, { ...options, findsNamespace }, env);
-  return cases.map((one) => outcomeOf(one, flags, { ...options, namespace: one.given.namespace }));
+  const { view } = (flags.against === clusterWord ? cases[0]?.before : cases[0]?.given) ?? {};
+  const isDoubtful = readsCluster && view !== undefined && hasDoubtfulNodes(view);
+  const known = isDoubtful ? await withRing(view, options, env) : options;
+  return cases.map((one) => outcomeOf(one, flags, { ...known, namespace: one.given.namespace }));
 }
 
 function outcomeOf({ given, before }: PlanCase, flags: Flags, options: PlanOptions): Outcome {

@@ -1,6 +1,7 @@
 /** The work of a speaker on the LAN and with routers, as text for people. */
-import { andMore, counted } from "../../base/index.ts";
+import { andMore, compareText, counted } from "../../base/index.ts";
 import { command } from "../../inspect/doctor/index.ts";
+import { type NodeState, nodeStateNames } from "../../inspect/plan/index.ts";
 import { printable } from "../../model/kube/index.ts";
 import { bgpLines, peerLines, sessionsText } from "./bgp-status-text.ts";
 import { allBalancedLines, forwardingLines } from "./forwarding-status-text.ts";
@@ -55,9 +56,14 @@ function configurationLines({ configuration, unready }: StatusResponse): string[
   ];
 }
 
-/** One line for each speaker. */
-export function statusTable(views: readonly StatusResponse[]): string {
+/** One line for each node. */
+export function statusTable(
+  views: readonly StatusResponse[],
+  unanswered: ReadonlyMap<string, NodeState> = new Map(),
+): string {
   const hasBgp = views.some(({ bgp = {} }) => Object.keys(bgp).length > 0);
+  // FRR does not tell the speaker what it advertises.
+  const isRouted = hasBgp || views.some(({ frr, frrK8s }) => frr ?? frrK8s);
   const hasPorts = views.some(({ ports }) => portsText(ports) !== "");
   const rows = views.map(({ self, layer2, wire, ports, bgp = {} }) => {
     const protocols = layer2?.protocols ?? [];
@@ -67,10 +73,17 @@ export function statusTable(views: readonly StatusResponse[]): string {
     const seen = wire === undefined ? "?" : seenText(wire);
     const sessions = hasBgp ? [sessionsText(bgp)] : [];
     const checked = hasPorts ? [portsText(ports) || "-"] : [];
-    return [self, answeredBy, sum("addresses"), sum("answers"), seen, ...sessions, ...checked];
+    const prefixes = Math.max(0, ...Object.values(bgp).map(({ prefixesWanted }) => prefixesWanted));
+    const addresses = isRouted
+      ? `${sum("addresses")} L2, ${hasBgp ? prefixes : "?"} BGP`
+      : sum("addresses");
+    return [self, answeredBy, addresses, sum("answers"), seen, ...sessions, ...checked];
   });
   const more = [...(hasBgp ? ["BGP SESSIONS"] : []), ...(hasPorts ? ["PORTS"] : [])];
   const titles = ["NODE", "ANSWERED BY", "ADDRESSES", "ANSWERS", "SEEN ON THE WIRE", ...more];
+  for (const [name, { kind }] of unanswered)
+    rows.push([name, `(${nodeStateNames[kind]})`, ...titles.slice(2).map(() => "-")]);
+  rows.sort(([a = ""], [b = ""]) => compareText(a, b));
   const peers = peerLines(views).map(printable);
   return `${[...textTable([titles, ...rows]), ...peers, ...allBalancedLines(views), ...gatewayLines(views)].join("\n")}\n`;
 }

@@ -1,10 +1,14 @@
 /** `metallb status`: what speakers do on the LAN and with routers, by their own reports. */
-import { evacuatedSince, excludeLabel } from "../../announce/election/index.ts";
+import { evacuatedSince } from "../../announce/election/index.ts";
 import { statusFindings } from "../../inspect/doctor/index.ts";
-import type { Node } from "../../model/kube/index.ts";
 import { askSpeakers, speakerChoiceFlags } from "../cluster/ask-speakers.ts";
-import { nothingIfRefused } from "../cluster/find-namespace.ts";
-import { withCluster } from "../cluster/read-cluster.ts";
+import {
+  type AskedNodes,
+  failuresByNode,
+  readAskedNodes,
+  unansweredText,
+} from "../cluster/read-node-states.ts";
+import { hasStatus } from "../../platform/kube/index.ts";
 import {
   outputFlag,
   UnreadableError,
@@ -27,7 +31,7 @@ for how many addresses, and which frames got no answer. It also shows the wire c
 address, the speaker that checks it, the machines that answer, and address conflicts. For each port that it
 checks it shows whether a pod answers, or where the connection ends.
 With BGP it shows each session: its state and for how long, the prefixes sent and accepted, and why it is down.
-It names the nodes that are evacuated.
+It names the nodes that are down, evacuated or without their speaker.
 On a node with a speaker it asks that one. Elsewhere, or with a flag that names a cluster, it asks all speakers
 of the cluster through kubectl. A table shows them, with details of those that have a problem.
 Exit status 0; 1: a speaker is not ready, or refuses the configuration or a part of it, the responder in its kernel
@@ -55,43 +59,48 @@ async function showStatus(call: Call): Promise<number> {
   const choice = { ...flags, urls: flags.url };
   const { answers, areOfCluster } = await askSpeakers("status", choice, env);
   const read = answers.map(readStatus);
-  const evacuated = areOfCluster ? await readEvacuated(call) : new Map<string, string>();
-  const views = read
-    .flatMap((answer) => ("response" in answer ? answer.response : []))
-    .map((view) => {
-      const { self, evacuatedSince: since = evacuated.get(self) } = view;
-      if (since !== undefined) evacuated.set(self, since);
-      return { ...view, evacuatedSince: since };
-    });
+  const failures = read.flatMap((answer) => ("error" in answer ? answer : []));
+  const responses = read.flatMap((answer) => ("response" in answer ? answer.response : []));
+  const answered = responses.map(({ self }) => self);
+  const asked = { node: flags.node, answered, errors: failuresByNode(failures) };
+  const { nodes, unanswered } = areOfCluster
+    ? await readAskedNodes(asked, flags, env).catch((error) => withoutNodes(error, call))
+    : noNodes;
+  const evacuated = evacuationsOf(nodes, flags.node);
+  const views = responses.map((view) => {
+    const { self, evacuatedSince: since = evacuated.get(self) } = view;
+    if (since !== undefined) evacuated.set(self, since);
+    return { ...view, evacuatedSince: since };
+  });
   const withFindings = views.filter((view) => statusFindings(view).length > 0);
   if (flags.output === "json") output.out(`${JSON.stringify(views, undefined, 2)}\n`);
-  else if (areOfCluster && views.length > 1) {
-    output.out([statusTable(views), ...withFindings.map(statusText)].join("\n"));
+  else if (areOfCluster && views.length + unanswered.size > 1) {
+    output.out([statusTable(views, unanswered), ...withFindings.map(statusText)].join("\n"));
   } else output.out(views.map(statusText).join("\n"));
+  if (flags.output !== "json") output.out(unansweredText(unanswered));
   if (flags.output !== "json" && evacuated.size > 0) output.out(`\n${evacuationText(evacuated)}`);
-  const failures = read.flatMap((answer) => ("error" in answer ? answer : []));
-  for (const failure of failures) output.err(requestFailure("status", failure));
+  for (const failure of failures) output.err(requestFailure("status", failure, unanswered));
   if (failures.length > 0) return 2;
   return withFindings.length > 0 ? 1 : 0;
 }
 
+const noNodes: AskedNodes = { nodes: new Map(), unanswered: new Map() };
+
+/** The speakers have answered, and the Nodes do not change the exit status (ST-63). */
+function withoutNodes(error: unknown, { output }: Call): AskedNodes {
+  if (!(error instanceof UnreadableError)) throw error;
+  const isRefused = hasStatus(error.cause, 403) || hasStatus(error.cause, 404);
+  const missing = "evacuated nodes without a speaker are not shown";
+  if (!isRefused) output.err(`metallb status: ${missing}: ${error.message}\n`);
+  return noNodes;
+}
+
 /** By node, the time of its evacuation. Such a node is often switched off, so that its speaker cannot tell. */
-async function readEvacuated({ flags, env, output }: Call): Promise<Map<string, string>> {
-  const ref = { group: "", version: "v1", plural: "nodes" };
-  const { items } = await withCluster(flags, env, (client) =>
-    client.list<Node>(ref, { labelSelector: excludeLabel }).catch(nothingIfRefused),
-  ).catch((error: unknown) => {
-    if (!(error instanceof UnreadableError)) throw error;
-    // The speakers have answered, and evacuations do not change the exit status (ST-63).
-    output.err(
-      `metallb status: evacuated nodes without a speaker are not shown: ${error.message}\n`,
-    );
-    return { items: [] };
-  });
+function evacuationsOf(nodes: AskedNodes["nodes"], chosen: readonly string[]): Map<string, string> {
   return new Map(
-    items.flatMap((node) => {
-      const [{ name }, since] = [node.metadata, evacuatedSince(node)];
-      const isAsked = flags.node.length === 0 || flags.node.includes(name);
+    [...nodes].flatMap(([name, node]) => {
+      const since = evacuatedSince(node);
+      const isAsked = chosen.length === 0 || chosen.includes(name);
       return since !== undefined && isAsked ? [[name, since] as const] : [];
     }),
   );

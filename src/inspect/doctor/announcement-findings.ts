@@ -13,6 +13,7 @@ import {
   serviceLbLabel,
   withoutServiceLb,
 } from "./distribution.ts";
+import { nodesWithSpeaker } from "./nodes/examined-nodes.ts";
 import { configOf } from "./node-config.ts";
 import {
   distributionIn,
@@ -58,10 +59,10 @@ export const announcementChecks = [
 ];
 
 /** Pools whose addresses no node may announce, as all nodes that could do so have the label. */
-function excludedNodes(cluster: ClusterFacts): readonly SetupFault[] {
+function excludedNodes(cluster: ClusterFacts, facts: SetupFacts): readonly SetupFault[] {
   const { view, config } = cluster;
   if (config?.generation !== "modern" || view.ignoresExcludeLabel === true) return [];
-  const running = [...view.nodes.keys()].filter((name) => view.speakers?.has(name) ?? true);
+  const running = nodesWithSpeaker(facts).filter((name) => view.nodes.has(name));
   const isExcluded = (name: string): boolean =>
     Object.hasOwn(view.nodes.get(name)?.metadata.labels ?? {}, excludeLabel);
   const silent = [...config.pools.values()].flatMap(({ name, ...pool }) => {

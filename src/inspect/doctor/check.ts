@@ -54,4 +54,6 @@ export interface SkippedChecks {
   readonly object: string;
   readonly reason: string;
   readonly codes: readonly string[];
+  /** Present if the object is a node whose speaker does not run. */
+  readonly isNodeDown?: boolean;
 }

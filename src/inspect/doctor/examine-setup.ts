@@ -14,6 +14,7 @@ import { classNotes, serviceChecks } from "./service-findings.ts";
 import type { SetupFacts, SetupFinding } from "./setup-finding.ts";
 import { speakerChecks } from "./speaker-findings.ts";
 import { statusChecks } from "./status-findings.ts";
+import { subnetChecks } from "./nodes/subnet-findings.ts";
 
 /** Causes stand before their effects. */
 const ofSetup = [
@@ -22,6 +23,7 @@ const ofSetup = [
   speakerChecks,
   announcementChecks,
   interfaceChecks,
+  subnetChecks,
   bgpPathChecks,
   gatewayChecks,
   failoverChecks,
@@ -44,8 +46,8 @@ export function examineSetup(
   const found = [
     ...ofSetup.flatMap(({ run }) => run(facts)),
     ...(cluster === undefined ? [] : configurationFindings(cluster)),
-    // These two are found above: DOC-2 with its cause, and only where layer 2 is used.
-    ...reported.filter(({ code }) => code !== "DOC-2" && code !== "DOC-8"),
+    // These are found above: DOC-2 with its cause, and only where layer 2 is used.
+    ...reported.filter(({ code }) => !["DOC-2", "DOC-8", "DOC-40"].includes(code)),
     ...serviceChecks.flatMap(({ run }) => run(facts)),
   ];
   const rank = ({ severity }: SetupFinding): number => (severity === "error" ? 0 : 1);

@@ -4,6 +4,7 @@ export type { SkippedChecks } from "./check.ts";
 export { clusterFacts } from "./cluster-facts.ts";
 export { distributionOf, kubeProxyFix, rancherPrograms, serviceLbLabel } from "./distribution.ts";
 export { examineSetup, setupNotes, doctorChecks } from "./examine-setup.ts";
+export { examinedStates, haveAllAnswered } from "./nodes/examined-nodes.ts";
 export { answersForAll } from "./kernel-findings.ts";
 export {
   type KubeProxySetting,
@@ -27,4 +28,4 @@ export {
   unseenSessions,
 } from "./status-findings.ts";
 export { textDifference } from "./text-difference.ts";
-export { type SetupSource, skippedChecks, stillSkipped } from "./skipped-checks.ts";
+export { type SetupSource, skippedChecks, stillSkipped, withNodeStates } from "./skipped-checks.ts";

@@ -4,6 +4,7 @@ import type { InterfaceSetup } from "../../model/speaker-api/index.ts";
 import { poolsOn } from "./announced-interfaces.ts";
 import { type SetupFault, forSetup } from "./check.ts";
 import { runOnNode } from "./distribution.ts";
+import { haveAllAnswered } from "./nodes/examined-nodes.ts";
 import { greater } from "./kernel-findings.ts";
 import { configOf, type NodePool } from "./node-config.ts";
 import { distributionIn, listed, type NodeFacts, type SetupFacts } from "./setup-finding.ts";
@@ -33,7 +34,8 @@ function advertisementsOn({ self }: NodeFacts, pool: NodePool): NodePool["l2Adve
 }
 
 /** Nodes often differ in the names of their interfaces, and one that lacks them leaves the address to another. */
-function missingInterfaces({ cluster, nodes }: SetupFacts): readonly SetupFault[] {
+function missingInterfaces(facts: SetupFacts): readonly SetupFault[] {
+  const { cluster, nodes } = facts;
   const uses = nodes.flatMap((node) =>
     (configOf(cluster, node)?.pools ?? []).flatMap((pool) =>
       advertisementsOn(node, pool).map((advertisement) => ({ node, pool, advertisement })),
@@ -52,7 +54,7 @@ function missingInterfaces({ cluster, nodes }: SetupFacts): readonly SetupFault[
     const without = listed([...new Set(all.map((one) => one.node.self))]);
     return {
       // A node that was not examined may have it.
-      severity: nodes.length === cluster?.view.speakers?.size ? "error" : "warning",
+      severity: haveAllAnswered(facts) ? "error" : "warning",
       object: `L2Advertisement ${namespace}/${advertisement.name}`,
       evidence: `spec.interfaces names ${listed([...(advertisement.interfaces ?? [])])}; ${node.self} has ${listed(usable) || "none that answers"}`,
       message: `pool "${pool}" is not announced by ${without}, as the named interfaces do not exist there`,
@@ -95,6 +97,8 @@ function canServe({ network }: NodeFacts, one: InterfaceSetup, pool: NodePool): 
 
 /** A router may have a route for such a pool, which cannot be read, so this is no finding. */
 export function subnetNotes({ cluster, nodes }: SetupFacts): readonly string[] {
+  // A node that was not examined may be in the subnet.
+  if (nodes.length < (cluster?.view.speakerPods?.size ?? 0)) return [];
   const uses = nodes.flatMap((node) =>
     node.network.interfaces.flatMap((one) =>
       poolsOn(cluster, node, one).map((pool) => ({ pool, isNear: leadsTo(one.subnets, pool) })),

@@ -1,9 +1,10 @@
 /** Whether speakers, controller and webhooks run at all, and on which nodes the speakers are out of service. */
 import { evacuatedSince, isNotReady } from "../../announce/election/index.ts";
 import type { KubePod } from "../../model/kube/index.ts";
-import { isSpeaker } from "../plan/index.ts";
+import { isSpeaker, type NodeState, nodeStateText, whyStopped } from "../plan/index.ts";
 import { type SetupFault, forCluster, forSetup } from "./check.ts";
-import type { ClusterFacts, NodeFacts, SetupFacts } from "./setup-finding.ts";
+import { examinedStates } from "./nodes/examined-nodes.ts";
+import type { ClusterFacts, SetupFacts } from "./setup-finding.ts";
 import { command } from "./shell-command.ts";
 import { ownControllers } from "./workload.ts";
 
@@ -59,7 +60,7 @@ function missingPods(cluster: ClusterFacts): readonly SetupFault[] {
       message:
         count === 0
           ? "no speaker runs, so no address is announced"
-          : "some nodes have no speaker, and announce nothing",
+          : "some nodes have no speaker, and announce nothing once the restart grace is over",
       fix: isPodSecurity
         ? command`kubectl label --overwrite namespace ${namespace} pod-security.kubernetes.io/enforce=privileged && kubectl rollout restart daemonset -n ${namespace} ${name}`
         : command`see its events, nodeSelector and tolerations: kubectl describe daemonset -n ${namespace} ${name}`,
@@ -92,57 +93,61 @@ export function nodesInRollOut(cluster: ClusterFacts): ReadonlySet<string> {
   return new Set(changing.map(({ spec }) => spec?.nodeName ?? "").filter(isUp));
 }
 
-/** A node may have an old pod beside the one that runs. */
-function deadSpeakers(cluster: ClusterFacts, nodes: readonly NodeFacts[]): readonly SetupFault[] {
-  const alive = new Set([...nodes.map(({ self }) => self), ...nodesInRollOut(cluster)]);
-  const byNode = Map.groupBy(speakerPods(cluster), ({ spec, metadata }) =>
-    spec?.nodeName ? `Node ${spec.nodeName}` : `Pod ${cluster.namespace}/${metadata.name}`,
-  );
-  return [...byNode].flatMap(([object, pods]) => {
-    const pod = pods.find(({ status }) => status?.phase === "Running") ?? pods[0]!;
-    const node = pod.spec?.nodeName ?? "";
-    const known = cluster.view.nodes.get(node);
-    const isNodeDown = known !== undefined && isNotReady(known);
-    const evidence = isNodeDown
-      ? "the node is not Ready"
-      : (podProblem(pod) ?? silence(pod, nodes));
-    if (alive.has(node) || evidence === undefined) return [];
+/** A node without a pod is no fault by itself: the DaemonSet may leave it out on purpose. */
+function deadSpeakers(cluster: ClusterFacts, facts: SetupFacts): readonly SetupFault[] {
+  const { namespace, view } = cluster;
+  const [stateOf, inRollOut] = [examinedStates(facts), nodesInRollOut(cluster)];
+  const answered = new Set(facts.nodes.map(({ self }) => self));
+  const names = new Set([...(view.speakerPods?.keys() ?? []), ...view.nodes.keys()]);
+  return [...names].flatMap((name) => {
+    const [state, pod] = [stateOf(name), view.speakerPods?.get(name)];
+    const { kind, evidence } = state;
+    const isFault = pod ? kind !== "healthy" && kind !== "unexamined" : kind === "absent";
+    if (!isFault || answered.has(name) || inRollOut.has(name)) return [];
+    const ofNode = command`kubectl describe node ${name}`;
+    const ofSpeaker = pod
+      ? command`kubectl describe pod -n ${namespace} ${pod.metadata.name}`
+      : command`kubectl describe daemonset -n ${namespace}`;
+    const fixes: Partial<Record<NodeState["kind"], string>> = {
+      down: `start the node again, or remove it from the cluster. To see what Kubernetes knows of it: ${ofNode}`,
+      notReady: `check the node's kubelet, and its connection to the API server. To see the node's conditions: ${ofNode}`,
+      silent: `check that the node is running and connected. If it is, look at the speaker: ${ofSpeaker}`,
+    };
     return {
-      severity: "error",
-      object,
+      severity: kind === "notReady" ? "warning" : "error",
+      object: `Node ${name}`,
       evidence,
-      message: "the speaker is dead or absent, so the node takes no addresses",
-      fix: isNodeDown
-        ? command`bring the node back, or delete it: kubectl describe node ${node}`
-        : command`see why: kubectl describe pod -n ${cluster.namespace} ${pod.metadata.name}`,
+      message: nodeStateText(state) + effectOf(state, Boolean(facts.rings?.length)),
+      fix: fixes[kind] ?? `get the speaker running again. To see why it does not: ${ofSpeaker}`,
     } as const;
   });
 }
 
-function podProblem({ metadata, status = {} }: KubePod): string | undefined {
-  if (metadata.deletionTimestamp !== undefined) return "its pod is Terminating";
-  const { phase = "Unknown", containerStatuses = [], conditions = [] } = status;
-  const [waiting] = containerStatuses.flatMap(({ state }) => state?.waiting ?? []);
-  if (phase === "Running" && waiting === undefined) {
-    const [ended] = containerStatuses.flatMap(({ state }) => state?.terminated ?? []);
-    return ended && `its container has ended with status ${ended.exitCode} (${ended.reason})`;
-  }
-  const unscheduled = conditions.find(({ type }) => type === "PodScheduled");
-  const words = waiting ? [waiting.reason, waiting.message] : [phase, unscheduled?.message];
-  return `its pod is ${words.filter(Boolean).join(": ")}`;
+/** Only the other speakers know whether they still wait for one that has stopped. */
+function effectOf({ kind }: NodeState, isRingKnown: boolean): string {
+  if (kind === "notReady") return "";
+  if (kind === "absent") return "; then other nodes take them over";
+  return kind === "noSpeaker" && !isRingKnown
+    ? ", so it announces nothing once the restart grace is over"
+    : ", so it announces nothing";
 }
 
-/** MetalLB's speakers have no page, but they answer gossip. */
-function silence({ status }: KubePod, nodes: readonly NodeFacts[]): string | undefined {
-  const tries = nodes
-    .flatMap(({ gossip }) => gossip?.speakers ?? [])
-    .filter(({ address }) => address === status?.podIP);
-  return tries.length > 0 && tries.every(({ udp, tcp }) => !udp && !tcp)
-    ? "its pod is Running, and answers neither this command nor the other speakers"
-    : undefined;
+function unscheduledSpeakers(cluster: ClusterFacts): readonly SetupFault[] {
+  const { namespace } = cluster;
+  return speakerPods(cluster).flatMap((pod) => {
+    const evidence = pod.spec?.nodeName ? undefined : whyStopped(pod);
+    if (evidence === undefined) return [];
+    return {
+      severity: "error",
+      object: `Pod ${namespace}/${pod.metadata.name}`,
+      evidence,
+      message: "the speaker is not scheduled, so its node has none",
+      fix: command`see why: kubectl describe pod -n ${namespace} ${pod.metadata.name}`,
+    } as const;
+  });
 }
 
-function stoppedPrograms(cluster: ClusterFacts, { nodes }: SetupFacts): readonly SetupFault[] {
+function stoppedPrograms(cluster: ClusterFacts, facts: SetupFacts): readonly SetupFault[] {
   const more = lacksWebhookServer(cluster)
     ? ", and without its webhooks the configuration cannot be changed"
     : "";
@@ -150,7 +155,12 @@ function stoppedPrograms(cluster: ClusterFacts, { nodes }: SetupFacts): readonly
     ...one,
     message: one.message + more,
   }));
-  return [...missingPods(cluster), ...deadSpeakers(cluster, nodes), ...controller];
+  return [
+    ...missingPods(cluster),
+    ...unscheduledSpeakers(cluster),
+    ...deadSpeakers(cluster, facts),
+    ...controller,
+  ];
 }
 
 function absentController(cluster: ClusterFacts): readonly SetupFault[] {

@@ -10,6 +10,7 @@ import { podsOf, type Service, viewService } from "../../model/kube/index.ts";
 import { type ClusterView, listsApiServers, planCluster, type ServicePlan } from "../plan/index.ts";
 import { type SetupFault, forCluster, forEach } from "./check.ts";
 import { leaseAtRisk, withoutLease } from "./dhcp-findings.ts";
+import { speakerReports } from "./nodes/examined-nodes.ts";
 import { hasMetallb } from "./program-findings.ts";
 import { listed, type ClusterFacts, type SetupFacts } from "./setup-finding.ts";
 import { command } from "./shell-command.ts";
@@ -70,10 +71,15 @@ function ownServices(cluster: ClusterFacts): readonly (readonly [string, Service
   return balanced(cluster.view).filter(([, one]) => classOf(one) === cluster.loadBalancerClass);
 }
 
-function plannedServices({ cluster }: SetupFacts): readonly PlannedService[] {
+function plannedServices(facts: SetupFacts): readonly PlannedService[] {
+  const { cluster } = facts;
   if (cluster === undefined || !hasMetallb(cluster)) return [];
   const { view, namespace, loadBalancerClass } = cluster;
-  const plans = planCluster(view, { namespace, loadBalancerClass }).services;
+  const plans = planCluster(view, {
+    namespace,
+    loadBalancerClass,
+    reports: speakerReports(facts),
+  }).services;
   return ownServices(cluster).flatMap(([key, service]) => {
     const plan = plans[key];
     return plan === undefined ? [] : { cluster, key, service, plan };

@@ -4,7 +4,11 @@ import type { Config } from "../../model/config/index.ts";
 import type { KubeObject, KubeWorkload } from "../../model/kube/index.ts";
 import type { ClusterView } from "../plan/index.ts";
 import type { Distribution } from "./distribution.ts";
-import type { NodeResponse } from "../../model/speaker-api/index.ts";
+import type {
+  MembersResponse,
+  NodeResponse,
+  StatusResponse,
+} from "../../model/speaker-api/index.ts";
 
 export interface SetupFinding {
   /** Scripts can rely on it. */
@@ -64,6 +68,10 @@ export interface SetupFacts {
   /** Undefined: only the nodes are known. */
   readonly cluster: ClusterFacts | undefined;
   readonly nodes: readonly NodeFacts[];
+  /** What `metallb status` shows. */
+  readonly statuses?: readonly StatusResponse[];
+  /** The ring as some speakers see it. Read only if a node has not answered. */
+  readonly rings?: readonly MembersResponse[];
 }
 
 /** A node alone does not show it. */

@@ -1,7 +1,10 @@
 /** Which checks are not made if a part of the setup cannot be read. */
 import type { NodeResponse } from "../../model/speaker-api/index.ts";
+import { mayHaveSpeaker, nodeStateText } from "../plan/index.ts";
 import type { SkippedChecks, Need } from "./check.ts";
 import { doctorChecks } from "./examine-setup.ts";
+import { examinedStates } from "./nodes/examined-nodes.ts";
+import type { SetupFacts } from "./setup-finding.ts";
 
 const ofCluster = [
   "cluster",
@@ -44,4 +47,18 @@ export function stillSkipped(
       ? { ...one, codes: one.codes.filter((code) => !possible.includes(code)) }
       : one,
   );
+}
+
+/** If a speaker does not run, that is the reason, and not the error with which asking it ended. */
+export function withNodeStates(
+  skipped: readonly SkippedChecks[],
+  facts: SetupFacts,
+): readonly SkippedChecks[] {
+  const stateOf = examinedStates(facts);
+  return skipped.map((entry) => {
+    const name = /^Node (.+)$/.exec(entry.object)?.[1];
+    const state = name === undefined ? undefined : stateOf(name);
+    if (state === undefined || mayHaveSpeaker(state)) return entry;
+    return { ...entry, reason: nodeStateText(state), isNodeDown: state.kind === "down" };
+  });
 }

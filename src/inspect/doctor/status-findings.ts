@@ -16,6 +16,7 @@ import { unusableGateways } from "./gateway-findings.ts";
 import { explainCommand } from "./service-findings.ts";
 import { listed, type SetupFinding } from "./setup-finding.ts";
 import { otherSourceFix } from "./speaker-findings.ts";
+import { outsideOwners } from "./nodes/subnet-findings.ts";
 
 type StatusCheck = Omit<Check<never>, "find"> & {
   readonly find: (view: StatusResponse) => readonly SetupFault[];
@@ -70,7 +71,8 @@ export function statusFindings(view: StatusResponse): readonly SetupFinding[] {
   const [ofSpeaker = [], ...others] = statusChecks.map(({ code, find }) =>
     find(view).map((one) => ({ code, ...one })),
   );
-  return [ofSpeaker, ofKernel(view), ...others].flat();
+  const outside = outsideOwners(view).map((fault) => ({ code: "DOC-40", ...fault }));
+  return [ofSpeaker, ofKernel(view), outside, ...others].flat();
 }
 
 function notForwarded({ self, forwarding }: StatusResponse): readonly SetupFault[] {
@@ -230,7 +232,9 @@ function ofWire(self: string, wire: WireResults): SetupFault[] {
   const about = (ip: string, services: readonly string[] = []): string =>
     `Address ${ip}${services.length === 0 ? "" : ` of ${services.join(", ")}`}`;
   const known = new Set(wire.conflicts.map(({ ip }) => ip));
-  const checks = wire.checks.filter((one) => isWireFailure(one) && !known.has(one.ip));
+  const checks = wire.checks.filter(
+    (one) => isWireFailure(one) && one.why !== "outside" && !known.has(one.ip),
+  );
   return [
     ...wire.conflicts.map((one) => ({
       ...conflict,

@@ -50,10 +50,10 @@ class World {
   service(
     name: string,
     ip: string | undefined,
-    { endpoints = 1, ...spec }: Record<string, unknown> = {},
+    { endpoints = 1, identity = {}, ...spec }: Record<string, unknown> = {},
   ): void {
     const status = { loadBalancer: { ingress: ip ? [{ ip }] : [] } };
-    const metadata = { name, namespace: "shop" };
+    const metadata = { name, namespace: "shop", ...(identity as object) };
     this.set("Service", metadata, {
       spec: { type: "LoadBalancer", selector: { app: name }, ...spec },
       status,
@@ -89,11 +89,11 @@ class World {
     object: string,
     reason: string,
     message: string,
-    { seconds = 1, isWarning = false, annotations = {} } = {},
+    { seconds = 1, isWarning = false, annotations = {}, uid = "" } = {},
   ): void {
     const involvedObject = /^n\d/.test(object)
       ? { kind: "Node", name: object }
-      : { kind: "Service", namespace: "shop", name: object };
+      : { kind: "Service", namespace: "shop", name: object, ...(uid && { uid }) };
     const times = { firstTimestamp: at(seconds), lastTimestamp: at(seconds), count: 1 };
     const event = {
       metadata: { name: "e", annotations },
@@ -256,6 +256,37 @@ describe("the Services of an overview", () => {
     assert.equal(world.row("web").state, "not checked");
   });
 
+  it("VIEW-2: nothing about an earlier Service of its name counts for a Service", () => {
+    const world = new World(true);
+    const create = (uid: string, seconds: number) =>
+      world.service("web", "10.0.0.1", { identity: { uid, creationTimestamp: at(seconds) } });
+    create("u1", -100);
+    world.event("web", "nodeAssigned", 'announcing from node "n1"', { uid: "u1" });
+    world.event("web", "PortNotReached", "refused", { isWarning: true, uid: "u1" });
+    world.move("web", "n2", "n1", "shop/web");
+    const finding = {
+      code: "DOC-29",
+      severity: "error",
+      object: "Service shop/web",
+      evidence: "",
+      message: "",
+      fix: "",
+    } as const;
+    const speakers = [answer("n1", { announced: ["shop/web"], reached: ["shop/web"] })];
+    world.examined(0, { findings: [finding], speakers, uids: { "shop/web": "u1" } });
+    assert.deepEqual(
+      [world.row("web").state, world.cluster.hasRenewedServices],
+      ["port fails", false],
+    );
+    create("u2", 5);
+    assert.deepEqual([world.row("web").state, world.row("web").owners], ["no report", []]);
+    assert.deepEqual([world.look().doctor.findings, world.cluster.hasRenewedServices], [[], true]);
+    world.event("web", "nodeAssigned", 'announcing from node "n1"', { seconds: 6, uid: "u2" });
+    world.event("web", "nodeAssigned", 'announcing from node "n2"', { seconds: 7, uid: "u1" });
+    const { state, owners, move } = world.row("web");
+    assert.deepEqual([state, owners, move], ["not checked", ["n1"], undefined]);
+  });
+
   it("VIEW-1: a filter keeps the matching rows, and the nodes of matching Services", () => {
     const world = new World();
     for (const [index, name] of ["web", "webmail", "db"].entries()) {
@@ -303,6 +334,39 @@ describe("the nodes and sessions of an overview", () => {
     assert.equal(world.look().nodes[0]?.name, "n2");
     world.speaker("n2", ready(-100));
     assert.deepEqual(states(world.look().nodes), ["ok ready", "ok ready"]);
+  });
+
+  it("VIEW-4, ST-66: a node that is down is one problem, with its sessions and its finding", () => {
+    const world = new World();
+    world.own("BGPPeer", "edge", { myASN: 1, peerASN: 2, peerAddress: "10.0.9.1" });
+    world.event("n2", "SpeakerDead", "silent", { isWarning: true, seconds: -500 });
+    world.set(
+      "Node",
+      { name: "n2" },
+      { status: { conditions: [{ ...ready(), status: "Unknown" }] } },
+    );
+    world.service("waits", undefined);
+    const fault = { severity: "error", evidence: "", message: "", fix: "" } as const;
+    const objects = ["Node n2", "Service shop/waits", "Webhook a"];
+    world.examined(0, { findings: objects.map((object) => ({ ...fault, code: "", object })) });
+    const { nodes, sessions, verdict } = world.look();
+    assert.deepEqual(states([nodes[0]!, sessions[0]!]), ["error node down", "warning node down"]);
+    assert.equal(verdict.text, "Problems: 1 Service, 1 node, 1 finding");
+  });
+
+  it("ST-66: a node without its speaker and its status objects is the owner until the grace is over", () => {
+    const world = new World();
+    world.service("web", "10.0.0.1");
+    world.cluster.setObject("Pod", `${namespace}/speaker-n2`, undefined);
+    world.event("n2", "SpeakerLeft", "goodbye");
+    assert.equal(world.row("web").state, "no report");
+    const rings = [{ absent: [{ name: "n2", leftSeconds: 100 }] }];
+    world.examined(2, { rings, checkedOwners: { "10.0.0.1": "n2" } });
+    assert.deepEqual(states(world.look().nodes), ["warning speaker absent", "ok ready"]);
+    assert.deepEqual(
+      [world.row("web").owners, world.row("web", 200).state],
+      [["n2"], "not announced"],
+    );
   });
 
   it("VIEW-3: a session is up only if somebody says so, and a Service needs one", () => {

@@ -17,7 +17,7 @@ import {
   printable,
   type Service,
 } from "../../model/kube/index.ts";
-import { classOf } from "../doctor/index.ts";
+import { classOf, type SetupFinding } from "../doctor/index.ts";
 import { announcerOf, compileView, isSpeaker, viewCluster } from "../plan/index.ts";
 import { seeNodes } from "./node-rows.ts";
 import {
@@ -26,6 +26,7 @@ import {
   type ViewNotice,
   type Overview,
   problemRank,
+  servicesOfFinding,
 } from "./overview.ts";
 import { announcerSeries, ownerSeries } from "./owners.ts";
 import { poolRows } from "./pool-rows.ts";
@@ -76,6 +77,13 @@ export class LiveCluster {
     return this.#configVersion;
   }
 
+  /** Whether a Service was created again since the doctor's last run, which then says nothing about it. */
+  get hasRenewedServices(): boolean {
+    return (this.#objects.get("Service") ?? new Map<string, KubeObject>())
+      .keys()
+      .some((key) => this.#reports.isRenewed(key));
+  }
+
   /** `object` has its kind; undefined: it was deleted. False if no overview can show this change, as for most of pods. */
   setObject(kind: string, key: string, object: KubeObject | undefined): boolean {
     const objects = this.#objects.get(kind) ?? new Map<string, KubeObject>();
@@ -84,14 +92,22 @@ export class LiveCluster {
     const isKept = object && !isOtherService(object);
     if (isKept) objects.set(key, object);
     else objects.delete(key);
-    if (!isKept && ["Service", "Node"].includes(kind))
-      this.#reports.forget(`${kind.toLowerCase()}/${key}`);
+    this.#followInReports(kind, key, objects.get(key));
     if (configKinds.includes(kind) && settingsOf(before) !== settingsOf(object)) {
       this.#isCompiled = false;
       this.#configVersion++;
     }
     if (kind === "EndpointSlice") return !(isServing(before) && isServing(object));
     return before !== undefined || objects.has(key);
+  }
+
+  #followInReports(kind: string, key: string, object: KubeObject | undefined): void {
+    if (kind !== "Service" && kind !== "Node") return;
+    if (object === undefined) this.#reports.forget(`${kind.toLowerCase()}/${key}`);
+    else if (kind === "Service") {
+      const { uid, creationTimestamp = "" } = object.metadata;
+      this.#reports.setService(`service/${key}`, { uid, createdMs: this.#msOf(creationTimestamp) });
+    }
   }
 
   setListed(kind: string, isListed: boolean): void {
@@ -110,7 +126,15 @@ export class LiveCluster {
     if (node === undefined) return;
     const object = `service/${objectKey({ name: "", ...event.involvedObject })}`;
     const atMs = this.#msOf(event.lastTimestamp);
-    const report = { object, atMs, seenMs, reason: event.reason, isWarning: false, message: node };
+    const report = {
+      object,
+      atMs,
+      seenMs,
+      reason: event.reason,
+      isWarning: false,
+      message: node,
+      ...definedOnly({ uid: event.involvedObject.uid }),
+    };
     if (!event.message.endsWith('"bgp"')) this.#reports.add(ownerSeries, report);
     if (!event.message.endsWith('"layer2"')) this.#reports.add(announcerSeries + node, report);
   }
@@ -144,7 +168,7 @@ export class LiveCluster {
     for (const { owners } of services)
       for (const node of owners) counts.set(node, (counts.get(node) ?? 0) + 1);
     const nodes = [...seen.values()].sort((a, b) => byName(a.row.name, b.row.name));
-    const { examination } = this.#reports;
+    const examination = this.#presentExamination();
     const parts = {
       place: this.#place,
       connection,
@@ -160,6 +184,14 @@ export class LiveCluster {
       doctor: doctorView(examination, isExamining),
     };
     return { ...parts, verdict: verdictOf(parts, examination) };
+  }
+
+  /** Without the findings about Services that were created again since. */
+  #presentExamination(): Examination | undefined {
+    const { examination } = this.#reports;
+    const isPresent = (finding: SetupFinding): boolean =>
+      !servicesOfFinding(finding).some((service) => this.#reports.isRenewed(service));
+    return examination && { ...examination, findings: examination.findings.filter(isPresent) };
   }
 
   /** Like the programs, it keeps the last good configuration. It reads no Secret, so passwords are not checked. */

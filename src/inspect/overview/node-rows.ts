@@ -3,50 +3,80 @@ import { excludeLabel, isEvacuated } from "../../announce/election/index.ts";
 import { matchesAnySelector, missingSessions, type Peer } from "../../model/config/index.ts";
 import { internalAddresses, isReady, type KubePod, type Node } from "../../model/kube/index.ts";
 import { formatAddress } from "../../protocols/ip/index.ts";
-import { isSpeaker } from "../plan/index.ts";
+import {
+  isSpeaker,
+  mayHaveSpeaker,
+  type NodeEvidence,
+  type NodeState,
+  nodeState,
+  nodeStateDetail,
+  nodeStateNames,
+  speakerPodsByNode,
+  type RingStanding,
+  ringStandings,
+} from "../plan/index.ts";
 import type { NodeRow, SessionRow, State } from "./overview.ts";
 import type { Report } from "./reports.ts";
-import { type Sight, stateOf } from "./sight.ts";
+import { nodeOfStatus, type Sight, stateOf } from "./sight.ts";
 
 export interface SeenNode {
   readonly row: Omit<NodeRow, "services">;
   readonly sessions: readonly SessionRow[];
-  /** It does not answer the other speakers, or Kubernetes has lost it. */
-  readonly isDown: boolean;
+  readonly state: NodeState;
+  /** Its speaker has stopped, and it is not known yet whether the node keeps its addresses. */
+  readonly isUndecided: boolean;
 }
 
 interface NodeSight extends Sight {
   readonly node: Node;
   /** Undefined also if pods may not be read. */
   readonly pod: KubePod | undefined;
+  /** What the speakers said at the doctor's last run. */
+  readonly standing: RingStanding | undefined;
+  readonly isNamedOwner: boolean;
 }
 
 export function seeNodes(sight: Sight): ReadonlyMap<string, SeenNode> {
-  const pods = [...(sight.all<KubePod>("Pod")?.values() ?? [])]
-    .filter(({ metadata }) => isSpeaker(metadata.labels))
-    // An evicted pod may stand beside the one that runs.
-    .sort((a, b) => Number(isReady(a)) - Number(isReady(b)));
-  const speakers = new Map(pods.map((pod) => [pod.spec?.nodeName, pod]));
+  const pods = [...(sight.all<KubePod>("Pod")?.values() ?? [])];
+  const speakers = speakerPodsByNode(pods.filter(({ metadata }) => isSpeaker(metadata.labels)));
+  const { rings = [] } = sight.reports.examination ?? {};
+  const standings = ringStandings(rings);
+  const statuses = speakers.values().some(isReady) ? sight.all("ServiceL2Status") : undefined;
+  const owners = new Set(statuses?.values().map(nodeOfStatus));
   const nodes = [...(sight.all<Node>("Node") ?? [])];
   return new Map(
-    nodes.map(([name, node]) => [name, seeNode({ ...sight, node, pod: speakers.get(name) })]),
+    nodes.map(([name, node]) => {
+      const standing = standings.get(name) ?? (rings.length > 0 ? "missing" : undefined);
+      return [
+        name,
+        seeNode({
+          ...sight,
+          node,
+          pod: speakers.get(name),
+          standing,
+          isNamedOwner: owners.has(name),
+        }),
+      ];
+    }),
   );
 }
 
 function seeNode(sight: NodeSight): SeenNode {
   const { node, pod, config, all } = sight;
-  const down = downState(sight);
+  const evidence = evidenceOf(sight);
+  const state = nodeState(evidence);
   const [address] = internalAddresses(node).map(formatAddress);
-  const state = down ?? speakerState(sight) ?? roleState(sight);
+  const shown = faultState(state, sight) ?? speakerState(sight) ?? roleState(state, sight);
   const hasSpeaker = pod !== undefined || all("Pod") === undefined;
   const peers = (config?.peers ?? []).filter(
     ({ nodeSelectors }) =>
       hasSpeaker && matchesAnySelector(nodeSelectors, node.metadata.labels ?? {}),
   );
   return {
-    row: { name: node.metadata.name, address: address ?? "", ...state },
-    sessions: sessionRows(peers, sight, down),
-    isDown: down !== undefined,
+    row: { name: node.metadata.name, address: address ?? "", ...shown },
+    sessions: sessionRows(peers, sight, state),
+    state,
+    isUndecided: state.kind === "noSpeaker" && sight.reports.isNews(speakerReport(sight)),
   };
 }
 
@@ -62,57 +92,86 @@ function openWarning({ node, pod, reports, msOf }: NodeSight, series: string): R
   return isReadySince ? undefined : report;
 }
 
-function downState(sight: NodeSight): State | undefined {
-  const { node, reports } = sight;
+function speakerReport({ node, reports }: NodeSight): Report | undefined {
+  return reports.latest(`node/${node.metadata.name}`, "speaker");
+}
+
+function evidenceOf(sight: NodeSight): NodeEvidence {
+  const { node, pod, reports, all, isNamedOwner } = sight;
   const dead = openWarning(sight, "node");
-  if (dead?.reason === "NodeDead") return stateOf("error", "dead", dead.message);
-  const silent = openWarning(sight, "speaker");
-  const hasAnswered = !reports.isNews(silent) && reports.answerOf(node.metadata.name) !== undefined;
-  if (silent !== undefined && !hasAnswered) return stateOf("error", "speaker dead", silent.message);
-  const ready = node.status?.conditions?.find(({ type }) => type === "Ready");
-  if (ready === undefined || ready.status === "True") return undefined;
-  return stateOf(
-    "error",
-    "not ready",
-    ready.message ?? "Kubernetes reports that the Node is not Ready",
-  );
+  const hasAnsweredSince =
+    !reports.isNews(dead) && reports.answerOf(node.metadata.name) !== undefined;
+  return {
+    node,
+    pod: pod ?? (all("Pod") === undefined ? "unknown" : "none"),
+    ring: presentStanding(sight),
+    death: dead?.reason === "NodeDead" && !hasAnsweredSince ? dead.message : undefined,
+    isNamedOwner,
+  };
+}
+
+/** The doctor's answers count until something newer says otherwise: an event, or a change of the Node or the pod. */
+function presentStanding(sight: NodeSight): RingStanding | undefined {
+  const { node, pod, reports, msOf, nowMs, standing } = sight;
+  const byEvents = openWarning(sight, "speaker") && "dead";
+  const { askedMs } = reports.examination ?? {};
+  if (askedMs === undefined || reports.isNews(speakerReport(sight))) return byEvents;
+  const said = reports.answerOf(node.metadata.name) ? "alive" : standing;
+  if (typeof said === "object") {
+    const leftSeconds = said.leftSeconds - (nowMs - askedMs) / 1000;
+    return leftSeconds > 0 ? { leftSeconds } : "dead";
+  }
+  const isChanged = [node, pod].some((object) => {
+    const ready = object?.status?.conditions?.find(({ type }) => type === "Ready");
+    return msOf(ready?.lastTransitionTime ?? "") > askedMs;
+  });
+  const current = isChanged ? undefined : said;
+  return said === "alive" ? current : (byEvents ?? current);
+}
+
+/** A node that is meant to have no speaker has no fault, unless it is down. */
+function faultState(state: NodeState, { pod }: NodeSight): State | undefined {
+  const { kind } = state;
+  if (kind === "healthy" || kind === "unexamined" || (kind === "noSpeaker" && !pod))
+    return undefined;
+  const health = kind === "down" || kind === "silent" ? "error" : "warning";
+  // The name "no speaker" is for nodes that the doctor need not ask.
+  const name = kind === "noSpeaker" ? "speaker stopped" : nodeStateNames[kind];
+  // The text stays on the screen, so it has no countdown.
+  return stateOf(health, name, nodeStateDetail({ kind, evidence: state.evidence }));
 }
 
 function speakerState({ node, pod, reports }: NodeSight): State | undefined {
-  if (pod !== undefined && !isReady(pod)) {
-    const { waiting } =
-      pod.status?.containerStatuses?.find(({ state }) => state?.waiting)?.state ?? {};
-    const why = [waiting?.reason ?? pod.status?.phase, waiting?.message].filter(Boolean).join(": ");
-    return stateOf("warning", "speaker unready", `pod ${pod.metadata.name} is not ready: ${why}`);
-  }
-  // Sessions and evacuations are followed live.
+  if (pod !== undefined && !isReady(pod))
+    return stateOf("warning", "speaker unready", `pod ${pod.metadata.name} runs, and is not ready`);
+  // Speakers, sessions and evacuations are followed live.
   const found = reports
     .findingsOf(`node/${node.metadata.name}`)
-    .find(({ code }) => code !== "DOC-26" && code !== "DOC-27");
+    .find(({ code }) => !["DOC-19", "DOC-26", "DOC-27"].includes(code));
   return found && stateOf(found.severity, found.code, `${found.message}: ${found.evidence}`);
 }
 
-function roleState({ node, pod, all }: NodeSight): State {
+function roleState(state: NodeState, { node }: NodeSight): State {
   const { name, labels = {} } = node.metadata;
   if (isEvacuated(node))
     return stateOf("warning", "evacuated", `it announces nothing until metallb restore ${name}`);
-  if (all("Pod") === undefined) return stateOf("unknown", "ready", "its speaker cannot be seen");
-  if (pod === undefined) return stateOf("unknown", "no speaker", "no speaker runs on this node");
+  if (state.kind !== "healthy")
+    return stateOf("unknown", nodeStateNames[state.kind], nodeStateDetail(state));
   if (excludeLabel in labels) return stateOf("ok", "excluded", `it has the label ${excludeLabel}`);
   return stateOf("ok", "ready");
 }
 
-function sessionRows(
-  peers: readonly Peer[],
-  sight: NodeSight,
-  down: State | undefined,
-): SessionRow[] {
+function sessionRows(peers: readonly Peer[], sight: NodeSight, ofNode: NodeState): SessionRow[] {
   const all = peers.map((peer) => {
     const router = peer.address ? formatAddress(peer.address) : (peer.interface ?? "");
     const asn = peer.dynamicAsn ?? String(peer.peerAsn);
-    const state = down
-      ? stateOf("warning", "node down", down.cause)
-      : sessionState(peer.name, router, sight);
+    const state = mayHaveSpeaker(ofNode)
+      ? sessionState(peer.name, router, sight)
+      : stateOf(
+          "warning",
+          nodeStateNames[ofNode.kind],
+          nodeStateDetail({ kind: ofNode.kind, evidence: ofNode.evidence }),
+        );
     return {
       group: peer.group,
       row: { node: sight.node.metadata.name, peer: peer.name, router, asn, ...state },

@@ -3,11 +3,15 @@ import { compareText } from "../../base/index.ts";
 import type { Pool } from "../../model/config/index.ts";
 import type { Condition, ServiceBGPStatus, ServiceL2Status } from "../../model/kube/index.ts";
 import { serviceOfStatus } from "../../model/status/index.ts";
+import { mayOwnAddresses } from "../plan/index.ts";
+import type { SeenNode } from "./node-rows.ts";
 import type { Report } from "./reports.ts";
-import type { Sight } from "./sight.ts";
+import { nodeOfStatus, type Sight } from "./sight.ts";
 
 export interface Owners {
   readonly layer2: string | undefined;
+  /** The node that is still named as the layer 2 owner, and announces nothing any more. */
+  readonly formerOwner?: string;
   readonly bgp: readonly string[];
   /** If there is no owner, that is a fact and not a lack of reports. */
   readonly isCertain: boolean;
@@ -23,7 +27,10 @@ export const announcerSeries = "announcer ";
 /** The next owner writes its status object after its events. */
 const statusLagMs = 60_000;
 
-export function ownersFinder(sight: Sight): (service: string, pool: Pool | undefined) => Owners {
+export function ownersFinder(
+  sight: Sight,
+  nodes: ReadonlyMap<string, SeenNode>,
+): (service: string, pool: Pool | undefined, addresses: readonly string[]) => Owners {
   const { all, config, reports } = sight;
   const byService = <T extends ServiceL2Status>(kind: string) => {
     const objects = config?.generation === "legacy" ? undefined : all<T>(kind)?.values();
@@ -38,23 +45,49 @@ export function ownersFinder(sight: Sight): (service: string, pool: Pool | undef
       ? byStatus(ofLayer2.get(service) ?? [], reports.latest(`service/${service}`, "move"), sight)
       : { layer2: isUsed ? reportedOwner(service, sight, areAllAsked) : undefined, conditions: [] };
   const bgpOf = (service: string, isUsed: boolean): string[] => {
-    if (ofBgp) return (ofBgp.get(service) ?? []).map(nodeOf);
+    if (ofBgp) return (ofBgp.get(service) ?? []).map(nodeOfStatus);
     return isUsed ? reportedAnnouncers(service, sight, areAllAsked) : [];
   };
-  return (service, pool) => {
+  // Such a node has no speaker to answer, and its status objects are deleted with the pod.
+  const mayKeep = nodes
+    .values()
+    .some(({ state, isUndecided }) => state.kind === "absent" || isUndecided);
+  const named = (service: string, pool: Pool | undefined): Owners => {
     const isLayer2 = pool?.l2Advertisements.length !== 0;
     const isBgp = Boolean(pool?.bgpAdvertisements.length);
     const hasObjects = (!isLayer2 || ofLayer2 !== undefined) && (!isBgp || ofBgp !== undefined);
     // A Service that got its address after the speakers were asked is not in their answers.
     const isAsked =
-      areAllAsked && !reports.isNews(reports.latest(`service/${service}`, "assignment"));
+      areAllAsked &&
+      !reports.isRenewed(service) &&
+      !reports.isNews(reports.latest(`service/${service}`, "assignment"));
     const bgp = [...new Set(bgpOf(service, isBgp))].sort();
     return { ...layer2Of(service, isLayer2), bgp, isCertain: hasObjects || isAsked };
   };
+  return (service, pool, addresses) => {
+    const owners = named(service, pool);
+    if (owners.layer2 !== undefined) return withoutFormer(owners, nodes.get(owners.layer2));
+    if (!mayKeep || pool?.l2Advertisements.length === 0) return owners;
+    return { ...owners, layer2: absentOwner(service, addresses, sight, nodes), isCertain: false };
+  };
 }
 
-function nodeOf({ metadata }: ServiceL2Status): string {
-  return metadata.labels?.["metallb.io/node"] ?? "";
+/** If no other node can take over, the status object and the events of the last owner stay. */
+function withoutFormer(owners: Owners, owner: SeenNode | undefined): Owners {
+  if (owner === undefined || owner.isUndecided || mayOwnAddresses(owner.state)) return owners;
+  return { ...owners, layer2: undefined, formerOwner: owner.row.name, conditions: [] };
+}
+
+function absentOwner(
+  service: string,
+  [address = ""]: readonly string[],
+  { reports }: Sight,
+  nodes: ReadonlyMap<string, SeenNode>,
+): string | undefined {
+  const owner =
+    reports.examination?.checkedOwners?.[address] ??
+    reports.latest(`service/${service}`, ownerSeries)?.message;
+  return nodes.get(owner ?? "")?.state.kind === "absent" ? owner : undefined;
 }
 
 /** The object of a dead owner stays until the next one deletes it. */
@@ -65,12 +98,12 @@ function byStatus(
 ): Pick<Owners, "layer2" | "conditions"> {
   const move = moved && nowMs - moved.seenMs < statusLagMs ? moved.move : undefined;
   const [newest] = statuses
-    .filter((one) => nodeOf(one) !== move?.from || isCreatedAfter(one, move.at))
+    .filter((one) => nodeOfStatus(one) !== move?.from || isCreatedAfter(one, move.at))
     .sort((a, b) =>
       compareText(b.metadata.creationTimestamp ?? "", a.metadata.creationTimestamp ?? ""),
     );
   if (newest === undefined) return { layer2: move?.to, conditions: [] };
-  return { layer2: nodeOf(newest), conditions: newest.status?.conditions ?? [] };
+  return { layer2: nodeOfStatus(newest), conditions: newest.status?.conditions ?? [] };
 }
 
 function isCreatedAfter({ metadata }: ServiceL2Status, at = "~"): boolean {

@@ -6,6 +6,7 @@ import {
   historyKindOf,
   peerOf,
 } from "../../model/history/index.ts";
+import type { MembersResponse } from "../../model/speaker-api/index.ts";
 import type { SetupFinding, SkippedChecks } from "../doctor/index.ts";
 import { servicesOfFinding } from "./overview.ts";
 
@@ -29,6 +30,12 @@ export interface Examination {
   readonly notes: readonly string[];
   readonly speakers: readonly AskedSpeaker[];
   readonly hasAllSpeakers: boolean;
+  /** By `namespace/name`, the uid that each Service had. */
+  readonly uids?: Readonly<Record<string, string | undefined>>;
+  /** The ring as some speakers saw it. Read only if a node did not answer. */
+  readonly rings?: readonly MembersResponse[];
+  /** By address, the owners without a speaker that the wire checks of other speakers name. */
+  readonly checkedOwners?: Readonly<Record<string, string>>;
 }
 
 export interface Report extends HistoryEntry {
@@ -39,7 +46,15 @@ export interface Report extends HistoryEntry {
 /** After this time a warning that nobody can confirm no longer counts, as its end may have gone unreported. */
 const warningLastsMs = 3_600_000;
 
+/** What tells a Service from an earlier one of its name. */
+export interface Incarnation {
+  readonly uid: string | undefined;
+  readonly createdMs: number;
+}
+
 export class Reports {
+  /** The present Service of each name, by object. */
+  readonly #services = new Map<string, Incarnation>();
   /** By object, then by series. */
   readonly #latest = new Map<string, Map<string, Report>>();
   #examination: Examination | undefined;
@@ -63,6 +78,7 @@ export class Reports {
   add(series: string, report: Report): void {
     const own = this.#latest.get(report.object) ?? new Map<string, Report>();
     const before = own.get(series);
+    if (before !== undefined && this.#isOfPresent(before) && !this.#isOfPresent(report)) return;
     const isLater = report.seenMs > 0 || report.atMs > (before?.atMs ?? 0);
     if (isLater && (report.seenMs > 0 || !before?.seenMs))
       this.#latest.set(report.object, own.set(series, report));
@@ -70,6 +86,28 @@ export class Reports {
 
   forget(object: string): void {
     this.#latest.delete(object);
+    this.#services.delete(object);
+  }
+
+  /** Reports stay, as the events of a new Service may arrive before it. */
+  setService(object: string, incarnation: Incarnation): void {
+    this.#services.set(object, incarnation);
+  }
+
+  /** An event about many Services has only their names. */
+  #isOfPresent({ object, uid, atMs }: Report): boolean {
+    const present = this.#services.get(object);
+    if (present === undefined) return true;
+    return uid === undefined ? !(atMs < present.createdMs) : uid === (present.uid ?? uid);
+  }
+
+  /** Whether the doctor's last run saw another Service of this name, given as `namespace/name`. */
+  isRenewed(service: string): boolean {
+    const [then, now] = [
+      this.#examination?.uids?.[service],
+      this.#services.get(`service/${service}`)?.uid,
+    ];
+    return then !== undefined && now !== undefined && then !== now;
   }
 
   setExamination(examination: Examination): void {
@@ -88,13 +126,16 @@ export class Reports {
   }
 
   latest(object: string, series: string): Report | undefined {
-    return this.#latest.get(object)?.get(series);
+    const report = this.#latest.get(object)?.get(series);
+    return report && this.#isOfPresent(report) ? report : undefined;
   }
 
   /** The reports of all series that begin so. */
   allOf(object: string, prefix: string): Report[] {
     const all = [...(this.#latest.get(object) ?? [])];
-    return all.flatMap(([series, report]) => (series.startsWith(prefix) ? report : []));
+    return all.flatMap(([series, report]) =>
+      series.startsWith(prefix) && this.#isOfPresent(report) ? report : [],
+    );
   }
 
   /** Whether it arrived after the doctor's last run began. */
@@ -103,7 +144,8 @@ export class Reports {
   }
 
   findingsOf(object: string): readonly SetupFinding[] {
-    return this.#findings.get(object) ?? [];
+    const isStale = this.isRenewed(object.replace(/^service\//, ""));
+    return isStale ? [] : (this.#findings.get(object) ?? []);
   }
 
   answerOf(node: string): AskedSpeaker | undefined {
@@ -111,11 +153,11 @@ export class Reports {
   }
 
   announcersOf(service: string): readonly string[] {
-    return this.#announcers.get(service) ?? [];
+    return this.isRenewed(service) ? [] : (this.#announcers.get(service) ?? []);
   }
 
   isReached(service: string): boolean {
-    return this.#reached.has(service);
+    return this.#reached.has(service) && !this.isRenewed(service);
   }
 
   /** The cause of a fault that both an event of this kind and a finding with this code can report. */

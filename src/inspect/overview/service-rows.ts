@@ -29,7 +29,7 @@ export function serviceRows(sight: Sight, nodes: ReadonlyMap<string, SeenNode>):
   const { all, config, loadBalancerClass } = sight;
   const allSlices = all<EndpointSlice>("EndpointSlice")?.values();
   const slicesOf = allSlices && Map.groupBy(allSlices, (one) => serviceOfSlice(one) ?? "");
-  const ownersOf = ownersFinder(sight);
+  const ownersOf = ownersFinder(sight, nodes);
   const own = [...(all<Service>("Service") ?? [])].filter(
     ([, { spec }]) => (spec.loadBalancerClass ?? "") === loadBalancerClass,
   );
@@ -38,7 +38,7 @@ export function serviceRows(sight: Sight, nodes: ReadonlyMap<string, SeenNode>):
     const first = parseAddress(addresses[0] ?? "");
     const pool = config && first && poolContaining(config, first);
     const slices = slicesOf && (slicesOf.get(name) ?? []);
-    const [object, owners] = [`service/${name}`, ownersOf(name, pool)];
+    const [object, owners] = [`service/${name}`, ownersOf(name, pool, addresses)];
     return rowOf({ sight, nodes, name, object, service, addresses, pool, owners, slices });
   });
 }
@@ -77,13 +77,9 @@ function evidenceOf({ sight, object }: ServiceSight, code: string): string | und
   return sight.reports.findingsOf(object).find((one) => one.code === code)?.evidence;
 }
 
-function warningOf({ sight, object, service }: ServiceSight, series: string): string | undefined {
-  const {
-    isWarning,
-    message,
-    uid = service.metadata.uid,
-  } = sight.reports.latest(object, series) ?? {};
-  return isWarning && uid === service.metadata.uid ? message : undefined;
+function warningOf({ sight, object }: ServiceSight, series: string): string | undefined {
+  const report = sight.reports.latest(object, series);
+  return report?.isWarning ? report.message : undefined;
 }
 
 function withoutAddress(one: ServiceSight): State | undefined {
@@ -108,11 +104,14 @@ function withoutEndpoints({ slices, service }: ServiceSight): State | undefined 
 
 function unannounced(one: ServiceSight): State | undefined {
   const { owners, nodes } = one;
-  if (owners.layer2 !== undefined) {
-    const { isDown, row } = nodes.get(owners.layer2) ?? {};
-    return isDown ? stateOf("warning", "owner down", row?.cause) : undefined;
-  }
-  if (routedNodes(one).length > 0) return undefined;
+  if (owners.layer2 !== undefined || routedNodes(one).length > 0) return undefined;
+  const former = nodes.get(owners.formerOwner ?? "")?.row;
+  if (former !== undefined)
+    return stateOf(
+      "error",
+      "owner down",
+      `no node has taken over from ${former.name}: ${former.cause}`,
+    );
   const [session] = owners.bgp.flatMap((node) => nodes.get(node)?.sessions.slice(0, 1) ?? []);
   if (session !== undefined)
     return stateOf("error", "no session", `${session.node}: ${session.cause}`);
@@ -137,6 +136,12 @@ function conditionIn(
   return owners.conditions.find((one) => one.type === type && one.status === status);
 }
 
+/** By the reason of the condition `Seen`. */
+const unseenStates: Readonly<Record<string, string>> = {
+  NobodyAnswers: "not seen",
+  OwnerOutsideSubnet: "wrong network",
+};
+
 /** Conditions are the present state. Without them, as with a ConfigMap, events and the doctor tell. */
 function unreached(one: ServiceSight): State | undefined {
   const { sight, object, owners } = one;
@@ -146,7 +151,7 @@ function unreached(one: ServiceSight): State | undefined {
     owners.conditions.length > 0
       ? {
           conflict: conditionIn(one, "Conflict", "True")?.message,
-          [unseen?.reason === "NobodyAnswers" ? "not seen" : "wrong answer"]: unseen?.message,
+          [unseenStates[unseen?.reason ?? ""] ?? "wrong answer"]: unseen?.message,
           "port fails": conditionIn(one, "Reached", "False")?.message,
         }
       : {
@@ -177,7 +182,8 @@ const liveCodes: ReadonlySet<string> = new Set([
 
 function otherFinding({ sight, object }: ServiceSight): State | undefined {
   const found = sight.reports.findingsOf(object).find(({ code }) => !liveCodes.has(code));
-  return found && stateOf(found.severity, found.code, `${found.message}: ${found.evidence}`);
+  const state = found?.code === "DOC-40" ? "wrong network" : found?.code;
+  return found && stateOf(found.severity, state ?? "", `${found.message}: ${found.evidence}`);
 }
 
 function reached(one: ServiceSight): State {

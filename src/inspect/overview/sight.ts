@@ -23,3 +23,7 @@ export function protocolOf({ l2Advertisements, bgpAdvertisements }: Pool): strin
   const used = [l2Advertisements.length > 0 && "L2", bgpAdvertisements.length > 0 && "BGP"];
   return used.filter(Boolean).join("+");
 }
+
+export function nodeOfStatus({ metadata }: KubeObject): string {
+  return metadata.labels?.["metallb.io/node"] ?? "";
+}

@@ -1,7 +1,15 @@
 /** The doctor's findings as rows, and the one line that sums an overview up (VIEW-4). */
 import { counted, definedOnly, firstFew } from "../../base/index.ts";
 import { printable } from "../../model/kube/index.ts";
-import { type DoctorView, hasProblem, type ViewNotice, type Overview } from "./overview.ts";
+import {
+  type DoctorView,
+  type FindingRow,
+  hasProblem,
+  type ViewNotice,
+  type Overview,
+  servicesOfFinding,
+  type State,
+} from "./overview.ts";
 import type { Examination } from "./reports.ts";
 
 export function doctorView(examination: Examination | undefined, isRunning: boolean): DoctorView {
@@ -26,7 +34,30 @@ export function doctorView(examination: Examination | undefined, isRunning: bool
   };
 }
 
-/** It says that all is well only about what was examined. */
+/** Whether a finding repeats the problem of a row or a notice. */
+function countedIn(overview: Omit<Overview, "verdict">): (finding: FindingRow) => boolean {
+  const namesOf = (rows: readonly (State & { readonly name: string })[]): ReadonlySet<string> =>
+    new Set(rows.filter(hasProblem).map(({ name }) => name));
+  const [services, nodes, pools] = [
+    namesOf(overview.services),
+    namesOf(overview.nodes),
+    namesOf(overview.pools),
+  ];
+  const withoutSession = new Set(overview.sessions.filter(hasProblem).map(({ node }) => node));
+  return ({ code, object }) => {
+    const names = object.slice(object.indexOf(" ") + 1).split(", ");
+    if (object.startsWith("Node "))
+      return names.every(
+        (name) => nodes.has(name) || (code === "DOC-26" && withoutSession.has(name)),
+      );
+    const ofServices = servicesOfFinding({ object });
+    if (ofServices.length > 0) return ofServices.every((name) => services.has(name));
+    if (code === "HINT-1") return pools.has(object.slice(object.indexOf("/") + 1));
+    return overview.notices.some(({ health, text }) => health === "error" && text.includes(object));
+  };
+}
+
+/** It counts each cause once, and says that all is well only about what was examined. */
 export function verdictOf(
   overview: Omit<Overview, "verdict">,
   examination: Examination | undefined,
@@ -34,19 +65,22 @@ export function verdictOf(
   const { connection, notices, doctor } = overview;
   if (connection === "connecting") return { health: "unknown", text: "Reading the cluster" };
   if (connection === "away") return { health: "error", text: "The API server is away" };
+  const isCounted = countedIn(overview);
   const groups = Object.entries({
     Service: overview.services,
     node: overview.nodes,
     pool: overview.pools,
-    session: overview.sessions,
-    finding: doctor.findings,
+    session: overview.sessions.filter(({ state }) => state === "down"),
+    finding: doctor.findings.filter((finding) => !isCounted(finding)),
     "configuration error": notices.filter(({ health }) => health === "error"),
   }).map(([noun, rows]) => ({ noun, rows: rows.filter(hasProblem) }));
   const counts = groups.flatMap(({ noun, rows }) =>
     rows.length > 0 ? counted(rows.length, noun) : [],
   );
   if (counts.length > 0) {
-    const hasError = groups.some(({ rows }) => rows.some(({ health }) => health === "error"));
+    const hasError = [...groups.flatMap(({ rows }) => rows), ...doctor.findings].some(
+      ({ health }) => health === "error",
+    );
     return { health: hasError ? "error" : "warning", text: `Problems: ${counts.join(", ")}` };
   }
   if (examination === undefined)

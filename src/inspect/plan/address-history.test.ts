@@ -132,4 +132,29 @@ describe("the history of a Service's addresses", () => {
     const found = historyOf(service, many, []);
     assert.deepEqual([found.length, found[0]?.at], [10, "2026-11-26T10:29:00Z"]);
   });
+
+  it("HIST-6: leaves out a stored move of many Services from before this one was created", () => {
+    const about = {
+      object: "node/b",
+      reason: "AddressesMoved",
+      isWarning: false,
+      message: "9 moved",
+    };
+    const stored = ["2026-11-26T09:00:00Z", "2026-11-26T11:00:00Z"].map((at) => ({
+      ...about,
+      at,
+      atMs: Date.parse(at),
+      move,
+      services: ["shop/web"],
+    }));
+    const metadata = { ...service.metadata, creationTimestamp: "2026-11-26T10:00:00Z" };
+    const found = addressHistory(
+      { metadata },
+      { ofService: [], ofNodes: [], stored, msOf: Date.parse },
+    );
+    assert.deepEqual(
+      found.map(({ at }) => at),
+      ["2026-11-26T11:00:00Z"],
+    );
+  });
 });

@@ -42,7 +42,7 @@ export function addressHistory(
   service: KubeObject,
   { ofService, ofNodes, stored = [], msOf }: MoveEvidence,
 ): readonly PastMove[] {
-  const { uid } = service.metadata;
+  const { uid, creationTimestamp = "" } = service.metadata;
   const own = ofService.filter(
     (event) => isOfSpeaker(event) && (!uid || event.involvedObject.uid === uid),
   );
@@ -54,6 +54,8 @@ export function addressHistory(
     .filter((one) => !moves.some((move) => isBetweenSame(move, one) && areNear(move.at, one.at)));
   const recent = [...moves, ...many];
   const older = stored
+    // An entry about many Services has only their names.
+    .filter((entry) => entry.uid !== undefined || !(entry.atMs < msOf(creationTimestamp)))
     .flatMap((entry) => storedMoveOf(entry, service))
     .filter((one) => !recent.some((move) => isBetweenSame(move, one) && areNear(move.at, one.at)));
   return [...recent, ...older].sort((a, b) => msOf(b.at) - msOf(a.at)).slice(0, maxMoves);

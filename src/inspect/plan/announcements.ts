@@ -18,6 +18,7 @@ import { assumedCluster } from "./assumed-node.ts";
 import { type BgpNodePlan, BgpPreview } from "./bgp-preview.ts";
 import { endpointsOf, type ClusterView } from "./cluster-view.ts";
 import { layer2Plans, Layer2Preview, type RingState } from "./layer2-preview.ts";
+import { nodeStates, type SpeakerReports } from "./node-state.ts";
 import { pingPlan } from "./ping-preview.ts";
 import type { ServicePlan } from "./plan.ts";
 import { decisionsOf, type ProtocolOnNode } from "./protocol-decisions.ts";
@@ -31,6 +32,8 @@ export interface SpeakerSettings {
   readonly ignoresExcludeLabel?: boolean;
   /** Who of the speakers is there, and what they can answer; absent: Node objects say who is there. */
   readonly ring?: RingState | undefined;
+  /** What speakers have answered; absent: Nodes and pods show the state of each node. */
+  readonly reports?: SpeakerReports | undefined;
   /** False: without a ring, only a node with a pod counts as able to own a balanced Service's address. */
   readonly assumesBalancing?: boolean;
   /** The protocols of the speakers besides layer 2 and BGP. */
@@ -86,14 +89,19 @@ export function announcements(
     (all ??= [...assigned.keys()].sort().flatMap((key) => serviceOf(key) ?? []));
   const { assumesBalancing = true } = settings;
   const ignoresExcludeLabel = settings.ignoresExcludeLabel === true || !!view.ignoresExcludeLabel;
-  const input = { config, nodes, services, ignoresExcludeLabel, speakers: view.speakers };
+  const stateOf = nodeStates(view, settings.reports);
+  const input = { config, nodes, services, ignoresExcludeLabel };
   const layer2 = new Layer2Preview({
     ...input,
     ring,
+    stateOf,
     assumesBalancing,
     announcers: view.announcers,
+    speakerPods: view.speakerPods,
   });
-  const bgp = new BgpPreview({ ...input, bgpType, isShared });
+  // A plan of files that show no speakers is about a cluster in which all of them run.
+  const isOfPresent = view.speakerPods !== undefined || settings.reports !== undefined;
+  const bgp = new BgpPreview({ ...input, bgpType, isShared, ...(isOfPresent && { stateOf }) });
   const decide = decisionsOf(protocols, input);
   return {
     bgpNodesOf: (key) => {

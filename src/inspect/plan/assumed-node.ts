@@ -19,8 +19,8 @@ export function lacksEndpoints({ slices, endpoints }: ClusterView): boolean {
 }
 
 /** Pods of speakers, or their ring, say which nodes there are, even without Node objects. */
-function lacksNodes({ nodes, speakers }: ClusterView, hasRing: boolean): boolean {
-  return nodes.size === 0 && speakers === undefined && !hasRing;
+function lacksNodes({ nodes, speakerPods }: ClusterView, hasRing: boolean): boolean {
+  return nodes.size === 0 && speakerPods === undefined && !hasRing;
 }
 
 /** One node stands for all. Every node selector selects it, and it has every endpoint. */

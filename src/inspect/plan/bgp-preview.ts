@@ -8,12 +8,12 @@ import {
 import { formatCommunity, type Peer } from "../../model/config/index.ts";
 import { type BgpPath, expectedNextHop, uniteAttributes } from "../../announce/routes/index.ts";
 import { formatAddress, formatPrefix } from "../../protocols/ip/index.ts";
+import { mayHaveSpeaker, type NodeState, type NodeStates, nodeStateText } from "./node-state.ts";
 import type { BgpPlan } from "./plan.ts";
-import { noSpeaker } from "./running-speakers.ts";
 
 export interface BgpPreviewInput extends BgpNodesInput {
-  /** Nodes on which speakers run; absent: on every node. */
-  readonly speakers?: ReadonlySet<string> | undefined;
+  /** Absent: a speaker runs on every node. */
+  readonly stateOf?: NodeStates;
   /** Whether another Service has one of its addresses. */
   readonly isShared: (key: string) => boolean;
 }
@@ -24,11 +24,9 @@ export interface BgpNodePlan {
   readonly reason: string;
 }
 
-const withoutSpeaker: NodeRoutes = {
-  routes: new Map(),
-  heldBack: [],
-  refusal: { reason: "", detail: noSpeaker },
-};
+function withoutSpeaker(state: NodeState): NodeRoutes {
+  return { routes: new Map(), heldBack: [], refusal: { reason: "", detail: nodeStateText(state) } };
+}
 
 export class BgpPreview {
   readonly #input: BgpPreviewInput;
@@ -47,11 +45,16 @@ export class BgpPreview {
 
   /** The decision of every node; none if the pool has no BGP advertisement. */
   *decisionsOn(service: AnnounceableService): Iterable<readonly [string, NodeRoutes]> {
-    const { nodes, speakers } = this.#input;
+    const { nodes, stateOf } = this.#input;
     if (service.pool.bgpAdvertisements.length === 0) return;
     for (const node of nodes.keys()) {
-      const hasSpeaker = speakers?.has(node) ?? true;
-      yield [node, hasSpeaker ? this.#nodes.routesOf(node, service) : withoutSpeaker];
+      const state = stateOf?.(node);
+      yield [
+        node,
+        !state || mayHaveSpeaker(state)
+          ? this.#nodes.routesOf(node, service)
+          : withoutSpeaker(state),
+      ];
     }
   }
 

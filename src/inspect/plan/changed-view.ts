@@ -40,7 +40,7 @@ export function changeView(
     slices: merge(endpointsFrom.slices, given.slices),
     endpoints: merge(endpointsFrom.endpoints, given.endpoints),
     announcers: new Map([...before.announcers, ...given.announcers]),
-    speakers: given.speakers ?? before.speakers,
+    speakerPods: given.speakerPods ?? before.speakerPods,
     bgpType: given.bgpType ?? before.bgpType,
     ignoresExcludeLabel: given.ignoresExcludeLabel ?? before.ignoresExcludeLabel,
     answersPing: given.answersPing ?? before.answersPing,

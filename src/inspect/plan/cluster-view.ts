@@ -17,6 +17,7 @@ import {
   type Endpoints,
   type EndpointSlice,
   type KubeObject,
+  type KubePod,
   type Labels,
   type Node,
   type Secret,
@@ -24,10 +25,11 @@ import {
 } from "../../model/kube/index.ts";
 import { asStored, bgpTypeIn, withoutValues } from "../lint/index.ts";
 import { findMalformed } from "./malformed-objects.ts";
+import { mayHaveSpeaker, nodeStates, type NodeStates } from "./node-state.ts";
 import {
   answersPingBy,
   ignoresExcludeLabelBy,
-  runningSpeakers,
+  speakerPodsIn,
   tellsOfSpeakers,
 } from "./running-speakers.ts";
 
@@ -38,10 +40,10 @@ export interface ClusterView {
   /** By the key of the Service. Both maps are empty if the input has no such objects. */
   readonly slices: ReadonlyMap<string, readonly EndpointSlice[]>;
   readonly endpoints: ReadonlyMap<string, Endpoints>;
-  /** The current layer 2 owner by the key of the Service, for Services with a report of their speaker (ST-10). */
+  /** The layer 2 owner that status objects name, by the key of the Service (ST-10). That node may be down. */
   readonly announcers: ReadonlyMap<string, string>;
-  /** Nodes with a running speaker; absent if the input does not show it. */
-  readonly speakers?: ReadonlySet<string> | undefined;
+  /** By node, whether they run or not; absent if the input does not show them. */
+  readonly speakerPods?: ReadonlyMap<string, KubePod> | undefined;
   readonly resources: ResourceSet;
   /** The ConfigMap with the configuration, and the one with text for FRR. */
   readonly configMap: ConfigMap | undefined;
@@ -97,14 +99,16 @@ export function viewCluster(
   const services = withDefaults(all<Service>("Service"));
   const configMaps = all<ConfigMap>("ConfigMap");
   const secrets = all<Secret>("Secret");
-  const running = runningSpeakers(speakers, options.namespace);
+  const placed = {
+    nodes: all<Node>("Node"),
+    speakerPods: speakerPodsIn(speakers, options.namespace),
+  };
   const view: ClusterView = {
     services,
-    nodes: all<Node>("Node"),
+    ...placed,
     slices: slicesByService(all<EndpointSlice>("EndpointSlice").values()),
     endpoints: all<Endpoints>("Endpoints"),
-    announcers: announcersOf(all<KubeObject>("ServiceL2Status").values(), running),
-    speakers: running,
+    announcers: announcersOf(all<KubeObject>("ServiceL2Status").values(), nodeStates(placed)),
     resources: {
       ...listsByKind((kind) =>
         [...inNamespace(all(kind), options.namespace)].map(([, object]) =>
@@ -215,7 +219,7 @@ function namespacesOf(
  */
 function announcersOf(
   statuses: Iterable<KubeObject>,
-  running: ReadonlySet<string> | undefined,
+  stateOf: NodeStates,
 ): ReadonlyMap<string, string> {
   const reports = [...statuses].flatMap((status) => {
     const {
@@ -227,7 +231,7 @@ function announcersOf(
       ? []
       : { service: `${namespace}/${name}`, node };
   });
-  const runs = ({ node }: { readonly node: string }): boolean => running?.has(node) ?? true;
+  const runs = ({ node }: { readonly node: string }): boolean => mayHaveSpeaker(stateOf(node));
   const served = new Set(reports.filter(runs).map(({ service }) => service));
   const replaced = new Set(
     reports.filter((one) => !runs(one) && served.has(one.service)).map(({ node }) => node),

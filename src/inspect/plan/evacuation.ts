@@ -1,6 +1,7 @@
 /** What happens to the addresses of a node that is excluded from load balancing, before it is. */
-import { evacuationAnnotation, excludeLabel, isNotReady } from "../../announce/election/index.ts";
+import { evacuationAnnotation, excludeLabel } from "../../announce/election/index.ts";
 import type { ClusterView } from "./cluster-view.ts";
+import { mayOwnAddresses, nodeStates } from "./node-state.ts";
 import type { PlanOptions } from "./outlook.ts";
 import type { BgpPlan, Layer2Plan, ServicePlan } from "./plan.ts";
 import { planCluster } from "./plan-cluster.ts";
@@ -24,8 +25,11 @@ export interface EvacuatedAddress {
 export function planEvacuation(
   view: ClusterView,
   node: string,
-  options: PlanOptions,
+  given: PlanOptions,
 ): readonly EvacuatedAddress[] {
+  const options = { ...given, reports: given.reports ?? {} };
+  const stateOf = nodeStates(view, options.reports);
+  if (!mayOwnAddresses(stateOf(node))) return [];
   const known = view.nodes.get(node);
   const metadata = { ...known?.metadata, name: node };
   const labels = { ...metadata.labels, [excludeLabel]: "" };
@@ -34,15 +38,12 @@ export function planEvacuation(
   const before = planCluster(view, options).services;
   const nodes = new Map([...view.nodes, [node, without]]);
   const after = planCluster({ ...view, nodes }, options).services;
-  // A plan has the BGP routes of dead nodes too, as BGP has no election.
-  const remains = ({ node: name }: BgpPlan): boolean => {
-    const other = view.nodes.get(name);
-    const isReady = other !== undefined && !isNotReady(other);
-    return name !== node && (options.ring?.alive.has(name) ?? isReady);
-  };
+  const remains = ({ node: name }: BgpPlan): boolean =>
+    name !== node && (options.ring?.alive.has(name) ?? true);
   return Object.entries(before).flatMap(([service, now]) => {
     const then = after[service] ?? now;
-    const owner = view.announcers.get(service);
+    const named = view.announcers.get(service);
+    const owner = named !== undefined && mayOwnAddresses(stateOf(named)) ? named : undefined;
     return [
       ...layer2Moves(node, owner, now, then).map((one) => ({ service, ...one })),
       ...bgpMoves(node, now, then.bgp.filter(remains)).map((one) => ({ service, ...one })),

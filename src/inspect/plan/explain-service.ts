@@ -62,7 +62,7 @@ export function explainService(
 ): Explanation | undefined {
   const given = view.services.get(key);
   if (given === undefined) return undefined;
-  const outlook = lookAhead(view, options);
+  const outlook = lookAhead(view, { ...options, reports: options.reports ?? {} });
   const assigned = outlook.assigned.get(key);
   const request = requestOf(given);
   const shown = shownBy(given);

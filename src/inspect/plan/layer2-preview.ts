@@ -7,16 +7,12 @@ import {
 } from "../../announce/announcing/index.ts";
 import { assumedReports, Balancers } from "../../announce/balancing/index.ts";
 import type { Config } from "../../model/config/index.ts";
-import {
-  isNotReady,
-  type Layer2Candidate,
-  speakerNotAlive,
-} from "../../announce/election/index.ts";
+import { type Layer2Candidate, speakerNotAlive } from "../../announce/election/index.ts";
 import { formatAddress, type IpAddress } from "../../protocols/ip/index.ts";
 import type { Node } from "../../model/kube/index.ts";
 import type { AnsweringAbility } from "../../protocols/layer2/index.ts";
+import { mayOwnAddresses, type NodeStates, nodeStateText } from "./node-state.ts";
 import type { Layer2Plan } from "./plan.ts";
-import { noSpeaker } from "./running-speakers.ts";
 
 /** The ring of speakers as one of them sees it. */
 export interface RingState {
@@ -36,8 +32,9 @@ export interface Layer2PreviewInput {
   readonly ignoresExcludeLabel: boolean;
   /** If absent, live nodes are inferred from Pods and Nodes. */
   readonly ring?: RingState | undefined;
-  /** Nodes on which speakers run; absent: on every node. */
-  readonly speakers?: ReadonlySet<string> | undefined;
+  /** By node; absent: speakers run on every node. */
+  readonly speakerPods?: ReadonlyMap<string, unknown> | undefined;
+  readonly stateOf: NodeStates;
   /** Without a ring, whether all nodes count as able to balance. */
   readonly assumesBalancing: boolean;
   readonly services: () => Iterable<AnnounceableService>;
@@ -45,23 +42,17 @@ export interface Layer2PreviewInput {
   readonly announcers: ReadonlyMap<string, string>;
 }
 
-const keptWithoutSpeaker =
-  "its speaker does not run; the node keeps its addresses only until the restart grace is over (see metallb members)";
-
 export class Layer2Preview {
   readonly #input: Layer2PreviewInput;
   readonly #protocol: Layer2Protocol;
-  /** Nodes that still report Services although their speaker does not run (L2-230). */
-  readonly #absent = new Set<string>();
 
   constructor(input: Layer2PreviewInput) {
     this.#input = input;
-    const { ignoresExcludeLabel, announcers, speakers, services } = input;
+    const { ignoresExcludeLabel, announcers, services } = input;
     const owners = new Map<string, string>();
     for (const { key, ips } of announcers.size > 0 ? services() : []) {
       const [node, ip] = [announcers.get(key), ips[0]];
       if (node === undefined || ip === undefined) continue;
-      if ((speakers?.size ?? 0) > 0 && this.#isWithoutSpeaker(node)) this.#absent.add(node);
       if (!owners.has(formatAddress(ip))) owners.set(formatAddress(ip), node);
     }
     const { nodes } = input;
@@ -80,32 +71,26 @@ export class Layer2Preview {
     const claim = this.#protocol.dueClaim(service);
     if (claim !== undefined) this.#protocol.take(claimsOf([claim]), this.#input.config);
     return this.#protocol.candidates(service, this.#input.ring !== undefined).map((one) => {
-      if (one.eligible && this.#absent.has(one.node)) return { ...one, reason: keptWithoutSpeaker };
-      const isMissing = one.reason === speakerNotAlive && this.#isWithoutSpeaker(one.node);
-      return isMissing ? { ...one, reason: noSpeaker } : one;
+      const state = this.#input.stateOf(one.node);
+      const isTheReason = one.eligible
+        ? state.kind === "absent"
+        : state.kind === "down" || (state.kind === "noSpeaker" && one.reason === speakerNotAlive);
+      return isTheReason ? { ...one, reason: nodeStateText(state) } : one;
     });
   }
 
-  /** Without a ring, the nodes with a running speaker are taken as its members, if their Node objects are ready. */
+  /** Without a ring, the states of the nodes say which are its members. */
   #members(): SpeakerEvent[] {
-    const { ring, speakers, nodes } = this.#input;
+    const { ring, speakerPods, nodes, stateOf } = this.#input;
     if (ring !== undefined) return [{ kind: "members", ...ring }];
-    if (speakers === undefined) return [];
-    const isReady = (name: string): boolean => {
-      const node = nodes.get(name);
-      return node === undefined || !isNotReady(node);
-    };
-    const alive = new Set([...speakers, ...this.#absent].filter(isReady));
+    if (speakerPods === undefined) return [];
+    const names = [...nodes.keys(), ...speakerPods.keys()];
+    const alive = new Set(names.filter((name) => mayOwnAddresses(stateOf(name))));
     return [{ kind: "members", alive, forwarding: this.#assumedReports(alive) }];
   }
 
   #assumedReports(nodes: Iterable<string>): ReadonlyMap<string, string> {
     return assumedReports(this.#input.assumesBalancing ? nodes : []);
-  }
-
-  #isWithoutSpeaker(node: string): boolean {
-    const { ring, speakers } = this.#input;
-    return ring === undefined && speakers?.has(node) === false;
   }
 }
 

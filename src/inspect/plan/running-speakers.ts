@@ -1,7 +1,6 @@
 /** Finds the nodes with a running speaker from the pods of a cluster. No other node can announce. */
 import type { KubeObject, Labels, KubePod, KubeWorkload } from "../../model/kube/index.ts";
-
-export const noSpeaker = "no speaker runs on the node";
+import { whyStopped } from "./node-state.ts";
 
 /** Finds the speakers by the labels of the manifests or of the chart. */
 export function isSpeaker(labels: Labels | undefined): boolean {
@@ -43,27 +42,26 @@ function isSwitchedOn(object: KubeObject, flag: string, variable?: string): bool
   });
 }
 
-/** The names of nodes, from the objects that show speakers. Undefined if there are no such objects, as in files. */
-export function runningSpeakers(
+/** By node, the pod of its speaker. Undefined if the objects do not show where speakers run, as in files. */
+export function speakerPodsIn(
   objects: readonly KubeObject[],
   namespace: string,
-): ReadonlySet<string> | undefined {
+): ReadonlyMap<string, KubePod> | undefined {
   const own = objects.filter(({ metadata }) => metadata.namespace === namespace);
   const pods: readonly KubePod[] = own.filter(({ kind }) => kind === "Pod");
-  if (pods.length > 0) return new Set(pods.flatMap(nodeOf));
+  if (pods.length > 0) return speakerPodsByNode(pods);
   const isNowhere = (own as readonly KubeWorkload[]).some(
     ({ status }) => status?.desiredNumberScheduled === 0 && Boolean(status.observedGeneration),
   );
-  return isNowhere ? new Set() : undefined;
+  return isNowhere ? new Map() : undefined;
 }
 
-/** A node is left out if its speaker does not run: it has not started yet, has ended, or crashes repeatedly. */
-function nodeOf({ metadata, spec, status }: KubePod): string[] {
-  const { phase, containerStatuses } = status ?? {};
-  const isWaiting = containerStatuses?.some(
-    ({ name, state }) => name === "speaker" && state?.waiting !== undefined,
-  );
-  const isRunning =
-    phase === "Running" && isWaiting !== true && metadata.deletionTimestamp === undefined;
-  return isRunning && spec?.nodeName !== undefined ? [spec.nodeName] : [];
+/** An evicted or terminating pod may stand beside the one that runs, or is to run. */
+export function speakerPodsByNode(pods: readonly KubePod[]): ReadonlyMap<string, KubePod> {
+  const rank = (pod: KubePod): number => {
+    if (whyStopped(pod) === undefined) return 2;
+    return Number(pod.metadata.deletionTimestamp === undefined && pod.status?.phase !== "Failed");
+  };
+  const inOrder = pods.toSorted((a, b) => rank(a) - rank(b));
+  return new Map(inOrder.flatMap((pod) => (pod.spec?.nodeName ? [[pod.spec.nodeName, pod]] : [])));
 }

@@ -1,6 +1,8 @@
 /** The table of Services, and the doctor's findings with their fixes. */
 import type { VNode } from "preact";
+import { useState } from "preact/hooks";
 import { counted, firstFew } from "../../../base/text.ts";
+import { fixParts } from "../../../inspect/overview/fix-parts.ts";
 import {
   ageText,
   type FindingRow,
@@ -127,10 +129,32 @@ function Finding({ group }: { readonly group: readonly FindingRow[] }): VNode {
         ]}
         <dt>Fix</dt>
         <dd class="fix">
-          {fix}
+          {fixParts(fix).map(({ text, isCommand }, at) =>
+            isCommand ? <Command key={at} text={text} /> : <p key={at}>{text}</p>,
+          )}
           {example && <pre>{example}</pre>}
         </dd>
       </dl>
     </article>
+  );
+}
+
+/** Without the clipboard, as on a page that is not served from this machine, a click on the text selects all of it. */
+function Command({ text }: { readonly text: string }): VNode {
+  const [label, setLabel] = useState("Copy");
+  const copy = (): void =>
+    void navigator.clipboard.writeText(text).then(
+      () => setLabel("Copied"),
+      () => setLabel("Not allowed"),
+    );
+  return (
+    <div class="command">
+      <code>{text}</code>
+      {isSecureContext && (
+        <button type="button" onClick={copy} onBlur={() => setLabel("Copy")}>
+          {label}
+        </button>
+      )}
+    </div>
   );
 }
