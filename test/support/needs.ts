@@ -19,7 +19,7 @@ const features: Readonly<Record<string, () => string | undefined>> = {
     whyNot("root") ??
     lacksCapabilities("SYS_ADMIN", "NET_ADMIN", "NET_RAW", "SETPCAP") ??
     whyNot("ip", "nsenter", "setpriv", "unshare") ??
-    refuses("network namespaces", ["unshare", "--net", "--mount", "sh", "-ec", networkProbe]),
+    refuses("network namespaces", ["sh", "-ec", networkProbe]),
   /** The responder in the kernel. It attaches by TCX, which came with Linux 6.6. */
   ebpf: () =>
     whyNot("namespaces") ??
@@ -31,9 +31,13 @@ const features: Readonly<Record<string, () => string | undefined>> = {
   "lab-cluster": () => whyNot("lab", "curl", "kubectl", "nft", "openssl", "sysctl"),
 };
 
-/** A container may have the capabilities, and still forbid mounts or have a read-only /proc/sys. */
-const networkProbe = `mount -t tmpfs tmpfs /run; ip link set lo up
-  echo 1 > /proc/sys/net/ipv6/conf/all/forwarding`;
+/**
+ * A container may have the capabilities, and still forbid mounts or have a read-only /proc/sys. And `ip` must be allowed
+ * to return to the namespace that it came from.
+ */
+const networkProbe = `nsenter --net=/proc/self/ns/net true
+  unshare --net --mount sh -ec 'mount -t tmpfs tmpfs /run; ip link set lo up
+    echo 1 > /proc/sys/net/ipv6/conf/all/forwarding'`;
 
 /** Root of a user namespace has CAP_BPF in name only, and a seccomp profile may refuse the call. */
 const bpfProbe = `
