@@ -1,6 +1,6 @@
 /** Stands in for the Secrets of BGPPeers that an operator makes later (REPO-3). */
-import { isRecord, textOf, type Json } from "../../base/index.ts";
-import { fieldAt, isOfMetalLb, metadataOf, type Manifest } from "./manifest.ts";
+import { isRecord, textOf } from "../../base/index.ts";
+import { fieldAt, isOfMetalLb, metadataOf, textsIn, type Manifest } from "./manifest.ts";
 
 const wantedType = "kubernetes.io/basic-auth";
 
@@ -46,11 +46,6 @@ function namesMadeBy({ object }: Manifest, texts: ReadonlySet<string>): readonly
   const name =
     fieldAt(object, "spec", "target", "name") ?? fieldAt(object, "spec", "destination", "name");
   return typeof name === "string" ? [name] : [...texts];
-}
-
-function textsIn(json: Json | undefined): readonly string[] {
-  if (typeof json === "string") return [json];
-  return typeof json === "object" && json !== null ? Object.values(json).flatMap(textsIn) : [];
 }
 
 /** Only a type that the object states can be wrong. */

@@ -2,6 +2,7 @@
 import { isRecord, firstFew } from "../../base/index.ts";
 import { isError } from "../../model/config/index.ts";
 import { shortened } from "../../model/kube/index.ts";
+import { looksUnfinished, mayBring, openNotes } from "./awaited-parts.ts";
 import { withLaterSecrets } from "./later-secrets.ts";
 import { asWarning, reportOf, type LintFinding, type LintReport } from "./lint-finding.ts";
 import { lintManifests, type LintOptions } from "./lint-manifests.ts";
@@ -136,18 +137,36 @@ export function lintCluster(
   const read = { manifests, findings: plain.findings, passedOver: [] };
   const report = lintManifests(read, { ...options, namespace });
   const named = new Set(manifests.filter(({ isFound }) => !isFound).map(({ file }) => file));
-  const { known = [], unknown = [] } = Object.groupBy(report.findings, (one) => {
+  const patches = new Map(
+    manifests.flatMap((manifest) =>
+      manifest.awaitedPatch ? [[titleOf(manifest, namespace), manifest.awaitedPatch] as const] : [],
+    ),
+  );
+  const sourceOf = (finding: LintFinding): string | undefined =>
+    (looksUnfinished(finding) ? patches.get(finding.object) : undefined) ??
+    cluster.awaited?.find((source) => mayBring(source, finding));
+  const {
+    known = [],
+    unknown = [],
+    open = [],
+  } = Object.groupBy(report.findings, (one) => {
     const isOpen = !named.has(one.file ?? "") && variableOf(one) !== undefined;
-    return isOpen || isEncrypted(one.value) ? "unknown" : "known";
+    if (isOpen || isEncrypted(one.value)) return "unknown";
+    return sourceOf(one) === undefined ? "known" : "open";
   });
+  const unfinished = open.filter((finding) => isError(finding) && !finding.isTransient);
   // The missing object may be among those that could not be built or decrypted.
   const mayExist = ({ isTransient = false, code }: LintFinding): boolean =>
     isTransient && (cluster.isPartial || (plain.hidesSome && code === "CFG-23"));
   return {
     namespace,
-    manifests: withoutObjectsOf(unknown, manifests, namespace),
+    manifests: withoutObjectsOf([...unknown, ...unfinished], manifests, namespace),
     findings: known.map((one) => (mayExist(one) ? asWarning(one) : one)),
-    assumptions: [...(note === undefined ? [] : [note]), ...variableNotes(unknown)],
+    assumptions: [
+      ...(note === undefined ? [] : [note]),
+      ...variableNotes(unknown),
+      ...openNotes(open, sourceOf),
+    ],
     advice: report.notes ?? [],
   };
 }
@@ -173,9 +192,11 @@ function withoutObjectsOf(
 ): readonly Manifest[] {
   if (findings.length === 0) return manifests;
   const titles = new Set(findings.map(({ object }) => object));
-  return manifests.filter(
-    (one) => !titles.has(objectTitle(one, one.kind === "Service" ? "default" : namespace)),
-  );
+  return manifests.filter((one) => !titles.has(titleOf(one, namespace)));
+}
+
+function titleOf(manifest: Manifest, namespace: string): string {
+  return objectTitle(manifest, manifest.kind === "Service" ? "default" : namespace);
 }
 
 function variableNotes(findings: readonly LintFinding[]): readonly string[] {

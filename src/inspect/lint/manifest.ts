@@ -41,6 +41,8 @@ export interface Manifest extends Source {
   readonly isBare?: true;
   /** The user did not name the file: it was found in a folder, or a kustomization names it. */
   readonly isFound?: boolean;
+  /** The path of a patch that may be for this object, and that is made at deployment. */
+  readonly awaitedPatch?: string;
 }
 
 type Head = Pick<Manifest, "apiVersion" | "kind">;
@@ -75,6 +77,12 @@ export function fieldAt(json: Json | undefined, ...keys: readonly string[]): Jso
   let value = json;
   for (const key of keys) value = isRecord(value) ? value[key] : undefined;
   return value;
+}
+
+/** All texts in a value, at any depth. */
+export function textsIn(json: Json | undefined): readonly string[] {
+  if (typeof json === "string") return [json];
+  return typeof json === "object" && json !== null ? Object.values(json).flatMap(textsIn) : [];
 }
 
 /** `Kind namespace/name`, as in findings. Objects without a namespace get that of MetalLB. */

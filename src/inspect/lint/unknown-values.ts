@@ -7,8 +7,9 @@ import { aboutText } from "./text-findings.ts";
 
 const cipher = "ENC[AES256_GCM,";
 
-/** What Flux, envsubst, Helm, Ansible and the Vault plugin of Argo CD replace. */
-const variable = /\$\{[^}]*\}|\$\(?[A-Z_][A-Z\d_]+\)?|\{\{.*?\}\}|<path:[^>]*>/;
+/** What Flux, envsubst, Kustomize, Helm, Ansible and the Vault plugin of Argo CD replace, and the marks that scripts use. */
+const variable =
+  /\$\{[^}]*\}|\$\([\w.-]+\)|\$\(?[A-Z_][A-Z\d_]+\)?|\{\{.*?\}\}|<path:[^>]*>|#\{[\w.]+\}|(__|@@?|%%?)[A-Z][A-Z\d_]*\1|<[A-Z][A-Z\d_]+>/;
 
 /** The first placeholder in a value. */
 export function variableIn(value: unknown): string | undefined {

@@ -208,3 +208,153 @@ describe("a hint", () => {
     assert.deepEqual(hintsOf(peer, node("n1")), []);
   });
 });
+
+describe("a setting that cannot do what it seems to", () => {
+  const onInterface = (name: string): string =>
+    hintsOf(
+      lan,
+      object("L2Advertisement", "a", `{interfaces: [eth0, ${JSON.stringify(name)}]}`),
+    ).join();
+
+  it("HINT-11: a pattern, list or address in place of an interface", () => {
+    for (const name of [
+      "^eth[0-9]+",
+      "eth*",
+      "en.*",
+      "eth?",
+      "eth0|eth1",
+      "eth+",
+      "eth0$",
+      "!lo",
+      "eth{0,1}",
+      "eth.",
+    ])
+      assert.match(
+        onInterface(name),
+        /^HINT-11 spec.interfaces\[1\]: .* not as regular expressions or globs/,
+        name,
+      );
+    assert.match(onInterface("eth0,eth1"), /^HINT-11 .* an entry of its own$/);
+    assert.match(onInterface("vlan10@eth0"), /^HINT-11 .*; write vlan10$/);
+    assert.match(onInterface("192.0.2.0/24"), /^HINT-11 .* not addresses/);
+    assert.match(onInterface("enp0s20f0u1u2u3u4"), /^HINT-11 .* at most 15 characters/);
+    for (const name of ["eth0.100", "br-lan", "bond_0", "enx0123456789ab", "${INTERFACE}"])
+      assert.equal(onInterface(name), "", name);
+  });
+
+  it("HINT-11: a pattern in place of a namespace, or of a peer's interface", () => {
+    const pool = object(
+      "IPAddressPool",
+      "lan",
+      "{addresses: [10.0.0.0/24], serviceAllocation: {namespaces: [a-very-long-namespace, team-*]}}",
+    );
+    assert.match(
+      hintsOf(pool, toLan).join(),
+      /^HINT-11 spec.serviceAllocation.namespaces\[1\]: .*namespaceSelectors$/,
+    );
+    const peer = object(
+      "BGPPeer",
+      "tor",
+      "{myASN: 1, peerASN: 2, interface: swp*}",
+      "metallb.io/v1beta2",
+    );
+    const { findings } = lintDocuments([{ name: "a", text: peer }], { ...options, bgpType: "frr" });
+    assert.deepEqual(
+      findings.map(({ code, path }) => `${code} ${path}`),
+      ["HINT-11 spec.interface"],
+    );
+  });
+
+  const allocating = (field: string, selector: string): string =>
+    object(
+      "IPAddressPool",
+      "lan",
+      `{addresses: [10.0.0.0/24], serviceAllocation: {${field}: [${selector}]}}`,
+    );
+  const advertising = (spec: string): string =>
+    hintsOf(lan, object("L2Advertisement", "a", spec)).join();
+  const byNamespace = allocating(
+    "serviceSelectors",
+    "{matchLabels: {io.kubernetes.service.namespace: shop}}",
+  );
+
+  it("HINT-12: a label that another product makes up, in any selector", () => {
+    assert.match(
+      hintsOf(byNamespace, toLan).join(),
+      /^HINT-12 .*inside Cilium, so this selector matches none; use spec.serviceAllocation.namespaces/,
+    );
+    const labelled = allocating(
+      "namespaceSelectors",
+      "{matchLabels: {io.cilium.k8s.namespace.labels.team: a}}",
+    );
+    assert.match(hintsOf(labelled, toLan).join(), /^HINT-12 .*; write team$/);
+    assert.match(
+      advertising(
+        "{serviceSelectors: [{matchExpressions: [{key: io.kubernetes.service.name, operator: NotIn, values: [a]}]}]}",
+      ),
+      /^HINT-12 spec.serviceSelectors\[0\].matchExpressions\[0\].key: .* excludes none/,
+    );
+    assert.match(
+      advertising(
+        "{preferredNodeSelectors: [{weight: 1, preference: {matchLabels: {projectcalico.org/name: a}}}]}",
+      ),
+      /^HINT-12 .*Calico.*; write kubernetes.io\/hostname$/,
+    );
+    assert.match(
+      advertising("{serviceSelectors: [{matchLabels: {kubernetes.io/metadata.name: a}}]}"),
+      /^HINT-12 .* only on Namespaces/,
+    );
+  });
+
+  it("HINT-12: is silent about labels that objects have", () => {
+    const byName = allocating(
+      "namespaceSelectors",
+      "{matchLabels: {kubernetes.io/metadata.name: a}}",
+    );
+    assert.deepEqual(hintsOf(byName, toLan), []);
+    assert.equal(
+      advertising("{serviceSelectors: [{matchLabels: {io.cilium.gateway/owning-gateway: a}}]}"),
+      "",
+    );
+    const web =
+      "apiVersion: v1\nkind: Service\nmetadata: {name: web, labels: {io.kubernetes.service.namespace: shop}}\n";
+    assert.deepEqual(hintsOf(byNamespace, toLan, web), []);
+  });
+
+  function apiPorts(ports: readonly string[], setting = "true"): string {
+    const list = ports.map((port, index) => `{name: p${index}, port: ${port}}`).join();
+    const text = object("Service", "api", `{type: LoadBalancer, ports: [${list}]}`, "v1");
+    return hintsOf(
+      text.replace("api,", `api, annotations: {metallb-ts/api-server: "${setting}"},`),
+    ).join("\n");
+  }
+
+  it("HINT-13, CP-1: a port of the API servers' Service that is meant for another program", () => {
+    assert.match(
+      apiPorts(["6443", "9345"]),
+      /^HINT-13 spec.ports\[1\].port: .* not to the supervisor of RKE2;.*$/,
+    );
+    assert.match(apiPorts(["50000"]), /^HINT-13 .*Talos/);
+    assert.match(
+      apiPorts(["7000", "443"]),
+      /^HINT-13 spec.ports\[0\].port: .* not to port 7000.*$/,
+    );
+    assert.match(
+      apiPorts(["6443", "443, targetPort: 2379"]),
+      /^HINT-13 spec.ports\[1\].targetPort: .*etcd/,
+    );
+    assert.match(apiPorts(["6443", "6443, protocol: UDP"]), /^HINT-13 .* UDP port leads nowhere/);
+  });
+
+  it("HINT-13: is silent where every port may mean the API server", () => {
+    for (const ports of [
+      ["6443"],
+      ["16443"],
+      ["443", "6443"],
+      ["6443", "9345, targetPort: 6443"],
+      ["443, targetPort: 8443", "8443"],
+    ])
+      assert.equal(apiPorts(ports), "", ports.join(" and "));
+    assert.equal(apiPorts(["6443", "9345"], "false"), "");
+  });
+});

@@ -2,13 +2,16 @@
  * Finds configuration that MetalLB accepts but that is probably a mistake. These are warnings, because the missing
  * objects may exist in the cluster.
  */
+import { apiServerHints } from "./api-server-hints.ts";
 import { bgpHints } from "./bgp-hints.ts";
 import { exampleOf } from "../example.ts";
 import { hint, type LintFinding } from "../lint-finding.ts";
 import { metadataOf } from "../manifest.ts";
+import { nameHints } from "./name-hints.ts";
 import { nodeHints } from "./node-hints.ts";
 import { pingHints } from "./ping-hints.ts";
 import { referenceHints, type Everything } from "./reference-hints.ts";
+import { selectorHints } from "./selector-hints.ts";
 
 export function hints(everything: Everything): readonly LintFinding[] {
   const references = referenceHints(everything);
@@ -17,6 +20,9 @@ export function hints(everything: Everything): readonly LintFinding[] {
     ...silentPools(everything, references.meant),
     ...nodeHints(everything),
     ...bgpHints(everything),
+    ...nameHints(everything.own, everything.namespace),
+    ...selectorHints(everything),
+    ...apiServerHints(everything.all),
     ...pingHints(everything.all, everything.namespace),
     ...homeless(everything),
   ];

@@ -298,7 +298,7 @@ describe("a build", () => {
 describe("a build that fails", () => {
   it("REPO-7: is an error at the entry that Kustomize refuses", () => {
     for (const lines of [
-      "patches: [{path: gone.yaml}]",
+      "patches: [{path: ../base/A.yaml}]",
       "bases: [../base]",
       "components: [.]",
       "namepsace: edge",

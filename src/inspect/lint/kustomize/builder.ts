@@ -6,21 +6,34 @@ import { looksOurs } from "../text-findings.ts";
 import type { BuildFiles } from "./build-files.ts";
 import { generate } from "./generators.ts";
 import { hasConfiguration, Layer } from "./layer.ts";
+import { awaiting } from "./patches.ts";
 import type { References } from "./references.ts";
 import { resourceOf, type KustomizeResource } from "./resource.ts";
 import type { Resources } from "./step.ts";
-import { itemsAt, manifestOfTraced, partAt, textAt, traced, type Traced } from "./traced.ts";
+import {
+  itemsAt,
+  manifestOfTraced,
+  partAt,
+  textAt,
+  traced,
+  withPart,
+  valued,
+  type Traced,
+} from "./traced.ts";
 import { applyBuiltin, transform } from "./transformers.ts";
 
 export interface Built extends References {
   readonly resources: Resources;
   /** Some objects are missing, because a part could not be built. */
   readonly isPartial: boolean;
+  /** The files and generators that may bring more objects at deployment. */
+  readonly awaited: readonly string[];
 }
 
 export const nothingBuilt: Built = {
   resources: [],
   isPartial: false,
+  awaited: [],
   nameReferences: [],
   vars: [],
 };
@@ -29,6 +42,7 @@ export function joinBuilt(parts: readonly Built[]): Built {
   return {
     resources: parts.flatMap(({ resources }) => resources),
     isPartial: parts.some(({ isPartial }) => isPartial),
+    awaited: [...new Set(parts.flatMap(({ awaited }) => awaited))],
     nameReferences: [...new Set(parts.flatMap(({ nameReferences }) => nameReferences))],
     vars: [...new Set(parts.flatMap(({ vars }) => vars))],
   };
@@ -120,11 +134,14 @@ export class Builder {
   #apply(spec: Traced, base: Built, layer: Layer): Built {
     const entries = [...itemsAt(spec, "resources"), ...itemsAt(spec, "bases")];
     let built = this.#gather(base, entries, layer);
-    built = { ...built, resources: generateAll(built.resources, spec, layer) };
+    // Generators run before patches, which may be for their objects.
+    built = { ...built, resources: this.#generate(built.resources, spec, layer) };
     for (const entry of itemsAt(spec, "components")) {
-      built =
-        this.#include(entry, layer, { ...built, isPartial: built.isPartial || layer.isPartial }) ??
-        built;
+      built = this.#include(entry, layer, {
+        ...built,
+        isPartial: built.isPartial || layer.isPartial,
+      }) ?? { ...built, resources: awaiting(built.resources, entry, layer) };
+      if (layer.awaits(entry)) layer.awaited.push(textAt(entry));
     }
     layer.isPartial ||= built.isPartial;
     let resources = transform(built.resources, spec, layer);
@@ -135,14 +152,13 @@ export class Builder {
       if (transformed === undefined) layer.skip(plugin, `the plugin ${textAt(plugin, "kind")}`);
       resources = transformed ?? resources;
     }
-    for (const entry of itemsAt(spec, "generators")) {
-      for (const plugin of this.#plugins(entry, layer))
-        layer.skip(plugin, `the plugin ${textAt(plugin, "kind")}`);
-    }
+    for (const entry of itemsAt(spec, "transformers"))
+      resources = awaiting(resources, entry, layer);
     const configurations = itemsAt(spec, "configurations").flatMap((one) => layer.documentsIn(one));
     return {
       resources,
       isPartial: layer.isPartial,
+      awaited: [...built.awaited, ...layer.awaited],
       nameReferences: [
         ...built.nameReferences,
         ...configurations.flatMap((one) => itemsAt(one, "nameReference")),
@@ -151,12 +167,23 @@ export class Builder {
     };
   }
 
+  #generate(all: Resources, spec: Traced, layer: Layer): Resources {
+    let resources = generateAll(all, spec, layer);
+    for (const entry of itemsAt(spec, "generators")) {
+      for (const plugin of this.#plugins(entry, layer))
+        resources = withGenerated(resources, plugin, layer);
+      if (layer.awaits(entry)) layer.awaited.push(textAt(entry));
+    }
+    return resources;
+  }
+
   #gather(base: Built, entries: readonly Traced[], layer: Layer): Built {
     const seen = new Set<string>();
     let count = base.resources.length;
     const parts = entries.map((at) => {
       const file = this.#files.tree.file(joinPath(layer.folder, textAt(at)));
       const part = (file ? this.objectsOf(file) : this.#include(at, layer)) ?? nothingBuilt;
+      if (layer.awaits(at)) layer.awaited.push(textAt(at));
       count += part.resources.length;
       if (count > maxObjects)
         throw new BuildLimitError(`a build has more than ${maxObjects} objects`);
@@ -206,6 +233,23 @@ function isNew({ id, node }: KustomizeResource, { at, seen }: Gathering, layer: 
   const message = `${quoted(title)} is among the resources twice`;
   layer.fault({ at, message, fix: "keep one, or make the second a patch", kind: id.kind });
   return false;
+}
+
+/** An entry of `generators`. Only those that Kustomize contains are run. */
+function withGenerated(all: Resources, plugin: Traced, layer: Layer): Resources {
+  const name = textAt(plugin, "kind");
+  const kind = (["ConfigMap", "Secret"] as const).find((made) => name === `${made}Generator`);
+  if (kind === undefined || textAt(plugin, "apiVersion") !== "builtin") {
+    layer.skip(plugin, `the plugin ${name}`);
+    layer.awaited.push(`the plugin ${name}`);
+    return all;
+  }
+  const entry = ["name", "namespace"].reduce(
+    (node, key) =>
+      withPart(node, [key], valued(plugin, textAt(plugin, key) || textAt(plugin, "metadata", key))),
+    plugin,
+  );
+  return generate(all, { kind, entry, options: undefined }, layer);
 }
 
 function generateAll(all: Resources, spec: Traced, layer: Layer): Resources {

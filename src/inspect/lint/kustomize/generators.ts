@@ -1,4 +1,5 @@
 /** The fields `configMapGenerator` and `secretGenerator`. */
+import { tcpAoKeys } from "../../../model/config/index.ts";
 import { wholeFile } from "./build-files.ts";
 import { changed, resourceOf } from "./resource.ts";
 import type { Resources, StepContext } from "./step.ts";
@@ -25,42 +26,64 @@ export function generate(all: Resources, generator: Generator, context: StepCont
   const { kind, entry, options } = generator;
   const [name, namespace] = [textAt(entry, "name"), textAt(entry, "namespace")];
   const behavior = textAt(entry, "behavior");
-  const field = kind === "Secret" ? "stringData" : "data";
-  const data = dataOf(generator, context);
+  const { data, hasUnknownKeys } = dataOf(generator, context);
   const needsHash = ![options, partAt(entry, "options")].some(
     (one) => partAt(one, "disableNameSuffixHash")?.json === true,
   );
   context.spend(all.length);
   const old = all.find(({ ids }) => ids.some((id) => id.kind === kind && id.name === name));
   if (old !== undefined && (behavior === "merge" || behavior === "replace")) {
-    const kept = behavior === "merge" ? partsOf(partAt(old.node, field)) : [];
-    const node = withPart(old.node, [field], withFields(entry, new Map([...kept, ...data])));
-    const merged = { ...changed(old, node), needsHash: needsHash && old.needsHash === true };
+    const kept = behavior === "merge" ? inherited(old.node, hasUnknownKeys) : [];
+    const node = withPart(old.node, ["data"], withFields(entry, new Map([...kept, ...data])));
+    const merged = {
+      ...changed(old, node),
+      needsHash: needsHash && old.needsHash === true,
+      hasUnknownKeys: hasUnknownKeys || (behavior === "merge" && old.hasUnknownKeys === true),
+    };
     return all.map((one) => (one === old ? merged : one));
   }
   const metadata = { name, ...(namespace !== "" && { namespace }) };
   const type = kind === "Secret" && { type: textAt(entry, "type") || "Opaque" };
   const head = valued(entry, { apiVersion: "v1", kind, metadata, ...type });
-  return [...all, { ...resourceOf(withPart(head, [field], withFields(entry, data))), needsHash }];
+  const made = resourceOf(withPart(head, ["data"], withFields(entry, data)));
+  // The object that it merges into may be in a part that was not built.
+  return [...all, { ...made, needsHash, hasUnknownKeys: hasUnknownKeys || behavior === "merge" }];
 }
 
 type Entry = readonly [key: string, value: Traced];
 
-function dataOf({ kind, entry }: Generator, context: StepContext): ReadonlyMap<string, Traced> {
+function dataOf(
+  { kind, entry }: Generator,
+  context: StepContext,
+): { readonly data: ReadonlyMap<string, Traced>; readonly hasUnknownKeys: boolean } {
   const envs = [...itemsAt(entry, "envs"), partAt(entry, "env") ?? []].flat();
-  const fromEnvs = envs.flatMap((at) => {
-    // Files with secrets are often not committed. Then the Secret is taken to have a password.
-    const text = context.file(textAt(at))?.text ?? (kind === "Secret" ? "password=" : undefined);
-    if (text === undefined) context.skip(at, "a missing file of variables");
-    return (text ?? "").split(/\r?\n/).flatMap((line) => assignment(at, line));
-  });
+  const texts = envs.map((at) => ({ at, text: context.input(at, textAt(at))?.text }));
+  // A Secret whose file is absent is taken to have a password.
+  const fromEnvs = texts.flatMap(({ at, text = kind === "Secret" ? "password=unknown" : "" }) =>
+    text.split(/\r?\n/).flatMap((line) => assignment(at, line)),
+  );
   const literals = itemsAt(entry, "literals").flatMap((at) =>
     assignment(at, textAt(at).replace(/=(["'])(.*)\1$/s, "=$2")),
   );
-  return new Map([
-    ...fromEnvs,
-    ...literals,
-    ...itemsAt(entry, "files").map((at) => fileEntry(at, context)),
+  const files = itemsAt(entry, "files").flatMap((at) => fileEntry(at, kind, context));
+  const entries = [...fromEnvs, ...literals, ...files];
+  return {
+    data: new Map(kind === "Secret" ? entries.map(encoded) : entries),
+    hasUnknownKeys:
+      texts.some(({ text }) => text === undefined) || files.length < itemsAt(entry, "files").length,
+  };
+}
+
+function encoded([key, value]: Entry): Entry {
+  return [key, valued(value, Buffer.from(textAt(value)).toString("base64"))];
+}
+
+/** An absent file of variables may override each default of a ConfigMap, except one of several lines. */
+function inherited(base: Traced, hasUnknownKeys: boolean): readonly Entry[] {
+  const mayChange = hasUnknownKeys && textAt(base, "kind") === "ConfigMap";
+  return [...partsOf(partAt(base, "data"))].map(([key, value]) => [
+    key,
+    mayChange && !textAt(value).includes("\n") ? valued(value, `\${${key}}`) : value,
   ]);
 }
 
@@ -70,10 +93,12 @@ function assignment(at: Traced, line: string): readonly Entry[] {
   return key === undefined ? [] : [[key, valued(at, value)]];
 }
 
-/** `PATH` or `KEY=PATH`. Only the key `config` can be MetalLB's document. */
-function fileEntry(at: Traced, context: StepContext): Entry {
+/** `PATH` or `KEY=PATH`. Of an absent file only the key is known, and only that of a password matters. */
+function fileEntry(at: Traced, kind: Generator["kind"], context: StepContext): readonly Entry[] {
   const [path = "", key = path.replace(/.*\//, "")] = textAt(at).split("=").reverse();
-  const file = context.file(path);
-  if (file === undefined && key === "config") context.skip(at, "a missing file");
-  return [key, file === undefined ? valued(at, "") : traced(file.text, wholeFile(file))];
+  const file = context.input(at, path);
+  if (file !== undefined) return [[key, traced(file.text, wholeFile(file))]];
+  return kind === "Secret" && !tcpAoKeys.some((name) => name === key)
+    ? [[key, valued(at, "unknown")]]
+    : [];
 }

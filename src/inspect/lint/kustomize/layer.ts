@@ -3,9 +3,11 @@ import { isRecord } from "../../../base/index.ts";
 import { nearestName } from "../../../model/config/index.ts";
 import { quoted } from "../../../model/kube/index.ts";
 import type { LintFinding } from "../lint-finding.ts";
-import { isConfiguration, type ManifestFile } from "../manifest.ts";
+import { isConfiguration, textsIn, type ManifestFile } from "../manifest.ts";
+import { absenceOf, type Absence } from "../repository/absent-files.ts";
 import { joinPath } from "../repository/file-tree.ts";
 import { isOwnKind, isTemplate, unreadable, type Unreadable } from "../text-findings.ts";
+import { variableIn } from "../unknown-values.ts";
 import { documentsOfField, documentsOfFile, wholeFile, type BuildFiles } from "./build-files.ts";
 import type { BuildFault, Resources, StepContext } from "./step.ts";
 import {
@@ -27,6 +29,10 @@ const knownFields = new Set(
 );
 const listFields = /^(?:resources|bases|components|patches\w*|replacements|labels|\w+Generator)$/;
 
+const head = { code: "REPO-7", severity: "error", object: "", path: "" } as const;
+/** The search for the cause of an absent file reads directories and scripts. */
+const stepsPerSearch = 10_000;
+
 export function hasConfiguration(resources: Resources): boolean {
   return resources.some(({ node }) => isConfiguration(manifestOfTraced(node)));
 }
@@ -36,6 +42,10 @@ export class Layer implements StepContext {
   readonly spend: (steps: number) => void;
   /** Some objects are missing, because a part could not be built. */
   isPartial = false;
+  /** The files and generators that may bring more objects at deployment. */
+  readonly awaited: string[] = [];
+  readonly #named = new Set<string>();
+  readonly #absences = new Map<string, Absence>();
   readonly #files: BuildFiles;
   readonly #faults: { readonly finding: LintFinding; readonly kind?: string | undefined }[] = [];
 
@@ -49,6 +59,21 @@ export class Layer implements StepContext {
     const file = this.#files.tree.file(joinPath(this.folder, path));
     if (file !== undefined) this.#files.inputs.add(file);
     return file;
+  }
+
+  input(at: Traced, path: string): ManifestFile | undefined {
+    const file = this.file(path);
+    if (file !== undefined) return file;
+    const absence = this.#absenceOf(path);
+    // Files with settings and secrets are rarely committed, so their absence needs no explanation.
+    if (absence.cause === "mistake") this.#refuse(at, path, absence.meant);
+    else this.#files.gaps.push({ at, what: `the values of ${path}, which is absent` });
+    return undefined;
+  }
+
+  awaits(field: Traced): boolean {
+    const cause = this.#absences.get(textAt(field))?.cause;
+    return cause !== undefined && cause !== "mistake";
   }
 
   documentsIn(field: Traced): readonly Traced[] {
@@ -79,18 +104,47 @@ export class Layer implements StepContext {
     ) {
       // An address may have a password or a token in it.
       this.skip(field, `the remote resource ${path.replace(/[^/]*@|\?.*/g, "")}`);
-    } else if (/\$\{|\{\{|^\//.test(path)) this.skip(field, `the path ${path}`);
-    else {
-      const near = nearestName(path, this.#files.tree.names(this.folder) ?? []);
-      const fix =
-        near && near !== path ? `write ${near}` : "correct the path, or add what it names";
-      this.fault({
-        at: field,
-        message: `${quoted(path)} is no file, and no folder with a kustomization`,
-        fix,
-      });
-      this.isPartial = true;
+      return;
     }
+    const absence = this.#absenceOf(path);
+    if (absence.cause === "mistake") this.#refuse(field, path, absence.meant);
+    else if (absence.cause === "generated")
+      this.skip(field, `${path}, which is made at deployment ${absence.sign}`);
+    else {
+      this.skip(field, `${path}, which is absent`);
+      this.#files.findings.push({
+        ...head,
+        severity: "warning",
+        message: `${quoted(path)} is absent: Kustomize cannot build this unless it is made first`,
+        fix: "correct the path, or add the file; if it is made at deployment, list it in .gitignore",
+        ...placeOfPart(field),
+      });
+    }
+  }
+
+  #absenceOf(path: string): Absence {
+    const { tree, inputs } = this.#files;
+    const known = this.#absences.get(path);
+    if (known !== undefined) return known;
+    this.spend(stepsPerSearch);
+    const absence: Absence =
+      path.startsWith("/") || variableIn(path) !== undefined
+        ? { cause: "generated", sign: "or lies elsewhere" }
+        : absenceOf({ folder: this.folder, path, named: this.#named }, tree);
+    this.#absences.set(path, absence);
+    // A template is not applied as it is, so its placeholders are no faults.
+    const template = "template" in absence ? tree.file(absence.template ?? "") : undefined;
+    if (template?.isFound) inputs.add(template);
+    return absence;
+  }
+
+  #refuse(at: Traced, path: string, meant: string | undefined): void {
+    this.fault({
+      at,
+      message: `${quoted(path)} is no file, and no folder with a kustomization`,
+      fix: meant === undefined ? "correct the path, or add what it names" : `write ${meant}`,
+    });
+    this.isPartial = true;
   }
 
   /** The fields under their usual names. Kustomize takes them in any capitalization, and refuses all others. */
@@ -119,6 +173,8 @@ export class Layer implements StepContext {
         this.fault({ at, message: `${key} is not a list`, fix: "begin each entry with `- `" });
       } else fields.set(near, at);
     }
+    for (const text of textsIn(spec.json))
+      this.#named.add(joinPath(this.folder, text.replace(/^[\w.-]+=/, "")));
     this.#checkKind(fields.get("kind") ?? valued(spec, ""), isComponent);
     return withFields(spec, fields);
   }
@@ -138,7 +194,6 @@ export class Layer implements StepContext {
   }
 
   fault({ at, message, fix, kind }: BuildFault): void {
-    const head = { code: "REPO-7", severity: "error", object: "", path: "" } as const;
     const finding = {
       ...head,
       message: `Kustomize cannot build this: ${message}`,

@@ -3,7 +3,14 @@ import { isRecord, formatJson } from "../../../base/index.ts";
 import { shortened } from "../../../model/kube/index.ts";
 import { applyOperation } from "./json-patch.ts";
 import { builtinMergeKeys, mergePatch } from "./merge-patch.ts";
-import { changed, isSameId, resourceIdOf, selectorOf, type KustomizeResource } from "./resource.ts";
+import {
+  changed,
+  isSameId,
+  isUnfinished,
+  resourceIdOf,
+  selectorOf,
+  type KustomizeResource,
+} from "./resource.ts";
 import type { Resources, StepContext } from "./step.ts";
 import { itemsAt, partAt, textAt, valued, withoutPart, withPart, type Traced } from "./traced.ts";
 
@@ -33,7 +40,21 @@ export function applyPatch(all: Resources, entry: Traced, context: StepContext):
       return isJsonPatch ? withOperations(one, patch, context) : withMerged(one, patch, entry);
     });
   }
-  return resources;
+  return awaiting(resources, partAt(entry, "path") ?? entry, context, selects);
+}
+
+/** Marks the objects that a file may change, if it is made at deployment. */
+export function awaiting(
+  all: Resources,
+  path: Traced,
+  context: StepContext,
+  selects: (resource: KustomizeResource) => boolean = () => true,
+): Resources {
+  if (!context.awaits(path)) return all;
+  context.spend(all.length);
+  return all.map((resource) =>
+    selects(resource) ? { ...resource, awaitedPatch: textAt(path) } : resource,
+  );
 }
 
 function unlisted(patch: Traced): readonly Traced[] {
@@ -101,6 +122,11 @@ function withOperations(
       node = result;
       continue;
     }
+    // The field may come from a file that is absent.
+    if (typeof result === "string" && isUnfinished(resource)) {
+      node = withReplaced(node, operation);
+      continue;
+    }
     const reason = typeof result === "string" ? result : "it grows beyond 1 MB";
     const message = `the patch does not fit ${shortened(`${kind} ${name}`)}: ${reason}`;
     const at = partAt(operation, "path") ?? operation;
@@ -108,6 +134,12 @@ function withOperations(
     return resource;
   }
   return changed(resource, node);
+}
+
+function withReplaced(node: Traced, operation: Traced): Traced {
+  if (textAt(operation, "op") !== "replace") return node;
+  const result = applyOperation(node, withPart(operation, ["op"], valued(operation, "add")));
+  return typeof result === "string" ? node : result;
 }
 
 /** The object keeps its identity, unless the options of the entry allow another name or kind. */

@@ -1,7 +1,9 @@
 /** The field `replacements`: it copies a value of one object into others. */
 import { textOf, type Json } from "../../../base/index.ts";
 import { quoted } from "../../../model/kube/index.ts";
-import { changed, selectorOf, type KustomizeResource } from "./resource.ts";
+import { variableIn } from "../unknown-values.ts";
+import { awaiting } from "./patches.ts";
+import { changed, isUnfinished, selectorOf, type KustomizeResource } from "./resource.ts";
 import type { Resources, StepContext } from "./step.ts";
 import {
   itemsAt,
@@ -18,7 +20,7 @@ import {
 export function applyReplacements(all: Resources, entry: Traced, context: StepContext): Resources {
   const path = partAt(entry, "path");
   const documents = path === undefined ? [entry] : context.documentsIn(path);
-  let resources = all;
+  let resources = path === undefined ? all : awaiting(all, path, context);
   for (const one of documents.flatMap((it) => (Array.isArray(it.json) ? itemsAt(it) : [it]))) {
     const value =
       partAt(one, "sourceValue") ?? sourceValue(resources, partAt(one, "source") ?? one, context);
@@ -42,17 +44,33 @@ function sourceValue(all: Resources, source: Traced, context: StepContext): Trac
   const [only] = found;
   const [keys] = only && found.length === 1 ? expand(only.node, stepsOf(field), false) : [];
   const value = keys && partAt(only?.node, ...keys);
-  if (value === undefined) {
-    const message = `the source of the replacement is not exactly one object with ${quoted(field)}`;
-    context.missing({ at: source, message, fix: "correct its kind, name or fieldPath" });
-    return undefined;
-  }
+  if (value === undefined) return withoutSource(found, { source, field }, context);
   // A finding would show the value.
   if (only?.id.kind === "Secret" && !field.startsWith("metadata."))
     return valued(source, "${SECRET}");
+  return partOfValue(value, source);
+}
+
+function partOfValue(value: Traced, source: Traced): Traced {
   const delimiter = textAt(source, "options", "delimiter");
   const index = Number(textAt(source, "options", "index"));
-  return delimiter === "" ? value : valued(value, textOf(value.json).split(delimiter)[index] ?? "");
+  return delimiter === "" || variableIn(value.json) !== undefined
+    ? value
+    : valued(value, textOf(value.json).split(delimiter)[index] ?? "");
+}
+
+/** If the value may come at deployment, its targets get a placeholder, which tells the checks that it is not known. */
+function withoutSource(
+  found: Resources,
+  { source, field }: { readonly source: Traced; readonly field: string },
+  context: StepContext,
+): Traced | undefined {
+  const mayCome =
+    found.length === 0 ? context.isPartial : found.length === 1 && found.every(isUnfinished);
+  if (mayCome) return valued(source, `\${${stepsOf(field).at(-1)}}`);
+  const message = `the source of the replacement is not exactly one object with ${quoted(field)}`;
+  context.missing({ at: source, message, fix: "correct its kind, name or fieldPath" });
+  return undefined;
 }
 
 /** `a.[b.c].[name=x].0`: brackets keep dots together. */
@@ -95,7 +113,7 @@ function withValue(
   let { node } = resource;
   for (const field of given.length > 0 ? given : [valued(target, "metadata.name")]) {
     const places = expand(node, stepsOf(textAt(field)), creates);
-    if (places.length === 0) refuse(resource, field, context);
+    if (places.length === 0 && !isUnfinished(resource)) refuse(resource, field, context);
     for (const keys of places) {
       const written = fitted(partAt(node, ...keys), { target, value });
       context.spend(10 + textOf(written.json).length);

@@ -1,8 +1,8 @@
 /** An object during a build, and the selectors by which patches and replacements choose objects. */
 import { isRecord, textOf } from "../../../base/index.ts";
 import { matchesLabels, type LabelExpression, type Labels } from "../../../model/kube/index.ts";
-import { fieldAt } from "../manifest.ts";
-import { partAt, textAt, type Traced } from "./traced.ts";
+import { fieldAt, type Manifest } from "../manifest.ts";
+import { manifestOfTraced, partAt, textAt, type Traced } from "./traced.ts";
 
 export interface ResourceId {
   readonly group: string;
@@ -19,6 +19,19 @@ export interface KustomizeResource {
   readonly ids: readonly ResourceId[];
   /** A generator made it, and the build ends by adding a hash to its name. */
   readonly needsHash?: boolean;
+  /** A generator made it from a file that is absent, so it has more keys than are known. */
+  readonly hasUnknownKeys?: boolean;
+  /** See `Manifest`. */
+  readonly awaitedPatch?: string;
+}
+
+export function manifestOfResource({ node, awaitedPatch }: KustomizeResource): Manifest {
+  return { ...manifestOfTraced(node), ...(awaitedPatch !== undefined && { awaitedPatch }) };
+}
+
+/** Whether the object may have fields at deployment that it lacks here. */
+export function isUnfinished({ hasUnknownKeys, awaitedPatch }: KustomizeResource): boolean {
+  return hasUnknownKeys === true || awaitedPatch !== undefined;
 }
 
 export function resourceIdOf({ json }: Traced): ResourceId {

@@ -14,6 +14,12 @@ export interface BuildFault {
 export interface StepContext {
   /** The file that a field names, relative to the kustomization. */
   readonly file: (path: string) => ManifestFile | undefined;
+  /** The same for the input of a generator. If it is absent, that is reported. */
+  readonly input: (at: Traced, path: string) => ManifestFile | undefined;
+  /** Some objects or values are missing, because a part could not be built. */
+  readonly isPartial: boolean;
+  /** Whether the field names a file that is absent, and that may be made at deployment. */
+  readonly awaits: (field: Traced) => boolean;
   /** The documents of the file that the field names; none after a fault. */
   readonly documentsIn: (field: Traced) => readonly Traced[];
   /** The documents in the text of the field; none after a fault. */

@@ -12,6 +12,8 @@ export interface ClusterFiles {
   readonly manifests: readonly Manifest[];
   /** Some objects are missing, because a part could not be built. */
   readonly isPartial: boolean;
+  /** The files and generators that may bring more of MetalLB's objects at deployment. */
+  readonly awaited?: readonly string[];
 }
 
 /** Folders whose subfolders are one cluster each, except for the shared ones. */
@@ -76,7 +78,10 @@ export function clustersOf(units: readonly Unit[]): Clusters {
 
 function clusterOf(name: string, units: readonly Unit[]): ClusterFiles {
   const isPartial = units.some((one) => one.isPartial && one.manifests.some(isConfiguration));
-  return { name, manifests: units.flatMap(({ manifests }) => manifests), isPartial };
+  const awaited = units.flatMap(({ awaited = [], folder, manifests }) =>
+    manifests.some(isConfiguration) || /metal-?lb/i.test(folder) ? awaited : [],
+  );
+  return { name, manifests: units.flatMap(({ manifests }) => manifests), isPartial, awaited };
 }
 
 /** What a cluster can have only once. */

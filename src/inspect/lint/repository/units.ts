@@ -2,7 +2,8 @@
 import { BuildLimitError, nothingBuilt, type Built } from "../kustomize/builder.ts";
 import { hasConfiguration } from "../kustomize/layer.ts";
 import { finishBuild } from "../kustomize/references.ts";
-import { manifestOfTraced, type Traced } from "../kustomize/traced.ts";
+import { manifestOfResource } from "../kustomize/resource.ts";
+import type { Traced } from "../kustomize/traced.ts";
 import { isConfiguration, type Manifest, type ManifestFile } from "../manifest.ts";
 import { looksOurs } from "../text-findings.ts";
 import {
@@ -24,6 +25,8 @@ export interface Unit {
   /** False for files that are applied as they are. */
   readonly isBuilt: boolean;
   readonly isPartial: boolean;
+  /** The files and generators that may bring more objects at deployment. */
+  readonly awaited?: readonly string[];
   /** Flux's `postBuild`. */
   readonly variables?: Traced | undefined;
 }
@@ -125,14 +128,13 @@ export class Units {
     for (const one of kustomizations) {
       if (!this.#isNew(one)) continue;
       const built = this.#guarded(one.name, () => this.#building.builder.build(one));
-      const manifests = finishBuild(built.resources, built).map(({ node }) =>
-        manifestOfTraced(node),
-      );
+      const manifests = finishBuild(built.resources, built).map(manifestOfResource);
       this.#add({
         ...topAt(folderOf(one.name)),
         manifests,
         isBuilt: true,
         isPartial: built.isPartial,
+        awaited: built.awaited,
       });
     }
   }
@@ -142,7 +144,7 @@ export class Units {
     for (const one of components.filter((it) => this.#isNew(it))) {
       const base = { ...nothingBuilt, isPartial: true };
       const built = this.#guarded(one.name, () => this.#building.builder.build(one, base));
-      const manifests = built.resources.map(({ node }) => manifestOfTraced(node));
+      const manifests = built.resources.map(manifestOfResource);
       this.#add({ ...topAt(folderOf(one.name)), manifests, isBuilt: true, isPartial: true });
     }
   }
@@ -200,7 +202,7 @@ export class Units {
           : []
         : ["clusters", destination, name];
     const trail = [...above, ...segmentsOf(folder)];
-    const manifests = built.resources.map(({ node }) => manifestOfTraced(node));
+    const manifests = built.resources.map(manifestOfResource);
     this.#add({
       folder,
       root,
@@ -208,6 +210,7 @@ export class Units {
       manifests,
       isBuilt: true,
       isPartial: built.isPartial,
+      awaited: built.awaited,
       variables,
     });
   }

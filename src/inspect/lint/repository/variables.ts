@@ -94,7 +94,7 @@ function substituted(one: Manifest, variables: Variables): Manifest {
     const isWhole = /^\$\{[^}]*\}$/.test(textAt(text)) && !text.path.startsWith("metadata");
     return valued(text, isWhole ? asYaml(filled) : filled);
   };
-  return manifestOfTraced(mapTexts(traced(one.object, one), fill));
+  return { ...one, ...manifestOfTraced(mapTexts(traced(one.object, one), fill)) };
 }
 
 /** Flux substitutes in the text of the object, so a value can be a number or a list. */
