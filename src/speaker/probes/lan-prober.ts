@@ -14,7 +14,7 @@ import { MulticastMemberships } from "../../platform/linux/index.ts";
 import type { SpeakerAnswer } from "../../daemon/index.ts";
 import { type ProbeStep, type WireProbeResult, WireProbes } from "../../announce/probes/index.ts";
 import { KnownMacs } from "../lan/known-macs.ts";
-import { namesInSubnet, ownInterface, probePlace } from "./probe-places.ts";
+import { namesInSubnet, ownInterface, probePlace, probingInterfaces } from "./probe-places.ts";
 import { type GroupMemberships, SolicitedNodeGroups } from "../lan/solicited-node-groups.ts";
 import { watchedRanges } from "../lan/watched-ranges.ts";
 import { WireSockets, type WireSocketsOptions } from "../lan/wire-sockets.ts";
@@ -57,6 +57,7 @@ export class LanProber {
   });
   #config: Config | undefined;
   #plan: InterfacePlan = planInterfaces([]);
+  #probing: readonly AskingInterface[] = [];
   readonly #macs = new KnownMacs();
   #isOpen = false;
 
@@ -74,12 +75,18 @@ export class LanProber {
   setConfig(config: Config): void {
     this.#config = config;
     this.#sockets.setRanges(watchedRanges(config));
+    this.#chooseInterfaces();
   }
 
   setInterfaces(plan: InterfacePlan): void {
     this.#plan = plan;
     this.#macs.setInterfaces(plan);
-    if (this.#isOpen) this.#sockets.setInterfaces(plan.asking);
+    this.#chooseInterfaces();
+  }
+
+  #chooseInterfaces(): void {
+    this.#probing = probingInterfaces(this.#plan, this.#config?.pools.values() ?? []);
+    if (this.#isOpen) this.#sockets.setInterfaces(this.#probing);
   }
 
   /**
@@ -100,7 +107,7 @@ export class LanProber {
   interfacesFor(ip: IpAddress): readonly AskingInterface[] | { readonly why: string } {
     const place = probePlace(ip, this.#context());
     if (place.kind === "elsewhere") return { why: place.why };
-    const named = this.#plan.asking.filter(({ name }) => place.on.has(name));
+    const named = this.#probing.filter(({ name }) => place.on.has(name));
     const inSubnet = namesInSubnet(ip, this.#plan.all);
     const near = named.filter(({ name }) => inSubnet.has(name));
     return near.length > 0 ? near : named;
@@ -156,7 +163,7 @@ export class LanProber {
     this.#timers.cancel("idle");
     if (this.#isOpen) return;
     this.#isOpen = true;
-    this.#sockets.setInterfaces(this.#plan.asking);
+    this.#sockets.setInterfaces(this.#probing);
   }
 
   #closeSockets(): void {
@@ -212,7 +219,7 @@ export class LanProber {
   #join(ip: IpAddress, on: ReadonlySet<string>): void {
     if (ip.family === 4) return;
     const { openMemberships = (index: number) => new MulticastMemberships(index) } = this.#options;
-    for (const { index } of this.#plan.asking.filter(({ name }) => on.has(name))) {
+    for (const { index } of this.#probing.filter(({ name }) => on.has(name))) {
       const groups = this.#groups.get(index) ?? new SolicitedNodeGroups(openMemberships(index));
       this.#groups.set(index, groups);
       groups.add(ip);

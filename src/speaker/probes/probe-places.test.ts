@@ -64,6 +64,18 @@ describe("where a speaker can probe an address", () => {
     assert.equal(placeOf("192.168.1.240", { config: named }), "eth2");
   });
 
+  it("DHCP-10: is on a named interface without an address, and else the reason names the interface", () => {
+    const config = configOf({ pools, l2Advertisements: [l2("bare", { interfaces: ["eth3"] })] });
+    const withBare = (fields: Partial<NetworkInterface>) => ({
+      config,
+      plan: planInterfaces([...interfaces, link(3, { name: "eth3", ...fields })]),
+    });
+    for (const addresses of [[], ["fe80::3"], ["fe80::3", "fd00:9::3"]])
+      assert.equal(placeOf("203.0.113.1", withBare({ addresses })), "eth3");
+    assert.equal(placeOf("fd00:1::f1", withBare({ addresses: ["fe80::3"] })), "eth3");
+    assert.match(placeOf("203.0.113.1", withBare({ isUp: false })), /names \(eth3\) .* down/);
+  });
+
   it("is nowhere on a node that no advertisement is for, without layer 2, and without a configuration", () => {
     const nodes = new Map([["b", { disk: "ssd" }]]);
     const nodeSelectors = [{ matchLabels: { disk: "ssd" } }];
