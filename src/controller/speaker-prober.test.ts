@@ -270,39 +270,3 @@ describe("SpeakerProber", () => {
     ]);
   });
 });
-
-describe("DHCP messages through speakers", () => {
-  const names = { xid: 1, mac: "02:01:02:03:04:05", hostName: "web", address: "192.0.2.7" };
-  const request = { message: { type: "request", ...names }, waitMs: 1000 } as const;
-  const replies = [{ type: "nak", server: "192.0.2.1", text: "" }];
-
-  it("DHCP-6: pass over speakers that are dead or elsewhere, and change the speaker after silence", async () => {
-    const said: Record<string, object> = {
-      far: { why: "elsewhere" },
-      deaf: { replies: [] },
-      near: { replies },
-    };
-    const asked: string[] = [];
-    const speakers = ["dead", ...Object.keys(said)].map((name) => ({
-      name,
-      url: `https://${name}`,
-    }));
-    const prober = new SpeakerProber({
-      wallMs: () => 1000,
-      stop: () => undefined,
-      findSpeakers: async () => ({ speakers, key }),
-      post: async (url, body) => {
-        const { host: node, pathname } = new URL(url);
-        if (node === "dead") throw new Error("nobody is there");
-        const { nonce } = openRequest(key, body, 1000, () => ({})) as { nonce: string };
-        if (pathname === "/dhcp") asked.push(node);
-        const reply = pathname === "/dhcp" ? said[node]! : { node, answers: {} };
-        return { status: 200, text: sealReply(key, nonce, reply) };
-      },
-    });
-    assert.deepEqual(await prober.sendDhcp("home", request), { replies: [] });
-    assert.deepEqual(await prober.sendDhcp("home", request), { replies });
-    assert.deepEqual(await prober.sendDhcp("home", request), { replies });
-    assert.deepEqual(asked, ["far", "deaf", "far", "near", "near"]);
-  });
-});

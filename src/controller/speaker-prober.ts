@@ -1,40 +1,16 @@
 /**
- * Sends address probes and DHCP messages to speakers. Addresses of one network segment go together to one speaker that is connected to it. If
+ * Sends address probes to speakers. Addresses of one network segment go together to one speaker that is connected to it. If
  * no such speaker is known, all speakers are asked whether they are.
  */
 
-import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ProbeAnswer } from "../ipam/assignment/index.ts";
 import { formatPrefix, parseAddress, prefixAround } from "../protocols/ip/index.ts";
 import { monotonicMs } from "../platform/process/index.ts";
-import type { PostAnswer } from "../platform/http/index.ts";
-import {
-  asDhcpReply,
-  dhcpPath,
-  type DhcpReply,
-  type DhcpRequest,
-  maxProbeAddresses,
-  openReply,
-  probePath,
-  type ProbeReply,
-  type ProbeRequest,
-  sealRequest,
-  type SpeakerAnswer,
-  unsealReply,
-} from "../daemon/index.ts";
+import { maxProbeAddresses, type ProbeReply, type SpeakerAnswer } from "../daemon/index.ts";
 import type { AddressProber } from "./controller-loop.ts";
-import type { SpeakerAccess, SpeakerAddress } from "./speaker-directory.ts";
-
-export interface SpeakerProberOptions {
-  readonly findSpeakers: () => Promise<SpeakerAccess | { readonly why: string }>;
-  readonly post: (url: string, body: string, timeoutMs: number) => Promise<PostAnswer>;
-  readonly stop: () => void;
-  /** Milliseconds since 1970. */
-  readonly wallMs: () => number;
-  /** Default: the machine's monotonic clock. */
-  readonly nowMs?: () => number;
-}
+import { failure, SpeakerChannel, type SpeakerChannelOptions } from "./speaker-channel.ts";
+import type { SpeakerAddress } from "./speaker-directory.ts";
 
 interface PendingProbe {
   readonly address: string;
@@ -56,18 +32,12 @@ interface CachedSearch {
   untilMs: number;
 }
 
-/** A probe takes a speaker 600 ms. */
-const probeTimeoutMs = 900;
-/** How long to wait for the answer whether a speaker is on a segment. On the first request it creates its certificate. */
-const whereTimeoutMs = 600;
 /** How long a Service waits for the search for a speaker. The search itself goes on, and the next Service profits from it. */
 const maxSearchWaitMs = 800;
 /** How long to wait for a known speaker to respond, which usually takes some milliseconds. */
 const maxResponseWaitMs = 500;
 /** How long to search for a second speaker after the first one was found. */
 const secondSpeakerWaitMs = 100;
-/** How long a DHCP message waits for a speaker, beside the wait for a server. */
-const busySpeakerMs = 2500;
 const parallelRequests = 4;
 /** The second speaker is used if the first one does not answer. */
 const speakersKept = 2;
@@ -87,30 +57,23 @@ const searchAgainMs = 200;
 const maxProbesUnderWay = maxProbeAddresses;
 
 export class SpeakerProber implements AddressProber {
-  readonly #options: SpeakerProberOptions;
+  readonly channel: SpeakerChannel;
   readonly #nowMs: () => number;
   readonly #waiting: PendingProbe[] = [];
   readonly #areas = new Map<string, CachedSearch>();
   /** The number of searches for single addresses, by area, and until when it counts. */
   readonly #singleSearches = new Map<string, { count: number; readonly untilMs: number }>();
-  /**
-   * By pool, the speaker that sent the last DHCP message. It is asked first if a server answered, and else last: the server
-   * may run on its node, which does not hear its own frames.
-   */
-  readonly #lastSenders = new Map<string, { readonly name: string; readonly rank: -1 | 1 }>();
-  #access:
-    | { readonly found: ReturnType<SpeakerProberOptions["findSpeakers"]>; untilMs: number }
-    | undefined;
   #underWay = 0;
   #isStartScheduled = false;
 
-  constructor(options: SpeakerProberOptions) {
-    this.#options = options;
+  constructor(options: SpeakerChannelOptions) {
+    this.channel = new SpeakerChannel(options);
     this.#nowMs = options.nowMs ?? monotonicMs;
   }
 
   /**
    * Never rejects. Answers some 600 ms after the probe begins, even if one speaker hangs, and after two seconds at the latest.
+   * It begins only while the controller holds the Lease.
    */
   probe(address: string, pool: string): Promise<ProbeAnswer> {
     return new Promise((resolve) => {
@@ -122,50 +85,13 @@ export class SpeakerProber implements AddressProber {
     });
   }
 
-  /**
-   * Has a speaker on the segment of the message's address send it. Never rejects. A Service gets its address without a probe,
-   * but not without a lease, so this waits longer for busy speakers, and remembers no failure.
-   */
-  async sendDhcp(pool: string, request: DhcpRequest): Promise<DhcpReply> {
-    const access = await this.#currentAccess();
-    if ("why" in access) return access;
-    const last = this.#lastSenders.get(pool);
-    const rank = ({ name }: SpeakerAddress): number => (name === last?.name ? last.rank : 0);
-    let why = "";
-    for (const speaker of access.speakers.toSorted((a, b) => rank(a) - rank(b))) {
-      const reply = await this.#sendBy(speaker, access.key, request);
-      if ("replies" in reply) {
-        const isUnheard = reply.replies.length === 0 && request.waitMs > 0;
-        this.#lastSenders.set(pool, { name: speaker.name, rank: isUnheard ? 1 : -1 });
-        return reply;
-      }
-      why ||= reply.why;
-    }
-    this.#access = undefined;
-    return { why };
-  }
-
-  /** The short question comes first, so that a dead speaker does not cost the whole wait for a server. */
-  async #sendBy(
-    speaker: SpeakerAddress,
-    key: Uint8Array,
-    request: DhcpRequest,
-  ): Promise<DhcpReply> {
-    const where = { addresses: [request.message.address], do: "where" } as const;
-    const asked = await this.#request(speaker, key, where, busySpeakerMs);
-    if ("why" in asked) return asked;
-    const read = (nonce: string, text: string) => asDhcpReply(unsealReply(key, nonce, text));
-    const timeoutMs = request.waitMs + busySpeakerMs;
-    return this.#post(speaker, { key, path: dhcpPath, request, timeoutMs }, read);
-  }
-
   prepare(address: string, pool: string): void {
     void this.#locate(areaOf(address, pool), address);
   }
 
   stop(): void {
     this.#waiting.length = 0;
-    this.#options.stop();
+    this.channel.stop();
   }
 
   #start(): void {
@@ -180,6 +106,7 @@ export class SpeakerProber implements AddressProber {
   /** Never rejects. After a failure these probes are answered too, and the next ones start. */
   async #probeBatch(area: string, pending: readonly PendingProbe[]): Promise<void> {
     try {
+      for (let held; (held = this.channel.untilAllowed());) await held;
       await this.#probeArea(area, pending);
     } catch (error) {
       const { why } = failure(error);
@@ -211,7 +138,7 @@ export class SpeakerProber implements AddressProber {
     const speakers = isKnown ? await this.#respondingFirst(located, sample) : located.speakers;
     let why = "the speakers of its segment do not answer";
     for (const speaker of speakers) {
-      const asked = await this.#request(speaker, key, { addresses, do: "probe" });
+      const asked = await this.channel.ask(speaker, key, { addresses, do: "probe" });
       if ("answers" in asked) return readAnswers(asked);
       ({ why } = asked);
       this.#areas.delete(area);
@@ -230,7 +157,7 @@ export class SpeakerProber implements AddressProber {
   ): Promise<readonly SpeakerAddress[]> {
     if (speakers.length === 1) return speakers;
     const answering = speakers.map(async (speaker) => {
-      const asked = await this.#request(speaker, key, { addresses: [sample], do: "where" });
+      const asked = await this.channel.ask(speaker, key, { addresses: [sample], do: "where" });
       if ("why" in asked) throw new Error(asked.why);
       return speaker;
     });
@@ -253,7 +180,7 @@ export class SpeakerProber implements AddressProber {
     const groups = Map.groupBy(places.speakerOf, ([, speaker]) => speaker);
     const asked = [...groups].map(async ([speaker, found]): Promise<ProbeAnswers> => {
       const these = found.map(([address]) => address);
-      const reply = await this.#request(speaker, places.key, { addresses: these, do: "probe" });
+      const reply = await this.channel.ask(speaker, places.key, { addresses: these, do: "probe" });
       if ("why" in reply) return notProbed(these, reply.why);
       const located = Promise.resolve({ speakers: [speaker], key: places.key });
       this.#areas.set(area, { located, untilMs: this.#nowMs() + foundValidMs });
@@ -327,7 +254,7 @@ export class SpeakerProber implements AddressProber {
   }
 
   async #searchOnce(sample: string): Promise<SegmentSpeakers> {
-    const access = await this.#currentAccess();
+    const access = await this.channel.access();
     if ("why" in access) return access;
     const left = [...access.speakers];
     const found: SpeakerAddress[] = [];
@@ -338,7 +265,7 @@ export class SpeakerProber implements AddressProber {
     const askNext = async (): Promise<void> => {
       for (let speaker = left.shift(); speaker !== undefined; speaker = left.shift()) {
         const request = { addresses: [sample], do: "where" } as const;
-        const asked = await this.#request(speaker, access.key, request);
+        const asked = await this.channel.ask(speaker, access.key, request);
         const answer = "answers" in asked ? asked.answers[sample] : undefined;
         if (answer?.kind === "here") found.push(speaker);
         else if (answer?.kind === "elsewhere")
@@ -354,7 +281,7 @@ export class SpeakerProber implements AddressProber {
     ]);
     clearTimeout(waitTimer);
     if (found.length > 0) return { speakers: found.slice(0, speakersKept), key: access.key };
-    this.#access = undefined;
+    this.channel.forgetAccess();
     return { why: `no speaker is on the segment: ${why}`, ...elsewhere };
   }
 
@@ -365,7 +292,7 @@ export class SpeakerProber implements AddressProber {
     | { readonly speakerOf: ReadonlyMap<string, SpeakerAddress>; readonly key: Uint8Array }
     | { readonly why: string }
   > {
-    const access = await this.#currentAccess();
+    const access = await this.channel.access();
     if ("why" in access) return access;
     const left = [...access.speakers];
     const speakerOf = new Map<string, SpeakerAddress>();
@@ -373,7 +300,7 @@ export class SpeakerProber implements AddressProber {
       for (let speaker = left.shift(); speaker !== undefined; speaker = left.shift()) {
         const open = addresses.filter((one) => !speakerOf.has(one));
         if (open.length === 0) return;
-        const asked = await this.#request(speaker, access.key, { addresses: open, do: "where" });
+        const asked = await this.channel.ask(speaker, access.key, { addresses: open, do: "where" });
         const answers = "answers" in asked ? asked.answers : {};
         for (const one of open) {
           if (answers[one]?.kind === "here" && !speakerOf.has(one)) speakerOf.set(one, speaker);
@@ -383,70 +310,6 @@ export class SpeakerProber implements AddressProber {
     await Promise.all(Array.from({ length: parallelRequests }, askNext));
     return { speakerOf, key: access.key };
   }
-
-  async #currentAccess(): Promise<SpeakerAccess | { readonly why: string }> {
-    const nowMs = this.#nowMs();
-    if (this.#access === undefined || this.#access.untilMs <= nowMs) {
-      this.#access = {
-        found: this.#options.findSpeakers().catch(failure),
-        untilMs: nowMs + foundValidMs,
-      };
-    }
-    const found = await this.#access.found;
-    if ("why" in found) this.#access = undefined;
-    return found;
-  }
-
-  #request(
-    speaker: SpeakerAddress,
-    key: Uint8Array,
-    request: Pick<ProbeRequest, "addresses" | "do">,
-    timeoutMs = request.do === "where" ? whereTimeoutMs : probeTimeoutMs,
-  ): Promise<ProbeReply | { readonly why: string }> {
-    const read = (nonce: string, text: string) => openReply(key, nonce, text);
-    return this.#post(speaker, { key, path: probePath, request, timeoutMs }, read);
-  }
-
-  async #post<Reply>(
-    { url }: SpeakerAddress,
-    {
-      key,
-      path,
-      request,
-      timeoutMs,
-    }: { key: Uint8Array; path: string; request: object; timeoutMs: number },
-    read: (nonce: string, text: string) => Reply | undefined,
-  ): Promise<Reply | { readonly why: string }> {
-    const nonce = randomBytes(16).toString("hex");
-    const body = sealRequest(key, { nonce, at: this.#options.wallMs(), ...request });
-    try {
-      const { status, text } = await this.#options.post(`${url}${path}`, body, timeoutMs);
-      if (status !== 200) {
-        // The secret may have changed, so it is read again before the next request.
-        this.#access = undefined;
-        // The body of the answer is not authenticated, so it is not shown.
-        return { why: `speakers refuse the question with status ${status}${hint(status)}` };
-      }
-      const reply = read(nonce, text);
-      const why = "speakers answer without the memberlist secret, or as another version does";
-      return reply ?? { why };
-    } catch (error) {
-      return { why: `the page ${path} of a speaker cannot be reached: ${messageOf(error)}` };
-    }
-  }
-}
-
-function hint(status: number): string {
-  if (status === 404) return " (they are of an older release)";
-  return status === 401 ? " (see whether the memberlist secrets and the clocks are the same)" : "";
-}
-
-function failure(error: unknown): { readonly why: string } {
-  return { why: `the controller failed to ask: ${messageOf(error)}` };
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
 
 /** The pool and the network that the address is probably in: its /24, or its /64 for IPv6. */

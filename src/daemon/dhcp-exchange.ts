@@ -16,8 +16,10 @@ export interface DhcpRequest {
   readonly waitMs: number;
 }
 
-/** `why` the speaker sent nothing. */
-export type DhcpReply = { readonly replies: readonly ServerReply[] } | { readonly why: string };
+/** `why` the speaker sent nothing. `isBusy`: it would a moment later. */
+export type DhcpReply =
+  | { readonly replies: readonly ServerReply[] }
+  | { readonly why: string; readonly isBusy?: true };
 
 /** Checks a request, which may be from a controller of another version. */
 export function asDhcpRequest(body: Record<string, unknown>): DhcpRequest | undefined {
@@ -41,8 +43,8 @@ function isClientMessage(message: Record<string, unknown>): boolean {
 
 /** The same for a reply. Answers of servers that cannot be read are left out. */
 export function asDhcpReply(body: unknown): DhcpReply | undefined {
-  const { replies, why } = isRecord(body) ? body : {};
-  if (typeof why === "string") return { why };
+  const { replies, why, isBusy } = isRecord(body) ? body : {};
+  if (typeof why === "string") return { why, ...(isBusy === true && { isBusy }) };
   return Array.isArray(replies)
     ? { replies: (replies as unknown[]).filter(isServerReply) }
     : undefined;

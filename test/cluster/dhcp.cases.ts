@@ -24,7 +24,7 @@ export function dhcpCases(cluster: RealCluster): void {
     });
     await follow(cluster, commandsOf("guides/dhcp.md", "Set it up")[0]);
     const address = await cluster.addressOf("shop");
-    await server.expectLog(new RegExp(`DHCPACK\\(br-lan\\) ${address} 02:\\S+ shop`));
+    await server.expectLog(new RegExp(`DHCPACK\\(br-lan\\) ${address} 02:\\S+ shop-default-`));
     assert.match(await answer(lab, `http://${address}/`), /^pod=web-/);
     await cluster.kubectl("delete", "service", "shop");
     await server.expectLog(new RegExp(`DHCPRELEASE\\(br-lan\\) ${address} `));

@@ -3,7 +3,7 @@
  * `DHCP_FAULTS=1` adds the steps that wait for leases to end, and uses a real kube-apiserver.
  */
 import assert from "node:assert/strict";
-import { after, before, describe } from "node:test";
+import { after, before, describe, it } from "node:test";
 import type { LinkPlan } from "../../sandbox/lab/network-plan.ts";
 import { leaseConditionOf, leaseOf, leaseText } from "../../src/model/status/index.ts";
 import { noDhcpServers } from "../../tools/debian-dhcp.ts";
@@ -14,7 +14,7 @@ import { enterPrivateNetwork, type LineProgram, whyNoNamespaces } from "../suppo
 import { scenario } from "../support/scenario.ts";
 import { reasonToSkip } from "./cluster.ts";
 import { LanSpeakers } from "./lan-speakers.ts";
-import { ingress, services } from "./native-cluster.ts";
+import { ingress, inSystem, services } from "./native-cluster.ts";
 
 type Kind = DhcpServerOptions["kind"];
 
@@ -37,12 +37,17 @@ const until = <T>(look: () => T | Promise<T>, fits: (found: T) => boolean): Prom
     logs: () => [speakers.cluster.logs(), ...servers.values().map(({ log }) => log)].join("\n"),
   });
 
-/** The host of the server has the switch too. `pc-KIND` is another machine there. */
+/** The host of the server has the switch too. `pc-KIND` is another machine there. Nodes have no address in the network of dnsmasq. */
 async function addNetwork(kind: Kind): Promise<void> {
   const network = networkOf(kind);
+  const isBare = (host: string): boolean => kind === "dnsmasq" && nodes.includes(host);
   const links = [...nodes, `pc-${kind}`].map((host, at): LinkPlan => [
     { host: kind, name: `p${at}`, bridge: "br0" },
-    { host, name: nodes.includes(host) ? kind : "eth0", addresses: [`${network}.${at + 10}/24`] },
+    {
+      host,
+      name: nodes.includes(host) ? kind : "eth0",
+      addresses: isBare(host) ? [] : [`${network}.${at + 10}/24`],
+    },
   ]);
   const bridges = [{ host: kind, name: "br0", addresses: [`${network}.1/24`] }];
   await speakers.lan.add({ bridges, links });
@@ -50,6 +55,8 @@ async function addNetwork(kind: Kind): Promise<void> {
   const range = `${network}.100-${network}.199`;
   const annotations = { "metallb-ts/dhcp": "true", "metallb-ts/dhcp-range": range };
   await speakers.configure("IPAddressPool", kind, spec, annotations);
+  const named = kind === "dnsmasq" && { interfaces: [kind] };
+  await speakers.configure("L2Advertisement", kind, { ipAddressPools: [kind], ...named });
   await startServer(kind);
 }
 
@@ -124,16 +131,38 @@ function lifeOfALease(kind: Kind): void {
   /** dnsmasq gives no short leases. */
   const current = () => (kind === "dnsmasq" ? shorten(name, leaseSeconds) : leaseAfter(name));
 
-  step("DHCP-2, DHCP-4: two that may share get one lease, and a node answers for it", async () => {
-    const sharing = { "metallb.io/allow-shared-ip": "web" };
-    await create(name, kind, 80, sharing);
-    await create(`${name}-tls`, kind, 443, sharing);
-    ({ address } = await leaseAfter(name));
-    assert.equal((await leaseAfter(`${name}-tls`)).address, address);
-    await expectAnnounced(name, true);
-    if (kind === "dnsmasq" || kind === "dhcpd")
-      await servers.get(kind)!.expectLog(new RegExp(`DHCPACK.*${address}.*${name}`));
-    succeeded(await speakers.cluster.api.delete(`${services}/${name}-tls`));
+  step(
+    "DHCP-2, DHCP-4, DHCP-10: two that may share get one lease, and a node answers for it",
+    async () => {
+      const sharing = { "metallb.io/allow-shared-ip": "web" };
+      await create(name, kind, 80, sharing);
+      await create(`${name}-tls`, kind, 443, sharing);
+      ({ address } = await leaseAfter(name));
+      assert.equal((await leaseAfter(`${name}-tls`)).address, address);
+      await expectAnnounced(name, true);
+      if (kind === "dnsmasq" || kind === "dhcpd")
+        await servers.get(kind)!.expectLog(new RegExp(`DHCPACK.*${address}.*${name}`));
+      succeeded(await speakers.cluster.api.delete(`${services}/${name}-tls`));
+    },
+  );
+
+  step("DHCP-12: the name is dropped, and the address stays", async () => {
+    const annotations = { "metallb-ts/dhcp-hostname": "" };
+    await speakers.cluster.merge(`${services}/${name}`, { metadata: { annotations } });
+    await until(
+      () => read(name),
+      (found) => leaseOf(found)?.hostName === "",
+    );
+    assert.equal((await leaseAfter(name)).address, address);
+    assert.deepEqual(
+      await speakers.cluster.events(`involvedObject.name=${name},reason=DHCPRefused`),
+      [],
+    );
+    if (kind === "dnsmasq")
+      await until(
+        () => servers.get(kind)!.leases,
+        (text) => text.includes(`${address} * `),
+      );
   });
 
   step("DHCP-6: the lease is extended", async () => {
@@ -171,10 +200,13 @@ function lifeOfALease(kind: Kind): void {
 
   step("DHCP-8: a deleted Service releases it", async () => {
     const { mac } = await leaseAfter(name);
+    const { length } = servers.get(kind)!.log;
+    const logged = () => servers.get(kind)!.log.slice(length);
     succeeded(await speakers.cluster.api.delete(`${services}/${name}`));
     await controller.log.expect({ event: "leaseReleased", mac });
     // udhcpd logs no release.
-    if (kind !== "udhcpd") await servers.get(kind)!.expectLog(new RegExp(`RELEASE.*${address}`));
+    if (kind !== "udhcpd")
+      await until(logged, (log) => new RegExp(`RELEASE.*${address}`).test(log));
   });
 
   if (!hasFaults) return;
@@ -208,6 +240,26 @@ function lifeOfALease(kind: Kind): void {
     for (const end of ["outside", "late"])
       await speakers.cluster.api.delete(`${services}/${name}-${end}`);
   });
+}
+
+async function deletionWithoutController(): Promise<void> {
+  // The steps with faults leave it a full range.
+  if (hasFaults) await startServer("dhcpd");
+  for (const name of ["gone", "kept"]) await create(name, "dhcpd");
+  const [gone, kept] = [await leaseAfter("gone"), await leaseAfter("kept")];
+  const stored = `${inSystem}/configmaps/metallb-ts-dhcp-leases`;
+  await speakers.cluster.expectObject(stored, ({ data }) => data?.leases.includes(gone.mac));
+  await controller.stop();
+  succeeded(await speakers.cluster.api.delete(`${services}/gone`));
+  await startController();
+  const server = servers.get("dhcpd")!;
+  await until(
+    () => server.log,
+    (log) => log.includes(`DHCPRELEASE of ${gone.address} from ${gone.mac}`),
+  );
+  const left = `${kept.address} ${kept.mac} ${kept.server}`;
+  await speakers.cluster.expectObject(stored, ({ data }) => data.leases === left);
+  assert.doesNotMatch(server.log, new RegExp(`DHCPRELEASE of ${kept.address} from ${kept.mac}`));
 }
 
 function faultsOfTheCluster(): void {
@@ -260,7 +312,6 @@ describe("addresses from DHCP", { skip, timeout: 900_000 }, () => {
       server: hasFaults ? "real" : "embedded",
     });
     for (const kind of dhcpServerKinds) await addNetwork(kind);
-    await speakers.configure("L2Advertisement", "all", {});
     await speakers.cluster.addControllerPod();
     await Promise.all([speakers.startAll(), startController()]);
   });
@@ -273,5 +324,9 @@ describe("addresses from DHCP", { skip, timeout: 900_000 }, () => {
   describe("with each server", { concurrency: true }, () => {
     for (const kind of dhcpServerKinds) lifeOfALease(kind);
   });
+  it(
+    "DHCP-14: a Service that is deleted while no controller runs is released",
+    deletionWithoutController,
+  );
   if (hasFaults) describe("with one server", faultsOfTheCluster);
 });

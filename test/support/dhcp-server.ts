@@ -1,5 +1,5 @@
 /** One of Debian's four DHCP servers on a host of a test's network. */
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { inDhcpServers } from "../../tools/debian-dhcp.ts";
@@ -61,6 +61,11 @@ export class DhcpServer {
 
   get log(): string {
     return this.#program.output;
+  }
+
+  /** Its file of leases. */
+  get leases(): string {
+    return readFileSync(join(this.#folder, "leases"), "utf8");
   }
 
   async expectLog(pattern: RegExp): Promise<void> {

@@ -1,144 +1,24 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
-  loadBalancer,
-  pool,
-  poolsByName,
-  type ServiceFields,
-} from "../../../test/support/pools-and-services.ts";
-import type { Pool } from "../../model/config/index.ts";
-import type { Service } from "../../model/kube/index.ts";
-import { leaseConditionOf, leaseOf } from "../../model/status/index.ts";
+  Controller,
+  home,
+  hourMs,
+  noOffer,
+  plain,
+  sharing,
+  withLease,
+} from "../../../test/support/dhcp-controller.ts";
+import { loadBalancer, pool } from "../../../test/support/pools-and-services.ts";
+import { leaseOf } from "../../model/status/index.ts";
 import { parseAddress } from "../../protocols/ip/index.ts";
-import type { AcquireOrder, LeaseOrder, LeaseProblem, LeaseResult } from "./lease-orders.ts";
-import type { ReconcilerEvent } from "./reconciler-messages.ts";
-import { Reconciler } from "./reconciler.ts";
-import { shownIn } from "./shown-addresses.ts";
-
-const home = pool("home", "192.0.2.0/24", { dhcp: true, avoidBuggyIps: true });
-const plain = pool("plain", "198.51.100.0/24");
-const hourMs = 3_600_000;
-const noOffer: LeaseProblem = { reason: "DHCPNoOffer", message: "none" };
-const sharing = (port: number): ServiceFields => ({
-  annotations: { "metallb.io/allow-shared-ip": "web" },
-  spec: { ports: [{ port }] },
-});
-
-/** A controller with an API server that stores each write at once. The test plays the DHCP server. */
-class Controller {
-  readonly stored = new Map<string, Service>();
-  readonly orders: { id: number; order: LeaseOrder }[] = [];
-  readonly warnings: string[] = [];
-  writes = 0;
-  nowMs = Date.parse("2026-01-01T00:00:00Z");
-  #machine = new Reconciler();
-  #wakeMs = Infinity;
-  #version = 0;
-
-  constructor(...pools: Pool[]) {
-    this.restart(...pools);
-  }
-
-  restart(...pools: Pool[]): void {
-    this.#machine = new Reconciler();
-    this.orders.length = 0;
-    this.configure(...pools);
-    for (const [key, service] of this.stored) this.#send({ kind: "service", key, service });
-    this.#send({ kind: "servicesListed" });
-  }
-
-  configure(...pools: Pool[]): void {
-    const config = { generation: "modern", pools: poolsByName(...pools), peers: [] } as const;
-    this.#send({ kind: "config", outcome: { kind: "accepted", config, warnings: [] } });
-  }
-
-  put(key: string, fields: ServiceFields = {}): void {
-    const { status } = this.stored.get(key) ?? {};
-    const service = this.#store(key, { ...loadBalancer(key, fields), ...(status && { status }) });
-    this.#send({ kind: "service", key, service });
-  }
-
-  delete(key: string): void {
-    this.stored.delete(key);
-    this.#send({ kind: "service", key, service: undefined });
-  }
-
-  /** The one order that is open. */
-  order(): AcquireOrder {
-    assert.equal(this.orders.length, 1);
-    return this.orders[0]!.order as AcquireOrder;
-  }
-
-  answer(result: LeaseResult): void {
-    this.#send({ kind: "leaseResult", id: this.orders.shift()!.id, result });
-    this.wait(0);
-  }
-
-  /** Gives the oldest order a lease of an hour. */
-  grant(address: string): void {
-    const { order } = this.orders[0]!;
-    const { mac, hostName } = order.do === "acquire" ? order : order.lease;
-    const fromMs = this.nowMs - (this.nowMs % 1000);
-    this.answer({
-      lease: { address, mac, hostName, server: "192.0.2.1", fromMs, untilMs: fromMs + hourMs },
-    });
-  }
-
-  /** Only the wake-ups that the machine asked for come. */
-  wait(ms: number): void {
-    const endMs = this.nowMs + ms;
-    while (this.#wakeMs <= endMs) {
-      [this.nowMs, this.#wakeMs] = [this.#wakeMs, Infinity];
-      this.#send({ kind: "wake" });
-    }
-    this.nowMs = endMs;
-  }
-
-  /** Address, and status and reason of the condition. */
-  shows(key: string): string {
-    const service = this.stored.get(key)!;
-    const { status = "", reason = "" } = leaseConditionOf(service) ?? {};
-    return `${shownIn(service)} ${status} ${reason}`.trim();
-  }
-
-  #store(key: string, service: Service): Service {
-    const metadata = { ...service.metadata, resourceVersion: String(++this.#version) };
-    this.stored.set(key, { ...service, metadata });
-    return this.stored.get(key)!;
-  }
-
-  #send(event: ReconcilerEvent): void {
-    const written: ReconcilerEvent[] = [];
-    for (const command of this.#machine.step(event, this.nowMs)) {
-      if (command.kind === "lease") this.orders.push(command);
-      if (command.kind === "wakeAfter") this.#wakeMs = this.nowMs + command.ms;
-      if (command.kind === "recordOnService" && command.note.type === "Warning")
-        this.warnings.push(command.note.reason);
-      if (command.kind !== "writeStatus") continue;
-      this.writes++;
-      written.push({
-        kind: "written",
-        key: command.key,
-        service: this.#store(command.key, command.service),
-      });
-    }
-    for (const one of written) this.#send(one);
-  }
-}
-
-function withLease(...more: Pool[]): Controller {
-  const controller = new Controller(home, ...more);
-  controller.put("shop/web");
-  controller.grant("192.0.2.77");
-  return controller;
-}
 
 describe("a Service of a DHCP pool", () => {
   it("DHCP-2, DHCP-5: has no address until the server gives one, which takes one write", () => {
     const controller = new Controller(home, plain);
     controller.put("shop/web");
     assert.equal(controller.shows("shop/web"), "");
-    assert.equal(controller.order().hostName, "web");
+    assert.equal(controller.order().hostName, "web-shop-74652c335f");
     controller.grant("192.0.2.77");
     assert.equal(controller.shows("shop/web"), "192.0.2.77 True Leased");
     assert.equal(controller.writes, 1);
@@ -228,7 +108,7 @@ describe("a Service of a DHCP pool", () => {
       controller.wait(hourMs / 2);
       assert.equal(controller.order().do, "extend");
       controller.grant("192.0.2.77");
-      assert.equal(leaseOf(controller.stored.get(second)!)?.hostName, second.slice(2));
+      assert.match(controller.nameOf(second), new RegExp(`^${second.slice(2)}-`));
       controller.delete(second);
       controller.wait(1000);
       assert.equal(controller.order().do, "release");
@@ -335,5 +215,155 @@ describe("a Service of a DHCP pool", () => {
     controller.restart(home);
     controller.wait(2 * hourMs);
     assert.deepEqual([controller.writes, controller.orders], [1, []]);
+  });
+});
+
+describe("the condition of a Service without a lease", () => {
+  const noSpeaker = (message: string) =>
+    ({ problem: { reason: "DHCPNoSpeaker", message } }) as const;
+
+  function failing(fields = {}): Controller {
+    const controller = new Controller(home);
+    controller.put("shop/web", fields);
+    for (let tries = 0; tries < 6; tries++) {
+      controller.wait(30_000);
+      controller.answer(noSpeaker("no speaker runs"));
+    }
+    return controller;
+  }
+
+  it("DHCP-5: has the latest cause, though the reason is the same", () => {
+    const controller = failing();
+    controller.wait(30_000);
+    controller.answer(noSpeaker("no carrier"));
+    assert.match(controller.causeOf("shop/web")!, /no carrier$/);
+  });
+
+  it("DHCP-9: is examined again 1 s after an edit of the pool or of the requested address, and not after others", () => {
+    const edits: [number, (controller: Controller) => void][] = [
+      [1, (controller) => controller.configure({ ...home, sharing: "namespace" })],
+      [1, (controller) => controller.put("shop/web", { spec: { loadBalancerIP: "192.0.2.9" } })],
+      [0, (controller) => controller.configure({ ...home }, plain)],
+    ];
+    for (const [orders, edit] of edits) {
+      const controller = failing();
+      edit(controller);
+      controller.wait(1000);
+      assert.equal(controller.orders.length, orders);
+    }
+  });
+
+  it("DHCP-5: goes with the last pool", () => {
+    const controller = failing();
+    controller.configure();
+    assert.equal(controller.causeOf("shop/web"), undefined);
+  });
+
+  it("DHCP-5: goes when the Service loses its type and with it its class", () => {
+    const controller = new Controller(home);
+    controller.loadBalancerClass = "ours";
+    controller.restart(home);
+    controller.put("shop/web", { spec: { loadBalancerClass: "ours" } });
+    controller.answer({ problem: noOffer });
+    assert.equal(controller.shows("shop/web"), "False DHCPNoOffer");
+    controller.put("shop/web", { spec: { type: "ClusterIP" } });
+    assert.equal(controller.causeOf("shop/web"), undefined);
+  });
+});
+
+describe("a Service that is created again under its name", () => {
+  /** The watch shows no deletion, as after a new list. */
+  function replace(controller: Controller): void {
+    controller.stored.delete("shop/web");
+    controller.put("shop/web");
+  }
+
+  it("DHCP-3: inherits no failure, no back-off and no skipped address", () => {
+    const controller = new Controller(home);
+    controller.put("shop/web");
+    const { wish } = controller.order();
+    controller.answer({ problem: { reason: "DHCPAddressInUse", message: "", skipsAddress: true } });
+    replace(controller);
+    assert.deepEqual([controller.shows("shop/web"), controller.order().wish], ["", wish]);
+  });
+
+  it("DHCP-3: causes one order at a time, however often that happens", () => {
+    const controller = new Controller(home);
+    controller.put("shop/web");
+    const { mac, wish } = controller.order();
+    for (let times = 0; times < 5; times++) {
+      controller.delete("shop/web");
+      controller.put("shop/web");
+    }
+    assert.deepEqual([controller.orders.length, controller.cancelled], [1, [mac]]);
+    controller.grant(wish);
+    assert.equal(controller.order().do, "release");
+    controller.answer({});
+    assert.deepEqual([controller.order().wish, controller.warnings], [wish, []]);
+  });
+
+  it("DHCP-8: does not wait for a release that no speaker can send", () => {
+    const controller = withLease();
+    replace(controller);
+    controller.wait(1000);
+    controller.answer({ problem: { reason: "DHCPNoSpeaker", message: "" } });
+    assert.equal(controller.order().do, "acquire");
+  });
+});
+
+describe("the stored list of leases", () => {
+  const addresses = ({ records }: Controller) => records.map(({ address }) => address);
+
+  function afterDeletionWithoutController(): Controller {
+    const controller = withLease();
+    controller.put("shop/db");
+    controller.grant("192.0.2.78");
+    controller.stored.delete("shop/web");
+    return controller;
+  }
+
+  it("DHCP-14: has the lease of a Service that was deleted while no controller ran released, and no other", () => {
+    const controller = afterDeletionWithoutController();
+    controller.restart(home);
+    const order = controller.orders[0]!.order;
+    assert.deepEqual(order.do === "release" && [order.lease.address, order.lease.mac], [
+      "192.0.2.77",
+      "02:74:65:2c:33:5f",
+    ]);
+    controller.answer({});
+    assert.deepEqual([controller.orders, addresses(controller)], [[], ["192.0.2.78"]]);
+  });
+
+  it("DHCP-8, DHCP-14: keeps it until a speaker can send the release", () => {
+    const controller = afterDeletionWithoutController();
+    controller.restart(home);
+    for (const seconds of [1, 2, 4, 8, 16, 30, 30]) {
+      controller.answer({ problem: { reason: "DHCPNoSpeaker", message: "" } });
+      assert.deepEqual([controller.orders, addresses(controller).length], [[], 2]);
+      controller.wait(seconds * 1000);
+      assert.equal(controller.order().do, "release");
+    }
+  });
+
+  it("DHCP-14: is not read or changed before its pool is there, and then costs no Service its lease", () => {
+    const controller = new Controller(home);
+    for (let last = 1; last <= 150; last++) {
+      controller.put(`shop/web-${last}`);
+      controller.grant(`192.0.2.${last}`);
+    }
+    controller.restart();
+    controller.wait(5000);
+    assert.equal(controller.records.length, 150);
+    controller.configure(home);
+    controller.wait(5000);
+    assert.deepEqual([controller.orders, controller.records.length], [[], 150]);
+  });
+
+  it("DHCP-14: does not release an identity that a new Service asks with", () => {
+    const controller = afterDeletionWithoutController();
+    controller.stored.set("shop/web", loadBalancer("shop/web"));
+    controller.restart(home);
+    controller.wait(5000);
+    assert.equal(controller.order().do, "acquire");
   });
 });

@@ -2,6 +2,7 @@
  * Services of pools with the annotation `metallb-ts/dhcp`. The ordinary rules choose the pool, and whether a Service shares.
  * If they give it an address without a lease, that is taken back, and the Service waits until a server has given one.
  */
+import { isSameValue } from "../../base/index.ts";
 import type { Pool } from "../../model/config/index.ts";
 import { type Service, type ServiceCondition, viewService } from "../../model/kube/index.ts";
 import {
@@ -12,23 +13,28 @@ import {
 } from "../../model/status/index.ts";
 import { formatAddress, type IpAddress, parseAddress } from "../../protocols/ip/index.ts";
 import type { Allocator, Holding } from "../allocator/index.ts";
+import { hostNameFor, type NameWish, nameWishOf } from "./leases/lease-names.ts";
 import {
   hashedWish,
   leaseIdentity,
   type LeaseOrder,
   type LeaseProblem,
   type LeaseResult,
-} from "./lease-orders.ts";
-import { type HeldLease, LeaseTable, withdrawalMs } from "./lease-table.ts";
+} from "./leases/lease-orders.ts";
+import type { LeaseRecord } from "./leases/lease-records.ts";
+import { type HeldLease, LeaseTable, withdrawalMs } from "./leases/lease-table.ts";
 import { reconcileModern, showHolding } from "./reconcile-modern.ts";
 import type { EvaluationOptions, ReconcilerCommand } from "./reconciler-messages.ts";
 import type { ServiceLog, ServiceOutcome } from "./service-outcome.ts";
 import { readWish } from "./service-wish.ts";
-import { readLastAddresses } from "./shown-addresses.ts";
+import { ingressCount, readLastAddresses } from "./shown-addresses.ts";
 
 /** A Service that waits for a lease. */
 interface Applicant {
   mac: string;
+  user: NameWish;
+  /** What it asked for last. After an edit of that it soon asks again. */
+  request: { readonly pool: Pool; readonly exact: string | undefined } | undefined;
   /** `granted`: it has a lease, and is yet to be evaluated. */
   state: "waiting" | "asking" | "granted";
   /** Infinity: it asks when it is evaluated next, if its identity is free then. */
@@ -51,11 +57,17 @@ export class DhcpLeases {
   readonly #reevaluate: (key: string) => void;
   readonly #table: LeaseTable;
   readonly #applicants = new Map<string, Applicant>();
+  /** The identities for which an order to acquire is under way, also if its Service is gone. */
+  readonly #asking = new Set<string>();
+  /** Of the Services that use or want a lease. One that is created again under its name inherits nothing. */
+  readonly #uids = new Map<string, string | undefined>();
   /** Problems that become events when their Service is evaluated. */
   readonly #untold = new Map<string, LeaseProblem>();
   readonly #awaited = new Map<number, (result: LeaseResult, nowMs: number) => void>();
   #commands: ReconcilerCommand[] = [];
   #lastId = 0;
+  #records: "unneeded" | "awaited" | "read" = "unneeded";
+  #recordedVersion: number | undefined;
 
   constructor(allocator: Allocator, reevaluate: (key: string) => void) {
     this.#allocator = allocator;
@@ -76,12 +88,19 @@ export class DhcpLeases {
   ): ServiceOutcome {
     const isOurs = (service.spec.loadBalancerClass ?? "") === options.loadBalancerClass;
     const isForeign = !isOurs && this.#allocator.holdingOf(key) === undefined;
-    if (isForeign) this.forget(key, options.nowMs);
-    if (isForeign || !this.#allocator.hasPools) return rule(options);
+    if (isForeign || this.#isReplaced(key, service)) this.forget(key, options.nowMs);
+    if (isForeign || !this.#allocator.hasPools) {
+      this.#endApplication(key);
+      return withoutLeftCondition(rule(options), service, options);
+    }
     const leasedAddress = this.#leasedTo(key, service);
     const outcome = rule(leasedAddress === undefined ? options : { ...options, leasedAddress });
     if (!options.mayAllocate || outcome.result === "postponed") return outcome;
     return this.#withProblem(key, this.#requireLease(key, service, { outcome, options }));
+  }
+
+  #isReplaced(key: string, { metadata }: Service): boolean {
+    return this.#uids.has(key) && this.#uids.get(key) !== metadata.uid;
   }
 
   #requireLease(
@@ -93,14 +112,16 @@ export class DhcpLeases {
     const holding = this.#allocator.holdingOf(key);
     const pool = this.#poolOf(holding?.addresses[0]);
     const isWaiting = pool !== undefined && this.#usableLease(key) === undefined;
-    if (!isWaiting) this.#applicants.delete(key);
+    if (!isWaiting) this.#endApplication(key);
     const decided = isWaiting ? this.#holdBack(service, { pool, outcome, options }) : outcome;
     const held = this.#usableLease(key);
     this.#table.leave(key, held, nowMs);
     if (held !== undefined) {
-      this.#table.join(held, key);
+      this.#table.join(held, nameWishOf(service));
       this.#table.checkEnd(held, nowMs);
+      this.#table.checkName(held, nowMs);
     }
+    if (isWaiting || held !== undefined) this.#uids.set(key, service.metadata.uid);
     const condition = held ? conditionOfLease(held) : this.#conditionWithout(key, service);
     const changed = withLeaseCondition(decided.changed ?? service, condition, nowMs);
     return changed === service ? decided : { ...decided, changed };
@@ -108,9 +129,38 @@ export class DhcpLeases {
 
   /** The Service was deleted. */
   forget(key: string, nowMs: number): void {
-    this.#applicants.delete(key);
+    this.#endApplication(key);
     this.#untold.delete(key);
+    this.#uids.delete(key);
     this.#table.leave(key, undefined, nowMs);
+  }
+
+  #endApplication(key: string): void {
+    const applicant = this.#applicants.get(key);
+    this.#applicants.delete(key);
+    if (applicant?.state === "asking") this.#order({ do: "cancel", mac: applicant.mac }, () => {});
+  }
+
+  /** Asks for the stored list of leases, once a pool uses DHCP. All Services must be known. */
+  readRecords(pools: Iterable<Pool>): void {
+    if (this.#records !== "unneeded" || ![...pools].some(({ dhcp }) => dhcp)) return;
+    this.#records = "awaited";
+    this.#commands.push({ kind: "readLeases" });
+  }
+
+  /** Releases the stored leases that no Service has. The status counts, as not all Services may be evaluated yet. */
+  takeRecords(records: readonly LeaseRecord[], services: Iterable<Service>, nowMs: number): void {
+    this.#records = "read";
+    const leases = [...services].flatMap((service) => leaseOf(service) ?? []);
+    leases.push(...this.#table.all().map(({ lease }) => lease));
+    const used = new Set([
+      ...this.#asking,
+      ...leases.flatMap(({ address, mac }) => [address, mac]),
+    ]);
+    for (const record of records) {
+      if (!used.has(record.address) && !used.has(record.mac))
+        this.#table.addAbandoned(record, nowMs);
+    }
   }
 
   answered(id: number, result: LeaseResult, nowMs: number): void {
@@ -129,6 +179,11 @@ export class DhcpLeases {
       if (dueMs > nowMs) nextMs = Math.min(nextMs, dueMs);
       else if (this.#allocator.hasPools) this.#wake(key);
     }
+    if (this.#records === "read" && this.#recordedVersion !== this.#table.version) {
+      this.#recordedVersion = this.#table.version;
+      const leases = this.#table.all().map(({ lease }) => lease);
+      this.#commands.push({ kind: "storeLeases", leases });
+    }
     const ms = nextMs === Infinity ? nextMs : Math.min(maxSleepMs, nextMs - nowMs);
     return { commands: this.#commands.splice(0), ms };
   }
@@ -141,7 +196,10 @@ export class DhcpLeases {
   /** The address of the Service's lease. Of two it is the one that the Service is about to move to. */
   #leasedTo(key: string, service: Service): IpAddress | undefined {
     const stored = leaseOf(service);
-    if (stored && this.#poolOf(parseAddress(stored.address))) this.#table.add(stored, key);
+    if (stored && this.#poolOf(parseAddress(stored.address))) {
+      this.#table.add(stored, nameWishOf(service));
+      this.#uids.set(key, service.metadata.uid);
+    }
     const own = this.#table.all().filter(({ users }) => users.has(key));
     const held = own.find(({ lease }) => lease.address !== stored?.address) ?? own[0];
     return held && parseAddress(held.lease.address);
@@ -163,24 +221,33 @@ export class DhcpLeases {
     const [kept] = this.#allocator.holdingOf(key)?.addresses ?? [];
     const isUnleased = this.#poolOf(kept) !== undefined && this.#usableLease(key) === undefined;
     if (isUnleased) this.#allocator.unassign(key);
-    const applicant = this.#applicantFor(key, options.nowMs);
+    const applicant = this.#applicantFor(nameWishOf(service), options.nowMs);
     if (isUnleased) applicant.dueMs = options.nowMs + withdrawalMs;
     if (applicant.state === "waiting")
       this.#apply(applicant, service, { pool, chosen, ...options });
-    const msg = `waits for a lease from the DHCP server of pool "${pool.name}", as ${applicant.mac}`;
+    const { mac, user } = applicant;
+    const hostName = hostNameFor(pool, { mac }, [user]);
+    const msg = `waits for a lease from the DHCP server of pool "${pool.name}", as ${mac}`;
     const fields = { event: "awaitingLease", reason: "dhcp", pool: pool.name, msg };
     const changed = showHolding(service, this.#allocator.holdingOf(key));
     return {
       result: "waiting",
       notes: outcome.notes.filter(({ reason }) => reason === "ClearAssignment"),
-      logs: [{ level: "info", fields: { ...fields, mac: applicant.mac } }],
+      logs: [{ level: "info", fields: { ...fields, mac, hostName } }],
       ...(changed !== service && { changed }),
     };
   }
 
-  #applicantFor(key: string, nowMs: number): Applicant {
+  #applicantFor(user: NameWish, nowMs: number): Applicant {
+    const { key } = user;
     const begun = { mac: "", dueMs: nowMs, failures: 0, skips: 0, problem: undefined };
-    const applicant = this.#applicants.get(key) ?? { ...begun, state: "waiting" };
+    const applicant = this.#applicants.get(key) ?? {
+      ...begun,
+      user,
+      request: undefined,
+      state: "waiting",
+    };
+    applicant.user = user;
     this.#applicants.set(key, applicant);
     if (applicant.state !== "granted") return applicant;
     const message =
@@ -195,18 +262,21 @@ export class DhcpLeases {
     const { key } = view;
     const { mac, isBusy } = this.#identityFor(pool, chosen);
     applicant.mac = mac;
-    if (applicant.dueMs > nowMs && applicant.dueMs !== Infinity) return;
-    applicant.dueMs = Infinity;
-    if (isBusy) return;
     const address = formatAddress(chosen.addresses[0]!);
     const isReserved = pool.reserved?.some((one) => one.service === key) === true;
     const isExact = isReserved || readWish(view).addresses.length > 0;
+    noteRequest(applicant, { pool, exact: isExact ? address : undefined }, nowMs);
+    if (applicant.dueMs > nowMs && applicant.dueMs !== Infinity) return;
+    applicant.dueMs = Infinity;
+    if (isBusy) return;
     const isLast = readLastAddresses(service).lastAddresses?.map(formatAddress).includes(address);
     const asker = { pool, mac, taken: this.#table.addresses() };
     const isKept = isExact || (isLast === true && applicant.skips === 0);
     const wish = isKept ? address : (hashedWish(asker, applicant.skips) ?? address);
     applicant.state = "asking";
-    const order = { do: "acquire", ...asker, hostName: view.name, wish, isExact } as const;
+    this.#asking.add(mac);
+    const hostName = hostNameFor(pool, { mac }, [applicant.user]);
+    const order = { do: "acquire", ...asker, hostName, wish, isExact } as const;
     this.#order(order, (result, atMs) => this.#takeResult(key, applicant, result, atMs));
   }
 
@@ -220,9 +290,10 @@ export class DhcpLeases {
     for (let turn = sharingKey === "" ? 1 : 0; ; turn++) {
       const name = [`${scope}:${sharingKey}`, service][turn] ?? `${service}/${turn}`;
       const mac = leaseIdentity(pool.name, name);
-      const isAsked = this.#applicants
-        .values()
-        .some((one) => one.mac === mac && one.state !== "waiting");
+      const isAsked =
+        this.#asking.has(mac) ||
+        this.#applicants.values().some((other) => other.mac === mac && other.state === "granted");
+      this.#table.giveUpRelease(mac);
       const held = this.#table.all().find(({ lease }) => lease.mac === mac);
       const isBusy = isAsked || held?.users.size === 0;
       if (isBusy || held === undefined) return { mac, isBusy };
@@ -232,11 +303,8 @@ export class DhcpLeases {
   #takeResult(key: string, applicant: Applicant, result: LeaseResult, nowMs: number): void {
     const { lease, problem } = result;
     const isCurrent = this.#applicants.get(key) === applicant;
-    // A Service that was deleted and created again asks with the same identity, and would lose its lease by a release.
-    const isAskedAgain = this.#applicants.values().some(({ mac }) => mac === lease?.mac);
-    if (lease !== undefined && (isCurrent || !isAskedAgain)) {
-      this.#table.add(lease, isCurrent ? key : undefined);
-    }
+    this.#asking.delete(applicant.mac);
+    if (lease !== undefined) this.#table.add(lease, isCurrent ? applicant.user : undefined);
     if (!isCurrent) return;
     if (lease === undefined) this.#fail(key, applicant, problem!, nowMs);
     else applicant.state = "granted";
@@ -251,14 +319,13 @@ export class DhcpLeases {
     this.#untold.set(key, problem);
   }
 
-  /** The condition of a Service without a lease. It is written again only if the reason changes. */
+  /** The condition of a Service without a lease. Until its first failure it keeps the cause that it shows, as after a restart. */
   #conditionWithout(key: string, service: Service): WantedCondition | undefined {
     const applicant = this.#applicants.get(key);
     if (applicant === undefined) return undefined;
     const { problem, mac } = applicant;
     const former = leaseConditionOf(service);
-    const isSame = problem === undefined || problem.reason === former?.reason;
-    if (isSame) return former?.status === "False" ? former : undefined;
+    if (problem === undefined) return former?.status === "False" ? former : undefined;
     const { reason, message } = problem;
     return { status: "False", reason, message: `${mac} has no lease: ${message}` };
   }
@@ -300,6 +367,30 @@ interface Application {
   /** What the ordinary rules gave the Service. */
   readonly chosen: Holding;
   readonly nowMs: number;
+}
+
+/** An edit may have removed the cause of the failures. Speakers get it a moment later. */
+function noteRequest(applicant: Applicant, request: Applicant["request"], nowMs: number): void {
+  if (applicant.request !== undefined && !isSameValue(applicant.request, request)) {
+    applicant.failures = 0;
+    applicant.dueMs = Math.min(applicant.dueMs, nowMs + withdrawalMs);
+  }
+  applicant.request = request;
+}
+
+/** No lease is asked for on behalf of this Service. Without an address, its condition is left from an earlier state. */
+function withoutLeftCondition(
+  outcome: ServiceOutcome,
+  service: Service,
+  { mayAllocate, loadBalancerClass, nowMs }: HeldBackDecision["options"],
+): ServiceOutcome {
+  const { type, loadBalancerClass: wanted = "" } = service.spec;
+  const isOfOtherController = type === "LoadBalancer" && wanted !== loadBalancerClass;
+  if (!mayAllocate || isOfOtherController) return outcome;
+  const decided = outcome.changed ?? service;
+  const changed =
+    ingressCount(decided) > 0 ? decided : withLeaseCondition(decided, undefined, nowMs);
+  return changed === decided ? outcome : { ...outcome, changed };
 }
 
 function conditionOfLease({ lease, problem, isLost }: HeldLease): WantedCondition {

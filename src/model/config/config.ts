@@ -32,6 +32,8 @@ export interface Pool {
   readonly probe?: true;
   /** A DHCP server gives its addresses, and `prefixes` are those that are accepted (`metallb-ts/dhcp`). */
   readonly dhcp?: true;
+  /** The whole host names of Services, by `namespace/name`; or no lease has a name (`metallb-ts/dhcp-hostname`). */
+  readonly hostNames?: ReadonlyMap<string, string> | "none";
   /** Its Services with the policy Local are balanced, unless they say otherwise (`metallb-ts/balance`). */
   readonly balance?: true;
   /** Services share its addresses within their namespace only (`metallb-ts/sharing`). */

@@ -95,6 +95,7 @@ export const findingCodes: Readonly<Record<string, string>> = {
     "After a return to MetalLB, a pool with `metallb-ts/dhcp` would give away addresses of the DHCP server",
   "OWN-42":
     "A pool with `metallb-ts/dhcp` is advertised by BGP only, so no speaker asks a DHCP server",
+  "OWN-43": "`metallb-ts/dhcp-hostname` has a wrong value, repeats a name, or has no effect",
 
   "HINT-1": "No advertisement selects the pool, so clients do not reach its addresses",
   "HINT-2": "There is no pool or peer of this name",

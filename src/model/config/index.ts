@@ -81,6 +81,11 @@ export {
   balanceWishOf,
   isBalanced,
 } from "./annotations/balance-annotation.ts";
+export {
+  hostNameAnnotation,
+  hostNameProblem,
+  hostNameWishOf,
+} from "./annotations/dhcp-hostname.ts";
 export { gatewaySetting, gatewaysOf, type NamedGateway } from "./annotations/gateway-annotation.ts";
 export { prependSetting } from "./annotations/path-annotations.ts";
 export { missingSessions } from "./peer-groups.ts";

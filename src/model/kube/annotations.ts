@@ -85,6 +85,13 @@ export const userAnnotations = {
       "The addresses that such a pool accepts from the server. They replace `spec.addresses`.",
     page: "guides/dhcp.md",
   },
+  "metallb-ts/dhcp-hostname": {
+    on: "IPAddressPool, Service",
+    values: "`NAME=NAMESPACE/SERVICE` with commas on a pool, a name on a Service, or empty",
+    effect:
+      "The host name of a DHCP lease. A pool sets the whole name, a Service its beginning. Empty: no name.",
+    page: "guides/dhcp.md#host-names",
+  },
   "metallb-ts/preempt": {
     on: "L2Advertisement, Service",
     values: "`true`, `false`",

@@ -11,6 +11,7 @@ export interface DhcpLease {
   readonly address: string;
   /** The identity that the server knows. */
   readonly mac: string;
+  /** Empty if it has none. */
   readonly hostName: string;
   readonly server: string;
   /** Both are milliseconds since 1970, in whole seconds. */
@@ -22,9 +23,11 @@ export interface DhcpLease {
 const leasePattern =
   /^([\d.]+) is leased to ([\da-f:]{17}) \((\S+)\) by ([\d.]+) from (\S+Z) until (\S+Z)/;
 
+const noName = "-";
+
 export function leaseText({ address, mac, hostName, server, fromMs, untilMs }: DhcpLease): string {
   const time = `from ${conditionTime(fromMs)} until ${conditionTime(untilMs)}`;
-  return `${address} is leased to ${mac} (${hostName}) by ${server} ${time}`;
+  return `${address} is leased to ${mac} (${hostName || noName}) by ${server} ${time}`;
 }
 
 export function conditionTime(ms: number): string {
@@ -40,7 +43,8 @@ export function leaseOf(service: Service): DhcpLease | undefined {
   const condition = leaseConditionOf(service);
   const found = condition?.status === "True" ? leasePattern.exec(condition.message) : null;
   if (found === null) return undefined;
-  const [, address = "", mac = "", hostName = "", server = "", from = "", until = ""] = found;
+  const [, address = "", mac = "", name = "", server = "", from = "", until = ""] = found;
+  const hostName = name === noName ? "" : name;
   const [fromMs, untilMs] = [Date.parse(from), Date.parse(until)];
   return fromMs <= untilMs ? { address, mac, hostName, server, fromMs, untilMs } : undefined;
 }

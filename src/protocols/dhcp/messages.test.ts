@@ -45,6 +45,11 @@ describe("DHCP messages", () => {
     assert.equal(body.length, 300);
   });
 
+  it("DHCP-12: without a host name there is no such option", () => {
+    const body = [...encodeClientFrame({ ...message, hostName: "" }, asked.mac)].slice(42);
+    assert.deepEqual(body.slice(252, 259), [50, 4, 192, 0, 2, 7, 55]);
+  });
+
   it("DHCP-8: a release has the address as ciaddr, and names the server", () => {
     const release = { ...message, type: "release", server: "192.0.2.1" } as const;
     const body = [...encodeClientFrame(release, asked.mac)].slice(42);

@@ -8,6 +8,7 @@ export interface ClientMessage {
   readonly xid: number;
   /** The client's identity, as hardware address and as client identifier: udhcpd reads only the first. */
   readonly mac: MacAddress;
+  /** Empty: none is sent. */
   readonly hostName: string;
   /** The address that the client asks for, or releases. */
   readonly address: string;
@@ -97,7 +98,7 @@ function encodeMessage(message: ClientMessage): Uint8Array {
   const name = new TextEncoder().encode(hostName).subarray(0, maxHostNameBytes);
   const wishes = [
     ...(takesAny ? [] : field(option.requestedAddress, ipv4Bytes(address))),
-    ...field(option.hostName, [...name]),
+    ...(name.length === 0 ? [] : field(option.hostName, [...name])),
     // Subnet mask and router, as every client asks for them, and the lease time.
     ...field(option.parameters, [1, 3, option.leaseTime]),
   ];

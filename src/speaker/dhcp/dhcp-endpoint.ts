@@ -1,9 +1,12 @@
-/** Sends one DHCP message for the controller, and returns what servers answer. It needs no port 68 and no interface. */
-import { isSameJson } from "../../base/index.ts";
+/**
+ * Sends one DHCP message for the controller, and returns what servers answer. It needs no port 68 and no interface. It sends
+ * at once or never, and repeats nothing, as only the controller knows whether it still holds the Lease (DHCP-15).
+ */
+import { isSameJson, type TokenBucket } from "../../base/index.ts";
 import { asDhcpRequest, type DhcpReply, type DhcpRequest } from "../../daemon/index.ts";
 import { type Config, poolContaining } from "../../model/config/index.ts";
 import { type FilterInstruction, PacketSocket } from "../../platform/linux/index.ts";
-import { NamedTimers } from "../../platform/process/index.ts";
+import { monotonicMs, NamedTimers } from "../../platform/process/index.ts";
 import {
   decodeServerFrame,
   encodeClientFrame,
@@ -17,6 +20,8 @@ interface DhcpContext {
   readonly lan: ProbesOffer;
   readonly config: Config | undefined;
   readonly stop: AbortSignal;
+  /** The frames that this node may send. */
+  readonly budget: TokenBucket;
 }
 
 const ethertypeIpv4 = 0x0800;
@@ -32,8 +37,6 @@ const clientPortFilter: readonly FilterInstruction[] = [
   [0x06, 0, 0, 0xffff],
   [0x06, 0, 0, 0],
 ];
-/** RFC 2131 section 4.1. */
-const repeatMs = 4000;
 /** After an offer in the pool, a second server has this time to show itself. */
 const otherServersMs = 1000;
 /** After any other answer the right server may be yet to come: dnsmasq takes three seconds. */
@@ -42,7 +45,8 @@ const rightServerMs = 4000;
 const maxReplies = 16;
 
 /** Turns the body of a request into the text of the answer; throws `RequestRefused`. */
-export function dhcpEndpoint(text: string, { lan, config, stop }: DhcpContext): Promise<string> {
+export function dhcpEndpoint(text: string, context: DhcpContext): Promise<string> {
+  const { lan, config, stop, budget } = context;
   const poolOf = (address: string) => {
     const ip = parseAddress(address);
     return config && ip && poolContaining(config, ip);
@@ -53,6 +57,10 @@ export function dhcpEndpoint(text: string, { lan, config, stop }: DhcpContext): 
     if (pool?.dhcp !== true) return { why: "its speaker knows no such pool yet" };
     const on = lan.interfacesFor(parseAddress(address)!);
     if ("why" in on) return on;
+    if (budget.waitMs(monotonicMs()) > 0)
+      return { why: "its speaker has sent too many DHCP messages just now", isBusy: true };
+    // Interfaces may be VLANs of one port.
+    budget.borrow(monotonicMs(), on.length);
     return exchange(request, on, { isInPool: (one) => poolOf(one)?.name === pool.name, stop });
   });
 }
@@ -65,15 +73,7 @@ async function exchange(
   const replies: ServerReply[] = [];
   const senders: { readonly socket: PacketSocket; readonly frame: Uint8Array }[] = [];
   const done = Promise.withResolvers<DhcpReply>();
-  const timers = new NamedTimers<"repeat" | "end" | "fit" | "unfit">((name) => {
-    if (name === "repeat") send();
-    else done.resolve({ replies });
-  });
-  const send = (): void => {
-    const sent = senders.filter(({ socket, frame }) => socket.send(frame));
-    if (sent.length === 0) done.resolve({ why: "its speaker could send no frame" });
-    timers.set("repeat", repeatMs);
-  };
+  const timers = new NamedTimers<"end" | "fit" | "unfit">(() => done.resolve({ replies }));
   const take = (reply: ServerReply | undefined): void => {
     if (reply === undefined || replies.some((one) => isSameJson(one, reply))) return;
     if (replies.length < maxReplies) replies.push(reply);
@@ -97,7 +97,8 @@ async function exchange(
       });
       senders.push({ socket, frame: encodeClientFrame(message, mac) });
     }
-    send();
+    const sent = senders.filter(({ socket, frame }) => socket.send(frame));
+    if (sent.length === 0) return { why: "its speaker could send no frame" };
     timers.set("end", waitMs);
     return await done.promise;
   } catch (error) {

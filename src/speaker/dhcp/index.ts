@@ -1,4 +1,5 @@
 /** Addresses from DHCP: sends the controller's messages to the LAN, and tells the core which leases are running. */
+import { TokenBucket } from "../../base/index.ts";
 import { dhcpPath } from "../../daemon/index.ts";
 import type { Config } from "../../model/config/index.ts";
 import { NamedTimers } from "../../platform/process/index.ts";
@@ -7,6 +8,8 @@ import type { ProbesOffer } from "../probes/index.ts";
 
 /** Leases end by the wall clock, which may be set while a timer runs. */
 const maxSleepMs = 60_000;
+/** A controller paces its messages, but this node may serve several, or an older one (DHCP-13). */
+const [framesAtOnce, msPerFrame] = [2, 200];
 
 export function dhcp({ probes }: { readonly probes: Offering<ProbesOffer | undefined> }) {
   return defineFeature({
@@ -26,9 +29,10 @@ export function dhcp({ probes }: { readonly probes: Offering<ProbesOffer | undef
       };
       let config: Config | undefined;
       const stopping = new AbortController();
+      const budget = new TokenBucket(framesAtOnce, msPerFrame);
       const respond = async (text: string): Promise<string> => {
         const { dhcpEndpoint } = await import("./dhcp-endpoint.ts");
-        return dhcpEndpoint(text, { lan: lan!, config, stop: stopping.signal });
+        return dhcpEndpoint(text, { lan: lan!, config, stop: stopping.signal, budget });
       };
       return {
         ...(lan && { postEndpoints: { [dhcpPath]: respond } }),

@@ -62,6 +62,40 @@ describe("a pool with metallb-ts/dhcp", () => {
     ]);
   });
 
+  it("DHCP-12, OWN-43: gives each name to one Service, and the right entries count beside wrong ones", () => {
+    const entries =
+      "WWW=shop/web, www=blog/web, shop=shop/web,\nnas, a.lan=a/b, -x=a/b, db=db, =a/b, tv=media/tv";
+    const other = { dhcp: "true", "dhcp-range": "10.0.0.0/24", "dhcp-hostname": "tv=a/b" };
+    const pools = [
+      home(empty, { ...settings, "dhcp-hostname": entries }),
+      withSettings(pool("other", { ...empty, addresses: ["10.0.0.0/32"] }), other),
+    ];
+    const names = [...configOf({ pools }).pools.values()].map(({ hostNames }) =>
+      Array.from(hostNames as Map<string, string>),
+    );
+    assert.deepEqual(names, [
+      [
+        ["shop/web", "www"],
+        ["media/tv", "tv"],
+      ],
+      [],
+    ]);
+    assert.deepEqual(
+      found({ pools }),
+      Array.from({ length: 8 }, () => "OWN-43 warning"),
+    );
+    assert.match(
+      findingsOf({ pools })[0]!.message,
+      /"www=blog\/web" repeats the name of shop\/web/,
+    );
+  });
+
+  it("DHCP-12, OWN-43: an empty metallb-ts/dhcp-hostname drops all names, and other pools have none", () => {
+    const pools = [home(empty, { ...settings, "dhcp-hostname": "" })];
+    assert.equal(configOf({ pools }).pools.get("home")!.hostNames, "none");
+    assert.deepEqual(found({ pools: [home(lan, { "dhcp-hostname": "" })] }), ["OWN-43 warning"]);
+  });
+
   it("OWN-42: needs an L2Advertisement", () => {
     assert.deepEqual(found({ pools: [home()], bgpAdvertisements: [bgp("all")] }), [
       "OWN-42 warning",

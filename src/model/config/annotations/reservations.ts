@@ -56,6 +56,11 @@ export function entriesOf(value: string): readonly string[] {
     .filter((text) => text !== "");
 }
 
+/** Whether the text is `namespace/name`. */
+export function isServiceKey(text: string): boolean {
+  return /^[a-z0-9]([-a-z0-9]*[a-z0-9])?\/[a-z0-9]([-a-z0-9]*[a-z0-9])?$/.test(text);
+}
+
 type Unreadable = Readonly<Record<"problem" | "fix", string>>;
 
 function readEntry(text: string, pool: PoolAddresses): Reservation | Unreadable {
@@ -64,7 +69,7 @@ function readEntry(text: string, pool: PoolAddresses): Reservation | Unreadable 
   if (address === undefined || service === "" || rest.length > 0) {
     return { problem: "is no reservation", fix: `write ${form}` };
   }
-  if (!/^[a-z0-9]([-a-z0-9]*[a-z0-9])?\/[a-z0-9]([-a-z0-9]*[a-z0-9])?$/.test(service)) {
+  if (!isServiceKey(service)) {
     const fix = service.includes("/")
       ? "write the names as kubectl shows them"
       : `write the Service with its namespace, such as default/${shortened(service)}`;

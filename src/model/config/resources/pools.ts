@@ -19,6 +19,7 @@ import { findOverlaps } from "../prefix-overlap.ts";
 import { readReservations, reservedAnnotation } from "../annotations/reservations.ts";
 import { balanceSetting } from "../annotations/balance-annotation.ts";
 import { dhcpAnnotation, dhcpRangeAnnotation, readDhcp } from "../annotations/dhcp-annotations.ts";
+import { hostNameAnnotation, readHostNames } from "../annotations/dhcp-hostname.ts";
 import { Fields, labelsOf, type Word } from "./fields.ts";
 import { SelectorList } from "./selectors.ts";
 
@@ -34,7 +35,13 @@ const sharing: OwnSetting = {
 };
 
 const ownSettings = [subnetAware, spread, probe, sharing, balanceSetting].map(({ name }) => name);
-const otherAnnotations = [reservedAnnotation, limitAnnotation, dhcpAnnotation, dhcpRangeAnnotation];
+const otherAnnotations = [
+  reservedAnnotation,
+  limitAnnotation,
+  dhcpAnnotation,
+  dhcpRangeAnnotation,
+  hostNameAnnotation,
+];
 
 /** The widest prefix of an entry. */
 interface Block {
@@ -71,8 +78,9 @@ export function compilePools(
   context: PoolContext,
   findings: FindingList,
 ): ReadonlyMap<string, PoolDraft> {
+  const shared = { ...context, nameOwners: new Map<string, string>() };
   const drafts = objects.map((object) =>
-    compilePool(object, context, findings.begin("IPAddressPool", object)),
+    compilePool(object, shared, findings.begin("IPAddressPool", object)),
   );
   const pools = new Map<string, PoolDraft>();
   for (const draft of drafts) {
@@ -105,7 +113,11 @@ function narrowestBlocks(entries: readonly PoolEntry[]): Record<Family, Block | 
   return narrowest;
 }
 
-function compilePool(object: IPAddressPool, context: PoolContext, report: ObjectReport): PoolDraft {
+function compilePool(
+  object: IPAddressPool,
+  context: PoolContext & { readonly nameOwners: Map<string, string> },
+  report: ObjectReport,
+): PoolDraft {
   const name = nameOf(object);
   if (name === "") {
     const at = { code: "CFG-10", path: "metadata.name" };
@@ -127,6 +139,7 @@ function compilePool(object: IPAddressPool, context: PoolContext, report: Object
   warnOfUnknown(object, [...ownSettings, ...otherAnnotations], report);
   const reserved = readReservations(object, addresses, report);
   const namespaceLimits = readNamespaceLimits(object, report);
+  const naming = { isDhcp: dhcp !== undefined, owners: context.nameOwners };
   return {
     object,
     name,
@@ -140,6 +153,7 @@ function compilePool(object: IPAddressPool, context: PoolContext, report: Object
       ...readSwitches(object, dhcp !== undefined, report),
       ...(reserved.length > 0 && { reserved }),
       ...(namespaceLimits && { namespaceLimits }),
+      ...readHostNames(object, naming, report),
       ...(serviceAllocation && { serviceAllocation }),
     },
     l2Advertisements: [],

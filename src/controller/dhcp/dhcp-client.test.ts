@@ -1,9 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { pool } from "../../test/support/pools-and-services.ts";
-import type { DhcpReply } from "../daemon/index.ts";
-import type { AcquireOrder, LeaseOrder, ProbeAnswer } from "../ipam/assignment/index.ts";
-import type { ServerReply } from "../protocols/dhcp/index.ts";
+import { pool } from "../../../test/support/pools-and-services.ts";
+import type {
+  AcquireOrder,
+  ExtendOrder,
+  LeaseOrder,
+  ProbeAnswer,
+} from "../../ipam/assignment/index.ts";
+import type { ServerReply } from "../../protocols/dhcp/index.ts";
 import { DhcpClient } from "./dhcp-client.ts";
 
 const home = pool("home", "192.0.2.128/25", { dhcp: true });
@@ -18,7 +22,7 @@ const acquire: AcquireOrder = {
   taken: new Set(["192.0.2.130"]),
 };
 const lease = { ...names, address, server, fromMs: 5000, untilMs: 65_000 };
-const extend: LeaseOrder = { do: "extend", pool: home, lease };
+const extend: ExtendOrder = { do: "extend", pool: home, lease, hostName: "web" };
 const offer = { type: "offer", server, address, seconds: 60 } as const;
 const ack = { ...offer, type: "ack" } as const;
 const nak = { type: "nak", server, text: "wrong address" } as const;
@@ -26,22 +30,21 @@ const nak = { type: "nak", server, text: "wrong address" } as const;
 /** The result, and the messages that were sent. Each message gets the next of `answers`. */
 async function carryOut(
   order: LeaseOrder,
-  answers: (ServerReply[] | DhcpReply)[],
+  answers: (ServerReply[] | { why: string })[],
   probed?: ProbeAnswer,
 ) {
   const sent: string[] = [];
   const client = new DhcpClient(
     {
-      sendDhcp: async (_, { message }) => {
+      send: async (_, { message }) => {
         sent.push(
           `${message.type} ${message.server ?? "to all"}${message.takesAny ? " for any" : ""}`,
         );
         const answer = answers[sent.length - 1] ?? [];
-        return Array.isArray(answer) ? { replies: answer } : answer;
+        return Array.isArray(answer) ? { replies: answer, sentMs: 5500 } : answer;
       },
-      probe: async () => probed ?? { kind: "free", node: "n1" },
     },
-    () => 5500,
+    { probe: async () => probed ?? { kind: "free", node: "n1" } },
   );
   return { ...(await client.carryOut(order)), sent };
 }
@@ -59,7 +62,7 @@ describe("the controller as a DHCP client", () => {
     assert.match(result.problem!.message, /192.0.2.1 and 192.0.2.66/);
   });
 
-  const failures: [string, RegExp, (ServerReply[] | DhcpReply)[]][] = [
+  const failures: [string, RegExp, (ServerReply[] | { why: string })[]][] = [
     ["DHCPNoOffer", /there is none on this network, its range is full.*02:01:02/, []],
     ["DHCPNoOffer", /did not answer the request/, [[offer]]],
     ["DHCPRefused", /a NAK \("wrong address"\)/, [[offer], [nak]]],
@@ -115,6 +118,34 @@ describe("the controller as a DHCP client", () => {
     assert.equal((await carryOut(extend, [[nak]])).problem?.reason, "DHCPRefused");
     assert.equal((await carryOut(extend, [[{ ...nak, server: rogue }]])).problem, undefined);
     assert.equal((await carryOut(extend, [[{ ...ack, server: rogue }]])).lease?.server, rogue);
+  });
+
+  it("DHCP-12: a new name takes one request, and no name a release between two", async () => {
+    const renamed = await carryOut({ ...extend, hostName: "www" }, [[ack]]);
+    assert.deepEqual(renamed, { lease: { ...lease, hostName: "www" }, sent: ["request to all"] });
+    const drop = { ...extend, hostName: "" };
+    assert.deepEqual(await carryOut(drop, [[ack], [], [ack]]), {
+      lease: { ...lease, hostName: "" },
+      sent: ["request to all", `release ${server}`, `request ${server}`],
+    });
+  });
+
+  it("DHCP-12: releases nothing to a silent server, and knows when a released lease is gone", async () => {
+    const drop = { ...extend, hostName: "" };
+    assert.deepEqual(await carryOut(drop, []), { sent: ["request to all", `request ${server}`] });
+    for (const last of [[], { why: "no speaker runs" }])
+      assert.equal((await carryOut(drop, [[ack], [], last])).problem?.reason, "DHCPRefused");
+  });
+
+  it("DHCP-13: sends nothing for a Service that was deleted while its order waited", async () => {
+    const asked: string[] = [];
+    const client = new DhcpClient(
+      { send: async (_, { message }) => ({ why: String(asked.push(message.mac)) }) },
+      { probe: async () => ({ kind: "free", node: "n1" }) },
+    );
+    const orders = ["a", "b", "c", "d", "e"].map((mac) => client.carryOut({ ...acquire, mac }));
+    await Promise.all([client.carryOut({ do: "cancel", mac: "d" }), ...orders]);
+    assert.deepEqual(asked, ["a", "b", "c", "e"]);
   });
 
   it("DHCP-6: an endless lease counts as a year", async () => {

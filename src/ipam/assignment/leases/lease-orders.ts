@@ -1,19 +1,31 @@
 /** What the controller asks of a DHCP server for a Service, and what it makes of the answers. */
 import { createHash } from "node:crypto";
-import { isAvoided, type Pool } from "../../model/config/index.ts";
-import type { DhcpLease } from "../../model/status/index.ts";
-import type { ServerReply } from "../../protocols/dhcp/index.ts";
+import { isAvoided, type Pool } from "../../../model/config/index.ts";
+import type { DhcpLease } from "../../../model/status/index.ts";
+import type { ServerReply } from "../../../protocols/dhcp/index.ts";
 import {
   formatAddress,
   formatMac,
   parseAddress,
   prefixContains,
   prefixSize,
-} from "../../protocols/ip/index.ts";
+} from "../../../protocols/ip/index.ts";
 
 export type LeaseOrder =
   | AcquireOrder
-  | { readonly do: "extend" | "release"; readonly pool: Pool; readonly lease: DhcpLease };
+  | ExtendOrder
+  | { readonly do: "release"; readonly pool: Pool; readonly lease: DhcpLease }
+  /** Nobody waits for the lease of this identity any more. The order to acquire it may end without a result. */
+  | { readonly do: "cancel"; readonly mac: string };
+
+export interface ExtendOrder {
+  readonly do: "extend";
+  readonly pool: Pool;
+  /** As it is now. */
+  readonly lease: DhcpLease;
+  /** The name that it is to have. */
+  readonly hostName: string;
+}
 
 export interface AcquireOrder extends Pick<DhcpLease, "mac" | "hostName"> {
   readonly do: "acquire";
@@ -93,7 +105,7 @@ export function chooseOffer(
   const [first] = offers;
   if (first !== undefined) return { problem: whyUnfit(order, first)! };
   const message =
-    "no DHCP server made an offer: there is none on this network, its range is full, or it serves known machines only; " +
+    "no DHCP server made an offer: there is none on this network, its range is full, it serves known machines only, or a switch with DHCP snooping drops the requests; " +
     `look at the server's leases and log for ${order.mac}`;
   return { problem: failureIn(replies, order.wish) ?? { reason: "DHCPNoOffer", message } };
 }

@@ -1,17 +1,20 @@
 /** The DHCP leases that Services have: when each is extended, lost, asked for again, and released. */
-import type { Pool } from "../../model/config/index.ts";
-import { conditionTime, type DhcpLease } from "../../model/status/index.ts";
+import type { Pool } from "../../../model/config/index.ts";
+import { conditionTime, type DhcpLease } from "../../../model/status/index.ts";
+import { hostNameFor, type NameWish } from "./lease-names.ts";
 import type { LeaseOrder, LeaseProblem, LeaseResult } from "./lease-orders.ts";
+import type { LeaseRecord } from "./lease-records.ts";
 
 export interface HeldLease {
   lease: DhcpLease;
-  /** The Services that have its address, or are about to. */
-  readonly users: Set<string>;
-  /** Why the last attempt to extend it failed, or why it is lost. */
+  /** The Services that have its address, or are about to, by their keys. */
+  readonly users: Map<string, NameWish>;
+  /** Why the last attempt to extend or release it failed, or why it is lost. */
   problem: LeaseProblem | undefined;
   /** It has ended or was refused. Its Services keep their status during one attempt to get it again, unannounced. */
   isLost: boolean;
   dueMs: number;
+  failedReleases: number;
   underWay: LeaseOrder["do"] | undefined;
 }
 
@@ -30,14 +33,23 @@ export interface LeaseTableOptions {
 export const withdrawalMs = 1000;
 const minRetryMs = 1000;
 const maxRetryMs = 5 * 60_000;
+const maxReleaseRetryMs = 30_000;
+/** For this time a controller tries to release a lease whose end it does not know. */
+const unknownLeaseMs = 86_400_000;
 
 /** All times are milliseconds since 1970. */
 export class LeaseTable {
   readonly #options: LeaseTableOptions;
   readonly #byAddress = new Map<string, HeldLease>();
+  #version = 0;
 
   constructor(options: LeaseTableOptions) {
     this.#options = options;
+  }
+
+  /** Changes whenever a lease comes, goes or is replaced. */
+  get version(): number {
+    return this.#version;
   }
 
   get(address: string): HeldLease | undefined {
@@ -53,25 +65,56 @@ export class LeaseTable {
   }
 
   /** Takes a lease that a server gave, or that the status of a Service shows. Without a Service it is released. */
-  add(lease: DhcpLease, key: string | undefined): void {
-    const held = this.#byAddress.get(lease.address) ?? { ...fresh(lease), users: new Set() };
+  add(lease: DhcpLease, user: NameWish | undefined): void {
+    const known = this.#byAddress.get(lease.address);
+    const held = known ?? { ...fresh(lease), users: new Map() };
     this.#byAddress.set(lease.address, held);
     const isLater = !held.isLost && held.lease.fromMs < lease.fromMs;
-    if (isLater && held.underWay === undefined) Object.assign(held, fresh(lease));
-    if (key !== undefined) this.join(held, key);
+    if (known === undefined || (isLater && held.underWay === undefined)) this.#replace(held, lease);
+    if (user !== undefined) this.join(held, user);
     else if (held.users.size === 0) held.dueMs = 0;
   }
 
-  join(held: HeldLease, key: string): void {
-    if (held.users.size === 0 && !held.isLost) held.dueMs = halfTimeOf(held.lease);
-    held.users.add(key);
+  /** Releases a lease of which only the record is left. */
+  addAbandoned(record: LeaseRecord, nowMs: number): void {
+    this.add({ ...record, hostName: "", fromMs: 0, untilMs: nowMs + unknownLeaseMs }, undefined);
+  }
+
+  /** A Service that needs the identity would wait for a release that no speaker can send, and not learn why. */
+  giveUpRelease(mac: string): void {
+    for (const held of this.#byAddress.values()) {
+      const hasFailed = held.failedReleases > 0 && held.users.size === 0 && !held.underWay;
+      if (hasFailed && held.lease.mac === mac) this.#remove(held);
+    }
+  }
+
+  #remove({ lease }: HeldLease): void {
+    this.#byAddress.delete(lease.address);
+    this.#version++;
+  }
+
+  join(held: HeldLease, user: NameWish): void {
+    if (held.users.size === 0 && !held.isLost) {
+      Object.assign(held, { dueMs: halfTimeOf(held.lease), problem: undefined });
+    }
+    held.users.set(user.key, user);
+  }
+
+  /** Has the lease extended now if its name is not the one that it should have. After a failure the next attempt does that. */
+  checkName(held: HeldLease, nowMs: number): void {
+    const pool = this.#options.poolOf(held.lease.address);
+    if (pool === undefined || held.problem !== undefined || held.users.size === 0) return;
+    if (wantedName(held, pool) === held.lease.hostName) return;
+    // The other Services of a shared address may be about to join, as after a start.
+    held.dueMs = Math.min(held.dueMs, nowMs + minRetryMs);
   }
 
   /** The Service uses no lease but `kept`. */
   leave(key: string, kept: HeldLease | undefined, nowMs: number): void {
     for (const held of this.#byAddress.values()) {
-      const isLast = held !== kept && held.users.delete(key) && held.users.size === 0;
-      if (isLast) held.dueMs = nowMs + withdrawalMs;
+      if (held === kept || !held.users.delete(key)) continue;
+      if (held.users.size === 0) held.dueMs = nowMs + withdrawalMs;
+      else this.checkName(held, nowMs);
     }
   }
 
@@ -81,10 +124,10 @@ export class LeaseTable {
     for (const [address, held] of this.#byAddress) {
       const pool = this.#options.poolOf(address);
       // Not released: if the pool comes back, as after a reinstall, the server still keeps the address.
-      if (pool === undefined) this.#byAddress.delete(address);
+      if (pool === undefined) this.#remove(held);
       else {
         this.checkEnd(held, nowMs);
-        if (held.underWay === undefined && held.dueMs <= nowMs) this.#begin(held, pool);
+        if (held.underWay === undefined && held.dueMs <= nowMs) this.#begin(held, pool, nowMs);
         if (held.underWay === undefined) nextMs = Math.min(nextMs, held.dueMs);
         if (!held.isLost) nextMs = Math.min(nextMs, held.lease.untilMs);
       }
@@ -104,36 +147,50 @@ export class LeaseTable {
     this.#tell(held, problem);
   }
 
-  #begin(held: HeldLease, pool: Pool): void {
+  #begin(held: HeldLease, pool: Pool, nowMs: number): void {
     const order = this.#orderFor(held, pool);
+    const halfTimeMs = halfTimeOf(held.lease);
+    const isRenamed = order.do === "extend" && order.hostName !== held.lease.hostName;
+    if (order.do === "extend" && !isRenamed && held.problem === undefined && nowMs < halfTimeMs) {
+      held.dueMs = halfTimeMs;
+      return;
+    }
     held.underWay = order.do;
-    this.#options.order(order, (result, nowMs) => {
+    this.#options.order(order, (result, atMs) => {
       held.underWay = undefined;
-      if (this.#byAddress.get(held.lease.address) === held) this.#end(held, order, result, nowMs);
+      if (this.#byAddress.get(held.lease.address) === held) this.#end(held, order, result, atMs);
     });
   }
 
-  #orderFor({ lease, users, isLost }: HeldLease, pool: Pool): LeaseOrder {
+  #orderFor(held: HeldLease, pool: Pool): LeaseOrder {
+    const { lease, users, isLost } = held;
     if (users.size === 0) return { do: "release", pool, lease };
-    // A shared address keeps its name while that Service is among its users.
-    const names = [...users].map((key) => key.slice(key.indexOf("/") + 1)).sort();
-    const hostName = names.includes(lease.hostName) ? lease.hostName : names[0]!;
-    if (!isLost) return { do: "extend", pool, lease: { ...lease, hostName } };
+    const hostName = wantedName(held, pool);
+    if (!isLost) return { do: "extend", pool, lease, hostName };
     const { mac, address: wish } = lease;
     return { do: "acquire", pool, mac, hostName, wish, isExact: true, taken: new Set() };
   }
 
   #end(held: HeldLease, order: LeaseOrder, { lease, problem }: LeaseResult, nowMs: number): void {
     if (lease !== undefined) {
-      Object.assign(held, fresh(lease));
+      this.#replace(held, lease);
       held.dueMs = held.users.size === 0 ? nowMs : Math.max(held.dueMs, nowMs + minRetryMs);
       this.#tell(held, problem);
+    } else if (order.do === "release" && problem !== undefined && nowMs < held.lease.untilMs) {
+      // No speaker could send it, as when the whole cluster has just started.
+      held.problem = problem;
+      held.dueMs = nowMs + Math.min(maxReleaseRetryMs, minRetryMs * 2 ** held.failedReleases++);
     } else if (order.do !== "extend") {
       // Its Services now ask for any address, and learn the cause if they get none.
-      this.#byAddress.delete(held.lease.address);
+      this.#remove(held);
       this.#tell(held, undefined);
     } else if (problem?.reason === "DHCPRefused") this.#lose(held, problem, nowMs);
     else if (!held.isLost && held.users.size > 0) this.#retry(held, problem, nowMs);
+  }
+
+  #replace(held: HeldLease, lease: DhcpLease): void {
+    Object.assign(held, fresh(lease));
+    this.#version++;
   }
 
   #retry(held: HeldLease, cause: LeaseProblem | undefined, nowMs: number): void {
@@ -146,13 +203,24 @@ export class LeaseTable {
   }
 
   #tell({ users }: HeldLease, problem: LeaseProblem | undefined): void {
-    for (const key of users) this.#options.changed(key, problem);
+    for (const key of users.keys()) this.#options.changed(key, problem);
   }
+}
+
+function wantedName({ lease, users }: HeldLease, pool: Pool): string {
+  return hostNameFor(pool, lease, [...users.values()]);
 }
 
 function fresh(lease: DhcpLease): Omit<HeldLease, "users"> {
   const dueMs = halfTimeOf(lease);
-  return { lease, problem: undefined, isLost: false, dueMs, underWay: undefined };
+  return {
+    lease,
+    problem: undefined,
+    isLost: false,
+    dueMs,
+    failedReleases: 0,
+    underWay: undefined,
+  };
 }
 
 /** T1 of RFC 2131 section 4.4.5. */

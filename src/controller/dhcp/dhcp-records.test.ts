@@ -1,0 +1,112 @@
+import assert from "node:assert/strict";
+import { describe, it, type TestContext } from "node:test";
+import { setImmediate as settled } from "node:timers/promises";
+import type { LeaseRecord } from "../../ipam/assignment/index.ts";
+import type { ConfigMap } from "../../model/kube/index.ts";
+import { KubeApiError, type KubeClient } from "../../platform/kube/index.ts";
+import { createLogger } from "../../platform/process/index.ts";
+import { DhcpRecords } from "./dhcp-records.ts";
+
+const record = (last: number) => ({
+  address: `192.0.2.${last}`,
+  mac: `02:00:00:00:00:0${last}`,
+  server: "192.0.2.1",
+});
+
+const refusal = (status: number) => new KubeApiError("refused", { code: "", status, reason: "" });
+
+/** An API server with at most one ConfigMap, in simulated time. */
+function cluster(context: TestContext, data?: Record<string, string>) {
+  context.mock.timers.enable({ apis: ["setTimeout"] });
+  const world = {
+    data,
+    writes: 0,
+    refusal: undefined as number | undefined,
+    logs: [] as string[],
+  };
+  const write = async (...words: unknown[]): Promise<void> => {
+    if (world.refusal) throw refusal(world.refusal);
+    world.writes++;
+    world.data = (words.at(-1) as ConfigMap).data;
+  };
+  const get = async () => {
+    if (world.data === undefined) throw refusal(404);
+    return { metadata: {}, data: world.data };
+  };
+  const open = async (loadBalancerClass = "") => {
+    const records = new DhcpRecords({
+      client: { get, create: write, update: write } as unknown as KubeClient,
+      logger: createLogger({ form: "legacy", write: (line) => void world.logs.push(line) }),
+      namespace: "lb",
+      deployment: "",
+      loadBalancerClass,
+    });
+    context.after(() => records.stop());
+    return {
+      records,
+      read: await new Promise<readonly LeaseRecord[]>((done) => records.read(done)),
+    };
+  };
+  const pass = async (seconds: number): Promise<void> => {
+    for (let left = seconds; left >= 0; left--) {
+      context.mock.timers.tick(left === seconds ? 0 : 1000);
+      await settled();
+    }
+  };
+  return { world, open, pass };
+}
+
+describe("the stored list of DHCP leases", () => {
+  it("DHCP-14: has a new lease at once, loses several in one write, and is not written at rest", async (context) => {
+    const { world, open, pass } = cluster(context);
+    const { records } = await open();
+    records.store([]);
+    records.store([2, 3, 4].map(record));
+    await pass(0);
+    assert.deepEqual((await open()).read, [2, 3, 4].map(record));
+    for (const left of [[2, 3], [2], [2], [2], [2]]) {
+      records.store(left.map(record));
+      await pass(1);
+    }
+    assert.deepEqual(
+      [world.data, world.writes],
+      [{ leases: "192.0.2.2 02:00:00:00:00:02 192.0.2.1" }, 2],
+    );
+  });
+
+  it("DHCP-14: is separate for each class, and what cannot be read is left out", async (context) => {
+    const leases =
+      "nonsense\n192.0.2.2 02:00:00:00:00:02 192.0.2.1 more\nfd00::1 02:00:00:00:00:03 192.0.2.1";
+    const { open, pass } = cluster(context, { leases });
+    const other = await open("example.com/other");
+    assert.deepEqual(other.read, []);
+    other.records.store([record(5)]);
+    await pass(0);
+    assert.deepEqual((await open()).read, [record(2)]);
+    assert.deepEqual((await open("example.com/other")).read, [record(5)]);
+  });
+
+  it("DHCP-14: without the permission it warns once, and is written when that comes", async (context) => {
+    const { world, open, pass } = cluster(context);
+    world.refusal = 403;
+    (await open()).records.store([record(2)]);
+    await pass(300);
+    assert.equal(world.logs.length, 1);
+    assert.match(world.logs[0]!, /update on the ConfigMap metallb-ts-dhcp-leases/);
+    world.refusal = undefined;
+    await pass(60);
+    assert.equal(world.writes, 1);
+  });
+
+  it("DHCP-15: a write that waits ends with the role", async (context) => {
+    const { world, open, pass } = cluster(context);
+    const { records } = await open();
+    world.refusal = 503;
+    records.store([record(2)]);
+    await pass(5);
+    records.stop();
+    world.refusal = undefined;
+    await pass(60);
+    assert.equal(world.writes, 0);
+  });
+});

@@ -1,0 +1,146 @@
+import assert from "node:assert/strict";
+import { describe, it, type TestContext } from "node:test";
+import { setImmediate as settled } from "node:timers/promises";
+import { openRequest, probeKey, sealReply } from "../../daemon/index.ts";
+import { DhcpSender } from "./dhcp-sender.ts";
+import { SpeakerProber } from "../speaker-prober.ts";
+
+const key = probeKey("the secret of this test")!;
+const address = "192.0.2.7";
+const message = {
+  type: "request",
+  xid: 1,
+  mac: "02:01:02:03:04:05",
+  hostName: "",
+  address,
+} as const;
+const replies = [{ type: "nak", server: "192.0.2.1", text: "" }];
+
+/** `reply`: its answer to a message; undefined: no server answers. `where`: how long it takes to say where it is. */
+interface Speaker {
+  readonly reply?: () => object;
+  readonly elsewhere?: string;
+  readonly whereMs?: number[];
+  readonly isDead?: true;
+}
+
+/** A sender in simulated time. `frames` has the messages that speakers were told to send. */
+function senderOf(context: TestContext, speakers: Record<string, Speaker>) {
+  context.mock.timers.enable({ apis: ["setTimeout", "setInterval", "Date"], now: 0 });
+  const frames: { node: string; atMs: number }[] = [];
+  const lease = { awaited: undefined as PromiseWithResolvers<void> | undefined };
+  const probed: string[] = [];
+  const after = (ms = 0) => new Promise((resolve) => setTimeout(resolve, ms));
+  const prober = new SpeakerProber({
+    wallMs: Date.now,
+    nowMs: Date.now,
+    stop: () => undefined,
+    untilWritable: () => lease.awaited?.promise,
+    findSpeakers: async () => ({
+      key,
+      speakers: Object.keys(speakers).map((name) => ({ name, url: `https://${name}` })),
+    }),
+    post: async (url, body) => {
+      const { host: node, pathname } = new URL(url);
+      const { reply, elsewhere, whereMs, isDead } = speakers[node]!;
+      if (isDead) throw new Error("nobody is there");
+      const request = openRequest(key, body, Date.now(), (fields) => fields);
+      const {
+        nonce,
+        waitMs,
+        do: what,
+      } = request as { nonce: string; waitMs?: number; do?: string };
+      const answer = (fields: object) => ({ status: 200, text: sealReply(key, nonce, fields) });
+      if (pathname === "/probe") {
+        if (what === "probe") probed.push(node);
+        if (whereMs?.length) await after(whereMs.shift());
+        const place = elsewhere ? { kind: "elsewhere", why: elsewhere } : { kind: "here" };
+        return answer({ node, answers: { [address]: place } });
+      }
+      frames.push({ node, atMs: Date.now() });
+      if (reply === undefined) await after(waitMs);
+      return answer(reply?.() ?? { replies: [] });
+    },
+  });
+  const sender = new DhcpSender(prober.channel, Date.now, Date.now);
+  return {
+    frames,
+    probed,
+    prober,
+    send: (waitMs = 1000) => sender.send("home", { message, waitMs }, { do: "acquire" }),
+    suspendLease: () => (lease.awaited = Promise.withResolvers()),
+    renewLease(): void {
+      lease.awaited?.resolve();
+      lease.awaited = undefined;
+    },
+    pass: async (ms: number): Promise<void> => {
+      for (let left = ms; left > 0; left -= 50) {
+        await settled();
+        context.mock.timers.tick(50);
+      }
+      await settled();
+    },
+  };
+}
+
+const answering = { reply: () => ({ replies }) };
+
+describe("DHCP messages through speakers", () => {
+  it("DHCP-6: pass over speakers that are dead or elsewhere, and change the speaker after silence", async (context) => {
+    const speakers = { dead: { isDead: true }, far: { elsewhere: "far" }, deaf: {} } as const;
+    const { send, pass, frames } = senderOf(context, { ...speakers, near: answering });
+    for (const expected of [[], replies, replies]) {
+      const [sent] = await Promise.all([send(), pass(2000)]);
+      assert.deepEqual("replies" in sent && sent.replies, expected);
+    }
+    assert.deepEqual(
+      frames.map(({ node }) => node),
+      ["deaf", "near", "near"],
+    );
+  });
+
+  it("DHCP-5: give the reasons of all speakers, each once", async (context) => {
+    const [other, down] = [{ elsewhere: "not for it" }, { elsewhere: "no carrier" }];
+    const { send } = senderOf(context, { a: other, b: down, c: other });
+    assert.deepEqual(await send(), { why: "no carrier; not for it" });
+  });
+
+  it("DHCP-13: leave 250 ms between any two, also for repeats and after a speaker was slow", async (context) => {
+    const { send, pass, frames } = senderOf(context, { a: { whereMs: [1000, 750, 500, 250] } });
+    await Promise.all([...Array.from({ length: 20 }, () => send(10_000)), pass(20_000)]);
+    assert.ok(frames.length > 40, `${frames.length} messages`);
+    const gaps = frames.slice(1).map(({ atMs }, at) => atMs - frames[at]!.atMs);
+    assert.equal(Math.min(...gaps), 250);
+  });
+
+  it("DHCP-13: wait for a speaker that has sent too many, and say when they left", async (context) => {
+    const answers = [{ why: "too many", isBusy: true }, { replies }];
+    const { send, pass } = senderOf(context, { a: { reply: () => answers.shift()! } });
+    assert.deepEqual((await Promise.all([send(), pass(1000)]))[0], { replies, sentMs: 250 });
+  });
+
+  it("DHCP-15: ask for the Lease after all waiting, and go on when it is renewed", async (context) => {
+    const rig = senderOf(context, { a: { ...answering, whereMs: [500] } });
+    const sent = rig.send();
+    await rig.pass(100);
+    rig.suspendLease();
+    await rig.pass(5000);
+    assert.deepEqual(rig.frames, []);
+    rig.renewLease();
+    assert.deepEqual(await sent, { replies, sentMs: 5100 });
+  });
+
+  it("DHCP-15: are not repeated without the Lease, and end with the role, as probes do", async (context) => {
+    const rig = senderOf(context, { a: {} });
+    void rig.send(10_000);
+    await rig.pass(100);
+    rig.suspendLease();
+    const waiting = Promise.all([rig.send(), rig.send(), rig.prober.probe(address, "home")]);
+    await rig.pass(5000);
+    rig.prober.stop();
+    rig.renewLease();
+    await rig.pass(10_000);
+    assert.deepEqual((await waiting)[0], { why: "the controller stops" });
+    assert.deepEqual([rig.frames.length, rig.probed], [1, []]);
+  });
+});

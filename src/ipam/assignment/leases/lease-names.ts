@@ -1,0 +1,37 @@
+/** The host name that a lease is sent with (DHCP-12). Empty: none. */
+import { hostNameWishOf, type Pool } from "../../../model/config/index.ts";
+import { type Service, viewService } from "../../../model/kube/index.ts";
+
+/** What the name of a lease depends on, of each Service that uses it. */
+export interface NameWish {
+  readonly key: string;
+  /** The beginning of the name. Empty: the Service wants none. */
+  readonly stem: string;
+}
+
+const maxNameLength = 63;
+
+export function nameWishOf(service: Service): NameWish {
+  const { name, namespace } = service.metadata;
+  const { key } = viewService(service);
+  return { key, stem: hostNameWishOf(service) ?? `${name}-${namespace}` };
+}
+
+/** Of the names that its users would have, a lease prefers those of the pool, and among equals the one that it has. */
+export function hostNameFor(
+  { hostNames }: Pool,
+  { mac, hostName }: { readonly mac: string; readonly hostName?: string },
+  users: readonly NameWish[],
+): string {
+  if (hostNames === "none") return "";
+  const named = users.filter(({ stem }) => stem !== "");
+  const given = named.flatMap(({ key }) => hostNames?.get(key) ?? []);
+  const names = given.length > 0 ? given : named.map(({ stem }) => withIdentity(stem, mac));
+  return names.find((name) => name === hostName) ?? names.sort()[0] ?? "";
+}
+
+/** No two leases have one identity, so the name is unique whatever it begins with, and wherever that is cut. */
+function withIdentity(stem: string, mac: string): string {
+  const end = `-${mac.slice(3).replaceAll(":", "")}`;
+  return stem.slice(0, maxNameLength - end.length).replace(/-+$/, "") + end;
+}
