@@ -87,7 +87,7 @@ describe("the manifest of today's MetalLB", () => {
       [
         "/secrets: create get list update watch",
         "/configmaps: create",
-        "/configmaps[metallb-ts-history]: update",
+        "/configmaps[metallb-ts-history metallb-ts-dhcp-leases]: update",
         "apps/deployments[controller]: get",
         "coordination.k8s.io/leases: create get list update watch",
         `metallb.io/bgpadvertisements: ${seen}`,

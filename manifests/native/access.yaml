@@ -32,13 +32,13 @@ rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     verbs: [create, get, list, update, watch]
-  # The history. The right to create cannot be confined to a name.
+  # The history, and the list of DHCP leases. The right to create cannot be confined to a name.
   - apiGroups: [""]
     resources: [configmaps]
     verbs: [create]
   - apiGroups: [""]
     resources: [configmaps]
-    resourceNames: [metallb-ts-history]
+    resourceNames: [metallb-ts-history, metallb-ts-dhcp-leases]
     verbs: [update]
   # The owner of the gossip's key and of the Lease.
   - apiGroups: [apps]

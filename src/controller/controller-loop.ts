@@ -19,7 +19,8 @@ import {
 } from "../platform/process/index.ts";
 import { type ClientMetrics, ConfigWatch, type ConfigurationStateWriter } from "../daemon/index.ts";
 import type { HistoryWriter } from "./history-writer.ts";
-import type { DhcpClient } from "./dhcp-client.ts";
+import type { DhcpClient } from "./dhcp/dhcp-client.ts";
+import type { DhcpRecords } from "./dhcp/dhcp-records.ts";
 import { PoolStatusWriter } from "./pool-status-writer.ts";
 import { type ManagedObject, rivalNote, statusWriterOf } from "./rival-writer.ts";
 import { StatusWrites } from "./status-writes.ts";
@@ -45,6 +46,7 @@ export interface ControllerLoopOptions {
   readonly history?: HistoryWriter;
   /** Present together with `prober`. */
   readonly dhcp?: DhcpClient;
+  readonly dhcpRecords?: DhcpRecords;
   /** A standby only reads the configuration, so that its metrics about that are true. It writes nothing. */
   readonly isStandby?: boolean;
 }
@@ -62,6 +64,12 @@ type RecordCommand = Extract<
   ReconcilerCommand,
   { kind: "recordOnService" | "recordOnConfig" | "recordOnPool" }
 >;
+
+type DhcpCommand = Extract<ReconcilerCommand, { kind: "lease" | "readLeases" | "storeLeases" }>;
+
+function isAboutDhcp(command: ReconcilerCommand): command is DhcpCommand {
+  return ["lease", "readLeases", "storeLeases"].includes(command.kind);
+}
 
 const noSpeakers = "this controller cannot ask speakers";
 const noProberAnswer: ProbeAnswer = { kind: "unasked", why: noSpeakers };
@@ -146,7 +154,7 @@ export class ControllerLoop {
     this.#services.stop();
     this.#config.stop();
     this.#options.state?.stop();
-    this.#options.dhcp?.stop();
+    this.#options.dhcpRecords?.stop();
     this.#options.prober?.stop();
     this.#historyWritten = this.#options.history?.stop();
     this.#writes.stop();
@@ -190,6 +198,7 @@ export class ControllerLoop {
     const { logger } = this.#options;
     if ("note" in command) return this.#recordFor(command);
     if ("address" in command) return this.#onProbeCommand(command);
+    if (isAboutDhcp(command)) return this.#onDhcpCommand(command);
     switch (command.kind) {
       case "writeStatus":
         this.#writes.add(command);
@@ -207,9 +216,6 @@ export class ControllerLoop {
         return;
       case "wakeAfter":
         this.#timers.set("wake", command.ms);
-        return;
-      case "lease":
-        void this.#lease(command.id, command.order);
         return;
       case "nameRival":
         void this.#nameRival(command.service);
@@ -236,6 +242,13 @@ export class ControllerLoop {
   async #probe(address: string, pool: string): Promise<void> {
     const answer = (await this.#options.prober?.probe(address, pool)) ?? noProberAnswer;
     this.#step({ kind: "probed", address, answer });
+  }
+
+  #onDhcpCommand(command: DhcpCommand): void {
+    const { dhcpRecords } = this.#options;
+    if (command.kind === "lease") void this.#lease(command.id, command.order);
+    else if (command.kind === "storeLeases") dhcpRecords?.store(command.leases);
+    else dhcpRecords?.read((leases) => this.#step({ kind: "leasesRead", leases }));
   }
 
   async #lease(id: number, order: LeaseOrder): Promise<void> {

@@ -33,7 +33,9 @@ import {
   type ControllerFlags,
 } from "./flags.ts";
 import { HistoryWriter } from "./history-writer.ts";
-import { DhcpClient } from "./dhcp-client.ts";
+import { DhcpClient } from "./dhcp/dhcp-client.ts";
+import { DhcpRecords } from "./dhcp/dhcp-records.ts";
+import { DhcpSender } from "./dhcp/dhcp-sender.ts";
 import { LeaseKeeper } from "./lease-keeper.ts";
 import { findSpeakers } from "./speaker-directory.ts";
 import { SpeakerProber } from "./speaker-prober.ts";
@@ -127,7 +129,11 @@ export function openAllocation(
     const isStandby = term.role === "standby";
     const ofTerm = { ...always, client: term.client };
     const context = { ...setting, client: term.client };
-    const modern = pod && !isStandby && { state: openState(context, pod), ...openProber(context) };
+    const modern = pod &&
+      !isStandby && {
+        state: openState(context, pod),
+        ...openProber(context, () => lease.untilWritable()),
+      };
     const history = !isStandby && {
       history: new HistoryWriter({ ...ofTerm, deployment: flags.deployment }),
     };
@@ -147,9 +153,13 @@ export function openAllocation(
 }
 
 /** They do nothing until a pool has the annotation `metallb-ts/probe` or `metallb-ts/dhcp`. */
-function openProber({ flags, client, namespace }: ControllerContext): {
+function openProber(
+  { flags, client, logger, namespace }: ControllerContext,
+  untilWritable: LeaseKeeper["untilWritable"],
+): {
   prober: SpeakerProber;
   dhcp: DhcpClient;
+  dhcpRecords: DhcpRecords;
 } {
   const secretName = flags["ml-secret-name"] || defaultSecretName;
   const poster = new TlsPoster();
@@ -157,9 +167,13 @@ function openProber({ flags, client, namespace }: ControllerContext): {
     findSpeakers: () => findSpeakers({ client, namespace, secretName }),
     post: (url, body, timeoutMs) => poster.post(url, body, timeoutMs),
     stop: () => poster.close(),
+    untilWritable,
     wallMs: Date.now,
   });
-  return { prober, dhcp: new DhcpClient(prober, Date.now) };
+  const { deployment, "lb-class": loadBalancerClass } = flags;
+  const place = { client, logger, namespace, deployment, loadBalancerClass };
+  const dhcp = new DhcpClient(new DhcpSender(prober.channel, Date.now), prober);
+  return { prober, dhcp, dhcpRecords: new DhcpRecords(place) };
 }
 
 /** Opens the webhooks unless `--webhook-mode` disables them (WH-11). */

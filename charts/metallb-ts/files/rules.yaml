@@ -32,6 +32,7 @@ Role controller:
       - configmaps
     resourceNames:
       - metallb-ts-history
+      - metallb-ts-dhcp-leases
     verbs:
       - update
   - apiGroups:

@@ -89,7 +89,7 @@ function dhcpLines({ dhcp }: Explanation): string[] {
   const { mac, hostName, server, until, problem } = dhcp;
   return textTable([
     ["MAC address", `${mac} (for a reservation in the router)`],
-    ["host name", hostName],
+    ["host name", hostName || "none"],
     ["lease", server === null ? "none" : `from ${server}, until ${until}`],
     ...(problem === undefined ? [] : [["problem", problem]]),
   ]);

@@ -5,6 +5,8 @@ import {
   apiServerSetting,
   balanceProblem,
   balanceSetting,
+  hostNameAnnotation,
+  hostNameProblem,
   lastAddressesAnnotation,
   misplacedAnnotation,
   nearestName,
@@ -19,7 +21,9 @@ import { formatAddress, parseAddress, type IpAddress } from "../../protocols/ip/
 import { fieldAt, type Manifest, metadataOf } from "./manifest.ts";
 
 const settings = [preempt, portCheckSetting];
-const settingNames = [...settings, apiServerSetting, balanceSetting].map(({ name }) => name);
+const settingNames = [...settings, apiServerSetting, balanceSetting]
+  .map(({ name }) => name)
+  .concat(hostNameAnnotation);
 
 /** `title` names the object in findings, and `home` is the namespace of MetalLB. */
 export function serviceFindings(
@@ -34,6 +38,7 @@ export function serviceFindings(
   const problems = [
     ...settings.map((one) => settingProblem(one, own[one.name])),
     balanceProblem(own[balanceSetting.name], policy),
+    hostNameProblem(own[hostNameAnnotation]),
     apiServerProblem({ ...placeOf(object, home), annotations: own }, home),
   ].filter((one) => one !== undefined);
   const annotations = isRecord(metadata) ? metadata["annotations"] : undefined;

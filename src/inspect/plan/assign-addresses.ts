@@ -50,7 +50,7 @@ class Run {
   readonly #said = new Map<string, string>();
   readonly #noted = new Map<string, string>();
   /** The identities of Services that wait for a DHCP lease. */
-  readonly #awaited = new Map<string, string>();
+  readonly #awaited = new Map<string, Pick<DhcpPlan, "mac" | "hostName">>();
   #version = 0;
   #nowMs = 0;
 
@@ -117,8 +117,9 @@ class Run {
   }
 
   #takeLog(fields: Readonly<Record<string, unknown>>): void {
-    const { service, reason, msg, mac } = fields;
-    if (typeof service === "string" && typeof mac === "string") this.#awaited.set(service, mac);
+    const { service, reason, msg, mac, hostName } = fields;
+    if (typeof service === "string" && typeof mac === "string" && typeof hostName === "string")
+      this.#awaited.set(service, { mac, hostName });
     if (typeof service === "string" && reason !== undefined && typeof msg === "string") {
       this.#said.set(service, msg);
     }

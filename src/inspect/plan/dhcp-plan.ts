@@ -5,6 +5,7 @@ import { conditionTime, leaseConditionOf, leaseOf } from "../../model/status/ind
 export interface DhcpPlan {
   /** The identity at the DHCP server, for which users can reserve an address there. */
   readonly mac: string;
+  /** Empty if it has none. */
   readonly hostName: string;
   /** This and `until` are null while the Service has no lease. */
   readonly server: string | null;
@@ -13,11 +14,11 @@ export interface DhcpPlan {
   readonly problem?: string;
 }
 
-/** `given` is the Service as it is, `planned` as it would be. `awaited`: its identity, if it would ask for a lease. */
+/** `given` is the Service as it is, `planned` as it would be. `awaited`: its identity and name, if it would ask for a lease. */
 export function dhcpPlan(
   given: Service,
   planned: Service,
-  awaited: string | undefined,
+  awaited: Pick<DhcpPlan, "mac" | "hostName"> | undefined,
 ): DhcpPlan | undefined {
   const condition = leaseConditionOf(given);
   const problem = condition !== undefined &&
@@ -28,5 +29,5 @@ export function dhcpPlan(
     return { mac, hostName, server, until: conditionTime(untilMs), ...problem };
   }
   if (awaited === undefined) return undefined;
-  return { mac: awaited, hostName: given.metadata.name, server: null, until: null, ...problem };
+  return { ...awaited, server: null, until: null, ...problem };
 }

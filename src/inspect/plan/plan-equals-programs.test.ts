@@ -67,6 +67,7 @@ const annotationValues: Record<UserAnnotation, readonly string[]> = {
   // The same for a DHCP server.
   "metallb-ts/dhcp": ["false"],
   "metallb-ts/dhcp-range": ["198.18.1.0/24"],
+  "metallb-ts/dhcp-hostname": [""],
   "metallb-ts/preempt": ["true", "false"],
   "metallb-ts/balance": ["true", "false"],
   "metallb-ts/api-server": ["true", "false"],

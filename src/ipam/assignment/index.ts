@@ -9,11 +9,14 @@ export {
 export {
   type AcquireOrder,
   chooseOffer,
+  type ExtendOrder,
   type LeaseOrder,
   type LeaseProblem,
   type LeaseResult,
   readAcknowledgement,
-} from "./lease-orders.ts";
+} from "./leases/lease-orders.ts";
+export { messageGapMs, type MessagePurpose, MessageQueue } from "./leases/lease-queue.ts";
+export { type LeaseRecord, parseRecords, recordLine } from "./leases/lease-records.ts";
 export { tryPools, type PoolTrial } from "./pool-trials.ts";
 export { Reconciler } from "./reconciler.ts";
 export type {

@@ -4,7 +4,8 @@ import type { Allocator } from "../allocator/index.ts";
 import type { PoolUsage } from "../../model/status/index.ts";
 import type { ConfigOutcome } from "../../model/config/index.ts";
 import type { Service } from "../../model/kube/index.ts";
-import type { LeaseOrder, LeaseResult } from "./lease-orders.ts";
+import type { LeaseOrder, LeaseResult } from "./leases/lease-orders.ts";
+import type { LeaseRecord } from "./leases/lease-records.ts";
 import type { ServiceLog, ServiceNote, ServiceOutcome } from "./service-outcome.ts";
 
 export type ReconcilerEvent =
@@ -20,6 +21,8 @@ export type ReconcilerEvent =
   | ProbedEvent
   /** The answer to `lease`. */
   | { readonly kind: "leaseResult"; readonly id: number; readonly result: LeaseResult }
+  /** The answer to `readLeases`. */
+  | { readonly kind: "leasesRead"; readonly leases: readonly LeaseRecord[] }
   | { readonly kind: "wake" };
 
 export interface WriteFailedEvent {
@@ -61,6 +64,9 @@ export type ReconcilerCommand =
   | { readonly kind: "prepareProbe"; readonly address: string; readonly pool: string }
   /** Talk to a DHCP server, and answer with `leaseResult`. */
   | { readonly kind: "lease"; readonly id: number; readonly order: LeaseOrder }
+  /** Read the stored list of DHCP leases, and answer with `leasesRead`. Only then `storeLeases` replaces it. */
+  | { readonly kind: "readLeases" }
+  | { readonly kind: "storeLeases"; readonly leases: readonly LeaseRecord[] }
   /** Record an event on an IPAddressPool. */
   | { readonly kind: "recordOnPool"; readonly pool: string; readonly note: ServiceNote }
   | { readonly kind: "countProbe"; readonly answer: ProbeAnswer["kind"] }

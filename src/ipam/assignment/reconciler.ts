@@ -151,6 +151,10 @@ export class Reconciler {
         return this.#onProbed(event, nowMs);
       case "leaseResult":
         return this.#leases.answered(event.id, event.result, this.#wallMs);
+      case "leasesRead": {
+        const services = [...this.#services.keys()].map((key) => this.#services.get(key)!);
+        return this.#leases.takeRecords(event.leases, services, this.#wallMs);
+      }
       case "wake":
         return undefined;
       default:
@@ -378,6 +382,7 @@ export class Reconciler {
   // Full passes
 
   #startPass(): void {
+    if (this.#mayAllocate) this.#leases.readRecords(this.#config?.pools.values() ?? []);
     this.#addInOrder(this.#services.keys());
   }
 
