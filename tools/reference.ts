@@ -144,6 +144,10 @@ export const variables: Readonly<Record<string, readonly [by: string, meaning: s
     "controller, speaker",
     "folder of the token and the certificate for the API server, in place of the usual one",
   ],
+  METALLB_HEALTH_PROBE_PORT: [
+    "command line",
+    "the `--health-probe-port` of the speaker on this node, if it is not 17472; the chart sets it in the speaker's pod",
+  ],
   METALLB_TEST_HOLDS: [
     "speaker",
     "for the project's own tests only, and may change in any release: shortens long waits, such as `linkReturnMs=3000`",

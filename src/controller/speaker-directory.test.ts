@@ -22,10 +22,17 @@ const pod = (name: string, { ip, isReady = true, metadata, ports = [] }: PodFiel
   },
 });
 
-/** A client with these objects. It finds pods by the labels of the manifests, or of MetalLB's chart. */
-function clientWith(secrets: object[], pods: object[], isChart = false): Pick<KubeClient, "list"> {
+const ofManifests = ["app=metallb", "component=speaker"];
+const ofRenamedChart = ["app.kubernetes.io/name=lb", "app.kubernetes.io/component=speaker"];
+
+/** A client with these objects, and pods with these labels. */
+function clientWith(
+  secrets: object[],
+  pods: object[],
+  labels = ofManifests,
+): Pick<KubeClient, "list"> {
   const list = async (ref: { plural: string }, { labelSelector = "" } = {}) => {
-    const isAsked = labelSelector.includes("app.kubernetes.io") === isChart;
+    const isAsked = labelSelector.split(",").every((label) => labels.includes(label));
     const items = ref.plural === "secrets" ? secrets : isAsked ? pods : [];
     return { items, resourceVersion: "1" };
   };
@@ -50,8 +57,8 @@ describe("the speakers that can be asked", () => {
       pod("waiting", {}),
       pod("leaving", { ip: "10.0.0.5", metadata: { deletionTimestamp: "2026-11-27T08:00:00Z" } }),
     ];
-    for (const isChart of [false, true]) {
-      const found = await find(clientWith([secret], pods, isChart));
+    for (const labels of [ofManifests, ofRenamedChart, [...ofManifests, ...ofRenamedChart]]) {
+      const found = await find(clientWith([secret], pods, labels));
       assert.deepEqual("speakers" in found && found.speakers, [
         { name: "named", url: "https://10.0.0.2:9999" },
         { name: "noted", url: "https://[fd00::3]:7472" },

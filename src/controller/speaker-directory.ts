@@ -1,6 +1,6 @@
 /** Finds the speakers' pods, and the key that authenticates the controller to them, which comes from the gossip secret. */
 
-import { isReady, type Secret, type KubePod } from "../model/kube/index.ts";
+import { isReady, type Secret, type KubePod, speakerSelectors } from "../model/kube/index.ts";
 import type { KubeClient } from "../platform/kube/index.ts";
 import { probeKey } from "../daemon/index.ts";
 
@@ -15,11 +15,6 @@ export interface SpeakerAccess {
   readonly key: Uint8Array;
 }
 
-/** The labels of speakers: first those of the manifests of both projects, then those of MetalLB's Helm chart. */
-const labelSelectors = [
-  "app=metallb,component=speaker",
-  "app.kubernetes.io/name=metallb,app.kubernetes.io/component=speaker",
-];
 const metricsPortName = "metricshttps";
 const defaultPort = 9120;
 
@@ -58,16 +53,17 @@ async function listSpeakers(
   namespace: string,
 ): Promise<SpeakerAddress[]> {
   const pods = { group: "", version: "v1", plural: "pods", namespace };
-  for (const labelSelector of labelSelectors) {
-    const { items } = await client.list<KubePod>(pods, { labelSelector });
-    const running = items.filter(
-      ({ metadata, status }) => status?.podIP && metadata.deletionTimestamp === undefined,
-    );
-    // Speakers that are ready come first, as they answer sooner.
-    running.sort((a, b) => Number(isReady(b)) - Number(isReady(a)));
-    if (running.length > 0) return running.map(addressOfPod);
-  }
-  return [];
+  const lists = await Promise.all(
+    speakerSelectors.map((labelSelector) => client.list<KubePod>(pods, { labelSelector })),
+  );
+  const byName = new Map(
+    lists.flatMap(({ items }) => items).map((pod) => [pod.metadata.name, pod]),
+  );
+  const running = [...byName.values()].filter(
+    ({ metadata, status }) => status?.podIP && metadata.deletionTimestamp === undefined,
+  );
+  // Speakers that are ready come first, as they answer sooner.
+  return running.sort((a, b) => Number(isReady(b)) - Number(isReady(a))).map(addressOfPod);
 }
 
 function addressOfPod(pod: KubePod): SpeakerAddress {

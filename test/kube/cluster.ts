@@ -140,6 +140,10 @@ export class TestCluster {
     this.#endpoint = { url, caFile };
   }
 
+  get adminToken(): string {
+    return this.#server.adminToken;
+  }
+
   /** A user with only the rights that all users have. */
   get nobodyToken(): string {
     return this.#server.nobodyToken;

@@ -116,6 +116,11 @@ spec:
             # Our own settings are variables, not flags: MetalLB's speaker, which may take this one's place, ignores them.
             - name: METALLB_LAYER2_RESPONDER
               value: {{ $responder }}
+            {{- if ne (int $own.livenessProbe.port) 17472 }}
+            # For the command line in this pod.
+            - name: METALLB_HEALTH_PROBE_PORT
+              value: {{ $own.livenessProbe.port | quote }}
+            {{- end }}
             {{- if $own.keepConnections }}
             - name: METALLB_KEEP_CONNECTIONS
               value: "true"

@@ -1,6 +1,5 @@
 /** Finds the namespace in which MetalLB runs, for verbs that were given none (ST-62). */
-import type { KubeObject } from "../../model/kube/index.ts";
-import { speakerSelectors } from "./speaker-pods.ts";
+import { type KubeObject, speakerSelectors } from "../../model/kube/index.ts";
 import { KubeApiError, type KubeClient } from "../../platform/kube/index.ts";
 import { type ClusterPlace, type KubeconfigChoice, withCluster } from "./read-cluster.ts";
 import { UnreadableError } from "../terminal/verb-program.ts";

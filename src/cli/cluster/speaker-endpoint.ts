@@ -5,9 +5,9 @@ import { printable } from "../../model/kube/index.ts";
 
 const timeoutMs = 5000;
 
-/** The address of a page of this node's speaker, such as `members`. */
+/** The address of a page of this node's speaker, such as `members`. The chart names another port in the speaker's pod. */
 export function endpointOfThisNode(page: string): string {
-  return `http://127.0.0.1:17472/${page}`;
+  return `http://127.0.0.1:${process.env["METALLB_HEALTH_PROBE_PORT"] || 17472}/${page}`;
 }
 
 /** The text of the page. Throws if there is no answer within 5 s, or a status other than 200. */

@@ -1,6 +1,11 @@
 /** Finds the speakers of a cluster and their pods. */
-import { conditionStatus, isReady, type KubePod, type Node } from "../../model/kube/index.ts";
-import { isSpeaker } from "../../inspect/plan/index.ts";
+import {
+  conditionStatus,
+  isReady,
+  isSpeaker,
+  type KubePod,
+  type Node,
+} from "../../model/kube/index.ts";
 import { KubeApiError, type KubeClient } from "../../platform/kube/index.ts";
 import { withCluster, type ClusterPlace } from "./read-cluster.ts";
 
@@ -20,9 +25,6 @@ export interface SpeakerPod {
 const core = { group: "", version: "v1" } as const;
 
 export const speakerContainer = "speaker";
-
-/** The labels of MetalLB's manifests, and of the charts. */
-export const speakerSelectors = ["component=speaker", "app.kubernetes.io/component=speaker"];
 
 /** Sorted by node. Throws `UnreadableError`. */
 export async function listSpeakerPods(

@@ -23,7 +23,13 @@ import {
   unseenSessions,
   withNodeStates,
 } from "../../inspect/doctor/index.ts";
-import type { ConfigMap, KubeEvent, KubeObject } from "../../model/kube/index.ts";
+import {
+  type ConfigMap,
+  controllerSelectors,
+  type KubeEvent,
+  type KubeObject,
+  runsController,
+} from "../../model/kube/index.ts";
 import {
   hasStatus,
   KubeApiError,
@@ -274,12 +280,6 @@ async function readKubeProxy(client: KubeClient): Promise<string | undefined> {
   }
 }
 
-/** The labels of MetalLB's manifests, and of the charts. */
-const controllerLabels = [
-  "app=metallb,component=controller",
-  "app.kubernetes.io/name in (metallb,metallb-ts),app.kubernetes.io/component=controller",
-];
-
 async function readLoadBalancers(client: KubeClient): Promise<readonly KubeObject[]> {
   const apps = { group: "apps", version: "v1" } as const;
   const read = async (kind: string, ref: ResourceRef, selectors: Selectors) => {
@@ -288,7 +288,7 @@ async function readLoadBalancers(client: KubeClient): Promise<readonly KubeObjec
     return items.map((item) => ({ ...item, kind }));
   };
   const deployments = await Promise.all(
-    controllerLabels.map((labelSelector) =>
+    controllerSelectors.map((labelSelector) =>
       read("Deployment", { ...apps, plural: "deployments" }, { labelSelector }),
     ),
   );
@@ -302,7 +302,10 @@ async function readLoadBalancers(client: KubeClient): Promise<readonly KubeObjec
     ),
   );
   const byName = new Map(
-    deployments.flat().map((one) => [`${one.metadata.namespace}/${one.metadata.name}`, one]),
+    deployments
+      .flat()
+      .filter(runsController)
+      .map((one) => [`${one.metadata.namespace}/${one.metadata.name}`, one]),
   );
   return [...byName.values(), ...serviceLbs.flat()];
 }

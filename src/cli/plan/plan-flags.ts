@@ -20,7 +20,11 @@ export const planFlags = {
     help: "METALLB_BGP_TYPE of the speakers; default: that of their DaemonSet, else native",
   },
   namespace: placeFlags.namespace,
-  "lb-class": { type: "string", value: "CLASS", help: "--lb-class of the programs" },
+  "lb-class": {
+    type: "string",
+    value: "CLASS",
+    help: "--lb-class of the programs; default: that of the speakers' DaemonSet",
+  },
   ring: {
     type: "string",
     value: "FILE|URL",
@@ -43,7 +47,7 @@ export async function planOptions(given: GivenFlags, env: NodeJS.ProcessEnv) {
   return {
     bgpType: bgpTypes.find((known) => known === mode),
     namespace: namespace ?? usualNamespace,
-    loadBalancerClass: flags["lb-class"] ?? "",
+    loadBalancerClass: flags["lb-class"],
     ignoresExcludeLabel: flags["ignore-exclude-lb"],
     ring,
     reports: ring && { rings: [ring.view] },

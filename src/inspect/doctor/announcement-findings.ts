@@ -1,7 +1,7 @@
 /** What keeps nodes from announcing, or makes announcements useless: labels, interfaces, other load balancers. */
 import { excludeLabel, isEvacuated } from "../../announce/election/index.ts";
 import { type Config, poolContaining } from "../../model/config/index.ts";
-import type { KubeWorkload } from "../../model/kube/index.ts";
+import { classOf, type KubeWorkload } from "../../model/kube/index.ts";
 import { parseAddress } from "../../protocols/ip/index.ts";
 import { type ClusterView, listsApiServers } from "../plan/index.ts";
 import { poolsOn, layer2Nodes } from "./announced-interfaces.ts";
@@ -23,7 +23,6 @@ import {
   type SetupFacts,
 } from "./setup-finding.ts";
 import { command } from "./shell-command.ts";
-import { classOf } from "./workload.ts";
 
 export const announcementChecks = [
   forCluster([

@@ -1,8 +1,9 @@
 /** Makes the facts of a cluster from its objects. */
-import { compileView, isSpeaker, viewCluster } from "../plan/index.ts";
+import { classOf, isSpeaker } from "../../model/kube/index.ts";
+import { compileView, viewCluster } from "../plan/index.ts";
 import { distributionOf } from "./distribution.ts";
 import type { ClusterFacts } from "./setup-finding.ts";
-import { classOf, ownControllers } from "./workload.ts";
+import { ownControllers } from "./workload.ts";
 
 export type ClusterReading = Omit<
   ClusterFacts,

@@ -16,7 +16,6 @@ export {
 export type { ClusterFacts, NodeFacts, SetupFacts, SetupFinding } from "./setup-finding.ts";
 export { hasMetallb, nodesInRollOut } from "./program-findings.ts";
 export { endpointEvidence } from "./service-findings.ts";
-export { classOf } from "./workload.ts";
 export { command } from "./shell-command.ts";
 export {
   conflictText,

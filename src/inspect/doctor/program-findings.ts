@@ -1,7 +1,7 @@
 /** Whether speakers, controller and webhooks run at all, and on which nodes the speakers are out of service. */
 import { evacuatedSince, isNotReady } from "../../announce/election/index.ts";
-import type { KubePod } from "../../model/kube/index.ts";
-import { isSpeaker, type NodeState, nodeStateText, whyStopped } from "../plan/index.ts";
+import { isController, isSpeaker, type KubePod } from "../../model/kube/index.ts";
+import { type NodeState, nodeStateText, whyStopped } from "../plan/index.ts";
 import { type SetupFault, forCluster, forSetup } from "./check.ts";
 import { examinedStates } from "./nodes/examined-nodes.ts";
 import type { ClusterFacts, SetupFacts } from "./setup-finding.ts";
@@ -177,12 +177,9 @@ function lacksWebhookServer(cluster: ClusterFacts): boolean {
 
 const withoutController = "no controller runs, so new Services get no address";
 
-/** A chart with `nameOverride` has other labels on its Deployment, but its pods have the component. */
 function missingController(cluster: ClusterFacts): readonly SetupFault[] {
   const hasPod = cluster.objects.some(
-    ({ kind, metadata: { labels = {} } }) =>
-      kind === "Pod" &&
-      [labels["component"], labels["app.kubernetes.io/component"]].includes("controller"),
+    ({ kind, metadata }) => kind === "Pod" && isController(metadata.labels),
   );
   const mayRun = hasPod || ownControllers(cluster).length > 0 || cluster.areProgramsHidden === true;
   if (mayRun || !hasMetallb(cluster)) return [];

@@ -1,4 +1,4 @@
-/** The Deployments and DaemonSets of load balancers, and the Services that each one serves. */
+/** The Deployments and DaemonSets of load balancers. */
 import type { KubeObject, KubeWorkload } from "../../model/kube/index.ts";
 
 /** The controllers in the namespace of MetalLB, also those without replicas. */
@@ -12,16 +12,4 @@ export function ownControllers({
   return loadBalancers.filter(
     ({ kind, metadata }) => kind === "Deployment" && metadata.namespace === namespace,
   );
-}
-
-/** The value of the last `--lb-class`; empty: Services without a class. */
-export function classOf({ spec }: KubeWorkload): string {
-  const words = (spec?.template?.spec?.containers ?? []).flatMap(({ command = [], args = [] }) => [
-    ...command,
-    ...args,
-  ]);
-  const at = words.findLastIndex((word) => /^--?lb-class(?:=|$)/.test(word));
-  const word = words[at];
-  if (word === undefined) return "";
-  return word.includes("=") ? word.slice(word.indexOf("=") + 1) : (words[at + 1] ?? "");
 }

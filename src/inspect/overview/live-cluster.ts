@@ -16,9 +16,11 @@ import {
   objectKey,
   printable,
   type Service,
+  classOf,
+  isSpeaker,
 } from "../../model/kube/index.ts";
-import { classOf, type SetupFinding } from "../doctor/index.ts";
-import { announcerOf, compileView, isSpeaker, viewCluster } from "../plan/index.ts";
+import type { SetupFinding } from "../doctor/index.ts";
+import { announcerOf, compileView, viewCluster } from "../plan/index.ts";
 import { seeNodes } from "./node-rows.ts";
 import {
   type Health,

@@ -1,10 +1,15 @@
 /** The state of each node and its speaker, and of their BGP sessions (VIEW-3). */
 import { excludeLabel, isEvacuated } from "../../announce/election/index.ts";
 import { matchesAnySelector, missingSessions, type Peer } from "../../model/config/index.ts";
-import { internalAddresses, isReady, type KubePod, type Node } from "../../model/kube/index.ts";
+import {
+  internalAddresses,
+  isReady,
+  isSpeaker,
+  type KubePod,
+  type Node,
+} from "../../model/kube/index.ts";
 import { formatAddress } from "../../protocols/ip/index.ts";
 import {
-  isSpeaker,
   mayHaveSpeaker,
   type NodeEvidence,
   type NodeState,

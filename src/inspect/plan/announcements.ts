@@ -27,7 +27,7 @@ export interface SpeakerSettings {
   /** `native`, `frr` or `frr-k8s`; undefined: as the input says, else native. */
   readonly bgpType?: string | undefined;
   /** `--lb-class` of both programs; empty: services without a class. */
-  readonly loadBalancerClass?: string;
+  readonly loadBalancerClass?: string | undefined;
   /** `--ignore-exclude-lb` of the speaker. */
   readonly ignoresExcludeLabel?: boolean;
   /** Who of the speakers is there, and what they can answer; absent: Node objects say who is there. */

@@ -43,6 +43,7 @@ export function changeView(
     speakerPods: given.speakerPods ?? before.speakerPods,
     bgpType: given.bgpType ?? before.bgpType,
     ignoresExcludeLabel: given.ignoresExcludeLabel ?? before.ignoresExcludeLabel,
+    loadBalancerClass: given.loadBalancerClass ?? before.loadBalancerClass,
     answersPing: given.answersPing ?? before.answersPing,
     ...configurationOf(before, given, options),
   };

@@ -29,6 +29,7 @@ import { mayHaveSpeaker, nodeStates, type NodeStates } from "./node-state.ts";
 import {
   answersPingBy,
   ignoresExcludeLabelBy,
+  loadBalancerClassBy,
   speakerPodsIn,
   tellsOfSpeakers,
 } from "./running-speakers.ts";
@@ -56,6 +57,8 @@ export interface ClusterView {
   readonly ignoresExcludeLabel?: boolean | undefined;
   /** The same for `--answer-ping`. */
   readonly answersPing?: boolean | undefined;
+  /** The same for `--lb-class`. */
+  readonly loadBalancerClass?: string | undefined;
 }
 
 export interface ViewOptions {
@@ -129,6 +132,10 @@ export function viewCluster(
     hasSecrets: secrets.size > 0,
     bgpType,
     ignoresExcludeLabel,
+    loadBalancerClass: speakers
+      .filter(({ metadata }) => metadata.namespace === options.namespace)
+      .map(loadBalancerClassBy)
+      .findLast((name) => name !== undefined),
     answersPing: speakers.map(answersPingBy).findLast((one) => one !== undefined),
   };
   return { view, findings };

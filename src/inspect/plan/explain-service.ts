@@ -86,7 +86,7 @@ export function explainService(
     };
     return { ...base, ...nothing, reason };
   }
-  const pools = trialsOf(outlook, key, options);
+  const pools = trialsOf(outlook, key);
   return {
     ...base,
     ips: assigned.ips.map(formatAddress),
@@ -135,9 +135,8 @@ function holdersOf({ assigned }: Outlook, pools: readonly PoolTrial[]): readonly
 }
 
 function trialsOf(
-  { configuration, assigned, others }: Outlook,
+  { configuration, assigned, others, loadBalancerClass }: Outlook,
   key: string,
-  { loadBalancerClass = "" }: PlanOptions,
 ): readonly PoolTrial[] {
   const { controller } = configuration;
   const asking = assigned.get(key)?.service;

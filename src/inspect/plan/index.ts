@@ -11,7 +11,7 @@ export type { NodeDecision, ProtocolOnNode } from "./protocol-decisions.ts";
 export { reservedFor } from "./pool-rules.ts";
 export { explainService, type Explanation } from "./explain-service.ts";
 export * from "./node-state.ts";
-export { isSpeaker, speakerPodsByNode, runsNodeFailover } from "./running-speakers.ts";
+export { speakerPodsByNode, runsNodeFailover } from "./running-speakers.ts";
 export { planCluster } from "./plan-cluster.ts";
 export type { PlanOptions } from "./outlook.ts";
 export type { Plan, PlanFinding, ServicePlan } from "./plan.ts";

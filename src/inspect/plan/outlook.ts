@@ -34,6 +34,7 @@ export interface PlanOptions extends Omit<ConfigurationOptions, "bgpType">, Spea
 export interface Outlook {
   readonly configuration: Configuration;
   readonly bgpType: string;
+  readonly loadBalancerClass: string;
   /** Services of type LoadBalancer, by key, in the order of asking. */
   readonly assigned: ReadonlyMap<string, Assigned>;
   /** Those of other types. */
@@ -46,8 +47,13 @@ export interface Outlook {
 
 /** Runs what decides in the two programs over a view, as after a restart of both. Never throws. */
 export function lookAhead(view: ClusterView, given: PlanOptions): Outlook {
-  const options = { ...given, bgpType: given.bgpType ?? view.bgpType ?? "native" };
-  const { order = "name", loadBalancerClass = "", bgpType } = options;
+  const loadBalancerClass = given.loadBalancerClass ?? view.loadBalancerClass ?? "";
+  const options = {
+    ...given,
+    loadBalancerClass,
+    bgpType: given.bgpType ?? view.bgpType ?? "native",
+  };
+  const { order = "name", bgpType } = options;
   const configuration = compileView(view, options);
   const { controller, speakers } = configuration;
   const complete = withClusterIps(view.services, controller);
@@ -63,6 +69,7 @@ export function lookAhead(view: ClusterView, given: PlanOptions): Outlook {
         : noAnnouncements,
     configuration,
     bgpType,
+    loadBalancerClass,
     assigned: new Map(balanced),
     others: [...services.values()].filter((one) => !isLoadBalancer(one)),
     sharersOf,

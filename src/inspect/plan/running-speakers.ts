@@ -1,11 +1,12 @@
 /** Finds the nodes with a running speaker from the pods of a cluster. No other node can announce. */
-import type { KubeObject, Labels, KubePod, KubeWorkload } from "../../model/kube/index.ts";
+import {
+  classOf,
+  isSpeaker,
+  type KubeObject,
+  type KubePod,
+  type KubeWorkload,
+} from "../../model/kube/index.ts";
 import { whyStopped } from "./node-state.ts";
-
-/** Finds the speakers by the labels of the manifests or of the chart. */
-export function isSpeaker(labels: Labels | undefined): boolean {
-  return [labels?.["component"], labels?.["app.kubernetes.io/component"]].includes("speaker");
-}
 
 export function tellsOfSpeakers({ kind, metadata }: KubeObject): boolean {
   return (kind === "Pod" || kind === "DaemonSet") && isSpeaker(metadata?.labels);
@@ -14,6 +15,13 @@ export function tellsOfSpeakers({ kind, metadata }: KubeObject): boolean {
 /** Whether the speakers run with `--ignore-exclude-lb`. Undefined if the object does not run them. */
 export function ignoresExcludeLabelBy(object: KubeObject): boolean | undefined {
   return isSwitchedOn(object, "ignore-exclude-lb");
+}
+
+/** `--lb-class` of the speakers. Undefined if the object does not run them. */
+export function loadBalancerClassBy(object: KubeObject): string | undefined {
+  return object.kind === "DaemonSet" && isSpeaker(object.metadata.labels)
+    ? classOf(object)
+    : undefined;
 }
 
 /** Whether the object runs speakers with `--node-failover`. */

@@ -10,6 +10,14 @@ export { matchesLabels, type LabelExpression, type LabelSelector } from "./label
 export { internalAddresses } from "./node-addresses.ts";
 export { nodeReference, objectKey, serviceKey } from "./object-key.ts";
 export { PageTokens } from "./page-tokens.ts";
+export {
+  classOf,
+  controllerSelectors,
+  isController,
+  isSpeaker,
+  runsController,
+  speakerSelectors,
+} from "./program-pods.ts";
 export { isOlderVersion } from "./resource-version.ts";
 export { Reflector, type Failure, type ReflectorCommand } from "./reflector.ts";
 export { podsOf, viewService, type ServiceView, selectorKey } from "./service-view.ts";
