@@ -1,9 +1,9 @@
 /** Which nodes have an interface in the subnet of an address, by what their speakers publish. Its clients ask there. */
 import {
+  type Family,
   formatPrefix,
   type IpAddress,
   type Prefix,
-  prefixAround,
   prefixContains,
 } from "../../protocols/ip/index.ts";
 import { type AnsweringAbility, formatAbility } from "../../protocols/layer2/index.ts";
@@ -22,12 +22,19 @@ interface Members {
   readonly connected: Set<string>;
 }
 
+interface SubnetsOfLength {
+  readonly family: Family;
+  readonly hostBits: bigint;
+  /** The text of each, by its address without the host bits. */
+  readonly texts: Map<bigint, string>;
+}
+
 export class AddressNetworks {
   #abilities: ReadonlyMap<string, AnsweringAbility> = new Map();
   #text = "";
   readonly #bySubnet = new Map<string, Members>();
   /** The prefix lengths that occur, the longest first. So a search does not grow with the number of subnets. */
-  #lengths: readonly Pick<Prefix, "family" | "bits">[] = [];
+  #lengths: readonly SubnetsOfLength[] = [];
   /** By the subnets that contain an address. */
   readonly #found = new Map<string, AddressNetwork>();
 
@@ -41,16 +48,16 @@ export class AddressNetworks {
     [this.#abilities, this.#text] = [abilities, text];
     this.#bySubnet.clear();
     this.#found.clear();
-    const lengths = new Map<string, Prefix>();
+    const lengths = new Map<string, SubnetsOfLength>();
     for (const name of names) {
       for (const { link, subnets } of abilities.get(name)!.interfaces.values()) {
         for (const subnet of link === "gone" ? [] : subnets) {
-          lengths.set(`${subnet.family} ${subnet.bits}`, subnet);
+          addSubnet(lengths, subnet);
           this.#add(formatPrefix(subnet), name, link === "up");
         }
       }
     }
-    this.#lengths = [...lengths.values()].sort((a, b) => b.bits - a.bits);
+    this.#lengths = [...lengths.values()].sort((a, b) => Number(a.hostBits - b.hostBits));
     return true;
   }
 
@@ -63,11 +70,11 @@ export class AddressNetworks {
 
   /** Undefined if no node is in its subnet, as for a pool that a router reaches. */
   of(ip: IpAddress): AddressNetwork | undefined {
-    const subnets = this.#lengths
-      .flatMap(({ family, bits }) =>
-        family === ip.family ? formatPrefix(prefixAround(ip, bits)) : [],
-      )
-      .filter((subnet) => this.#bySubnet.has(subnet));
+    const subnets: string[] = [];
+    for (const { family, hostBits, texts } of this.#lengths) {
+      const text = family === ip.family ? texts.get(ip.value >> hostBits) : undefined;
+      if (text !== undefined) subnets.push(text);
+    }
     const [subnet] = subnets;
     if (subnet === undefined) return undefined;
     const key = subnets.join();
@@ -95,6 +102,14 @@ export class AddressNetworks {
       ability !== undefined && ability.others !== "any" && this.of(ip)?.nodes.has(node) === false
     );
   }
+}
+
+function addSubnet(lengths: Map<string, SubnetsOfLength>, subnet: Prefix): void {
+  const { family, bits, first } = subnet;
+  const hostBits = BigInt((family === 4 ? 32 : 128) - bits);
+  const ofLength = lengths.get(`${family} ${bits}`) ?? { family, hostBits, texts: new Map() };
+  lengths.set(`${family} ${bits}`, ofLength);
+  ofLength.texts.set(first >> hostBits, formatPrefix(subnet));
 }
 
 interface OutsideSetup {
