@@ -1,5 +1,11 @@
 /** Reads what speakers have reported about a Service in the API: the results of wire checks, and moves of its addresses. */
-import type { Condition, KubeEvent, KubeObject, ServiceL2Status } from "../../model/kube/index.ts";
+import {
+  type Condition,
+  isOwnEvent,
+  type KubeEvent,
+  type KubeObject,
+  type ServiceL2Status,
+} from "../../model/kube/index.ts";
 import { readStoredHistory } from "../../platform/history/index.ts";
 import { hasStatus, KubeApiError, type KubeClient } from "../../platform/kube/index.ts";
 import { timestampMs } from "../../platform/process/index.ts";
@@ -152,7 +158,8 @@ async function eventsIn(
   fieldSelector: string,
 ): Promise<KubeEvent[]> {
   const ref = { group: "", version: "v1", plural: "events", namespace };
-  return (await client.list<KubeEvent>(ref, { fieldSelector, limit: maxRead })).items;
+  const { items } = await client.list<KubeEvent>(ref, { fieldSelector, limit: maxRead });
+  return items.filter(isOwnEvent);
 }
 
 function newsIn(events: readonly KubeEvent[], { metadata: { uid } }: KubeObject): WireNews[] {

@@ -96,7 +96,8 @@ class World {
       : { kind: "Service", namespace: "shop", name: object, ...(uid && { uid }) };
     const times = { firstTimestamp: at(seconds), lastTimestamp: at(seconds), count: 1 };
     const event = {
-      metadata: { name: "e", annotations },
+      metadata: { name: "e", namespace: involvedObject.namespace ?? "default", annotations },
+      source: { component: "metallb-speaker" },
       involvedObject,
       reason,
       message,

@@ -17,6 +17,7 @@ import {
   printable,
   type Service,
   classOf,
+  isOwnEvent,
   isSpeaker,
 } from "../../model/kube/index.ts";
 import type { SetupFinding } from "../doctor/index.ts";
@@ -120,6 +121,7 @@ export class LiveCluster {
 
   /** `seenMs` is 0 for the events that were there at the start. */
   addEvent(event: KubeEvent, seenMs: number): void {
+    if (!isOwnEvent(event)) return;
     // The first occurrence of an event that was repeated is no news.
     const entries = historyEntries(event, this.#msOf);
     this.addEntries(entries.slice(0, -1), 0);

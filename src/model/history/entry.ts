@@ -2,6 +2,7 @@
 import { definedOnly, textOf } from "../../base/index.ts";
 import {
   type EventReason,
+  isOwnEvent,
   type KubeEvent,
   type ObjectReference,
   shortenedTo,
@@ -66,7 +67,7 @@ export function historyKindOf({ reason }: Pick<HistoryEntry, "reason">): History
 export function historyEntries(event: KubeEvent, msOf: (time: string) => number): HistoryEntry[] {
   const { reason, involvedObject: about, firstTimestamp, lastTimestamp, count } = event;
   const object = objectOf(about);
-  if (object === undefined || !kinds.has(reason)) return [];
+  if (object === undefined || !kinds.has(reason) || !isOwnEvent(event)) return [];
   const entry = {
     object: shortenedTo(maxName, object),
     reason,

@@ -19,7 +19,8 @@ describe("the entries of an event", () => {
   const move = { service: "shop/a", ips: [], from: "n1", to: "n2", because: "dead", at: "5500" };
   const event = (fields: object) =>
     ({
-      metadata: { name: "any" },
+      metadata: { name: "any", namespace: "shop" },
+      source: { component: "metallb-speaker" },
       involvedObject: { kind: "Service", namespace: "shop", name: "a", uid: "u" },
       reason: "PortNotReached",
       type: "Warning",
@@ -45,6 +46,22 @@ describe("the entries of an event", () => {
     assert.deepEqual(timesOf({ count: 3 }), [5000, 9000]);
   });
 
+  it("HIST-7: are none if another program wrote it, or it is not where ours would have", () => {
+    const placed = (namespace: string, involvedObject: object) =>
+      timesOf({ metadata: { name: "any", namespace }, involvedObject }).length;
+    const node = { kind: "Node", name: "n1" };
+    assert.equal(placed("default", node), 1);
+    assert.equal(placed("team", node), 0);
+    assert.equal(placed("team", { ...node, namespace: "team" }), 0);
+    assert.equal(placed("default", { ...node, namespace: "default" }), 0);
+    assert.equal(placed("team", { kind: "Service", namespace: "shop", name: "a" }), 0);
+    assert.equal(placed("kube-system", { kind: "Service", name: "a" }), 0);
+    assert.deepEqual(
+      [{ source: { component: "team" } }, { source: undefined }].flatMap(timesOf),
+      [],
+    );
+  });
+
   it("HIST-1: are none for other reasons and kinds, or without a time", () => {
     const others = [
       { reason: "nodeAssigned" },
@@ -63,7 +80,7 @@ describe("the entries of an event", () => {
     };
     const about = { involvedObject: { kind: "Node", name: "n2" }, reason: "AddressesMoved" };
     const [many] = historyEntries(
-      event({ ...about, metadata: { name: "any", annotations } }),
+      event({ ...about, metadata: { name: "any", namespace: "default", annotations } }),
       Number,
     );
     assert.equal(many?.atMs, 5500);

@@ -213,6 +213,13 @@ export const programAnnotations = {
     effect: "What the Service had last. It gets them again where they are free.",
     page: "concepts/ipam.md#which-pool-which-address",
   },
+  "metallb-ts/controller-takeovers": {
+    on: "Service",
+    values: "a number",
+    effect:
+      "Counted up on a waiting Service after a controller has failed, so that a late write of that one is refused.",
+    page: "getting-started/install.md#two-controllers",
+  },
   "metallb-ts/DHCPLease": {
     on: "Service (condition)",
     values: "`True`, `False`",

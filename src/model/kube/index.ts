@@ -9,6 +9,7 @@ export type { EventReason } from "./event-reasons.ts";
 export { matchesLabels, type LabelExpression, type LabelSelector } from "./label-selector.ts";
 export { internalAddresses } from "./node-addresses.ts";
 export { nodeReference, objectKey, serviceKey } from "./object-key.ts";
+export { isOwnEvent } from "./own-events.ts";
 export { PageTokens } from "./page-tokens.ts";
 export {
   classOf,
