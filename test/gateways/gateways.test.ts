@@ -161,6 +161,31 @@ describe("a pool in a second network", { skip: whyNoProxy(mode), timeout: 600_00
     },
   );
 
+  step("GW-7: the next speaker replaces the routing rules of an earlier release", async () => {
+    const flows = await open("client", both);
+    await flows.expectAllServed();
+    const before = state("n1");
+    await lan.world.speakers.get("n1")!.stop();
+    for (const ip of ["ip -4", "ip -6"]) {
+      const [, number, table] = /fwmark 0x90(..)\/0x903f lookup (\d+)/.exec(
+        on("n1", `${ip} rule`),
+      )!;
+      const rule = (mark: string) => `priority 105 fwmark ${mark} lookup ${table} protocol kernel`;
+      on(
+        "n1",
+        `${ip} rule add ${rule(`0x10${number}/0x103f`)}; ${ip} rule del ${rule(`0x90${number}/0x903f`)}`,
+      );
+    }
+    const monitor = new LineProgram(lan.world.lan.on("n1", ["ip", "monitor", "route", "rule"]));
+    clients.push(new Flows(monitor));
+    await lan.world.startSpeaker("n1");
+    await eventually(() => assert.equal(monitor.output.match(/^Deleted 105/gm)?.length, 2));
+    await flows.expectAllServed();
+    assert.equal(state("n1"), before);
+    assert.doesNotMatch(monitor.output, /table 7472/);
+    await closeClients();
+  });
+
   step(
     "GW-7: what another program removes is written again, and fits `src_valid_mark`",
     async () => {

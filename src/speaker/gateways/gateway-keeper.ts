@@ -21,7 +21,7 @@ import { GatewayRouting } from "./gateway-routing.ts";
 import { MarkTable } from "./mark-table.ts";
 import { type NumberedPath, RoutingPlan } from "./routing-plan.ts";
 import { resolveNeighbor } from "./policy-routing.ts";
-import { gatewayMarks, gatewayTable } from "./gateway-rules.ts";
+import { gatewayTable, maxGatewayNumber } from "./gateway-rules.ts";
 
 type Problem = NonNullable<GatewayStatus["problem"]>;
 
@@ -49,13 +49,15 @@ export class GatewayKeeper {
   readonly #report: GatewayReport;
   readonly #notice: UninstallNotice;
   readonly #families: readonly FamilyParts[];
-  readonly #timers = new NamedTimers<"check">(() => this.#check());
+  readonly #timers = new NamedTimers<"check">(() => void this.#check());
   /** By the key of the path. */
   readonly #contacts = new Map<string, Contact>();
   #pools: readonly Pool[] = [];
   #interfaces: readonly NetworkInterface[] = [];
   #nodes: readonly IpAddress[] | undefined;
   #gateways: readonly GatewayStatus[] = [];
+  /** `outdated`: the check that is under way is to be repeated. */
+  #state: "idle" | "checking" | "outdated" | "closed" = "idle";
 
   constructor(
     speaker: GatewaySpeaker,
@@ -76,7 +78,7 @@ export class GatewayKeeper {
   set({ pools }: Config, interfaces: readonly NetworkInterface[]): void {
     this.#pools = [...pools.values()].filter((pool) => gatewaysOf(pool).length > 0);
     this.#interfaces = interfaces;
-    this.#check();
+    void this.#check();
   }
 
   nodesChanged(): void {
@@ -88,6 +90,7 @@ export class GatewayKeeper {
   }
 
   close(): void {
+    this.#state = "closed";
     this.#timers.cancelAll();
     this.#notice.stop();
     for (const parts of this.#families) {
@@ -96,7 +99,15 @@ export class GatewayKeeper {
     }
   }
 
-  #check(): void {
+  async #check(): Promise<void> {
+    if (this.#state === "checking") this.#state = "outdated";
+    if (this.#state !== "idle") return;
+    this.#state = "checking";
+    const gateways = await this.#writeAll();
+    this.#endCheck(gateways);
+  }
+
+  async #writeAll(): Promise<GatewayStatus[]> {
     const { nodeName: name, cluster } = this.#speaker;
     const { paths, unusable } = planGateways(this.#pools, {
       name,
@@ -108,13 +119,21 @@ export class GatewayKeeper {
     });
     for (const key of this.#contacts.keys())
       if (!paths.some((path) => path.key === key)) this.#contacts.delete(key);
-    const own = this.#families.flatMap((parts) =>
+    const own = this.#families.map((parts) =>
       this.#write(
         parts,
         paths.filter(({ gateway }) => gateway.family === parts.family),
       ),
     );
-    this.#gateways = [...own, ...unusable];
+    return [...(await Promise.all(own)).flat(), ...unusable];
+  }
+
+  #endCheck(gateways: readonly GatewayStatus[]): void {
+    if (this.#state === "closed") return;
+    const isOutdated = this.#state === "outdated";
+    this.#state = "idle";
+    if (isOutdated) return void this.#check();
+    this.#gateways = gateways;
     this.#report.show(this.#gateways);
     const waits = this.#contacts
       .values()
@@ -123,7 +142,7 @@ export class GatewayKeeper {
     this.#timers.set("check", Math.max(firstCheckMs, Math.min(checkMs, ...waits)));
   }
 
-  #write(parts: FamilyParts, paths: readonly GatewayPath[]): GatewayStatus[] {
+  async #write(parts: FamilyParts, paths: readonly GatewayPath[]): Promise<GatewayStatus[]> {
     const failed = (problem: Problem): GatewayStatus[] =>
       paths.map((path) => statusOf(path, false, problem));
     if (paths.length === 0) {
@@ -137,13 +156,14 @@ export class GatewayKeeper {
       parts.isInKernel = true;
       const numbered = routing.number(paths);
       const used = numbered.filter((path) => this.#ask(path, routing).hasAnswered);
-      const networks = used.map(({ mark, link, pools }) => ({
-        mark,
+      const networks = used.map(({ number, link, pools }) => ({
+        number,
         interface: link.name,
         prefixes: pools.flatMap(({ prefixes }) => prefixes.filter((one) => one.family === family)),
       }));
       // The table tells the next speaker that there is something to remove, so it comes first.
-      const problem = marks.write(networks, this.#nodeAddresses(family));
+      const problem = await marks.write(networks, this.#nodeAddresses(family));
+      if (this.#state === "closed") return [];
       this.#route(parts, problem === undefined ? used : []);
       return problem === undefined ? paths.map((path) => this.#stateOf(path)) : failed(problem);
     } catch (error) {
@@ -187,7 +207,7 @@ export class GatewayKeeper {
   #stateOf(path: GatewayPath): GatewayStatus {
     const contact = this.#contacts.get(path.key);
     if (contact === undefined) {
-      const problem = `the node has more than ${gatewayMarks.maxNumber} gateways of one family`;
+      const problem = `the node has more than ${maxGatewayNumber} gateways of one family`;
       return statusOf(path, false, { problem, fix: "name fewer" });
     }
     const silent = {

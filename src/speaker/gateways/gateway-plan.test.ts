@@ -99,6 +99,27 @@ describe("the routing rules of a speaker", () => {
     assert.deepEqual(own.number(paths.slice(1), rulesOf(own, [])), own.number(paths, []).slice(1));
   });
 
+  it("GW-3: no mark of kube-router selects a gateway, and no gateway's mark is one of its own", () => {
+    // The hash of direct server return, with the two bits of its network policies.
+    const theirs = [0, 0x10000, 0x20000, 0x30000].flatMap((policy) =>
+      Array.from({ length: 0x4000 }, (_, hash) => policy | hash),
+    );
+    for (const { value, mask } of rulesOf(own, []).flatMap(({ mark }) => mark ?? []))
+      assert.equal(
+        theirs.find((mark) => (mark & mask) === value),
+        undefined,
+      );
+  });
+
+  it("GW-7: the rules of an earlier release count as its own, or as those of their class", () => {
+    const earlier = rulesOf(own, []).map((rule) =>
+      rule.mark ? { ...rule, mark: { value: rule.mark.value & 0x103f, mask: 0x103f } } : rule,
+    );
+    assert.deepEqual([own.ownRules(earlier), other.ownRules(earlier)], [earlier, []]);
+    assert.deepEqual(rulesOf(own, earlier), rulesOf(own, []));
+    assert.deepEqual(rulesOf(other, earlier), rulesOf(other, rulesOf(own, [])));
+  });
+
   it("GW-7: the speaker of another class takes other marks, and each knows its own rules", () => {
     const first = rulesOf(own, []);
     const second = rulesOf(other, first);

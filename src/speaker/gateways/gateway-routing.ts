@@ -68,7 +68,9 @@ export class GatewayRouting {
       this.#writeTable(path.table, routesOf(path, prefixes));
     }
     for (const rule of lacking(present, wanted)) {
-      if (rule.action === "lookup") this.#writeTable(rule.table, []);
+      // The rule of an earlier release has another mark, and leads to a table that is still in use.
+      const isUnused = !paths.some(({ table }) => table === rule.table);
+      if (rule.action === "lookup" && isUnused) this.#writeTable(rule.table, []);
       changeRule("delete", family, rule);
     }
     if (family === 4) this.#writeRpFilters(interfaces, lacking(own, present));

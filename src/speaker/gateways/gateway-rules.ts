@@ -12,11 +12,21 @@ import {
   type TableLayout,
 } from "../../protocols/netfilter/index.ts";
 
-/** One bit says that a mark is ours, and six have the gateway's number. Decision 30 says who has the others. */
-export const gatewayMarks = { flag: 0x1000, mask: 0x103f, maxNumber: 63 } as const;
+export const maxGatewayNumber = 63;
+
+interface MarkBits {
+  /** They say that a mark is ours. The low six bits have the gateway's number. */
+  readonly flags: number;
+  readonly mask: number;
+}
+
+/** Decision 30 says who has the other bits. kube-router gives packets any value up to 0x3fff, and connections none. */
+export const packetMarks: MarkBits = { flags: 0x9000, mask: 0x903f };
+/** Open connections keep these through an upgrade. Earlier releases gave them to packets too. */
+export const connectionMarks: MarkBits = { flags: 0x1000, mask: 0x103f };
 
 export interface MarkedNetwork {
-  readonly mark: number;
+  readonly number: number;
   /** The interface by which its requests arrive. */
   readonly interface: string;
   readonly prefixes: readonly Prefix[];
@@ -46,11 +56,12 @@ export function gatewayTable(family: Family, name: string): TableLayout {
   };
 }
 
-const hasMark = (mark: number): NftRule => [
-  nft.bits(machineNumber(gatewayMarks.mask)),
-  nft.is("==", machineNumber(mark)),
+const hasMark = ({ flags, mask }: MarkBits, number: number): NftRule => [
+  nft.bits(machineNumber(mask)),
+  nft.is("==", machineNumber(flags | number)),
 ];
-const withMark = (mark: number) => nft.bits(machineNumber(~gatewayMarks.mask), machineNumber(mark));
+const withMark = ({ flags, mask }: MarkBits, number: number) =>
+  nft.bits(machineNumber(~mask), machineNumber(flags | number));
 const isReply = (): NftRule => [nft.conntrack("direction"), nft.is("==", Uint8Array.of(1))];
 
 /** By chain. Of several networks with one address the first gets the connections that other nodes hand over. */
@@ -58,8 +69,8 @@ export function gatewayRules(
   family: Family,
   networks: readonly MarkedNetwork[],
 ): Record<string, readonly NftRule[]> {
-  const chainOf = ({ mark }: MarkedNetwork): string => `gateway-${mark ^ gatewayMarks.flag}`;
-  const marking = ({ mark, prefixes }: MarkedNetwork): NftRule[] =>
+  const chainOf = ({ number }: MarkedNetwork): string => `gateway-${number}`;
+  const marking = ({ number, prefixes }: MarkedNetwork): NftRule[] =>
     prefixes.map((prefix) => [
       nft.field(packetFields.destination(family)),
       nft.isBetween(
@@ -68,16 +79,16 @@ export function gatewayRules(
         addressBytes({ family, value: prefixLast(prefix) }),
       ),
       nft.conntrack("mark"),
-      withMark(mark),
+      withMark(connectionMarks, number),
       nft.setConntrackMark(),
       nft.accept(),
     ]);
-  const answers = networks.map(({ mark }) => [
+  const answers = networks.map(({ number }) => [
     ...isReply(),
     nft.conntrack("mark"),
-    ...hasMark(mark),
+    ...hasMark(connectionMarks, number),
     nft.meta("mark"),
-    withMark(mark),
+    withMark(packetMarks, number),
     nft.setMark(),
   ]);
   // Nothing says where such a packet entered the cluster. The port checks of nodes are answered directly.
@@ -99,11 +110,11 @@ export function gatewayRules(
     ],
     answers,
     "own-answers": answers,
-    routed: networks.map(({ mark }) => [
+    routed: networks.map(({ number }) => [
       nft.meta("mark"),
-      ...hasMark(mark),
+      ...hasMark(packetMarks, number),
       nft.meta("mark"),
-      withMark(0),
+      nft.bits(machineNumber(~packetMarks.mask)),
       nft.setMark(),
     ]),
   };

@@ -21,10 +21,10 @@ export class MarkTable {
   }
 
   /** Also renews the lease. After a problem there is no table, and the next call tries again. */
-  write(
+  async write(
     networks: readonly MarkedNetwork[],
     nodes: readonly IpAddress[],
-  ): NetfilterProblem | undefined {
+  ): Promise<NetfilterProblem | undefined> {
     const { family } = this.#layout;
     const table = (this.#table ??= new NftTable(this.#layout, () => {}));
     const isOutdated = table.isLost || !isSameValue(this.#written, [networks, nodes]);
@@ -38,7 +38,7 @@ export class MarkTable {
       table.setTimed("lease", timedKeys("lease", family), this.#leaseMs);
       this.#renewedMs = monotonicMs();
     }
-    table.commit();
+    await table.commit();
     if (table.failure !== undefined) this.close();
     return table.failure;
   }

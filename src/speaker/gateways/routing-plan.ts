@@ -6,10 +6,10 @@ import { formatPrefix, type Prefix, prefixAround } from "../../protocols/ip/inde
 import { nodeNumber } from "../../protocols/netfilter/index.ts";
 import type { GatewayPath } from "./gateway-plan.ts";
 import { mainTable, type RoutingRule, type TableRoute } from "./policy-routing.ts";
-import { gatewayMarks } from "./gateway-rules.ts";
+import { connectionMarks, maxGatewayNumber, packetMarks } from "./gateway-rules.ts";
 
 export interface NumberedPath extends GatewayPath {
-  readonly mark: number;
+  readonly number: number;
   readonly table: number;
 }
 
@@ -17,6 +17,12 @@ export interface NumberedPath extends GatewayPath {
 const priorities = { sourceCheck: 104, gateway: 105, formerRpFilter: 106 } as const;
 /** Each class of load balancer has a hundred tables. The number begins with the speaker's port. */
 const tables = { first: 747_200_000, classes: 1000, perClass: 100, formerRpFilter: 90 } as const;
+
+/** The gateway's number in a rule of this release or of an earlier one. */
+function numberIn({ mark }: RoutingRule): number | undefined {
+  const isOurs = [packetMarks, connectionMarks].some(({ mask }) => mask === mark?.mask);
+  return isOurs ? mark!.value & maxGatewayNumber : undefined;
+}
 
 export class RoutingPlan {
   readonly #firstTable: number;
@@ -31,18 +37,18 @@ export class RoutingPlan {
   }
 
   /** Those of the speakers of other classes. */
-  #foreignMarks(all: readonly RoutingRule[]): ReadonlySet<number | undefined> {
+  #foreignNumbers(all: readonly RoutingRule[]): ReadonlySet<number | undefined> {
     const foreign = all.filter(
       (one) => one.priority === priorities.gateway && !this.#hasTable(one),
     );
-    return new Set(foreign.map(({ mark }) => mark?.value));
+    return new Set(foreign.map(numberIn));
   }
 
   ownRules(all: readonly RoutingRule[]): RoutingRule[] {
-    const foreign = this.#foreignMarks(all);
+    const foreign = this.#foreignNumbers(all);
     return all.filter((rule) =>
       rule.priority === priorities.sourceCheck
-        ? rule.mark?.mask === gatewayMarks.mask && !foreign.has(rule.mark.value)
+        ? numberIn(rule) !== undefined && !foreign.has(numberIn(rule))
         : this.#hasTable(rule),
     );
   }
@@ -52,15 +58,17 @@ export class RoutingPlan {
    * number is left is missing in the result.
    */
   number(paths: readonly GatewayPath[], all: readonly RoutingRule[]): NumberedPath[] {
-    const { flag, maxNumber } = gatewayMarks;
-    const taken = new Set(this.#foreignMarks(all));
+    const taken = new Set(this.#foreignNumbers(all));
     return paths.flatMap((path) => {
       const first = nodeNumber(path.key);
-      const numbers = Array.from({ length: maxNumber }, (_, at) => 1 + ((first + at) % maxNumber));
-      const free = numbers.find((one) => !taken.has(flag | one));
-      if (free === undefined) return [];
-      taken.add(flag | free);
-      return { ...path, mark: flag | free, table: this.#firstTable + free };
+      const numbers = Array.from(
+        { length: maxGatewayNumber },
+        (_, at) => 1 + ((first + at) % maxGatewayNumber),
+      );
+      const number = numbers.find((candidate) => !taken.has(candidate));
+      if (number === undefined) return [];
+      taken.add(number);
+      return { ...path, number, table: this.#firstTable + number };
     });
   }
 
@@ -68,8 +76,8 @@ export class RoutingPlan {
    * With `src_valid_mark` the kernel checks the source of an answer by its mark, as if a packet came from the gateway's
    * interface. The first rule lets that lookup find the pod.
    */
-  rulesOf({ mark: value, table, link }: NumberedPath, checksByMark: boolean): RoutingRule[] {
-    const mark = { value, mask: gatewayMarks.mask };
+  rulesOf({ number, table, link }: NumberedPath, checksByMark: boolean): RoutingRule[] {
+    const mark = { value: packetMarks.flags | number, mask: packetMarks.mask };
     const check = { priority: priorities.sourceCheck, table: mainTable, mark, from: link.name };
     return [
       ...(checksByMark ? [{ ...check, action: "specific" } as const] : []),
