@@ -36,6 +36,15 @@ describe("gratuitous frames", () => {
     assert.deepEqual(hex(frames), [expected.replaceAll(" ", "")]);
   });
 
+  it("L2-231: name the MAC address of an absent node, and come from this interface", () => {
+    const on = { ...eth0, macFor: () => "02:00:00:00:00:aa" };
+    const frames = [
+      ...arp.gratuitousFrames(on, parseAddress("192.168.1.240")!),
+      ...ndp.gratuitousFrames(on, parseAddress("fd00:1::240")!),
+    ];
+    for (const frame of hex(frames)) assert.match(frame, /^.{12}525400123456.*0200000000aa/);
+  });
+
   it("L2-142: are counted for each attempt with NDP, and for each sent frame with ARP", () => {
     assert.deepEqual([arp.countsFailedTries, ndp.countsFailedTries], [false, true]);
   });

@@ -13,7 +13,7 @@ import type { ArpInterface, NdpInterface } from "./interface-plan.ts";
 import { allNodes, multicastMac } from "./multicast-address.ts";
 import { encodeNeighborAdvertisement } from "./ndp-packet.ts";
 import { answerNdp, type NdpDropReason } from "./ndp-responder.ts";
-import type { Drop, ReceivedFrame, Reply } from "./resolution.ts";
+import type { Drop, ReceivedFrame, Reply, ReceivingInterface } from "./resolution.ts";
 
 export interface ResolutionProtocol<On extends ArpInterface, Reason extends string = string> {
   readonly name: "ARP" | "NDP";
@@ -62,8 +62,13 @@ export const ndp: ResolutionProtocol<NdpInterface, NdpDropReason> = {
   countsFailedTries: true,
 };
 
+type Proxying = Pick<ReceivingInterface, "macFor">;
+
 /** Two broadcast frames: first a request, then a reply (L2-135). */
-function gratuitousArpFrames({ mac }: ArpInterface, ip: IpAddress): Uint8Array[] {
+function gratuitousArpFrames(
+  { mac, macFor }: ArpInterface & Proxying,
+  ip: IpAddress,
+): Uint8Array[] {
   return [arpRequestOperation, arpReplyOperation].map((operation) =>
     encodeEthernetFrame({
       destination: broadcastMac,
@@ -71,7 +76,7 @@ function gratuitousArpFrames({ mac }: ArpInterface, ip: IpAddress): Uint8Array[]
       etherType: ethertypeArp,
       payload: encodeArpPacket({
         operation,
-        senderMac: mac,
+        senderMac: macFor?.(ip) ?? mac,
         senderIp: ip,
         targetMac: broadcastMac,
         targetIp: ip,
@@ -84,7 +89,10 @@ function gratuitousArpFrames({ mac }: ArpInterface, ip: IpAddress): Uint8Array[]
  * Sent to all nodes. The flag S is clear. O is set, so that it replaces what they know (L2-136, RFC 4861 section
  * 7.2.6).
  */
-function unsolicitedAdvertisement({ mac, linkLocal }: NdpInterface, ip: IpAddress): Uint8Array {
+function unsolicitedAdvertisement(
+  { mac, macFor, linkLocal }: NdpInterface & Proxying,
+  ip: IpAddress,
+): Uint8Array {
   return encodeEthernetFrame({
     destination: multicastMac(allNodes),
     source: mac,
@@ -93,7 +101,7 @@ function unsolicitedAdvertisement({ mac, linkLocal }: NdpInterface, ip: IpAddres
       source: linkLocal,
       destination: allNodes,
       target: ip,
-      targetMac: mac,
+      targetMac: macFor?.(ip) ?? mac,
       isSolicited: false,
       isOverriding: true,
     }),

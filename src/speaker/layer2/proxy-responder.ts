@@ -1,6 +1,6 @@
 /**
  * Answers ARP and NDP for the addresses of nodes whose speaker is absent, with the MAC addresses of those nodes (L2-231).
- * It only answers, and has sockets only while there is such a node.
+ * It sends gratuitous frames only for an address that moves to such a node, and has sockets only while there is one.
  */
 import type { ProxiedInterface, ProtocolCommand } from "../../announce/announcing/index.ts";
 import { formatAddress, type IpAddress, type MacAddress } from "../../protocols/ip/index.ts";
@@ -8,9 +8,13 @@ import {
   AnnouncedAddresses,
   arp,
   type ArpInterface,
+  type GratuitousEvent,
+  GratuitousSchedule,
   type InterfacePlan,
   ndp,
   type NdpInterface,
+  paceIntervalMs,
+  repeatIntervalMs,
   type ResolutionProtocol,
 } from "../../protocols/layer2/index.ts";
 import {
@@ -41,7 +45,12 @@ export class ProxyResponder {
   readonly #ownerOfService = new Map<string, string>();
   readonly #ownerOfAddress = new Map<string, string>();
   readonly #lingering = new NamedTimers((node) => this.#setNode(node, []));
-  readonly #timers = new NamedTimers<"retry">(() => this.#openSockets());
+  readonly #timers = new NamedTimers<"retry" | "repeat" | "pace">((name) =>
+    name === "retry"
+      ? this.#openSockets()
+      : this.#burst({ kind: `${name}-timer`, nowMs: monotonicMs() }),
+  );
+  readonly #bursts = new GratuitousSchedule(this.#addresses);
   readonly #arp: InterfaceResponders<ArpInterface>;
   readonly #ndp: InterfaceResponders<NdpInterface>;
   #plan: Pick<InterfacePlan, "arp" | "ndp"> = { arp: [], ndp: [] };
@@ -75,7 +84,13 @@ export class ProxyResponder {
   ownerChanged({ service, owned }: Extract<ProtocolCommand, { kind: "owner-changed" }>): void {
     if (this.#nodes.size === 0) return;
     this.#withdraw(service);
-    if (owned !== undefined) this.#answerFor(owned);
+    if (owned === undefined) return;
+    this.#answerFor(owned);
+    // A speaker that is back announces when its node is ready.
+    if ([...this.#lingering.names()].includes(owned.owner)) return;
+    // Clients would go on sending to the former owner, which may have no pod any more, or be dead.
+    for (const ip of this.#addresses.addressesOf(service))
+      this.#burst({ kind: "announced", ip, nowMs: monotonicMs() });
   }
 
   /** The answers that other machines get from this speaker if they ask for the address. */
@@ -123,10 +138,19 @@ export class ProxyResponder {
     }
   }
 
+  #burst(event: GratuitousEvent): void {
+    for (const command of this.#bursts.step(event)) {
+      if (command.kind === "set-repeat-timer") this.#timers.set("repeat", repeatIntervalMs);
+      else if (command.kind === "set-pace-timer") this.#timers.set("pace", paceIntervalMs);
+      else (command.ip.family === 4 ? this.#arp : this.#ndp).sendGratuitous(command.ip, command.on);
+    }
+  }
+
   #withdraw(service: string): void {
     this.#ownerOfService.delete(service);
     for (const ip of this.#addresses.withdraw(service)) {
       this.#ownerOfAddress.delete(formatAddress(ip));
+      this.#burst({ kind: "handed-over", ip, nowMs: monotonicMs() });
       if (ip.family === 6) this.#ndp.addressRemoved(ip);
     }
   }
@@ -143,13 +167,18 @@ export class ProxyResponder {
 
   #shared<On extends ArpInterface>(protocol: ResolutionProtocol<On>) {
     const { logger } = this.#options;
-    const answer: typeof protocol.answer = (received, on, addresses) => {
-      const macFor = (ip: IpAddress): MacAddress =>
-        this.#interfacesOf(ip).find((one) => one.on === on.name)?.mac ?? on.mac;
-      return protocol.answer(received, { ...on, macFor }, addresses);
+    const proxying = (on: On): On => ({
+      ...on,
+      macFor: (ip: IpAddress) =>
+        this.#interfacesOf(ip).find((proxied) => proxied.on === on.name)?.mac ?? on.mac,
+    });
+    const forAbsent: ResolutionProtocol<On> = {
+      ...protocol,
+      answer: (received, on, addresses) => protocol.answer(received, proxying(on), addresses),
+      gratuitousFrames: (on, ip) => protocol.gratuitousFrames(proxying(on), ip),
     };
     return {
-      protocol: { ...protocol, answer },
+      protocol: forAbsent,
       addresses: this.#addresses,
       // Users take the lines about new responders for a change of the interfaces.
       logger: { ...logger, info: () => undefined },
