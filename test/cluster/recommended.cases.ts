@@ -38,6 +38,45 @@ export async function tablesOnNodes(cluster: RealCluster): Promise<string[]> {
   return (await Promise.all(lists)).flatMap((list) => list.match(/ip metallb-ts\S*/g) ?? []);
 }
 
+/** A pod leaves this Service with its label, and nothing starts another one. */
+const chosenPods = `apiVersion: v1
+kind: Service
+metadata: { name: chosen, annotations: { metallb-ts/balance: "true" } }
+spec:
+  type: LoadBalancer
+  externalTrafficPolicy: Local
+  selector: { chosen: "yes" }
+  ports: [{ port: 80, targetPort: 3000 }]
+`;
+
+async function loseOwnersPod(cluster: RealCluster): Promise<void> {
+  const { lab } = cluster;
+  await cluster.kubectl("label", "pods", "--selector=app=web", "chosen=yes");
+  await cluster.apply(chosenPods);
+  const host = await cluster.addressOf("chosen");
+  const curl = ["curl", "-sS", "--fail-early", "--max-time", "3", "-H", "Connection: close"];
+  const expectPods = (count: number) =>
+    eventually(async () => {
+      const pages = await lab.run("client", [...curl, `http://${host}/?[1-60]`]);
+      assert.equal(new Set(pages.match(/pod=\S+/g)).size, count);
+    });
+  await expectPods(3);
+  const owner = (await cluster.announcerOf(host))!;
+  const held = await HeldConnections.open(lab.commandLine("client", []), { host });
+  const [, pid = ""] = /pid=(\d+)/.exec(await lab.run(owner, ["ss", "-Hlunp", "sport = 7946"]))!;
+  const signal = (name: string) => lab.run(owner, ["sh", "-c", `kill -${name} ${pid}`]);
+  await signal("STOP");
+  try {
+    const onOwner = ["--selector=app=web", `--field-selector=spec.nodeName=${owner}`];
+    await cluster.kubectl("label", "pods", ...onOwner, "chosen-");
+    await expectPods(2);
+    assert.equal(await held.broken(), 0);
+  } finally {
+    await signal("CONT");
+  }
+  await cluster.kubectl("delete", "service", "chosen");
+}
+
 export function recommendedCases(cluster: RealCluster): void {
   const { lab } = cluster;
   afterEach(() => HeldConnections.stopAll());
@@ -98,6 +137,10 @@ export function recommendedCases(cluster: RealCluster): void {
       assert.match(await answer(lab, `http://${address}:82/`), /^pod=right /);
       await cluster.kubectl("delete", "services,pods", "--selector=app in (left, right)");
     },
+  );
+
+  step("BAL-7: no connection is lost while the owner has no speaker and loses its pod", () =>
+    loseOwnersPod(cluster),
   );
 
   step("FWD-8: the step of the manual lets the rules end with the speakers", async () => {

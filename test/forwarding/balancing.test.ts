@@ -218,25 +218,26 @@ describe("balanced Services", { skip: whyNoProxy("nftables"), timeout: 900_000 }
     await lan.expectShares("web", { n2: 1 });
   });
 
-  it("FWD-7: a saved ruleset loads again and picks the same nodes, and a removed table is written again", async () => {
+  it("FWD-7, FWD-10: the speaker replaces its table after each kind of reload", async () => {
     await serve();
-    const on = (script: string) => lan.world.on("n3", "sh", "-ec", script);
-    const tables =
-      "for ip in ip ip6; do nft --stateless list table $ip metallb-ts-forwarding; done";
-    const flows = await lan.open(...ips.map((host) => ({ host, count: 20, isUdp: true })));
-    await flows.expectAllServed();
-    const speaker = lan.world.speakers.get("n3")!;
-    await speaker.stop("SIGKILL");
-    const before = on(tables);
-    on(`saved=$(nft list ruleset); printf 'flush ruleset\\n%s\\n' "$saved" | nft -f -`);
-    const timeless = (text: string) =>
-      text.replaceAll(/\s+/g, " ").replaceAll(/elements = {[^}]*}/g, "");
-    assert.equal(timeless(on(tables)), timeless(before));
-    await flows.expectAllServed();
-    const { log } = await lan.world.startSpeaker("n3");
-    await lan.expectShares("web", { n1: 1, n2: 1 });
-    on("nft delete table ip metallb-ts-forwarding");
-    await log.expect({ op: "forward", level: "warn" });
-    await flows.expectAllServed();
+    const saved = lan.world.on("n3", "nft", "list table ip metallb-ts-forwarding");
+    await lan.setPods("web", ["n2"]);
+    await lan.expectShares("web", { n2: 1 });
+    for (const command of [
+      `delete table ip metallb-ts-forwarding\n${saved}`,
+      "delete table ip metallb-ts-forwarding",
+      "flush table ip metallb-ts-forwarding",
+    ]) {
+      const log = lan.world.speakers.get("n3")!.log.fromNow();
+      lan.world.on("n3", "sh", "-ec", 'printf "%s\\n" "$0" | nft -f -', command);
+      await log.expect({ op: "forward", level: "warn" });
+      await eventually(() =>
+        assert.match(lan.world.on("n3", "nft", "list map ip metallb-ts-forwarding first"), /jump/),
+      );
+      assert.deepEqual(
+        countBy(await lan.served({ host: four, count: 20 }), ({ pod }) => nodeOfPod(pod)),
+        { n2: 20 },
+      );
+    }
   });
 });

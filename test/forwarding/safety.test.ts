@@ -86,7 +86,7 @@ describe(
       );
     });
 
-    it("FWD-9: forwarded packets pass the place where IPVS takes new connections, also by saved rules", async () => {
+    it("FWD-9: forwarded packets pass the place where IPVS takes new connections", async () => {
       // This kernel may have no IPVS, so a rule stands in for it. `npm run test:ipvs` has the real one.
       const ips = [ip, "fd00:1::240"];
       const takes = `ip saddr ${clientAddresses[4]} ip daddr ${ips[0]} drop; ip6 saddr ${clientAddresses[6]} ip6 daddr ${ips[1]} drop;`;
@@ -110,10 +110,6 @@ describe(
       );
       const nodesThatServe = async () =>
         Object.keys(countBy(await lan.served(...plans), ({ pod }) => nodeOfPod(pod)));
-      assert.deepEqual(await nodesThatServe(), ["n1", "n2"]);
-      await lan.world.speakers.get("n3")!.stop("SIGKILL");
-      const reload = `saved=$(nft list ruleset); printf 'flush ruleset\\n%s\\n' "$saved" | nft -f -`;
-      lan.world.on("n3", "sh", "-ec", reload);
       assert.deepEqual(await nodesThatServe(), ["n1", "n2"]);
     });
 

@@ -30,7 +30,7 @@ if (skip === false) enterPrivateNetwork();
 
 const fin = 1;
 // oxlint-disable-next-line typescript/unbound-method -- it is called with its socket
-const realSend = NetfilterSocket.prototype.send;
+const realTransact = NetfilterSocket.prototype.transact;
 const nft = (command: string): string => execFileSync("nft", [command], { encoding: "utf8" });
 
 describe("connection draining on a node", { skip, timeout: 120_000 }, () => {
@@ -70,7 +70,11 @@ describe("connection draining on a node", { skip, timeout: 120_000 }, () => {
       leaseMs: 60_000,
       onWritten: () => undefined,
     });
-    context.after(() => program.close(false));
+    context.after(async () => {
+      for (const family of [4, 6] as const) await program.trials.try(family);
+      program.close(false);
+      await eventually(() => assert.doesNotMatch(nft("list tables"), /metallb/));
+    });
     program.setInterfaces({
       arp: [{ subnets: ["169.254.231.0/24", "fd00:9::/64"] }],
       ndp: [],
@@ -181,7 +185,7 @@ describe("connection draining on a node", { skip, timeout: 120_000 }, () => {
     firewall(context, "ct state untracked accept;");
     const page = await open(context, ["192.0.2.4", "fd00:b::4"]).show();
     assert.deepEqual([page.failure, page.obstacles], [undefined, { 4: undefined, 6: undefined }]);
-    assert.doesNotMatch(nft("list tables"), /metallb/);
+    await eventually(() => assert.doesNotMatch(nft("list tables"), /metallb/));
   });
 
   it("EVAC-9: finds an output chain that drops, and forwards only the family that gets through", async (context) => {
@@ -207,10 +211,10 @@ describe("connection draining on a node", { skip, timeout: 120_000 }, () => {
     // This kernel refuses a statement of another name in the same way.
     context.mock.method(
       NetfilterSocket.prototype,
-      "send",
+      "transact",
       function (this: NetfilterSocket, request: Uint8Array) {
         const renamed = Buffer.from(request).toString("latin1").replaceAll("dup\0", "dux\0");
-        realSend.call(this, Buffer.from(renamed, "latin1"));
+        return realTransact.call(this, Buffer.from(renamed, "latin1"));
       },
     );
     const { failure } = await open(context, ["192.0.2.6"]).show();

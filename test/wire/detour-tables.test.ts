@@ -92,7 +92,10 @@ describe("NODE-7: a detour", { skip, timeout: 120_000 }, () => {
       onDetours: (silent, count) => reports.push(`${silent.join()}: ${count}`),
       onFailure: ({ problem }) => reports.push(problem),
     });
-    context.after(() => program.close());
+    context.after(async () => {
+      program.close();
+      await eventually(() => assert.doesNotMatch(nft("list ruleset"), /flags owner/));
+    });
     /** The pod 10.1.0.X runs on the node nX. A negative number is a pod that is not ready. */
     const setPods = (name: string, numbers: number[], prefix = "10.1.0.") => {
       endpoints.apply(name, {

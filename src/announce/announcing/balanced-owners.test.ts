@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { advertisement, configOf, poolOf } from "../../../test/support/layer2-config.ts";
 import { layer2Speaker } from "../../../test/support/layer2-speaker.ts";
 import { loadBalancer } from "../../../test/support/pools-and-services.ts";
-import { assumedReports } from "../balancing/index.ts";
+import { assumedReports, forwardingText } from "../balancing/index.ts";
 import type { SpeakerEvent } from "./speaker-messages.ts";
 
 /** In the order of the election for the address (L2-41). Only the last one has a pod. */
@@ -27,6 +27,18 @@ const members = (...knowing: string[]): SpeakerEvent => ({
   alive: new Set(nodes),
   forwarding: assumedReports(knowing),
 });
+
+/** `older`: the nodes whose speakers are of a release that does not stand in. */
+function without(absent: string[], older: string[] = []): SpeakerEvent {
+  const own = forwardingText([{ subnet: "400000", state: "ready" }]);
+  return {
+    kind: "members",
+    alive: new Set(nodes),
+    forwarding: new Map(nodes.map((node) => [node, older.includes(node) ? "400000" : own])),
+    absent: new Set(absent),
+    isOnlyOfAbsence: true,
+  };
+}
 
 /** Returns the function that gives events to all speakers, and says which node announces which Services then. */
 function cluster(): (...events: SpeakerEvent[]) => Record<string, string> {
@@ -53,6 +65,30 @@ function cluster(): (...events: SpeakerEvent[]) => Record<string, string> {
   );
   return after;
 }
+
+describe("BAL-7: a node without a speaker", () => {
+  it("leaves a balanced address to the next node with one, until its speaker is back", () => {
+    const after = cluster();
+    assert.deepEqual(after(without([]), ...service("a/web", "true")), { knode2: "a/web" });
+    assert.deepEqual(after(without(["knode2"])), { knode1: "a/web" });
+    assert.deepEqual(after(without(["knode2", "knode1"])), { kmaster: "a/web" });
+    assert.deepEqual(after(without([])), { knode2: "a/web" });
+  });
+
+  it("keeps an address that is not balanced", () => {
+    const after = cluster();
+    assert.deepEqual(after(without(["kmaster"]), ...service("a/web", "false")), {
+      kmaster: "a/web",
+    });
+  });
+
+  it("keeps it while a running speaker of an earlier release would elect it", () => {
+    const after = cluster();
+    after(...service("a/web", "true"));
+    assert.deepEqual(after(without(["knode2"], ["kmaster"])), { knode2: "a/web" });
+    assert.deepEqual(after(without(["knode2"], ["knode2"])), { knode1: "a/web" });
+  });
+});
 
 describe("BAL-3: the owner of a balanced Service", () => {
   it("needs no pod while all speakers balance", () => {

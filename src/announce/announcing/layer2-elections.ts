@@ -22,6 +22,8 @@ export interface Elected {
   /** Names that the advertisements of the owner list; undefined: all. */
   readonly interfaces: ReadonlySet<string> | undefined;
   readonly standing: OwnerStanding | undefined;
+  /** The node that would be the owner if it had a speaker. Its claim stays (BAL-7). */
+  readonly standsInFor?: string | undefined;
   /** The address, in canonical text, if its owner is claimed. */
   readonly claimed: string | undefined;
   /** This node is to claim the address, so that the shares are even. */
@@ -82,6 +84,7 @@ export function electModern(
     refusal: refusalOf(outcome, self),
     interfaces: owner === undefined ? undefined : interfacesOn(advertisements, owner),
     standing,
+    standsInFor: outcome.standsInFor,
     claimed,
     isToClaim: claimant === self,
     objectionTo: (node) => objectionOf(outcome, node, electorate.abilityOf(node)),

@@ -70,7 +70,8 @@ export class Layer2Protocol implements Protocol<Layer2Payload, Layer2Command> {
   readonly #agreed: AgreedOwners;
   #alive: ReadonlySet<string> = new Set();
   #metallbSpeakers: ReadonlySet<string> = noNames;
-  /** Members that joined with the last event of the ring. */
+  #absent: ReadonlySet<string> = noNames;
+  /** Members that joined with the last event of the ring, or whose speaker came back. */
   #joined: ReadonlySet<string> = new Set();
   /** Names of this node's interfaces; undefined until they are known. */
   #interfaces: ReadonlySet<string> | undefined;
@@ -115,15 +116,17 @@ export class Layer2Protocol implements Protocol<Layer2Payload, Layer2Command> {
   }
 
   #takeMembers(members: Members): PassCause {
-    const { alive, metallbSpeakers = noNames, abilities = new Map() } = members;
-    this.#electorate.balancers = new Balancers(alive, members.forwarding);
+    const { alive, metallbSpeakers = noNames, abilities = new Map(), absent = noNames } = members;
+    this.#electorate.balancers = new Balancers(alive, members.forwarding, absent);
     const { isOnlyOfLinks } = this.#electorate.setMembers(alive, abilities, metallbSpeakers);
     const isOfClaims = this.#agreed.setMembers(alive, metallbSpeakers);
     this.#agreed.touch();
-    this.#joined = new Set([...alive].filter((one) => !this.#alive.has(one)));
+    this.#joined = alive.difference(this.#alive).union(this.#absent.difference(absent));
+    this.#absent = absent;
     this.#alive = alive;
     this.#metallbSpeakers = metallbSpeakers;
     if (isOfClaims) return "order";
+    if (members.isOnlyOfAbsence) return "absence";
     return isOnlyOfLinks ? "link" : "ring";
   }
 
@@ -257,6 +260,8 @@ export class Layer2Protocol implements Protocol<Layer2Payload, Layer2Command> {
     elected: Elected,
   ): Objection | undefined {
     const subject = { service: service.view, endpoints };
+    if (node === elected.standsInFor)
+      return { because: "node", detail: "its speaker is absent, and the Service is balanced" };
     return (
       objectionToNode(this.#electorate, subject, { node, generation }) ?? elected.objectionTo(node)
     );
@@ -286,12 +291,12 @@ export class Layer2Protocol implements Protocol<Layer2Payload, Layer2Command> {
 
   /** Whether this node took the address over is known only in the first decision afterwards, so the result is kept. */
   #claimOf(
-    { claimed: address, refusal, isToClaim }: Elected,
+    { claimed: address, refusal, isToClaim, standsInFor }: Elected,
     before: ClaimedAddress | undefined,
     hasObjection: boolean,
   ): ClaimedAddress | undefined {
     if (address === undefined) return undefined;
-    const isHeld = refusal === undefined;
+    const isHeld = refusal === undefined && standsInFor === undefined;
     const wasTakenOver = before?.address === address && before.isTakenOver;
     return { address, isHeld, isTakenOver: isHeld && (hasObjection || wasTakenOver), isToClaim };
   }
@@ -318,7 +323,7 @@ export class Layer2Protocol implements Protocol<Layer2Payload, Layer2Command> {
     { announced, isChanged, cause }: Occasion,
   ): AddressMove | undefined {
     if (to === undefined || announced === undefined || isChanged) return undefined;
-    const hasJoined = (cause === "ring" || cause === "order") && this.#joined.has(to);
+    const hasJoined = ["ring", "order", "absence"].includes(cause) && this.#joined.has(to);
     // The ring was lost together with this node's link. The new owner was a member before, or reports the move itself.
     if (refusal !== "notOwner" || !hasJoined || objectionTo(this.#self)?.because === "link") {
       return undefined;

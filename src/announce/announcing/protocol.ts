@@ -14,6 +14,8 @@ import type { SpeakerCommand, SpeakerEvent } from "./speaker-messages.ts";
 export type PassCause =
   | "ring"
   | "link"
+  /** A speaker has gone or come back, while its node stays. */
+  | "absence"
   | "claims"
   /** The first MetalLB speaker joined, or the last one left: claims became invalid or valid. */
   | "order"

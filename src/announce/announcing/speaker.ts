@@ -217,7 +217,7 @@ export class Speaker<Payload = unknown, Own extends { readonly kind: string } = 
    */
   #passAll(cause: PassCause): Commands<Payload, Own> {
     if (this.#config === undefined || !this.#mayDecide()) return [];
-    const isOfRing = cause === "ring" || cause === "link";
+    const isOfRing = cause === "ring" || cause === "link" || cause === "absence";
     const isToAdd = (key: string): boolean => !isOfRing || !this.#queued.has(key);
     const count = (key: string): number => this.#services.get(key)?.view.ingress.length ?? 0;
     const keys = [...this.#services.keys()].filter(isToAdd).sort((a, b) => count(b) - count(a));
@@ -320,9 +320,9 @@ export class Speaker<Payload = unknown, Own extends { readonly kind: string } = 
     const occasion = { cause, announced, isChanged };
     const decision = protocol.decide(service, occasion);
     const { commands = [] } = decision;
-    // A change of another node's links is no reason to repeat gratuitous frames.
+    // A change of another node's links or speaker is no reason to repeat gratuitous frames.
     const isRepeated = decision.kind === "announce" && announced !== undefined && !isChanged;
-    if (cause === "link" && isRepeated) return [...commands];
+    if ((cause === "link" || cause === "absence") && isRepeated) return [...commands];
     return [...this.#carryOut(protocol, service, { decision, occasion }), ...commands];
   }
 

@@ -38,6 +38,14 @@ export function reportsText(reports: readonly PathReport[]): string {
   return reports.map(({ subnet, state }) => `${subnet}${stateMarks[state]}`).join(",");
 }
 
+/** The item by which a speaker says that it elects by BAL-7. Earlier releases ignore it. */
+const standsInMark = "+";
+
+/** The value of `forwardingField`. */
+export function forwardingText(reports: readonly PathReport[]): string {
+  return [reportsText(reports), standsInMark].filter(Boolean).join(",");
+}
+
 /** The fields of nodes that are all ready, in one subnet of each family. */
 export function assumedReports(nodes: Iterable<string>): ReadonlyMap<string, string> {
   return new Map([...nodes].map((node) => [node, "400000,600000"]));
@@ -62,9 +70,20 @@ export class Balancers {
   /** The ready nodes of each subnet in which balancing is on. */
   readonly #ready = new Map<string, ReadonlySet<string>>();
 
-  /** `fields` has the value of `forwardingField` by member. */
-  constructor(alive: Iterable<string>, fields: ReadonlyMap<string, string> = new Map()) {
+  /** Those that others stand in for. */
+  readonly #absent: ReadonlySet<string>;
+
+  /** `fields` has the value of `forwardingField` by member. `absent`: those of `alive` that have no speaker now. */
+  constructor(
+    alive: Iterable<string>,
+    fields: ReadonlyMap<string, string> = new Map(),
+    absent: ReadonlySet<string> = new Set(),
+  ) {
     const members = [...alive].sort();
+    // Otherwise an earlier speaker might be the one to stand in, and nobody would answer.
+    const agrees = (node: string): boolean =>
+      absent.has(node) || fields.get(node)?.split(",").includes(standsInMark) === true;
+    this.#absent = members.every(agrees) ? absent : new Set();
     this.#others = members.filter((node) => !fields.has(node));
     for (const node of members) {
       const reports = parseReports(fields.get(node) ?? "");
@@ -119,6 +138,16 @@ export class Balancers {
       return new Set(groups.flatMap(([, nodes]) => [...nodes]));
     });
     return [...first].filter((node) => others.every((nodes) => nodes.has(node)));
+  }
+
+  /**
+   * The nodes that come before this one for balanced addresses, because it has no speaker (BAL-7). They balance in the same
+   * subnets, so a move to them breaks no connection.
+   */
+  standInsFor(node: string): ReadonlySet<string> {
+    const groups = this.#absent.has(node) ? [...this.#ready.values()] : [];
+    const [first = new Set<string>(), ...others] = groups.filter((nodes) => nodes.has(node));
+    return others.reduce((all, nodes) => all.intersection(nodes), first).difference(this.#absent);
   }
 
   #nodesIn(subnet: string, ...wanted: readonly PathState[]): string[] {

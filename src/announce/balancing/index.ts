@@ -3,6 +3,7 @@ export {
   assumedReports,
   Balancers,
   forwardingField,
+  forwardingText,
   type PathReport,
   type PathState,
   reportsText,

@@ -41,6 +41,8 @@ export interface ElectionOutcome {
   readonly refusal: ElectionRefusal | undefined;
   /** Why this node is the owner, if that is not by MetalLB's order. */
   readonly standing: OwnerStanding | undefined;
+  /** The node that would be the owner if it had a speaker (BAL-7). */
+  readonly standsInFor?: string;
   /** The node that is to claim the address from its living owner, so that the shares are even. */
   readonly claimant: string | undefined;
   /** The address as canonical text, if its owner is decided by claims. */

@@ -103,8 +103,13 @@ export class ModernElection {
     const ranking = known ?? this.#rank(terms);
     const agreed = this.#agreed(ranking);
     const elected = this.#elect(ranking, agreed);
-    const standing = this.#standing(ranking, agreed, elected);
     const { owner } = elected;
+    const standIn = this.#standInFor(owner, ranking, agreed);
+    if (owner !== undefined && standIn !== undefined) {
+      const forAbsent = { owner: standIn, standsInFor: owner, standing: "stands-in" } as const;
+      return { subject, advertisements, refusal, claimed, claimant: undefined, ...forAbsent };
+    }
+    const standing = this.#standing(ranking, agreed, elected);
     const isToMove = owner === agreed.keeper && owner !== agreed.spreadTo;
     const claimant = isToMove ? agreed.spreadTo : undefined;
     return { subject, advertisements, refusal, claimed, owner, standing, claimant };
@@ -116,7 +121,9 @@ export class ModernElection {
     const { ownership, advertisements } = ranking;
     const agreed = this.#agreed(ranking);
     const isRefused = refusalOfAll(subject, advertisements) !== undefined;
-    const order = isRefused ? [] : [...this.#agreedFirst(ranking, agreed)];
+    const all = isRefused ? [] : [...this.#agreedFirst(ranking, agreed)];
+    const standIn = this.#standInFor(this.#elect(ranking, agreed).owner, ranking, agreed);
+    const order = standIn === undefined || isRefused ? all : [...new Set([standIn, ...all])];
     return { ...agreed, ownership, order, withApiServer: this.#withApiServer(ranking) };
   }
 
@@ -180,6 +187,21 @@ export class ModernElection {
     const order = () =>
       agreed === orderAlone ? this.#inOrder(ranking) : this.#agreedFirst(ranking, agreed);
     return electAnswering(order, advertisedAddressOf(ranking), abilityOf);
+  }
+
+  /** The rules of a node without a speaker follow neither pods nor nodes, so it is not to receive a balanced address (BAL-7). */
+  #standInFor(owner: string | undefined, ranking: Ranking, agreed: Agreed): string | undefined {
+    const nodes = owner === undefined ? undefined : ranking.subject.balancers?.standInsFor(owner);
+    if (nodes === undefined || nodes.size === 0) return undefined;
+    const order = [...this.#agreedFirst(ranking, agreed)].filter((name) => nodes.has(name));
+    const abilityOf = (name: string) => this.#electorate.abilityOf(name);
+    // The absent node comes last, and so stays the owner if the links of the others are worse.
+    const elected = electAnswering(
+      () => [...order, owner!],
+      advertisedAddressOf(ranking),
+      abilityOf,
+    );
+    return elected.owner === owner ? undefined : elected.owner;
   }
 
   #standing(

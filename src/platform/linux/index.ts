@@ -23,7 +23,13 @@ export {
   scanNetworkInterfaces,
   watchNetworkInterfaces,
 } from "./network-interfaces.ts";
-export { type ElementCounts, hasNftTable, NftTable, removeNftTable } from "./nft-table.ts";
+export {
+  type ElementCounts,
+  hasNftTable,
+  hasOriginalNftTable,
+  NftTable,
+  removeNftTable,
+} from "./nft-table.ts";
 export { readNodeNetwork, readRpFilter } from "./node-network.ts";
 export { OwnedDescriptor } from "./owned-descriptor.ts";
 export {

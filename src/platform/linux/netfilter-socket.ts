@@ -1,9 +1,9 @@
 /** A netlink socket to the kernel's netfilter, and what its errors mean to a user. */
-import { getSystemErrorName } from "node:util";
+import { close, write } from "node:fs";
+import { getSystemErrorName, promisify } from "node:util";
 import { generationRequest } from "../../protocols/netfilter/index.ts";
 import { libc, SystemCallError } from "./libc.ts";
 import { parseAttributes, parseNetlink } from "./netlink-messages.ts";
-import { OwnedDescriptor } from "./owned-descriptor.ts";
 import { checked, openRawSocket } from "./readable-descriptor.ts";
 
 const [AF_NETLINK, NETLINK_NETFILTER] = [16, 12];
@@ -12,17 +12,67 @@ const [SOL_SOCKET, SO_SNDBUF, SO_SNDBUFFORCE] = [1, 7, 32];
 /** The kernel writes datagrams of at most 32 KiB. */
 const datagramBytes = 32_768;
 
-/** Constructor and methods throw `SystemCallError`. */
-export class NetfilterSocket extends OwnedDescriptor {
-  readonly #datagram = Buffer.alloc(datagramBytes);
+/** No system call accepts this descriptor. */
+const closed = -1;
 
-  constructor() {
-    super(openRawSocket(AF_NETLINK, NETLINK_NETFILTER));
+let lastInLine: Promise<unknown> = Promise.resolve();
+
+/**
+ * A transaction, and also the closing of a socket, waits for a lock that the transactions of all programs share. Older
+ * kernels hold it for long, while they validate the whole ruleset. So both run in Node's thread pool, where they delay no
+ * heartbeat (FWD-11). They run one at a time, in the order of their calls.
+ */
+function inLine<T>(work: () => Promise<T>): Promise<T> {
+  const result = lastInLine.then(work);
+  lastInLine = result.catch(() => undefined);
+  return result;
+}
+
+/** Constructor and methods throw `SystemCallError`. */
+export class NetfilterSocket {
+  readonly #datagram = Buffer.alloc(datagramBytes);
+  #fd = openRawSocket(AF_NETLINK, NETLINK_NETFILTER);
+  #isClosing = false;
+
+  /** For requests that only read. They take no lock. */
+  send(request: Uint8Array): void {
+    checked("send", libc().send(this.#fd, request, request.length, 0));
   }
 
-  send(request: Uint8Array): void {
-    if (request.length > datagramBytes) this.#makeRoom(request.length);
-    checked("send", libc().send(this.fd, request, request.length, 0));
+  /** The kernel answers only if it refuses the transaction. Nothing else may use the socket meanwhile. */
+  transact(messages: Uint8Array): Promise<void> {
+    return inLine(async () => {
+      if (messages.length > datagramBytes) this.#makeRoom(messages.length);
+      await promisify(write)(this.#fd, messages).catch(({ code = "" }: NodeJS.ErrnoException) => {
+        throw new SystemCallError("send", code);
+      });
+      const errors = [...this.#takeErrors()];
+      // ENOBUFS says that the errors of further messages had no room.
+      if (errors.length > 0) throw errors.find(({ code }) => code !== "ENOBUFS") ?? errors[0]!;
+    });
+  }
+
+  /** Transactions that were begun before are still made. */
+  close(): void {
+    if (this.#isClosing) return;
+    this.#isClosing = true;
+    void inLine(async () => {
+      const fd = this.#fd;
+      this.#fd = closed;
+      await promisify(close)(fd);
+    });
+  }
+
+  *#takeErrors(): Generator<SystemCallError> {
+    for (;;) {
+      try {
+        if (this.receive() === undefined) return;
+      } catch (error) {
+        const failure = error as SystemCallError;
+        yield failure;
+        if (failure.code !== "ENOBUFS" && failure.message.startsWith("recv")) return;
+      }
+    }
   }
 
   /** A transaction is one datagram. In a user namespace only the first option works, up to the kernel's limit. */
@@ -30,12 +80,12 @@ export class NetfilterSocket extends OwnedDescriptor {
     const size = Buffer.alloc(4);
     size.writeInt32LE(bytes);
     for (const name of [SO_SNDBUF, SO_SNDBUFFORCE])
-      libc().setsockopt(this.fd, SOL_SOCKET, name, size, size.length);
+      libc().setsockopt(this.#fd, SOL_SOCKET, name, size, size.length);
   }
 
   /** The kernel writes each answer within the previous call. Undefined: there is none. The bytes are valid until the next call. */
   receive(): Buffer | undefined {
-    const length = Number(libc().recv(this.fd, this.#datagram, datagramBytes, MSG_DONTWAIT));
+    const length = Number(libc().recv(this.#fd, this.#datagram, datagramBytes, MSG_DONTWAIT));
     if (length < 0 && libc().errorCode() === "EAGAIN") return undefined;
     checked("recv", length);
     const answer = this.#datagram.subarray(0, length);

@@ -1,11 +1,12 @@
 /**
- * A table of nftables that this process writes. Changes are gathered, and `commit` applies them at once. After an error the
+ * A table of nftables that this process writes. Changes are gathered, and `commit` applies them together. After an error the
  * table is removed, so that no outdated rule stays in force.
  */
 import { hash } from "node:crypto";
 import {
   chainMessage,
   chainRemovalMessage,
+  copyGuard,
   elementMessages,
   elementsRequest,
   flushMessage,
@@ -56,18 +57,28 @@ export class NftTable {
   /** The messages with the new rules, by chain. Undefined: the chain is to be deleted. */
   readonly #waitingChains = new Map<string, Buffer | undefined>();
   readonly #waitingTimeouts = new Map<string, readonly SetElement[]>();
-  #socket: NetfilterSocket | undefined;
-  /** The kernel's number of the table. Undefined: the next commit creates it. */
+  /** Answers to requests must not mix with those to a transaction that is under way. */
+  #sockets: Readonly<Record<"writing" | "reading", NetfilterSocket>> | undefined;
+  /** The next transaction creates the table. */
+  #isNew = true;
+  /** The kernel's number of the table. Undefined: it is not there yet. */
   #handle: string | undefined;
+  #isCommitDue = false;
+  /** The transaction that is under way, and the one that waits for it. */
+  #running: Promise<void> | undefined;
+  #queued: Promise<void> | undefined;
   #failure: NetfilterProblem | undefined;
 
   /** The first commit creates it. `onFailure` is called once at most. From then on the table does nothing. */
   constructor(layout: TableLayout, onFailure: (problem: NetfilterProblem) => void) {
     this.#layout = layout;
     this.#onFailure = onFailure;
+    let writing: NetfilterSocket | undefined;
     try {
-      this.#socket = new NetfilterSocket();
+      writing = new NetfilterSocket();
+      this.#sockets = { writing, reading: new NetfilterSocket() };
     } catch (error) {
+      writing?.close();
       this.#fail(error);
     }
   }
@@ -76,24 +87,22 @@ export class NftTable {
     return this.#failure;
   }
 
-  /** Whether another program has removed or replaced the table, as `nft flush ruleset` does with a lasting one. */
+  /** Whether another program has removed, emptied or replaced the table, or has loaded a saved one into it. */
   get isLost(): boolean {
-    const [socket, handle] = [this.#socket, this.#handle];
-    return (
-      socket !== undefined && handle !== undefined && handleOf(this.#layout, socket) !== handle
-    );
+    const [table, socket, handle] = [this.#layout, this.#sockets?.reading, this.#handle];
+    if (socket === undefined || handle === undefined) return false;
+    return handleOf(table, socket) !== handle || guardOf(table, socket) !== "original";
   }
 
   /** Begins with an empty table, whose layout `replaces`. The old one stays in force until the next commit. */
   reset(layout: TableLayout): void {
     this.#layout = layout;
-    this.#handle = undefined;
     this.#forget();
   }
 
   /** Replaces the rules of these chains, if they differ. A chain that does not exist is created. */
   setRules(byChain: Readonly<Record<string, readonly NftRule[]>>): void {
-    if (this.#socket === undefined) return;
+    if (this.#sockets === undefined) return;
     for (const [chain, rules] of Object.entries(byChain))
       this.#waitingChains.set(chain, Buffer.concat(ruleMessages(this.#layout, chain, rules)));
   }
@@ -119,28 +128,22 @@ export class NftTable {
     );
   }
 
-  /** The kernel answers only if it refuses the transaction. */
-  commit(): void {
-    const socket = this.#socket;
-    const messages = socket === undefined ? [] : this.#takeMessages();
-    if (socket === undefined || messages.length === 0) return;
-    try {
-      socket.send(Buffer.concat(transaction(messages)));
-      socket.receive();
-      this.#handle ??= handleOf(this.#layout, socket);
-    } catch (error) {
-      if (this.#layout.isLasting) this.#reopen(socket);
-      if (!this.#layout.isLasting || !this.isLost) this.#fail(error);
-    }
+  /**
+   * Resolves when the kernel has the changes, or the table has failed. All commits that are made during one transaction share
+   * the next one, so a slow kernel gets fewer of them.
+   */
+  commit(): Promise<void> {
+    this.#isCommitDue = true;
+    return this.#flush();
   }
 
-  /** The packets that the counter at the end of the chain's first rule has seen. Throws `SystemCallError`. */
+  /** The packets that the counter at the end of the first rule of a chain with a hook has seen. Throws `SystemCallError`. */
   counted(chain: string): number {
     // NFTA_RULE_EXPRESSIONS, the last NFTA_LIST_ELEM, NFTA_EXPR_DATA
-    const counts = this.#list(rulesRequest(this.#layout, chain)).map((body) =>
+    const [, afterGuard] = Array.from(this.#list(rulesRequest(this.#layout, chain)), (body) =>
       countsIn(attributeIn(body, 4, 1, 2)),
     );
-    return Number([...counts][0]?.packets ?? 0);
+    return Number(afterGuard?.packets ?? 0);
   }
 
   /** The counters of a set's elements, by their keys in hexadecimal. Throws `SystemCallError`. */
@@ -156,8 +159,8 @@ export class NftTable {
 
   /** A lasting table stays. */
   close(): void {
-    this.#socket?.close();
-    this.#socket = undefined;
+    for (const socket of Object.values(this.#sockets ?? {})) socket.close();
+    this.#sockets = undefined;
     this.#forget();
   }
 
@@ -166,20 +169,42 @@ export class NftTable {
     if (this.#layout.replaces) removeNftTable(this.#layout);
   }
 
-  /** Each is valid until the next one is taken. */
-  *#list(request: Uint8Array): Generator<Buffer> {
-    if (this.#handle !== undefined) this.#socket?.send(request);
-    for (let datagram; (datagram = this.#socket?.receive());)
-      yield* netlinkMessagesIn(datagram).map(bodyOf);
+  #list(request: Uint8Array): IteratorObject<Buffer> {
+    const socket = this.#handle === undefined ? undefined : this.#sockets?.reading;
+    return socket === undefined ? [].values() : list(request, socket);
   }
 
   #forget(): void {
+    [this.#isNew, this.#isCommitDue, this.#handle] = [true, false, undefined];
     for (const known of [this.#sets, this.#chains, this.#waitingChains, this.#waitingTimeouts])
       known.clear();
   }
 
+  #flush(): Promise<void> {
+    if (this.#running !== undefined) {
+      return (this.#queued ??= this.#running.then(() => {
+        this.#queued = undefined;
+        return this.#flush();
+      }));
+    }
+    const messages = this.#isCommitDue && this.#sockets ? this.#takeMessages() : [];
+    this.#isCommitDue = false;
+    if (messages.length === 0) return Promise.resolve();
+    return (this.#running = this.#transact(Buffer.concat(transaction(messages))));
+  }
+
+  async #transact(messages: Buffer): Promise<void> {
+    const { writing, reading } = this.#sockets!;
+    const error = await writing.transact(messages).catch((refusal: unknown) => refusal);
+    this.#running = undefined;
+    // It was reset or closed meanwhile, and its name may stand for another table by now.
+    if (this.#isNew && this.#layout.replaces) return;
+    if (error === undefined) this.#handle ??= handleOf(this.#layout, reading) ?? "removed";
+    else if (!this.#layout.isLasting || !this.isLost) this.#fail(error);
+  }
+
   #change(name: string, change: ElementChange): void {
-    if (this.#socket === undefined) return;
+    if (this.#sockets === undefined) return;
     const set = this.#sets.get(name) ?? { written: new Map(), waiting: new Map() };
     this.#sets.set(name, set);
     set.waiting.set(hex(change.element.key), change);
@@ -189,7 +214,8 @@ export class NftTable {
   #takeMessages(): Uint8Array[] {
     const table = this.#layout;
     const removal = table.replaces ? removalMessages(table) : [];
-    const creation = this.#handle === undefined ? [...removal, ...tableMessages(table)] : [];
+    const creation = this.#isNew ? [...removal, ...tableMessages(table)] : [];
+    this.#isNew = false;
     const { created, rules, deleted } = this.#takeChains();
     const elements = [...this.#sets].flatMap(([name, set]) =>
       elementMessages(table, name, takeChanges(set)),
@@ -219,12 +245,6 @@ export class NftTable {
     }
     this.#waitingChains.clear();
     return { created, rules, deleted };
-  }
-
-  /** The old socket has an error for each further message of the transaction. */
-  #reopen(old: NetfilterSocket): void {
-    this.#socket = new NetfilterSocket();
-    old.close();
   }
 
   #fail(error: unknown): void {
@@ -258,6 +278,23 @@ function countsIn(counter: Buffer | undefined): ElementCounts {
   return { packets, bytes };
 }
 
+/** Each is valid until the next one is taken. */
+function* list(request: Uint8Array, socket: NetfilterSocket): Generator<Buffer> {
+  socket.send(request);
+  for (let datagram; (datagram = socket.receive());) yield* netlinkMessagesIn(datagram).map(bodyOf);
+}
+
+/** A rule that `nft` has loaded into the guard lacks the lookup. */
+function guardOf(table: TableName, socket: NetfilterSocket): "original" | "copy" | "none" {
+  const rules = list(rulesRequest(table, copyGuard.chain), socket);
+  // NFTA_RULE_EXPRESSIONS
+  const areOriginal = Array.from(rules, (body) => attributeIn(body, 4)?.includes("lookup")).filter(
+    (isOriginal) => isOriginal !== undefined,
+  );
+  if (areOriginal.length === 0) return "none";
+  return areOriginal.every(Boolean) ? "original" : "copy";
+}
+
 /** NFTA_TABLE_HANDLE. Undefined: there is no such table. */
 function handleOf(table: TableName, socket: NetfilterSocket): string | undefined {
   try {
@@ -286,7 +323,13 @@ export function hasNftTable(table: TableName): boolean {
   return withSocket((socket) => handleOf(table, socket)) !== undefined;
 }
 
-/** Removes a lasting table, if there is one. */
+/** Whether an earlier speaker has left the table, and it is no copy from a saved ruleset. Earlier releases wrote no guard. */
+export function hasOriginalNftTable(table: TableName): boolean {
+  return hasNftTable(table) && withSocket((socket) => guardOf(table, socket)) !== "copy";
+}
+
+/** Removes a lasting table, if there is one, after the transactions that were begun before. */
 export function removeNftTable(table: TableName): void {
-  withSocket((socket) => socket.send(Buffer.concat(transaction(removalMessages(table)))));
+  const removal = Buffer.concat(transaction(removalMessages(table)));
+  void withSocket((socket) => socket.transact(removal))?.catch(() => undefined);
 }

@@ -45,7 +45,7 @@ function placeOf([header, offset, length]: PacketField): Uint8Array[] {
   return [numberAttribute(2, header), numberAttribute(3, offset), numberAttribute(4, length)];
 }
 
-const metaKeys = { mark: 3, interfaceName: 6, protocol: 16 } as const;
+const metaKeys = { mark: 3, interfaceName: 6, outputName: 7, protocol: 16 } as const;
 const conntrackKeys = { state: 0, direction: 1, status: 2, mark: 3 } as const;
 const operators = { "==": 0, "!=": 1, "<": 2 } as const;
 
@@ -139,6 +139,7 @@ export const nft = {
     ),
   /** Goes on unless the packet came in by this interface. */
   isNotFrom: (name: string): NftRule => [nft.meta("interfaceName"), nft.is("!=", padded(name))],
+  isNotTo: (name: string): NftRule => [nft.meta("outputName"), nft.is("!=", padded(name))],
   isFrom: (name: string): NftRule => [nft.meta("interfaceName"), nft.is("==", padded(name))],
   isIn: (set: string): NftStep => lookupStep(set),
   isNotIn: (set: string): NftStep => lookupStep(set, numberAttribute(5, 1)),

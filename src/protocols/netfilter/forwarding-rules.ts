@@ -5,6 +5,9 @@
  * A packet of a connection that this node tracks stays here. Any other packet for a balanced port goes to the node that
  * its hash picks. Only the node where a connection began has its NAT state, so a TCP segment that finds none there goes
  * round all nodes. If none knows it, it is handled as usual where the round began, and the client gets a reset.
+ *
+ * Older kernels validate a chain anew for each way that leads to it, in each transaction that adds a rule. So each map of
+ * ports is followed from one place only (FWD-11).
  */
 import { addressBytes, type Family, type IpAddress, parseAddress } from "../ip/index.ts";
 import { machineNumber } from "./attributes.ts";
@@ -21,6 +24,8 @@ export const maxForwardingNodes = 64;
 const ttls = {
   /** The hash has picked this node. */
   picked: 209,
+  /** The same for a node without a speaker. The sender knows its pods better, so it passes no new connection on. */
+  told: 208,
   /** This is the second choice for a datagram. */
   second: 206,
   /** In a round, above `last`: the number of nodes that follow. */
@@ -30,7 +35,7 @@ const ttls = {
   lowest: 129,
 } as const;
 
-const conntrackStates = { invalid: 1, new: 8, untracked: 64 } as const;
+const conntrackStates = { invalid: 1, related: 4, new: 8, untracked: 64 } as const;
 const confirmedStatus = 8;
 const icmp = { 4: 1, 6: 58 } as const;
 const [finFlag, synFlag, rstFlag] = [1, 2, 4];
@@ -68,8 +73,13 @@ export function forwardingTable(
       first: byPort,
       /** The same for the ports without a pod on this node. */
       instead: byPort,
-      /** The chains that pick the node which would be first without this one. */
+      /** The chains that pick the node which would be first without this one, for ports of TCP and for the others. */
       second: byPort,
+      "second-datagrams": byPort,
+      /** The ports of other protocols than TCP that one node alone serves. */
+      sole: { key: byPort.key },
+      /** The ports with the policy Local that some node of the subnet serves. */
+      local: { key: byPort.key },
       served: { key: byPort.key, hasCounters: true },
       /** Protocols. The kernel removes them when their time is over, also if the speaker has ended. */
       lease: { key: ["protocol"], hasTimeouts: true },
@@ -90,6 +100,8 @@ export interface ForwardingPath {
   readonly first: string;
   /** Follows this node in the round. */
   readonly next: IpAddress;
+  /** The number of other nodes in the round. */
+  readonly others: number;
 }
 
 export interface ForwardingSetup {
@@ -102,8 +114,9 @@ export interface ForwardingSetup {
   readonly isLoose: boolean;
   /** Undefined: no node can be asked. */
   readonly path: ForwardingPath | undefined;
-  /** The interfaces by which clients arrive. Undefined: nothing is balanced. */
-  readonly balancedOn: readonly string[] | undefined;
+  /** The interfaces by which clients arrive. */
+  readonly interfaces: readonly string[];
+  readonly isBalancing: boolean;
 }
 
 /** The steps that rules of one family share. */
@@ -155,41 +168,74 @@ function tcpFlags(mask: number, operator: "==" | "!="): NftRule {
 
 /** By chain. */
 export function forwardingRules(setup: ForwardingSetup): Record<string, readonly NftRule[]> {
-  const { family, isLasting, isLoose, balancedOn } = setup;
+  const { family, isLasting, isLoose, isBalancing } = setup;
   const { destination, port, ttlIn } = stepsOf(family);
-  // A FIN or RST, and an ICMP error such as "packet too big", of an unknown connection are invalid. But so is a segment
-  // beyond the window of a known one. The last node would take that for new, and its pod would reset the connection.
-  const passedOn = isLoose ? [tcpFlags(finFlag | rstFlag, "!="), isProtocol(icmp[family])] : [[]];
-  const balancing = balancedOn && balancingRules(family, balancedOn);
+  const balancing = isBalancing ? balancingRules(setup) : undefined;
   const isProbe = [
     nft.field(packetFields.source(family)),
     nft.is("==", addressBytes(probeSources[family])),
   ];
+  const ifInForce = [
+    [destination, nft.isNotIn("addresses"), nft.accept()],
+    ...(isLasting ? [[nft.meta("protocol"), nft.isNotIn("lease"), nft.accept()]] : []),
+  ];
   return {
     pick: balancing?.pick ?? [],
-    unknown: unknownRules(setup),
+    unknown: [...knownRules(setup), ...unknownRules(setup)],
     // For a segment that no node knows. Without NAT this node's kernel may answer an invalid one.
     last: [
       [nft.meta("protocol"), nft.isIn("hold"), nft.drop()],
       ...(isLoose ? [[...ttlIn(ttls.lowest, ttls.last), ...isInvalid, nft.drop()]] : []),
+      [nft.accept()],
     ],
+    unserved: unservedRules(setup),
     prerouting: [
-      [destination, nft.isNotIn("addresses"), nft.accept()],
       [nft.conntrack("status"), ...hasAnyBit(confirmedStatus), nft.accept()],
-      ...(isLasting ? [[nft.meta("protocol"), nft.isNotIn("lease"), nft.accept()]] : []),
+      ...ifInForce,
       [...isProbe, nft.goTo("probe")],
-      [...ttlIn(ttls.lowest, ttls.picked, "!="), nft.jump("pick")],
-      [...isNew, ...tcpFlags(synFlag, "=="), nft.goTo("unknown")],
-      ...passedOn.map((is) => [...isInvalid, ...is, nft.goTo("unknown")]),
+      [nft.jump("pick")],
+      [nft.jump("unknown")],
       ...(balancing?.newConnections ?? []),
     ],
-    count: balancedOn ? [[...port, nft.isIn("served")]] : [],
-    // Without NAT the packet would be routed back to the owner. The TTL is one lower here.
+    count: isBalancing ? [[...port, nft.isIn("served")]] : [],
+    // Only packets without NAT still have the address here. The TTL is one lower.
     forward: [
-      [...ttlIn(ttls.lowest - 1, ttls.picked - 1), destination, nft.isIn("addresses"), nft.drop()],
+      ...ifInForce,
+      [...isNew, ...port, nft.isIn("local"), nft.jump("unserved")],
+      // It would be routed back to the owner.
+      [...ttlIn(ttls.lowest - 1, ttls.picked - 1), nft.drop()],
     ],
     ...(setup.hasIpvs && ipvsRules(family)),
   };
+}
+
+/** kube-proxy leads the connections of pods to any endpoint itself. */
+function isFromPod(interfaces: readonly string[]): NftRule {
+  return interfaces.slice(0, maxInterfaces).flatMap((name) => nft.isNotFrom(name));
+}
+
+/**
+ * kube-proxy has no pod for a new connection and is about to drop it, so it goes round the nodes until one has (FWD-12). That
+ * needs no speaker to follow the pods. The kernel has lowered the TTL already, and does not do so for the copy.
+ */
+function unservedRules({ family, path, interfaces }: ForwardingSetup): NftRule[] {
+  if (path === undefined) return [];
+  const { ttlIn, sendTo } = stepsOf(family);
+  const firstTtl = ttls.last + Math.min(path.others, maxForwardingNodes);
+  // Some pod networks route the address to a proxy of their own.
+  const isToPods = interfaces.slice(0, maxInterfaces).flatMap((name) => nft.isNotTo(name));
+  return [
+    [...isFromPod(interfaces), nft.return()],
+    [...isToPods, nft.return()],
+    [...tcpFlags(synFlag, "=="), nft.return()],
+    [...ttlIn(ttls.lowest - 1, ttls.last - 1), nft.return()],
+    [...ttlIn(ttls.last, ttls.firstOfRound - 1), ...sendTo(path.next)],
+    [
+      nft.value(Uint8Array.of(firstTtl)),
+      nft.setField(packetFields.ttl(family)),
+      ...sendTo(path.next),
+    ],
+  ];
 }
 
 /**
@@ -208,38 +254,55 @@ function ipvsRules(family: Family): Record<keyof typeof aroundIpvs, readonly Nft
   };
 }
 
-function balancingRules(
-  family: Family,
-  interfaces: readonly string[],
-): Record<"pick" | "newConnections", readonly NftRule[]> {
+function balancingRules({
+  family,
+  interfaces,
+}: ForwardingSetup): Record<"pick" | "newConnections", readonly NftRule[]> {
   const { port, ttlIs, ttlIn } = stepsOf(family);
-  // kube-proxy leads the connections of pods to any endpoint itself.
-  const isFromPod = interfaces.slice(0, maxInterfaces).flatMap((name) => nft.isNotFrom(name));
   return {
+    // No datagram says whether it is the first of its flow. So it goes to the second choice, which picks again if it does not know it.
     pick: [
-      [...isFromPod, nft.return()],
+      [...ttlIn(ttls.lowest, ttls.second - 1), nft.return()],
+      [...ttlIn(ttls.second + 1, ttls.picked), nft.return()],
+      [...ttlIs(ttls.second), ...isProtocol(protocolNumbers.TCP), nft.return()],
+      [...isFromPod(interfaces), nft.return()],
       [...port, nft.follow("first")],
     ],
     newConnections: [
       // The sender has not heard yet that the last pod of this node is gone.
       [...isNew, ...ttlIs(ttls.picked), ...port, nft.follow("instead")],
-      // No datagram says whether it is the first of its flow. So it goes to the second choice, and back if that does not know it.
-      [...isNew, ...ttlIs(ttls.second), nft.goTo("pick")],
       [...isProtocol(protocolNumbers.TCP), nft.accept()],
       [...ttlIn(ttls.lowest, ttls.picked - 1), nft.accept()],
-      [...isFromPod, nft.accept()],
-      [...isNew, ...port, nft.follow("second")],
+      [...isFromPod(interfaces), nft.accept()],
+      [...isNew, ...port, nft.follow("second-datagrams")],
     ],
   };
 }
 
-function unknownRules({ family, path, balancedOn }: ForwardingSetup): NftRule[] {
+/** They return for all packets but those of a connection that began on another node. */
+function knownRules({ family, isLoose }: ForwardingSetup): NftRule[] {
+  const isNoTcp = isProtocol(protocolNumbers.TCP, "!=");
+  // A FIN or RST, and an ICMP error such as "packet too big", of an unknown connection are invalid. But so is a segment
+  // beyond the window of a known one. The last node would take that for new, and its pod would reset the connection.
+  const strays = [
+    tcpFlags(finFlag | rstFlag, "=="),
+    [...isNoTcp, ...isProtocol(icmp[family], "!=")],
+  ];
+  return [
+    hasState(conntrackStates.related | conntrackStates.untracked),
+    [...isNew, ...isNoTcp],
+    [...isNew, ...tcpFlags(synFlag, "!=")],
+    ...(isLoose ? strays.map((is) => [...isInvalid, ...is]) : []),
+  ].map((is) => [...is, nft.return()]);
+}
+
+function unknownRules({ family, path, isBalancing }: ForwardingSetup): NftRule[] {
   const { destination, port, ttlIn, sendTo } = stepsOf(family);
   const isLast = ttlIn(ttls.lowest, ttls.last);
   const round = path && [
     [...isLast, nft.goTo("last")],
     [...ttlIn(ttls.last + 1, ttls.firstOfRound), ...sendTo(path.next)],
-    ...(balancedOn ? [[...port, nft.follow("second")]] : []),
+    ...(isBalancing ? [[...port, nft.follow("second")]] : []),
     [destination, nft.follow("former-owners")],
     [nft.jump(askChain(path.first))],
   ];
@@ -263,11 +326,11 @@ export interface NeighborPath {
 export function neighborRules(
   node: string,
   path: NeighborPath | undefined,
-  isProved: boolean,
+  { isProved, isAbsent }: { readonly isProved: boolean; readonly isAbsent: boolean },
 ): Record<string, readonly NftRule[]> {
   if (path === undefined) return { [handChain(node)]: [], [askChain(node)]: [] };
   const { address, following } = path;
-  const { ttlIn, arriveWith, sendTo } = stepsOf(address.family);
+  const { port, ttlIn, arriveWith, sendTo } = stepsOf(address.family);
   // A node drops packets that come with its own address, such as those of its port checks.
   const notItsOwn = [
     nft.field(packetFields.source(address.family)),
@@ -275,9 +338,13 @@ export function neighborRules(
     nft.return(),
   ];
   const send = sendTo(address);
+  const isOfClient = ttlIn(ttls.lowest, ttls.picked, "!=");
+  // A node that is told asks no second choice, which datagrams need unless there is none.
+  const told = isAbsent ? [isProtocol(protocolNumbers.TCP), [...port, nft.isIn("sole")]] : [];
   const handOver = [
     notItsOwn,
-    [...ttlIn(ttls.lowest, ttls.picked, "!="), ...arriveWith(ttls.picked), ...send],
+    ...told.map((is) => [...isOfClient, ...is, ...arriveWith(ttls.told), ...send]),
+    [...isOfClient, ...arriveWith(ttls.picked), ...send],
     [...arriveWith(ttls.last), ...send],
   ];
   return {

@@ -1,5 +1,6 @@
 /** nftables: its netlink messages, and the rules of detours and of forwarding. */
 export { attribute, joinAligned, machineNumber, nested, textAttribute } from "./attributes.ts";
+export { copyGuard } from "./copy-guard.ts";
 export {
   type AddressAndPort,
   type Detour,

@@ -9,6 +9,7 @@ import {
   textAttribute,
   valueAttribute,
 } from "./attributes.ts";
+import { copyGuard } from "./copy-guard.ts";
 import { addressLengths, netfilterFamilies, type NftRule, verdictData } from "./expressions.ts";
 
 /** The kernel needs only the length of a field. The type lets `nft list` print it. */
@@ -121,9 +122,9 @@ export function removalMessages(table: TableName): Uint8Array[] {
   return [about(table, ["newTable", flags.create]), about(table, ["deleteTable"])];
 }
 
-/** Creates the table with empty sets and chains. */
+/** Creates the table with empty sets and chains, and with its guard. */
 export function tableMessages(table: TableLayout): Uint8Array[] {
-  const sets = Object.entries(table.sets).map(([name, set], id) =>
+  const sets = Object.entries({ ...table.sets, ...copyGuard.sets }).map(([name, set], id) =>
     about(
       table,
       ["newSet", flags.create],
@@ -138,7 +139,11 @@ export function tableMessages(table: TableLayout): Uint8Array[] {
   });
   const create = flags.create | flags.exclusive;
   const owner = numberAttribute(2, table.isLasting ? 0 : ownedFlag);
-  return [about(table, ["newTable", create], owner), ...sets, ...chains];
+  const guard = [
+    chainMessage(table, copyGuard.chain),
+    ruleMessage(table, copyGuard.chain, copyGuard.rule, commentAttribute(copyGuard.comment)),
+  ];
+  return [about(table, ["newTable", create], owner), ...sets, ...chains, ...guard];
 }
 
 function setAttributes(set: SetLayout, family: Family): Uint8Array[] {
@@ -178,17 +183,31 @@ export function chainRemovalMessage(table: TableName, chain: string): Uint8Array
   return about(table, ["deleteChain"], textAttribute(3, chain));
 }
 
-/** Replaces all rules of a chain. */
+/** Replaces all rules of a chain. In a chain with a hook the jump to the guard comes first. */
 export function ruleMessages(
-  table: TableName,
+  table: TableLayout,
   chain: string,
   rules: readonly NftRule[],
 ): Uint8Array[] {
+  const guard = chain in table.chains && rules.length > 0 ? [copyGuard.jump] : [];
+  const added = [...guard, ...rules].map((steps) => ruleMessage(table, chain, steps));
+  return [about(table, ["deleteRules"], textAttribute(2, chain)), ...added];
+}
+
+function ruleMessage(
+  table: TableName,
+  chain: string,
+  steps: NftRule,
+  ...more: readonly Uint8Array[]
+): Uint8Array {
   const name = textAttribute(2, chain);
-  const added = rules.map((steps) =>
-    about(table, ["newRule", flags.create | flags.append], name, nested(4, ...steps)),
-  );
-  return [about(table, ["deleteRules"], name), ...added];
+  return about(table, ["newRule", flags.create | flags.append], name, nested(4, ...steps), ...more);
+}
+
+/** NFTA_RULE_USERDATA, in which `nft` keeps a comment as type 0, length and text. */
+function commentAttribute(comment: string): Uint8Array {
+  const text = new TextEncoder().encode(`${comment}\0`);
+  return attribute(7, Uint8Array.of(0, text.length, ...text));
 }
 
 export function tableRequest(table: TableName): Uint8Array {
@@ -201,7 +220,7 @@ export function elementsRequest(table: TableName, set: string): Uint8Array {
 }
 
 /** The request to list the rules of a chain, with their counters. */
-export function rulesRequest(table: TableLayout, chain: string): Uint8Array {
+export function rulesRequest(table: TableName, chain: string): Uint8Array {
   return about(table, ["getRules", flags.dump], textAttribute(2, chain));
 }
 

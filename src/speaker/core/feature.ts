@@ -113,6 +113,8 @@ export interface OpenFeature extends SpeakerObserver {
   readonly postEndpoints?: PostEndpoints;
   /** The endpoints by which this speaker decides, if the feature knows them better than the API. */
   reviseEndpoints?(service: string): readonly ServiceEndpoint[] | undefined;
+  /** Called when the feature has seen new members. No address moves because of them until the result resolves. */
+  beforeElection?(): Promise<void> | undefined;
   /** Its fields of `/status`. */
   status?(): Partial<StatusResponse>;
   /** Sets the metrics whose values are stored elsewhere. */

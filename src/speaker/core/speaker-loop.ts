@@ -57,6 +57,9 @@ export class SpeakerLoop {
   readonly #interfacePace: InterfacePace;
   #nextInterfaces: NodeJS.Immediate | undefined;
   #nextTurn: NodeJS.Immediate | undefined;
+  /** The last election that waits for a feature. Later ones wait for it. */
+  #election: Promise<void> | undefined;
+  #isStopped = false;
   readonly #features: OpenFeature[] = [];
   readonly #edges = new Map<string, ProtocolEdge>();
   /** The edges come first, so that announcements do not wait for checks. */
@@ -179,6 +182,7 @@ export class SpeakerLoop {
 
   /** Sends nothing to clients: the next owner's gratuitous frames update their tables (L2-161). */
   stop(): void {
+    this.#isStopped = true;
     this.#watch.stop();
     this.#config.stop();
     this.#state?.stop();
@@ -196,8 +200,15 @@ export class SpeakerLoop {
 
   /** Takes what features send. */
   take(event: Parameters<SpeakerContext["send"]>[0]): void {
-    if (event.kind === "members") this.#notify(event);
-    this.#step(event);
+    if (event.kind !== "members") return this.#step(event);
+    this.#notify(event);
+    const waits = this.#features.flatMap((feature) => feature.beforeElection?.() ?? []);
+    if (this.#election !== undefined) waits.push(this.#election);
+    if (waits.length === 0) return this.#step(event);
+    const election = (this.#election = Promise.all(waits).then(() => {
+      if (this.#election === election) this.#election = undefined;
+      if (!this.#isStopped) this.#step(event);
+    }));
   }
 
   #announcedServices(): readonly string[] {

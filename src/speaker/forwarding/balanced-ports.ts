@@ -8,7 +8,7 @@ interface SharedChain {
   users: number;
 }
 
-const sets = ["first", "instead", "second", "served"] as const;
+const sets = ["first", "instead", "second", "second-datagrams", "served", "sole"] as const;
 
 function keyOf({ kind, weights, hasAffinity }: Choice): string {
   return `${kind} ${hasAffinity} ${[...weights].map(String).sort().join(" ")}`;
@@ -69,7 +69,9 @@ export class BalancedPorts {
     table.setElement("served", { key });
     table.setElement("first", jumpTo(port.first));
     if (port.isWithoutPod) table.setElement("instead", jumpTo(port.first));
-    if (port.second) table.setElement("second", jumpTo(port.second));
+    const isTcp = port.protocol === "TCP";
+    if (port.second) table.setElement(isTcp ? "second" : "second-datagrams", jumpTo(port.second));
+    if (port.isSole && !isTcp) table.setElement("sole", { key });
   }
 
   #use(choice: Choice): void {

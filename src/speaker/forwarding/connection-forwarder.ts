@@ -2,7 +2,7 @@
  * Decides for which addresses this node forwards packets, and keeps the table of each family up to date. All addresses
  * count with `--keep-connections` and during an evacuation, and otherwise those of balanced Services (FWD-1).
  */
-import { Balancers, reportsText } from "../../announce/balancing/index.ts";
+import { Balancers, forwardingText } from "../../announce/balancing/index.ts";
 import { isSameValue } from "../../base/index.ts";
 import type { Node } from "../../model/kube/index.ts";
 import type { AddressMove } from "../../model/speaker-api/index.ts";
@@ -12,7 +12,7 @@ import {
   readRpFilter,
   removeNftTable,
 } from "../../platform/linux/index.ts";
-import { type Logger, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
+import { type Logger, monotonicMs, NamedTimers, within } from "../../platform/process/index.ts";
 import {
   familyOfText,
   type Family,
@@ -22,7 +22,7 @@ import {
 import type { InterfacePlan, NetworkInterface } from "../../protocols/layer2/index.ts";
 import type { RingMembers } from "../core/speaker-observer.ts";
 import { type ClusterServices, tableName } from "../core/speaker-view.ts";
-import { ForwardingTable, type Surroundings } from "./forwarding-table.ts";
+import { ForwardingTable, type Surroundings, type TableKind } from "./forwarding-table.ts";
 import {
   type ForwardingNode,
   clientInterfaces,
@@ -54,8 +54,12 @@ export const families = [4, 6] as const;
 /** Connections may still be on other nodes. After this time kube-proxy's nodes forget an idle one too. */
 const afterUseMs = 24 * 3_600_000;
 /** Heartbeats must not wait for thousands of Services. */
-const servicesPerTurn = 50;
-const periodsMs = { look: 2000, renew: 20_000 } as const;
+const maxTurnMs = 10;
+/** Nor does an election wait long for a slow kernel. After a restart other speakers still answer for this node for 2 s. */
+const maxElectionWaitsMs = { join: 100, restart: 1500 } as const;
+/** After the reload of a firewall nothing is forwarded until the next look. */
+const periodsMs = { look: 250, filter: 2000, renew: 20_000 } as const;
+type Timer = "evacuation" | "balancing" | keyof typeof periodsMs;
 
 export class ConnectionForwarder {
   readonly #options: ForwarderOptions;
@@ -66,13 +70,13 @@ export class ConnectionForwarder {
   /** The addresses in the tables, by Service. */
   readonly #covered = new Map<string, readonly IpAddress[]>();
   readonly #balanced = new Set<string>();
+  /** The Services with the policy Local that are balanced, or whose connections are kept. */
+  readonly #local = new Set<string>();
   /** Services whose ports are to be written. */
   readonly #waiting = new Set<string>();
   readonly #starting = new StartingNodes();
   readonly #startTimers = new NamedTimers((service) => this.endpointsChanged(service));
-  readonly #timers = new NamedTimers<"evacuation" | "balancing" | "look" | "renew">((name) =>
-    this.#onTimer(name),
-  );
+  readonly #timers = new NamedTimers<Timer>((name) => this.#onTimer(name));
   /** Why tables exist, besides the flag. Each reason ends a day after its last use. */
   readonly #reasons = new Set<"evacuation" | "balancing">();
   readonly #arrivedMs: Map<string, number>;
@@ -80,7 +84,7 @@ export class ConnectionForwarder {
   /** Those with an address in a network of the node. */
   #interfaces: readonly Pick<NetworkInterface, "name" | "index" | "addresses" | "subnets">[] = [];
   #linksUp: ReadonlySet<string> = new Set();
-  #members: Pick<Surroundings, "alive" | "speakers" | "balancers">;
+  #members: Pick<Surroundings, "alive" | "speakers" | "balancers" | "absent">;
   /** The nodes of this one's subnets, for which the ports were written. */
   readonly #near = new Map<Family, ReadonlySet<string>>();
   /** The families whose table or one of whose paths has failed. */
@@ -91,12 +95,16 @@ export class ConnectionForwarder {
   #isStarted = false;
   #arePathsDue = false;
   #nextTurn: NodeJS.Immediate | undefined;
+  /** The writes that the kernel does not have yet. */
+  #writes = 0;
+  /** Each is called when the kernel has a write with all ports that began later. */
+  readonly #onWhole: (() => void)[] = [];
 
   constructor(options: ForwarderOptions) {
     this.#options = options;
     this.#arrivedMs = new Map(options.arrivedMs);
     const balancers = options.hasGossip ? new Balancers([]) : undefined;
-    this.#members = { alive: undefined, speakers: undefined, balancers };
+    this.#members = { alive: undefined, speakers: undefined, balancers, absent: new Set() };
     this.trials = new ForwardingTrials({
       ...options,
       around: () => this.around,
@@ -132,12 +140,12 @@ export class ConnectionForwarder {
   }
 
   get isWritten(): boolean {
-    return this.#isStarted && this.#nextTurn === undefined;
+    return this.#isStarted && this.#nextTurn === undefined && this.#writes === 0;
   }
 
   get around(): Omit<Surroundings, "interfaces" | "needsProofs"> {
     const [self, nodes] = [this.#options.nodeName, this.#nodes];
-    return { self, nodes, subnets: this.#subnets, hasIpvs: this.#hasIpvs, ...this.#members };
+    return { self, nodes, subnets: this.#subnets, ...this.#members };
   }
 
   /** All objects are known. A table of an earlier speaker is replaced, or removed if nothing needs it. */
@@ -164,10 +172,14 @@ export class ConnectionForwarder {
     // The connections of a Service that is no longer balanced are still on other nodes.
     const isCovered = this.coversAll || this.#balanced.has(service) || this.#covered.has(service);
     if (isCovered) this.#cover(service, ips);
+    const isLocal = services.get(service)?.view.externalTrafficPolicy === "Local";
+    const isKept = this.#options.keepsConnections || this.#balanced.has(service);
+    if (this.#local.delete(service) || (isLocal && isKept)) this.#queue(service);
+    if (isLocal && isKept) this.#local.add(service);
   }
 
   endpointsChanged(service: string): void {
-    if (this.#balanced.has(service)) this.#queue(service);
+    if (this.#local.has(service)) this.#queue(service);
   }
 
   setNode(name: string, object: Node | undefined): void {
@@ -202,19 +214,33 @@ export class ConnectionForwarder {
     }));
     const now = [subnets, interfaces, all.some(({ name }) => name === "kube-ipvs0")] as const;
     if (!hasReturned && isSameValue(now, [this.#subnets, this.#interfaces, this.#hasIpvs])) return;
+    const hadIpvs = this.#hasIpvs;
     [this.#subnets, this.#interfaces, this.#hasIpvs] = now;
+    if (this.#hasIpvs !== hadIpvs) this.#rewrite(this.#tables.keys());
     this.#pathsChanged();
   }
 
-  /** The rules are written at once, before the speaker announces what it takes over. */
+  /**
+   * Returns what the election is to wait for. A node that has joined may have connections of addresses that now come here, and
+   * without the path to it their segments would be reset. Those of a dead node are lost in any case.
+   */
   setMembers({
     alive,
     speakers,
     forwarding,
-  }: Pick<RingMembers, "alive" | "speakers" | "forwarding">): void {
-    this.#members = { alive, speakers, balancers: new Balancers(alive, forwarding) };
+    absent,
+  }: Pick<RingMembers, "alive" | "speakers" | "forwarding" | "absent">): Promise<void> | undefined {
+    const hasJoined = !alive.isSubsetOf(this.#members.alive ?? new Set());
+    this.#members = { alive, speakers, absent, balancers: new Balancers(alive, forwarding) };
     this.#arePathsDue = true;
-    if (this.#isStarted) this.#write();
+    if (!this.#isStarted) return undefined;
+    const isRestart = this.#tables.values().some(({ isInherited }) => isInherited);
+    const isAwaited = hasJoined && this.#tables.size > 0;
+    const written = isAwaited && new Promise<void>((resolve) => this.#onWhole.push(resolve));
+    this.#write();
+    return written
+      ? within(maxElectionWaitsMs[isRestart ? "restart" : "join"], written)
+      : undefined;
   }
 
   moved({ ips, from, to }: AddressMove): void {
@@ -237,6 +263,18 @@ export class ConnectionForwarder {
 
   get #tableName(): string {
     return tableName("forwarding", this.#options.services);
+  }
+
+  get #kind(): TableKind {
+    return { isLasting: this.isLasting, hasIpvs: this.#hasIpvs };
+  }
+
+  #rewrite(rewritten: Iterable<Family>): void {
+    for (const family of rewritten) {
+      this.#tables.get(family)!.rewrite(this.#kind);
+      this.#near.delete(family);
+    }
+    this.#pathsChanged();
   }
 
   #setBalanced(service: string, isBalanced: boolean): void {
@@ -272,27 +310,25 @@ export class ConnectionForwarder {
     else this.#reasons.delete(reason);
     this.#options.logger.info({ op: "forward", msg: reasonTexts[reason][holds ? 0 : 1] });
     if (!this.coversAll && !this.isLasting) this.#closeTables([...this.#tables.keys()], true);
-    if (this.isLasting !== wasLasting)
-      for (const table of this.#tables.values()) table.rewrite(this.isLasting);
+    if (this.isLasting !== wasLasting) this.#rewrite(this.#tables.keys());
     if (!holds && !this.coversAll)
       for (const service of this.#covered.keys())
         if (!this.#balanced.has(service)) this.#cover(service, []);
     this.#pathsChanged();
   }
 
-  #onTimer(name: "evacuation" | "balancing" | "look" | "renew"): void {
+  #onTimer(name: Timer): void {
     if (name === "evacuation" || name === "balancing") return this.#setReason(name, false);
     if (name === "renew") this.#retryFailed();
-    for (const table of this.#tables.values()) {
+    for (const [family, table] of this.#tables) {
       if (name === "renew") table.renewLease();
       if (!table.isLost) continue;
       const msg = `another program has removed or replaced the table ${this.#tableName} of nftables: writing it again`;
       this.#options.logger.warn({ op: "forward", msg });
-      table.rewrite(this.isLasting);
-      this.#pathsChanged();
+      this.#rewrite([family]);
     }
     // No event says that a sysctl has changed.
-    if (name === "renew" || this.#filtered) {
+    if (name === "renew" || (name === "filter" && this.#filtered)) {
       this.#isFilterDue = true;
       this.#schedule();
     }
@@ -340,7 +376,7 @@ export class ConnectionForwarder {
       probeTarget,
       onChange: () => this.#pathsChanged(),
     };
-    const table = new ForwardingTable({ ...this.#options, ...own }, this.isLasting);
+    const table = new ForwardingTable({ ...this.#options, ...own }, this.#kind);
     this.#tables.set(family, table);
     this.#pathsChanged();
     return table;
@@ -360,26 +396,41 @@ export class ConnectionForwarder {
     if (!this.#isStarted) return;
     this.#nextTurn ??= setImmediate(() => {
       this.#nextTurn = undefined;
-      this.#write(servicesPerTurn);
+      this.#write(maxTurnMs);
     });
   }
 
-  #write(maxServices = 0): void {
+  #write(forServicesMs = 0): void {
     if (this.#arePathsDue) this.#writePaths();
     if (this.#isFilterDue) this.#checkFilter();
-    for (const service of this.#waiting.values().take(maxServices)) this.#writePorts(service);
-    const [around, isWhole] = [this.around, this.#waiting.size === 0];
+    const endMs = monotonicMs() + forServicesMs;
+    for (const service of forServicesMs > 0 ? this.#waiting : []) {
+      this.#writePorts(service);
+      if (monotonicMs() >= endMs) break;
+    }
+    const isWhole = this.#waiting.size === 0;
     if (!isWhole) this.#schedule();
-    const areMembersKnown = around.alive !== undefined || !this.#options.hasGossip;
-    for (const table of this.#tables.values()) table.commit(isWhole && areMembersKnown);
+    const areMembersKnown = this.#members.alive !== undefined || !this.#options.hasGossip;
+    const commits = this.#tables.values().map((table) => table.commit(isWhole && areMembersKnown));
+    const waiting = isWhole ? this.#onWhole.splice(0) : [];
+    this.#writes++;
+    void Promise.all(commits).then(() => {
+      this.#writes--;
+      if (this.#isStarted) this.#report(isWhole);
+      for (const resolve of waiting) resolve();
+    });
     if (this.isLasting)
-      for (const name of ["look", "renew"] as const) this.#timers.setOnce(name, periodsMs[name]);
+      for (const [name, ms] of Object.entries(periodsMs)) this.#timers.setOnce(name as Timer, ms);
+  }
+
+  #report(isWhole: boolean): void {
+    const { around } = this;
     const reports = [...this.#tables].flatMap(([family, table]) => {
       const report = table.report(around, isWhole);
       const isFiltered = report?.state !== "incapable" && this.#filtered?.address.family === family;
       return report ? { ...report, ...(isFiltered && { state: "failing" as const }) } : [];
     });
-    this.#options.onWritten(reportsText(reports));
+    this.#options.onWritten(forwardingText(reports));
   }
 
   /** Linux has `rp_filter` for IPv4 only. */
@@ -413,23 +464,27 @@ export class ConnectionForwarder {
       const before = this.#near.get(family);
       this.#near.set(family, near);
       if (before?.symmetricDifference(near).size !== 0)
-        for (const service of this.#balanced) this.#queue(service);
+        for (const service of this.#local) this.#queue(service);
     }
   }
 
   #writePorts(service: string): void {
     const { services, nodeName: self } = this.#options;
     this.#waiting.delete(service);
-    const known = this.#balanced.has(service) ? services.get(service) : undefined;
-    const slices = services.slicesOf(service);
-    const starting = this.#starting.of(service, slices, monotonicMs());
-    if (known === undefined) this.#starting.forget(service);
+    const known = this.#local.has(service) ? services.get(service) : undefined;
+    const [slices, { absent }] = [services.slicesOf(service), this.#members];
+    const isBalanced = this.#balanced.has(service);
+    const starting = this.#starting.of(service, slices, monotonicMs(), absent);
+    if (!isBalanced) this.#starting.forget(service);
     else if (starting.size > 0) this.#startTimers.setOnce(service, kubeProxyDelayMs + 10);
     const isLeaving = (node: string): boolean => this.#nodes.get(node)?.isLeaving === true;
     for (const [family, table] of this.#tables) {
       const near = this.#near.get(family)!;
-      const places = { family, self, near, starting, isLeaving };
-      table.ports.set(service, known && !table.failure ? portChoices(known, slices, places) : []);
+      const places = { family, self, near, starting, absent, isLeaving };
+      const ports = known && !table.failure ? portChoices(known, slices, places) : [];
+      table.ports.set(service, isBalanced ? ports : []);
+      // A client outside of the source ranges gets no pod either, and is not to visit all nodes.
+      table.localPorts.set(service, known?.view.sourceRanges.length === 0 ? ports : []);
     }
   }
 }

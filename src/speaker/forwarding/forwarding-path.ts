@@ -98,7 +98,11 @@ export function roundOf(
   const followingOf = (name: string): number =>
     name === next ? count - 1 : count + ((own - order.indexOf(name) + count) % count);
   return {
-    path: { first: leaving ?? next, next: members.get(next) ?? usable.get(next)! },
+    path: {
+      first: leaving ?? next,
+      next: members.get(next) ?? usable.get(next)!,
+      others: count - 1,
+    },
     paths: new Map(
       [...usable].map(([name, address]) => [name, { address, following: followingOf(name) }]),
     ),

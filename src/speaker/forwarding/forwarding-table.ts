@@ -6,7 +6,7 @@ import {
   subnetTag,
 } from "../../announce/balancing/index.ts";
 import {
-  hasNftTable,
+  hasOriginalNftTable,
   isConntrackLoose,
   type NetfilterProblem,
   NftTable,
@@ -37,6 +37,7 @@ import {
   roundOf,
   subnetPeers,
 } from "./forwarding-path.ts";
+import { LocalPorts } from "./local-ports.ts";
 import { PathProver } from "./path-prover.ts";
 
 export interface ForwardingTableOptions {
@@ -54,12 +55,18 @@ export interface ForwardingTableOptions {
 export interface Surroundings extends Neighborhood {
   /** Undefined: gossip is off. */
   readonly balancers: Balancers | undefined;
-  /** kube-proxy is in IPVS mode. */
-  readonly hasIpvs: boolean;
+  /** The nodes whose rules count without their speaker. */
+  readonly absent: ReadonlySet<string>;
   /** The interfaces by which clients arrive. */
   readonly interfaces: readonly string[];
   /** During an evacuation segments go to nodes without a proof too, as those may have other speakers. */
   readonly needsProofs: boolean;
+}
+
+export interface TableKind {
+  readonly isLasting: boolean;
+  /** kube-proxy is in IPVS mode. */
+  readonly hasIpvs: boolean;
 }
 
 /** A node that has fallen silent stays in the round until all others hold segments back. */
@@ -70,8 +77,10 @@ export class ForwardingTable {
   readonly #table: NftTable;
   readonly #prover: PathProver;
   #ports: BalancedPorts;
-  #isLasting: boolean;
-  #hasIpvs = false;
+  #localPorts: LocalPorts;
+  #kind: TableKind;
+  /** The kernel has a table that works, which this one replaces when it is complete. */
+  #awaitsAll: boolean;
   /** By address: the number of Services that have it, and the node from which it came here. */
   readonly #addresses = new Map<string, { ip: IpAddress; users: number; formerOwner?: string }>();
   /** The nodes that have chains. These are never deleted, and cost nothing while they are empty. */
@@ -89,19 +98,25 @@ export class ForwardingTable {
   #isInherited: boolean;
   #wasReady: boolean;
 
-  constructor(options: ForwardingTableOptions, isLasting: boolean) {
+  constructor(options: ForwardingTableOptions, kind: TableKind) {
     const { nodeName, onChange } = options;
     this.#options = options;
-    this.#isLasting = isLasting;
-    this.#wasReady = this.#isInherited = isLasting && hasNftTable(options);
+    this.#kind = kind;
+    this.#isInherited = kind.isLasting && hasOriginalNftTable(options);
+    this.#wasReady = this.#awaitsAll = this.#isInherited;
     this.#table = new NftTable(forwardingTable(options, this.#kind), onChange);
     this.#ports = new BalancedPorts(this.#table, nodeName);
+    this.#localPorts = new LocalPorts(this.#table);
     this.#prover = new PathProver({ ...options, target: options.probeTarget });
     this.renewLease();
   }
 
   get ports(): BalancedPorts {
     return this.#ports;
+  }
+
+  get localPorts(): LocalPorts {
+    return this.#localPorts;
   }
 
   get failure(): NetfilterProblem | undefined {
@@ -112,6 +127,10 @@ export class ForwardingTable {
     return this.#table.isLost;
   }
 
+  get isInherited(): boolean {
+    return this.#isInherited;
+  }
+
   get subnet(): Prefix | undefined {
     return this.#subnet;
   }
@@ -120,17 +139,17 @@ export class ForwardingTable {
     return this.#prover.proofs;
   }
 
-  /** Writes everything anew. The paths follow with the next `setSurroundings`. */
-  rewrite(isLasting: boolean): void {
-    this.#isLasting = isLasting;
+  /** Begins anew with the addresses. The caller sets the surroundings and all ports again. */
+  rewrite(kind: TableKind): void {
+    this.#kind = kind;
+    this.#awaitsAll = !this.isLost;
     this.#table.reset(forwardingTable(this.#options, this.#kind));
     for (const { ip, formerOwner } of this.#addresses.values()) {
       this.#table.setElement("addresses", addressElement(ip));
       if (formerOwner) this.#table.setElement("former-owners", addressElement(ip, formerOwner));
     }
-    const { byService } = this.#ports;
     this.#ports = new BalancedPorts(this.#table, this.#options.nodeName);
-    for (const [service, ports] of byService) this.#ports.set(service, ports);
+    this.#localPorts = new LocalPorts(this.#table);
     this.renewLease();
   }
 
@@ -168,10 +187,6 @@ export class ForwardingTable {
 
   setSurroundings(around: Surroundings): void {
     const { family, nodeName } = this.#options;
-    if (around.hasIpvs !== this.#hasIpvs) {
-      this.#hasIpvs = around.hasIpvs;
-      this.rewrite(this.#isLasting);
-    }
     this.#subnet = ownSubnet(around, family);
     const [near, living] = [nearNodes(around, family), neighborsIn(around, family)];
     const names = [nodeName, ...living.keys()].sort().join();
@@ -185,13 +200,15 @@ export class ForwardingTable {
     const usable = new Map([...living].filter(([node]) => isUsable(node)));
     const { path, paths } = roundOf(around, usable, this.#withLingering(around, usable));
     for (const node of near.keys()) this.#chained.add(node);
-    for (const node of this.#chained)
-      this.#table.setRules(neighborRules(node, paths.get(node), proved.has(node)));
+    for (const node of this.#chained) {
+      const state = { isProved: proved.has(node), isAbsent: around.absent.has(node) };
+      this.#table.setRules(neighborRules(node, paths.get(node), state));
+    }
     const numbered = [...near].map(([node, address]) => [nodeNumber(node), address] as const);
     const isOn = this.#subnet && around.balancers?.isOn(nodeName, subnetTag(this.#subnet));
     const setup = { family, path, ...this.#kind, isLoose: isConntrackLoose() };
     this.#table.setRules({
-      ...forwardingRules({ ...setup, balancedOn: isOn ? around.interfaces : undefined }),
+      ...forwardingRules({ ...setup, interfaces: around.interfaces, isBalancing: isOn === true }),
       probe: probeRules(family, this.#isLasting ? numbered : []),
     });
   }
@@ -205,10 +222,10 @@ export class ForwardingTable {
   }
 
   /** The table of an earlier speaker stays in force until this one can replace all of it. */
-  commit(isComplete: boolean): void {
-    if (this.#isInherited && !isComplete) return;
-    this.#isInherited = false;
-    this.#table.commit();
+  async commit(isComplete: boolean): Promise<void> {
+    if (this.#awaitsAll && !isComplete) return;
+    this.#awaitsAll = this.#isInherited = false;
+    await this.#table.commit();
   }
 
   close(isRemoved: boolean): void {
@@ -218,8 +235,8 @@ export class ForwardingTable {
     else this.#table.close();
   }
 
-  get #kind(): { isLasting: boolean; hasIpvs: boolean } {
-    return { isLasting: this.#isLasting, hasIpvs: this.#hasIpvs };
+  get #isLasting(): boolean {
+    return this.#kind.isLasting;
   }
 
   #hasProvedAll(around: Neighborhood): boolean {

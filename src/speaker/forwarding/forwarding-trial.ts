@@ -107,11 +107,11 @@ async function tryForwarding(
   try {
     // In two steps, to tell a kernel without `dup` from one without nftables.
     table.setRules(trialRules({ ...trial, neighbor: undefined }));
-    table.commit();
+    await table.commit();
     const { failure } = table;
     if (failure !== undefined) return untried(failure.problem, failure.fix);
     table.setRules(trialRules(trial));
-    table.commit();
+    await table.commit();
     if (table.failure !== undefined) return withoutDup(family);
     socket = new CheckSocket(family, () => undefined);
     for (const { ip, port } of sample) {

@@ -43,6 +43,7 @@ export function forwarding(needs: { readonly ring: Offering<RingOffer> }) {
       return {
         endpoints: { "/draining": async () => (await load()).draining() },
         status: () => opened?.status() ?? {},
+        beforeElection: () => opened?.beforeElection(),
         beforeScrape: () => opened?.showMetrics(),
         on(change) {
           if (opened !== undefined) return opened.on(change);

@@ -25,6 +25,7 @@ export interface OpenForwarding {
   /** Takes the cluster as it is, and then these changes. */
   catchUp(changes: readonly SpeakerChange[]): void;
   on(change: SpeakerChange): void;
+  beforeElection(): Promise<void> | undefined;
   draining(): Promise<DrainingResponse>;
   status(): Pick<StatusResponse, "forwarding">;
   showMetrics(): void;
@@ -57,14 +58,20 @@ export function openForwarding(
     },
   });
   const report: ForwardingReport = new ForwardingReport({ ...shared, forwarder });
+  let pathsWritten: Promise<void> | undefined;
+  const follow = (change: SpeakerChange): void => {
+    if (change.kind === "members") pathsWritten = forwarder.setMembers(change);
+    else followCluster(forwarder, change);
+  };
   return {
+    beforeElection: () => pathsWritten,
     catchUp(changes) {
       for (const [name, node] of cluster.nodes) forwarder.setNode(name, node);
-      for (const change of changes) follow(forwarder, change);
+      for (const change of changes) follow(change);
       for (const service of cluster.services()) report.serviceChanged(service);
     },
     on(change) {
-      follow(forwarder, change);
+      follow(change);
       if (change.kind === "service") report.serviceChanged(change.key);
     },
     draining: () => drainingResponse(forwarder, services),
@@ -103,13 +110,12 @@ function isBalancedIn(cluster: SpeakerView, service: string): boolean {
   return pool !== undefined && isBalanced(wish, pool);
 }
 
-function follow(forwarder: ConnectionForwarder, change: SpeakerChange): void {
+function followCluster(forwarder: ConnectionForwarder, change: SpeakerChange): void {
   if (change.kind === "ready") forwarder.start();
   if (change.kind === "config-changed") forwarder.allChanged();
   if (change.kind === "service") forwarder.serviceChanged(change.key);
   if (change.kind === "endpoints") forwarder.endpointsChanged(change.key);
   if (change.kind === "node") forwarder.setNode(change.name, change.node);
   if (change.kind === "interfaces") forwarder.setInterfaces(change.plan);
-  if (change.kind === "members") forwarder.setMembers(change);
   if (change.kind === "moved") forwarder.moved(change.move);
 }

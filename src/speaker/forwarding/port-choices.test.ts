@@ -26,13 +26,19 @@ const slice = (pods: string[], name = "web", addressType = "IPv4") => ({
   })),
 });
 
-function choicesOn(self: string, slices: ReturnType<typeof slice>[], starting: string[] = []) {
+function choicesOn(
+  self: string,
+  slices: ReturnType<typeof slice>[],
+  starting: string[] = [],
+  absent = "",
+) {
   const places = {
     family: 4,
     self,
     near: new Set("abcde"),
     isLeaving: (node: string) => node === "e",
     starting: new Set(starting),
+    absent: new Set(absent),
   } as const;
   return portChoices(known, slices, places).map(({ port, first, second, isWithoutPod }) => [
     port,
@@ -57,6 +63,21 @@ describe("BAL-2, FWD-3: the choices for a port", () => {
     assert.deepEqual(choicesOn("a", [slice(["e"])]), [[80, "e,1", undefined, true]]);
     assert.deepEqual(choicesOn("a", [slice(["a", "b~"])]), [[80, "a,1", "b,1", false]]);
     assert.deepEqual(choicesOn("b", [slice(["a", "b~"])]), [[80, "a,1", "a,1", true]]);
+  });
+
+  it("leave out a node that got its pod without a speaker, unless no other pod is ready", () => {
+    const nodes = new StartingNodes();
+    const at = (ms: number, absent: string) => [
+      ...nodes.of("web", [slice(["a", "b"])], ms, new Set(absent)),
+    ];
+    assert.deepEqual(
+      [at(0, "b"), at(60_000, "ab"), at(61_000, ""), at(63_000, "")],
+      [["b"], ["b"], ["b"], []],
+    );
+    assert.deepEqual(choicesOn("a", [slice(["a", "b"])], ["b"], "b"), [
+      [80, "a,1", undefined, false],
+    ]);
+    assert.deepEqual(choicesOn("a", [slice(["a~", "b"])], ["b"], "b"), [[80, "b,1", "b,1", true]]);
   });
 
   it("leave out a node whose first pod is new, unless there is no other", () => {

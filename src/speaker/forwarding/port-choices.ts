@@ -11,6 +11,8 @@ export interface PortChoices extends ServedPort {
   readonly second: Choice | undefined;
   /** This node has no pod for new connections. */
   readonly isWithoutPod: boolean;
+  /** One node has all pods, so no flow is at a second choice. */
+  readonly isSole: boolean;
 }
 
 export interface PodPlaces {
@@ -22,13 +24,15 @@ export interface PodPlaces {
   readonly isLeaving: (node: string) => boolean;
   /** Nodes whose first pod has just become ready. Their kube-proxy may still drop its packets. */
   readonly starting: ReadonlySet<string>;
+  /** Nodes whose speaker is absent. */
+  readonly absent?: ReadonlySet<string>;
 }
 
 /** Ports without a pod in the subnet are left to kube-proxy. */
 export function portChoices(
   { view, ips = [] }: KnownService,
   slices: readonly KnownSlice[],
-  { family, self, near, isLeaving, starting }: PodPlaces,
+  { family, self, near, isLeaving, starting, absent }: PodPlaces,
 ): PortChoices[] {
   const ip = ips.find((one) => one.family === family);
   if (ip === undefined) return [];
@@ -46,7 +50,11 @@ export function portChoices(
       .filter(({ canServe, nodeName = "" }) => canServe && near.has(nodeName))
       .map((one) => (isLeaving(one.nodeName!) ? { ...one, isReady: false } : one));
     if (serving.length === 0 || !Object.hasOwn(protocolNumbers, protocol)) return [];
-    const settled = serving.filter(({ nodeName = "" }) => !starting.has(nodeName));
+    const earlier = serving.filter(({ nodeName = "" }) => !starting.has(nodeName));
+    // Terminating pods may stop to serve long before an absent speaker is back.
+    const isNeeded = ({ nodeName = "", isReady }: (typeof serving)[number]): boolean =>
+      isReady && absent?.has(nodeName) === true && !earlier.some((pod) => pod.isReady);
+    const settled = [...earlier, ...serving.filter(isNeeded)];
     const others = podsByNode(settled);
     others.delete(self);
     const mayBePicked = serving.some(({ nodeName }) => nodeName === self);
@@ -57,6 +65,7 @@ export function portChoices(
       first: choice("first", weightsOf(settled.length > 0 ? settled : serving)),
       second: mayBePicked && others.size > 0 ? choice("second", others) : undefined,
       isWithoutPod: !weightsOf(serving).has(self),
+      isSole: podsByNode(serving).size === 1,
     };
   });
 }
@@ -68,13 +77,24 @@ export const kubeProxyDelayMs = 2000;
 export class StartingNodes {
   readonly #sinceMs = new Map<string, ReadonlyMap<string, number>>();
 
-  /** The nodes that have begun to serve within `kubeProxyDelayMs`. There are none in the first call for a Service. */
-  of(service: string, slices: readonly KnownSlice[], nowMs: number): ReadonlySet<string> {
+  /**
+   * The nodes that have begun to serve within `kubeProxyDelayMs`, which are none in the first call for a Service. A node that
+   * begins while its speaker is absent counts from the speaker's return, as its rules may not know the Service.
+   */
+  of(
+    service: string,
+    slices: readonly KnownSlice[],
+    nowMs: number,
+    absent: ReadonlySet<string> = new Set(),
+  ): ReadonlySet<string> {
     const before = this.#sinceMs.get(service);
     const serving = slices.flatMap(({ endpoints }) => endpoints.filter(({ canServe }) => canServe));
-    const times = [...podsByNode(serving).keys()].map(
-      (node) => [node, before === undefined ? -Infinity : (before.get(node) ?? nowMs)] as const,
-    );
+    const sinceMs = (node: string): number => {
+      const known = before?.get(node);
+      if (absent.has(node)) return known ?? Infinity;
+      return before === undefined ? -Infinity : Math.min(known ?? nowMs, nowMs);
+    };
+    const times = [...podsByNode(serving).keys()].map((node) => [node, sinceMs(node)] as const);
     this.#sinceMs.set(service, new Map(times));
     return new Set(times.flatMap(([node, ms]) => (nowMs - ms < kubeProxyDelayMs ? node : [])));
   }

@@ -43,7 +43,7 @@ export class DetourTables {
   /** By Service: its detours end, as no pod on a silent node has served for a while. */
   readonly #endings = new NamedTimers((service) => {
     this.#write(service, []);
-    this.#commit();
+    void this.#commit();
   });
   #nextTurn: NodeJS.Immediate | undefined;
   #isToReport = false;
@@ -78,6 +78,7 @@ export class DetourTables {
 
   close(): void {
     this.#silent.clear();
+    this.#detours.clear();
     clearImmediate(this.#nextTurn);
     this.#endings.cancelAll();
     this.#removeTables();
@@ -93,8 +94,11 @@ export class DetourTables {
       this.#waiting.delete(service);
       this.#decide(service, hasFallenSilent);
     }
-    this.#commit();
     this.#nextTurn = this.#waiting.size > 0 ? setImmediate(() => this.#decideNext()) : undefined;
+    void this.#commit().then(() => this.#report());
+  }
+
+  #report(): void {
     if (this.#nextTurn !== undefined || !this.#isToReport) return;
     this.#isToReport = false;
     if (this.#detours.size > 0) this.#options.onDetours([...this.#silent], this.#detours.size);
@@ -132,8 +136,8 @@ export class DetourTables {
     if (this.#detours.size === 0) this.#removeTables();
   }
 
-  #commit(): void {
-    for (const table of this.#tables.values()) table.commit();
+  async #commit(): Promise<void> {
+    await Promise.all(this.#tables.values().map((table) => table.commit()));
   }
 
   #addRuleFor(pods: number): void {
@@ -154,14 +158,16 @@ export class DetourTables {
     this.#failures.set(family, undefined);
     const table = this.#open(family);
     table.setRules(detourRules(family, [1]));
-    table.commit();
+    void table.commit();
     table.close();
   }
 
   #open(family: Family): NftTable {
     const { services, onFailure } = this.#options;
     return new NftTable(detourTable(family, tableName("detours", services)), (failure) => {
+      if (this.#failures.get(family) !== undefined) return;
       this.#failures.set(family, failure);
+      for (const service of this.#detours.keys()) this.#lookAt(service, false);
       onFailure(failure);
     });
   }

@@ -44,6 +44,6 @@ export class PingTable {
 
   #commit(): void {
     this.#table.setTimed("lease", [Uint8Array.of(icmpNumbers[this.#layout.family])], leaseMs);
-    this.#table.commit();
+    void this.#table.commit();
   }
 }

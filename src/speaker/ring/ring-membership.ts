@@ -112,6 +112,7 @@ export class RingMembership {
   #isReportScheduled = false;
   /** The nodes of the last election with their metadata; undefined: the next one is due in any case. */
   #reported: string | undefined;
+  #reportedAbsent: ReadonlySet<string> = new Set();
   readonly #presence: NodePresence | undefined;
   #ownNode: Node | undefined;
   /** Whether this node would keep its addresses without this speaker, as of the last election. */
@@ -459,7 +460,7 @@ export class RingMembership {
     });
   }
 
-  /** A speaker that goes and comes back while its node stays causes no election, and no gratuitous ARP. */
+  /** A speaker that goes and comes back while its node stays moves only balanced addresses, and repeats no gratuitous ARP. */
   #elect(): void {
     const ring = this.#ring;
     // Without members no node is elected, and BGP goes on.
@@ -468,8 +469,13 @@ export class RingMembership {
     this.#isAwaited = ring.isAwaited;
     if (this.#presence) this.events.emit("absent", this.#presence.proxied(abilities));
     const nodes = [...alive].sort().map((name) => `${name} ${ring.speakerMeta(name)?.text}`);
-    if (nodes.join("\n") === this.#reported) return;
-    this.#reported = nodes.join("\n");
+    const names = ring.absent(monotonicMs()).map(({ member }) => member.name);
+    const absent = new Set(
+      names.filter((name) => ring.speakerMeta(name)?.fields.get(forwardingField)),
+    );
+    const isOnlyOfAbsence = nodes.join("\n") === this.#reported;
+    if (isOnlyOfAbsence && absent.symmetricDifference(this.#reportedAbsent).size === 0) return;
+    [this.#reported, this.#reportedAbsent] = [nodes.join("\n"), absent];
     const metallbSpeakers = new Set(ring.metallbSpeakers());
     const macs = memberMacs(ring);
     const speakers = new Set([...alive].filter((name) => !metallbSpeakers.has(name)));
@@ -479,7 +485,7 @@ export class RingMembership {
       if (text !== undefined) forwarding.set(name, text);
     }
     const members = { alive, speakers, metallbSpeakers, abilities, forwarding, macs };
-    this.#options.onMembers({ kind: "members", ...members });
+    this.#options.onMembers({ kind: "members", ...members, absent, isOnlyOfAbsence });
   }
 
   #found(news: DetectorNews): void {

@@ -1,0 +1,118 @@
+/** This process is a node with each of the speaker's tables, in a real kernel. */
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { describe, it, type TestContext } from "node:test";
+import { hasNftTable, hasOriginalNftTable, NftTable } from "../../src/platform/linux/index.ts";
+import { type Family, parseAddress, parsePrefix } from "../../src/protocols/ip/index.ts";
+import {
+  detourRules,
+  detourTable,
+  forwardingRules,
+  forwardingTable,
+  neighborRules,
+  nft as steps,
+  type NftRule,
+  type TableLayout,
+  timedKeys,
+} from "../../src/protocols/netfilter/index.ts";
+import { gatewayRules, gatewayTable } from "../../src/speaker/gateways/gateway-rules.ts";
+import { pingRules, pingTable } from "../../src/speaker/ping/ping-rules.ts";
+import { eventually } from "../support/eventually.ts";
+import { enterPrivateNetwork, whyNoNamespaces } from "../support/index.ts";
+
+const skip = whyNoNamespaces("nft") ?? false;
+if (skip === false) enterPrivateNetwork();
+
+type Rules = Record<string, readonly NftRule[]>;
+
+const nft = (input: string): string =>
+  execFileSync("nft", ["-f", "-"], { input, encoding: "utf8" });
+const name = "metallb-ts-test";
+
+function tablesOf(family: Family): Record<string, [TableLayout, Rules]> {
+  const prefix = family === 4 ? "192.0.2.0/24" : "2001:db8::/64";
+  const address = parseAddress(family === 4 ? "192.0.2.1" : "2001:db8::1")!;
+  const kind = { isLasting: true, hasIpvs: true };
+  const path = { first: "n2", next: address, others: 1 };
+  const setup = { family, ...kind, path, isLoose: true, interfaces: ["eth0"], isBalancing: true };
+  const neighbor = neighborRules(
+    "n2",
+    { address, following: 1 },
+    { isProved: true, isAbsent: true },
+  );
+  const network = { number: 7, interface: "eth1", prefixes: [parsePrefix(prefix)!] };
+  return {
+    forwarding: [
+      forwardingTable({ family, name }, kind),
+      { ...forwardingRules(setup), ...neighbor, probe: [] },
+    ],
+    ping: [pingTable({ family, name }), pingRules(family, [address])],
+    gateways: [gatewayTable(family, name), gatewayRules(family, [network])],
+    detours: [detourTable(family, name), detourRules(family, [2])],
+  };
+}
+
+async function write(context: TestContext, layout: TableLayout, rules: Rules): Promise<NftTable> {
+  const table = new NftTable(layout, () => undefined);
+  context.after(async () => {
+    table.remove();
+    await eventually(() => assert.equal(hasNftTable(layout), false));
+  });
+  table.setRules(rules);
+  if ("lease" in layout.sets) table.setTimed("lease", timedKeys("lease", layout.family), 180_000);
+  await table.commit();
+  assert.equal(table.failure, undefined);
+  return table;
+}
+
+/** Counts a datagram to loopback behind all rules of each chain with a hook. Returns the number of chains that it passes. */
+function chainsPassed({ family, chains }: TableLayout): number {
+  const table = `${family === 4 ? "ip" : "ip6"} ${name}`;
+  const counters = Object.keys(chains).map((chain) => `add rule ${table} ${chain} counter`);
+  nft(counters.join("\n"));
+  execFileSync("bash", ["-c", `echo > /dev/udp/${family === 4 ? "127.0.0.1" : "::1"}/9`]);
+  return nft(`list table ${table}`).match(/counter packets [1-9]/g)?.length ?? 0;
+}
+
+describe("a table of nftables", { skip, timeout: 60_000 }, () => {
+  for (const family of [4, 6] as const) {
+    for (const [purpose, [own, rules]] of Object.entries(tablesOf(family))) {
+      it(`FWD-10: that of ${purpose} for IPv${family} loads from a saved ruleset, and then lets no packet reach its rules`, async (context) => {
+        // An `nft` that does not know owners saves the table of detours without one.
+        const layout = { ...own, isLasting: true, replaces: true };
+        const table = await write(context, layout, rules);
+        const saved = nft(`list table ${family === 4 ? "ip" : "ip6"} ${name}`);
+        assert.deepEqual([table.isLost, hasOriginalNftTable(layout)], [false, true]);
+        assert.ok(chainsPassed(layout) > 0);
+        for (const before of ["", `delete table ${family === 4 ? "ip" : "ip6"} ${name}`]) {
+          nft(`${before}\n${saved}`);
+          assert.deepEqual([table.isLost, hasOriginalNftTable(layout)], [true, false]);
+        }
+        assert.equal(chainsPassed(layout), 0);
+      });
+    }
+  }
+
+  const layout = pingTable({ family: 4, name });
+
+  it("FWD-11: is written outside of the event loop, and changes made meanwhile share one transaction", async (context) => {
+    const table = new NftTable(layout, () => undefined);
+    context.after(() => table.remove());
+    const first = table.commit();
+    assert.equal(hasNftTable(layout), false);
+    const later = [1, 2, 3].map((last) => {
+      table.setElement("addresses", { key: Uint8Array.of(192, 0, 2, last) });
+      return table.commit();
+    });
+    assert.equal(new Set([first, ...later]).size, 2);
+    await later[0];
+    assert.match(nft(`list set ip ${name} addresses`), /192.0.2.1, 192.0.2.2,\s+192.0.2.3/);
+  });
+
+  it("FWD-11: fails once if the kernel refuses a transaction with thousands of errors", async (context) => {
+    const table = await write(context, layout, {});
+    table.setRules({ input: Array.from({ length: 5000 }, () => [steps.jump("missing")]) });
+    await table.commit();
+    assert.match(table.failure?.problem ?? "", /ENOENT/);
+  });
+});
