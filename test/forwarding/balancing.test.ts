@@ -232,7 +232,10 @@ describe("balanced Services", { skip: whyNoProxy("nftables"), timeout: 900_000 }
       lan.world.on("n3", "sh", "-ec", 'printf "%s\\n" "$0" | nft -f -', command);
       await log.expect({ op: "forward", level: "warn" });
       await eventually(() =>
-        assert.match(lan.world.on("n3", "nft", "list map ip metallb-ts-forwarding first"), /jump/),
+        assert.match(
+          lan.world.on("n3", "nft", "list map ip metallb-ts-forwarding first-chains"),
+          /jump/,
+        ),
       );
       assert.deepEqual(
         countBy(await lan.served({ host: four, count: 20 }), ({ pod }) => nodeOfPod(pod)),

@@ -15,6 +15,7 @@ import {
   type TableLayout,
   timedKeys,
 } from "../../src/protocols/netfilter/index.ts";
+import { BalancedPorts } from "../../src/speaker/forwarding/balanced-ports.ts";
 import { gatewayRules, gatewayTable } from "../../src/speaker/gateways/gateway-rules.ts";
 import { pingRules, pingTable } from "../../src/speaker/ping/ping-rules.ts";
 import { eventually } from "../support/eventually.ts";
@@ -107,6 +108,36 @@ describe("a table of nftables", { skip, timeout: 60_000 }, () => {
     assert.equal(new Set([first, ...later]).size, 2);
     await later[0];
     assert.match(nft(`list set ip ${name} addresses`), /192.0.2.1, 192.0.2.2,\s+192.0.2.3/);
+  });
+
+  it("FWD-11: has one jump for all ports with the same pods, and none after the last", async (context) => {
+    const kind = { isLasting: true, hasIpvs: false };
+    const table = await write(context, forwardingTable({ family: 4, name }, kind), {});
+    const ports = new BalancedPorts(table, "n1");
+    const first = {
+      family: 4,
+      kind: "first",
+      weights: new Map([["n1", 1]]),
+      hasAffinity: false,
+    } as const;
+    const shared = {
+      ip: parseAddress("192.0.2.1")!,
+      protocol: "TCP",
+      first,
+      second: undefined,
+    } as const;
+    const jumps = async () => {
+      await table.commit();
+      return nft(`list table ip ${name}`).match(/jump first-/g)?.length ?? 0;
+    };
+    for (const port of [1, 2, 3])
+      ports.set(`s${port}`, [{ ...shared, port, isWithoutPod: port === 3, isSole: true }]);
+    const counts = [await jumps()];
+    for (const port of [3, 2, 1]) {
+      ports.set(`s${port}`, []);
+      counts.push(await jumps());
+    }
+    assert.deepEqual([counts, table.failure], [[2, 1, 1, 0], undefined]);
   });
 
   it("FWD-11: fails once if the kernel refuses a transaction with thousands of errors", async (context) => {

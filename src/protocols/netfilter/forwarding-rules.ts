@@ -6,8 +6,8 @@
  * its hash picks. Only the node where a connection began has its NAT state, so a TCP segment that finds none there goes
  * round all nodes. If none knows it, it is handled as usual where the round began, and the client gets a reset.
  *
- * Older kernels validate a chain anew for each way that leads to it, in each transaction that adds a rule. So each map of
- * ports is followed from one place only (FWD-11).
+ * Older kernels validate a chain anew for each jump that leads to it, in each transaction that adds one. So a port has only the
+ * number of its chain, and each map of chains is followed from one place (FWD-11).
  */
 import { addressBytes, type Family, type IpAddress, parseAddress } from "../ip/index.ts";
 import { machineNumber } from "./attributes.ts";
@@ -56,11 +56,27 @@ const aroundIpvs = {
   "after-ipvs": { type: "filter", hook: "output", priority: -97 },
 } as const;
 
+/**
+ * `first` picks a node, and `instead` does so for the ports without a pod on this node. `second` picks the node that would be
+ * first without this one, for ports of TCP, and `second-datagrams` for the others.
+ */
+export const choiceUses = ["first", "instead", "second", "second-datagrams"] as const;
+export type ChoiceUse = (typeof choiceUses)[number];
+
+/** The map from ports to numbers, and that from numbers to chains. */
+export function choiceMaps(use: ChoiceUse): Record<"ports" | "chains", string> {
+  return { ports: `${use}-ports`, chains: `${use}-chains` };
+}
+
 export function forwardingTable(
   { family, name }: TableName,
   { isLasting, hasIpvs }: Pick<ForwardingSetup, "isLasting" | "hasIpvs">,
 ): TableLayout {
-  const byPort = { key: ["address", "protocol", "port"], value: "verdict" } as const;
+  const byPort = { key: ["address", "protocol", "port"], value: ["number"] } as const;
+  const choices = choiceUses.map(choiceMaps).flatMap(({ ports, chains }) => [
+    [ports, byPort],
+    [chains, { key: ["number"], value: "verdict" }],
+  ]);
   return {
     family,
     name,
@@ -69,13 +85,7 @@ export function forwardingTable(
     sets: {
       addresses: { key: ["address"] },
       "former-owners": { key: ["address"], value: "verdict" },
-      /** The chains that pick a node. */
-      first: byPort,
-      /** The same for the ports without a pod on this node. */
-      instead: byPort,
-      /** The chains that pick the node which would be first without this one, for ports of TCP and for the others. */
-      second: byPort,
-      "second-datagrams": byPort,
+      ...Object.fromEntries(choices),
       /** The ports of other protocols than TCP that one node alone serves. */
       sole: { key: byPort.key },
       /** The ports with the policy Local that some node of the subnet serves. */
@@ -124,12 +134,24 @@ function stepsOf(family: Family) {
   const ttl = packetFields.ttl(family);
   const destination = nft.field(packetFields.destination(family));
   const after = packetFields.destination(family)[2] / 4;
+  const port = [
+    destination,
+    nft.meta("protocol", after),
+    nft.field(packetFields.destinationPort, after + 1),
+  ];
+  const markAt = 8;
   return {
     destination,
-    port: [
-      destination,
-      nft.meta("protocol", after),
-      nft.field(packetFields.destinationPort, after + 1),
+    port,
+    /** `nft` cannot load one lookup in another. So the number passes through the mark, which has its own value again at once. */
+    follow: (use: ChoiceUse): NftRule => [
+      ...port,
+      nft.lookUp(choiceMaps(use).ports),
+      nft.meta("mark", markAt),
+      nft.setMark(),
+      nft.meta("mark"),
+      nft.setMark(markAt),
+      nft.follow(choiceMaps(use).chains),
     ],
     ttlIs: (value: number): NftRule => [nft.field(ttl), nft.is("==", Uint8Array.of(value))],
     ttlIn: (from: number, to: number, operator: "==" | "!=" = "=="): NftRule => [
@@ -258,7 +280,7 @@ function balancingRules({
   family,
   interfaces,
 }: ForwardingSetup): Record<"pick" | "newConnections", readonly NftRule[]> {
-  const { port, ttlIs, ttlIn } = stepsOf(family);
+  const { follow, ttlIs, ttlIn } = stepsOf(family);
   return {
     // No datagram says whether it is the first of its flow. So it goes to the second choice, which picks again if it does not know it.
     pick: [
@@ -266,15 +288,15 @@ function balancingRules({
       [...ttlIn(ttls.second + 1, ttls.picked), nft.return()],
       [...ttlIs(ttls.second), ...isProtocol(protocolNumbers.TCP), nft.return()],
       [...isFromPod(interfaces), nft.return()],
-      [...port, nft.follow("first")],
+      follow("first"),
     ],
     newConnections: [
       // The sender has not heard yet that the last pod of this node is gone.
-      [...isNew, ...ttlIs(ttls.picked), ...port, nft.follow("instead")],
+      [...isNew, ...ttlIs(ttls.picked), ...follow("instead")],
       [...isProtocol(protocolNumbers.TCP), nft.accept()],
       [...ttlIn(ttls.lowest, ttls.picked - 1), nft.accept()],
       [...isFromPod(interfaces), nft.accept()],
-      [...isNew, ...port, nft.follow("second-datagrams")],
+      [...isNew, ...follow("second-datagrams")],
     ],
   };
 }
@@ -297,12 +319,12 @@ function knownRules({ family, isLoose }: ForwardingSetup): NftRule[] {
 }
 
 function unknownRules({ family, path, isBalancing }: ForwardingSetup): NftRule[] {
-  const { destination, port, ttlIn, sendTo } = stepsOf(family);
+  const { destination, follow, ttlIn, sendTo } = stepsOf(family);
   const isLast = ttlIn(ttls.lowest, ttls.last);
   const round = path && [
     [...isLast, nft.goTo("last")],
     [...ttlIn(ttls.last + 1, ttls.firstOfRound), ...sendTo(path.next)],
-    ...(isBalancing ? [[...port, nft.follow("second")]] : []),
+    ...(isBalancing ? [follow("second")] : []),
     [destination, nft.follow("former-owners")],
     [nft.jump(askChain(path.first))],
   ];

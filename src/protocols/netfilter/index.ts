@@ -14,6 +14,9 @@ export {
 export { hasAnyBit, nft, type NftRule, type PacketField, packetFields } from "./expressions.ts";
 export {
   addressElement,
+  choiceMaps,
+  type ChoiceUse,
+  choiceUses,
   type ForwardingPath,
   forwardingRules,
   forwardingTable,

@@ -1,14 +1,25 @@
 /** Writes the chains and elements of balanced ports. Ports with the same pods on the same nodes share their chains. */
 import type { ElementCounts, NftTable } from "../../platform/linux/index.ts";
-import { type Choice, portKey, rendezvousRules } from "../../protocols/netfilter/index.ts";
+import {
+  type Choice,
+  choiceMaps,
+  type ChoiceUse,
+  choiceUses,
+  machineNumber,
+  portKey,
+  rendezvousRules,
+} from "../../protocols/netfilter/index.ts";
 import type { PortChoices } from "./port-choices.ts";
 
 interface SharedChain {
   readonly name: string;
-  users: number;
+  /** By this ports name it. */
+  readonly number: Uint8Array;
+  /** The number of ports, for each use that has any. */
+  readonly users: Map<ChoiceUse, number>;
 }
 
-const sets = ["first", "instead", "second", "second-datagrams", "served", "sole"] as const;
+const sets = [...choiceUses.map((use) => choiceMaps(use).ports), "served", "sole"];
 
 function keyOf({ kind, weights, hasAffinity }: Choice): string {
   return `${kind} ${hasAffinity} ${[...weights].map(String).sort().join(" ")}`;
@@ -37,14 +48,14 @@ export class BalancedPorts {
 
   set(service: string, ports: readonly PortChoices[]): void {
     const before = this.#ports.get(service) ?? [];
-    for (const choice of choicesOf(ports)) this.#use(choice);
+    for (const [use, choice] of ports.flatMap(choicesOf)) this.#use(use, choice);
     for (const port of before) this.#writers.get(hexKey(port))?.delete(service);
     for (const port of ports) {
       const key = hexKey(port);
       this.#writers.set(key, (this.#writers.get(key) ?? new Map()).set(service, port));
     }
     for (const port of [...before, ...ports]) this.#write(port);
-    for (const choice of choicesOf(before)) this.#release(choice);
+    for (const [use, choice] of before.flatMap(choicesOf)) this.#release(use, choice);
     if (ports.length > 0) this.#ports.set(service, ports);
     else this.#ports.delete(service);
   }
@@ -65,32 +76,45 @@ export class BalancedPorts {
     const port = [...(this.#writers.get(hexKey(of))?.values() ?? [])].at(-1);
     for (const set of sets) table.deleteElement(set, { key });
     if (port === undefined) return void this.#writers.delete(hexKey(of));
-    const jumpTo = (choice: Choice) => ({ key, chain: this.#chains.get(keyOf(choice))!.name });
     table.setElement("served", { key });
-    table.setElement("first", jumpTo(port.first));
-    if (port.isWithoutPod) table.setElement("instead", jumpTo(port.first));
-    const isTcp = port.protocol === "TCP";
-    if (port.second) table.setElement(isTcp ? "second" : "second-datagrams", jumpTo(port.second));
-    if (port.isSole && !isTcp) table.setElement("sole", { key });
+    if (port.isSole && port.protocol !== "TCP") table.setElement("sole", { key });
+    for (const [use, choice] of choicesOf(port))
+      table.setElement(choiceMaps(use).ports, {
+        key,
+        value: this.#chains.get(keyOf(choice))!.number,
+      });
   }
 
-  #use(choice: Choice): void {
-    const key = keyOf(choice);
-    const chain = this.#chains.get(key) ?? { name: `${choice.kind}-${++this.#created}`, users: 0 };
-    this.#chains.set(key, chain);
-    if (chain.users++ === 0)
-      this.#table.setRules({ [chain.name]: rendezvousRules(choice, this.#self) });
+  #use(use: ChoiceUse, choice: Choice): void {
+    const { name, number, users } = this.#chains.get(keyOf(choice)) ?? this.#addChain(choice);
+    users.set(use, (users.get(use) ?? 0) + 1);
+    this.#table.setElement(choiceMaps(use).chains, { key: number, chain: name });
   }
 
-  #release(choice: Choice): void {
+  #addChain(choice: Choice): SharedChain {
+    const name = `${choice.kind}-${++this.#created}`;
+    const chain = { name, number: machineNumber(this.#created), users: new Map() };
+    this.#chains.set(keyOf(choice), chain);
+    this.#table.setRules({ [name]: rendezvousRules(choice, this.#self) });
+    return chain;
+  }
+
+  #release(use: ChoiceUse, choice: Choice): void {
     const key = keyOf(choice);
-    const chain = this.#chains.get(key)!;
-    if (--chain.users > 0) return;
+    const { name, number, users } = this.#chains.get(key)!;
+    users.set(use, users.get(use)! - 1);
+    if (users.get(use)! > 0) return;
+    users.delete(use);
+    this.#table.deleteElement(choiceMaps(use).chains, { key: number });
+    if (users.size > 0) return;
     this.#chains.delete(key);
-    this.#table.deleteChain(chain.name);
+    this.#table.deleteChain(name);
   }
 }
 
-function choicesOf(ports: readonly PortChoices[]): Choice[] {
-  return ports.flatMap(({ first, second }) => (second ? [first, second] : first));
+function choicesOf({ first, second, isWithoutPod, protocol }: PortChoices): [ChoiceUse, Choice][] {
+  const choices: [ChoiceUse, Choice][] = [["first", first]];
+  if (isWithoutPod) choices.push(["instead", first]);
+  if (second) choices.push([protocol === "TCP" ? "second" : "second-datagrams", second]);
+  return choices;
 }
