@@ -1,10 +1,11 @@
 /**
- * Row `balancing`: `--parts events,download,cost,scale` (all).
+ * Row `balancing`: `--parts events,download,cost,scale` (the default), or `--parts old-kernel`.
  *
  * `events` and `download` run MetalLB v0.16.1 and metallb-recommended.yaml in turn (`--who metallb,recommended`), on four real
  * nodes with a pod each, behind a Service with the policy Local and `metallb-ts/balance`. `events`: how many of 200 open
  * connections survive. `download`: the rate of 64 connections while each node sends at most 50 Mbit/s.
  * `cost`: the time of one small packet from the client to a pod. `scale`: 1,000 balanced Services on 16 nodes.
+ * `old-kernel`: how long a change of as many keeps the event loop and the kernel busy, on an emulated machine with Debian's kernel.
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -27,6 +28,7 @@ export async function run(args: string[]): Promise<void> {
   if (parts.includes("events") || parts.includes("download")) {
     for (const who of listFlag(args, "who", "metallb,recommended")) await onCluster(who, parts);
   }
+  if (parts.includes("old-kernel")) await (await import("./rigs/old-kernel.ts")).measureOldKernel();
   const { measureCost, measureScale } = await import("./rigs/balancing-costs.ts");
   if (parts.includes("cost")) await measureCost();
   if (parts.includes("scale")) await measureScale();

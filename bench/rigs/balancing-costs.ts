@@ -171,7 +171,7 @@ async function measureChanges(
   for (let at = 1; at <= 20; at++) {
     const [from, before, began] = [monitor.lines.length, runTime(pid).ranMs, performance.now()];
     await change(at);
-    await monitor.line((line) => /^add element .* first /.test(line), from);
+    await monitor.line((line) => /^add element .* first-ports /.test(line), from);
     times.push(performance.now() - began);
     await pass(300);
     cpu.push(runTime(pid).ranMs - before);
