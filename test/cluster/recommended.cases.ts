@@ -63,13 +63,22 @@ async function loseOwnersPod(cluster: RealCluster): Promise<void> {
   await expectPods(3);
   const owner = (await cluster.announcerOf(host))!;
   const held = await HeldConnections.open(lab.commandLine("client", []), { host });
-  const [, pid = ""] = /pid=(\d+)/.exec(await lab.run(owner, ["ss", "-Hlunp", "sport = 7946"]))!;
-  const signal = (name: string) => lab.run(owner, ["sh", "-c", `kill -${name} ${pid}`]);
+  const isSpeaker = `[ $pid/ns/net -ef /proc/self/ns/net ] && grep -qsz ^METALLB_NODE_NAME= $pid/environ`;
+  const signal = (name: string) =>
+    lab.run(owner, [
+      "bash",
+      "-c",
+      `cd /proc; for pid in [0-9]*; do if ${isSpeaker}; then kill -${name} $pid; fi; done`,
+    ]);
   await signal("STOP");
   try {
     const onOwner = ["--selector=app=web", `--field-selector=spec.nodeName=${owner}`];
     await cluster.kubectl("label", "pods", ...onOwner, "chosen-");
     await expectPods(2);
+    await eventually(
+      () => cluster.announcerOf(host),
+      (node) => node !== undefined && node !== owner,
+    );
     assert.equal(await held.broken(), 0);
   } finally {
     await signal("CONT");

@@ -172,7 +172,11 @@ export class ConnectionForwarder {
     // The connections of a Service that is no longer balanced are still on other nodes.
     const isCovered = this.coversAll || this.#balanced.has(service) || this.#covered.has(service);
     if (isCovered) this.#cover(service, ips);
-    const isLocal = services.get(service)?.view.externalTrafficPolicy === "Local";
+    this.#setLocal(service);
+  }
+
+  #setLocal(service: string): void {
+    const isLocal = this.#options.services.get(service)?.view.externalTrafficPolicy === "Local";
     const isKept = this.#options.keepsConnections || this.#balanced.has(service);
     if (this.#local.delete(service) || (isLocal && isKept)) this.#queue(service);
     if (isLocal && isKept) this.#local.add(service);
