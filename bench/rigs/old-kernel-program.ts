@@ -118,7 +118,7 @@ setInterval(provePaths, 1000);
 await written();
 await measure("a node dies", () => setMembers(nodes.slice(0, -1)), reviveAll);
 await measure("an endpoint changes", (trial) => {
-  pods.set(`default/s${trial}`, [...podsOf(trial), podsOf(trial)[0]!]);
+  pods.set(`default/s${trial}`, [...podsOf(trial), podsOf(trial)[trial]!]);
   forwarder.endpointsChanged(`default/s${trial}`);
 });
 process.exit();
