@@ -80,6 +80,7 @@ async function loseOwnersPod(cluster: RealCluster): Promise<void> {
       (node) => node !== undefined && node !== owner,
     );
     assert.equal(await held.broken(), 0);
+    await held.close();
   } finally {
     await signal("CONT");
   }
