@@ -50,6 +50,7 @@ export function ringOf(
     metallbSpeakers: new Set(there.flatMap(({ name, isOurs }) => (isOurs ? [] : name))),
     abilities: new Map(there.flatMap(abilityIn)),
     forwarding: new Map(there.flatMap(forwardingIn)),
+    ...(kept.size > 0 && { absent: kept }),
   };
 }
 

@@ -23,6 +23,8 @@ export interface RingState {
   readonly abilities: ReadonlyMap<string, AnsweringAbility>;
   /** What the speakers that know balancing report of their paths. */
   readonly forwarding?: ReadonlyMap<string, string>;
+  /** Those of `alive` whose speaker is absent. */
+  readonly absent?: ReadonlySet<string>;
 }
 
 export interface Layer2PreviewInput {
