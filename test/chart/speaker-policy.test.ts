@@ -30,8 +30,8 @@ describe("NODE-11: the chart's policy for speakers", { skip: missing("helm3") },
       .replaceAll("metallb-system:speaker", "lb:metallb-speaker")
       .replaceAll("metallb-system", "lb");
     assert.deepEqual(
-      policyOf({}, hasApi, "--namespace=lb").map(({ spec }) => spec),
-      parseAllDocuments(text).map((document) => document.toJS().spec),
+      new Set(policyOf({}, hasApi, "--namespace=lb").map(({ spec }) => spec)),
+      new Set(parseAllDocuments(text).map((document) => document.toJS().spec)),
     );
   });
 

@@ -96,7 +96,11 @@ class World {
       : { kind: "Service", namespace: "shop", name: object, ...(uid && { uid }) };
     const times = { firstTimestamp: at(seconds), lastTimestamp: at(seconds), count: 1 };
     const event = {
-      metadata: { name: "e", namespace: involvedObject.namespace ?? "default", annotations },
+      metadata: {
+        name: "e",
+        namespace: involvedObject.kind === "Node" ? "default" : "shop",
+        annotations,
+      },
       source: { component: "metallb-speaker" },
       involvedObject,
       reason,

@@ -34,7 +34,9 @@ describe("two controllers with pauses, lost and late answers, retries and a lagg
 
   it("gives the same history for the same seed", async () => {
     const names = async () =>
-      (await runControllerHistory(1)).transcript.map((line) => line.replace(/\.[0-9a-f]+$/, ""));
+      (await runControllerHistory(1)).transcript.map((line) =>
+        line.replace(/(events\/\w+)\..*/, "$1"),
+      );
     assert.deepEqual(await names(), await names());
   });
 

@@ -6,6 +6,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { syncBuiltinESMExports } from "node:module";
 import { mock } from "node:test";
 import timers from "node:timers/promises";
+import zlib from "node:zlib";
 import { EventHeap } from "../event-heap.ts";
 
 export interface SimulatedProcess {
@@ -20,6 +21,11 @@ interface Timer {
 
 const realTurn = timers.setImmediate;
 const startOfTime = Date.parse("2026-01-01T00:00:00Z");
+
+function atOnce(convert: (data: Buffer) => Buffer) {
+  return (data: Buffer, ...rest: unknown[]): void =>
+    (rest.at(-1) as (error: null, result: Buffer) => void)(null, convert(data));
+}
 
 export class VirtualTime {
   nowMs = 0;
@@ -45,6 +51,8 @@ export class VirtualTime {
     this.replace(timers, { setTimeout: sleep, setImmediate: () => sleep(0) });
     this.replace(performance, { now: () => this.nowMs });
     this.replace(Math, { random });
+    // The thread pool would answer in real time.
+    this.replace(zlib, { gzip: atOnce(zlib.gzipSync), gunzip: atOnce(zlib.gunzipSync) });
     syncBuiltinESMExports();
   }
 
