@@ -9,7 +9,14 @@ import {
   type ConfigResource,
   type Write,
 } from "../inspect/apply/index.ts";
-import { printable, type ConfigMap, type KubeObject, type Service } from "../model/kube/index.ts";
+import {
+  printable,
+  type ConfigMap,
+  type KubeObject,
+  type Service,
+  resourceOf,
+  type Kind,
+} from "../model/kube/index.ts";
 import {
   hasStatus,
   KubeApiError,
@@ -88,11 +95,9 @@ async function apply(job: Job): Promise<number> {
   return 0;
 }
 
-const core = { group: "", version: "v1" } as const;
-
 /** From the API server, because a mounted ConfigMap may still have the text of the release before. */
 async function readRequest({ client, namespace, name }: Job): Promise<ApplyRequest> {
-  const { data } = await client.get<ConfigMap>({ ...core, plural: "configmaps", namespace }, name);
+  const { data } = await client.get<ConfigMap>(resourceOf("ConfigMap", namespace), name);
   try {
     const request = JSON.parse(data?.["configuration.json"] ?? "") as ApplyRequest;
     const isKnown = ({ kind }: ConfigResource) =>
@@ -113,16 +118,14 @@ async function readState({ client, namespace }: Job, request: ApplyRequest): Pro
     return items;
   };
   const objects: ConfigResource[] = [];
-  for (const { kind, group, version, plural } of configurationKinds) {
-    const found = await all<ConfigResource>({ group, version, plural, namespace });
+  for (const { kind } of configurationKinds) {
+    const found = await all<ConfigResource>(resourceOf(kind, namespace));
     objects.push(...found.map((one) => ({ ...one, kind })));
   }
   return {
     objects,
-    nodes: await all<KubeObject>({ ...core, plural: "nodes" }),
-    services: request.protectAddressesInUse
-      ? await all<Service>({ ...core, plural: "services" })
-      : [],
+    nodes: await all<KubeObject>(resourceOf("Node")),
+    services: request.protectAddressesInUse ? await all<Service>(resourceOf("Service")) : [],
   };
 }
 
@@ -132,7 +135,7 @@ async function send(
   versions: Map<string | undefined, string | undefined>,
   { client, namespace, output }: Job,
 ): Promise<void> {
-  const ref = { ...configurationKinds.find(({ kind }) => kind === object.kind)!, namespace };
+  const ref = resourceOf(object.kind as Kind, namespace);
   const { name, uid } = object.metadata;
   const resourceVersion = versions.get(uid) ?? object.metadata.resourceVersion;
   if (action === "mark") {

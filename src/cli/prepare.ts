@@ -16,7 +16,13 @@ import {
   textDifference,
   withSetting,
 } from "../inspect/doctor/index.ts";
-import { type ConfigMap, type KubeObject, type Node, printable } from "../model/kube/index.ts";
+import {
+  type ConfigMap,
+  type KubeObject,
+  type Node,
+  printable,
+  resourceOf,
+} from "../model/kube/index.ts";
 import { runsNodeFailover } from "../inspect/plan/index.ts";
 import { hasStatus, type KubeClient } from "../platform/kube/index.ts";
 import { monotonicMs, timestampOfSecond } from "../platform/process/index.ts";
@@ -48,8 +54,8 @@ Exit status 0: kube-proxy is ready for MetalLB; 1: the change is only shown, or 
 const namespace = "kube-system";
 const name = "kube-proxy";
 const key = "config.conf";
-const configMaps = { group: "", version: "v1", plural: "configmaps", namespace } as const;
-const daemonSets = { group: "apps", version: "v1", plural: "daemonsets", namespace } as const;
+const configMaps = resourceOf("ConfigMap", namespace);
+const daemonSets = resourceOf("DaemonSet", namespace);
 /**
  * On the ConfigMap from its change until the DaemonSet is restarted. Nothing else shows a later run that the pods
  * have the former settings.
@@ -71,7 +77,7 @@ export const runPrepare = verbProgram(verb, async ({ flags, words, env, output }
 /** A user who may change kube-proxy need not have rights in the namespace of MetalLB. */
 async function readNodeFailover(client: KubeClient, ofMetallb: string): Promise<boolean> {
   try {
-    const { items } = await client.list<KubeObject>({ ...daemonSets, namespace: ofMetallb });
+    const { items } = await client.list<KubeObject>(resourceOf("DaemonSet", ofMetallb));
     return items.some((one) => runsNodeFailover({ ...one, kind: "DaemonSet" }));
   } catch (error) {
     if (hasStatus(error, 403)) return false;
@@ -219,7 +225,7 @@ function change(text: string, setting: KubeProxySetting): string {
 
 /** What the user has to do where kube-proxy has its settings in the files of a distribution. */
 async function alternative({ client, hasNodeFailover }: Preparation): Promise<string> {
-  const nodes = { group: "", version: "v1", plural: "nodes" } as const;
+  const nodes = resourceOf("Node");
   const { items } = await client.list<Node>(nodes, { limit: 10 }).catch(nothingIfRefused);
   const distribution = distributionOf(items);
   const strictArp = kubeProxyFix(distribution, "strictArp");

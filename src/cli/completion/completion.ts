@@ -3,7 +3,7 @@ import { type CliFlags, type CliVerb, flagsOf, readWords } from "../terminal/com
 import { completeWords, startingWith, type Completion } from "./complete-words.ts";
 import { completionScripts } from "./completion-scripts.ts";
 import { processOutput, type Output } from "../terminal/output.ts";
-import type { KubeObject } from "../../model/kube/index.ts";
+import { type Kind, resourceOf, type Service } from "../../model/kube/index.ts";
 import { namespaceOfContext, withCluster } from "../cluster/read-cluster.ts";
 import { UnreadableError, UsageError, verbProgram } from "../terminal/verb-program.ts";
 
@@ -81,25 +81,13 @@ async function complete(
   return { ...completion, candidates: [...completion.candidates, ...known] };
 }
 
-interface Kind {
-  readonly plural: string;
-  readonly isNamespaced?: true;
-  readonly selects?: (object: KubeObject) => boolean;
-}
-
-const services: Kind = {
-  plural: "services",
-  isNamespaced: true,
-  selects: (object) => (object as { spec?: { type?: string } }).spec?.type === "LoadBalancer",
-};
-
 /** The kind of name: a flag's name, or a word of a usage text. */
 const kinds: ReadonlyMap<string, Kind> = new Map([
-  ["NAME", services],
-  ["namespace", { plural: "namespaces" }],
-  ["metallb-namespace", { plural: "namespaces" }],
-  ["node", { plural: "nodes" }],
-  ["NODE", { plural: "nodes" }],
+  ["NAME", "Service"],
+  ["namespace", "Namespace"],
+  ["metallb-namespace", "Namespace"],
+  ["node", "Node"],
+  ["NODE", "Node"],
 ]);
 
 /**
@@ -117,10 +105,10 @@ async function clusterNames(
   const place = { kubeconfig: given("kubeconfig"), context: given("context") };
   try {
     const namespace = given("namespace") || namespaceOfContext(place, env) || "default";
-    const { plural, isNamespaced, selects = () => true } = kind;
-    const ref = { group: "", version: "v1", plural, ...(isNamespaced && { namespace }) };
-    const { items } = await withCluster(place, env, (client) => client.list<KubeObject>(ref));
-    return items.filter(selects).map(({ metadata }) => metadata.name);
+    const ref = resourceOf(kind, kind === "Service" ? namespace : undefined);
+    const { items } = await withCluster(place, env, (client) => client.list<Service>(ref));
+    const offered = items.filter(({ spec }) => kind !== "Service" || spec?.type === "LoadBalancer");
+    return offered.map(({ metadata }) => metadata.name);
   } catch (error) {
     if (error instanceof UnreadableError) return [];
     throw error;

@@ -9,7 +9,7 @@ import {
   excludeLabel,
   isEvacuated,
 } from "../../announce/election/index.ts";
-import { type Node, printable } from "../../model/kube/index.ts";
+import { type Node, printable, resourceOf } from "../../model/kube/index.ts";
 import { hasStatus, type KubeClient } from "../../platform/kube/index.ts";
 import { monotonicMs, timestampOfSecond } from "../../platform/process/index.ts";
 import { balanceSetting, ownAnnotations } from "../../model/config/index.ts";
@@ -238,7 +238,7 @@ async function exclude(client: KubeClient, node: Node): Promise<void> {
   await client.patch(nodes, name, patch, { type: "merge" });
 }
 
-const nodes = { group: "", version: "v1", plural: "nodes" } as const;
+const nodes = resourceOf("Node");
 const pauseMs = 300;
 
 /** Returns what is left to do, as sentences. Empty: other nodes announce all that has another node. */

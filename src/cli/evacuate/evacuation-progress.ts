@@ -1,6 +1,11 @@
 /** Which nodes announce which Services now, as their speakers report it in the cluster. */
 import { mayHaveSpeaker, mayOwnAddresses, type NodeStates } from "../../inspect/plan/index.ts";
-import type { Condition, KubeObject } from "../../model/kube/index.ts";
+import {
+  type Condition,
+  type KubeObject,
+  resourceOf,
+  type ResourceRef,
+} from "../../model/kube/index.ts";
 import { hasStatus, type KubeClient } from "../../platform/kube/index.ts";
 import type { AnnouncementsResponse } from "../../model/speaker-api/index.ts";
 
@@ -45,11 +50,10 @@ export async function readAnnouncements(
   namespace: string,
   stateOf: NodeStates,
 ): Promise<Announcements> {
-  const [allLayer2 = [], allBgp = []] = await Promise.all(
-    ["servicel2statuses", "servicebgpstatuses"].map((plural) =>
-      listAll(client, { group: "metallb.io", version: "v1beta1", plural, namespace }),
-    ),
-  );
+  const [allLayer2, allBgp] = await Promise.all([
+    listAll(client, resourceOf("ServiceL2Status", namespace)),
+    listAll(client, resourceOf("ServiceBGPStatus", namespace)),
+  ]);
   const layer2 = allLayer2.filter((status) => mayOwnAddresses(stateOf(placeOf(status).node)));
   const bgp = allBgp.filter((status) => mayHaveSpeaker(stateOf(placeOf(status).node)));
   const byNode = Map.groupBy([...layer2, ...bgp].map(placeOf), ({ node }) => node);
@@ -74,7 +78,7 @@ export async function readAnnouncements(
 /** MetalLB before v0.14 has no such objects. */
 async function listAll(
   client: Pick<KubeClient, "list">,
-  ref: Parameters<KubeClient["list"]>[0],
+  ref: ResourceRef,
 ): Promise<StatusObject[]> {
   try {
     const { items } = await client.list<StatusObject>(ref);

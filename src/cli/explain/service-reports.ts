@@ -5,6 +5,7 @@ import {
   type KubeEvent,
   type KubeObject,
   type ServiceL2Status,
+  resourceOf,
 } from "../../model/kube/index.ts";
 import { readStoredHistory } from "../../platform/history/index.ts";
 import { hasStatus, KubeApiError, type KubeClient } from "../../platform/kube/index.ts";
@@ -134,7 +135,7 @@ async function statusesOf(
   { metadata }: KubeObject,
   namespace: string,
 ): Promise<ServiceL2Status[]> {
-  const ref = { group: "metallb.io", version: "v1beta1", plural: "servicel2statuses", namespace };
+  const ref = resourceOf("ServiceL2Status", namespace);
   const { namespace: of = "default", name } = metadata;
   const labelSelector = `metallb.io/service-name=${name},metallb.io/service-namespace=${of}`;
   try {
@@ -157,7 +158,7 @@ async function eventsIn(
   namespace: string,
   fieldSelector: string,
 ): Promise<KubeEvent[]> {
-  const ref = { group: "", version: "v1", plural: "events", namespace };
+  const ref = resourceOf("Event", namespace);
   const { items } = await client.list<KubeEvent>(ref, { fieldSelector, limit: maxRead });
   return items.filter(isOwnEvent);
 }

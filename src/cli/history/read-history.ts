@@ -5,7 +5,7 @@ import {
   historyName,
   mergeHistory,
 } from "../../model/history/index.ts";
-import type { KubeEvent } from "../../model/kube/index.ts";
+import { type KubeEvent, resourceOf } from "../../model/kube/index.ts";
 import { historyEventSelector, readStoredHistory } from "../../platform/history/index.ts";
 import { hasStatus, KubeApiError, type KubeClient } from "../../platform/kube/index.ts";
 import { timestampMs } from "../../platform/process/index.ts";
@@ -17,7 +17,7 @@ export interface ReadHistory {
   readonly gaps: readonly string[];
 }
 
-const events = { group: "", version: "v1", plural: "events" };
+const events = resourceOf("Event");
 
 /** Throws `KubeApiError` if neither can be read. */
 export async function readHistory(client: KubeClient, namespace: string): Promise<ReadHistory> {

@@ -1,7 +1,7 @@
 /** The custom resources that belong to a release of the chart, and how one of the values replaces that in the cluster. */
 import { isSameJson, type Json, type JsonObject } from "../../base/index.ts";
 import { outgoingLabel } from "../../model/admission/index.ts";
-import { resourceLists } from "../../model/config/index.ts";
+import { resourceLists, type ConfigKind } from "../../model/config/index.ts";
 import { customResourceDefinitions } from "../../model/crds/index.ts";
 import type { KubeObject } from "../../model/kube/index.ts";
 import { applyDefaults, type Schema } from "../../model/schema/index.ts";
@@ -12,20 +12,17 @@ export interface ConfigResource extends KubeObject {
 }
 
 export interface ConfigurationKind {
-  readonly kind: string;
-  readonly group: string;
-  /** The stored version. */
-  readonly version: string;
-  readonly plural: string;
+  readonly kind: ConfigKind;
+  /** Of the stored version. */
   readonly specSchema: Schema;
 }
 
 export const configurationKinds: readonly ConfigurationKind[] = customResourceDefinitions
   .filter(({ spec }) => spec.names.kind in resourceLists)
-  .map(({ spec: { group, names, versions } }) => {
-    const { name: version, schema } = versions.find(({ storage }) => storage)!;
+  .map(({ spec: { names, versions } }) => {
+    const { schema } = versions.find(({ storage }) => storage)!;
     const specSchema = schema.openAPIV3Schema.properties!["spec"]!;
-    return { kind: names.kind, group, version, plural: names.plural, specSchema };
+    return { kind: names.kind as ConfigKind, specSchema };
   });
 
 /** Not `app.kubernetes.io/instance`: Argo CD takes an object with that label for its own, and prunes it. */

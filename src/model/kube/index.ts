@@ -6,6 +6,7 @@ export { type UserAnnotation, userAnnotations } from "./annotations.ts";
 export { conditionStatus, isReady } from "./conditions.ts";
 export { EventCorrelator, type EventAction, type EventNote } from "./event-correlator.ts";
 export type { EventReason } from "./event-reasons.ts";
+export { apiVersionOf, type Kind, resourceOf, type ResourceRef } from "./kinds.ts";
 export { matchesLabels, type LabelExpression, type LabelSelector } from "./label-selector.ts";
 export { internalAddresses } from "./node-addresses.ts";
 export { nodeReference, objectKey, serviceKey } from "./object-key.ts";

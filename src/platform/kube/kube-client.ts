@@ -2,7 +2,7 @@
 
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { formatJson } from "../../base/index.ts";
-import { PageTokens, type WatchEvent } from "../../model/kube/index.ts";
+import { PageTokens, type WatchEvent, type ResourceRef } from "../../model/kube/index.ts";
 import { monotonicMs } from "../process/index.ts";
 import { parseCounts } from "./exact-counts.ts";
 import {
@@ -20,13 +20,7 @@ import { KubeTransport } from "./kube-transport.ts";
 import { LineSplitter } from "./line-splitter.ts";
 import { ServerReturn } from "./server-return.ts";
 
-/** A kind of object by its path in the API. The group "" is core; without a namespace the whole cluster is meant. */
-export interface ResourceRef {
-  readonly group: string;
-  readonly version: string;
-  readonly plural: string;
-  readonly namespace?: string;
-}
+export type { ResourceRef };
 
 export interface Selectors {
   readonly labelSelector?: string;
