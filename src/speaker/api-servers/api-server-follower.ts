@@ -15,6 +15,7 @@ import { apiServerProblem, apiServerSetting, asksForApiServers } from "../../mod
 import { NamedTimers } from "../../platform/process/index.ts";
 import type { KnownSlice } from "../core/endpoint-index.ts";
 import type { SpeakerContext } from "../core/feature.ts";
+import { Reporter } from "../core/reporter.ts";
 import type { SpeakerChange } from "../core/speaker-observer.ts";
 import { ServerChecks } from "./server-checks.ts";
 import { SliceWriter } from "./slice-writer.ts";
@@ -40,8 +41,7 @@ export class ApiServerFollower {
   readonly #checks: ServerChecks;
   readonly #writer = new SliceWriter();
   readonly #timers = new NamedTimers<"round">(() => void this.#round());
-  /** By Service: its uid and the last warning. */
-  readonly #reported = new Map<string, string>();
+  readonly #reporter: Reporter;
   /** Undefined: the endpoints of the API servers or a Node have changed. */
   #servers: readonly ApiServer[] | undefined;
   #failedRounds = 0;
@@ -50,6 +50,7 @@ export class ApiServerFollower {
   constructor(speaker: SpeakerContext, input: FollowerInput) {
     this.#speaker = speaker;
     this.#input = input;
+    this.#reporter = new Reporter(speaker);
     this.#checks = new ServerChecks(speaker.client, speaker.logger);
     this.#wake();
   }
@@ -182,17 +183,10 @@ export class ApiServerFollower {
       (problem && `${apiServerSetting.name}: ${problem.message}: ${problem.fix}`) ??
       this.#writer.refusalOf(service) ??
       (this.#isFollowed(service) ? this.#whyNoServer(servers) : undefined);
-    if (message === undefined) this.#reported.delete(service);
-    const report = `${object.uid} ${message}`;
-    if (message === undefined || report === this.#reported.get(service)) return;
-    this.#reported.set(service, report);
-    this.#speaker.logger.warn({ op: "followApiServers", service, msg: message });
-    this.#speaker.ownEvents.record({
-      object,
-      type: "Warning",
-      reason: "ApiServersNotFollowed",
-      message,
-    });
+    if (message === undefined) return void this.#reporter.set(service, []);
+    const warning = { type: "Warning", reason: "ApiServersNotFollowed", object, message } as const;
+    const log = { op: "followApiServers", service };
+    this.#reporter.set(service, [{ ...warning, log, identity: `${object.uid} ${message}` }]);
   }
 
   #whyNoServer(servers: readonly ApiServer[]): string | undefined {
@@ -207,7 +201,7 @@ export class ApiServerFollower {
     const annotations = this.#speaker.cluster.serviceOf(service)?.view.annotations ?? {};
     if (apiServerSetting.name in annotations || this.#ownSlices(service).length > 0) return;
     this.#input.services.delete(service);
-    this.#reported.delete(service);
+    this.#reporter.set(service, []);
     this.#writer.forget(service);
   }
 }

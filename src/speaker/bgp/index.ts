@@ -3,6 +3,7 @@ import { BgpProtocol, type BgpRoutes } from "../../announce/announcing/index.ts"
 import { serviceBgpStatuses } from "../../model/status/index.ts";
 import { defineFeature, type OpenFeature, type SpeakerContext } from "../core/feature.ts";
 import type { ProtocolEdge } from "../core/protocol-edge.ts";
+import { Reporter } from "../core/reporter.ts";
 import { bgpFlags, findBadBgpFlag } from "./flags.ts";
 import { behindKubeProxy } from "./kube-proxy-gate.ts";
 import { bgpMetrics } from "./metrics.ts";
@@ -46,7 +47,7 @@ interface Sessions extends OpenFeature {
 async function openSessions(
   speaker: SpeakerContext<typeof bgpFlags, typeof bgpMetrics>,
 ): Promise<Sessions> {
-  const { flags, nodeName, logger, ownEvents, namespace, bgpType } = speaker;
+  const { flags, nodeName, logger, namespace, bgpType } = speaker;
   if (bgpType === "frr-k8s") {
     const { FrrK8sEdge } = await import("./frr-k8s/frr-k8s-edge.ts");
     const frrNamespace = flags["frrk8s-namespace"] || namespace;
@@ -62,7 +63,8 @@ async function openSessions(
   const frr = bgpType === "frr" && (await import("./frr/open-frr.ts")).openFrr(speaker);
   if (frr) return { edge: frr, status: () => ({ frr: frr.status() }) };
   const { BgpEdge } = await import("./native/bgp-edge.ts");
-  const edge = new BgpEdge({ nodeName, logger, ownEvents, metrics: speaker.addMetrics() });
+  const reporter = new Reporter(speaker);
+  const edge = new BgpEdge({ nodeName, logger, reporter, metrics: speaker.addMetrics() });
   return {
     edge,
     offer: { peersDown: () => edge.peersDown() },

@@ -78,7 +78,7 @@ export interface SpeakerContext<
   readonly namespace: string;
   /** This speaker's pod. Undefined as v0.9.5, whose role does not allow reading it. */
   readonly pod: KubeObject | undefined;
-  /** For the events that only metallb-ts has. They have their own queue, since MetalLB's may be one for each Service. */
+  /** Where a `Reporter` writes the events that only metallb-ts has. They do not wait for others, as MetalLB's may be one for each Service. */
   readonly ownEvents: Pick<EventRecorder, "record">;
   readonly cluster: SpeakerView;
   readonly moves: MoveLog;

@@ -22,6 +22,7 @@ import { drainMs, isOutOfService } from "./node-maintenance.ts";
 import type { ProtocolEdge } from "./protocol-edge.ts";
 import { SpeakerReadiness } from "./readiness.ts";
 import { ReportBacklog } from "./report-backlog.ts";
+import { Reporter } from "./reporter.ts";
 import { ServiceStatusWriter } from "./service-status-writer.ts";
 import {
   Speaker,
@@ -48,6 +49,7 @@ export class SpeakerLoop {
   readonly #config: ConfigWatch;
   readonly #watch: ClusterWatch;
   readonly #recorder: EventRecorder;
+  readonly #reporter: Reporter;
   readonly #moveEvents: MoveEvents;
   /** Absent as v0.9.5, which reports in no objects (ST-10, ST-20). */
   readonly #state: ConfigurationStateWriter | undefined;
@@ -91,6 +93,7 @@ export class SpeakerLoop {
     const source = { component: "metallb-speaker", host: nodeName };
     this.#recorder = new EventRecorder(client, source, logger);
     this.ownEvents = new EventRecorder(client, source, logger);
+    this.#reporter = new Reporter({ nodeName, logger, ownEvents: this.ownEvents });
     this.#moveEvents = new MoveEvents(nodeName, monotonicMs());
     this.#source = new ConfigSource({
       ...parts,
@@ -353,7 +356,7 @@ export class SpeakerLoop {
     const groups = this.moves.takeUnreported();
     for (const group of groups) this.#logMoves(group);
     const notes = this.#moveEvents.notes(groups, monotonicMs());
-    for (const note of notes) this.ownEvents.record(note);
+    for (const note of notes) this.#reporter.report(note);
   }
 
   /** Writes one line for all addresses that moved together. */

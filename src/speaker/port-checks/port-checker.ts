@@ -3,14 +3,7 @@ import { randomInt } from "node:crypto";
 import type { KnownService } from "../../announce/announcing/index.ts";
 import { formatAddress } from "../../protocols/ip/index.ts";
 import type { NetworkInterface } from "../../protocols/layer2/index.ts";
-import {
-  atMostEvery,
-  holds,
-  type Logger,
-  monotonicMs,
-  NamedTimers,
-} from "../../platform/process/index.ts";
-import type { EventRecorder } from "../../platform/kube/index.ts";
+import { atMostEvery, holds, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
 import type { PortMetrics } from "./metrics.ts";
 import {
   type AnnouncedPort,
@@ -29,17 +22,14 @@ import {
   type TraceMessage,
 } from "../../announce/port-checks/index.ts";
 import type { SpeakerChange, SpeakerObserver } from "../core/speaker-observer.ts";
-import { WireEvents } from "../lan/wire-events.ts";
+import { Reporter, type ReportOutputs, wireEventLimit } from "../core/reporter.ts";
 import type { WireOffer } from "../wire-checks/index.ts";
 import { PortConnections } from "./port-connections.ts";
 import { PortTracer } from "./port-tracer.ts";
 import type { PortCheckStatus, PortsStatus } from "../../model/speaker-api/index.ts";
 
-export interface PortCheckerOptions {
-  readonly nodeName: string;
-  readonly logger: Logger;
+export interface PortCheckerOptions extends ReportOutputs {
   readonly metrics: PortMetrics;
-  readonly ownEvents: Pick<EventRecorder, "record">;
   /** The speaker that checks the addresses of a Service checks its ports too. */
   readonly wire: WireOffer;
   readonly serviceOf: (service: string) => KnownService | undefined;
@@ -64,7 +54,7 @@ export class PortChecker implements SpeakerObserver {
   );
   /** The owners' reports, by the id of a traced check that is under way. */
   readonly #traces = new Map<number, PortTrace | undefined>();
-  readonly #events = new WireEvents();
+  readonly #reporter: Reporter;
   readonly #timers = new NamedTimers<"check">(() => this.#beginDue());
   #interfaces: readonly NetworkInterface[] = [];
   #isClosed = false;
@@ -75,6 +65,7 @@ export class PortChecker implements SpeakerObserver {
 
   constructor(options: PortCheckerOptions) {
     this.#options = options;
+    this.#reporter = new Reporter(options, { limit: wireEventLimit });
   }
 
   on(change: SpeakerChange): void {
@@ -212,7 +203,7 @@ export class PortChecker implements SpeakerObserver {
   }
 
   #report({ service, title }: AnnouncedPort, result: PortResult, news: PortNews): void {
-    const { nodeName, logger, ownEvents, serviceOf } = this.#options;
+    const { nodeName, logger, serviceOf } = this.#options;
     this.#writeCondition(service);
     const status = statusOfPort(result);
     const object = serviceOf(service)?.reference;
@@ -226,8 +217,7 @@ export class PortChecker implements SpeakerObserver {
     };
     logger[status === "False" ? "warn" : "info"](fields);
     const message = `${title}: ${result.text} (checked from node "${nodeName}")`;
-    const event = { reason: eventReasons[status], message };
-    for (const note of this.#events.notes(event, [object], monotonicMs())) ownEvents.record(note);
+    this.#reporter.report({ ...eventKinds[status], object, message });
   }
 
   #writeCondition(service: string): void {
@@ -236,8 +226,8 @@ export class PortChecker implements SpeakerObserver {
   }
 }
 
-const eventReasons = {
-  True: "PortReached",
-  False: "PortNotReached",
-  Unknown: "PortRestricted",
+const eventKinds = {
+  True: { type: "Normal", reason: "PortReached" },
+  False: { type: "Warning", reason: "PortNotReached" },
+  Unknown: { type: "Normal", reason: "PortRestricted" },
 } as const;

@@ -1,6 +1,7 @@
 /** Reports about the speaker as a whole: for `metallb doctor` and `evacuate`, and on Services that no node announces. */
 import type { BgpOffer } from "../bgp/index.ts";
 import { defineFeature, type Offering } from "../core/feature.ts";
+import { Reporter } from "../core/reporter.ts";
 import type { Layer2Offer } from "../layer2/index.ts";
 import type { FailoverOffer } from "../node-failover/index.ts";
 import type { RingOffer } from "../ring/index.ts";
@@ -28,7 +29,8 @@ export function reports(needs: Needs) {
       const { protocol: layer2, announcer } = offerOf(needs.responder);
       const [wire, failover] = [offerOf(needs.wire), offerOf(needs.failover)];
       const metrics = speaker.addMetrics();
-      const unannounced = new UnannouncedWatch({ ...speaker, layer2 });
+      const reporter = new Reporter(speaker);
+      const unannounced = new UnannouncedWatch({ ...speaker, layer2, reporter });
       const config = new NodeConfigReport(self, namespace);
       return {
         endpoints: {
@@ -56,7 +58,7 @@ export function reports(needs: Needs) {
           unannounced.on(change);
           if (change.kind === "config-accepted") config.setConfig(change.config);
           const note = change.kind === "node" && config.setNode(change.name, change.node);
-          if (note) speaker.ownEvents.record(note);
+          if (note) reporter.report(note);
           if (change.kind === "interfaces") config.setInterfaces(change.plan);
         },
         close: () => unannounced.close(),

@@ -50,7 +50,7 @@ function start(t: TestContext, labels: Labels = {}) {
   const watch = new UnannouncedWatch({
     ...own,
     layer2,
-    ownEvents: { record: (note) => void notes.push(note) },
+    reporter: { report: (note: EventNote) => void notes.push(note) },
     cluster: {
       services: () => speaker.services(),
       announceable: (key) => speaker.announceable(key),

@@ -12,9 +12,9 @@ import { TokenBucket } from "../../base/index.ts";
 import type { Config } from "../../model/config/index.ts";
 import { isEvacuated, speakerNotAlive, unfitness } from "../../announce/election/index.ts";
 import type { Node } from "../../model/kube/index.ts";
-import type { EventRecorder } from "../../platform/kube/index.ts";
 import type { Metric } from "../../platform/metrics/index.ts";
 import { holds, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
+import type { Reporter } from "../core/reporter.ts";
 import type { SpeakerChange, SpeakerObserver } from "../core/speaker-observer.ts";
 import type { SpeakerView } from "../core/speaker-view.ts";
 
@@ -24,7 +24,7 @@ export interface UnannouncedWatchParts {
   readonly bgpType: string;
   readonly layer2: Pick<Layer2Protocol, "hasOwner" | "candidates">;
   readonly cluster: Pick<SpeakerView, "services" | "announceable" | "configOfAllNodes">;
-  readonly ownEvents: Pick<EventRecorder, "record">;
+  readonly reporter: Pick<Reporter, "report">;
 }
 
 /** Changes within this time are examined together, when the speaker has acted on them. */
@@ -170,7 +170,7 @@ export class UnannouncedWatch implements SpeakerObserver {
   #report(): void {
     const nowMs = monotonicMs();
     const notes = this.#found.takeDue(nowMs, () => this.#budget.spend(nowMs));
-    for (const note of notes) this.#parts.ownEvents.record(note);
+    for (const note of notes) this.#parts.reporter.report(note);
     this.#awaitNext();
   }
 

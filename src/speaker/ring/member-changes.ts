@@ -4,8 +4,7 @@
  */
 
 import { isUsable, type Member } from "../../protocols/memberlist/index.ts";
-import type { EventRecorder } from "../../platform/kube/index.ts";
-import { type Logger, monotonicMs } from "../../platform/process/index.ts";
+import { monotonicMs } from "../../platform/process/index.ts";
 import type { RingMetrics } from "./metrics.ts";
 import {
   type AbsenceNews,
@@ -13,17 +12,15 @@ import {
   decodeSpeakerMeta,
   type RingCommand,
 } from "../../protocols/ring/index.ts";
-import { MemberEvents, type MemberEvent, whyChanged } from "./member-events.ts";
+import { type MemberEvent, memberEventLimit, memberNote, whyChanged } from "./member-events.ts";
 import type { MoveLog } from "../core/move-log.ts";
+import { Reporter, type ReportOutputs } from "../core/reporter.ts";
 import type { RingHistory } from "./ring-history.ts";
 
-export interface MemberChangesOptions {
-  readonly nodeName: string;
-  readonly logger: Logger;
+export interface MemberChangesOptions extends ReportOutputs {
   readonly metrics: RingMetrics;
   readonly history: RingHistory;
   readonly moves: MoveLog;
-  readonly ownEvents: Pick<EventRecorder, "record">;
 }
 
 type MemberCommand = Extract<RingCommand, { kind: "member" }> & {
@@ -36,7 +33,7 @@ type Decided = Extract<DetectorNews, { kind: "decided" }>;
 
 export class MemberChanges {
   readonly #options: MemberChangesOptions;
-  readonly #events: MemberEvents;
+  readonly #reporter: Reporter;
   /** The result of this speaker's own inquiry, which precedes the member's death. */
   #decided: Decided | undefined;
 
@@ -45,7 +42,7 @@ export class MemberChanges {
 
   constructor(options: MemberChangesOptions) {
     this.#options = options;
-    this.#events = new MemberEvents(options.nodeName);
+    this.#reporter = new Reporter(options, { limit: memberEventLimit });
   }
 
   decided(news: Decided): void {
@@ -100,8 +97,8 @@ export class MemberChanges {
       (member) => isUsable(member) && decodeSpeakerMeta(member.meta) !== undefined,
     );
     const names = metallbTsSpeakers.map(({ name }) => name);
-    const note = this.#events.note({ ...event, isAbsent }, names, monotonicMs());
-    if (note !== undefined) this.#options.ownEvents.record(note);
+    const note = memberNote({ ...event, isAbsent }, names, this.#options.nodeName);
+    if (note !== undefined) this.#reporter.report(note);
   }
 
   /** Undefined for a member that was never away, and for changes of a member's metadata. */

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { watchersOf } from "../../protocols/ring/index.ts";
-import { MemberEvents, type MemberEvent } from "./member-events.ts";
+import { recordedReports } from "../../../test/support/recorded-reports.ts";
+import { type MemberEvent, memberEventLimit, memberNote } from "./member-events.ts";
 
 const dead: MemberEvent = {
   kind: "dead",
@@ -15,7 +16,7 @@ const writer = watchersOf("n3", ours)[0] ?? "";
 
 /** The events that the speakers of these nodes write. */
 const written = (event: MemberEvent, nodes: readonly string[] = ours) =>
-  nodes.flatMap((node) => new MemberEvents(node).note(event, ours, 0) ?? []);
+  nodes.flatMap((node) => memberNote(event, ours, node) ?? []);
 
 describe("events about speakers", () => {
   it("are on the speaker's Node, with the details of the inquiry", () => {
@@ -50,25 +51,28 @@ describe("events about speakers", () => {
         { kind: "left", node },
       ];
       for (const event of cases) {
-        const writers = nodes.filter(
-          (name) => new MemberEvents(name).note(event, nodes, 0) !== undefined,
-        );
+        const writers = nodes.filter((name) => memberNote(event, nodes, name) !== undefined);
         assert.equal(writers.length, 1);
         assert.notEqual(writers[0], node);
       }
     }
   });
 
-  it("are limited while the ring changes all the time, and say how many were left out", () => {
-    const events = new MemberEvents(writer);
+  it("are limited while the ring changes all the time, and say how many were left out", (context) => {
+    const { reporter, notes, clock } = recordedReports(context, { limit: memberEventLimit });
+    const noteAt = (atMs: number) => {
+      clock.nowMs = atMs;
+      reporter.report(memberNote(dead, ours, writer)!);
+      return notes.pop();
+    };
     const hourMs = 3_600_000;
     let count = 0;
     for (let atMs = 0; atMs < hourMs; atMs += 1000) {
-      if (events.note(dead, ours, atMs) !== undefined) count++;
+      if (noteAt(atMs) !== undefined) count++;
     }
     assert.ok(count > 20 && count < 150, `${count} events in an hour`);
-    const last = events.note(dead, ours, hourMs + 60_000);
+    const last = noteAt(hourMs + 60_000);
     assert.match(last?.message ?? "", / \(\d+ earlier changes were not reported\)$/);
-    assert.ok(!events.note(dead, ours, hourMs + 61_000)?.message.includes("not reported"));
+    assert.ok(!noteAt(hourMs + 61_000)?.message.includes("not reported"));
   });
 });

@@ -4,9 +4,9 @@
  */
 
 import { duration } from "../../announce/election/index.ts";
-import { TokenBucket } from "../../base/index.ts";
 import { type EventNote, nodeReference } from "../../model/kube/index.ts";
 import { watchersOf } from "../../protocols/ring/index.ts";
+import type { EventLimit } from "../core/reporter.ts";
 
 /** A member that died, left or returned. Times are in milliseconds; undefined: not known here. */
 export type MemberEvent =
@@ -28,43 +28,30 @@ type ReportedEvent = MemberEvent & { readonly isAbsent?: boolean };
 
 const reasons = { dead: "SpeakerDead", left: "SpeakerLeft", returned: "SpeakerReturned" } as const;
 
-/** Events at once; then one every `refillMs`. A ring that changes all the time causes 120 an hour. */
-const eventsAtOnce = 20;
-const refillMs = 30_000;
+/** A ring that changes all the time causes 120 events an hour. */
+export const memberEventLimit: EventLimit = {
+  atOnce: 20,
+  refillMs: 30_000,
+  omittedText: "earlier changes were not reported",
+};
 
-export class MemberEvents {
-  readonly #self: string;
-  readonly #budget = new TokenBucket(eventsAtOnce, refillMs);
-  #omitted = 0;
-
-  constructor(self: string) {
-    this.#self = self;
-  }
-
-  /**
-   * The event, if this speaker is to write it. The writer is the first watcher of the member among `metallbTsSpeakers`,
-   * those that are alive, since it knows how long the member was silent. Undefined also after too many events.
-   */
-  note(
-    event: ReportedEvent,
-    metallbTsSpeakers: Iterable<string>,
-    nowMs: number,
-  ): EventNote | undefined {
-    // Several speakers may declare the member dead at the same time, and only one is to write.
-    if (watchersOf(event.node, metallbTsSpeakers)[0] !== this.#self) return undefined;
-    if (!this.#budget.spend(nowMs)) {
-      this.#omitted++;
-      return undefined;
-    }
-    const more = this.#omitted > 0 ? ` (${this.#omitted} earlier changes were not reported)` : "";
-    this.#omitted = 0;
-    return {
-      object: nodeReference(event.node),
-      type: event.kind === "dead" ? "Warning" : "Normal",
-      reason: reasons[event.kind],
-      message: `${memberText(event)}${more}`,
-    };
-  }
+/**
+ * The event, if the speaker `self` is to write it. The writer is the first watcher of the member among
+ * `metallbTsSpeakers`, those that are alive, since it knows how long the member was silent.
+ */
+export function memberNote(
+  event: ReportedEvent,
+  metallbTsSpeakers: Iterable<string>,
+  self: string,
+): EventNote | undefined {
+  // Several speakers may declare the member dead at the same time, and only one is to write.
+  if (watchersOf(event.node, metallbTsSpeakers)[0] !== self) return undefined;
+  return {
+    object: nodeReference(event.node),
+    type: event.kind === "dead" ? "Warning" : "Normal",
+    reason: reasons[event.kind],
+    message: memberText(event),
+  };
 }
 
 function memberText(event: ReportedEvent): string {

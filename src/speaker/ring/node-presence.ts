@@ -11,8 +11,7 @@ import {
   type InterfacePlan,
   unknownAbility,
 } from "../../protocols/layer2/index.ts";
-import type { EventRecorder } from "../../platform/kube/index.ts";
-import { type Logger, monotonicMs } from "../../platform/process/index.ts";
+import { monotonicMs } from "../../platform/process/index.ts";
 import type { Metric } from "../../platform/metrics/index.ts";
 import {
   type AbsenceNews,
@@ -23,17 +22,15 @@ import {
   watchersOf,
 } from "../../protocols/ring/index.ts";
 import { isEnding } from "../core/node-maintenance.ts";
+import { Reporter, type ReportOutputs } from "../core/reporter.ts";
 import { interfaceMacs, memberMacs } from "./member-macs.ts";
 import { NetworkAsker } from "./network-asker.ts";
 import { NodeAsker } from "./node-asker.ts";
 
-export interface NodePresenceOptions {
-  readonly nodeName: string;
+export interface NodePresenceOptions extends ReportOutputs {
   readonly ring: Ring;
   readonly apiHost: string;
-  readonly logger: Logger;
   readonly findings: Metric;
-  readonly ownEvents: Pick<EventRecorder, "record">;
   readonly step: (event: RingEvent) => void;
 }
 
@@ -46,6 +43,7 @@ const whyReleased = {
 
 export class NodePresence {
   readonly #options: NodePresenceOptions;
+  readonly #reporter: Reporter;
   readonly #nodes: NodeAsker;
   readonly #network: NetworkAsker;
   /** The nodes of which it was said that they keep their addresses. */
@@ -54,6 +52,7 @@ export class NodePresence {
   constructor(options: NodePresenceOptions) {
     const { ring, step } = options;
     this.#options = options;
+    this.#reporter = new Reporter(options);
     this.#nodes = new NodeAsker((node) => step({ kind: "node-answered", node }));
     this.#network = new NetworkAsker({
       ...options,
@@ -129,9 +128,9 @@ export class NodePresence {
   }
 
   #recordExpiry(node: string, message: string): void {
-    const { ring, nodeName, ownEvents } = this.#options;
+    const { ring, nodeName } = this.#options;
     if (watchersOf(node, ring.alive())[0] !== nodeName) return;
     const object = nodeReference(node);
-    ownEvents.record({ object, type: "Warning", reason: "SpeakerDead", message });
+    this.#reporter.report({ object, type: "Warning", reason: "SpeakerDead", message });
   }
 }

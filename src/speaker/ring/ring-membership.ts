@@ -12,10 +12,9 @@ import {
   GossipSockets,
   ofOtherSecrets,
 } from "../../platform/gossip/index.ts";
-import type { EventRecorder, KubeClient } from "../../platform/kube/index.ts";
+import type { KubeClient } from "../../platform/kube/index.ts";
 import {
   holds,
-  type Logger,
   monotonicMs,
   NamedTimers,
   restartNumber,
@@ -42,6 +41,7 @@ import { memberMacs } from "./member-macs.ts";
 import { MemberChanges } from "./member-changes.ts";
 import { MissedSpeakers } from "./missed-speakers.ts";
 import type { MoveLog } from "../core/move-log.ts";
+import type { ReportOutputs } from "../core/reporter.ts";
 import { NodePresence } from "./node-presence.ts";
 import { isShuttingDown } from "./node-shutdown.ts";
 import { PauseLog } from "./pause-log.ts";
@@ -51,14 +51,11 @@ import type { GossipSetup, RingStatus } from "../../model/speaker-api/index.ts";
 import type { RingMembers } from "../core/speaker-observer.ts";
 import type { GossipReach, MembershipEvents, NodeChecker } from "./ring-offer.ts";
 
-export interface RingMembershipOptions {
+export interface RingMembershipOptions extends ReportOutputs {
   readonly settings: GossipSettings;
-  readonly nodeName: string;
   readonly client: Pick<KubeClient, "list">;
-  readonly logger: Logger;
   readonly metrics: RingMetrics;
   readonly moves: MoveLog;
-  readonly ownEvents: Pick<EventRecorder, "record">;
   readonly onMembers: (members: RingMembers) => void;
   /** Claims of other speakers that changed. */
   readonly onClaims: (claims: ClaimChanges) => void;

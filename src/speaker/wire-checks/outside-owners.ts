@@ -1,7 +1,7 @@
 /** Events about addresses whose owner is outside of their subnet: one when that is found, and one when it is over. */
 import type { OwnedService, WireCheck } from "../../announce/wire-checks/index.ts";
 import { formatAddress, type IpAddress } from "../../protocols/ip/index.ts";
-import type { WireEventText } from "../lan/wire-events.ts";
+import type { Report } from "../core/reporter.ts";
 
 /**
  * The fix moves the address, and with it the check to another speaker, which knows of no problem. So the speaker that has
@@ -9,11 +9,11 @@ import type { WireEventText } from "../lan/wire-events.ts";
  */
 export class OutsideOwners {
   readonly #check: Pick<WireCheck, "assignments" | "networks" | "resultOf">;
-  readonly #record: (service: string, event: WireEventText) => void;
+  readonly #record: (service: string, report: Report) => void;
   /** By Service. */
   readonly #reported = new Map<string, readonly IpAddress[]>();
 
-  constructor(check: WireCheck, record: (service: string, event: WireEventText) => void) {
+  constructor(check: WireCheck, record: (service: string, report: Report) => void) {
     this.#check = check;
     this.#record = record;
   }
@@ -41,7 +41,8 @@ export class OutsideOwners {
       this.#reported.delete(service);
       const addresses = owned.ips.map(formatAddress).join(" and ");
       const message = `node "${owned.owner}" announces ${addresses}, and is no longer found outside of its subnet`;
-      this.#record(service, { reason: "AddressSeen", message });
+      const log = { event: "wireCheck", service };
+      this.#record(service, { type: "Normal", reason: "AddressSeen", message, log });
     }
   }
 

@@ -102,12 +102,7 @@ describe("conflicts that need no question on the network", () => {
     assert.deepEqual(found(), []);
   });
 
-  it("a conflict is reported again only after a change, and interfaces of pods do not count as one", () => {
+  it("interfaces of pods do not count as a change", () => {
     assert.deepEqual([has(lan), has(lan, {})], [true, false]);
-    nodeHas("192.168.1.240");
-    const news = () => setup.changeOf(about())?.length;
-    assert.deepEqual([news(), news()], [1, undefined]);
-    nodeHas("192.168.1.2");
-    assert.deepEqual([news(), news()], [0, undefined]);
   });
 });

@@ -40,8 +40,6 @@ export class SetupConflicts {
   #shared: readonly Network[] = [];
   #heard: readonly Network[] = [];
   #known = "";
-  /** By Service, the conflicts that were reported last; no entry: none. */
-  readonly #reported = new Map<string, string>();
 
   constructor(self: string, nodes: Pick<NodeAddresses, "at">) {
     this.#self = self;
@@ -78,21 +76,6 @@ export class SetupConflicts {
     if (isKnown) return false;
     this.#heard = [...this.#heard, { names }];
     return true;
-  }
-
-  /** The conflicts of a Service if they changed since the last call; undefined: they did not. */
-  changeOf(owned: OwnedService): readonly SetupConflict[] | undefined {
-    const found = this.of(owned);
-    const text = found.map(({ message }) => message).join();
-    if (text === (this.#reported.get(owned.service) ?? "")) return undefined;
-    if (text === "") this.#reported.delete(owned.service);
-    else this.#reported.set(owned.service, text);
-    return found;
-  }
-
-  /** The Service has no owner any more. */
-  forget(service: string): void {
-    this.#reported.delete(service);
   }
 
   /**

@@ -125,6 +125,23 @@ describe("wire checks and conflicts of a speaker", () => {
     assert.match(written.at(-1) ?? "", /^shop\/web n1 Conflict False /);
   });
 
+  it("a conflict in the setup is reported again only after a change, and its end clears the condition", () => {
+    const reportsWith = (address: string): [number, string | undefined] => {
+      const status = { addresses: [{ type: "InternalIP", address }] };
+      watching.program.setNode("n2", { metadata: { name: "n2" }, status });
+      watching.own();
+      const condition = watching.taken().findLast((text) => text.includes(" Conflict "));
+      return [watching.notes.splice(0).length, condition?.split(" ")[3]];
+    };
+    assert.deepEqual(reportsWith(vip), [1, "True"]);
+    assert.deepEqual(reportsWith(vip), [0, undefined]);
+    assert.deepEqual(reportsWith("192.168.1.2"), [0, "False"]);
+    assert.deepEqual(reportsWith("192.168.1.2"), [0, undefined]);
+    assert.deepEqual(reportsWith(vip), [1, "True"]);
+    watching.own({ uid: "u2" });
+    assert.equal(watching.notes.length, 1, "a Service that is created again gets its own event");
+  });
+
   it("a second announcing node is identified by its own address, and the closed gossip port named as the cause", () => {
     watching.reach = { ...watching.reach, missing: ["192.168.1.2"] };
     const status = { addresses: [{ type: "InternalIP", address: "192.168.1.2" }] };

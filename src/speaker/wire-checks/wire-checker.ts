@@ -21,8 +21,7 @@ import {
   type InterfacePlan,
   type Sighting,
 } from "../../protocols/layer2/index.ts";
-import type { EventRecorder } from "../../platform/kube/index.ts";
-import { holds, type Logger, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
+import { holds, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
 import type { WireMetrics } from "./metrics.ts";
 import {
   type ConflictChange,
@@ -46,7 +45,7 @@ import type { ProtocolCommand } from "../../announce/announcing/index.ts";
 import { watchedRanges } from "../lan/watched-ranges.ts";
 import type { Layer2Offer } from "../layer2/index.ts";
 import { notCheckedYet, portChecksOff, WireConditions } from "./wire-conditions.ts";
-import { WireReports } from "./wire-reports.ts";
+import { conflictEvent, conflictOverEvent, resultEvent } from "./wire-events.ts";
 import { WireSockets, type WireSocketsOptions } from "../lan/wire-sockets.ts";
 import type {
   AddressCheckStatus,
@@ -54,14 +53,18 @@ import type {
   OwnerCheck,
   WireResults,
 } from "../../model/speaker-api/index.ts";
+import {
+  type Problem,
+  type Report,
+  Reporter,
+  type ReportOutputs,
+  wireEventLimit,
+} from "../core/reporter.ts";
 import type { SpeakerChange } from "../core/speaker-observer.ts";
 import type { GossipReach } from "../ring/index.ts";
 
-export interface WireCheckerOptions {
-  readonly nodeName: string;
-  readonly logger: Logger;
+export interface WireCheckerOptions extends ReportOutputs {
   readonly metrics: WireMetrics;
-  readonly ownEvents: Pick<EventRecorder, "record">;
   /** With a ring, gossip shows which speakers can ask. Without it, every ready node counts as having one. */
   readonly hasRing: boolean;
   /** Default: all speakers that are alive count as reachable. */
@@ -88,7 +91,7 @@ export class WireChecker {
   readonly #setup: SetupConflicts;
   readonly #conditions: WireConditions;
   readonly #sockets: WireSockets;
-  readonly #reports: WireReports;
+  readonly #reporter: Reporter;
   readonly #outside: OutsideOwners;
   readonly #objects = new Map<string, ObjectReference>();
   readonly #readyNodes = new Set<string>();
@@ -105,17 +108,10 @@ export class WireChecker {
     const { nodeName, logger, metrics, openSocket } = options;
     this.#options = options;
     this.#check = new WireCheck(nodeName, holds);
-    this.#outside = new OutsideOwners(this.#check, (service, event) => {
+    this.#reporter = new Reporter(options, { limit: wireEventLimit });
+    this.#outside = new OutsideOwners(this.#check, (service, report) => {
       const object = this.#objects.get(service);
-      if (object !== undefined) this.#reports.outsideOver(service, object, event);
-    });
-    this.#reports = new WireReports({
-      ...options,
-      ownersOf: (ip) => this.#ownersOf(ip),
-      objectsOf: (ip) =>
-        this.#check.assignments
-          .servicesWith(ip)
-          .flatMap(({ service }) => this.#objects.get(service) ?? []),
+      if (object !== undefined) this.#reporter.report({ ...report, object });
     });
     this.#setup = new SetupConflicts(nodeName, this.#nodes);
     this.#conflicts = this.#watchConflicts();
@@ -236,7 +232,7 @@ export class WireChecker {
   }
 
   #forgetReports(service: string): void {
-    this.#setup.forget(service);
+    this.#reporter.set(service, []);
     this.#outside.forget(service);
   }
 
@@ -436,11 +432,17 @@ export class WireChecker {
   }
 
   #reportConflict({ kind, conflict }: ConflictChange): void {
-    const users = this.#check.assignments.servicesWith(conflict.ip);
-    if (kind === "over") this.#reports.conflictOver(conflict);
+    const { ip, mac } = conflict;
+    const users = this.#check.assignments.servicesWith(ip);
+    if (kind === "over") this.#reportOn(ip, conflictOverEvent(conflict));
     else {
       const cause = this.#conflicts.causeOf(conflict);
-      this.#reports.conflict(conflict, this.#conflicts.nodeWith(conflict.mac), cause.fix);
+      const nodes = {
+        owners: this.#ownersOf(ip),
+        node: this.#conflicts.nodeWith(mac),
+        self: this.#options.nodeName,
+      };
+      this.#reportOn(ip, conflictEvent(conflict, { ...nodes, fix: cause.fix }));
       // The cause is known only now, and belongs into the condition too.
       if (cause.isFound) users.forEach((owned) => this.#reportSeen(owned));
     }
@@ -449,13 +451,34 @@ export class WireChecker {
 
   #found(ip: string, result: CheckResult, before: CheckResult | undefined): void {
     const isOutside = result.why === "outside";
-    this.#reports.found(ip, result, before, isOutside ? this.#outsideFixOf(ip) : undefined);
+    // `OutsideOwners` reports the end of that failure.
+    const wasFailure = before !== undefined && isFailure(before) && before.why !== "outside";
+    if (wasFailure || isFailure(result)) this.#reportResult(ip, result);
     for (const owned of this.#check.assignments.servicesWith(ip)) {
       if (isOutside) this.#outside.reported(owned, ip);
       else this.#outside.review([owned.service]);
       this.#reportSeen(owned);
       this.#onResult?.(owned.service);
     }
+  }
+
+  #reportResult(ip: string, result: CheckResult): void {
+    const { nodeName, logger } = this.#options;
+    const { seen, answers, otherAnswers, why } = result;
+    const owners = this.#ownersOf(ip);
+    const macs = [...answers, ...otherAnswers].map(({ mac }) => mac);
+    const fields = { event: "wireCheck", ip, owners, seen, macs, ...(why && { why }) };
+    const msg = "asked on the wire for an address that another node announces";
+    logger[isFailure(result) ? "warn" : "info"]({ ...fields, msg });
+    const outsideFix = why === "outside" ? this.#outsideFixOf(ip) : undefined;
+    const event = resultEvent(ip, owners, { ...result, outsideFix }, nodeName);
+    if (event !== undefined) this.#reportOn(ip, event);
+  }
+
+  #reportOn(ip: string, report: Report): void {
+    const users = this.#check.assignments.servicesWith(ip);
+    const object = users.flatMap(({ service }) => this.#objects.get(service) ?? []);
+    this.#reporter.report({ ...report, object });
   }
 
   #outsideFixOf(ip: string): string | undefined {
@@ -466,11 +489,21 @@ export class WireChecker {
   #checkSetup(ownedServices: Iterable<OwnedService>): void {
     for (const owned of ownedServices) {
       const { service } = owned;
-      const object = this.#objects.get(service);
-      const found = this.#setup.changeOf(owned);
-      if (found === undefined || object === undefined) continue;
-      for (const { message } of found) this.#reports.setupConflict(service, object, message);
-      this.#reportConflictsOf(owned);
+      const object = this.#objects.get(service) ?? [];
+      const messages = this.#setup.of(owned).map(({ message }) => message);
+      // After any change all conflicts of the Service are reported again, so its newest events are complete.
+      const common = {
+        object,
+        identity: messages.join(),
+        log: { event: "addressConflict", service },
+      };
+      const problems = messages.map((message): Problem => ({
+        ...common,
+        type: "Warning",
+        reason: "AddressConflict",
+        message,
+      }));
+      if (this.#reporter.set(service, problems)) this.#reportConflictsOf(owned);
     }
   }
 

@@ -49,7 +49,7 @@ describe("the speaker's own BGP", () => {
     [tor, spine] = [await ScriptedRouter.start(), await ScriptedRouter.start()];
     events = [];
     edge = new BgpEdge({
-      ownEvents: { record: ({ reason, message }) => void events.push(`${reason} ${message}`) },
+      reporter: { report: ({ reason, message }) => void events.push(`${reason} ${message}`) },
       nodeName: "n1",
       logger: silentLogger,
       metrics: new Metrics().add(bgpMetrics),

@@ -12,7 +12,7 @@ import type { Labels, Node } from "../../../model/kube/index.ts";
 import type { InterfacePlan } from "../../../protocols/layer2/index.ts";
 import { lastResort } from "../../../announce/routes/index.ts";
 import type { BgpMetrics } from "../metrics.ts";
-import type { EventRecorder } from "../../../platform/kube/index.ts";
+import type { Reporter } from "../../core/reporter.ts";
 import { type Logger, monotonicMs, NamedTimers } from "../../../platform/process/index.ts";
 import type { ConnectionEnds } from "../bfd/bfd-plan.ts";
 import { BfdThread } from "../bfd/bfd-thread.ts";
@@ -33,7 +33,7 @@ export interface BgpEdgeOptions {
   readonly logger: Logger;
   readonly metrics: BgpMetrics;
   /** Default: no events are recorded. */
-  readonly ownEvents?: Pick<EventRecorder, "record">;
+  readonly reporter?: Pick<Reporter, "report">;
 }
 
 interface Running {

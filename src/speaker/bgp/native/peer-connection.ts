@@ -12,7 +12,7 @@ import {
   type SessionTimer,
 } from "../../../protocols/bgp/index.ts";
 import type { Peer } from "../../../model/config/index.ts";
-import type { EventRecorder } from "../../../platform/kube/index.ts";
+import type { Reporter } from "../../core/reporter.ts";
 import { type Logger, monotonicMs, NamedTimers } from "../../../platform/process/index.ts";
 import type { ConnectionEnds } from "../bfd/bfd-plan.ts";
 import { chooseSource, type Interfaces, linkOf, localEnd } from "./node-addresses.ts";
@@ -31,7 +31,7 @@ export interface PeerConnectionOptions {
   readonly peer: Peer;
   readonly nodeName: string;
   readonly logger: Logger;
-  readonly ownEvents?: Pick<EventRecorder, "record">;
+  readonly reporter?: Pick<Reporter, "report">;
   /** It outlives the connection, so that the session that follows an edit is reported as up again. */
   readonly events: SessionEvents;
   /** Of the connection before a reset, so that BFD goes on meanwhile. */
@@ -159,7 +159,7 @@ export class PeerConnection {
       this.#session.lastError,
       monotonicMs(),
     );
-    if (note !== undefined) this.#options.ownEvents?.record(note);
+    if (note !== undefined) this.#options.reporter?.report(note);
   }
 
   #run(command: SessionCommand): void {

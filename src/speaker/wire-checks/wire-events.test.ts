@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { CheckResult } from "../../announce/wire-checks/index.ts";
-import { conflictEvent, resultEvent, WireEvents } from "./wire-events.ts";
+import { recordedReports } from "../../../test/support/recorded-reports.ts";
+import { wireEventLimit } from "../core/reporter.ts";
+import { conflictEvent, resultEvent } from "./wire-events.ts";
 
 const mac = "02:00:00:00:00:99";
 const fix = "give that machine another address";
@@ -40,14 +42,22 @@ describe("events about wire checks and conflicts", () => {
     assert.match(nameless.message, /others, each time with another MAC address/);
   });
 
-  it("limits the events, and says how many were not written", () => {
-    const events = new WireEvents();
+  it("limits the events, and says how many were not written", (context) => {
+    const { reporter, notes, clock } = recordedReports(context, { limit: wireEventLimit });
     const objects = Array.from({ length: 1000 }, (_, index) => ({ name: `s${index}` }));
-    const event = { reason: "AddressConflict", message: "told" } as const;
-    const notes = events.notes(event, objects, 0);
+    const conflict = conflictEvent({ ip: "192.168.1.240", mac, on: "eth0", kind: "claims" }, about);
+    reporter.report({ ...conflict, object: objects });
     assert.equal(notes.length, 50);
     assert.equal(notes[0]?.type, "Warning");
-    const [late] = events.notes({ reason: "AddressSeen", message: "told" }, [{}], 10_000);
+    clock.nowMs = 10_000;
+    const seen = resultEvent(
+      "fd00::240",
+      ["n1"],
+      { seen: "yes", answers: [], otherAnswers: [] },
+      "n2",
+    );
+    reporter.report({ ...seen!, message: "told" });
+    const late = notes[50];
     assert.deepEqual(
       [late?.type, late?.message],
       ["Normal", "told (950 events before were not written)"],
