@@ -64,7 +64,10 @@ export function untilAborted(work: Promise<void>, signal: AbortSignal | undefine
 }
 
 /** Calls `send` in the same turn in which the request is found to be allowed. */
-export async function whenAllowed<T>(call: HttpCall, send: () => T): Promise<Awaited<T>> {
+export async function whenAllowed<T>(
+  call: Pick<HttpCall, "untilAllowed" | "signal">,
+  send: () => T,
+): Promise<Awaited<T>> {
   for (;;) {
     const waiting = call.untilAllowed?.();
     call.signal?.throwIfAborted();

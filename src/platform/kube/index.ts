@@ -1,7 +1,7 @@
 /** The client of the Kubernetes API: credentials, requests, watches and events. */
 export { clusterFlags, openCluster } from "./cluster-flags.ts";
 export { EventRecorder, referenceTo } from "./event-recorder.ts";
-export type { UntilAllowed } from "./http-call.ts";
+export { type UntilAllowed, whenAllowed } from "./http-call.ts";
 export { Informer, type InformerOptions } from "./informer.ts";
 export { hasStatus, KubeApiError } from "./kube-api-error.ts";
 export {

@@ -115,17 +115,17 @@ export class KubeClient {
   /** How many programs of the cluster watch what this one does. They take turns to list it again (K8S-23). */
   clientCount = 1;
   readonly #program: string | undefined;
-  #shared: SharedParts;
+  readonly #shared: SharedParts;
   #limits: RequestLimits | undefined;
 
   /**
    * `program` is the name under which the API server records the writes of this program in `managedFields`. It is
-   * MetalLB's name, which users know and configure in other tools.
+   * MetalLB's name, which users know and configure in other tools. Only `limitedBy` passes `shared`.
    */
-  constructor(connection: KubeConnection, program?: string) {
+  constructor(connection: KubeConnection, program?: string, shared?: SharedParts) {
     this.connection = connection;
     this.#program = program;
-    this.#shared = {
+    this.#shared = shared ?? {
       transport: new KubeTransport(connection),
       serverReturn: new ServerReturn(() => this.isAvailable()),
       closed: new AbortController(),
@@ -134,8 +134,7 @@ export class KubeClient {
 
   /** A client on the same connections whose requests have these limits. */
   limitedBy(limits: RequestLimits): KubeClient {
-    const client = new KubeClient(this.connection, this.#program);
-    client.#shared = this.#shared;
+    const client = new KubeClient(this.connection, this.#program, this.#shared);
     client.#limits = limits;
     return client;
   }
