@@ -3,119 +3,13 @@
  */
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "node:test";
-import type { Config, Finding, Generation, Pool } from "../../model/config/index.ts";
+import type { Finding } from "../../model/config/index.ts";
 import type { Service } from "../../model/kube/index.ts";
-import {
-  dual,
-  loadBalancer,
-  pool,
-  poolsByName,
-  type ServiceFields,
-} from "../../../test/support/pools-and-services.ts";
-import { Reconciler, type ReconcilerOptions } from "./reconciler.ts";
-import type { ReconcilerCommand, ReconcilerEvent } from "./reconciler-messages.ts";
+import { dual, pool } from "../../../test/support/pools-and-services.ts";
+import { Bench } from "../../../test/support/reconciler-bench.ts";
+import type { ReconcilerEvent } from "./reconciler-messages.ts";
 
 const small = pool("lan", "192.0.2.0/31");
-
-/** A controller with an API server that stores writes at once, or when the test calls for it. */
-class Bench {
-  readonly machine: Reconciler;
-  readonly stored = new Map<string, Service>();
-  commands: ReconcilerCommand[] = [];
-  nowMs = 0;
-  answersWrites = true;
-  #version = 0;
-
-  constructor(options?: ReconcilerOptions) {
-    this.machine = new Reconciler(options);
-  }
-
-  /** A process that has started, and has received this configuration but no Service. */
-  static ready(...pools: Pool[]): Bench {
-    const bench = new Bench();
-    bench.config(...pools);
-    bench.listed();
-    bench.commands = [];
-    return bench;
-  }
-
-  send(event: ReconcilerEvent): void {
-    const commands = this.machine.step(event, this.nowMs);
-    this.commands.push(...commands);
-    for (const command of commands) if (command.kind === "writeStatus") this.#write(command);
-  }
-
-  put(key: string, fields: ServiceFields = {}): void {
-    const { status } = this.stored.get(key) ?? {};
-    const service = loadBalancer(key, fields);
-    this.tell(key, fields.ingress || !status ? service : { ...service, status });
-  }
-
-  tell(key: string, given: Service): void {
-    const metadata = { ...given.metadata, resourceVersion: String(++this.#version) };
-    this.stored.set(key, { ...given, metadata });
-    this.send({ kind: "service", key, service: { ...given, metadata } });
-  }
-
-  remove(key: string): void {
-    this.stored.delete(key);
-    this.send({ kind: "service", key, service: undefined });
-  }
-
-  config(...pools: Pool[]): void {
-    this.accept("modern", ...pools);
-  }
-
-  accept(generation: Generation, ...pools: Pool[]): void {
-    const config: Config = { generation, pools: poolsByName(...pools), peers: [] };
-    this.send({ kind: "config", outcome: { kind: "accepted", config, warnings: [] } });
-  }
-
-  listed(): void {
-    this.send({ kind: "servicesListed" });
-  }
-
-  pass(ms: number): void {
-    this.nowMs += ms;
-    this.send({ kind: "wake" });
-  }
-
-  ips(key: string): string {
-    const ingress = this.stored.get(key)?.status?.loadBalancer?.ingress ?? [];
-    return ingress.map(({ ip }) => ip).join(" ") || "none";
-  }
-
-  taken<Kind extends ReconcilerCommand["kind"]>(
-    kind: Kind,
-  ): Extract<ReconcilerCommand, { kind: Kind }>[] {
-    const isTaken = (one: ReconcilerCommand): one is Extract<ReconcilerCommand, { kind: Kind }> =>
-      one.kind === kind;
-    const taken = this.commands.filter(isTaken);
-    this.commands = this.commands.filter((one) => !isTaken(one));
-    return taken;
-  }
-
-  /** Events on services since the last call, as `name reason`. */
-  events(): string[] {
-    const notes = this.taken("recordOnService");
-    return notes.map(({ service, note }) => `${service.metadata.name} ${note.reason}`);
-  }
-
-  counts(): string {
-    const counts = this.taken("count").map(({ what }) => what);
-    const count = (what: string) => counts.filter((one) => one === what).length;
-    return `${count("updates")} updates, ${count("updateErrors")} errors`;
-  }
-
-  #write({ key, service: given }: Extract<ReconcilerCommand, { kind: "writeStatus" }>): void {
-    if (!this.answersWrites) return;
-    const metadata = { ...given.metadata, resourceVersion: String(++this.#version) };
-    const stored = { ...given, metadata };
-    this.stored.set(key, stored);
-    this.send({ kind: "written", key, service: stored });
-    this.send({ kind: "service", key, service: stored });
-  }
-}
 
 const at = (...texts: string[]) => ({ ingress: texts.map((ip) => ({ ip })) });
 
