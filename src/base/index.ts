@@ -1,4 +1,5 @@
 /** Small things that every layer may use. */
+export { backOffMs } from "./back-off.ts";
 export { concatBytes, readUint16 } from "./bytes.ts";
 export { durationFix, goDuration, parseDuration, parseDurationSeconds } from "./duration.ts";
 export { groupByKeys } from "./group-by-keys.ts";
@@ -15,6 +16,7 @@ export {
   isPrimitive,
   tryParseJson,
 } from "./json.ts";
+export { Limiter } from "./limiter.ts";
 export { isSameJson, isSameList, isSameValue } from "./same-value.ts";
 export { type Misfit, misfitsOf, type Shape } from "./shape.ts";
 export { andMore, compareText, counted, firstFew, listWithMore } from "./text.ts";

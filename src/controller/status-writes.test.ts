@@ -110,6 +110,16 @@ describe("StatusWrites", () => {
     });
   }
 
+  it("K8S-11: after the stop no waiting write is sent, and the end comes with the last answer", async () => {
+    for (let index = 0; index < 20; index++) add(`s${index}`);
+    await until(() => held.size === 16);
+    writes.stop();
+    const ended = writes.ended().then(() => [answers.length, requests.length, writes.isSettled]);
+    for (const name of held.keys()) answer(name, 200, { metadata: {} });
+    await until(() => writes.isIdle);
+    assert.deepEqual(await ended, [16, 16, true]);
+  });
+
   it("CTL-7: a refusal is returned with its reason, and the next write goes on", async () => {
     for (let index = 0; index < 17; index++) add(`s${index}`);
     await until(() => held.size === 16);

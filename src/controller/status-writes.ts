@@ -1,5 +1,6 @@
 /** Writes the status of Services, several at a time, and returns the results to the state machine. */
 
+import { Limiter } from "../base/index.ts";
 import type { ReconcilerEvent } from "../ipam/assignment/index.ts";
 import type { Service } from "../model/kube/index.ts";
 import { KubeApiError, type KubeClient, type ResourceRef } from "../platform/kube/index.ts";
@@ -26,10 +27,8 @@ const maxArrivalMs = 120_000;
 export class StatusWrites {
   readonly #client: KubeClient;
   readonly #onAnswer: (answer: ReconcilerEvent) => void;
-  readonly #awaited: StatusWrite[] = [];
-  readonly #others: StatusWrite[] = [];
-  readonly #sent = new Set<Promise<unknown>>();
-  #underWay = 0;
+  readonly #limiter = new Limiter(writesAtOnce);
+  readonly #open = new Set<Promise<unknown>>();
   #isStopped = false;
   /** When a write last failed in a way that leaves open whether it will be stored. */
   #unansweredMs = -Infinity;
@@ -45,12 +44,17 @@ export class StatusWrites {
   }
 
   get isIdle(): boolean {
-    return this.#underWay === 0;
+    return this.#limiter.isIdle;
   }
 
   add(write: StatusWrite): void {
-    if (this.#underWay < writesAtOnce) void this.#run(write);
-    else (write.isAwaited ? this.#awaited : this.#others).push(write);
+    const store = async () => (this.#isStopped ? undefined : this.#store(write));
+    const answered = this.#limiter.run(store, { isUrgent: write.isAwaited });
+    this.#open.add(answered);
+    void answered.then((answer) => {
+      this.#open.delete(answered);
+      if (answer !== undefined) this.#onAnswer(answer);
+    });
   }
 
   /** Drops the writes that have not been sent. */
@@ -58,22 +62,9 @@ export class StatusWrites {
     this.#isStopped = true;
   }
 
-  /** Resolves when the writes that were sent have been answered. */
+  /** Resolves when each write has been answered or dropped. */
   async ended(): Promise<void> {
-    await Promise.all(this.#sent);
-  }
-
-  async #run(write: StatusWrite): Promise<void> {
-    if (this.#isStopped) return;
-    this.#underWay++;
-    const sent = this.#store(write);
-    this.#sent.add(sent);
-    const answer = await sent;
-    this.#sent.delete(sent);
-    this.#underWay--;
-    const next = this.#awaited.shift() ?? this.#others.shift();
-    if (next !== undefined) void this.#run(next);
-    this.#onAnswer(answer);
+    await Promise.all(this.#open);
   }
 
   /**

@@ -1,10 +1,10 @@
 /** Failures of requests for one purpose. Each series is reported once, and during an outage all requests pause. */
 
+import { backOffMs } from "../base/index.ts";
 import { KubeApiError } from "../platform/kube/index.ts";
 import { monotonicMs } from "../platform/process/index.ts";
 
-const firstPauseMs = 500;
-const maxPauseMs = 30_000;
+const backOff = { firstMs: 500, maxMs: 30_000 };
 
 export class ApiFailures {
   readonly #report: (error: unknown) => void;
@@ -24,8 +24,7 @@ export class ApiFailures {
     const nowMs = monotonicMs();
     // Requests that were sent at the same time fail at the same time, and cause one pause only.
     if (!isOutage(error) || nowMs < this.pausedUntilMs) return;
-    const pauseMs = Math.min(maxPauseMs, firstPauseMs * 2 ** this.#successivePauses++);
-    this.pausedUntilMs = nowMs + pauseMs;
+    this.pausedUntilMs = nowMs + backOffMs(backOff, this.#successivePauses++);
   }
 
   /** Must be called when a request succeeds. */

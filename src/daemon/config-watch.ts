@@ -1,5 +1,6 @@
 /** Watches all objects of a configuration, and returns the outcome after each change. */
 
+import { backOffMs } from "../base/index.ts";
 import {
   type ConfigKind,
   type ConfigOutcome,
@@ -56,8 +57,7 @@ const pauseFactor = 2;
 const maxPauseMs = 2_000;
 const configDataKey = "config";
 /** A configuration that was refused because of addresses in use is tried again, as they may become free (CFG-53). */
-const firstRetryMs = 250;
-const maxRetryMs = 30_000;
+const retryBackOff = { firstMs: 250, maxMs: 30_000 };
 /** How often to check whether a missing kind was installed or allowed. */
 const rediscoveryMs = 30_000;
 
@@ -267,10 +267,7 @@ export class ConfigWatch {
     const isRetryable = outcome.kind === "refused" && outcome.isRetryable === true;
     this.#refusals = isRetryable ? this.#refusals + 1 : 0;
     this.#timers.cancel("retry");
-    if (isRetryable) {
-      const pauseMs = firstRetryMs * 2 ** Math.min(this.#refusals - 1, 10);
-      this.#timers.set("retry", Math.min(pauseMs, maxRetryMs));
-    }
+    if (isRetryable) this.#timers.set("retry", backOffMs(retryBackOff, this.#refusals - 1));
     if (outcome.kind === "missing" && !this.#hadConfigMap) this.#logWaiting();
     else this.#options.onOutcome(outcome);
   }

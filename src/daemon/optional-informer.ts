@@ -1,5 +1,6 @@
 /** An informer for a kind that may not be installed, or that this program may not read. Then it stops without an error. */
 
+import { backOffMs } from "../base/index.ts";
 import type { KubeObject } from "../model/kube/index.ts";
 import {
   Informer,
@@ -28,8 +29,7 @@ export interface OptionalInformerOptions<T> extends Pick<
  * After this time a 403 is final even if the API server does not confirm it. With many roles it needs a minute to read them.
  */
 const maxUnexplainedMs = 60_000;
-const firstPauseMs = 100;
-const maxPauseMs = 5_000;
+const backOff = { firstMs: 100, maxMs: 5_000 };
 
 /** After the first list a kind stays available, and after any error its known objects are kept (K8S-6, ST-13). */
 export class OptionalInformer<T extends KubeObject> {
@@ -42,7 +42,7 @@ export class OptionalInformer<T extends KubeObject> {
     else this.start();
   });
   #refusedSinceMs: number | undefined;
-  #pauseMs = firstPauseMs;
+  #pauses = 0;
   #isFirst = true;
   #isUnavailable = false;
 
@@ -64,7 +64,7 @@ export class OptionalInformer<T extends KubeObject> {
       ...options,
       onSynced: () => {
         this.#refusedSinceMs = undefined;
-        this.#pauseMs = firstPauseMs;
+        this.#pauses = 0;
         this.#settle("listed");
       },
       onError: ({ status, message }) => {
@@ -100,8 +100,8 @@ export class OptionalInformer<T extends KubeObject> {
       this.#setUnavailable();
       return;
     }
-    this.#timers.set(isAllowed === true ? "restart" : "checkAccess", this.#pauseMs);
-    this.#pauseMs = Math.min(maxPauseMs, this.#pauseMs * 2);
+    const pauseMs = backOffMs(backOff, this.#pauses++);
+    this.#timers.set(isAllowed === true ? "restart" : "checkAccess", pauseMs);
   }
 
   #setUnavailable(): void {

@@ -1,6 +1,7 @@
 /** Carries out the orders for leases. The controller is the DHCP client, and a speaker on the pool's segment sends its frames. */
 import { randomInt } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
+import { Limiter } from "../../base/index.ts";
 import type { DhcpRequest } from "../../daemon/index.ts";
 import {
   type AcquireOrder,
@@ -33,7 +34,7 @@ class NoSpeaker extends Error {}
 export class DhcpClient {
   readonly #sender: Sender;
   readonly #prober: Prober;
-  readonly #acquiring = new Turns(acquiredAtOnce);
+  readonly #acquiring = new Limiter(acquiredAtOnce);
   /** The identities whose order to acquire waits for its turn. */
   readonly #wanted = new Set<string>();
 
@@ -178,24 +179,4 @@ function nodeIn(answer: ProbeAnswer): string | undefined {
 
 function newXid(): number {
   return randomInt(2 ** 32);
-}
-
-/** Runs a limited number of tasks at a time, in their order. */
-class Turns {
-  #free: number;
-  readonly #waiting: (() => void)[] = [];
-
-  constructor(atOnce: number) {
-    this.#free = atOnce;
-  }
-
-  async run<T>(task: () => Promise<T>): Promise<T> {
-    if (this.#free-- <= 0) await new Promise<void>((resolve) => this.#waiting.push(resolve));
-    try {
-      return await task();
-    } finally {
-      this.#free++;
-      this.#waiting.shift()?.();
-    }
-  }
 }

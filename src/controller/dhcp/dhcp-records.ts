@@ -1,5 +1,6 @@
 /** Keeps the list of DHCP leases in a ConfigMap, so that a later controller releases those of deleted Services (DHCP-14). */
 import { createHash } from "node:crypto";
+import { backOffMs } from "../../base/index.ts";
 import { type LeaseRecord, parseRecords, recordLine } from "../../ipam/assignment/index.ts";
 import type { ConfigMap } from "../../model/kube/index.ts";
 import { configMapsOf } from "../../platform/history/index.ts";
@@ -21,7 +22,7 @@ export interface DhcpRecordsOptions {
 
 /** A new lease is stored at once. A line that stays too long costs one needless RELEASE at worst, so removals are gathered. */
 const removalMs = 2000;
-const [minRetryMs, maxRetryMs] = [500, 60_000];
+const backOff = { firstMs: 500, maxMs: 60_000 };
 const rightsFix = `give the controller get and create on configmaps, and update on the ConfigMap ${recordsName}`;
 
 export class DhcpRecords {
@@ -109,7 +110,7 @@ export class DhcpRecords {
 
   #retry(error: unknown): void {
     if (this.#isStopped) return;
-    this.#timers.set("work", Math.min(maxRetryMs, minRetryMs * 2 ** this.#failures));
+    this.#timers.set("work", backOffMs(backOff, this.#failures));
     // One failure may be a conflict with the controller of another class.
     if (++this.#failures !== 2) return;
     const { logger, namespace } = this.#options;

@@ -2,7 +2,7 @@
  * Services of pools with the annotation `metallb-ts/dhcp`. The ordinary rules choose the pool, and whether a Service shares.
  * If they give it an address without a lease, that is taken back, and the Service waits until a server has given one.
  */
-import { isSameValue } from "../../base/index.ts";
+import { backOffMs, isSameValue } from "../../base/index.ts";
 import type { Pool } from "../../model/config/index.ts";
 import { type Service, type ServiceCondition, viewService } from "../../model/kube/index.ts";
 import {
@@ -22,7 +22,7 @@ import {
   type LeaseResult,
 } from "./leases/lease-orders.ts";
 import type { LeaseRecord } from "./leases/lease-records.ts";
-import { type HeldLease, LeaseTable, withdrawalMs } from "./leases/lease-table.ts";
+import { type HeldLease, LeaseTable, orderBackOff, withdrawalMs } from "./leases/lease-table.ts";
 import { reconcileModern, showHolding } from "./reconcile-modern.ts";
 import type { EvaluationOptions, ReconcilerCommand } from "./reconciler-messages.ts";
 import type { ServiceLog, ServiceOutcome } from "./service-outcome.ts";
@@ -47,7 +47,6 @@ interface Applicant {
 
 type WantedCondition = Pick<ServiceCondition, "status" | "reason" | "message">;
 
-const maxRetryMs = 30_000;
 /** Leases end by the wall clock, which may be set while a timer runs. */
 const maxSleepMs = 60_000;
 
@@ -314,7 +313,7 @@ export class DhcpLeases {
   #fail(key: string, applicant: Applicant, problem: LeaseProblem, nowMs: number): void {
     applicant.state = "waiting";
     applicant.problem = problem;
-    applicant.dueMs = nowMs + Math.min(maxRetryMs, 1000 * 2 ** applicant.failures++);
+    applicant.dueMs = nowMs + backOffMs(orderBackOff, applicant.failures++);
     if (problem.skipsAddress) applicant.skips++;
     this.#untold.set(key, problem);
   }

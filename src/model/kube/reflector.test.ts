@@ -4,7 +4,12 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import * as fc from "fast-check";
 import type { KubeObject, WatchEvent } from "./objects.ts";
-import { backOffMs, Reflector, type ReflectorCommand, type ReflectorEvent } from "./reflector.ts";
+import {
+  Reflector,
+  type ReflectorCommand,
+  type ReflectorEvent,
+  retryDelayMs,
+} from "./reflector.ts";
 
 type Command = ReflectorCommand<KubeObject>;
 
@@ -274,11 +279,11 @@ describe("Reflector", () => {
   });
 });
 
-describe("backOffMs", () => {
+describe("retryDelayMs", () => {
   it("stays within 0.1 and 30 seconds", () => {
-    assert.equal(backOffMs(0, 0), 100);
-    assert.equal(backOffMs(0, 0.999), 200);
-    assert.ok(backOffMs(1000, 0.999) <= 30_000);
+    assert.equal(retryDelayMs(0, 0), 100);
+    assert.equal(retryDelayMs(0, 0.999), 200);
+    assert.ok(retryDelayMs(1000, 0.999) <= 30_000);
   });
 });
 

@@ -3,6 +3,7 @@
  * stores only the versions of the objects, not the objects themselves.
  */
 
+import { backOffMs } from "../../base/index.ts";
 import { objectKey } from "./object-key.ts";
 import type { KubeObject, WatchEvent } from "./objects.ts";
 import { PageTokens } from "./page-tokens.ts";
@@ -65,8 +66,7 @@ export interface ReflectorOptions {
 
 const pageSizeDefault = 500;
 const timeoutSecondsDefault = 300;
-const backOffFirstMs = 200;
-const backOffLastMs = 30_000;
+const backOff = { firstMs: 200, maxMs: 30_000 };
 /** After a watch of this length the API server counts as healthy, even if there was no event. */
 const healthyWatchMs = 5_000;
 /** After this number of refusals without a clear reason the objects are listed again, as the version may be the cause. */
@@ -79,9 +79,8 @@ const listMsPerObject = 0.05;
  * Jittered exponential back-off of 0.2 s to 30 s.
  * `failures` is the number of successive failures, 0 for the first try after progress. The result is in milliseconds.
  */
-export function backOffMs(failures: number, random: number): number {
-  const full = Math.min(backOffLastMs, backOffFirstMs * 2 ** Math.min(failures, 20));
-  return Math.round(full * (0.5 + random / 2));
+export function retryDelayMs(failures: number, random: number): number {
+  return Math.round(backOffMs(backOff, failures) * (0.5 + random / 2));
 }
 
 /** Lists one kind of object in pages, and then watches it. `step` takes events and returns commands. */
@@ -266,8 +265,8 @@ export class Reflector<T extends KubeObject> {
    */
   #listInTurn(): ReflectorCommand<T> {
     const othersMs = (this.#clientCount() - 1) * this.#versions.size * listMsPerObject;
-    if (othersMs < backOffFirstMs) return this.#next();
-    const ms = Math.round(Math.min(othersMs, backOffLastMs) * this.#random());
+    if (othersMs < backOff.firstMs) return this.#next();
+    const ms = Math.round(Math.min(othersMs, backOff.maxMs) * this.#random());
     return { kind: "setTimer", name: "retry", ms };
   }
 
@@ -279,7 +278,7 @@ export class Reflector<T extends KubeObject> {
   #retryAfter(failure: Failure | undefined, during: "list" | "watch"): ReflectorCommand<T>[] {
     const commands = failure === undefined ? [] : this.#report(failure, during);
     this.#isPausing = true;
-    const ms = backOffMs(this.#failures++, this.#random());
+    const ms = retryDelayMs(this.#failures++, this.#random());
     commands.push({ kind: "setTimer", name: "retry", ms });
     const hasNoAnswer = failure !== undefined && failure.status === undefined;
     return hasNoAnswer ? [...commands, { kind: "awaitServer" }] : commands;

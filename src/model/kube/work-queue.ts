@@ -1,5 +1,5 @@
 /** A queue of keys. A key is in it once at most, is processed once at a time, and is retried after a failure (CTL-16). */
-import { TokenBucket } from "../../base/index.ts";
+import { backOffMs, TokenBucket } from "../../base/index.ts";
 
 /** The delays between retries. After `maxTries` failures a key is only processed when it is added again. */
 const defaultRules = { firstDelayMs: 5, lastDelayMs: 1_000_000, maxTries: Infinity };
@@ -62,11 +62,11 @@ export class WorkQueue {
   /** The key failed. It becomes ready again after its delay, or at once if it was added meanwhile. */
   retry(key: string, nowMs: number): void {
     if (this.#release(key)) return;
-    const { firstDelayMs, lastDelayMs, maxTries } = this.#rules;
+    const { firstDelayMs: firstMs, lastDelayMs: maxMs, maxTries } = this.#rules;
     const failures = this.#failures.get(key) ?? 0;
     if (failures + 1 === maxTries) return this.forget(key);
     this.#failures.set(key, failures + 1);
-    const ownDelayMs = Math.min(lastDelayMs, firstDelayMs * 2 ** Math.min(failures, 30));
+    const ownDelayMs = backOffMs({ firstMs, maxMs }, failures);
     const dueMs = nowMs + Math.max(ownDelayMs, this.#budget.waitMs(nowMs));
     this.#budget.borrow(nowMs);
     this.#dueMs.set(key, dueMs);

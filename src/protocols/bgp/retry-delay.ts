@@ -1,5 +1,7 @@
 /** How long a session waits before it connects again (BGP-44, BGP-45). Reads no clock. */
 
+import { backOffMs } from "../../base/index.ts";
+
 /**
  * How an attempt ended. `silent`: there was no answer; `refused`: the peer's kernel answered, but no BGP program did;
  * `denied`: the peer accepted TCP, and then hung up or one side sent a NOTIFICATION.
@@ -41,8 +43,9 @@ export class RetryDelay {
       return 0;
     }
     if (livedMs >= noLifeMs && !areRoutesRefused) this.#forgetRefusals();
-    const maxMs = this.#longestWhileDenied(nowMs);
-    const ms = Math.min(1000 * 2 ** this.#flaps, areRoutesRefused ? patientMs : maxMs);
+    const deniedMs = this.#longestWhileDenied(nowMs);
+    const maxMs = areRoutesRefused ? patientMs : deniedMs;
+    const ms = backOffMs({ firstMs: 1000, maxMs }, this.#flaps);
     if (livedMs < noLifeMs || areRoutesRefused) this.#flaps += 1;
     return this.#withJitter(ms);
   }

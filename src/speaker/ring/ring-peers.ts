@@ -3,6 +3,7 @@
  * missing (ML-152 to ML-160).
  */
 
+import { backOffMs } from "../../base/index.ts";
 import type { KubeObject } from "../../model/kube/index.ts";
 import type { KubeClient } from "../../platform/kube/index.ts";
 import { type Logger, NamedTimers } from "../../platform/process/index.ts";
@@ -32,8 +33,8 @@ const listAgainMs = 30_000;
 const joinEveryMs = 60_000;
 /** Interval while the API server does not answer. */
 const retryMs = 2000;
-/** First wait after a join that did not reach all speakers; it doubles each time. */
-const firstRejoinMs = 1000;
+/** The wait after a join that did not reach all speakers. */
+const rejoin = { firstMs: 1000, maxMs: joinEveryMs };
 
 export class RingPeers {
   readonly #options: RingPeersOptions;
@@ -46,7 +47,7 @@ export class RingPeers {
   #isListed = false;
   #listsToSkip = 0;
   #mayListAgain = true;
-  #rejoinMs = firstRejoinMs;
+  #partialJoins = 0;
   #isJoining = false;
   #isJoinRequested = false;
   #isStopped = false;
@@ -100,8 +101,8 @@ export class RingPeers {
   joined(hasReachedAll: boolean): void {
     this.#isJoining = false;
     this.#options.onSettled();
-    this.#timers.set("join", hasReachedAll ? joinEveryMs : this.#rejoinMs);
-    this.#rejoinMs = hasReachedAll ? firstRejoinMs : Math.min(joinEveryMs, this.#rejoinMs * 2);
+    this.#timers.set("join", hasReachedAll ? joinEveryMs : backOffMs(rejoin, this.#partialJoins));
+    this.#partialJoins = hasReachedAll ? 0 : this.#partialJoins + 1;
     if (this.#isJoinRequested) this.#join();
     this.#isJoinRequested = false;
   }

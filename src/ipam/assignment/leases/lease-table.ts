@@ -1,4 +1,5 @@
 /** The DHCP leases that Services have: when each is extended, lost, asked for again, and released. */
+import { backOffMs } from "../../../base/index.ts";
 import type { Pool } from "../../../model/config/index.ts";
 import { conditionTime, type DhcpLease } from "../../../model/status/index.ts";
 import { hostNameFor, type NameWish } from "./lease-names.ts";
@@ -33,7 +34,8 @@ export interface LeaseTableOptions {
 export const withdrawalMs = 1000;
 const minRetryMs = 1000;
 const maxRetryMs = 5 * 60_000;
-const maxReleaseRetryMs = 30_000;
+/** For attempts to acquire or release a lease. */
+export const orderBackOff = { firstMs: 1000, maxMs: 30_000 };
 /** For this time a controller tries to release a lease whose end it does not know. */
 const unknownLeaseMs = 86_400_000;
 
@@ -179,7 +181,7 @@ export class LeaseTable {
     } else if (order.do === "release" && problem !== undefined && nowMs < held.lease.untilMs) {
       // No speaker could send it, as when the whole cluster has just started.
       held.problem = problem;
-      held.dueMs = nowMs + Math.min(maxReleaseRetryMs, minRetryMs * 2 ** held.failedReleases++);
+      held.dueMs = nowMs + backOffMs(orderBackOff, held.failedReleases++);
     } else if (order.do !== "extend") {
       // Its Services now ask for any address, and learn the cause if they get none.
       this.#remove(held);
