@@ -6,6 +6,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ProbeAnswer } from "../ipam/assignment/index.ts";
 import { formatPrefix, parseAddress, prefixAround } from "../protocols/ip/index.ts";
+import { whenAllowed } from "../platform/kube/index.ts";
 import { monotonicMs } from "../platform/process/index.ts";
 import { maxProbeAddresses, type ProbeReply, type SpeakerAnswer } from "../daemon/index.ts";
 import type { AddressProber } from "./controller-loop.ts";
@@ -106,8 +107,8 @@ export class SpeakerProber implements AddressProber {
   /** Never rejects. After a failure these probes are answered too, and the next ones start. */
   async #probeBatch(area: string, pending: readonly PendingProbe[]): Promise<void> {
     try {
-      for (let held; (held = this.channel.untilAllowed());) await held;
-      await this.#probeArea(area, pending);
+      const untilAllowed = (): Promise<void> | undefined => this.channel.untilAllowed();
+      await whenAllowed({ untilAllowed }, () => this.#probeArea(area, pending));
     } catch (error) {
       const { why } = failure(error);
       for (const { resolve } of pending) resolve({ kind: "unasked", why });

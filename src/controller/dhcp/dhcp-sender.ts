@@ -2,7 +2,7 @@
  * Has speakers send DHCP messages: paced (DHCP-13), and only while this controller holds the Lease (DHCP-15). One pace counts
  * for all nodes together, as virtual machines share the port of their host.
  */
-import { TokenBucket } from "../../base/index.ts";
+import { Limiter, TokenBucket } from "../../base/index.ts";
 import {
   asDhcpReply,
   dhcpPath,
@@ -11,6 +11,7 @@ import {
   unsealReply,
 } from "../../daemon/index.ts";
 import { messageGapMs, type MessagePurpose, MessageQueue } from "../../ipam/assignment/index.ts";
+import { whenAllowed } from "../../platform/kube/index.ts";
 import { monotonicMs } from "../../platform/process/index.ts";
 import type { ServerReply } from "../../protocols/dhcp/index.ts";
 import type { SpeakerChannel } from "../speaker-channel.ts";
@@ -32,6 +33,12 @@ interface Delivery {
   readonly purpose: MessagePurpose;
 }
 
+/** Only the first in line waits for the bucket, so none is passed. */
+interface Pace {
+  readonly line: Limiter;
+  readonly bucket: TokenBucket;
+}
+
 /** How long a message waits for a speaker, beside the wait for a server. */
 const busySpeakerMs = 2500;
 /** RFC 2131 section 4.1. */
@@ -46,13 +53,15 @@ export class DhcpSender {
   readonly #wallMs: () => number;
   readonly #nowMs: () => number;
   readonly #queue = new MessageQueue<() => void>();
-  readonly #budget = new TokenBucket(1, messageGapMs);
+  /** Messages leave the queue at this pace. Each then chooses its speaker, by what is known at that time. */
+  readonly #queuePace = newPace();
+  /** Messages that have left the queue may catch up with each other at a slow speaker. */
+  readonly #framePace = newPace();
   /**
    * By pool, the speaker that sent the last message. It is asked first if a server answered, and else last: the server may run
    * on its node, which does not hear its own frames.
    */
   readonly #lastSenders = new Map<string, { readonly name: string; readonly rank: -1 | 1 }>();
-  #isServing = false;
 
   constructor(channel: SpeakerChannel, wallMs: () => number, nowMs: () => number = monotonicMs) {
     this.#channel = channel;
@@ -100,7 +109,7 @@ export class DhcpSender {
     const place = asked.answers[address];
     if (place?.kind === "elsewhere") return { why: place.why };
     for (let offers = 1; ; offers++) {
-      const sent = await this.#paced(() => this.#exchange(delivery));
+      const sent = await this.#paced(this.#framePace, () => this.#exchange(delivery));
       if ("replies" in sent || sent.isBusy !== true || offers === maxOffers) return sent;
       await this.#turn(purpose);
     }
@@ -110,12 +119,13 @@ export class DhcpSender {
   async #exchange(delivery: Delivery): Promise<SentMessage | Unsent> {
     const { request, purpose } = delivery;
     const sentMs = this.#wallMs();
-    let [isOver, isRepeating] = [false, false];
+    let isOver = false;
+    let isRepeating = false;
     const repeat = async (): Promise<void> => {
       isRepeating = true;
       await this.#turn(purpose);
       const again = { ...delivery, request: { ...request, waitMs: 0 } };
-      if (!isOver) await this.#paced(async () => isOver || this.#post(again));
+      if (!isOver) await this.#paced(this.#framePace, async () => isOver || this.#post(again));
       isRepeating = false;
     };
     const timer = setInterval(() => void (isRepeating || repeat()), repeatMs);
@@ -131,35 +141,32 @@ export class DhcpSender {
     return this.#channel.post(speaker, { key, path: dhcpPath, request, timeoutMs }, read);
   }
 
-  /** Messages that had their turns may catch up with each other at a slow speaker, and the Lease may be lost by then. */
-  async #paced<Result>(send: () => Promise<Result>): Promise<Result> {
-    while (!this.#channel.isStopped) {
-      const waitMs = this.#budget.waitMs(this.#nowMs());
-      const held = waitMs > 0 ? pause(waitMs) : this.#channel.untilAllowed();
-      if (held === undefined) break;
-      await held;
-    }
-    this.#budget.borrow(this.#nowMs());
-    return send();
-  }
-
+  /** Without the Lease messages stay in the queue, so that the most urgent one is still the first afterwards. */
   #turn(purpose: MessagePurpose): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
     this.#queue.add(resolve, purpose);
-    if (!this.#isServing) void this.#serve();
+    void this.#paced(this.#queuePace, () => this.#queue.take(this.#wallMs())!());
     return promise;
   }
 
-  /** Without the Lease messages stay in the queue, so that the most urgent one is still the first afterwards. */
-  async #serve(): Promise<void> {
-    this.#isServing = true;
-    while (this.#queue.size > 0) {
-      for (let held; (held = this.#channel.untilAllowed());) await held;
-      this.#queue.take(this.#wallMs())!();
-      if (!this.#channel.isStopped) await pause(messageGapMs);
-    }
-    this.#isServing = false;
+  /** The Lease is checked after the wait, as it may be lost by then. After the stop nothing waits. */
+  async #paced<Result>({ line, bucket }: Pace, act: () => Result): Promise<Awaited<Result>> {
+    const untilAllowed = (): Promise<void> | undefined => {
+      const waitMs = this.#channel.isStopped ? 0 : bucket.waitMs(this.#nowMs());
+      return waitMs > 0 ? pause(waitMs) : this.#channel.untilAllowed();
+    };
+    const begin = (): { result: Result } => {
+      bucket.borrow(this.#nowMs());
+      // In an object, so that the next in line does not wait for the result.
+      return { result: act() };
+    };
+    const { result } = await line.run(() => whenAllowed({ untilAllowed }, begin));
+    return await result;
   }
+}
+
+function newPace(): Pace {
+  return { line: new Limiter(1), bucket: new TokenBucket(1, messageGapMs) };
 }
 
 function pause(ms: number): Promise<void> {
