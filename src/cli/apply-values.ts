@@ -25,7 +25,7 @@ import {
 } from "../platform/kube/index.ts";
 import { monotonicMs } from "../platform/process/index.ts";
 import type { Output } from "./terminal/output.ts";
-import { withCluster } from "./cluster/read-cluster.ts";
+import { withCluster, listPages } from "./cluster/read-cluster.ts";
 import { UnreadableError, UsageError, verbProgram } from "./terminal/verb-program.ts";
 import { usualNamespace } from "./cluster/find-namespace.ts";
 import { placeFlags } from "./cluster/place-flags.ts";
@@ -112,11 +112,7 @@ async function readRequest({ client, namespace, name }: Job): Promise<ApplyReque
 }
 
 async function readState({ client, namespace }: Job, request: ApplyRequest): Promise<ClusterState> {
-  const all = async <T>(ref: ResourceRef): Promise<T[]> => {
-    const items: T[] = [];
-    for await (const page of client.pages<T>(ref)) items.push(...page);
-    return items;
-  };
+  const all = <T>(ref: ResourceRef): Promise<T[]> => listPages(client, ref);
   const objects: ConfigResource[] = [];
   for (const { kind } of configurationKinds) {
     const found = await all<ConfigResource>(resourceOf(kind, namespace));

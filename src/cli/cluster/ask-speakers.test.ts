@@ -223,8 +223,8 @@ describe("the speakers of a cluster", () => {
     pods = [pod("n1", "Running", ["--port=7473", "--config=config"])];
     show("n1", [{ self: "n1" }]);
     const choice = { urls: [], node: [], namespace: "", kubeconfig: "", context: "" };
-    const { answers, areOfCluster } = await askSpeakers("status", choice, env, `${url}/status`);
-    assert.deepEqual([answers.length, areOfCluster], [1, true]);
+    const { answers, place } = await askSpeakers("status", choice, env, `${url}/status`);
+    assert.deepEqual([answers.length, place?.namespace], [1, "metallb-system"]);
     const [, call] = calls();
     const words = "exec speaker-n1 --container speaker -- metallb status --output json";
     const expected = `--namespace metallb-system ${words} --url http://192.0.2.1:7473/status`;

@@ -1,13 +1,15 @@
-/** Requests a page from speakers: from given URLs, from the speaker of this node, or from all speakers of a cluster. */
+/** Requests an HTTP endpoint of speakers: from given URLs, from the speaker of this node, or from all speakers of a cluster. */
 import { execFile } from "node:child_process";
 import { findPlace, type GivenPlace } from "./find-namespace.ts";
 import { type ForwardedResponse, type Kubectl, readForwarded } from "./port-forward.ts";
-import { findKubeconfig } from "./read-cluster.ts";
+import { findKubeconfig, type ClusterPlace } from "./read-cluster.ts";
 import { UnreadableError } from "../terminal/verb-program.ts";
 import { fetchResponse, endpointOfThisNode } from "./speaker-endpoint.ts";
 import { listSpeakerPods, speakerContainer, type SpeakerPod } from "./speaker-pods.ts";
 import type { SpeakerResponses } from "../../model/speaker-api/index.ts";
 import { placeFlags } from "./place-flags.ts";
+import { ClusterSnapshot } from "../../model/kube/index.ts";
+import { tryParseJson } from "../../base/index.ts";
 
 type WithoutSlash<Path> = Path extends `/${infer Name}` ? Name : never;
 export type Endpoint = WithoutSlash<keyof SpeakerResponses>;
@@ -45,7 +47,8 @@ export function parseAnswer<Response>(
 
 export interface AskedSpeakers {
   readonly answers: readonly EndpointAnswer[];
-  readonly areOfCluster: boolean;
+  /** Present if the speakers are those of a cluster. Its snapshot has the objects by which they were found. */
+  readonly place?: ClusterPlace;
 }
 
 /** The flags of the verbs that ask speakers. */
@@ -60,7 +63,7 @@ export const speakerChoiceFlags = {
 } as const;
 
 export interface SpeakerChoice extends GivenPlace {
-  readonly urls: readonly string[];
+  readonly urls?: readonly string[];
   readonly node: readonly string[];
   /** Called with each answer of a speaker in the cluster. It may end the wait for the others. */
   readonly onAnswer?: (answer: EndpointAnswer, giveUp: () => void) => void;
@@ -72,21 +75,50 @@ export interface SpeakerChoice extends GivenPlace {
  * asked.
  */
 export async function askSpeakers(
-  page: Endpoint,
+  endpoint: Endpoint,
   choice: SpeakerChoice,
   env: NodeJS.ProcessEnv,
-  here: string = endpointOfThisNode(page),
+  here: string = endpointOfThisNode(endpoint),
 ): Promise<AskedSpeakers> {
-  const { urls, node, namespace, kubeconfig, context } = choice;
-  if (urls.length > 0) return { answers: await Promise.all(urls.map(askUrl)), areOfCluster: false };
+  const { urls = [], node, namespace, kubeconfig, context } = choice;
+  if (urls.length > 0) return { answers: await Promise.all(urls.map(askUrl)) };
   const namesCluster = node.length > 0 || [namespace, kubeconfig, context].some(Boolean);
   if (!namesCluster) {
     const own = await askUrl(here);
     if ("text" in own || findKubeconfig(env) === undefined) {
-      return { answers: [own], areOfCluster: false };
+      return { answers: [own] };
     }
   }
-  return { answers: await askCluster(page, choice, env), areOfCluster: true };
+  const place = await findPlace(
+    { ...choice, snapshot: choice.snapshot ?? new ClusterSnapshot() },
+    env,
+  );
+  return { answers: await askCluster(endpoint, { ...choice, ...place }, env), place };
+}
+
+export interface ClusterAccess {
+  readonly place: ClusterPlace;
+  readonly env: NodeJS.ProcessEnv;
+}
+
+/** Both results are by node. Without `nodes` it asks all speakers. Throws `UnreadableError`. */
+export async function askForResponses<
+  Name extends Endpoint,
+  Response = SpeakerResponses[`/${Name}`],
+>(
+  endpoint: Name,
+  nodes: readonly string[],
+  { place, env }: ClusterAccess,
+): Promise<{ responses: Map<string, Response>; errors: Map<string, string> }> {
+  const { answers } = await askSpeakers(endpoint, { ...place, node: nodes }, env);
+  const responses = new Map<string, Response>();
+  const errors = new Map<string, string>();
+  for (const { node = "", ...answer } of answers) {
+    const [found] = "text" in answer ? [tryParseJson(answer.text)].flat() : [];
+    if (found !== undefined && found !== null) responses.set(node, found as Response);
+    else errors.set(node, "error" in answer ? answer.error : "its answer is no page of a speaker");
+  }
+  return { responses, errors };
 }
 
 async function askUrl(url: string): Promise<EndpointAnswer> {
@@ -103,13 +135,12 @@ async function askUrl(url: string): Promise<EndpointAnswer> {
 const maxAtOnce = 8;
 
 async function askCluster(
-  page: string,
-  choice: SpeakerChoice,
+  endpoint: string,
+  choice: SpeakerChoice & ClusterPlace,
   env: NodeJS.ProcessEnv,
 ): Promise<EndpointAnswer[]> {
-  const { node, kubeconfig, context } = choice;
-  const { namespace } = await findPlace(choice, env);
-  const all = await listSpeakerPods({ kubeconfig, context, namespace }, env);
+  const { node, kubeconfig, context, namespace } = choice;
+  const all = await listSpeakerPods(choice, env);
   const pods = all.filter((pod) => node.length === 0 || node.includes(pod.node));
   if (pods.length === 0) {
     const known = all.map((pod) => pod.node).join(", ") || "none; name MetalLB's namespace with -n";
@@ -128,7 +159,12 @@ async function askCluster(
   const askOneByOne = async (): Promise<void> => {
     for (const [index, pod] of waiting) {
       const limits = pod.isOnLostNode ? [AbortSignal.timeout(lostNodeMs)] : [];
-      const answer = await askPod(page, pod, kubectl, AbortSignal.any([givenUp.signal, ...limits]));
+      const answer = await askPod(
+        endpoint,
+        pod,
+        kubectl,
+        AbortSignal.any([givenUp.signal, ...limits]),
+      );
       answers[index] = answer;
       choice.onAnswer?.(answer, () => givenUp.abort());
     }
@@ -150,11 +186,11 @@ const timeout = 30_000;
 const maxBuffer = 64 * 1024 * 1024;
 
 /**
- * The pages are for the speaker's own node, so the API server's proxy cannot read them, and a forwarded port can. A speaker
+ * The endpoints are for the speaker's own node, so the API server's proxy cannot read them, and a forwarded port can. A speaker
  * that is reached so and does not answer may be short of processor time, and gets no second process beside it (ST-60).
  */
 async function askPod(
-  page: string,
+  endpoint: string,
   pod: SpeakerPod,
   kubectl: Kubectl & { mayForward: boolean; readonly isPassive: boolean },
   signal: AbortSignal,
@@ -162,15 +198,15 @@ async function askPod(
   const of = { from: `speaker of node ${pod.node}, pod ${pod.name}`, node: pod.node };
   if (pod.error !== undefined) return { ...of, error: pod.error };
   if (kubectl.mayForward) {
-    const port = new URL(pod.endpointsAt ?? endpointOfThisNode(page)).port || "80";
-    const forwarded = await readForwarded(pod.name, { port, page }, { ...kubectl, signal });
+    const port = new URL(pod.endpointsAt ?? endpointOfThisNode(endpoint)).port || "80";
+    const forwarded = await readForwarded(pod.name, { port, endpoint }, { ...kubectl, signal });
     if (!("unreached" in forwarded)) return { ...of, ...forwarded };
     if (signal.aborted) return { ...of, error: tooLate };
     if (kubectl.isPassive && forwarded.unreached !== "unsupported")
       return { ...of, error: unforwarded[forwarded.unreached] };
     if (forwarded.unreached === "forbidden") kubectl.mayForward = false;
   }
-  return { ...of, ...(await readByExec(page, pod, { ...kubectl, signal })) };
+  return { ...of, ...(await readByExec(endpoint, pod, { ...kubectl, signal })) };
 }
 
 /**
@@ -178,11 +214,11 @@ async function askPod(
  * with `--config`, which listen on the node's address alone.
  */
 function readByExec(
-  page: string,
+  endpoint: string,
   pod: SpeakerPod,
   { place, env, signal }: Kubectl,
 ): Promise<Exclude<ForwardedResponse, { unreached: string }>> {
-  const command = ["metallb", ...wordsFor(page, pod)];
+  const command = ["metallb", ...wordsFor(endpoint, pod)];
   const words = [...place, "exec", pod.name, "--container", speakerContainer, "--", ...command];
   const sentMs = Date.now();
   return new Promise((resolve, reject) => {
@@ -197,21 +233,21 @@ function readByExec(
   });
 }
 
-/** The verb that prints the page. Some pages have none, and `metallb status` prints any page of a speaker. */
-function wordsFor(page: string, { endpointsAt }: SpeakerPod): readonly string[] {
+/** The verb that prints the response. Some endpoints have none, and `metallb status` prints any response of a speaker. */
+function wordsFor(endpoint: string, { endpointsAt }: SpeakerPod): readonly string[] {
   const json = ["--output", "json"];
-  if (page === "members" || page === "status") {
+  if (endpoint === "members" || endpoint === "status") {
     return [
-      page,
+      endpoint,
       ...json,
-      ...(endpointsAt === undefined ? [] : ["--url", `${endpointsAt}/${page}`]),
+      ...(endpointsAt === undefined ? [] : ["--url", `${endpointsAt}/${endpoint}`]),
     ];
   }
   return [
     "status",
     ...json,
     "--url",
-    endpointsAt ? `${endpointsAt}/${page}` : endpointOfThisNode(page),
+    endpointsAt ? `${endpointsAt}/${endpoint}` : endpointOfThisNode(endpoint),
   ];
 }
 

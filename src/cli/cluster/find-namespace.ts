@@ -1,5 +1,5 @@
 /** Finds the namespace in which MetalLB runs, for verbs that were given none (ST-62). */
-import { type KubeObject, speakerSelectors } from "../../model/kube/index.ts";
+import { type KubeObject, speakerSelectors, resourceOf } from "../../model/kube/index.ts";
 import { KubeApiError, type KubeClient } from "../../platform/kube/index.ts";
 import { type ClusterPlace, type KubeconfigChoice, withCluster } from "./read-cluster.ts";
 import { UnreadableError } from "../terminal/verb-program.ts";
@@ -12,15 +12,21 @@ export interface GivenPlace extends KubeconfigChoice {
 
 /** What shows the namespace, the surest first. */
 const signs = [
-  [{ group: "apps", version: "v1", plural: "daemonsets" }, speakerSelectors],
-  [{ group: "", version: "v1", plural: "pods" }, speakerSelectors],
-  [{ group: "metallb.io", version: "v1beta1", plural: "ipaddresspools" }, [""]],
+  ["DaemonSet", speakerSelectors],
+  ["Pod", speakerSelectors],
+  ["IPAddressPool", [""]],
 ] as const;
 
 /** Throws `UnreadableError` if the cluster cannot be found, or if the choice is the user's. */
 export async function findPlace(given: GivenPlace, env: NodeJS.ProcessEnv): Promise<ClusterPlace> {
-  const { kubeconfig, context, isPassive, namespace } = given;
-  const place = { kubeconfig, context, isPassive, namespace: namespace || usualNamespace };
+  const { kubeconfig, context, isPassive, snapshot, namespace } = given;
+  const place = {
+    kubeconfig,
+    context,
+    isPassive,
+    snapshot,
+    namespace: namespace || usualNamespace,
+  };
   if (namespace) return place;
   const found = await withCluster(place, env, namespacesOfMetallb);
   const [only, ...more] = found;
@@ -33,16 +39,16 @@ export async function findPlace(given: GivenPlace, env: NodeJS.ProcessEnv): Prom
 
 /** Sorted. Empty if there is none, or if the user may not list across namespaces. */
 export async function namespacesOfMetallb(client: KubeClient): Promise<readonly string[]> {
-  for (const [ref, selectors] of signs) {
+  for (const [kind, selectors] of signs) {
     const lists = await Promise.all(
       selectors.map((labelSelector) =>
         client
-          .list<KubeObject>(ref, labelSelector ? { labelSelector } : {})
+          .list<KubeObject>(resourceOf(kind), labelSelector ? { labelSelector } : {})
           .catch(nothingIfRefused),
       ),
     );
     const found = lists.flatMap(({ items }) =>
-      items.flatMap((one) => one.metadata.namespace ?? []),
+      items.flatMap(({ metadata }) => metadata.namespace ?? []),
     );
     if (found.length > 0) return [...new Set(found)].sort();
   }

@@ -1,4 +1,4 @@
-/** Reads a page on the loopback address of a pod through `kubectl port-forward`, which starts no process in the pod. */
+/** Reads an HTTP endpoint on the loopback address of a pod through `kubectl port-forward`, which starts no process in the pod. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { fetchResponse } from "./speaker-endpoint.ts";
 
@@ -12,7 +12,7 @@ export interface Kubectl {
 
 export type ForwardedResponse =
   | { readonly text: string; readonly askedMs: readonly [from: number, to: number] }
-  /** The speaker was reached, and refused the page or did not answer in time. */
+  /** The speaker was reached, and refused the request or did not answer in time. */
   | { readonly error: string }
   /** The speaker was not reached: kubectl failed, or nothing listens on the loopback address. The embedded API server forwards no ports. */
   | { readonly unreached: "forbidden" | "unsupported" | "failed" };
@@ -22,7 +22,7 @@ const startTimeoutMs = 15_000;
 /** Never rejects. */
 export async function readForwarded(
   pod: string,
-  { port, page }: { readonly port: string; readonly page: string },
+  { port, endpoint }: { readonly port: string; readonly endpoint: string },
   { place, env, signal }: Kubectl,
 ): Promise<ForwardedResponse> {
   const words = [...place, "port-forward", "--address=127.0.0.1", `pod/${pod}`, `:${port}`];
@@ -32,7 +32,7 @@ export async function readForwarded(
     const local = await localPort(child);
     if (typeof local === "object") return local;
     const sentMs = Date.now();
-    const text = await fetchResponse(`http://127.0.0.1:${local}/${page}`);
+    const text = await fetchResponse(`http://127.0.0.1:${local}/${endpoint}`);
     return { text, askedMs: [sentMs, Date.now()] };
   } catch (error) {
     // Errors of the connection have a code.

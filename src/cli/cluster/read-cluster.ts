@@ -2,7 +2,13 @@
 import { existsSync } from "node:fs";
 import { homedir } from "node:os";
 import { delimiter, join } from "node:path";
-import type { KubeObject } from "../../model/kube/index.ts";
+import {
+  type KubeObject,
+  ClusterSnapshot,
+  type Kind,
+  resourceOf,
+  type ResourceRef,
+} from "../../model/kube/index.ts";
 import {
   chooseContext,
   hasStatus,
@@ -18,6 +24,8 @@ export interface KubeconfigChoice {
   readonly context: string | undefined;
   /** For the live views, which ask again and again: no dry run, and no process in a speaker's pod (VIEW-5). */
   readonly isPassive?: boolean | undefined;
+  /** With it, no kind is listed twice. A verb that waits for a change has none. */
+  readonly snapshot?: ClusterSnapshot | undefined;
 }
 
 export interface ClusterPlace extends KubeconfigChoice {
@@ -25,48 +33,91 @@ export interface ClusterPlace extends KubeconfigChoice {
   readonly namespace: string;
 }
 
-interface Kind {
-  readonly kind: string;
-  readonly group: string;
-  readonly version: string;
-  readonly plural: string;
-  readonly isOwn?: true;
-}
-
-const core = { group: "", version: "v1" } as const;
-const metallb = { group: "metallb.io", version: "v1beta1", isOwn: true } as const;
-
 const kinds: readonly Kind[] = [
-  { kind: "Service", ...core, plural: "services" },
-  { kind: "Node", ...core, plural: "nodes" },
-  { kind: "Namespace", ...core, plural: "namespaces" },
-  { kind: "EndpointSlice", group: "discovery.k8s.io", version: "v1", plural: "endpointslices" },
-  { kind: "ConfigMap", ...core, plural: "configmaps", isOwn: true },
-  { kind: "Secret", ...core, plural: "secrets", isOwn: true },
-  { kind: "IPAddressPool", ...metallb, plural: "ipaddresspools" },
-  { kind: "L2Advertisement", ...metallb, plural: "l2advertisements" },
-  { kind: "BGPAdvertisement", ...metallb, plural: "bgpadvertisements" },
-  { kind: "BGPPeer", ...metallb, version: "v1beta2", plural: "bgppeers" },
-  { kind: "BFDProfile", ...metallb, plural: "bfdprofiles" },
-  { kind: "Community", ...metallb, plural: "communities" },
-  { kind: "ServiceL2Status", ...metallb, plural: "servicel2statuses" },
+  "Service",
+  "Node",
+  "Namespace",
+  "EndpointSlice",
+  "ConfigMap",
+  "Secret",
+  "IPAddressPool",
+  "L2Advertisement",
+  "BGPAdvertisement",
+  "BGPPeer",
+  "BFDProfile",
+  "Community",
+  "ServiceL2Status",
   // The pods of the speakers show on which nodes they run.
-  { kind: "Pod", ...core, plural: "pods", isOwn: true },
+  "Pod",
   // The pod template of the speakers shows which BGP implementation they use.
-  { kind: "DaemonSet", group: "apps", version: "v1", plural: "daemonsets", isOwn: true },
+  "DaemonSet",
 ];
 
-/** Older servers do not have this version of EndpointSlices, but they have Endpoints. */
-const oldEndpoints: Kind = { kind: "Endpoints", ...core, plural: "endpoints" };
+const ofAllNamespaces: readonly Kind[] = [
+  "Service",
+  "Node",
+  "Namespace",
+  "EndpointSlice",
+  "Endpoints",
+  "Event",
+];
+const mayBeHidden: readonly Kind[] = ["Secret", "ServiceL2Status", "Pod", "DaemonSet"];
 
-const mayBeHidden: ReadonlySet<string> = new Set(["Secret", "ServiceL2Status", "Pod", "DaemonSet"]);
+/** Where lists and watches find the objects of a kind that concern MetalLB in this namespace. */
+export function scopeOf(kind: Kind, namespace: string): ResourceRef {
+  return resourceOf(kind, ofAllNamespaces.includes(kind) ? undefined : namespace);
+}
 
 /** All objects, each with its kind. Throws `UnreadableError`. */
 export function readCluster(
   place: ClusterPlace,
   env: NodeJS.ProcessEnv,
 ): Promise<readonly KubeObject[]> {
-  return withCluster(place, env, (client) => readKinds(client, place.namespace));
+  return withCluster(place, env, async (client) => {
+    const lists: (readonly KubeObject[])[] = [];
+    for (const kind of kinds) lists.push(await listIfReadable(client, kind, place));
+    const objects = lists.flat();
+    if (objects.some(({ kind }) => kind === "EndpointSlice")) return objects;
+    // Older servers do not have this version of EndpointSlices, but they have Endpoints.
+    return [...objects, ...(await listIfReadable(client, "Endpoints", place))];
+  });
+}
+
+function listIfReadable(
+  client: KubeClient,
+  kind: Kind,
+  place: ClusterPlace,
+): Promise<readonly KubeObject[]> {
+  return listKind(client, kind, place).catch((error: unknown) => {
+    // Releases without custom resources do not have these kinds. Without permission to read Secrets, there are no
+    // findings about them. Without permission to read reports, the plan has only the order of the nodes.
+    if (hasStatus(error, 404) || (mayBeHidden.includes(kind) && hasStatus(error, 403))) return [];
+    throw error;
+  });
+}
+
+/** From the snapshot, which a list fills if it lacks the kind. Throws `KubeApiError`. */
+export async function listKind<T extends KubeObject>(
+  client: KubeClient,
+  kind: Kind,
+  { namespace, snapshot = new ClusterSnapshot() }: ClusterPlace,
+): Promise<readonly T[]> {
+  if (snapshot.all(kind) === undefined) {
+    const ref = scopeOf(kind, namespace);
+    // A verb that waits lists the pods again and again, so they take one request.
+    snapshot.fill(
+      kind,
+      kind === "Pod" ? (await client.list<T>(ref)).items : await listPages<T>(client, ref),
+    );
+  }
+  return [...snapshot.received<T>(kind).values()];
+}
+
+/** Throws `KubeApiError`. */
+export async function listPages<T>(client: KubeClient, ref: ResourceRef): Promise<T[]> {
+  const items: T[] = [];
+  for await (const page of client.pages<T>(ref)) for (const item of page) items.push(item);
+  return items;
 }
 
 /** Throws `UnreadableError` where `use` throws an error of the API, or the cluster cannot be found. */
@@ -125,41 +176,10 @@ function asUnreadable(error: unknown): unknown {
   return isForPeople ? new UnreadableError(error.message, { cause: error }) : error;
 }
 
-async function readKinds(client: KubeClient, namespace: string): Promise<readonly KubeObject[]> {
-  const objects: KubeObject[] = [];
-  for (const kind of kinds) {
-    for (const object of await readKind(client, kind, namespace)) objects.push(object);
-  }
-  if (objects.some(({ kind }) => kind === "EndpointSlice")) return objects;
-  return [...objects, ...(await readKind(client, oldEndpoints, namespace))];
-}
-
 /** Searches like kubectl: all files of $KUBECONFIG, else ~/.kube/config. Undefined inside a pod. */
 export function findKubeconfig(env: NodeJS.ProcessEnv): string | string[] | undefined {
   const listed = (env["KUBECONFIG"] ?? "").split(delimiter).filter((path) => path !== "");
   if (listed.length > 0) return listed;
   const usual = join(env["HOME"] ?? homedir(), ".kube", "config");
   return existsSync(usual) ? usual : undefined;
-}
-
-async function readKind(
-  client: KubeClient,
-  { kind, group, version, plural, isOwn }: Kind,
-  namespace: string,
-): Promise<KubeObject[]> {
-  const ref = { group, version, plural, ...(isOwn && { namespace }) };
-  const apiVersion = group === "" ? version : `${group}/${version}`;
-  const objects: KubeObject[] = [];
-  try {
-    for await (const page of client.pages<KubeObject>(ref)) {
-      // A list has the kind of its items once, and the items do not repeat it.
-      for (const item of page) objects.push({ ...item, apiVersion, kind });
-    }
-  } catch (error) {
-    // Releases without custom resources do not have these kinds. Without the right to read Secrets, there are no
-    // findings about them. Without the right to read reports, the plan has only the order of the nodes.
-    if (hasStatus(error, 404) || (mayBeHidden.has(kind) && hasStatus(error, 403))) return [];
-    throw error;
-  }
-  return objects;
 }

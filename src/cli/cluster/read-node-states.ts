@@ -18,10 +18,9 @@ import {
   parseAnswer,
   type ParsedAnswer,
 } from "./ask-speakers.ts";
-import { findPlace, type GivenPlace } from "./find-namespace.ts";
-import { type ClusterPlace, withCluster } from "./read-cluster.ts";
+import { type ClusterPlace, withCluster, listKind } from "./read-cluster.ts";
 import { largestRing, ringOf } from "./read-ring.ts";
-import { readNodeObjects, readSpeakerPods } from "./speaker-pods.ts";
+import { readSpeakerPods } from "./speaker-pods.ts";
 
 /** One of them may have died a moment ago, or be cut off. */
 const maxAsked = 3;
@@ -57,7 +56,7 @@ export async function askForRings(
   };
   try {
     const node = nodes.slice(0, maxAsked);
-    await askSpeakers("members", { ...place, urls: [], node, onAnswer }, env);
+    await askSpeakers("members", { ...place, node, onAnswer }, env);
   } catch (error) {
     nothingIfUnreadable(error);
   }
@@ -70,7 +69,7 @@ export function nothingIfUnreadable(error: unknown): undefined {
 
 type RingOptions = Pick<PlanOptions, "ring" | "reports">;
 
-/** Whether Nodes or pods show a node that may have lost its speaker lately, or has it against their word. */
+/** Whether Nodes or pods show a node that may have lost its speaker lately, or still has it although they say otherwise. */
 export function hasDoubtfulNodes(view: ClusterView): boolean {
   const stateOf = nodeStates(view);
   const names = [...(view.speakerPods ?? view.nodes).keys(), ...view.announcers.values()];
@@ -115,23 +114,23 @@ interface Asked {
 /** For the verbs that ask speakers and read no whole cluster. Throws `UnreadableError`. */
 export async function readAskedNodes(
   asked: Asked,
-  given: GivenPlace,
+  place: ClusterPlace,
   env: NodeJS.ProcessEnv,
 ): Promise<AskedNodes> {
   const { node: chosen, answered, errors } = asked;
-  const nodes = await withCluster(given, env, readNodeObjects);
+  const listed = await withCluster(place, env, (client) => listKind<Node>(client, "Node", place));
+  const nodes = new Map(listed.map((node) => [node.metadata.name, node]));
   const known = new Set(answered);
   const others = [...nodes.keys()].filter(
     (name) => !known.has(name) && (chosen.length === 0 || chosen.includes(name)),
   );
   if (others.length === 0) return { nodes, unanswered: new Map() };
-  const place = await findPlace(given, env);
-  const pods = await withCluster(place, env, (client) => readSpeakerPods(client, place.namespace));
+  const pods = await withCluster(place, env, (client) => readSpeakerPods(client, place));
   const speakerPods = speakerPodsByNode(pods);
-  const unasked = [...speakerPods.keys()].filter((name) => !known.has(name) && !errors.has(name));
+  const remaining = [...speakerPods.keys()].filter((name) => !known.has(name) && !errors.has(name));
   const rings = asked.rings?.length
     ? asked.rings
-    : await askForRings([...answered, ...unasked], place, env);
+    : await askForRings([...answered, ...remaining], place, env);
   const answers = new Map([...errors].map(([name, error]) => [name, { error }]));
   const stateOf = nodeStates({ nodes, speakerPods }, { answers, rings });
   const shown = others.filter((name) => speakerPods.has(name) || stateOf(name).kind === "absent");

@@ -1,6 +1,6 @@
 /**
  * Reads the ring of speakers for plan and explain, from the output of `metallb members -o json` or from a speaker's
- * page.
+ * endpoint `/members`.
  */
 import { readFile } from "node:fs/promises";
 import { forwardingField } from "../../announce/balancing/index.ts";
@@ -79,7 +79,7 @@ async function askNode(
     const node = pods.find((pod) => pod.node === host || pod.address === host)?.node;
     if (node === undefined) return undefined;
     const { askSpeakers } = await import("./ask-speakers.ts");
-    const { answers } = await askSpeakers("members", { ...place, urls: [], node: [node] }, env);
+    const { answers } = await askSpeakers("members", { ...place, node: [node] }, env);
     return answers.flatMap((one) => ("text" in one ? one.text : []))[0];
   } catch {
     return undefined;
@@ -87,7 +87,7 @@ async function askNode(
 }
 
 /**
- * A speaker shows its page only to its own node, unless it runs as v0.9.5. From other machines the page is read through
+ * A speaker serves its endpoints only to its own node, unless it runs as v0.9.5. From other machines they are read through
  * the cluster.
  */
 async function readUrl(

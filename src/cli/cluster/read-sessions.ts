@@ -33,27 +33,27 @@ export async function readSessions(
 ): Promise<readonly RouteReport[]> {
   const node = [...new Set(routes.map((one) => one.node))].slice(0, maxNodes);
   if (node.length === 0) return [];
-  const pages = new Map<string, BgpResponse | string>();
+  const responses = new Map<string, BgpResponse | string>();
   try {
-    const { answers } = await askSpeakers("bgp", { ...place, urls: [], node }, env);
+    const { answers } = await askSpeakers("bgp", { ...place, node }, env);
     for (const answer of answers) {
       const of = answer.node ?? "";
-      pages.set(of, "error" in answer ? answer.error : responseIn(answer.text));
+      responses.set(of, "error" in answer ? answer.error : responseIn(answer.text));
     }
   } catch (error) {
     if (!(error instanceof UnreadableError)) throw error;
-    for (const one of node) pages.set(one, error.message);
+    for (const one of node) responses.set(one, error.message);
   }
   return routes.flatMap((route) => {
-    const page = pages.get(route.node);
-    return node.includes(route.node) ? reportOf(route, page ?? "no speaker runs there") : [];
+    const response = responses.get(route.node);
+    return node.includes(route.node) ? reportOf(route, response ?? "no speaker runs there") : [];
   });
 }
 
 function responseIn(text: string): BgpResponse | string {
   try {
-    const [page] = responsesIn(text) as readonly (BgpResponse | null)[];
-    return page ?? "the page is not a speaker's";
+    const [response] = responsesIn(text) as readonly (BgpResponse | null)[];
+    return response ?? "the page is not a speaker's";
   } catch {
     return "the speaker has no page about its routes, as in earlier versions";
   }
@@ -68,13 +68,17 @@ function setOf(prefixes: readonly string[]): ReadonlySet<string> {
   return set;
 }
 
-function reportOf({ node, peer, prefix }: PlannedRoute, page: BgpResponse | string): RouteReport {
+function reportOf(
+  { node, peer, prefix }: PlannedRoute,
+  response: BgpResponse | string,
+): RouteReport {
   const route = { node, peer, prefix };
   const nothing = { forSeconds: null, isSent: false, isTaken: null };
-  if (typeof page === "string") return { ...route, ...nothing, session: "unknown", reason: page };
-  const session = page.sessions?.[peer];
+  if (typeof response === "string")
+    return { ...route, ...nothing, session: "unknown", reason: response };
+  const session = response.sessions?.[peer];
   if (session === undefined) {
-    const reason = page.off ?? "the speaker has no session with this peer";
+    const reason = response.off ?? "the speaker has no session with this peer";
     return { ...route, ...nothing, session: "unknown", reason };
   }
   const isUp = session.state === "established";

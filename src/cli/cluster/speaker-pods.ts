@@ -2,27 +2,25 @@
 import {
   conditionStatus,
   isReady,
-  isSpeaker,
   type KubePod,
   type Node,
+  isSpeakerPod,
 } from "../../model/kube/index.ts";
 import { KubeApiError, type KubeClient } from "../../platform/kube/index.ts";
-import { withCluster, type ClusterPlace } from "./read-cluster.ts";
+import { withCluster, type ClusterPlace, listKind } from "./read-cluster.ts";
 
 export interface SpeakerPod {
   readonly name: string;
   readonly node: string;
-  /** The name of the node. */
+  /** The IP address of the node. */
   readonly address: string | undefined;
   /** The reason why the speaker cannot be asked. */
   readonly error?: string;
   /** The kubelet of its node has stopped reporting. */
   readonly isOnLostNode?: boolean;
-  /** The address of the speaker's pages, if it is not the default. */
+  /** The address of the speaker's HTTP endpoints, if it is not the default. */
   readonly endpointsAt?: string;
 }
-
-const core = { group: "", version: "v1" } as const;
 
 export const speakerContainer = "speaker";
 
@@ -32,34 +30,28 @@ export async function listSpeakerPods(
   env: NodeJS.ProcessEnv,
 ): Promise<readonly SpeakerPod[]> {
   return withCluster(place, env, async (client) => {
-    const pods = await readSpeakerPods(client, place.namespace);
+    const pods = await readSpeakerPods(client, place);
     // Kubernetes marks the pods of a node that it has lost as not ready, so a healthy cluster needs no second list.
-    const lost = pods.every(isReady) ? new Set() : await lostNodes(client);
+    const lost = pods.every(isReady) ? new Set() : await lostNodes(client, place);
     return pods
       .map((pod) => ({ ...speakerIn(pod), isOnLostNode: lost.has(pod.spec?.nodeName) }))
       .sort((a, b) => (a.node < b.node ? -1 : 1));
   });
 }
 
-export async function readSpeakerPods(client: KubeClient, namespace: string): Promise<KubePod[]> {
-  const { items } = await client.list<KubePod>({ ...core, plural: "pods", namespace });
-  return items.filter(({ metadata }) => isSpeaker(metadata.labels));
-}
-
-export async function readNodeObjects(client: KubeClient): Promise<ReadonlyMap<string, Node>> {
-  const nodes = new Map<string, Node>();
-  for await (const page of client.pages<Node>({ ...core, plural: "nodes" }))
-    for (const node of page) nodes.set(node.metadata.name, node);
-  return nodes;
+export async function readSpeakerPods(client: KubeClient, place: ClusterPlace): Promise<KubePod[]> {
+  return (await listKind<KubePod>(client, "Pod", place)).filter(isSpeakerPod);
 }
 
 /** Empty if the Nodes cannot be read: that only costs time. */
-async function lostNodes(client: KubeClient): Promise<ReadonlySet<string | undefined>> {
+async function lostNodes(
+  client: KubeClient,
+  place: ClusterPlace,
+): Promise<ReadonlySet<string | undefined>> {
   try {
-    const nodes = [...(await readNodeObjects(client))];
-    return new Set(
-      nodes.flatMap(([name, node]) => (conditionStatus(node, "Ready") === "Unknown" ? name : [])),
-    );
+    const nodes = await listKind<Node>(client, "Node", place);
+    const lost = nodes.filter((node) => conditionStatus(node, "Ready") === "Unknown");
+    return new Set(lost.map(({ metadata }) => metadata.name));
   } catch (error) {
     if (error instanceof KubeApiError) return new Set();
     throw error;
@@ -80,7 +72,7 @@ function speakerIn(pod: KubePod): SpeakerPod {
   };
 }
 
-/** With the flags of v0.9.5 all pages have one port on the node's address. Otherwise they are beside the health pages. */
+/** With the flags of v0.9.5 all endpoints have one port on the node's address. Otherwise they are beside the health endpoints. */
 function endpointsAddress({ spec, status }: KubePod): string | undefined {
   const container = spec?.containers?.find(({ name }) => name === speakerContainer);
   const args = container?.args ?? [];

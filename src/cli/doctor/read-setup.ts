@@ -29,14 +29,13 @@ import {
   type KubeEvent,
   type KubeObject,
   runsController,
+  apiVersionOf,
+  ClusterSnapshot,
+  type Kind,
+  objectKey,
+  resourceOf,
 } from "../../model/kube/index.ts";
-import {
-  hasStatus,
-  KubeApiError,
-  type KubeClient,
-  type ResourceRef,
-  type Selectors,
-} from "../../platform/kube/index.ts";
+import { hasStatus, KubeApiError, type KubeClient } from "../../platform/kube/index.ts";
 import { readNodeNetwork } from "../../platform/linux/index.ts";
 import { timestampMs } from "../../platform/process/index.ts";
 import {
@@ -84,13 +83,14 @@ export async function readClusterSetup(
   asked: readonly string[] = [],
 ): Promise<ReadSetup> {
   const skipped: SkippedChecks[] = [];
-  const place = await orSkipped(skipped, "cluster", () => findPlace(given, env));
+  const { snapshot = new ClusterSnapshot() } = given;
+  const place = await orSkipped(skipped, "cluster", () => findPlace({ ...given, snapshot }, env));
   if (place === undefined)
     return { facts: { cluster: undefined, nodes: [] }, statuses: [], skipped };
   const readSpeakers = async () => {
     const nodes = await readNodes(place, env, skipped, asked);
     // A speaker that gave no answer is not waited for a second time.
-    const choice = { ...place, urls: [], node: nodes.map(({ self }) => self) };
+    const choice = { ...place, node: nodes.map(({ self }) => self) };
     return { nodes, statuses: nodes.length === 0 ? [] : await readStatuses(choice, env, skipped) };
   };
   const [cluster, answered] = await Promise.all([
@@ -120,7 +120,7 @@ export async function readNodes(
   skipped: SkippedChecks[],
   node: readonly string[] = [],
 ): Promise<readonly NodeFacts[]> {
-  const choice = { ...place, urls: [], node };
+  const choice = { ...place, node };
   const asked = await orSkipped(skipped, "node", () => askSpeakers("node", choice, env));
   return onePerNode(asked?.answers ?? []).flatMap((answer) => nodeIn(answer, skipped));
 }
@@ -165,14 +165,14 @@ export async function readNodeSetup(
   const reason = url === undefined ? "there is no kubeconfig" : "--url asks for one node only";
   const skipped = [skippedChecks("otherNodes", "cluster", reason)];
   const choice = { node: [], namespace: undefined, kubeconfig: undefined, context: undefined };
-  const page = url ?? endpointOfThisNode("node");
-  const { answers } = await askSpeakers("node", { ...choice, urls: [page] }, env);
+  const nodeUrl = url ?? endpointOfThisNode("node");
+  const { answers } = await askSpeakers("node", { ...choice, urls: [nodeUrl] }, env);
   const source = url === undefined ? "speaker" : "node";
   const asked = answers.flatMap((answer) => nodeIn(answer, skipped, source));
   const statuses =
     asked.length === 0
       ? []
-      : await readStatuses({ ...choice, urls: [new URL("status", page).href] }, env, skipped);
+      : await readStatuses({ ...choice, urls: [new URL("status", nodeUrl).href] }, env, skipped);
   const nodes = asked.length === 0 && url === undefined ? readThisNode() : asked;
   return { facts: { cluster: undefined, nodes }, statuses, skipped: stillSkipped(skipped, nodes) };
 }
@@ -223,7 +223,7 @@ async function readClusterFacts(
     });
     if (!hasMetallb(cluster)) skipped.push(await withoutMetallb(client, namespace));
     const programs = await readPrograms(client, cluster, skipped, place.isPassive !== true);
-    const areProgramsHidden = programs.areProgramsHidden === true || loadBalancers === undefined;
+    const areProgramsHidden = !place.snapshot?.all("Pod") || loadBalancers === undefined;
     const apiServerCertificates = await readCertificates(serversWithAddress(cluster), skipped);
     return { ...cluster, ...programs, apiServerCertificates, areProgramsHidden };
   });
@@ -243,22 +243,17 @@ async function readPrograms(
   { namespace, speakers, config }: ClusterFacts,
   skipped: SkippedChecks[],
   mayDryRun: boolean,
-): Promise<Pick<ClusterFacts, "areProgramsHidden" | "podRefusal" | "webhookFailure">> {
-  const core = { group: "", version: "v1", namespace };
+): Promise<Pick<ClusterFacts, "podRefusal" | "webhookFailure">> {
   const untried = (error: unknown): undefined => {
     if (!(error instanceof KubeApiError)) throw error;
     skipped.push(skippedChecks("webhooks", "webhooks", `a dry run failed: ${error.message}`));
     return undefined;
   };
   const fieldSelector = `involvedObject.kind=DaemonSet,involvedObject.name=${speakers?.metadata.name}`;
-  const [areProgramsHidden, events, webhookFailure] = await Promise.all([
-    client.list({ ...core, plural: "pods" }, { limit: 1 }).then(
-      () => false,
-      () => true,
-    ),
+  const [events, webhookFailure] = await Promise.all([
     speakers &&
       client
-        .list<KubeEvent>({ ...core, plural: "events" }, { fieldSelector })
+        .list<KubeEvent>(resourceOf("Event", namespace), { fieldSelector })
         .catch(nothingIfRefused),
     config?.generation === "legacy" || !mayDryRun
       ? undefined
@@ -267,11 +262,11 @@ async function readPrograms(
   const latest = events?.items
     .filter(({ reason }) => reason === "FailedCreate")
     .sort((a, b) => timestampMs(b.lastTimestamp) - timestampMs(a.lastTimestamp))[0];
-  return { areProgramsHidden, podRefusal: latest?.message, webhookFailure };
+  return { podRefusal: latest?.message, webhookFailure };
 }
 
 async function readKubeProxy(client: KubeClient): Promise<string | undefined> {
-  const ref = { group: "", version: "v1", plural: "configmaps", namespace: "kube-system" };
+  const ref = resourceOf("ConfigMap", "kube-system");
   try {
     return (await client.get<ConfigMap>(ref, "kube-proxy")).data?.["config.conf"];
   } catch (error) {
@@ -281,33 +276,20 @@ async function readKubeProxy(client: KubeClient): Promise<string | undefined> {
 }
 
 async function readLoadBalancers(client: KubeClient): Promise<readonly KubeObject[]> {
-  const apps = { group: "apps", version: "v1" } as const;
-  const read = async (kind: string, ref: ResourceRef, selectors: Selectors) => {
-    const { items } = await client.list<KubeObject>(ref, selectors);
-    // A list has the kind of its items once, and the items do not repeat it.
-    return items.map((item) => ({ ...item, kind }));
-  };
-  const deployments = await Promise.all(
-    controllerSelectors.map((labelSelector) =>
-      read("Deployment", { ...apps, plural: "deployments" }, { labelSelector }),
-    ),
-  );
-  const serviceLbs = await Promise.all(
-    rancherPrograms.map((program) =>
-      read(
-        "DaemonSet",
-        { ...apps, plural: "daemonsets" },
-        { labelSelector: serviceLbLabel(program) },
+  const read = async (kind: Kind, selectors: readonly string[]): Promise<KubeObject[]> => {
+    const lists = await Promise.all(
+      selectors.map((labelSelector) =>
+        client.list<KubeObject>(resourceOf(kind), { labelSelector }),
       ),
-    ),
+    );
+    // A list has the kind of its items once, and the items do not repeat it.
+    return lists.flatMap(({ items }) => items).map((item) => ({ ...item, kind }));
+  };
+  const controllers = (await read("Deployment", controllerSelectors)).filter(runsController);
+  const byKey = new Map(
+    controllers.map((controller) => [objectKey(controller.metadata), controller]),
   );
-  const byName = new Map(
-    deployments
-      .flat()
-      .filter(runsController)
-      .map((one) => [`${one.metadata.namespace}/${one.metadata.name}`, one]),
-  );
-  return [...byName.values(), ...serviceLbs.flat()];
+  return [...byKey.values(), ...(await read("DaemonSet", rancherPrograms.map(serviceLbLabel)))];
 }
 
 /** Kubernetes 1.33 and later publish them. Without them, the cluster IPs themselves are checked. */
@@ -315,7 +297,7 @@ async function readServiceNetworks(client: KubeClient): Promise<readonly string[
   interface ServiceCidr extends KubeObject {
     readonly spec?: { readonly cidrs?: readonly string[] };
   }
-  const ref = { group: "networking.k8s.io", version: "v1", plural: "servicecidrs" } as const;
+  const ref = resourceOf("ServiceCIDR");
   const { items } = await client.list<ServiceCidr>(ref).catch(nothingIfRefused);
   return items.flatMap(({ spec }) => spec?.cidrs ?? []);
 }
@@ -324,7 +306,7 @@ function objectOf({ node, from }: EndpointAnswer): string {
   return node === undefined ? from : `Node ${node}`;
 }
 
-/** The answer is a page, or a list of pages as `metallb status -o json` prints it. */
+/** The answer is a response, or a list of responses as `metallb status -o json` prints it. */
 function nodeIn(
   answer: EndpointAnswer,
   skipped: SkippedChecks[],
@@ -368,18 +350,16 @@ function readThisNode(): readonly NodeFacts[] {
   }
 }
 
-const pools = { group: "metallb.io", version: "v1beta1", plural: "ipaddresspools" } as const;
-
 /** Tries the webhooks by a dry run, which stores nothing. Returns the API server's error if it does not reach them. Throws `KubeApiError` if the request did not get that far. */
 async function tryWebhooks(client: KubeClient, namespace: string): Promise<string | undefined> {
   const pool = {
-    apiVersion: "metallb.io/v1beta1",
+    apiVersion: apiVersionOf("IPAddressPool"),
     kind: "IPAddressPool",
     metadata: { name: "metallb-doctor-dry-run" },
     spec: { addresses: ["2001:db8:d0c::1/128"], autoAssign: false },
   };
   try {
-    await client.create({ ...pools, namespace }, pool, { dryRun: "All" });
+    await client.create(resourceOf("IPAddressPool", namespace), pool, { dryRun: "All" });
     return undefined;
   } catch (error) {
     if (!(error instanceof KubeApiError)) throw error;

@@ -34,7 +34,7 @@ import {
 } from "./evacuation-connections.ts";
 import { readAnnouncements, type Announcements } from "./evacuation-progress.ts";
 import { withSentRoutes } from "./evacuation-routes.ts";
-import { askAboutEvacuation, askRing, type ClusterAccess } from "./evacuation-speakers.ts";
+import { askAboutEvacuation, askRing } from "./evacuation-speakers.ts";
 import {
   closingText,
   notMovedText,
@@ -57,6 +57,7 @@ import {
 } from "../terminal/verb-program.ts";
 import { hasDoubtfulNodes, withRing } from "../cluster/read-node-states.ts";
 import { readSessions } from "../cluster/read-sessions.ts";
+import type { ClusterAccess } from "../cluster/ask-speakers.ts";
 
 const wasExcludedAnnotation = "metallb-ts/was-excluded";
 
@@ -182,7 +183,8 @@ async function prepareSpeakers(
   { name, addresses, cluster, output, endMs }: Move,
   { successors, risks }: { successors: DrainingResponses; risks: readonly ConnectionRisk[] },
 ): Promise<readonly ConnectionRisk[]> {
-  if (successors.values().every((page) => typeof page === "object" && page.failure)) return risks;
+  if (successors.values().every((response) => typeof response === "object" && response.failure))
+    return risks;
   const annotations = { [evacuatingAnnotation]: timestampOfSecond() };
   await client.patch(nodes, name, { metadata: { annotations } }, { type: "merge" });
   const read = (): Promise<DrainingResponses> => readDraining([...successors.keys()], cluster);
@@ -200,9 +202,9 @@ async function drain(
   let quiet: OpenAddresses = [];
   const left = await untilClosed({
     read: async () => {
-      const page = (await readDraining([name], cluster)).get(name);
-      if (typeof page === "object") quiet = page.quiet ?? [];
-      return page;
+      const response = (await readDraining([name], cluster)).get(name);
+      if (typeof response === "object") quiet = response.quiet ?? [];
+      return response;
     },
     // BGP names the prefix of an address.
     broken: new Set(risks.map(({ address }) => address.replace(/\/.*/, ""))),

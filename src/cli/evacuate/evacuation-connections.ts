@@ -1,14 +1,14 @@
-/** Follows the open connections of an evacuation by the speakers' pages `/draining` (EVAC-7, EVAC-8). */
+/** Follows the open connections of an evacuation by the speakers' endpoint `/draining` (EVAC-7, EVAC-8). */
 import { setTimeout as sleep } from "node:timers/promises";
 import { shortened } from "../../model/kube/index.ts";
 import type { EvacuatedAddress } from "../../inspect/plan/index.ts";
 import { monotonicMs } from "../../platform/process/index.ts";
 import { familyOfText } from "../../protocols/ip/index.ts";
 import type { DrainingResponse } from "../../model/speaker-api/index.ts";
-import { askForResponses, type ClusterAccess } from "./evacuation-speakers.ts";
+import { askForResponses, type ClusterAccess } from "../cluster/ask-speakers.ts";
 import { UnreadableError } from "../terminal/verb-program.ts";
 
-/** By node: its page, or why there is none. */
+/** By node: its response, or why there is none. */
 export type DrainingResponses = ReadonlyMap<string, DrainingResponse | string>;
 export type OpenAddresses = NonNullable<DrainingResponse["open"]>;
 
@@ -26,12 +26,14 @@ export async function readDraining(
 ): Promise<DrainingResponses> {
   if (nodes.length === 0) return new Map();
   try {
-    const { pages, errors } = await askForResponses("draining", nodes, cluster);
-    const pageOf = (node: string): DrainingResponse | string => {
-      const page = pages.get(node);
-      return page?.neighbors ? page : (errors.get(node) ?? "no metallb-ts speaker shows it");
+    const { responses, errors } = await askForResponses("draining", nodes, cluster);
+    const responseOf = (node: string): DrainingResponse | string => {
+      const response = responses.get(node);
+      return response?.neighbors
+        ? response
+        : (errors.get(node) ?? "no metallb-ts speaker shows it");
     };
-    return new Map(nodes.map((node) => [node, pageOf(node)]));
+    return new Map(nodes.map((node) => [node, responseOf(node)]));
   } catch (error) {
     if (!(error instanceof UnreadableError)) throw error;
     return new Map(nodes.map((node) => [node, error.message]));
@@ -50,26 +52,28 @@ export interface ConnectionRisk {
 export function connectionRisks(
   node: string,
   addresses: readonly EvacuatedAddress[],
-  pages: DrainingResponses,
+  responses: DrainingResponses,
 ): ConnectionRisk[] {
   return addresses.flatMap(({ address, to }): ConnectionRisk | [] => {
     const family = familyOfText(address);
-    const asked = to.flatMap((name) => (pages.has(name) ? { name, page: pages.get(name)! } : []));
-    for (const { name, page } of asked) {
-      if (typeof page === "string") {
-        const reason = `the speaker on ${name} does not say whether it forwards them (${page})`;
+    const asked = to.flatMap((name) =>
+      responses.has(name) ? { name, response: responses.get(name)! } : [],
+    );
+    for (const { name, response } of asked) {
+      if (typeof response === "string") {
+        const reason = `the speaker on ${name} does not say whether it forwards them (${response})`;
         return { address, isCertain: false, reason };
       }
-      const obstacle = page.failure
-        ? { ...page.failure, isCertain: true }
-        : page.obstacles?.[family];
+      const obstacle = response.failure
+        ? { ...response.failure, isCertain: true }
+        : response.obstacles?.[family];
       if (obstacle === undefined) continue;
       const { problem, fix, isCertain } = obstacle;
       return { address, isCertain, reason: `on ${name} ${problem}`, fix };
     }
     // With BGP the router of the node's own subnet picks one of its other nodes.
-    const isNear = asked.some(({ page }) =>
-      (page as DrainingResponse).neighbors[family].includes(node),
+    const isNear = asked.some(({ response }) =>
+      (response as DrainingResponse).neighbors[family].includes(node),
     );
     if (isNear || asked.length === 0) return [];
     const reason = `no node that takes over sees ${node} alive with an IPv${family} InternalIP in its own subnet`;
@@ -94,13 +98,13 @@ export async function untilForwarding(
   endMs: number,
 ): Promise<DrainingResponses> {
   for (;;) {
-    const pages = await read();
-    const all = [...pages.values()];
+    const responses = await read();
+    const all = [...responses.values()];
     const isPending = all.some(
       (one) => typeof one === "object" && !one.isForwarding && !one.failure,
     );
     if (isPending || all.some((one) => typeof one === "string")) await sleep(pauseMs);
-    if (!isPending || monotonicMs() >= endMs) return pages;
+    if (!isPending || monotonicMs() >= endMs) return responses;
   }
 }
 
@@ -121,9 +125,10 @@ export async function untilClosed({
 }: ClosingWait): Promise<OpenAddresses | undefined> {
   let open: OpenAddresses | undefined;
   for (let round = 0; ; round++) {
-    const page = await read();
+    const response = await read();
     // A speaker that falls silent counts as having the connections that it had before.
-    if (typeof page === "object") open = page.open?.filter(({ address }) => !broken.has(address));
+    if (typeof response === "object")
+      open = response.open?.filter(({ address }) => !broken.has(address));
     if (open === undefined || open.length === 0 || monotonicMs() >= endMs) return open;
     if (round === 0) onWait(open);
     await sleep(pauseMs);

@@ -23,16 +23,16 @@ interface StatusObject extends KubeObject {
 const notAnnounced = (service: string): string => `no node announces ${service} yet`;
 const notSeen = (service: string): string => `no speaker has seen the new owner of ${service} yet`;
 
-/** From the pages of the speakers. */
-export function announcementsIn(pages: readonly AnnouncementsResponse[]): Announcements {
-  const byNode = new Map(pages.map(({ self, services }) => [self, new Set(services)]));
-  const announced = new Set(pages.flatMap(({ services }) => services));
+/** From the responses of the speakers. */
+export function announcementsIn(responses: readonly AnnouncementsResponse[]): Announcements {
+  const byNode = new Map(responses.map(({ self, services }) => [self, new Set(services)]));
+  const announced = new Set(responses.flatMap(({ services }) => services));
   // A speaker that has not noticed the move yet still has its result about the old owner.
-  const current = pages
+  const current = responses
     .flatMap(({ checks = [] }) => checks)
     .filter(({ service, owner }) => byNode.get(owner)?.has(service));
   const checked = new Map(current.map((check) => [check.service, check]));
-  const areChecked = pages.every(({ checks }) => checks !== undefined);
+  const areChecked = responses.every(({ checks }) => checks !== undefined);
   return {
     byNode,
     problemOf: (service) => {

@@ -4,18 +4,10 @@ import { attributeTexts, type Explanation, type NodeDecision } from "../../inspe
 import { painter, type Output } from "../terminal/output.ts";
 import { findingLines } from "../plan/plan-text.ts";
 import { timeText } from "../status/bgp-status-text.ts";
-import type { MovesAnswer, WireAnswer } from "./service-reports.ts";
+import type { MovesAnswer, WireAnswer, ClusterReport } from "./service-reports.ts";
 import type { RouteReport } from "../cluster/read-sessions.ts";
 import { printable } from "../../model/kube/index.ts";
 import { textTable } from "../terminal/text-table.ts";
-
-/** What the cluster reports about the Service's past and present; undefined if no cluster was asked. */
-export interface ClusterReport {
-  readonly wire: WireAnswer;
-  readonly moves: MovesAnswer;
-  /** What the speakers say of the planned BGP routes. */
-  readonly routes: readonly RouteReport[];
-}
 
 export function explainText(
   found: Explanation,

@@ -1,16 +1,15 @@
 /** `metallb explain service NAME`: why the Service has its address or none, and why each node announces it or not. */
 import { formatJson } from "../../base/index.ts";
-import { printable, type KubeObject } from "../../model/kube/index.ts";
+import { printable, ClusterSnapshot } from "../../model/kube/index.ts";
 import {
   type ClusterView,
   explainService,
   type PlanOptions,
   type Explanation,
   nodeStates,
-  type NodeStates,
   reservedFor,
 } from "../../inspect/plan/index.ts";
-import { explainText, type ClusterReport } from "./explain-text.ts";
+import { explainText } from "./explain-text.ts";
 import { findPlace, usualNamespace } from "../cluster/find-namespace.ts";
 import { absenceText, findService, namedService } from "./find-service.ts";
 import { fileFlag, planFlags, planOptions } from "../plan/plan-flags.ts";
@@ -24,9 +23,8 @@ import {
   type VerbCall,
   verbProgram,
 } from "../terminal/verb-program.ts";
-import { readMoves, readWire } from "./service-reports.ts";
+import { readReport, type ClusterReport } from "./service-reports.ts";
 import { withRing } from "../cluster/read-node-states.ts";
-import { readSessions } from "../cluster/read-sessions.ts";
 import { placeFlags, kubeconfigFlags } from "../cluster/place-flags.ts";
 
 const verb = {
@@ -80,11 +78,12 @@ async function explain({ flags, words, env, output }: VerbCall<typeof verb>): Pr
     usual: () => usualNamespaces(given, env, isFromCluster),
     read: (namespace) => {
       const findsNamespace = mayFind && namespace === usualNamespace;
-      return readPlanInput(sources, { ...given, namespace, findsNamespace }, env);
+      const snapshot = new ClusterSnapshot();
+      return readPlanInput(sources, { ...given, namespace, findsNamespace, snapshot }, env);
     },
   });
   if (isOldFlag) output.err(`metallb explain: ${oldFlagNotice}\n`);
-  const placed = { ...given, namespace: input.namespace };
+  const placed = { ...given, namespace: input.namespace, snapshot: input.snapshot };
   const options = isFromCluster ? await withRing(input.view, placed, env) : placed;
   const found = explainService(input.view, key, options);
   const object = input.view.services.get(key);
@@ -143,20 +142,4 @@ function usualNamespaces(
     if (isFromCluster || !(error instanceof UnreadableError)) throw error;
     return ["default"];
   }
-}
-
-interface ReportSource {
-  readonly place: ClusterPlace;
-  readonly env: NodeJS.ProcessEnv;
-  readonly stateOf: NodeStates;
-}
-
-export async function readReport(
-  service: KubeObject,
-  { bgp }: Explanation,
-  { place, env, stateOf }: ReportSource,
-): Promise<ClusterReport> {
-  const wire = await readWire(service, stateOf, place, env);
-  const moves = await readMoves(service, place, env);
-  return { wire, moves, routes: await readSessions(bgp, place, env) };
 }

@@ -6,18 +6,23 @@ import {
   type KubeObject,
   type ServiceL2Status,
   resourceOf,
+  matchesLabels,
 } from "../../model/kube/index.ts";
-import { readStoredHistory } from "../../platform/history/index.ts";
+import { unpackHistory } from "../../platform/history/index.ts";
 import { hasStatus, KubeApiError, type KubeClient } from "../../platform/kube/index.ts";
 import { timestampMs } from "../../platform/process/index.ts";
-import { withCluster, type ClusterPlace } from "../cluster/read-cluster.ts";
+import { withCluster, type ClusterPlace, listKind } from "../cluster/read-cluster.ts";
 import {
   addressHistory,
   mayOwnAddresses,
   type NodeStates,
   nodeStateText,
   type PastMove,
+  type Explanation,
 } from "../../inspect/plan/index.ts";
+import { historyName } from "../../model/history/index.ts";
+import type { ClusterAccess } from "../cluster/ask-speakers.ts";
+import { readSessions, type RouteReport } from "../cluster/read-sessions.ts";
 
 /** One report, the newest first. */
 interface WireNews {
@@ -37,7 +42,7 @@ export interface ReportedChecks {
   readonly formerOwners?: readonly { readonly node: string; readonly reason: string }[];
 }
 
-/** Why nothing is known, such as a missing right. */
+/** Why nothing is known, such as a missing permission. */
 interface Unknown {
   readonly unknown: string;
 }
@@ -63,66 +68,81 @@ const maxEvents = 10;
 /** Covers the last hour, unless the API server is configured to keep events longer. */
 const maxRead = 500;
 
-export function readWire(
-  service: KubeObject,
-  stateOf: NodeStates,
-  place: ClusterPlace,
-  env: NodeJS.ProcessEnv,
-): Promise<WireAnswer> {
-  return orUnknown(place, env, async (client) => {
-    const statuses = await statusesOf(client, service, place.namespace);
-    const isCurrent = (status: ServiceL2Status): boolean =>
-      mayOwnAddresses(stateOf(nodeOf(status)));
-    const conditions = statuses
-      .filter(isCurrent)
-      .flatMap(({ status }) => status?.conditions ?? [])
-      .filter(({ type }) => order.includes(type))
-      .sort((a, b) => order.indexOf(a.type) - order.indexOf(b.type));
-    const formerOwners = statuses
-      .filter((status) => !isCurrent(status))
-      .map((status) => ({ node: nodeOf(status), reason: nodeStateText(stateOf(nodeOf(status))) }));
-    const events = newsIn(await eventsAbout(client, service), service);
-    return { conditions, events, ...(formerOwners.length > 0 && { formerOwners }) };
-  });
+/** What the cluster reports about the Service's past and present. */
+export interface ClusterReport {
+  readonly wire: WireAnswer;
+  readonly moves: MovesAnswer;
+  /** What the speakers say of the planned BGP routes. */
+  readonly routes: readonly RouteReport[];
 }
 
-export function readMoves(
-  service: KubeObject,
-  place: ClusterPlace,
-  env: NodeJS.ProcessEnv,
-): Promise<MovesAnswer> {
-  return orUnknown(place, env, async (client) => {
-    const ofService = await eventsAbout(client, service);
-    // Nodes have no namespace, so their events are in this one.
-    const ofNodes = await eventsIn(
-      client,
-      "default",
-      "involvedObject.kind=Node,reason=AddressesMoved",
-    );
-    // An application team may read its events, and not the namespace of MetalLB.
-    const history = await readStoredHistory(client, place.namespace).catch((error: unknown) => {
-      if (!hasStatus(error, 403)) throw error;
-    });
-    const stored = (history?.entries ?? []).map((one) => ({
-      ...one,
-      at: new Date(one.atMs).toISOString(),
-    }));
-    return { moves: addressHistory(service, { ofService, ofNodes, stored, msOf: timestampMs }) };
-  });
+interface ReportSource extends ClusterAccess {
+  readonly stateOf: NodeStates;
 }
 
 /** Throws `UnreadableError` if the cluster cannot be found. If the user may not read some objects, the result says so. */
-function orUnknown<T>(
+export async function readReport(
+  service: KubeObject,
+  { bgp }: Explanation,
+  { place, env, stateOf }: ReportSource,
+): Promise<ClusterReport> {
+  const { statuses, events, moves } = await withCluster(place, env, async (client) => {
+    const ofService = await eventsAbout(client, service).catch(asUnknown);
+    return {
+      statuses: await statusesOf(client, service, place).catch(asUnknown),
+      events: ofService,
+      moves:
+        "unknown" in ofService
+          ? ofService
+          : await readMoves(client, service, ofService, place).catch(asUnknown),
+    };
+  });
+  const routes = await readSessions(bgp, place, env);
+  if ("unknown" in statuses) return { wire: statuses, moves, routes };
+  if ("unknown" in events) return { wire: events, moves, routes };
+  return { wire: checksOf(statuses, newsIn(events, service), stateOf), moves, routes };
+}
+
+function asUnknown(error: unknown): Unknown {
+  if (error instanceof KubeApiError) return { unknown: error.message };
+  throw error;
+}
+
+function checksOf(
+  statuses: readonly ServiceL2Status[],
+  events: readonly WireNews[],
+  stateOf: NodeStates,
+): ReportedChecks {
+  const isCurrent = (status: ServiceL2Status): boolean => mayOwnAddresses(stateOf(nodeOf(status)));
+  const conditions = statuses
+    .filter(isCurrent)
+    .flatMap(({ status }) => status?.conditions ?? [])
+    .filter(({ type }) => order.includes(type))
+    .sort((a, b) => order.indexOf(a.type) - order.indexOf(b.type));
+  const formerOwners = statuses
+    .filter((status) => !isCurrent(status))
+    .map((status) => ({ node: nodeOf(status), reason: nodeStateText(stateOf(nodeOf(status))) }));
+  return { conditions, events, ...(formerOwners.length > 0 && { formerOwners }) };
+}
+
+async function readMoves(
+  client: KubeClient,
+  service: KubeObject,
+  ofService: readonly KubeEvent[],
   place: ClusterPlace,
-  env: NodeJS.ProcessEnv,
-  read: (client: KubeClient) => Promise<T>,
-): Promise<T | Unknown> {
-  return withCluster(place, env, (client) =>
-    read(client).catch((error: unknown) => {
-      if (error instanceof KubeApiError) return { unknown: error.message };
-      throw error;
-    }),
+): Promise<MovesAnswer> {
+  // Nodes have no namespace, so their events are in this one.
+  const ofNodes = await eventsIn(
+    client,
+    "default",
+    "involvedObject.kind=Node,reason=AddressesMoved",
   );
+  const configMaps = await listKind(client, "ConfigMap", place);
+  const { entries } = await unpackHistory(
+    configMaps.find(({ metadata }) => metadata.name === historyName),
+  );
+  const stored = entries.map((entry) => ({ ...entry, at: new Date(entry.atMs).toISOString() }));
+  return { moves: addressHistory(service, { ofService, ofNodes, stored, msOf: timestampMs }) };
 }
 
 function nodeOf({ metadata, status }: ServiceL2Status): string {
@@ -133,11 +153,20 @@ function nodeOf({ metadata, status }: ServiceL2Status): string {
 async function statusesOf(
   client: KubeClient,
   { metadata }: KubeObject,
-  namespace: string,
+  { namespace, snapshot }: ClusterPlace,
 ): Promise<ServiceL2Status[]> {
-  const ref = resourceOf("ServiceL2Status", namespace);
   const { namespace: of = "default", name } = metadata;
-  const labelSelector = `metallb.io/service-name=${name},metallb.io/service-namespace=${of}`;
+  const matchLabels = { "metallb.io/service-name": name, "metallb.io/service-namespace": of };
+  const known = snapshot?.all<ServiceL2Status>("ServiceL2Status");
+  if (known)
+    return [...known.values()].filter((status) =>
+      matchesLabels({ matchLabels }, status.metadata.labels ?? {}),
+    );
+  // The request shows why the snapshot lacks them.
+  const ref = resourceOf("ServiceL2Status", namespace);
+  const labelSelector = Object.entries(matchLabels)
+    .map((pair) => pair.join("="))
+    .join();
   try {
     return (await client.list<ServiceL2Status>(ref, { labelSelector })).items;
   } catch (error) {

@@ -16,10 +16,17 @@ import {
 } from "../../../test/support/index.ts";
 import { runTop } from "../top/top.ts";
 import { runUi } from "../ui/ui.ts";
-import { withLiveView } from "./live-view.ts";
+import { withLiveView, type LiveView } from "./live-view.ts";
+import { watchedKinds } from "./watched-kinds.ts";
+import { resourceOf } from "../../model/kube/index.ts";
+import { historyName } from "../../model/history/index.ts";
+import { runDoctor } from "../doctor/doctor.ts";
+import { runExplain } from "../explain/explain.ts";
+import { runPlan } from "../plan/plan.ts";
 
 const own = "/apis/metallb.io/v1beta1/namespaces/metallb-system";
 const services = "/api/v1/namespaces/default/services";
+const patience = { withinMs: 100_000 };
 const password = "hunter2-of-the-router";
 const hostile = "</script><img src=x>\u001b[2J";
 
@@ -31,6 +38,7 @@ describe("the live views", { timeout: 240_000 }, () => {
   let cluster: MetallbCluster;
   let gate: ApiGate;
   let methods = new Set<string | undefined>();
+  let urls: string[] = [];
   let refusal: { readonly paths: RegExp; readonly status: number } | undefined;
 
   async function create(path: string, body: object): Promise<void> {
@@ -42,6 +50,29 @@ describe("the live views", { timeout: 240_000 }, () => {
       metadata: { name, annotations },
       spec: { type: "LoadBalancer", ports: [{ port: 80 }] },
     });
+
+  /** The paths of the lists so far that are of a whole kind, once for each request. */
+  const wholeLists = (): string[] =>
+    urls.filter((url) => !/watch=|Selector=/.test(url)).map((url) => url.replace(/\?.*/, ""));
+  const timesListed = (plural: string): number =>
+    wholeLists().filter((path) => path.endsWith(`/${plural}`)).length;
+
+  /** Resolves with the findings of a run of the doctor that begins now. */
+  async function examined(view: LiveView) {
+    await eventually(
+      () => view.overview,
+      ({ doctor }) => doctor.atMs !== undefined && !doctor.isRunning,
+      patience,
+    );
+    const { atMs } = view.overview.doctor;
+    view.examine();
+    const { doctor } = await eventually(
+      () => view.overview,
+      (now) => now.doctor.atMs !== atMs,
+      patience,
+    );
+    return doctor.findings;
+  }
 
   async function run(program: typeof runTop, ...words: string[]) {
     const printed = { out: "", err: "" };
@@ -60,6 +91,7 @@ describe("the live views", { timeout: 240_000 }, () => {
     cluster = await startMetallbCluster();
     gate = await openApiGate(cluster.url, ({ method, url = "" }) => {
       methods.add(method);
+      urls.push(url);
       return refusal?.paths.test(url) ? { status: refusal.status } : undefined;
     });
     const config = {
@@ -89,7 +121,7 @@ describe("the live views", { timeout: 240_000 }, () => {
     await addService("web", { "metallb.io/address-pool": hostile });
   });
   beforeEach(() => {
-    [methods, refusal] = [new Set(), undefined];
+    [methods, urls, refusal] = [new Set(), [], undefined];
   });
   after(async () => {
     gate.close();
@@ -128,6 +160,79 @@ describe("the live views", { timeout: 240_000 }, () => {
         assert.deepEqual([view.overview.connection, names()], ["live", "default/web"]),
       );
     }));
+
+  it("VIEW-5: the doctor and explain list no kind again that the view watches", () =>
+    withLiveView(place, env, async (view) => {
+      await examined(view);
+      assert.match((await view.explain(["default/web"]))["default/web"] ?? "", /has no address/);
+      const plurals = watchedKinds.flatMap(({ kind }) =>
+        kind === "Event" ? [] : resourceOf(kind).plural,
+      );
+      assert.equal(plurals.length, 14);
+      assert.deepEqual(
+        plurals.filter((plural) => timesListed(plural) !== 1),
+        [],
+      );
+      assert.deepEqual(
+        urls.filter((url) => url.includes(historyName)),
+        [],
+      );
+    }));
+
+  it("VIEW-5: the doctor gets whole objects as they are now, and in the order of a list", (t) =>
+    withLiveView(place, env, async (view) => {
+      const added = ["zebra", "gone", "aardvark"];
+      t.after(() =>
+        Promise.all(added.map((name) => cluster.request("DELETE", `${services}/${name}`))),
+      );
+      await eventually(() => assert.equal(view.overview.connection, "live"));
+      for (const name of added) await addService(name, { "metallb.io/address-pool": `no-${name}` });
+      await cluster.request("DELETE", `${services}/gone`);
+      const names = () => view.overview.services.map(({ name }) => name).join();
+      await eventually(names, (found) => found === "default/aardvark,default/web,default/zebra");
+      const pending = (await examined(view)).filter(({ code }) => code === "DOC-21");
+      assert.deepEqual(
+        pending.map(({ object }) => object),
+        ["aardvark", "web", "zebra"].map((name) => `Service default/${name}`),
+      );
+      assert.match(pending[0]?.evidence ?? "", /no-aardvark/);
+    }));
+
+  for (const status of [403, 500]) {
+    it(`VIEW-5: the doctor lists a kind whose watch fails with ${status}, and does not use its last state`, (t) => {
+      refusal = { paths: /\/ipaddresspools\?.*watch=/, status };
+      return withLiveView(place, env, async (view) => {
+        await eventually(() =>
+          assert.match(view.overview.notices[0]?.text ?? "", /ipaddresspools/),
+        );
+        t.after(() => cluster.request("DELETE", `${own}/ipaddresspools/late`));
+        await create(`${own}/ipaddresspools`, {
+          apiVersion: "metallb.io/v1beta1",
+          kind: "IPAddressPool",
+          metadata: { name: "late", annotations: { "metallb-ts/misspelt": "true" } },
+          spec: { addresses: ["192.0.2.16/30"] },
+        });
+        const objects = (await examined(view)).map(({ object }) => object);
+        assert.ok(objects.includes("IPAddressPool metallb-system/late"), objects.join());
+      });
+    });
+  }
+
+  it("VIEW-5: doctor, explain and plan repeat no request", async () => {
+    for (const [verb, ...words] of [
+      [runDoctor, "-n", "metallb-system"],
+      [runExplain, "svc/web", "--metallb-namespace", "metallb-system"],
+      [runPlan, "-n", "metallb-system", "-f", "cluster", "--against", "cluster"],
+    ] as const) {
+      urls = [];
+      await run(verb, ...words);
+      assert.equal(timesListed("services"), 1);
+      assert.deepEqual(
+        urls.filter((url, at) => urls.indexOf(url) !== at),
+        [],
+      );
+    }
+  });
 
   it("VIEW-4: one kind that fails costs only what it would show", () => {
     refusal = { paths: /bgppeers/, status: 500 };

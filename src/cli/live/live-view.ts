@@ -8,14 +8,19 @@ import {
   type Overview,
 } from "../../inspect/overview/index.ts";
 import { historyName } from "../../model/history/index.ts";
-import type { Failure, KubeEvent, KubeObject } from "../../model/kube/index.ts";
-import { readStoredHistory } from "../../platform/history/index.ts";
+import {
+  type Failure,
+  type KubeEvent,
+  type KubeObject,
+  resourceOf,
+} from "../../model/kube/index.ts";
+import { unpackHistory } from "../../platform/history/index.ts";
 import { Informer, type KubeClient } from "../../platform/kube/index.ts";
 import { monotonicMs, NamedTimers, timestampMs } from "../../platform/process/index.ts";
 import { findPlace, type GivenPlace } from "../cluster/find-namespace.ts";
-import { chosenContext, type ClusterPlace, withCluster } from "../cluster/read-cluster.ts";
+import { chosenContext, type ClusterPlace, withCluster, scopeOf } from "../cluster/read-cluster.ts";
 import { UnreadableError } from "../terminal/verb-program.ts";
-import { inReader } from "./reader.ts";
+import { inReader, type KindList } from "./reader.ts";
 import { type LiveKind, watchedKinds } from "./watched-kinds.ts";
 
 /** Changes within this time make one overview. A large cluster gets at most a third of the time for them. */
@@ -72,7 +77,7 @@ export class LiveView {
       { context: chosenContext(place, env)?.name ?? "", namespace },
       timestampMs,
     );
-    this.#unlisted = new Set(watchedKinds(namespace));
+    this.#unlisted = new Set(watchedKinds);
     this.#informers = [...this.#unlisted].map((kind) => this.#watch(kind));
     this.#overview = this.#look();
     for (const informer of this.#informers) informer.start();
@@ -107,7 +112,8 @@ export class LiveView {
   ): Promise<Readonly<Record<string, string>>> {
     const { loadBalancerClass } = this.#cluster;
     const request = { job: "explain", place: this.#place, services, loadBalancerClass } as const;
-    return inReader<"explain">(request, this.#env, AbortSignal.any([signal, this.#stopped.signal]));
+    const ended = AbortSignal.any([signal, this.#stopped.signal]);
+    return inReader<"explain">(request, this.#lists(), this.#env, ended);
   }
 
   /** Runs the doctor now, unless it runs already. */
@@ -125,9 +131,18 @@ export class LiveView {
     for (const informer of this.#informers) informer.stop();
   }
 
+  /** What the watches keep up to date. The reader lists any other kind: a user may be allowed to list and not to watch. */
+  #lists(): readonly KindList[] {
+    return watchedKinds.flatMap((watched) => {
+      const { kind } = watched;
+      const isCurrent = kind !== "Event" && !this.#failures.has(watched);
+      const objects = isCurrent ? this.#cluster.snapshot.all(kind) : undefined;
+      return objects ? { kind, objects: [...objects.values()] } : [];
+    });
+  }
+
   #watch(watched: LiveKind): Informer<KubeObject> {
-    const { kind, ref, fieldSelector, project = (object) => object } = watched;
-    const apiVersion = ref.group ? `${ref.group}/${ref.version}` : ref.version;
+    const { kind, fieldSelector } = watched;
     // `isSynced` of the informer is true already while it delivers the last page.
     let isListed = false;
     const settle = (failure?: Failure): void => {
@@ -137,17 +152,13 @@ export class LiveView {
       this.#cluster.setListed(kind, isListed && (failure === undefined || isOutage(failure)));
       this.#changed();
     };
-    return new Informer<KubeObject>(this.#client, ref, {
+    return new Informer<KubeObject>(this.#client, scopeOf(kind, this.#place.namespace), {
       ...(fieldSelector && { fieldSelector }),
       onChange: (key, object) => {
-        if (kind === "ConfigMap" && key.endsWith(`/${historyName}`)) {
-          void this.#readHistory();
-          return;
-        }
-        const kept = object && { ...project(object as never), apiVersion, kind };
-        if (kind === "Event" && kept)
-          this.#cluster.addEvent(kept as KubeEvent, isListed ? Date.now() : 0);
-        const isVisible = kind === "Event" || this.#cluster.setObject(kind, key, kept);
+        if (kind === "ConfigMap" && key.endsWith(`/${historyName}`)) void this.#addHistory(object);
+        if (kind === "Event" && object)
+          this.#cluster.addEvent(object as KubeEvent, isListed ? Date.now() : 0);
+        const isVisible = kind === "Event" || this.#cluster.setObject(kind, key, object);
         if (isListed && isVisible) this.#changed();
       },
       onSynced: () => {
@@ -159,12 +170,8 @@ export class LiveView {
     });
   }
 
-  /** The watch of the ConfigMap reports what keeps this from working. */
-  async #readHistory(): Promise<void> {
-    const stored = await readStoredHistory(this.#client, this.#place.namespace).catch(
-      () => undefined,
-    );
-    this.#cluster.addEntries(stored?.entries ?? [], 0);
+  async #addHistory(configMap: KubeObject | undefined): Promise<void> {
+    this.#cluster.addEntries((await unpackHistory(configMap)).entries, 0);
     this.#changed();
   }
 
@@ -214,7 +221,7 @@ export class LiveView {
     return this.#cluster.overview({
       nowMs: Date.now(),
       connection: away === undefined ? (this.#unlisted.size > 0 ? "connecting" : "live") : "away",
-      notices: [...notices, ...missingRights(this.#failures)],
+      notices: [...notices, ...missingPermissions(this.#failures, this.#place)],
       isExamining: this.#doctor === "running",
     });
   }
@@ -243,6 +250,7 @@ export class LiveView {
     const request = { job: "examine", place: this.#place, nodes } as const;
     const { cpuMs, ...result } = await inReader<"examine">(
       request,
+      this.#lists(),
       this.#env,
       this.#stopped.signal,
     ).catch(({ message }: Error) => {
@@ -256,23 +264,26 @@ export class LiveView {
   }
 }
 
-/** Not so a missing right, and a kind that the cluster does not have. */
+/** Not so a missing permission, and a kind that the cluster does not have. */
 function isOutage({ status }: Failure): boolean {
   return status !== 403 && status !== 404;
 }
 
-function failedWatch([{ ref, effect }, { message }]: readonly [LiveKind, Failure]): ViewNotice {
+function failedWatch([{ kind, effect }, { message }]: readonly [LiveKind, Failure]): ViewNotice {
   return {
     health: "warning",
-    text: `The ${ref.plural} cannot be watched, so ${effect}: ${message}`,
+    text: `The ${resourceOf(kind).plural} cannot be watched, so ${effect}: ${message}`,
   };
 }
 
-function missingRights(failures: ReadonlyMap<LiveKind, Failure>): ViewNotice[] {
+function missingPermissions(
+  failures: ReadonlyMap<LiveKind, Failure>,
+  place: ClusterPlace,
+): ViewNotice[] {
   const refused = [...failures].flatMap(([kind, { status }]) => (status === 403 ? kind : []));
   return [...Map.groupBy(refused, ({ effect }) => effect)].map(([effect, kinds]) => {
-    const plurals = [...new Set(kinds.map(({ ref }) => ref.plural))].join(", ");
-    const { namespace } = kinds[0]!.ref;
+    const plurals = [...new Set(kinds.map(({ kind }) => resourceOf(kind).plural))].join(", ");
+    const { namespace } = scopeOf(kinds[0]!.kind, place.namespace);
     const where = namespace === undefined ? "in the whole cluster" : `in namespace ${namespace}`;
     return {
       health: "warning",

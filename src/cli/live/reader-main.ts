@@ -1,21 +1,22 @@
 /** The process that does one job of `reader.ts`, and ends. */
-import { once } from "node:events";
+import { on } from "node:events";
 import { constants, getPriority, setPriority } from "node:os";
-import { tryParseJson } from "../../base/index.ts";
+import { compareText } from "../../base/index.ts";
 import { examinedStates, haveAllAnswered, skippedChecks } from "../../inspect/doctor/index.ts";
 import type { AskedSpeaker } from "../../inspect/overview/index.ts";
 import { explainService, nodeStates } from "../../inspect/plan/index.ts";
-import type { AnnouncementsResponse, StatusResponse } from "../../model/speaker-api/index.ts";
+import type { StatusResponse } from "../../model/speaker-api/index.ts";
 import { monotonicMs } from "../../platform/process/index.ts";
-import { askSpeakers } from "../cluster/ask-speakers.ts";
+import { askForResponses } from "../cluster/ask-speakers.ts";
 import type { ClusterPlace } from "../cluster/read-cluster.ts";
 import { withRing } from "../cluster/read-node-states.ts";
 import { examineRead, readClusterSetup, type ReadSetup } from "../doctor/read-setup.ts";
 import { explainText } from "../explain/explain-text.ts";
-import { readReport } from "../explain/explain.ts";
+import { readReport } from "../explain/service-reports.ts";
 import { clusterWord, readPlanInput } from "../plan/plan-input.ts";
 import { timeText } from "../status/bgp-status-text.ts";
-import type { ReaderJobs, ReaderRequest } from "./reader.ts";
+import type { ReaderJobs, ReaderRequest, KindList } from "./reader.ts";
+import { ClusterSnapshot, objectKey } from "../../model/kube/index.ts";
 
 const { env } = process;
 /** No further Service is explained after this time. */
@@ -31,8 +32,8 @@ async function examine(
   const isLegacy = cluster?.config?.generation === "legacy";
   const asked = read.statuses.map(({ self }) => self);
   const announced = isLegacy && asked.length > 0 ? await readAnnounced(place, asked) : undefined;
-  const unasked = `only ${nodes.length} of them were asked; metallb doctor asks all`;
-  if (nodes.length > 0) skipped.push(skippedChecks("node", "speakers", unasked));
+  const reason = `only ${nodes.length} of them were asked; metallb doctor asks all`;
+  if (nodes.length > 0) skipped.push(skippedChecks("node", "speakers", reason));
   if (!isLegacy)
     notes.push("The webhooks were not tried, as that takes a dry run; metallb doctor makes one");
   const { user, system } = process.cpuUsage();
@@ -62,14 +63,11 @@ function checkedOwners({ facts, statuses }: ReadSetup): Record<string, string> {
   );
 }
 
-async function readAnnounced(place: ClusterPlace, node: readonly string[]) {
-  const { answers } = await askSpeakers("announcements", { ...place, urls: [], node }, env);
-  const pages = answers.flatMap((one) => ("text" in one ? tryParseJson(one.text) : []));
-  return new Map(
-    (pages as readonly (Partial<AnnouncementsResponse> | undefined)[]).flatMap((page) =>
-      Array.isArray(page?.services) ? [[page.self, page.services as readonly string[]]] : [],
-    ),
-  );
+/** By node, the Services that its speaker announces. */
+async function readAnnounced(place: ClusterPlace, nodes: readonly string[]) {
+  const { responses } = await askForResponses("announcements", nodes, { place, env });
+  const valid = [...responses.values()].filter(({ services }) => Array.isArray(services));
+  return new Map(valid.map(({ self, services }) => [self, services]));
 }
 
 function answerOf(
@@ -116,11 +114,36 @@ async function explain(
   return texts;
 }
 
-const [request] = (await once(process, "message")) as [ReaderRequest];
+/** The request, with the objects that came before it as the snapshot of its place. */
+async function receiveJob(): Promise<ReaderRequest> {
+  const messages = on(process, "message");
+  const parts: KindList[] = [];
+  for (;;) {
+    const [message] = (await messages.next()).value as [KindList | ReaderRequest];
+    if ("job" in message)
+      return { ...message, place: { ...message.place, snapshot: snapshotOf(parts) } };
+    parts.push(message);
+  }
+}
+
+/** Findings come in the order of the objects, so these get the order of a list, and not that of their arrival. */
+function snapshotOf(parts: readonly KindList[]): ClusterSnapshot {
+  const snapshot = new ClusterSnapshot();
+  for (const [kind, ofKind] of Map.groupBy(parts, (part) => part.kind)) {
+    const objects = ofKind.flatMap((part) => part.objects);
+    snapshot.fill(
+      kind,
+      objects.sort((a, b) => compareText(objectKey(a.metadata), objectKey(b.metadata))),
+    );
+  }
+  return snapshot;
+}
+
 // The view has ended without ending this process.
 process.once("disconnect", () => process.kill(process.pid));
 // The view stays fluent also on one core.
 setPriority(Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL));
+const request = await receiveJob();
 const work =
   request.job === "examine"
     ? examine(request.place, request.nodes)

@@ -1,8 +1,9 @@
 /** Runs the doctor and `explain` in a process of their own: in a large cluster they compute for seconds (VIEW-5). */
-import { fork } from "node:child_process";
+import { type ChildProcess, fork } from "node:child_process";
 import type { Examination } from "../../inspect/overview/index.ts";
 import type { ClusterPlace } from "../cluster/read-cluster.ts";
 import { isBundled } from "../../platform/process/compiled-code.ts";
+import type { Kind, KubeObject } from "../../model/kube/index.ts";
 
 export interface ReaderJobs {
   readonly examine: {
@@ -24,12 +25,21 @@ export type ReaderRequest = {
   } & ReaderJobs[Job]["given"];
 }[keyof ReaderJobs];
 
+/** The objects of a kind, or some of them. The reader gets them before its request. */
+export interface KindList {
+  readonly kind: Kind;
+  readonly objects: readonly KubeObject[];
+}
+
 const program = new URL(isBundled ? "./live-reader.mjs" : "./reader-main.ts", import.meta.url);
 const timeout = 300_000;
+/** One message with 10,000 Services would stall the view. */
+const objectsPerMessage = 200;
 
 /** Rejects with an error whose message is for users. */
 export function inReader<Job extends keyof ReaderJobs>(
   request: ReaderRequest & { readonly job: Job },
+  lists: readonly KindList[],
   env: NodeJS.ProcessEnv,
   signal: AbortSignal,
 ): Promise<ReaderJobs[Job]["result"]> {
@@ -51,6 +61,23 @@ export function inReader<Job extends keyof ReaderJobs>(
     child.on("disconnect", () =>
       reject(new Error("the process that reads the cluster ended without an answer")),
     );
-    child.send(request);
+    void sendJob(child, lists, request);
   });
+}
+
+/** A message fails only if the child has ended, which its events report. */
+async function sendJob(
+  child: ChildProcess,
+  lists: readonly KindList[],
+  request: ReaderRequest,
+): Promise<void> {
+  const send = (message: KindList | ReaderRequest) =>
+    new Promise((sent) => child.send(message, sent));
+  for (const { kind, objects } of lists) {
+    // A kind without objects gets a message too, or the reader would list it.
+    for (let at = 0; at === 0 || at < objects.length; at += objectsPerMessage) {
+      if (await send({ kind, objects: objects.slice(at, at + objectsPerMessage) })) return;
+    }
+  }
+  await send(request);
 }

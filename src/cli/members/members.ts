@@ -39,22 +39,22 @@ export const runMembers = verbProgram(verb, showMembers);
 
 async function showMembers({ flags, env, output }: VerbCall<typeof verb>): Promise<number> {
   const choice = { ...flags, urls: flags.url === undefined ? [] : [flags.url] };
-  const { answers, areOfCluster } = await askSpeakers("members", choice, env);
+  const { answers, place } = await askSpeakers("members", choice, env);
   const read = answers.map(readMembers);
-  const pages = read.flatMap((answer) => ("response" in answer ? answer : []));
-  const views = pages.map(({ response }) => response);
+  const parsed = read.flatMap((answer) => ("response" in answer ? answer : []));
+  const views = parsed.map(({ response }) => response);
   const failures = read.flatMap((answer) => ("error" in answer ? answer : []));
   const answered = views.flatMap(({ self }) => self ?? []);
   const asked = { node: flags.node, answered, errors: failuresByNode(failures), rings: views };
-  const isAnyMissing = areOfCluster && failures.length > 0;
-  const known = isAnyMissing
-    ? await readAskedNodes(asked, flags, env).catch(nothingIfUnreadable)
-    : undefined;
+  const known =
+    place && failures.length > 0
+      ? await readAskedNodes(asked, place, env).catch(nothingIfUnreadable)
+      : undefined;
   const { unanswered } = known ?? {};
   if (flags.output === "json") {
-    // For a single named speaker it prints the page unchanged.
-    const texts = pages.map(({ text }) => text);
-    output.out(areOfCluster ? `${JSON.stringify(views, undefined, 2)}\n` : texts.join(""));
+    // For a single named speaker it prints the response unchanged.
+    const texts = parsed.map(({ text }) => text);
+    output.out(place ? `${JSON.stringify(views, undefined, 2)}\n` : texts.join(""));
   } else {
     const text =
       views.length > 1 ? membersTable(views, unanswered) : views.map(membersText).join("");

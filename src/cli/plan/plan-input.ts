@@ -36,6 +36,8 @@ export interface PlanInput {
   /** What was assumed about the files, or left out. */
   readonly notes: readonly string[];
   readonly view: ClusterView;
+  /** The one that was given with the options. */
+  readonly snapshot: ClusterPlace["snapshot"];
   /** Findings about files with their positions: syntax, schema, and the configuration as a whole. */
   readonly findings: readonly PlanFinding[];
   /** The same for a part of a cluster. Objects that are missing here may exist in the cluster. */
@@ -141,6 +143,7 @@ function inputOf({ name, parts, clusters, stored }: Sources, options: InputOptio
       ...repeatNotes(manifests),
     ],
     view,
+    snapshot: options.snapshot,
     findings: stored === undefined ? [...linted, ...malformed] : findingsOfPart,
     findingsOfPart,
     placed,

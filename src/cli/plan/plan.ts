@@ -2,7 +2,7 @@
  * `metallb plan`: which address each Service would get, which nodes would announce it, and what a change would break.
  */
 import { isError } from "../../model/config/index.ts";
-import { printable } from "../../model/kube/index.ts";
+import { printable, ClusterSnapshot } from "../../model/kube/index.ts";
 import {
   changeView,
   countUnnamed,
@@ -81,7 +81,8 @@ async function work(flags: Flags, env: NodeJS.ProcessEnv): Promise<readonly Outc
   const order = orders.find((known) => known === flags.order) ?? "name";
   const readsCluster = [...flags.file, flags.against].includes(clusterWord);
   const { namespace } = readsCluster ? await findPlace(flags, env) : flags;
-  const options = { ...(await planOptions({ ...flags, namespace }, env)), order };
+  const snapshot = new ClusterSnapshot();
+  const options = { ...(await planOptions({ ...flags, namespace }, env)), order, snapshot };
   const findsNamespace = namespace === undefined;
   const cases = await readPlanCases(flags, { ...options, findsNamespace }, env);
   const { view } = (flags.against === clusterWord ? cases[0]?.before : cases[0]?.given) ?? {};

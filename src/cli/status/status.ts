@@ -57,14 +57,14 @@ export const runStatus = verbProgram(verb, showStatus);
 async function showStatus(call: Call): Promise<number> {
   const { flags, env, output } = call;
   const choice = { ...flags, urls: flags.url };
-  const { answers, areOfCluster } = await askSpeakers("status", choice, env);
+  const { answers, place } = await askSpeakers("status", choice, env);
   const read = answers.map(readStatus);
   const failures = read.flatMap((answer) => ("error" in answer ? answer : []));
   const responses = read.flatMap((answer) => ("response" in answer ? answer.response : []));
   const answered = responses.map(({ self }) => self);
   const asked = { node: flags.node, answered, errors: failuresByNode(failures) };
-  const { nodes, unanswered } = areOfCluster
-    ? await readAskedNodes(asked, flags, env).catch((error) => withoutNodes(error, call))
+  const { nodes, unanswered } = place
+    ? await readAskedNodes(asked, place, env).catch((error) => withoutNodes(error, call))
     : noNodes;
   const evacuated = evacuationsOf(nodes, flags.node);
   const views = responses.map((view) => {
@@ -74,7 +74,7 @@ async function showStatus(call: Call): Promise<number> {
   });
   const withFindings = views.filter((view) => statusFindings(view).length > 0);
   if (flags.output === "json") output.out(`${JSON.stringify(views, undefined, 2)}\n`);
-  else if (areOfCluster && views.length + unanswered.size > 1) {
+  else if (place && views.length + unanswered.size > 1) {
     output.out([statusTable(views, unanswered), ...withFindings.map(statusText)].join("\n"));
   } else output.out(views.map(statusText).join("\n"));
   if (flags.output !== "json") output.out(unansweredText(unanswered));

@@ -1,5 +1,5 @@
 /** Makes the facts of a cluster from its objects. */
-import { classOf, isSpeaker } from "../../model/kube/index.ts";
+import { classOf, runsSpeakers } from "../../model/kube/index.ts";
 import { compileView, viewCluster } from "../plan/index.ts";
 import { distributionOf } from "./distribution.ts";
 import type { ClusterFacts } from "./setup-finding.ts";
@@ -15,9 +15,7 @@ export function clusterFacts(reading: ClusterReading): ClusterFacts {
   const { view } = viewCluster(objects, { namespace });
   const bgpType = view.bgpType ?? "native";
   const { speakers } = compileView(view, { namespace, bgpType });
-  const daemonSet = objects.find(
-    ({ kind, metadata }) => kind === "DaemonSet" && isSpeaker(metadata.labels),
-  );
+  const daemonSet = objects.find(runsSpeakers);
   const program = daemonSet ?? ownControllers(reading)[0];
   return {
     ...reading,

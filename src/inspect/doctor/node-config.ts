@@ -1,4 +1,4 @@
-/** The pools and peers that the checks of a node need: from the cluster, or else from the page of the node's speaker. */
+/** The pools and peers that the checks of a node need: from the cluster, or else from the response of the node's speaker. */
 import {
   matchesAnySelector,
   missingSessions,

@@ -1,6 +1,6 @@
 /** Whether speakers, controller and webhooks run at all, and on which nodes the speakers are out of service. */
 import { evacuatedSince, isNotReady } from "../../announce/election/index.ts";
-import { isController, isSpeaker, type KubePod } from "../../model/kube/index.ts";
+import { isController, type KubePod, isSpeakerPod } from "../../model/kube/index.ts";
 import { type NodeState, nodeStateText, whyStopped } from "../plan/index.ts";
 import { type SetupFault, forCluster, forSetup } from "./check.ts";
 import { examinedStates } from "./nodes/examined-nodes.ts";
@@ -34,7 +34,7 @@ export const programChecks = [
 ];
 
 function speakerPods({ objects }: ClusterFacts): readonly KubePod[] {
-  return objects.filter(({ kind, metadata }) => kind === "Pod" && isSpeaker(metadata.labels));
+  return objects.filter(isSpeakerPod);
 }
 
 /** Whether the namespace has a speaker or a controller, running or not. */

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type KubeEvent, type KubeObject, objectKey } from "../../model/kube/index.ts";
+import { type KubeEvent, type KubeObject, objectKey, type Kind } from "../../model/kube/index.ts";
 import { type Examination, filtered, LiveCluster } from "./index.ts";
 
 const namespace = "metallb-system";
@@ -20,7 +20,7 @@ class World {
 
   constructor(isLegacy = false) {
     for (const kind of [...plainKinds, ...(isLegacy ? [] : ownKinds)])
-      this.cluster.setListed(kind, true);
+      this.cluster.setListed(kind as Kind, true);
     for (const name of ["n1", "n2"]) {
       this.set("Node", { name }, { status: { conditions: [ready()] } });
       this.speaker(name);
@@ -34,7 +34,12 @@ class World {
   }
 
   set(kind: string, metadata: KubeObject["metadata"], rest: object, apiVersion = "v1"): void {
-    this.cluster.setObject(kind, objectKey(metadata), { apiVersion, kind, metadata, ...rest });
+    this.cluster.setObject(kind as Kind, objectKey(metadata), {
+      apiVersion,
+      kind,
+      metadata,
+      ...rest,
+    });
   }
 
   own(kind: string, name: string, spec: object, annotations = {}): void {

@@ -8,6 +8,7 @@ import {
   type HistoryEntry,
   historyKindOf,
   mergeHistory,
+  historyName,
 } from "../../model/history/index.ts";
 import {
   type EndpointSlice,
@@ -18,7 +19,9 @@ import {
   type Service,
   classOf,
   isOwnEvent,
-  isSpeaker,
+  ClusterSnapshot,
+  type Kind,
+  runsSpeakers,
 } from "../../model/kube/index.ts";
 import type { SetupFinding } from "../doctor/index.ts";
 import { announcerOf, compileView, viewCluster } from "../plan/index.ts";
@@ -50,14 +53,13 @@ interface Compiled {
   readonly notices: readonly ViewNotice[];
 }
 
-const configKinds = [...Object.keys(resourceLists), "ConfigMap", "DaemonSet"];
+const configKinds = [...Object.keys(resourceLists), "ConfigMap", "DaemonSet"] as readonly Kind[];
 const byName = new Intl.Collator("en", { numeric: true }).compare;
 
 export class LiveCluster {
+  readonly snapshot = new ClusterSnapshot();
   readonly #place: Overview["place"];
   readonly #msOf: (time: string) => number;
-  readonly #objects = new Map<string, Map<string, KubeObject>>();
-  readonly #listed = new Set<string>();
   readonly #reports = new Reports();
   #compiled: Compiled = { config: undefined, loadBalancerClass: "", notices: [] };
   #isCompiled = false;
@@ -82,29 +84,31 @@ export class LiveCluster {
 
   /** Whether a Service was created again since the doctor's last run, which then says nothing about it. */
   get hasRenewedServices(): boolean {
-    return (this.#objects.get("Service") ?? new Map<string, KubeObject>())
+    return this.snapshot
+      .received("Service")
       .keys()
       .some((key) => this.#reports.isRenewed(key));
   }
 
-  /** `object` has its kind; undefined: it was deleted. False if no overview can show this change, as for most of pods. */
-  setObject(kind: string, key: string, object: KubeObject | undefined): boolean {
-    const objects = this.#objects.get(kind) ?? new Map<string, KubeObject>();
-    this.#objects.set(kind, objects);
-    const before = objects.get(key);
-    const isKept = object && !isOtherService(object);
-    if (isKept) objects.set(key, object);
-    else objects.delete(key);
-    this.#followInReports(kind, key, objects.get(key));
-    if (configKinds.includes(kind) && settingsOf(before) !== settingsOf(object)) {
+  /** Undefined: it was deleted. False if no overview can show this change, as for most of pods. */
+  setObject(kind: Kind, key: string, object: KubeObject | undefined): boolean {
+    const shown = (): KubeObject | undefined => {
+      const kept = this.snapshot.received(kind).get(key);
+      return kept && isShown(kept) ? kept : undefined;
+    };
+    const before = shown();
+    this.snapshot.set(kind, key, object);
+    const after = shown();
+    this.#followInReports(kind, key, after);
+    if (configKinds.includes(kind) && settingsOf(before) !== settingsOf(after)) {
       this.#isCompiled = false;
       this.#configVersion++;
     }
-    if (kind === "EndpointSlice") return !(isServing(before) && isServing(object));
-    return before !== undefined || objects.has(key);
+    if (kind === "EndpointSlice") return !(isServing(before) && isServing(after));
+    return before !== undefined || after !== undefined;
   }
 
-  #followInReports(kind: string, key: string, object: KubeObject | undefined): void {
+  #followInReports(kind: Kind, key: string, object: KubeObject | undefined): void {
     if (kind !== "Service" && kind !== "Node") return;
     if (object === undefined) this.#reports.forget(`${kind.toLowerCase()}/${key}`);
     else if (kind === "Service") {
@@ -113,9 +117,8 @@ export class LiveCluster {
     }
   }
 
-  setListed(kind: string, isListed: boolean): void {
-    if (isListed) this.#listed.add(kind);
-    else this.#listed.delete(kind);
+  setListed(kind: Kind, isListed: boolean): void {
+    this.snapshot.setListed(kind, isListed);
     if (configKinds.includes(kind)) this.#isCompiled = false;
   }
 
@@ -161,10 +164,8 @@ export class LiveCluster {
 
   overview({ nowMs, connection, notices, isExamining }: Circumstances): Overview {
     const compiled = connection === "connecting" ? this.#compiled : this.#compile();
-    const all = <T extends KubeObject>(kind: string) =>
-      connection !== "connecting" && this.#listed.has(kind)
-        ? ((this.#objects.get(kind) ?? new Map()) as ReadonlyMap<string, T>)
-        : undefined;
+    const all = <T extends KubeObject>(kind: Kind) =>
+      connection === "connecting" ? undefined : this.snapshot.all<T>(kind);
     const sight: Sight = { ...compiled, nowMs, msOf: this.#msOf, all, reports: this.#reports };
     const seen = seeNodes(sight);
     const services = sorted(serviceRows(sight, seen), (a, b) => compareText(a.name, b.name));
@@ -202,19 +203,17 @@ export class LiveCluster {
   #compile(): Compiled {
     if (this.#isCompiled) return this.#compiled;
     const { namespace } = this.#place;
-    const objects = configKinds.flatMap((kind) => [...(this.#objects.get(kind)?.values() ?? [])]);
+    const objects = configKinds.flatMap((kind) => [...this.snapshot.received(kind).values()]);
     const { view } = viewCluster(objects, { namespace });
     const { speakers, findings } = compileView(view, {
       namespace,
       bgpType: view.bgpType ?? "native",
     });
     const accepted = speakers.kind === "accepted" ? speakers.config : undefined;
-    // Without pools, all may be hidden by a missing right.
+    // Without pools, all may be hidden by a missing permission.
     const config =
-      accepted?.pools.size === 0 && !this.#listed.has("IPAddressPool") ? undefined : accepted;
-    const program = objects.find(
-      ({ kind, metadata }) => kind === "DaemonSet" && isSpeaker(metadata.labels),
-    );
+      accepted?.pools.size === 0 && !this.snapshot.all("IPAddressPool") ? undefined : accepted;
+    const program = objects.find(runsSpeakers);
     this.#isCompiled = true;
     this.#compiled = {
       config: config ?? this.#compiled.config,
@@ -243,8 +242,10 @@ export class LiveCluster {
   }
 }
 
-function isOtherService(object: KubeObject): boolean {
-  return object.kind === "Service" && (object as Service).spec.type !== "LoadBalancer";
+/** Only the doctor and `explain` need the other Services, and the history arrives as entries. */
+function isShown(object: KubeObject): boolean {
+  if (object.kind === "ConfigMap") return object.metadata.name !== historyName;
+  return object.kind !== "Service" || (object as Service).spec.type === "LoadBalancer";
 }
 
 function isServing(slice: KubeObject | undefined): boolean {

@@ -4,9 +4,9 @@ import { matchesAnySelector, missingSessions, type Peer } from "../../model/conf
 import {
   internalAddresses,
   isReady,
-  isSpeaker,
   type KubePod,
   type Node,
+  isSpeakerPod,
 } from "../../model/kube/index.ts";
 import { formatAddress } from "../../protocols/ip/index.ts";
 import {
@@ -43,7 +43,7 @@ interface NodeSight extends Sight {
 
 export function seeNodes(sight: Sight): ReadonlyMap<string, SeenNode> {
   const pods = [...(sight.all<KubePod>("Pod")?.values() ?? [])];
-  const speakers = speakerPodsByNode(pods.filter(({ metadata }) => isSpeaker(metadata.labels)));
+  const speakers = speakerPodsByNode(pods.filter(isSpeakerPod));
   const { rings = [] } = sight.reports.examination ?? {};
   const standings = ringStandings(rings);
   const statuses = speakers.values().some(isReady) ? sight.all("ServiceL2Status") : undefined;

@@ -1,7 +1,7 @@
 /** Which nodes announce a Service: by status objects, or without those by events and the speakers' answers (VIEW-2). */
 import { compareText } from "../../base/index.ts";
 import type { Pool } from "../../model/config/index.ts";
-import type { Condition, ServiceBGPStatus, ServiceL2Status } from "../../model/kube/index.ts";
+import type { Condition, ServiceBGPStatus, ServiceL2Status, Kind } from "../../model/kube/index.ts";
 import { serviceOfStatus } from "../../model/status/index.ts";
 import { mayOwnAddresses } from "../plan/index.ts";
 import type { SeenNode } from "./node-rows.ts";
@@ -32,7 +32,7 @@ export function ownersFinder(
   nodes: ReadonlyMap<string, SeenNode>,
 ): (service: string, pool: Pool | undefined, addresses: readonly string[]) => Owners {
   const { all, config, reports } = sight;
-  const byService = <T extends ServiceL2Status>(kind: string) => {
+  const byService = <T extends ServiceL2Status>(kind: Kind) => {
     const objects = config?.generation === "legacy" ? undefined : all<T>(kind)?.values();
     return objects && Map.groupBy(objects, (one) => serviceOfStatus(one) ?? "");
   };

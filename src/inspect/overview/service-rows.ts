@@ -31,7 +31,8 @@ export function serviceRows(sight: Sight, nodes: ReadonlyMap<string, SeenNode>):
   const slicesOf = allSlices && Map.groupBy(allSlices, (one) => serviceOfSlice(one) ?? "");
   const ownersOf = ownersFinder(sight, nodes);
   const own = [...(all<Service>("Service") ?? [])].filter(
-    ([, { spec }]) => (spec.loadBalancerClass ?? "") === loadBalancerClass,
+    ([, { spec }]) =>
+      spec.type === "LoadBalancer" && (spec.loadBalancerClass ?? "") === loadBalancerClass,
   );
   return own.map(([name, service]) => {
     const addresses = (service.status?.loadBalancer?.ingress ?? []).flatMap(({ ip }) => ip ?? []);

@@ -1,6 +1,6 @@
 /** All that the rows of an overview are made from. */
 import type { Config, Pool } from "../../model/config/index.ts";
-import { type KubeObject, printable } from "../../model/kube/index.ts";
+import { type KubeObject, printable, type Kind } from "../../model/kube/index.ts";
 import type { Health, State } from "./overview.ts";
 import type { Reports } from "./reports.ts";
 
@@ -9,7 +9,7 @@ export interface Sight {
   /** The milliseconds of a timestamp. */
   readonly msOf: (time: string) => number;
   /** Undefined if the kind does not exist, may not be read, or is not listed yet. */
-  readonly all: <T extends KubeObject>(kind: string) => ReadonlyMap<string, T> | undefined;
+  readonly all: <T extends KubeObject>(kind: Kind) => ReadonlyMap<string, T> | undefined;
   readonly config: Config | undefined;
   readonly loadBalancerClass: string;
   readonly reports: Reports;

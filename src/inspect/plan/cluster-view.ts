@@ -22,6 +22,10 @@ import {
   type Node,
   type Secret,
   type Service,
+  isSpeakerPod,
+  runsSpeakers,
+  type Kind,
+  resourceOf,
 } from "../../model/kube/index.ts";
 import { asStored, bgpTypeIn, withoutValues } from "../lint/index.ts";
 import { findMalformed } from "./malformed-objects.ts";
@@ -31,7 +35,6 @@ import {
   ignoresExcludeLabelBy,
   loadBalancerClassBy,
   speakerPodsIn,
-  tellsOfSpeakers,
 } from "./running-speakers.ts";
 
 export interface ClusterView {
@@ -85,7 +88,7 @@ export function viewCluster(
   for (const object of objects) {
     bgpType = bgpTypeIn([object]) ?? bgpType;
     ignoresExcludeLabel = ignoresExcludeLabelBy(object) ?? ignoresExcludeLabel;
-    if (tellsOfSpeakers(object)) speakers.push(object);
+    if (isSpeakerPod(object) || runsSpeakers(object)) speakers.push(object);
     const kind = kindOf(object);
     if (kind === undefined) continue;
     const malformed = findMalformed(object);
@@ -157,23 +160,23 @@ export function endpointsOf(
 
 const clusterWide = new Set(["Node", "Namespace"]);
 
-const groupOfKind: Readonly<Record<string, string>> = {
-  Service: "",
-  Node: "",
-  Namespace: "",
-  Endpoints: "",
-  EndpointSlice: "discovery.k8s.io",
-  ConfigMap: "",
-  Secret: "",
-  ServiceL2Status: "metallb.io",
-  ...Object.fromEntries(Object.keys(resourceLists).map((kind) => [kind, "metallb.io"])),
-};
+const usedKinds: readonly string[] = [
+  "Service",
+  "Node",
+  "Namespace",
+  "Endpoints",
+  "EndpointSlice",
+  "ConfigMap",
+  "Secret",
+  "ServiceL2Status",
+  ...Object.keys(resourceLists),
+];
 
 /** The kind, if the view uses it. Another group may have a kind with the same name. */
 function kindOf({ apiVersion = "", kind = "" }: KubeObject): string | undefined {
   const slash = apiVersion.indexOf("/");
   const group = slash < 0 ? "" : apiVersion.slice(0, slash);
-  return Object.hasOwn(groupOfKind, kind) && groupOfKind[kind] === group ? kind : undefined;
+  return usedKinds.includes(kind) && resourceOf(kind as Kind).group === group ? kind : undefined;
 }
 
 /** Like in kubectl, an object without a namespace is in the default one; MetalLB's objects are in that of MetalLB. */

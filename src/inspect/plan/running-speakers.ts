@@ -1,16 +1,12 @@
 /** Finds the nodes with a running speaker from the pods of a cluster. No other node can announce. */
 import {
   classOf,
-  isSpeaker,
   type KubeObject,
   type KubePod,
   type KubeWorkload,
+  runsSpeakers,
 } from "../../model/kube/index.ts";
 import { whyStopped } from "./node-state.ts";
-
-export function tellsOfSpeakers({ kind, metadata }: KubeObject): boolean {
-  return (kind === "Pod" || kind === "DaemonSet") && isSpeaker(metadata?.labels);
-}
 
 /** Whether the speakers run with `--ignore-exclude-lb`. Undefined if the object does not run them. */
 export function ignoresExcludeLabelBy(object: KubeObject): boolean | undefined {
@@ -19,9 +15,7 @@ export function ignoresExcludeLabelBy(object: KubeObject): boolean | undefined {
 
 /** `--lb-class` of the speakers. Undefined if the object does not run them. */
 export function loadBalancerClassBy(object: KubeObject): string | undefined {
-  return object.kind === "DaemonSet" && isSpeaker(object.metadata.labels)
-    ? classOf(object)
-    : undefined;
+  return runsSpeakers(object) ? classOf(object) : undefined;
 }
 
 /** Whether the object runs speakers with `--node-failover`. */
@@ -36,7 +30,7 @@ export function answersPingBy(object: KubeObject): boolean | undefined {
 
 /** The last use of the flag counts, and the variable only without one. */
 function isSwitchedOn(object: KubeObject, flag: string, variable?: string): boolean | undefined {
-  if (object.kind !== "DaemonSet" || !isSpeaker(object.metadata.labels)) return undefined;
+  if (!runsSpeakers(object)) return undefined;
   const { spec } = object as KubeWorkload;
   const containers = spec?.template?.spec?.containers ?? [];
   const pattern = new RegExp(`^--?${flag}(?:=|$)`);

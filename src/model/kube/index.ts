@@ -16,12 +16,14 @@ export {
   classOf,
   controllerSelectors,
   isController,
-  isSpeaker,
+  isSpeakerPod,
   runsController,
+  runsSpeakers,
   speakerSelectors,
 } from "./program-pods.ts";
 export { isOlderVersion } from "./resource-version.ts";
 export { Reflector, type Failure, type ReflectorCommand } from "./reflector.ts";
 export { podsOf, viewService, type ServiceView, selectorKey } from "./service-view.ts";
+export { ClusterSnapshot } from "./snapshot.ts";
 export { printable, quoted, shortened, shortenedTo } from "./user-text.ts";
 export { WorkQueue } from "./work-queue.ts";

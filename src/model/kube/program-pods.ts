@@ -1,5 +1,5 @@
 /** What makes a pod, or the workload that runs it, a speaker or the controller. Users can change all other labels and names. */
-import type { KubeWorkload, Labels } from "./objects.ts";
+import type { KubeObject, KubeWorkload, Labels } from "./objects.ts";
 
 /** The first is that of the manifests, the second that of the charts. */
 const componentLabels = ["component", "app.kubernetes.io/component"];
@@ -10,8 +10,18 @@ export const controllerSelectors: readonly string[] = componentLabels.map(
   (key) => `${key}=controller`,
 );
 
-export function isSpeaker(labels: Labels | undefined): boolean {
-  return componentLabels.some((key) => labels?.[key] === "speaker");
+export function isSpeakerPod(object: KubeObject): boolean {
+  return object.kind === "Pod" && isSpeaker(object);
+}
+
+/** Whether it is the DaemonSet of the speakers. */
+export function runsSpeakers(object: KubeObject): boolean {
+  return object.kind === "DaemonSet" && isSpeaker(object);
+}
+
+/** An object from a file may lack its metadata. */
+function isSpeaker({ metadata }: Partial<KubeObject>): boolean {
+  return componentLabels.some((key) => metadata?.labels?.[key] === "speaker");
 }
 
 /** Enough in the namespace of MetalLB. */

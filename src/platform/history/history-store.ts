@@ -45,6 +45,11 @@ export async function readStoredHistory(
       if (hasStatus(error, 404)) return undefined;
       throw error;
     });
+  return unpackHistory(object);
+}
+
+/** For a ConfigMap that a list or a watch has delivered. Never rejects. */
+export async function unpackHistory(object: HistoryObject | undefined): Promise<StoredHistory> {
   if (object === undefined) return { object, entries: [] };
   const { format = historyFormat } = object.data ?? {};
   if (format !== historyFormat) return { object, entries: [], fault: "format" };

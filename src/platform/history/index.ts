@@ -4,4 +4,5 @@ export {
   historyEventSelector,
   packHistory,
   readStoredHistory,
+  unpackHistory,
 } from "./history-store.ts";

@@ -126,7 +126,7 @@ describe("a path of a kustomization that is absent", () => {
   });
 
   it("REPO-10: follows the patterns of .gitignore", () => {
-    const rows: [text: string, path: string, verdict: boolean | undefined][] = [
+    const rows: [text: string, path: string, isIgnored: boolean | undefined][] = [
       ["*.env", "a/b/c.env", true],
       ["/c.env", "a/c.env", undefined],
       ["a/**/c.env", "a/c.env", true],
@@ -137,8 +137,8 @@ describe("a path of a kustomization that is absent", () => {
       ["a/c.env", `${anyName}/c.env`, true],
       ["dist", `${anyName}/c.env`, undefined],
     ];
-    for (const [text, path, verdict] of rows)
-      assert.equal(isIgnoredBy(text, path.split("/")), verdict, `${text} for ${path}`);
+    for (const [text, path, isIgnored] of rows)
+      assert.equal(isIgnoredBy(text, path.split("/")), isIgnored, `${text} for ${path}`);
   });
 });
 

@@ -124,10 +124,10 @@ function foldersAbove(path: string, tree: FileTree): { folder: string; way: read
 }
 
 function isIgnored(path: string, tree: FileTree): boolean {
-  const verdicts = foldersAbove(path, tree).map(({ folder, way }) =>
+  const matches = foldersAbove(path, tree).map(({ folder, way }) =>
     isIgnoredBy(tree.file(joinPath(folder, ".gitignore"))?.text ?? "", way),
   );
-  return verdicts.find((verdict) => verdict !== undefined) ?? false;
+  return matches.find((isIgnored) => isIgnored !== undefined) ?? false;
 }
 
 const scriptName = /\.(?:sh|bash|mk)$|^(?:Makefile|[Jj]ustfile|Taskfile\.ya?ml|\.gitlab-ci\.yml)$/;

@@ -3,7 +3,7 @@
 /** Stands for a directory whose name is not known, because it lies above the current one. */
 export const anyName = "\0";
 
-/** The verdict of the last line that matches; undefined if none does. `path` leads from the file's directory. */
+/** Whether the last line that matches ignores the path; undefined if none does. `path` leads from the file's directory. */
 export function isIgnoredBy(text: string, path: readonly string[]): boolean | undefined {
   const lines = text.split(/\r?\n/).map((line) => line.trimEnd());
   const last = lines.findLast((line) => {
