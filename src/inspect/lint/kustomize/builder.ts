@@ -8,7 +8,7 @@ import { generate } from "./generators.ts";
 import { hasConfiguration, Layer } from "./layer.ts";
 import { awaiting } from "./patches.ts";
 import type { References } from "./references.ts";
-import { resourceOf, type KustomizeResource } from "./resource.ts";
+import { newResource, type KustomizeResource } from "./resource.ts";
 import type { Resources } from "./step.ts";
 import {
   itemsAt,
@@ -118,7 +118,7 @@ export class Builder {
     const { manifests, findings, passedOver } = isKustomized
       ? this.#files.readKustomized(file)
       : this.#files.read(file);
-    const resources = manifests.map((one) => resourceOf(traced(one.object, one)));
+    const resources = manifests.map((one) => newResource(traced(one.object, one)));
     const isPartial = manifests.length === 0 && findings.length + passedOver.length > 0;
     return { ...nothingBuilt, resources, isPartial };
   }

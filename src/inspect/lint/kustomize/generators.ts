@@ -1,7 +1,7 @@
 /** The fields `configMapGenerator` and `secretGenerator`. */
 import { tcpAoKeys } from "../../../model/config/index.ts";
 import { wholeFile } from "./build-files.ts";
-import { changed, resourceOf } from "./resource.ts";
+import { changed, newResource } from "./resource.ts";
 import type { Resources, StepContext } from "./step.ts";
 import {
   itemsAt,
@@ -45,7 +45,7 @@ export function generate(all: Resources, generator: Generator, context: StepCont
   const metadata = { name, ...(namespace !== "" && { namespace }) };
   const type = kind === "Secret" && { type: textAt(entry, "type") || "Opaque" };
   const head = valued(entry, { apiVersion: "v1", kind, metadata, ...type });
-  const made = resourceOf(withPart(head, ["data"], withFields(entry, data)));
+  const made = newResource(withPart(head, ["data"], withFields(entry, data)));
   // The object that it merges into may be in a part that was not built.
   return [...all, { ...made, needsHash, hasUnknownKeys: hasUnknownKeys || behavior === "merge" }];
 }

@@ -41,7 +41,7 @@ export function resourceIdOf({ json }: Traced): ResourceId {
   return { group, version, kind: textOf(fieldAt(json, "kind")), name, namespace };
 }
 
-export function resourceOf(node: Traced): KustomizeResource {
+export function newResource(node: Traced): KustomizeResource {
   const id = resourceIdOf(node);
   return { node, id, ids: [id] };
 }
