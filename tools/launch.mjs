@@ -47,6 +47,12 @@ const verbs = {
   reference: { programs: {}, build: false, run: ["tools/reference.ts"] },
   metallb: { programs: {}, build: true, run: ["dist/metallb.mjs"], takesPaths: true },
   simulate: { programs: {}, build: false, run: ["tools/simulate.ts"] },
+  mutate: {
+    programs: suitePrograms.quick,
+    worksWithout: true,
+    build: false,
+    run: ["tools/mutate/main.ts"],
+  },
   rules: { programs: {}, build: false, run: ["tools/rules.ts"] },
   release: { programs: releasing, build: true, run: ["tools/release/main.ts"] },
   bench: {

@@ -1,0 +1,70 @@
+/**
+ * `npm run mutate -- [PATH...] [--sample N] [--seed S]`: plants bugs in a copy of the checkout, one at a time, and reports those
+ * that no unit test notices.
+ *
+ * Stryker finds the mutants. Its own runner is not used: it has no plugin for `node:test` with coverage, so its command runner
+ * would run all tests for each mutant, and it cannot draw a sample.
+ */
+import { existsSync, globSync } from "node:fs";
+import { join, posix } from "node:path";
+import { parseArgs } from "node:util";
+import { filesOf } from "../test-layers.ts";
+import { loadInstrumenter, type Mutant, mutantsOf } from "./mutants.ts";
+import { isCaught, mutantLine, sampleOf, scoreLine, type Verdict } from "./score.ts";
+import { UnitTests } from "./unit-tests.ts";
+import { WorkingCopy } from "./working-copy.ts";
+
+const checkout = join(import.meta.dirname, "../..");
+const defaultPaths = ["ipam", "announce", "protocols", "controller", "platform/kube", "speaker"];
+
+const { values: flags, positionals } = parseArgs({
+  allowPositionals: true,
+  options: { sample: { type: "string" }, seed: { type: "string", default: "1" } },
+});
+if (flags.sample !== undefined && !/^[1-9]\d*$/.test(flags.sample))
+  refuse("--sample takes the number of mutants for each path");
+const paths = (positionals.length > 0 ? positionals : defaultPaths).map((given) => {
+  const path = posix.join("src", given.replace(/^(\.\/)?src(\/|$)/, ""), ".");
+  const isSource = `${path}/`.startsWith("src/") && existsSync(join(checkout, path));
+  return isSource ? path : refuse(`${given} is no directory or file in src/`);
+});
+
+const instrumenter = loadInstrumenter();
+const copy = new WorkingCopy(checkout);
+process.on("exit", () => copy.remove());
+for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => process.exit(1));
+if (!copy.isIsolated)
+  console.error("unshare or ip does not work here, so mutants run with this machine's network");
+const unitTests = [...filesOf("pure"), ...filesOf("loopback")];
+const tests = new UnitTests(
+  copy,
+  unitTests.filter((test) => test.startsWith("src/")),
+);
+
+const verdicts = new Map<string, Verdict[]>();
+for (const path of paths) verdicts.set(path, await judgeSample(path));
+for (const test of tests.failing) console.log(`left out, as it fails without a mutant: ${test}`);
+for (const [path, ofPath] of verdicts) console.log(scoreLine(path, ofPath));
+if (paths.length > 1) console.log(scoreLine("all", [...verdicts.values()].flat()));
+
+/** Prints each survivor at once, as a run is long. */
+async function judgeSample(path: string): Promise<Verdict[]> {
+  const pattern = path.endsWith(".ts") ? path : `${path}/**/*.ts`;
+  const mutants: Mutant[] = [];
+  for (const file of globSync(pattern, { cwd: copy.root, exclude: ["**/*.test.ts"] }))
+    mutants.push(...(await mutantsOf(instrumenter, file, copy.read(file))));
+  const sample = sampleOf(mutants, Number(flags.sample ?? Infinity), flags.seed);
+  console.error(`${path}: trying ${sample.length} of ${mutants.length} mutants`);
+  const found: Verdict[] = [];
+  for (const mutant of sample) {
+    const verdict = await tests.judge(mutant);
+    found.push(verdict);
+    if (!isCaught(verdict)) console.log(`${verdict} ${mutantLine(mutant)}`);
+  }
+  return found;
+}
+
+function refuse(problem: string): never {
+  console.error(problem);
+  process.exit(2);
+}
