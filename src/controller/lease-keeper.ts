@@ -3,7 +3,7 @@
 import { createHash } from "node:crypto";
 import { setMaxListeners } from "node:events";
 import {
-  Leadership,
+  LeaderElection,
   type Lease,
   type LeaseAnswer,
   type LeaseRequest,
@@ -58,7 +58,7 @@ export class LeaseKeeper {
   readonly #options: LeaseOptions;
   readonly #name: string;
   readonly #ref: ResourceRef;
-  readonly #machine: Leadership;
+  readonly #machine: LeaderElection;
   readonly #timers = new NamedTimers<"work">(() => this.#work());
   #informer: Informer<Lease> | undefined;
   #underWay: Promise<void> | undefined;
@@ -75,7 +75,7 @@ export class LeaseKeeper {
     this.#options = options;
     this.#name = leaseNameOf(loadBalancerClass);
     this.#ref = { group: "coordination.k8s.io", version: "v1", plural: "leases", namespace };
-    this.#machine = new Leadership(this.#name, identity);
+    this.#machine = new LeaderElection(this.#name, identity);
   }
 
   start(): void {

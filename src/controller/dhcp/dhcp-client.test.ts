@@ -17,7 +17,7 @@ const acquire: AcquireOrder = {
   do: "acquire",
   pool: home,
   ...names,
-  wish: address,
+  requestedAddress: address,
   isExact: false,
   taken: new Set(["192.0.2.130"]),
 };
@@ -89,9 +89,10 @@ describe("the controller as a DHCP client", () => {
   }
 
   it("DHCP-2: takes no other address than the one that the Service asks for", async () => {
-    const { problem } = await carryOut({ ...acquire, wish: "192.0.2.200", isExact: true }, [
-      [offer],
-    ]);
+    const { problem } = await carryOut(
+      { ...acquire, requestedAddress: "192.0.2.200", isExact: true },
+      [[offer]],
+    );
     assert.match(problem!.message, /reserve 192.0.2.200 for 02:01:02:03:04:05/);
   });
 

@@ -65,22 +65,25 @@ export class DhcpClient {
   }
 
   async #acquire(order: AcquireOrder): Promise<LeaseResult> {
-    const { mac, hostName, wish } = order;
+    const { mac, hostName, requestedAddress } = order;
     const pool = order.pool.name;
     const about = { xid: newXid(), mac, hostName };
-    const taken = inUse(`the Service asks for ${wish}`, await this.#probeWish(wish, pool));
+    const taken = inUse(
+      `the Service asks for ${requestedAddress}`,
+      await this.#probeRequested(requestedAddress, pool),
+    );
     if (taken !== undefined && order.isExact) return { problem: taken };
     const discover = {
       ...about,
       type: "discover",
-      address: wish,
+      address: requestedAddress,
       takesAny: taken !== undefined,
     } as const;
     const offers = await this.#send(pool, { message: discover, waitMs: acquireWaitMs }, order);
     const { offer, ...remark } = chooseOffer(order, offers.replies);
     if (offer === undefined) return remark;
     const { address, server } = offer;
-    const isProbed = address === wish && taken === undefined;
+    const isProbed = address === requestedAddress && taken === undefined;
     const used =
       !isProbed &&
       inUse(`the DHCP server ${server} offers ${address}`, await this.#prober.probe(address, pool));
@@ -98,9 +101,9 @@ export class DhcpClient {
    * udhcpd does not check an address that a client asks for, and then offers no other. If a node answers, its speaker may be
    * about to withdraw the address.
    */
-  async #probeWish(wish: string, pool: string): Promise<ProbeAnswer> {
+  async #probeRequested(requestedAddress: string, pool: string): Promise<ProbeAnswer> {
     for (let left = withdrawalProbes; ; left--) {
-      const answer = await this.#prober.probe(wish, pool);
+      const answer = await this.#prober.probe(requestedAddress, pool);
       if (left === 0 || nodeIn(answer) === undefined) return answer;
       await sleep(withdrawalProbeMs);
     }

@@ -1,11 +1,11 @@
 /** Which Service gets which address: the rules for one Service, and the state machine for all of them. */
 export {
-  Leadership,
+  LeaderElection,
   type Lease,
   type LeaseAnswer,
   type LeaseRequest,
   type ControllerRole,
-} from "./leadership.ts";
+} from "./leader-election.ts";
 export {
   type AcquireOrder,
   chooseOffer,
@@ -14,9 +14,9 @@ export {
   type LeaseProblem,
   type LeaseResult,
   readAcknowledgement,
-} from "./leases/lease-orders.ts";
-export { messageGapMs, type MessagePurpose, MessageQueue } from "./leases/lease-queue.ts";
-export { type LeaseRecord, parseRecords, recordLine } from "./leases/lease-records.ts";
+} from "./dhcp/lease-orders.ts";
+export { messageGapMs, type MessagePurpose, MessageQueue } from "./dhcp/lease-queue.ts";
+export { type LeaseRecord, parseRecords, recordLine } from "./dhcp/lease-records.ts";
 export { tryPools, type PoolTrial } from "./pool-trials.ts";
 export { Reconciler } from "./reconciler.ts";
 export type {

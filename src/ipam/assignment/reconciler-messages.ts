@@ -4,8 +4,8 @@ import type { Allocator } from "../allocator/index.ts";
 import type { PoolUsage } from "../../model/status/index.ts";
 import type { ConfigOutcome } from "../../model/config/index.ts";
 import type { Service } from "../../model/kube/index.ts";
-import type { LeaseOrder, LeaseResult } from "./leases/lease-orders.ts";
-import type { LeaseRecord } from "./leases/lease-records.ts";
+import type { LeaseOrder, LeaseResult } from "./dhcp/lease-orders.ts";
+import type { LeaseRecord } from "./dhcp/lease-records.ts";
 import type { ServiceLog, ServiceNote, ServiceOutcome } from "./service-outcome.ts";
 
 export type ReconcilerEvent =

@@ -11,7 +11,7 @@ import { AddressProbes, type WithheldAddress } from "./address-probes.ts";
 import { externalUseOf } from "./address-request.ts";
 import { ChangingSharers } from "./changing-sharers.ts";
 import { ConfigReporter } from "./config-reporter.ts";
-import { DhcpLeases } from "./dhcp-leases.ts";
+import { DhcpLeases } from "./dhcp/dhcp-leases.ts";
 import { isSameVersion, KnownServices } from "./known-services.ts";
 import { MissingPools } from "./missing-pools.ts";
 import { reconcileModern } from "./reconcile-modern.ts";

@@ -30,7 +30,7 @@ export interface ExtendOrder {
 export interface AcquireOrder extends Pick<DhcpLease, "mac" | "hostName"> {
   readonly do: "acquire";
   readonly pool: Pool;
-  readonly wish: string;
+  readonly requestedAddress: string;
   /** No other address will do. */
   readonly isExact: boolean;
   /** The addresses of other leases. A server that lost its leases may offer them. */
@@ -65,7 +65,7 @@ export type LeaseReply = Extract<ServerReply, { seconds: number }>;
 
 /** An endless lease is extended too, so that a server that forgot it learns it again. */
 const maxLeaseSeconds = 365 * 86_400;
-const maxWishTries = 64;
+const maxHashTries = 64;
 
 /**
  * A locally administered MAC address made of names only, so that it is the same after the whole cluster was built anew
@@ -76,12 +76,12 @@ export function leaseIdentity(pool: string, name: string): string {
 }
 
 /** The address to ask for if the Service never had one. It follows from the identity, so it needs nobody's memory. */
-export function hashedWish(
+export function hashedAddress(
   { pool, mac, taken }: Pick<AcquireOrder, "pool" | "mac" | "taken">,
   skips: number,
 ): string | undefined {
   const size = pool.prefixes.reduce((sum, prefix) => sum + prefixSize(prefix), 0n);
-  for (let tries = 0; tries < maxWishTries; tries++) {
+  for (let tries = 0; tries < maxHashTries; tries++) {
     let at = BigInt(digest(`${mac} ${skips} ${tries}`).readUInt32BE()) % size;
     for (const prefix of pool.prefixes) {
       const text = formatAddress({ family: 4, value: prefix.first + at });
@@ -93,32 +93,34 @@ export function hashedWish(
   return undefined;
 }
 
-/** The offer to accept: that of the wish, else the first one that fits. */
+/** The offer to accept: that of the requested address, else the first one that fits. */
 export function chooseOffer(
   order: AcquireOrder,
   replies: readonly ServerReply[],
 ): { readonly offer?: LeaseReply; readonly problem?: LeaseProblem } {
-  const offers = replies.filter((one): one is LeaseReply => one.type === "offer");
-  const fit = offers.filter((one) => whyUnfit(order, one) === undefined);
-  const offer = fit.find(({ address }) => address === order.wish) ?? fit[0];
+  const offers = replies.filter((reply): reply is LeaseReply => reply.type === "offer");
+  const fit = offers.filter((reply) => whyUnfit(order, reply) === undefined);
+  const offer = fit.find(({ address }) => address === order.requestedAddress) ?? fit[0];
   if (offer !== undefined) return { offer, ...otherServers(offer.server, replies) };
   const [first] = offers;
   if (first !== undefined) return { problem: whyUnfit(order, first)! };
   const message =
     "no DHCP server made an offer: there is none on this network, its range is full, it serves known machines only, or a switch with DHCP snooping drops the requests; " +
     `look at the server's leases and log for ${order.mac}`;
-  return { problem: failureIn(replies, order.wish) ?? { reason: "DHCPNoOffer", message } };
+  return {
+    problem: failureIn(replies, order.requestedAddress) ?? { reason: "DHCPNoOffer", message },
+  };
 }
 
 function whyUnfit(order: AcquireOrder, { server, address }: LeaseReply): LeaseProblem | undefined {
-  const { pool, mac, wish } = order;
+  const { pool, mac, requestedAddress } = order;
   const offers = `the DHCP server ${server} offers ${address}`;
   if (!isInPool(pool, address)) {
     const message = `${offers}, which is outside pool "${pool.name}"; let the pool's metallb-ts/dhcp-range cover the server's range`;
     return { reason: "DHCPOfferUnfit", message };
   }
-  if (order.isExact && address !== wish) {
-    const message = `${offers} in place of ${wish}; reserve ${wish} for ${mac} at the server`;
+  if (order.isExact && address !== requestedAddress) {
+    const message = `${offers} in place of ${requestedAddress}; reserve ${requestedAddress} for ${mac} at the server`;
     return { reason: "DHCPOfferUnfit", message };
   }
   if (!order.taken.has(address)) return undefined;
@@ -135,10 +137,10 @@ export function readAcknowledgement(
   replies: readonly ServerReply[],
 ): LeaseResult {
   const { address, server } = asked;
-  const own = replies.filter((one) => one.server === server);
-  const isAck = (one: ServerReply): one is LeaseReply =>
-    one.type === "ack" && one.address === address;
-  const isRefused = own.some((one) => one.type !== "malformed" && !isAck(one));
+  const own = replies.filter((reply) => reply.server === server);
+  const isAck = (reply: ServerReply): reply is LeaseReply =>
+    reply.type === "ack" && reply.address === address;
+  const isRefused = own.some((reply) => reply.type !== "malformed" && !isAck(reply));
   const ack = own.find(isAck) ?? (isRefused ? undefined : replies.find(isAck));
   if (ack === undefined) {
     const problem = failureIn(own, address);

@@ -2,37 +2,37 @@
  * Services of pools with the annotation `metallb-ts/dhcp`. The ordinary rules choose the pool, and whether a Service shares.
  * If they give it an address without a lease, that is taken back, and the Service waits until a server has given one.
  */
-import { backOffMs, isSameValue } from "../../base/index.ts";
-import type { Pool } from "../../model/config/index.ts";
-import { type Service, type ServiceCondition, viewService } from "../../model/kube/index.ts";
+import { backOffMs, isSameValue } from "../../../base/index.ts";
+import type { Pool } from "../../../model/config/index.ts";
+import { type Service, type ServiceCondition, viewService } from "../../../model/kube/index.ts";
 import {
   leaseConditionOf,
   leaseOf,
   leaseText,
   withLeaseCondition,
-} from "../../model/status/index.ts";
-import { formatAddress, type IpAddress, parseAddress } from "../../protocols/ip/index.ts";
-import type { Allocator, Holding } from "../allocator/index.ts";
-import { hostNameFor, type NameWish, nameWishOf } from "./leases/lease-names.ts";
+} from "../../../model/status/index.ts";
+import { formatAddress, type IpAddress, parseAddress } from "../../../protocols/ip/index.ts";
+import type { Allocator, Holding } from "../../allocator/index.ts";
+import { hostNameFor, type RequestedName, requestedNameOf } from "./lease-names.ts";
 import {
-  hashedWish,
+  hashedAddress,
   leaseIdentity,
   type LeaseOrder,
   type LeaseProblem,
   type LeaseResult,
-} from "./leases/lease-orders.ts";
-import type { LeaseRecord } from "./leases/lease-records.ts";
-import { type HeldLease, LeaseTable, orderBackOff, withdrawalMs } from "./leases/lease-table.ts";
-import { reconcileModern, showHolding } from "./reconcile-modern.ts";
-import type { EvaluationOptions, ReconcilerCommand } from "./reconciler-messages.ts";
-import type { ServiceLog, ServiceOutcome } from "./service-outcome.ts";
-import { readWish } from "./service-wish.ts";
-import { ingressCount, readLastAddresses } from "./shown-addresses.ts";
+} from "./lease-orders.ts";
+import type { LeaseRecord } from "./lease-records.ts";
+import { type HeldLease, LeaseTable, orderBackOff, withdrawalMs } from "./lease-table.ts";
+import { reconcileModern, showHolding } from "../reconcile-modern.ts";
+import type { EvaluationOptions, ReconcilerCommand } from "../reconciler-messages.ts";
+import type { ServiceLog, ServiceOutcome } from "../service-outcome.ts";
+import { readWish } from "../service-wish.ts";
+import { ingressCount, readLastAddresses } from "../shown-addresses.ts";
 
 /** A Service that waits for a lease. */
-interface Applicant {
+interface PendingLease {
   mac: string;
-  user: NameWish;
+  user: RequestedName;
   /** What it asked for last. After an edit of that it soon asks again. */
   request: { readonly pool: Pool; readonly exact: string | undefined } | undefined;
   /** `granted`: it has a lease, and is yet to be evaluated. */
@@ -55,13 +55,13 @@ export class DhcpLeases {
   readonly #allocator: Allocator;
   readonly #reevaluate: (key: string) => void;
   readonly #table: LeaseTable;
-  readonly #applicants = new Map<string, Applicant>();
+  readonly #pending = new Map<string, PendingLease>();
   /** The identities for which an order to acquire is under way, also if its Service is gone. */
   readonly #asking = new Set<string>();
   /** Of the Services that use or want a lease. One that is created again under its name inherits nothing. */
   readonly #uids = new Map<string, string | undefined>();
   /** Problems that become events when their Service is evaluated. */
-  readonly #untold = new Map<string, LeaseProblem>();
+  readonly #unreported = new Map<string, LeaseProblem>();
   readonly #awaited = new Map<number, (result: LeaseResult, nowMs: number) => void>();
   #commands: ReconcilerCommand[] = [];
   #lastId = 0;
@@ -89,7 +89,7 @@ export class DhcpLeases {
     const isForeign = !isOurs && this.#allocator.holdingOf(key) === undefined;
     if (isForeign || this.#isReplaced(key, service)) this.forget(key, options.nowMs);
     if (isForeign || !this.#allocator.hasPools) {
-      this.#endApplication(key);
+      this.#cancelPending(key);
       return withoutLeftCondition(rule(options), service, options);
     }
     const leasedAddress = this.#leasedTo(key, service);
@@ -111,12 +111,12 @@ export class DhcpLeases {
     const holding = this.#allocator.holdingOf(key);
     const pool = this.#poolOf(holding?.addresses[0]);
     const isWaiting = pool !== undefined && this.#usableLease(key) === undefined;
-    if (!isWaiting) this.#endApplication(key);
+    if (!isWaiting) this.#cancelPending(key);
     const decided = isWaiting ? this.#holdBack(service, { pool, outcome, options }) : outcome;
     const held = this.#usableLease(key);
     this.#table.leave(key, held, nowMs);
     if (held !== undefined) {
-      this.#table.join(held, nameWishOf(service));
+      this.#table.join(held, requestedNameOf(service));
       this.#table.checkEnd(held, nowMs);
       this.#table.checkName(held, nowMs);
     }
@@ -128,16 +128,16 @@ export class DhcpLeases {
 
   /** The Service was deleted. */
   forget(key: string, nowMs: number): void {
-    this.#endApplication(key);
-    this.#untold.delete(key);
+    this.#cancelPending(key);
+    this.#unreported.delete(key);
     this.#uids.delete(key);
     this.#table.leave(key, undefined, nowMs);
   }
 
-  #endApplication(key: string): void {
-    const applicant = this.#applicants.get(key);
-    this.#applicants.delete(key);
-    if (applicant?.state === "asking") this.#order({ do: "cancel", mac: applicant.mac }, () => {});
+  #cancelPending(key: string): void {
+    const pending = this.#pending.get(key);
+    this.#pending.delete(key);
+    if (pending?.state === "asking") this.#order({ do: "cancel", mac: pending.mac }, () => {});
   }
 
   /** Asks for the stored list of leases, once a pool uses DHCP. All Services must be known. */
@@ -165,7 +165,7 @@ export class DhcpLeases {
   answered(id: number, result: LeaseResult, nowMs: number): void {
     this.#awaited.get(id)?.(result, nowMs);
     this.#awaited.delete(id);
-    for (const [key, { state, dueMs }] of this.#applicants) {
+    for (const [key, { state, dueMs }] of this.#pending) {
       if (state === "waiting" && dueMs === Infinity) this.#reevaluate(key);
     }
   }
@@ -173,7 +173,7 @@ export class DhcpLeases {
   /** The orders that are due, and after what time to call again. */
   tick(nowMs: number): { readonly commands: readonly ReconcilerCommand[]; readonly ms: number } {
     let nextMs = this.#table.tick(nowMs);
-    for (const [key, { state, dueMs }] of this.#applicants) {
+    for (const [key, { state, dueMs }] of this.#pending) {
       if (state !== "waiting") continue;
       if (dueMs > nowMs) nextMs = Math.min(nextMs, dueMs);
       else if (this.#allocator.hasPools) this.#wake(key);
@@ -188,7 +188,7 @@ export class DhcpLeases {
   }
 
   #wake(key: string): void {
-    this.#applicants.get(key)!.dueMs = Infinity;
+    this.#pending.get(key)!.dueMs = Infinity;
     this.#reevaluate(key);
   }
 
@@ -196,7 +196,7 @@ export class DhcpLeases {
   #leasedTo(key: string, service: Service): IpAddress | undefined {
     const stored = leaseOf(service);
     if (stored && this.#poolOf(parseAddress(stored.address))) {
-      this.#table.add(stored, nameWishOf(service));
+      this.#table.add(stored, requestedNameOf(service));
       this.#uids.set(key, service.metadata.uid);
     }
     const own = this.#table.all().filter(({ users }) => users.has(key));
@@ -220,11 +220,11 @@ export class DhcpLeases {
     const [kept] = this.#allocator.holdingOf(key)?.addresses ?? [];
     const isUnleased = this.#poolOf(kept) !== undefined && this.#usableLease(key) === undefined;
     if (isUnleased) this.#allocator.unassign(key);
-    const applicant = this.#applicantFor(nameWishOf(service), options.nowMs);
-    if (isUnleased) applicant.dueMs = options.nowMs + withdrawalMs;
-    if (applicant.state === "waiting")
-      this.#apply(applicant, service, { pool, chosen, ...options });
-    const { mac, user } = applicant;
+    const pending = this.#pendingFor(requestedNameOf(service), options.nowMs);
+    if (isUnleased) pending.dueMs = options.nowMs + withdrawalMs;
+    if (pending.state === "waiting")
+      this.#orderIfDue(pending, service, { pool, chosen, ...options });
+    const { mac, user } = pending;
     const hostName = hostNameFor(pool, { mac }, [user]);
     const msg = `waits for a lease from the DHCP server of pool "${pool.name}", as ${mac}`;
     const fields = { event: "awaitingLease", reason: "dhcp", pool: pool.name, msg };
@@ -237,46 +237,46 @@ export class DhcpLeases {
     };
   }
 
-  #applicantFor(user: NameWish, nowMs: number): Applicant {
+  #pendingFor(user: RequestedName, nowMs: number): PendingLease {
     const { key } = user;
     const begun = { mac: "", dueMs: nowMs, failures: 0, skips: 0, problem: undefined };
-    const applicant = this.#applicants.get(key) ?? {
+    const pending = this.#pending.get(key) ?? {
       ...begun,
       user,
       request: undefined,
       state: "waiting",
     };
-    applicant.user = user;
-    this.#applicants.set(key, applicant);
-    if (applicant.state !== "granted") return applicant;
+    pending.user = user;
+    this.#pending.set(key, pending);
+    if (pending.state !== "granted") return pending;
     const message =
       "the DHCP server gave an address that the pool reserves for another Service, or that is in spec.externalIPs; another one is asked for";
-    this.#fail(key, applicant, { reason: "DHCPAddressInUse", message, skipsAddress: true }, nowMs);
-    return applicant;
+    this.#fail(key, pending, { reason: "DHCPAddressInUse", message, skipsAddress: true }, nowMs);
+    return pending;
   }
 
   /** Orders a lease if it is time. */
-  #apply(applicant: Applicant, service: Service, { pool, chosen, nowMs }: Application): void {
+  #orderIfDue(pending: PendingLease, service: Service, { pool, chosen, nowMs }: LeaseNeed): void {
     const view = viewService(service);
     const { key } = view;
     const { mac, isBusy } = this.#identityFor(pool, chosen);
-    applicant.mac = mac;
+    pending.mac = mac;
     const address = formatAddress(chosen.addresses[0]!);
-    const isReserved = pool.reserved?.some((one) => one.service === key) === true;
+    const isReserved = pool.reserved?.some((reservation) => reservation.service === key) === true;
     const isExact = isReserved || readWish(view).addresses.length > 0;
-    noteRequest(applicant, { pool, exact: isExact ? address : undefined }, nowMs);
-    if (applicant.dueMs > nowMs && applicant.dueMs !== Infinity) return;
-    applicant.dueMs = Infinity;
+    noteRequest(pending, { pool, exact: isExact ? address : undefined }, nowMs);
+    if (pending.dueMs > nowMs && pending.dueMs !== Infinity) return;
+    pending.dueMs = Infinity;
     if (isBusy) return;
     const isLast = readLastAddresses(service).lastAddresses?.map(formatAddress).includes(address);
     const asker = { pool, mac, taken: this.#table.addresses() };
-    const isKept = isExact || (isLast === true && applicant.skips === 0);
-    const wish = isKept ? address : (hashedWish(asker, applicant.skips) ?? address);
-    applicant.state = "asking";
+    const isKept = isExact || (isLast === true && pending.skips === 0);
+    const requestedAddress = isKept ? address : (hashedAddress(asker, pending.skips) ?? address);
+    pending.state = "asking";
     this.#asking.add(mac);
-    const hostName = hostNameFor(pool, { mac }, [applicant.user]);
-    const order = { do: "acquire", ...asker, hostName, wish, isExact } as const;
-    this.#order(order, (result, atMs) => this.#takeResult(key, applicant, result, atMs));
+    const hostName = hostNameFor(pool, { mac }, [pending.user]);
+    const order = { do: "acquire", ...asker, hostName, requestedAddress, isExact } as const;
+    this.#order(order, (result, atMs) => this.#takeResult(key, pending, result, atMs));
   }
 
   /**
@@ -291,7 +291,7 @@ export class DhcpLeases {
       const mac = leaseIdentity(pool.name, name);
       const isAsked =
         this.#asking.has(mac) ||
-        this.#applicants.values().some((other) => other.mac === mac && other.state === "granted");
+        this.#pending.values().some((other) => other.mac === mac && other.state === "granted");
       this.#table.giveUpRelease(mac);
       const held = this.#table.all().find(({ lease }) => lease.mac === mac);
       const isBusy = isAsked || held?.users.size === 0;
@@ -299,30 +299,30 @@ export class DhcpLeases {
     }
   }
 
-  #takeResult(key: string, applicant: Applicant, result: LeaseResult, nowMs: number): void {
+  #takeResult(key: string, pending: PendingLease, result: LeaseResult, nowMs: number): void {
     const { lease, problem } = result;
-    const isCurrent = this.#applicants.get(key) === applicant;
-    this.#asking.delete(applicant.mac);
-    if (lease !== undefined) this.#table.add(lease, isCurrent ? applicant.user : undefined);
+    const isCurrent = this.#pending.get(key) === pending;
+    this.#asking.delete(pending.mac);
+    if (lease !== undefined) this.#table.add(lease, isCurrent ? pending.user : undefined);
     if (!isCurrent) return;
-    if (lease === undefined) this.#fail(key, applicant, problem!, nowMs);
-    else applicant.state = "granted";
+    if (lease === undefined) this.#fail(key, pending, problem!, nowMs);
+    else pending.state = "granted";
     this.#changed(key, problem);
   }
 
-  #fail(key: string, applicant: Applicant, problem: LeaseProblem, nowMs: number): void {
-    applicant.state = "waiting";
-    applicant.problem = problem;
-    applicant.dueMs = nowMs + backOffMs(orderBackOff, applicant.failures++);
-    if (problem.skipsAddress) applicant.skips++;
-    this.#untold.set(key, problem);
+  #fail(key: string, pending: PendingLease, problem: LeaseProblem, nowMs: number): void {
+    pending.state = "waiting";
+    pending.problem = problem;
+    pending.dueMs = nowMs + backOffMs(orderBackOff, pending.failures++);
+    if (problem.skipsAddress) pending.skips++;
+    this.#unreported.set(key, problem);
   }
 
   /** The condition of a Service without a lease. Until its first failure it keeps the cause that it shows, as after a restart. */
   #conditionWithout(key: string, service: Service): WantedCondition | undefined {
-    const applicant = this.#applicants.get(key);
-    if (applicant === undefined) return undefined;
-    const { problem, mac } = applicant;
+    const pending = this.#pending.get(key);
+    if (pending === undefined) return undefined;
+    const { problem, mac } = pending;
     const former = leaseConditionOf(service);
     if (problem === undefined) return former?.status === "False" ? former : undefined;
     const { reason, message } = problem;
@@ -330,9 +330,9 @@ export class DhcpLeases {
   }
 
   #withProblem(key: string, outcome: ServiceOutcome): ServiceOutcome {
-    const problem = this.#untold.get(key);
+    const problem = this.#unreported.get(key);
     if (problem === undefined) return outcome;
-    this.#untold.delete(key);
+    this.#unreported.delete(key);
     const { reason, message } = problem;
     const log: ServiceLog = { level: "warn", fields: { op: "dhcp", event: reason, msg: message } };
     const notes = [...outcome.notes, { type: "Warning", reason, message } as const];
@@ -340,7 +340,7 @@ export class DhcpLeases {
   }
 
   #changed(key: string, problem: LeaseProblem | undefined): void {
-    if (problem !== undefined) this.#untold.set(key, problem);
+    if (problem !== undefined) this.#unreported.set(key, problem);
     this.#reevaluate(key);
   }
 
@@ -361,7 +361,7 @@ interface HeldBackDecision {
   readonly options: EvaluationOptions & { readonly nowMs: number };
 }
 
-interface Application {
+interface LeaseNeed {
   readonly pool: Pool;
   /** What the ordinary rules gave the Service. */
   readonly chosen: Holding;
@@ -369,12 +369,12 @@ interface Application {
 }
 
 /** An edit may have removed the cause of the failures. Speakers get it a moment later. */
-function noteRequest(applicant: Applicant, request: Applicant["request"], nowMs: number): void {
-  if (applicant.request !== undefined && !isSameValue(applicant.request, request)) {
-    applicant.failures = 0;
-    applicant.dueMs = Math.min(applicant.dueMs, nowMs + withdrawalMs);
+function noteRequest(pending: PendingLease, request: PendingLease["request"], nowMs: number): void {
+  if (pending.request !== undefined && !isSameValue(pending.request, request)) {
+    pending.failures = 0;
+    pending.dueMs = Math.min(pending.dueMs, nowMs + withdrawalMs);
   }
-  applicant.request = request;
+  pending.request = request;
 }
 
 /** No lease is asked for on behalf of this Service. Without an address, its condition is left from an earlier state. */

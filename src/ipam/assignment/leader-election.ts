@@ -49,7 +49,7 @@ const longestPauseMs = 60_000;
 const passingRefusalMs = 10_000;
 
 /** All times are monotonic milliseconds. One request is under way at a time. */
-export class Leadership {
+export class LeaderElection {
   readonly #name: string;
   readonly #identity: string;
   #role: ControllerRole = "undecided";

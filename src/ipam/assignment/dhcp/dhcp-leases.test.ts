@@ -8,10 +8,10 @@ import {
   plain,
   sharing,
   withLease,
-} from "../../../test/support/dhcp-controller.ts";
-import { loadBalancer, pool } from "../../../test/support/pools-and-services.ts";
-import { leaseOf } from "../../model/status/index.ts";
-import { parseAddress } from "../../protocols/ip/index.ts";
+} from "../../../../test/support/dhcp-controller.ts";
+import { loadBalancer, pool } from "../../../../test/support/pools-and-services.ts";
+import { leaseOf } from "../../../model/status/index.ts";
+import { parseAddress } from "../../../protocols/ip/index.ts";
 
 describe("a Service of a DHCP pool", () => {
   it("DHCP-2, DHCP-5: has no address until the server gives one, which takes one write", () => {
@@ -27,10 +27,10 @@ describe("a Service of a DHCP pool", () => {
   it("DHCP-3: has an identity and a first wish that depend on names alone, for ever", () => {
     const controller = new Controller(home);
     controller.put("shop/web");
-    const { mac, wish, isExact } = controller.order();
+    const { mac, requestedAddress, isExact } = controller.order();
     assert.deepEqual(
-      { mac, wish, isExact },
-      { mac: "02:74:65:2c:33:5f", wish: "192.0.2.140", isExact: false },
+      { mac, requestedAddress, isExact },
+      { mac: "02:74:65:2c:33:5f", requestedAddress: "192.0.2.140", isExact: false },
     );
   });
 
@@ -40,7 +40,7 @@ describe("a Service of a DHCP pool", () => {
     controller.put("shop/web", { spec: { loadBalancerIP: "192.0.2.9" } });
     controller.put("shop/db");
     const wishes = controller.orders.map(
-      ({ order }) => order.do === "acquire" && order.isExact && order.wish,
+      ({ order }) => order.do === "acquire" && order.isExact && order.requestedAddress,
     );
     assert.deepEqual(wishes, ["192.0.2.9", "192.0.2.8"]);
   });
@@ -77,20 +77,20 @@ describe("a Service of a DHCP pool", () => {
   it("DHCP-9, DHCP-5: asks again with back-off, writes a cause once, and skips an address in use", () => {
     const controller = new Controller(home);
     controller.put("shop/web");
-    const { wish } = controller.order();
+    const { requestedAddress } = controller.order();
     for (const seconds of [1, 2, 4, 8, 16, 30, 30]) {
       controller.answer({ problem: noOffer });
       controller.wait(seconds * 1000 - 1);
       assert.deepEqual(controller.orders, []);
       controller.wait(1);
-      assert.equal(controller.order().wish, wish);
+      assert.equal(controller.order().requestedAddress, requestedAddress);
     }
     assert.deepEqual([controller.writes, controller.warnings.length], [1, 7]);
     controller.answer({
       problem: { reason: "DHCPAddressInUse", message: "used", skipsAddress: true },
     });
     controller.wait(30_000);
-    assert.notEqual(controller.order().wish, wish);
+    assert.notEqual(controller.order().requestedAddress, requestedAddress);
   });
 
   it("DHCP-4, DHCP-8: shares one lease, whichever comes first, and the last one releases it", () => {
@@ -153,7 +153,10 @@ describe("a Service of a DHCP pool", () => {
     controller.answer({ problem: noOffer });
     assert.equal(controller.shows("shop/web"), "False DHCPLeaseEnded");
     controller.wait(1000);
-    assert.deepEqual([controller.order().wish, controller.order().isExact], ["192.0.2.77", false]);
+    assert.deepEqual(
+      [controller.order().requestedAddress, controller.order().isExact],
+      ["192.0.2.77", false],
+    );
   });
 
   it("DHCP-7: after a NAK it is unannounced before the DISCOVER, and the address stays in its status", () => {
@@ -202,7 +205,7 @@ describe("a Service of a DHCP pool", () => {
     controller.configure({ ...plain, dhcp: true });
     assert.deepEqual([controller.shows("shop/web"), controller.orders], ["", []]);
     controller.wait(1000);
-    assert.equal(controller.order().wish, "198.51.100.0");
+    assert.equal(controller.order().requestedAddress, "198.51.100.0");
   });
 
   it("DHCP-5: the lease of a Service of another class is left alone", () => {
@@ -281,25 +284,31 @@ describe("a Service that is created again under its name", () => {
   it("DHCP-3: inherits no failure, no back-off and no skipped address", () => {
     const controller = new Controller(home);
     controller.put("shop/web");
-    const { wish } = controller.order();
+    const { requestedAddress } = controller.order();
     controller.answer({ problem: { reason: "DHCPAddressInUse", message: "", skipsAddress: true } });
     replace(controller);
-    assert.deepEqual([controller.shows("shop/web"), controller.order().wish], ["", wish]);
+    assert.deepEqual(
+      [controller.shows("shop/web"), controller.order().requestedAddress],
+      ["", requestedAddress],
+    );
   });
 
   it("DHCP-3: causes one order at a time, however often that happens", () => {
     const controller = new Controller(home);
     controller.put("shop/web");
-    const { mac, wish } = controller.order();
+    const { mac, requestedAddress } = controller.order();
     for (let times = 0; times < 5; times++) {
       controller.delete("shop/web");
       controller.put("shop/web");
     }
     assert.deepEqual([controller.orders.length, controller.cancelled], [1, [mac]]);
-    controller.grant(wish);
+    controller.grant(requestedAddress);
     assert.equal(controller.order().do, "release");
     controller.answer({});
-    assert.deepEqual([controller.order().wish, controller.warnings], [wish, []]);
+    assert.deepEqual(
+      [controller.order().requestedAddress, controller.warnings],
+      [requestedAddress, []],
+    );
   });
 
   it("DHCP-8: does not wait for a release that no speaker can send", () => {

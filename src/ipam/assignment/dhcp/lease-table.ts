@@ -2,14 +2,14 @@
 import { backOffMs } from "../../../base/index.ts";
 import type { Pool } from "../../../model/config/index.ts";
 import { conditionTime, type DhcpLease } from "../../../model/status/index.ts";
-import { hostNameFor, type NameWish } from "./lease-names.ts";
+import { hostNameFor, type RequestedName } from "./lease-names.ts";
 import type { LeaseOrder, LeaseProblem, LeaseResult } from "./lease-orders.ts";
 import type { LeaseRecord } from "./lease-records.ts";
 
 export interface HeldLease {
   lease: DhcpLease;
   /** The Services that have its address, or are about to, by their keys. */
-  readonly users: Map<string, NameWish>;
+  readonly users: Map<string, RequestedName>;
   /** Why the last attempt to extend or release it failed, or why it is lost. */
   problem: LeaseProblem | undefined;
   /** It has ended or was refused. Its Services keep their status during one attempt to get it again, unannounced. */
@@ -67,7 +67,7 @@ export class LeaseTable {
   }
 
   /** Takes a lease that a server gave, or that the status of a Service shows. Without a Service it is released. */
-  add(lease: DhcpLease, user: NameWish | undefined): void {
+  add(lease: DhcpLease, user: RequestedName | undefined): void {
     const known = this.#byAddress.get(lease.address);
     const held = known ?? { ...fresh(lease), users: new Map() };
     this.#byAddress.set(lease.address, held);
@@ -95,7 +95,7 @@ export class LeaseTable {
     this.#version++;
   }
 
-  join(held: HeldLease, user: NameWish): void {
+  join(held: HeldLease, user: RequestedName): void {
     if (held.users.size === 0 && !held.isLost) {
       Object.assign(held, { dueMs: halfTimeOf(held.lease), problem: undefined });
     }
@@ -169,8 +169,16 @@ export class LeaseTable {
     if (users.size === 0) return { do: "release", pool, lease };
     const hostName = wantedName(held, pool);
     if (!isLost) return { do: "extend", pool, lease, hostName };
-    const { mac, address: wish } = lease;
-    return { do: "acquire", pool, mac, hostName, wish, isExact: true, taken: new Set() };
+    const { mac, address: requestedAddress } = lease;
+    return {
+      do: "acquire",
+      pool,
+      mac,
+      hostName,
+      requestedAddress,
+      isExact: true,
+      taken: new Set(),
+    };
   }
 
   #end(held: HeldLease, order: LeaseOrder, { lease, problem }: LeaseResult, nowMs: number): void {

@@ -1,13 +1,18 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import * as fc from "fast-check";
-import { Leadership, type Lease, type LeaseAnswer, type LeaseRequest } from "./leadership.ts";
+import {
+  LeaderElection,
+  type Lease,
+  type LeaseAnswer,
+  type LeaseRequest,
+} from "./leader-election.ts";
 
 const tickMs = 50;
 
 /** A controller, and its connection to the API server. */
 class Member {
-  readonly machine: Leadership;
+  readonly machine: LeaderElection;
   /** `paused`: it does not run. `cut`: it runs, and reaches nobody. `unheard`: its requests arrive, and the answers do not. */
   fault: "none" | "paused" | "cut" | "unheard" | "refused" | "unwatched" = "none";
   latencyMs = 0;
@@ -15,7 +20,7 @@ class Member {
   underWay: { request: LeaseRequest; sentMs: number; answer?: LeaseAnswer } | undefined;
 
   constructor(identity: string) {
-    this.machine = new Leadership("lease", identity);
+    this.machine = new LeaderElection("lease", identity);
   }
 }
 
@@ -89,7 +94,7 @@ function worldOfTwo(): { world: World; first: Member; second: Member } {
   return { world, first, second };
 }
 
-describe("Leadership", () => {
+describe("LeaderElection", () => {
   it("K8S-10: a controller alone writes nothing at rest, and renews before it writes to a Service", () => {
     const world = new World();
     const { machine } = world.join();

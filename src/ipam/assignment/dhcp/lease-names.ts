@@ -3,7 +3,7 @@ import { hostNameWishOf, type Pool } from "../../../model/config/index.ts";
 import { type Service, viewService } from "../../../model/kube/index.ts";
 
 /** What the name of a lease depends on, of each Service that uses it. */
-export interface NameWish {
+export interface RequestedName {
   readonly key: string;
   /** The beginning of the name. Empty: the Service wants none. */
   readonly stem: string;
@@ -11,7 +11,7 @@ export interface NameWish {
 
 const maxNameLength = 63;
 
-export function nameWishOf(service: Service): NameWish {
+export function requestedNameOf(service: Service): RequestedName {
   const { name, namespace } = service.metadata;
   const { key } = viewService(service);
   return { key, stem: hostNameWishOf(service) ?? `${name}-${namespace}` };
@@ -21,7 +21,7 @@ export function nameWishOf(service: Service): NameWish {
 export function hostNameFor(
   { hostNames }: Pool,
   { mac, hostName }: { readonly mac: string; readonly hostName?: string },
-  users: readonly NameWish[],
+  users: readonly RequestedName[],
 ): string {
   if (hostNames === "none") return "";
   const named = users.filter(({ stem }) => stem !== "");
