@@ -170,6 +170,37 @@ describe("K8S-22: one connection for all requests", { timeout: 60_000 }, () => {
     assert.deepEqual((await clientOf(context, port).list(services)).items, list.items);
   });
 
+  it("does not repeat a write that the server may have begun, and a refused one only once", async (context) => {
+    const { NGHTTP2_INTERNAL_ERROR, NGHTTP2_REFUSED_STREAM } = constants;
+    const codes = [NGHTTP2_INTERNAL_ERROR, NGHTTP2_REFUSED_STREAM, NGHTTP2_REFUSED_STREAM];
+    const { port } = await serve(context, (stream, headers) =>
+      codes.length > 0 ? stream.close(codes.shift()) : answerList(stream, headers),
+    );
+    const client = clientOf(context, port);
+    for (const left of [2, 0]) {
+      await assert.rejects(client.create(services, {}), { name: "KubeApiError" });
+      assert.equal(codes.length, left);
+    }
+  });
+
+  it("fails a request whose stream ends without an answer", async (context) => {
+    const { port } = await serve(context, (stream) => stream.close(constants.NGHTTP2_NO_ERROR));
+    await assert.rejects(clientOf(context, port).list(services), /the connection was cut/);
+  });
+
+  it("K8S-10: a limited client uses the same connection, and its requests end when that is closed", async (context) => {
+    const arrived = Promise.withResolvers<void>();
+    const { port, sockets } = await serve(context, (stream, headers) =>
+      headers[":method"] === "GET" ? answerList(stream, headers) : arrived.resolve(),
+    );
+    const client = clientOf(context, port);
+    await client.list(services);
+    const write = client.limitedBy({ signal: new AbortController().signal }).create(services, {});
+    await arrived.promise;
+    assert.equal(sockets.length, 1);
+    await Promise.all([client.close(), assert.rejects(write, { name: "KubeApiError" })]);
+  });
+
   /** A connection through a relay that can stop to pass bytes on. */
   async function relayed(context: TestContext, handle: Handler, checks: object) {
     const server = await serve(context, handle);
@@ -208,6 +239,16 @@ describe("K8S-22: one connection for all requests", { timeout: 60_000 }, () => {
     near.resume();
     assert.deepEqual(JSON.parse(await answer), list);
     await eventually(() => assert.equal(shared.isUsable, true));
+  });
+
+  it("K8S-24: checks the connection also if the caller has given up on its request", async (context) => {
+    const { near, shared } = await relayed(context, answerList, { pingAfterMs: 50 });
+    near.unpipe();
+    const givenUp = new AbortController();
+    const answer = shared.send({ ...get, signal: givenUp.signal });
+    givenUp.abort();
+    await assert.rejects(answer);
+    await eventually(() => assert.equal(shared.isUsable, false));
   });
 
   for (const hasGoaway of [false, true]) {
