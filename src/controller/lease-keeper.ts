@@ -1,16 +1,16 @@
 /** Connects the decision who allocates to the API server: reads, writes and watches the Lease. */
 
-import { createHash } from "node:crypto";
 import { setMaxListeners } from "node:events";
 import {
+  answerOfError,
   LeaderElection,
   type Lease,
   type LeaseAnswer,
+  leaderLeaseName,
   type LeaseRequest,
   type ControllerRole,
 } from "../ipam/assignment/index.ts";
 import {
-  hasStatus,
   Informer,
   KubeApiError,
   type KubeClient,
@@ -65,7 +65,6 @@ export class LeaseKeeper {
   #answered = Promise.withResolvers<void>();
   #role: ControllerRole = "undecided";
   #lastError: unknown;
-  #failuresInRow = 0;
   #isRunning = false;
   #isEnding = false;
   #term = new AbortController();
@@ -73,7 +72,7 @@ export class LeaseKeeper {
   constructor(options: LeaseOptions) {
     const { namespace, loadBalancerClass, identity } = options;
     this.#options = options;
-    this.#name = leaseNameOf(loadBalancerClass);
+    this.#name = leaderLeaseName(loadBalancerClass);
     this.#ref = { group: "coordination.k8s.io", version: "v1", plural: "leases", namespace };
     this.#machine = new LeaderElection(this.#name, identity);
   }
@@ -83,9 +82,8 @@ export class LeaseKeeper {
     this.#work();
   }
 
-  /** False also for a holder that cannot renew, as none of its writes leaves. */
   get isAllocating(): boolean {
-    return this.#role === "unguarded" || (this.#role === "leader" && this.#failuresInRow < 2);
+    return this.#machine.isAllocating;
   }
 
   /** Undefined if a write may be sent now. Else a promise after which to ask again. */
@@ -145,33 +143,26 @@ export class LeaseKeeper {
     // Else the client would send it again after a pause that a busy server has asked for.
     givenUp.abort(endedError("the API server does not answer in time"));
     if (answer === undefined) this.#lastError = givenUp.signal.reason;
-    const isFailed = answer === undefined || answer.kind === "failed";
-    // A read that works says nothing about writes.
-    if (!isFailed && request.kind !== "read") this.#failuresInRow = 0;
-    // One failure is no news: a busy machine causes it too.
-    if (isFailed && ++this.#failuresInRow === 2) {
-      this.#options.logger.error({ ...this.#logFields(), error: this.#lastError, msg: "retrying" });
-    }
+    const { isFailing: wasFailing } = this.#machine;
     this.#machine.answered(request, answer ?? { kind: "failed" }, sentMs, monotonicMs());
+    if (this.#machine.isFailing && !wasFailing)
+      this.#options.logger.error({ ...this.#logFields(), error: this.#lastError, msg: "retrying" });
   }
 
   async #answerTo(request: LeaseRequest, client: KubeClient): Promise<LeaseAnswer> {
-    const isNew = request.kind !== "read" && request.lease.metadata.resourceVersion === undefined;
     try {
       if (request.kind === "read") {
         return { kind: "stored", lease: await client.get<Lease>(this.#ref, this.#name) };
       }
       const body = { ...request.lease, apiVersion: "coordination.k8s.io/v1", kind: "Lease" };
+      const isNew = body.metadata.resourceVersion === undefined;
       const stored = isNew
         ? this.#create(body, client)
         : client.update(this.#ref, this.#name, body);
       return { kind: "stored", lease: await stored };
     } catch (error) {
       this.#lastError = error;
-      const isMissing = hasStatus(error, 404);
-      if (isMissing && request.kind === "read") return { kind: "stored", lease: undefined };
-      if (hasStatus(error, 409) || (isMissing && !isNew)) return { kind: "conflict" };
-      return { kind: hasStatus(error, 400, 403, 404, 405, 422) ? "refused" : "failed" };
+      return answerOfError(request, error instanceof KubeApiError ? error.status : 0);
     }
   }
 
@@ -241,11 +232,4 @@ const releaseTimeoutMs = 1_500;
 
 function endedError(message: string): KubeApiError {
   return new KubeApiError(message, { code: "ERR_KUBE_GIVEN_UP", status: 0, reason: "" });
-}
-
-/** A class may have characters that a name may not. */
-function leaseNameOf(loadBalancerClass: string): string {
-  if (loadBalancerClass === "") return "metallb-controller";
-  const hash = createHash("sha256").update(loadBalancerClass).digest("hex");
-  return `metallb-controller-${hash.slice(0, 8)}`;
 }

@@ -1,20 +1,12 @@
 /** The messages by which the controller has a speaker send one DHCP message. They are sealed as those of address probes. */
 import { isIPv4 } from "node:net";
 import { isRecord } from "../base/index.ts";
-import type { ClientMessage, ServerReply } from "../protocols/dhcp/index.ts";
+import type { DhcpRequest, ServerReply } from "../protocols/dhcp/index.ts";
 import { parseMac } from "../protocols/ip/index.ts";
 
 /** The path on a speaker's metrics server. */
 export const dhcpPath = "/dhcp";
 const maxWaitMs = 15_000;
-
-export interface DhcpRequest {
-  readonly message: ClientMessage;
-  /** The speaker is done when this server has answered. */
-  readonly awaited?: string;
-  /** How long it listens at most. */
-  readonly waitMs: number;
-}
 
 /** `why` the speaker sent nothing. `isBusy`: it would a moment later. */
 export type DhcpReply =

@@ -8,13 +8,7 @@ export { ApiFailures } from "./api-failures.ts";
 export { type ClientMetrics, clientMetrics } from "./metrics.ts";
 export { ObjectKeeper } from "./object-keeper.ts";
 export { openHttpServers } from "./http-servers.ts";
-export {
-  asDhcpReply,
-  asDhcpRequest,
-  dhcpPath,
-  type DhcpReply,
-  type DhcpRequest,
-} from "./dhcp-exchange.ts";
+export { asDhcpReply, asDhcpRequest, dhcpPath, type DhcpReply } from "./dhcp-exchange.ts";
 export {
   asProbeRequest,
   maxProbeAddresses,

@@ -119,6 +119,42 @@ describe("DHCP messages through speakers", () => {
     assert.deepEqual((await Promise.all([send(), pass(1000)]))[0], { replies, sentMs: 250 });
   });
 
+  it("DHCP-13: go to the next speaker if one stays busy", async (context) => {
+    const busy = { reply: () => ({ why: "too many", isBusy: true }) };
+    const { send, pass, frames } = senderOf(context, { busy, free: answering });
+    const [sent] = await Promise.all([send(), pass(15_000)]);
+    assert.deepEqual(["replies" in sent, frames.at(-1)?.node], [true, "free"]);
+  });
+
+  it("DHCP-6: are repeated every 4 s while the speaker listens, and not afterwards", async (context) => {
+    const { send, pass, frames } = senderOf(context, { a: {} });
+    await Promise.all([send(10_000), pass(30_000)]);
+    assert.deepEqual(
+      frames.map(({ atMs }) => atMs),
+      [0, 4000, 8000],
+    );
+  });
+
+  it("DHCP-15: a repeat that waited for the Lease is dropped if its exchange is over", async (context) => {
+    const rig = senderOf(context, { a: {} });
+    const sent = rig.send(10_000);
+    await rig.pass(100);
+    rig.suspendLease();
+    await Promise.all([sent, rig.pass(11_000)]);
+    rig.renewLease();
+    await rig.pass(2000);
+    assert.equal(rig.frames.length, 1);
+  });
+
+  it("DHCP-6: keep their speaker after a release, which no server answers", async (context) => {
+    const { send, pass, frames } = senderOf(context, { a: {}, b: {} });
+    for (const waitMs of [0, 0]) await Promise.all([send(waitMs), pass(500)]);
+    assert.deepEqual(
+      frames.map(({ node }) => node),
+      ["a", "a"],
+    );
+  });
+
   it("DHCP-15: ask for the Lease after all waiting, and go on when it is renewed", async (context) => {
     const rig = senderOf(context, { a: { ...answering, whereMs: [500] } });
     const sent = rig.send();

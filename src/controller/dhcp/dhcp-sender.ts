@@ -3,25 +3,18 @@
  * for all nodes together, as virtual machines share the port of their host.
  */
 import { Limiter, TokenBucket } from "../../base/index.ts";
+import { asDhcpReply, dhcpPath, type DhcpReply, unsealReply } from "../../daemon/index.ts";
 import {
-  asDhcpReply,
-  dhcpPath,
-  type DhcpReply,
-  type DhcpRequest,
-  unsealReply,
-} from "../../daemon/index.ts";
-import { messageGapMs, type MessagePurpose, MessageQueue } from "../../ipam/assignment/index.ts";
+  messageGapMs,
+  type MessagePurpose,
+  MessageQueue,
+  type SentMessage,
+} from "../../ipam/assignment/index.ts";
 import { whenAllowed } from "../../platform/kube/index.ts";
 import { monotonicMs } from "../../platform/process/index.ts";
-import type { ServerReply } from "../../protocols/dhcp/index.ts";
+import type { DhcpRequest } from "../../protocols/dhcp/index.ts";
 import type { SpeakerChannel } from "../speaker-channel.ts";
 import type { SpeakerAddress } from "../speaker-directory.ts";
-
-export interface SentMessage {
-  readonly replies: readonly ServerReply[];
-  /** Milliseconds since 1970. */
-  readonly sentMs: number;
-}
 
 type Unsent = Extract<DhcpReply, { why: string }>;
 

@@ -1,19 +1,20 @@
 /** Which Service gets which address: the rules for one Service, and the state machine for all of them. */
 export {
+  answerOfError,
   LeaderElection,
+  leaderLeaseName,
   type Lease,
   type LeaseAnswer,
   type LeaseRequest,
   type ControllerRole,
 } from "./leader-election.ts";
+export { conversationFor, type ConversationStep, type SentMessage } from "./dhcp/conversation.ts";
 export {
   type AcquireOrder,
-  chooseOffer,
   type ExtendOrder,
   type LeaseOrder,
   type LeaseProblem,
   type LeaseResult,
-  readAcknowledgement,
 } from "./dhcp/lease-orders.ts";
 export { messageGapMs, type MessagePurpose, MessageQueue } from "./dhcp/lease-queue.ts";
 export { type LeaseRecord, parseRecords, recordLine } from "./dhcp/lease-records.ts";

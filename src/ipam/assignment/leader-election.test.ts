@@ -2,7 +2,9 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import * as fc from "fast-check";
 import {
+  answerOfError,
   LeaderElection,
+  leaderLeaseName,
   type Lease,
   type LeaseAnswer,
   type LeaseRequest,
@@ -207,6 +209,69 @@ describe("LeaderElection", () => {
     world.run(9_000, () => assert.deepEqual(world.roles(), ["leader", "standby"]));
     world.run(6_000);
     assert.deepEqual(world.roles(), ["unguarded", "unguarded"]);
+  });
+
+  it("MET-31: a holder allocates after one failure, not after two, and again only when a write works", () => {
+    const world = new World();
+    const { machine } = world.join();
+    const hold = { kind: "hold", lease: world.stored! } as const;
+    const stored = { kind: "stored", lease: world.stored } as const;
+    const after = (request: LeaseRequest, answer: LeaseAnswer): boolean => {
+      machine.answered(request, answer, world.nowMs, world.nowMs);
+      return machine.isAllocating;
+    };
+    assert.equal(after(hold, { kind: "failed" }), true);
+    assert.equal(after({ kind: "read" }, { kind: "failed" }), false);
+    assert.equal(after({ kind: "read" }, stored), false);
+    assert.equal(after(hold, stored), true);
+    assert.equal(after(hold, { kind: "failed" }), true);
+  });
+
+  it("MET-31: a standby does not count as allocating, and a controller without the permission does", () => {
+    const { world, second } = worldOfTwo();
+    assert.equal(second.machine.isAllocating, false);
+    second.fault = "refused";
+    world.members[0]!.fault = "paused";
+    world.run(20_000);
+    assert.deepEqual([second.machine.role, second.machine.isAllocating], ["unguarded", true]);
+  });
+
+  it("K8S-9: a late version from the watch does not undo a takeover", () => {
+    const { world, first, second } = worldOfTwo();
+    const old = world.stored;
+    first.fault = "paused";
+    world.run(4000);
+    second.machine.watched(old, world.nowMs);
+    assert.deepEqual([second.machine.role, second.machine.holder], ["leader", "controller-1"]);
+  });
+
+  it("K8S-11: only the holder releases the Lease, and it may not write afterwards", () => {
+    const { world, first, second } = worldOfTwo();
+    assert.equal(second.machine.resign(), undefined);
+    assert.equal(first.machine.mayWrite(world.nowMs), true);
+    assert.equal(first.machine.resign()?.spec?.holderIdentity, "");
+    assert.equal(first.machine.mayWrite(world.nowMs), false);
+  });
+
+  it("K8S-12: only an error that would come again is a refusal, and a deleted Lease is none", () => {
+    const read = { kind: "read" } as const;
+    const create = { kind: "hold", lease: { metadata: { name: "lease" } } } as const;
+    const update = { ...create, lease: { metadata: { name: "lease", resourceVersion: "7" } } };
+    const answersTo = (status: number): string =>
+      [read, create, update].map((request) => answerOfError(request, status).kind).join(" ");
+    assert.equal(answersTo(404), "stored refused conflict");
+    assert.equal(answersTo(409), "conflict conflict conflict");
+    for (const status of [400, 403, 405, 422])
+      assert.equal(answersTo(status), "refused refused refused");
+    for (const status of [0, 401, 429, 500, 503])
+      assert.equal(answersTo(status), "failed failed failed");
+  });
+
+  it("K8S-7: classes that differ only in a character that no name may have get two Leases", () => {
+    const names = ["", "example.com/lb", "example.com-lb"].map(leaderLeaseName);
+    assert.equal(names[0], "metallb-controller");
+    assert.notEqual(names[1], names[2]);
+    assert.match(names[1]!, /^metallb-controller-[\da-f]{8}$/);
   });
 
   it("K8S-7, K8S-10: whatever happens, a second lies between the writes of two controllers, and one leads in the end", () => {

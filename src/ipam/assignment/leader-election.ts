@@ -5,6 +5,7 @@
  * after three seconds without such a write. So a holder that has nothing to write need not renew, unless another controller
  * waits for its death. That one says so in an annotation. No clocks of two machines are compared.
  */
+import { createHash } from "node:crypto";
 import { isOlderVersion, type KubeObject } from "../../model/kube/index.ts";
 
 export interface Lease extends KubeObject {
@@ -30,7 +31,7 @@ export type LeaseAnswer =
   | { readonly kind: "stored"; readonly lease: Lease | undefined }
   /** Somebody else has changed it. */
   | { readonly kind: "conflict" }
-  /** The API server would refuse the same request again, as for a missing right. */
+  /** The API server would refuse the same request again, as for a missing permission. */
   | { readonly kind: "refused" }
   | { readonly kind: "failed" };
 
@@ -65,6 +66,7 @@ export class LeaderElection {
   #pausedUntilMs = -Infinity;
   #lastRequestMs = 0;
   #hasWritten = false;
+  #failuresInRow = 0;
   #refusedSinceMs: number | undefined;
   #wasReleased = true;
 
@@ -75,6 +77,16 @@ export class LeaderElection {
 
   get role(): ControllerRole {
     return this.#role;
+  }
+
+  /** One failure is no news: a busy machine causes it too. */
+  get isFailing(): boolean {
+    return this.#failuresInRow >= 2;
+  }
+
+  /** False also for a holder that cannot renew, as none of its writes leaves. */
+  get isAllocating(): boolean {
+    return this.#role === "unguarded" || (this.#role === "leader" && !this.isFailing);
   }
 
   /** Empty if nobody holds the Lease. */
@@ -121,16 +133,29 @@ export class LeaderElection {
   }
 
   answered(request: LeaseRequest, answer: LeaseAnswer, sentMs: number, nowMs: number): void {
-    if (request.kind !== "read" || answer.kind === "failed") this.#lastRequestMs = nowMs - sentMs;
+    // A read that works says nothing about writes.
+    if (request.kind !== "read" || answer.kind === "failed") {
+      this.#lastRequestMs = nowMs - sentMs;
+      this.#failuresInRow = answer.kind === "failed" ? this.#failuresInRow + 1 : 0;
+    }
     this.#mustRead = answer.kind !== "stored";
     if (answer.kind === "failed") this.#pausedUntilMs = sentMs + retryMs;
     if (answer.kind === "refused") this.#onRefused(request, nowMs);
     if (answer.kind !== "stored") return;
     // A read counts even if its version is lower, as after a restore of etcd.
     if (request.kind === "read") return this.#take(answer.lease, nowMs);
+    this.#onWritten(request, answer.lease, sentMs, nowMs);
+  }
+
+  #onWritten(
+    request: Extract<LeaseRequest, { lease: Lease }>,
+    stored: Lease | undefined,
+    sentMs: number,
+    nowMs: number,
+  ): void {
     this.#hasWritten = true;
     this.#refusedSinceMs = undefined;
-    this.watched(answer.lease, nowMs);
+    this.watched(stored, nowMs);
     if (request.kind !== "hold" || !this.#isHolder()) return;
     this.#role = "leader";
     this.#renewedMs = sentMs;
@@ -207,6 +232,21 @@ export class LeaderElection {
     this.#role = "unguarded";
     this.#pausedUntilMs += Math.min(lastedMs, longestPauseMs);
   }
+}
+
+/** A class may have characters that a name may not. */
+export function leaderLeaseName(loadBalancerClass: string): string {
+  if (loadBalancerClass === "") return "metallb-controller";
+  const hash = createHash("sha256").update(loadBalancerClass).digest("hex");
+  return `metallb-controller-${hash.slice(0, 8)}`;
+}
+
+/** What the HTTP status of a failed request means; 0: there was no answer. */
+export function answerOfError(request: LeaseRequest, status: number): LeaseAnswer {
+  if (status === 404 && request.kind === "read") return { kind: "stored", lease: undefined };
+  const isUpdate = request.kind !== "read" && request.lease.metadata.resourceVersion !== undefined;
+  if (status === 409 || (status === 404 && isUpdate)) return { kind: "conflict" };
+  return { kind: [400, 403, 404, 405, 422].includes(status) ? "refused" : "failed" };
 }
 
 function durationMsOf({ spec }: Lease): number {

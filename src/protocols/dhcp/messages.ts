@@ -18,6 +18,14 @@ export interface ClientMessage {
   readonly server?: string;
 }
 
+/** A message to send, and how long to listen for replies. */
+export interface DhcpRequest {
+  readonly message: ClientMessage;
+  /** The wait ends when this server has answered. */
+  readonly awaited?: string;
+  readonly waitMs: number;
+}
+
 export type ServerReply =
   | {
       readonly type: "offer" | "ack";

@@ -3,11 +3,12 @@
  * at once or never, and repeats nothing, as only the controller knows whether it still holds the Lease (DHCP-15).
  */
 import { isSameJson, type TokenBucket } from "../../base/index.ts";
-import { asDhcpRequest, type DhcpReply, type DhcpRequest } from "../../daemon/index.ts";
+import { asDhcpRequest, type DhcpReply } from "../../daemon/index.ts";
 import { type Config, poolContaining } from "../../model/config/index.ts";
 import { type FilterInstruction, PacketSocket } from "../../platform/linux/index.ts";
 import { monotonicMs, NamedTimers } from "../../platform/process/index.ts";
 import {
+  type DhcpRequest,
   decodeServerFrame,
   encodeClientFrame,
   type ServerReply,
