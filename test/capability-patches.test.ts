@@ -29,7 +29,7 @@ describe("the patch for answering in the kernel", () => {
       assert.deepEqual([drop, add], [["ALL"], ["BPF", "NET_ADMIN", "NET_RAW"]]);
       const flags = speakerCommand.parse([...container.args, "--node-name=n1"], {});
       assert.ok(flags.ok && flags.given.has("layer2-responder"));
-      assert.equal(speakerCommand.check(flags.values, "native"), undefined);
+      assert.equal(speakerCommand.check(flags.values, {}), undefined);
       const [plain] = before.spec.template.spec.containers;
       container.securityContext.capabilities.add = plain.securityContext.capabilities.add;
       container.args.pop();

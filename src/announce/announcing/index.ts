@@ -5,6 +5,7 @@ export { BgpProtocol, type BgpRoutes } from "./bgp-protocol.ts";
 export {
   announceable,
   type AnnounceableService,
+  type AnnouncementVeto,
   type KnownService,
   knownService,
   sharerOf,

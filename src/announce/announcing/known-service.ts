@@ -77,6 +77,9 @@ export type NothingToAnnounce =
   /** The Service belongs to another load balancer. */
   | "otherLoadBalancerClass";
 
+/** Why this node must not announce a Service that it otherwise could; undefined: it may. */
+export type AnnouncementVeto = (service: AnnounceableService) => NothingToAnnounce | undefined;
+
 export interface ServiceQuery {
   readonly key: string;
   readonly service: KnownService | undefined;
@@ -87,8 +90,6 @@ export interface ServiceQuery {
   readonly lbClass: string;
   /** The combined wish of all Services with its address, if it may share it. */
   readonly sharers?: { readonly wish: BalanceWish } | undefined;
-  /** Whether the end of its lease is still ahead. Default: it is. */
-  readonly isLeaseRunning?: boolean;
 }
 
 const noEndpoints: readonly ServiceEndpoint[] = [];
@@ -101,7 +102,6 @@ export function announceable({
   config,
   lbClass,
   sharers,
-  isLeaseRunning,
 }: ServiceQuery): AnnounceableService | NothingToAnnounce | undefined {
   // For v0.9.5 a Service without Endpoints counts as deleted (L2-11, K8S-8).
   const isForgotten = endpoints === undefined && config?.generation === "legacy";
@@ -114,13 +114,9 @@ export function announceable({
   const ips = service.ips!;
   const pool = commonPool(config, ips);
   if (pool === undefined) return "ipNotAllowed";
-  if (lacksLease(pool, service, isLeaseRunning)) return "noLease";
+  if (pool.dhcp === true && service.lease === undefined) return "noLease";
   const found = { key, service, ips, pool, generation, endpoints: endpoints ?? noEndpoints };
   return withBalancing(found, sharers);
-}
-
-function lacksLease({ dhcp }: Pool, { lease }: KnownService, isRunning = true): boolean {
-  return dhcp === true && (lease === undefined || !isRunning);
 }
 
 function withBalancing(

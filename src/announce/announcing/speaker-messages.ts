@@ -35,8 +35,8 @@ export type SpeakerEvent =
     }
   /** Claims of other speakers that changed. */
   | { readonly kind: "claims"; readonly claims: ClaimChanges }
-  /** The DHCP lease in the status of the Service is running, or has ended. */
-  | { readonly kind: "lease"; readonly key: string; readonly isRunning: boolean }
+  /** A veto against the Service has begun or ended. */
+  | { readonly kind: "veto-changed"; readonly key: string }
   /** The result of reading the configuration. */
   | { readonly kind: "config"; readonly outcome: ConfigOutcome }
   /** Names of this node's interfaces that an advertisement may list (L2-81). */

@@ -11,6 +11,7 @@ import { reportOutcome } from "./config-report.ts";
 import {
   announceable,
   type AnnounceableService,
+  type AnnouncementVeto,
   type KnownService,
   knownService,
   sharerOf,
@@ -50,8 +51,7 @@ export class Speaker<Payload = unknown, Own extends { readonly kind: string } = 
   readonly #protocols: Protocol<Payload, Own>[];
   readonly #services = new Map<string, KnownService>();
   readonly #endpoints = new Map<string, readonly ServiceEndpoint[]>();
-  /** Services whose DHCP lease is running. */
-  readonly #leased = new Set<string>();
+  readonly #vetoes: AnnouncementVeto[] = [];
   readonly #sharers = new SharerWishes();
   readonly #announced = new AnnouncementTable<Payload>();
   /** Names of nodes and of members. */
@@ -72,6 +72,11 @@ export class Speaker<Payload = unknown, Own extends { readonly kind: string } = 
   /** As the option `protocols`, before the first event. */
   addProtocol(protocol: Protocol<Payload, Own>): void {
     this.#protocols.push(protocol);
+  }
+
+  /** To be called before the first event. */
+  addVeto(veto: AnnouncementVeto): void {
+    this.#vetoes.push(veto);
   }
 
   /** As the option `awaitsMembers`, before the first event. */
@@ -122,9 +127,7 @@ export class Speaker<Payload = unknown, Own extends { readonly kind: string } = 
         return this.#takeEndpoints(event);
       case "node":
         return this.#takeNode(event);
-      case "lease":
-        if (event.isRunning) this.#leased.add(event.key);
-        else this.#leased.delete(event.key);
+      case "veto-changed":
         return this.#handleOne(event.key, "service");
       case "members":
         for (const name of event.alive) this.#nodes.add(name);
@@ -271,15 +274,16 @@ export class Speaker<Payload = unknown, Own extends { readonly kind: string } = 
     key: string,
     ifMissing?: readonly ServiceEndpoint[],
   ): ReturnType<typeof announceable> {
-    return announceable({
+    const found = announceable({
       key,
       service: this.#services.get(key),
       endpoints: this.#endpoints.get(key) ?? ifMissing,
       config: this.#config,
       lbClass: this.#options.lbClass,
       sharers: this.#sharers.of(key),
-      isLeaseRunning: this.#leased.has(key),
     });
+    if (typeof found !== "object") return found;
+    return this.#vetoes.map((veto) => veto(found)).find(Boolean) ?? found;
   }
 
   /** Adds Services to the pass. Those that wait already keep their place and cause. */

@@ -1,9 +1,10 @@
 /** The flags of FRR and frr-k8s, which all came with v0.16. */
-import { type FlagSpecs, textFlag } from "../../platform/process/index.ts";
-import type { SpeakerSetup } from "../core/feature.ts";
+import { type FlagSpecs, switchFlag, textFlag } from "../../platform/process/index.ts";
+import type { SpeakerEnvironment, SpeakerSetup } from "../core/feature.ts";
 
 export const bgpFlags = {
   "frrk8s-namespace": textFlag("namespace of frr-k8s", { env: "FRRK8S_NAMESPACE" }),
+  "frrk8s-secret-passthrough": switchFlag("hand secret references to frr-k8s"),
   "bgp-debounce-timeout": {
     kind: "int",
     default: 3000,
@@ -15,10 +16,16 @@ export const bgpFlags = {
 /** BGP-1: a variable that is set but empty is not one of these values. */
 const bgpTypes = ["native", "frr", "frr-k8s"];
 
+/** The implementation that has the sessions. It also sets the limits of a configuration. */
+export function bgpTypeOf(env: SpeakerEnvironment): string {
+  return env["METALLB_BGP_TYPE"] ?? "native";
+}
+
 export function findBadBgpFlag(
   flags: SpeakerSetup<typeof bgpFlags>["flags"],
-  bgpType: string,
+  env: SpeakerEnvironment,
 ): string | undefined {
+  const bgpType = bgpTypeOf(env);
   if (!bgpTypes.includes(bgpType)) {
     return `METALLB_BGP_TYPE="${bgpType}": it must be one of ${bgpTypes.join(", ")}, or not set`;
   }

@@ -4,11 +4,12 @@ import { serviceBgpStatuses } from "../../model/status/index.ts";
 import { defineFeature, type OpenFeature, type SpeakerContext } from "../core/feature.ts";
 import type { ProtocolEdge } from "../core/protocol-edge.ts";
 import { Reporter } from "../core/reporter.ts";
-import { bgpFlags, findBadBgpFlag } from "./flags.ts";
+import { bgpFlags, bgpTypeOf, findBadBgpFlag } from "./flags.ts";
 import { behindKubeProxy } from "./kube-proxy-gate.ts";
 import { bgpMetrics } from "./metrics.ts";
 
 export interface BgpOffer {
+  readonly bgpType: string;
   /** Absent if this speaker has no sessions itself. */
   readonly peersDown?: () => readonly string[];
 }
@@ -19,13 +20,17 @@ export function bgp() {
     modernFlags: bgpFlags,
     metrics: bgpMetrics,
     checkFlags: findBadBgpFlag,
+    configOptions: ({ env, flags }) => ({
+      bgpType: bgpTypeOf(env),
+      passesSecrets: flags["frrk8s-secret-passthrough"],
+    }),
     async open(speaker) {
-      const { nodeName: self, ignoresExcludeLabel, bgpType, cluster } = speaker;
-      const { edge, ...sessions } = await openSessions(speaker);
+      const { nodeName: self, ignoresExcludeLabel, cluster } = speaker;
+      const bgpType = bgpTypeOf(speaker.env);
+      const { edge, peersDown, ...sessions } = await openSessions({ ...speaker, bgpType });
       const healthPortOf = (service: string) =>
         cluster.serviceOf(service)?.view.healthCheckNodePort;
       return {
-        offer: {},
         endpoints: { "/bgp": () => ({ self, off: "FRR has the sessions" }) },
         announces: {
           protocol: new BgpProtocol({ nodeName: self, ignoresExcludeLabel, bgpType }),
@@ -33,19 +38,19 @@ export function bgp() {
           statusKind: serviceBgpStatuses,
         },
         ...sessions,
+        offer: { bgpType, ...(peersDown && { peersDown }) },
       };
     },
   });
 }
 
-interface Sessions extends OpenFeature {
+interface Sessions extends OpenFeature, Pick<BgpOffer, "peersDown"> {
   readonly edge: ProtocolEdge<BgpRoutes>;
-  readonly offer?: BgpOffer;
 }
 
 /** Loads only the implementation in use. */
 async function openSessions(
-  speaker: SpeakerContext<typeof bgpFlags, typeof bgpMetrics>,
+  speaker: SpeakerContext<typeof bgpFlags, typeof bgpMetrics> & Pick<BgpOffer, "bgpType">,
 ): Promise<Sessions> {
   const { flags, nodeName, logger, namespace, bgpType } = speaker;
   if (bgpType === "frr-k8s") {
@@ -67,7 +72,7 @@ async function openSessions(
   const edge = new BgpEdge({ nodeName, logger, reporter, metrics: speaker.addMetrics() });
   return {
     edge,
-    offer: { peersDown: () => edge.peersDown() },
+    peersDown: () => edge.peersDown(),
     endpoints: { "/bgp": () => ({ self: nodeName, sessions: edge.sessions() }) },
     status: () => ({ bgp: edge.status() }),
     beforeScrape: () => edge.showMetrics(),

@@ -44,7 +44,7 @@ describe("speaker flags", () => {
     assert.equal(flags["ml-labels"], "app=metallb,component=speaker");
     assert.equal(flags["ml-namespace"], "metallb-system");
     assert.equal(flags["ml-secret-key"], "s3cret");
-    assert.equal(speakerCommand.check(flags, "native"), undefined);
+    assert.equal(speakerCommand.check(flags, { METALLB_BGP_TYPE: "native" }), undefined);
   });
 
   it("wire checks are on unless a flag or variable switches them off", () => {
@@ -61,19 +61,28 @@ describe("speaker flags", () => {
   it("BGP-1: an unknown METALLB_BGP_TYPE stops the speaker, also an empty one", () => {
     const flags = values(["--node-name=n1"]);
     assert.match(
-      speakerCommand.check(flags, "bird") ?? "",
+      speakerCommand.check(flags, { METALLB_BGP_TYPE: "bird" }) ?? "",
       /METALLB_BGP_TYPE="bird".*native, frr, frr-k8s/,
     );
-    assert.match(speakerCommand.check(flags, "") ?? "", /METALLB_BGP_TYPE=""/);
-    assert.equal(speakerCommand.check(flags, "frr"), undefined);
+    assert.match(
+      speakerCommand.check(flags, { METALLB_BGP_TYPE: "" }) ?? "",
+      /METALLB_BGP_TYPE=""/,
+    );
+    assert.equal(speakerCommand.check(flags, { METALLB_BGP_TYPE: "frr" }), undefined);
   });
 
   it("FL-2: passing secrets through needs frr-k8s and its namespace", () => {
     const argv = ["--node-name=n1", "--frrk8s-secret-passthrough"];
-    assert.match(speakerCommand.check(values(argv), "native") ?? "", /METALLB_BGP_TYPE=frr-k8s/);
-    assert.match(speakerCommand.check(values(argv), "frr-k8s") ?? "", /--frrk8s-namespace/);
+    assert.match(
+      speakerCommand.check(values(argv), { METALLB_BGP_TYPE: "native" }) ?? "",
+      /METALLB_BGP_TYPE=frr-k8s/,
+    );
+    assert.match(
+      speakerCommand.check(values(argv), { METALLB_BGP_TYPE: "frr-k8s" }) ?? "",
+      /--frrk8s-namespace/,
+    );
     const whole = values([...argv, "--frrk8s-namespace=frr"]);
-    assert.equal(speakerCommand.check(whole, "frr-k8s"), undefined);
+    assert.equal(speakerCommand.check(whole, { METALLB_BGP_TYPE: "frr-k8s" }), undefined);
   });
 
   it("FL-2: the responder is auto, kernel or packet, and the error names any other value", () => {
@@ -81,7 +90,9 @@ describe("speaker flags", () => {
     const env = { METALLB_LAYER2_RESPONDER: "packet" };
     assert.equal(values([], env)["layer2-responder"], "packet");
     const found = (value: string) =>
-      speakerCommand.check(values(["--node-name=n1", `--layer2-responder=${value}`]), "native");
+      speakerCommand.check(values(["--node-name=n1", `--layer2-responder=${value}`]), {
+        METALLB_BGP_TYPE: "native",
+      });
     for (const value of ["auto", "kernel", "packet"]) assert.equal(found(value), undefined);
     assert.match(found("xdp") ?? "", /^--layer2-responder=xdp: .*one of auto, kernel, packet$/);
     assert.match(found("") ?? "", /^--layer2-responder=: /);
@@ -98,7 +109,7 @@ describe("speaker flags", () => {
 
   it("L2-220 LC-43: without a node name the speaker does not start, and the error says how to set it", () => {
     assert.match(
-      speakerCommand.check(values([]), "native") ?? "",
+      speakerCommand.check(values([]), { METALLB_BGP_TYPE: "native" }) ?? "",
       /METALLB_NODE_NAME.*--node-name/,
     );
   });
@@ -106,11 +117,15 @@ describe("speaker flags", () => {
   it("FL-2 FL-4: bad values of v0.16's flags are found", () => {
     const node = "--node-name=n1";
     assert.match(
-      speakerCommand.check(values([node, "--bgp-debounce-timeout=0"]), "native") ?? "",
+      speakerCommand.check(values([node, "--bgp-debounce-timeout=0"]), {
+        METALLB_BGP_TYPE: "native",
+      }) ?? "",
       /positive/,
     );
     assert.match(
-      speakerCommand.check(values([node, "--tls-min-version=TLS9"]), "native") ?? "",
+      speakerCommand.check(values([node, "--tls-min-version=TLS9"]), {
+        METALLB_BGP_TYPE: "native",
+      }) ?? "",
       /TLS9/,
     );
   });

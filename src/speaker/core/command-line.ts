@@ -24,7 +24,7 @@ export interface SpeakerCommandLine<Flags extends FlagSpecs> {
   /** Environment variables replace absent flags (FL-1). */
   readonly parse: (argv: readonly string[], env: SpeakerEnvironment) => FlagResult<Flags>;
   /** The first value with which the speaker must not start, as a sentence (FL-2: exit 1). */
-  readonly check: (flags: FlagValues<Flags>, bgpType: string) => string | undefined;
+  readonly check: (flags: FlagValues<Flags>, env: SpeakerEnvironment) => string | undefined;
 }
 
 const modernPort = 9120;
@@ -43,12 +43,12 @@ export function speakerCommandLine<Features extends readonly FeatureFlags[]>(
       const isModern = parsed.ok && !parsed.given.has("config") && !parsed.given.has("port");
       return isModern ? { ...parsed, values: { ...parsed.values, port: modernPort } } : parsed;
     },
-    check: (values, bgpType) => {
+    check: (values, env) => {
       if (values["node-name"] === "") {
         return "the node's name is unknown: set METALLB_NODE_NAME (from spec.nodeName) or --node-name";
       }
       const tls = parseTlsFlags(values);
-      const errors = features.map((one) => one.checkFlags?.(values as never, bgpType));
+      const errors = features.map((one) => one.checkFlags?.(values as never, env));
       return errors.find(Boolean) ?? (tls.ok ? undefined : tls.error);
     },
   };

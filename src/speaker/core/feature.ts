@@ -3,10 +3,15 @@
  * builds on, and returns the declaration below. Each speaker loads every `index.ts`, so a feature that can be off imports
  * the rest of its code in `open`.
  */
-import type { Protocol, ProtocolCommand, SpeakerEvent } from "../../announce/announcing/index.ts";
+import type {
+  AnnouncementVeto,
+  Protocol,
+  ProtocolCommand,
+  SpeakerEvent,
+} from "../../announce/announcing/index.ts";
 import type { ServiceEndpoint } from "../../announce/election/index.ts";
-import type { WireCondition } from "../../announce/wire-checks/index.ts";
 import type { PostEndpoints } from "../../daemon/index.ts";
+import type { ConfigSourceOptions } from "../../model/config/index.ts";
 import type { KubeObject } from "../../model/kube/index.ts";
 import type { SpeakerEndpoints, StatusResponse } from "../../model/speaker-api/index.ts";
 import type { ServiceStatusKind } from "../../model/status/index.ts";
@@ -18,6 +23,7 @@ import type { SpeakerView } from "./speaker-view.ts";
 import type { coreFlags } from "./flags.ts";
 import type { MoveLog } from "./move-log.ts";
 import type { ProtocolEdge } from "./protocol-edge.ts";
+import type { FirstConditions } from "./service-status-writer.ts";
 import type { RingMembers, SpeakerObserver } from "./speaker-observer.ts";
 
 export type SpeakerEnvironment = Readonly<Record<string, string | undefined>>;
@@ -30,7 +36,9 @@ export interface Feature<Flags extends FlagSpecs, Table, Prepared, Opened extend
   /** They are in the reference, and on `/metrics` once the feature has called `addMetrics`. */
   readonly metrics?: Table;
   /** The first value with which the speaker must not start, as a sentence (FL-2). */
-  checkFlags?(flags: SpeakerSetup<Flags>["flags"], bgpType: string): string | undefined;
+  checkFlags?(flags: SpeakerSetup<Flags>["flags"], env: SpeakerEnvironment): string | undefined;
+  /** What the feature changes in how the configuration is read. */
+  configOptions?(setup: SpeakerSetup<Flags>): Partial<ConfigSourceOptions>;
   /** Reads files and tries the kernel, before the speaker waits for the API server. Throws if it must not start. */
   prepare?(setup: SpeakerSetup<Flags>): Prepared;
   /** No event happens until all features are open, so none is missed while one loads its code. */
@@ -63,8 +71,6 @@ export interface SpeakerSetup<Flags extends FlagSpecs = {}> {
   readonly isModern: boolean;
   readonly nodeName: string;
   readonly ignoresExcludeLabel: boolean;
-  /** `METALLB_BGP_TYPE`, which also sets the limits of a configuration. */
-  readonly bgpType: string;
   /** Interfaces with matching names are not used (L2-85). */
   readonly exclusion: RegExp | undefined;
 }
@@ -74,7 +80,7 @@ export interface SpeakerContext<
   Table = unknown,
 > extends SpeakerSetup<Flags> {
   readonly client: KubeClient;
-  /** That of the configuration. */
+  /** Namespace of the configuration objects. */
   readonly namespace: string;
   /** This speaker's pod. Undefined as v0.9.5, whose role does not allow reading it. */
   readonly pod: KubeObject | undefined;
@@ -82,9 +88,9 @@ export interface SpeakerContext<
   readonly ownEvents: Pick<EventRecorder, "record">;
   readonly cluster: SpeakerView;
   readonly moves: MoveLog;
-  /** Gives the core what other speakers say, which DHCP leases are running, and endpoints that are to be revised. */
+  /** Gives the core what other speakers say, Services whose veto has changed, and endpoints that are to be revised. */
   readonly send: (
-    event: RingMembers | Extract<SpeakerEvent, { kind: "claims" | "lease" | "endpoints" }>,
+    event: RingMembers | Extract<SpeakerEvent, { kind: "claims" | "veto-changed" | "endpoints" }>,
   ) => void;
   readonly addMetrics: () => MetricsOf<Table>;
   readonly offerOf: <Offer>(earlier: Offering<Offer>) => Offer;
@@ -104,9 +110,9 @@ export interface OpenFeature extends SpeakerObserver {
   /** The feature sends the members, and nothing is announced before it has. */
   readonly sendsMembers?: boolean;
   /** By protocol: the conditions with which the status object of a Service is created. */
-  readonly firstConditions?: Readonly<
-    Record<string, (service: string) => readonly WireCondition[]>
-  >;
+  readonly firstConditions?: Readonly<Record<string, FirstConditions>>;
+  /** Keeps this node from announcing some Services. The feature sends `veto-changed` when its answer changes. */
+  readonly veto?: AnnouncementVeto;
   /** HTTP endpoints by path, which respond to GET with JSON. */
   readonly endpoints?: Partial<SpeakerEndpoints> & JsonEndpoints;
   /** On the HTTPS server, which other hosts reach. */

@@ -5,8 +5,6 @@ import { type FlagSpecs, modernFlags, switchFlag, textFlag } from "../../platfor
 /** Those of v0.16. */
 export const modernCoreFlags = {
   ...modernFlags,
-  // It changes how the configuration is read.
-  "frrk8s-secret-passthrough": switchFlag("hand secret references to frr-k8s"),
   "ignore-exclude-lb": switchFlag("announce from nodes excluded by label too"),
 } as const satisfies FlagSpecs;
 

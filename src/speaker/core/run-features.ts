@@ -46,8 +46,7 @@ export function runFeatures(
     env,
     output,
     run: async (flags, logger, processInterface) => {
-      const bgpType = env["METALLB_BGP_TYPE"] ?? "native";
-      const bad = commandLine.check(flags, bgpType);
+      const bad = commandLine.check(flags, env);
       if (bad !== undefined) throw new Error(bad);
       const isModern = processInterface === "modern";
       await run(features as readonly AnyFeature[], {
@@ -55,7 +54,6 @@ export function runFeatures(
         env,
         logger,
         isModern,
-        bgpType,
         nodeName: flags["node-name"],
         ignoresExcludeLabel: flags["ignore-exclude-lb"],
         exclusion: isModern ? readExcludedInterfaces() : undefined,
@@ -76,7 +74,14 @@ async function run(features: readonly AnyFeature[], setup: SpeakerSetup): Promis
   try {
     const parts = { ...setup, client, namespace, pod: await ownPod(setup, client, namespace) };
     const metrics = new Metrics();
-    loop = new SpeakerLoop(parts, metrics.add({ ...clientMetrics, ...speakerMetrics }));
+    const configOptions = Object.assign(
+      {},
+      ...features.map((feature) => feature.configOptions?.(setup as never)),
+    );
+    loop = new SpeakerLoop(
+      { ...parts, configOptions },
+      metrics.add({ ...clientMetrics, ...speakerMetrics }),
+    );
     const { view: cluster, ownEvents, moves } = loop;
     const context = { ...parts, cluster, ownEvents, moves, send: loop.take.bind(loop) };
     const opened = await openFeatures(prepared, context, { loop, metrics });

@@ -21,7 +21,6 @@ import {
   statusesOfOthers,
   type StatusWriter,
 } from "../../model/status/index.ts";
-import type { WireCondition } from "../../announce/wire-checks/index.ts";
 import { GatheringQueue } from "./gathering-queue.ts";
 import { projectServiceStatus } from "./projections.ts";
 
@@ -32,13 +31,15 @@ const namesPerList = 50;
 /** Time for the previous owners to delete their objects themselves. */
 const clearAfterMs = 1000;
 
+export type FirstConditions = (service: string) => Parameters<typeof mergeConditions>[1];
+
 export interface ServiceStatusOptions {
   readonly client: KubeClient;
   readonly logger: Logger;
   readonly kind: ServiceStatusKind;
   readonly writer: StatusWriter;
   /** Conditions for the first status of a Service. Default: none. */
-  readonly firstConditions?: (service: string) => readonly WireCondition[];
+  readonly firstConditions?: FirstConditions;
 }
 
 type StatusesByService = ReadonlyMap<string | undefined, ServiceStatus[]>;

@@ -59,7 +59,13 @@ describe("the speaker's loop in a pass over many Services", () => {
         if (event === "serviceAnnounced") logged.push(service);
       },
     });
-    const setup = { flags: parsed.values, env: {}, logger, isModern: false, bgpType: "native" };
+    const setup = {
+      flags: parsed.values,
+      env: {},
+      logger,
+      isModern: false,
+      configOptions: { bgpType: "native" },
+    };
     const node = { nodeName: "n1", ignoresExcludeLabel: false, exclusion: undefined };
     const metrics = new Metrics().add({ ...clientMetrics, ...speakerMetrics });
     loop = new SpeakerLoop({ ...setup, ...node, client, namespace, pod: undefined }, metrics);

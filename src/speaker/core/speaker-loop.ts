@@ -1,6 +1,10 @@
 /** The speaker's state machine, fed by the cluster. The features' edges carry out its commands. */
 
-import { type ConfigOutcome, ConfigSource } from "../../model/config/index.ts";
+import {
+  type ConfigOutcome,
+  ConfigSource,
+  type ConfigSourceOptions,
+} from "../../model/config/index.ts";
 import { formatAddress } from "../../protocols/ip/index.ts";
 import type { Node } from "../../model/kube/index.ts";
 import { type NetworkInterface, planInterfaces } from "../../protocols/layer2/index.ts";
@@ -35,7 +39,18 @@ import type { ServiceStatusKind } from "../../model/status/index.ts";
 import type { SpeakerView } from "./speaker-view.ts";
 import type { OpenFeature, SpeakerContext, SpeakerSetup } from "./feature.ts";
 
-type LoopParts = SpeakerSetup & Pick<SpeakerContext, "client" | "namespace" | "pod">;
+interface LoopParts extends SpeakerSetup, Pick<SpeakerContext, "client" | "namespace" | "pod"> {
+  /** Those of all features. */
+  readonly configOptions: Omit<ConfigSourceOptions, "scope" | "namespace" | "configName" | "held">;
+}
+
+/** The parts that carry out the decisions of one protocol. */
+interface Announcer {
+  readonly edge: ProtocolEdge;
+  readonly statuses: ServiceStatusWriter | undefined;
+  /** By Service: another node owns it now, and this one announces it until the new owner has begun. */
+  readonly handovers: NamedTimers;
+}
 
 /** Handles one event at a time, and carries out its commands before the next (L2-16). */
 export class SpeakerLoop {
@@ -53,8 +68,6 @@ export class SpeakerLoop {
   readonly #moveEvents: MoveEvents;
   /** Absent as v0.9.5, which reports in no objects (ST-10, ST-20). */
   readonly #state: ConfigurationStateWriter | undefined;
-  /** The writers of status objects, by protocol. */
-  readonly #statuses = new Map<string, ServiceStatusWriter>();
   #interfaces: { close(): void } | undefined;
   readonly #interfacePace: InterfacePace;
   #nextInterfaces: NodeJS.Immediate | undefined;
@@ -63,14 +76,10 @@ export class SpeakerLoop {
   #election: Promise<void> | undefined;
   #isStopped = false;
   readonly #features: OpenFeature[] = [];
-  readonly #edges = new Map<string, ProtocolEdge>();
+  /** By protocol. */
+  readonly #announcers = new Map<string, Announcer>();
   /** The edges come first, so that announcements do not wait for checks. */
   #observers: readonly SpeakerObserver[] = [];
-  /**
-   * Services that another node owns now, and that this one announces until the new owner has begun; by protocol and
-   * Service.
-   */
-  readonly #handedOver = new NamedTimers((name) => this.#stopAnnouncing(name));
   readonly #timers = new NamedTimers<"moves">(() => this.#onMovesTimer());
   readonly #awaited = new Set(["synced", "config"]);
   readonly #nodes = new Map<string, Node>();
@@ -96,9 +105,9 @@ export class SpeakerLoop {
     this.#reporter = new Reporter({ nodeName, logger, ownEvents: this.ownEvents });
     this.#moveEvents = new MoveEvents(nodeName, monotonicMs());
     this.#source = new ConfigSource({
-      ...parts,
+      ...parts.configOptions,
+      namespace,
       configName,
-      passesSecrets: flags["frrk8s-secret-passthrough"],
       scope: { nodeName },
       held: () => this.#speaker.held(),
     });
@@ -134,27 +143,29 @@ export class SpeakerLoop {
 
   /** To be called before `start`. */
   add(feature: OpenFeature): void {
-    const { announces, sendsMembers } = feature;
+    const { announces, sendsMembers, veto } = feature;
     if (sendsMembers) this.#speaker.awaitMembers();
+    if (veto !== undefined) this.#speaker.addVeto(veto);
     if (announces !== undefined) {
-      this.#speaker.addProtocol(announces.protocol);
-      this.#edges.set(announces.protocol.name, announces.edge);
-      if (announces.statusKind) this.#addStatuses(announces.protocol.name, announces.statusKind);
+      const { protocol, edge, statusKind } = announces;
+      this.#speaker.addProtocol(protocol);
+      this.#announcers.set(protocol.name, {
+        edge,
+        statuses: statusKind && this.#statusWriter(protocol.name, statusKind),
+        handovers: new NamedTimers((service) => this.#stopAnnouncing(protocol.name, service)),
+      });
     }
     this.#features.push(feature);
-    this.#observers = [...this.#edges.values(), ...this.#features];
+    this.#observers = [...this.#announcers.values().map(({ edge }) => edge), ...this.#features];
   }
 
-  #addStatuses(protocol: string, kind: ServiceStatusKind): void {
+  #statusWriter(protocol: string, kind: ServiceStatusKind): ServiceStatusWriter | undefined {
     const { client, logger, namespace, nodeName: node, pod } = this.#parts;
-    if (pod === undefined) return;
+    if (pod === undefined) return undefined;
     const firstConditions = (service: string) =>
-      this.#features.flatMap((one) => one.firstConditions?.[protocol]?.(service) ?? []);
+      this.#features.flatMap((feature) => feature.firstConditions?.[protocol]?.(service) ?? []);
     const writer = { node, namespace, pod };
-    this.#statuses.set(
-      protocol,
-      new ServiceStatusWriter({ client, logger, writer, kind, firstConditions }),
-    );
+    return new ServiceStatusWriter({ client, logger, writer, kind, firstConditions });
   }
 
   /** Interfaces are watched at once. Announcing begins with the first configuration and pass (L2-160). */
@@ -179,7 +190,7 @@ export class SpeakerLoop {
     const isLeaving = node !== undefined && isOutOfService(node, ignoresExcludeLabel);
     await Promise.all([
       ...this.#features.map(async (feature) => feature.leave?.()),
-      ...this.#edges.values().map(async (edge) => edge.leave?.(isLeaving, drainMs(pod))),
+      ...this.#announcers.values().map(async ({ edge }) => edge.leave?.(isLeaving, drainMs(pod))),
     ]);
   }
 
@@ -189,10 +200,12 @@ export class SpeakerLoop {
     this.#watch.stop();
     this.#config.stop();
     this.#state?.stop();
-    for (const writer of this.#statuses.values()) writer.stop();
+    for (const { statuses, handovers } of this.#announcers.values()) {
+      statuses?.stop();
+      handovers.cancelAll();
+    }
     clearImmediate(this.#nextTurn);
     clearImmediate(this.#nextInterfaces);
-    this.#handedOver.cancelAll();
     this.#timers.cancelAll();
     this.#reports.flush();
     this.#recorder.stop();
@@ -215,7 +228,7 @@ export class SpeakerLoop {
   }
 
   #announcedServices(): readonly string[] {
-    const leaving = [...this.#handedOver.names()].map((name) => name.slice(name.indexOf(" ") + 1));
+    const leaving = this.#announcers.values().flatMap(({ handovers }) => handovers.names());
     return [...new Set([...this.#speaker.announced.keys(), ...leaving])];
   }
 
@@ -289,7 +302,7 @@ export class SpeakerLoop {
         return;
       case "passed-all":
         // Before this point, objects of Services that are yet to be announced would count as obsolete.
-        for (const writer of this.#statuses.values()) writer.start();
+        for (const { statuses } of this.#announcers.values()) statuses?.start();
         this.#notify(command);
         this.#reportMoves();
         this.#readiness.decided();
@@ -327,12 +340,13 @@ export class SpeakerLoop {
     const { nodeName: node } = this.#parts;
     const { service, announcement, status } = command;
     const { ips, protocol } = announcement;
-    this.#handedOver.cancel(`${protocol} ${service}`);
-    this.#edges.get(protocol)?.announce(service, announcement);
+    const { edge, statuses, handovers } = this.#announcerOf(protocol);
+    handovers.cancel(service);
+    edge.announce(service, announcement);
     for (const ip of ips) {
       this.#metrics.announced.set(1, { service, protocol, node, ip: formatAddress(ip) });
     }
-    this.#statuses.get(protocol)?.set(service, status);
+    statuses?.set(service, status);
     this.#notify({ kind: "announced", service, protocol, ips });
   }
 
@@ -370,10 +384,15 @@ export class SpeakerLoop {
     this.#parts.logger.info({ event, ...why, addresses: addressesIn(group), ...times, msg });
   }
 
-  #stopAnnouncing(name: string): void {
-    const [protocol = "", service = ""] = name.split(" ");
-    this.#edges.get(protocol)?.withdraw(service);
-    this.#statuses.get(protocol)?.set(service, undefined);
+  /** The state machine has only the protocols that `add` gave it. */
+  #announcerOf(protocol: string): Announcer {
+    return this.#announcers.get(protocol)!;
+  }
+
+  #stopAnnouncing(protocol: string, service: string): void {
+    const { edge, statuses } = this.#announcerOf(protocol);
+    edge.withdraw(service);
+    statuses?.set(service, undefined);
     this.#notify({ kind: "announced", service, protocol, ips: [] });
   }
 
@@ -381,14 +400,14 @@ export class SpeakerLoop {
     const { nodeName: node } = this.#parts;
     const { service, announcement, isHandedOver } = command;
     const { protocol } = announcement;
-    const name = `${protocol} ${service}`;
-    this.#handedOver.cancel(name);
+    const { edge, statuses, handovers } = this.#announcerOf(protocol);
+    handovers.cancel(service);
     // Make before break: for a moment two nodes answer, so that there is no gap.
-    const leavingMs = isHandedOver ? this.#edges.get(protocol)?.handOver?.(service) : undefined;
-    if (isHandedOver) this.#handedOver.set(name, leavingMs ?? handoverMs);
-    else this.#stopAnnouncing(name);
+    const leavingMs = isHandedOver ? edge.handOver?.(service) : undefined;
+    if (isHandedOver) handovers.set(service, leavingMs ?? handoverMs);
+    else this.#stopAnnouncing(protocol, service);
     // Routers may send packets until the end. The status stays until then, as users switch a node off when it has none.
-    if (leavingMs === undefined) this.#statuses.get(protocol)?.set(service, undefined);
+    if (leavingMs === undefined) statuses?.set(service, undefined);
     for (const ip of announcement.ips) {
       this.#metrics.announced.remove({ service, protocol, node, ip: formatAddress(ip) });
     }

@@ -1,4 +1,4 @@
-/** Addresses from DHCP: sends the controller's messages to the LAN, and tells the core which leases are running. */
+/** Addresses from DHCP: sends the controller's messages to the LAN, and keeps an address from being announced after its lease. */
 import { TokenBucket } from "../../base/index.ts";
 import { dhcpPath } from "../../daemon/index.ts";
 import type { Config } from "../../model/config/index.ts";
@@ -9,7 +9,8 @@ import type { ProbesOffer } from "../probes/index.ts";
 /** Leases end by the wall clock, which may be set while a timer runs. */
 const maxSleepMs = 60_000;
 /** A controller paces its messages, but this node may serve several, or an older one (DHCP-13). */
-const [framesAtOnce, msPerFrame] = [2, 200];
+const framesAtOnce = 2;
+const msPerFrame = 200;
 
 export function dhcp({ probes }: { readonly probes: Offering<ProbesOffer | undefined> }) {
   return defineFeature({
@@ -25,7 +26,7 @@ export function dhcp({ probes }: { readonly probes: Offering<ProbesOffer | undef
         if (isRunning === running.has(key)) return;
         if (isRunning) running.add(key);
         else running.delete(key);
-        speaker.send({ kind: "lease", key, isRunning });
+        speaker.send({ kind: "veto-changed", key });
       };
       let config: Config | undefined;
       const stopping = new AbortController();
@@ -36,6 +37,7 @@ export function dhcp({ probes }: { readonly probes: Offering<ProbesOffer | undef
       };
       return {
         ...(lan && { postEndpoints: { [dhcpPath]: respond } }),
+        veto: ({ key, pool }) => (pool.dhcp === true && !running.has(key) ? "noLease" : undefined),
         on(change) {
           if (change.kind === "service") checkLease(change.key);
           if (change.kind === "config-accepted") ({ config } = change);

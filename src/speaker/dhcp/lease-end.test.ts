@@ -22,6 +22,7 @@ async function startSpeaker(context: TestContext) {
     parts as never,
     undefined,
   );
+  core.addVeto(feature.veto);
   context.after(() => feature.close());
   return {
     mayAnnounce: () => core.announceable(key) !== undefined,

@@ -28,16 +28,18 @@ export function reports(needs: Needs) {
       const { secrets, membership } = offerOf(needs.ring);
       const { protocol: layer2, announcer } = offerOf(needs.responder);
       const [wire, failover] = [offerOf(needs.wire), offerOf(needs.failover)];
+      const { bgpType, peersDown } = offerOf(needs.sessions);
       const metrics = speaker.addMetrics();
       const reporter = new Reporter(speaker);
-      const unannounced = new UnannouncedWatch({ ...speaker, layer2, reporter });
+      const unannounced = new UnannouncedWatch({ ...speaker, bgpType, layer2, reporter });
       const config = new NodeConfigReport(self, namespace);
       return {
         endpoints: {
           "/node": nodeEndpoint({
             ...speaker,
             config,
-            peersDown: offerOf(needs.sessions).peersDown,
+            bgpType,
+            peersDown,
             secret: () => secrets.current,
             checkReach: membership && (() => membership.checkReach()),
             unavailable: () => unavailableFeatures(announcer.responder, failover?.failure),

@@ -5,7 +5,9 @@ import { frrLogLevel } from "./frr-conf.ts";
 import { FrrEdge } from "./frr-edge.ts";
 import { Reloader } from "./reloader.ts";
 
-type FrrSetup = Pick<SpeakerSetup<typeof bgpFlags>, "flags" | "env" | "logger" | "bgpType">;
+type FrrSetup = Pick<SpeakerSetup<typeof bgpFlags>, "flags" | "env" | "logger"> & {
+  readonly bgpType: string;
+};
 
 /** Undefined if METALLB_BGP_TYPE is not `frr`, or if the pod has no FRR. In that case the speaker has the sessions itself. */
 export function openFrr({ flags, env, logger, bgpType }: FrrSetup): FrrEdge | undefined {
