@@ -26,17 +26,32 @@ interface DhcpContext {
 }
 
 const ethertypeIpv4 = 0x0800;
+const udp = 17;
+const clientPort = 68;
+const fragmentOffsetMask = 0x1fff;
+/** Offsets in a frame. That of the port is without the IP header, whose length varies. */
+const offsets = { ipHeader: 14, fragment: 20, protocol: 23, destinationPort: 16 };
+/** Opcodes of classic BPF. A jump skips its first number of instructions if true, and its second if false. */
+const opcodes = {
+  loadByte: 0x30,
+  loadHalfWord: 0x28,
+  loadIpHeaderLength: 0xb1,
+  loadHalfWordAfterIpHeader: 0x48,
+  jumpIfEqual: 0x15,
+  jumpIfAnyBit: 0x45,
+  acceptBytes: 0x06,
+};
 /** Accepts UDP to port 68 that is no later fragment. All other traffic of the interface stays in the kernel. */
 const clientPortFilter: readonly FilterInstruction[] = [
-  [0x30, 0, 0, 23],
-  [0x15, 0, 6, 17],
-  [0x28, 0, 0, 20],
-  [0x45, 4, 0, 0x1fff],
-  [0xb1, 0, 0, 14],
-  [0x48, 0, 0, 16],
-  [0x15, 0, 1, 68],
-  [0x06, 0, 0, 0xffff],
-  [0x06, 0, 0, 0],
+  [opcodes.loadByte, 0, 0, offsets.protocol],
+  [opcodes.jumpIfEqual, 0, 6, udp],
+  [opcodes.loadHalfWord, 0, 0, offsets.fragment],
+  [opcodes.jumpIfAnyBit, 4, 0, fragmentOffsetMask],
+  [opcodes.loadIpHeaderLength, 0, 0, offsets.ipHeader],
+  [opcodes.loadHalfWordAfterIpHeader, 0, 0, offsets.destinationPort],
+  [opcodes.jumpIfEqual, 0, 1, clientPort],
+  [opcodes.acceptBytes, 0, 0, 0xffff],
+  [opcodes.acceptBytes, 0, 0, 0],
 ];
 /** After an offer in the pool, a second server has this time to show itself. */
 const otherServersMs = 1000;
