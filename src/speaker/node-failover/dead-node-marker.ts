@@ -10,8 +10,7 @@ import type { Metric } from "../../platform/metrics/index.ts";
 import { type NodeAnswer, watchersOf } from "../../protocols/ring/index.ts";
 import { markPodsNotReady, restorePods } from "./dead-node-pods.ts";
 import { setEndpointsServing } from "./dead-node-slices.ts";
-import { NodeCheck } from "./node-check.ts";
-import { isListening } from "./speaker-port.ts";
+import { NodeAsker, portState } from "../lan/node-asker.ts";
 import type { DeadNodeFinding, NodeChecker } from "../ring/index.ts";
 
 export interface DeadNodeOptions {
@@ -46,6 +45,7 @@ const [askSoonMs, maxAskedSoon] = [100, 8];
 const markerMs = 150;
 /** After a longer silence the node may have rebooted. Its kernel then answers long before its pods run. */
 const rebootMs = 10_000;
+const connectMs = 200;
 
 export class DeadNodeMarker implements NodeChecker {
   readonly #options: DeadNodeOptions;
@@ -55,18 +55,18 @@ export class DeadNodeMarker implements NodeChecker {
   /** By node: the restoring of its pods that is under way. A new silence ends it. */
   readonly #returns = new Map<string, Return>();
   #speakers: ReadonlySet<string> = new Set();
-  readonly #check: NodeCheck;
+  readonly #asker: NodeAsker;
   /** By silent node. */
   readonly #requests = new NamedTimers((node) => void this.ask(node));
   #isClosed = false;
 
   constructor(options: DeadNodeOptions) {
     this.#options = options;
-    this.#check = new NodeCheck(options.logger);
+    this.#asker = new NodeAsker(options);
   }
 
   setInterfaces({ asking }: InterfacePlan): void {
-    this.#check.setInterfaces(asking);
+    this.#asker.setInterfaces(asking);
   }
 
   setSpeakers(speakers: ReadonlySet<string>): void {
@@ -85,7 +85,7 @@ export class DeadNodeMarker implements NodeChecker {
     const answer =
       addresses.length === 0
         ? { isSilent: false }
-        : await this.#check.ask(addresses, [port, this.#options.gossipPort], asksGateway);
+        : await this.#asker.check(addresses, [port, this.#options.gossipPort], asksGateway);
     this.#checked(name, answer.isSilent);
     return answer;
   }
@@ -118,7 +118,7 @@ export class DeadNodeMarker implements NodeChecker {
     this.#silences.clear();
     this.#returns.clear();
     this.#requests.cancelAll();
-    this.#check.close();
+    this.#asker.close();
   }
 
   #checked(node: string, isSilent: boolean): void {
@@ -186,7 +186,9 @@ export class DeadNodeMarker implements NodeChecker {
     const isBack = (): boolean =>
       this.#returns.get(node) === run && this.#nodes.get(node)?.isReady === true;
     const { addresses = [] } = this.#nodes.get(node) ?? {};
-    if (!isBack() || (run.mayBeBooting && !(await isListening(addresses, gossipPort))))
+    if (!isBack()) return false;
+    // If its speaker runs, the kubelet has started its pods.
+    if (run.mayBeBooting && (await portState(addresses, gossipPort, connectMs)) !== "open")
       return false;
     const pods = await restorePods(client, node, isBack);
     if (hasMarked || pods.size > 0) this.#reportReturn(node, pods.size);

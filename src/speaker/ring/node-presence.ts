@@ -23,9 +23,9 @@ import {
 } from "../../protocols/ring/index.ts";
 import { isEnding } from "../core/node-maintenance.ts";
 import { Reporter, type ReportOutputs } from "../core/reporter.ts";
+import { kubeletPortOf, NodeAsker } from "../lan/node-asker.ts";
 import { interfaceMacs, memberMacs } from "./member-macs.ts";
 import { NetworkAsker } from "./network-asker.ts";
-import { NodeAsker } from "./node-asker.ts";
 
 export interface NodePresenceOptions extends ReportOutputs {
   readonly ring: Ring;
@@ -46,6 +46,7 @@ export class NodePresence {
   readonly #reporter: Reporter;
   readonly #nodes: NodeAsker;
   readonly #network: NetworkAsker;
+  readonly #kubeletPorts = new Map<string, number>();
   /** The nodes of which it was said that they keep their addresses. */
   readonly #serving = new Set<string>();
 
@@ -53,7 +54,7 @@ export class NodePresence {
     const { ring, step } = options;
     this.#options = options;
     this.#reporter = new Reporter(options);
-    this.#nodes = new NodeAsker((node) => step({ kind: "node-answered", node }));
+    this.#nodes = new NodeAsker(options);
     this.#network = new NetworkAsker({
       ...options,
       memberMacs: () => memberMacs(ring, [...ring.gossip.members.keys(), ...ring.electable()]),
@@ -66,7 +67,9 @@ export class NodePresence {
   }
 
   setNode(node: string, object: Node | undefined): void {
-    this.#nodes.setNode(node, object);
+    const port = kubeletPortOf(object);
+    if (port === undefined) this.#kubeletPorts.delete(node);
+    else this.#kubeletPorts.set(node, port);
     this.#options.step({ kind: "node-ending", node, isEnding: isEnding(object) });
   }
 
@@ -102,7 +105,8 @@ export class NodePresence {
 
   #ask(member: AskedMember): void {
     if (this.#nodes.isWaitingFor(member.name)) this.#network.introduceTo(member.address);
-    this.#nodes.ask(member);
+    const onAnswer = (): void => this.#options.step({ kind: "node-answered", node: member.name });
+    this.#nodes.ask(member, onAnswer, this.#kubeletPorts.get(member.name));
   }
 
   #report(news: AbsenceNews): void {

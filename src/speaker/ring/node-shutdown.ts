@@ -1,11 +1,9 @@
 /** Finds out, when a speaker is to stop, whether another one follows on its node or the node shuts down (L2-232). */
-import { formatAddress } from "../../protocols/ip/index.ts";
 import { internalAddresses, type KubeObject, type Node } from "../../model/kube/index.ts";
 import type { KubeClient } from "../../platform/kube/index.ts";
 import { within } from "../../platform/process/index.ts";
 import { isEnding } from "../core/node-maintenance.ts";
-import { knock } from "../lan/knock.ts";
-import { kubeletPortOf } from "./node-asker.ts";
+import { kubeletPortOf, portState } from "../lan/node-asker.ts";
 
 export interface ShutdownSigns {
   readonly node: Node | undefined;
@@ -47,11 +45,8 @@ async function isPodDeleted(
   }
 }
 
-function isKubeletGone(node: Node): Promise<boolean> {
-  const [[address], port] = [internalAddresses(node), kubeletPortOf(node)];
-  if (address === undefined || port === undefined) return Promise.resolve(false);
-  return new Promise((resolve) => {
-    const socket = knock(formatAddress(address), port, (isOpen) => resolve(!isOpen));
-    socket.setTimeout(maxMs).on("close", () => setImmediate(resolve, false));
-  });
+async function isKubeletGone(node: Node): Promise<boolean> {
+  const port = kubeletPortOf(node);
+  const addresses = internalAddresses(node).slice(0, 1);
+  return port !== undefined && (await portState(addresses, port, maxMs)) === "refused";
 }

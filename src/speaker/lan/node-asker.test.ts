@@ -1,0 +1,157 @@
+import assert from "node:assert/strict";
+import { syncBuiltinESMExports } from "node:module";
+import net from "node:net";
+import { describe, it, type TestContext } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { FakeSocket, link } from "../../../test/support/fake-announcer-sockets.ts";
+import { silentLogger } from "../../platform/process/index.ts";
+import { parseAddress } from "../../protocols/ip/index.ts";
+import { planInterfaces } from "../../protocols/layer2/index.ts";
+import { NodeAsker, portState } from "./node-asker.ts";
+
+const memberAt = (name: string, address: string) => ({
+  name,
+  address,
+  port: 7946,
+  meta: new Uint8Array(),
+});
+const n2 = memberAt("n2", "192.168.1.2");
+const n3 = memberAt("n3", "192.168.1.3");
+const addresses = [parseAddress(n2.address)!];
+const failure = (code: string): Error => Object.assign(new Error(code), { code });
+/** An ARP reply to this node from 192.168.1.`last`. */
+const replyFrom = (last: number): string =>
+  `52540000000102000000000208060001080006040002020000000002c0a8010${last}525400000001c0a80101`;
+
+/** No packet is sent: the test accepts or refuses each connection, or leaves it without an answer. */
+function start(context: TestContext, onConnect: (socket: net.Socket) => void = () => undefined) {
+  const targets: string[] = [];
+  const sockets: net.Socket[] = [];
+  const connect = ({ host, port }: net.TcpNetConnectOpts, onConnected: () => void): net.Socket => {
+    const socket = new net.Socket().on("connect", onConnected);
+    targets.push(`${host}:${port}`);
+    sockets.push(socket);
+    onConnect(socket);
+    return socket;
+  };
+  const mocked = context.mock.method(net, "connect", connect as never);
+  syncBuiltinESMExports();
+  const frameSockets: FakeSocket[] = [];
+  const asker = new NodeAsker({
+    logger: silentLogger,
+    openSocket: (options) => {
+      const socket = new FakeSocket(options);
+      frameSockets.push(socket);
+      return socket;
+    },
+  });
+  asker.setInterfaces(planInterfaces([link(1, { addresses: ["192.168.1.1"] })]).asking);
+  context.after(() => {
+    asker.close();
+    mocked.mock.restore();
+    syncBuiltinESMExports();
+  });
+  const arp = frameSockets.find(({ options }) => options.etherType === 0x0806)!;
+  const openCount = (): number => sockets.filter(({ destroyed }) => !destroyed).length;
+  return { asker, targets, sockets, arp, openCount };
+}
+
+describe("single requests to a node", { timeout: 60_000 }, () => {
+  it("L2-230: go to the kubelet too once two have had no answer, and never use ARP", (context) => {
+    const { asker, targets, arp, openCount } = start(context);
+    for (const member of [n2, n2, n3, n2]) asker.ask(member, assert.fail);
+    asker.ask(n2, assert.fail, 10_255);
+    const ports = targets.map((target) => target.replace("192.168.1.", ""));
+    assert.deepEqual(ports, [
+      "2:7946",
+      "2:7946",
+      "3:7946",
+      "2:7946",
+      "2:10250",
+      "2:7946",
+      "2:10255",
+    ]);
+    assert.deepEqual(arp.sent, []);
+    asker.close();
+    assert.equal(openCount(), 0);
+  });
+
+  for (const answer of ["connect", "ECONNREFUSED", "ECONNRESET"]) {
+    it(`L2-230: ${answer} is an answer, which ends the other requests to that node alone`, async (context) => {
+      const { asker, sockets, openCount } = start(context);
+      const answered: string[] = [];
+      for (const member of [n2, n2, n3]) asker.ask(member, () => answered.push(member.name));
+      if (answer === "connect") sockets[0]!.emit("connect");
+      else sockets[0]!.destroy(failure(answer));
+      await nextTurn();
+      assert.deepEqual([answered, openCount()], [["n2"], 1]);
+      assert.deepEqual([asker.isWaitingFor("n2"), asker.isWaitingFor("n3")], [false, true]);
+    });
+  }
+
+  it("L2-230: an unreachable host and a timeout are no answers, and end the wait", async (context) => {
+    const { asker, sockets } = start(context);
+    for (const member of [n2, n2]) asker.ask(member, assert.fail);
+    sockets[0]!.destroy(failure("EHOSTUNREACH"));
+    await nextTurn();
+    assert.equal(asker.isWaitingFor("n2"), true);
+    sockets[1]!.emit("timeout");
+    await nextTurn();
+    assert.equal(asker.isWaitingFor("n2"), false);
+  });
+
+  it("L2-230: a request that follows an answer at once outlives the end of the earlier ones", async (context) => {
+    const { asker, sockets } = start(context);
+    asker.ask(n2, () => asker.ask(n2, assert.fail));
+    sockets[0]!.emit("connect");
+    await nextTurn();
+    assert.equal(asker.isWaitingFor("n2"), true);
+  });
+});
+
+describe("the check of a node", { timeout: 60_000 }, () => {
+  it("NODE-1: makes no connection if the node answers the first ARP request", async (context) => {
+    const { asker, targets, arp } = start(context);
+    const answer = asker.check(addresses, [10_250], false);
+    arp.receive(replyFrom(2));
+    assert.deepEqual([(await answer).isSilent, targets, arp.sent.length], [false, [], 1]);
+  });
+
+  it("NODE-1: finds it alive if it refuses a connection", async (context) => {
+    const refuse = (socket: net.Socket): void => void socket.destroy(failure("ECONNREFUSED"));
+    const { asker, targets } = start(context, refuse);
+    const { isSilent } = await asker.check(addresses, [10_250, 7946], false);
+    assert.deepEqual([isSilent, targets], [false, ["192.168.1.2:10250", "192.168.1.2:7946"]]);
+  });
+
+  it("NODE-1: finds it silent after four rounds, although another node answers, and leaves nothing open", async (context) => {
+    const { asker, targets, arp, openCount } = start(context);
+    const answer = asker.check(addresses, [10_250], false);
+    arp.receive(replyFrom(3));
+    assert.deepEqual(await answer, { isSilent: true, gatewayAnswers: false });
+    assert.deepEqual([arp.sent.length, targets.length, openCount()], [4, 3, 0]);
+  });
+});
+
+describe("the state of a node's port", { timeout: 60_000 }, () => {
+  const dualStack = [...addresses, parseAddress("fd00::2")!];
+
+  it("NODE-9: is open if any address accepts, without a wait for the others", async (context) => {
+    const { sockets, openCount } = start(context);
+    const state = portState([...dualStack, parseAddress(n3.address)!], 7946, 120_000);
+    sockets[0]!.destroy(failure("ECONNREFUSED"));
+    await nextTurn();
+    sockets[1]!.emit("connect");
+    assert.deepEqual([await state, openCount()], ["open", 0]);
+  });
+
+  it("L2-232: tells a refusal from silence", async (context) => {
+    const { sockets } = start(context);
+    const states = [portState(dualStack, 7946, 200), portState(addresses, 7946, 200)];
+    assert.equal(sockets[0]!.timeout, 200);
+    sockets[0]!.destroy(failure("ECONNREFUSED"));
+    for (const socket of sockets.slice(1)) socket.emit("timeout");
+    assert.deepEqual(await Promise.all(states), ["refused", "silent"]);
+    assert.equal(await portState([], 7946, 200), "silent");
+  });
+});
