@@ -17,7 +17,6 @@ import {
   type AbsenceNews,
   type AskedMember,
   type Ring,
-  type RingCommand,
   type RingEvent,
   watchersOf,
 } from "../../protocols/ring/index.ts";
@@ -73,10 +72,15 @@ export class NodePresence {
     this.#options.step({ kind: "node-ending", node, isEnding: isEnding(object) });
   }
 
-  take(command: Extract<RingCommand, { kind: "ask-node" | "ask-network" | "absence-news" }>): void {
-    if (command.kind === "ask-node") this.#ask(command.member);
-    else if (command.kind === "ask-network") this.#network.ask();
-    else this.#report(command.news);
+  askNode(member: AskedMember): void {
+    const { name: node, address } = member;
+    if (this.#nodes.isWaitingFor(node)) this.#network.introduceTo(address);
+    const onAnswer = (): void => this.#options.step({ kind: "node-answered", node });
+    this.#nodes.ask(member, onAnswer, this.#kubeletPorts.get(node));
+  }
+
+  askNetwork(): void {
+    this.#network.ask();
   }
 
   /** The speaker of the node is a member again. */
@@ -103,13 +107,7 @@ export class NodePresence {
     this.#network.close();
   }
 
-  #ask(member: AskedMember): void {
-    if (this.#nodes.isWaitingFor(member.name)) this.#network.introduceTo(member.address);
-    const onAnswer = (): void => this.#options.step({ kind: "node-answered", node: member.name });
-    this.#nodes.ask(member, onAnswer, this.#kubeletPorts.get(member.name));
-  }
-
-  #report(news: AbsenceNews): void {
+  report(news: AbsenceNews): void {
     const { logger, findings } = this.#options;
     const fields = { op: "absentSpeaker", node: news.name };
     // Every death begins with a moment in which the node is asked. That is no news.

@@ -6,7 +6,7 @@ import type { ringFlags } from "./flags.ts";
 import type { GossipSecrets } from "./gossip-secrets.ts";
 import type { GossipSettings } from "./gossip-settings.ts";
 import { LinkReport } from "./link-report.ts";
-import { abilityField } from "./member-abilities.ts";
+import { abilityField } from "./election-members.ts";
 import { macField } from "./member-macs.ts";
 import type { ringMetrics } from "./metrics.ts";
 import { RingMembership } from "./ring-membership.ts";

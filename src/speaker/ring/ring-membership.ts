@@ -2,7 +2,6 @@
 
 import { EventEmitter } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
-import { forwardingField } from "../../announce/balancing/index.ts";
 import { addressFromBytes, formatAddress, parseAddress } from "../../protocols/ip/index.ts";
 import type { Node } from "../../model/kube/index.ts";
 import { type InterfacePlan, RingNeighbors } from "../../protocols/layer2/index.ts";
@@ -33,23 +32,20 @@ import {
   type RingEvent,
   minSilenceLimitMs,
 } from "../../protocols/ring/index.ts";
-import { detectorLogLine, type DetectorLogLine, pauseLogLine } from "./detector-log.ts";
+import { ElectionMembers } from "./election-members.ts";
 import type { GossipSettings } from "./gossip-settings.ts";
 import { KeyWait, keyWaitField } from "./key-wait.ts";
-import { MemberAbilities } from "./member-abilities.ts";
-import { memberMacs } from "./member-macs.ts";
 import { MemberChanges } from "./member-changes.ts";
-import { MissedSpeakers } from "./missed-speakers.ts";
 import type { MoveLog } from "../core/move-log.ts";
 import type { ReportOutputs } from "../core/reporter.ts";
 import { NodePresence } from "./node-presence.ts";
 import { isShuttingDown } from "./node-shutdown.ts";
-import { PauseLog } from "./pause-log.ts";
 import { RingHistory } from "./ring-history.ts";
+import { RingLog } from "./ring-log.ts";
 import { RingPeers } from "./ring-peers.ts";
 import type { GossipSetup, RingStatus } from "../../model/speaker-api/index.ts";
 import type { RingMembers } from "../core/speaker-observer.ts";
-import type { GossipReach, MembershipEvents, NodeChecker } from "./ring-offer.ts";
+import type { DeadNodeFinding, GossipReach, MembershipEvents, NodeChecker } from "./ring-offer.ts";
 
 export interface RingMembershipOptions extends ReportOutputs {
   readonly settings: GossipSettings;
@@ -83,8 +79,9 @@ const settleMs = 3000;
 /** Leaving itself takes at most a second (ML-108). */
 const maxLeaveMs = 1000;
 
-type Effect = "send" | "dial" | "answer" | "message" | "set-timer" | "cancel-timer";
-type OfNodes = "ask-node" | "ask-network" | "absence-news" | "elect";
+type CommandHandlers = {
+  readonly [Kind in RingCommand["kind"]]: (command: RingCommand & { kind: Kind }) => void;
+};
 
 export class RingMembership {
   readonly events = new EventEmitter<MembershipEvents>();
@@ -93,8 +90,8 @@ export class RingMembership {
   readonly #peers: RingPeers;
   readonly #history = new RingHistory();
   readonly #changes: MemberChanges;
-  readonly #abilities = new MemberAbilities();
-  readonly #pauses = new PauseLog();
+  readonly #electionMembers: ElectionMembers;
+  readonly #log: RingLog;
   readonly #neighbors: RingNeighbors;
   /** This speaker's own metadata. */
   readonly #metaFields = new Map<string, string>();
@@ -107,14 +104,45 @@ export class RingMembership {
   #isSettled = false;
   #keyWait: KeyWait | undefined;
   #isReportScheduled = false;
-  /** The nodes of the last election with their metadata; undefined: the next one is due in any case. */
-  #reported: string | undefined;
-  #reportedAbsent: ReadonlySet<string> = new Set();
   readonly #presence: NodePresence | undefined;
   #ownNode: Node | undefined;
   /** Whether this node would keep its addresses without this speaker, as of the last election. */
   #isAwaited = false;
-  readonly #missed = new MissedSpeakers();
+
+  readonly #handlers: CommandHandlers = {
+    send: (command) => this.#sockets?.send(command),
+    dial: (command) => this.#sockets?.dial(command),
+    answer: ({ stream, message }) => this.#sockets?.answer(stream, message),
+    resolve: ({ address }) => this.#resolve(address),
+    "set-timer": ({ name, ms }) => this.#timers.set(name, ms),
+    "cancel-timer": ({ name }) => this.#timers.cancel(name),
+    message: ({ payload }) => this.events.emit("message", payload),
+    log: ({ level, fields }) => this.#options.logger[level](fields),
+    member: (command) => this.#memberChanged(command),
+    "detector-news": ({ news }) => this.#found(news),
+    departed: () => this.#onDeparted?.(),
+    joined: (command) => {
+      this.#peers.joined(command.failed.length === 0);
+      this.#log.joined(command);
+    },
+    claims: (claims) => {
+      if (!this.#ring.gossip.isLeaving) this.#options.onClaims(claims);
+    },
+    elect: ({ repeats }) => {
+      if (repeats) this.#electionMembers.repeat();
+      this.#reportMembers();
+    },
+    "ask-node": ({ member }) => this.#presence?.askNode(member),
+    "ask-network": () => this.#presence?.askNetwork(),
+    "absence-news": ({ news }) => {
+      this.#changes.confirm(news);
+      this.#presence?.report(news);
+    },
+    "check-node": ({ node }) => void this.#checkNode(node),
+    "node-alive": (finding) => this.#takeFinding(finding),
+    "node-dead": (finding) => this.#takeFinding(finding),
+    "network-fault": (finding) => this.#takeFinding(finding),
+  };
 
   constructor(options: RingMembershipOptions) {
     const { settings, nodeName, client, logger } = options;
@@ -133,6 +161,8 @@ export class RingMembership {
       absence: options.absence,
       holds,
     });
+    this.#electionMembers = new ElectionMembers(this.#ring);
+    this.#log = new RingLog(logger);
     this.#presence =
       options.absence &&
       new NodePresence({
@@ -255,7 +285,9 @@ export class RingMembership {
     const { advertised, port } = this.#options.settings;
     const own = addressFromBytes(advertised);
     const address = own === undefined ? "" : formatAddress(own);
-    const others = [...canonical(new Set(this.#peers.addresses))].filter((one) => one !== address);
+    const others = [...canonical(new Set(this.#peers.addresses))].filter(
+      (other) => other !== address,
+    );
     const peers = others.map((other) => ({ address: other, port }));
     const speakers = await checkGossipReach(peers, reachOptions(this.#options.settings));
     return { address, port, speakers };
@@ -302,83 +334,14 @@ export class RingMembership {
 
   #step(event: RingEvent): void {
     this.events.emit("turn");
-    for (const command of this.#ring.step(event, monotonicMs())) this.#run(command);
-  }
-
-  #run(command: RingCommand): void {
-    switch (command.kind) {
-      case "send":
-        this.#sockets?.send(command);
-        return;
-      case "dial":
-        this.#sockets?.dial(command);
-        return;
-      case "answer":
-        this.#sockets?.answer(command.stream, command.message);
-        return;
-      case "set-timer":
-        this.#timers.set(command.name, command.ms);
-        return;
-      case "cancel-timer":
-        this.#timers.cancel(command.name);
-        return;
-      case "message":
-        this.events.emit("message", command.payload);
-        return;
-      default:
-        this.#runOfNodes(command);
+    for (const command of this.#ring.step(event, monotonicMs())) {
+      const handler = this.#handlers[command.kind] as (command: RingCommand) => void;
+      handler(command);
     }
   }
 
-  #runOfNodes(command: Exclude<RingCommand, { kind: Effect }>): void {
-    switch (command.kind) {
-      case "ask-node":
-      case "ask-network":
-        this.#presence?.take(command);
-        return;
-      case "absence-news":
-        this.#changes.confirm(command.news);
-        this.#presence?.take(command);
-        return;
-      case "elect":
-        if (command.repeats) this.#reported = undefined;
-        this.#reportMembers();
-        return;
-      default:
-        this.#report(command);
-    }
-  }
-
-  #report(command: Exclude<RingCommand, { kind: Effect | OfNodes }>): void {
-    const { logger } = this.#options;
-    switch (command.kind) {
-      case "member":
-        this.#memberChanged(command);
-        return;
-      case "detector-news":
-        this.#found(command.news);
-        return;
-      case "joined":
-        this.#joined(command);
-        return;
-      case "departed":
-        this.#onDeparted?.();
-        return;
-      case "resolve":
-        this.#resolve(command.address);
-        return;
-      case "claims":
-        if (!this.#ring.gossip.isLeaving) this.#options.onClaims(command);
-        return;
-      case "log":
-        logger[command.level](command.fields);
-        return;
-      case "check-node":
-        void this.#checkNode(command.node);
-        return;
-      default:
-        this.#nodeChecker?.take(command, (node) => this.#step({ kind: "node-marked", node }));
-    }
+  #takeFinding(finding: DeadNodeFinding): void {
+    this.#nodeChecker?.take(finding, (node) => this.#step({ kind: "node-marked", node }));
   }
 
   async #checkNode(node: string): Promise<void> {
@@ -457,66 +420,22 @@ export class RingMembership {
     });
   }
 
-  /** A speaker that goes and comes back while its node stays moves only balanced addresses, and repeats no gratuitous ARP. */
   #elect(): void {
-    const ring = this.#ring;
     // Without members no node is elected, and BGP goes on.
-    const alive = new Set(this.#keyWait?.isWaiting ? [] : ring.electable());
-    const abilities = this.#abilities.of(ring);
-    this.#isAwaited = ring.isAwaited;
+    const alive = new Set(this.#keyWait?.isWaiting ? [] : this.#ring.electable());
+    const abilities = this.#electionMembers.abilities();
+    this.#isAwaited = this.#ring.isAwaited;
     if (this.#presence) this.events.emit("absent", this.#presence.proxied(abilities));
-    const nodes = [...alive].sort().map((name) => `${name} ${ring.speakerMeta(name)?.text}`);
-    const names = ring.absent(monotonicMs()).map(({ member }) => member.name);
-    const absent = new Set(
-      names.filter((name) => ring.speakerMeta(name)?.fields.get(forwardingField)),
-    );
-    const isOnlyOfAbsence = nodes.join("\n") === this.#reported;
-    if (isOnlyOfAbsence && absent.symmetricDifference(this.#reportedAbsent).size === 0) return;
-    [this.#reported, this.#reportedAbsent] = [nodes.join("\n"), absent];
-    const metallbSpeakers = new Set(ring.metallbSpeakers());
-    const macs = memberMacs(ring);
-    const speakers = new Set([...alive].filter((name) => !metallbSpeakers.has(name)));
-    const forwarding = new Map<string, string>();
-    for (const name of speakers) {
-      const text = ring.speakerMeta(name)?.fields.get(forwardingField);
-      if (text !== undefined) forwarding.set(name, text);
-    }
-    const members = { alive, speakers, metallbSpeakers, abilities, forwarding, macs };
-    this.#options.onMembers({ kind: "members", ...members, absent, isOnlyOfAbsence });
+    const members = this.#electionMembers.next(alive, monotonicMs());
+    if (members !== undefined) this.#options.onMembers({ ...members, abilities });
   }
 
   #found(news: DetectorNews): void {
     if (news.kind === "decided") this.#changes.decided(news);
-    const { logger, metrics } = this.#options;
-    metrics.findings.inc(1, {
-      finding: news.kind === "decided" ? news.result : news.kind,
-    });
+    const finding = news.kind === "decided" ? news.result : news.kind;
+    this.#options.metrics.findings.inc(1, { finding });
     this.#history.addDetectorNews(news);
-    const line = news.kind === "paused" ? this.#pauseLogLine(news.ms) : detectorLogLine(news);
-    if (line === undefined) return;
-    logger[line.level]({ op: "failureDetector", ...line.fields, msg: line.msg });
-  }
-
-  #pauseLogLine(ms: number): DetectorLogLine | undefined {
-    const pauses = this.#pauses.take(ms, monotonicMs());
-    return pauses && pauseLogLine(pauses);
-  }
-
-  #joined({ reached, failed }: Extract<RingCommand, { kind: "joined" }>): void {
-    const { logger } = this.#options;
-    this.#peers.joined(failed.length === 0);
-    const level = this.#missed.levelOf(
-      failed.map(({ to }) => to.address),
-      reached,
-    );
-    if (failed.length === 0) {
-      if (reached > 0) logger.info({ op: "memberDiscovery", joined: reached, msg: "joined" });
-      return;
-    }
-    const errors = failed.map(({ to, error }) => `${to.address}: ${error}`).slice(0, 5);
-    const msg = reached > 0 ? "joined some of the speakers" : "reached none of the speakers";
-    const fields = { op: "memberDiscovery", joined: reached, failed: failed.length, errors };
-    logger[level]({ ...fields, msg });
+    this.#log.found(news);
   }
 
   #dropped(reason: string, from: string): void {
