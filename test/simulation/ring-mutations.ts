@@ -332,7 +332,7 @@ export const harmMutations: readonly Omit<RingMutation, "wishes">[] = [
   {
     name: "a node is not told that its addresses had moved",
     edits: [
-      ["ring/absences.ts", "const told = hadMoved ?", "const told = !hadMoved && hadMoved ?"],
+      ["ring/absences.ts", "const notice = hadMoved ?", "const notice = !hadMoved && hadMoved ?"],
     ],
   },
 ];

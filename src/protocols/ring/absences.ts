@@ -77,7 +77,7 @@ const rejoinMs = 1500;
 /** The message `node-gone` comes just before the one that the member is dead or has left. */
 const goneForMs = 1000;
 /** If the goodbye is lost, the speaker answers for a second, and is found dead after that. */
-const ownWordForMs = 5000;
+const selfReportForMs = 5000;
 
 /** No member waits longer for an absent speaker. */
 const refusedForMs = 3_600_000;
@@ -122,7 +122,7 @@ export class Absences {
   mayStay(member: AskedMember): boolean {
     if (this.#ending.has(member.name) || !waitsForSpeakers(member)) return false;
     const members = [...this.#tools.members().values()];
-    return members.every((one) => !isUsable(one) || waitsForSpeakers(one));
+    return members.every((other) => !isUsable(other) || waitsForSpeakers(other));
   }
 
   /** Whether the member's node answers, and would lose its addresses with its speaker because of an older one. */
@@ -158,7 +158,8 @@ export class Absences {
   #sendGone(about: string, to?: readonly Member[]): GossipCommand[] {
     const { name } = this.#tools;
     const payload = encodeDetectorMessage({ kind: "node-gone", name, about });
-    const members = to ?? [...this.#tools.members().values()].filter((one) => one.name !== about);
+    const members =
+      to ?? [...this.#tools.members().values()].filter((other) => other.name !== about);
     return members.flatMap((member) =>
       isUsable(member) && member.name !== name && waitsForSpeakers(member)
         ? this.#tools.user(socketAddressOf(member), payload)
@@ -188,8 +189,8 @@ export class Absences {
     const absence = this.#absences.get(name);
     const hadMoved = this.#refusedUntilMs.delete(name) && this.#isWatcherOf(name);
     const wasAwaited = absence?.state === "serving" && !absence.wasCutOff;
-    const told = hadMoved ? this.#sendGone(name, [member]) : [];
-    return { wasAwaited, commands: [...this.#remove(name), ...told] };
+    const notice = hadMoved ? this.#sendGone(name, [member]) : [];
+    return { wasAwaited, commands: [...this.#remove(name), ...notice] };
   }
 
   /** The member is new, or has new metadata. If it does not wait for absent speakers, it announces their addresses. */
@@ -224,21 +225,21 @@ export class Absences {
       : [];
   }
 
-  /** The message `node-gone`. Against an answer that this speaker has had itself, only the node's own word counts. */
+  /** The message `node-gone`. Against an answer that this speaker has had itself, only a report of the node itself counts. */
   onGone(sender: string, about: string, nowMs: number): AbsenceCommand[] {
     const from = this.#tools.members().get(sender);
-    const isOwnWord = sender === about;
-    if (from === undefined || (!isOwnWord && !isUsable(from))) return [];
+    const isSelfReport = sender === about;
+    if (from === undefined || (!isSelfReport && !isUsable(from))) return [];
     const absence = this.#absences.get(about);
     if (absence === undefined) {
-      const isBelieved = isOwnWord || !this.nodeAnswers(about, nowMs);
+      const isBelieved = isSelfReport || !this.nodeAnswers(about, nowMs);
       const member = this.#tools.members().get(about);
       if (isBelieved && member !== undefined && isUsable(member)) {
-        this.#refusedUntilMs.set(about, nowMs + (isOwnWord ? ownWordForMs : goneForMs));
+        this.#refusedUntilMs.set(about, nowMs + (isSelfReport ? selfReportForMs : goneForMs));
       }
       return [];
     }
-    if (isOwnWord) return this.#release(absence, "node-ends", nowMs);
+    if (isSelfReport) return this.#release(absence, "node-ends", nowMs);
     if (absence.state === "asking") return this.#release(absence, "silent", nowMs);
     absence.isDoubted = true;
     return this.#examine(absence, nowMs);
@@ -382,7 +383,9 @@ export class Absences {
   }
 
   #living(): string[] {
-    return [...this.#tools.members().values()].flatMap((one) => (isUsable(one) ? one.name : []));
+    return [...this.#tools.members().values()].flatMap((member) =>
+      isUsable(member) ? member.name : [],
+    );
   }
 }
 
