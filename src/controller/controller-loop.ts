@@ -9,7 +9,13 @@ import type {
   ReconcilerEvent,
 } from "../ipam/assignment/index.ts";
 import { ConfigSource, type ConfigOutcome } from "../model/config/index.ts";
-import type { EventNote, Failure, KubeObject, Service } from "../model/kube/index.ts";
+import {
+  type EventNote,
+  type Failure,
+  type KubeObject,
+  type Service,
+  resourceOf,
+} from "../model/kube/index.ts";
 import { EventRecorder, Informer, referenceTo, type KubeClient } from "../platform/kube/index.ts";
 import {
   monotonicMs,
@@ -113,19 +119,15 @@ export class ControllerLoop {
     );
     this.#pools = new PoolStatusWriter(client, namespace, logger);
     this.#writes = new StatusWrites(client, (answer) => this.#onAnswer(answer));
-    this.#services = new Informer<Service>(
-      client,
-      { group: "", version: "v1", plural: "services" },
-      {
-        onChange: (key, service) => this.#step({ kind: "service", key, service }),
-        onSynced: () => {
-          this.#isListed = true;
-          this.#step({ kind: "servicesListed" });
-          this.#schedulePoolWrites();
-        },
-        ...this.#connectionLogs("services"),
+    this.#services = new Informer<Service>(client, resourceOf("Service"), {
+      onChange: (key, service) => this.#step({ kind: "service", key, service }),
+      onSynced: () => {
+        this.#isListed = true;
+        this.#step({ kind: "servicesListed" });
+        this.#schedulePoolWrites();
       },
-    );
+      ...this.#connectionLogs("services"),
+    });
     const held = () => machine.held();
     const about = { namespace, configName, bgpType };
     this.#config = new ConfigWatch({
@@ -270,7 +272,7 @@ export class ControllerLoop {
   async #nameRival(service: Service): Promise<void> {
     const { name, namespace = "" } = service.metadata;
     const { client, logger } = this.#options;
-    const ref = { group: "", version: "v1", plural: "services", namespace };
+    const ref = resourceOf("Service", namespace);
     const writer = await client.get<ManagedObject>(ref, name).then(statusWriterOf, () => undefined);
     const note = rivalNote(service, writer);
     logger.warn({ op: "updateServiceStatus", service: `${namespace}/${name}`, msg: note.message });

@@ -8,7 +8,7 @@ import {
   maxEntries,
   mergeHistory,
 } from "../model/history/index.ts";
-import type { KubeEvent } from "../model/kube/index.ts";
+import { type KubeEvent, resourceOf } from "../model/kube/index.ts";
 import {
   configMapsOf,
   historyEventSelector,
@@ -33,7 +33,7 @@ export interface HistoryWriterOptions {
   readonly deployment: string;
 }
 
-const events = { group: "", version: "v1", plural: "events" };
+const events = resourceOf("Event");
 const rightsFix = `give the controller list and watch on events, create on configmaps, and update on the ConfigMap ${historyName}`;
 
 export class HistoryWriter {

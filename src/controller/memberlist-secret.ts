@@ -1,7 +1,7 @@
 /** Creates the Secret that encrypts the speakers' gossip, if `--ml-secret-name` names one (FL-5). */
 
-import type { KubeObject, Secret } from "../model/kube/index.ts";
-import { hasStatus, type KubeClient, type ResourceRef } from "../platform/kube/index.ts";
+import { type KubeObject, type Secret, resourceOf } from "../model/kube/index.ts";
+import { hasStatus, type KubeClient } from "../platform/kube/index.ts";
 
 export interface MemberlistSecretOptions {
   readonly namespace: string;
@@ -41,7 +41,7 @@ export async function ensureMemberlistSecret(
   random: Uint8Array,
 ): Promise<"exists" | "created"> {
   const { namespace, name, deployment } = options;
-  const secrets: ResourceRef = { group: "", version: "v1", plural: "secrets", namespace };
+  const secrets = resourceOf("Secret", namespace);
   const found = await client.list<Secret>(secrets, { fieldSelector: `metadata.name=${name}` });
   if (found.items.length > 0) return "exists";
   // This is checked only now, because a Secret that was created by hand needs no Deployment.
@@ -50,7 +50,7 @@ export async function ensureMemberlistSecret(
       `--ml-secret-name=${name} needs --deployment: the one that will own the secret`,
     );
   }
-  const deployments = { group: "apps", version: "v1", plural: "deployments", namespace };
+  const deployments = resourceOf("Deployment", namespace);
   const owner = await client.get<KubeObject>(deployments, deployment);
   try {
     await client.create(secrets, memberlistSecret(options, owner.metadata.uid ?? "", random));

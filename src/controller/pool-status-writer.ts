@@ -1,6 +1,11 @@
 /** Keeps the numbers of assigned and available addresses in the status of each IPAddressPool up to date (ST-1 to ST-3). */
 
-import { isOlderVersion, type IPAddressPool, type KubeObject } from "../model/kube/index.ts";
+import {
+  isOlderVersion,
+  type IPAddressPool,
+  type KubeObject,
+  resourceOf,
+} from "../model/kube/index.ts";
 import type { KubeClient } from "../platform/kube/index.ts";
 import type { Logger } from "../platform/process/index.ts";
 import { ApiFailures, ObjectKeeper } from "../daemon/index.ts";
@@ -85,7 +90,7 @@ export class PoolStatusWriter {
       metadata: { name, namespace, resourceVersion },
       status,
     };
-    const ref = { group: "metallb.io", version: "v1beta1", plural: "ipaddresspools", namespace };
+    const ref = resourceOf("IPAddressPool", namespace);
     const written = await this.#client.update<KubeObject>(ref, name, body, "status");
     // The pool may have been deleted meanwhile. `status` is used because the numbers in the answer may have lost digits.
     if (this.#stored.has(name)) this.setPool(name, { metadata: written.metadata, status });

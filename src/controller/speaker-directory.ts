@@ -1,6 +1,12 @@
 /** Finds the speakers' pods, and the key that authenticates the controller to them, which comes from the gossip secret. */
 
-import { isReady, type Secret, type KubePod, speakerSelectors } from "../model/kube/index.ts";
+import {
+  isReady,
+  type Secret,
+  type KubePod,
+  speakerSelectors,
+  resourceOf,
+} from "../model/kube/index.ts";
 import type { KubeClient } from "../platform/kube/index.ts";
 import { probeKey } from "../daemon/index.ts";
 
@@ -31,7 +37,7 @@ export async function findSpeakers({
   secretName,
 }: SpeakerDirectoryOptions): Promise<SpeakerAccess | { readonly why: string }> {
   try {
-    const secrets = { group: "", version: "v1", plural: "secrets", namespace };
+    const secrets = resourceOf("Secret", namespace);
     const fieldSelector = `metadata.name=${secretName}`;
     const [secret] = (await client.list<Secret>(secrets, { fieldSelector })).items;
     const text = Buffer.from(secret?.data?.["secretkey"] ?? "", "base64").toString("utf8");
@@ -52,7 +58,7 @@ async function listSpeakers(
   client: Pick<KubeClient, "list">,
   namespace: string,
 ): Promise<SpeakerAddress[]> {
-  const pods = { group: "", version: "v1", plural: "pods", namespace };
+  const pods = resourceOf("Pod", namespace);
   const lists = await Promise.all(
     speakerSelectors.map((labelSelector) => client.list<KubePod>(pods, { labelSelector })),
   );

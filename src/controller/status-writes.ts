@@ -2,8 +2,8 @@
 
 import { Limiter } from "../base/index.ts";
 import type { ReconcilerEvent } from "../ipam/assignment/index.ts";
-import type { Service } from "../model/kube/index.ts";
-import { KubeApiError, type KubeClient, type ResourceRef } from "../platform/kube/index.ts";
+import { type Service, resourceOf } from "../model/kube/index.ts";
+import { KubeApiError, type KubeClient } from "../platform/kube/index.ts";
 import { monotonicMs } from "../platform/process/index.ts";
 
 export interface StatusWrite {
@@ -13,7 +13,7 @@ export interface StatusWrite {
   readonly isAwaited: boolean;
 }
 
-const services: ResourceRef = { group: "", version: "v1", plural: "services" };
+const services = resourceOf("Service");
 /** More parallel writes would only wait in the API server. */
 const writesAtOnce = 16;
 /** For about this long the kernel goes on sending a request after its connection was closed. */

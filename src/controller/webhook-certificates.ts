@@ -14,7 +14,7 @@ import {
   type SecretUser,
   type WebhookSecretTexts,
 } from "../model/admission/index.ts";
-import { isOlderVersion, type KubeObject, type Secret } from "../model/kube/index.ts";
+import { isOlderVersion, type KubeObject, type Secret, resourceOf } from "../model/kube/index.ts";
 import { Informer, type KubeClient, type ResourceRef } from "../platform/kube/index.ts";
 import type { KeyPair } from "../platform/tls/index.ts";
 import type { Logger } from "../platform/process/index.ts";
@@ -62,16 +62,8 @@ interface WatchedObject<T extends KubeObject> {
   readonly update: (object: T | undefined) => void;
 }
 
-const webhookConfigurations: ResourceRef = {
-  group: "admissionregistration.k8s.io",
-  version: "v1",
-  plural: "validatingwebhookconfigurations",
-};
-const definitions: ResourceRef = {
-  group: "apiextensions.k8s.io",
-  version: "v1",
-  plural: "customresourcedefinitions",
-};
+const webhookConfigurations = resourceOf("ValidatingWebhookConfiguration");
+const definitions = resourceOf("CustomResourceDefinition");
 const configurationName = "metallb-webhook-configuration";
 const peerDefinitionName = "bgppeers.metallb.io";
 
@@ -106,7 +98,7 @@ export class WebhookCertificates {
       logger.error({ op: "webhookCertificates", error, msg: "trying again" });
     });
     this.#keeper = new ObjectKeeper({ next: () => this.#next(), failures });
-    const secrets = { group: "", version: "v1", plural: "secrets", namespace };
+    const secrets = resourceOf("Secret", namespace);
     this.#secrets = this.#watch<Secret>(secrets, secretName);
     this.#configurations = this.#watch(webhookConfigurations, configurationName);
     this.#definitions = this.#watch(definitions, peerDefinitionName, withoutSchema);
@@ -200,7 +192,7 @@ export class WebhookCertificates {
   async #removeSharedKeys(secret: Secret): Promise<void> {
     const { client, logger, namespace, secretName } = this.#options;
     const texts = textsOf(secret);
-    const ref = { group: "", version: "v1", plural: "pods", namespace };
+    const ref = resourceOf("Pod", namespace);
     const pods = podsThatNeedKeys(texts, secretName, (await client.list<SecretUser>(ref)).items);
     const fields = { op: "webhookCertificates", secret: `${namespace}/${secretName}` };
     if (pods.length === 0 && this.#sharedKeys !== "removed") {

@@ -6,9 +6,8 @@ import {
   type ResourceSet,
   resourceLists,
 } from "../model/config/index.ts";
-import type { BGPPeer, KubeObject, Labels } from "../model/kube/index.ts";
-import type { KubeClient, ResourceRef } from "../platform/kube/index.ts";
-import { configKinds } from "../daemon/index.ts";
+import { type BGPPeer, type KubeObject, type Labels, resourceOf } from "../model/kube/index.ts";
+import type { KubeClient } from "../platform/kube/index.ts";
 import { SharedRead } from "./shared-read.ts";
 
 type Part = Partial<ResourceSet>;
@@ -39,22 +38,16 @@ export class ExistingObjects {
   async #list(kind: ConfigKind | "Node"): Promise<Part> {
     if (kind === "Node") return { nodes: await nodeLabels(this.#client) };
     const objects: BGPPeer[] = [];
-    const ref = refOf(kind, this.#namespace);
+    const ref = resourceOf(kind, this.#namespace);
     for await (const page of this.#client.pages<BGPPeer>(ref)) objects.push(...page);
     return { [resourceLists[kind]]: objects };
   }
 }
 
-function refOf(wanted: ConfigKind, namespace: string): ResourceRef {
-  const found = configKinds.find(({ kind }) => kind === wanted);
-  if (found === undefined) throw new Error(`${wanted} is no kind of configuration`);
-  return { group: "metallb.io", version: found.version, plural: found.plural, namespace };
-}
-
 /** The labels of all nodes. The rest of each Node is dropped, as there may be thousands. */
 async function nodeLabels(client: KubeClient): Promise<Map<string, Labels>> {
   const nodes = new Map<string, Labels>();
-  const ref = { group: "", version: "v1", plural: "nodes" };
+  const ref = resourceOf("Node");
   for await (const page of client.pages<KubeObject>(ref)) {
     for (const { metadata } of page) nodes.set(metadata.name, metadata.labels ?? {});
   }

@@ -1,6 +1,7 @@
 /** Whether a 403 is final. An API server that has just started refuses everything until it has read its roles. */
 
 import type { KubeClient, ResourceRef } from "../platform/kube/index.ts";
+import { resourceOf } from "../model/kube/index.ts";
 
 interface AccessReview {
   readonly apiVersion: string;
@@ -10,11 +11,7 @@ interface AccessReview {
   readonly status?: { readonly allowed?: boolean };
 }
 
-const reviews: ResourceRef = {
-  group: "authorization.k8s.io",
-  version: "v1",
-  plural: "selfsubjectaccessreviews",
-};
+const reviews = resourceOf("SelfSubjectAccessReview");
 
 /**
  * Asks the API server whether this program may list a kind. Undefined: the server may not have read its roles yet; then it
@@ -25,7 +22,7 @@ export async function mayList(client: KubeClient, ref: ResourceRef): Promise<boo
   const answer = await reviewAccess(client, ref);
   if (answer !== false || ref.namespace === undefined) return answer;
   const { namespace } = ref;
-  const known = { group: "", version: "v1", plural: "configmaps", namespace };
+  const known = resourceOf("ConfigMap", namespace);
   return (await reviewAccess(client, known)) === true ? false : undefined;
 }
 

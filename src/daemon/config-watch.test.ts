@@ -6,8 +6,7 @@ import { createLogger } from "../platform/process/index.ts";
 import { KubeClient } from "../platform/kube/index.ts";
 import { eventually } from "../../test/support/eventually.ts";
 import { openApiGate, startMetallbCluster, type MetallbCluster } from "../../test/support/index.ts";
-import type { Watcher } from "./config-kinds.ts";
-import { ConfigWatch, type ConfigInputs } from "./config-watch.ts";
+import { ConfigWatch, type ConfigInputs, type Watcher } from "./config-watch.ts";
 
 const group = "/apis/metallb.io/v1beta1/namespaces/metallb-system";
 const core = "/api/v1/namespaces/metallb-system";

@@ -8,20 +8,35 @@ import {
   ownAnnotations,
   tcpAoKeys,
 } from "../model/config/index.ts";
-import type {
-  ConfigMap,
-  IPAddressPool,
-  KubeObject,
-  Labels,
-  Namespace,
-  Secret,
+import {
+  type ConfigMap,
+  type IPAddressPool,
+  type KubeObject,
+  type Labels,
+  type Namespace,
+  type Secret,
+  resourceOf,
 } from "../model/kube/index.ts";
 import { monotonicMs, NamedTimers, type Logger } from "../platform/process/index.ts";
 import type { KubeClient, ResourceRef } from "../platform/kube/index.ts";
 import { poolCounters, unknownErrorCode } from "../model/status/index.ts";
-import { configKinds, type Watcher } from "./config-kinds.ts";
 import { findServed } from "./discovery.ts";
 import { OptionalInformer, type OptionalInformerOptions } from "./optional-informer.ts";
+
+export type Watcher = "controller" | "speaker";
+
+/** The custom resources of a configuration that each program watches (K8S-1, K8S-2, CFG-3). */
+const configKinds: Readonly<Record<Watcher, readonly ConfigKind[]>> = {
+  controller: ["IPAddressPool", "Community"],
+  speaker: [
+    "IPAddressPool",
+    "Community",
+    "L2Advertisement",
+    "BGPAdvertisement",
+    "BGPPeer",
+    "BFDProfile",
+  ],
+};
 
 export interface ConfigWatchOptions {
   readonly client: KubeClient;
@@ -81,9 +96,7 @@ export class ConfigWatch {
 
   constructor(options: ConfigWatchOptions) {
     this.#options = options;
-    for (const { kind, plural, version, watchers } of configKinds) {
-      if (watchers.includes(options.watcher)) this.#watchKind(kind, plural, version);
-    }
+    for (const kind of configKinds[options.watcher]) this.#watchKind(kind);
     this.#watchNamespaces();
     this.#watchConfigMap("config", options.configName);
     if (options.watcher === "speaker") {
@@ -126,9 +139,9 @@ export class ConfigWatch {
     this.#scheduleEvaluation();
   }
 
-  #watchKind(kind: ConfigKind, plural: string, version: string): void {
+  #watchKind(kind: ConfigKind): void {
     const { source, namespace, onPool } = this.#options;
-    this.#watch<KubeObject>({ group: "metallb.io", version, plural, namespace }, kind, {
+    this.#watch<KubeObject>(resourceOf(kind, namespace), kind, {
       ...(kind === "IPAddressPool" ? { exactKeys: poolCounters } : {}),
       onChange: (key, object) => {
         const name = key.slice(key.indexOf("/") + 1);
@@ -141,7 +154,7 @@ export class ConfigWatch {
   }
 
   #watchNamespaces(): void {
-    this.#watch<Namespace>({ group: "", version: "v1", plural: "namespaces" }, "Namespace", {
+    this.#watch<Namespace>(resourceOf("Namespace"), "Namespace", {
       project: projectLabels,
       onChange: (name, namespace) => {
         const labels = namespace && (namespace.metadata.labels ?? {});
@@ -154,7 +167,7 @@ export class ConfigWatch {
 
   #watchConfigMap(which: "config" | "bgpextras", name: string): void {
     const { namespace, source } = this.#options;
-    const ref = { group: "", version: "v1", plural: "configmaps", namespace };
+    const ref = resourceOf("ConfigMap", namespace);
     this.#watch<ConfigMap>(ref, which === "config" ? "ConfigMap" : undefined, {
       fieldSelector: `metadata.name=${name}`,
       onChange: (_key, configMap) => {
@@ -177,7 +190,7 @@ export class ConfigWatch {
 
   #watchSecrets(): void {
     const { namespace, source } = this.#options;
-    this.#watch<Secret>({ group: "", version: "v1", plural: "secrets", namespace }, "Secret", {
+    this.#watch<Secret>(resourceOf("Secret", namespace), "Secret", {
       project: projectPassword,
       onChange: (key, secret) => {
         source.setSecret(key.slice(key.indexOf("/") + 1), secret);

@@ -6,6 +6,7 @@ import {
   type Condition,
   type ConfigurationState,
   type KubeObject,
+  resourceOf,
 } from "../model/kube/index.ts";
 import { hasStatus, Informer, type KubeClient, type ResourceRef } from "../platform/kube/index.ts";
 import { timestampOfSecond, type Logger } from "../platform/process/index.ts";
@@ -49,12 +50,7 @@ export class ConfigurationStateWriter {
     const { client, logger, namespace, owner, pod } = options;
     this.#options = options;
     this.#wanted = configurationStateOf(owner, namespace, pod);
-    this.#ref = {
-      group: "metallb.io",
-      version: "v1beta1",
-      plural: "configurationstates",
-      namespace,
-    };
+    this.#ref = resourceOf("ConfigurationState", namespace);
     const failures = new ApiFailures((error) => {
       const msg = "the ConfigurationState cannot be written, trying again";
       logger.warn({ op: "reportConfiguration", error, msg });

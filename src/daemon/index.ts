@@ -25,7 +25,6 @@ export {
   type SpeakerAnswer,
   unsealReply,
 } from "./probe-exchange.ts";
-export { configKinds, type WatchedKind } from "./config-kinds.ts";
 export { findServed } from "./discovery.ts";
 export { OptionalInformer } from "./optional-informer.ts";
 export { readOwnPod } from "./own-pod.ts";

@@ -1,6 +1,6 @@
 /** The pod of this process, which owns the status objects that the process creates (ST-10, ST-20). */
 
-import type { KubeObject } from "../model/kube/index.ts";
+import { type KubeObject, resourceOf } from "../model/kube/index.ts";
 import type { KubeClient } from "../platform/kube/index.ts";
 
 /** Reads the pod. Throws if that fails, because objects without an owner would never be deleted (FL-2). */
@@ -15,7 +15,7 @@ export async function readOwnPod(
     );
   }
   try {
-    return await client.get({ group: "", version: "v1", plural: "pods", namespace }, name);
+    return await client.get(resourceOf("Pod", namespace), name);
   } catch (cause) {
     const why = cause instanceof Error ? cause.message : String(cause);
     const text = `cannot read our own pod ${namespace}/${name}: ${why}; check METALLB_POD_NAME or --pod-name`;

@@ -3,7 +3,8 @@
 import { createHash } from "node:crypto";
 import { FairTurns } from "../platform/http/index.ts";
 import { monotonicMs } from "../platform/process/index.ts";
-import type { KubeClient, ResourceRef } from "../platform/kube/index.ts";
+import type { KubeClient } from "../platform/kube/index.ts";
+import { resourceOf } from "../model/kube/index.ts";
 
 export type ScrapePermission = "allowed" | "unauthenticated" | "forbidden";
 
@@ -29,16 +30,8 @@ const maxRemembered = 100;
 /** Limits the checks, so that a hostile client with invented tokens neither loads the API server nor delays other clients. */
 const reviewLimits = { maxConcurrent: 8, maxPerClient: 6, maxWaiting: 500 };
 
-const tokenReviews: ResourceRef = {
-  group: "authentication.k8s.io",
-  version: "v1",
-  plural: "tokenreviews",
-};
-const accessReviews: ResourceRef = {
-  group: "authorization.k8s.io",
-  version: "v1",
-  plural: "subjectaccessreviews",
-};
+const tokenReviews = resourceOf("TokenReview");
+const accessReviews = resourceOf("SubjectAccessReview");
 
 export class ScrapeAccess {
   readonly #client: KubeClient;

@@ -7,7 +7,7 @@ import {
   historyName,
   parseEntries,
 } from "../../model/history/index.ts";
-import type { ConfigMap } from "../../model/kube/index.ts";
+import { type ConfigMap, resourceOf } from "../../model/kube/index.ts";
 import { hasStatus, type KubeClient, type ResourceRef } from "../kube/index.ts";
 
 export interface HistoryObject extends ConfigMap {
@@ -31,7 +31,7 @@ const maxPackedBytes = 700_000;
 const maxTextBytes = 16 * 1024 * 1024;
 
 export function configMapsOf(namespace: string): ResourceRef {
-  return { group: "", version: "v1", plural: "configmaps", namespace };
+  return resourceOf("ConfigMap", namespace);
 }
 
 /** Throws `KubeApiError`. */

@@ -11,6 +11,7 @@ import {
   type ObjectReference,
   printable,
   shortenedTo,
+  resourceOf,
 } from "../../model/kube/index.ts";
 import { monotonicMs, timestampOfSecond, type Logger } from "../process/index.ts";
 import { hasStatus, KubeApiError } from "./kube-api-error.ts";
@@ -166,5 +167,5 @@ export function referenceTo(kind: string, object: KubeObject): ObjectReference {
 }
 
 function eventsOf(object: ObjectReference): ResourceRef {
-  return { group: "", version: "v1", plural: "events", namespace: object.namespace ?? "default" };
+  return resourceOf("Event", object.namespace ?? "default");
 }

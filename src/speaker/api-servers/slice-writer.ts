@@ -3,7 +3,7 @@
  * watch, which may hang on the very server that has failed.
  */
 import { isSameSlice, sliceNameOf, writeRightFix } from "../../announce/api-servers/index.ts";
-import type { EndpointSlice } from "../../model/kube/index.ts";
+import { type EndpointSlice, resourceOf } from "../../model/kube/index.ts";
 import { hasStatus, KubeApiError, type KubeClient } from "../../platform/kube/index.ts";
 import { monotonicMs } from "../../platform/process/index.ts";
 
@@ -65,7 +65,7 @@ async function write(
 ): Promise<void> {
   const [namespace = "", serviceName = ""] = service.split("/");
   const name = sliceNameOf(serviceName);
-  const slices = { group: "discovery.k8s.io", version: "v1", plural: "endpointslices", namespace };
+  const slices = resourceOf("EndpointSlice", namespace);
   const found = await client.get<EndpointSlice>(slices, name).catch((error: unknown) => {
     if (!hasStatus(error, 404)) throw error;
   });

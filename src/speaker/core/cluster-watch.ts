@@ -1,12 +1,13 @@
 /** Watches the objects that a speaker needs, and turns their changes into the speaker's events. */
 
 import { endpointsOfObject } from "../../announce/election/index.ts";
-import type {
-  Endpoints,
-  EndpointSlice,
-  KubeObject,
-  Node,
-  Service,
+import {
+  type Endpoints,
+  type EndpointSlice,
+  type KubeObject,
+  type Node,
+  type Service,
+  resourceOf,
 } from "../../model/kube/index.ts";
 import {
   Informer,
@@ -20,14 +21,10 @@ import { EndpointIndex } from "./endpoint-index.ts";
 import { projectNode, projectService } from "./projections.ts";
 import type { SpeakerEvent } from "../../announce/announcing/index.ts";
 
-const serviceResource: ResourceRef = { group: "", version: "v1", plural: "services" };
-const nodeResource: ResourceRef = { group: "", version: "v1", plural: "nodes" };
-const endpointsResource: ResourceRef = { group: "", version: "v1", plural: "endpoints" };
-const sliceResource: ResourceRef = {
-  group: "discovery.k8s.io",
-  version: "v1",
-  plural: "endpointslices",
-};
+const serviceResource = resourceOf("Service");
+const nodeResource = resourceOf("Node");
+const endpointsResource = resourceOf("Endpoints");
+const sliceResource = resourceOf("EndpointSlice");
 
 export type ClusterEvent = Extract<
   SpeakerEvent,

@@ -2,7 +2,7 @@
  * Learns that the speakers are about to be removed, and are to take their lasting rules with them (FWD-8). A speaker that
  * stops cannot ask: by then it may have lost its rights.
  */
-import type { KubeObject } from "../../model/kube/index.ts";
+import { type KubeObject, resourceOf } from "../../model/kube/index.ts";
 import { OptionalInformer } from "../../daemon/index.ts";
 import { timestamp, timestampMs } from "../../platform/process/index.ts";
 import type { SpeakerContext } from "../core/feature.ts";
@@ -22,7 +22,7 @@ export class UninstallNotice {
     { client, namespace, logger }: Pick<SpeakerContext, "client" | "namespace" | "logger">,
     op = "forward",
   ) {
-    const configMaps = { group: "", version: "v1", plural: "configmaps", namespace };
+    const configMaps = resourceOf("ConfigMap", namespace);
     this.#informer = new OptionalInformer<KubeObject>(client, configMaps, {
       logger,
       fieldSelector: `metadata.name=${name}`,

@@ -3,7 +3,12 @@
  * take the pods out of the endpoints of all Services. A kubelet that lives after all corrects the condition only in a pass
  * every 10 s, so speakers take their mark back themselves.
  */
-import type { Condition, KubeObject, UserAnnotation } from "../../model/kube/index.ts";
+import {
+  type Condition,
+  type KubeObject,
+  type UserAnnotation,
+  resourceOf,
+} from "../../model/kube/index.ts";
 import { hasStatus, type KubeClient } from "../../platform/kube/index.ts";
 import { type Logger, timestampOfSecond } from "../../platform/process/index.ts";
 import { writeInParallel } from "./in-parallel.ts";
@@ -24,8 +29,8 @@ interface Access {
   readonly logger: Pick<Logger, "warn">;
 }
 
-const allPods = { group: "", version: "v1", plural: "pods" } as const;
-const allNamespaces = { group: "", version: "v1", plural: "namespaces" } as const;
+const allPods = resourceOf("Pod");
+const allNamespaces = resourceOf("Namespace");
 const optOutAnnotation = "metallb-ts/node-failover" satisfies UserAnnotation;
 
 const marked = {

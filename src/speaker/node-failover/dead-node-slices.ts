@@ -3,7 +3,7 @@
  * for a second if pods of a Service change in quick succession, writes 20 slices a second, and may have run on the dead
  * node. The same holds for restored pods (NODE-9). It checks each slice that another program has changed, so the pods still decide.
  */
-import type { EndpointSlice, KubeObject } from "../../model/kube/index.ts";
+import { type EndpointSlice, type KubeObject, resourceOf } from "../../model/kube/index.ts";
 import { hasStatus, type KubeClient } from "../../platform/kube/index.ts";
 import { writeInParallel } from "./in-parallel.ts";
 
@@ -44,12 +44,12 @@ export async function setEndpointsServing(
 
 async function mark(client: Client, key: string, wanted: WantedEndpoints): Promise<boolean> {
   const [namespace = "", name = ""] = key.split("/");
-  const slices = { group: "discovery.k8s.io", version: "v1", plural: "endpointslices", namespace };
+  const slices = resourceOf("EndpointSlice", namespace);
   const slice = await client.get<EndpointSlice>(slices, name);
   const endpoints = markedEndpoints(slice, wanted);
   if (endpoints === undefined) return false;
   const { labels = {}, resourceVersion } = slice.metadata;
-  const services = { group: "", version: "v1", plural: "services", namespace };
+  const services = resourceOf("Service", namespace);
   const service = await client.get<Service>(services, labels["kubernetes.io/service-name"] ?? name);
   if (service.spec?.publishNotReadyAddresses === true) return false;
   await client.patch(slices, name, { metadata: { resourceVersion }, endpoints }, { type: "merge" });

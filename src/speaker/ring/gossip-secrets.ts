@@ -1,6 +1,6 @@
 /** Follows the memberlist Secret while the speaker runs, and keeps the keys of gossip up to date (ML-190 to ML-193). */
 
-import type { KubeObject, Secret } from "../../model/kube/index.ts";
+import { type KubeObject, type Secret, resourceOf } from "../../model/kube/index.ts";
 import { gossipKeys, Keyring } from "../../protocols/memberlist/index.ts";
 import type { KubeClient } from "../../platform/kube/index.ts";
 import { type Logger, monotonicMs } from "../../platform/process/index.ts";
@@ -70,7 +70,7 @@ export class GossipSecrets {
     this.#timer = setInterval(() => this.read(), readEveryMs).unref();
     const name = pod && mountedSecretName(pod, flags["ml-secret-key-path"]);
     if (name === undefined || this.current === "") return;
-    const secrets = { group: "", version: "v1", plural: "secrets", namespace };
+    const secrets = resourceOf("Secret", namespace);
     this.#informer = new OptionalInformer<Secret>(client, secrets, {
       logger,
       fieldSelector: `metadata.name=${name}`,

@@ -4,7 +4,7 @@
  */
 
 import { backOffMs } from "../../base/index.ts";
-import type { KubeObject } from "../../model/kube/index.ts";
+import { type KubeObject, resourceOf } from "../../model/kube/index.ts";
 import type { KubeClient } from "../../platform/kube/index.ts";
 import { type Logger, NamedTimers } from "../../platform/process/index.ts";
 import { isAmongFew } from "../../protocols/ring/index.ts";
@@ -119,7 +119,7 @@ export class RingPeers {
     this.#listsToSkip = 0;
     const { client, namespace, labels, logger, onAddresses } = this.#options;
     try {
-      const ref = { group: "", version: "v1", plural: "pods", namespace };
+      const ref = resourceOf("Pod", namespace);
       const { items } = await client.list<Pod>(ref, { labelSelector: labels });
       if (this.#isStopped) return;
       const found = items.flatMap(({ status }) => status?.podIP || []);

@@ -3,7 +3,7 @@
  * owner cannot check its own addresses.
  */
 
-import type { Condition, ServiceL2Status } from "../../model/kube/index.ts";
+import { type Condition, type ServiceL2Status, resourceOf } from "../../model/kube/index.ts";
 import type { KubeClient, ResourceRef } from "../../platform/kube/index.ts";
 import { type Logger, monotonicMs, timestampOfSecond } from "../../platform/process/index.ts";
 import { ApiFailures, ObjectKeeper } from "../../daemon/index.ts";
@@ -79,7 +79,7 @@ export class ConditionWriter {
   constructor({ client, logger, namespace }: ConditionWriterOptions) {
     this.#client = client;
     this.#logger = logger;
-    this.#ref = { group: "metallb.io", version: "v1beta1", plural: "servicel2statuses", namespace };
+    this.#ref = resourceOf("ServiceL2Status", namespace);
     for (const keeper of this.#keepers) keeper.start();
   }
 

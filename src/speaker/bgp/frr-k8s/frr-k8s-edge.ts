@@ -17,6 +17,7 @@ import {
 import { SessionStates } from "./session-states.ts";
 import type { FrrK8sStatus } from "../../../model/speaker-api/index.ts";
 import type { SpeakerChange } from "../../core/speaker-observer.ts";
+import { resourceOf } from "../../../model/kube/index.ts";
 
 export interface FrrK8sOptions extends Pick<FrrNeeds, "nodeName" | "secretsIn"> {
   readonly client: KubeClient;
@@ -47,8 +48,7 @@ export class FrrK8sEdge implements ProtocolEdge<BgpRoutes> {
     this.#announced = new PacedAnnouncements({ pauseMs: options.pauseMs, onDue });
     this.#sessions = new SessionStates(options);
     this.#object = `metallb-${nodeName}`;
-    const plural = "frrconfigurations";
-    this.#ref = { group: "frrk8s.metallb.io", version: "v1beta1", plural, namespace };
+    this.#ref = resourceOf("FRRConfiguration", namespace);
     const failures = new ApiFailures((error) => {
       const msg = `frr-k8s does not get its configuration, trying again; does it run in namespace ${namespace}?`;
       logger.warn({ op: "writeFRRConfiguration", error, msg });

@@ -1,7 +1,7 @@
 /** Follows the BGPSessionState objects in which frr-k8s reports the sessions of this node (FRK-10). */
 import type { Peer } from "../../../model/config/index.ts";
 import { formatAddress, parseAddress } from "../../../protocols/ip/index.ts";
-import type { KubeObject } from "../../../model/kube/index.ts";
+import { type KubeObject, resourceOf } from "../../../model/kube/index.ts";
 import type { KubeClient } from "../../../platform/kube/index.ts";
 import type { Logger } from "../../../platform/process/index.ts";
 import { OptionalInformer } from "../../../daemon/index.ts";
@@ -31,8 +31,7 @@ export class SessionStates {
   #isKnown = false;
 
   constructor({ client, logger, nodeName, namespace }: SessionStatesOptions) {
-    const plural = "bgpsessionstates";
-    const ref = { group: "frrk8s.metallb.io", version: "v1beta1", plural, namespace };
+    const ref = resourceOf("BGPSessionState", namespace);
     this.#informer = new OptionalInformer<BgpSessionState>(client, ref, {
       logger,
       labelSelector: `frrk8s.metallb.io/node=${nodeName}`,
