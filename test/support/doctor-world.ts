@@ -118,7 +118,15 @@ export function examine(world: World): readonly SetupFinding[] {
   const { nodes, ...rest } = world;
   const cluster = clusterFacts({ ...rest, namespace });
   assert.ok(cluster.config, "the configuration was refused");
-  return examineSetup({ cluster, nodes: nodes as NodeFacts[] });
+  const findings = examineSetup({ cluster, nodes: nodes as NodeFacts[] });
+  // The live views show a finding at the Services that it carries (VIEW-3).
+  for (const { object, services = [] } of findings)
+    assert.equal(
+      services.join(", "),
+      /^(?:Service|Address \S+ of) (.+)$/.exec(object)?.[1] ?? "",
+      object,
+    );
+  return findings;
 }
 
 /** What the speaker of a node knows of this cluster. */
@@ -141,13 +149,15 @@ export function examineAlone(world: World, index = 0): readonly SetupFinding[] {
 export const named = (world: World, kind: string, name: string): Plain =>
   world.objects.find((one) => one.kind === kind && one.metadata.name === name);
 
+type TextField = Exclude<keyof SetupFinding, "example" | "services">;
+
 /** Many faults of the setup also cost a Service its address or its announcement. */
 const effects = ["DOC-21", "DOC-23"];
 
 /** Produces a fault, expects it as the only finding beside its effects, fixes it as the finding says, and expects none. */
 export function proves(
   produce: (world: World) => void,
-  expected: Readonly<Record<Exclude<keyof SetupFinding, "example">, string | RegExp>>,
+  expected: Readonly<Record<TextField, string | RegExp>>,
   fix: (world: World) => void,
 ): void {
   const world = healthy();
@@ -161,7 +171,7 @@ export function proves(
     JSON.stringify(findings, undefined, 2),
   );
   for (const [field, value] of Object.entries(expected)) {
-    const shown = findings[0]?.[field as keyof SetupFinding] ?? "";
+    const shown = findings[0]?.[field as TextField] ?? "";
     if (typeof value === "string") assert.equal(shown, value);
     else assert.match(shown, value);
   }

@@ -23,7 +23,7 @@ const maxEvidence = 5;
 export function doctorText(report: DoctorReport, paint: Paint): string {
   const { findings, skipped, notes } = report;
   // A fault that many nodes have is shown once, also if each one names its own address in the evidence.
-  const alike = Map.groupBy(findings, ({ object, evidence, ...rest }) =>
+  const alike = Map.groupBy(findings, ({ object, services: _, evidence, ...rest }) =>
     JSON.stringify([rest, object.startsWith("Node ") || evidence]),
   );
   const shown = [...alike.values()].flatMap((group) => [...findingLines(group, paint), ""]);

@@ -67,7 +67,9 @@ function readSetup(flags: Flags, env: NodeJS.ProcessEnv): Promise<ReadSetup> {
 }
 
 /** Scripts find every key in every finding. */
-function withAllKeys(finding: SetupFinding): Readonly<Record<keyof SetupFinding, string | null>> {
+function withAllKeys(
+  finding: SetupFinding,
+): Readonly<Record<Exclude<keyof SetupFinding, "services">, string | null>> {
   const { code, severity, object, evidence, message, fix, example = null } = finding;
   return { code, severity, object, evidence, message, fix, example };
 }

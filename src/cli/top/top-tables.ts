@@ -7,7 +7,6 @@ import {
   recentMoveMs,
   serviceOfRow,
   type ServiceRow,
-  servicesOfFinding,
   type State,
 } from "../../inspect/overview/index.ts";
 
@@ -109,7 +108,7 @@ function doctorRow(one: FindingRow | string): TopRow {
   const { code, object, message, evidence, fix, example = "", health } = one;
   return {
     id: code + object + evidence,
-    cells: [code, servicesOfFinding(one)[0] ?? object, message],
+    cells: [code, one.services[0] ?? object, message],
     health,
     detail: `${object}: ${message}\nfound: ${evidence}\nfix: ${fix}\n${example}`,
   };

@@ -2,7 +2,7 @@
 import type { JsonObject } from "../../base/index.ts";
 import { lintManifests, nodeHints, type Manifest } from "../lint/index.ts";
 import type { KubeObject } from "../../model/kube/index.ts";
-import type { ClusterFacts, SetupFinding } from "./setup-finding.ts";
+import { type ClusterFacts, type SetupFinding, aboutService } from "./setup-finding.ts";
 
 const ownGroup = /^metallb\.io\//;
 /** Other kinds are not checked, or only let other objects be checked. */
@@ -19,6 +19,7 @@ export function configurationFindings({
   objects,
   namespace,
   config,
+  view,
 }: ClusterFacts): readonly SetupFinding[] {
   const manifests = objects
     .filter(({ apiVersion = "", kind = "" }) => ownGroup.test(apiVersion) || checked.has(kind))
@@ -27,11 +28,14 @@ export function configurationFindings({
   const { findings } = lintManifests(read, { bgpType: undefined, namespace });
   // Lint knows no pools of a ConfigMap beside other objects.
   const ofConfigMap = config?.generation === "legacy" ? nodeHints({ all: manifests, config }) : [];
+  const services = new Map(view.services.keys().map((key) => [aboutService(key).object, key]));
   return [...findings, ...ofConfigMap].map((finding) => {
     const { code, severity, object, path, value, message, fix, example } = finding;
     const evidence = value === undefined ? path : `${path}: ${JSON.stringify(value)}`;
     const copied = example !== undefined && { example };
-    return { code, severity, object, evidence, message, fix, ...copied };
+    const service = services.get(object);
+    const subject = service === undefined ? { object } : aboutService(service);
+    return { code, severity, ...subject, evidence, message, fix, ...copied };
   });
 }
 

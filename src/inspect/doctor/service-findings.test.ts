@@ -43,6 +43,15 @@ describe("metallb doctor and Services", () => {
     assert.match(lines(world).join(), /^error DOC-21 /);
   });
 
+  it("VIEW-3: a finding of lint about a Service carries that Service", () => {
+    const world = healthy();
+    web(world).metadata.annotations = { "metallb.io/adress-pool": "lan" };
+    assert.deepEqual(
+      examine(world).map(({ services }) => services),
+      [["default/web"]],
+    );
+  });
+
   it("DOC-22: no endpoint is ready, or there is none in the whole cluster", () => {
     const world = healthy();
     web(world).spec.selector = { app: "wbe" };

@@ -12,7 +12,7 @@ import { type SetupFault, forCluster, forEach } from "./check.ts";
 import { leaseAtRisk, withoutLease } from "./dhcp-findings.ts";
 import { speakerReports } from "./nodes/examined-nodes.ts";
 import { hasMetallb } from "./program-findings.ts";
-import { listed, type ClusterFacts, type SetupFacts } from "./setup-finding.ts";
+import { listed, type ClusterFacts, type SetupFacts, aboutService } from "./setup-finding.ts";
 import { command } from "./shell-command.ts";
 
 export const serviceChecks = [
@@ -94,7 +94,7 @@ type FindFault = (one: PlannedService) => Fault | undefined;
 function findingOf(find: FindFault, causes: readonly ((one: PlannedService) => unknown)[] = []) {
   return (one: PlannedService): readonly SetupFault[] => {
     const fault = causes.some((cause) => cause(one)) ? undefined : find(one);
-    return fault ? [{ fix: explainCommand(one.key), ...fault, object: `Service ${one.key}` }] : [];
+    return fault ? [{ fix: explainCommand(one.key), ...fault, ...aboutService(one.key) }] : [];
   };
 }
 
@@ -233,7 +233,7 @@ function takenAddresses(cluster: ClusterFacts): readonly SetupFault[] {
         const { name, namespace = "" } = other.service.metadata;
         return {
           severity: common.length > 0 ? "error" : "warning",
-          object: `Service ${key}`,
+          ...aboutService(key),
           evidence: `${other.ip} is in spec.externalIPs of Service ${other.key} too`,
           message:
             common.length > 0

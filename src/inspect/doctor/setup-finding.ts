@@ -16,6 +16,8 @@ export interface SetupFinding {
   readonly severity: "error" | "warning";
   /** Kind, then namespace and name: `Node n1`, `IPAddressPool metallb-system/lan`. */
   readonly object: string;
+  /** The Services that it is about, as `namespace/name`. Only the live views use them. */
+  readonly services?: readonly string[];
   /** What was read, with its value. */
   readonly evidence: string;
   /** What is wrong, and what clients notice of it. */
@@ -24,6 +26,18 @@ export interface SetupFinding {
   readonly fix: string;
   /** YAML of objects that the user can copy, if the fix needs some. */
   readonly example?: string;
+}
+
+type FindingSubject = Pick<SetupFinding, "object" | "services">;
+
+export function aboutService(service: string): FindingSubject {
+  return { object: `Service ${service}`, services: [service] };
+}
+
+/** `services` are those that have the address. */
+export function aboutAddress(ip: string, services: readonly string[] = []): FindingSubject {
+  const owners = services.length === 0 ? "" : ` of ${services.join(", ")}`;
+  return { object: `Address ${ip}${owners}`, services };
 }
 
 /** What the API server knows. */

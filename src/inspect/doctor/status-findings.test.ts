@@ -31,6 +31,11 @@ describe("the faults that a speaker reports", () => {
       "DOC-24 Address 192.0.2.2: n2 announces it, and n1 gets no answer to ARP or NDP",
       "DOC-24 Service shop/db: two interfaces",
     ]);
+    const findings = statusFindings({ self: "n1", ...({ wire } as object) });
+    assert.deepEqual(
+      findings.map(({ services }) => services),
+      [["shop/web"], [], ["shop/db"]],
+    );
   });
 
   it("DOC-35: a speaker that lacks something for ping", () => {

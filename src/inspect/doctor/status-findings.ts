@@ -14,7 +14,7 @@ import type {
 import type { Check, SetupFault, SkippedChecks } from "./check.ts";
 import { unusableGateways } from "./gateway-findings.ts";
 import { explainCommand } from "./service-findings.ts";
-import { listed, type SetupFinding } from "./setup-finding.ts";
+import { listed, type SetupFinding, aboutAddress, aboutService } from "./setup-finding.ts";
 import { otherSourceFix } from "./speaker-findings.ts";
 import { outsideOwners } from "./nodes/subnet-findings.ts";
 
@@ -111,7 +111,7 @@ function unreachedPorts({ ports }: StatusResponse): readonly SetupFault[] {
   const unreached = (ports?.checks ?? []).filter(({ reached }) => reached === "False");
   return unreached.map(({ service, port, message, reason }) => ({
     severity: "error",
-    object: `Service ${service}`,
+    ...aboutService(service),
     evidence: `${port}: ${message}`,
     message: `clients do not reach port ${port}`,
     fix: portFixes[reason] ?? explainCommand(service),
@@ -229,8 +229,6 @@ function ofWire(self: string, wire: WireResults): SetupFault[] {
   const fault = { severity: "error" } as const;
   const otherAddress = "give that machine another address, or take this one out of the pool";
   const conflict = { ...fault, message: "address conflict: another machine uses the address" };
-  const about = (ip: string, services: readonly string[] = []): string =>
-    `Address ${ip}${services.length === 0 ? "" : ` of ${services.join(", ")}`}`;
   const known = new Set(wire.conflicts.map(({ ip }) => ip));
   const checks = wire.checks.filter(
     (one) => isWireFailure(one) && one.why !== "outside" && !known.has(one.ip),
@@ -238,12 +236,12 @@ function ofWire(self: string, wire: WireResults): SetupFault[] {
   return [
     ...wire.conflicts.map((one) => ({
       ...conflict,
-      object: about(one.ip, one.services),
+      ...aboutAddress(one.ip, one.services),
       evidence: `${self} reports: ${conflictText(one)}`,
       fix: `${one.cause ?? otherAddress}. This finding stays until that machine has been silent for three minutes`,
     })),
     ...checks.map(({ ip, services, owners, seen, strangers }) => {
-      const asked = { object: about(ip, services) };
+      const asked = aboutAddress(ip, services);
       const owner = `${owners.join(", ")} announces it`;
       const macs = strangers.map(({ mac }) => mac).join(", ") || "another machine";
       return seen === "nobody"
@@ -263,7 +261,7 @@ function ofWire(self: string, wire: WireResults): SetupFault[] {
     }),
     ...(wire.setupConflicts ?? []).map(({ service, message }) => ({
       ...fault,
-      object: `Service ${service}`,
+      ...aboutService(service),
       evidence: message,
       message: "address conflict: the setup of a node makes two interfaces answer for its address",
       fix: "change the pool or the L2Advertisement, as the line above says",

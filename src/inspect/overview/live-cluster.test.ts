@@ -256,6 +256,7 @@ describe("the Services of an overview", () => {
       code: "DOC-25",
       severity: "error",
       object: "Service shop/web",
+      services: ["shop/web"],
       evidence: "refused",
       message: "",
       fix: "",
@@ -278,6 +279,7 @@ describe("the Services of an overview", () => {
       code: "DOC-29",
       severity: "error",
       object: "Service shop/web",
+      services: ["shop/web"],
       evidence: "",
       message: "",
       fix: "",
@@ -357,8 +359,14 @@ describe("the nodes and sessions of an overview", () => {
     );
     world.service("waits", undefined);
     const fault = { severity: "error", evidence: "", message: "", fix: "" } as const;
-    const objects = ["Node n2", "Service shop/waits", "Webhook a"];
-    world.examined(0, { findings: objects.map((object) => ({ ...fault, code: "", object })) });
+    const subjects = [
+      { object: "Node n2" },
+      { object: "Service shop/waits", services: ["shop/waits"] },
+      { object: "Webhook a" },
+    ];
+    world.examined(0, {
+      findings: subjects.map((subject) => ({ ...fault, code: "", ...subject })),
+    });
     const { nodes, sessions, verdict } = world.look();
     assert.deepEqual(states([nodes[0]!, sessions[0]!]), ["error node down", "warning node down"]);
     assert.equal(verdict.text, "Problems: 1 Service, 1 node, 1 finding");

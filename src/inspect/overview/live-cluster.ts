@@ -32,7 +32,6 @@ import {
   type ViewNotice,
   type Overview,
   problemRank,
-  servicesOfFinding,
 } from "./overview.ts";
 import { announcerSeries, ownerSeries } from "./owners.ts";
 import { poolRows } from "./pool-rows.ts";
@@ -194,8 +193,8 @@ export class LiveCluster {
   /** Without the findings about Services that were created again since. */
   #presentExamination(): Examination | undefined {
     const { examination } = this.#reports;
-    const isPresent = (finding: SetupFinding): boolean =>
-      !servicesOfFinding(finding).some((service) => this.#reports.isRenewed(service));
+    const isPresent = ({ services = [] }: SetupFinding): boolean =>
+      !services.some((service) => this.#reports.isRenewed(service));
     return examination && { ...examination, findings: examination.findings.filter(isPresent) };
   }
 

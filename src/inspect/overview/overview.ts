@@ -82,6 +82,8 @@ export interface FindingRow {
   readonly health: Health;
   readonly code: string;
   readonly object: string;
+  /** The Services that it is about, as `namespace/name`. */
+  readonly services: readonly string[];
   readonly message: string;
   readonly evidence: string;
   readonly fix: string;
@@ -150,11 +152,6 @@ export function ageText(ms: number): string {
 /** The Service of a history row, as `namespace/name`. */
 export function serviceOfRow({ object }: HistoryRow): string | undefined {
   return /^service\/(.+)$/.exec(object)?.[1];
-}
-
-/** The Services that a finding is about. Those of an address conflict follow its address. */
-export function servicesOfFinding({ object }: { readonly object: string }): readonly string[] {
-  return /^(?:Service|Address \S+ of) (.+)$/.exec(object)?.[1]?.split(", ") ?? [];
 }
 
 /** Whether each word of the filter is in one of the texts. `!` before a word excludes it, as in k9s. */

@@ -8,7 +8,6 @@ import {
 } from "../../model/history/index.ts";
 import type { MembersResponse } from "../../model/speaker-api/index.ts";
 import type { SetupFinding, SkippedChecks } from "../doctor/index.ts";
-import { servicesOfFinding } from "./overview.ts";
 
 /** What one speaker answered. */
 export interface AskedSpeaker {
@@ -113,9 +112,9 @@ export class Reports {
   setExamination(examination: Examination): void {
     const { findings, speakers } = examination;
     this.#examination = examination;
-    this.#findings = groupByKeys(findings, (one) => [
-      one.object.replace(/^Node /, "node/"),
-      ...servicesOfFinding(one).map((service) => `service/${service}`),
+    this.#findings = groupByKeys(findings, ({ object, services = [] }) => [
+      object.replace(/^Node /, "node/"),
+      ...services.map((service) => `service/${service}`),
     ]);
     this.#answers = new Map(speakers.map((one) => [one.node, one]));
     this.#announcers = groupByKeys(

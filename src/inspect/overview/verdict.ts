@@ -7,7 +7,6 @@ import {
   hasProblem,
   type ViewNotice,
   type Overview,
-  servicesOfFinding,
   type State,
 } from "./overview.ts";
 import type { Examination } from "./reports.ts";
@@ -21,15 +20,18 @@ export function doctorView(examination: Examination | undefined, isRunning: bool
   return {
     atMs: askedMs,
     isRunning,
-    findings: findings.map(({ severity, code, object, message, evidence, fix, example }) => ({
-      health: severity,
-      code,
-      object: printable(object),
-      message: printable(message),
-      evidence: printable(evidence),
-      fix: printable(fix),
-      ...definedOnly({ example }),
-    })),
+    findings: findings.map(
+      ({ severity, code, object, message, evidence, fix, example, services = [] }) => ({
+        health: severity,
+        code,
+        object: printable(object),
+        services: services.map(printable),
+        message: printable(message),
+        evidence: printable(evidence),
+        fix: printable(fix),
+        ...definedOnly({ example }),
+      }),
+    ),
     notes: [...unchecked, ...notes].map(printable),
   };
 }
@@ -44,13 +46,12 @@ function countedIn(overview: Omit<Overview, "verdict">): (finding: FindingRow) =
     namesOf(overview.pools),
   ];
   const withoutSession = new Set(overview.sessions.filter(hasProblem).map(({ node }) => node));
-  return ({ code, object }) => {
+  return ({ code, object, services: ofServices }) => {
     const names = object.slice(object.indexOf(" ") + 1).split(", ");
     if (object.startsWith("Node "))
       return names.every(
         (name) => nodes.has(name) || (code === "DOC-26" && withoutSession.has(name)),
       );
-    const ofServices = servicesOfFinding({ object });
     if (ofServices.length > 0) return ofServices.every((name) => services.has(name));
     if (code === "HINT-1") return pools.has(object.slice(object.indexOf("/") + 1));
     return overview.notices.some(({ health, text }) => health === "error" && text.includes(object));

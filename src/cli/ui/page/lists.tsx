@@ -8,7 +8,6 @@ import {
   type FindingRow,
   hasProblem,
   type ServiceRow,
-  servicesOfFinding,
 } from "../../../inspect/overview/overview.ts";
 import {
   Badge,
@@ -107,8 +106,8 @@ export function Doctor({ overview: { doctor }, nowMs }: SectionProps): VNode {
 }
 
 function Finding({ group }: { readonly group: readonly FindingRow[] }): VNode {
-  const { health, code, object, message, evidence, fix, example } = group[0]!;
-  const [service] = servicesOfFinding({ object });
+  const { health, code, object, services, message, evidence, fix, example } = group[0]!;
+  const [service] = services;
   const others = group.slice(1).map((one) => one.object);
   return (
     <article class={`finding ${health}`}>

@@ -7,7 +7,7 @@ import { familyOfText, formatAddress, parseAddress } from "../../../protocols/ip
 import { apiServersOf, listsApiServers } from "../../plan/index.ts";
 import { forEach, type SetupFault } from "../check.ts";
 import { type Distribution, inTalosConfig } from "../distribution.ts";
-import { type ClusterFacts, listed } from "../setup-finding.ts";
+import { type ClusterFacts, listed, aboutService } from "../setup-finding.ts";
 import { command } from "../shell-command.ts";
 
 interface Subject {
@@ -70,7 +70,7 @@ function missingInCertificates({ cluster, service }: Subject): readonly SetupFau
     const servers = `${lacking.length === 1 ? "server" : "servers"} ${listed(lacking.map(([server]) => server))}`;
     return {
       severity: "warning",
-      object: `Service ${service.key}`,
+      ...aboutService(service.key),
       evidence: `the certificate of ${first} is for ${listed(has) || "no IP address"}`,
       message: `the certificate of API ${servers} lacks ${ip}, so kubectl refuses to connect by this address`,
       fix: certificateFix(cluster.distribution, ip),
@@ -94,7 +94,7 @@ function notFollowed({ cluster, service: { key, namespace, name } }: Subject): S
   const events = command`kubectl describe service -n ${namespace} ${name}`;
   return {
     severity: "error",
-    object: `Service ${key}`,
+    ...aboutService(key),
     evidence: `it has no EndpointSlice of the speakers, and Kubernetes lists ${apiServersOf(cluster.view).length} API servers`,
     message: "no speaker has written the API servers into its endpoints",
     fix: `${writeRightFix}; if that is done, the events name the cause: ${events}`,
@@ -109,7 +109,7 @@ function otherFamily({ cluster, service }: Subject): readonly SetupFault[] {
     .filter((ip) => family(ip) !== family(server.address))
     .map((ip) => ({
       severity: "error",
-      object: `Service ${service.key}`,
+      ...aboutService(service.key),
       evidence: `the API servers have ${family(server.address)} addresses, such as ${server.address}`,
       message: `its address ${ip} leads to no API server`,
       fix: `create the Service again with spec.ipFamilies: [${family(server.address)}]`,
@@ -123,7 +123,7 @@ function slowFailover({ cluster: { view }, service }: Subject): readonly SetupFa
   if (onNodes.length < 2 || service.externalTrafficPolicy === "Local") return [];
   const fault = {
     severity: "warning",
-    object: `Service ${key}`,
+    ...aboutService(key),
     message:
       "after a power cut, connections go to the dead API server until the endpoints have changed",
   } as const;

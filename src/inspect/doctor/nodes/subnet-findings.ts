@@ -16,7 +16,13 @@ import {
 import { isContainerInterface } from "../../../protocols/layer2/index.ts";
 import { hasSubnetOf } from "../announced-interfaces.ts";
 import { forSetup, type SetupFault } from "../check.ts";
-import { type ClusterFacts, listed, type NodeFacts, type SetupFacts } from "../setup-finding.ts";
+import {
+  type ClusterFacts,
+  listed,
+  type NodeFacts,
+  type SetupFacts,
+  aboutAddress,
+} from "../setup-finding.ts";
 import { command } from "../shell-command.ts";
 
 export const subnetChecks = forSetup([
@@ -24,7 +30,10 @@ export const subnetChecks = forSetup([
     code: "DOC-40",
     title: "An address is announced by a node outside of its subnet",
     needs: ["status"],
-    find: (facts) => [...reportedOutside(facts), ...evidentlyOutside(facts)],
+    find: (facts) => [
+      ...(facts.statuses ?? []).flatMap((status) => outsideOwners(status, facts.cluster)),
+      ...evidentlyOutside(facts),
+    ],
   },
 ]);
 
@@ -36,21 +45,21 @@ function checksOf({ wire }: StatusResponse): readonly AddressCheckStatus[] {
 }
 
 /** What a speaker in the subnet has found on the wire. */
-export function outsideOwners(status: StatusResponse): readonly SetupFault[] {
-  return checksOf(status).flatMap(({ ip, owners, why, subnet, services = [], fix = "" }) => {
+export function outsideOwners(
+  status: StatusResponse,
+  cluster?: ClusterFacts,
+): readonly SetupFault[] {
+  return checksOf(status).flatMap(({ ip, owners, why, subnet, services, fix = "" }) => {
     if (why !== "outside") return [];
-    const object =
-      services.length === 0 ? `Address ${ip}` : `Address ${ip} of ${services.join(", ")}`;
-    const evidence = `${owners.join(", ")} announces it and has no address in ${subnet}; ${status.self} asks there and gets no answer`;
-    return { severity: "error", object, evidence, message, fix } as const;
-  });
-}
-
-/** The cluster has the name of the pool, and so the command. */
-function reportedOutside({ cluster, statuses = [] }: SetupFacts): readonly SetupFault[] {
-  return statuses.flatMap(outsideOwners).map((fault) => {
-    const ip = parseAddress(fault.object.split(" ")[1] ?? "");
-    return cluster && ip ? { ...fault, fix: fault.fix + annotateCommand(cluster, ip) } : fault;
+    const address = parseAddress(ip);
+    return {
+      severity: "error",
+      ...aboutAddress(ip, services),
+      evidence: `${owners.join(", ")} announces it and has no address in ${subnet}; ${status.self} asks there and gets no answer`,
+      message,
+      // The cluster has the name of the pool, and so the command.
+      fix: cluster && address ? fix + annotateCommand(cluster, address) : fix,
+    } as const;
   });
 }
 
@@ -115,7 +124,7 @@ function evidentlyOutside({ cluster, nodes, statuses = [] }: SetupFacts): readon
       if (names === "") return [];
       return {
         severity: "warning",
-        object: `Address ${text} of ${key}`,
+        ...aboutAddress(text, [key]),
         evidence: `${owner.self} announces it, and has no interface in its subnet; nodes that have one: ${names}`,
         message,
         fix:
