@@ -13,6 +13,7 @@ import {
   moveAnnotation,
   parseMove,
   servicesAnnotation,
+  peerOfSessionMessage,
 } from "../speaker-api/index.ts";
 
 /** The entries of one kind about one object follow one another, such as a session's down and up. */
@@ -114,7 +115,5 @@ export function gapMsOf({ move }: HistoryEntry): number | undefined {
 
 /** The name of the BGPPeer, if the entry is about a session. */
 export function peerOf(entry: HistoryEntry): string | undefined {
-  return historyKindOf(entry) === "session"
-    ? /^BGPPeer "([^"]*)"/.exec(entry.message)?.[1]
-    : undefined;
+  return historyKindOf(entry) === "session" ? peerOfSessionMessage(entry.message) : undefined;
 }

@@ -65,3 +65,15 @@ export interface FrrK8sSession {
   /** The redundancy group of its BGPPeer. */
   readonly group?: string;
 }
+
+/**
+ * The message of an event about a session. Only its beginning names the peer, also in the events of older speakers and in
+ * the stored history, so that part is a format and must not be reworded.
+ */
+export function sessionMessage(peer: string, text: string): string {
+  return `BGPPeer "${peer}": ${text}`;
+}
+
+export function peerOfSessionMessage(message: string): string | undefined {
+  return /^BGPPeer "([^"]*)"/.exec(message)?.[1];
+}

@@ -29,7 +29,7 @@ export type SpeakerEndpoints = {
 
 export * from "./address-move.ts";
 export type * from "./announcements.ts";
-export type * from "./bgp.ts";
+export * from "./bgp.ts";
 export type * from "./forwarding.ts";
 export type * from "./gateways.ts";
 export type * from "./members.ts";

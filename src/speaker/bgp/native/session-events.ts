@@ -1,6 +1,7 @@
 /** Events on the Node about one BGP session: each reason why it is down once, and its return (BGP-90). */
 import { TokenBucket } from "../../../base/index.ts";
 import { type EventNote, nodeReference } from "../../../model/kube/index.ts";
+import { sessionMessage } from "../../../model/speaker-api/index.ts";
 
 /** A session that flaps causes five warnings at once, then one in ten minutes. */
 const [warningsAtOnce, refillMs] = [5, 600_000];
@@ -21,7 +22,7 @@ export class SessionEvents {
     if (lastError !== undefined && !this.#budget.spend(nowMs)) return undefined;
     this.#reported = lastError;
     const object = nodeReference(this.#node);
-    const message = `BGPPeer "${peer}": ${lastError ?? "the session is up again"}`;
+    const message = sessionMessage(peer, lastError ?? "the session is up again");
     return lastError === undefined
       ? { object, type: "Normal", reason: "BGPSessionUp", message }
       : { object, type: "Warning", reason: "BGPSessionDown", message };
