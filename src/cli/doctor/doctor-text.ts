@@ -1,7 +1,7 @@
 /** The findings of `metallb doctor` as text for people. */
 import { firstFew, counted } from "../../base/index.ts";
 import { printable, shortenedTo } from "../../model/kube/index.ts";
-import type { Paint } from "../../inspect/lint/index.ts";
+import { type Paint, exampleLines } from "../../inspect/lint/index.ts";
 import type { SetupFinding, SkippedChecks } from "../../inspect/doctor/index.ts";
 
 export interface DoctorReport {
@@ -39,16 +39,14 @@ export function doctorText(report: DoctorReport, paint: Paint): string {
 function findingLines(group: readonly SetupFinding[], paint: Paint): readonly string[] {
   const [first] = group;
   if (first === undefined) return [];
-  const { code, severity, message, fix, example = "" } = first;
+  const { code, severity, message, fix } = first;
   const colour = severity === "error" ? "red" : "yellow";
   const objects = named([...new Set(group.map(({ object }) => object))]);
   return [
     `${paint("bold", `${printable(objects)}:`)} ${paint(colour, `${severity} ${code}`)}: ${printable(message)}`,
     ...evidenceLines(group),
     `  ${paint("cyan", "fix:")} ${printable(fix)}`,
-    ...(example === "" ? [] : example.trimEnd().split("\n")).map(
-      (line) => `    ${printable(line)}`,
-    ),
+    ...exampleLines(first),
   ];
 }
 

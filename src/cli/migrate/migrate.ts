@@ -1,7 +1,13 @@
 /** `metallb migrate`: converts a ConfigMap to custom resources, and checks that no Service is affected. */
 import { writeFile } from "node:fs/promises";
 import { findingText, isError, compileConfigMap, type Finding } from "../../model/config/index.ts";
-import { printable, quoted, type ConfigMap, type KubeObject } from "../../model/kube/index.ts";
+import {
+  printable,
+  quoted,
+  type ConfigMap,
+  type KubeObject,
+  ClusterSnapshot,
+} from "../../model/kube/index.ts";
 import {
   documentOf,
   lintManifests,
@@ -186,6 +192,7 @@ function optionsOf(values: Values): InputOptions {
     namespace: values.namespace ?? "metallb-system",
     kubeconfig: values.kubeconfig,
     context: values.context,
+    snapshot: new ClusterSnapshot(),
   };
 }
 

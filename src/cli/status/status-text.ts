@@ -7,7 +7,7 @@ import { bgpLines, peerLines, sessionsText } from "./bgp-status-text.ts";
 import { allBalancedLines, forwardingLines } from "./forwarding-status-text.ts";
 import { frrK8sLines, frrLines } from "./frr-status-text.ts";
 import { textTable } from "../terminal/text-table.ts";
-import { seenText, wireLines } from "./wire-status-text.ts";
+import { seenText, wireLines, countTexts } from "./wire-status-text.ts";
 import type {
   Layer2Status,
   PingStatus,
@@ -145,9 +145,8 @@ function rowOf(view: ResponderStatus): string[] {
 
 /** One line; none if all counts are zero. */
 function countLines(what: string, counts: Readonly<Record<string, number>>): string[] {
-  const shown = Object.entries(counts).filter(([, count]) => count > 0);
-  if (shown.length === 0) return [];
-  return [`  ${what}: ${shown.map(([reason, count]) => `${reason} ${count}`).join(", ")}`];
+  const shown = countTexts(counts);
+  return shown.length === 0 ? [] : [`  ${what}: ${shown.join(", ")}`];
 }
 
 function pingLines({ addresses, packets }: PingStatus): string[] {

@@ -10,11 +10,15 @@ import type {
 /** Nobody reads thousands of lines; `-o json` has a thousand. */
 const maxShown = 30;
 
+/** Without the counts that are zero. */
+export function countTexts(counts: Readonly<Record<string, number>>): string[] {
+  return Object.entries(counts).flatMap(([word, count]) => (count > 0 ? `${word} ${count}` : []));
+}
+
 /** The number of addresses by result, as a short text. */
 export function seenText(view: WireResponse): string {
   if ("off" in view) return `not looked at: ${view.off}`;
-  const counts = Object.entries(view.seen).filter(([, count]) => count > 0);
-  const shown = counts.map(([word, count]) => `${word} ${count}`);
+  const shown = countTexts(view.seen);
   const conflicts = view.conflicts.length + (view.setupConflicts?.length ?? 0);
   return [...shown, ...(conflicts > 0 ? [`conflicts ${conflicts}`] : [])].join(", ") || "-";
 }
@@ -22,8 +26,7 @@ export function seenText(view: WireResponse): string {
 export function wireLines(self: string, view: WireResponse): string[] {
   if ("off" in view) return [`  on the wire: not looked at: ${view.off}`];
   const { seen, checks, askedByOthers, conflicts, setupConflicts = [] } = view;
-  const counts = Object.entries(seen).filter(([, count]) => count > 0);
-  const shown = counts.map(([word, count]) => `${word} ${count}`).join(", ");
+  const shown = countTexts(seen).join(", ");
   const rows = [
     ...checks.map(rowOf),
     ...askedByOthers.map(({ ip, asker }) => [ip, self, `asked for by ${asker}`, ""]),

@@ -8,10 +8,14 @@ import {
   poolContaining,
   type CompiledResources,
   type HeldAddress,
-  resourceLists,
+  listsByKind,
 } from "../../model/config/index.ts";
-import { parseAddress } from "../../protocols/ip/index.ts";
-import { viewService, type KubeObject, type Service } from "../../model/kube/index.ts";
+import {
+  viewService,
+  type KubeObject,
+  type Service,
+  ingressAddresses,
+} from "../../model/kube/index.ts";
 import { lintDocuments } from "../lint/index.ts";
 import { idOf, releaseLabel, type ConfigResource } from "./release-objects.ts";
 
@@ -34,13 +38,10 @@ export function compileObjects(
   { namespace, bgpType }: CheckOptions,
   nodes: readonly KubeObject[] = [],
 ): CompiledResources {
-  const lists = Object.entries(resourceLists).map(([kind, list]) => [
-    list,
-    objects.filter((one) => one.kind === kind),
-  ]);
+  const lists = listsByKind((kind) => objects.filter((object) => object.kind === kind));
   const labels = new Map(nodes.map(({ metadata }) => [metadata.name, metadata.labels ?? {}]));
   return compileResources(
-    { ...emptyResourceSet, ...Object.fromEntries(lists), nodes: labels },
+    { ...emptyResourceSet, ...lists, nodes: labels },
     { namespace, bgpType, scope: "everything", knowsSecrets: false },
   );
 }
@@ -95,9 +96,8 @@ export function addressFaults(
   // One by one, because an interrupted run may have left pools that overlap.
   const before = poolsOf(objects).flatMap((pool) => compileObjects([pool], options).config ?? []);
   const held = services.flatMap((service) =>
-    (service.status?.loadBalancer?.ingress ?? []).flatMap(({ ip = "" }): HeldAddress[] => {
-      const address = parseAddress(ip);
-      const pool = address && before.map((one) => poolContaining(one, address)).find(Boolean);
+    ingressAddresses(service).flatMap((address): HeldAddress[] => {
+      const pool = before.map((one) => poolContaining(one, address)).find(Boolean);
       return pool ? [{ service: viewService(service).key, address, pool: pool.name }] : [];
     }),
   );

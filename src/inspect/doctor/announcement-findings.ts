@@ -1,8 +1,7 @@
 /** What keeps nodes from announcing, or makes announcements useless: labels, interfaces, other load balancers. */
 import { excludeLabel, isEvacuated } from "../../announce/election/index.ts";
 import { type Config, poolContaining } from "../../model/config/index.ts";
-import { classOf, type KubeWorkload } from "../../model/kube/index.ts";
-import { parseAddress } from "../../protocols/ip/index.ts";
+import { classOf, type KubeWorkload, ingressAddresses } from "../../model/kube/index.ts";
 import { type ClusterView, listsApiServers } from "../plan/index.ts";
 import { poolsOn, layer2Nodes } from "./announced-interfaces.ts";
 import { type SetupFault, forCluster, forEach, forSetup } from "./check.ts";
@@ -87,11 +86,8 @@ function excludedNodes(cluster: ClusterFacts, facts: SetupFacts): readonly Setup
 
 /** The label does not count for their address (CP-4). */
 function isOnlyForApiServers(view: ClusterView, config: Config, pool: string): boolean {
-  const users = [...view.services].filter(([, { status }]) =>
-    status?.loadBalancer?.ingress?.some(({ ip = "" }) => {
-      const address = parseAddress(ip);
-      return address !== undefined && poolContaining(config, address)?.name === pool;
-    }),
+  const users = [...view.services].filter(([, service]) =>
+    ingressAddresses(service).some((address) => poolContaining(config, address)?.name === pool),
   );
   return users.length > 0 && users.every(([key]) => listsApiServers(view, key));
 }

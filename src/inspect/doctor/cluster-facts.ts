@@ -13,8 +13,7 @@ export type ClusterReading = Omit<
 export function clusterFacts(reading: ClusterReading): ClusterFacts {
   const { namespace, objects } = reading;
   const { view } = viewCluster(objects, { namespace });
-  const bgpType = view.bgpType ?? "native";
-  const { speakers } = compileView(view, { namespace, bgpType });
+  const { speakers } = compileView(view, { namespace });
   const daemonSet = objects.find(runsSpeakers);
   const program = daemonSet ?? ownControllers(reading)[0];
   return {

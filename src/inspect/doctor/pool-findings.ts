@@ -85,8 +85,7 @@ function overlapping(
   );
   if (found === undefined) return [];
   const written = cluster?.view.resources.pools.find(({ metadata }) => metadata.name === pool.name);
-  const { addresses = [] } =
-    (written as { spec?: { addresses?: string[] } } | undefined)?.spec ?? {};
+  const addresses = written?.spec?.addresses ?? [];
   const shown = formatPrefix(found.prefix).replace(/\/(?:32|128)$/, "");
   const edit = withoutPrefix(addresses, found.prefix);
   return [
@@ -122,16 +121,11 @@ function innerNetworks(cluster: ClusterFacts): readonly UsedNetwork[] {
     });
   return [
     ...nodes.flatMap((node) =>
-      inUse(podNetworksOf(node), `the network of pods on ${node.metadata.name}`),
+      inUse(node.spec?.podCIDRs ?? [], `the network of pods on ${node.metadata.name}`),
     ),
     ...inUse(serviceNetworks, "the network of cluster IPs"),
     ...usedAddresses(cluster, new Set(nodes.flatMap(addressesOf))),
   ];
-}
-
-function podNetworksOf({ spec }: Node): readonly string[] {
-  const { podCIDRs = [] } = (spec ?? {}) as { readonly podCIDRs?: readonly string[] };
-  return podCIDRs;
 }
 
 function addressesOf({ status }: Node): readonly string[] {

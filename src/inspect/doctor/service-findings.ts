@@ -6,7 +6,7 @@ import {
   type ServiceEndpoint,
 } from "../../announce/election/index.ts";
 import { formatAddress, parseAddress } from "../../protocols/ip/index.ts";
-import { podsOf, type Service, viewService } from "../../model/kube/index.ts";
+import { podsOf, type Service, viewService, ingressAddresses } from "../../model/kube/index.ts";
 import { type ClusterView, listsApiServers, planCluster, type ServicePlan } from "../plan/index.ts";
 import { type SetupFault, forCluster, forEach } from "./check.ts";
 import { leaseAtRisk, withoutLease } from "./dhcp-findings.ts";
@@ -125,8 +125,8 @@ function classOf({ spec }: Service): string {
   return spec.loadBalancerClass ?? "";
 }
 
-function addressesOf({ status }: Service): readonly string[] {
-  return canonical((status?.loadBalancer?.ingress ?? []).map(({ ip = "" }) => ip));
+function addressesOf(service: Service): readonly string[] {
+  return ingressAddresses(service).map(formatAddress);
 }
 
 function canonical(texts: readonly string[]): readonly string[] {

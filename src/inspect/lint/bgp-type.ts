@@ -1,6 +1,6 @@
 /** Finds out which BGP implementation the speakers use, from the objects that run them. */
 import type { Json, JsonObject } from "../../base/index.ts";
-import { fieldAt } from "./manifest.ts";
+import { fieldAt, listAt } from "./manifest.ts";
 
 /** If several objects say it, the last one counts; undefined if none does. */
 export function bgpTypeIn(objects: Iterable<object>): string | undefined {
@@ -13,16 +13,12 @@ function typeSetBy({ kind, spec }: JsonObject): string | undefined {
   // The custom resource of MetalLB's operator.
   if (kind === "MetalLB") return wordOrNone(fieldAt(spec, "bgpBackend"));
   if (kind !== "DaemonSet" && kind !== "Deployment") return undefined;
-  const containers = itemsOf(fieldAt(spec, "template", "spec", "containers"));
-  const variables = containers.flatMap((one) => itemsOf(fieldAt(one, "env")));
+  const containers = listAt(spec, "template", "spec", "containers");
+  const variables = containers.flatMap((one) => listAt(one, "env"));
   const set = variables.find((one) => fieldAt(one, "name") === "METALLB_BGP_TYPE");
   if (set !== undefined) return wordOrNone(fieldAt(set, "value"));
   const isSpeaker = containers.some((one) => fieldAt(one, "name") === "speaker");
   return isSpeaker && kind === "DaemonSet" ? "native" : undefined;
-}
-
-function itemsOf(value: Json | undefined): readonly Json[] {
-  return Array.isArray(value) ? value : [];
 }
 
 function wordOrNone(value: Json | undefined): string | undefined {

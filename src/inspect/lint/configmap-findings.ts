@@ -2,7 +2,7 @@
 import { isRecord } from "../../base/index.ts";
 import { compileConfigMap, type Finding } from "../../model/config/index.ts";
 import { shortened } from "../../model/kube/index.ts";
-import { placed, type LintFinding } from "./lint-finding.ts";
+import { type LintFinding, placedIn } from "./lint-finding.ts";
 import { metadataOf, objectTitle, type Manifest } from "./manifest.ts";
 
 /** Path, line and column of the findings refer to the document inside the ConfigMap. */
@@ -53,7 +53,7 @@ export function keyFindings(manifest: Manifest, title: string): readonly LintFin
     message: `not read: MetalLB reads the key "config", and this one is ${JSON.stringify(shortened(key))}`,
     fix: 'name the key "config", as `kubectl create configmap config --from-file=config=FILE` does',
   };
-  return [placed(finding, manifest.file, manifest.positionOf(path))];
+  return [placedIn(finding, manifest)];
 }
 
 /** LC-1: the API server accepts only text. Without the `|` the document is a mapping. */
@@ -71,7 +71,7 @@ export function textlessFindings(manifest: Manifest, namespace: string): readonl
     message: hasNoData ? "the document is not text" : "the data is not a mapping of keys to texts",
     fix: "write `config: |` below `data:`, and indent the document below that",
   };
-  return [placed(finding, manifest.file, manifest.positionOf(path))];
+  return [placedIn(finding, manifest)];
 }
 
 /** Valid for 0.12, but not for every release that reads a ConfigMap. */

@@ -38,12 +38,16 @@ export function placed(finding: Finding, file: string, position: Position): Lint
   return { ...rest, ...(!isSecret && { value }), file, ...position };
 }
 
+/** At the position of its own field. */
+export function placedIn(finding: Finding, manifest: Manifest): LintFinding {
+  return placed(finding, manifest.file, manifest.positionOf(finding.path));
+}
+
 type Hint = Pick<Finding, "code" | "path" | "message" | "fix"> &
   Pick<Partial<Finding>, "value" | "example">;
 
 /** A warning about an object. `namespace` is that of objects that do not name one. */
 export function hint(manifest: Manifest, namespace: string, rest: Hint): LintFinding {
   const object = objectTitle(manifest, namespace);
-  const finding: Finding = { severity: "warning", object, ...rest };
-  return placed(finding, manifest.file, manifest.positionOf(rest.path));
+  return placedIn({ severity: "warning", object, ...rest }, manifest);
 }

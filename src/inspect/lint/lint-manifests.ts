@@ -11,7 +11,14 @@ import {
 import { bgpNotes } from "./hints/bgp-hints.ts";
 import { hints } from "./hints/hints.ts";
 import { meantKind, type MeantKind } from "./kind-findings.ts";
-import { asWarning, placed, reportOf, type LintFinding, type LintReport } from "./lint-finding.ts";
+import {
+  asWarning,
+  placed,
+  reportOf,
+  type LintFinding,
+  type LintReport,
+  placedIn,
+} from "./lint-finding.ts";
 import {
   isChecked,
   isConfiguration,
@@ -79,15 +86,13 @@ function singleFindings(
   if (isOthers && manifest.isFound) return foreignFindings(manifest, namespace);
   const faults = schemaFindings(manifest, namespace);
   return [
-    ...problems.map((one) => place({ ...one, object: objectTitle(manifest, namespace) }, manifest)),
+    ...problems.map((one) =>
+      placedIn({ ...one, object: objectTitle(manifest, namespace) }, manifest),
+    ),
     ...(isOthers ? faults.map(asWarning) : faults),
     ...annotationFindings(manifest, namespace),
     ...foreignFindings(manifest, namespace),
   ];
-}
-
-function place(finding: Finding, manifest: Manifest): LintFinding {
-  return placed(finding, manifest.file, manifest.positionOf(finding.path));
 }
 
 function isInside({ object }: Manifest, namespace: string): boolean {
@@ -120,7 +125,7 @@ function foreignFindings(manifest: Manifest, namespace: string): readonly LintFi
     message: isResource ? `resource must be created in ${namespace} namespace` : "not read there",
     fix: `put it into namespace ${namespace}, or say --namespace if MetalLB runs in another one`,
   };
-  return [placed(finding, manifest.file, manifest.positionOf(path))];
+  return [placedIn(finding, manifest)];
 }
 
 /** LC-1: charts name the ConfigMap after the release, and pass this name to the programs. */
@@ -136,17 +141,17 @@ function otherName(manifest: Manifest, namespace: string): LintFinding {
       'not read: the programs read the ConfigMap "config", unless --config names another one',
     fix: 'name it "config"; the check passes over any other',
   };
-  return placed(finding, manifest.file, manifest.positionOf(path));
+  return placedIn(finding, manifest);
 }
 
 function schemaFindings(manifest: Manifest, namespace: string): readonly LintFinding[] {
   const title = objectTitle(manifest, isOfMetalLb(manifest) ? namespace : "default");
-  return objectFindings(manifest, title).map((one) => place(one, manifest));
+  return objectFindings(manifest, title).map((one) => placedIn(one, manifest));
 }
 
 function annotationFindings(manifest: Manifest, namespace: string): readonly LintFinding[] {
   const findings = serviceFindings(manifest, objectTitle(manifest, "default"), namespace);
-  return findings.map((one) => place(one, manifest));
+  return findings.map((one) => placedIn(one, manifest));
 }
 
 interface Everything {
@@ -169,7 +174,7 @@ function together(
   const placedFindings = findingHomes(findings, own, namespace).flatMap(({ home, ...rest }) => {
     const finding = known === undefined ? withModeFix(rest.finding) : rest.finding;
     if (home === undefined) return [finding];
-    return isReported(finding, reported.get(home) ?? []) ? [] : [place(finding, home)];
+    return isReported(finding, reported.get(home) ?? []) ? [] : [placedIn(finding, home)];
   });
   return { config, findings: placedFindings };
 }

@@ -79,6 +79,12 @@ export function fieldAt(json: Json | undefined, ...keys: readonly string[]): Jso
   return value;
 }
 
+/** Empty if the value below the keys is no list. */
+export function listAt(json: Json | undefined, ...keys: readonly string[]): readonly Json[] {
+  const value = fieldAt(json, ...keys);
+  return Array.isArray(value) ? value : [];
+}
+
 /** All texts in a value, at any depth. */
 export function textsIn(json: Json | undefined): readonly string[] {
   if (typeof json === "string") return [json];

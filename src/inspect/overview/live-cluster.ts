@@ -204,10 +204,7 @@ export class LiveCluster {
     const { namespace } = this.#place;
     const objects = configKinds.flatMap((kind) => [...this.snapshot.received(kind).values()]);
     const { view } = viewCluster(objects, { namespace });
-    const { speakers, findings } = compileView(view, {
-      namespace,
-      bgpType: view.bgpType ?? "native",
-    });
+    const { speakers, findings } = compileView(view, { namespace });
     const accepted = speakers.kind === "accepted" ? speakers.config : undefined;
     // Without pools, all may be hidden by a missing permission.
     const config =

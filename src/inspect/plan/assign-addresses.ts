@@ -8,8 +8,8 @@ import {
   type ReconcilerEvent,
 } from "../../ipam/assignment/index.ts";
 import type { ConfigOutcome } from "../../model/config/index.ts";
-import { parseAddress, type IpAddress } from "../../protocols/ip/index.ts";
-import type { LoadBalancerIngress, Service } from "../../model/kube/index.ts";
+import type { IpAddress } from "../../protocols/ip/index.ts";
+import { type Service, ingressAddresses } from "../../model/kube/index.ts";
 import { dhcpPlan, type DhcpPlan } from "./dhcp-plan.ts";
 
 /** The result for one Service. */
@@ -91,7 +91,7 @@ class Run {
     return new Map(
       [...this.#stored].map(([key, service]) => {
         const pool = pools.get(key);
-        const ips = addressesOf(service);
+        const ips = ingressAddresses(service);
         const why = this.#noted.get(key) ?? this.#said.get(key);
         const reason = why ?? reasonOfSilence(service, { outcome, pool, ips });
         const dhcp = dhcpPlan(this.#given.get(key) ?? service, service, this.#awaited.get(key));
@@ -159,9 +159,4 @@ function reasonOfSilence(
     return `the service has ${class_}, so another load balancer serves it`;
   }
   return "the service has no cluster IP";
-}
-
-function addressesOf({ status }: Service): IpAddress[] {
-  const ingress: readonly LoadBalancerIngress[] = status?.loadBalancer?.ingress ?? [];
-  return ingress.map(({ ip = "" }) => parseAddress(ip)).filter((ip) => ip !== undefined);
 }

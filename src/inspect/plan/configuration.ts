@@ -14,8 +14,8 @@ export interface ConfigurationOptions {
   /** The namespace of MetalLB. */
   readonly namespace: string;
   readonly configName?: string;
-  /** `native`, `frr` or `frr-k8s` */
-  readonly bgpType: string;
+  /** `native`, `frr` or `frr-k8s`; undefined: as the view says, else native. */
+  readonly bgpType?: string | undefined;
 }
 
 export interface Configuration {
@@ -39,7 +39,7 @@ export function compileView(view: ClusterView, options: ConfigurationOptions): C
 function compile(
   view: ClusterView,
   scope: CompileScope,
-  { namespace, configName = "config", bgpType }: ConfigurationOptions,
+  { namespace, configName = "config", bgpType = view.bgpType ?? "native" }: ConfigurationOptions,
 ): ConfigOutcome {
   const held = (): [] => [];
   const knowsSecrets = view.hasSecrets;

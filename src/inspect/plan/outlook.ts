@@ -26,7 +26,7 @@ import {
   type ConfigurationOptions,
 } from "./configuration.ts";
 
-export interface PlanOptions extends Omit<ConfigurationOptions, "bgpType">, SpeakerSettings {
+export interface PlanOptions extends ConfigurationOptions, SpeakerSettings {
   /** In which order services ask for an address; `name` if absent. */
   readonly order?: ServiceOrder;
 }

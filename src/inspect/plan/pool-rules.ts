@@ -34,6 +34,5 @@ export function reservedFor(
   key: string,
   options: PlanOptions,
 ): PoolRules["reserved"] {
-  const bgpType = options.bgpType ?? view.bgpType ?? "native";
-  return poolRulesFor(compileView(view, { ...options, bgpType }).controller, key).reserved;
+  return poolRulesFor(compileView(view, options).controller, key).reserved;
 }

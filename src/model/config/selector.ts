@@ -1,5 +1,5 @@
 /** Compiled label selectors, and the syntax of labels. */
-import type { Labels } from "../kube/index.ts";
+import { type Labels, meetsExpression } from "../kube/index.ts";
 
 export const operators = ["In", "NotIn", "Exists", "DoesNotExist"] as const;
 
@@ -18,16 +18,7 @@ export function matchesAnySelector(selectors: readonly Selector[], labels: Label
 }
 
 export function matchesSelector(selector: Selector, labels: Labels): boolean {
-  return selector.every((one) => meetsRequirement(one, labels));
-}
-
-function meetsRequirement({ key, operator, values }: Requirement, labels: Labels): boolean {
-  const value = Object.hasOwn(labels, key) ? labels[key] : undefined;
-  if (operator === "Exists") return value !== undefined;
-  if (operator === "DoesNotExist") return value === undefined;
-  // An object without the label matches `NotIn`.
-  const isListed = value !== undefined && values.includes(value);
-  return isListed === (operator === "In");
+  return selector.every((requirement) => meetsExpression(requirement, labels));
 }
 
 const namePattern = /^[A-Za-z0-9](?:[-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$/;

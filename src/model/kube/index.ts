@@ -7,8 +7,13 @@ export { conditionStatus, isReady } from "./conditions.ts";
 export { EventCorrelator, type EventAction, type EventNote } from "./event-correlator.ts";
 export type { EventReason } from "./event-reasons.ts";
 export { apiVersionOf, type Kind, resourceOf, type ResourceRef } from "./kinds.ts";
-export { matchesLabels, type LabelExpression, type LabelSelector } from "./label-selector.ts";
-export { internalAddresses } from "./node-addresses.ts";
+export {
+  matchesLabels,
+  meetsExpression,
+  type LabelExpression,
+  type LabelSelector,
+} from "./label-selector.ts";
+export { ingressAddresses, internalAddresses } from "./status-addresses.ts";
 export { nodeReference, objectKey, serviceKey } from "./object-key.ts";
 export { isOwnEvent } from "./own-events.ts";
 export { PageTokens } from "./page-tokens.ts";

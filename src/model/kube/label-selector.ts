@@ -18,10 +18,15 @@ export interface LabelSelector {
 export function matchesLabels(selector: LabelSelector, labels: Labels): boolean {
   const required = Object.entries(selector.matchLabels ?? {});
   if (!required.every(([key, value]) => valueOf(labels, key) === value)) return false;
-  return (selector.matchExpressions ?? []).every((expression) => holds(expression, labels));
+  return (selector.matchExpressions ?? []).every((expression) =>
+    meetsExpression(expression, labels),
+  );
 }
 
-function holds({ key, operator, values = [] }: LabelExpression, labels: Labels): boolean {
+export function meetsExpression(
+  { key, operator, values = [] }: LabelExpression,
+  labels: Labels,
+): boolean {
   const value = valueOf(labels, key);
   switch (operator) {
     case "In":

@@ -2,7 +2,7 @@
 import { textOf } from "../../../base/index.ts";
 import { apiServerSetting } from "../../../model/config/index.ts";
 import { hint, type LintFinding } from "../lint-finding.ts";
-import { fieldAt, isService, type Manifest } from "../manifest.ts";
+import { fieldAt, isService, type Manifest, listAt } from "../manifest.ts";
 
 /** What else listens on the machines of a control plane. */
 const otherServers: ReadonlyMap<number, string> = new Map([
@@ -55,8 +55,7 @@ export function apiServerHints(all: readonly Manifest[]): readonly LintFinding[]
 }
 
 function portsOf({ object }: Manifest): readonly Port[] {
-  const list = fieldAt(object, "spec", "ports");
-  return (Array.isArray(list) ? list : []).flatMap((entry, index) => {
+  return listAt(object, "spec", "ports").flatMap((entry, index) => {
     const [port, targetPort] = [fieldAt(entry, "port"), fieldAt(entry, "targetPort")];
     if (typeof port !== "number") return [];
     const hasTarget = typeof targetPort === "number" && targetPort !== 0 && targetPort !== port;

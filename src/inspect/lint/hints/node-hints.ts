@@ -1,11 +1,10 @@
 /**
  * HINT-4: finds nodes whose own addresses are in a pool. A Service that gets such an address takes it from the node.
  */
-import { isRecord } from "../../../base/index.ts";
 import { poolContaining, type Config } from "../../../model/config/index.ts";
 import { formatAddress, parseAddress } from "../../../protocols/ip/index.ts";
-import { placed, type LintFinding } from "../lint-finding.ts";
-import { metadataOf, type Manifest } from "../manifest.ts";
+import { type LintFinding, placedIn } from "../lint-finding.ts";
+import { metadataOf, type Manifest, listAt, fieldAt } from "../manifest.ts";
 
 interface Objects {
   readonly all: readonly Manifest[];
@@ -16,11 +15,8 @@ export function nodeHints({ all, config }: Objects): readonly LintFinding[] {
   if (config === undefined) return [];
   return all.flatMap((one) => {
     if (one.kind !== "Node") return [];
-    const { status } = one.object;
-    const addresses = isRecord(status) ? status["addresses"] : undefined;
-    const listed = Array.isArray(addresses) ? addresses : [];
-    return listed.flatMap((entry, index) => {
-      const text = isRecord(entry) ? entry["address"] : undefined;
+    return listAt(one.object, "status", "addresses").flatMap((entry, index) => {
+      const text = fieldAt(entry, "address");
       const address = typeof text === "string" ? parseAddress(text) : undefined;
       const pool = address && poolContaining(config, address);
       // Nodes may have their addresses from the same DHCP server.
@@ -31,7 +27,7 @@ export function nodeHints({ all, config }: Objects): readonly LintFinding[] {
       const message = `pool "${pool.name}" holds ${shown}, which is the node's own address`;
       const fix = "leave the addresses of nodes out of the pool";
       const finding = { code: "HINT-4", severity: "warning", object, path, message, fix } as const;
-      return [placed(finding, one.file, one.positionOf(path))];
+      return [placedIn(finding, one)];
     });
   });
 }

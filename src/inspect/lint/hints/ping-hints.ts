@@ -1,19 +1,16 @@
 /** PING-10: finds speakers whose setting for ping does not do what its author expects. */
-import type { Json } from "../../../base/index.ts";
 import { hint, type LintFinding } from "../lint-finding.ts";
-import { fieldAt, type Manifest } from "../manifest.ts";
+import { fieldAt, type Manifest, listAt } from "../manifest.ts";
 
 const variable = "METALLB_ANSWER_PING";
 const switchWords = /^(?:[01tTfF]|true|TRUE|True|false|FALSE|False|)$/;
 
-const itemsOf = (value: Json | undefined): readonly Json[] => (Array.isArray(value) ? value : []);
-
 export function pingHints(all: readonly Manifest[], namespace: string): readonly LintFinding[] {
   return all.flatMap((one) => {
     if (one.kind !== "DaemonSet") return [];
-    const containers = itemsOf(fieldAt(one.object, "spec", "template", "spec", "containers"));
+    const containers = listAt(one.object, "spec", "template", "spec", "containers");
     return containers.flatMap((container, index) => {
-      const env = itemsOf(fieldAt(container, "env"));
+      const env = listAt(container, "env");
       const at = env.findLastIndex((entry) => fieldAt(entry, "name") === variable);
       const value = fieldAt(env[at], "value") ?? "";
       // `$` begins a reference to another variable.

@@ -4,7 +4,7 @@
 import { isRecord, type Json } from "../../../base/index.ts";
 import { nearestName, type Config } from "../../../model/config/index.ts";
 import { hint, type LintFinding } from "../lint-finding.ts";
-import { metadataOf, type Manifest } from "../manifest.ts";
+import { metadataOf, type Manifest, listAt, fieldAt } from "../manifest.ts";
 
 export interface Everything {
   /** The custom resources in MetalLB's namespace. */
@@ -63,8 +63,7 @@ export function referenceHints({ own, all, namespace }: Everything): {
 function peersByAddress(own: readonly Manifest[]): ReadonlyMap<string, string> {
   return new Map(
     own.flatMap(({ kind, object }) => {
-      const { spec } = object;
-      const address = kind === "BGPPeer" && isRecord(spec) ? spec["peerAddress"] : undefined;
+      const address = kind === "BGPPeer" && fieldAt(object, "spec", "peerAddress");
       return typeof address === "string" ? [[address, metadataOf(object).name]] : [];
     }),
   );
@@ -79,17 +78,14 @@ const fieldsOf: Readonly<Record<string, readonly (readonly [string, Reference["t
 };
 
 function namedBySpec(by: Manifest): readonly Reference[] {
-  const { spec } = by.object;
   return (fieldsOf[by.kind] ?? []).flatMap(([field, target]) => {
-    const list = isRecord(spec) ? spec[field] : undefined;
-    const items = Array.isArray(list) ? list : [];
+    const items = listAt(by.object, "spec", field);
     return items.map((value, index) => ({ by, path: `spec.${field}[${index}]`, value, target }));
   });
 }
 
 function namedByAnnotation(by: Manifest): readonly Reference[] {
-  const { metadata } = by.object;
-  const annotations = isRecord(metadata) ? metadata["annotations"] : undefined;
+  const annotations = fieldAt(by.object, "metadata", "annotations");
   if (by.kind !== "Service" || !isRecord(annotations)) return [];
   return ["metallb.io/address-pool", "metallb.universe.tf/address-pool"].map((key) => {
     const path = `metadata.annotations.${key}`;

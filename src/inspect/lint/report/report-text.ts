@@ -65,7 +65,7 @@ function findingLines(finding: LintFinding, shown: ShownText, paint: Paint): str
 }
 
 /** The example objects of a finding, with one item for each line. */
-export function exampleLines({ example = "" }: LintFinding): string[] {
+export function exampleLines({ example = "" }: Pick<LintFinding, "example">): string[] {
   const lines = example === "" ? [] : example.trimEnd().split("\n");
   return lines.map((line) => `    ${printable(line)}`);
 }

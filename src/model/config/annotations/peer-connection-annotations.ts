@@ -3,7 +3,7 @@ import { parseAddress, parsePrefix } from "../../../protocols/ip/index.ts";
 import type { BGPPeer } from "../../kube/index.ts";
 import type { Peer, PeerSource } from "../config.ts";
 import { hasFrr } from "../resources/frr-limits.ts";
-import { type ProblemText, ownAnnotations, warnOfNoEffect } from "./own-annotations.ts";
+import { type ProblemText, ownAnnotations, warnOfNoEffect, noEffect } from "./own-annotations.ts";
 import type { Fields } from "../resources/fields.ts";
 
 const ttlSecurityAnnotation = "metallb-ts/ttl-security";
@@ -59,9 +59,8 @@ function compileSource(value: unknown, spec: Fields): Pick<Peer, "source"> | und
   const source = typeof value === "string" ? readSource(value.trim()) : undefined;
   const problem = source === undefined ? unreadable(value) : sourceConflict(source, spec);
   if (problem === undefined) return source && { source };
-  const at = { code: "OWN-13", path: `metadata.annotations.${sourceAnnotation}`, value };
-  const message = `${problem.message}, so the annotation has no effect`;
-  spec.report.add({ ...at, severity: "warning", message, fix: problem.fix });
+  const setting = { name: sourceAnnotation, code: "OWN-13", fix: problem.fix } as const;
+  spec.report.add(noEffect(setting, value, problem.message));
   return undefined;
 }
 

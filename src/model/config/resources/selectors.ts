@@ -41,12 +41,12 @@ export class SelectorList {
 
   /** Refuses repeated selectors, repeated expressions in a selector, and repeated values in an expression (CFG-40). */
   refuseRepeats(): void {
-    const paths = groupBy(this.#raw, textOfSelector);
+    const alike = Map.groupBy(this.#raw, textOfSelector);
     for (const selector of this.#raw) {
       refuseRepeatsInside(selector, this.#report);
-      const [first, ...later] = paths.get(textOfSelector(selector)) ?? [];
-      if (first !== selector.path) continue;
-      for (const path of later) this.#repeated(path, `the selector equals ${first}`);
+      const [first, ...later] = alike.get(textOfSelector(selector)) ?? [];
+      if (first !== selector) continue;
+      for (const { path } of later) this.#repeated(path, `the selector equals ${first.path}`);
     }
   }
 
@@ -90,7 +90,7 @@ function readSelector(fields: Fields): RawSelector {
 }
 
 function refuseRepeatsInside({ expressions }: RawSelector, report: ObjectReport): void {
-  const paths = groupBy(expressions, textOfExpression);
+  const alike = Map.groupBy(expressions, textOfExpression);
   for (const expression of expressions) {
     const seen = new Set<string>();
     for (const { text, path } of expression.values) {
@@ -100,27 +100,13 @@ function refuseRepeatsInside({ expressions }: RawSelector, report: ObjectReport)
       }
       seen.add(text);
     }
-    const [first, ...later] = paths.get(textOfExpression(expression)) ?? [];
-    if (first !== expression.path) continue;
-    for (const path of later) {
-      const message = `the match expression equals ${first}`;
+    const [first, ...later] = alike.get(textOfExpression(expression)) ?? [];
+    if (first !== expression) continue;
+    for (const { path } of later) {
+      const message = `the match expression equals ${first.path}`;
       report.add({ code: "CFG-40", path, message, fix: "remove one of the two" });
     }
   }
-}
-
-/** The paths of the elements, grouped by their text. */
-function groupBy<T extends { readonly path: string }>(
-  elements: readonly T[],
-  text: (element: T) => string,
-): Map<string, string[]> {
-  const groups = new Map<string, string[]>();
-  for (const element of elements) {
-    const group = groups.get(text(element));
-    if (group === undefined) groups.set(text(element), [element.path]);
-    else group.push(element.path);
-  }
-  return groups;
 }
 
 /** A text that is equal for selectors that differ at most in the order of their values. */
