@@ -1,8 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { missingFrrK8sSessions, missingBgpSessions } from "../../inspect/doctor/index.ts";
-import { bgpLines } from "./bgp-status-text.ts";
-import { frrK8sLines } from "./frr-status-text.ts";
+import { bgpLines, frrK8sLines } from "./bgp-status-text.ts";
 import type { FrrK8sStatus, PeerStatus } from "../../model/speaker-api/index.ts";
 
 /** Each session is written as its group, if any, and `+` for up or `-` for down. */

@@ -1,14 +1,19 @@
 /** The BGP sessions of a speaker, as text for people. */
 import { listWithMore } from "../../base/index.ts";
 import { textTable } from "../terminal/text-table.ts";
-import type { PeerStatus, StatusResponse } from "../../model/speaker-api/index.ts";
+import type {
+  PeerStatus,
+  StatusResponse,
+  FrrK8sStatus,
+  FrrStatus,
+} from "../../model/speaker-api/index.ts";
 
 type Sessions = Readonly<Record<string, PeerStatus>>;
 
 const isUp = ({ state }: PeerStatus): boolean => state === "established";
 
 /** A line for each redundancy group with a session that is down, as the table does not show whether that is a fault. */
-export function groupLines<T extends { readonly group?: string | undefined }>(
+function groupLines<T extends { readonly group?: string | undefined }>(
   sessions: readonly T[],
   isEstablished: (session: T) => boolean,
 ): string[] {
@@ -93,4 +98,32 @@ export function timeText(seconds: number): string {
   if (first < 0) return "0s";
   const shown = parts.slice(first, first + 2).filter(([count]) => count > 0);
   return shown.map(([count, unit]) => `${count}${unit}`).join("");
+}
+
+/** Describes an FRR that has the sessions, in the speaker's pod or in frr-k8s, for `metallb status`. */
+export function frrLines({ lastLoad, at, error }: FrrStatus): string[] {
+  const loads: Readonly<Record<string, string>> = {
+    success: `accepted its configuration at ${at}`,
+    failure: `refused its configuration at ${at}: the log of the container reloader shows the reason`,
+  };
+  return [
+    "  BGP: the FRR in this pod has the sessions",
+    `  FRR ${loads[lastLoad ?? ""] ?? "has not loaded a configuration yet"}`,
+    ...(error === undefined ? [] : [`  FRR cannot get its configuration: ${error}`]),
+  ];
+}
+
+const isUpInFrr = ({ state }: { readonly state: string }): boolean => state === "Established";
+
+export function frrK8sLines({ sessions }: FrrK8sStatus): string[] {
+  if (sessions === undefined) {
+    return ["  BGP: frr-k8s has the sessions; see kubectl get bgpsessionstates -A"];
+  }
+  if (sessions.length === 0) return ["  BGP: frr-k8s reports no session of this node"];
+  const rows = sessions.map(({ peer, vrf, state, bfd }) => [peer, vrf ?? "-", state, bfd]);
+  const table = textTable([["PEER", "VRF", "SESSION", "BFD"], ...rows]);
+  return [
+    "  BGP: frr-k8s has the sessions",
+    ...[...table, ...groupLines(sessions, isUpInFrr)].map((line) => `  ${line}`),
+  ];
 }

@@ -3,9 +3,8 @@ import { andMore, compareText, counted } from "../../base/index.ts";
 import { command } from "../../inspect/doctor/index.ts";
 import { type NodeState, nodeStateNames } from "../../inspect/plan/index.ts";
 import { printable } from "../../model/kube/index.ts";
-import { bgpLines, peerLines, sessionsText } from "./bgp-status-text.ts";
+import { bgpLines, peerLines, sessionsText, frrK8sLines, frrLines } from "./bgp-status-text.ts";
 import { allBalancedLines, forwardingLines } from "./forwarding-status-text.ts";
-import { frrK8sLines, frrLines } from "./frr-status-text.ts";
 import { textTable } from "../terminal/text-table.ts";
 import { seenText, wireLines, countTexts } from "./wire-status-text.ts";
 import type {

@@ -1,9 +1,13 @@
 /** Makes the facts of a cluster from its objects. */
-import { classOf, runsSpeakers } from "../../model/kube/index.ts";
+import {
+  classOf,
+  runsSpeakers,
+  type KubeObject,
+  type KubeWorkload,
+} from "../../model/kube/index.ts";
 import { compileView, viewCluster } from "../plan/index.ts";
 import { distributionOf } from "./distribution.ts";
 import type { ClusterFacts } from "./setup-finding.ts";
-import { ownControllers } from "./workload.ts";
 
 export type ClusterReading = Omit<
   ClusterFacts,
@@ -24,4 +28,17 @@ export function clusterFacts(reading: ClusterReading): ClusterFacts {
     loadBalancerClass: program === undefined ? "" : classOf(program),
     distribution: distributionOf(view.nodes.values()),
   };
+}
+
+/** The controllers in the namespace of MetalLB, also those without replicas. */
+export function ownControllers({
+  loadBalancers,
+  namespace,
+}: {
+  readonly loadBalancers: readonly KubeObject[];
+  readonly namespace: string;
+}): readonly KubeWorkload[] {
+  return loadBalancers.filter(
+    ({ kind, metadata }) => kind === "Deployment" && metadata.namespace === namespace,
+  );
 }

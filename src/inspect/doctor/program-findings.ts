@@ -6,7 +6,7 @@ import { type SetupFault, forCluster, forSetup } from "./check.ts";
 import { examinedStates } from "./nodes/examined-nodes.ts";
 import type { ClusterFacts, SetupFacts } from "./setup-finding.ts";
 import { command } from "./shell-command.ts";
-import { ownControllers } from "./workload.ts";
+import { ownControllers } from "./cluster-facts.ts";
 
 export const programChecks = [
   forCluster([

@@ -9,11 +9,11 @@ import { formatAddress, parseAddress } from "../../protocols/ip/index.ts";
 import { podsOf, type Service, viewService, ingressAddresses } from "../../model/kube/index.ts";
 import { type ClusterView, listsApiServers, planCluster, type ServicePlan } from "../plan/index.ts";
 import { type SetupFault, forCluster, forEach } from "./check.ts";
-import { leaseAtRisk, withoutLease } from "./dhcp-findings.ts";
 import { speakerReports } from "./nodes/examined-nodes.ts";
 import { hasMetallb } from "./program-findings.ts";
 import { listed, type ClusterFacts, type SetupFacts, aboutService } from "./setup-finding.ts";
 import { command } from "./shell-command.ts";
+import { conditionTime, leaseConditionOf, leaseOf } from "../../model/status/index.ts";
 
 export const serviceChecks = [
   forEach(plannedServices, [
@@ -243,4 +243,47 @@ function takenAddresses(cluster: ClusterFacts): readonly SetupFault[] {
         } as const;
       }),
   );
+}
+
+/** The controller extends a lease at half time. After this part of it, it has not even tried. */
+const overdue = 0.75;
+
+/** Services of DHCP pools that have no lease, or are about to lose it. */
+function withoutLease({ cluster, service, plan }: PlannedService): Fault | undefined {
+  if (plan.dhcp === undefined) return undefined;
+  const { mac, problem, until } = plan.dhcp;
+  const fault = { severity: "error", fix: leaseFix(cluster, problem) } as const;
+  if (until === null) {
+    const evidence =
+      problem ?? `it waits for a lease as ${mac}, and the controller reports no cause yet`;
+    return { ...fault, evidence, message: "the Service has no DHCP lease, and so no address" };
+  }
+  if (leaseOf(service) === undefined || (cluster.ageMs?.(until) ?? -1) < 0) return undefined;
+  const evidence = `the lease of ${mac} ended at ${until}`;
+  return {
+    ...fault,
+    evidence,
+    message: "the Service has no DHCP lease, so no node announces its address",
+  };
+}
+
+function leaseAtRisk({ cluster, service, plan }: PlannedService): Fault | undefined {
+  const [lease, condition] = [leaseOf(service), leaseConditionOf(service)];
+  if (lease === undefined || condition === undefined || plan.dhcp === undefined) return undefined;
+  const { fromMs, untilMs } = lease;
+  const hasFailed = condition.reason !== "Leased";
+  const ageMs = cluster.ageMs?.(conditionTime(fromMs)) ?? 0;
+  if (!hasFailed && ageMs <= (untilMs - fromMs) * overdue) return undefined;
+  return {
+    severity: "warning",
+    evidence: condition.message,
+    message: `its DHCP lease was not extended, so the Service loses its address at ${conditionTime(untilMs)}`,
+    fix: leaseFix(cluster, hasFailed ? condition.message : undefined),
+  };
+}
+
+function leaseFix({ namespace }: ClusterFacts, reported: string | undefined): string {
+  return reported === undefined
+    ? `bring the controller in namespace ${namespace} to Ready, as it takes and extends the leases; if it is, see the events of the Service`
+    : "remove the cause that the evidence names; the controller asks again by itself";
 }

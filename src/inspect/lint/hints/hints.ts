@@ -6,10 +6,9 @@ import { apiServerHints } from "./api-server-hints.ts";
 import { bgpHints } from "./bgp-hints.ts";
 import { exampleOf } from "../example.ts";
 import { hint, type LintFinding } from "../lint-finding.ts";
-import { metadataOf } from "../manifest.ts";
+import { metadataOf, fieldAt, type Manifest, listAt } from "../manifest.ts";
 import { nameHints } from "./name-hints.ts";
 import { nodeHints } from "./node-hints.ts";
-import { pingHints } from "./ping-hints.ts";
 import { referenceHints, type Everything } from "./reference-hints.ts";
 import { selectorHints } from "./selector-hints.ts";
 
@@ -70,5 +69,32 @@ function homeless({ own, configMaps, namespace }: Everything): readonly LintFind
     const message = `the object names no namespace${others}: kubectl puts it into that of its context, where MetalLB does not look`;
     const fix = `write \`namespace: ${namespace}\` below \`metadata\``;
     return [hint(first, namespace, { code: "HINT-3", path: "metadata", message, fix })];
+  });
+}
+
+const variable = "METALLB_ANSWER_PING";
+const switchWords = /^(?:[01tTfF]|true|TRUE|True|false|FALSE|False|)$/;
+
+/** PING-10: finds speakers whose setting for ping does not do what its author expects. */
+function pingHints(all: readonly Manifest[], namespace: string): readonly LintFinding[] {
+  return all.flatMap((one) => {
+    if (one.kind !== "DaemonSet") return [];
+    const containers = listAt(one.object, "spec", "template", "spec", "containers");
+    return containers.flatMap((container, index) => {
+      const env = listAt(container, "env");
+      const at = env.findLastIndex((entry) => fieldAt(entry, "name") === variable);
+      const value = fieldAt(env[at], "value") ?? "";
+      // `$` begins a reference to another variable.
+      if (typeof value === "string" && (switchWords.test(value) || value.includes("$"))) return [];
+      const effect =
+        typeof value === "string" ? "the speakers do not start" : "Kubernetes refuses the object";
+      return hint(one, namespace, {
+        code: "PING-10",
+        path: `spec.template.spec.containers[${index}].env[${at}].value`,
+        value,
+        message: `${variable} is ${JSON.stringify(value)}, so ${effect}`,
+        fix: 'write "true" or "false", with the quotes',
+      });
+    });
   });
 }

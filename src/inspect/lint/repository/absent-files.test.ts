@@ -11,8 +11,8 @@ import {
   type Folder,
 } from "../../../../test/support/repository-files.ts";
 import { lintDocuments } from "../lint-documents.ts";
-import { anyName, isIgnoredBy } from "./ignored-paths.ts";
 import { treeOf } from "./file-tree.ts";
+import { anyName, isIgnoredBy } from "./absent-files.ts";
 
 /** As on disk, only YAML files are given, and the others can be read. */
 function lint(folder: Folder): { found: string[]; notes: string } {
