@@ -21,7 +21,7 @@ import {
   ringStandings,
 } from "../plan/index.ts";
 import type { NodeRow, SessionRow, State } from "./overview.ts";
-import type { Report } from "./reports.ts";
+import type { EventReport } from "./reports.ts";
 import { nodeOfStatus, type Sight, stateOf } from "./sight.ts";
 
 export interface SeenNode {
@@ -86,7 +86,10 @@ function seeNode(sight: NodeSight): SeenNode {
 }
 
 /** Nobody reports the end of a fault if all speakers were restarted meanwhile. So a speaker that got ready later ends it. */
-function openWarning({ node, pod, reports, msOf }: NodeSight, series: string): Report | undefined {
+function openWarning(
+  { node, pod, reports, msOf }: NodeSight,
+  series: string,
+): EventReport | undefined {
   const { name } = node.metadata;
   const report = reports.latest(`node/${name}`, series);
   if (!report?.isWarning) return undefined;
@@ -97,7 +100,7 @@ function openWarning({ node, pod, reports, msOf }: NodeSight, series: string): R
   return isReadySince ? undefined : report;
 }
 
-function speakerReport({ node, reports }: NodeSight): Report | undefined {
+function speakerReport({ node, reports }: NodeSight): EventReport | undefined {
   return reports.latest(`node/${node.metadata.name}`, "speaker");
 }
 

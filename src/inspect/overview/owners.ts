@@ -5,7 +5,7 @@ import type { Condition, ServiceBGPStatus, ServiceL2Status, Kind } from "../../m
 import { serviceOfStatus } from "../../model/status/index.ts";
 import { mayOwnAddresses } from "../plan/index.ts";
 import type { SeenNode } from "./node-rows.ts";
-import type { Report } from "./reports.ts";
+import type { EventReport } from "./reports.ts";
 import { nodeOfStatus, type Sight } from "./sight.ts";
 
 export interface Owners {
@@ -93,7 +93,7 @@ function absentOwner(
 /** The object of a dead owner stays until the next one deletes it. */
 function byStatus(
   statuses: readonly ServiceL2Status[],
-  moved: Report | undefined,
+  moved: EventReport | undefined,
   { nowMs }: Sight,
 ): Pick<Owners, "layer2" | "conditions"> {
   const move = moved && nowMs - moved.seenMs < statusLagMs ? moved.move : undefined;

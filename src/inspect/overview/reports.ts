@@ -22,7 +22,7 @@ export interface AskedSpeaker {
 
 /** One run of the doctor. */
 export interface Examination {
-  /** When it began, by the clock of `Report.seenMs`. */
+  /** When it began, by the clock of `EventReport.seenMs`. */
   readonly askedMs: number;
   readonly findings: readonly SetupFinding[];
   readonly skipped: readonly SkippedChecks[];
@@ -37,7 +37,7 @@ export interface Examination {
   readonly checkedOwners?: Readonly<Record<string, string>>;
 }
 
-export interface Report extends HistoryEntry {
+export interface EventReport extends HistoryEntry {
   /** When the view received it; 0 for what was there at its start. The clocks of nodes may differ from this one. */
   readonly seenMs: number;
 }
@@ -55,7 +55,7 @@ export class Reports {
   /** The present Service of each name, by object. */
   readonly #services = new Map<string, Incarnation>();
   /** By object, then by series. */
-  readonly #latest = new Map<string, Map<string, Report>>();
+  readonly #latest = new Map<string, Map<string, EventReport>>();
   #examination: Examination | undefined;
   #findings = new Map<string, SetupFinding[]>();
   #answers = new Map<string, AskedSpeaker>();
@@ -74,8 +74,8 @@ export class Reports {
   }
 
   /** What arrives by a watch is in the order of writing, which is surer than times in whole seconds. */
-  add(series: string, report: Report): void {
-    const own = this.#latest.get(report.object) ?? new Map<string, Report>();
+  add(series: string, report: EventReport): void {
+    const own = this.#latest.get(report.object) ?? new Map<string, EventReport>();
     const before = own.get(series);
     if (before !== undefined && this.#isOfPresent(before) && !this.#isOfPresent(report)) return;
     const isLater = report.seenMs > 0 || report.atMs > (before?.atMs ?? 0);
@@ -94,7 +94,7 @@ export class Reports {
   }
 
   /** An event about many Services has only their names. */
-  #isOfPresent({ object, uid, atMs }: Report): boolean {
+  #isOfPresent({ object, uid, atMs }: EventReport): boolean {
     const present = this.#services.get(object);
     if (present === undefined) return true;
     return uid === undefined ? !(atMs < present.createdMs) : uid === (present.uid ?? uid);
@@ -124,13 +124,13 @@ export class Reports {
     this.#reached = new Set(speakers.flatMap(({ reached }) => reached));
   }
 
-  latest(object: string, series: string): Report | undefined {
+  latest(object: string, series: string): EventReport | undefined {
     const report = this.#latest.get(object)?.get(series);
     return report && this.#isOfPresent(report) ? report : undefined;
   }
 
   /** The reports of all series that begin so. */
-  allOf(object: string, prefix: string): Report[] {
+  allOf(object: string, prefix: string): EventReport[] {
     const all = [...(this.#latest.get(object) ?? [])];
     return all.flatMap(([series, report]) =>
       series.startsWith(prefix) && this.#isOfPresent(report) ? report : [],
@@ -138,7 +138,7 @@ export class Reports {
   }
 
   /** Whether it arrived after the doctor's last run began. */
-  isNews(report: Report | undefined): boolean {
+  isNews(report: EventReport | undefined): boolean {
     return report !== undefined && report.seenMs > (this.#examination?.askedMs ?? 0);
   }
 

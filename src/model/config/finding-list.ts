@@ -4,18 +4,19 @@ import type { Finding } from "./finding.ts";
 import type { ConfigKind } from "./resource-set.ts";
 
 /** A finding without its object. The default severity is `error`. */
-export type Problem = Omit<Finding, "severity" | "object"> & Partial<Pick<Finding, "severity">>;
+export type ObjectProblem = Omit<Finding, "severity" | "object"> &
+  Partial<Pick<Finding, "severity">>;
 
 /** The problems of one object, found in one stage of the compilation. */
 export class ObjectReport {
   readonly object: string;
-  readonly problems: Problem[] = [];
+  readonly problems: ObjectProblem[] = [];
 
   constructor(object: string) {
     this.object = object;
   }
 
-  add(problem: Problem): void {
+  add(problem: ObjectProblem): void {
     this.problems.push(problem);
   }
 }
@@ -42,7 +43,7 @@ export class FindingList {
     return this.#reports.flatMap(({ about, report: { object, problems } }) => {
       const known = reported.get(about) ?? new Set<string>();
       reported.set(about, known);
-      const isNew = ({ code, path, message }: Problem): boolean => {
+      const isNew = ({ code, path, message }: ObjectProblem): boolean => {
         const before = known.size;
         return known.add(JSON.stringify([code, path, message])).size > before;
       };

@@ -1,6 +1,6 @@
 /** `metallb-ts/api-server`: the endpoints of a Service follow the API servers (CP-1). */
 import type { ServiceView } from "../../kube/index.ts";
-import type { Problem } from "../finding-list.ts";
+import type { ObjectProblem } from "../finding-list.ts";
 import { flagWords, noEffect, type OwnSetting, settingProblem } from "./own-annotations.ts";
 
 export const apiServerSetting: OwnSetting = {
@@ -14,10 +14,10 @@ type Annotated = Pick<ServiceView, "namespace" | "type" | "selector"> & {
 };
 
 /** Why the annotation has no effect. Undefined if it has one, or there is none. `home` is MetalLB's namespace. */
-export function apiServerProblem(service: Annotated, home: string): Problem | undefined {
+export function apiServerProblem(service: Annotated, home: string): ObjectProblem | undefined {
   const value = service.annotations[apiServerSetting.name];
   if (value !== "true") return settingProblem(apiServerSetting, value);
-  const problem = (reason: string, fix: string): Problem =>
+  const problem = (reason: string, fix: string): ObjectProblem =>
     noEffect({ ...apiServerSetting, fix }, value, reason);
   // Otherwise whoever may create a Service anywhere could open the API server to the network of any pool.
   if (service.namespace !== home)

@@ -1,7 +1,7 @@
 /** `metallb-ts/balance`: all nodes with a pod serve a Service with the policy Local, whichever node receives its packets. */
 import type { ServiceView } from "../../kube/index.ts";
 import type { Pool } from "../config.ts";
-import type { Problem } from "../finding-list.ts";
+import type { ObjectProblem } from "../finding-list.ts";
 import { flagWords, noEffect, type OwnSetting, settingProblem } from "./own-annotations.ts";
 
 /** An annotation of a Service, or of an IPAddressPool for the Services without one. */
@@ -30,7 +30,7 @@ export function isBalanced(wish: BalanceWish, pool: Pick<Pool, "balance">): bool
 export function balanceProblem(
   value: unknown,
   externalTrafficPolicy: unknown,
-): Problem | undefined {
+): ObjectProblem | undefined {
   if (value !== "true" || externalTrafficPolicy === "Local")
     return settingProblem(balanceSetting, value);
   const fix =

@@ -4,7 +4,7 @@
  */
 import { type KubeObject, quoted } from "../../kube/index.ts";
 import type { Pool } from "../config.ts";
-import type { ObjectReport, Problem } from "../finding-list.ts";
+import type { ObjectReport, ObjectProblem } from "../finding-list.ts";
 import { noEffect, ownAnnotations } from "./own-annotations.ts";
 import { entriesOf, isServiceKey } from "./reservations.ts";
 
@@ -26,7 +26,7 @@ export function hostNameWishOf(service: KubeObject): string | undefined {
 }
 
 /** The warning for a wrong value on a Service. */
-export function hostNameProblem(value: unknown): Problem | undefined {
+export function hostNameProblem(value: unknown): ObjectProblem | undefined {
   if (value === undefined || value === "") return undefined;
   if (typeof value === "string" && isHostName(value)) return undefined;
   const fix = `write ${nameForm}, or "" for no name`;

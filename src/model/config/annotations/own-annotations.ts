@@ -7,7 +7,7 @@ import {
   type UserAnnotation,
   userAnnotations,
 } from "../../kube/index.ts";
-import type { Problem, ObjectReport } from "../finding-list.ts";
+import type { ObjectProblem, ObjectReport } from "../finding-list.ts";
 import { nearestName } from "../nearest-name.ts";
 
 const prefix = "metallb-ts/";
@@ -86,7 +86,7 @@ export function warnOfUnknown(
   }
 }
 
-export type ProblemText = Pick<Problem, "message" | "fix">;
+export type ProblemText = Pick<ObjectProblem, "message" | "fix">;
 
 /** What to say of an annotation on a kind that does not take it; undefined if no kind takes it. */
 export function misplacedAnnotation(name: string): ProblemText | undefined {
@@ -143,7 +143,7 @@ export function noEffect(
   { name, code, fix }: Pick<OwnSetting, "name" | "code" | "fix">,
   value: unknown,
   reason: string,
-): Problem {
+): ObjectProblem {
   const message = `${reason}, so the annotation has no effect`;
   return { code, severity: "warning", path: `metadata.annotations.${name}`, value, message, fix };
 }
@@ -177,7 +177,7 @@ export function readSetting(
 }
 
 /** The warning for a wrong value; undefined if the value is right or absent. */
-export function settingProblem(setting: OwnSetting, value: unknown): Problem | undefined {
+export function settingProblem(setting: OwnSetting, value: unknown): ObjectProblem | undefined {
   const { values, isNot } = setting;
   if (value === undefined || (typeof value === "string" && values.includes(value)))
     return undefined;

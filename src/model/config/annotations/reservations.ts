@@ -7,7 +7,7 @@ import {
 } from "../../../protocols/ip/index.ts";
 import { type KubeObject, shortened } from "../../kube/index.ts";
 import { isAvoided, type Pool, type Reservation } from "../config.ts";
-import type { Problem, ObjectReport } from "../finding-list.ts";
+import type { ObjectProblem, ObjectReport } from "../finding-list.ts";
 import { ownAnnotations } from "./own-annotations.ts";
 
 export const reservedAnnotation = "metallb-ts/reserved";
@@ -83,7 +83,7 @@ function readEntry(text: string, pool: PoolAddresses): Reservation | Unreadable 
   return { address, service };
 }
 
-function warning(value: unknown, message: string, fix: string): Problem {
+function warning(value: unknown, message: string, fix: string): ObjectProblem {
   const path = `metadata.annotations.${reservedAnnotation}`;
   return { code: "OWN-7", severity: "warning", path, value, message, fix };
 }
