@@ -29,6 +29,8 @@ class Speaker {
   readonly said: string[] = [];
   readonly askedAtMs: number[] = [];
   readonly pinged: string[] = [];
+  /** How long each node was said to keep its addresses. */
+  readonly promisedMs: number[] = [];
   readonly timers = new Map<string, number>();
 
   constructor({ self = "a", names = ["a", "b", "c"], failoverMs = 500 } = {}) {
@@ -61,6 +63,7 @@ class Speaker {
       if (command.kind === "cancel-timer") this.timers.delete(command.name);
       if (command.kind !== "absence-news") continue;
       const { news } = command;
+      if (news.kind === "node-serves") this.promisedMs.push(news.leftMs);
       this.said.push(`${this.nowMs} ${news.name} ${"why" in news ? news.why : news.kind}`);
     }
     for (const command of commands) this.#answer(command);
@@ -185,6 +188,15 @@ describe("the node of an absent speaker", () => {
       speaker.pass(2000);
       assert.equal(speaker.taken().length, self === bystander ? 1 : 9);
     }
+  });
+
+  it("L2-230: is not judged by requests from before the goodbye of its speaker", () => {
+    const speaker = new Speaker();
+    speaker.silentNodes.add("b");
+    speaker.inquire("b", 30);
+    speaker.lose("b", "left");
+    speaker.pass(400);
+    assert.deepEqual(speaker.absent, ["b"]);
   });
 
   it("L2-230: is not judged by requests from before a pause of this speaker", () => {
@@ -340,6 +352,14 @@ describe("the message that a node is gone", () => {
     }
   });
 
+  it("L2-233: is not sent beside a speaker that does not wait, where no node keeps its addresses", () => {
+    const speaker = new Speaker();
+    speaker.members.set("old", memberOf("old", "alive", older));
+    speaker.silentNodes.add("b");
+    speaker.inquire("b", 6);
+    assert.deepEqual(speaker.absences.beforeDeath("b", speaker.nowMs), []);
+  });
+
   it("L2-230: is not sent for a silence that ended when the member was found alive", () => {
     const speaker = new Speaker();
     speaker.silentNodes.add("b");
@@ -414,6 +434,7 @@ describe("absent speakers in another member's table", () => {
     speaker.adopt("x", 1000);
     speaker.adopt("y", hourMs);
     speaker.adopt("x", 5000);
+    assert.deepEqual(speaker.promisedMs, [1000, graceMs]);
     assert.equal(speaker.absences.memberOf("x")?.address, "x");
     speaker.pass(hourMs);
     assert.deepEqual(speaker.taken().slice(2), ["1000 x expired", "60000 y expired"]);
