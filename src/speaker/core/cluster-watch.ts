@@ -1,6 +1,7 @@
 /** Watches the objects that a speaker needs, and turns their changes into the speaker's events. */
 
 import { endpointsOfObject } from "../../announce/election/index.ts";
+import { backOffMs } from "../../base/index.ts";
 import {
   type Endpoints,
   type EndpointSlice,
@@ -58,11 +59,10 @@ export class ClusterWatch {
   readonly #fromEndpointsObjects = new Set<string>();
   #endpoints: Informer<Endpoints> | undefined;
   readonly #timers = new NamedTimers<"slices">(() => void this.#checkForSlices());
-  #slicesAgainMs: number;
+  #sliceChecks = 0;
 
   constructor(options: ClusterWatchOptions) {
     this.#options = options;
-    this.#slicesAgainMs = options.slicesAgainMs ?? 30_000;
     this.#slices = new OptionalInformer(options.client, sliceResource, {
       logger: options.logger,
       onChange: (key, slice) => this.#onSlice(key, slice),
@@ -129,15 +129,20 @@ export class ClusterWatch {
       },
       onSynced: () => this.#synced("endpoints"),
     });
-    this.#timers.set("slices", this.#slicesAgainMs);
+    this.#scheduleSliceCheck();
   }
 
   async #checkForSlices(): Promise<void> {
     const [slices] = await findServed(this.#options.client, [this.#slices]);
     if (this.#endpoints === undefined || !this.#informers.has(this.#endpoints)) return;
     slices?.start();
-    this.#slicesAgainMs = Math.min(longestPauseMs, this.#slicesAgainMs * 2);
-    this.#timers.set("slices", this.#slicesAgainMs);
+    this.#sliceChecks++;
+    this.#scheduleSliceCheck();
+  }
+
+  #scheduleSliceCheck(): void {
+    const pauses = { firstMs: this.#options.slicesAgainMs ?? 30_000, maxMs: longestPauseMs };
+    this.#timers.set("slices", backOffMs(pauses, this.#sliceChecks));
   }
 
   /** EndpointSlices are readable and have all data of the Endpoints objects, which are no longer watched. */
