@@ -1,6 +1,5 @@
 /** Gossip between speakers: the protocol of hashicorp/memberlist as a state machine without side effects. */
-export { Gossip } from "./gossip.ts";
-export type { GossipOptions } from "./gossip-options.ts";
+export { Gossip, type GossipOptions } from "./gossip.ts";
 export type {
   GossipCommand,
   GossipEvent,

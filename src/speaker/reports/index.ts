@@ -8,9 +8,8 @@ import type { RingOffer } from "../ring/index.ts";
 import type { WireOffer } from "../wire-checks/index.ts";
 import { reportMetrics } from "./metrics.ts";
 import { NodeConfigReport } from "./node-config-report.ts";
-import { nodeEndpoint } from "./node-endpoint.ts";
+import { nodeEndpoint, unavailableFeatures } from "./node-endpoint.ts";
 import { UnannouncedWatch } from "./unannounced-watch.ts";
-import { unavailableFeatures } from "./unavailable-features.ts";
 
 interface Needs {
   readonly ring: Offering<RingOffer>;

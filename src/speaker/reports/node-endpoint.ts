@@ -6,7 +6,8 @@ import type {
   NodeResponse,
   UnavailableFeature,
 } from "../../model/speaker-api/index.ts";
-import { readNodeNetwork } from "../../platform/linux/index.ts";
+import { type NetfilterProblem, readNodeNetwork } from "../../platform/linux/index.ts";
+import type { Layer2Offer } from "../layer2/index.ts";
 import type { NodeConfigReport } from "./node-config-report.ts";
 
 export interface NodeEndpointSources {
@@ -22,7 +23,7 @@ export interface NodeEndpointSources {
   readonly checkReach: (() => Promise<Omit<GossipSetup, "keyMark">>) | undefined;
   /** The pools and peers, for the checks that run without a kubeconfig. */
   readonly config?: NodeConfigReport;
-  /** The features that the speaker was asked to use, and cannot. */
+  /** The features that the speaker was asked to use, and cannot (DOC-8). */
   readonly unavailable?: () => readonly UnavailableFeature[];
 }
 
@@ -58,4 +59,20 @@ export function nodeEndpoint(sources: NodeEndpointSources): () => Promise<NodeRe
 export function keyMark(secret: string): string {
   if (secret === "") return "none";
   return createHmac("sha256", secret).update("metallb-ts doctor").digest("hex").slice(0, 4);
+}
+
+/** A responder that has used packet sockets from its start is no fault: `--layer2-responder=auto` allows that. */
+export function unavailableFeatures(
+  responder: Layer2Offer["announcer"]["responder"],
+  detours: NetfilterProblem | undefined,
+): UnavailableFeature[] {
+  const kernel = {
+    feature: "the responder in the kernel",
+    problem: responder.explanation,
+    fix: "delete the speaker's pod; if it happens again, set --layer2-responder=packet",
+  };
+  return [
+    ...(responder.reason === "gave-up" ? [kernel] : []),
+    ...(detours === undefined ? [] : [{ feature: "the detours of node failover", ...detours }]),
+  ];
 }
