@@ -24,6 +24,7 @@ import {
   within,
 } from "../platform/process/index.ts";
 import { ownedByDeployment } from "./owner-reference.ts";
+import { resourceOf } from "../model/kube/index.ts";
 
 export interface LeaseOptions {
   readonly client: KubeClient;
@@ -73,7 +74,7 @@ export class LeaseKeeper {
     const { namespace, loadBalancerClass, identity } = options;
     this.#options = options;
     this.#name = leaderLeaseName(loadBalancerClass);
-    this.#ref = { group: "coordination.k8s.io", version: "v1", plural: "leases", namespace };
+    this.#ref = resourceOf("Lease", namespace);
     this.#machine = new LeaderElection(this.#name, identity);
   }
 
