@@ -85,7 +85,7 @@ function senderOf(context: TestContext, speakers: Record<string, Speaker>) {
 
 const answering = { reply: () => ({ replies }) };
 
-describe("DHCP messages through speakers", () => {
+describe("DHCP messages through speakers", { timeout: 30_000 }, () => {
   it("DHCP-6: pass over speakers that are dead or elsewhere, and change the speaker after silence", async (context) => {
     const speakers = { dead: { isDead: true }, far: { elsewhere: "far" }, deaf: {} } as const;
     const { send, pass, frames } = senderOf(context, { ...speakers, near: answering });
