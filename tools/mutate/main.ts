@@ -41,13 +41,12 @@ const tests = new UnitTests(
   unitTests.filter((test) => test.startsWith("src/")),
 );
 
-const verdicts = new Map<string, Verdict[]>();
-for (const path of paths) verdicts.set(path, await judgeSample(path));
+const verdicts: Verdict[] = [];
+for (const path of paths) verdicts.push(...(await judgeSample(path)));
 for (const test of tests.failing) console.log(`left out, as it fails without a mutant: ${test}`);
-for (const [path, ofPath] of verdicts) console.log(scoreLine(path, ofPath));
-if (paths.length > 1) console.log(scoreLine("all", [...verdicts.values()].flat()));
+if (paths.length > 1) console.log(scoreLine("all", verdicts));
 
-/** Prints each survivor at once, as a run is long. */
+/** Prints each survivor and the score at once, as a run is long and may be interrupted. */
 async function judgeSample(path: string): Promise<Verdict[]> {
   const pattern = path.endsWith(".ts") ? path : `${path}/**/*.ts`;
   const mutants: Mutant[] = [];
@@ -61,6 +60,7 @@ async function judgeSample(path: string): Promise<Verdict[]> {
     found.push(verdict);
     if (!isCaught(verdict)) console.log(`${verdict} ${mutantLine(mutant)}`);
   }
+  console.log(scoreLine(path, found));
   return found;
 }
 
