@@ -15,8 +15,14 @@ const configMaps = { group: "", version: "v1", plural: "configmaps", namespace }
 
 async function startHolder(context: TestContext) {
   const server = await startApiServer({ dataFile: ":memory:", host: "127.0.0.1", port: 0 });
-  const faults: { answer?: GateAnswer | undefined } = {};
-  const gate = await openApiGate(server.url, () => faults.answer);
+  /** `onNextPut` counts once. */
+  const faults: { answer?: GateAnswer | undefined; onNextPut?: Promise<GateAnswer> } = {};
+  const gate = await openApiGate(server.url, ({ method }) => {
+    const { answer, onNextPut } = faults;
+    if (method !== "PUT" || onNextPut === undefined) return answer;
+    delete faults.onNextPut;
+    return onNextPut;
+  });
   const client = new KubeClient({ server: gate.url, origin: "the test" });
   const term = Promise.withResolvers<Term>();
   const keeper = new LeaseKeeper({
@@ -58,6 +64,20 @@ describe("the holder of the Lease", { timeout: 60_000 }, () => {
     await keeper.release({ stop, isSettled: true });
     assert.deepEqual([holderAtLastWrite, (await holder()) ?? ""], ["only", ""]);
     await assert.rejects(write("late"), /no longer holds the Lease/);
+  });
+
+  it("K8S-11: releases the Lease also if a standby has just changed it", async (context) => {
+    const { keeper, faults, holder } = await startHolder(context);
+    faults.onNextPut = Promise.resolve({ status: 409 });
+    await keeper.release({ stop: async () => {}, isSettled: true });
+    assert.equal((await holder()) ?? "", "");
+  });
+
+  it("K8S-11: ends although its last writes and the release get no answer", async (context) => {
+    const { keeper, faults, holder } = await startHolder(context);
+    faults.onNextPut = new Promise(() => {});
+    await keeper.release({ stop: () => new Promise(() => {}), isSettled: true });
+    assert.equal(await holder(), "only");
   });
 
   it("K8S-11: lets the Lease expire if a write may still arrive", async (context) => {

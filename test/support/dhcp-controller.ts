@@ -30,6 +30,8 @@ export class Controller {
   readonly stored = new Map<string, Service>();
   readonly orders: { id: number; order: LeaseOrder }[] = [];
   readonly warnings: string[] = [];
+  /** The reasons of the other events. */
+  readonly notices: string[] = [];
   /** The identities whose order was cancelled. */
   readonly cancelled: string[] = [];
   records: readonly LeaseRecord[] = [];
@@ -132,8 +134,8 @@ export class Controller {
       if (command.kind === "readLeases") written.push({ kind: "leasesRead", leases: this.records });
       if (command.kind === "storeLeases") this.records = command.leases;
       if (command.kind === "wakeAfter") this.#wakeMs = this.nowMs + command.ms;
-      if (command.kind === "recordOnService" && command.note.type === "Warning")
-        this.warnings.push(command.note.reason);
+      if (command.kind === "recordOnService")
+        (command.note.type === "Warning" ? this.warnings : this.notices).push(command.note.reason);
       if (command.kind !== "writeStatus") continue;
       this.writes++;
       written.push({

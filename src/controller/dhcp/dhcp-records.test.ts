@@ -22,12 +22,15 @@ function cluster(context: TestContext, data?: Record<string, string>) {
     data,
     writes: 0,
     refusal: undefined as number | undefined,
+    /** A write is answered when this resolves. */
+    answered: Promise.resolve(),
     logs: [] as string[],
   };
   const write = async (...words: unknown[]): Promise<void> => {
     if (world.refusal) throw refusal(world.refusal);
     world.writes++;
     world.data = (words.at(-1) as ConfigMap).data;
+    await world.answered;
   };
   const get = async () => {
     if (world.data === undefined) throw refusal(404);
@@ -96,6 +99,37 @@ describe("the stored list of DHCP leases", () => {
     world.refusal = undefined;
     await pass(60);
     assert.equal(world.writes, 1);
+  });
+
+  for (const isStopped of [false, true]) {
+    it(`DHCP-14: a lease that comes during a write is stored after it${isStopped ? ", but not after the stop" : ""}`, async (context) => {
+      const { world, open, pass } = cluster(context);
+      const { records } = await open();
+      const answer = Promise.withResolvers<void>();
+      world.answered = answer.promise;
+      for (const leases of [[2], [2, 3]]) {
+        records.store(leases.map(record));
+        await pass(5);
+      }
+      assert.equal(world.writes, 1);
+      if (isStopped) records.stop();
+      answer.resolve();
+      await pass(5);
+      assert.deepEqual((await open()).read, (isStopped ? [2] : [2, 3]).map(record));
+    });
+  }
+
+  it("DHCP-14: conflicts with writes between them are no warning", async (context) => {
+    const { world, open, pass } = cluster(context);
+    const { records } = await open();
+    for (const last of [2, 3, 4]) {
+      world.refusal = 409;
+      records.store([record(last)]);
+      await pass(0);
+      world.refusal = undefined;
+      await pass(1);
+    }
+    assert.deepEqual([world.writes, world.logs], [3, []]);
   });
 
   it("DHCP-15: a write that waits ends with the role", async (context) => {

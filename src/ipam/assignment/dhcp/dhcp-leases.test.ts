@@ -208,6 +208,75 @@ describe("a Service of a DHCP pool", () => {
     assert.equal(controller.order().requestedAddress, "198.51.100.0");
   });
 
+  it("DHCP-2: while it waits, an event says that it lost its former address, and none that it got one", () => {
+    const controller = new Controller(plain);
+    controller.put("shop/web");
+    controller.configure(home);
+    assert.deepEqual(controller.notices, ["IPAllocated", "ClearAssignment"]);
+  });
+
+  it("DHCP-6: keeps its address for days, with one extension each half hour and no warning", () => {
+    const controller = withLease();
+    for (let extensions = 0; extensions < 100; extensions++) {
+      controller.wait(hourMs / 2 - 1);
+      assert.deepEqual(controller.orders, []);
+      controller.wait(1);
+      assert.equal(controller.order().do, "extend");
+      controller.grant("192.0.2.77");
+    }
+    assert.deepEqual(
+      [controller.shows("shop/web"), controller.warnings],
+      ["192.0.2.77 True Leased", []],
+    );
+  });
+
+  it("DHCP-7: a NAK for the lease of its namesake in another namespace leaves it alone", () => {
+    const controller = withLease();
+    controller.put("blog/web");
+    controller.grant("192.0.2.78");
+    controller.wait(hourMs / 2);
+    controller.grant("192.0.2.77");
+    controller.answer({ problem: { reason: "DHCPRefused", message: "a NAK" } });
+    assert.deepEqual(
+      [controller.shows("shop/web"), controller.shows("blog/web")],
+      ["192.0.2.77 True Leased", "192.0.2.78 False DHCPRefused"],
+    );
+  });
+
+  for (const isExtended of [true, false]) {
+    it(`DHCP-8: deleted during an extension that ${isExtended ? "works" : "fails"}, it is released after that`, () => {
+      const controller = withLease();
+      controller.wait(hourMs / 2);
+      controller.delete("shop/web");
+      controller.wait(5000);
+      assert.equal(controller.order().do, "extend");
+      if (isExtended) controller.grant("192.0.2.77");
+      else controller.answer({});
+      assert.equal(controller.order().do, "release");
+    });
+  }
+
+  it("DHCP-8: its release is given up when the lease has ended", () => {
+    const controller = withLease();
+    controller.delete("shop/web");
+    controller.wait(hourMs);
+    controller.answer({ problem: { reason: "DHCPNoSpeaker", message: "" } });
+    controller.wait(hourMs);
+    assert.deepEqual([controller.orders, controller.records], [[], []]);
+  });
+
+  it("DHCP-7: is announced again if the answer to an extension comes after the end", () => {
+    const controller = withLease();
+    controller.wait(hourMs);
+    assert.equal(controller.shows("shop/web"), "192.0.2.77 False DHCPLeaseEnded");
+    controller.grant("192.0.2.77");
+    controller.wait(5000);
+    assert.deepEqual(
+      [controller.shows("shop/web"), controller.orders],
+      ["192.0.2.77 True Leased", []],
+    );
+  });
+
   it("DHCP-5: the lease of a Service of another class is left alone", () => {
     const controller = withLease();
     const service = controller.stored.get("shop/web")!;
