@@ -66,7 +66,6 @@ export class DhcpLeases {
   #commands: ReconcilerCommand[] = [];
   #lastId = 0;
   #records: "unneeded" | "awaited" | "read" = "unneeded";
-  #recordedVersion: number | undefined;
 
   constructor(allocator: Allocator, reevaluate: (key: string) => void) {
     this.#allocator = allocator;
@@ -178,8 +177,8 @@ export class DhcpLeases {
       if (dueMs > nowMs) nextMs = Math.min(nextMs, dueMs);
       else if (this.#allocator.hasPools) this.#wake(key);
     }
-    if (this.#records === "read" && this.#recordedVersion !== this.#table.version) {
-      this.#recordedVersion = this.#table.version;
+    if (this.#records === "read" && this.#table.isUnrecorded) {
+      this.#table.isUnrecorded = false;
       const leases = this.#table.all().map(({ lease }) => lease);
       this.#commands.push({ kind: "storeLeases", leases });
     }

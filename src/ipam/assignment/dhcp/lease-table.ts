@@ -26,7 +26,7 @@ export interface LeaseTableOptions {
     order: LeaseOrder,
     onResult: (result: LeaseResult, nowMs: number) => void,
   ) => void;
-  /** The Service must be evaluated again, and be told of the problem if there is one. */
+  /** The Service must be evaluated again, and gets an event if there is a problem. */
   readonly changed: (key: string, problem?: LeaseProblem) => void;
 }
 
@@ -43,15 +43,11 @@ const unknownLeaseMs = 86_400_000;
 export class LeaseTable {
   readonly #options: LeaseTableOptions;
   readonly #byAddress = new Map<string, HeldLease>();
-  #version = 0;
+  /** Set whenever a lease comes, goes or is replaced. The owner clears it when it stores the list. */
+  isUnrecorded = true;
 
   constructor(options: LeaseTableOptions) {
     this.#options = options;
-  }
-
-  /** Changes whenever a lease comes, goes or is replaced. */
-  get version(): number {
-    return this.#version;
   }
 
   get(address: string): HeldLease | undefined {
@@ -92,7 +88,7 @@ export class LeaseTable {
 
   #remove({ lease }: HeldLease): void {
     this.#byAddress.delete(lease.address);
-    this.#version++;
+    this.isUnrecorded = true;
   }
 
   join(held: HeldLease, user: RequestedName): void {
@@ -146,7 +142,7 @@ export class LeaseTable {
 
   #lose(held: HeldLease, problem: LeaseProblem, nowMs: number): void {
     Object.assign(held, { isLost: true, problem, dueMs: nowMs + withdrawalMs });
-    this.#tell(held, problem);
+    this.#notifyUsers(held, problem);
   }
 
   #begin(held: HeldLease, pool: Pool, nowMs: number): void {
@@ -185,7 +181,7 @@ export class LeaseTable {
     if (lease !== undefined) {
       this.#replace(held, lease);
       held.dueMs = held.users.size === 0 ? nowMs : Math.max(held.dueMs, nowMs + minRetryMs);
-      this.#tell(held, problem);
+      this.#notifyUsers(held, problem);
     } else if (order.do === "release" && problem !== undefined && nowMs < held.lease.untilMs) {
       // No speaker could send it, as when the whole cluster has just started.
       held.problem = problem;
@@ -193,14 +189,14 @@ export class LeaseTable {
     } else if (order.do !== "extend") {
       // Its Services now ask for any address, and learn the cause if they get none.
       this.#remove(held);
-      this.#tell(held, undefined);
+      this.#notifyUsers(held, undefined);
     } else if (problem?.reason === "DHCPRefused") this.#lose(held, problem, nowMs);
     else if (!held.isLost && held.users.size > 0) this.#retry(held, problem, nowMs);
   }
 
   #replace(held: HeldLease, lease: DhcpLease): void {
     Object.assign(held, fresh(lease));
-    this.#version++;
+    this.isUnrecorded = true;
   }
 
   #retry(held: HeldLease, cause: LeaseProblem | undefined, nowMs: number): void {
@@ -209,10 +205,10 @@ export class LeaseTable {
     const message = `the lease of ${address} could not be extended, and ends at ${conditionTime(untilMs)}: ${why}`;
     held.problem = { reason: "DHCPLeaseNotExtended", message };
     held.dueMs = nowMs + Math.min(maxRetryMs, Math.max(minRetryMs, (untilMs - nowMs) / 8));
-    this.#tell(held, held.problem);
+    this.#notifyUsers(held, held.problem);
   }
 
-  #tell({ users }: HeldLease, problem: LeaseProblem | undefined): void {
+  #notifyUsers({ users }: HeldLease, problem: LeaseProblem | undefined): void {
     for (const key of users.keys()) this.#options.changed(key, problem);
   }
 }
