@@ -18,5 +18,5 @@ export function recordedReports(context: TestContext, options: ReporterOptions =
     logger: createLogger({ form: "modern", write }),
     ownEvents: { record: (note: EventNote) => void notes.push(note) },
   };
-  return { reporter: new Reporter(outputs, options), notes, lines, clock };
+  return { reporter: new Reporter(outputs, options), outputs, notes, lines, clock };
 }

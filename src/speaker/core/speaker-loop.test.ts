@@ -7,6 +7,7 @@ import { KubeClient } from "../../platform/kube/index.ts";
 import { Metrics } from "../../platform/metrics/index.ts";
 import { createLogger } from "../../platform/process/index.ts";
 import { speakerCommandLine } from "./command-line.ts";
+import type { OpenFeature } from "./feature.ts";
 import { speakerMetrics } from "./metrics.ts";
 import { SpeakerLoop } from "./speaker-loop.ts";
 
@@ -49,7 +50,7 @@ describe("the speaker's loop in a pass over many Services", () => {
   }
 
   /** Starts a loop whose one protocol announces every Service. */
-  function start(onAnnounced: () => void): void {
+  function start(onAnnounced: () => void, others: readonly OpenFeature[] = []): void {
     const parsed = speakerCommandLine([]).parse(["--config=config"], {});
     assert.ok(parsed.ok);
     const logger = createLogger({
@@ -79,6 +80,7 @@ describe("the speaker's loop in a pass over many Services", () => {
         edge: { announce, withdraw: () => undefined },
       },
     });
+    for (const feature of others) loop.add(feature);
     loop.start();
   }
 
@@ -88,6 +90,18 @@ describe("the speaker's loop in a pass over many Services", () => {
     await eventually(() => assert.equal(logged.length, serviceCount));
     assert.equal(loggedBeforeLast, 20);
     assert.deepEqual(logged, announced);
+  });
+
+  it("DHCP-7: withdraws a Service while a feature vetoes it, and no other", async () => {
+    const vetoed = new Set(["default/web-1"]);
+    start(() => undefined, [{ veto: ({ key }) => (vetoed.has(key) ? "noLease" : undefined) }]);
+    await eventually(() => assert.equal(logged.length, serviceCount - 1));
+    const isAnnounced = (key: string): boolean => loop.view.announcedServices().includes(key);
+    assert.equal(isAnnounced("default/web-1"), false);
+    vetoed.clear();
+    vetoed.add("default/web-2");
+    for (const key of ["default/web-1", "default/web-2"]) loop.take({ kind: "veto-changed", key });
+    assert.deepEqual([isAnnounced("default/web-1"), isAnnounced("default/web-2")], [true, false]);
   });
 
   it("L2-59: writes the waiting lines if the speaker stops in the middle", async () => {
