@@ -166,6 +166,14 @@ describe("Reconciler", () => {
       );
     });
 
+    it("LC-20, LC-21: an address that was seen before the configuration counts as in use before the list is through", () => {
+      bench.put(service("old", "192.0.2.0"));
+      bench.config(small);
+      bench.config(pool("198.51.100.0/30"));
+      bench.listed();
+      assert.equal(bench.ip("old"), "192.0.2.0");
+    });
+
     it("LC-20: before the first list is through, addresses are adopted but none is given out", () => {
       bench.config(small);
       bench.put(service("new"));
