@@ -8,7 +8,6 @@ import { knownService } from "../../src/announce/announcing/index.ts";
 import { subnetTag } from "../../src/announce/balancing/index.ts";
 import { parsePrefix } from "../../src/protocols/ip/index.ts";
 import { ConnectionForwarder } from "../../src/speaker/forwarding/connection-forwarder.ts";
-import type { PathProofs } from "../../src/speaker/forwarding/path-proofs.ts";
 import { percentile, printRow } from "./numbers.ts";
 
 const subnet = "192.168.1.0/24";
@@ -53,11 +52,11 @@ const forwarder = new ConnectionForwarder({
 function setMembers(names: readonly string[]): void {
   const alive = new Set(names);
   const forwarding = new Map(names.map((node) => [node, subnetTag(parsePrefix(subnet)!)]));
-  void forwarder.setMembers({ alive, speakers: alive, forwarding, absent: new Set() });
+  forwarder.handle({ kind: "members", alive, speakers: alive, forwarding, absent: new Set() });
 }
 
 function provePaths(): void {
-  const proofs = forwarder.tables.get(4)?.proofs as PathProofs | undefined;
+  const proofs = forwarder.plan.tables.get(4)?.proofs;
   for (const node of nodes) proofs?.answered(node, performance.now());
 }
 
@@ -65,7 +64,7 @@ async function written(): Promise<void> {
   const endMs = performance.now() + 600_000;
   do await pass(5);
   while (!forwarder.isWritten && performance.now() < endMs);
-  const failure = forwarder.tables.get(4)?.failure;
+  const failure = forwarder.plan.tables.get(4)?.failure;
   if (failure || !forwarder.isWritten) throw new Error(failure?.problem ?? "not written in time");
 }
 
@@ -107,18 +106,21 @@ function reviveAll(): void {
 }
 
 const eth0 = { name: "eth0", index: 2, addresses: ["192.168.1.1"], subnets: [subnet] };
-forwarder.setInterfaces({ arp: [eth0], ndp: [], asking: [eth0], all: [eth0] } as never);
+forwarder.handle({
+  kind: "interfaces",
+  plan: { arp: [eth0], ndp: [], asking: [eth0], all: [eth0] } as never,
+});
 for (const [at, name] of nodes.entries()) {
   const addresses = [{ type: "InternalIP", address: `192.168.1.${at + 1}` }];
-  forwarder.setNode(name, { metadata: { name }, status: { addresses } });
+  forwarder.handle({ kind: "node", name, node: { metadata: { name }, status: { addresses } } });
 }
-forwarder.start();
+forwarder.handle({ kind: "ready" });
 reviveAll();
 setInterval(provePaths, 1000);
 await written();
 await measure("a node dies", () => setMembers(nodes.slice(0, -1)), reviveAll);
 await measure("an endpoint changes", (trial) => {
   pods.set(`default/s${trial}`, [...podsOf(trial), podsOf(trial)[trial]!]);
-  forwarder.endpointsChanged(`default/s${trial}`);
+  forwarder.handle({ kind: "endpoints", key: `default/s${trial}` });
 });
 process.exit();

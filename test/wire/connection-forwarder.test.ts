@@ -75,23 +75,30 @@ describe("connection draining on a node", { skip, timeout: 120_000 }, () => {
       program.close(false);
       await eventually(() => assert.doesNotMatch(nft("list tables"), /metallb/));
     });
-    program.setInterfaces({
-      arp: [{ subnets: ["169.254.231.0/24", "fd00:9::/64"] }],
-      ndp: [],
-      asking: [],
-      all: [],
-    } as never);
+    program.handle({
+      kind: "interfaces",
+      plan: {
+        arp: [{ subnets: ["169.254.231.0/24", "fd00:9::/64"] }],
+        ndp: [],
+        asking: [],
+        all: [],
+      } as never,
+    });
     setNode(program, "self", leaving);
     setNode(program, "other", leaving);
-    program.start();
+    program.handle({ kind: "ready" });
     return Object.assign(program, { show: () => drainingResponse(program, services) });
   }
 
   function setNode(program: ConnectionForwarder, name: string, leaving: string | undefined): void {
     const ips = name === "self" ? [managementAddress] : [lan.managementAddress(name), "fd00:9::2"];
-    program.setNode(name, {
-      metadata: { name, annotations: name === leaving ? { "metallb-ts/evacuating": "now" } : {} },
-      status: { addresses: ips.map((address) => ({ type: "InternalIP", address })) },
+    program.handle({
+      kind: "node",
+      name,
+      node: {
+        metadata: { name, annotations: name === leaving ? { "metallb-ts/evacuating": "now" } : {} },
+        status: { addresses: ips.map((address) => ({ type: "InternalIP", address })) },
+      },
     });
   }
 
@@ -118,7 +125,7 @@ describe("connection draining on a node", { skip, timeout: 120_000 }, () => {
 
   it("EVAC-6: passes on segments of unknown connections, and no stray one of a known connection", async (context) => {
     const program = open(context, ["192.0.2.1", "fd00:b::1"], "other");
-    program.moved({ ips: ["192.0.2.1"], from: "other", to: "self" } as never);
+    program.handle({ kind: "moved", move: { ips: ["192.0.2.1"], from: "other", to: "self" } });
     await eventually(async () => assert.ok((await program.show()).isForwarding));
     const { remotePort = 0 } = await connect(context, "192.0.2.1");
     const onOther = (command: string) =>
@@ -175,7 +182,7 @@ describe("connection draining on a node", { skip, timeout: 120_000 }, () => {
     await connect(context, "192.0.2.3");
     const setting = "/proc/sys/net/netfilter/nf_conntrack_tcp_timeout_established";
     writeFileSync(setting, String(Number(readFileSync(setting, "utf8")) + 10));
-    program.moved({ ips: ["192.0.2.3"], from: "other", to: "self" } as never);
+    program.handle({ kind: "moved", move: { ips: ["192.0.2.3"], from: "other", to: "self" } });
     setNode(program, "self", "self");
     const page = await program.show();
     assert.deepEqual([page.open, page.quiet?.length], [[], 1]);

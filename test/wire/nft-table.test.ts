@@ -2,22 +2,25 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { describe, it, type TestContext } from "node:test";
-import { hasNftTable, hasOriginalNftTable, NftTable } from "../../src/platform/linux/index.ts";
+import { BalancedPorts } from "../../src/announce/forwarding/balanced-ports.ts";
+import { hasNftTable, hasOriginalNftTable, KeptTable } from "../../src/platform/linux/index.ts";
 import { type Family, parseAddress, parsePrefix } from "../../src/protocols/ip/index.ts";
 import {
   detourRules,
   detourTable,
   forwardingRules,
   forwardingTable,
+  gatewayRules,
+  gatewayTable,
   neighborRules,
   nft as steps,
   type NftRule,
+  pingRules,
+  pingTable,
   type TableLayout,
   timedKeys,
+  WantedTable,
 } from "../../src/protocols/netfilter/index.ts";
-import { BalancedPorts } from "../../src/speaker/forwarding/balanced-ports.ts";
-import { gatewayRules, gatewayTable } from "../../src/speaker/gateways/gateway-rules.ts";
-import { pingRules, pingTable } from "../../src/speaker/ping/ping-rules.ts";
 import { eventually } from "../support/eventually.ts";
 import { enterPrivateNetwork, whyNoNamespaces } from "../support/index.ts";
 
@@ -53,17 +56,18 @@ function tablesOf(family: Family): Record<string, [TableLayout, Rules]> {
   };
 }
 
-async function write(context: TestContext, layout: TableLayout, rules: Rules): Promise<NftTable> {
-  const table = new NftTable(layout, () => undefined);
+async function write(context: TestContext, layout: TableLayout, rules: Rules) {
+  const table = new KeptTable(layout);
+  const wanted = new WantedTable(layout);
   context.after(async () => {
-    table.remove();
+    await table.set(undefined);
     await eventually(() => assert.equal(hasNftTable(layout), false));
   });
-  table.setRules(rules);
-  if ("lease" in layout.sets) table.setTimed("lease", timedKeys("lease", layout.family), 180_000);
-  await table.commit();
+  wanted.setRules(rules);
+  if ("lease" in layout.sets) wanted.setTimed("lease", timedKeys("lease", layout.family), 180_000);
+  await table.set(wanted);
   assert.equal(table.failure, undefined);
-  return table;
+  return { table, wanted };
 }
 
 /** Counts a datagram to loopback behind all rules of each chain with a hook. Returns the number of chains that it passes. */
@@ -81,7 +85,7 @@ describe("a table of nftables", { skip, timeout: 60_000 }, () => {
       it(`FWD-10: that of ${purpose} for IPv${family} loads from a saved ruleset, and then lets no packet reach its rules`, async (context) => {
         // An `nft` that does not know owners saves the table of detours without one.
         const layout = { ...own, isLasting: true, replaces: true };
-        const table = await write(context, layout, rules);
+        const { table } = await write(context, layout, rules);
         const saved = nft(`list table ${family === 4 ? "ip" : "ip6"} ${name}`);
         assert.deepEqual([table.isLost, hasOriginalNftTable(layout)], [false, true]);
         assert.ok(chainsPassed(layout) > 0);
@@ -97,13 +101,14 @@ describe("a table of nftables", { skip, timeout: 60_000 }, () => {
   const layout = pingTable({ family: 4, name });
 
   it("FWD-11: is written outside of the event loop, and changes made meanwhile share one transaction", async (context) => {
-    const table = new NftTable(layout, () => undefined);
-    context.after(() => table.remove());
-    const first = table.commit();
+    const table = new KeptTable(layout);
+    const wanted = new WantedTable(layout);
+    context.after(() => table.set(undefined));
+    const first = table.set(wanted);
     assert.equal(hasNftTable(layout), false);
     const later = [1, 2, 3].map((last) => {
-      table.setElement("addresses", { key: Uint8Array.of(192, 0, 2, last) });
-      return table.commit();
+      wanted.setElement("addresses", { key: Uint8Array.of(192, 0, 2, last) });
+      return table.set(wanted);
     });
     assert.equal(new Set([first, ...later]).size, 2);
     await later[0];
@@ -112,8 +117,8 @@ describe("a table of nftables", { skip, timeout: 60_000 }, () => {
 
   it("FWD-11: has one jump for all ports with the same pods, and none after the last", async (context) => {
     const kind = { isLasting: true, hasIpvs: false };
-    const table = await write(context, forwardingTable({ family: 4, name }, kind), {});
-    const ports = new BalancedPorts(table, "n1");
+    const { table, wanted } = await write(context, forwardingTable({ family: 4, name }, kind), {});
+    const ports = new BalancedPorts(wanted, "n1");
     const first = {
       family: 4,
       kind: "first",
@@ -127,7 +132,7 @@ describe("a table of nftables", { skip, timeout: 60_000 }, () => {
       second: undefined,
     } as const;
     const jumps = async () => {
-      await table.commit();
+      await table.set(wanted);
       return nft(`list table ip ${name}`).match(/jump first-/g)?.length ?? 0;
     };
     for (const port of [1, 2, 3])
@@ -141,9 +146,9 @@ describe("a table of nftables", { skip, timeout: 60_000 }, () => {
   });
 
   it("FWD-11: fails once if the kernel refuses a transaction with thousands of errors", async (context) => {
-    const table = await write(context, layout, {});
-    table.setRules({ input: Array.from({ length: 5000 }, () => [steps.jump("missing")]) });
-    await table.commit();
+    const { table, wanted } = await write(context, layout, {});
+    wanted.setRules({ input: Array.from({ length: 5000 }, () => [steps.jump("missing")]) });
+    await table.set(wanted);
     assert.match(table.failure?.problem ?? "", /ENOENT/);
   });
 });

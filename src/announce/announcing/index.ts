@@ -6,6 +6,7 @@ export {
   announceable,
   type AnnounceableService,
   type AnnouncementVeto,
+  type ClusterServices,
   type KnownService,
   knownService,
   sharerOf,

@@ -13,7 +13,7 @@ import {
 } from "../../model/config/index.ts";
 import { type DhcpLease, leaseOf } from "../../model/status/index.ts";
 import type { SharerWishes } from "../balancing/index.ts";
-import { isShared, type ServiceEndpoint } from "../election/index.ts";
+import { isShared, type KnownSlice, type ServiceEndpoint } from "../election/index.ts";
 import { formatAddress, type IpAddress, parseAddress } from "../../protocols/ip/index.ts";
 import {
   type ObjectReference,
@@ -48,6 +48,17 @@ export function knownService(object: Service): KnownService {
   const lease = leaseOf(object);
   const isLeased = lease !== undefined && view.ingress.every(({ ip }) => ip === lease.address);
   return isLeased ? { ...known, lease } : known;
+}
+
+/** The Services of this load balancer on all nodes, for the features that write rules of nftables. */
+export interface ClusterServices {
+  /** `--lb-class` */
+  readonly lbClass: string;
+  /** The keys of all Services of the cluster. */
+  keys(): Iterable<string>;
+  /** Undefined unless it has the type LoadBalancer and this speaker's class. */
+  get(service: string): KnownService | undefined;
+  slicesOf(service: string): readonly KnownSlice[];
 }
 
 /** A Service of type LoadBalancer with addresses that this speaker may announce. */

@@ -35,6 +35,7 @@ export {
   endpointsOfSlice,
   endpointsOfSlices,
   type ServiceEndpoint,
+  type KnownSlice,
   serviceOfSlice,
   servingNodes,
   whyNoLocalEndpoints,

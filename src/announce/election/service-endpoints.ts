@@ -18,6 +18,16 @@ export interface ServiceEndpoint {
   readonly isApiServer?: true;
 }
 
+/** The data that is kept of a slice. */
+export interface KnownSlice {
+  readonly key: string;
+  readonly endpoints: readonly ServiceEndpoint[];
+  /** The address of each endpoint, in their order. kube-proxy uses only the first one too. */
+  readonly addresses: readonly string[];
+  readonly addressType: string;
+  readonly ports: NonNullable<EndpointSlice["ports"]>;
+}
+
 /** The labels of the slice in which speakers list the API servers for the Service with this name. */
 export function apiServerSliceLabels(service: string): Readonly<Record<string, string>> {
   return { [serviceNameLabel]: service, [managerLabel]: apiServerManager };

@@ -11,6 +11,7 @@ export { isConntrackLoose, readOpenConnections } from "./conntrack.ts";
 export { type Dial, type DialEvents, dialTcp } from "./dial-tcp.ts";
 export { findRouter } from "./find-router.ts";
 export { type CapturedPacket, IpSocket } from "./ip-socket.ts";
+export { KeptTable } from "./kept-table.ts";
 export { libc } from "./libc.ts";
 export { MulticastMemberships } from "./multicast-memberships.ts";
 export { checkNetfilter, type NetfilterProblem, netfilterProblem } from "./netfilter-socket.ts";
@@ -23,13 +24,7 @@ export {
   scanNetworkInterfaces,
   watchNetworkInterfaces,
 } from "./network-interfaces.ts";
-export {
-  type ElementCounts,
-  hasNftTable,
-  hasOriginalNftTable,
-  NftTable,
-  removeNftTable,
-} from "./nft-table.ts";
+export { hasNftTable, hasOriginalNftTable } from "./nft-connection.ts";
 export { readNodeNetwork, readRpFilter } from "./node-network.ts";
 export { OwnedDescriptor } from "./owned-descriptor.ts";
 export {

@@ -1,4 +1,4 @@
-/** nftables: its netlink messages, and the rules of detours and of forwarding. */
+/** nftables: its netlink messages, what a table is to contain, and all rules of the speaker. */
 export { attribute, joinAligned, machineNumber, nested, textAttribute } from "./attributes.ts";
 export { copyGuard } from "./copy-guard.ts";
 export {
@@ -11,7 +11,7 @@ export {
   protocolNumbers,
   type ServedPort,
 } from "./detour-rules.ts";
-export { hasAnyBit, nft, type NftRule, type PacketField, packetFields } from "./expressions.ts";
+export { nft, type NftRule } from "./expressions.ts";
 export {
   addressElement,
   choiceMaps,
@@ -28,23 +28,25 @@ export {
   probeTtl,
   timedKeys,
 } from "./forwarding-rules.ts";
+export {
+  connectionMarks,
+  gatewayRules,
+  gatewayTable,
+  maxGatewayNumber,
+  packetMarks,
+} from "./gateway-rules.ts";
+export { pingRules, pingTable } from "./ping-rules.ts";
 export { type Choice, nodeNumber, rendezvousRules } from "./rendezvous-rules.ts";
 export {
-  chainMessage,
-  chainRemovalMessage,
   conntrackRequest,
-  elementMessages,
   elementsRequest,
-  flushMessage,
   generationRequest,
   removalMessages,
-  ruleMessages,
   rulesRequest,
-  type SetElement,
   type TableLayout,
-  tableMessages,
   type TableName,
   tableRequest,
   transaction,
 } from "./table-messages.ts";
 export { trialRules, trialTable } from "./trial-rules.ts";
+export { hexOf, WantedTable } from "./wanted-table.ts";

@@ -13,7 +13,7 @@ import {
 import { isNotReady, type ServiceEndpoint } from "../../announce/election/index.ts";
 import { apiServerProblem, apiServerSetting, asksForApiServers } from "../../model/config/index.ts";
 import { NamedTimers } from "../../platform/process/index.ts";
-import type { KnownSlice } from "../core/endpoint-index.ts";
+import type { KnownSlice } from "../../announce/election/index.ts";
 import type { SpeakerContext } from "../core/feature.ts";
 import { Reporter } from "../core/reporter.ts";
 import type { SpeakerChange } from "../core/speaker-observer.ts";

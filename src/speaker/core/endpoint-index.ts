@@ -4,6 +4,7 @@
 
 import {
   endpointsOfSlice,
+  type KnownSlice,
   type ServiceEndpoint,
   serviceOfSlice,
 } from "../../announce/election/index.ts";
@@ -14,16 +15,6 @@ export interface EndpointChange {
   readonly key: string;
   /** Undefined: the Service has no EndpointSlice any more. */
   readonly endpoints: readonly ServiceEndpoint[] | undefined;
-}
-
-/** The data that is kept of a slice. */
-export interface KnownSlice {
-  readonly key: string;
-  readonly endpoints: readonly ServiceEndpoint[];
-  /** The address of each endpoint, in their order. kube-proxy uses only the first one too. */
-  readonly addresses: readonly string[];
-  readonly addressType: string;
-  readonly ports: NonNullable<EndpointSlice["ports"]>;
 }
 
 export class EndpointIndex {

@@ -1,8 +1,12 @@
 /** What the speaker knows of the cluster. Features read it, and only the core changes it. */
-import type { AnnounceableService, KnownService } from "../../announce/announcing/index.ts";
+import type {
+  AnnounceableService,
+  ClusterServices,
+  KnownService,
+} from "../../announce/announcing/index.ts";
 import type { Config } from "../../model/config/index.ts";
 import type { Node } from "../../model/kube/index.ts";
-import type { EndpointIndex, KnownSlice } from "./endpoint-index.ts";
+import type { EndpointIndex } from "./endpoint-index.ts";
 import type { SpeakerReadiness } from "./readiness.ts";
 
 export interface SpeakerView {
@@ -17,17 +21,6 @@ export interface SpeakerView {
   readonly endpoints: Pick<EndpointIndex, "hasPort" | "slicesOf" | "slicesOn">;
   readonly nodes: ReadonlyMap<string, Node>;
   readonly readiness: Pick<SpeakerReadiness, "whyUnready" | "configuration">;
-}
-
-/** The Services of this load balancer on all nodes, for the features that write rules of nftables. */
-export interface ClusterServices {
-  /** `--lb-class` */
-  readonly lbClass: string;
-  /** The keys of all Services of the cluster. */
-  keys(): Iterable<string>;
-  /** Undefined unless it has the type LoadBalancer and this speaker's class. */
-  get(service: string): KnownService | undefined;
-  slicesOf(service: string): readonly KnownSlice[];
 }
 
 export function clusterServices(

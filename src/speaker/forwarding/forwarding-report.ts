@@ -1,5 +1,12 @@
 /** Says who serves which share, and why this node does not forward: in `/status`, metrics, the log and events (BAL-6). */
+import type { ClusterServices } from "../../announce/announcing/index.ts";
 import { sharesOf, subnetTag } from "../../announce/balancing/index.ts";
+import {
+  type FamilyPlan,
+  type ForwardingPlan,
+  ownSubnet,
+  type SecondEntry,
+} from "../../announce/forwarding/index.ts";
 import { andMore, TokenBucket } from "../../base/index.ts";
 import { balanceProblem, balanceSetting } from "../../model/config/index.ts";
 import { nodeReference, type ObjectReference } from "../../model/kube/index.ts";
@@ -8,17 +15,15 @@ import type {
   ForwardingProblem,
   ForwardingStatus,
 } from "../../model/speaker-api/index.ts";
+import type { KeptTable } from "../../platform/linux/index.ts";
 import { monotonicMs } from "../../platform/process/index.ts";
 import { type Family, formatAddress, formatPrefix } from "../../protocols/ip/index.ts";
 import type { SpeakerContext } from "../core/feature.ts";
-import type { ClusterServices } from "../core/speaker-view.ts";
-import type { ConnectionForwarder } from "./connection-forwarder.ts";
-import { ownSubnet, type SecondEntry } from "./forwarding-path.ts";
-import type { ForwardingTable } from "./forwarding-table.ts";
 import type { ForwardingMetrics } from "./metrics.ts";
 
 export interface ReportOptions extends Pick<SpeakerContext, "nodeName" | "logger" | "ownEvents"> {
-  readonly forwarder: ConnectionForwarder;
+  readonly forwarder: ForwardingPlan;
+  readonly keptTables: Readonly<Record<Family, KeptTable>>;
   readonly services: ClusterServices;
   readonly keepsConnections: boolean;
 }
@@ -109,12 +114,13 @@ export class ForwardingReport {
   }
 
   showMetrics({ packets, bytes, problems }: ForwardingMetrics): void {
-    const { forwarder, nodeName: node } = this.#options;
+    const { forwarder, keptTables, nodeName: node } = this.#options;
     const subnets = this.status()?.subnets ?? [];
     problems.set(subnets.filter((one) => one.problem ?? one.balancingOff).length);
     for (const metric of [packets, bytes]) metric.reset();
-    for (const table of forwarder.tables.values().filter(({ isLost }) => !isLost)) {
-      for (const [service, counts] of table.ports.counts()) {
+    for (const [family, { ports }] of forwarder.tables) {
+      const counted = keptTables[family].counters?.countedElements("served");
+      for (const [service, counts] of counted ? ports.counts(counted) : []) {
         packets.inc(Number(counts.packets), { service, node });
         bytes.inc(Number(counts.bytes), { service, node });
       }
@@ -122,7 +128,7 @@ export class ForwardingReport {
   }
 
   /** By the first port of each address. Nodes without a proved path get nothing. */
-  *#sharesIn({ ports, proofs, subnet }: ForwardingTable): Generator<BalancedService> {
+  *#sharesIn({ ports, proofs, subnet }: FamilyPlan): Generator<BalancedService> {
     const { forwarder, nodeName } = this.#options;
     if (!subnet || !forwarder.around.balancers?.isOn(nodeName, subnetTag(subnet))) return;
     const usable = new Set([nodeName, ...proofs.nodesThatAre("proved")]);
@@ -146,7 +152,7 @@ export class ForwardingReport {
     const { forwarder, nodeName } = this.#options;
     const table = forwarder.tables.get(family);
     if (table === undefined) return undefined;
-    const obstacle = forwarder.trials.obstacles.get(family);
+    const obstacle = forwarder.obstacles.get(family);
     // Without gossip a node that does not answer may have no speaker.
     const failed = forwarder.around.balancers ? table.proofs.nodesThatAre("failed") : [];
     const isInTheWay =

@@ -1,18 +1,24 @@
 /** Finds out whether this node can forward segments, before an address moves to it (EVAC-9). */
 import { randomInt } from "node:crypto";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
+import type { ClusterServices } from "../../announce/announcing/index.ts";
+import { type Neighborhood, neighborsIn } from "../../announce/forwarding/index.ts";
 import {
   type Family,
   type IpAddress,
   type MacAddress,
   parseAddress,
 } from "../../protocols/ip/index.ts";
-import { type AddressAndPort, trialRules, trialTable } from "../../protocols/netfilter/index.ts";
-import { CheckSocket, NftTable } from "../../platform/linux/index.ts";
+import {
+  type AddressAndPort,
+  trialRules,
+  trialTable,
+  WantedTable,
+} from "../../protocols/netfilter/index.ts";
+import { CheckSocket, KeptTable } from "../../platform/linux/index.ts";
 import { ACK, encodeTcpPacket } from "../../protocols/tcp/index.ts";
 import type { ForwardingObstacle } from "../../model/speaker-api/index.ts";
-import { type ClusterServices, tableName } from "../core/speaker-view.ts";
-import { type Neighborhood, neighborsIn } from "./forwarding-path.ts";
+import { tableName } from "../core/speaker-view.ts";
 
 /** Addresses for documentation. */
 const clients = { 4: parseAddress("198.51.100.254")!, 6: parseAddress("2001:db8:ffff::fe")! };
@@ -25,30 +31,15 @@ const [maxLooks, lookMs] = [50, 10];
 export interface TrialOptions {
   readonly services: ClusterServices;
   readonly around: () => Neighborhood;
-  /** A trial has another result than the one before. */
-  readonly onNews: () => void;
+  readonly onResult: (family: Family, obstacle: ForwardingObstacle | undefined) => void;
 }
 
 export class ForwardingTrials {
   readonly #options: TrialOptions;
-  /** The result of the last trial. A family is absent until its first one. */
-  readonly #obstacles = new Map<Family, ForwardingObstacle | undefined>();
   readonly #running = new Map<Family, Promise<void>>();
 
   constructor(options: TrialOptions) {
     this.#options = options;
-  }
-
-  get obstacles(): ReadonlyMap<Family, ForwardingObstacle | undefined> {
-    return this.#obstacles;
-  }
-
-  clear(): void {
-    this.#obstacles.clear();
-  }
-
-  tryOnce(family: Family): void {
-    if (!this.#obstacles.has(family)) void this.try(family);
   }
 
   /** Callers share a trial that is under way. */
@@ -60,17 +51,13 @@ export class ForwardingTrials {
   }
 
   async #run(family: Family): Promise<void> {
-    const { services, around, onNews } = this.#options;
+    const { services, around, onResult } = this.#options;
     // At the start of an evacuation the rules come first.
     await nextTurn();
     const [neighbor] = neighborsIn(around(), family).values();
     const targets = [...portsToTry(services, services.keys(), family)];
     if (neighbor === undefined || targets.length === 0) return;
-    const obstacle = await tryForwarding(tableName("trial", services), neighbor, targets);
-    const isNews = obstacle?.problem !== this.#obstacles.get(family)?.problem;
-    this.#obstacles.set(family, obstacle);
-    // Writing without need would keep `/draining` from ever showing that all is written.
-    if (isNews) onNews();
+    onResult(family, await tryForwarding(tableName("trial", services), neighbor, targets));
   }
 }
 
@@ -102,16 +89,17 @@ async function tryForwarding(
   const trial = { client: clients[family], seq: randomInt(2 ** 32), neighbor };
   const every = Math.ceil(targets.length / maxTargets);
   const sample = targets.filter((_, index) => index % every === 0);
-  const table = new NftTable(trialTable(family, name), () => undefined);
+  const wanted = new WantedTable(trialTable(family, name));
+  const table = new KeptTable({ family, name });
   let socket: CheckSocket | undefined;
   try {
     // In two steps, to tell a kernel without `dup` from one without nftables.
-    table.setRules(trialRules({ ...trial, neighbor: undefined }));
-    await table.commit();
+    wanted.setRules(trialRules({ ...trial, neighbor: undefined }));
+    await table.set(wanted);
     const { failure } = table;
     if (failure !== undefined) return untried(failure.problem, failure.fix);
-    table.setRules(trialRules(trial));
-    await table.commit();
+    wanted.setRules(trialRules(trial));
+    await table.set(wanted);
     if (table.failure !== undefined) return withoutDup(family);
     socket = new CheckSocket(family, () => undefined);
     for (const { ip, port } of sample) {
@@ -127,11 +115,11 @@ async function tryForwarding(
         loopbackMac,
       );
     }
-    for (let looks = 0; table.counted("arrived") < sample.length; looks++) {
+    for (let looks = 0; table.counters!.counted("arrived") < sample.length; looks++) {
       if (looks === maxLooks) return untried("its segments do not arrive by the interface lo");
       await sleep(lookMs);
     }
-    const left = table.counted("left");
+    const left = table.counters!.counted("left");
     return left < sample.length ? dropped(family, left === 0) : undefined;
   } catch (error) {
     return untried((error as Error).message);

@@ -1,10 +1,10 @@
 /** Counts the connections of clients through this node, for `metallb evacuate` (EVAC-8). */
+import type { ClusterServices } from "../../announce/announcing/index.ts";
+import { type ForwardingNode, isLocalClient } from "../../announce/forwarding/index.ts";
 import type { DrainingResponse, OpenAddress } from "../../model/speaker-api/index.ts";
 import { readOpenConnections } from "../../platform/linux/index.ts";
 import { monotonicMs } from "../../platform/process/index.ts";
 import { formatAddress } from "../../protocols/ip/index.ts";
-import type { ClusterServices } from "../core/speaker-view.ts";
-import { type ForwardingNode, isLocalClient } from "./forwarding-path.ts";
 
 /** A node tracks a connection for a day if it does not see its end, as after a move. Most keep-alives come within this time. */
 const quietMs = 30_000;

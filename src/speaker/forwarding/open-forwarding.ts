@@ -1,11 +1,12 @@
 /** Connects the forwarder and its reports to the speaker. */
+import type { ClusterServices } from "../../announce/announcing/index.ts";
 import { forwardingField } from "../../announce/balancing/index.ts";
+import type { KnownSlice } from "../../announce/election/index.ts";
 import { balanceWishOf, isBalanced } from "../../model/config/index.ts";
 import type { DrainingResponse, StatusResponse } from "../../model/speaker-api/index.ts";
-import type { KnownSlice } from "../core/endpoint-index.ts";
 import type { SpeakerContext } from "../core/feature.ts";
 import type { SpeakerChange } from "../core/speaker-observer.ts";
-import type { ClusterServices, SpeakerView } from "../core/speaker-view.ts";
+import type { SpeakerView } from "../core/speaker-view.ts";
 import { leaseMarginMs, UninstallNotice } from "../lan/uninstall-notice.ts";
 import type { RingOffer } from "../ring/index.ts";
 import { ConnectionForwarder } from "./connection-forwarder.ts";
@@ -52,26 +53,25 @@ export function openForwarding(
     onWritten(reports) {
       if (reports !== published) membership?.setMetaFields({ [forwardingField]: reports });
       published = reports;
-      if (forwarder.isLasting)
+      if (forwarder.plan.isLasting)
         lasting ??= { notice: new UninstallNotice(speaker), metrics: speaker.addMetrics() };
       report.update();
     },
   });
-  const report: ForwardingReport = new ForwardingReport({ ...shared, forwarder });
-  let pathsWritten: Promise<void> | undefined;
-  const follow = (change: SpeakerChange): void => {
-    if (change.kind === "members") pathsWritten = forwarder.setMembers(change);
-    else followCluster(forwarder, change);
-  };
+  const report: ForwardingReport = new ForwardingReport({
+    ...shared,
+    forwarder: forwarder.plan,
+    keptTables: forwarder.tables,
+  });
   return {
-    beforeElection: () => pathsWritten,
+    beforeElection: () => forwarder.awaited,
     catchUp(changes) {
-      for (const [name, node] of cluster.nodes) forwarder.setNode(name, node);
-      for (const change of changes) follow(change);
+      for (const [name, node] of cluster.nodes) forwarder.handle({ kind: "node", name, node });
+      for (const change of changes) follow(forwarder, change);
       for (const service of cluster.services()) report.serviceChanged(service);
     },
     on(change) {
-      follow(change);
+      follow(forwarder, change);
       if (change.kind === "service") report.serviceChanged(change.key);
     },
     draining: () => drainingResponse(forwarder, services),
@@ -110,12 +110,16 @@ function isBalancedIn(cluster: SpeakerView, service: string): boolean {
   return pool !== undefined && isBalanced(wish, pool);
 }
 
-function followCluster(forwarder: ConnectionForwarder, change: SpeakerChange): void {
-  if (change.kind === "ready") forwarder.start();
-  if (change.kind === "config-changed") forwarder.allChanged();
-  if (change.kind === "service") forwarder.serviceChanged(change.key);
-  if (change.kind === "endpoints") forwarder.endpointsChanged(change.key);
-  if (change.kind === "node") forwarder.setNode(change.name, change.node);
-  if (change.kind === "interfaces") forwarder.setInterfaces(change.plan);
-  if (change.kind === "moved") forwarder.moved(change.move);
+function follow(forwarder: ConnectionForwarder, change: SpeakerChange): void {
+  switch (change.kind) {
+    case "ready":
+    case "config-changed":
+    case "service":
+    case "endpoints":
+    case "node":
+    case "interfaces":
+    case "members":
+    case "moved":
+      forwarder.handle(change);
+  }
 }

@@ -2,8 +2,9 @@
  * Sends probes to the neighbours (FWD-6). A probe is a reset from a foreign address to a port of a Service. It enters this
  * node by the loopback interface, and the rules of both nodes forward it there and back.
  */
+import type { PathProofs } from "../../announce/forwarding/index.ts";
 import { type CapturedPacket, CheckSocket } from "../../platform/linux/index.ts";
-import { holds, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
+import { monotonicMs, NamedTimers } from "../../platform/process/index.ts";
 import type { Family } from "../../protocols/ip/index.ts";
 import {
   type AddressAndPort,
@@ -13,11 +14,11 @@ import {
 } from "../../protocols/netfilter/index.ts";
 import { ACK, decodeCheckPacket, encodeTcpPacket, RST } from "../../protocols/tcp/index.ts";
 import { loopbackIndex, loopbackMac } from "./forwarding-trial.ts";
-import { PathProofs } from "./path-proofs.ts";
 
 export interface ProverOptions {
   readonly family: Family;
   readonly nodeName: string;
+  readonly proofs: PathProofs;
   /** Undefined: no probe can be sent now. */
   readonly target: () => AddressAndPort | undefined;
   /** A path was proved, or has failed. */
@@ -26,7 +27,7 @@ export interface ProverOptions {
 
 export class PathProver {
   readonly #options: ProverOptions;
-  readonly #proofs = new PathProofs(holds.pathFailureMs);
+  readonly #proofs: PathProofs;
   readonly #timers = new NamedTimers<"probe" | "news">((name) =>
     name === "probe" ? this.#probe() : this.#report(),
   );
@@ -38,15 +39,11 @@ export class PathProver {
 
   constructor(options: ProverOptions) {
     this.#options = options;
+    this.#proofs = options.proofs;
     this.#ownNumber = nodeNumber(options.nodeName);
   }
 
-  get proofs(): Pick<PathProofs, "nodesThatAre"> {
-    return this.#proofs;
-  }
-
-  setNeighbors(nodes: readonly string[], isProved: (node: string) => boolean): void {
-    this.#proofs.setNeighbors(nodes, isProved);
+  setNeighbors(nodes: readonly string[]): void {
     this.#byNumber = new Map(nodes.map((node) => [nodeNumber(node), node]));
     this.#timers.set("probe", 0);
   }
@@ -91,7 +88,7 @@ export class PathProver {
     const waitMs = this.#proofs.nextMs - monotonicMs();
     if (Number.isFinite(waitMs)) this.#timers.set("probe", Math.max(0, Math.ceil(waitMs)) + 1);
     if (!this.#proofs.isWaiting) this.#closeSocket();
-    const states = (["proved", "failed"] as const).map((one) => this.#proofs.nodesThatAre(one));
+    const states = (["proved", "failed"] as const).map((state) => this.#proofs.nodesThatAre(state));
     if (states.join(" ") === this.#reported) return;
     this.#reported = states.join(" ");
     this.#options.onChange();

@@ -1,10 +1,10 @@
 /** Reads and changes routing rules, routing tables and `rp_filter` by rtnetlink(7). All throw `SystemCallError`. */
+import type { KernelRouting, RoutingRule, TableRoute } from "../../announce/gateways/index.ts";
 import {
   addressBytes,
   addressFromBytes,
   type Family,
   type IpAddress,
-  type Prefix,
   prefixAround,
 } from "../../protocols/ip/index.ts";
 import {
@@ -14,26 +14,12 @@ import {
   nested,
   textAttribute,
 } from "../../protocols/netfilter/index.ts";
-import { askRtnetlink, parseAttributes } from "../../platform/linux/index.ts";
-
-export interface RoutingRule {
-  readonly priority: number;
-  readonly table: number;
-  /** `nop` leaves the packet to the next rule. `specific` looks up all routes but the default one. */
-  readonly action: "lookup" | "specific" | "nop";
-  readonly mark?: { readonly value: number; readonly mask: number };
-  /** The interface by which the packet arrives. */
-  readonly from?: string;
-}
-
-export interface TableRoute {
-  readonly table: number;
-  readonly to: Prefix;
-  /** Absent in a route that is written: `throw`, which leaves the packet to the next rule. */
-  readonly via?: { readonly gateway: IpAddress; readonly interfaceIndex: number };
-}
-
-export const mainTable = 254;
+import {
+  askRtnetlink,
+  parseAttributes,
+  readIpv4Setting,
+  readRpFilter,
+} from "../../platform/linux/index.ts";
 
 const [AF_INET, AF_INET6] = [2, 10];
 const [RTM_SETLINK, RTM_NEWROUTE, RTM_DELROUTE, RTM_GETROUTE] = [19, 24, 25, 26];
@@ -66,7 +52,17 @@ function tell(type: number, flags: number, ...parts: Uint8Array[]): void {
   Array.from(ask(type, flags, ...parts));
 }
 
-export function readRules(family: Family): RoutingRule[] {
+export function kernelRouting(family: Family): KernelRouting {
+  return {
+    family,
+    rules: () => readRules(family),
+    routes: (table, interfaceIndex) => readRoutes(family, table, interfaceIndex),
+    setting: readIpv4Setting,
+    rpFilter: readRpFilter,
+  };
+}
+
+function readRules(family: Family): RoutingRule[] {
   return Array.from(ask(RTM_GETRULE, NLM_F_DUMP, head(familyNumbers[family])), (body) => {
     const attributes = parseAttributes(body.subarray(headBytes));
     const numberOf = (type: number): number | undefined => attributes.get(type)?.readUInt32LE();
@@ -98,7 +94,7 @@ export function changeRule(change: "add" | "delete", family: Family, rule: Routi
 }
 
 /** The routes of a table, or those of them that use one interface. They are read as they are taken. */
-export function* readRoutes(
+function* readRoutes(
   family: Family,
   table: number,
   interfaceIndex?: number,

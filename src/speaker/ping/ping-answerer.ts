@@ -1,14 +1,11 @@
 /** Answers ping for the addresses of one family. Without an address it has neither a socket nor rules. */
+import { pingTableWith } from "../../announce/ping/index.ts";
 import type { PingProblem } from "../../model/speaker-api/index.ts";
-import {
-  checkNetfilter,
-  type NetfilterProblem,
-  removeNftTable,
-} from "../../platform/linux/index.ts";
+import { checkNetfilter, KeptTable } from "../../platform/linux/index.ts";
 import type { EchoResponder } from "../../protocols/echo/index.ts";
 import type { Family, IpAddress } from "../../protocols/ip/index.ts";
+import type { WantedTable } from "../../protocols/netfilter/index.ts";
 import { EchoSocket } from "./echo-socket.ts";
-import { PingTable } from "./ping-table.ts";
 
 export interface AnswererOptions {
   readonly family: Family;
@@ -21,16 +18,26 @@ export interface AnswererOptions {
 export class PingAnswerer {
   readonly #options: AnswererOptions;
   #socket: EchoSocket | undefined;
-  #table: PingTable | undefined;
+  readonly #table: KeptTable;
+  #wanted: WantedTable | undefined;
+  #addresses: readonly IpAddress[] = [];
   #socketProblem: PingProblem | undefined;
   #rulesProblem: PingProblem | undefined;
 
   constructor(options: AnswererOptions) {
     this.#options = options;
+    this.#table = new KeptTable({
+      family: options.family,
+      name: options.tableName,
+      inherits: true,
+      onFailure: (problem) =>
+        options.onProblem((this.#rulesProblem = { lacks: "rules", ...problem })),
+      onLost: () => this.#write(undefined),
+    });
     const problem = checkNetfilter();
     if (problem !== undefined) this.#rulesProblem = { lacks: "rules", ...problem };
     // A speaker that was killed has left it.
-    else removeNftTable({ family: options.family, name: options.tableName });
+    void this.#table.set(undefined);
   }
 
   get hasRules(): boolean {
@@ -43,7 +50,7 @@ export class PingAnswerer {
 
   setAddresses(addresses: readonly IpAddress[]): void {
     if (addresses.length === 0) return this.close();
-    const { family, tableName, responder, count, onProblem } = this.#options;
+    const { family, responder, count, onProblem } = this.#options;
     try {
       this.#socket ??= new EchoSocket(family, responder, count);
       this.#socket.setAddresses(addresses);
@@ -54,17 +61,20 @@ export class PingAnswerer {
         onProblem((this.#socketProblem = socketProblem(error)));
       return;
     }
-    if (!this.hasRules) return;
-    const onFailure = (problem: NetfilterProblem): void =>
-      onProblem((this.#rulesProblem = { lacks: "rules", ...problem }));
-    this.#table ??= new PingTable({ family, name: tableName }, onFailure);
-    this.#table.setAddresses(addresses);
+    this.#addresses = addresses;
+    if (this.hasRules) this.#write(this.#wanted);
   }
 
   close(): void {
     this.#socket?.close();
-    this.#table?.close();
-    [this.#socket, this.#table] = [undefined, undefined];
+    this.#socket = this.#wanted = undefined;
+    void this.#table.set(undefined);
+  }
+
+  #write(before: WantedTable | undefined): void {
+    const { family, tableName: name } = this.#options;
+    this.#wanted = pingTableWith(this.#addresses, { family, name }, before);
+    void this.#table.set(this.#wanted);
   }
 }
 

@@ -1,9 +1,9 @@
 /** Decides among which nodes the packets for each port of a balanced Service are shared (BAL-2). */
-import type { KnownService } from "../../announce/announcing/index.ts";
-import { podsByNode, weightsOf } from "../../announce/balancing/index.ts";
+import type { KnownService } from "../announcing/index.ts";
+import { podsByNode, weightsOf } from "../balancing/index.ts";
 import type { Family } from "../../protocols/ip/index.ts";
 import { type Choice, protocolNumbers, type ServedPort } from "../../protocols/netfilter/index.ts";
-import type { KnownSlice } from "../core/endpoint-index.ts";
+import type { KnownSlice } from "../election/index.ts";
 
 export interface PortChoices extends ServedPort {
   readonly first: Choice;

@@ -2,11 +2,38 @@
  * Decides the routing rules and tables of gateways (GW-3, GW-5). All that a later speaker must know to take them over or to
  * remove them is in the rules themselves.
  */
-import { formatPrefix, type Prefix, prefixAround } from "../../protocols/ip/index.ts";
-import { nodeNumber } from "../../protocols/netfilter/index.ts";
+import {
+  formatPrefix,
+  type IpAddress,
+  type Prefix,
+  prefixAround,
+} from "../../protocols/ip/index.ts";
+import {
+  connectionMarks,
+  maxGatewayNumber,
+  nodeNumber,
+  packetMarks,
+} from "../../protocols/netfilter/index.ts";
 import type { GatewayPath } from "./gateway-plan.ts";
-import { mainTable, type RoutingRule, type TableRoute } from "./policy-routing.ts";
-import { connectionMarks, maxGatewayNumber, packetMarks } from "./gateway-rules.ts";
+
+export interface RoutingRule {
+  readonly priority: number;
+  readonly table: number;
+  /** `nop` leaves the packet to the next rule. `specific` looks up all routes but the default one. */
+  readonly action: "lookup" | "specific" | "nop";
+  readonly mark?: { readonly value: number; readonly mask: number };
+  /** The interface by which the packet arrives. */
+  readonly from?: string;
+}
+
+export interface TableRoute {
+  readonly table: number;
+  readonly to: Prefix;
+  /** Absent in a route that is written: `throw`, which leaves the packet to the next rule. */
+  readonly via?: { readonly gateway: IpAddress; readonly interfaceIndex: number };
+}
+
+export const mainTable = 254;
 
 export interface NumberedPath extends GatewayPath {
   readonly number: number;

@@ -91,6 +91,23 @@ function choose(pool: Pool, named: readonly NamedGateway[], node: GatewayNode): 
   return { paths, unusable };
 }
 
+/**
+ * The interfaces on which requests arrive that the main table would answer by another one (GW-5). Other nodes hand the clients
+ * of a balanced Service in the pool's own subnet over by the InternalIP.
+ */
+export function receivingInterfaces(
+  paths: readonly GatewayPath[],
+  interfaces: readonly NetworkInterface[],
+  internalIps: readonly IpAddress[],
+  hasBalanced: (pool: Pool) => boolean,
+): Set<NetworkInterface> {
+  const receiving = paths.flatMap(({ link, receives }) => (receives ? link : []));
+  const own = internalIps.flatMap((ip) => (ip.family === 4 ? formatAddress(ip) : []));
+  const isHandedOver = own.length > 0 && paths.some(({ pools }) => pools.some(hasBalanced));
+  const internal = interfaces.filter(({ addresses }) => own.some((ip) => addresses.includes(ip)));
+  return new Set([...receiving, ...(isHandedOver ? internal : [])]);
+}
+
 export function subnetsOf({ subnets = [] }: NetworkInterface): Prefix[] {
   return subnets.flatMap((text) => parsePrefix(text) ?? []);
 }

@@ -2,16 +2,10 @@
  * The rules that keep the kernel from acting on echo requests that the speaker answers (PING-7). None is in the hook
  * prerouting: a bridge runs that before packet sockets get the packet.
  */
-import { echoTypes, icmpNumbers, rangesOf } from "../../protocols/echo/index.ts";
-import { addressBytes, type Family, type IpAddress } from "../../protocols/ip/index.ts";
-import {
-  nft,
-  type NftRule,
-  type PacketField,
-  packetFields,
-  type TableLayout,
-  type TableName,
-} from "../../protocols/netfilter/index.ts";
+import { echoTypes, icmpNumbers, rangesOf } from "../echo/index.ts";
+import { addressBytes, type Family, type IpAddress } from "../ip/index.ts";
+import { nft, type NftRule, type PacketField, packetFields } from "./expressions.ts";
+import type { TableLayout, TableName } from "./table-messages.ts";
 
 const type: PacketField = [2, 0, 1];
 const typeAndCode: PacketField = [2, 0, 2];

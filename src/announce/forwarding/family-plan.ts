@@ -1,17 +1,6 @@
 /** The table of one address family: its addresses and balanced ports, the paths to the neighbours, and their proofs. */
-import {
-  type Balancers,
-  type PathReport,
-  type PathState,
-  subnetTag,
-} from "../../announce/balancing/index.ts";
-import {
-  hasOriginalNftTable,
-  isConntrackLoose,
-  type NetfilterProblem,
-  NftTable,
-} from "../../platform/linux/index.ts";
-import { holds, NamedTimers } from "../../platform/process/index.ts";
+import { type Balancers, type PathReport, type PathState, subnetTag } from "../balancing/index.ts";
+import type { ForwardingProblem } from "../../model/speaker-api/index.ts";
 import {
   type Family,
   formatAddress,
@@ -19,16 +8,18 @@ import {
   type Prefix,
 } from "../../protocols/ip/index.ts";
 import {
-  type AddressAndPort,
   addressElement,
   forwardingRules,
   forwardingTable,
   neighborRules,
   nodeNumber,
+  portKey,
   probeRules,
   timedKeys,
+  WantedTable,
 } from "../../protocols/netfilter/index.ts";
 import { BalancedPorts } from "./balanced-ports.ts";
+import type { ForwardingCommand, ForwardingOptions } from "./forwarding-messages.ts";
 import {
   type Neighborhood,
   nearNodes,
@@ -37,19 +28,12 @@ import {
   roundOf,
   subnetPeers,
 } from "./forwarding-path.ts";
-import { LocalPorts } from "./local-ports.ts";
-import { PathProver } from "./path-prover.ts";
+import { PathProofs } from "./path-proofs.ts";
+import type { PortChoices } from "./port-choices.ts";
 
-export interface ForwardingTableOptions {
+interface FamilyOptions extends ForwardingOptions {
   readonly family: Family;
-  readonly nodeName: string;
-  /** That of the table. */
-  readonly name: string;
-  /** How long the rules of a lasting table count without the speaker. */
-  readonly leaseMs: number;
-  readonly probeTarget: () => AddressAndPort | undefined;
-  /** The table has failed, or its paths are to be written again. */
-  readonly onChange: () => void;
+  readonly emit: (command: ForwardingCommand) => void;
 }
 
 export interface Surroundings extends Neighborhood {
@@ -71,13 +55,18 @@ export interface TableKind {
 
 /** A node that has fallen silent stays in the round until all others hold segments back. */
 const lingerMs = 500;
+/** After the reload of a firewall nothing is forwarded until the next check. */
+const leaseTimes = { renewalMs: 20_000, checkMs: 250 } as const;
 
-export class ForwardingTable {
-  readonly #options: ForwardingTableOptions;
-  readonly #table: NftTable;
-  readonly #prover: PathProver;
+export class FamilyPlan {
+  readonly proofs: PathProofs;
+  /** Why the kernel has refused the table. */
+  failure: ForwardingProblem | undefined;
+  /** This node and the others of its subnet, as the ports were written for them. */
+  near: ReadonlySet<string> | undefined;
+  readonly #options: FamilyOptions;
+  #table: WantedTable;
   #ports: BalancedPorts;
-  #localPorts: LocalPorts;
   #kind: TableKind;
   /** The kernel has a table that works, which this one replaces when it is complete. */
   #awaitsAll: boolean;
@@ -87,10 +76,6 @@ export class ForwardingTable {
   readonly #chained = new Set<string>();
   /** The nodes of the last round, with those that linger. */
   #round: ReadonlyMap<string, IpAddress> = new Map();
-  readonly #timers = new NamedTimers<"linger">(() => {
-    this.#round = new Map();
-    this.#options.onChange();
-  });
   #subnet: Prefix | undefined;
   #living = "";
   #probed = "";
@@ -98,33 +83,18 @@ export class ForwardingTable {
   #isInherited: boolean;
   #wasReady: boolean;
 
-  constructor(options: ForwardingTableOptions, kind: TableKind) {
-    const { nodeName, onChange } = options;
+  constructor(options: FamilyOptions, kind: TableKind) {
     this.#options = options;
     this.#kind = kind;
-    this.#isInherited = kind.isLasting && hasOriginalNftTable(options);
+    this.#isInherited = kind.isLasting && options.kernel.hasOriginalTable(options.family);
     this.#wasReady = this.#awaitsAll = this.#isInherited;
-    this.#table = new NftTable(forwardingTable(options, this.#kind), onChange);
-    this.#ports = new BalancedPorts(this.#table, nodeName);
-    this.#localPorts = new LocalPorts(this.#table);
-    this.#prover = new PathProver({ ...options, target: options.probeTarget });
-    this.renewLease();
+    this.#table = this.#newTable();
+    this.#ports = new BalancedPorts(this.#table, options.nodeName);
+    this.proofs = new PathProofs(options.holds.pathFailureMs);
   }
 
   get ports(): BalancedPorts {
     return this.#ports;
-  }
-
-  get localPorts(): LocalPorts {
-    return this.#localPorts;
-  }
-
-  get failure(): NetfilterProblem | undefined {
-    return this.#table.failure;
-  }
-
-  get isLost(): boolean {
-    return this.#table.isLost;
   }
 
   get isInherited(): boolean {
@@ -135,22 +105,17 @@ export class ForwardingTable {
     return this.#subnet;
   }
 
-  get proofs(): PathProver["proofs"] {
-    return this.#prover.proofs;
-  }
-
   /** Begins anew with the addresses. The caller sets the surroundings and all ports again. */
-  rewrite(kind: TableKind): void {
+  rewrite(kind: TableKind, isLost: boolean): void {
     this.#kind = kind;
-    this.#awaitsAll = !this.isLost;
-    this.#table.reset(forwardingTable(this.#options, this.#kind));
+    this.#awaitsAll = !isLost;
+    this.#table = this.#newTable();
+    this.near = undefined;
     for (const { ip, formerOwner } of this.#addresses.values()) {
       this.#table.setElement("addresses", addressElement(ip));
       if (formerOwner) this.#table.setElement("former-owners", addressElement(ip, formerOwner));
     }
     this.#ports = new BalancedPorts(this.#table, this.#options.nodeName);
-    this.#localPorts = new LocalPorts(this.#table);
-    this.renewLease();
   }
 
   addAddress(ip: IpAddress): void {
@@ -174,19 +139,28 @@ export class ForwardingTable {
     this.#table.setElement("former-owners", addressElement(known.ip, node));
   }
 
-  renewLease(): void {
-    const { family, leaseMs } = this.#options;
-    if (this.#isLasting) this.#table.setTimed("lease", timedKeys("lease", family), leaseMs);
+  /** The ports whose new connections go on to other nodes if kube-proxy has no pod for them here (FWD-12). */
+  setLocalPorts(service: string, ports: readonly PortChoices[]): void {
+    this.#table.setElementsOf(
+      service,
+      "local",
+      ports.map((port) => ({ key: portKey(port) })),
+    );
+  }
+
+  endLingering(): void {
+    this.#round = new Map();
   }
 
   /** Segments that no node knows are dropped for a while: their node may be back in a moment (FWD-4). */
   hold(): void {
-    const keys = timedKeys("hold", this.#options.family);
+    const { family, holds } = this.#options;
+    const keys = timedKeys("hold", family);
     if (this.#isLasting) this.#table.setTimed("hold", keys, holds.unknownSegmentMs);
   }
 
   setSurroundings(around: Surroundings): void {
-    const { family, nodeName } = this.#options;
+    const { family, nodeName, kernel } = this.#options;
     this.#subnet = ownSubnet(around, family);
     const [near, living] = [nearNodes(around, family), neighborsIn(around, family)];
     const names = [nodeName, ...living.keys()].sort().join();
@@ -206,7 +180,7 @@ export class ForwardingTable {
     }
     const numbered = [...near].map(([node, address]) => [nodeNumber(node), address] as const);
     const isOn = this.#subnet && around.balancers?.isOn(nodeName, subnetTag(this.#subnet));
-    const setup = { family, path, ...this.#kind, isLoose: isConntrackLoose() };
+    const setup = { family, path, ...this.#kind, isLoose: kernel.isConntrackLoose() };
     this.#table.setRules({
       ...forwardingRules({ ...setup, interfaces: around.interfaces, isBalancing: isOn === true }),
       probe: probeRules(family, this.#isLasting ? numbered : []),
@@ -222,17 +196,20 @@ export class ForwardingTable {
   }
 
   /** The table of an earlier speaker stays in force until this one can replace all of it. */
-  async commit(isComplete: boolean): Promise<void> {
+  commit(isComplete: boolean): void {
+    const { family, emit } = this.#options;
     if (this.#awaitsAll && !isComplete) return;
     this.#awaitsAll = this.#isInherited = false;
-    await this.#table.commit();
+    emit({ kind: "set-table", family, table: this.failure ? undefined : this.#table });
   }
 
-  close(isRemoved: boolean): void {
-    this.#timers.cancelAll();
-    this.#prover.close();
-    if (isRemoved) this.#table.remove();
-    else this.#table.close();
+  #newTable(): WantedTable {
+    const { family, tableName: name, leaseMs } = this.#options;
+    const lease = { keys: timedKeys("lease", family), durationMs: leaseMs, ...leaseTimes };
+    return new WantedTable(
+      forwardingTable({ family, name }, this.#kind),
+      this.#isLasting ? lease : undefined,
+    );
   }
 
   get #isLasting(): boolean {
@@ -264,10 +241,10 @@ export class ForwardingTable {
     if (text === this.#probed) return;
     this.#probed = text;
     const isProved = (node: string): boolean => this.#isInherited && stateOf(node) === "ready";
-    this.#prover.setNeighbors(
-      nodes.map(([node]) => node),
-      isProved,
-    );
+    const { family, emit } = this.#options;
+    const names = nodes.map(([node]) => node);
+    this.proofs.setNeighbors(names, isProved);
+    emit({ kind: "probe", family, nodes: names, proofs: this.proofs });
   }
 
   /** MetalLB's own speakers forward nothing, so the round leaves them out. */
@@ -277,7 +254,9 @@ export class ForwardingTable {
   ): ReadonlyMap<string, IpAddress> {
     const members = new Map([...usable].filter(([node]) => speakers?.has(node) ?? true));
     const hasLeft = this.#round.keys().some((node) => !members.has(node));
-    if (hasLeft && this.#isLasting) this.#timers.setOnce("linger", lingerMs);
+    const { family, emit } = this.#options;
+    if (hasLeft && this.#isLasting)
+      emit({ kind: "start-timer", name: `linger-${family}`, ms: lingerMs });
     return (this.#round = this.#isLasting ? new Map([...this.#round, ...members]) : members);
   }
 }

@@ -1,13 +1,14 @@
 /** Writes the chains and elements of balanced ports. Ports with the same pods on the same nodes share their chains. */
-import type { ElementCounts, NftTable } from "../../platform/linux/index.ts";
 import {
   type Choice,
   choiceMaps,
   type ChoiceUse,
   choiceUses,
+  hexOf,
   machineNumber,
   portKey,
   rendezvousRules,
+  type WantedTable,
 } from "../../protocols/netfilter/index.ts";
 import type { PortChoices } from "./port-choices.ts";
 
@@ -25,10 +26,10 @@ function keyOf({ kind, weights, hasAffinity }: Choice): string {
   return `${kind} ${hasAffinity} ${[...weights].map(String).sort().join(" ")}`;
 }
 
-const hexKey = (port: PortChoices): string => Buffer.from(portKey(port)).toString("hex");
+const hexKey = (port: PortChoices): string => hexOf(portKey(port));
 
 export class BalancedPorts {
-  readonly #table: NftTable;
+  readonly #table: WantedTable;
   readonly #self: string;
   readonly #ports = new Map<string, readonly PortChoices[]>();
   /** By `hexKey`. While an address changes hands, two Services may have the same port. The later one counts. */
@@ -37,7 +38,7 @@ export class BalancedPorts {
   readonly #chains = new Map<string, SharedChain>();
   #created = 0;
 
-  constructor(table: NftTable, self: string) {
+  constructor(table: WantedTable, self: string) {
     this.#table = table;
     this.#self = self;
   }
@@ -60,13 +61,12 @@ export class BalancedPorts {
     else this.#ports.delete(service);
   }
 
-  /** What this node has served, by Service. Throws `SystemCallError`. */
-  counts(): [service: string, counts: ElementCounts][] {
-    const counted = this.#table.countedElements("served");
+  /** What this node has served, by Service. `counted` has the counters of the set `served`. */
+  counts<Counts>(counted: ReadonlyMap<string, Counts>): [service: string, counts: Counts][] {
     return [...this.#ports].flatMap(([service, ports]) =>
       ports.flatMap((port) => {
         const counts = counted.get(hexKey(port));
-        return counts === undefined ? [] : [[service, counts] as [string, ElementCounts]];
+        return counts === undefined ? [] : [[service, counts] as [string, Counts]];
       }),
     );
   }

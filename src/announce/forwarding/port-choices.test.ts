@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { knownService } from "../../announce/announcing/index.ts";
+import { knownService } from "../announcing/index.ts";
 import { portChoices, StartingNodes } from "./port-choices.ts";
 
 const ports = [

@@ -2,15 +2,10 @@
  * The rules that mark answers for the routing table of their gateway (GW-3). An answer still has the pod's address when it
  * is routed, so only its connection knows where the request came from.
  */
-import { addressBytes, type Family, type Prefix, prefixLast } from "../../protocols/ip/index.ts";
-import {
-  hasAnyBit,
-  machineNumber,
-  nft,
-  type NftRule,
-  packetFields,
-  type TableLayout,
-} from "../../protocols/netfilter/index.ts";
+import { addressBytes, type Family, type Prefix, prefixLast } from "../ip/index.ts";
+import { machineNumber } from "./attributes.ts";
+import { hasAnyBit, nft, type NftRule, packetFields } from "./expressions.ts";
+import type { TableLayout } from "./table-messages.ts";
 
 export const maxGatewayNumber = 63;
 

@@ -1,5 +1,5 @@
 /** Decides to which nodes this one forwards packets, and in which order an unknown segment visits them (FWD-2). */
-import { isBeingEvacuated, isNotReady } from "../../announce/election/index.ts";
+import { isBeingEvacuated, isNotReady } from "../election/index.ts";
 import { isSameValue } from "../../base/index.ts";
 import {
   type Family,

@@ -1,5 +1,5 @@
 /** Decides which pods get the new connections of a Service while this node gets no answer from others (NODE-7). */
-import type { KnownService } from "../../announce/announcing/index.ts";
+import type { KnownService } from "../announcing/index.ts";
 import { type IpAddress, parseAddress } from "../../protocols/ip/index.ts";
 import type { ServicePort } from "../../model/kube/index.ts";
 import {
@@ -7,7 +7,7 @@ import {
   type Detour,
   protocolNumbers,
 } from "../../protocols/netfilter/index.ts";
-import type { KnownSlice } from "../core/endpoint-index.ts";
+import type { KnownSlice } from "../election/index.ts";
 
 /** `serving`: kube-proxy may send connections to a pod on a silent node. `not-serving`: it has a pod there, but none that serves. */
 export function podsOnSilentNodes(

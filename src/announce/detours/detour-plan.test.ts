@@ -1,0 +1,152 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { FakeTable } from "../../../test/support/fake-nftables.ts";
+import { PlannedServices, PlannedTimers } from "../../../test/support/plan-rig.ts";
+import { type DetourEvent, DetourPlan } from "./detour-plan.ts";
+
+const web = "192.0.2.1";
+
+/** It takes turns and writes until the plan rests. */
+function open() {
+  const services = new PlannedServices();
+  const timers = new PlannedTimers();
+  const plan = new DetourPlan(services, "t");
+  const tables = { 4: new FakeTable(), 6: new FakeTable() };
+  const reports: string[] = [];
+  const send = (event: DetourEvent): void => {
+    for (const command of plan.handle(event)) {
+      if (command.kind === "start-timer")
+        timers.start(command.key, command.ms, () => send({ kind: "timer", key: command.key }));
+      if (command.kind === "cancel-timer") timers.cancel(command.key);
+      if (command.kind === "report") reports.push(`${command.silent.join()}: ${command.services}`);
+      if (command.kind !== "write") continue;
+      for (const family of [4, 6] as const) tables[family].write(plan.tableOf(family));
+      send({ kind: "written", tables: [plan.tableOf(4), plan.tableOf(6)] });
+    }
+    if (plan.needsTurn) send({ kind: "turn" });
+  };
+  const add: PlannedServices["add"] = (key, ...rest) => {
+    services.add(key, ...rest);
+    send({ kind: "service", key });
+  };
+  const setPods = (key: string, ...pods: string[]): void => {
+    services.pods.set(key, pods);
+    send({ kind: "endpoints", key });
+  };
+  const setSilent = (node: string, isSilent = true): void =>
+    send({ kind: "node-checked", node, isSilent });
+  /** An address for each pod that gets its connections. */
+  const detours = (): string[] => tables[4].addressesIn("pods");
+  return { services, timers, plan, tables, reports, send, add, setPods, setSilent, detours };
+}
+
+describe("the plan of detours", () => {
+  it("NODE-7: tries each family once, and keeps no table for that", () => {
+    const { add, tables } = open();
+    add("a", [web], ["n1"]);
+    add("b", ["192.0.2.2"], ["n1"]);
+    assert.deepEqual([tables[4].created, tables[4].handle, tables[6].created], [1, undefined, 0]);
+  });
+
+  it("NODE-7: keeps a trial until the kernel has seen it", () => {
+    const { services, plan } = open();
+    services.add("a", [web], ["n1"]);
+    plan.handle({ kind: "service", key: "a" });
+    plan.handle({ kind: "written", tables: [] });
+    assert.ok(plan.tableOf(4));
+  });
+
+  it("NODE-7: reports detours only when the kernel has their own table", () => {
+    const { services, plan } = open();
+    services.add("a", [web], ["n1", "n2"]);
+    plan.handle({ kind: "service", key: "a" });
+    const trial = plan.tableOf(4);
+    plan.handle({ kind: "node-checked", node: "n2", isSilent: true });
+    plan.handle({ kind: "turn" });
+    const commands = [trial, plan.tableOf(4)].map((table) =>
+      plan.handle({ kind: "written", tables: [table] }),
+    );
+    assert.deepEqual(commands, [[], [{ kind: "report", silent: ["n2"], services: 1 }]]);
+  });
+
+  it("NODE-7: leads to the ready pods of other nodes, until no node is silent", () => {
+    const { add, setSilent, detours, tables, reports, timers } = open();
+    add("web", [web, "fd00::1"], ["n1", "n2", "n3", "n4!"]);
+    add("unaffected", ["192.0.2.2"], ["n1"]);
+    setSilent("n3");
+    setSilent("n3");
+    timers.pass(600_000);
+    assert.deepEqual([detours(), tables[6].sets.get("pods")?.size], [[web, web], 2]);
+    setSilent("n2");
+    // The jump to the guard, and a rule for each number of pods.
+    assert.deepEqual([detours(), tables[4].chains.get("prerouting")?.length], [[web], 3]);
+    setSilent("n2", false);
+    assert.deepEqual(detours(), [web, web]);
+    setSilent("n3", false);
+    assert.deepEqual(
+      [tables[4].handle, tables[6].handle, reports],
+      [undefined, undefined, ["n3: 1", "n3,n2: 1"]],
+    );
+  });
+
+  it("NODE-7: leaves Services to kube-proxy where that does more than choose a pod, or has no other one", () => {
+    const { add, setSilent, plan, reports } = open();
+    add("local", [web], ["n1", "n2"], { externalTrafficPolicy: "Local" });
+    add("ranges", [web], ["n1", "n2"], { loadBalancerSourceRanges: ["10.0.0.0/8"] });
+    add("affinity", [web], ["n1", "n2"], { sessionAffinity: "ClientIP" });
+    add("alone", [web], ["n1!", "n2"]);
+    setSilent("n2");
+    assert.deepEqual([plan.detouredServices, reports], [0, []]);
+  });
+
+  it("NODE-7: ends a minute after the last pod of a silent node has served", () => {
+    const { add, setPods, setSilent, detours, timers } = open();
+    add("web", [web], ["n1", "n2!"]);
+    setSilent("n2");
+    timers.pass(59_999);
+    setPods("web", "n1", "n2");
+    timers.pass(30_000);
+    setPods("web", "n1");
+    timers.pass(59_999);
+    setPods("web", "n3", "n2!");
+    assert.deepEqual(detours(), [web]);
+    timers.pass(1);
+    setPods("web", "n1", "n2!");
+    assert.deepEqual(detours(), []);
+  });
+
+  it("NODE-7: begins for a marked pod, though its endpoints change before its turn", () => {
+    const { add, plan, setPods, detours } = open();
+    add("web", [web], ["n1", "n2"]);
+    plan.handle({ kind: "node-checked", node: "n2", isSilent: true });
+    setPods("web", "n1", "n2!");
+    assert.deepEqual(detours(), [web]);
+  });
+
+  it("NODE-7: decides many Services in turns, and reports once", () => {
+    const { add, plan, send, reports } = open();
+    for (let index = 0; index < 250; index++) add(`s${index}`, [`192.0.2.${index}`], ["n1", "n2"]);
+    plan.handle({ kind: "node-checked", node: "n2", isSilent: true });
+    plan.handle({ kind: "turn" });
+    assert.equal(plan.detouredServices, 100);
+    send({ kind: "written", tables: [] });
+    assert.deepEqual(reports, ["n2: 250"]);
+  });
+
+  it("NODE-7: goes on with the other family after a refusal", () => {
+    const { add, plan, send, setSilent, tables } = open();
+    add("both", [web, "fd00::1"], ["n1", "n2"]);
+    add("four", ["192.0.2.2"], ["n1", "n2"]);
+    setSilent("n2");
+    send({ kind: "failed", family: 4, problem: { problem: "refused", fix: "" } });
+    assert.deepEqual(
+      [
+        plan.failure?.problem,
+        plan.detouredServices,
+        tables[4].handle,
+        tables[6].sets.get("pods")?.size,
+      ],
+      ["refused", 1, undefined, 1],
+    );
+  });
+});

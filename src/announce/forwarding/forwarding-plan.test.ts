@@ -1,0 +1,472 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { FakeTable } from "../../../test/support/fake-nftables.ts";
+import { PlannedServices, PlannedTimers } from "../../../test/support/plan-rig.ts";
+import { parsePrefix } from "../../protocols/ip/index.ts";
+import { subnetTag } from "../balancing/index.ts";
+import type {
+  ForwardingCommand,
+  ForwardingEvent,
+  ForwardingOptions,
+} from "./forwarding-messages.ts";
+import { ForwardingPlan } from "./forwarding-plan.ts";
+
+const dayMs = 24 * 3_600_000;
+const subnet = "192.168.1.0/24";
+const tag = subnetTag(parsePrefix(subnet)!);
+const nodes = ["n1", "n2", "n3"];
+const web = "192.168.1.240";
+const other = "192.168.1.241";
+const eth0 = {
+  name: "eth0",
+  index: 2,
+  operState: "up",
+  addresses: ["192.168.1.1"],
+  subnets: [subnet],
+};
+const refusal = { problem: "refused", fix: "" };
+
+/** The node n1. It writes after each event, as a speaker does. */
+class Rig {
+  readonly services = new PlannedServices();
+  readonly timers = new PlannedTimers();
+  readonly balanced = new Set<string>();
+  readonly tables = { 4: new FakeTable(), 6: new FakeTable() };
+  readonly table = this.tables[4];
+  readonly commands: ForwardingCommand[] = [];
+  readonly plan: ForwardingPlan;
+  rpFilter = 0;
+  isPaused = false;
+
+  constructor(options: Partial<ForwardingOptions> = {}, table?: FakeTable) {
+    if (table) this.table = this.tables[4] = table;
+    this.plan = new ForwardingPlan({
+      nodeName: "n1",
+      services: this.services,
+      isBalanced: (service) => this.balanced.has(service),
+      keepsConnections: false,
+      hasGossip: true,
+      leaseMs: 180_000,
+      tableName: "t",
+      holds: { pathFailureMs: 10_000, unknownSegmentMs: 8000 },
+      kernel: {
+        hasOriginalTable: (family) => this.tables[family].handle !== undefined,
+        isConntrackLoose: () => true,
+        defaultInterfaceIndex: () => 2,
+        rpFilter: () => this.rpFilter,
+      },
+      ...options,
+    });
+    this.services.add("web", [web], ["n1", "n2"], { externalTrafficPolicy: "Local" });
+    this.services.add("other", [other], ["n2"]);
+    this.setLinks(eth0);
+    for (const node of nodes) this.setNode(node);
+  }
+
+  start(): this {
+    this.send({ kind: "ready" });
+    this.setMembers(nodes);
+    return this;
+  }
+
+  send(event: ForwardingEvent): void {
+    this.step(event);
+    for (let writes = 0; this.plan.needsWrite && !this.isPaused; writes++) {
+      assert.ok(writes < 5, "the plan never rests");
+      this.step({ kind: "write-paths" });
+      while (this.plan.hasWaitingPorts) this.step({ kind: "write-ports" });
+      this.step({ kind: "commit" });
+    }
+  }
+
+  step(event: ForwardingEvent): void {
+    for (const command of this.plan.handle(event, this.timers.nowMs)) {
+      if (command.kind === "set-table") this.tables[command.family].write(command.table);
+      else if (command.kind === "cancel-timer") this.timers.cancel(command.name);
+      else if (command.kind === "start-timer")
+        this.timers.start(command.name, command.ms, () =>
+          this.send({ kind: "timer", name: command.name }),
+        );
+      else if (command.kind === "recheck")
+        this.timers.start(command.key, command.ms, () =>
+          this.send({ kind: "endpoints", key: command.key }),
+        );
+      else this.commands.push(command);
+    }
+  }
+
+  /** The commands of a kind since the last call. */
+  take<Kind extends ForwardingCommand["kind"]>(kind: Kind) {
+    return this.commands
+      .splice(0)
+      .filter(
+        (command): command is Extract<ForwardingCommand, { kind: Kind }> => command.kind === kind,
+      );
+  }
+
+  setLinks(...all: readonly object[]): void {
+    this.send({ kind: "interfaces", plan: { all, arp: all, ndp: [], asking: all } as never });
+  }
+
+  setNode(name: string, isLeaving = false): void {
+    const annotations = isLeaving ? { "metallb-ts/evacuating": "now" } : {};
+    const addresses = [{ type: "InternalIP", address: `192.168.1.${name[1]}` }];
+    this.send({
+      kind: "node",
+      name,
+      node: { metadata: { name, annotations }, status: { addresses } },
+    });
+  }
+
+  setMembers(names: readonly string[], marks: Record<string, string> = {}): void {
+    const alive = new Set(names);
+    const forwarding = new Map(names.map((node) => [node, tag + (marks[node] ?? "")]));
+    this.send({ kind: "members", alive, speakers: alive, forwarding, absent: new Set() });
+  }
+
+  balance(key: string, isBalanced = true): void {
+    if (isBalanced) this.balanced.add(key);
+    else this.balanced.delete(key);
+    this.send({ kind: "service", key });
+  }
+
+  prove(...names: readonly string[]): void {
+    for (const node of names) this.plan.tables.get(4)!.proofs.answered(node, this.timers.nowMs);
+    this.send({ kind: "proofs" });
+  }
+
+  /** The nodes to which segments (`ask`) or balanced packets (`to`) may go. */
+  reached(kind: "ask" | "to"): string[] {
+    return nodes.filter((node) => this.table.mentions(`${kind}-${node}`, "dup"));
+  }
+
+  /** Whether unknown segments were held back since the last call. */
+  takeHold(): boolean {
+    const hold = this.table.sets.get("hold")!;
+    const isHeld = hold.size > 0;
+    hold.clear();
+    return isHeld;
+  }
+
+  get addresses(): string[] {
+    return this.table.addressesIn("addresses");
+  }
+
+  get state(): string {
+    return this.plan.report(true).replace(tag, "subnet");
+  }
+}
+
+const keeping = (): Rig => new Rig({ keepsConnections: true }).start();
+
+describe("the addresses that a node forwards", () => {
+  it("FWD-1, FWD-8: none without a reason, and a table of an earlier speaker goes once all is known", () => {
+    const rig = new Rig({}, keeping().table);
+    rig.setMembers(nodes);
+    assert.deepEqual(rig.addresses, [web, other]);
+    assert.equal(rig.start().table.handle, undefined);
+  });
+
+  it("FWD-1: a balanced one, until no Service has been balanced for a day", () => {
+    const rig = new Rig().start();
+    rig.balance("web");
+    assert.deepEqual(
+      [rig.addresses, rig.table.addressesIn("served"), rig.tables[6].handle],
+      [[web], [web], undefined],
+    );
+    rig.balance("web", false);
+    rig.timers.pass(dayMs - 1);
+    assert.deepEqual(
+      [rig.addresses, rig.table.addressesIn("served"), rig.table.addressesIn("local")],
+      [[web], [], []],
+    );
+    rig.balance("other");
+    rig.timers.pass(2);
+    rig.balance("other", false);
+    rig.timers.pass(dayMs - 1);
+    assert.deepEqual(rig.addresses, [web, other]);
+    rig.timers.pass(1);
+    assert.deepEqual([rig.table.handle, rig.take("stop-probes").length], [undefined, 1]);
+  });
+
+  it("FWD-1: one that is no longer balanced, until its Service is deleted", () => {
+    const rig = new Rig().start();
+    rig.balance("web");
+    rig.balance("web", false);
+    rig.services.known.delete("web");
+    rig.send({ kind: "service", key: "web" });
+    assert.deepEqual(rig.addresses, []);
+  });
+
+  it("FWD-1: a shared one until its last Service is deleted", () => {
+    const rig = keeping();
+    rig.services.add("twin", [web, "fd00::1"], []);
+    rig.send({ kind: "config-changed" });
+    assert.deepEqual(rig.tables[6].addressesIn("addresses", 16), ["fd00::1"]);
+    const left = ["web", "twin"].map((key) => {
+      rig.services.known.delete(key);
+      rig.send({ kind: "service", key });
+      return rig.addresses;
+    });
+    assert.deepEqual(left, [[web, other], [other]]);
+  });
+
+  it("EVAC-6: all, without proofs or lease, until a day after the last evacuation", () => {
+    const rig = new Rig().start();
+    for (const node of ["n2", "n3"]) rig.setNode(node, true);
+    assert.deepEqual(
+      [rig.addresses, rig.reached("ask"), rig.reached("to")],
+      [[web, other], ["n2", "n3"], []],
+    );
+    assert.deepEqual(
+      [rig.table.sets.get("lease")!.size, rig.takeHold(), rig.state],
+      [0, false, "+"],
+    );
+    rig.setNode("n2");
+    rig.timers.pass(dayMs);
+    rig.setNode("n3");
+    rig.timers.pass(dayMs - 1);
+    rig.setNode("n3", true);
+    rig.setNode("n3");
+    rig.timers.pass(dayMs - 1);
+    assert.equal(rig.addresses.length, 2);
+    rig.timers.pass(1);
+    assert.equal(rig.table.handle, undefined);
+  });
+
+  it("EVAC-6, FWD-7: balancing gives the table of an evacuation a lease, and outlasts it", () => {
+    const rig = new Rig().start();
+    rig.setNode("n2", true);
+    rig.balance("web");
+    assert.deepEqual([rig.addresses, rig.table.sets.get("lease")!.size], [[web, other], 4]);
+    rig.setNode("n2");
+    rig.timers.pass(dayMs);
+    assert.deepEqual(rig.addresses, [web]);
+  });
+
+  it("FWD-2, EVAC-8: notes the former owner of an address that comes here, or the time if nothing is forwarded", () => {
+    const [idle, rig] = [new Rig().start(), keeping()];
+    idle.timers.pass(7);
+    for (const node of [idle, rig]) {
+      node.send({ kind: "moved", move: { ips: [web], from: "n2", to: "n1" } });
+      node.send({ kind: "moved", move: { ips: [other], from: "n2", to: "n3" } });
+    }
+    rig.send({ kind: "moved", move: { ips: [other], from: "far", to: "n1" } });
+    assert.deepEqual([[...idle.plan.arrivedMs], rig.plan.arrivedMs.size], [[[web, 7]], 0]);
+    assert.deepEqual(rig.table.addressesIn("former-owners"), [web]);
+  });
+
+  it("FWD-12: Local ports with a pod in the subnet go round, unless they have source ranges", () => {
+    const rig = keeping();
+    assert.deepEqual(
+      [rig.table.addressesIn("local"), rig.table.addressesIn("served")],
+      [[web], []],
+    );
+    rig.services.pods.set("web", ["n4"]);
+    rig.send({ kind: "endpoints", key: "web" });
+    assert.deepEqual(rig.table.addressesIn("local"), []);
+    rig.setNode("n4");
+    assert.deepEqual(rig.table.addressesIn("local"), [web]);
+    rig.services.add("web", [web], ["n2"], {
+      externalTrafficPolicy: "Local",
+      loadBalancerSourceRanges: ["10.0.0.0/8"],
+    });
+    rig.send({ kind: "service", key: "web" });
+    assert.deepEqual(rig.table.addressesIn("local"), []);
+  });
+
+  it("BAL-2: a node gets its share once its kube-proxy has had time, and none while it is evacuated", () => {
+    const rig = new Rig().start();
+    const sharing = () => [
+      ...rig.plan.tables.get(4)!.ports.byService.get("web")![0]!.first.weights.keys(),
+    ];
+    rig.balance("web");
+    rig.services.pods.set("web", nodes);
+    rig.send({ kind: "endpoints", key: "web" });
+    rig.timers.pass(1999);
+    assert.deepEqual(sharing(), ["n1", "n2"]);
+    rig.timers.pass(100);
+    assert.deepEqual(sharing(), nodes);
+    rig.setNode("n2", true);
+    assert.deepEqual(sharing(), ["n1", "n3"]);
+    rig.setNode("n2");
+    assert.deepEqual(sharing(), nodes);
+  });
+});
+
+describe("the paths of a node", () => {
+  it("FWD-6, BAL-4: only proved ones are used, and the node is ready with all of them", () => {
+    const rig = keeping();
+    assert.deepEqual(rig.take("probe").at(-1)?.nodes, ["n2", "n3"]);
+    rig.prove("n2");
+    assert.deepEqual(
+      [rig.reached("to"), rig.reached("ask"), rig.state],
+      [["n2"], ["n2"], "subnet?,+"],
+    );
+    rig.prove("n3");
+    assert.deepEqual([rig.plan.report(false), rig.state], [`${tag}?,+`, "subnet,+"]);
+    rig.setMembers(nodes, { n3: "!" });
+    assert.deepEqual(
+      [rig.take("probe").at(-1)?.nodes, rig.table.mentions("pick", "first-ports")],
+      [["n2"], false],
+    );
+    rig.setMembers(nodes);
+    assert.deepEqual([rig.state, rig.table.mentions("pick", "first-ports")], ["subnet,+", true]);
+  });
+
+  it("FWD-6: a path that fails is reported, and gets one trial", () => {
+    const rig = keeping();
+    for (const nowMs of [0, 10_000, 20_000]) {
+      rig.plan.tables.get(4)!.proofs.takeDue(nowMs);
+      rig.send({ kind: "proofs" });
+    }
+    assert.deepEqual([rig.state, rig.take("try").length], ["subnet-,+", 1]);
+  });
+
+  it("FWD-2, FWD-4: after a death segments are held back, and the node stays in the round for a moment", () => {
+    const rig = keeping();
+    const isNext = () => rig.table.mentions("unknown", Uint8Array.of(192, 168, 1, 2));
+    rig.prove("n2", "n3");
+    rig.takeHold();
+    rig.setMembers(nodes);
+    assert.equal(rig.takeHold(), false);
+    rig.setMembers(["n1", "n3"]);
+    rig.timers.pass(499);
+    assert.deepEqual([rig.takeHold(), rig.reached("to"), isNext()], [true, ["n3"], true]);
+    rig.timers.pass(1);
+    assert.equal(isNext(), false);
+  });
+
+  it("FWD-4: segments are held back when a link returns, and not when it goes", () => {
+    const rig = keeping();
+    rig.takeHold();
+    const holds = ["down", "up", "up"].map((operState) => {
+      rig.setLinks({ ...eth0, operState });
+      return rig.takeHold();
+    });
+    assert.deepEqual(holds, [false, true, false]);
+  });
+
+  it("FWD-11: the election waits only for a node that joins, and only if there are rules", () => {
+    const waits = [keeping(), new Rig().start()].map((rig) => {
+      rig.take("write-now");
+      rig.setMembers(["n1"]);
+      rig.setMembers(nodes);
+      return rig.take("write-now").map(({ awaitMs }) => awaitMs);
+    });
+    assert.deepEqual(waits, [
+      [undefined, 100],
+      [undefined, undefined],
+    ]);
+  });
+
+  it("EVAC-9: each evacuation begins with a trial, and a certain obstacle stops forwarding", () => {
+    const rig = new Rig().start();
+    rig.setNode("n2", true);
+    assert.equal(rig.take("try").length, 1);
+    const reached = [false, true].map((isCertain) => {
+      rig.send({
+        kind: "tried",
+        family: 4,
+        obstacle: { isCertain, problem: `${isCertain}`, fix: "" },
+      });
+      return rig.reached("ask").length;
+    });
+    rig.step({ kind: "tried", family: 4, obstacle: rig.plan.obstacles.get(4) });
+    assert.deepEqual([reached, rig.plan.needsWrite, rig.take("try")], [[2, 0], false, []]);
+    rig.setNode("n3", true);
+    assert.deepEqual([rig.take("try").length, rig.reached("ask").length], [1, 2]);
+  });
+
+  it("BAL-4: strict rp_filter for the clients of a second interface is noticed, and so is its end", () => {
+    const rig = new Rig().start();
+    rig.setLinks(eth0, {
+      ...eth0,
+      name: "eth1",
+      index: 3,
+      addresses: [],
+      subnets: ["10.7.0.0/24"],
+    });
+    rig.services.add("web", ["10.7.0.9"], ["n1"], { externalTrafficPolicy: "Local" });
+    rig.balance("web");
+    rig.prove("n2", "n3");
+    rig.rpFilter = 1;
+    rig.timers.pass(20_000);
+    assert.equal(rig.state, "subnet-,+");
+    rig.rpFilter = 2;
+    rig.timers.pass(2000);
+    assert.equal(rig.state, "subnet,+");
+  });
+});
+
+describe("the table of forwarding", () => {
+  it("FWD-7, FWD-11: that of an earlier speaker stays until members and ports are known, and its proofs count", () => {
+    const rig = new Rig({ keepsConnections: true }, keeping().table);
+    rig.send({ kind: "ready" });
+    rig.isPaused = true;
+    rig.send({ kind: "endpoints", key: "web" });
+    rig.setMembers(nodes, { n3: "?" });
+    for (const kind of ["write-paths", "commit"] as const) rig.step({ kind });
+    assert.deepEqual([rig.table.handle, rig.take("write-now").at(-1)?.awaitMs], [1, 1500]);
+    for (const kind of ["write-ports", "commit"] as const) rig.step({ kind });
+    assert.deepEqual([rig.table.handle, rig.reached("to"), rig.state], [2, ["n2"], "subnet,+"]);
+  });
+
+  it("FWD-7: a lost one is written again with all that it had, and does not wait for its ports", () => {
+    const rig = keeping();
+    rig.balance("web");
+    rig.prove("n2", "n3");
+    rig.send({ kind: "moved", move: { ips: [web], from: "n2", to: "n1" } });
+    rig.takeHold();
+    const before = [new Map(rig.table.chains), new Map(rig.table.sets)];
+    rig.table.remove();
+    for (const event of [
+      { kind: "table-lost", family: 4 },
+      { kind: "write-paths" },
+      { kind: "commit" },
+    ] as const)
+      rig.step(event);
+    assert.deepEqual([rig.addresses, rig.take("log").at(-1)?.level], [[web, other], "warn"]);
+    rig.send({ kind: "table-lost", family: 6 });
+    assert.deepEqual([rig.table.chains, rig.table.sets], before);
+  });
+
+  it("FWD-9: it is replaced as a whole when IPVS appears", () => {
+    const rig = keeping();
+    rig.step({
+      kind: "interfaces",
+      plan: { all: [eth0, { name: "kube-ipvs0" }], arp: [eth0], ndp: [], asking: [eth0] } as never,
+    });
+    for (const kind of ["write-paths", "commit"] as const) rig.step({ kind });
+    assert.equal(rig.table.handle, 1);
+    rig.send({ kind: "proofs" });
+    assert.deepEqual(
+      [rig.table.chains.has("after-ipvs"), rig.table.addressesIn("local")],
+      [true, [web]],
+    );
+  });
+
+  it("BAL-4: a refused one makes the node incapable, and is tried again every 20 s", () => {
+    const rig = keeping();
+    for (let round = 0; round < 2; round++) {
+      rig.send({ kind: "table-failed", family: 4, problem: refusal });
+      rig.timers.pass(19_999);
+      assert.deepEqual(
+        [rig.state, rig.table.handle, rig.take("probe").at(-1)?.nodes],
+        ["subnet!,+", undefined, []],
+      );
+      rig.timers.pass(1);
+      assert.deepEqual([rig.state, rig.addresses], ["subnet?,+", [web, other]]);
+    }
+  });
+
+  it("EVAC-6: a refused one of an evacuation is tried again with the next evacuation", () => {
+    const rig = new Rig().start();
+    rig.setNode("n2", true);
+    rig.send({ kind: "table-failed", family: 4, problem: refusal });
+    rig.timers.pass(60_000);
+    assert.deepEqual(rig.addresses, []);
+    rig.setNode("n3", true);
+    assert.deepEqual(rig.addresses, [web, other]);
+  });
+});

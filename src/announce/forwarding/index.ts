@@ -1,0 +1,18 @@
+/** Forwarding: for which addresses this node forwards packets, to which nodes, and what its tables contain. */
+export type { FamilyPlan } from "./family-plan.ts";
+export type {
+  ForwardingCommand,
+  ForwardingEvent,
+  ForwardingOptions,
+  ForwardingTimer,
+} from "./forwarding-messages.ts";
+export {
+  type ForwardingNode,
+  isLocalClient,
+  type Neighborhood,
+  neighborsIn,
+  ownSubnet,
+  type SecondEntry,
+} from "./forwarding-path.ts";
+export { ForwardingPlan } from "./forwarding-plan.ts";
+export type { PathProofs } from "./path-proofs.ts";

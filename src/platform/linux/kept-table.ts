@@ -1,0 +1,162 @@
+/**
+ * Keeps one table of nftables as its plan wants it: writes the differences, renews the lease, notices a loss, and removes
+ * the table after an error, so that no outdated rule stays in force.
+ *
+ * It polls for a loss. While any socket subscribes to the events of nftables, the kernel holds a buffer for each rule of
+ * every program's transaction: 250 MiB for 30,000 rules, which kube-proxy may write at once.
+ */
+import {
+  removalMessages,
+  type TableName,
+  type WantedTable,
+} from "../../protocols/netfilter/index.ts";
+import { NamedTimers } from "../process/index.ts";
+import { type NetfilterProblem, netfilterProblem } from "./netfilter-socket.ts";
+import { NftConnection } from "./nft-connection.ts";
+
+export type TableConnection = Pick<NftConnection, keyof NftConnection>;
+
+export interface KeptTableOptions extends TableName {
+  /** An earlier speaker may have left the table, which is then removed if none is wanted. */
+  readonly inherits?: boolean;
+  /** The kernel has refused the wanted table. Nothing is written until another one is set. */
+  readonly onFailure?: (problem: NetfilterProblem) => void;
+  /** Another program has removed, emptied or replaced it. Nothing is written until another one is set. */
+  readonly onLost?: () => void;
+  readonly connect?: (table: TableName) => TableConnection;
+}
+
+interface Kept {
+  readonly wanted: WantedTable;
+  /** The kernel's number of the table. Undefined: it is not there yet. */
+  handle?: string;
+  end?: "lost" | NetfilterProblem;
+}
+
+export class KeptTable {
+  readonly #options: KeptTableOptions;
+  readonly #timers = new NamedTimers<"check" | "renew">((name) => this.#onTimer(name));
+  #kept: Kept | undefined;
+  #connection: TableConnection | undefined;
+  /** What the kernel may have that would outlive the connection. */
+  #leftover: "inherited" | "written" | undefined;
+  /** The transaction that is under way, and the one that waits for it. */
+  #running: Promise<void> | undefined;
+  #queued: Promise<void> | undefined;
+
+  constructor(options: KeptTableOptions) {
+    this.#options = options;
+    this.#leftover = options.inherits ? "inherited" : undefined;
+  }
+
+  get failure(): NetfilterProblem | undefined {
+    return this.#kept?.end === "lost" ? undefined : this.#kept?.end;
+  }
+
+  /** Whether another program has removed, emptied or replaced the table. None can change one that is not lasting. */
+  get isLost(): boolean {
+    const handle = this.#kept?.wanted.layout.isLasting ? this.#kept.handle : undefined;
+    if (this.#connection === undefined || handle === undefined) return false;
+    return this.#connection.handle() !== handle || !this.#connection.hasOriginalGuard();
+  }
+
+  /** Undefined unless the kernel has the table as this process wrote it. */
+  get counters(): Pick<TableConnection, "counted" | "countedElements"> | undefined {
+    return this.#kept?.handle === undefined || this.isLost ? undefined : this.#connection;
+  }
+
+  /**
+   * Writes the changes of the wanted table. Another object than the last replaces the table, and undefined removes it.
+   * Resolves when the kernel has the changes, or has refused them. All calls during one transaction share the next one, so a
+   * slow kernel gets fewer of them (FWD-11).
+   */
+  set(wanted: WantedTable | undefined): Promise<void> {
+    if (wanted === undefined || wanted !== this.#kept?.wanted) {
+      if (!wanted?.layout.replaces) this.#remove();
+      this.#timers.cancelAll();
+      this.#kept = wanted && { wanted };
+      if (wanted?.lease) for (const name of ["check", "renew"] as const) this.#startTimer(name);
+    }
+    return wanted ? this.#flush() : Promise.resolve();
+  }
+
+  /** A lasting table stays, until its lease disarms it. */
+  close(): void {
+    this.#disconnect();
+    this.#kept = undefined;
+  }
+
+  #connect(): TableConnection {
+    const { connect = (table) => new NftConnection(table) } = this.#options;
+    return (this.#connection ??= connect(this.#options));
+  }
+
+  #disconnect(): void {
+    this.#timers.cancelAll();
+    this.#connection?.close();
+    this.#connection = undefined;
+  }
+
+  /** It does not wait for a transaction that is under way, as the process may be ending. The connection keeps the order. */
+  #remove(): void {
+    try {
+      if (this.#leftover === "written" || (this.#leftover && this.#connect().handle()))
+        this.#connect()
+          .transact(removalMessages(this.#options))
+          .catch(() => undefined);
+    } catch {
+      // Without a socket the table is left to its lease.
+    }
+    this.#leftover = undefined;
+    this.#disconnect();
+  }
+
+  #flush(): Promise<void> {
+    if (this.#running !== undefined) {
+      return (this.#queued ??= this.#running.then(() => {
+        this.#queued = undefined;
+        return this.#flush();
+      }));
+    }
+    const kept = this.#kept;
+    const messages = kept && !kept.end ? kept.wanted.takeMessages() : [];
+    if (kept === undefined || messages.length === 0) return Promise.resolve();
+    if (kept.wanted.layout.replaces) this.#leftover = "written";
+    return (this.#running = this.#transact(kept, messages));
+  }
+
+  async #transact(kept: Kept, messages: readonly Uint8Array[]): Promise<void> {
+    const send = async (): Promise<void> => this.#connect().transact(messages);
+    const error = await send().catch((refusal: unknown) => refusal);
+    this.#running = undefined;
+    // If it was replaced or closed meanwhile, its name may stand for another table by now.
+    if (kept !== this.#kept || kept.end) return;
+    if (error === undefined) kept.handle ??= this.#connect().handle() ?? "removed";
+    else if (!this.#noticeLoss(kept)) {
+      this.#remove();
+      kept.end = netfilterProblem(error);
+      this.#options.onFailure?.(kept.end);
+    }
+  }
+
+  #startTimer(name: "check" | "renew"): void {
+    const { checkMs, renewalMs } = this.#kept!.wanted.lease!;
+    this.#timers.set(name, name === "check" ? checkMs : renewalMs);
+  }
+
+  #onTimer(name: "check" | "renew"): void {
+    const kept = this.#kept!;
+    this.#startTimer(name);
+    if (this.#noticeLoss(kept) || name === "check") return;
+    kept.wanted.renewLease();
+    void this.#flush();
+  }
+
+  #noticeLoss(kept: Kept): boolean {
+    if (!this.isLost) return false;
+    kept.end = "lost";
+    this.#timers.cancelAll();
+    this.#options.onLost?.();
+    return true;
+  }
+}
