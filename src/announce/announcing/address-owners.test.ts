@@ -23,9 +23,13 @@ const nodeEvent = (name: string, labels = {}, ready = "True"): SpeakerEvent => {
   };
   return { kind: "node", name, node };
 };
-const serviceEvent = (ip = "192.168.1.240", spec: Partial<Service["spec"]> = {}): SpeakerEvent => {
+const serviceEvent = (
+  ip = "192.168.1.240",
+  spec: Partial<Service["spec"]> = {},
+  uid = "u",
+): SpeakerEvent => {
   const service: Service = {
-    metadata: { name: "web", namespace: "shop", uid: "u" },
+    metadata: { name: "web", namespace: "shop", uid },
     spec: { type: "LoadBalancer", ...spec },
     status: { loadBalancer: { ingress: [{ ip }] } },
   };
@@ -90,6 +94,16 @@ function started(nodeName: string, spec: Partial<Service["spec"]> = {}) {
 const fieldsOf = ({ from, to, because, detail }: AddressMove) => [from, to, because, detail];
 
 describe("moves of addresses", () => {
+  for (const [uid, expected] of [
+    ["u", 1],
+    ["created-again", 0],
+  ] as const)
+    it(`CTL-17: another owner is ${expected} move for the Service with the uid ${uid}`, () => {
+      const { moves } = started("knode1");
+      moves(members("kmaster", "knode1", "knode2"), endpointsOn("knode1"));
+      assert.equal(moves(serviceEvent("192.168.1.240", local, uid)).length, expected);
+    });
+
   it("are reported by the new owner if the ring lost the old one, and not by others", () => {
     for (const [node, expected] of [
       ["knode1", ["knode2", "knode1", "dead", undefined]],

@@ -248,10 +248,11 @@ export class Layer2Protocol implements Protocol<Layer2Payload, Layer2Command> {
     return { ...elected, owner: undefined, refusal: "notOwner", isToClaim: false };
   }
 
-  /** Elections use the first address. If that changes, the new owner is no move of an address. */
-  #lastOwner({ key, ips }: AnnounceableService): string | undefined {
+  /** Elections use the first address. If that changes, or the Service was created again (CTL-17), no address has moved. */
+  #lastOwner({ key, ips, service }: AnnounceableService): string | undefined {
     const known = this.#owners.get(key);
-    return known !== undefined && isSame(known.ips[0], ips[0]) ? known.lastOwner : undefined;
+    if (known === undefined || known.object.uid !== service.reference.uid) return undefined;
+    return isSame(known.ips[0], ips[0]) ? known.lastOwner : undefined;
   }
 
   #objectionTo(
