@@ -141,7 +141,7 @@ describe(`the control plane on the ${serverName} API server`, { skip, timeout: 6
   });
 
   step(
-    "CTL-13, IPAM-53: starts again without a write to any service, and writes nothing at rest",
+    "CTL-13, IPAM-53, K8S-25: after a crash it writes only to the Service that has no address",
     async () => {
       await native.killController();
       const before = statusWrites();
@@ -150,8 +150,8 @@ describe(`the control plane on the ${serverName} API server`, { skip, timeout: 6
           (one: Json) => one.metadata.resourceVersion,
         );
       const versionsBefore = await versions();
-      await native.startController(...flags);
       await native.service("after-restart");
+      await native.startController(...flags);
       await native.addressOf("after-restart");
       await cluster.api.delete(`${services}/after-restart`);
       const left = (await versions()).filter((version) => versionsBefore.includes(version));
@@ -160,9 +160,10 @@ describe(`the control plane on the ${serverName} API server`, { skip, timeout: 6
       // The server writes its audit log after its answer.
       const later = await cluster.eventually(
         () => statusWrites().slice(before.length),
-        (all) => all.includes("default/after-restart"),
+        (writes) => writes.length >= 2,
       );
-      assert.deepEqual(later, ["default/after-restart"]);
+      // The first write fences off late writes of the killed controller, and the second has the address.
+      assert.deepEqual(later, ["default/after-restart", "default/after-restart"]);
     },
   );
 
