@@ -5,6 +5,7 @@
  */
 import { after, afterEach, before, describe } from "node:test";
 import { apiServerCases } from "./api-server.cases.ts";
+import { badPathCases } from "./bad-paths.cases.ts";
 import { bgpGuideCases } from "./bgp-guide.cases.ts";
 import { clusterParts } from "./cluster-parts.ts";
 import { apiAddresses, controlPlaneCases } from "./control-plane.cases.ts";
@@ -40,7 +41,9 @@ interface Chapter {
   readonly isHurried?: boolean;
   /** The cluster needs a node that can join. */
   readonly addsNode?: boolean;
-  /** Every node is a control plane node, with these addresses in its certificate. Such a chapter runs only if it is named. */
+  /** It needs a cluster of its own, for which a whole run has no time. */
+  readonly runsOnlyIfNamed?: boolean;
+  /** Every node is a control plane node, with these addresses in its certificate. */
   readonly apiAddresses?: readonly string[];
 }
 
@@ -99,7 +102,21 @@ const lives: Record<string, Chapter>[] = [
     recommended: { cases: recommendedCases, needs: native, startsAnew: true },
     helm: { cases: helmCases, needs: [...native, removeManifest] },
   },
-  { "control-plane": { cases: controlPlaneCases, needs: [installs.default.apply], apiAddresses } },
+  {
+    "control-plane": {
+      cases: controlPlaneCases,
+      needs: [installs.default.apply],
+      apiAddresses,
+      runsOnlyIfNamed: true,
+    },
+  },
+  {
+    "bad-paths": {
+      cases: badPathCases,
+      needs: [installs.recommended.apply, serveWeb],
+      runsOnlyIfNamed: true,
+    },
+  },
 ];
 
 /** A chapter gets a new cluster if the one before it is not chosen. */
@@ -107,7 +124,7 @@ function chosenLives(list: string | undefined): Record<string, Chapter>[] {
   const known = lives.flatMap((life) => Object.keys(life));
   const names = list
     ? list.split(",")
-    : known.filter((name) => !lives.some((life) => life[name]?.apiAddresses));
+    : known.filter((name) => !lives.some((life) => life[name]?.runsOnlyIfNamed));
   const unknown = names.find((name) => !known.includes(name));
   if (unknown !== undefined) {
     throw new Error(`CHAPTERS: no chapter "${unknown}"; one or more of ${known.join()}`);
