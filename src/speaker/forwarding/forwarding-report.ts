@@ -7,21 +7,20 @@ import {
   ownSubnet,
   type SecondEntry,
 } from "../../announce/forwarding/index.ts";
-import { andMore, TokenBucket } from "../../base/index.ts";
+import { andMore } from "../../base/index.ts";
 import { balanceProblem, balanceSetting } from "../../model/config/index.ts";
-import { nodeReference, type ObjectReference } from "../../model/kube/index.ts";
+import { nodeReference } from "../../model/kube/index.ts";
 import type {
   BalancedService,
   ForwardingProblem,
   ForwardingStatus,
 } from "../../model/speaker-api/index.ts";
 import type { KeptTable } from "../../platform/linux/index.ts";
-import { monotonicMs } from "../../platform/process/index.ts";
 import { type Family, formatAddress, formatPrefix } from "../../protocols/ip/index.ts";
-import type { SpeakerContext } from "../core/feature.ts";
+import { type Problem, Reporter, type ReportOutputs } from "../core/reporter.ts";
 import type { ForwardingMetrics } from "./metrics.ts";
 
-export interface ReportOptions extends Pick<SpeakerContext, "nodeName" | "logger" | "ownEvents"> {
+export interface ReportOptions extends ReportOutputs {
   readonly forwarder: ForwardingPlan;
   readonly keptTables: Readonly<Record<Family, KeptTable>>;
   readonly services: ClusterServices;
@@ -37,20 +36,20 @@ const withoutGossip = {
 
 export class ForwardingReport {
   readonly #options: ReportOptions;
-  /** The last message about each Service, and about this node under the empty key. */
-  readonly #said = new Map<string, string>();
-  readonly #budget = new TokenBucket(50, 10_000);
+  /** Its keys are Services, and the empty one for this node. */
+  readonly #reporter: Reporter;
   /** Services whose annotation has no effect. */
   readonly #misannotated = new Set<string>();
   #state = "";
 
   constructor(options: ReportOptions) {
     this.#options = options;
+    this.#reporter = new Reporter(options, { limit: { atOnce: 50, refillMs: 10_000 } });
   }
 
   /** To be called after each write. */
   update(): void {
-    const { forwarder, keepsConnections, nodeName, logger } = this.#options;
+    const { forwarder, keepsConnections, nodeName } = this.#options;
     const used = [...forwarder.tables.keys()];
     const problems = used.flatMap((family) => this.#ownProblem(family) ?? []);
     const ofAll = used.map((family) => this.#whyOff(family));
@@ -60,9 +59,8 @@ export class ForwardingReport {
     const [first] = problems;
     const msg =
       first && `open connections break when their address moves, as ${first.problem}; ${first.fix}`;
-    if (msg !== undefined && msg !== this.#said.get("")) logger.warn({ op: "forward", msg });
-    const node = nodeReference(nodeName);
-    this.#say("", keepsConnections ? node : undefined, msg);
+    const object = keepsConnections ? nodeReference(nodeName) : [];
+    this.#warn("", { reason: "ConnectionsNotKept", object, log: { op: "forward" } }, msg);
     for (const service of [...forwarder.balanced, ...this.#misannotated])
       this.serviceChanged(service);
   }
@@ -83,7 +81,8 @@ export class ForwardingReport {
         ? `${balanceSetting.name}: ${wrong.message}; ${wrong.fix}`
         : undefined,
     ];
-    this.#say(service, known?.reference, messages.find(Boolean));
+    const object = known?.reference ?? [];
+    this.#warn(service, { reason: "NotBalanced", object }, messages.find(Boolean));
   }
 
   /** One speaker reports what all know. Without gossip each does. */
@@ -138,13 +137,9 @@ export class ForwardingReport {
     }
   }
 
-  #say(key: string, object: ObjectReference | undefined, message: string | undefined): void {
-    if (message === this.#said.get(key)) return;
-    if (message === undefined) return void this.#said.delete(key);
-    this.#said.set(key, message);
-    if (object === undefined || !this.#budget.spend(monotonicMs())) return;
-    const reason = key === "" ? "ConnectionsNotKept" : "NotBalanced";
-    this.#options.ownEvents.record({ object, type: "Warning", reason, message });
+  /** Without a message the problem under this key is over. */
+  #warn(key: string, about: Omit<Problem, "type" | "message">, message: string | undefined): void {
+    this.#reporter.set(key, message === undefined ? [] : [{ ...about, type: "Warning", message }]);
   }
 
   /** Why this node does not forward the family, or not to all neighbours. */

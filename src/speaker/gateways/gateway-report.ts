@@ -1,20 +1,18 @@
 /** Says which gateways the node cannot use, and each change of `rp_filter`: in the log, events and a metric (GW-5, GW-6). */
-import { nodeReference } from "../../model/kube/index.ts";
 import type { GatewayStatus } from "../../model/speaker-api/index.ts";
-import type { MetricsOf } from "../../platform/metrics/index.ts";
 import type { SpeakerContext } from "../core/feature.ts";
+import { Reporter } from "../core/reporter.ts";
 import type { gatewayMetrics } from "./metrics.ts";
 
 export type GatewaySpeaker = SpeakerContext<{}, typeof gatewayMetrics>;
 
+const log = { op: "gateway" };
+
 export class GatewayReport {
-  readonly #speaker: GatewaySpeaker;
-  readonly #metrics: MetricsOf<typeof gatewayMetrics>;
-  #said: ReadonlySet<string> = new Set();
+  readonly #reporter: Reporter;
 
   constructor(speaker: GatewaySpeaker) {
-    this.#speaker = speaker;
-    this.#metrics = speaker.addMetrics();
+    this.#reporter = new Reporter(speaker, { gauge: speaker.addMetrics().problems });
   }
 
   show(gateways: readonly GatewayStatus[]): void {
@@ -25,9 +23,15 @@ export class GatewayReport {
           : `answers for pool ${pools.join(", ")} cannot leave by the gateway ${address}: ${problem.problem}; ${problem.fix}`,
       ),
     );
-    for (const message of messages.difference(this.#said)) this.#say("GatewayUnusable", message);
-    this.#said = messages;
-    this.#metrics.problems.set(messages.size);
+    this.#reporter.set(
+      "gateways",
+      [...messages].map((message) => ({
+        type: "Warning",
+        reason: "GatewayUnusable",
+        message,
+        log,
+      })),
+    );
   }
 
   rpFilterChanged(link: string, from: number, to: number): void {
@@ -36,14 +40,7 @@ export class GatewayReport {
         ? "as strict mode drops requests for a pool with a gateway; it is set back when no advertisement needs that"
         : "which it was before an advertisement named a gateway";
     const setting = `net/ipv4/conf/${link}/rp_filter`;
-    this.#say("RpFilterChanged", `${setting} is changed from ${from} to ${to}, ${why}`);
-  }
-
-  #say(reason: "GatewayUnusable" | "RpFilterChanged", message: string): void {
-    const { nodeName, logger, ownEvents } = this.#speaker;
-    const isWarning = reason === "GatewayUnusable";
-    logger[isWarning ? "warn" : "info"]({ op: "gateway", msg: message });
-    const object = nodeReference(nodeName);
-    ownEvents.record({ object, type: isWarning ? "Warning" : "Normal", reason, message });
+    const message = `${setting} is changed from ${from} to ${to}, ${why}`;
+    this.#reporter.report({ type: "Normal", reason: "RpFilterChanged", message, log });
   }
 }

@@ -4,20 +4,18 @@ import { isNotReady } from "../../announce/election/index.ts";
 import type { IpAddress } from "../../protocols/ip/index.ts";
 import { internalAddresses, type Node, nodeReference, shortened } from "../../model/kube/index.ts";
 import type { InterfacePlan } from "../../protocols/layer2/index.ts";
-import { type EventRecorder, hasStatus, type KubeClient } from "../../platform/kube/index.ts";
-import { type Logger, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
+import { hasStatus, type KubeClient } from "../../platform/kube/index.ts";
+import { monotonicMs, NamedTimers } from "../../platform/process/index.ts";
 import type { Metric } from "../../platform/metrics/index.ts";
 import { type NodeAnswer, watchersOf } from "../../protocols/ring/index.ts";
 import { markPodsNotReady, restorePods } from "./dead-node-pods.ts";
 import { setEndpointsServing } from "./dead-node-slices.ts";
+import { Reporter, type ReportOutputs } from "../core/reporter.ts";
 import { NodeAsker, portState } from "../lan/node-asker.ts";
 import type { DeadNodeFinding, NodeChecker } from "../ring/index.ts";
 
-export interface DeadNodeOptions {
-  readonly nodeName: string;
+export interface DeadNodeOptions extends ReportOutputs {
   readonly client: Pick<KubeClient, "get" | "list" | "patch">;
-  readonly logger: Logger;
-  readonly ownEvents: Pick<EventRecorder, "record">;
   /** Counts what was found, by result. */
   readonly found: Metric;
   readonly gossipPort: number;
@@ -56,6 +54,7 @@ export class DeadNodeMarker implements NodeChecker {
   readonly #returns = new Map<string, Return>();
   #speakers: ReadonlySet<string> = new Set();
   readonly #asker: NodeAsker;
+  readonly #reporter: Reporter;
   /** By silent node. */
   readonly #requests = new NamedTimers((node) => void this.ask(node));
   #isClosed = false;
@@ -63,6 +62,7 @@ export class DeadNodeMarker implements NodeChecker {
   constructor(options: DeadNodeOptions) {
     this.#options = options;
     this.#asker = new NodeAsker(options);
+    this.#reporter = new Reporter(options);
   }
 
   setInterfaces({ asking }: InterfacePlan): void {
@@ -283,7 +283,7 @@ export class DeadNodeMarker implements NodeChecker {
     message: string,
   ): void {
     const type = reason === "NodeAnswers" || reason === "NodeReturned" ? "Normal" : "Warning";
-    this.#options.ownEvents.record({ object: nodeReference(node), type, reason, message });
+    this.#reporter.report({ object: nodeReference(node), type, reason, message });
   }
 }
 

@@ -1,8 +1,9 @@
 /** Opens the two parts of `--node-failover`: one marks the pods of dead nodes, the other makes detours meanwhile. */
 import { counted } from "../../base/index.ts";
-import { nodeReference, shortened } from "../../model/kube/index.ts";
+import { shortened } from "../../model/kube/index.ts";
 import { clusterServices } from "../core/speaker-view.ts";
 import type { OpenFeature, SpeakerContext } from "../core/feature.ts";
+import { Reporter } from "../core/reporter.ts";
 import type { RingOffer } from "../ring/index.ts";
 import { DeadNodeMarker } from "./dead-node-marker.ts";
 import { DetourTables } from "./detour-tables.ts";
@@ -12,7 +13,8 @@ export function openNodeFailover(
   speaker: SpeakerContext<{}, typeof failoverMetrics>,
   ring: NonNullable<RingOffer["membership"]>,
 ) {
-  const { flags, nodeName, logger, ownEvents, cluster } = speaker;
+  const { flags, logger, cluster } = speaker;
+  const reporter = new Reporter(speaker);
   const services = clusterServices(flags["lb-class"], cluster);
   const metrics = speaker.addMetrics();
   const detours = new DetourTables({
@@ -22,9 +24,8 @@ export function openNodeFailover(
     onDetours: (silent, count) => {
       const what = counted(count, "Service");
       const message = `it gets no answer from ${shortened(silent.toSorted().join(", "))}, and sends new connections of ${what} only to pods on other nodes`;
-      logger.warn({ op: "detour", nodes: silent, services: count, msg: message });
-      const object = nodeReference(nodeName);
-      ownEvents.record({ object, type: "Warning", reason: "Detour", message });
+      const log = { op: "detour", nodes: silent, services: count };
+      reporter.report({ type: "Warning", reason: "Detour", message, log });
     },
     onFailure: ({ problem, fix }) => {
       const msg = `no detours around the pods of silent nodes, as ${problem}`;

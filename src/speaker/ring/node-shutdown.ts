@@ -1,5 +1,10 @@
 /** Finds out, when a speaker is to stop, whether another one follows on its node or the node shuts down (L2-232). */
-import { internalAddresses, type KubeObject, type Node } from "../../model/kube/index.ts";
+import {
+  internalAddresses,
+  type KubeObject,
+  type Node,
+  resourceOf,
+} from "../../model/kube/index.ts";
 import type { KubeClient } from "../../platform/kube/index.ts";
 import { within } from "../../platform/process/index.ts";
 import { isEnding } from "../core/node-maintenance.ts";
@@ -34,10 +39,10 @@ async function isPodDeleted(
   { metadata }: Node,
 ): Promise<boolean> {
   try {
-    const { items } = await client.list<KubeObject>(
-      { group: "", version: "v1", plural: "pods", namespace },
-      { labelSelector: labels, fieldSelector: `spec.nodeName=${metadata.name}` },
-    );
+    const { items } = await client.list<KubeObject>(resourceOf("Pod", namespace), {
+      labelSelector: labels,
+      fieldSelector: `spec.nodeName=${metadata.name}`,
+    });
     return items.some((pod) => pod.metadata.deletionTimestamp !== undefined);
   } catch {
     // A roll-out needs the API server.
