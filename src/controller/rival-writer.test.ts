@@ -17,6 +17,8 @@ describe("another program that writes a Service's status", () => {
     const ours = write("controller", "1", "status");
     const theirs = write("k3s", "2", "status");
     assert.equal(writerOf(theirs, ours, write("kubectl", "3")), "k3s");
+    assert.equal(writerOf(ours, theirs), "k3s");
+    assert.equal(writerOf(theirs, write("controller", "4", "status")), undefined);
     assert.equal(writerOf(ours, write("kubectl", "3")), undefined);
     assert.equal(statusWriterOf({ metadata: { name: "web" } }), undefined);
   });

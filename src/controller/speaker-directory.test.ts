@@ -46,6 +46,7 @@ describe("the speakers that can be asked", () => {
   it("are the pods with an address, those that are ready first, on the port of their metrics", async () => {
     const pods = [
       pod("new", { ip: "10.0.0.1", isReady: false }),
+      pod("zero", { ip: "10.0.0.4", metadata: { annotations: { "prometheus.io/port": "0" } } }),
       pod("named", {
         ip: "10.0.0.2",
         ports: [
@@ -60,6 +61,7 @@ describe("the speakers that can be asked", () => {
     for (const labels of [ofManifests, ofRenamedChart, [...ofManifests, ...ofRenamedChart]]) {
       const found = await find(clientWith([secret], pods, labels));
       assert.deepEqual("speakers" in found && found.speakers, [
+        { name: "zero", url: "https://10.0.0.4:9120" },
         { name: "named", url: "https://10.0.0.2:9999" },
         { name: "noted", url: "https://[fd00::3]:7472" },
         { name: "new", url: "https://10.0.0.1:9120" },
