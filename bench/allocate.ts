@@ -31,7 +31,10 @@ export function run(args: string[]): Promise<void> {
 
 function nextAddress(text: string, state: (typeof states)[number]): void {
   const prefixes = prefixesOf(text);
-  const size = prefixes.reduce((sum, one) => sum + Number(prefixLast(one) - one.first) + 1, 0);
+  const size = prefixes.reduce(
+    (sum, prefix) => sum + Number(prefixLast(prefix) - prefix.first) + 1,
+    0,
+  );
   const fill = {
     empty: 0,
     half: size / 2,
@@ -89,7 +92,7 @@ function changeOfPools(count: number): void {
   const pools = Array.from({ length: count }, (_, index) =>
     pool(`p${index}`, prefixesOf(`10.${index >> 8}.${index & 255}.0/24`)),
   );
-  const byName = new Map(pools.map((one) => [one.name, one]));
+  const byName = new Map(pools.map((pool) => [pool.name, pool]));
   const allocator = new Allocator();
   const timed = (state: string): void => {
     const beganMs = performance.now();
@@ -116,19 +119,19 @@ function measure(
   const found: number[] = [];
   let ok = 0;
   for (let index = 0; index < samples; index++) {
-    const one = request(`ns/new-${index}`, mine);
+    const wanted = request(`ns/new-${index}`, mine);
     const beganMs = performance.now();
-    if (allocator.allocate(one, family).ok) ok += 1;
+    if (allocator.allocate(wanted, family).ok) ok += 1;
     found.push((performance.now() - beganMs) * 1000);
-    allocator.unassign(one.service);
+    allocator.unassign(wanted.service);
   }
   const [p50_us, p99_us] = [percentile(found, 0.5), percentile(found, 0.99)];
   printRow({ experiment: "allocate", who: "ours", ...row, p50_us, p99_us, ok, n: samples });
 }
 
-function allocatorWith(one: Pool): Allocator {
+function allocatorWith(pool: Pool): Allocator {
   const allocator = new Allocator();
-  allocator.setPools(new Map([[one.name, one]]));
+  allocator.setPools(new Map([[pool.name, pool]]));
   return allocator;
 }
 
@@ -138,7 +141,7 @@ function pool(name: string, prefixes: readonly Prefix[]): Pool {
 }
 
 function prefixesOf(text: string): Prefix[] {
-  return text.split(" ").map((one) => parsePrefix(one) as Prefix);
+  return text.split(" ").map((cidr) => parsePrefix(cidr) as Prefix);
 }
 
 function request(service: string, rest: Partial<AddressRequest> = {}): AddressRequest {

@@ -110,7 +110,7 @@ async function measureDeaths(
       } while (router.lines.at(-1) !== "up");
       from = router.lines.length;
       router.write("die");
-      const line = await router.line((one) => one.includes("noticedMs"), from);
+      const line = await router.line((text) => text.includes("noticedMs"), from);
       found.push(JSON.parse(line).noticedMs);
       router.write("live");
     }
@@ -154,12 +154,12 @@ async function measureLoad(
       () => new LineProgram(["sh", "-c", "while :; do :; done"]),
     );
     await pause(seconds * 1000);
-    for (const one of busy) await one.stop("SIGKILL");
+    for (const program of busy) await program.stop("SIGKILL");
     const downs = new Map<Who, number>();
     for (const who of wires.keys()) downs.set(who, (await downsOf(who)) - (before.get(who) ?? 0));
     return downs;
   } finally {
     for (const shell of routers.values()) shell.close();
-    for (const one of running.reverse()) await one.stop();
+    for (const program of running.reverse()) await program.stop();
   }
 }

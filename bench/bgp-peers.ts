@@ -66,7 +66,7 @@ async function measure(
     const [from, began] = [routers.lines.length, performance.now()];
     routers.write(String(count));
     act();
-    const line = await routers.line((one) => one.includes(`"prefixes":${count},`), from);
+    const line = await routers.line((line) => line.includes(`"prefixes":${count},`), from);
     return [performance.now() - began, JSON.parse(line).messages];
   };
   try {
@@ -88,7 +88,7 @@ function printFound(
   head: { readonly who: string; readonly peers: number; readonly prefixes: number },
   found: readonly Found[],
 ): void {
-  const median = (of: (one: Found) => number): number => percentile(found.map(of), 0.5);
+  const median = (of: (run: Found) => number): number => percentile(found.map(of), 0.5);
   printRow({
     experiment: "bgp-peers",
     ...head,

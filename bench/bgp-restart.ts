@@ -138,7 +138,7 @@ function printFound(
   head: { readonly who: string; readonly end: string; readonly services: number },
   found: readonly Count[],
 ): void {
-  const lost = found.map((one) => one.lost);
+  const lost = found.map((run) => run.lost);
   printRow({
     experiment: "bgp-restart",
     ...head,

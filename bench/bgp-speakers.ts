@@ -82,11 +82,11 @@ async function measure(
   const ring = new SpeakerRing({ contender, lan, apiServer });
   const [speaker, started] = [ring.speaker(node), performance.now()];
   try {
-    const line = await routers.line((one) => one.includes('"prefixes"')).catch(() => undefined);
+    const line = await routers.line((line) => line.includes('"prefixes"')).catch(() => undefined);
     const ms = Math.round(performance.now() - started);
     const cpu_ms = Math.round(runTime(speaker.pid).ranMs);
     routers.write("fewest");
-    const { fewest } = JSON.parse(await routers.line((one) => one.includes('"fewest"')));
+    const { fewest } = JSON.parse(await routers.line((line) => line.includes('"fewest"')));
     await pause(seconds * 1000);
     return {
       prefixes: fewest,

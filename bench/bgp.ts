@@ -156,8 +156,8 @@ class RouterView {
   }
 
   async #configure(line: string): Promise<void> {
-    for (const one of ["configure terminal", "router bgp 64513", line, "end"]) {
-      await this.#shell.ask(one);
+    for (const command of ["configure terminal", "router bgp 64513", line, "end"]) {
+      await this.#shell.ask(command);
     }
   }
 
@@ -177,8 +177,8 @@ class RouterView {
 
 function printFound(name: string, prefixes: number, found: readonly Found[]): void {
   const [scenario = "", who = ""] = name.split(" ");
-  const median = (of: (one: Found) => number): number => percentile(found.map(of), 0.5);
-  const ms = found.map((one) => one.ms);
+  const median = (of: (run: Found) => number): number => percentile(found.map(of), 0.5);
+  const ms = found.map((run) => run.ms);
   printRow({
     experiment: "bgp",
     scenario,
@@ -186,9 +186,9 @@ function printFound(name: string, prefixes: number, found: readonly Found[]): vo
     prefixes,
     p50_ms: percentile(ms, 0.5),
     max_ms: percentile(ms, 1),
-    messages: median((one) => one.messages),
-    cpu_ms: median((one) => one.cpuMs),
-    peak_mib: median((one) => one.mib),
+    messages: median((run) => run.messages),
+    cpu_ms: median((run) => run.cpuMs),
+    peak_mib: median((run) => run.mib),
     n: found.length,
   });
 }

@@ -44,8 +44,8 @@ function changes(pools: number): void {
   for (const input of ["ConfigMap", "Namespace", "IPAddressPool", "Community"] as const) {
     source.setKnown(input, "listed");
   }
-  for (const one of resourcesWith(pools, "layer2").pools) {
-    source.setObject("IPAddressPool", one.metadata.name, one);
+  for (const pool of resourcesWith(pools, "layer2").pools) {
+    source.setObject("IPAddressPool", pool.metadata.name, pool);
   }
   source.evaluate();
   let count = 0;
@@ -121,7 +121,7 @@ function documentWith(count: number, protocol: Protocol): string {
         "    communities:\n    - 64512:100\n";
   const pools = Array.from({ length: count }, (_, index) => {
     const addresses = addressesOf(index)
-      .map((one) => `  - ${one}\n`)
+      .map((address) => `  - ${address}\n`)
       .join("");
     return `- name: pool-${index}\n  protocol: ${protocol}\n  addresses:\n${addresses}${advertisements}`;
   });

@@ -157,10 +157,10 @@ function printResult(result: {
   found: readonly (TrialResult | undefined)[];
 }): void {
   const { who, nodes, family, fault, found } = result;
-  const taken = found.filter((one) => one !== undefined);
-  const ms = taken.map((one) => one.ms);
+  const taken = found.filter((result) => result !== undefined);
+  const ms = taken.map((result) => result.ms);
   const back = taken.map(({ backMs }) => backMs);
-  const lost = taken.flatMap((one) => one.lost ?? []);
+  const lost = taken.flatMap((result) => result.lost ?? []);
   printRow({
     experiment: "failover",
     ...(family === 6 && { family }),

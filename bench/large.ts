@@ -42,7 +42,9 @@ export async function run(args: string[]): Promise<void> {
   const sizes = clusterSizes(args, "100,1000");
   const [seconds, relists] = [numberFlag(args, "seconds", 30), args.includes("--relist")];
   const wanted = listFlag(args, "programs", "controller,speaker");
-  const programs = (["controller", "speaker"] as const).filter((one) => wanted.includes(one));
+  const programs = (["controller", "speaker"] as const).filter((program) =>
+    wanted.includes(program),
+  );
   const all = contenders(args, "ours,metallb-0.16.1", programs);
   enterPrivateNetwork();
   for (const size of sizes) {

@@ -164,8 +164,8 @@ function printEvent(
   simulation.run(beganMs + eventMs);
   const costs = ringsOf(simulation).map(({ cost }) => cost);
   const [bytes, cpu] = [
-    costs.map((one) => one.packetBytes + one.tableBytes),
-    costs.map((one) => one.ranMs),
+    costs.map((cost) => cost.packetBytes + cost.tableBytes),
+    costs.map((cost) => cost.ranMs),
   ];
   printRow({
     experiment: "ring-simulated",
@@ -174,7 +174,7 @@ function printEvent(
     known_to_all_ms: knownMs,
     bytes_p50: percentile(bytes, 0.5),
     bytes_max: percentile(bytes, 1),
-    tables_bytes_all: costs.reduce((sum, one) => sum + one.tableBytes, 0),
+    tables_bytes_all: costs.reduce((sum, cost) => sum + cost.tableBytes, 0),
     cpu_ms_p50: percentile(cpu, 0.5),
     cpu_ms_max: percentile(cpu, 1),
     false_deaths: deathsOf(simulation).difference(new Set(nodes.map(({ name }) => name))).size,

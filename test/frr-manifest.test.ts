@@ -28,7 +28,9 @@ describe("the manifest with an FRR in the speaker's pod", () => {
     assert.deepEqual(names(containers), ["speaker", "frr", "reloader", "frr-metrics"]);
     assert.deepEqual(names(initContainers), ["cp-frr-files", "cp-reloader", "cp-metrics"]);
     assert.equal(shareProcessNamespace, true);
-    const mounted = [...containers, ...initContainers].flatMap((one) => names(one.volumeMounts));
+    const mounted = [...containers, ...initContainers].flatMap((container) =>
+      names(container.volumeMounts),
+    );
     assert.deepEqual(new Set(mounted), new Set(names(volumes)));
     const bgpTypes = [podOf("Deployment", "controller"), podOf("DaemonSet", "speaker")].map(
       (pod) =>
@@ -48,7 +50,9 @@ describe("the manifest with an FRR in the speaker's pod", () => {
   it("INS-8: is the plain manifest otherwise", () => {
     const plain = load("metallb-native.yaml");
     const same = objects.filter(({ kind, metadata }) => {
-      const other = plain.find((one) => one.kind === kind && one.metadata.name === metadata.name);
+      const other = plain.find(
+        (object) => object.kind === kind && object.metadata.name === metadata.name,
+      );
       return JSON.stringify(other) === JSON.stringify(find(kind, metadata.name));
     });
     const changed = objects.filter((object) => !same.includes(object));

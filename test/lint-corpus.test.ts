@@ -109,10 +109,10 @@ class Api {
   }
 
   #denial(kind: string, given: JsonObject): string | undefined {
-    const webhook = validatingWebhooks.find((one) => one.kind === kind);
+    const webhook = validatingWebhooks.find((webhook) => webhook.kind === kind);
     assert.ok(webhook);
-    const reads = Object.entries(fieldOf).filter(([one]) =>
-      webhook.reads.includes(one as ConfigKind),
+    const reads = Object.entries(fieldOf).filter(([field]) =>
+      webhook.reads.includes(field as ConfigKind),
     );
     const existing = {
       ...emptyResourceSet,
@@ -162,8 +162,8 @@ function programRefusal(stored: ResourceSet, all: readonly Manifest[], bgpType: 
     objects.find(({ metadata }) => metadata.name === "config"),
   );
   const inputs: ConfigInput[] = ["ConfigMap", "Namespace", "Node", "Secret"];
-  for (const one of [...inputs, ...(Object.keys(fieldOf) as ConfigKind[])]) {
-    source.setKnown(one, "listed");
+  for (const input of [...inputs, ...(Object.keys(fieldOf) as ConfigKind[])]) {
+    source.setKnown(input, "listed");
   }
   return firstErrorOf(source.evaluate());
 }
@@ -184,33 +184,33 @@ describe("the result of lint", () => {
     assert.ok(cases.length > 80);
   });
 
-  for (const one of cases) {
-    it(`is ${one.expect} for ${one.name}, with a position and a fix`, () => {
-      const { valid, findings } = lint(one);
+  for (const testCase of cases) {
+    it(`is ${testCase.expect} for ${testCase.name}, with a position and a fix`, () => {
+      const { valid, findings } = lint(testCase);
       const first = findings.find(({ severity }) => severity === "error");
-      assert.equal(first?.code ?? "valid", one.expect);
-      assert.equal(valid, one.expect === "valid");
+      assert.equal(first?.code ?? "valid", testCase.expect);
+      assert.equal(valid, testCase.expect === "valid");
       for (const { file, line = 0, column = 0, fix } of findings) {
-        assert.equal(file, one.name);
+        assert.equal(file, testCase.name);
         assert.ok(line > 0 && column > 0 && fix !== "");
       }
     });
   }
 
-  for (const one of cases.filter(({ expect }) => expect !== "YAML")) {
-    it(`WH-4, WH-5: for ${one.name} is that of webhooks and programs`, () => {
-      const { valid } = lint(one);
-      const { manifests } = readManifests([one]);
-      const api = new Api(one.mode);
+  for (const testCase of cases.filter(({ expect }) => expect !== "YAML")) {
+    it(`WH-4, WH-5: for ${testCase.name} is that of webhooks and programs`, () => {
+      const { valid } = lint(testCase);
+      const { manifests } = readManifests([testCase]);
+      const api = new Api(testCase.mode);
       for (const manifest of manifests) api.create(manifest);
       const isTaken = api.refused.length === 0;
-      const refusal = programRefusal(api.stored, manifests, one.mode);
+      const refusal = programRefusal(api.stored, manifests, testCase.mode);
       const isAccepted = isTaken && refusal === undefined;
-      assert.equal(isAccepted, valid || one.programs !== undefined, api.refused.join());
+      assert.equal(isAccepted, valid || testCase.programs !== undefined, api.refused.join());
       const hasWebhooks = manifests.some(({ apiVersion }) => apiVersion.startsWith("metallb.io/"));
-      assert.equal(isTaken, valid || one.webhooks !== undefined || !hasWebhooks);
-      const isTold = isTaken && one.programs === undefined;
-      assert.equal(isTold ? (refusal ?? "valid") : one.expect, one.expect);
+      assert.equal(isTaken, valid || testCase.webhooks !== undefined || !hasWebhooks);
+      const isTold = isTaken && testCase.programs === undefined;
+      assert.equal(isTold ? (refusal ?? "valid") : testCase.expect, testCase.expect);
     });
   }
 });

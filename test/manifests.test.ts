@@ -98,11 +98,11 @@ describe("manifests of the tutorial", () => {
     ]);
     assert.deepEqual(find("Role", "pod-lister").rules?.[0]?.verbs, ["list"]);
     assert.deepEqual(find("Role", "config-watcher").rules?.[0]?.resources, ["configmaps"]);
-    const watchers = find("RoleBinding", "config-watcher").subjects?.map((one) => one.name);
+    const watchers = find("RoleBinding", "config-watcher").subjects?.map((subject) => subject.name);
     assert.deepEqual(watchers, ["controller", "speaker"]);
     const own = find("Role", "controller").rules?.flatMap(({ resources }) => resources);
     assert.deepEqual(own, ["leases", "configmaps", "configmaps"]);
-    const holders = find("RoleBinding", "controller").subjects?.map((one) => one.name);
+    const holders = find("RoleBinding", "controller").subjects?.map((subject) => subject.name);
     assert.deepEqual(holders, ["controller"]);
   });
 

@@ -34,7 +34,7 @@ const commands = scripts.flatMap(({ place, text }) =>
 );
 const yamls = [
   ...blocks.filter(({ language }) => language === "yaml"),
-  ...scripts.flatMap(({ place, text }) => yamlIn(text).map((one) => ({ place, text: one }))),
+  ...scripts.flatMap(({ place, text }) => yamlIn(text).map((yaml) => ({ place, text: yaml }))),
 ];
 
 /** The words after `metallb`, also if it is called as a plugin, by npm or in a pod. Undefined for another command. */
@@ -69,7 +69,7 @@ describe("the commands of getting started and the guides", () => {
     const unread = blocks
       .filter(({ language }) => !known.includes(language))
       .map(({ place, language }) => `${place} ${language}`)
-      .filter((one) => !ofRouters.test(one));
+      .filter((block) => !ofRouters.test(block));
     const disguised = blocks
       .filter(({ language }) => ["text", ""].includes(language))
       .filter(({ text }) => /^(?:kubectl |helm |apiVersion: )/.test(text))
@@ -120,11 +120,11 @@ const chartSchema = JSON.parse(read("charts/metallb-ts/values.schema.json")) as 
 /** The paths of values that the schema does not name, where it names any. */
 function unknownValues(value: unknown, schema: ValuesSchema, path: string): string[] {
   const { properties, items = {} } = chartSchema.$defs?.[basename(schema.$ref ?? "")] ?? schema;
-  if (Array.isArray(value)) return value.flatMap((one) => unknownValues(one, items, path));
+  if (Array.isArray(value)) return value.flatMap((item) => unknownValues(item, items, path));
   if (!isRecord(value) || properties === undefined) return [];
-  return Object.entries(value).flatMap(([key, one]) => {
+  return Object.entries(value).flatMap(([key, field]) => {
     const below = properties[key];
-    return below === undefined ? `${path}.${key}` : unknownValues(one, below, `${path}.${key}`);
+    return below === undefined ? `${path}.${key}` : unknownValues(field, below, `${path}.${key}`);
   });
 }
 
@@ -133,8 +133,8 @@ describe("the YAML of getting started and the guides", () => {
 
   it("can be parsed, and so can their JSON", () => {
     const errors = yamls.flatMap(({ place, text }) =>
-      parseAllDocuments(text).flatMap((one) =>
-        one.errors.map(({ message }) => `${place}: ${message}`),
+      parseAllDocuments(text).flatMap((document) =>
+        document.errors.map(({ message }) => `${place}: ${message}`),
       ),
     );
     assert.deepEqual(errors, []);
@@ -157,7 +157,7 @@ describe("the YAML of getting started and the guides", () => {
 
   it("has only values that the chart knows", () => {
     const all = yamls
-      .filter((one) => !hasObjects(one))
+      .filter((yaml) => !hasObjects(yaml))
       .map(({ place, text }) => ({ place, values: parse(text) as object }))
       .filter(({ values }) => Object.keys(values).some((key) => chartSchema.properties?.[key]));
     assert.notEqual(all.length, 0);

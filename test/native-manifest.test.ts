@@ -156,7 +156,7 @@ describe("the manifest of today's MetalLB", () => {
 
   it("INS-21, INS-22, INS-23, INS-24: binds each role to whom it is for", () => {
     const bound = objects.flatMap(({ kind, roleRef, subjects = [] }) =>
-      subjects.map((one) => `${kind} ${roleRef.kind} ${roleRef.name} -> ${one.name}`),
+      subjects.map((subject) => `${kind} ${roleRef.kind} ${roleRef.name} -> ${subject.name}`),
     );
     assert.deepEqual(bound, [
       "RoleBinding Role controller -> controller",
@@ -172,7 +172,7 @@ describe("the manifest of today's MetalLB", () => {
     const policy = parseAllDocuments(text)[0]?.toJS() as Manifest;
     const { template } = find("Deployment", "controller").spec;
     assert.deepEqual(policy.spec.podSelector.matchLabels, template.metadata.labels);
-    const ports = (list: Manifest[], key: string) => list.map((one) => one[key]).sort();
+    const ports = (list: Manifest[], key: string) => list.map((manifest) => manifest[key]).sort();
     const served = ports(template.spec.containers[0].ports, "name");
     assert.deepEqual(ports(policy.spec.ingress[0].ports, "port"), served);
   });
@@ -249,7 +249,8 @@ describe("the manifest of today's MetalLB", () => {
     const speaker = find("DaemonSet", "speaker").spec.template.spec;
     const environment = ({ containers: [{ env }] }: Manifest) =>
       env.map(
-        (one: Manifest) => `${one["name"]}=${one["value"] ?? one["valueFrom"].fieldRef.fieldPath}`,
+        (manifest: Manifest) =>
+          `${manifest["name"]}=${manifest["value"] ?? manifest["valueFrom"].fieldRef.fieldPath}`,
       );
     assert.deepEqual(environment(controller), [
       "METALLB_POD_NAME=metadata.name",

@@ -50,8 +50,8 @@ describe("manifests and chart", () => {
         const text = readFileSync(join(folder, "manifests", name), "utf8");
         const images = [...text.matchAll(/^ +image: (.*)$/gm)].map(([, image]) => image);
         const named = [...new Set(images)].filter((image) => !image?.includes("/frr:")).sort();
-        const expected = (["controller", "speaker"] as const).map((one) =>
-          imageReference(one, home),
+        const expected = (["controller", "speaker"] as const).map((program) =>
+          imageReference(program, home),
         );
         assert.deepEqual(named, expected);
       }

@@ -78,7 +78,7 @@ function summarize(packages: Packages, report: Report): { text: string; isFailur
     };
   }
   const advisories = Object.values(report.vulnerabilities).flatMap(({ via }) =>
-    via.filter((one) => typeof one !== "string"),
+    via.filter((cause) => typeof cause !== "string"),
   );
   const lines = advisories.map(
     ({ name, severity, title, url }) =>

@@ -83,7 +83,7 @@ function writeScript(folder: string, name: string, code: string): void {
 
 /** One other character makes V8 keep the whole source with two bytes for each. */
 function inAscii(code: string): string {
-  return code.replace(/[\u0080-\uffff]/g, (one) => {
-    return `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  return code.replace(/[\u0080-\uffff]/g, (character) => {
+    return `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
   });
 }

@@ -25,7 +25,10 @@ export function withObjectSchemas(text: string): string {
 /** JSON Schema knows no extensions of Kubernetes, and takes unknown fields unless it is told otherwise. */
 function jsonSchemaOf(schema: Schema): object {
   const { type, required, minimum, maximum, items, properties, additionalProperties } = schema;
-  const fields = Object.entries(properties ?? {}).map(([name, one]) => [name, jsonSchemaOf(one)]);
+  const fields = Object.entries(properties ?? {}).map(([name, schema]) => [
+    name,
+    jsonSchemaOf(schema),
+  ]);
   return {
     type,
     required,

@@ -8,7 +8,9 @@ export function withFrr(workloads: string, frr: string): string {
   const parts = parseDocument(frr);
   const documents = parseAllDocuments(workloads) as Document[];
   const find = (kind: string): Document =>
-    documents.find((one) => one.get("kind") === kind && one.getIn(["spec", "template"]))!;
+    documents.find(
+      (document) => document.get("kind") === kind && document.getIn(["spec", "template"]),
+    )!;
   const pod = ["spec", "template", "spec"];
   const container = [...pod, "containers", 0];
   const [controller, speaker] = [find("Deployment"), find("DaemonSet")];
@@ -16,7 +18,7 @@ export function withFrr(workloads: string, frr: string): string {
     const { items } = parts.getIn(from, true) as YAMLSeq;
     (to.getIn(path, true) as YAMLSeq).items.push(...items);
   };
-  for (const one of [controller, speaker]) add(one, [...container, "env"], ["env"]);
+  for (const document of [controller, speaker]) add(document, [...container, "env"], ["env"]);
   add(speaker, [...container, "env"], ["speaker", "env"]);
   add(speaker, [...container, "volumeMounts"], ["speaker", "volumeMounts"]);
   add(speaker, [...pod, "containers"], ["containers"]);
@@ -34,7 +36,7 @@ export function withFrr(workloads: string, frr: string): string {
   for (const volume of [startup, ...names.map((name) => ({ name, emptyDir: {} }))]) {
     volumes.add(speaker.createNode(volume));
   }
-  return [startupText(parts), ...documents.map((one) => one.toString(written))]
+  return [startupText(parts), ...documents.map((document) => document.toString(written))]
     .map((text) => text.replace(/^---\n/, ""))
     .join("---\n");
 }

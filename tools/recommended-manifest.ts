@@ -11,7 +11,8 @@ const speakerSettings = {
 
 export function withRecommendedOptions(workloads: string): string {
   const documents = parseAllDocuments(workloads) as Document[];
-  const find = (kind: string): Document => documents.find((one) => one.get("kind") === kind)!;
+  const find = (kind: string): Document =>
+    documents.find((document) => document.get("kind") === kind)!;
   const [controller, speaker] = [find("Deployment"), find("DaemonSet")];
   const container = ["spec", "template", "spec", "containers", 0];
   controller.setIn(["spec", "replicas"], 2);
@@ -20,6 +21,6 @@ export function withRecommendedOptions(workloads: string): string {
   const capabilities = speaker.createNode(["BPF", "NET_ADMIN", "NET_RAW"]);
   speaker.setIn([...container, "securityContext", "capabilities", "add"], capabilities);
   return documents
-    .map((one) => one.toString({ lineWidth: 120 }).replace(/^---\n/, ""))
+    .map((document) => document.toString({ lineWidth: 120 }).replace(/^---\n/, ""))
     .join("---\n");
 }

@@ -108,7 +108,7 @@ type Parsed = ReturnType<typeof parseControllerFlags> | ReturnType<typeof speake
 function flagTable(flags: FlagSpecs, defaults: readonly Parsed[], modern: FlagSpecs): string {
   const names = Object.keys(flags).sort();
   const idle = new Set(modernOnly(new Set(names), modern));
-  const [now, legacy] = defaults.map((one) => (one.ok ? (one.values as Values) : {}));
+  const [now, legacy] = defaults.map((parsed) => (parsed.ok ? (parsed.values as Values) : {}));
   const rows = names.map((name) => {
     const { usage, env } = flags[name] as FlagSpecs[string];
     const [value, before] = [now?.[name], legacy?.[name]].map(shownDefault);

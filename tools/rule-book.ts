@@ -48,7 +48,7 @@ export function readRuleBook(): RuleBook {
 
 /** Whether a test cites the rule, or one with the same content. */
 export function isTested({ id, testedAs }: Rule, { citations }: RuleBook): boolean {
-  return [id, ...testedAs].some((one) => citations.get(one)?.some(isTest));
+  return [id, ...testedAs].some((cited) => citations.get(cited)?.some(isTest));
 }
 
 export function isTest({ path }: Place): boolean {

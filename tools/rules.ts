@@ -9,8 +9,9 @@ const families = Map.groupBy(book.rules, ({ family }) => family);
 
 function summary(): string[] {
   const rows = [...families].map(([family, rules]) => {
-    const marked = (mark: Rule["mark"]): number => rules.filter((one) => one.mark === mark).length;
-    const tested = rules.filter((one) => isTested(one, book)).length;
+    const marked = (mark: Rule["mark"]): number =>
+      rules.filter((rule) => rule.mark === mark).length;
+    const tested = rules.filter((rule) => isTested(rule, book)).length;
     return row([family, rules.length, tested, marked("not built yet"), marked("background")]);
   });
   return [row(["FAMILY", "RULES", "TESTED", "NOT BUILT YET", "BACKGROUND"]), ...rows];
@@ -21,7 +22,7 @@ function row([first = "", ...rest]: readonly (string | number)[]): string {
 }
 
 function untested(rules: readonly Rule[]): string[] {
-  const found = rules.filter((one) => !isTested(one, book));
+  const found = rules.filter((rule) => !isTested(rule, book));
   if (found.length === 0) return ["each has a test"];
   return found.map(({ id, mark = "no test", path, line }) => {
     return `${id.padEnd(9)} ${mark.padEnd(14)} ${path}:${line}`;

@@ -85,7 +85,7 @@ export async function measureScale(): Promise<void> {
       addresses: ["192.168.1.240/28", "198.18.0.0/16"],
     });
     const podsOf = (at: number): string[] =>
-      [at, at >> 4, at + (at >> 8) + 5].map((one) => nodes[one % 16]!);
+      [at, at >> 4, at + (at >> 8) + 5].map((number) => nodes[number % 16]!);
     await lan.addService("all", { ips: ["192.168.1.240"], pods: nodes, ...balanced });
     for (let at = 1; at < count; at++)
       await lan.addService(`s${at}`, {
@@ -146,10 +146,10 @@ async function measureShares(lan: ProxiedLan): Promise<void> {
       ) ?? [];
     counts.push(Number(packets));
   }
-  const flows = counts.reduce((sum, one) => sum + one);
+  const flows = counts.reduce((sum, count) => sum + count);
   const [lowest, highest] = [0, 1].map((share) =>
     percentile(
-      counts.map((one) => (one * counts.length) / flows),
+      counts.map((count) => (count * counts.length) / flows),
       share,
     ),
   );

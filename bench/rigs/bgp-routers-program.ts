@@ -28,7 +28,8 @@ createInterface(process.stdin).on("line", (line) => {
 });
 
 function report(): void {
-  const isFull = prefixes.size === routers && [...prefixes.values()].every((one) => one === wanted);
+  const isFull =
+    prefixes.size === routers && [...prefixes.values()].every((count) => count === wanted);
   if (!isFull) return;
   process.stdout.write(`${JSON.stringify({ prefixes: wanted, messages })}\n`);
   wanted = -1;

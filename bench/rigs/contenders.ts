@@ -55,7 +55,7 @@ export function contenders(
     "metallb-0.16.1": () => reference("v0.16.1", programs),
   };
   // `at:FOLDER` is metallb-ts of another checkout, after `npm run build` there.
-  for (const who of wanted.filter((one) => one.startsWith("at:"))) {
+  for (const who of wanted.filter((contender) => contender.startsWith("at:"))) {
     makers[who] = () => ({
       who,
       generation: "resources",

@@ -217,7 +217,7 @@ export async function createServices(client: KubeClient, count: number): Promise
 /** Handles all items, sixteen at a time. More would only wait in the API server. */
 export async function eachAtOnce<T>(
   all: readonly T[],
-  act: (one: T) => Promise<unknown>,
+  act: (item: T) => Promise<unknown>,
 ): Promise<void> {
   let next = 0;
   const actOnRest = async (): Promise<void> => {
@@ -227,10 +227,10 @@ export async function eachAtOnce<T>(
 }
 
 /** A busy API server answers with 429, and expects the same request a second later. */
-async function patiently<T>(act: (one: T) => Promise<unknown>, one: T): Promise<void> {
+async function patiently<T>(act: (item: T) => Promise<unknown>, item: T): Promise<void> {
   for (;;) {
     try {
-      await act(one);
+      await act(item);
       return;
     } catch (error) {
       if (!(error instanceof KubeApiError) || error.status !== 429) throw error;

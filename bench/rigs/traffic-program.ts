@@ -42,10 +42,10 @@ if (mode === "answer") {
   createInterface(process.stdin).on("line", () => {
     const until = next;
     setTimeout(() => {
-      const lost = [...open].filter((one) => one >= from && one < until).length;
+      const lost = [...open].filter((sequence) => sequence >= from && sequence < until).length;
       const longestMs = Math.round(Math.max(gapMs, performance.now() - lastMs));
       process.stdout.write(`${JSON.stringify({ sent: until - from, lost, longestMs })}\n`);
-      for (const one of open) if (one < until) open.delete(one);
+      for (const sequence of open) if (sequence < until) open.delete(sequence);
       from = until;
       gapMs = 0;
     }, answerMs);

@@ -77,7 +77,9 @@ async function ask(
   objects: readonly ApiObject[],
   resource: Resource,
 ): Promise<Json[]> {
-  const version = conversionReviewVersions.find((one) => one === "v1" || one === "v1beta1");
+  const version = conversionReviewVersions.find(
+    (version) => version === "v1" || version === "v1beta1",
+  );
   const review: JsonObject = {
     kind: "ConversionReview",
     apiVersion: `apiextensions.k8s.io/${version ?? "v1"}`,

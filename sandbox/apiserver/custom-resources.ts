@@ -36,7 +36,7 @@ function register(state: ServerState, definition: ApiObject): void {
 
 function resourceOf(definition: ApiObject, version: ServedVersion): Resource {
   const { group, names, scope, versions } = definition.spec;
-  const stored = (versions as ServedVersion[]).find((one) => one.storage)!;
+  const stored = (versions as ServedVersion[]).find((version) => version.storage)!;
   const { status, scale } = version.subresources ?? {};
   return {
     group,
@@ -77,7 +77,7 @@ function withObjectFields(schema: Schema): Schema {
 function establish(state: ServerState, definition: ApiObject): void {
   const { names, versions } = definition.spec;
   const now = timestamp(state.now());
-  const stored = (versions as ServedVersion[]).find((one) => one.storage)!.name;
+  const stored = (versions as ServedVersion[]).find((version) => version.storage)!.name;
   const earlier: string[] = definition.status?.storedVersions ?? [];
   const storedVersions = earlier.includes(stored) ? earlier : [...earlier, stored];
   const finalizers = definition.metadata.finalizers ?? [];
@@ -112,7 +112,9 @@ function finishIfEmpty(state: ServerState, storage: string): void {
     .list(storageKey)
     .find(({ spec }) => storageOf({ group: spec.group, plural: spec.names.plural }) === storage);
   if (!definition?.metadata.deletionTimestamp || state.store.list(storage).length > 0) return;
-  const finalizers = (definition.metadata.finalizers ?? []).filter((one) => one !== cleanup);
+  const finalizers = (definition.metadata.finalizers ?? []).filter(
+    (finalizer) => finalizer !== cleanup,
+  );
   const released = { ...definition, metadata: { ...definition.metadata, finalizers } };
   if (finalizers.length > 0) state.store.put(storageKey, released);
   else state.store.remove(storageKey, released);

@@ -102,9 +102,9 @@ interface Subject {
 }
 
 function bindingDefaults(object: ApiObject): ApiObject {
-  const inGroup = (one?: { apiGroup?: string }) => ({
-    ...one,
-    apiGroup: one?.apiGroup || "rbac.authorization.k8s.io",
+  const inGroup = (reference?: { apiGroup?: string }) => ({
+    ...reference,
+    apiGroup: reference?.apiGroup || "rbac.authorization.k8s.io",
   });
   const subjects = (object.subjects as Subject[] | undefined)?.map((subject) =>
     subject.kind === "ServiceAccount" ? subject : inGroup(subject),
@@ -163,8 +163,9 @@ interface Toleration {
 
 /** A pod stays for five minutes on a node that is not ready, unless its tolerations differ. */
 function withNodeTolerations(given: Toleration[]): Toleration[] {
-  const speaksOf = (key: string) => (one: Toleration) =>
-    (!one.key || one.key === key) && (!one.effect || one.effect === "NoExecute");
+  const speaksOf = (key: string) => (toleration: Toleration) =>
+    (!toleration.key || toleration.key === key) &&
+    (!toleration.effect || toleration.effect === "NoExecute");
   const missing = ["node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"].filter(
     (key) => !given.some(speaksOf(key)),
   );

@@ -119,7 +119,9 @@ function withPolicy(
 
 function finalizersUnder(given: readonly string[], policy: string | undefined): string[] {
   if (policy === undefined) return [...given];
-  const kept = given.filter((one) => one !== "orphan" && one !== "foregroundDeletion");
+  const kept = given.filter(
+    (finalizer) => finalizer !== "orphan" && finalizer !== "foregroundDeletion",
+  );
   if (policy === "Orphan") kept.push("orphan");
   if (policy === "Foreground") kept.push("foregroundDeletion");
   return kept;

@@ -110,7 +110,9 @@ function aggregate(registry: Registry, form: string, core: boolean): JsonObject 
   const items = groups.map(([name, versions]) => ({
     metadata: name ? { name } : {},
     versions: versions.map((version) => {
-      const all = registry.all().filter((one) => one.group === name && one.version === version);
+      const all = registry
+        .all()
+        .filter((resource) => resource.group === name && resource.version === version);
       return { version, freshness: "Current", resources: all.map(aggregatedResource) };
     }),
   }));

@@ -47,7 +47,7 @@ export function trackWrite(
   if (old && given && given.every((entry) => !entry.manager)) return withEntries(object, []);
   // The real server knows the fields of a custom resource's maps, but treats them like unstructured ones here.
   const containers = resource.custom ? "all" : "without named fields";
-  const fields = (one: ApiObject) => fieldsOf(one, resource.schema, containers);
+  const fields = (object: ApiObject) => fieldsOf(object, resource.schema, containers);
   const after = fields(object);
   const before: FieldValues = old ? fields(old) : new Map();
   const changed = [...after].filter(
@@ -62,7 +62,7 @@ export function trackWrite(
   const own = kept.find(isBy(by));
   const owned = new Set([...(own ? fromFieldsV1(own.fieldsV1) : []), ...changedNames]);
   const entry = entryBy(by, resource, owned);
-  return withEntries(object, [...kept.filter((one) => one !== own), entry]);
+  return withEntries(object, [...kept.filter((entry) => entry !== own), entry]);
 }
 
 /** The entry with only the fields for which `keeps` is true; none if no field is left. */

@@ -41,8 +41,8 @@ class Collector {
     const all = store
       .resources()
       .flatMap((storage) => store.list(storage).map((object) => ({ storage, object })));
-    for (const one of all) this.#remember(one);
-    for (const one of all) this.#advance(one);
+    for (const object of all) this.#remember(object);
+    for (const object of all) this.#advance(object);
   }
 
   observe({ type, resource: storage, object, previous }: StoreEvent): void {
@@ -97,7 +97,9 @@ class Collector {
     for (const dependent of dependents) this.#delete(dependent);
     const { uid } = owner.object.metadata;
     const blocks = dependents.some(({ object }) =>
-      object.metadata.ownerReferences?.some((one) => one.uid === uid && one.blockOwnerDeletion),
+      object.metadata.ownerReferences?.some(
+        (reference) => reference.uid === uid && reference.blockOwnerDeletion,
+      ),
     );
     if (!blocks) this.#unhold(owner, "foregroundDeletion");
   }
@@ -126,14 +128,14 @@ class Collector {
     const live = store.get(storage, object.metadata.namespace, object.metadata.name);
     if (!live?.metadata.finalizers?.includes(finalizer)) return;
     const { finalizers, ...metadata } = live.metadata;
-    const left = finalizers.filter((one) => one !== finalizer);
+    const left = finalizers.filter((otherFinalizer) => otherFinalizer !== finalizer);
     if (left.length === 0) store.remove(storage, { ...live, metadata });
     else store.put(storage, { ...live, metadata: { ...metadata, finalizers: left } });
   }
 
   #empty(namespace: string): void {
     const { store } = this.#state;
-    for (const storage of store.resources().filter((one) => one !== namespaces)) {
+    for (const storage of store.resources().filter((resource) => resource !== namespaces)) {
       for (const object of store.list(storage, namespace)) this.#delete({ storage, object });
     }
     this.#finishNamespace(namespace);

@@ -118,13 +118,18 @@ const standardFinalizers = new Set([
 function finalizerErrors({ finalizers = [] }: Metadata, old: Metadata | undefined): Cause[] {
   const field = "metadata.finalizers";
   const malformed = finalizers
-    .filter((one) => !standardFinalizers.has(one) && !/^[a-z0-9.-]+\/[A-Za-z0-9._-]+$/.test(one))
-    .map((one) => invalid(field, one, one.includes("/") ? qualifiedName : unqualified));
+    .filter(
+      (finalizer) =>
+        !standardFinalizers.has(finalizer) && !/^[a-z0-9.-]+\/[A-Za-z0-9._-]+$/.test(finalizer),
+    )
+    .map((finalizer) =>
+      invalid(field, finalizer, finalizer.includes("/") ? qualifiedName : unqualified),
+    );
   const late = old?.deletionTimestamp
-    ? finalizers.filter((one) => !old.finalizers?.includes(one))
+    ? finalizers.filter((finalizer) => !old.finalizers?.includes(finalizer))
     : [];
   if (late.length === 0) return malformed;
-  const shown = `{${late.map((one) => `${JSON.stringify(one)}:{}`).join(", ")}}`;
+  const shown = `{${late.map((finalizer) => `${JSON.stringify(finalizer)}:{}`).join(", ")}}`;
   const why = "no new finalizers can be added if the object is being deleted, found new finalizers";
   return [...malformed, fieldError.forbidden(field, `${why} sets.Set[string]${shown}`)];
 }

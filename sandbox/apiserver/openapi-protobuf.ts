@@ -20,7 +20,7 @@ function field(tag: number, content: string | Buffer): Buffer {
 }
 
 function message(...fields: (Buffer | undefined)[]): Buffer {
-  return Buffer.concat(fields.filter((one) => one !== undefined));
+  return Buffer.concat(fields.filter((field) => field !== undefined));
 }
 
 /** NamedAny: an extension with its value as YAML (JSON is YAML). */

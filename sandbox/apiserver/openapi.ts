@@ -126,7 +126,11 @@ export function openApiV3(registry: Registry, root: string): JsonObject | undefi
 function operation({ name, gvk }: KindSchema, action: string, parameters: string[]): JsonObject {
   return {
     operationId: `${action}${name}`,
-    parameters: parameters.map((one) => ({ name: one, in: "query", schema: { type: "string" } })),
+    parameters: parameters.map((parameter) => ({
+      name: parameter,
+      in: "query",
+      schema: { type: "string" },
+    })),
     responses: { "200": { description: "OK" } },
     "x-kubernetes-action": action,
     "x-kubernetes-group-version-kind": gvk,

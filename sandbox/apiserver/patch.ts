@@ -89,6 +89,8 @@ function decodePatched(result: Json, context: WriteContext) {
 
 function speaksOfVersion(body: Json): boolean {
   if (Array.isArray(body))
-    return body.some((one) => isRecord(one) && one.path === "/metadata/resourceVersion");
+    return body.some(
+      (operation) => isRecord(operation) && operation.path === "/metadata/resourceVersion",
+    );
   return isRecord(body) && isRecord(body.metadata) && body.metadata.resourceVersion !== undefined;
 }

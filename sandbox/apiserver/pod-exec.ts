@@ -66,7 +66,7 @@ function start(state: ServerState, incoming: IncomingMessage): Started {
 
 function protocolOf({ headers }: IncomingMessage): string {
   const offered = (headers["sec-websocket-protocol"] ?? "").split(/\s*,\s*/);
-  const protocol = protocols.find((one) => offered.includes(one));
+  const protocol = protocols.find((protocol) => offered.includes(protocol));
   if (protocol !== undefined && headers.upgrade?.toLowerCase() === "websocket") return protocol;
   throw badRequest(`exec is served over WebSocket (${protocols.join(", ")}): use kubectl 1.31`);
 }

@@ -80,7 +80,7 @@ function isSubject(subject: Subject, user: User, bindingNamespace: string | unde
 }
 
 function has(words: readonly string[] | undefined, word: string): boolean {
-  return words?.some((one) => one === "*" || one === word) ?? false;
+  return words?.some((allowed) => allowed === "*" || allowed === word) ?? false;
 }
 
 function covers(rule: PolicyRule, act: Act): boolean {

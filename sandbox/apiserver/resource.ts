@@ -71,13 +71,15 @@ export class Registry {
   }
 
   findKind(apiVersion: string, kind: string): Resource | undefined {
-    return this.all().find((one) => groupVersion(one) === apiVersion && one.kind === kind);
+    return this.all().find(
+      (resource) => groupVersion(resource) === apiVersion && resource.kind === kind,
+    );
   }
 
   /** The resource in its stored version, so that no conversion is needed; else in any version. */
   stored(storage: string): Resource | undefined {
-    const versions = this.all().filter((one) => storageOf(one) === storage);
-    return versions.find((one) => one.version === one.storageVersion) ?? versions[0];
+    const versions = this.all().filter((resource) => storageOf(resource) === storage);
+    return versions.find((version) => version.version === version.storageVersion) ?? versions[0];
   }
 
   all(): Resource[] {

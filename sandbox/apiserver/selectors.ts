@@ -97,7 +97,7 @@ function checkField(field: string, resource: Resource): void {
   const common = ["metadata.name", ...(resource.namespaced ? ["metadata.namespace"] : [])];
   if (common.includes(field) || names.includes(field)) return;
   if (resource.custom || names.length > 0) throw badRequest(`field label not supported: ${field}`);
-  const only = common.map((one) => JSON.stringify(one)).join(", ");
+  const only = common.map((selector) => JSON.stringify(selector)).join(", ");
   throw badRequest(`"${field}" is not a known field selector: only ${only}`);
 }
 

@@ -106,7 +106,8 @@ function abandoned(
   const claimed = others.flatMap((entry) => [...fromFieldsV1(entry.fieldsV1)]);
   const before = own ? [...fromFieldsV1(own.fieldsV1)] : [];
   return before.filter(
-    (field) => !inside(fields, field) && !claimed.some((one) => isWithin(one, field)),
+    (field) =>
+      !inside(fields, field) && !claimed.some((claimedField) => isWithin(claimedField, field)),
   );
 }
 
@@ -149,7 +150,7 @@ function conflictError(taken: readonly Taken[]): ApiError {
   const texts = [...managers].map(([by, fields]) =>
     fields.length === 1
       ? `conflict with ${by}: ${fields[0]}`
-      : `conflicts with ${by}:\n${fields.map((one) => `- ${one}`).join("\n")}`,
+      : `conflicts with ${by}:\n${fields.map((field) => `- ${field}`).join("\n")}`,
   );
   const plural = taken.length === 1 ? "conflict" : "conflicts";
   const separator = texts.length === 1 ? " " : "\n";
@@ -178,7 +179,7 @@ function mergeValue(live: Json | undefined, wanted: Json, schema: Schema | undef
   const merged = [...live];
   for (const item of wanted) {
     const step = itemStep(item, schema!);
-    const at = merged.findIndex((one) => itemStep(one, schema!) === step);
+    const at = merged.findIndex((candidate) => itemStep(candidate, schema!) === step);
     if (at < 0) merged.push(clone(item));
     else merged[at] = mergeValue(merged[at], item, schema!.items);
   }

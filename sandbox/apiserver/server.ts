@@ -168,9 +168,9 @@ function send(outgoing: ServerResponse, code: number, body: Json, accept: string
 }
 
 function checkAccept(accept: string): void {
-  const offers = accept.split(",").map((one) => one.split(";")[0]!.trim());
+  const offers = accept.split(",").map((mediaType) => mediaType.split(";")[0]!.trim());
   const known = ["", "*/*", "application/*", "application/json", "application/yaml"];
-  if (offers.some((one) => known.includes(one))) return;
+  if (offers.some((offer) => known.includes(offer))) return;
   const message =
     "406: Not Acceptable\n\nAvailable representations: application/json, application/yaml, application/json;stream=watch";
   throw new ApiError(406, "NotAcceptable", message, {});

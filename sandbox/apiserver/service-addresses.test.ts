@@ -18,7 +18,7 @@ describe("addresses of services", () => {
   const make = (cidr: string) => {
     const store = new Store(":memory:", 10);
     const addresses = new ServiceAddresses(cidr, store);
-    const allocate = (one: ApiObject) => addresses.allocate(resource, one, undefined).spec;
+    const allocate = (object: ApiObject) => addresses.allocate(resource, object, undefined).spec;
     return { store, addresses, allocate };
   };
 

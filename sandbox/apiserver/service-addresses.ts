@@ -107,7 +107,7 @@ export class ServiceAddresses {
     const wanted =
       named.length > 0 ? named : given.map((text) => `IPv${parseAddress(text)!.family}`);
     const ranges = wanted.flatMap((family, at) => {
-      const range = this.#ranges.find((one) => `IPv${one.family}` === family);
+      const range = this.#ranges.find((range) => `IPv${range.family}` === family);
       const why = "not configured on this cluster";
       causes.push(...unless(range, fieldError.invalid(`spec.ipFamilies[${at}]`, family, why)));
       return range ?? [];

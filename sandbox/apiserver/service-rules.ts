@@ -62,7 +62,7 @@ function statusWithModes(status: ApiObject["status"]): ApiObject["status"] {
   const loadBalancer = { ...status.loadBalancer };
   const ingress: { ip?: string; ipMode?: string }[] | undefined = loadBalancer.ingress;
   if (ingress)
-    loadBalancer.ingress = ingress.map((one) => (one.ip ? { ipMode: "VIP", ...one } : one));
+    loadBalancer.ingress = ingress.map((entry) => (entry.ip ? { ipMode: "VIP", ...entry } : entry));
   return { ...status, loadBalancer };
 }
 
@@ -92,7 +92,7 @@ export function serviceUpdate(object: ApiObject, old: ApiObject): ApiObject {
 }
 
 function keptAllocations(spec: Spec, before: Spec): Spec {
-  const both = (has: (one: Spec) => boolean) => has(before) && has(spec);
+  const both = (has: (spec: Spec) => boolean) => has(before) && has(spec);
   if (both(({ type }) => type !== "ExternalName")) keepClusterIps(spec, before);
   if (both(({ type }) => isExternal(type))) keepNodePorts(spec, before);
   if (both(needsHealthCheckPort)) spec.healthCheckNodePort ||= before.healthCheckNodePort;
@@ -165,7 +165,8 @@ function portsErrors(spec: Spec): Cause[] {
   return [
     ...ports.flatMap((port, at) => portErrors(port, ports, `spec.ports[${at}]`)),
     ...ports.flatMap((port, at) => {
-      const isSame = (one: Port) => one.protocol === port.protocol && one.port === port.port;
+      const isSame = (candidate: Port) =>
+        candidate.protocol === port.protocol && candidate.port === port.port;
       const mayHaveNodePort = !port.nodePort || isExternal(spec.type);
       const field = `spec.ports[${at}]`;
       return [
@@ -198,7 +199,7 @@ function portErrors(port: Port, all: readonly Port[], path: string): Cause[] {
   const isTarget =
     typeof targetPort === "number" ? isPort(targetPort) : !targetPort || isLabel(targetPort);
   const why = typeof targetPort === "number" ? portRange : portLetters;
-  const isFirst = all.find((one) => one.name === name) === port;
+  const isFirst = all.find((port) => port.name === name) === port;
   return [
     ...unless(name || all.length === 1, required(`${path}.name`)),
     ...unless(!name || isLabel(name), invalid(`${path}.name`, name, label1123)),

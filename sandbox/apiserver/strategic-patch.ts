@@ -111,7 +111,7 @@ function mergeKeyed(base: Json[], patch: Json[], mergeKey: string, schema?: Sche
       throw new ApiError(500, "", message);
     }
     const at = merged.findIndex(
-      (one) => isRecord(one) && isSameJson(one[mergeKey], item[mergeKey]),
+      (candidate) => isRecord(candidate) && isSameJson(candidate[mergeKey], item[mergeKey]),
     );
     if (item.$patch === "delete") {
       if (at >= 0) merged.splice(at, 1);
@@ -131,9 +131,9 @@ function ordered(
   order: unknown[],
   identity: (item: Json) => Json | undefined,
 ): Json[] {
-  const place = (item: Json) => order.findIndex((one) => isSameJson(one, identity(item)));
+  const place = (item: Json) => order.findIndex((entry) => isSameJson(entry, identity(item)));
   const before = base.map(identity);
-  const former = (item: Json) => before.findIndex((one) => isSameJson(one, identity(item)));
+  const former = (item: Json) => before.findIndex((entry) => isSameJson(entry, identity(item)));
   const named = merged.filter((item) => place(item) >= 0).sort((a, b) => place(a) - place(b));
   const others = merged.filter((item) => place(item) < 0);
   const result: Json[] = [];

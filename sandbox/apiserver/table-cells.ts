@@ -45,7 +45,12 @@ function labelSelector({ spec }: ApiObject): string {
 const containers =
   (field: "name" | "image"): Cell =>
   ({ spec }) =>
-    listed(each<Record<string, string>>(spec?.template?.spec?.containers, (one) => one[field]));
+    listed(
+      each<Record<string, string>>(
+        spec?.template?.spec?.containers,
+        (container) => container[field],
+      ),
+    );
 
 function externalIp({ spec, status }: ApiObject): string {
   if (spec.type === "ExternalName") return spec.externalName ?? none;
@@ -80,7 +85,7 @@ function nodeRoles({ metadata }: ApiObject): string {
 const nodeAddress =
   (type: string): Cell =>
   ({ status }) =>
-    status?.addresses?.find((one: { type: string }) => one.type === type)?.address ?? none;
+    status?.addresses?.find((address: { type: string }) => address.type === type)?.address ?? none;
 
 interface Subset {
   addresses?: { ip: string }[];
@@ -119,8 +124,12 @@ interface Subject {
 const subjects =
   (kind: string): Cell =>
   (binding) => {
-    const all: Subject[] = (binding.subjects ?? []).filter((one: Subject) => one.kind === kind);
-    return all.map((one) => (one.namespace ? `${one.namespace}/${one.name}` : one.name)).join(", ");
+    const all: Subject[] = (binding.subjects ?? []).filter(
+      (subject: Subject) => subject.kind === kind,
+    );
+    return all
+      .map((subject) => (subject.namespace ? `${subject.namespace}/${subject.name}` : subject.name))
+      .join(", ");
   };
 
 interface ContainerStatus {
@@ -136,14 +145,14 @@ interface ContainerStatus {
 
 function containersReady({ spec, status }: ApiObject): string {
   const statuses: ContainerStatus[] = status?.containerStatuses ?? [];
-  const ready = statuses.filter((one) => one.ready && one.state?.running).length;
+  const ready = statuses.filter((status) => status.ready && status.state?.running).length;
   return `${ready}/${spec?.containers?.length ?? 0}`;
 }
 
 function restarts({ status }: ApiObject, now: number): string {
   const statuses: ContainerStatus[] = status?.containerStatuses ?? [];
-  const count = statuses.reduce((sum, one) => sum + (one.restartCount ?? 0), 0);
-  const times = statuses.map((one) => one.lastState?.terminated?.finishedAt ?? "").sort();
+  const count = statuses.reduce((sum, status) => sum + (status.restartCount ?? 0), 0);
+  const times = statuses.map((status) => status.lastState?.terminated?.finishedAt ?? "").sort();
   const last = times.at(-1);
   return count > 0 && last ? `${count} (${fullAge(last, now)} ago)` : String(count);
 }
@@ -183,7 +192,9 @@ export const cells: Record<string, Cell> = {
   ready: ({ spec, status }) => `${status?.readyReplicas ?? 0}/${spec?.replicas ?? 0}`,
   slicePorts: ({ ports }) => sliceText(each<Port>(ports, ({ port }) => port ?? "*")),
   sliceAddresses: (slice) =>
-    sliceText(each<{ addresses: string[] }>(slice.endpoints, (one) => one.addresses).flat()),
+    sliceText(
+      each<{ addresses: string[] }>(slice.endpoints, (endpoint) => endpoint.addresses).flat(),
+    ),
   lastSeen: seen("lastTimestamp"),
   firstSeen: seen("firstTimestamp"),
   about: ({ involvedObject: about }) => `${String(about?.kind).toLowerCase()}/${about?.name}`,

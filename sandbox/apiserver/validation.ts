@@ -70,7 +70,7 @@ function containerErrors(spec: ApiObject["spec"], path: string): Cause[] {
   if (containers.length === 0) return [required(`${path}.containers`)];
   return containers.flatMap((container, at) => {
     const field = `${path}.containers[${at}]`;
-    const first = containers.findIndex((one) => one.name === container.name);
+    const first = containers.findIndex((other) => other.name === container.name);
     return [
       ...unless(container.name, required(`${field}.name`)),
       ...unless(container.image, required(`${field}.image`)),

@@ -39,7 +39,7 @@ export function startWatch(watch: Watch, sink: WatchSink): () => void {
   const stops: (() => void)[] = [];
   const stop = () => {
     stopped = true;
-    for (const one of stops.splice(0)) one();
+    for (const stop of stops.splice(0)) stop();
   };
   const deliver = (event: StoreEvent) => {
     const seen = filter(event);

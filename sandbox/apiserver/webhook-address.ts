@@ -64,12 +64,12 @@ function serviceUrl(
 function readyTarget(slice: ApiObject, service: ApiObject, port: number): string | undefined {
   // Empty fields may be absent.
   const ports = (service.spec.ports ?? []) as { name?: string; port: number }[];
-  const portName = ports.find((one) => one.port === port)?.name ?? "";
+  const portName = ports.find((candidate) => candidate.port === port)?.name ?? "";
   const target = ((slice.ports ?? []) as { name?: string; port: number }[]).find(
-    (one) => (one.name ?? "") === portName,
+    (port) => (port.name ?? "") === portName,
   );
   const ready = ((slice.endpoints ?? []) as Endpoint[]).find(
-    (one) => one.conditions?.ready !== false,
+    (endpoint) => endpoint.conditions?.ready !== false,
   );
   const address = ready?.addresses?.[0];
   if (!address || !target) return undefined;

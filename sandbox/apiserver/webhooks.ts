@@ -74,7 +74,9 @@ function concerned(state: ServerState, plural: string, admission: Admission): Co
   // Webhooks are never called for webhook configurations, so that an invalid one can be removed.
   if (admission.resource.group === admissionGroup) return [];
   const configurations = state.store.list(`${admissionGroup}/${plural}`);
-  const webhooks = configurations.flatMap((one) => (one.webhooks ?? []) as Webhook[]);
+  const webhooks = configurations.flatMap(
+    (configuration) => (configuration.webhooks ?? []) as Webhook[],
+  );
   return webhooks.flatMap((webhook) => {
     const seen = seenVersion(state, webhook, admission);
     return seen && selects(state, webhook, admission) ? [{ webhook, seen }] : [];
@@ -88,18 +90,20 @@ function seenVersion(
   admission: Admission,
 ): Resource | undefined {
   const { resource } = admission;
-  const isCovered = (one: Resource) =>
-    rules.some((rule) => covers(rule, { ...admission, resource: one }));
+  const isCovered = (resource: Resource) =>
+    rules.some((rule) => covers(rule, { ...admission, resource: resource }));
   if (isCovered(resource)) return resource;
   if (matchPolicy === "Exact") return undefined;
   const storage = storageOf(resource);
-  return state.registry.all().find((one) => storageOf(one) === storage && isCovered(one));
+  return state.registry
+    .all()
+    .find((resource) => storageOf(resource) === storage && isCovered(resource));
 }
 
 function covers(rule: Rule, { operation, resource, subresource }: Admission): boolean {
   const { group, version, plural, namespaced } = resource;
   const has = (words: string[] | undefined, ...wanted: string[]) =>
-    words?.some((one) => wanted.includes(one)) ?? false;
+    words?.some((word) => wanted.includes(word)) ?? false;
   const resources = subresource
     ? ["*/*", `${plural}/${subresource}`, `${plural}/*`, `*/${subresource}`]
     : ["*/*", plural, "*"];
@@ -118,7 +122,7 @@ function selects(
   { object, oldObject, namespace }: Admission,
 ): boolean {
   const objectMatches = [object, oldObject].some(
-    (one) => one && matchesLabels(webhook.objectSelector ?? {}, one.metadata.labels ?? {}),
+    (object) => object && matchesLabels(webhook.objectSelector ?? {}, object.metadata.labels ?? {}),
   );
   if (!objectMatches) return false;
   const space = namespace ? state.store.get("/namespaces", undefined, namespace) : undefined;

@@ -76,8 +76,8 @@ export function buildScript(plan: NetworkPlan, prefix = ""): string {
   const namespaces = hosts.filter((host) => host !== ownHost).map((host) => prefix + host);
   const links = (plan.links ?? []).map(fromOwnHost);
   const creation = (host: string): string[] => [
-    ...(plan.bridges ?? []).filter((one) => one.host === host).map(bridgeLine),
-    ...links.filter(([one]) => one.host === host).map((link) => linkLine(link, prefix)),
+    ...(plan.bridges ?? []).filter((bridge) => bridge.host === host).map(bridgeLine),
+    ...links.filter(([end]) => end.host === host).map((link) => linkLine(link, prefix)),
   ];
   const step = (linesOf: (host: string) => string[]): string[] =>
     hosts.flatMap((host) => (linesOf(host).length > 0 ? ipBatch(prefix, host, linesOf(host)) : []));
@@ -100,17 +100,17 @@ function bridgeLine(bridge: PlannedInterface): string {
 }
 
 /** The builder's own namespace has no name by which another could refer to it, so its links are created there. */
-function fromOwnHost([one, other]: LinkPlan): LinkPlan {
-  return one.host !== ownHost && other.host === ownHost ? [other, one] : [one, other];
+function fromOwnHost([end, other]: LinkPlan): LinkPlan {
+  return end.host !== ownHost && other.host === ownHost ? [other, end] : [end, other];
 }
 
-function linkLine([one, other]: LinkPlan, prefix: string): string {
-  const place = other.host === one.host ? "" : ` netns ${prefix}${other.host}`;
-  return `link add ${identity(one)} type veth peer ${identity(other)}${place}`;
+function linkLine([end, other]: LinkPlan, prefix: string): string {
+  const place = other.host === end.host ? "" : ` netns ${prefix}${other.host}`;
+  return `link add ${identity(end)} type veth peer ${identity(other)}${place}`;
 }
 
 function sysctlsOf(plan: NetworkPlan, host: string): NonNullable<HostPlan["sysctls"]> {
-  const silent = interfacesOf(plan).filter((one) => one.host === host && one.ipv6 === false);
+  const silent = interfacesOf(plan).filter((nic) => nic.host === host && nic.ipv6 === false);
   return {
     ...Object.fromEntries(silent.map(({ name }) => [`ipv6/conf/${name}/disable_ipv6`, 1])),
     ...plan.hosts?.[host]?.sysctls,
@@ -127,10 +127,10 @@ function configurationLines(plan: NetworkPlan, host: string): string[] {
   const { loopback = [], routes = [] } = plan.hosts?.[host] ?? {};
   const lo: PlannedInterface = { host, name: "lo", addresses: loopback };
   return [
-    ...[lo, ...interfacesOf(plan).filter((one) => one.host === host)].flatMap(
+    ...[lo, ...interfacesOf(plan).filter((nic) => nic.host === host)].flatMap(
       ({ name, addresses = [], bridge }) => [
         ...addresses.map(
-          (one) => `addr add ${one} dev ${name}${one.includes(":") ? " nodad" : ""}`,
+          (address) => `addr add ${address} dev ${name}${address.includes(":") ? " nodad" : ""}`,
         ),
         `link set dev ${name}${bridge === undefined ? "" : ` master ${bridge}`} up`,
       ],

@@ -6,8 +6,8 @@ export function compareText(a: string, b: string): number {
 }
 
 /** "1 node", "2 nodes". */
-export function counted(count: number, one: string, many = `${one}s`): string {
-  return `${count} ${count === 1 ? one : many}`;
+export function counted(count: number, singular: string, many = `${singular}s`): string {
+  return `${count} ${count === 1 ? singular : many}`;
 }
 
 /** The first `max` items, and "and 3 more" as a last item if there are more. */

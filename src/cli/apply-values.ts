@@ -86,7 +86,7 @@ async function apply(job: Job): Promise<number> {
   const plan = planApply(request, await readState(job, request), job.namespace);
   if (!plan.ok) {
     const lines = ["The configuration in the values is refused, and none of it is written:"];
-    job.output.err([...lines, ...plan.faults].map((one) => `${printable(one)}\n`).join(""));
+    job.output.err([...lines, ...plan.faults].map((line) => `${printable(line)}\n`).join(""));
     return 1;
   }
   const versions = new Map<string | undefined, string | undefined>();
@@ -101,7 +101,7 @@ async function readRequest({ client, namespace, name }: Job): Promise<ApplyReque
   try {
     const request = JSON.parse(data?.["configuration.json"] ?? "") as ApplyRequest;
     const isKnown = ({ kind }: ConfigResource) =>
-      configurationKinds.some((one) => one.kind === kind);
+      configurationKinds.some((otherKind) => otherKind.kind === kind);
     if (request.release && request.objects.every(isKnown)) return request;
   } catch {
     // Reported below, together with JSON of another shape.
@@ -116,7 +116,7 @@ async function readState({ client, namespace }: Job, request: ApplyRequest): Pro
   const objects: ConfigResource[] = [];
   for (const { kind } of configurationKinds) {
     const found = await all<ConfigResource>(resourceOf(kind, namespace));
-    objects.push(...found.map((one) => ({ ...one, kind })));
+    objects.push(...found.map((resource) => ({ ...resource, kind })));
   }
   return {
     objects,

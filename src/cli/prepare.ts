@@ -78,7 +78,7 @@ export const runPrepare = verbProgram(verb, async ({ flags, words, env, output }
 async function readNodeFailover(client: KubeClient, ofMetallb: string): Promise<boolean> {
   try {
     const { items } = await client.list<KubeObject>(resourceOf("DaemonSet", ofMetallb));
-    return items.some((one) => runsNodeFailover({ ...one, kind: "DaemonSet" }));
+    return items.some((object) => runsNodeFailover({ ...object, kind: "DaemonSet" }));
   } catch (error) {
     if (hasStatus(error, 403)) return false;
     throw error;

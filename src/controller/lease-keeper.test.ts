@@ -36,7 +36,7 @@ describe("controllers and their Lease", { timeout: 120_000 }, () => {
     writeFileSync(join(dir, "kubeconfig"), JSON.stringify(config));
   });
   afterEach(async () => {
-    for (const one of started.splice(0)) await one.stop("SIGKILL");
+    for (const program of started.splice(0)) await program.stop("SIGKILL");
     await cluster.close();
     rmSync(dir, { recursive: true });
   });

@@ -46,7 +46,7 @@ describe("controller program", () => {
   });
 
   afterEach(async () => {
-    for (const one of started.splice(0)) await one.stop("SIGKILL");
+    for (const program of started.splice(0)) await program.stop("SIGKILL");
     await client.close();
     await api.close();
     rmSync(dir, { recursive: true });

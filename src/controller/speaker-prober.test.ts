@@ -57,7 +57,9 @@ function proberOf(speakers: Record<string, Speak>, changed: { key?: Uint8Array }
       world.max = Math.max(world.max, world.underWay);
       await new Promise((resolve) => setImmediate(resolve));
       if (what === "probe") world.underWay -= addresses.length;
-      const answers = addresses.map((one) => [one, speakers[node]?.(what, one)] as const);
+      const answers = addresses.map(
+        (address) => [address, speakers[node]?.(what, address)] as const,
+      );
       if (answers.some(([, answer]) => answer === undefined)) throw new Error("nobody is there");
       const reply = { node, answers: Object.fromEntries(answers) as Record<string, SpeakerAnswer> };
       return { status: 200, text: sealReply(key, nonce, reply) };

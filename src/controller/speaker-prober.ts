@@ -121,7 +121,7 @@ export class SpeakerProber implements AddressProber {
     const addresses = pending.map(({ address }) => address);
     const answers = new Map(await this.#probeTogether(area, addresses));
     // The network of an area is only a guess. Addresses that are not in it are probed one by one.
-    const left = addresses.filter((one) => answers.get(one)?.kind === "elsewhere");
+    const left = addresses.filter((address) => answers.get(address)?.kind === "elsewhere");
     for (const [address, answer] of await this.#probeSingly(area, left))
       answers.set(address, answer);
     for (const { address, resolve } of pending) {
@@ -167,7 +167,7 @@ export class SpeakerProber implements AddressProber {
       Promise.any(answering).catch(() => speakers[0]!),
       maxResponseWaitMs,
     );
-    return "why" in first ? [] : [first, ...speakers.filter((one) => one !== first)];
+    return "why" in first ? [] : [first, ...speakers.filter((speaker) => speaker !== first)];
   }
 
   /** Finds a speaker for each address, and probes the address there. Addresses without one are absent in the result. */
@@ -299,12 +299,13 @@ export class SpeakerProber implements AddressProber {
     const speakerOf = new Map<string, SpeakerAddress>();
     const askNext = async (): Promise<void> => {
       for (let speaker = left.shift(); speaker !== undefined; speaker = left.shift()) {
-        const open = addresses.filter((one) => !speakerOf.has(one));
+        const open = addresses.filter((address) => !speakerOf.has(address));
         if (open.length === 0) return;
         const asked = await this.channel.ask(speaker, access.key, { addresses: open, do: "where" });
         const answers = "answers" in asked ? asked.answers : {};
-        for (const one of open) {
-          if (answers[one]?.kind === "here" && !speakerOf.has(one)) speakerOf.set(one, speaker);
+        for (const address of open) {
+          if (answers[address]?.kind === "here" && !speakerOf.has(address))
+            speakerOf.set(address, speaker);
         }
       }
     };
@@ -336,9 +337,9 @@ function notProbedFor(
   addresses: readonly string[],
   { why, elsewhere }: { readonly why: string; readonly elsewhere?: string },
 ): ProbeAnswers {
-  const isOpen = (one: string): boolean => elsewhere !== undefined && one !== elsewhere;
+  const isOpen = (address: string): boolean => elsewhere !== undefined && address !== elsewhere;
   return new Map(
-    addresses.map((one) => [one, { kind: isOpen(one) ? "elsewhere" : "unasked", why }]),
+    addresses.map((address) => [address, { kind: isOpen(address) ? "elsewhere" : "unasked", why }]),
   );
 }
 

@@ -58,7 +58,7 @@ describe("certificates of the webhooks, with the manifest's rights", { timeout: 
     running = [];
   });
   afterEach(async () => {
-    for (const one of running) one.stop();
+    for (const certificates of running) certificates.stop();
     await client.close();
     await admin.close();
     await cluster.close();
@@ -70,9 +70,9 @@ describe("certificates of the webhooks, with the manifest's rights", { timeout: 
     const served: KeyPair[] = [];
     const names = { namespace, secretName, serviceName, podName };
     const onPair = (pair: KeyPair): void => void served.push(pair);
-    const one = new WebhookCertificates({ client: own, logger, ...names, onPair });
-    running.push(one);
-    one.start();
+    const certificates = new WebhookCertificates({ client: own, logger, ...names, onPair });
+    running.push(certificates);
+    certificates.start();
     return served;
   };
   const nth = async (served: KeyPair[], index = 0): Promise<X509Certificate> =>
@@ -199,7 +199,7 @@ describe("certificates of the webhooks, with the manifest's rights", { timeout: 
     const server = await nth(start());
     await withoutKeys();
     await fill("metallb");
-    const both = await until<Secret>(secrets, secretName, (one) => isSignedIn(one, server));
+    const both = await until<Secret>(secrets, secretName, (secret) => isSignedIn(secret, server));
     await trusted(both.data?.["ca.crt"]);
     // The line about this pod shows that the controller has looked at the pods since.
     await createPod("newer");
@@ -221,8 +221,10 @@ describe("certificates of the webhooks, with the manifest's rights", { timeout: 
   const registered = () => admin.get<Registration>(registrations, registration);
   /** One of the six entries has another bundle. */
   const broken = ({ webhooks }: Registration) => ({
-    webhooks: webhooks.map((one, at) =>
-      at === 3 ? { ...one, clientConfig: { ...one.clientConfig, caBundle: toBase64("no") } } : one,
+    webhooks: webhooks.map((webhook, at) =>
+      at === 3
+        ? { ...webhook, clientConfig: { ...webhook.clientConfig, caBundle: toBase64("no") } }
+        : webhook,
     ),
   });
 

@@ -51,7 +51,7 @@ class Notes implements ConfigInputs {
 
   /** Waits until this call was recorded `times` times. */
   untilTold(what: string, times = 1): Promise<void> {
-    return this.until(() => this.calls.filter((one) => one === what).length >= times);
+    return this.until(() => this.calls.filter((call) => call === what).length >= times);
   }
 
   #note(what: string): void {

@@ -9,11 +9,11 @@ export async function findServed<T extends { readonly ref: ResourceRef }>(
 ): Promise<T[]> {
   const answers = new Map<string, Promise<ReadonlySet<string>>>();
   const found = await Promise.all(
-    wanted.map(async (one) => {
-      const path = versionPath(one.ref);
+    wanted.map(async (watched) => {
+      const path = versionPath(watched.ref);
       const answer = answers.get(path) ?? servedUnder(client, path);
       answers.set(path, answer);
-      return (await answer).has(one.ref.plural);
+      return (await answer).has(watched.ref.plural);
     }),
   );
   return wanted.filter((_, index) => found[index]);

@@ -61,8 +61,8 @@ describe("messages for address probes", () => {
       { ...used, mac: 1 },
     ];
     unfit.push({ ...used, how: "wants" }, { ...used, on: undefined });
-    for (const one of unfit) {
-      const answers = { "192.0.2.1": one, "192.0.2.2": { ...used, whose: 1, more: 1 } };
+    for (const answer of unfit) {
+      const answers = { "192.0.2.1": answer, "192.0.2.2": { ...used, whose: 1, more: 1 } };
       assert.deepEqual(sealed({ node: "a", answers, more: 1 }), {
         node: "a",
         answers: { "192.0.2.2": used },

@@ -121,7 +121,9 @@ export function asProbeRequest(
   const { do: what, addresses } = body;
   if (what !== "where" && what !== "probe") return undefined;
   if (!Array.isArray(addresses) || addresses.length > maxProbeAddresses) return undefined;
-  const texts = addresses.filter((one): one is string => typeof one === "string" && isIP(one) > 0);
+  const texts = addresses.filter(
+    (address): address is string => typeof address === "string" && isIP(address) > 0,
+  );
   return texts.length < addresses.length ? undefined : { do: what, addresses: texts };
 }
 
@@ -130,8 +132,8 @@ function asReply(body: unknown): ProbeReply | undefined {
   const { node, answers } = (body ?? {}) as Record<string, unknown>;
   if (typeof node !== "string" || typeof answers !== "object" || answers === null) return undefined;
   const read = Object.entries(answers).flatMap(([address, answer]) => {
-    const one = asAnswer(answer);
-    return one === undefined ? [] : [[address, one] as const];
+    const parsed = asAnswer(answer);
+    return parsed === undefined ? [] : [[address, parsed] as const];
   });
   return { node, answers: Object.fromEntries(read) };
 }

@@ -12,7 +12,9 @@ import {
 } from "./router-and-speaker.ts";
 
 const configuration = torConfiguration(
-  ...[nodeAddress, "10.99.0.11", "fd00:99::10"].flatMap((one) => neighbourLines(one, "bfd")),
+  ...[nodeAddress, "10.99.0.11", "fd00:99::10"].flatMap((address) =>
+    neighbourLines(address, "bfd"),
+  ),
   "address-family ipv6 unicast",
   "neighbor fd00:99::10 activate",
 );

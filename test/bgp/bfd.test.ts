@@ -53,7 +53,7 @@ async function start(t: TestContext, first = profile) {
     return (name) => {
       const port = name.startsWith("bgp") ? ":179" : "";
       const series = `metallb_${name}{peer="10.99.0.1${port}",vrf="default"} `;
-      const line = lines.find((one) => one.startsWith(series));
+      const line = lines.find((line) => line.startsWith(series));
       assert.ok(line, series);
       return Number(line.slice(series.length));
     };

@@ -54,7 +54,10 @@ export class BgpSpeaker {
 
   /** Waits for a reason why there is no session that matches, and returns it. */
   async error(pattern: RegExp, name?: string): Promise<string> {
-    const { lastError = "" } = await this.until((one) => pattern.test(one.lastError ?? ""), name);
+    const { lastError = "" } = await this.until(
+      (status) => pattern.test(status.lastError ?? ""),
+      name,
+    );
     return lastError;
   }
 
@@ -66,7 +69,7 @@ export class BgpSpeaker {
   async metrics(): Promise<readonly string[]> {
     const from = this.#program.lines.length;
     this.order({ scrape: true });
-    const line = await this.#program.line((one) => one.includes('"metrics":'), from);
+    const line = await this.#program.line((line) => line.includes('"metrics":'), from);
     return ((JSON.parse(line) as BgpReport).metrics ?? "").split("\n");
   }
 

@@ -64,7 +64,7 @@ describe("BGP with BIRD", { skip: whyNoRouter("bird"), concurrency: 3, timeout: 
     const { bird, speaker } = await start(t);
     speaker.order({ peers: [inner] });
     await bird.expectSession(nodeAddress);
-    const prefixes = [1, 2, 3, 4].map((one) => `203.0.113.${one}/32`);
+    const prefixes = [1, 2, 3, 4].map((last) => `203.0.113.${last}/32`);
     speaker.order({ announce: { ...web, prefixes } });
     assert.match(await speaker.error(/prefixes/), /takes fewer prefixes, and 4 were sent/);
   });

@@ -78,20 +78,20 @@ const resources: fc.Arbitrary<Partial<ResourceSet>> = fc.record({
 });
 
 /** What a session does up to its first routes, with a router that needs the longest attributes. */
-function commandsOf(one: Peer, config: Config): SessionCommand[] {
+function commandsOf(peer: Peer, config: Config): SessionCommand[] {
   const session = new Session({
-    peer: one.name,
+    peer: peer.name,
     nodeName: "n1",
-    localAsn: one.shownAsn ?? one.localAsn,
+    localAsn: peer.shownAsn ?? peer.localAsn,
     peerAsn: 64_999,
-    holdSeconds: Math.floor(one.holdTimeSeconds ?? 90),
+    holdSeconds: Math.floor(peer.holdTimeSeconds ?? 90),
     families: [4, 6],
     hasPassword: false,
     role: "provider",
     random: () => 0.5,
-    ...(one.keepaliveTimeSeconds !== undefined && { keepaliveSeconds: one.keepaliveTimeSeconds }),
-    ...(one.connectTimeSeconds !== undefined && { connectSeconds: one.connectTimeSeconds }),
-    ...(one.routerId && { routerId: one.routerId }),
+    ...(peer.keepaliveTimeSeconds !== undefined && { keepaliveSeconds: peer.keepaliveTimeSeconds }),
+    ...(peer.connectTimeSeconds !== undefined && { connectSeconds: peer.connectTimeSeconds }),
+    ...(peer.routerId && { routerId: peer.routerId }),
   });
   const advertisements = config.pools.get("lan")?.bgpAdvertisements ?? [];
   const routes = bgpPaths([ip("198.18.0.1"), ip("2001:db8:1::1")], advertisements, "modern").map(
@@ -139,8 +139,8 @@ describe("any history of configurations", () => {
         const stays = before.filter((name) =>
           next.peers?.some(({ metadata }) => metadata.name === name),
         );
-        for (const name of stays) assert.ok(config.peers.some((one) => one.name === name));
-        for (const one of config.peers) commandsOf(one, config).forEach(checkCommand);
+        for (const name of stays) assert.ok(config.peers.some((peer) => peer.name === name));
+        for (const peer of config.peers) commandsOf(peer, config).forEach(checkCommand);
       }
     });
     fc.assert(property, runs);

@@ -15,7 +15,10 @@ import { noVrfs } from "../../tools/test-counts.ts";
 
 /** `neighbours`: the addresses from which the router takes sessions. */
 const start = (t: TestContext, neighbours = [nodeAddress]) =>
-  startFrrAndSpeaker(t, torConfiguration(...neighbours.flatMap((one) => neighbourLines(one))));
+  startFrrAndSpeaker(
+    t,
+    torConfiguration(...neighbours.flatMap((neighbour) => neighbourLines(neighbour))),
+  );
 
 describe("connections with FRR", withFrr, () => {
   it("BGP-77: takes packets of a near router only, and names the setting where none comes", async (t) => {

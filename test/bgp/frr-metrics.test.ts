@@ -53,7 +53,7 @@ describe("the metrics of a real FRR", withFrr, () => {
       return samples.filter(({ peer }) => /^10\.99\.0\.1(:|$)/.test(peer));
     };
     const valueOf = (samples: Awaited<ReturnType<typeof read>>, name: string) =>
-      samples.find((one) => one.name === `metallb_${name}`)?.value;
+      samples.find((sample) => sample.name === `metallb_${name}`)?.value;
     const samples = await own.expect(async () => {
       const found = await read();
       for (const name of ["bgp_session_up", "bfd_session_up", "bgp_announced_prefixes_total"]) {

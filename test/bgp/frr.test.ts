@@ -81,7 +81,7 @@ describe("BGP with FRR", withFrr, () => {
     const { frr, speaker } = await start(t);
     const six = { name: "six", address: "fd00:99::1" };
     const sessions = () =>
-      Promise.all([nodeAddress, nodeAddress6].map((one) => frr.sessionCount(one)));
+      Promise.all([nodeAddress, nodeAddress6].map((address) => frr.sessionCount(address)));
     speaker.order({ peers: [tor, six], announce: { ...web, prefixes: ["203.0.113.7/32"] } });
     await frr.expectRoute("203.0.113.7/32");
     await speaker.established("six");

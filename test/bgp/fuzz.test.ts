@@ -35,8 +35,8 @@ function damaged(valid: Uint8Array, kept = 0): Buffer {
 }
 
 it("BGP-86: a session survives any damaged message, and stays up after a damaged UPDATE", () => {
-  const routes = ["203.0.113.5/32", "2001:db8::5/128"].map((one) =>
-    routeTo(one, { communities: [7] }),
+  const routes = ["203.0.113.5/32", "2001:db8::5/128"].map((prefix) =>
+    routeTo(prefix, { communities: [7] }),
   );
   const nextHops = { 4: ip("192.0.2.1"), 6: ip("2001:db8::1") };
   const open = peerOpen(64513, { role: "provider", extendedNextHop: true, enhancedRefresh: true });

@@ -22,11 +22,11 @@ const routers = (
     { kind: "bird", heading: "BIRD", program: "birdc" },
     { kind: "gobgp", heading: "GoBGP", program: "gobgp" },
   ] as const
-).flatMap((one) =>
+).flatMap((router) =>
   [false, true].map((isSecured) => ({
-    ...one,
+    ...router,
     isSecured,
-    host: `${one.kind}${isSecured ? 4 : 1}`,
+    host: `${router.kind}${isSecured ? 4 : 1}`,
   })),
 );
 
@@ -34,28 +34,30 @@ const skip = whyNoRouter("frr", "current");
 if (skip === false) enterPrivateNetwork();
 
 function blockBelow(heading: string): string {
-  const block = blocksOf(page).find((one) => one.heading.startsWith(heading));
+  const block = blocksOf(page).find((block) => block.heading.startsWith(heading));
   assert.ok(block, `${page} has no block below "${heading}"`);
   return block.text;
 }
 
 function objectsBelow(heading: string): Manifest[] {
   const documents = yamlIn(blockBelow(heading)).flatMap((text) => [...parseAllDocuments(text)]);
-  return documents.map((one) => one.toJS() as Manifest);
+  return documents.map((document) => document.toJS() as Manifest);
 }
 
 /** Creates the objects of steps 2 and 4, and does the work of the controller and the kubelet. */
 async function configure({ cluster, lan }: LanSpeakers): Promise<void> {
   const copies = (isSecured: boolean, object: Manifest): Manifest[] =>
     routers
-      .filter((one) => one.isSecured === isSecured)
+      .filter((router) => router.isSecured === isSecured)
       .map(({ host }) => ({
         ...object,
         metadata: { ...object.metadata, name: host },
         spec: { ...object["spec"], peerAddress: lan.address(host) },
       }));
   const objects = [objectsBelow("2."), objectsBelow("4.")].flatMap((step, index) =>
-    step.flatMap((one) => (one.kind === "BGPPeer" ? copies(index === 1, one) : one)),
+    step.flatMap((manifest) =>
+      manifest.kind === "BGPPeer" ? copies(index === 1, manifest) : manifest,
+    ),
   );
   for (const object of objects) {
     const { apiVersion, kind, metadata } = object;

@@ -61,7 +61,7 @@ async function start(t: TestContext, kind: "frr" | "bird", asn: number) {
         );
         const sum = weights.reduce((a, b) => a + b);
         assert.deepEqual(
-          weights.map((one) => Math.round((100 * one) / sum)),
+          weights.map((weight) => Math.round((100 * weight) / sum)),
           wanted,
         );
       }),

@@ -38,8 +38,10 @@ export function createService(
     endpoints: [{ addresses: ["10.1.0.1"], nodeName: "n1", conditions: { ready: true } }],
   };
   // One by one: together they are too long for a command line.
-  for (const one of [...customResourceDefinitions, ...definitions]) {
-    callApi(wire, [["POST", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", one]]);
+  for (const definition of [...customResourceDefinitions, ...definitions]) {
+    callApi(wire, [
+      ["POST", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", definition],
+    ]);
   }
   callApi(wire, [
     ["POST", "/api/v1/namespaces", { metadata: { name: system } }],

@@ -26,7 +26,7 @@ export function torConfiguration(...lines: readonly string[]): string {
 /** The lines for a neighbour in the speaker's AS, with further settings. */
 export function neighbourLines(address: string, ...settings: readonly string[]): string[] {
   return ["remote-as 64512", "timers connect 1", ...settings].map(
-    (one) => `neighbor ${address} ${one}`,
+    (setting) => `neighbor ${address} ${setting}`,
   );
 }
 
@@ -37,8 +37,8 @@ export async function startCable(
 ): Promise<CabledHosts> {
   const wire = await CabledHosts.create();
   t.after(() => wire.remove());
-  for (const one of addresses) {
-    wire.ip("node", `addr add ${one} dev eth0${one.includes(":") ? " nodad" : ""}`);
+  for (const address of addresses) {
+    wire.ip("node", `addr add ${address} dev eth0${address.includes(":") ? " nodad" : ""}`);
   }
   return wire;
 }

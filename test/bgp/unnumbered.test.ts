@@ -104,7 +104,7 @@ describe("unnumbered BGP with FRR", { ...withFrr, concurrency: 5 }, () => {
     for (const [name, reason] of Object.entries(reasons)) {
       speaker.order({ peers: [{ ...leaf, interface: name }] });
       const { lastError } = await speaker.until(
-        (one) => one.peer === `${name}:179` && one.lastError !== undefined,
+        (status) => status.peer === `${name}:179` && status.lastError !== undefined,
         "leaf",
       );
       assert.equal(lastError, `${name}:179: ${reason}`);

@@ -238,7 +238,7 @@ describe("alerts (INS-41, INS-42)", { skip: missing("promtool") }, () => {
 
   for (const { alert, series: input, labels, severity } of cases) {
     it(`${alert} fires when it should, and not before (${Object.keys(input)[0]!.replace(/{.*/, "")})`, () => {
-      const rule = rules.find((one) => one.alert === alert)!;
+      const rule = rules.find((rule) => rule.alert === alert)!;
       // The texts of alerts are not compared, because promtool would need copies of them here.
       const { annotations: _, ...bare } = rule;
       const fires = { exp_labels: { ...labels, severity } };
@@ -270,7 +270,7 @@ describe("alerts (INS-41, INS-42)", { skip: missing("promtool") }, () => {
 
   for (const { alert, panel, labels, ill, well } of histories) {
     it(`INS-69, MET-31: ${alert} fires for a lasting fault, which its panel shows, and not for a roll-out`, () => {
-      const { annotations: _, expr, ...rule } = rules.find((one) => one.alert === alert)!;
+      const { annotations: _, expr, ...rule } = rules.find((rule) => rule.alert === alert)!;
       const shown = panels.find(({ title }) => title === panel)!.targets[0]!.expr;
       const input = (history: History): object[] =>
         Object.entries(history).map(([name, values]) => ({ series: name, values: values.trim() }));

@@ -146,7 +146,7 @@ describe("the chart with objects in its values", { skip: missing("helm3") }, () 
     assert.deepEqual(jobsOf(render({})), []);
     const hooks = jobsOf(render({ configuration })).map(({ metadata }) => metadata.annotations);
     assert.deepEqual(
-      hooks.map((one) => one?.["argocd.argoproj.io/hook"]),
+      hooks.map((hook) => hook?.["argocd.argoproj.io/hook"]),
       ["Sync"],
     );
   });

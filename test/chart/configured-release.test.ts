@@ -145,7 +145,9 @@ if (triesAll) {
 
     /** Argo CD applies a Sync hook in one wave with all other objects. */
     async function sync(values: object): Promise<void> {
-      const objects = parseAllDocuments(helmTemplate(values).stdout).map((one) => one.toJS());
+      const objects = parseAllDocuments(helmTemplate(values).stdout).map((document) =>
+        document.toJS(),
+      );
       for (const object of objects.filter(Boolean) as Manifest[]) {
         const { apiVersion, kind, metadata } = object;
         const group = apiVersion === "v1" ? "/api/v1" : `/apis/${apiVersion}`;

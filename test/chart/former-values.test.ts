@@ -41,7 +41,7 @@ function notesOf(values: object): string {
 }
 
 const podOf = (objects: readonly Manifest[], kind: string) =>
-  objects.find((one) => one.kind === kind)!["spec"].template;
+  objects.find((object) => object.kind === kind)!["spec"].template;
 
 describe("values of MetalLB's earlier charts", { skip: missing("helm3", "helm4") }, () => {
   it("INS-61, INS-62: keep their meaning, with programs that work in this chart", () => {

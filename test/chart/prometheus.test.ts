@@ -158,7 +158,7 @@ describe("Prometheus", { skip, timeout: 600_000 }, () => {
         "MetalLBAddressNotAnswered",
         "MetalLBStaleConfig",
       ];
-      await eventually(firing, (found) => expected.every((one) => found.includes(one)));
+      await eventually(firing, (found) => expected.every((name) => found.includes(name)));
       const { data } = await ask("/api/v1/alerts");
       for (const { annotations, labels } of data.alerts) {
         const text = `${annotations.summary} ${annotations.description}`;

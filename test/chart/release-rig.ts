@@ -38,8 +38,8 @@ export class ReleaseRig {
     execFileSync("ip", ["route", "replace", "local", serviceRange, "dev", "lo"]);
     const proxy = createServer((client) => {
       const server = connect(9443, "127.0.0.1");
-      for (const one of [client, server]) {
-        one.on("error", () => [client, server].forEach((end) => end.destroy()));
+      for (const socket of [client, server]) {
+        socket.on("error", () => [client, server].forEach((end) => end.destroy()));
       }
       client.pipe(server).pipe(client);
     });

@@ -61,7 +61,7 @@ const idOf = ({ kind, metadata }: Manifest): string => `${kind} ${metadata.name}
 export function changesOf(before: readonly Manifest[], after: readonly Manifest[]): string[] {
   const places = new Map<string, string[]>();
   for (const object of before) {
-    const other = after.find((one) => idOf(one) === idOf(object));
+    const other = after.find((manifest) => idOf(manifest) === idOf(object));
     if (other === undefined) continue;
     for (const line of lineChanges(linesOf(legible(object)), linesOf(legible(other)))) {
       places.set(line, [...(places.get(line) ?? []), idOf(object)]);
@@ -91,24 +91,26 @@ function rightsOf(rule: Record<string, string[]>): string[] {
   const { apiGroups = [], resources = [], nonResourceURLs = [], resourceNames, verbs = [] } = rule;
   const named = resourceNames === undefined ? "" : ` "${resourceNames.join()}"`;
   const what = resources.map((resource) => `${apiGroups.join()}/${resource}${named}`);
-  return [...what, ...nonResourceURLs].flatMap((one) => verbs.map((verb) => `${one} ${verb}`));
+  return [...what, ...nonResourceURLs].flatMap((resource) =>
+    verbs.map((verb) => `${resource} ${verb}`),
+  );
 }
 
 /** Each value of an object as `path = value`. Items of a list are identified by their name or value. */
 function linesOf(value: unknown, path = ""): string[] {
   if (typeof value !== "object" || value === null) return [`${path} = ${JSON.stringify(value)}`];
   const entries = Array.isArray(value)
-    ? value.map((one, index) => [`[${nameOf(one) ?? index}]`, one] as const)
-    : Object.entries(value).map(([key, one]) => [`.${key}`, one] as const);
+    ? value.map((item, index) => [`[${nameOf(item) ?? index}]`, item] as const)
+    : Object.entries(value).map(([key, field]) => [`.${key}`, field] as const);
   if (entries.length === 0) return [`${path} = ${JSON.stringify(value)}`];
-  return entries.flatMap(([key, one]) => {
-    const lines = linesOf(one, path + key);
+  return entries.flatMap(([key, item]) => {
+    const lines = linesOf(item, path + key);
     if (!key.startsWith("[")) return lines;
     // The path already contains the name of an item, so it needs no line unless it is the only field.
     const rest = lines.filter(
-      (line) => !line.endsWith(`${key}.name = ${JSON.stringify(nameOf(one))}`),
+      (line) => !line.endsWith(`${key}.name = ${JSON.stringify(nameOf(item))}`),
     );
-    return typeof one === "string" || rest.length === 0 ? [path + key] : rest;
+    return typeof item === "string" || rest.length === 0 ? [path + key] : rest;
   });
 }
 
@@ -136,7 +138,7 @@ function lineChanges(before: readonly string[], after: readonly string[]): Itera
     const path = line.slice(2);
     const entries = [...path.matchAll(/\]/g)].map(({ index }) => path.slice(0, index + 1));
     const whole = entries.find((entry) => !others.some((other) => other.startsWith(entry)));
-    const isLong = lines.filter((one) => one.slice(2).startsWith(whole ?? path)).length > 3;
+    const isLong = lines.filter((line) => line.slice(2).startsWith(whole ?? path)).length > 3;
     reported.add(whole !== undefined && isLong ? line.slice(0, 2) + whole : line);
   }
   return reported;

@@ -20,10 +20,10 @@ const ofPolicy = "speaker.admissionPolicy";
 /** configured-release.test.ts has these. */
 const ofObjects = "configuration";
 /** The values are merged in this order. A list replaces the earlier one. */
-const merged = (one: unknown, other: unknown): unknown => {
-  const areMaps = [one, other].every((value) => value?.constructor === Object);
+const merged = (base: unknown, other: unknown): unknown => {
+  const areMaps = [base, other].every((value) => value?.constructor === Object);
   if (!areMaps) return other;
-  const result = { ...(one as Record<string, unknown>) };
+  const result = { ...(base as Record<string, unknown>) };
   for (const [key, value] of Object.entries(other as object)) {
     result[key] = merged(result[key], value);
   }
@@ -50,7 +50,7 @@ describe("values of the chart", { skip: missing("helm3") }, () => {
   it("INS-38: change what they name, and nothing else", () => {
     const lines = effects.flatMap(([value = "", ...rest]) => [
       value,
-      ...rest.map((one) => `  ${one}`),
+      ...rest.map((line) => `  ${line}`),
     ]);
     compareWithExpected("values.txt", lines);
   });
@@ -81,7 +81,7 @@ describe("values of the chart", { skip: missing("helm3") }, () => {
 /** Paths of all values that hold no further ones. */
 function leavesOf(value: unknown, path = ""): string[] {
   if (value?.constructor !== Object || Object.keys(value).length === 0) return [path];
-  return Object.entries(value).flatMap(([key, one]) =>
-    leavesOf(one, path === "" ? key : `${path}.${key}`),
+  return Object.entries(value).flatMap(([key, field]) =>
+    leavesOf(field, path === "" ? key : `${path}.${key}`),
   );
 }

@@ -85,8 +85,8 @@ class Stage {
     await eventually(async () => {
       const { header, leader } = await etcd(node, "status");
       // Only the leader obeys.
-      for (const one of leader === header.member_id ? [] : nodes)
-        await etcd(one, "transfer-leadership", { targetID: header.member_id });
+      for (const node of leader === header.member_id ? [] : nodes)
+        await etcd(node, "transfer-leadership", { targetID: header.member_id });
       assert.equal(leader, header.member_id);
     });
   }
@@ -94,13 +94,13 @@ class Stage {
   /** Runs clients of the node's address and of another one through a fault, which returns its time. Then the node returns. */
   async fail(node: string, title: string, fault: () => Promise<number>): Promise<void> {
     const cluster = this.#cluster;
-    const others = nodes.filter((one) => one !== node);
+    const others = nodes.filter((otherNode) => otherNode !== node);
     const owners = [node, others[0]!];
-    const running = owners.map((one) =>
+    const running = owners.map((owner) =>
       cluster.lab.run("client", [
         "bash",
         "-c",
-        clients(this.owned.get(one)!, one === node ? 4 : 2),
+        clients(this.owned.get(owner)!, owner === node ? 4 : 2),
       ]),
     );
     // The clients know the MAC address of the owner by then.

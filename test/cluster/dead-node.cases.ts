@@ -59,7 +59,7 @@ export function deadNodeCases(cluster: RealCluster): void {
         // kube-proxy writes its rules at most once a second. The empty chain of an endpoint stays for a while.
         const podIp = await cluster.kubectl("get", pod, "-o=jsonpath={.status.podIP}");
         const rule = new RegExp(`^(?!\\s*chain ).*\\D${podIp}\\b`, "m");
-        for (const { name } of lab.topology.nodes.filter((one) => one.name !== node)) {
+        for (const { name } of lab.topology.nodes.filter((otherNode) => otherNode.name !== node)) {
           await eventually(async () =>
             assert.doesNotMatch(await lab.run(name, ["nft", "list table ip kube-proxy"]), rule),
           );

@@ -131,7 +131,7 @@ export function recommendedCases(cluster: RealCluster): void {
       ]);
       await cluster.kubectl("-n", "metallb-system", "rollout", "restart", "daemonset/speaker");
       await cluster.rolledOut();
-      for (const one of held) assert.equal(await one.broken(), 0);
+      for (const connections of held) assert.equal(await connections.broken(), 0);
     },
   );
 

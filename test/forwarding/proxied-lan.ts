@@ -79,7 +79,8 @@ function networkPlan({ lan }: WatchedLan, nodes: readonly string[]): NetworkPlan
   ];
   const forwards = { "ipv4/ip_forward": 1, "ipv6/conf/all/forwarding": 1 };
   const gatewaysOf = (node: string) => [podAddress(node, 4, 1), podAddress(node, 6, 1)];
-  const defaults = (gateways: readonly string[]) => gateways.map((one) => `default via ${one}`);
+  const defaults = (gateways: readonly string[]) =>
+    gateways.map((gateway) => `default via ${gateway}`);
   const podRoutes = (node: string) =>
     ([4, 6] as const).map(
       (family, at) => `${withLength(podAddress(node, family, 0))} via ${addressesOf(node)[at]}`,
@@ -91,7 +92,7 @@ function networkPlan({ lan }: WatchedLan, nodes: readonly string[]): NetworkPlan
         sysctls: { ...forwards, "ipv4/conf/all/rp_filter": 1 },
         routes: [
           ...defaults(addressesOf("router")),
-          ...nodes.filter((one) => one !== node).flatMap(podRoutes),
+          ...nodes.filter((otherNode) => otherNode !== node).flatMap(podRoutes),
         ],
       },
     ],
@@ -201,7 +202,7 @@ export class ProxiedLan {
       (node) => new LineProgram(lan.on(node, [...proxy, `--hostname-override=${node}`])),
     );
     this.#programs.push(...pods, ...proxies);
-    for (const one of pods) await one.line((line) => line === "ready");
+    for (const pod of pods) await pod.line((line) => line === "ready");
   }
 
   async request(method: string, path: string, body?: object): Promise<Json> {
@@ -267,7 +268,7 @@ export class ProxiedLan {
         metadata,
         addressType,
         endpoints,
-        ports: ports.map((one) => ({ ...one, port: 3000 })),
+        ports: ports.map((port) => ({ ...port, port: 3000 })),
       });
     }
     const ingress = ips.map((ip) => ({ ip, ipMode: "VIP" }));
@@ -311,7 +312,7 @@ export class ProxiedLan {
         for (const [name, { ips, pods }] of this.#plans) {
           const own = ips
             .flatMap((ip) => endpointsOf(pods, ip.includes(":") ? 6 : 4))
-            .filter((one) => one.nodeName === node && one.conditions.ready);
+            .filter((endpoint) => endpoint.nodeName === node && endpoint.conditions.ready);
           for (const ip of ips)
             assert.ok(
               chains.some((chain) => chain.includes(ip)),
@@ -330,7 +331,9 @@ export class ProxiedLan {
   /** Their messages, one on each line. */
   async events(reason: string): Promise<string> {
     const { items } = await this.request("GET", "/api/v1/events");
-    return items.flatMap((one: Json) => (one.reason === reason ? one.message : [])).join("\n");
+    return items
+      .flatMap((event: Json) => (event.reason === reason ? event.message : []))
+      .join("\n");
   }
 
   get(node: string, path: string): string {
@@ -344,7 +347,7 @@ export class ProxiedLan {
   /** Waits until each of the nodes has proved its paths to the others. */
   async pathsProved(nodes = this.nodes): Promise<void> {
     for (const node of nodes) {
-      const others = nodes.filter((one) => one !== node);
+      const others = nodes.filter((otherNode) => otherNode !== node);
       await eventually(() => {
         const { subnets } = this.status(node);
         assert.ok(subnets.length > 0);
@@ -366,7 +369,9 @@ export class ProxiedLan {
           ({ service }) => service === `default/${name}`,
         );
         assert.deepEqual(
-          own.map(({ shares }) => Object.fromEntries(shares.map((one) => [one.node, one.pods]))),
+          own.map(({ shares }) =>
+            Object.fromEntries(shares.map((share) => [share.node, share.pods])),
+          ),
           expected,
           node,
         );
@@ -423,7 +428,7 @@ export class ProxiedLan {
 function endpointsOf(pods: readonly string[], family: 4 | 6) {
   const nodes = pods.map((pod) => pod.replace("~", ""));
   return nodes.map((nodeName, index) => {
-    const host = 2 + nodes.slice(0, index).filter((one) => one === nodeName).length;
+    const host = 2 + nodes.slice(0, index).filter((node) => node === nodeName).length;
     const terminating = pods[index]!.endsWith("~");
     const conditions = { ready: !terminating, serving: true, terminating };
     return { addresses: [podAddress(nodeName, family, host)], nodeName, conditions };

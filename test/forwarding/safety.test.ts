@@ -195,8 +195,8 @@ describe(
       for (const port of [80, 81])
         lan.world.on("client", "bash", "-c", `echo > /dev/udp/${ip}/${port}`);
       const counts = () =>
-        [...nft("switch", "list table bridge seen").matchAll(/packets (\d+)/g)].map(([, one]) =>
-          Number(one),
+        [...nft("switch", "list table bridge seen").matchAll(/packets (\d+)/g)].map(([, count]) =>
+          Number(count),
         );
       // From the router to the owner, to its choice, and back.
       await eventually(counts, ([packets, later]) => packets! >= 3 && later! > 0);

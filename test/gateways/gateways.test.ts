@@ -36,7 +36,8 @@ describe("a pool in a second network", { skip: whyNoProxy(mode), timeout: 600_00
   };
 
   async function expectUsed(used: readonly string[]): Promise<void> {
-    const usedBy = (node: string) => status(node).flatMap((one) => (one.isUsed ? one.address : []));
+    const usedBy = (node: string) =>
+      status(node).flatMap((status) => (status.isUsed ? status.address : []));
     for (const node of nodes) await eventually(() => assert.deepEqual(usedBy(node), used));
   }
 
@@ -113,7 +114,7 @@ describe("a pool in a second network", { skip: whyNoProxy(mode), timeout: 600_00
     });
     assert.doesNotMatch(state("n1"), /lookup 7472|rp_filter:2/);
     const flows = await (await open("client", [cluster[0]!, local[1]!])).look(300);
-    assert.deepEqual([...new Set(flows.map((one) => one.state))], ["silent"]);
+    assert.deepEqual([...new Set(flows.map((flow) => flow.state))], ["silent"]);
     await closeClients();
   });
 

@@ -41,7 +41,7 @@ describe("a ring with Debian's prometheus-alertmanager", { skip, timeout: 300_00
     const seen = await ring.soon(manager.members(3));
     assert.deepEqual(seen.addresses, [...peers, place.address].sort());
     name = seen.name;
-    await ring.soon(Promise.all(ours.map((one) => ring.member(one).sees([...ours, name]))));
+    await ring.soon(Promise.all(ours.map((member) => ring.member(member).sees([...ours, name]))));
   });
 
   step(
@@ -51,7 +51,7 @@ describe("a ring with Debian's prometheus-alertmanager", { skip, timeout: 300_00
       await ring.soon(manager.members(2));
       ring.start("ours1");
       await ring.soon(manager.members(3));
-      await ring.soon(Promise.all(ours.map((one) => ring.member(one).sees([...ours, name]))));
+      await ring.soon(Promise.all(ours.map((member) => ring.member(member).sees([...ours, name]))));
     },
   );
 

@@ -68,7 +68,7 @@ export class Member {
 
   /** The first matching line from position `from` on. */
   async line(fits: (line: MemberLine) => boolean, from = 0): Promise<MemberLine> {
-    const text = await this.#program.line((one) => fits(JSON.parse(one) as MemberLine), from);
+    const text = await this.#program.line((line) => fits(JSON.parse(line) as MemberLine), from);
     return JSON.parse(text) as MemberLine;
   }
 

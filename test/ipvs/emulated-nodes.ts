@@ -76,16 +76,16 @@ export class EmulatedNodes {
         "/www/index.html": "hello\n",
         "/www/cgi-bin/run": takeScript,
         ...Object.fromEntries(
-          this.nodes.map((one) => [`/nodes/${one.name}`, JSON.stringify(this.#kubelet(one))]),
+          this.nodes.map((node) => [`/nodes/${node.name}`, JSON.stringify(this.#kubelet(node))]),
         ),
       },
     });
   }
 
-  #kubelet(one: LabNode): KubeletOptions {
+  #kubelet(labNode: LabNode): KubeletOptions {
     return {
-      ...one,
-      nodeName: one.name,
+      ...labNode,
+      nodeName: labNode.name,
       apiServer: { host: this.#lab.topology.server.address, port: "6443" },
       ca: readFileSync(join(this.#lab.stateDir, "pki/ca.crt"), "utf8"),
       podsFolder: "/pods",
@@ -100,12 +100,12 @@ export class EmulatedNodes {
 
   /** Connects and starts the machines. Their nodes register when their kubelets run. */
   async start(): Promise<void> {
-    for (const one of this.nodes) {
-      const cable = cableOf(one.name);
+    for (const node of this.nodes) {
+      const cable = cableOf(node.name);
       const plug = `ip tuntap add dev ${cable} mode tap; ip link set ${cable} master br-lan up`;
       await this.#lab.run("lan", ["sh", "-ec", plug]);
-      const log = openSync(this.#console(one.name), "a");
-      const machine = this.#lab.spawn("lan", this.#command(one), { stdio: ["ignore", log, log] });
+      const log = openSync(this.#console(node.name), "a");
+      const machine = this.#lab.spawn("lan", this.#command(node), { stdio: ["ignore", log, log] });
       this.#machines.push(machine);
       closeSync(log);
     }

@@ -230,7 +230,7 @@ async function openDownloads(count: number) {
   );
   const counts = await machines.until(
     async () => (await machines.onEach("cat /open 2>/dev/null | wc -l")).map(Number),
-    (open) => open.reduce((sum, one) => sum + one) === count,
+    (open) => open.reduce((sum, count) => sum + count) === count,
   );
   const end = () => machines.onEach("touch /end").then(() => Promise.all(downloads));
   return { counts, end };

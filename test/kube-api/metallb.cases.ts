@@ -208,7 +208,7 @@ export function metallbCases({ api }: ServerUnderTest): void {
       const reply = await peer(spec);
       refused(reply, 422, "Invalid");
       assert.ok(
-        causes(reply).every((one) => one === field),
+        causes(reply).every((cause) => cause === field),
         JSON.stringify(reply.body),
       );
     }
@@ -304,7 +304,7 @@ export function metallbCases({ api }: ServerUnderTest): void {
     succeeded(await api.patch(path, "merge", result));
     const { status } = succeeded(await apply("poolReconciler", "poolReconcilerValid", "False"));
     assert.deepEqual(
-      status.conditions.map((one: Json) => `${one.type} ${one.status}`),
+      status.conditions.map((condition: Json) => `${condition.type} ${condition.status}`),
       ["poolReconcilerValid False", "configReconcilerValid True"],
     );
     assert.equal(status.result, "Invalid");
@@ -316,7 +316,9 @@ export function metallbCases({ api }: ServerUnderTest): void {
     const table = "application/json;as=Table;v=v1;g=meta.k8s.io";
     const columns = async (plural: string): Promise<string[]> => {
       const { body } = await api.get(`${group}/${plural}`, table);
-      return body.columnDefinitions.map((one: Json) => `${one.name} ${one.type} ${one.priority}`);
+      return body.columnDefinitions.map(
+        (definition: Json) => `${definition.name} ${definition.type} ${definition.priority}`,
+      );
     };
     assert.deepEqual(await columns("l2advertisements"), [
       "Name string 0",

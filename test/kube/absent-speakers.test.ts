@@ -37,7 +37,7 @@ describe("a node whose speaker or link fails", { skip, timeout: 600_000 }, () =>
     await speakers?.remove();
   });
 
-  const othersThan = (node: string) => nodes.filter((one) => one !== node);
+  const othersThan = (node: string) => nodes.filter((otherNode) => otherNode !== node);
   const [joined, left] = [{ "node event": "NodeJoin" }, { "node event": "NodeLeave" }];
   const announcement = { event: "serviceAnnounced" };
 
@@ -136,7 +136,7 @@ describe("a node whose speaker or link fails", { skip, timeout: 600_000 }, () =>
     nft("delete table netdev deaf");
     const mac = speakers.lan.mac(owner);
     const heard = await probe.firstHeard(
-      (one) => one.mac === mac && one.by === "gratuitous",
+      (heard) => heard.mac === mac && heard.by === "gratuitous",
       30_000,
     );
     assert.ok(heard, "the owner announces again");
@@ -157,7 +157,7 @@ describe("a node whose speaker or link fails", { skip, timeout: 600_000 }, () =>
     await plug();
     await speakers.cluster.eventually(returns, (count) => count >= 2);
     assert.deepEqual(await speakers.lan.whoHas("client", ipv4), [mac]);
-    assert.equal(await probe.firstHeard((one) => one.mac !== mac, 0), undefined);
+    assert.equal(await probe.firstHeard((heard) => heard.mac !== mac, 0), undefined);
     probe.rest();
     assert.equal(deathsElsewhere(), 2, "each of the others has lost the cut one only");
   });

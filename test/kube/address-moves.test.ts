@@ -131,7 +131,7 @@ describe("moves of addresses, on a real API server", { skip, timeout: 600_000 },
       assert.match(message, /^the speaker of node "node2" is back in the ring after \d/);
       const joined = await cluster.expectEvents(
         "reason=AddressMoved",
-        (one) => moveIn(one).because === "joined",
+        (event) => moveIn(event).because === "joined",
       );
       for (const event of joined) {
         const { from, to, awayMs } = moveIn(event);
@@ -151,7 +151,7 @@ describe("moves of addresses, on a real API server", { skip, timeout: 600_000 },
       await speakers.settled(["node3"]);
       const [event] = await cluster.expectEvents(
         "reason=AddressMoved",
-        (one) => moveIn(one).because === "node",
+        (event) => moveIn(event).because === "node",
       );
       assert.match(
         event.message,

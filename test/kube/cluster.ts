@@ -117,7 +117,9 @@ export class TestCluster {
 
   async #expectEstablished(): Promise<void> {
     const isEstablished = ({ status }: Json): boolean =>
-      status?.conditions?.some((one: Json) => one.type === "Established" && one.status === "True");
+      status?.conditions?.some(
+        (condition: Json) => condition.type === "Established" && condition.status === "True",
+      );
     const path = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
     const { items } = await this.expectObject(path, (list) => list.items?.every(isEstablished));
     // The handler of a kind learns of it a moment after its definition says so.

@@ -147,7 +147,7 @@ describe(`the control plane on the ${serverName} API server`, { skip, timeout: 6
       const before = statusWrites();
       const versions = async (): Promise<string[]> =>
         (await cluster.api.get(services)).body.items.map(
-          (one: Json) => one.metadata.resourceVersion,
+          (service: Json) => service.metadata.resourceVersion,
         );
       const versionsBefore = await versions();
       await native.service("after-restart");

@@ -80,7 +80,7 @@ describe("an API server with faults", { skip, timeout }, () => {
     const found = await lan.cluster.api.get(services).catch(() => undefined);
     if (found?.status !== 200) return;
     const now = new Map<string, string>(
-      found.body.items.map((one: Json) => [one.metadata.name, ingress(one).join()]),
+      found.body.items.map((service: Json) => [service.metadata.name, ingress(service).join()]),
     );
     for (const [name, address] of now) {
       const first = addresses.get(name);
@@ -112,14 +112,14 @@ describe("an API server with faults", { skip, timeout }, () => {
     await eventually(
       () => [...lan.announced()].map(([service]) => service),
       (announced) =>
-        names.every((name) => announced.filter((one) => one === `default/${name}`).length === 1),
+        names.every((name) => announced.filter((key) => key === `default/${name}`).length === 1),
     );
     const wanted = names.flatMap((name) => [`${name} IPAllocated`, `${name} nodeAssigned`]);
     await eventually(
       async () => {
         const { body } = await lan.cluster.api.get("/api/v1/namespaces/default/events");
         const reported = new Set(
-          body.items.map((one: Json) => `${one.involvedObject.name} ${one.reason}`),
+          body.items.map((event: Json) => `${event.involvedObject.name} ${event.reason}`),
         );
         return wanted.filter((event) => !reported.has(event));
       },
@@ -137,7 +137,7 @@ describe("an API server with faults", { skip, timeout }, () => {
       const gone = names.length >= 6 ? names.splice(choose(names.length - 1), 1) : [];
       const change = async (): Promise<void> => {
         await addService(lan.cluster, name);
-        for (const one of gone) await lan.cluster.api.delete(`${services}/${one}`);
+        for (const name of gone) await lan.cluster.api.delete(`${services}/${name}`);
         for (let times = 0; times < 4 + choose(8); times++) {
           await pass(250);
           await look();

@@ -83,7 +83,8 @@ describe(
     async function allKept(by: readonly string[]): Promise<void> {
       const isKept = ({ status }: Json): boolean =>
         by.includes(status?.node) &&
-        status.conditions?.find((one: Json) => one.type === "Announced")?.reason === "KeepsAddress";
+        status.conditions?.find((condition: Json) => condition.type === "Announced")?.reason ===
+          "KeepsAddress";
       await eventually(
         () => ring.cluster.api.get(`${metallb}/servicel2statuses`),
         ({ body: { items } }) => items.length === serviceCount && items.every(isKept),

@@ -82,7 +82,9 @@ export class LanSpeakers {
   async #configure(): Promise<void> {
     const { cluster } = this;
     if (this.#addresses.length > 0) {
-      const addresses = this.#addresses.map((one) => `${one}/${one.includes(":") ? 128 : 32}`);
+      const addresses = this.#addresses.map(
+        (address) => `${address}/${address.includes(":") ? 128 : 32}`,
+      );
       await this.configure("IPAddressPool", "lan", { addresses });
       await this.configure("L2Advertisement", "lan", {});
     }
@@ -164,7 +166,7 @@ export class LanSpeakers {
   /** Waits until only the owner among these nodes announces each Service. */
   async settled(among: readonly string[] = this.#nodes): Promise<void> {
     const wanted = this.#addresses.map(
-      (one, at) => `default/s${at + 1} ${this.ownerOf(one, among)}`,
+      (address, at) => `default/s${at + 1} ${this.ownerOf(address, among)}`,
     );
     await this.cluster.eventually(
       () => [...this.announced()].map((pair) => pair.join(" ")).sort(),

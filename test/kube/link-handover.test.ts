@@ -78,7 +78,9 @@ describe("a link that fails while its node lives", { skip, timeout: 600_000 }, (
         () => ring(node),
         ({ members }) =>
           members.length === nodes.length &&
-          members.every((one: Json) => !of.includes(one.name) || pattern.test(JSON.stringify(one))),
+          members.every(
+            (member: Json) => !of.includes(member.name) || pattern.test(JSON.stringify(member)),
+          ),
       );
     }
   }
@@ -133,7 +135,7 @@ describe("a link that fails while its node lives", { skip, timeout: 600_000 }, (
     const reported = await eventually(
       async () =>
         (await movesFrom(owner)).filter(
-          (move) => !earlier.some((one) => isDeepStrictEqual(one, move)),
+          (move) => !earlier.some((earlierMove) => isDeepStrictEqual(earlierMove, move)),
         ),
       (moves) => moves.length === [...before.values()].filter((node) => node === owner).length,
     );

@@ -47,7 +47,9 @@ describe(`migration on the ${serverName} API server`, { skip, timeout: 600_000 }
   const addresses = async (): Promise<Map<string, string>> => {
     const { items } = succeeded(await native.api.get(services));
     return new Map(
-      items.filter(isBalanced).map((one: Json) => [one.metadata.name, ingress(one).join()]),
+      items
+        .filter(isBalanced)
+        .map((service: Json) => [service.metadata.name, ingress(service).join()]),
     );
   };
   const isBalanced = ({ spec }: Json): boolean => spec.type === "LoadBalancer";
@@ -103,7 +105,7 @@ describe(`migration on the ${serverName} API server`, { skip, timeout: 600_000 }
     "INS-46, INS-47: takes the resources over while it runs, only once they hold every address in use",
     async () => {
       const objects: Json[] = parseAllDocuments(readFileSync(resourcesFile, "utf8"))
-        .map((one) => one.toJS())
+        .map((document) => document.toJS())
         .filter(Boolean);
       // The pools are created last, one by one. With the first one alone, other Services would have an address outside of
       // all pools.
@@ -114,15 +116,15 @@ describe(`migration on the ${serverName} API server`, { skip, timeout: 600_000 }
         "default",
         "routed",
       ]);
-      for (const object of [...objects.filter((one) => !isPool(one)), ...pools]) {
+      for (const object of [...objects.filter((object) => !isPool(object)), ...pools]) {
         const version = object.apiVersion;
         const plural =
           object.kind === "Community" ? "communities" : `${object.kind.toLowerCase()}s`;
         const path = `/apis/${version}/namespaces/metallb-system/${plural}`;
         succeeded(await native.api.post(path, object), 201);
       }
-      const isMarked = (one: Json): boolean =>
-        one.metadata.annotations?.["metallb.io/ip-allocated-from-pool"] !== undefined;
+      const isMarked = (service: Json): boolean =>
+        service.metadata.annotations?.["metallb.io/ip-allocated-from-pool"] !== undefined;
       await native.cluster.expectObject(services, ({ items }) =>
         items.filter(isBalanced).every(isMarked),
       );

@@ -117,7 +117,7 @@ for (const version of versions) {
       await cluster.create("/apis/discovery.k8s.io/v1/namespaces/default/endpointslices", {
         metadata: { name: `${name}-1`, labels: { "kubernetes.io/service-name": name } },
         addressType: "IPv4",
-        endpoints: ready.map((one) => ({ addresses: [one.ip], nodeName: one.nodeName })),
+        endpoints: ready.map((pod) => ({ addresses: [pod.ip], nodeName: pod.nodeName })),
       });
       const status = { loadBalancer: { ingress: [{ ip }] } };
       await cluster.merge(`${services}/${name}/status`, { status });
@@ -168,7 +168,7 @@ for (const version of versions) {
       const wanted = JSON.stringify([...names].sort());
       await until(
         async () => names.map((name) => JSON.stringify(membersOf(name))),
-        (seen) => seen.every((one) => one === wanted),
+        (seen) => seen.every((owner) => owner === wanted),
       );
     }
 
@@ -200,11 +200,11 @@ for (const version of versions) {
     it("L2-8, L2-40, L2-117: both kinds elect the same: exactly one answers for each address, by ARP and by NDP", async () => {
       const atStart = await usualOwners();
       assert.ok(
-        atStart.some((one) => ours.includes(one)),
+        atStart.some((owner) => ours.includes(owner)),
         `all are with ${atStart.join()}`,
       );
       assert.ok(
-        atStart.some((one) => theirs.includes(one)),
+        atStart.some((owner) => theirs.includes(owner)),
         `all are with ${atStart.join()}`,
       );
     });
@@ -215,8 +215,8 @@ for (const version of versions) {
     ] as const) {
       it(`ML-107, ML-142, L2-22: kill -9 of one of ${kind}: others take over, and give back when it returns`, async () => {
         const atStart = await usualOwners();
-        const victim = atStart.find((one) => names.includes(one))!;
-        const rest = nodes.filter((one) => one !== victim);
+        const victim = atStart.find((owner) => names.includes(owner))!;
+        const rest = nodes.filter((node) => node !== victim);
         await speakers.get(victim)?.stop("SIGKILL");
         await agree(rest);
         await owners(rest);

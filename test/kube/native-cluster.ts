@@ -137,5 +137,5 @@ export class NativeCluster {
 }
 
 export function ingress(service: Json): string[] {
-  return (service.status?.loadBalancer?.ingress ?? []).map((one: Json) => one.ip);
+  return (service.status?.loadBalancer?.ingress ?? []).map((entry: Json) => entry.ip);
 }

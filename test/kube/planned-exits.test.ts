@@ -39,7 +39,10 @@ describe("planned moves of addresses", { skip, timeout: 600_000 }, () => {
     await act();
     await speakers.settled(among);
     const mac = speakers.lan.mac(owner() ?? "");
-    const heard = await probe.firstHeard((one) => one.mac === mac && one.by === "answer", 60_000);
+    const heard = await probe.firstHeard(
+      (heard) => heard.mac === mac && heard.by === "answer",
+      60_000,
+    );
     assert.ok(heard, "the next owner answers");
     probe.rest();
     // On a busy machine the last answers are late.

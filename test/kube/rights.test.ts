@@ -188,7 +188,8 @@ function runPrograms(whose: string, step: ReturnType<typeof scenario>): void {
       const statuses = (count: number) =>
         cluster.eventually(
           () => cluster.api.get(`${resources}/servicel2statuses`),
-          ({ body }) => body.items?.length === count && body.items.every((one: Json) => one.status),
+          ({ body }) =>
+            body.items?.length === count && body.items.every((object: Json) => object.status),
         );
       await statuses(1);
       for (const state of ["controller", "speaker-speaker"]) {
@@ -232,7 +233,7 @@ describe("the rights of metallb-native.yaml", { skip, timeout: 600_000 }, () => 
       // A user who may list and watch may also get a single object.
       const verbs = reads.includes(verb) ? reads : [verb];
       const isUsed = accounts.some((account) =>
-        verbs.some((one) => used.has(`${account} ${resource} ${one}`)),
+        verbs.some((verb) => used.has(`${account} ${resource} ${verb}`)),
       );
       return isUsed || rare.has(`${resource} ${verb}`) ? [] : [`${role}: ${resource} ${verb}`];
     });

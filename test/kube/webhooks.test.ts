@@ -51,7 +51,8 @@ describe(`webhooks on the ${serverName} API server`, { skip, timeout: 600_000 },
       ({ data }) => data?.["ca.crt"] !== undefined,
     );
     assert.deepEqual(Object.keys(data), ["ca.crt"], "WH-20");
-    const trusts = (body: Json): boolean => bundles(body).every((one) => one === data["ca.crt"]);
+    const trusts = (body: Json): boolean =>
+      bundles(body).every((bundle) => bundle === data["ca.crt"]);
     const { webhooks } = await native.cluster.expectObject(webhookRegistration, trusts);
     assert.equal(webhooks.length, 6);
     await native.cluster.expectObject(

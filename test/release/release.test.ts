@@ -64,7 +64,7 @@ describe("a release", () => {
     assert.equal(checked.status, 0, checked.stdout + checked.stderr);
     for (const name of ["metallb.yaml", "metallb-native.yaml"]) {
       const images = readFileSync(join(first, name), "utf8").match(/(?<=image: ).*/g) ?? [];
-      const expected = ["controller", "speaker"].map((one) => `${home}/${one}:${version}`);
+      const expected = ["controller", "speaker"].map((program) => `${home}/${program}:${version}`);
       assert.deepEqual(images.sort(), expected, name);
     }
   });

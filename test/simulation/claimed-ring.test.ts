@@ -165,7 +165,8 @@ describe("a ring whose owners keep their addresses", () => {
     const reported = speakers.log.filter(isAboutOrder);
     assert.deepEqual(
       reported.map(
-        (one) => one.kind === "record-event" && [one.note.object.kind, one.note.object.name],
+        (command) =>
+          command.kind === "record-event" && [command.note.object.kind, command.note.object.name],
       ),
       [["Node", "node3"]],
     );
@@ -270,8 +271,8 @@ function differences(a: Record<string, string>, b: Record<string, string>): numb
   return Object.keys(a).filter((key) => a[key] !== b[key]).length;
 }
 
-function isAboutOrder(one: SimulatedSpeakers["log"][number]): boolean {
-  return one.kind === "record-event" && one.note.reason === "OwnershipByOrderOnly";
+function isAboutOrder(entry: SimulatedSpeakers["log"][number]): boolean {
+  return entry.kind === "record-event" && entry.note.reason === "OwnershipByOrderOnly";
 }
 
 const histories = 12;
@@ -328,12 +329,12 @@ function disturb(speakers: SimulatedSpeakers, random: () => number): string {
   } else {
     const second = (index + 1) % count;
     const gone = kind === "two" ? [index, second] : [index];
-    for (const one of gone) {
-      if (kind === "leave") simulation.leave(one);
-      else simulation.kill(one);
+    for (const name of gone) {
+      if (kind === "leave") simulation.leave(name);
+      else simulation.kill(name);
     }
     simulation.run(startMs + 1500 + downMs);
-    for (const one of gone) speakers.start(one, others(count, one));
+    for (const name of gone) speakers.start(name, others(count, name));
   }
   return `${kind} of node${index} for ${downMs.toFixed(0)} ms`;
 }

@@ -114,7 +114,9 @@ class HarmHistory implements SimulationObserver {
       if (this.failures.length > 0) return;
       const startMs = simulation.nowMs;
       for (const fault of faults) simulation.at(startMs + fault.afterMs, () => this.#begin(fault));
-      simulation.run(startMs + Math.max(...faults.map((one) => one.afterMs + one.ms)) + settleMs);
+      simulation.run(
+        startMs + Math.max(...faults.map((fault) => fault.afterMs + fault.ms)) + settleMs,
+      );
       for (const [at, { order, target }] of this.#addresses.entries()) {
         if (target !== order[0]) this.#fail(`address ${at} is on node${target} at rest`);
       }
@@ -125,7 +127,7 @@ class HarmHistory implements SimulationObserver {
     const { simulation } = this;
     const { failoverMs, graceMs } = this.#plan.times;
     const { kind, node, ms } = fault;
-    const isOfSpeaker = speakerFaults.some((one) => one === kind);
+    const isOfSpeaker = speakerFaults.some((fault) => fault === kind);
     const harmlessMs = isOfSpeaker ? graceMs : failoverMs - blinkMarginMs;
     const [startMs, endMs] = [simulation.nowMs, simulation.nowMs + ms];
     // A lost packet makes a short fault look longer.
@@ -195,8 +197,11 @@ class HarmHistory implements SimulationObserver {
       const names = [...ring.electable()].sort();
       if (this.#electorates.get(index) === names.join()) return;
       this.#electorates.set(index, names.join());
-      const ownerOf = ({ order }: Address) => order.find((one) => names.includes(`node${one}`));
-      this.#owned.set(index, new Set(this.#addresses.filter((one) => ownerOf(one) === index)));
+      const ownerOf = ({ order }: Address) => order.find((index) => names.includes(`node${index}`));
+      this.#owned.set(
+        index,
+        new Set(this.#addresses.filter((address) => ownerOf(address) === index)),
+      );
       this.#announce(node);
     });
   }

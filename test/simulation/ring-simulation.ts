@@ -423,7 +423,7 @@ export class RingSimulation {
     this.note(`${node.name} goes on`);
     this.observer?.onRunning(node);
     for (const kind of ["timer", "packet"] as const) {
-      for (const one of held) if (one.kind === kind && node.isUp) one.run();
+      for (const pending of held) if (pending.kind === kind && node.isUp) pending.run();
     }
   }
 

@@ -36,9 +36,9 @@ export class SimulatedNetwork {
     const inside = new Set(group);
     for (let outside = 0; outside < this.#nodes; outside++) {
       if (inside.has(outside)) continue;
-      for (const one of group) {
-        this.cut(outside, one);
-        this.cut(one, outside);
+      for (const member of group) {
+        this.cut(outside, member);
+        this.cut(member, outside);
       }
     }
   }

@@ -139,7 +139,8 @@ export class SimulatedSpeakers implements SimulationObserver {
     });
     const { life } = node;
     this.#lives.set(node.index, { speaker, life, isSettled: false });
-    for (const [name, one] of this.#nodes) this.#step(node, { kind: "node", name, node: one });
+    for (const [name, object] of this.#nodes)
+      this.#step(node, { kind: "node", name, node: object });
     for (const [key, service] of this.#services) {
       this.#step(node, { kind: "service", key, service });
       const endpoints = endpointsOf(service, [...this.#nodes.keys()]);

@@ -115,6 +115,6 @@ export function wordsOf({ type, body }: { type: string; body: Uint8Array }): str
   if (type !== "update") return type;
   const { announced, withdrawn } = decodeUpdate(body);
   const list = (sign: string, prefixes: readonly Prefix[]) =>
-    prefixes.map((one) => sign + formatPrefix(one));
+    prefixes.map((prefix) => sign + formatPrefix(prefix));
   return [...list("+", announced), ...list("-", withdrawn)].join(" ") || "end of RIB";
 }

@@ -144,7 +144,7 @@ export class Controller {
         service: this.#store(command.key, command.service),
       });
     }
-    for (const one of written) this.#send(one);
+    for (const event of written) this.#send(event);
   }
 }
 

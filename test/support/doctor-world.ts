@@ -97,7 +97,7 @@ export function healthy(): World {
         interfaces: [
           { name: "lo", answers: false, subnets: ["127.0.0.0/8"], settings },
           { name: "eth0", answers: true, subnets: ["192.168.1.0/24"], settings },
-        ].map((one) => ({ isPromiscuous: false, ...one, settings: { ...settings } })),
+        ].map((nic) => ({ isPromiscuous: false, ...nic, settings: { ...settings } })),
         settings: { ...settings },
         defaultRoutes: [{ gateway: "192.168.1.1", interface: "eth0" }],
         hasBgpListener: false,
@@ -147,7 +147,7 @@ export function examineAlone(world: World, index = 0): readonly SetupFinding[] {
 }
 
 export const named = (world: World, kind: string, name: string): Plain =>
-  world.objects.find((one) => one.kind === kind && one.metadata.name === name);
+  world.objects.find((object) => object.kind === kind && object.metadata.name === name);
 
 type TextField = Exclude<keyof SetupFinding, "example" | "services">;
 

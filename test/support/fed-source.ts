@@ -68,10 +68,10 @@ export class FedSource {
   #replace(next: ResourceSet): void {
     for (const [kind, list] of lists) {
       const [before, after]: (readonly ConfigObject[])[] = [this.#resources[list], next[list]];
-      for (const one of before ?? []) {
-        if (!after?.includes(one)) this.#source.setObject(kind, one.metadata.name, undefined);
+      for (const old of before ?? []) {
+        if (!after?.includes(old)) this.#source.setObject(kind, old.metadata.name, undefined);
       }
-      for (const one of after ?? []) this.#source.setObject(kind, one.metadata.name, one);
+      for (const object of after ?? []) this.#source.setObject(kind, object.metadata.name, object);
     }
     for (const name of this.#resources.secrets.keys()) this.#source.setSecret(name, undefined);
     for (const [name, secret] of next.secrets) this.#source.setSecret(name, secret);

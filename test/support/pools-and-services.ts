@@ -17,7 +17,7 @@ export function pool(name: string, prefixes: string, rest: Partial<Pool> = {}): 
 }
 
 export function poolsByName(...pools: readonly Pool[]): ReadonlyMap<string, Pool> {
-  return new Map(pools.map((one) => [one.name, one]));
+  return new Map(pools.map((pool) => [pool.name, pool]));
 }
 
 /** The Services that the pool may serve; default: all. */

@@ -166,7 +166,9 @@ function rejoin(): void {
   timers.set("rejoin", settings.rejoinMs);
   const alive = new Set(ring.alive());
   const known = new Set(
-    [...ring.gossip.members.values()].flatMap((one) => (alive.has(one.name) ? one.address : [])),
+    [...ring.gossip.members.values()].flatMap((member) =>
+      alive.has(member.name) ? member.address : [],
+    ),
   );
   const missing = peers.filter((peer) => !known.has(peer));
   if (missing.length > 0 && !ring.gossip.isLeaving) join(missing);

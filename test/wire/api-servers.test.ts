@@ -84,7 +84,9 @@ describe("the address of the API servers", { skip: whyNoNamespaces(), timeout: 3
         endpoints?: { nodeName: string; conditions: { ready: boolean } }[];
       };
       assert.equal(
-        endpoints.map((one) => `${one.conditions.ready ? "" : "!"}${one.nodeName}`).join(" "),
+        endpoints
+          .map((endpoint) => `${endpoint.conditions.ready ? "" : "!"}${endpoint.nodeName}`)
+          .join(" "),
         wanted,
       );
     });
@@ -170,7 +172,7 @@ describe("the address of the API servers", { skip: whyNoNamespaces(), timeout: 3
         new URL("../../manifests/api-server-address.yaml", import.meta.url),
         "utf8",
       );
-      for (const object of parseAllDocuments(text).map((one) => one.toJS()))
+      for (const object of parseAllDocuments(text).map((document) => document.toJS()))
         await send(
           "POST",
           `/apis/${object.apiVersion}/${home}/${object.kind.toLowerCase()}s`,

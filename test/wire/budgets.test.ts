@@ -86,7 +86,7 @@ describe("budgets of a start", { skip: whyNoNamespaces(), timeout: 300_000 }, ()
         METALLB_ML_LABELS: "component=speaker",
       });
       context.after(() => program.stop("SIGKILL"));
-      const watches = () => requests.filter((one) => one.includes("watch=true"));
+      const watches = () => requests.filter((request) => request.includes("watch=true"));
       await eventually(async () => {
         assert.ok((await fetch("http://127.0.0.1:17472/readyz")).ok);
         assert.ok(watches().length >= budget.watches, requests.join("\n"));
@@ -94,7 +94,8 @@ describe("budgets of a start", { skip: whyNoNamespaces(), timeout: 300_000 }, ()
       program.signal("SIGUSR2");
       const report = await program.line((line) => line.includes('"heapBytes"'));
       const { scripts, heapBytes, builtins } = JSON.parse(report) as Report;
-      const sum = (some: Report["scripts"]) => some.reduce((all, one) => all + one.bytes, 0) / 1024;
+      const sum = (some: Report["scripts"]) =>
+        some.reduce((all, sample) => all + sample.bytes, 0) / 1024;
       const spent = {
         codeKiB: Math.round(sum(scripts)),
         watches: watches().length,
@@ -106,9 +107,12 @@ describe("budgets of a start", { skip: whyNoNamespaces(), timeout: 300_000 }, ()
         const found = spent[what as keyof typeof spent];
         assert.ok(found <= most, `${what}: ${found}, at most ${most}\n${requests.join("\n")}`);
       }
-      assert.ok(sum(scripts.filter((one) => !one.hasBytecode)) < 1, "the code comes as bytecode");
+      assert.ok(
+        sum(scripts.filter((script) => !script.hasBytecode)) < 1,
+        "the code comes as bytecode",
+      );
       assert.deepEqual(
-        builtins.filter((one) => heavyModules.test(one)),
+        builtins.filter((builtin) => heavyModules.test(builtin)),
         [],
       );
     });

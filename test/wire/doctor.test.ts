@@ -243,7 +243,7 @@ esac
       /^DOC-9 Node n2: another program has a BGP connection with 192\.168\.1\.\d+$/,
       () => program.stop(),
     );
-    const down = (await examineAll()).findings.filter((one) => one.code === "DOC-26");
+    const down = (await examineAll()).findings.filter((finding) => finding.code === "DOC-26");
     assert.deepEqual(
       down.map(({ object }) => object),
       ["Node n1", "Node n2"],
@@ -298,7 +298,7 @@ esac
     assert.equal(answer(), "");
     const found = await examine();
     assert.deepEqual(
-      found.map((one) => one.code),
+      found.map((finding) => finding.code),
       ["DOC-16"],
     );
     const fix =

@@ -11,9 +11,9 @@ describe("network interfaces", { skip: whyNoNamespaces() }, () => {
 
   before(async () => {
     wire = await WireRig.create();
-    const link = (one: string, other: string) =>
+    const link = (end: string, other: string) =>
       [
-        { host: "node", name: one },
+        { host: "node", name: end },
         { host: "node", name: other },
       ] as const;
     await wire.add({
@@ -55,7 +55,7 @@ describe("network interfaces", { skip: whyNoNamespaces() }, () => {
 
   it("both know the prefix of every address, each once", () => {
     for (const found of [fromNetlink, fromScan]) {
-      const subnetsOf = (name: string) => found.find((one) => one.name === name)?.subnets;
+      const subnetsOf = (name: string) => found.find((nic) => nic.name === name)?.subnets;
       // The kernel may add the link-local address at any time.
       const ours = subnetsOf("br0")?.filter((subnet) => !subnet.startsWith("fe80:"));
       assert.deepEqual(ours, ["10.99.7.0/24", "fd00:7::/64"]);
@@ -65,7 +65,7 @@ describe("network interfaces", { skip: whyNoNamespaces() }, () => {
 
   it("L2-110: neither netlink nor the scan shows an IPv6 address that is tentative", () => {
     for (const found of [fromNetlink, fromScan]) {
-      const addressesOf = (name: string) => found.find((one) => one.name === name)?.addresses;
+      const addressesOf = (name: string) => found.find((nic) => nic.name === name)?.addresses;
       assert.deepEqual(addressesOf("dark0"), ["fd00:8::2"]);
       assert.ok(addressesOf("br0")?.includes("fd00:7::1"));
     }

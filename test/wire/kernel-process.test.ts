@@ -33,7 +33,7 @@ describe("the process of the responder in the kernel", { skip: whyNot("ebpf") },
     for (const { port } of families) ports.set(port, await wire.openPort(port));
   });
   afterEach(async () => {
-    for (const one of running.splice(0)) await one.stop("SIGKILL");
+    for (const program of running.splice(0)) await program.stop("SIGKILL");
   });
   after(() => wire?.close());
 
@@ -44,9 +44,9 @@ describe("the process of the responder in the kernel", { skip: whyNot("ebpf") },
   }
 
   function run(command: readonly string[]): LineProgram {
-    const one = wire.start("node", command);
-    running.push(one);
-    return one;
+    const program = wire.start("node", command);
+    running.push(program);
+    return program;
   }
 
   /** A second request is for the node's own address. If there is no answer before that one, there is none. */

@@ -91,7 +91,7 @@ const suite = (family: 4 | 6) => () => {
     responder.announce(address(vip), "all");
   });
   afterEach(() => {
-    for (const one of opened.splice(0)) one.close();
+    for (const responder of opened.splice(0)) responder.close();
     for (const wire of wires) cut(wire);
   });
 
@@ -108,9 +108,9 @@ const suite = (family: 4 | 6) => () => {
   }
 
   function open(options?: KernelResponderOptions): KernelResponder {
-    const one = KernelResponder.open({ heartbeatLimitMs: 600_000, ...options });
-    opened.push(one);
-    return one;
+    const responder = KernelResponder.open({ heartbeatLimitMs: 600_000, ...options });
+    opened.push(responder);
+    return responder;
   }
 
   /**

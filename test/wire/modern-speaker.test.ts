@@ -57,7 +57,7 @@ const suite = (mode: string) => () => {
       ],
     ];
     const definitions = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
-    for (const one of customResourceDefinitions) await kube("POST", definitions, one);
+    for (const definition of customResourceDefinitions) await kube("POST", definitions, definition);
     for (const [path, body] of objects) await kube("POST", path, body);
     await kube("PATCH", `${services}/web/status`, ingress(...both));
   }
@@ -144,7 +144,9 @@ const suite = (mode: string) => () => {
     await speaker.log.expect(announced, 2);
     assert.deepEqual(await answered(...both), []);
     const names = [{ name: "nowhere0" }, { name: "other0" }];
-    await statuses(([one]) => JSON.stringify(one?.status?.interfaces) === JSON.stringify(names));
+    await statuses(
+      ([status]) => JSON.stringify(status?.status?.interfaces) === JSON.stringify(names),
+    );
     await readvertise({ interfaces: ["late0"] });
     await speaker.log.expect(announced, 3);
     await statuses((found) => found.length === 0);

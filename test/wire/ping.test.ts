@@ -15,7 +15,8 @@ const services = {
   n2: { lan: ["192.168.1.241", "fd00:1::241"], routed: ["203.0.113.2", "fd00:e::2"] },
 };
 const forwards = { "ipv4/ip_forward": 1, "ipv6/conf/all/forwarding": 1 };
-const via = (...gateways: string[]): string[] => gateways.map((one) => `default via ${one}`);
+const via = (...gateways: string[]): string[] =>
+  gateways.map((gateway) => `default via ${gateway}`);
 
 const network: NetworkPlan = {
   hosts: {
@@ -81,7 +82,7 @@ describe("addresses that answer ping", { skip, timeout: 300_000 }, () => {
     ...options: string[]
   ): Promise<number> {
     const sent = await Promise.all(addresses.map((ip) => expectOnlyReplies(host, ip, ...options)));
-    return sent.reduce((sum, one) => sum + one);
+    return sent.reduce((sum, count) => sum + count);
   }
 
   /** Waits until n1 has answered so many more requests, and has seen no other packet. */

@@ -93,7 +93,7 @@ describe("port checks in a cluster that changes", { skip, timeout: 600_000 }, ()
     }
     for (const pod of pods) await pod.line((line) => line === "ready");
     await world.ringComplete();
-    for (const [name, one] of Object.entries(cases)) await addService(name, one);
+    for (const [name, testCase] of Object.entries(cases)) await addService(name, testCase);
   });
   after(async () => {
     for (const pod of pods) await pod.stop();

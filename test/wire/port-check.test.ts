@@ -119,10 +119,10 @@ const harmless: Record<string, Fault> = {
   },
 };
 
-const services = Object.entries({ ...faults, ...harmless }).map(([name, one], at) => ({
+const services = Object.entries({ ...faults, ...harmless }).map(([name, fault], at) => ({
   name,
   ip: `192.168.1.${200 + at}`,
-  ...one,
+  ...fault,
 }));
 
 /** The series of `metallb_speaker_ports` for ports with these reasons. */
@@ -243,7 +243,7 @@ describe("port checks on a LAN", { skip, timeout: 600_000 }, () => {
     await pod.line((line) => line === "ready");
     const addresses = ["192.168.1.128/25", "10.71.0.100/32", "10.72.0.100/32", "fd00:1::240/124"];
     await world.cluster.request("PATCH", `${metallb}/ipaddresspools/lan`, { spec: { addresses } });
-    for (const one of services) await addService(one.name, one, one.ip);
+    for (const service of services) await addService(service.name, service, service.ip);
   });
   after(async () => {
     await pod?.stop();

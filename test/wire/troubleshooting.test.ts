@@ -118,7 +118,7 @@ describe("an address that clients do not reach", { skip, timeout: 600_000 }, () 
     test: (t: TestContext, family: (typeof families)[number]) => Promise<void>,
   ): void {
     describe(title, { concurrency }, () => {
-      for (const one of families) it(one.family, (t) => test(t, one));
+      for (const family of families) it(family.family, (t) => test(t, family));
     });
   }
 

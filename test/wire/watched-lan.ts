@@ -145,7 +145,7 @@ export class WatchedLan {
       const address = this.lan.address(name);
       const conditions = [{ type: "Ready", status: "True" }];
       const ips = [address, ...(isDualStack ? [`fd00:1::${nodes.indexOf(name) + 1}`] : [])];
-      const addresses = ips.map((one) => ({ type: "InternalIP", address: one }));
+      const addresses = ips.map((ip) => ({ type: "InternalIP", address: ip }));
       const metadata = { name, labels: { "kubernetes.io/hostname": name } };
       await this.#make("/api/v1/nodes", { metadata, status: { conditions, addresses } });
       await this.#make(`${system}/pods`, {
@@ -259,12 +259,12 @@ export class WatchedLan {
 
   async #statusOf(service: string): Promise<Json> {
     const { body } = await this.cluster.request("GET", `${metallb}/servicel2statuses`);
-    return body.items.find((one: Json) => one.status?.serviceName === service)?.status;
+    return body.items.find((object: Json) => object.status?.serviceName === service)?.status;
   }
 
   async conditionOf(service: string, type: string): Promise<Json> {
     const status = await this.#statusOf(service);
-    return status?.conditions?.find((one: Json) => one.type === type);
+    return status?.conditions?.find((condition: Json) => condition.type === type);
   }
 
   condition(service: string, type: string, reason: string): Promise<Json> {
@@ -276,8 +276,8 @@ export class WatchedLan {
 
   async eventsOf(service: string, reason: string): Promise<KubeEvent[]> {
     const { body } = await this.cluster.request("GET", "/api/v1/namespaces/default/events");
-    return body.items.filter((one: KubeEvent) => {
-      return one.reason === reason && one.involvedObject.uid === this.#uids.get(service);
+    return body.items.filter((event: KubeEvent) => {
+      return event.reason === reason && event.involvedObject.uid === this.#uids.get(service);
     });
   }
 

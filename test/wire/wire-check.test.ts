@@ -19,7 +19,9 @@ const serviceFor = (purpose: (typeof purposes)[number], family: string) => ({
   vip: `${family === "IPv4" ? "192.168.1." : "fd00:1::"}${240 + purposes.indexOf(purpose)}`,
 });
 const families = ["IPv4", "IPv6"];
-const allServices = purposes.flatMap((purpose) => families.map((one) => serviceFor(purpose, one)));
+const allServices = purposes.flatMap((purpose) =>
+  families.map((family) => serviceFor(purpose, family)),
+);
 
 const skip = whyNoNamespaces("setpriv");
 
@@ -78,11 +80,11 @@ describe("the wire as speakers see it", { skip, timeout: 600_000 }, () => {
             ["True", `node "${owner}" announces it`],
           );
           const shown = JSON.parse(world.page(asker, "/wire"));
-          const [check] = shown.checks.filter((one: Json) => one.ip === vip);
+          const [check] = shown.checks.filter((check: Json) => check.ip === vip);
           assert.deepEqual([check.seen, check.owners], ["yes", [owner]]);
           const { wire } = JSON.parse(world.page(owner, "/status"));
           assert.deepEqual(
-            wire.askedByOthers.find((one: Json) => one.ip === vip),
+            wire.askedByOthers.find((check: Json) => check.ip === vip),
             { ip: vip, asker },
           );
           assert.equal(await world.conditionOf(service, "Conflict"), undefined);
@@ -160,7 +162,11 @@ describe("the wire as speakers see it", { skip, timeout: 600_000 }, () => {
           assert.equal(reported.source.host, owner);
           if (family === "IPv6") ip(foreign, "link del dad0");
           const metrics = JSON.parse(world.page(owner, "/wire"));
-          assert.ok(metrics.conflicts.some((one: Json) => one.mac === claimer && one.ip === vip));
+          assert.ok(
+            metrics.conflicts.some(
+              (conflict: Json) => conflict.mac === claimer && conflict.ip === vip,
+            ),
+          );
         });
       });
     }

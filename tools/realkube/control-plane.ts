@@ -69,7 +69,7 @@ export class ControlPlane {
       ...["listen", "initial-advertise"].map(
         (flag) => `--${flag}-peer-urls=http://${address}:2380`,
       ),
-      `--initial-cluster=${nodes.map((one) => `${one.name}=http://${one.address}:2380`).join()}`,
+      `--initial-cluster=${nodes.map((node) => `${node.name}=http://${node.address}:2380`).join()}`,
     ]);
     const apiServer = this.#start(node, "kube-apiserver", [
       ...apiServerFlags(shared, 6443, address),

@@ -41,7 +41,10 @@ export function billOfMaterials(images: readonly ImageContents[], revision: stri
         properties: [{ name: "revision", value: revision }],
       },
     },
-    components: [...components, ...debian].map((one) => ({ ...one, "bom-ref": one.purl })),
+    components: [...components, ...debian].map((component) => ({
+      ...component,
+      "bom-ref": component.purl,
+    })),
   };
   return `${JSON.stringify(document, undefined, 2)}\n`;
 }

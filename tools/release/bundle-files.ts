@@ -38,8 +38,8 @@ export function bundleFiles(folder: string): BundleFiles {
  */
 function needsWorkstation(folder: string, name: string): boolean {
   const needed = new Set([name]);
-  for (const one of needed) {
-    const path = join(folder, one);
+  for (const file of needed) {
+    const path = join(folder, file);
     if (sourcesOf(path).some((source) => workstation.test(source))) return true;
     for (const [, call, imported] of readFileSync(path, "utf8").matchAll(importOfPart)) {
       if (call !== "(") needed.add(imported!);

@@ -50,8 +50,8 @@ function unpack(wanted: string, work: string): { folder: string; integrity: stri
   const packed = run("npm", ["pack", "--json", "--pack-destination", place, wanted], { cwd: work });
   const answer = JSON.parse(packed) as unknown;
   // npm 10 and 11 return a list, and later versions an object with the names as keys.
-  const [one] = Object.values(answer as Record<string, { filename: string; integrity: string }>);
-  if (one === undefined) throw new Error(`npm pack ${wanted} packed nothing`);
-  run("tar", ["-C", place, "-xf", join(place, one.filename)]);
-  return { folder: join(place, "package"), integrity: one.integrity };
+  const [first] = Object.values(answer as Record<string, { filename: string; integrity: string }>);
+  if (first === undefined) throw new Error(`npm pack ${wanted} packed nothing`);
+  run("tar", ["-C", place, "-xf", join(place, first.filename)]);
+  return { folder: join(place, "package"), integrity: first.integrity };
 }

@@ -38,7 +38,9 @@ export class Churn {
       this.#steadyAddresses.push(await objects.addressOf(`steady-${index}`));
     }
     await this.#world.router.expectRoute(`${this.#steadyAddresses.at(-1)}/32`);
-    const held = this.#steadyAddresses.flatMap((one) => Array<string>(heldPerService).fill(one));
+    const held = this.#steadyAddresses.flatMap((address) =>
+      Array<string>(heldPerService).fill(address),
+    );
     await Promise.all(held.map((address) => clients.connect(address, true)));
   }
 
@@ -54,7 +56,7 @@ export class Churn {
     this.#living.push({
       paths,
       link,
-      served: Promise.all(wanted.map((one) => clients.connect(one))),
+      served: Promise.all(wanted.map((address) => clients.connect(address))),
     });
   }
 
@@ -131,7 +133,7 @@ export class Churn {
   /** Two nodes, and others in the next round. */
   #someNodes(number: number): string[] {
     const { nodes } = this.#world;
-    return [number, number + 1].map((one) => nodes[one % nodes.length]!);
+    return [number, number + 1].map((index) => nodes[index % nodes.length]!);
   }
 }
 

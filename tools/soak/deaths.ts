@@ -44,8 +44,8 @@ export function explainDeaths(
       explained.delete(member);
       const pauses = speakers.flatMap(({ name, latestPauses }) =>
         latestPauses
-          .filter((one) => one.ms >= longPauseMs && one.atSeconds > atSeconds - aroundSeconds)
-          .map((one) => ({ member: name, ...one })),
+          .filter((pause) => pause.ms >= longPauseMs && pause.atSeconds > atSeconds - aroundSeconds)
+          .map((pause) => ({ member: name, ...pause })),
       );
       printLine({ experiment: "soak-false-death", ...death, pauses });
     }, aroundSeconds * 1000);
@@ -60,7 +60,7 @@ export function explainDeaths(
 export async function killFirst({ speakers, network }: SoakWorld): Promise<number | null> {
   const [victim, ...others] = speakers;
   const death = { "node event": "NodeLeave", "node name": victim!.name };
-  const agreed = Promise.all(others.map((one) => one.logs(death, lastMs)));
+  const agreed = Promise.all(others.map((program) => program.logs(death, lastMs)));
   const killedMs = performance.now();
   network.unplug(victim!.name);
   await victim!.kill();

@@ -21,16 +21,16 @@ export function busyLoops(): LineProgram[] {
 
 function clockJump(offsetMs: number): Fault {
   return async ({ controller }, speaker, ms) => {
-    for (const one of [speaker, controller]) one.order({ kind: "clock", offsetMs });
+    for (const program of [speaker, controller]) program.order({ kind: "clock", offsetMs });
     await pause(ms);
-    for (const one of [speaker, controller]) one.order({ kind: "clock", offsetMs: 0 });
+    for (const program of [speaker, controller]) program.order({ kind: "clock", offsetMs: 0 });
   };
 }
 
 const stalledLog: Fault = async ({ controller }, speaker, ms) => {
-  for (const one of [speaker, controller]) one.stallLog();
+  for (const program of [speaker, controller]) program.stallLog();
   await pause(ms);
-  for (const one of [speaker, controller]) one.readLog();
+  for (const program of [speaker, controller]) program.readLog();
 };
 
 /** The router ends the session and hashes its flows anew, so the other nodes have to forward open connections. */
@@ -47,7 +47,7 @@ const crashedWorker: Fault = async ({ router, nodes }, speaker, ms) => {
 const load: Fault = async (_world, _speaker, ms) => {
   const loops = busyLoops();
   await pause(ms);
-  for (const one of loops) await one.stop("SIGKILL");
+  for (const loop of loops) await loop.stop("SIGKILL");
 };
 
 export class Faults {

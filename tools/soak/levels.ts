@@ -33,7 +33,7 @@ export function levelsOf(samples: readonly Sample[]): Level[] {
   const windows = [samples.slice(0, third), samples.slice(samples.length - third)];
   return (Object.keys(allowances) as Quantity[]).flatMap((quantity) => {
     const [early, late] = windows.map((window) =>
-      median(window.flatMap((one) => one[quantity] ?? [])),
+      median(window.flatMap((sample) => sample[quantity] ?? [])),
     );
     if (early === undefined || late === undefined) return [];
     const { share, amount } = allowances[quantity];

@@ -41,6 +41,6 @@ try {
   printLine({ experiment: "soak", ...plan, ...found, failures });
   process.exitCode = failures.length === 0 ? 0 : 1;
 } finally {
-  for (const one of loops) await one.stop("SIGKILL");
+  for (const loop of loops) await loop.stop("SIGKILL");
 }
 process.exit();

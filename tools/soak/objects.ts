@@ -94,7 +94,9 @@ export class SoakObjects {
 
   /** A real API server forgets events after an hour, and the embedded one never. */
   removeEvents(): Promise<void> {
-    return this.remove(["default", system].map((one) => `/api/v1/namespaces/${one}/events`));
+    return this.remove(
+      ["default", system].map((namespace) => `/api/v1/namespaces/${namespace}/events`),
+    );
   }
 
   async #create(collection: string, object: KubeObject & Record<string, unknown>): Promise<string> {

@@ -23,7 +23,7 @@ export async function soakSpeakers(
   await churn.begin();
   const earlierReports = await deathReports(world);
   // The start of a speaker is one long pause, but not yet one of a member.
-  for (const one of [world.controller, ...world.speakers]) one.longestPause = undefined;
+  for (const program of [world.controller, ...world.speakers]) program.longestPause = undefined;
   world.network.lose(plan.lossPercent);
   say(`${plan.members} speakers agree; ${plan.lossPercent} % loss, ${plan.minutes} minutes`);
   const [faults, sampler] = [new Faults(world, plan.hasLoadPhases), new Sampler(world)];

@@ -62,7 +62,7 @@ export async function startWorld(members: number): Promise<SoakWorld> {
   });
   const startOn = (host: string, file: string, ...words: string[]): Promise<string> =>
     new LineProgram(network.on(host, [process.execPath, join(root, file), ...words])).line(Boolean);
-  await startOn("pods", "test/forwarding/pod-program.ts", ...nodes.map((one) => podAddress(one)));
+  await startOn("pods", "test/forwarding/pod-program.ts", ...nodes.map((node) => podAddress(node)));
   await startOn("peers", "bench/rigs/bgp-routers-program.ts");
   const folder = prepareFolder(cluster);
   const controller = new GaugedProgram({

@@ -26,7 +26,7 @@ export class JsonFields {
    */
   of(node: ast.Node, path: string, bound: Bindings = new Map(), calls = 0): string[] {
     const follow = (next: ast.Node, at = path): string[] => this.of(next, at, bound, calls);
-    if (ast.isArrowFunction(node)) return resultsOf(node).flatMap((one) => follow(one));
+    if (ast.isArrowFunction(node)) return resultsOf(node).flatMap((result) => follow(result));
     const type = this.#checker.getTypeAtLocation(node);
     const typed = type === undefined ? [`${path} ${opaque}`] : this.#ofType(type, path, []);
     const known = typed.filter((line) => !line.endsWith(` ${opaque}`));
@@ -44,7 +44,7 @@ export class JsonFields {
     }
     const followed = ast.isCallExpression(node)
       ? this.#ofCall(node, path, bound, calls + 1)
-      : this.#sourcesOf(node, bound).flatMap((one) => this.of(one, path, bound, calls + 1));
+      : this.#sourcesOf(node, bound).flatMap((source) => this.of(source, path, bound, calls + 1));
     return followed.length > 0 ? [...known, ...followed] : typed;
   }
 
@@ -86,20 +86,20 @@ export class JsonFields {
           .filter(({ name }) => name.getText() === method)
           .map(({ initializer }) => initializer)
       : resultsOf(target);
-    return results.flatMap((one) => this.of(one, path, inner, calls));
+    return results.flatMap((result) => this.of(result, path, inner, calls));
   }
 
   #ofType(type: Type, path: string, around: readonly number[]): string[] {
     if (around.includes(type.id)) return [];
     const inner = (next: Type | undefined, at: string): string[] =>
       next === undefined ? [] : this.#ofType(next, at, [...around, type.id]);
-    if (type.isUnionType()) return type.getTypes().flatMap((one) => inner(one, path));
+    if (type.isUnionType()) return type.getTypes().flatMap((type) => inner(type, path));
     // A sentence is for people, and its wording may change.
     if (type.isStringLiteralType() && /^[\w-]+$/.test(type.value)) {
       return [`${path} string`, `${path} "${type.value}"`];
     }
     const parts = type.isIntersectionType() ? type.getTypes() : [type];
-    const plain = plainKinds.find(([flags]) => parts.some((one) => (one.flags & flags) !== 0));
+    const plain = plainKinds.find(([flags]) => parts.some((part) => (part.flags & flags) !== 0));
     if (plain !== undefined) return plain[1] === "" ? [] : [`${path} ${plain[1]}`];
     return this.#ofObject(type, path, inner);
   }
@@ -114,7 +114,7 @@ export class JsonFields {
       const isList = checker.isArrayLikeType(type);
       if (isList || type.getSymbol()?.name === "Promise") {
         const at = isList ? `${path}[]` : path;
-        return checker.getTypeArguments(type).flatMap((one) => inner(one, at));
+        return checker.getTypeArguments(type).flatMap((arg) => inner(arg, at));
       }
     }
     const [signature] = checker.getSignaturesOfType(type, SignatureKind.Call);

@@ -34,9 +34,9 @@ export async function publicSurface(): Promise<string[]> {
       .map((name) => `variable ${name}`),
     ...jsonSurface(root),
     ...allMetrics().flatMap(({ name, type, labelNames = [] }) =>
-      [name, metricAliases[name] ?? name].flatMap((one) => [
-        `metric ${one} ${type}`,
-        ...labelNames.map((label) => `metric ${one} label ${label}`),
+      [name, metricAliases[name] ?? name].flatMap((metric) => [
+        `metric ${metric} ${type}`,
+        ...labelNames.map((label) => `metric ${metric} label ${label}`),
       ]),
     ),
     ...clusterSurface(),

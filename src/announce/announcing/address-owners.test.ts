@@ -78,7 +78,7 @@ function speakerOn(nodeName: string, awaitsMembers = false) {
     return [...commands.slice(0, -1), ...step({ kind: "continue" })];
   };
   const moves = (...events: SpeakerEvent[]): AddressMove[] =>
-    events.flatMap(step).flatMap((one) => (one.kind === "moved" ? one.move : []));
+    events.flatMap(step).flatMap((command) => (command.kind === "moved" ? command.move : []));
   for (const name of ["kmaster", "knode1", "knode2"]) step(nodeEvent(name));
   return { step, moves };
 }
@@ -175,7 +175,9 @@ describe("moves of addresses", () => {
       ...members("knode1"),
       abilities: new Map([["knode1", parseAbility(nowhere)]]),
     } as never);
-    const reasons = alone.flatMap((one) => (one.kind === "record-event" ? one.note.reason : []));
+    const reasons = alone.flatMap((command) =>
+      command.kind === "record-event" ? command.note.reason : [],
+    );
     assert.deepEqual(reasons, ["NoNodeInSubnet", "nodeAssigned"]);
   });
 
@@ -333,16 +335,16 @@ describe("moves of addresses", () => {
       { kind: "synced" },
     ] as const;
     const api = { ...endpointsOn("knode1"), key: "shop/api" } as SpeakerEvent;
-    const claims = ["192.168.1.240", "192.168.1.241"].map((one) => claim(one, "knode2", 1));
+    const claims = ["192.168.1.240", "192.168.1.241"].map((address) => claim(address, "knode2", 1));
     const commands = [...known, api, ...claims, members("kmaster", "knode1", "knode2")].flatMap(
       step,
     );
     assert.deepEqual(
-      commands.flatMap((one) => (one.kind === "announce" ? one.service : [])),
+      commands.flatMap((command) => (command.kind === "announce" ? command.service : [])),
       [],
     );
-    const wanted = commands.flatMap((one) =>
-      one.kind === "use" && one.use.isToClaim === true ? one.use.address : [],
+    const wanted = commands.flatMap((command) =>
+      command.kind === "use" && command.use.isToClaim === true ? command.use.address : [],
     );
     assert.deepEqual(wanted, ["192.168.1.241"]);
     const detail = 'so that the nodes\' shares of addresses are even, node "kmaster" claimed it';

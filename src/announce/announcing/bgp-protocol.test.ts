@@ -50,9 +50,9 @@ function speaker(config: Config, more: { bgpType?: string } = {}) {
     protocols: [new BgpProtocol(options)],
   });
   const step = (...events: SpeakerEvent[]) => events.flatMap((event) => machine.step(event));
-  const accepted = (one: Config): SpeakerEvent => ({
+  const accepted = (config: Config): SpeakerEvent => ({
     kind: "config",
-    outcome: { kind: "accepted", config: one, warnings: [] },
+    outcome: { kind: "accepted", config: config, warnings: [] },
   });
   const start = step(node(), on("n1"), accepted(config), { kind: "synced" }, web());
   return { step, start, accepted };
@@ -60,14 +60,16 @@ function speaker(config: Config, more: { bgpType?: string } = {}) {
 
 /** The announced routes by peer, and the reasons of withdrawals. */
 const reported = (commands: readonly Command[]) =>
-  commands.flatMap((one) => {
-    if (one.kind === "peers") return `peers ${one.peers.map(({ name }) => name).join()}`;
-    if (one.kind === "announce") {
-      return [...one.announcement.payload].map(
+  commands.flatMap((command) => {
+    if (command.kind === "peers") return `peers ${command.peers.map(({ name }) => name).join()}`;
+    if (command.kind === "announce") {
+      return [...command.announcement.payload].map(
         ([name, paths]) => `${name} ${paths.map(({ prefix }) => formatPrefix(prefix)).join()}`,
       );
     }
-    return one.kind === "log" && "reason" in one.fields ? String(one.fields["reason"]) : [];
+    return command.kind === "log" && "reason" in command.fields
+      ? String(command.fields["reason"])
+      : [];
   });
 
 /** A peer with one of our annotations. */
@@ -128,8 +130,8 @@ describe("BGP as a protocol", () => {
     const fast = { name: "fast", echoMode: false, passiveMode: false };
     const withProfile = { ...plain, bfdProfiles: new Map([["fast", fast]]) };
     const { step, accepted } = speaker(withProfile);
-    const passedOn = (one: Config) =>
-      step(accepted(one)).flatMap((command) =>
+    const passedOn = (config: Config) =>
+      step(accepted(config)).flatMap((command) =>
         command.kind === "peers" ? [[command.bfdProfiles.size, command.bgpExtras]] : [],
       );
     assert.deepEqual(passedOn(plain), [[0, ""]]);
@@ -148,7 +150,7 @@ describe("BGP as a protocol", () => {
   it("BGP-78: leaves slowly where the node is excluded, and at once where nothing here can serve", () => {
     const { step } = speaker(config);
     const handedOver = (commands: readonly Command[]) =>
-      commands.flatMap((one) => (one.kind === "withdraw" ? [one.isHandedOver] : []));
+      commands.flatMap((command) => (command.kind === "withdraw" ? [command.isHandedOver] : []));
     const label = { "node.kubernetes.io/exclude-from-external-load-balancers": "" };
     assert.deepEqual(handedOver(step(node(label))), [true]);
     step(node());
@@ -165,10 +167,10 @@ describe("BGP as a protocol", () => {
       }),
     );
     const sent = (commands: readonly Command[]) =>
-      commands.flatMap((one) =>
-        one.kind !== "announce"
+      commands.flatMap((command) =>
+        command.kind !== "announce"
           ? []
-          : [...one.announcement.payload].map(([name, [path]]) => [
+          : [...command.announcement.payload].map(([name, [path]]) => [
               name,
               path?.localPref,
               path?.communities.map((each) => `${each >>> 16}:${each & 0xffff}`).join(),
@@ -206,7 +208,9 @@ describe("BGP as a protocol", () => {
       { kind: "endpoints", key: "shop/later", endpoints },
       { ...later, service: { ...later.service, metadata: created, status } },
     );
-    const notes = waiting.flatMap((one) => (one.kind === "record-event" ? [one.note] : []));
+    const notes = waiting.flatMap((command) =>
+      command.kind === "record-event" ? [command.note] : [],
+    );
     assert.deepEqual(
       notes.map(({ reason, object }) => [reason, object.name]),
       [["PrefixLimitReached", "later"]],
@@ -239,7 +243,7 @@ address-pools: [{name: wan, protocol: bgp, addresses: [203.0.113.0/24]}]`);
     assert.deepEqual(reported(step(node(labels))), ["peer1 203.0.113.5/32"]);
     const metadata = { name: "n1", labels, annotations: { "metallb-ts/evacuated": "" } };
     const commands = step({ kind: "node", name: "n1", node: { metadata } });
-    assert.ok(commands.some((one) => one.kind === "withdraw" && one.isHandedOver));
+    assert.ok(commands.some((command) => command.kind === "withdraw" && command.isHandedOver));
   });
 });
 
@@ -247,8 +251,8 @@ describe("what routers choose a node by", () => {
   const inner = peer("inner", { peerAddress: "192.0.2.2", peerASN: 64600 });
   const resources = {
     pools: [pool("lan", { addresses: ["203.0.113.0/24", "2001:db8:1::/64"] })],
-    peers: [peer("outer", { dualStackAddressFamily: true }), inner].map((one) =>
-      withSettings(one, { "drain-on-cordon": "true" }),
+    peers: [peer("outer", { dualStackAddressFamily: true }), inner].map((peer) =>
+      withSettings(peer, { "drain-on-cordon": "true" }),
     ),
     nodes: new Map([
       ["n1", { zone: "a" }],
@@ -259,7 +263,8 @@ describe("what routers choose a node by", () => {
     speaker(configOf({ ...resources, bgpAdvertisements }, { scope: { nodeName: "n1" } }));
   /** One attribute of each path in the last announcement, by peer. */
   const sent = (commands: readonly Command[], field: "prepends" | "med" | "weight") => {
-    const routes = commands.findLast((one) => one.kind === "announce")?.announcement.payload ?? [];
+    const routes =
+      commands.findLast((command) => command.kind === "announce")?.announcement.payload ?? [];
     return Object.fromEntries(
       [...routes].map(([name, paths]) => [name, paths.map((path) => path[field])]),
     );
@@ -307,7 +312,7 @@ describe("what routers choose a node by", () => {
     const slice = (addressType: string, ...addresses: string[]) => ({
       metadata: { name: addressType },
       addressType,
-      endpoints: addresses.map((one) => ({ addresses: [one], nodeName: "n1" })),
+      endpoints: addresses.map((address) => ({ addresses: [address], nodeName: "n1" })),
     });
     const endpoints = endpointsOfSlices([
       slice("IPv4", "10.1.0.1", "10.1.0.2", "10.1.0.3"),

@@ -80,7 +80,7 @@ export class BgpProtocol implements Protocol<BgpRoutes, BgpCommand> {
     this.#follow(config);
     // Most changes of a Node object are heartbeats.
     const now = this.#nodeFacts();
-    if (now.every((one, at) => one === before[at])) return undefined;
+    if (now.every((peer, at) => peer === before[at])) return undefined;
     this.#forget();
     return { services: "all", cause: "node" };
   }
@@ -113,7 +113,7 @@ export class BgpProtocol implements Protocol<BgpRoutes, BgpCommand> {
     const peers = all.filter(({ nodeSelectors }) => matchesAnySelector(nodeSelectors, labels));
     const isSame =
       peers.length === this.#peers.length &&
-      peers.every((one, at) => one === this.#peers[at]) &&
+      peers.every((peer, at) => peer === this.#peers[at]) &&
       bfdProfiles === this.#bfdProfiles &&
       bgpExtras === this.#bgpExtras;
     if (!isSame) this.#peers = peers;
@@ -139,15 +139,15 @@ export class BgpProtocol implements Protocol<BgpRoutes, BgpCommand> {
     if (this.#isCompared) return [];
     this.#isCompared = true;
     const all = this.#limits.areSet ? [...services()] : [];
-    return this.#limits.compare(all.map((one) => this.#wantedBy(one)));
+    return this.#limits.compare(all.map((service) => this.#wantedBy(service)));
   }
 
   /** The result is cached, as most Services have not changed since the last comparison. */
-  #wantedBy(one: AnnounceableService): WantedRoutes {
-    const { key, service, endpoints, pool } = one;
+  #wantedBy(announced: AnnounceableService): WantedRoutes {
+    const { key, service, endpoints, pool } = announced;
     const known = this.#wanted.get(service);
     if (known?.endpoints === endpoints && known.pool === pool) return known.wanted;
-    const routes = this.#routesTo(one);
+    const routes = this.#routesTo(announced);
     const wanted = {
       key,
       createdAt: service.createdAt,
@@ -200,9 +200,10 @@ export class BgpProtocol implements Protocol<BgpRoutes, BgpCommand> {
     const spoken = isLegacy ? ips.filter(({ family }) => family === 4) : ips;
     // With the policy Cluster every node spreads its traffic over all endpoints, so all nodes are worth the same.
     const isWeighted =
-      known.view.externalTrafficPolicy === "Local" && found.some((one) => one.isWeighted);
+      known.view.externalTrafficPolicy === "Local" &&
+      found.some((advertisement) => advertisement.isWeighted);
     const localEndpoints = isWeighted
-      ? endpoints.filter((one) => one.nodeName === nodeName)
+      ? endpoints.filter((endpoint) => endpoint.nodeName === nodeName)
       : undefined;
     return this.#routesByPeer(
       found,
@@ -221,13 +222,15 @@ export class BgpProtocol implements Protocol<BgpRoutes, BgpCommand> {
     pathsFor: (forPeer: readonly BgpAdvertisement[], session: Session) => readonly BgpPath[],
   ): BgpRoutes {
     const routes = new Map<string, readonly BgpPath[]>();
-    this.#sessions ??= this.#peers.map((one) => this.#sessionWith(one));
+    this.#sessions ??= this.#peers.map((peer) => this.#sessionWith(peer));
     const shared = new Map<string, readonly BgpPath[]>();
     const namesPeers = found.some(({ peers }) => peers !== undefined);
     for (const session of this.#sessions) {
       const { peer, kind } = session;
       const forPeer = namesPeers ? found.filter(({ peers }) => peers?.has(peer) ?? true) : found;
-      const key = namesPeers ? `${kind} ${forPeer.map((one) => found.indexOf(one)).join()}` : kind;
+      const key = namesPeers
+        ? `${kind} ${forPeer.map((advertisement) => found.indexOf(advertisement)).join()}`
+        : kind;
       const paths = shared.get(key) ?? pathsFor(forPeer, session);
       shared.set(key, paths);
       if (paths.length > 0) routes.set(peer, paths);
@@ -237,7 +240,9 @@ export class BgpProtocol implements Protocol<BgpRoutes, BgpCommand> {
 
   #sessionWith(peer: Peer): Session {
     const facts = {
-      families: ([4, 6] as const).filter((one) => carriesFamily(peer, one, this.#options.bgpType)),
+      families: ([4, 6] as const).filter((family) =>
+        carriesFamily(peer, family, this.#options.bgpType),
+      ),
       isLast: isLastResort(peer, this.#node),
       isInternal: isInternalPeer(peer),
       standbyPrepends: this.#standbyPrepends?.get(peer.name),

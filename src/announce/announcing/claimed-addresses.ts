@@ -18,8 +18,8 @@ export class ClaimedAddresses {
   /** Returns what changed after a decision about the Service: at most two addresses. */
   follow(service: string, { before, after }: OwnerChange): ClaimedAddressUse[] {
     const [was, is] = [before?.claim, after?.claim];
-    const addresses = new Set([was, is].flatMap((one) => one?.address ?? []));
-    const uses = [...addresses].map((one) => this.#useOf(one));
+    const addresses = new Set([was, is].flatMap((claim) => claim?.address ?? []));
+    const uses = [...addresses].map((address) => this.#useOf(address));
     if (was !== undefined) this.#remove(service, was.address);
     if (is !== undefined) this.#add(service, is);
     return uses.flatMap((use) => {
@@ -30,13 +30,13 @@ export class ClaimedAddresses {
 
   #useOf(address: string): ClaimedAddressUse {
     const claims = [...(this.#services.get(address)?.values() ?? [])];
-    const isHeld = claims.some((one) => one.isHeld);
+    const isHeld = claims.some((claim) => claim.isHeld);
     return {
       address,
       isWanted: claims.length > 0,
       isHeld,
-      ...(claims.some((one) => one.isTakenOver) && { isTakenOver: true }),
-      ...(!isHeld && claims.some((one) => one.isToClaim) && { isToClaim: true }),
+      ...(claims.some((claim) => claim.isTakenOver) && { isTakenOver: true }),
+      ...(!isHeld && claims.some((claim) => claim.isToClaim) && { isToClaim: true }),
     };
   }
 

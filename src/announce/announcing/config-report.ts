@@ -67,7 +67,9 @@ function errorFields(findings: readonly Finding[]): Readonly<Record<string, unkn
 }
 
 function warningLogs(warnings: readonly Finding[]): SpeakerCommand[] {
-  const shown = warnings.slice(0, maxFindings).map((one) => log("warn", { msg: findingText(one) }));
+  const shown = warnings
+    .slice(0, maxFindings)
+    .map((warning) => log("warn", { msg: findingText(warning) }));
   const omitted = warnings.length - shown.length;
   return omitted > 0 ? [...shown, log("warn", { msg: `and ${omitted} more warnings` })] : shown;
 }

@@ -59,7 +59,7 @@ export function electLegacy(
     claimed: undefined,
     isToClaim: false,
     objectionTo: (node) => {
-      const isReady = endpoints.some((one) => one.isReady && one.nodeName === node);
+      const isReady = endpoints.some((endpoint) => endpoint.isReady && endpoint.nodeName === node);
       if (!isReady) {
         return { because: "endpoints", detail: "no endpoint of the service is ready on it" };
       }

@@ -134,10 +134,13 @@ export class Layer2Protocol implements Protocol<Layer2Payload, Layer2Command> {
   #takeInterfaces(names: ReadonlySet<string>): Review | undefined {
     const before = this.#interfaces;
     this.#interfaces = names;
-    if (before?.size === names.size && [...names].every((one) => before.has(one))) return undefined;
+    if (before?.size === names.size && [...names].every((name) => before.has(name)))
+      return undefined;
     const isConcerned = ({ owner, interfaces }: OwnerRecord): boolean =>
       owner === this.#self && interfaces !== undefined;
-    const services = [...this.#owners].filter(([, one]) => isConcerned(one)).map(([key]) => key);
+    const services = [...this.#owners]
+      .filter(([, record]) => isConcerned(record))
+      .map(([key]) => key);
     return { services, cause: "node" };
   }
 
@@ -342,7 +345,7 @@ export class Layer2Protocol implements Protocol<Layer2Payload, Layer2Command> {
   #isReachable(interfaces: ReadonlySet<string> | undefined): boolean {
     const local = this.#interfaces;
     if (interfaces === undefined || local === undefined) return true;
-    return [...interfaces].some((one) => local.has(one));
+    return [...interfaces].some((nic) => local.has(nic));
   }
 
   #notes(

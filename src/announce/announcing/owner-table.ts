@@ -61,7 +61,9 @@ export class OwnerTable {
 
 /** Whether the change matters outside: another owner, other addresses or interfaces, or another reason. */
 export function isOtherOwner({ before, after }: OwnerChange): boolean {
-  const [was, is] = [before, after].map((one) => (one?.owner === undefined ? undefined : one));
+  const [was, is] = [before, after].map((record) =>
+    record?.owner === undefined ? undefined : record,
+  );
   if (was === undefined || is === undefined) return was !== is;
   return (
     was.owner !== is.owner ||

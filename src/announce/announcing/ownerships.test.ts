@@ -55,7 +55,7 @@ for (const [family, prefix, vip] of [
               ];
             }),
         );
-      const one: ServiceEndpoint = { nodeName: "knode1", isReady: true, canServe: true };
+      const endpoint: ServiceEndpoint = { nodeName: "knode1", isReady: true, canServe: true };
       const node = (name: string): SpeakerEvent => ({
         kind: "node",
         name,
@@ -64,7 +64,7 @@ for (const [family, prefix, vip] of [
       step(
         ...nodes.map(node),
         service(vip),
-        { kind: "endpoints", key, endpoints: [one] },
+        { kind: "endpoints", key, endpoints: [endpoint] },
         { kind: "synced" },
       );
       return { step, ready: step(members(...nodes), lan()) };

@@ -82,11 +82,11 @@ describe("PrefixLimits", () => {
                   (routes.get("tor") ?? []).map(({ prefix }) => prefix.first),
                 ),
               );
-            const sent = prefixesOf(all.filter((one) => !isWaiting(one)));
+            const sent = prefixesOf(all.filter((routes) => !isWaiting(routes)));
             assert.ok(sent.size <= max);
             const now = new Set(all.filter(isWaiting).map(({ key }) => key));
-            for (const one of all.filter(isWaiting)) {
-              assert.ok(new Set([...sent, ...prefixesOf([one])]).size > max, "it would fit");
+            for (const routes of all.filter(isWaiting)) {
+              assert.ok(new Set([...sent, ...prefixesOf([routes])]).size > max, "it would fit");
             }
             assert.deepEqual(
               changed,

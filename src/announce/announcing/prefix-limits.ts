@@ -79,10 +79,12 @@ export class PrefixLimits {
         const text = formatPrefix(prefix);
         if (!prefixes[prefix.family].has(text)) more[prefix.family].add(text);
       }
-      const isTaken = families.every((one) => prefixes[one].size + more[one].size <= limit);
+      const isTaken = families.every(
+        (family) => prefixes[family].size + more[family].size <= limit,
+      );
       (isTaken ? taken : left).add(key);
       if (!isTaken) continue;
-      for (const one of families) for (const text of more[one]) prefixes[one].add(text);
+      for (const family of families) for (const text of more[family]) prefixes[family].add(text);
     }
     return [taken, left];
   }

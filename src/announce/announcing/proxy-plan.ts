@@ -24,12 +24,12 @@ export interface ProxiedInterface {
   readonly mac: MacAddress;
 }
 
-type Match = (one: InterfaceAbility, other: InterfaceAbility) => boolean;
+type Match = (own: InterfaceAbility, other: InterfaceAbility) => boolean;
 
 /** Interfaces without a common subnet, such as VLANs without an address, have the same name on all nodes as a rule. */
 const matches: readonly Match[] = [
-  (one, other) => one.subnets.some((a) => other.subnets.some((b) => comparePrefixes(a, b) === 0)),
-  (one, other) => one.name === other.name,
+  (own, other) => own.subnets.some((a) => other.subnets.some((b) => comparePrefixes(a, b) === 0)),
+  (own, other) => own.name === other.name,
 ];
 
 /** `speakers`: what the interfaces of the living speakers can answer, including those of `self`. */
@@ -57,7 +57,7 @@ function ableBeside(
 ): ReadonlyMap<string, string> {
   const found = new Map<string, string>();
   for (const [node, { interfaces }] of speakers) {
-    const on = interfaces.values().find((one) => canAnswerNow(one) && match(one, theirs));
+    const on = interfaces.values().find((nic) => canAnswerNow(nic) && match(nic, theirs));
     if (on !== undefined) found.set(node, on.name);
   }
   return found;

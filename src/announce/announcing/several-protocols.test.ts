@@ -21,7 +21,7 @@ const web = (ip: string): Service => ({
 const everywhere = (nodeName: string): Protocol<undefined, never> => ({
   name: "everywhere",
   decide: ({ endpoints }) =>
-    endpoints.some((one) => one.nodeName === nodeName)
+    endpoints.some((endpoint) => endpoint.nodeName === nodeName)
       ? { kind: "announce", payload: undefined }
       : { kind: "withdraw", reason: "noEndpointHere" },
 });
@@ -53,18 +53,18 @@ function speakerOn(nodeName: string) {
 }
 
 const said = (commands: readonly (SpeakerCommand<unknown> | ProtocolCommand)[]) =>
-  commands.flatMap((one) => {
-    if (one.kind === "announce" || one.kind === "withdraw")
-      return `${one.kind} ${one.announcement.protocol}`;
-    return one.kind === "record-event" ? one.note.message : [];
+  commands.flatMap((command) => {
+    if (command.kind === "announce" || command.kind === "withdraw")
+      return `${command.kind} ${command.announcement.protocol}`;
+    return command.kind === "record-event" ? command.note.message : [];
   });
 
 describe("several protocols", () => {
   it("each decide for themselves, with events and reasons of their own", () => {
     const service: SpeakerEvent = { kind: "service", key, service: web("192.0.2.1") };
     const started = ["n1", "n2"].map((name) => {
-      const one = speakerOn(name);
-      return { ...one, commands: one.step(one.endpointsOn("n1", "n2"), service) };
+      const speaker = speakerOn(name);
+      return { ...speaker, commands: speaker.step(speaker.endpointsOn("n1", "n2"), service) };
     });
     const layer2 = started.filter(({ speaker }) => speaker.announced.get(key)?.has("layer2"));
     assert.equal(layer2.length, 1);
@@ -81,7 +81,7 @@ describe("several protocols", () => {
     const withdrawn = step(endpointsOn("n3"));
     assert.deepEqual([...speaker.announced.get(key)!.keys()], ["layer2"]);
     assert.ok(said(withdrawn).includes("withdraw everywhere"));
-    const log = withdrawn.find((one) => one.kind === "log" && "reason" in one.fields);
+    const log = withdrawn.find((command) => command.kind === "log" && "reason" in command.fields);
     assert.ok(log?.kind === "log");
     assert.deepEqual(
       [log.fields["reason"], log.fields["protocol"]],

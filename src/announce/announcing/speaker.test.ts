@@ -239,7 +239,7 @@ describe("speaker", () => {
     assert.ok(taken.every((change) => change.startsWith("announce")));
     const given = links("eth0!down", "eth0").filter(({ kind }) => kind === "withdraw");
     assert.equal(given.length, 8);
-    assert.ok(given.every((one) => one.kind === "withdraw" && one.isHandedOver));
+    assert.ok(given.every((command) => command.kind === "withdraw" && command.isHandedOver));
     assert.equal(changes(links("eth0", "eth0")).length, size);
     assert.deepEqual(changes(links("eth0", "eth0;eth1")), []);
   });
@@ -249,8 +249,8 @@ describe("speaker", () => {
     const names = Array.from({ length: 100 }, (_, index) => `s${index}`);
     for (const name of names) {
       const key = `shop/${name}`;
-      const one = service(name, "192.168.1.240");
-      assert.deepEqual(changes(speaker.step({ kind: "service", key, service: one })), []);
+      const web = service(name, "192.168.1.240");
+      assert.deepEqual(changes(speaker.step({ kind: "service", key, service: web })), []);
       speaker.step({ kind: "endpoints", key, endpoints: on("n1") });
     }
     speaker.step({ kind: "config", outcome: outcomeOf(configText, speaker) });

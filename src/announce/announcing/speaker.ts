@@ -156,7 +156,7 @@ export class Speaker<Payload = unknown, Own extends { readonly kind: string } = 
     setOrDelete(this.#services, key, known);
     const sharers = this.#sharers.set(key, known && sharerOf(known));
     this.#notifyProtocols(event);
-    return [key, ...sharers].flatMap((one) => this.#handleOne(one, "service"));
+    return [key, ...sharers].flatMap((serviceKey) => this.#handleOne(serviceKey, "service"));
   }
 
   /** Endpoints are often written without a change that matters to an election. Such events are ignored. */
@@ -265,8 +265,8 @@ export class Speaker<Payload = unknown, Own extends { readonly kind: string } = 
 
   *#announceable(): IterableIterator<AnnounceableService> {
     for (const key of this.#services.keys()) {
-      const one = this.#announceableService(key);
-      if (typeof one === "object") yield one;
+      const service = this.#announceableService(key);
+      if (typeof service === "object") yield service;
     }
   }
 
@@ -299,7 +299,7 @@ export class Speaker<Payload = unknown, Own extends { readonly kind: string } = 
     if (typeof found === "string") {
       return this.#protocols.flatMap((protocol) => this.#release(protocol, key, found));
     }
-    const commands = this.#protocols.flatMap((one) => this.#decide(one, found, cause));
+    const commands = this.#protocols.flatMap((protocol) => this.#decide(protocol, found, cause));
     const { protocol } = found.pool;
     const isSupported =
       protocol === undefined || this.#protocols.some(({ name }) => name === protocol);

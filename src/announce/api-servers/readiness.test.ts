@@ -5,7 +5,7 @@ import { afterRound, type ServerHealth, writerAmong } from "./index.ts";
 /** Servers are the letters a to c. Each round has those that passed, and its result those that count as ready. */
 function readyAfter(first: string, ...rounds: string[]): string[] {
   let state: ReadonlyMap<string, ServerHealth> = new Map(
-    ["a", "b", "c"].map((one) => [one, { isReady: first.includes(one), against: 0 }]),
+    ["a", "b", "c"].map((name) => [name, { isReady: first.includes(name), against: 0 }]),
   );
   return rounds.map((passed) => {
     state = afterRound(state, new Set(passed));

@@ -19,7 +19,7 @@ export function afterRound(
 ): ReadonlyMap<string, ServerHealth> {
   if (passed.size === 0) return before;
   const after = new Map(
-    before.entries().map(([address, one]) => [address, next(one, passed.has(address))]),
+    before.entries().map(([address, health]) => [address, next(health, passed.has(address))]),
   );
   if (after.values().some(({ isReady }) => isReady)) return after;
   return new Map(

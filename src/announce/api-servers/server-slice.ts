@@ -32,8 +32,8 @@ export function apiServersIn(
       const [ip, port] = [parseAddress(address), ports?.[0]?.port];
       if (ip === undefined || !port) return [];
       const node = nodes.values().find(({ status }) =>
-        status?.addresses?.some((one) => {
-          const own = parseAddress(one.address);
+        status?.addresses?.some((address) => {
+          const own = parseAddress(address.address);
           return own !== undefined && isSameAddress(own, ip);
         }),
       );
@@ -79,7 +79,7 @@ export function sliceOf(
     addressType: `IPv${familyOfText(first)}`,
     ports: ports
       .filter(({ protocol = "TCP" }) => protocol === "TCP")
-      .map((one) => ({ name: one.name ?? "", port, protocol: "TCP" })),
+      .map((servicePort) => ({ name: servicePort.name ?? "", port, protocol: "TCP" })),
     endpoints: servers.map(({ address, nodeName, isReady }) => ({
       addresses: [address],
       conditions: { ready: isReady, serving: isReady },

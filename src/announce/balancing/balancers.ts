@@ -56,7 +56,7 @@ function parseReports(text: string): PathReport[] {
     const [subnet, mark] = [item.slice(0, 6), item.slice(6)];
     const states = Object.keys(stateMarks) as PathState[];
     // A state of a later release keeps balancing off.
-    const state = states.find((one) => stateMarks[one] === mark) ?? "failing";
+    const state = states.find((state) => stateMarks[state] === mark) ?? "failing";
     return /^[46][0-9a-f]{5}$/.test(subnet) ? { subnet, state } : [];
   });
 }

@@ -28,14 +28,14 @@ export class SharerWishes {
   /** Undefined: the Service shares no address. Returns the other Services whose combined wish has changed. */
   set(service: string, sharer: Sharer | undefined): string[] {
     const former = this.#sharers.get(service);
-    const addresses = new Set([former, sharer].flatMap((one) => one?.address ?? []));
+    const addresses = new Set([former, sharer].flatMap((sharer) => sharer?.address ?? []));
     const before = [...addresses].map((address) => [address, this.#wishAt(address)] as const);
     if (former !== undefined) this.#remove(service, former);
     if (sharer !== undefined) this.#add(service, sharer);
     return before
       .filter(([address, wish]) => this.#wishAt(address) !== wish)
       .flatMap(([address]) => [...(this.#services.get(address)?.values() ?? [])])
-      .flatMap((services) => [...services].filter((one) => one !== service));
+      .flatMap((services) => [...services].filter((otherService) => otherService !== service));
   }
 
   #wishAt(address: string): BalanceWish {

@@ -54,7 +54,7 @@ function readyPods(
   { endpoints, addresses, ports }: KnownSlice,
   { ip: { family }, port: { name = "" }, silent }: WantedPods,
 ): AddressAndPort[] {
-  const port = ports.find((one) => (one.name ?? "") === name)?.port;
+  const port = ports.find((port) => (port.name ?? "") === name)?.port;
   if (!port) return [];
   return endpoints.flatMap(({ isReady, nodeName = "" }, index) => {
     const ip = isReady && !silent.has(nodeName) ? parseAddress(addresses[index] ?? "") : undefined;

@@ -18,8 +18,10 @@ function after(
   owners: ReadonlyMap<string, string>,
   isClaimedNow: (address: string) => boolean,
 ): SpreadAddress[] {
-  return addresses.map((one) =>
-    isClaimedNow(one.address) ? { ...one, at: owners.get(one.address)!, isClaimed: true } : one,
+  return addresses.map((address) =>
+    isClaimedNow(address.address)
+      ? { ...address, at: owners.get(address.address)!, isClaimed: true }
+      : address,
   );
 }
 
@@ -27,7 +29,12 @@ function after(
 const anyUniform = fc
   .array(fc.record({ at: fc.constantFrom(...names), isClaimed: fc.boolean() }), { maxLength: 60 })
   .map((all) =>
-    all.map((one, index) => ({ ...one, address: `x${index}`, candidates: names, isFixed: false })),
+    all.map((address, index) => ({
+      ...address,
+      address: `x${index}`,
+      candidates: names,
+      isFixed: false,
+    })),
   );
 const anyMixed = fc
   .array(fc.tuple(fc.subarray(names, { minLength: 1 }), fc.nat(), fc.boolean(), fc.boolean()), {
@@ -98,7 +105,7 @@ function isBetter(a: Worth, b: Worth): boolean {
     a.moves - b.moves,
     a.claimedMoves - b.claimedMoves,
   ];
-  return (differences.find((one) => one !== 0) ?? 0) < 0;
+  return (differences.find((difference) => difference !== 0) ?? 0) < 0;
 }
 
 /** Tries all spreads: the most even ones, and of these the one with the fewest moves. */
@@ -124,9 +131,9 @@ function couldBeMoreEven(addresses: readonly SpreadAddress[], owners: ReadonlyMa
   return names.some((donor) => {
     const reached = new Set([donor]);
     for (const name of reached) {
-      for (const one of addresses) {
-        if (one.isFixed || owners.get(one.address) !== name) continue;
-        for (const to of one.candidates) reached.add(to);
+      for (const address of addresses) {
+        if (address.isFixed || owners.get(address.address) !== name) continue;
+        for (const to of address.candidates) reached.add(to);
       }
     }
     return [...reached].some((name) => loads.get(name)! <= loads.get(donor)! - 2);
@@ -238,7 +245,7 @@ describe("the spread of addresses", () => {
         const some = after(addresses, owners, (address) => claims[Number(address.slice(1))]!);
         const then = spreadAddresses(some);
         const left = some.filter(({ address, at }) => then.get(address) !== at);
-        assert.equal(left.length, toMove.filter((one) => !isClaimedNow(one)).length);
+        assert.equal(left.length, toMove.filter((address) => !isClaimedNow(address)).length);
       }),
       { numRuns: 1000 },
     );

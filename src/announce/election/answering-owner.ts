@@ -93,8 +93,8 @@ export function whyNotReady(ability: AnsweringAbility, task: AnsweringTask): str
   if (isSubnetAware && inSubnet.length === 0 && (interfaces === undefined || asked.length > 0)) {
     return `${noneOf(interfaces && asked)} address in the subnet of ${formatAddress(ip)}`;
   }
-  const [one] = fitting;
-  if (one !== undefined) return whyNot(one, ip);
+  const [first] = fitting;
+  if (first !== undefined) return whyNot(first, ip);
   if (interfaces === undefined) return "it has no interface that could answer";
   const names = [...interfaces].sort();
   return names.length === 1
@@ -111,9 +111,9 @@ function noneOf(asked: readonly InterfaceAbility[] | undefined): string {
     : `none of its interfaces ${names.join(", ")} has an`;
 }
 
-function whyNot(one: InterfaceAbility, { family }: IpAddress): string {
-  const { name, link, families } = one;
-  if (canAnswerNow(one) && !families.includes(family)) {
+function whyNot(ability: InterfaceAbility, { family }: IpAddress): string {
+  const { name, link, families } = ability;
+  if (canAnswerNow(ability) && !families.includes(family)) {
     return `its interface ${name} cannot answer for IPv${family}`;
   }
   switch (link) {

@@ -79,7 +79,10 @@ function ownersInTurn({ succession, advertised, abilityOf }: CandidateRankingInp
 
 /** Whether subnets should count, but no speaker has reported any. */
 function lacksSubnets({ hasReports, advertised }: CandidateRankingInput): boolean {
-  return !hasReports && advertised.advertisements.some((one) => one.isSubnetAware === true);
+  return (
+    !hasReports &&
+    advertised.advertisements.some((advertisement) => advertisement.isSubnetAware === true)
+  );
 }
 
 function firstPlace(

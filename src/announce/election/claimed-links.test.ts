@@ -99,7 +99,7 @@ describe("claims and failed links", () => {
     const subjects = Array.from({ length: 20 }, (_, index) => subjectOf(index + 1));
     for (const { ip } of subjects.slice(0, 5)) claims.set(formatAddress(ip), "b");
     election.spread(subjects);
-    const owners = subjects.map((one) => election.elect(one).owner);
+    const owners = subjects.map((subject) => election.elect(subject).owner);
     const countOf = (name: string) => owners.filter((owner) => owner === name).length;
     assert.deepEqual(nodes.map(countOf), [10, 0, 10]);
   });
@@ -109,7 +109,9 @@ describe("claims and failed links", () => {
     const { election, subjectOf } = electionOf({ b: half }, { spread: "bounded" });
     const subjects = [...Array(9).keys()].flatMap((n) => [subjectOf(n + 1), subjectOf(n + 201)]);
     election.spread(subjects);
-    const ofB = subjects.filter((one) => election.elect(one).owner === "b").map(({ ip }) => ip);
+    const ofB = subjects
+      .filter((subject) => election.elect(subject).owner === "b")
+      .map(({ ip }) => ip);
     assert.equal(ofB.length, 6);
     assert.ok(ofB.every(({ value }) => (value & 255n) > 200n));
   });

@@ -183,5 +183,7 @@ function areSame(
   some: ReadonlyMap<string, AnsweringAbility>,
   others: ReadonlyMap<string, AnsweringAbility>,
 ): boolean {
-  return some.size === others.size && [...some].every(([name, one]) => others.get(name) === one);
+  return (
+    some.size === others.size && [...some].every(([name, ability]) => others.get(name) === ability)
+  );
 }

@@ -65,7 +65,7 @@ function candidates(world: World = {}, wish: ServiceWish = {}) {
   const { nodes = threeNodes, abilities, metallbSpeakers = new Set(), announcer } = world;
   const { speakers = abilities && new Set(nodes.keys()), generation = "modern", ...more } = world;
   const electorate = new Electorate(world.ignoresExcludeLabel ?? false);
-  for (const [name, one] of nodes) electorate.setNode(name, one);
+  for (const [name, node] of nodes) electorate.setNode(name, node);
   if (speakers !== undefined) electorate.setMembers(speakers, abilities);
   const subject = {
     service: serviceOf(wish),

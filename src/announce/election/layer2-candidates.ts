@@ -58,7 +58,7 @@ export function layer2Candidates(
     hasReports,
     metallbSpeakers,
   });
-  for (const one of places.excluded) others.push({ ...one, eligible: false });
+  for (const candidate of places.excluded) others.push({ ...candidate, eligible: false });
   const ranked = places.ranked.map(({ node, reason }, index) => {
     const interfaces = interfacesOn(advertisements, node);
     return {
@@ -70,13 +70,16 @@ export function layer2Candidates(
     };
   });
   others.sort((a, b) => (a.node < b.node ? -1 : 1));
-  return [...ranked, ...others].map((one) => withLinks(one, abilityOf(one.node)));
+  return [...ranked, ...others].map((candidate) => withLinks(candidate, abilityOf(candidate.node)));
 }
 
-function withLinks(one: Layer2Candidate, ability: AnsweringAbility | undefined): Layer2Candidate {
-  if (ability === undefined) return one;
+function withLinks(
+  candidate: Layer2Candidate,
+  ability: AnsweringAbility | undefined,
+): Layer2Candidate {
+  if (ability === undefined) return candidate;
   const text = formatAbility(ability, Number.MAX_SAFE_INTEGER);
-  return { ...one, links: text.split(";").filter((item) => item !== "") };
+  return { ...candidate, links: text.split(";").filter((item) => item !== "") };
 }
 
 /** The election of one generation for this address. */

@@ -111,7 +111,7 @@ const anyAbility = fc
     ];
     return {
       reportsLinks: true,
-      interfaces: new Map(interfaces.map((one) => [one.name, one])),
+      interfaces: new Map(interfaces.map((nic) => [nic.name, nic])),
       others: "none",
     };
   });
@@ -157,8 +157,10 @@ function ownerByRules(
       node === undefined ||
       (conditionStatus(node, "NetworkUnavailable") !== "True" &&
         !(exclude in node.metadata.labels!));
-    const isSelecting = advertisements.some((one) => one.nodes?.has(name) ?? true);
-    const isServing = endpoints.some((one) => one.canServe && one.nodeName === name);
+    const isSelecting = advertisements.some(
+      (advertisement) => advertisement.nodes?.has(name) ?? true,
+    );
+    const isServing = endpoints.some((endpoint) => endpoint.canServe && endpoint.nodeName === name);
     return (
       isAlive && isFit && isSelecting && (service.externalTrafficPolicy !== "Local" || isServing)
     );
@@ -166,7 +168,7 @@ function ownerByRules(
   const scores = new Map(
     names.map((name) => {
       const all = advertisements.map(({ preference }) => preference.get(name) ?? 0);
-      return [name, all.reduce((sum, one) => sum + one, 0)];
+      return [name, all.reduce((sum, count) => sum + count, 0)];
     }),
   );
   const order = electionOrder(names.filter(isCandidate), electionKey(ip), scores);
@@ -198,7 +200,9 @@ describe("the election with custom resources", () => {
         for (const change of changes) {
           if ("ring" in change) {
             speakers = new Set(change.ring.map(([name]) => name));
-            abilities = new Map(change.ring.flatMap(([name, one]) => (one ? [[name, one]] : [])));
+            abilities = new Map(
+              change.ring.flatMap(([name, ability]) => (ability ? [[name, ability]] : [])),
+            );
             electorate.setMembers(speakers, abilities);
           } else if ("state" in change) setNode(change.node, change.state);
           else if ("service" in change) subject = { ...subject, ...change.service };
@@ -242,7 +246,8 @@ describe("the election with custom resources", () => {
     const election = new ModernElection(four());
     const selecting = { ...ad, serviceSelectors: [[]] };
     const shared = { ...subject, pool: poolWith([selecting]) };
-    const refusal = (one: ElectionSubject, node: string) => refusalOf(election.elect(one), node);
+    const refusal = (subject: ElectionSubject, node: string) =>
+      refusalOf(election.elect(subject), node);
     assert.equal(refusal({ ...shared, endpoints: [] }, "n2"), "notOwner");
     assert.equal(refusal(shared, "n2"), "sharedIPWithServiceSelector");
     assert.equal(refusal(subject, "n2"), "noMatchingAdvertisement");

@@ -52,11 +52,11 @@ export function endpointsOfSlice({
   const all = (endpoints ?? []).map(({ nodeName, conditions }): ServiceEndpoint => {
     const isReady = conditions?.ready ?? true;
     const canServe = isReady || conditions?.serving === true;
-    const one = nodeName ? { nodeName, isReady, canServe } : { isReady, canServe };
-    return addressType === "IPv6" ? { ...one, isIpv6: true } : one;
+    const endpoint = nodeName ? { nodeName, isReady, canServe } : { isReady, canServe };
+    return addressType === "IPv6" ? { ...endpoint, isIpv6: true } : endpoint;
   });
   const isOwn = metadata.labels?.[managerLabel] === apiServerManager;
-  return isOwn ? all.map((one) => ({ ...one, isApiServer: true })) : all;
+  return isOwn ? all.map((endpoint) => ({ ...endpoint, isApiServer: true })) : all;
 }
 
 /** The names of the nodes with an endpoint that can serve (L2-26, L2-27). */

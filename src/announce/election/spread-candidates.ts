@@ -23,7 +23,7 @@ export class SpreadCandidates {
     const { candidates, subnets, lists } = known;
     const { ip, advertisements } = advertised;
     // The abilities of nodes depend only on the family of an address and on the subnets that contain it.
-    const inSubnets = subnets.flatMap((one, index) => (prefixContains(one, ip) ? index : []));
+    const inSubnets = subnets.flatMap((subnet, index) => (prefixContains(subnet, ip) ? index : []));
     const likeness = `${ip.family} ${inSubnets.join(" ")}`;
     const alike = lists.get(advertisements) ?? new Map<string, readonly string[]>();
     const abilityOf = (name: string) => this.#electorate.abilityOf(name);
@@ -49,7 +49,7 @@ interface Base {
 
 function subnetsOf(abilities: readonly AnsweringAbility[]): Prefix[] {
   const subnets = abilities.flatMap(({ interfaces }) =>
-    [...interfaces.values()].flatMap((one) => one.subnets),
+    [...interfaces.values()].flatMap((nic) => nic.subnets),
   );
-  return [...new Map(subnets.map((one) => [formatPrefix(one), one])).values()];
+  return [...new Map(subnets.map((subnet) => [formatPrefix(subnet), subnet])).values()];
 }

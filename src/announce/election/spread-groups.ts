@@ -28,15 +28,15 @@ export interface Group {
 export function groupsOf(addresses: Iterable<SpreadAddress>): Group[] {
   const byList = new Map<readonly string[], Group>();
   const byNames = new Map<string, Group>();
-  for (const one of addresses) {
-    const group = byList.get(one.candidates) ?? groupOf(one.candidates, byNames);
-    byList.set(one.candidates, group);
+  for (const address of addresses) {
+    const group = byList.get(address.candidates) ?? groupOf(address.candidates, byNames);
+    byList.set(address.candidates, group);
     const { at, count, movable } = group;
-    const there = at.get(one.at) ?? [];
-    there.push(one);
-    at.set(one.at, there);
-    count.set(one.at, there.length);
-    if (!one.isFixed) movable.set(one.at, (movable.get(one.at) ?? 0) + 1);
+    const there = at.get(address.at) ?? [];
+    there.push(address);
+    at.set(address.at, there);
+    count.set(address.at, there.length);
+    if (!address.isFixed) movable.set(address.at, (movable.get(address.at) ?? 0) + 1);
   }
   // Sorted, so that the order of the addresses has no effect.
   return [...byNames].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, group]) => group);

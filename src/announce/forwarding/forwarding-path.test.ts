@@ -113,7 +113,10 @@ describe("the clients of a node", () => {
       weave: "10.32.0.1",
       docker0: "172.17.0.1",
     };
-    const interfaces = Object.entries(addresses).map(([name, one]) => ({ name, addresses: [one] }));
+    const interfaces = Object.entries(addresses).map(([name, address]) => ({
+      name,
+      addresses: [address],
+    }));
     assert.deepEqual(clientInterfaces(interfaces, nodeAt("10.0.0.1")), ["eth0", "bond0.7"]);
   });
 

@@ -34,7 +34,7 @@ export function portChoices(
   slices: readonly KnownSlice[],
   { family, self, near, isLeaving, starting, absent }: PodPlaces,
 ): PortChoices[] {
-  const ip = ips.find((one) => one.family === family);
+  const ip = ips.find((ip) => ip.family === family);
   if (ip === undefined) return [];
   const choice = (kind: Choice["kind"], weights: Choice["weights"]): Choice => ({
     family,
@@ -45,10 +45,12 @@ export function portChoices(
   return view.ports.flatMap(({ port, name = "", protocol = "TCP" }) => {
     const serving = slices
       .filter(({ addressType }) => addressType === `IPv${family}`)
-      .filter(({ ports }) => ports.some((one) => (one.name ?? "") === name))
+      .filter(({ ports }) => ports.some((port) => (port.name ?? "") === name))
       .flatMap(({ endpoints }) => endpoints)
       .filter(({ canServe, nodeName = "" }) => canServe && near.has(nodeName))
-      .map((one) => (isLeaving(one.nodeName!) ? { ...one, isReady: false } : one));
+      .map((endpoint) =>
+        isLeaving(endpoint.nodeName!) ? { ...endpoint, isReady: false } : endpoint,
+      );
     if (serving.length === 0 || !Object.hasOwn(protocolNumbers, protocol)) return [];
     const earlier = serving.filter(({ nodeName = "" }) => !starting.has(nodeName));
     // Terminating pods may stop to serve long before an absent speaker is back.

@@ -76,7 +76,7 @@ describe("the gateways of a node", () => {
     it(`GW-4, GW-6: ${what}`, () => {
       const { paths, unusable } = plan(named);
       assert.equal(paths.map(({ key, receives }) => (receives ? key : `(${key})`)).join(" "), keys);
-      assert.match(unusable.map((one) => one.problem?.problem).join(), problem);
+      assert.match(unusable.map((status) => status.problem?.problem).join(), problem);
     });
   }
 

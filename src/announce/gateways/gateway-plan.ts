@@ -41,7 +41,10 @@ export function planGateways(pools: Iterable<Pool>, node: GatewayNode): GatewayP
   const paths = new Map<string, GatewayPath>();
   const unusable: GatewayStatus[] = [];
   for (const pool of pools) {
-    for (const ofFamily of Map.groupBy(gatewaysOf(pool), (one) => one.address.family).values()) {
+    for (const ofFamily of Map.groupBy(
+      gatewaysOf(pool),
+      (gateway) => gateway.address.family,
+    ).values()) {
       const chosen = choose(pool, ofFamily, node);
       unusable.push(...chosen.unusable);
       for (const path of chosen.paths) {

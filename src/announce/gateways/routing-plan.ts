@@ -66,7 +66,7 @@ export class RoutingPlan {
   /** Those of the speakers of other classes. */
   #foreignNumbers(all: readonly RoutingRule[]): ReadonlySet<number | undefined> {
     const foreign = all.filter(
-      (one) => one.priority === priorities.gateway && !this.#hasTable(one),
+      (rule) => rule.priority === priorities.gateway && !this.#hasTable(rule),
     );
     return new Set(foreign.map(numberIn));
   }

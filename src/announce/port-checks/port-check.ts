@@ -79,11 +79,11 @@ export class PortCheck {
   setPorts(service: string, ports: readonly AnnouncedPort[], nowMs: number): boolean {
     const before = this.portsOf(service);
     const ofSame = before.filter(({ port }) => port.uid === ports[0]?.uid);
-    const byTitle = new Map(ofSame.map((one) => [one.port.title, one]));
+    const byTitle = new Map(ofSame.map((port) => [port.port.title, port]));
     const after = ports.map((port) => this.#follow(port, byTitle.get(port.title), nowMs));
     const kept = new Set(after);
-    const gone = before.filter((one) => !kept.has(one));
-    for (const queue of Object.values(this.#queues)) for (const one of gone) queue.delete(one);
+    const gone = before.filter((port) => !kept.has(port));
+    for (const queue of Object.values(this.#queues)) for (const port of gone) queue.delete(port);
     if (after.length === 0) this.#services.delete(service);
     else this.#services.set(service, after);
     return gone.length > 0 || after.length !== before.length;

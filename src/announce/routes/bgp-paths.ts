@@ -69,7 +69,9 @@ function pathOf(ip: IpAddress, advertisement: BgpAdvertisement, context: PathCon
 
 /** A node whose endpoints all terminate still serves. FRR would take a weight of 0 for none, and then ignore all (BGP-143). */
 function weightOf(endpoints: readonly ServiceEndpoint[], { family }: IpAddress): number {
-  const ready = endpoints.filter((one) => one.isReady && (one.isIpv6 ? 6 : 4) === family);
+  const ready = endpoints.filter(
+    (endpoint) => endpoint.isReady && (endpoint.isIpv6 ? 6 : 4) === family,
+  );
   return Math.max(1, ready.length);
 }
 
@@ -106,7 +108,7 @@ type Choice = (a: number, b: number) => number;
 export function uniteAttributes(
   a: BgpAttributes,
   b: BgpAttributes,
-  uniteWeights: Choice = (one, other) => one + other,
+  uniteWeights: Choice = (weight, other) => weight + other,
 ): BgpAttributes {
   const prepends = either(a.prepends, b.prepends, Math.min);
   const med = either(a.med, b.med, Math.min);

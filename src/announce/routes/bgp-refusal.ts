@@ -46,14 +46,16 @@ export function bgpAdvertisementsFor(
   if (here.length === 0) {
     return refuse("notOwner", `no BGP advertisement of pool "${pool.name}" selects this node`);
   }
-  const matching = here.filter((one) => selectsService(one, service));
+  const matching = here.filter((advertisement) => selectsService(advertisement, service));
   if (matching.length === 0) {
     const text = "no BGP advertisement that selects this node selects the service's labels";
     return refuse("noMatchingAdvertisement", text);
   }
   const conflict = findLocalPrefConflict(matching, pool);
   if (conflict !== undefined) {
-    const names = conflict.map((one) => `"${one.name}" (localPref ${one.localPref})`).join(" and ");
+    const names = conflict
+      .map((advertisement) => `"${advertisement.name}" (localPref ${advertisement.localPref})`)
+      .join(" and ");
     return refuse("conflictingAdvertisements", `advertisements ${names} contradict each other`);
   }
   const network = node && unfitness(node, true);
@@ -93,7 +95,7 @@ function refuseEndpoints(
   counts: (endpoint: ServiceEndpoint) => boolean,
 ): BgpRefusal | undefined {
   const isLocal = service.externalTrafficPolicy === "Local";
-  if (isLocal && !endpoints.some((one) => one.nodeName === name && counts(one))) {
+  if (isLocal && !endpoints.some((endpoint) => endpoint.nodeName === name && counts(endpoint))) {
     const text = "externalTrafficPolicy is Local, and no endpoint on this node can serve";
     return refuse("noLocalEndpoints", text);
   }
@@ -110,9 +112,11 @@ function findLocalPrefConflict(
   advertisements: readonly BgpAdvertisement[],
   pool: Pool,
 ): readonly [BgpAdvertisement, BgpAdvertisement] | undefined {
-  for (const [index, one] of advertisements.entries()) {
-    const other = advertisements.slice(index + 1).find((next) => conflicts(one, next, pool));
-    if (other !== undefined) return [one, other];
+  for (const [index, advertisement] of advertisements.entries()) {
+    const other = advertisements
+      .slice(index + 1)
+      .find((next) => conflicts(advertisement, next, pool));
+    if (other !== undefined) return [advertisement, other];
   }
   return undefined;
 }

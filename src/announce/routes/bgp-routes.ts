@@ -37,6 +37,6 @@ export function expectedNextHop(peer: Peer, node: Node, ofRoute: Family): IpAddr
   if (source === undefined ? isLoopback(address) : "interface" in source) return undefined;
   const subnet = source && "subnet" in source && source.subnet.family === family && source.subnet;
   return internalAddresses(node).find(
-    (one) => one.family === family && (!subnet || prefixContains(subnet, one)),
+    (address) => address.family === family && (!subnet || prefixContains(subnet, address)),
   );
 }

@@ -130,7 +130,8 @@ export class Assignments {
    */
   setSpeakers(speakers: ReadonlySet<string>, isMoved = false): OwnedService[] {
     const before = this.#speakers;
-    const isSame = speakers.size === before.size && [...speakers].every((one) => before.has(one));
+    const isSame =
+      speakers.size === before.size && [...speakers].every((speaker) => before.has(speaker));
     this.#speakers = isSame ? this.#speakers : speakers;
     return isSame && !isMoved ? [] : this.chooseAgain();
   }
@@ -178,7 +179,7 @@ export class Assignments {
     if (known !== undefined) return known;
     const near = this.#neighboursOf(owner);
     const living =
-      this.#living.get(near) ?? new Set([...near].filter((one) => this.#speakers.has(one)));
+      this.#living.get(near) ?? new Set([...near].filter((name) => this.#speakers.has(name)));
     this.#living.set(near, living);
     const isAny = living.size > (living.has(owner) ? 1 : 0);
     const choice = isAny ? living : this.#speakers;

@@ -181,7 +181,7 @@ describe("conflicts", () => {
             );
           }
           assert.deepEqual(
-            new Set([...conflicts.reported()].map((one) => `${one.ip} ${one.mac}`)),
+            new Set([...conflicts.reported()].map((conflict) => `${conflict.ip} ${conflict.mac}`)),
             found,
           );
         }

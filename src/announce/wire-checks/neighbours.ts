@@ -33,7 +33,7 @@ export class Neighbours {
    */
   setSubnets(subnetsOf: ReadonlyMap<string, readonly Prefix[]>): boolean {
     const texts = [...subnetsOf].map(([name, subnets]) => [name, ...subnets.map(formatPrefix)]);
-    const subnetsText = JSON.stringify(texts.map((one) => one.join(" ")).sort());
+    const subnetsText = JSON.stringify(texts.map((words) => words.join(" ")).sort());
     if (subnetsText === this.#subnetsText) return false;
     this.#subnetsText = subnetsText;
     const networks = new Map<string, Network>();

@@ -44,7 +44,8 @@ export class OpenRequests {
   addAnswer(ip: string, { mac, on }: AddressAnswer): void {
     const answers = this.#open.get(ip)?.answers;
     if (answers === undefined || answers.length >= maxAnswers) return;
-    if (answers.every((one) => one.mac !== mac || one.on !== on)) answers.push({ mac, on });
+    if (answers.every((answer) => answer.mac !== mac || answer.on !== on))
+      answers.push({ mac, on });
   }
 
   remove(ip: string): void {

@@ -111,7 +111,9 @@ export function resultText(
 
 /** Whether answers on one interface came from two MAC addresses. */
 function hasTwoOnOne(answers: readonly AddressAnswer[]): boolean {
-  return answers.some(({ mac, on }) => answers.some((one) => one.on === on && one.mac !== mac));
+  return answers.some(({ mac, on }) =>
+    answers.some((answer) => answer.on === on && answer.mac !== mac),
+  );
 }
 
 /**

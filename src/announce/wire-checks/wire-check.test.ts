@@ -79,17 +79,21 @@ class Wire {
   }
 
   found(): string[] {
-    return this.commands.flatMap((one) =>
-      one.kind === "found"
-        ? [[one.ip, one.result.seen, one.result.why].filter((word) => word !== undefined).join(" ")]
+    return this.commands.flatMap((command) =>
+      command.kind === "found"
+        ? [
+            [command.ip, command.result.seen, command.result.why]
+              .filter((word) => word !== undefined)
+              .join(" "),
+          ]
         : [],
     );
   }
 
   otherAnswers(): string[] {
-    const received = this.commands.flatMap((one) =>
-      one.kind === "other-answer"
-        ? [`${one.ip} ${one.answer.mac}${one.isInstead ? " instead" : ""}`]
+    const received = this.commands.flatMap((command) =>
+      command.kind === "other-answer"
+        ? [`${command.ip} ${command.answer.mac}${command.isInstead ? " instead" : ""}`]
         : [],
     );
     return [...new Set(received)];
@@ -114,7 +118,7 @@ for (const [family, VIP, NODE] of [
     it("asks shortly after a takeover, and with few addresses again every two seconds", () => {
       const wire = cluster();
       wire.run(5000);
-      const times = wire.asked.filter((one) => one.ip === VIP).map(({ atMs }) => atMs);
+      const times = wire.asked.filter((request) => request.ip === VIP).map(({ atMs }) => atMs);
       assert.deepEqual(times, [500, 2500, 4500]);
       assert.deepEqual(wire.found(), [`${VIP} yes`]);
     });
@@ -183,9 +187,9 @@ for (const [family, VIP, NODE] of [
       const news = (): string[] =>
         wire.commands
           .splice(0)
-          .flatMap((one) =>
-            one.kind === "other-answer" && one.isNewProblem
-              ? [one.isInstead ? "instead" : "too"]
+          .flatMap((command) =>
+            command.kind === "other-answer" && command.isNewProblem
+              ? [command.isInstead ? "instead" : "too"]
               : [],
           );
       wire.run(20_000);
@@ -348,7 +352,7 @@ for (const [family, VIP, NODE] of [
         assert.equal(wire.check.nodeWith(ownerMac), "n1");
         wire.run(4000);
       }
-      assert.equal(wire.asked.filter((one) => one.ip === NODE).length, 1);
+      assert.equal(wire.asked.filter((request) => request.ip === NODE).length, 1);
       wire.step({ kind: "node", name: "n1", addresses: [] });
       assert.equal(wire.check.nodeWith(ownerMac), undefined);
     });
@@ -384,10 +388,10 @@ describe("wire check", () => {
         let alive: ReadonlySet<string> = new Set();
         const owners = new Map<string, string>();
         for (const change of history) {
-          for (const [name, one] of speakers) {
+          for (const [name, check] of speakers) {
             if ("alive" in change) {
               alive = new Set(change.alive);
-              one.step({ kind: "speakers", names: new Set([...alive, name]), nowMs: 0 });
+              check.step({ kind: "speakers", names: new Set([...alive, name]), nowMs: 0 });
               continue;
             }
             const { number, owner } = change;
@@ -395,7 +399,7 @@ describe("wire check", () => {
             owners.set(address, owner);
             const ips = [ip(address)];
             const of = { service: `shop/${address}`, ips, owner, interfaces: undefined };
-            one.step({ kind: "owner-changed", owned: of, nowMs: 0 });
+            check.step({ kind: "owner-changed", owned: of, nowMs: 0 });
           }
         }
         for (const [address, owner] of owners) {
@@ -444,13 +448,17 @@ describe("wire check", () => {
     for (let index = 0; index < 2000; index++) wire.own(address(index));
     wire.run(1000);
     const moved = Array.from({ length: 10 }, (_, index) => address(1990 + index));
-    for (const one of moved) wire.own(one, "n9");
+    for (const ip of moved) wire.own(ip, "n9");
     wire.run(1000);
-    const late = wire.asked.filter(({ atMs }) => atMs >= 1500 && atMs < 2000).map((one) => one.ip);
+    const late = wire.asked
+      .filter(({ atMs }) => atMs >= 1500 && atMs < 2000)
+      .map((request) => request.ip);
     assert.deepEqual(late.slice(0, 10), moved);
     wire.run(20_000);
     for (const { atMs } of wire.asked) {
-      const within = wire.asked.filter((one) => one.atMs >= atMs && one.atMs < atMs + 1000);
+      const within = wire.asked.filter(
+        (request) => request.atMs >= atMs && request.atMs < atMs + 1000,
+      );
       assert.ok(within.length <= 61, `${within.length} from ${atMs}`);
     }
   });

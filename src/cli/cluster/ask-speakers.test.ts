@@ -264,7 +264,7 @@ describe("the speakers of a cluster", () => {
     const place = { kubeconfig, context: "lab", namespace: "metallb-system" };
     const found = await readSessions(planned, place, env);
     assert.deepEqual(
-      found.map((one) => [one.session, one.isSent, one.isTaken, one.reason]),
+      found.map((report) => [report.session, report.isSent, report.isTaken, report.reason]),
       [
         ["up", true, true, null],
         ["up", true, null, null],

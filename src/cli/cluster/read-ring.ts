@@ -80,7 +80,7 @@ async function askNode(
     if (node === undefined) return undefined;
     const { askSpeakers } = await import("./ask-speakers.ts");
     const { answers } = await askSpeakers("members", { ...place, node: [node] }, env);
-    return answers.flatMap((one) => ("text" in one ? one.text : []))[0];
+    return answers.flatMap((answer) => ("text" in answer ? answer.text : []))[0];
   } catch {
     return undefined;
   }

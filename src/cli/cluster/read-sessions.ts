@@ -31,7 +31,7 @@ export async function readSessions(
   place: ClusterPlace,
   env: NodeJS.ProcessEnv,
 ): Promise<readonly RouteReport[]> {
-  const node = [...new Set(routes.map((one) => one.node))].slice(0, maxNodes);
+  const node = [...new Set(routes.map((route) => route.node))].slice(0, maxNodes);
   if (node.length === 0) return [];
   const responses = new Map<string, BgpResponse | string>();
   try {
@@ -42,7 +42,7 @@ export async function readSessions(
     }
   } catch (error) {
     if (!(error instanceof UnreadableError)) throw error;
-    for (const one of node) responses.set(one, error.message);
+    for (const name of node) responses.set(name, error.message);
   }
   return routes.flatMap((route) => {
     const response = responses.get(route.node);

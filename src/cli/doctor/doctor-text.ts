@@ -64,7 +64,9 @@ function evidenceLines(group: readonly SetupFinding[]): readonly string[] {
 function named(objects: readonly string[]): string {
   const [first = "", ...others] = objects;
   const kind = first.slice(0, first.indexOf(" ") + 1);
-  const rest = others.map((one) => (one.startsWith(kind) ? one.slice(kind.length) : one));
+  const rest = others.map((object) =>
+    object.startsWith(kind) ? object.slice(kind.length) : object,
+  );
   return firstFew([first, ...rest], 10);
 }
 

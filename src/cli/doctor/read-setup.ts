@@ -103,7 +103,7 @@ export async function readClusterSetup(
   const [nodes, statuses] = [answered.nodes.filter(isSettled), answered.statuses.filter(isSettled)];
   const reason = "Kubernetes is starting or replacing its speaker; run this again in a minute";
   const later = [...replaced].map((node) => skippedChecks("node", `Node ${node}`, reason));
-  const others = skipped.filter(({ object }) => !later.some((one) => one.object === object));
+  const others = skipped.filter(({ object }) => !later.some((entry) => entry.object === object));
   const names = answered.nodes.map(({ self }) => self);
   // Only the others know whether a node that has not answered keeps its addresses.
   const isAnyMissing = nodes.length < (cluster?.view.nodes.size ?? 0);
@@ -128,7 +128,7 @@ export async function readNodes(
 /** An evicted or terminating pod may stand beside the speaker that runs. */
 function onePerNode(answers: readonly EndpointAnswer[]): readonly EndpointAnswer[] {
   const byNode = Map.groupBy(answers, ({ node, from }) => node ?? from);
-  return [...byNode.values()].map((all) => all.find((one) => "text" in one) ?? all[0]!);
+  return [...byNode.values()].map((all) => all.find((answer) => "text" in answer) ?? all[0]!);
 }
 
 /** A port that works has its first result by then. */
@@ -230,7 +230,7 @@ async function readClusterFacts(
 }
 
 async function withoutMetallb(client: KubeClient, namespace: string): Promise<SkippedChecks> {
-  const others = (await namespacesOfMetallb(client)).filter((one) => one !== namespace);
+  const others = (await namespacesOfMetallb(client)).filter((name) => name !== namespace);
   const fix =
     others.length === 0
       ? "install it, or name its namespace with -n"

@@ -127,7 +127,7 @@ async function evacuate({
     reports,
     assumesBalancing: false,
   });
-  const routes = planned.flatMap((one) => one.routes ?? []);
+  const routes = planned.flatMap((address) => address.routes ?? []);
   const addresses = withSentRoutes(planned, await readSessions(routes, place, env));
   output.out(previewText(name, addresses));
   const stuck = addresses.filter(({ to }) => to.length === 0);

@@ -101,9 +101,9 @@ export async function untilForwarding(
     const responses = await read();
     const all = [...responses.values()];
     const isPending = all.some(
-      (one) => typeof one === "object" && !one.isForwarding && !one.failure,
+      (response) => typeof response === "object" && !response.isForwarding && !response.failure,
     );
-    if (isPending || all.some((one) => typeof one === "string")) await sleep(pauseMs);
+    if (isPending || all.some((response) => typeof response === "string")) await sleep(pauseMs);
     if (!isPending || monotonicMs() >= endMs) return responses;
   }
 }

@@ -57,7 +57,7 @@ export async function readAnnouncements(
   const layer2 = allLayer2.filter((status) => mayOwnAddresses(stateOf(placeOf(status).node)));
   const bgp = allBgp.filter((status) => mayHaveSpeaker(stateOf(placeOf(status).node)));
   const byNode = Map.groupBy([...layer2, ...bgp].map(placeOf), ({ node }) => node);
-  const owners = new Map(layer2.map((one) => [placeOf(one).service, one]));
+  const owners = new Map(layer2.map((object) => [placeOf(object).service, object]));
   return {
     byNode: new Map(
       [...byNode].map(([node, places]) => [node, new Set(places.map(({ service }) => service))]),

@@ -13,16 +13,16 @@ export function withSentRoutes(
   reports: readonly RouteReport[],
 ): readonly CheckedAddress[] {
   const byRoute = Map.groupBy(reports, ({ node, prefix }) => `${node} ${prefix}`);
-  return addresses.map((one) => {
-    const [first] = one.to;
-    if (one.protocol !== "bgp" || first === undefined) return one;
-    const reportsOf = (node: string) => byRoute.get(`${node} ${one.address}`);
-    const to = one.to.filter((node) => reportsOf(node)?.every(isMissing) !== true);
+  return addresses.map((address) => {
+    const [first] = address.to;
+    if (address.protocol !== "bgp" || first === undefined) return address;
+    const reportsOf = (node: string) => byRoute.get(`${node} ${address.address}`);
+    const to = address.to.filter((node) => reportsOf(node)?.every(isMissing) !== true);
     if (to.length > 0) {
-      return { ...one, to, isUnconfirmed: !to.some((node) => reportsOf(node)?.some(isThere)) };
+      return { ...address, to, isUnconfirmed: !to.some((node) => reportsOf(node)?.some(isThere)) };
     }
     return {
-      ...one,
+      ...address,
       to,
       reason: `${first}: ${reportsOf(first)?.[0]?.reason ?? "no router gets its route"}`,
     };

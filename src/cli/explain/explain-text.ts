@@ -159,8 +159,8 @@ function wireLines({ l2 }: Explanation, answer: WireAnswer): string[] {
   if (conditions.length + events.length + former.length === 0) {
     return ["no reports: metallb status shows what the speakers see"];
   }
-  const rows = conditions.map((one) => {
-    const { type, status, reason, message, lastTransitionTime } = one;
+  const rows = conditions.map((condition) => {
+    const { type, status, reason, message, lastTransitionTime } = condition;
     return [type, status, reason, `${message} (since ${lastTransitionTime})`];
   });
   const news = events.map(({ at, reason, message }) => `${at}  ${reason}: ${message}`);
@@ -171,10 +171,10 @@ function bgpLines({ bgp, bgpNodes, externalPeers }: Explanation): string[] {
   const nodes = textTable(
     bgpNodes.map(({ node, advertises, reason }) => [node, advertises ? "yes" : "no", reason]),
   );
-  const routes = bgp.map((one) => [
-    `${one.prefix} from ${one.node} to ${one.peer}`,
-    attributeTexts(one, externalPeers.includes(one.peer)).join("  "),
-    `next hop ${one.nextHop ?? "of the session"}`,
+  const routes = bgp.map((route) => [
+    `${route.prefix} from ${route.node} to ${route.peer}`,
+    attributeTexts(route, externalPeers.includes(route.peer)).join("  "),
+    `next hop ${route.nextHop ?? "of the session"}`,
   ]);
   return [...nodes, ...textTable(routes)];
 }

@@ -63,9 +63,9 @@ export async function findService(search: ServiceSearch): Promise<FoundService> 
   const own = search.own ?? (await search.findOwn());
   const input = await search.read(own);
   const keys = (given === undefined ? search.usual() : [given]).map(
-    (one) => `${one}/${service.name}`,
+    (namespace) => `${namespace}/${service.name}`,
   );
-  const key = keys.find((one) => input.view.services.has(one));
+  const key = keys.find((key) => input.view.services.has(key));
   if (key !== undefined) return { key, own, input, isOldFlag: false };
   const before = await findAsBefore(search, input);
   return before ?? { key: keys[0] ?? service.name, own, input, isOldFlag: false };
@@ -111,8 +111,8 @@ export function absenceText(key: string, { services }: ClusterView): string {
   const list = (keys: readonly string[]): string =>
     keys.slice(0, maxNamed).map(shortened).join(", ");
   const all = [...services.keys()];
-  const elsewhere = all.filter((one) => one.endsWith(`/${name}`));
-  const beside = all.filter((one) => one.startsWith(`${namespace}/`));
+  const elsewhere = all.filter((key) => key.endsWith(`/${name}`));
+  const beside = all.filter((key) => key.startsWith(`${namespace}/`));
   const known =
     elsewhere.length > 0
       ? `there is ${list(elsewhere)}: give its namespace with -n`

@@ -194,7 +194,7 @@ async function eventsIn(
 
 function newsIn(events: readonly KubeEvent[], { metadata: { uid } }: KubeObject): WireNews[] {
   return events
-    .filter((one) => reasons.includes(one.reason) && (!uid || one.involvedObject.uid === uid))
+    .filter((event) => reasons.includes(event.reason) && (!uid || event.involvedObject.uid === uid))
     .map(({ lastTimestamp, reason, message }) => ({ at: lastTimestamp, reason, message }))
     .sort((a, b) => timestampMs(b.at) - timestampMs(a.at))
     .slice(0, maxEvents);

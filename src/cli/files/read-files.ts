@@ -30,11 +30,14 @@ async function readPath(path: string, seen: Set<string>): Promise<readonly Manif
     const found = findFiles(path);
     if (found.size > 0) {
       const top = dirname(join(path, "file"));
-      const paths = [...found].filter(([identity]) => isNew(identity)).map(([, one]) => one);
+      const paths = [...found].filter(([identity]) => isNew(identity)).map(([, file]) => file);
       // One after the other, as a repository may have more files than a process may open.
       return paths
         .sort()
-        .map((one) => ({ ...foundFile(one, readFileSync(one)), isAtTop: dirname(one) === top }));
+        .map((path) => ({
+          ...foundFile(path, readFileSync(path)),
+          isAtTop: dirname(path) === top,
+        }));
     }
   } catch (error) {
     if (error instanceof UnreadableError) throw error;

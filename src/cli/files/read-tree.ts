@@ -15,13 +15,15 @@ export interface DiskTree extends FileTree {
 /** `paths` are those of the command line, and `given` the files that were read for them. */
 export function diskTree(paths: readonly string[], given: readonly ManifestFile[]): DiskTree {
   const further: ManifestFile[] = [];
-  const byName = new Map(given.map((one) => [one.name, one]));
+  const byName = new Map(given.map((file) => [file.name, file]));
   let byRealPath: Map<string | undefined, ManifestFile> | undefined;
   const read = (path: string): ManifestFile | undefined => {
     const stats = statSync(path);
     // A device or a pipe would never end.
     if (!stats.isFile() || stats.size > maxBytes) return undefined;
-    byRealPath ??= new Map(given.map((one) => [orNone(() => realpathSync.native(one.name)), one]));
+    byRealPath ??= new Map(
+      given.map((file) => [orNone(() => realpathSync.native(file.name)), file]),
+    );
     const real = realpathSync.native(path);
     const known = byRealPath.get(real);
     if (known !== undefined) return known;

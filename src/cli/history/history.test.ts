@@ -49,7 +49,7 @@ describe("metallb history", { timeout: 240_000 }, () => {
     });
   });
   afterEach(async () => {
-    for (const one of started.splice(0)) await one.stop("SIGKILL");
+    for (const program of started.splice(0)) await program.stop("SIGKILL");
     await cluster.close();
     rmSync(dir, { recursive: true });
   });

@@ -207,16 +207,16 @@ export class LiveView {
     const failures = [...this.#failures];
     // One kind may fail alone, as when its conversion webhook is down.
     const [, outage] =
-      failures.find(([{ kind }, one]) => kind === "Service" && isOutage(one)) ?? [];
+      failures.find(([{ kind }, failure]) => kind === "Service" && isOutage(failure)) ?? [];
     const away =
       outage?.message ??
       (this.#isSilent ? "the API server does not answer, or is not ready" : undefined);
-    const stale = this.#informers.some((one) => one.isSynced)
+    const stale = this.#informers.some((informer) => informer.isSynced)
       ? "This is the last known state: "
       : "";
     const notices: ViewNotice[] =
       away === undefined
-        ? failures.filter(([, one]) => isOutage(one)).map(failedWatch)
+        ? failures.filter(([, failure]) => isOutage(failure)).map(failedWatch)
         : [{ health: "error", text: stale + away }];
     return this.#cluster.overview({
       nowMs: Date.now(),

@@ -86,8 +86,8 @@ function answerOf(
     ({ peer, state }) =>
       [peer, { isUp: state === "Established", detail: `frr-k8s reports ${state}` }] as const,
   );
-  const reached = (ports?.checks ?? []).flatMap((one) =>
-    one.reached === "True" ? one.service : [],
+  const reached = (ports?.checks ?? []).flatMap((check) =>
+    check.reached === "True" ? check.service : [],
   );
   return { node: self, sessions: Object.fromEntries([...own, ...ofFrr]), reached, announced };
 }

@@ -149,7 +149,7 @@ const maxNamed = 3;
 function moveLine([move, ...others]: Moves): string {
   const { at = "", service, from, to } = move;
   if (others.length === 0) return printable(`  ${at}  ${service}: ${moveText(move)}`);
-  const named = andMore([service, ...others.map((one) => one.service)], maxNamed);
+  const named = andMore([service, ...others.map((move) => move.service)], maxNamed);
   const why = `moved from node "${from}" to node "${to}": ${whyMoved(move)}`;
   return printable(`  ${at}  ${named} ${why}`);
 }

@@ -174,7 +174,7 @@ function configMapOfValues(
   namespace: string | undefined,
 ): ConfigMap | undefined {
   const found = files.flatMap(({ name, text }) =>
-    findInlineConfigs(text).map((one) => ({ ...one, place: `${name}, ${one.path}` })),
+    findInlineConfigs(text).map((config) => ({ ...config, place: `${name}, ${config.path}` })),
   );
   const [only, second] = found;
   if (only === undefined) return undefined;
@@ -198,10 +198,10 @@ function optionsOf(values: Values): InputOptions {
 
 /** The ConfigMap with a document. If there are several, it is that in MetalLB's namespace. Throws UnreadableError. */
 function findConfigMap(objects: readonly KubeObject[], namespace: string): ConfigMap {
-  const found = objects.flatMap((one) => {
-    const text = one.kind === "ConfigMap" ? documentOf(one)?.text : undefined;
+  const found = objects.flatMap((object) => {
+    const text = object.kind === "ConfigMap" ? documentOf(object)?.text : undefined;
     // The programs read only this key, so the document moves to it.
-    return text ? [{ ...one, data: { config: text } }] : [];
+    return text ? [{ ...object, data: { config: text } }] : [];
   });
   const own = found.filter(({ metadata }) => (metadata.namespace ?? namespace) === namespace);
   const [only, ...more] = own.length > 0 ? own : found;
@@ -298,7 +298,8 @@ function passedOver(configMap: ConfigMap, reported: readonly Finding[]): readonl
   const options = { name: `${namespace}/${name}`, generation: "late" } as const;
   const compiled = compileConfigMap(configMap.data?.["config"] ?? "", options);
   if (compiled.ok) return [];
-  const isReported = (message: string) => reported.some((one) => message.endsWith(one.message));
+  const isReported = (message: string) =>
+    reported.some((finding) => message.endsWith(finding.message));
   return compiled.findings.filter(({ message }) => !isReported(message));
 }
 

@@ -119,8 +119,8 @@ function inputOf({ name, parts, clusters, stored }: Sources, options: InputOptio
   };
   const given = options.findsNamespace ? undefined : options.namespace;
   const { namespace, ...checked } = lintCluster(cluster, { ...options, namespace: given });
-  const manifests = withoutWrittenEndpoints(checked.manifests).filter((one) =>
-    isPlanned(one, namespace),
+  const manifests = withoutWrittenEndpoints(checked.manifests).filter((manifest) =>
+    isPlanned(manifest, namespace),
   );
   const written = manifests.map(({ object }) => object as unknown as KubeObject);
   const { view, findings } = viewCluster([...(stored ?? []), ...written], {
@@ -151,11 +151,11 @@ function inputOf({ name, parts, clusters, stored }: Sources, options: InputOptio
 }
 
 /** The Secrets and ConfigMaps of other products say nothing about those of MetalLB. */
-function isPlanned(one: Manifest, namespace: string): boolean {
-  if (one.kind !== "Secret" && one.kind !== "ConfigMap") return true;
-  const { name, namespace: own } = metadataOf(one.object);
-  if (one.kind === "Secret") return (own ?? namespace) === namespace;
-  return !one.isFound || own === namespace || isChecked(one) || name === "bgpextras";
+function isPlanned(manifest: Manifest, namespace: string): boolean {
+  if (manifest.kind !== "Secret" && manifest.kind !== "ConfigMap") return true;
+  const { name, namespace: own } = metadataOf(manifest.object);
+  if (manifest.kind === "Secret") return (own ?? namespace) === namespace;
+  return !manifest.isFound || own === namespace || isChecked(manifest) || name === "bgpextras";
 }
 
 /**
@@ -166,7 +166,8 @@ function withoutWrittenEndpoints(all: readonly Manifest[]): readonly Manifest[] 
   const isEndpoints = ({ kind, isFound }: Manifest): boolean =>
     isFound === true && kind.startsWith("Endpoint");
   const selecting = all.filter(
-    (one) => one.isFound && isLoadBalancer(one) && fieldAt(one.object, "spec", "selector"),
+    (manifest) =>
+      manifest.isFound && isLoadBalancer(manifest) && fieldAt(manifest.object, "spec", "selector"),
   );
   const names = new Set<unknown>(selecting.map(({ object }) => metadataOf(object).name));
   const isOfCluster = ({ object }: Manifest): boolean =>
@@ -176,13 +177,13 @@ function withoutWrittenEndpoints(all: readonly Manifest[]): readonly Manifest[] 
         metadataOf(object).name,
     );
   if (names.size === 0 || all.filter(isEndpoints).some(isOfCluster)) return all;
-  return all.filter((one) => !isEndpoints(one));
+  return all.filter((manifest) => !isEndpoints(manifest));
 }
 
 /** Overlays of an application often have the same Service. */
 function repeatNotes(manifests: readonly Manifest[]): readonly string[] {
-  const services = manifests.filter((one) => one.isFound && isLoadBalancer(one));
-  const repeated = [...Map.groupBy(services, (one) => objectTitle(one, "default"))].filter(
+  const services = manifests.filter((manifest) => manifest.isFound && isLoadBalancer(manifest));
+  const repeated = [...Map.groupBy(services, (service) => objectTitle(service, "default"))].filter(
     ([, all]) => all.length > 1,
   );
   if (repeated.length === 0) return [];
@@ -196,7 +197,7 @@ function withoutReplaced(parts: readonly ClusterFiles[], namespace: string): rea
   if (parts.length === 1) return parts[0]?.manifests ?? [];
   const later = new Set<string>();
   const kept = parts.toReversed().map(({ manifests }) => {
-    const keys = manifests.map((one) => objectTitle(one, homeOf(one, namespace)));
+    const keys = manifests.map((manifest) => objectTitle(manifest, homeOf(manifest, namespace)));
     const rest = manifests.filter((_, index) => !later.has(keys[index] ?? ""));
     for (const key of keys) later.add(key);
     return rest;
@@ -211,11 +212,11 @@ function homeOf({ kind }: Manifest, namespace: string): string {
 
 function placer(manifests: readonly Manifest[], namespace: string): PlanInput["placed"] {
   const homes = new Map<string, Manifest>();
-  for (const one of manifests) {
-    const title = objectTitle(one, homeOf(one, namespace));
-    homes.set(title, one);
+  for (const manifest of manifests) {
+    const title = objectTitle(manifest, homeOf(manifest, namespace));
+    homes.set(title, manifest);
     // Findings about objects of a wrong shape contain no namespace.
-    homes.set(title.replace(/ .*\//, " "), one);
+    homes.set(title.replace(/ .*\//, " "), manifest);
   }
   return (finding) => {
     const home = finding.file === undefined ? homes.get(finding.object) : undefined;
@@ -267,7 +268,7 @@ export async function readPlanCases(
   if (against === undefined || (only !== undefined && givens.length === 1)) {
     return givens.map((given) => ({ given, before: only }));
   }
-  const byFolder = new Map(befores.map((one) => [relative(against, one.name), one]));
+  const byFolder = new Map(befores.map((before) => [relative(against, before.name), before]));
   return givens.map((given) => {
     const before = file.map((path) => byFolder.get(relative(path, given.name))).find(Boolean);
     if (before !== undefined && givens.length === befores.length) return { given, before };

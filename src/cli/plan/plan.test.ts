@@ -536,7 +536,7 @@ describe("with a cluster", { timeout: 120_000 }, () => {
     const message = "198.18.1.9 is answered by 02:00:00:00:00:01";
     const seen = { type: "Seen", status: "True", reason: "OwnerAnswers", message };
     const announced = { ...seen, type: "Announced", message: 'node "n1" announces it' };
-    const conditions = [seen, announced].map((one) => ({ ...one, lastTransitionTime }));
+    const conditions = [seen, announced].map((condition) => ({ ...condition, lastTransitionTime }));
     const { status } = await cluster.request("PATCH", `${path}/l2-a/status`, {
       status: { conditions },
     });

@@ -88,7 +88,9 @@ async function work(flags: Flags, env: NodeJS.ProcessEnv): Promise<readonly Outc
   const { view } = (flags.against === clusterWord ? cases[0]?.before : cases[0]?.given) ?? {};
   const isDoubtful = readsCluster && view !== undefined && hasDoubtfulNodes(view);
   const known = isDoubtful ? await withRing(view, options, env) : options;
-  return cases.map((one) => outcomeOf(one, flags, { ...known, namespace: one.given.namespace }));
+  return cases.map((planCase) =>
+    outcomeOf(planCase, flags, { ...known, namespace: planCase.given.namespace }),
+  );
 }
 
 function outcomeOf({ given, before }: PlanCase, flags: Flags, options: PlanOptions): Outcome {
@@ -113,7 +115,7 @@ function printText(outcomes: readonly Outcome[], output: Output): void {
   for (const [index, { name, notes, plan, changes, staying = 0 }] of outcomes.entries()) {
     const heading = painter(output)("bold", `Cluster ${printable(name)}`);
     if (outcomes.length > 1) output.out(`${index === 0 ? "" : "\n"}${heading}\n`);
-    for (const note of notes.filter((one) => !shown.has(one))) {
+    for (const note of notes.filter((note) => !shown.has(note))) {
       shown.add(note);
       output.out(`note: ${printable(note)}\n`);
     }
@@ -132,10 +134,10 @@ function printJson(outcomes: readonly Outcome[], output: Output): void {
     return;
   }
   const clusters = outcomes.map(
-    (one) => `${JSON.stringify(one.name)}: ${[...piecesOf(one)].join("")}`,
+    (outcome) => `${JSON.stringify(outcome.name)}: ${[...piecesOf(outcome)].join("")}`,
   );
-  const plan = { services: {}, findings: outcomes.flatMap((one) => one.plan.findings) };
-  const changes = first?.changes && outcomes.flatMap((one) => one.changes ?? []);
+  const plan = { services: {}, findings: outcomes.flatMap((outcome) => outcome.plan.findings) };
+  const changes = first?.changes && outcomes.flatMap((outcome) => outcome.changes ?? []);
   for (const piece of planJson(plan, changes, [`"clusters": {${clusters.join(",")}}`]))
     output.out(piece);
 }

@@ -33,7 +33,9 @@ export function forwardingLines({
 /** Each subnet has shares of its own. Those that several speakers report stand once. */
 export function allBalancedLines(views: readonly StatusResponse[]): string[] {
   const all = views.flatMap(({ forwarding }) => forwarding?.balanced ?? []);
-  return balancedLines([...new Map(all.map((one) => [JSON.stringify(one), one])).values()]);
+  return balancedLines([
+    ...new Map(all.map((service) => [JSON.stringify(service), service])).values(),
+  ]);
 }
 
 function subnetLines({

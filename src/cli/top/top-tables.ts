@@ -59,7 +59,7 @@ const shapes = {
 function table<T>(
   name: keyof typeof shapes,
   rows: readonly T[],
-  row: (one: T) => TopRow,
+  row: (item: T) => TopRow,
 ): TopTable {
   return { ...shapes[name], length: rows.length, row: (at) => row(rows[at]!) };
 }
@@ -71,51 +71,51 @@ function detailOf(name: string, { state, cause }: State): string {
 export function topTables(overview: Overview, nowMs: number): readonly TopTable[] {
   const { services, nodes, pools, sessions, history, doctor } = overview;
   return [
-    table("services", services, (one) => serviceRow(one, nowMs)),
-    table("nodes", nodes, (one) => ({
-      id: one.name,
-      cells: [one.name, one.address, String(one.services), one.state],
-      health: one.health,
-      detail: detailOf(one.name, one),
+    table("services", services, (row) => serviceRow(row, nowMs)),
+    table("nodes", nodes, (row) => ({
+      id: row.name,
+      cells: [row.name, row.address, String(row.services), row.state],
+      health: row.health,
+      detail: detailOf(row.name, row),
     })),
-    table("pools", pools, (one) => ({
-      id: one.name + one.ranges,
-      cells: [one.name, bar(one.fill), `${one.used}/${one.size}`, one.state, one.ranges],
-      health: one.health,
-      detail: `${detailOf(one.name, one)}; ${one.ranges}`,
+    table("pools", pools, (row) => ({
+      id: row.name + row.ranges,
+      cells: [row.name, bar(row.fill), `${row.used}/${row.size}`, row.state, row.ranges],
+      health: row.health,
+      detail: `${detailOf(row.name, row)}; ${row.ranges}`,
     })),
-    table("sessions", sessions, (one) => ({
-      id: `${one.node} ${one.peer}`,
-      cells: [one.peer, one.node, one.router, one.asn, one.state],
-      health: one.health,
-      detail: detailOf(`${one.node} to ${one.peer}`, one),
+    table("sessions", sessions, (row) => ({
+      id: `${row.node} ${row.peer}`,
+      cells: [row.peer, row.node, row.router, row.asn, row.state],
+      health: row.health,
+      detail: detailOf(`${row.node} to ${row.peer}`, row),
     })),
-    table("history", history, (one) => ({
-      id: `${one.atMs} ${one.object} ${one.reason}`,
-      cells: [serviceOfRow(one) ?? one.object, ageText(nowMs - one.atMs), one.reason, one.message],
-      health: one.isWarning ? "warning" : undefined,
-      detail: `${new Date(one.atMs).toISOString().replace(/\.\d+/, "")} ${one.object}: ${one.message}`,
-      service: serviceOfRow(one),
+    table("history", history, (row) => ({
+      id: `${row.atMs} ${row.object} ${row.reason}`,
+      cells: [serviceOfRow(row) ?? row.object, ageText(nowMs - row.atMs), row.reason, row.message],
+      health: row.isWarning ? "warning" : undefined,
+      detail: `${new Date(row.atMs).toISOString().replace(/\.\d+/, "")} ${row.object}: ${row.message}`,
+      service: serviceOfRow(row),
     })),
     table("doctor", [...doctor.findings, ...doctor.notes], doctorRow),
   ];
 }
 
 /** A text is a note. */
-function doctorRow(one: FindingRow | string): TopRow {
-  if (typeof one === "string")
-    return { id: one, cells: ["note", "", one], health: undefined, detail: one };
-  const { code, object, message, evidence, fix, example = "", health } = one;
+function doctorRow(row: FindingRow | string): TopRow {
+  if (typeof row === "string")
+    return { id: row, cells: ["note", "", row], health: undefined, detail: row };
+  const { code, object, message, evidence, fix, example = "", health } = row;
   return {
     id: code + object + evidence,
-    cells: [code, one.services[0] ?? object, message],
+    cells: [code, row.services[0] ?? object, message],
     health,
     detail: `${object}: ${message}\nfound: ${evidence}\nfix: ${fix}\n${example}`,
   };
 }
 
-function serviceRow(one: ServiceRow, nowMs: number): TopRow {
-  const { name, addresses, owners, move } = one;
+function serviceRow(row: ServiceRow, nowMs: number): TopRow {
+  const { name, addresses, owners, move } = row;
   const isFresh = move !== undefined && nowMs - move.atMs < recentMoveMs;
   const moved = move && `; moved from ${move.from} ${ageText(nowMs - move.atMs)} ago`;
   const owner = owners.length > 1 ? `${owners.length} nodes` : (owners[0] ?? "-");
@@ -126,11 +126,11 @@ function serviceRow(one: ServiceRow, nowMs: number): TopRow {
       name,
       addresses.length > 1 ? `${addresses[0]} +${addresses.length - 1}` : (addresses[0] ?? "-"),
       isFresh ? `→${owner}` : owner,
-      one.protocol || "-",
-      one.state,
+      row.protocol || "-",
+      row.state,
     ],
-    health: one.health,
-    detail: `${detailOf(name, one)}${moved ?? ""}${more}`,
+    health: row.health,
+    detail: `${detailOf(name, row)}${moved ?? ""}${more}`,
     service: name,
     isFresh,
   };

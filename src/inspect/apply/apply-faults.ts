@@ -50,7 +50,9 @@ export function compileObjects(
 export function schemaFaults(wanted: readonly ConfigResource[], options: CheckOptions): string[] {
   const text = JSON.stringify({ apiVersion: "v1", kind: "List", items: wanted });
   const { findings } = lintDocuments([{ name: "values", text }], options);
-  return findings.filter((one) => isError(one) && one.code.startsWith("CRD-")).map(findingText);
+  return findings
+    .filter((finding) => isError(finding) && finding.code.startsWith("CRD-"))
+    .map(findingText);
 }
 
 /** The errors of the configuration afterwards, but for those that objects outside of the values have already. */
@@ -62,9 +64,11 @@ export function configurationFaults(
   const errorsOf = (objects: readonly ConfigResource[]) =>
     compileObjects(objects, options, cluster.nodes).findings.filter(isError);
   const known = new Set(errorsOf(cluster.objects).map(findingText));
-  const own = new Set(wanted.map((one) => `${one.kind} ${options.namespace}/${one.metadata.name}`));
+  const own = new Set(
+    wanted.map((resource) => `${resource.kind} ${options.namespace}/${resource.metadata.name}`),
+  );
   return errorsOf([...wanted, ...others])
-    .filter((one) => own.has(one.object) || !known.has(findingText(one)))
+    .filter((error) => own.has(error.object) || !known.has(findingText(error)))
     .map(findingText);
 }
 
@@ -97,7 +101,7 @@ export function addressFaults(
   const before = poolsOf(objects).flatMap((pool) => compileObjects([pool], options).config ?? []);
   const held = services.flatMap((service) =>
     ingressAddresses(service).flatMap((address): HeldAddress[] => {
-      const pool = before.map((one) => poolContaining(one, address)).find(Boolean);
+      const pool = before.map((config) => poolContaining(config, address)).find(Boolean);
       return pool ? [{ service: viewService(service).key, address, pool: pool.name }] : [];
     }),
   );

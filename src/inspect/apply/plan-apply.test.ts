@@ -19,13 +19,13 @@ function objectOf(kind: string, name: string, spec: JsonObject, more = {}): Conf
 
 /** The addresses are blocks of 16, by their numbers. */
 const pool = (name: string, ...blocks: number[]): ConfigResource =>
-  objectOf("IPAddressPool", name, { addresses: blocks.map((one) => `192.0.2.${one * 16}/28`) });
+  objectOf("IPAddressPool", name, { addresses: blocks.map((block) => `192.0.2.${block * 16}/28`) });
 const layer2 = (...ipAddressPools: string[]) =>
   objectOf("L2Advertisement", "lan", { ipAddressPools });
 const peer = (name: string, more: JsonObject = {}): ConfigResource =>
   objectOf("BGPPeer", name, { myASN: 1, peerASN: 2, peerAddress: "198.51.100.1", ...more });
 const written = (...objects: ConfigResource[]): ConfigResource[] =>
-  objects.map((one) => replacement(one, undefined, "metallb"));
+  objects.map((object) => replacement(object, undefined, "metallb"));
 const web: Service = {
   metadata: { name: "web", namespace: "shop" },
   spec: {},
@@ -55,14 +55,14 @@ function afterWrite(state: readonly ConfigResource[], { action, object }: Write)
   const { kind, metadata } = object;
   const marked = { ...metadata, labels: { ...metadata.labels, [outgoingLabel]: "true" } };
   const next = action === "mark" ? { ...object, metadata: marked } : object;
-  const old = state.find((one) => idOf(one) === idOf(object));
+  const old = state.find((resource) => idOf(resource) === idOf(object));
   const lists = Object.entries(resourceLists).map(([of, list]) => [
     list,
-    state.filter((one) => one.kind === of),
+    state.filter((resource) => resource.kind === of),
   ]);
   const operation = action === "mark" ? "UPDATE" : action.toUpperCase();
   const answer = reviewAdmission(
-    validatingWebhooks.find((one) => one.kind === kind)!,
+    validatingWebhooks.find((webhook) => webhook.kind === kind)!,
     {
       uid: "u",
       kind,
@@ -75,7 +75,7 @@ function afterWrite(state: readonly ConfigResource[], { action, object }: Write)
     options,
   );
   assert.ok(answer.allowed, answer.status?.message ?? "");
-  return [...state.filter((one) => one !== old), ...(action === "delete" ? [] : [next])];
+  return [...state.filter((resource) => resource !== old), ...(action === "delete" ? [] : [next])];
 }
 
 describe("the writes for the objects in the values", () => {

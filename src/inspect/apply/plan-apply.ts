@@ -38,25 +38,25 @@ export function planApply(
   const options = { namespace, bgpType: request.bgpType };
   const misshapen = schemaFaults(request.objects, options);
   if (misshapen.length > 0) return { ok: false, faults: misshapen };
-  const existing = new Map(cluster.objects.map((one) => [idOf(one), one]));
-  const wanted = request.objects.map((one) =>
-    replacement(one, existing.get(idOf(one)), request.release),
+  const existing = new Map(cluster.objects.map((object) => [idOf(object), object]));
+  const wanted = request.objects.map((object) =>
+    replacement(object, existing.get(idOf(object)), request.release),
   );
   const named = new Set(wanted.map(idOf));
-  const rest = cluster.objects.filter((one) => !named.has(idOf(one)));
+  const rest = cluster.objects.filter((object) => !named.has(idOf(object)));
   const isOwn = ({ metadata }: ConfigResource): boolean =>
     metadata.labels?.[releaseLabel] === request.release;
-  const others = rest.filter((one) => !isOwn(one));
-  const changed = wanted.filter((one) => {
-    const old = existing.get(idOf(one));
-    return old === undefined || !isSame(one, old);
+  const others = rest.filter((resource) => !isOwn(resource));
+  const changed = wanted.filter((resource) => {
+    const old = existing.get(idOf(resource));
+    return old === undefined || !isSame(resource, old);
   });
-  const replaced = changed.flatMap((one) => existing.get(idOf(one)) ?? []);
+  const replaced = changed.flatMap((resource) => existing.get(idOf(resource)) ?? []);
   const faults = [
     ...configurationFaults({ wanted, others }, cluster, options),
-    ...changed.flatMap((one) => {
-      const old = existing.get(idOf(one));
-      return old === undefined ? [] : replacementFaults(one, old);
+    ...changed.flatMap((resource) => {
+      const old = existing.get(idOf(resource));
+      return old === undefined ? [] : replacementFaults(resource, old);
     }),
     ...(request.protectAddressesInUse
       ? addressFaults([...wanted, ...others], cluster, options)
@@ -87,7 +87,7 @@ const advertisements = ["L2Advertisement", "BGPAdvertisement"];
  */
 function writesOf({ changed, replaced, removed }: Changes, options: CheckOptions): Write[] {
   const ofKinds = (objects: readonly ConfigResource[], kinds: readonly string[]) =>
-    kinds.flatMap((kind) => objects.filter((one) => one.kind === kind));
+    kinds.flatMap((kind) => objects.filter((object) => object.kind === kind));
   const outgoing = [...replaced, ...removed];
   const pools = ofKinds(changed, ["IPAddressPool"]);
   const takers = takersInOrder(pools, ofKinds(outgoing, ["IPAddressPool"]), options);
@@ -139,5 +139,5 @@ function takersInOrder(
 }
 
 function overlap(some: readonly Prefix[], others: readonly Prefix[]): boolean {
-  return some.some((one) => others.some((other) => prefixesOverlap(one, other)));
+  return some.some((prefix) => others.some((other) => prefixesOverlap(prefix, other)));
 }

@@ -73,8 +73,8 @@ export function replacement(
   };
 }
 
-export function isSame(one: ConfigResource, other: ConfigResource): boolean {
+export function isSame(resource: ConfigResource, other: ConfigResource): boolean {
   const content = ({ metadata: { labels = {}, annotations = {} }, spec = {} }: ConfigResource) =>
     ({ labels, annotations, spec }) as Json;
-  return isSameJson(content(one), content(other));
+  return isSameJson(content(resource), content(other));
 }

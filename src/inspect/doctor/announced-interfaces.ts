@@ -55,7 +55,7 @@ export function hasSubnetOf({ subnets }: InterfaceSetup, address: IpAddress): bo
 
 /** The interfaces by which the node itself would send to the address. */
 export function routesTo(node: NodeFacts, address: IpAddress): readonly string[] {
-  const direct = node.network.interfaces.filter((one) => hasSubnetOf(one, address));
+  const direct = node.network.interfaces.filter((nic) => hasSubnetOf(nic, address));
   if (direct.length > 0) return direct.map(({ name }) => name);
   return bestDefaultRoutes(node, address.family).map((route) => route.interface);
 }

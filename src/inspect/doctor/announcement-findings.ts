@@ -105,7 +105,7 @@ function inclusionFix({ view, distribution }: ClusterFacts, nodes: readonly stri
 
 function otherControllers({ namespace, loadBalancers }: ClusterFacts): readonly SetupFault[] {
   const controllers = loadBalancers.filter(
-    (one: KubeWorkload) => one.kind === "Deployment" && one.spec?.replicas !== 0,
+    (workload: KubeWorkload) => workload.kind === "Deployment" && workload.spec?.replicas !== 0,
   );
   const own = controllers.find(({ metadata }) => metadata.namespace === namespace);
   if (own === undefined) return [];
@@ -116,7 +116,9 @@ function otherControllers({ namespace, loadBalancers }: ClusterFacts): readonly 
     severity: "error",
     message: `two controllers serve ${which}, and each replaces the addresses that the other one gives`,
   } as const;
-  const others = controllers.filter((one) => one !== own && classOf(one) === loadBalancerClass);
+  const others = controllers.filter(
+    (controller) => controller !== own && classOf(controller) === loadBalancerClass,
+  );
   const serviceLbs = (loadBalancerClass === "" ? rancherPrograms : []).flatMap((program) => {
     const all = loadBalancers.filter(
       ({ kind, metadata }) =>
@@ -143,11 +145,11 @@ function otherControllers({ namespace, loadBalancers }: ClusterFacts): readonly 
 /** Many access points and cards lose broadcasts and multicasts, which ARP and NDP need. */
 function wirelessInterfaces(node: NodeFacts, facts: SetupFacts): readonly SetupFault[] {
   const { cluster } = facts;
-  return node.network.interfaces.flatMap((one) => {
-    const { name, kind, answers, isPromiscuous, subnets } = one;
+  return node.network.interfaces.flatMap((nic) => {
+    const { name, kind, answers, isPromiscuous, subnets } = nic;
     if (kind !== "wifi" || isPromiscuous || subnets.length === 0) return [];
     const isUsed =
-      configOf(cluster, node) === undefined ? answers : poolsOn(cluster, node, one).length > 0;
+      configOf(cluster, node) === undefined ? answers : poolsOn(cluster, node, nic).length > 0;
     if (!isUsed) return [];
     return {
       severity: "warning",
@@ -191,7 +193,7 @@ function namedPorts(node: NodeFacts, cluster: ClusterFacts | undefined): readonl
   const { namespace = "", pools = [] } = configOf(cluster, node) ?? {};
   const advertisements = new Map(
     pools.flatMap(({ l2Advertisements }) =>
-      l2Advertisements.map((one) => [one.name, one] as const),
+      l2Advertisements.map((advertisement) => [advertisement.name, advertisement] as const),
     ),
   );
   return [...advertisements].flatMap(([advertisement, { nodes, interfaces }]) => {

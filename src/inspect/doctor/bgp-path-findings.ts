@@ -71,7 +71,9 @@ export function bgpPathNotes(facts: SetupFacts): readonly string[] {
       );
       return `requests from ${formatAddress(router)} arrive on ${link.name}, and the default route uses ${back}. If answers are dropped as spoofed there, ${fix}`;
     }
-    const subnet = link.subnets.find((one) => hasSubnetOf({ ...link, subnets: [one] }, router));
+    const subnet = link.subnets.find((subnet) =>
+      hasSubnetOf({ ...link, subnets: [subnet] }, router),
+    );
     return `clients in ${subnet} send by the router ${formatAddress(router)}, and get answers past it. If it is a stateful firewall, their connections hang: put the nodes into a network of their own, or switch state tracking off for the pools`;
   });
   return [...new Set(notes)];
@@ -89,14 +91,14 @@ function routerPaths({ cluster, nodes }: SetupFacts): readonly RouterPath[] {
       const { family } = router;
       const sent = pools
         .map((pool) => ({
-          prefixes: pool.prefixes.filter((one) => one.family === family),
+          prefixes: pool.prefixes.filter((prefix) => prefix.family === family),
           by: pool.bgpAdvertisements.filter(
             ({ peers: to, nodes: from }) =>
               (to?.has(name) ?? true) && (from?.has(node.self) ?? true),
           ),
         }))
         .filter(({ prefixes, by }) => prefixes.length > 0 && by.length > 0);
-      const prefixes = sent.flatMap((one) => one.prefixes);
+      const prefixes = sent.flatMap((session) => session.prefixes);
       const advertisements = sent.flatMap(({ by }) => by);
       const back: ReturnPath = {
         kind: "bgpadvertisement",
@@ -104,7 +106,7 @@ function routerPaths({ cluster, nodes }: SetupFacts): readonly RouterPath[] {
         family,
         router: formatAddress(router),
       };
-      const link = node.network.interfaces.find((one) => hasSubnetOf(one, router));
+      const link = node.network.interfaces.find((nic) => hasSubnetOf(nic, router));
       return {
         node,
         peer,

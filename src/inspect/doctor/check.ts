@@ -34,7 +34,7 @@ export function forEach<Subject>(
 ): CheckGroup {
   const run = (facts: SetupFacts): readonly SetupFinding[] =>
     subjectsOf(facts).flatMap((subject) =>
-      checks.flatMap(({ code, find }) => find(subject, facts).map((one) => ({ code, ...one }))),
+      checks.flatMap(({ code, find }) => find(subject, facts).map((fault) => ({ code, ...fault }))),
     );
   return { checks, run };
 }

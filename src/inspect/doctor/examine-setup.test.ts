@@ -387,7 +387,7 @@ describe("metallb doctor", () => {
     const unpublished = (addresses: string[]) => (world: World) => {
       pool(addresses)(world);
       world.serviceNetworks = [];
-      for (const one of world.objects) if (one.kind === "Node") one.spec = {};
+      for (const object of world.objects) if (object.kind === "Node") object.spec = {};
     };
     for (const [produce, evidence, fix] of [
       [pool(["10.244.1.0/24"]), /the network of pods on n2/, /remove 10\.244\.1\.0\/24/],

@@ -33,7 +33,7 @@ function annotate(world: World, gateway: string, kind = "L2Advertisement"): Worl
 }
 
 const fixesOf = (world: World, code: string): string[] =>
-  examine(world).flatMap((one) => (one.code === code ? one.fix : []));
+  examine(world).flatMap((finding) => (finding.code === code ? finding.fix : []));
 const notesOf = (world: World): string =>
   setupNotes({ cluster: clusterFacts({ ...world, namespace }), nodes: world.nodes }).join("\n");
 

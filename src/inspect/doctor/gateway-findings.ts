@@ -30,7 +30,9 @@ export interface ReturnPath {
 }
 
 export function hasGateway({ advertisements, family }: ReturnPath): boolean {
-  return advertisements.some(({ gateways }) => gateways?.some((one) => one.family === family));
+  return advertisements.some(({ gateways }) =>
+    gateways?.some((gateway) => gateway.family === family),
+  );
 }
 
 /** `byHand`: the commands for the node, where the annotation is impossible or has not helped. */
@@ -49,7 +51,9 @@ function gatewayFix(path: ReturnPath, node: NodeFacts, facts: SetupFacts): strin
   const { generation, namespace = "" } = configOf(facts.cluster, node) ?? {};
   const named = path.advertisements.filter(({ name }) => name);
   if (generation !== "modern" || named.length === 0 || hasGateway(path)) return undefined;
-  const byName = new Map(named.map((one) => [one.name ?? "", one.gateways ?? []]));
+  const byName = new Map(
+    named.map((advertisement) => [advertisement.name ?? "", advertisement.gateways ?? []]),
+  );
   const commands = [...byName].map(([name, others]) => {
     const value = [...others.map(formatAddress), path.router ?? "ROUTER"].join(",");
     const words = [
@@ -74,7 +78,7 @@ export function layer2Path(
       (nodes?.has(node.self) ?? true) && (interfaces?.has(link.name) ?? true),
   );
   const route = node.network.defaultRoutes.find(
-    (one) => one.interface === link.name && parseAddress(one.gateway)?.family === family,
+    (route) => route.interface === link.name && parseAddress(route.gateway)?.family === family,
   );
   return { kind: "l2advertisement", advertisements, family, router: route?.gateway };
 }
@@ -87,7 +91,8 @@ export function gatewayNotes(facts: SetupFacts): readonly string[] {
         ([4, 6] as const).flatMap((family) => {
           const back = bestDefaultRoutes(node, family).map((route) => route.interface);
           const isNear = pool.prefixes.some(
-            (one) => one.family === family && hasSubnetOf(link, { family, value: one.first }),
+            (prefix) =>
+              prefix.family === family && hasSubnetOf(link, { family, value: prefix.first }),
           );
           if (!isNear || back.length === 0 || back.includes(link.name)) return [];
           const fix = gatewayFix(layer2Path(node, link, pool, family), node, facts);

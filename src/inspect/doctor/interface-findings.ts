@@ -51,7 +51,7 @@ function missingInterfaces(facts: SetupFacts): readonly SetupFault[] {
     const { node, advertisement } = all[0]!;
     const { namespace = "" } = configOf(cluster, node) ?? {};
     const usable = node.network.interfaces.filter(({ answers }) => answers).map(({ name }) => name);
-    const without = listed([...new Set(all.map((one) => one.node.self))]);
+    const without = listed([...new Set(all.map((use) => use.node.self))]);
     return {
       // A node that was not examined may have it.
       severity: haveAllAnswered(facts) ? "error" : "warning",
@@ -64,32 +64,32 @@ function missingInterfaces(facts: SetupFacts): readonly SetupFault[] {
 }
 
 function withoutAddress(facts: SetupFacts, node: NodeFacts): readonly SetupFault[] {
-  return node.network.interfaces.flatMap((one) => {
-    const pool = poolsOn(facts.cluster, node, one).find(
+  return node.network.interfaces.flatMap((nic) => {
+    const pool = poolsOn(facts.cluster, node, nic).find(
       (candidate) =>
-        advertisementsOn(node, candidate).some(({ interfaces }) => interfaces?.has(one.name)) &&
-        !canServe(node, one, candidate),
+        advertisementsOn(node, candidate).some(({ interfaces }) => interfaces?.has(nic.name)) &&
+        !canServe(node, nic, candidate),
     );
     if (pool === undefined) return [];
-    const add = command`ip address add ADDRESS/LENGTH dev ${one.name}`;
+    const add = command`ip address add ADDRESS/LENGTH dev ${nic.name}`;
     return {
       severity: "warning",
       object: `Node ${node.self}`,
-      evidence: `an L2Advertisement names ${one.name}, which has no address or route for the network of pool "${pool.name}"`,
-      message: `the speaker answers ARP and NDP on ${one.name}, but the packets of connections are dropped there, or their answers leave by another interface`,
+      evidence: `an L2Advertisement names ${nic.name}, which has no address or route for the network of pool "${pool.name}"`,
+      message: `the speaker answers ARP and NDP on ${nic.name}, but the packets of connections are dropped there, or their answers leave by another interface`,
       fix: `name an interface in the clients' network, or give this one a lasting address in it; to try that, ${runOnNode(distributionIn(facts))}: ${add}`,
     } as const;
   });
 }
 
 /** Any `rp_filter`, loose too, drops what arrives on an interface without an address from a network of another one. */
-function canServe({ network }: NodeFacts, one: InterfaceSetup, pool: NodePool): boolean {
+function canServe({ network }: NodeFacts, nic: InterfaceSetup, pool: NodePool): boolean {
   const families = new Set(pool.prefixes.map(({ family }) => family));
-  const hasAddress = one.subnets.some(
+  const hasAddress = nic.subnets.some(
     (text) => !/^(?:fe80:|169\.254\.)/.test(text) && families.has(familyOfText(text)),
   );
-  if (hasAddress || leadsTo(one.routes ?? [], pool)) return true;
-  const isFiltered = Boolean(greater(network.settings, one.settings, "rp_filter"));
+  if (hasAddress || leadsTo(nic.routes ?? [], pool)) return true;
+  const isFiltered = Boolean(greater(network.settings, nic.settings, "rp_filter"));
   return (
     !isFiltered && network.interfaces.some((other) => other.answers && leadsTo(other.subnets, pool))
   );
@@ -100,8 +100,8 @@ export function subnetNotes({ cluster, nodes }: SetupFacts): readonly string[] {
   // A node that was not examined may be in the subnet.
   if (nodes.length < (cluster?.view.speakerPods?.size ?? 0)) return [];
   const uses = nodes.flatMap((node) =>
-    node.network.interfaces.flatMap((one) =>
-      poolsOn(cluster, node, one).map((pool) => ({ pool, isNear: leadsTo(one.subnets, pool) })),
+    node.network.interfaces.flatMap((nic) =>
+      poolsOn(cluster, node, nic).map((pool) => ({ pool, isNear: leadsTo(nic.subnets, pool) })),
     ),
   );
   return [...Map.groupBy(uses, ({ pool }) => pool.name)]

@@ -57,7 +57,7 @@ export const kernelChecks = [
 /** The interfaces on which the node's kernel answers ARP for every Service. */
 export function answersForAll({ network }: NodeFacts): readonly string[] {
   const { interfaces, settings } = network;
-  const byName = new Map(interfaces.map((one) => [one.name, one.settings.arp_ignore]));
+  const byName = new Map(interfaces.map((nic) => [nic.name, nic.settings.arp_ignore]));
   const answering = interfaces.filter(({ answers }) => answers);
   return kernelAnswersOn(interfaces, answering, (name) =>
     name === "all" ? settings.arp_ignore : byName.get(name),
@@ -121,26 +121,26 @@ function fixOfKernel(distribution: Distribution, kubeProxy: KubeProxyConfig | un
 function droppedPackets(node: NodeFacts, facts: SetupFacts): readonly SetupFault[] {
   const { interfaces, settings } = node.network;
   const routes = bestDefaultRoutes(node, 4);
-  return interfaces.flatMap((one) => {
-    const isStrict = greater(settings, one.settings, "rp_filter") === 1;
+  return interfaces.flatMap((nic) => {
+    const isStrict = greater(settings, nic.settings, "rp_filter") === 1;
     const isReturnPath =
-      routes.length === 0 || routes.some((route) => route.interface === one.name);
+      routes.length === 0 || routes.some((route) => route.interface === nic.name);
     if (!isStrict || isReturnPath) return [];
-    const pool = poolsOn(facts.cluster, node, one).find((candidate) =>
-      firstIpv4(candidate).some((address) => hasSubnetOf(one, address)),
+    const pool = poolsOn(facts.cluster, node, nic).find((candidate) =>
+      firstIpv4(candidate).some((address) => hasSubnetOf(nic, address)),
     );
     if (pool === undefined) return [];
     const back = routes.map((route) => route.interface).join(", ");
     return {
       severity: "warning",
       object: `Node ${node.self}`,
-      evidence: `rp_filter is 1 on ${one.name}, and the default route uses ${back}`,
-      message: `clients of other networks do not reach addresses of pool "${pool.name}": the kernel drops their packets, which arrive on ${one.name}`,
+      evidence: `rp_filter is 1 on ${nic.name}, and the default route uses ${back}`,
+      message: `clients of other networks do not reach addresses of pool "${pool.name}": the kernel drops their packets, which arrive on ${nic.name}`,
       fix: returnPathFix(
-        layer2Path(node, one, pool, 4),
+        layer2Path(node, nic, pool, 4),
         node,
         facts,
-        sysctlFix(distributionIn(facts), [[sysctlName(one.name, "rp_filter"), 2]]),
+        sysctlFix(distributionIn(facts), [[sysctlName(nic.name, "rp_filter"), 2]]),
       ),
     } as const;
   });
@@ -149,21 +149,21 @@ function droppedPackets(node: NodeFacts, facts: SetupFacts): readonly SetupFault
 /** With proxy ARP the kernel answers for every address to which it has a route by another interface. */
 function proxyArp(node: NodeFacts, facts: SetupFacts): readonly SetupFault[] {
   const { interfaces, settings } = node.network;
-  return interfaces.flatMap((one) => {
-    if (greater(settings, one.settings, "proxy_arp") !== 1) return [];
-    const pool = poolsOn(facts.cluster, node, one).find((candidate) =>
+  return interfaces.flatMap((nic) => {
+    if (greater(settings, nic.settings, "proxy_arp") !== 1) return [];
+    const pool = poolsOn(facts.cluster, node, nic).find((candidate) =>
       firstIpv4(candidate).some((address) =>
-        routesTo(node, address).some((name) => name !== one.name),
+        routesTo(node, address).some((name) => name !== nic.name),
       ),
     );
     if (pool === undefined) return [];
-    const set = [...(settings.proxy_arp === 1 ? ["all"] : []), one.name];
+    const set = [...(settings.proxy_arp === 1 ? ["all"] : []), nic.name];
     const changes = set.map((name) => [sysctlName(name, "proxy_arp"), 0] as const);
     return {
       severity: "warning",
       object: `Node ${node.self}`,
-      evidence: `proxy_arp is 1 on ${one.name}`,
-      message: `the node's kernel answers ARP on ${one.name} for all addresses of pool "${pool.name}", whichever node announces them`,
+      evidence: `proxy_arp is 1 on ${nic.name}`,
+      message: `the node's kernel answers ARP on ${nic.name} for all addresses of pool "${pool.name}", whichever node announces them`,
       fix: sysctlFix(distributionIn(facts), changes),
     } as const;
   });

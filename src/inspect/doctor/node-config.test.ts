@@ -10,7 +10,7 @@ import {
 } from "../../../test/support/doctor-world.ts";
 
 const specOf = (world: World, kind: string): Plain =>
-  world.objects.find((one) => one.kind === kind).spec;
+  world.objects.find((object) => object.kind === kind).spec;
 
 function addInterface(world: World, more: object): void {
   const eth1 = { name: "eth1", answers: true, subnets: ["10.9.0.0/24"], settings: {} };
@@ -47,7 +47,7 @@ describe("metallb doctor with the page of one speaker, and no cluster", () => {
       produce(world);
       const found = examineAlone(world);
       assert.deepEqual(
-        found.map((one) => one.code),
+        found.map((finding) => finding.code),
         [code],
       );
       assert.deepEqual(found, examine(world));

@@ -15,7 +15,7 @@ import { command } from "./shell-command.ts";
 
 const codes = (world: World): string[] => examine(world).map(({ code }) => code);
 const fixOf = (world: World, code: string): string =>
-  examine(world).find((one) => one.code === code)?.fix ?? "";
+  examine(world).find((finding) => finding.code === code)?.fix ?? "";
 
 function addInterface(world: World, name: string, settings: object, ...subnets: string[]): void {
   world.nodes[0].network.interfaces.push({ name, answers: true, subnets, settings });

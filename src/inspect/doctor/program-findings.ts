@@ -78,7 +78,9 @@ export function nodesInRollOut(cluster: ClusterFacts): ReadonlySet<string> {
   const isRecent = (time = ""): boolean => Math.abs(ageMs(time)) < longestChangeMs;
   const changing = speakerPods(cluster).filter(({ metadata, status = {} }) => {
     if (metadata.deletionTimestamp !== undefined) return isRecent(metadata.deletionTimestamp);
-    const isReady = status.conditions?.some((one) => one.type === "Ready" && one.status === "True");
+    const isReady = status.conditions?.some(
+      (condition) => condition.type === "Ready" && condition.status === "True",
+    );
     const hasFailed = status.containerStatuses?.some(
       ({ restartCount, state: { waiting } = {} }) =>
         restartCount ||
@@ -151,9 +153,9 @@ function stoppedPrograms(cluster: ClusterFacts, facts: SetupFacts): readonly Set
   const more = lacksWebhookServer(cluster)
     ? ", and without its webhooks the configuration cannot be changed"
     : "";
-  const controller = absentController(cluster).map((one) => ({
-    ...one,
-    message: one.message + more,
+  const controller = absentController(cluster).map((fault) => ({
+    ...fault,
+    message: fault.message + more,
   }));
   return [
     ...missingPods(cluster),
@@ -257,7 +259,7 @@ function unreachedWebhooks(cluster: ClusterFacts): readonly SetupFault[] {
 
 function evacuatedNodes({ cluster, nodes }: SetupFacts): readonly SetupFault[] {
   if (cluster === undefined)
-    return nodes.flatMap((one) => evacuation(one.self, one.evacuatedSince));
+    return nodes.flatMap((node) => evacuation(node.self, node.evacuatedSince));
   return [...cluster.view.nodes].flatMap(([name, node]) => evacuation(name, evacuatedSince(node)));
 }
 

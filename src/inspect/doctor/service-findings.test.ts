@@ -93,7 +93,7 @@ describe("metallb doctor and Services", () => {
     assert.deepEqual(lines(world), [`warning ${evidence}`]);
     const selector = { app: "web" };
     other.metadata.namespace = web(world).metadata.namespace ?? "";
-    for (const one of [web(world), other]) Object.assign(one.spec, { selector });
+    for (const service of [web(world), other]) Object.assign(service.spec, { selector });
     assert.deepEqual(lines(world), []);
   });
 });

@@ -68,7 +68,9 @@ interface PlannedService {
 /** None if the namespace has no MetalLB. */
 function ownServices(cluster: ClusterFacts): readonly (readonly [string, Service])[] {
   if (!hasMetallb(cluster)) return [];
-  return balanced(cluster.view).filter(([, one]) => classOf(one) === cluster.loadBalancerClass);
+  return balanced(cluster.view).filter(
+    ([, service]) => classOf(service) === cluster.loadBalancerClass,
+  );
 }
 
 function plannedServices(facts: SetupFacts): readonly PlannedService[] {
@@ -88,23 +90,29 @@ function plannedServices(facts: SetupFacts): readonly PlannedService[] {
 
 /** Without a fix, `metallb explain` has it. */
 type Fault = Omit<SetupFault, "object" | "fix"> & { readonly fix?: string };
-type FindFault = (one: PlannedService) => Fault | undefined;
+type FindFault = (service: PlannedService) => Fault | undefined;
 
 /** A fault is not reported if one of its `causes` is. */
-function findingOf(find: FindFault, causes: readonly ((one: PlannedService) => unknown)[] = []) {
-  return (one: PlannedService): readonly SetupFault[] => {
-    const fault = causes.some((cause) => cause(one)) ? undefined : find(one);
-    return fault ? [{ fix: explainCommand(one.key), ...fault, ...aboutService(one.key) }] : [];
+function findingOf(
+  find: FindFault,
+  causes: readonly ((service: PlannedService) => unknown)[] = [],
+) {
+  return (service: PlannedService): readonly SetupFault[] => {
+    const fault = causes.some((cause) => cause(service)) ? undefined : find(service);
+    return fault
+      ? [{ fix: explainCommand(service.key), ...fault, ...aboutService(service.key) }]
+      : [];
   };
 }
 
 /** Pending Services of other classes, which may be misspelt. */
 export function classNotes({ view, loadBalancerClass }: ClusterFacts): readonly string[] {
   const pending = balanced(view).filter(
-    ([, one]) => classOf(one) !== loadBalancerClass && !one.status?.loadBalancer?.ingress?.length,
+    ([, service]) =>
+      classOf(service) !== loadBalancerClass && !service.status?.loadBalancer?.ingress?.length,
   );
   const named = (name: string): string => (name === "" ? "no class" : `the class "${name}"`);
-  return [...Map.groupBy(pending, ([, one]) => classOf(one))].map(
+  return [...Map.groupBy(pending, ([, service]) => classOf(service))].map(
     ([name, group]) =>
       `pending with ${named(name)}: ${listed(group.map(([key]) => key))}. This MetalLB serves Services with ${named(loadBalancerClass)}`,
   );
@@ -209,7 +217,7 @@ function unannounced({ plan }: PlannedService): Fault | undefined {
 
 /** Then it does not matter which of the two gets a connection (IPAM-81). */
 function haveSamePods(a: Service, b: Service): boolean {
-  const [pods, others] = [a, b].map((one) => podsOf(viewService(one)));
+  const [pods, others] = [a, b].map((service) => podsOf(viewService(service)));
   return pods !== "" && pods === others;
 }
 

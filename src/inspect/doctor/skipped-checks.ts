@@ -26,7 +26,7 @@ const parts: Partial<Record<SetupSource, readonly Need[]>> = {
 };
 
 function codesNeeding(missing: readonly Need[]): readonly string[] {
-  const skipped = doctorChecks.filter(({ needs }) => needs.some((one) => missing.includes(one)));
+  const skipped = doctorChecks.filter(({ needs }) => needs.some((need) => missing.includes(need)));
   return skipped.map(({ code }) => code);
 }
 
@@ -42,10 +42,10 @@ export function stillSkipped(
 ): readonly SkippedChecks[] {
   if (nodes.length === 0 || nodes.some(({ config }) => config === undefined)) return skipped;
   const possible = codesNeeding(["config"]);
-  return skipped.map((one) =>
-    one.object === "cluster"
-      ? { ...one, codes: one.codes.filter((code) => !possible.includes(code)) }
-      : one,
+  return skipped.map((entry) =>
+    entry.object === "cluster"
+      ? { ...entry, codes: entry.codes.filter((code) => !possible.includes(code)) }
+      : entry,
   );
 }
 

@@ -73,7 +73,7 @@ function otherKeys({ cluster, nodes }: SetupFacts): readonly SetupFault[] {
 /** Each speaker asks all others. Those with another key cannot answer, and have a finding of their own. */
 function closedPorts({ cluster, nodes }: SetupFacts): readonly SetupFault[] {
   const speakers = gossiping(nodes);
-  const byAddress = new Map(speakers.map((one) => [one.gossip.address, one]));
+  const byAddress = new Map(speakers.map((speaker) => [speaker.gossip.address, speaker]));
   const closed = speakers.flatMap(({ self, gossip }) =>
     gossip.speakers.flatMap(({ address, udp, tcp }) => {
       const other = byAddress.get(address);

@@ -69,7 +69,7 @@ export const statusChecks: readonly StatusCheck[] = [
 
 export function statusFindings(view: StatusResponse): readonly SetupFinding[] {
   const [ofSpeaker = [], ...others] = statusChecks.map(({ code, find }) =>
-    find(view).map((one) => ({ code, ...one })),
+    find(view).map((fault) => ({ code, ...fault })),
   );
   const outside = outsideOwners(view).map((fault) => ({ code: "DOC-40", ...fault }));
   return [ofSpeaker, ofKernel(view), outside, ...others].flat();
@@ -120,7 +120,9 @@ function unreachedPorts({ ports }: StatusResponse): readonly SetupFault[] {
 
 /** What the speakers cannot check, although they announce addresses. */
 export function statusNotes(views: readonly StatusResponse[]): readonly string[] {
-  const announces = views.some(({ layer2 }) => layer2?.protocols.some((one) => one.addresses > 0));
+  const announces = views.some(({ layer2 }) =>
+    layer2?.protocols.some((protocol) => protocol.addresses > 0),
+  );
   const off = (what: string, flag: string): string =>
     `${what} were not examined, as the speakers run with ${flag}=false or are too old for that`;
   const hasWire = views.some(({ wire }) => wire !== undefined && !("off" in wire));
@@ -231,14 +233,14 @@ function ofWire(self: string, wire: WireResults): SetupFault[] {
   const conflict = { ...fault, message: "address conflict: another machine uses the address" };
   const known = new Set(wire.conflicts.map(({ ip }) => ip));
   const checks = wire.checks.filter(
-    (one) => isWireFailure(one) && one.why !== "outside" && !known.has(one.ip),
+    (check) => isWireFailure(check) && check.why !== "outside" && !known.has(check.ip),
   );
   return [
-    ...wire.conflicts.map((one) => ({
+    ...wire.conflicts.map((reported) => ({
       ...conflict,
-      ...aboutAddress(one.ip, one.services),
-      evidence: `${self} reports: ${conflictText(one)}`,
-      fix: `${one.cause ?? otherAddress}. This finding stays until that machine has been silent for three minutes`,
+      ...aboutAddress(reported.ip, reported.services),
+      evidence: `${self} reports: ${conflictText(reported)}`,
+      fix: `${reported.cause ?? otherAddress}. This finding stays until that machine has been silent for three minutes`,
     })),
     ...checks.map(({ ip, services, owners, seen, strangers }) => {
       const asked = aboutAddress(ip, services);
@@ -340,7 +342,7 @@ export function missingBgpSessions(
   view: NonNullable<StatusResponse["bgp"]>,
 ): readonly (PeerStatus & { readonly name: string })[] {
   return missingSessions(
-    Object.entries(view).map(([name, one]) => ({ ...one, name })),
+    Object.entries(view).map(([name, status]) => ({ ...status, name })),
     ({ state }) => state === "established",
   );
 }

@@ -14,10 +14,10 @@ function typeSetBy({ kind, spec }: JsonObject): string | undefined {
   if (kind === "MetalLB") return wordOrNone(fieldAt(spec, "bgpBackend"));
   if (kind !== "DaemonSet" && kind !== "Deployment") return undefined;
   const containers = listAt(spec, "template", "spec", "containers");
-  const variables = containers.flatMap((one) => listAt(one, "env"));
-  const set = variables.find((one) => fieldAt(one, "name") === "METALLB_BGP_TYPE");
+  const variables = containers.flatMap((container) => listAt(container, "env"));
+  const set = variables.find((variable) => fieldAt(variable, "name") === "METALLB_BGP_TYPE");
   if (set !== undefined) return wordOrNone(fieldAt(set, "value"));
-  const isSpeaker = containers.some((one) => fieldAt(one, "name") === "speaker");
+  const isSpeaker = containers.some((container) => fieldAt(container, "name") === "speaker");
   return isSpeaker && kind === "DaemonSet" ? "native" : undefined;
 }
 

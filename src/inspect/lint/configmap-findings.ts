@@ -30,7 +30,7 @@ export function documentOf(configMap: object): ConfigMapDocument | undefined {
   const entries = Object.entries(isRecord(data) ? data : {});
   const [key, text] =
     entries.find(([name]) => name === "config") ??
-    entries.find(([, one]) => typeof one === "string" && /^address-pools:/m.test(one)) ??
+    entries.find(([, value]) => typeof value === "string" && /^address-pools:/m.test(value)) ??
     [];
   return key !== undefined && typeof text === "string" ? { key, text } : undefined;
 }

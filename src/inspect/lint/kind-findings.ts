@@ -119,7 +119,7 @@ function missingKind(manifest: Manifest, namespace: string): Omit<Finding, "obje
   }
   const kinds = customResourceDefinitions
     .map(({ spec }) => spec.names.kind)
-    .filter((one) => !/Status$|State$/.test(one));
+    .filter((name) => !/Status$|State$/.test(name));
   const message = `there is no kind "${kind}" in ${group}`;
   return { ...at, message, fix: `write one of ${kinds.join(", ")}` };
 }
@@ -135,11 +135,11 @@ function withoutAddressPool(object: JsonObject, ownNamespace: string): string {
   const details: readonly Json[] = given.length > 0 ? given : [{}];
   return exampleOf(
     { kind: "IPAddressPool", name, namespace, spec: pool },
-    ...details.map((one, index) => ({
+    ...details.map((detail, index) => ({
       kind: isBgp ? "BGPAdvertisement" : "L2Advertisement",
       name: index === 0 ? name : `${name}-${index + 1}`,
       namespace,
-      spec: { ipAddressPools: [name], ...(isRecord(one) && one) },
+      spec: { ipAddressPools: [name], ...(isRecord(detail) && detail) },
     })),
   );
 }

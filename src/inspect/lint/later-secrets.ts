@@ -6,15 +6,17 @@ const wantedType = "kubernetes.io/basic-auth";
 
 /** The objects, with a Secret in place of each one that a peer names and that another object promises. */
 export function withLaterSecrets(all: readonly Manifest[], namespace: string): readonly Manifest[] {
-  const peers = all.filter((one) => one.kind === "BGPPeer" && isOfMetalLb(one));
+  const peers = all.filter((manifest) => manifest.kind === "BGPPeer" && isOfMetalLb(manifest));
   const wanted = new Set(
     peers.map(({ object }) => fieldAt(object, "spec", "passwordSecret", "name")),
   );
   wanted.delete(undefined);
   if (wanted.size === 0) return all;
-  const isHere = (one: Manifest): boolean =>
-    (metadataOf(one.object).namespace ?? namespace) === namespace;
-  const written = all.filter((one) => one.kind === "Secret" && isHere(one) && !isFilledLater(one));
+  const isHere = (manifest: Manifest): boolean =>
+    (metadataOf(manifest.object).namespace ?? namespace) === namespace;
+  const written = all.filter(
+    (manifest) => manifest.kind === "Secret" && isHere(manifest) && !isFilledLater(manifest),
+  );
   for (const { object } of written) wanted.delete(metadataOf(object).name);
   const made = all.filter(makesSecrets).flatMap((maker) => {
     const texts = new Set([metadataOf(maker.object).name, ...textsIn(maker.object["spec"])]);
@@ -24,14 +26,14 @@ export function withLaterSecrets(all: readonly Manifest[], namespace: string): r
   });
   // One Secret among the objects makes each missing one an error. A promise that is in order must not have this effect.
   const isNeeded = written.length > 0 || made.some(({ object }) => object["type"] !== wantedType);
-  const rest = all.filter((one) => !isFilledLater(one));
+  const rest = all.filter((manifest) => !isFilledLater(manifest));
   return isNeeded ? [...rest, ...made] : rest;
 }
 
 /** There are many such operators, so their kinds are recognized by words. Stores only say where secrets come from. */
-function makesSecrets(one: Manifest): boolean {
-  if (!one.apiVersion.includes("/")) return isFilledLater(one);
-  return /Secret(?!Store)|Password|Vault(?!Auth|Connection)/.test(one.kind);
+function makesSecrets(manifest: Manifest): boolean {
+  if (!manifest.apiVersion.includes("/")) return isFilledLater(manifest);
+  return /Secret(?!Store)|Password|Vault(?!Auth|Connection)/.test(manifest.kind);
 }
 
 /** Operators copy or fill a Secret that has an annotation of theirs. */
@@ -52,7 +54,7 @@ function namesMadeBy({ object }: Manifest, texts: ReadonlySet<string>): readonly
 function secretOf(maker: Manifest, name: string, namespace: string): Manifest {
   const places = [["target", "template"], ["template"], ["destination"]];
   const types = places.map((keys) => textOf(fieldAt(maker.object, "spec", ...keys, "type")));
-  const type = types.find((one) => /^[\w./-]+$/.test(one)) ?? wantedType;
+  const type = types.find((type) => /^[\w./-]+$/.test(type)) ?? wantedType;
   const head = { apiVersion: "v1", kind: "Secret" };
   const object = {
     ...head,

@@ -293,8 +293,8 @@ stringData: {password: x, algorithm: hmac-sha-1-96, receive-id: "5"}
     );
     const text = fc.array(piece, { maxLength: 25 }).map((pieces) => pieces.join(""));
     fc.assert(
-      fc.property(fc.oneof(text, fc.string()), (one) => {
-        for (const { fix, code } of findings(one)) assert.ok(fix !== "" && code !== "");
+      fc.property(fc.oneof(text, fc.string()), (input) => {
+        for (const { fix, code } of findings(input)) assert.ok(fix !== "" && code !== "");
       }),
       { numRuns: 500 },
     );
@@ -326,11 +326,11 @@ stringData: {password: x, algorithm: hmac-sha-1-96, receive-id: "5"}
       ),
     }));
     fc.assert(
-      fc.property(fc.constantFrom(...kinds, "Community"), spec, spec, (kind, one, metadata) => {
+      fc.property(fc.constantFrom(...kinds, "Community"), spec, spec, (kind, body, metadata) => {
         const apiVersion = `metallb.io/${kind === "BGPPeer" ? "v1beta2" : "v1beta1"}`;
         const items = [
-          { apiVersion, kind, metadata: { name: "a" }, spec: one },
-          { apiVersion, kind, metadata, spec: one },
+          { apiVersion, kind, metadata: { name: "a" }, spec: body },
+          { apiVersion, kind, metadata, spec: body },
         ];
         findings(JSON.stringify({ apiVersion: "v1", kind: "List", items }), { bgpType: "frr" });
       }),

@@ -33,11 +33,11 @@ export function lintDocuments(
 ): LintReport {
   const repository = readRepository(files, tree);
   const { clusters } = repository;
-  const checked = clusters.map((one) => lintCluster(one, options));
+  const checked = clusters.map((cluster) => lintCluster(cluster, options));
   const findings = [
     ...withoutRepeats(repository.findings),
     ...withClusters(
-      checked.map((one) => one.findings),
+      checked.map((cluster) => cluster.findings),
       clusters,
     ),
     ...withoutRepeats(findingsOutside(repository, options)),
@@ -56,7 +56,7 @@ export function lintDocuments(
       : []),
     ...(isEmpty ? ["no configuration of MetalLB was found, so at most Services were checked"] : []),
     ...repository.notes,
-    ...checked.flatMap((one) => [...one.assumptions, ...one.advice]),
+    ...checked.flatMap((cluster) => [...cluster.assumptions, ...cluster.advice]),
   ]);
   const report = reportOf(findings, repository.passedOver);
   return { ...report, ...(notes.size > 0 && { notes: [...notes] }) };
@@ -94,7 +94,7 @@ function withClusters(
 
 /** A component is built again for each overlay. */
 function withoutRepeats(findings: readonly LintFinding[]): readonly LintFinding[] {
-  return [...new Map(findings.map((one) => [findingKey(one), one])).values()];
+  return [...new Map(findings.map((finding) => [findingKey(finding), finding])).values()];
 }
 
 function findingKey({
@@ -132,7 +132,7 @@ export function lintCluster(
     options.namespace === undefined
       ? findOwnNamespace(plain.manifests.map(({ object }) => object))
       : { namespace: options.namespace, note: undefined };
-  const settled = plain.manifests.map((one) => withKnownNamespace(one, namespace));
+  const settled = plain.manifests.map((manifest) => withKnownNamespace(manifest, namespace));
   const manifests = withLaterSecrets(settled, namespace);
   const read = { manifests, findings: plain.findings, passedOver: [] };
   const report = lintManifests(read, { ...options, namespace });
@@ -149,10 +149,10 @@ export function lintCluster(
     known = [],
     unknown = [],
     open = [],
-  } = Object.groupBy(report.findings, (one) => {
-    const isOpen = !named.has(one.file ?? "") && variableOf(one) !== undefined;
-    if (isOpen || isEncrypted(one.value)) return "unknown";
-    return sourceOf(one) === undefined ? "known" : "open";
+  } = Object.groupBy(report.findings, (finding) => {
+    const isOpen = !named.has(finding.file ?? "") && variableOf(finding) !== undefined;
+    if (isOpen || isEncrypted(finding.value)) return "unknown";
+    return sourceOf(finding) === undefined ? "known" : "open";
   });
   const unfinished = open.filter((finding) => isError(finding) && !finding.isTransient);
   // The missing object may be among those that could not be built or decrypted.
@@ -161,7 +161,7 @@ export function lintCluster(
   return {
     namespace,
     manifests: withoutObjectsOf([...unknown, ...unfinished], manifests, namespace),
-    findings: known.map((one) => (mayExist(one) ? asWarning(one) : one)),
+    findings: known.map((finding) => (mayExist(finding) ? asWarning(finding) : finding)),
     assumptions: [
       ...(note === undefined ? [] : [note]),
       ...variableNotes(unknown),
@@ -176,13 +176,13 @@ function variableOf({ value, message }: LintFinding): string | undefined {
 }
 
 /** A template names the namespace by a placeholder. It is taken for the right one, so that the rest is checked. */
-function withKnownNamespace(one: Manifest, namespace: string): Manifest {
-  if (!isOfMetalLb(one)) return one;
-  const { metadata } = one.object;
-  const given = metadataOf(one.object).namespace;
-  const isUnknown = isEncrypted(given) || (one.isFound && variableIn(given) !== undefined);
-  if (!isUnknown || !isRecord(metadata)) return one;
-  return { ...one, object: { ...one.object, metadata: { ...metadata, namespace } } };
+function withKnownNamespace(manifest: Manifest, namespace: string): Manifest {
+  if (!isOfMetalLb(manifest)) return manifest;
+  const { metadata } = manifest.object;
+  const given = metadataOf(manifest.object).namespace;
+  const isUnknown = isEncrypted(given) || (manifest.isFound && variableIn(given) !== undefined);
+  if (!isUnknown || !isRecord(metadata)) return manifest;
+  return { ...manifest, object: { ...manifest.object, metadata: { ...metadata, namespace } } };
 }
 
 function withoutObjectsOf(
@@ -192,7 +192,7 @@ function withoutObjectsOf(
 ): readonly Manifest[] {
   if (findings.length === 0) return manifests;
   const titles = new Set(findings.map(({ object }) => object));
-  return manifests.filter((one) => !titles.has(titleOf(one, namespace)));
+  return manifests.filter((manifest) => !titles.has(titleOf(manifest, namespace)));
 }
 
 function titleOf(manifest: Manifest, namespace: string): string {
@@ -200,9 +200,9 @@ function titleOf(manifest: Manifest, namespace: string): string {
 }
 
 function variableNotes(findings: readonly LintFinding[]): readonly string[] {
-  const places = findings.flatMap((one) => {
-    const name = variableOf(one);
-    return name === undefined ? [] : [`${shortened(name)} in ${one.file}:${one.line}`];
+  const places = findings.flatMap((finding) => {
+    const name = variableOf(finding);
+    return name === undefined ? [] : [`${shortened(name)} in ${finding.file}:${finding.line}`];
   });
   if (places.length === 0) return [];
   return [

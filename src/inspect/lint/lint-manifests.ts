@@ -51,25 +51,27 @@ export interface LintOptions {
  */
 export function lintManifests(read: ReadManifests, options: LintOptions): LintReport {
   const { namespace } = options;
-  const meant = read.manifests.map((one) => meantKind(one, namespace));
+  const meant = read.manifests.map((manifest) => meantKind(manifest, namespace));
   const manifests = meant.map(({ manifest }) => manifest);
-  const own = manifests.filter((one) => isOfMetalLb(one) && isInside(one, namespace));
+  const own = manifests.filter(
+    (manifest) => isOfMetalLb(manifest) && isInside(manifest, namespace),
+  );
   const single = new Map<Manifest, readonly LintFinding[]>();
-  for (const one of meant) {
-    const found = singleFindings(one, namespace);
-    if (found.length > 0) single.set(one.manifest, found);
+  for (const manifest of meant) {
+    const found = singleFindings(manifest, namespace);
+    if (found.length > 0) single.set(manifest.manifest, found);
   }
-  const configMaps = manifests.filter((one) => isConfigMap(one, namespace));
+  const configMaps = manifests.filter((manifest) => isConfigMap(manifest, namespace));
   const compiled = together(single, { own, all: manifests, options });
   const findings = [
     ...read.findings,
     ...[...single.values()].flat(),
     ...compiled.findings,
-    ...configMaps.flatMap((one) => [
-      ...textlessFindings(one, namespace),
-      ...keyFindings(one, objectTitle(one, namespace)),
-      ...(documentOf(one.object)?.text ? legacy(one, options) : []),
-      ...(documentOf(one.object)?.text ? bothPresent(one, own, namespace) : []),
+    ...configMaps.flatMap((configMap) => [
+      ...textlessFindings(configMap, namespace),
+      ...keyFindings(configMap, objectTitle(configMap, namespace)),
+      ...(documentOf(configMap.object)?.text ? legacy(configMap, options) : []),
+      ...(documentOf(configMap.object)?.text ? bothPresent(configMap, own, namespace) : []),
     ]),
     ...hints({ own, configMaps, all: manifests, config: compiled.config, namespace }),
   ];
@@ -86,8 +88,8 @@ function singleFindings(
   if (isOthers && manifest.isFound) return foreignFindings(manifest, namespace);
   const faults = schemaFindings(manifest, namespace);
   return [
-    ...problems.map((one) =>
-      placedIn({ ...one, object: objectTitle(manifest, namespace) }, manifest),
+    ...problems.map((problem) =>
+      placedIn({ ...problem, object: objectTitle(manifest, namespace) }, manifest),
     ),
     ...(isOthers ? faults.map(asWarning) : faults),
     ...annotationFindings(manifest, namespace),
@@ -146,12 +148,12 @@ function otherName(manifest: Manifest, namespace: string): LintFinding {
 
 function schemaFindings(manifest: Manifest, namespace: string): readonly LintFinding[] {
   const title = objectTitle(manifest, isOfMetalLb(manifest) ? namespace : "default");
-  return objectFindings(manifest, title).map((one) => placedIn(one, manifest));
+  return objectFindings(manifest, title).map((finding) => placedIn(finding, manifest));
 }
 
 function annotationFindings(manifest: Manifest, namespace: string): readonly LintFinding[] {
   const findings = serviceFindings(manifest, objectTitle(manifest, "default"), namespace);
-  return findings.map((one) => placedIn(one, manifest));
+  return findings.map((finding) => placedIn(finding, manifest));
 }
 
 interface Everything {
@@ -189,7 +191,8 @@ function withModeFix(finding: Finding): Finding {
 function isReported({ path }: Finding, reported: readonly LintFinding[]): boolean {
   const isSame = (other: string) => path.startsWith(other) || other.startsWith(path || "/");
   return reported.some(
-    (one) => isSame(one.path) || (one.meant !== undefined && path.startsWith(one.meant)),
+    (finding) =>
+      isSame(finding.path) || (finding.meant !== undefined && path.startsWith(finding.meant)),
   );
 }
 
@@ -237,7 +240,7 @@ function findingHomes(
   namespace: string,
 ): readonly Homed[] {
   if (findings.length === 0) return [];
-  const byTitle = Map.groupBy(own, (one) => objectTitle(one, namespace));
+  const byTitle = Map.groupBy(own, (manifest) => objectTitle(manifest, namespace));
   const turns = new Map<string, number>();
   return findings.map((finding) => {
     const { code, object, path, value } = finding;
@@ -247,7 +250,7 @@ function findingHomes(
     const key = `${code} ${object} ${path} ${textOf(value as Json)}`;
     const turn = turns.get(key) ?? (path === "metadata.name" ? 1 : 0);
     turns.set(key, turn + 1);
-    const fitting = named.slice(0, 100).filter((one) => hasValue(one, finding));
+    const fitting = named.slice(0, 100).filter((manifest) => hasValue(manifest, finding));
     return { finding, home: fitting[turn] ?? fitting.at(-1) ?? named[turn] ?? named.at(-1) };
   });
 }

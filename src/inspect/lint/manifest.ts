@@ -55,21 +55,21 @@ export function isService({ apiVersion, kind }: Head): boolean {
   return apiVersion === "v1" && kind === "Service";
 }
 
-export function isLoadBalancer(one: Manifest): boolean {
-  return isService(one) && fieldAt(one.object, "spec", "type") === "LoadBalancer";
+export function isLoadBalancer(manifest: Manifest): boolean {
+  return isService(manifest) && fieldAt(manifest.object, "spec", "type") === "LoadBalancer";
 }
 
 /** Whether the object is part of MetalLB's configuration: a custom resource, or the ConfigMap of older releases. */
-export function isConfiguration(one: Head & Pick<Manifest, "object">): boolean {
-  if (isOfMetalLb(one)) return !/^MetalLB$|Status$|State$/.test(one.kind);
-  if (one.kind !== "ConfigMap" || metadataOf(one.object).name !== "config") return false;
-  const text = fieldAt(one.object, "data", "config");
+export function isConfiguration(manifest: Head & Pick<Manifest, "object">): boolean {
+  if (isOfMetalLb(manifest)) return !/^MetalLB$|Status$|State$/.test(manifest.kind);
+  if (manifest.kind !== "ConfigMap" || metadataOf(manifest.object).name !== "config") return false;
+  const text = fieldAt(manifest.object, "data", "config");
   return typeof text === "string" && /address-pools|peer-asn/.test(text);
 }
 
 /** Whether faults of the object are errors. */
-export function isChecked(one: Head & Pick<Manifest, "object">): boolean {
-  return isService(one) || isOfMetalLb(one) || isConfiguration(one);
+export function isChecked(manifest: Head & Pick<Manifest, "object">): boolean {
+  return isService(manifest) || isOfMetalLb(manifest) || isConfiguration(manifest);
 }
 
 /** The value below the keys, in an object of any shape. */

@@ -63,7 +63,7 @@ describe("an object that is nearly right", () => {
     it(`CRD-1, CRD-10: has one finding for ${what}, at its place and with what to write`, () => {
       const found = errorsOf(pool.replace(given, instead));
       assert.deepEqual(
-        found.map((one) => [one.path, one.fix]),
+        found.map((finding) => [finding.path, finding.fix]),
         [[place, fix]],
       );
     });
@@ -81,7 +81,7 @@ describe("an object that is nearly right", () => {
       [web.replace("web", "Web_1"), "metadata.name", "write web-1"],
     ] as const) {
       assert.deepEqual(
-        errorsOf(text).map((one) => [one.path, one.fix]),
+        errorsOf(text).map((error) => [error.path, error.fix]),
         [[place, fix]],
       );
     }
@@ -128,7 +128,7 @@ describe("an object that is nearly right", () => {
     ] as const) {
       const spec = `{${right}}`.replace(given, instead);
       const peer = `apiVersion: metallb.io/v1beta2\nkind: BGPPeer\nmetadata: {name: a}\nspec: ${spec}\n`;
-      const fixes = errorsOf(peer).map((one) => one.fix);
+      const fixes = errorsOf(peer).map((error) => error.fix);
       assert.equal(fixes.length, 1, instead);
       assert.match(fixes[0] ?? "", typeof fix === "string" ? new RegExp(`^${fix}$`) : fix);
     }

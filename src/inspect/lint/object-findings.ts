@@ -55,24 +55,24 @@ export function objectFindings(manifest: Manifest, title: string): readonly Lint
   const fixes = new Map(
     faults
       .filter(({ reason }) => reason === "UnknownField")
-      .map((one) => [one, unknownFieldFix(one, schema)] as const),
+      .map((fault) => [fault, unknownFieldFix(fault, schema)] as const),
   );
   // A field with a wrong name or parent is not reported as missing too, and neither is its parent.
-  const meant = [...fixes.values()].flatMap((one) => one.meant ?? []);
+  const meant = [...fixes.values()].flatMap((fix) => fix.meant ?? []);
   const isMissing = ({ path }: Fault): boolean =>
-    !meant.some((one) => `${one}.`.startsWith(`${path}.`));
+    !meant.some((meantPath) => `${meantPath}.`.startsWith(`${path}.`));
   const isNamed = ofKind === undefined || isNamedLater(manifest) || meant.includes("metadata");
-  const isStrange = (one: Fault): boolean =>
-    isService(manifest) && !isMetadata(one) && fixes.has(one) && !fixes.get(one)?.meant;
+  const isStrange = (fault: Fault): boolean =>
+    isService(manifest) && !isMetadata(fault) && fixes.has(fault) && !fixes.get(fault)?.meant;
   return [
     ...(isNamed ? [] : nameFindings(manifest, title)),
     ...faults
-      .filter((one) => one.reason !== "FieldValueRequired" || isMissing(one))
-      .filter((one) => !isStrange(one))
-      .map((one) => {
-        const rule = meaningRule(manifest.kind, one) ?? (isMetadata(one) ? "CRD-1" : code);
-        const better = fixes.get(one);
-        const finding = schemaFinding(rule, title, { ...one, ...better });
+      .filter((fault) => fault.reason !== "FieldValueRequired" || isMissing(fault))
+      .filter((fault) => !isStrange(fault))
+      .map((fault) => {
+        const rule = meaningRule(manifest.kind, fault) ?? (isMetadata(fault) ? "CRD-1" : code);
+        const better = fixes.get(fault);
+        const finding = schemaFinding(rule, title, { ...fault, ...better });
         return better?.meant === undefined ? finding : { ...finding, meant: better.meant };
       }),
   ];

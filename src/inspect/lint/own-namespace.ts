@@ -32,8 +32,10 @@ export function findOwnNamespace(objects: Iterable<object>): FoundNamespace {
     ["its chart is installed", releases],
     ["its configuration is", counts.keys()],
   ] as const;
-  const weight = (one: string): number =>
-    one === usualNamespace && counts.has(one) ? Number.MAX_SAFE_INTEGER : (counts.get(one) ?? 0);
+  const weight = (namespace: string): number =>
+    namespace === usualNamespace && counts.has(namespace)
+      ? Number.MAX_SAFE_INTEGER
+      : (counts.get(namespace) ?? 0);
   for (const [reason, names] of reasons) {
     const [namespace] = [...names].filter(isNamespace).sort((a, b) => weight(b) - weight(a));
     if (namespace === usualNamespace) break;
@@ -60,7 +62,7 @@ function releaseNamespace(object: JsonObject): string {
   const { kind, spec } = object;
   if (kind === "Application") {
     const sources = [fieldAt(spec, "source"), fieldAt(spec, "sources")].flat();
-    const isOurs = sources.some((one) => isOwnChart(fieldAt(one, "chart")));
+    const isOurs = sources.some((source) => isOwnChart(fieldAt(source, "chart")));
     return isOurs ? textOf(fieldAt(spec, "destination", "namespace")) : "";
   }
   if (kind !== "HelmRelease" && kind !== "HelmChart") return "";

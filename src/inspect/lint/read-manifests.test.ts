@@ -64,10 +64,13 @@ describe("manifests", () => {
 
   it("have positions of keys with dots, of aliases and of what is missing", () => {
     const text = `${head}metadata:\n  labels:\n    example.com/a.b: x\n    example.com/a:\n      b: y\n`;
-    const [one] = read(text).manifests;
-    assert.deepEqual(one?.positionOf("metadata.labels.example.com/a.b"), { line: 5, column: 22 });
-    assert.deepEqual(one?.positionOf("metadata.labels.ghost[3].x"), { line: 5, column: 5 });
-    assert.deepEqual(one?.positionOf("spec"), { line: 1, column: 1 });
+    const [manifest] = read(text).manifests;
+    assert.deepEqual(manifest?.positionOf("metadata.labels.example.com/a.b"), {
+      line: 5,
+      column: 22,
+    });
+    assert.deepEqual(manifest?.positionOf("metadata.labels.ghost[3].x"), { line: 5, column: 5 });
+    assert.deepEqual(manifest?.positionOf("spec"), { line: 1, column: 1 });
   });
 
   it("with a syntax error are reported with its position, and the rest of the file is left out", () => {

@@ -100,7 +100,10 @@ function objectsOf(
   if (!isRecord(json)) return [{ at, json }];
   const { apiVersion, kind, items } = json;
   if (kind === "ConfigMap") {
-    const inside = objectsOfValues(json).map((one) => ({ at: `${at}${at && "."}data`, json: one }));
+    const inside = objectsOfValues(json).map((embedded) => ({
+      at: `${at}${at && "."}data`,
+      json: embedded,
+    }));
     return [{ at, json }, ...inside];
   }
   if (typeof kind !== "string" || !kind.endsWith("List")) return [{ at, json }];

@@ -17,16 +17,21 @@ export function resourceSetOf(
   namespace: string,
 ): GatheredResources {
   const ofKind = (kind: string): readonly JsonObject[] =>
-    all.filter((one) => one.kind === kind).map(({ object }) => object);
+    all.filter((manifest) => manifest.kind === kind).map(({ object }) => object);
   const inNamespace = (kind: string): readonly JsonObject[] =>
     ofKind(kind).filter((object) => (metadataOf(object).namespace ?? namespace) === namespace);
   const secrets = new Map(
-    [...byName<Secret>(inNamespace("Secret"))].map(([name, one]) => [name, withoutValues(one)]),
+    [...byName<Secret>(inNamespace("Secret"))].map(([name, secret]) => [
+      name,
+      withoutValues(secret),
+    ]),
   );
   const extras = byName<ConfigMap>(inNamespace("ConfigMap")).get("bgpextras")?.data?.["extras"];
   const resources: ResourceSet = {
     ...listsByKind((kind) =>
-      own.filter((one) => one.kind === kind).map(({ object }) => asStored(object, namespace)),
+      own
+        .filter((manifest) => manifest.kind === kind)
+        .map(({ object }) => asStored(object, namespace)),
     ),
     namespaces: labelsByName(ofKind("Namespace")),
     nodes: labelsByName(ofKind("Node")),
@@ -56,10 +61,12 @@ export function asStored(object: JsonObject, namespace: string): JsonObject {
  */
 export function withoutValues(secret: Secret): Secret {
   const { data, stringData } = secret as { data?: unknown; stringData?: unknown };
-  const entries = [data, stringData].flatMap((one) => (isRecord(one) ? Object.entries(one) : []));
+  const entries = [data, stringData].flatMap((field) =>
+    isRecord(field) ? Object.entries(field) : [],
+  );
   const isText = (key: string): boolean => isRecord(stringData) && key in stringData;
   const kept = entries.map(([key, value]) => {
-    if (!tcpAoKeys.some((one) => one === key)) return [key, "aGlkZGVu"];
+    if (!tcpAoKeys.some((reserved) => reserved === key)) return [key, "aGlkZGVu"];
     const text = typeof value === "string" ? value : "";
     return [key, isText(key) ? Buffer.from(text).toString("base64") : text];
   });

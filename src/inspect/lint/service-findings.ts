@@ -36,11 +36,11 @@ export function serviceFindings(
   const { metadata, spec } = object;
   const policy = isRecord(spec) ? spec["externalTrafficPolicy"] : undefined;
   const problems = [
-    ...settings.map((one) => settingProblem(one, own[one.name])),
+    ...settings.map((setting) => settingProblem(setting, own[setting.name])),
     balanceProblem(own[balanceSetting.name], policy),
     hostNameProblem(own[hostNameAnnotation]),
     apiServerProblem({ ...placeOf(object, home), annotations: own }, home),
-  ].filter((one) => one !== undefined);
+  ].filter((problem) => problem !== undefined);
   const annotations = isRecord(metadata) ? metadata["annotations"] : undefined;
   const keys = Object.keys(isRecord(annotations) ? annotations : {});
   return [
@@ -84,7 +84,7 @@ function unknownAnnotation(key: string, object: string): readonly Finding[] {
   if (misplaced !== undefined) return [{ ...at, ...misplaced }];
   const meant = meantAnnotation(key);
   const request = meant === undefined ? "" : `; did you mean "${meant}"?`;
-  const listed = names.map((one) => `metallb.io/${one}`).join(", ");
+  const listed = names.map((name) => `metallb.io/${name}`).join(", ");
   return [
     {
       ...at,
@@ -105,14 +105,14 @@ function meantAnnotation(key: string): string | undefined {
   if (key.startsWith("metallb-ts/")) return nearestName(key, settingNames);
   // The key may have a dot instead of the slash, or no prefix at all.
   const name = key.replace(/^[^/]*\/|^metallb\.(?:io|universe\.tf)\./i, "");
-  const close = nearestName(name, names) ?? names.find((one) => sharesWord(one, name));
+  const close = nearestName(name, names) ?? names.find((otherName) => sharesWord(otherName, name));
   return close && `metallb.io/${close}`;
 }
 
 /** Users write `pool-name` for `address-pool`, and `sharing` for `allow-shared-ip`. */
-function sharesWord(one: string, other: string): boolean {
+function sharesWord(name: string, other: string): boolean {
   const words = other.toLowerCase().split(/[-_.]/);
-  return one.split("-").some((word) => words.some((given) => given.startsWith(word.slice(0, 4))));
+  return name.split("-").some((word) => words.some((given) => given.startsWith(word.slice(0, 4))));
 }
 
 /**
@@ -147,8 +147,8 @@ function wishesOf({ metadata, spec }: JsonObject): readonly Wish[] {
 }
 
 function isOneOfEach(text: string): boolean {
-  const addresses = text.split(",").map((one) => parseAddress(one.trim()));
-  const families = new Set(addresses.map((one) => one?.family));
+  const addresses = text.split(",").map((entry) => parseAddress(entry.trim()));
+  const families = new Set(addresses.map((address) => address?.family));
   return !families.has(undefined) && families.size === addresses.length;
 }
 
@@ -158,5 +158,5 @@ function firstOfEach(text: string): readonly IpAddress[] {
   const addresses = words.flatMap((word) => parseAddress(word) ?? []);
   const [first] = addresses;
   const other = addresses.find(({ family }) => family !== first?.family);
-  return [first, other].filter((one) => one !== undefined);
+  return [first, other].filter((ip) => ip !== undefined);
 }

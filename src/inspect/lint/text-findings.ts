@@ -12,7 +12,8 @@ import type { ManifestFile, Position } from "./manifest.ts";
 export function isBareDocument(json: Json): boolean {
   if (!isRecord(json)) return false;
   const { "address-pools": pools, peers } = json;
-  const isOfPeers = Array.isArray(peers) && peers.some((one) => isRecord(one) && "peer-asn" in one);
+  const isOfPeers =
+    Array.isArray(peers) && peers.some((peer) => isRecord(peer) && "peer-asn" in peer);
   return Array.isArray(pools) || isOfPeers;
 }
 
@@ -23,7 +24,7 @@ export function isMeantForUs(json: Json): boolean {
 
 /** A YAML list, which kubectl does not accept as a `List`. */
 function isListOfOurs(json: Json): boolean {
-  return Array.isArray(json) && json.some((one) => headOf(one).isOurs);
+  return Array.isArray(json) && json.some((item) => headOf(item).isOurs);
 }
 
 /** The kind that the document names, with any capitalization of the key. */

@@ -30,15 +30,17 @@ interface WithoutSops {
 /** Removes what SOPS has added, and warns of objects whose encrypted values matter. Passwords do not. */
 export function withoutSops(all: readonly Manifest[]): WithoutSops {
   const findings: LintFinding[] = [];
-  const manifests = all.flatMap((one) => {
-    if (one.object["sops"] === undefined || !isRecord(one.object["sops"])) return [one];
-    const { sops: _sops, ...object } = one.object;
-    const plain = { ...one, object: withPlainPasswords(object) };
-    const isHidden = isEncrypted(one.kind) || isEncrypted(fieldAt(object, "data", "config"));
+  const manifests = all.flatMap((manifest) => {
+    if (manifest.object["sops"] === undefined || !isRecord(manifest.object["sops"]))
+      return [manifest];
+    const { sops: _sops, ...object } = manifest.object;
+    const plain = { ...manifest, object: withPlainPasswords(object) };
+    const isHidden = isEncrypted(manifest.kind) || isEncrypted(fieldAt(object, "data", "config"));
     const matters = isHidden
-      ? !one.isFound || /metal-?lb|pool|bgp/i.test(`${one.file} ${metadataOf(object).namespace}`)
-      : isChecked(one) && formatJson(plain.object).includes(cipher);
-    if (matters && one.kind !== "Secret") findings.push(encrypted(one));
+      ? !manifest.isFound ||
+        /metal-?lb|pool|bgp/i.test(`${manifest.file} ${metadataOf(object).namespace}`)
+      : isChecked(manifest) && formatJson(plain.object).includes(cipher);
+    if (matters && manifest.kind !== "Secret") findings.push(encrypted(manifest));
     return isHidden ? [] : [plain];
   });
   return { manifests, findings, hidesSome: manifests.length < all.length };
@@ -53,7 +55,9 @@ function withPlainPasswords(object: JsonObject): JsonObject {
   // The settings of TCP-AO are the only values of a Secret that the checks read.
   const readable = (json: Json | undefined): JsonObject => {
     const entries = Object.entries(isRecord(json) ? json : {});
-    return Object.fromEntries(entries.filter(([key]) => !tcpAoKeys.some((one) => one === key)));
+    return Object.fromEntries(
+      entries.filter(([key]) => !tcpAoKeys.some((reserved) => reserved === key)),
+    );
   };
   return {
     ...object,

@@ -18,7 +18,7 @@ export function valueFix(fault: Fault & { readonly isRule: boolean }): string {
 
 function choiceFix(message: string, value: unknown): string {
   const [, listed = ""] = message.split("supported values: ");
-  const known = [...listed.matchAll(/"([^"]*)"/g)].map(([, one = ""]) => one);
+  const known = [...listed.matchAll(/"([^"]*)"/g)].map(([, word = ""]) => word);
   const meant = nearestName(String(value), known);
   return meant === undefined ? "write one of the supported values" : `write ${meant}`;
 }

@@ -33,7 +33,9 @@ const otherPatterns = [
 function meansOther(text: string): boolean {
   if (otherWords.has(text)) return true;
   const number = text.replaceAll("_", "");
-  return otherPatterns.some((one) => one.test(text) || (/^[-+.\d]/.test(text) && one.test(number)));
+  return otherPatterns.some(
+    (pattern) => pattern.test(text) || (/^[-+.\d]/.test(text) && pattern.test(number)),
+  );
 }
 
 /** Whether the text needs no quotes on a line of its own (YAML 1.1, 9.1.3). */

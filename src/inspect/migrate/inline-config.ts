@@ -26,7 +26,7 @@ export function findInlineConfigs(text: string): InlineConfig[] {
     (document) => {
       const content = contentOf(document);
       const namespace = targetOf(content);
-      return inside(content, [], new Set()).map((one) => ({ ...one, namespace }));
+      return inside(content, [], new Set()).map((config) => ({ ...config, namespace }));
     },
   );
 }

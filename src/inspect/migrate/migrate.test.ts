@@ -21,7 +21,9 @@ interface Written {
 
 function objects(text: string): Written[] {
   const documents = parseAllDocuments(manifest(text));
-  return [...documents].map((one) => one.toJS() as Written | null).filter((one) => one !== null);
+  return [...documents]
+    .map((document) => document.toJS() as Written | null)
+    .filter((object) => object !== null);
 }
 
 function codes(text: string): string[] {

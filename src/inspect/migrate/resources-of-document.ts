@@ -99,14 +99,16 @@ function migrateAdvertisements(
   name: string,
 ): NonNullable<BGPAdvertisement["spec"]>[] {
   const ipAddressPools = [name];
-  const list = pool["bgp-advertisements"].map((one) => ({
+  const list = pool["bgp-advertisements"].map((advertisement) => ({
     ipAddressPools,
     ...definedOnly({
-      aggregationLength: one["aggregation-length"],
-      aggregationLengthV6: one["aggregation-length-v6"],
-      localPref: one.localpref || undefined,
+      aggregationLength: advertisement["aggregation-length"],
+      aggregationLengthV6: advertisement["aggregation-length-v6"],
+      localPref: advertisement.localpref || undefined,
       communities:
-        one.communities.length > 0 ? one.communities.map((text) => text ?? "") : undefined,
+        advertisement.communities.length > 0
+          ? advertisement.communities.map((text) => text ?? "")
+          : undefined,
     }),
   }));
   return list.length === 0 && pool.protocol === "bgp" ? [{ ipAddressPools }] : list;

@@ -153,7 +153,7 @@ class World {
   }
 
   row(name: string, seconds?: number) {
-    return this.look(seconds).services.find((one) => one.name === `shop/${name}`)!;
+    return this.look(seconds).services.find((service) => service.name === `shop/${name}`)!;
   }
 }
 

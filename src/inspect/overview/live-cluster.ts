@@ -152,7 +152,7 @@ export class LiveCluster {
       this.#reports.addEntry(entry, seenMs);
       const { move, services = [] } = entry;
       if (move === undefined) continue;
-      for (const object of [entry.object, ...services.map((one) => `service/${one}`)])
+      for (const object of [entry.object, ...services.map((service) => `service/${service}`)])
         this.#reports.add(ownerSeries, { ...entry, object, seenMs, message: move.to });
     }
   }
@@ -217,7 +217,7 @@ export class LiveCluster {
       notices: findings
         .filter(isError)
         .slice(0, 3)
-        .map((one) => ({ health: "error", text: findingText(one) })),
+        .map((finding) => ({ health: "error", text: findingText(finding) })),
     };
     return this.#compiled;
   }

@@ -187,8 +187,10 @@ function sessionRows(peers: readonly Peer[], sight: NodeSight, ofNode: NodeState
   });
   const missing = new Set(missingSessions(all, ({ row }) => row.health === "ok"));
   // One session of a group is enough.
-  return all.map((one) =>
-    one.row.health === "error" && !missing.has(one) ? { ...one.row, health: "warning" } : one.row,
+  return all.map((node) =>
+    node.row.health === "error" && !missing.has(node)
+      ? { ...node.row, health: "warning" }
+      : node.row,
   );
 }
 

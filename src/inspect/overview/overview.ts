@@ -171,23 +171,36 @@ export function filtered(overview: Overview, filter: string): Overview {
   if (filter.trim() === "") return overview;
   const matches = filterBy(filter);
   const { nodes, pools, sessions, history, doctor } = overview;
-  const services = overview.services.filter((one) =>
-    matches(one.name, ...one.addresses, ...one.owners, one.pool, one.protocol, one.state),
+  const services = overview.services.filter((service) =>
+    matches(
+      service.name,
+      ...service.addresses,
+      ...service.owners,
+      service.pool,
+      service.protocol,
+      service.state,
+    ),
   );
-  const owners = new Set(services.flatMap((one) => one.owners));
+  const owners = new Set(services.flatMap((service) => service.owners));
   return {
     ...overview,
     services,
-    nodes: nodes.filter((one) => owners.has(one.name) || matches(one.name, one.address, one.state)),
-    pools: pools.filter((one) => matches(one.name, one.ranges, one.state)),
-    sessions: sessions.filter(
-      (one) => owners.has(one.node) || matches(one.node, one.peer, one.router, one.state),
+    nodes: nodes.filter(
+      (node) => owners.has(node.name) || matches(node.name, node.address, node.state),
     ),
-    history: history.filter((one) => matches(one.object, one.reason, one.message)),
+    pools: pools.filter((pool) => matches(pool.name, pool.ranges, pool.state)),
+    sessions: sessions.filter(
+      (session) =>
+        owners.has(session.node) ||
+        matches(session.node, session.peer, session.router, session.state),
+    ),
+    history: history.filter((row) => matches(row.object, row.reason, row.message)),
     doctor: {
       ...doctor,
       notes: doctor.notes.filter((note) => matches(note)),
-      findings: doctor.findings.filter((one) => matches(one.code, one.object, one.message)),
+      findings: doctor.findings.filter((finding) =>
+        matches(finding.code, finding.object, finding.message),
+      ),
     },
   };
 }

@@ -34,7 +34,7 @@ export function ownersFinder(
   const { all, config, reports } = sight;
   const byService = <T extends ServiceL2Status>(kind: Kind) => {
     const objects = config?.generation === "legacy" ? undefined : all<T>(kind)?.values();
-    return objects && Map.groupBy(objects, (one) => serviceOfStatus(one) ?? "");
+    return objects && Map.groupBy(objects, (object) => serviceOfStatus(object) ?? "");
   };
   const ofLayer2 = byService<ServiceL2Status>("ServiceL2Status");
   const ofBgp = byService<ServiceBGPStatus>("ServiceBGPStatus");
@@ -98,7 +98,7 @@ function byStatus(
 ): Pick<Owners, "layer2" | "conditions"> {
   const move = moved && nowMs - moved.seenMs < statusLagMs ? moved.move : undefined;
   const [newest] = statuses
-    .filter((one) => nodeOfStatus(one) !== move?.from || isCreatedAfter(one, move.at))
+    .filter((status) => nodeOfStatus(status) !== move?.from || isCreatedAfter(status, move.at))
     .sort((a, b) =>
       compareText(b.metadata.creationTimestamp ?? "", a.metadata.creationTimestamp ?? ""),
     );
@@ -124,7 +124,8 @@ function reportedAnnouncers(service: string, { reports }: Sight, areAllAsked: bo
   const ofEvents = reports
     .allOf(`service/${service}`, announcerSeries)
     .filter(
-      (one) => reports.isNews(one) || !(areAllAsked || reports.answerOf(one.message)?.announced),
+      (report) =>
+        reports.isNews(report) || !(areAllAsked || reports.answerOf(report.message)?.announced),
     );
   return [...reports.announcersOf(service), ...ofEvents.map(({ message }) => message)];
 }

@@ -152,7 +152,9 @@ function mapOf(
 
 function whyKept(pool: Pool, address: IpAddress): string | undefined {
   if (isAvoided(pool, address)) return "avoided";
-  const reserved = pool.reserved?.find((one) => isSameAddress(one.address, address));
+  const reserved = pool.reserved?.find((reservation) =>
+    isSameAddress(reservation.address, address),
+  );
   return reserved && `reserved for ${reserved.service}`;
 }
 

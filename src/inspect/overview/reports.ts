@@ -116,7 +116,7 @@ export class Reports {
       object.replace(/^Node /, "node/"),
       ...services.map((service) => `service/${service}`),
     ]);
-    this.#answers = new Map(speakers.map((one) => [one.node, one]));
+    this.#answers = new Map(speakers.map((speaker) => [speaker.node, speaker]));
     this.#announcers = groupByKeys(
       speakers.map(({ node }) => node),
       (node) => this.#answers.get(node)?.announced ?? [],
@@ -164,7 +164,7 @@ export class Reports {
     const report = this.latest(object, kind);
     const warning = report?.isWarning ? report : undefined;
     if (this.isNews(report)) return warning?.message;
-    const found = this.findingsOf(object).find((one) => one.code === code)?.evidence;
+    const found = this.findingsOf(object).find((finding) => finding.code === code)?.evidence;
     if (found !== undefined || this.#examination?.hasAllSpeakers) return found;
     return warning && nowMs - warning.atMs < warningLastsMs ? warning.message : undefined;
   }

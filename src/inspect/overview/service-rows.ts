@@ -28,7 +28,7 @@ interface ServiceSight {
 export function serviceRows(sight: Sight, nodes: ReadonlyMap<string, SeenNode>): ServiceRow[] {
   const { all, config, loadBalancerClass } = sight;
   const allSlices = all<EndpointSlice>("EndpointSlice")?.values();
-  const slicesOf = allSlices && Map.groupBy(allSlices, (one) => serviceOfSlice(one) ?? "");
+  const slicesOf = allSlices && Map.groupBy(allSlices, (slice) => serviceOfSlice(slice) ?? "");
   const ownersOf = ownersFinder(sight, nodes);
   const own = [...(all<Service>("Service") ?? [])].filter(
     ([, { spec }]) =>
@@ -44,11 +44,12 @@ export function serviceRows(sight: Sight, nodes: ReadonlyMap<string, SeenNode>):
   });
 }
 
-function rowOf(one: ServiceSight): ServiceRow {
-  const { name, addresses, pool, owners } = one;
-  const unserved = withoutAddress(one) ?? withoutEndpoints(one);
-  const state = unserved ?? unannounced(one) ?? unreached(one) ?? otherFinding(one) ?? reached(one);
-  const nodes = [...new Set([owners.layer2 ?? [], routedNodes(one)].flat())];
+function rowOf(seen: ServiceSight): ServiceRow {
+  const { name, addresses, pool, owners } = seen;
+  const unserved = withoutAddress(seen) ?? withoutEndpoints(seen);
+  const state =
+    unserved ?? unannounced(seen) ?? unreached(seen) ?? otherFinding(seen) ?? reached(seen);
+  const nodes = [...new Set([owners.layer2 ?? [], routedNodes(seen)].flat())];
   return {
     name,
     addresses,
@@ -57,7 +58,7 @@ function rowOf(one: ServiceSight): ServiceRow {
     owners: unserved === undefined ? nodes : [],
     protocol: pool ? protocolOf(pool) : "",
     ...state,
-    ...lastMove(one),
+    ...lastMove(seen),
   };
 }
 
@@ -75,7 +76,7 @@ function routedNodes({ owners, nodes }: ServiceSight): readonly string[] {
 }
 
 function evidenceOf({ sight, object }: ServiceSight, code: string): string | undefined {
-  return sight.reports.findingsOf(object).find((one) => one.code === code)?.evidence;
+  return sight.reports.findingsOf(object).find((finding) => finding.code === code)?.evidence;
 }
 
 function warningOf({ sight, object }: ServiceSight, series: string): string | undefined {
@@ -83,11 +84,11 @@ function warningOf({ sight, object }: ServiceSight, series: string): string | un
   return report?.isWarning ? report.message : undefined;
 }
 
-function withoutAddress(one: ServiceSight): State | undefined {
-  const { addresses, pool, sight } = one;
+function withoutAddress(seen: ServiceSight): State | undefined {
+  const { addresses, pool, sight } = seen;
   if (addresses.length === 0) {
     const cause =
-      warningOf(one, "assignment") ?? evidenceOf(one, "DOC-21") ?? evidenceOf(one, "DOC-32");
+      warningOf(seen, "assignment") ?? evidenceOf(seen, "DOC-21") ?? evidenceOf(seen, "DOC-32");
     return stateOf("error", "pending", cause ?? "the controller has not given it an address");
   }
   if (pool !== undefined || sight.config === undefined) return undefined;
@@ -103,9 +104,9 @@ function withoutEndpoints({ slices, service }: ServiceSight): State | undefined 
   return evidence === undefined ? undefined : stateOf("warning", "no endpoints", evidence);
 }
 
-function unannounced(one: ServiceSight): State | undefined {
-  const { owners, nodes } = one;
-  if (owners.layer2 !== undefined || routedNodes(one).length > 0) return undefined;
+function unannounced(seen: ServiceSight): State | undefined {
+  const { owners, nodes } = seen;
+  if (owners.layer2 !== undefined || routedNodes(seen).length > 0) return undefined;
   const former = nodes.get(owners.formerOwner ?? "")?.row;
   if (former !== undefined)
     return stateOf(
@@ -116,11 +117,11 @@ function unannounced(one: ServiceSight): State | undefined {
   const [session] = owners.bgp.flatMap((node) => nodes.get(node)?.sessions.slice(0, 1) ?? []);
   if (session !== undefined)
     return stateOf("error", "no session", `${session.node}: ${session.cause}`);
-  return withoutOwner(one);
+  return withoutOwner(seen);
 }
 
-function withoutOwner(one: ServiceSight): State {
-  const { sight, object, owners, pool } = one;
+function withoutOwner(seen: ServiceSight): State {
+  const { sight, object, owners, pool } = seen;
   const reported = sight.reports.faultOf(object, "announcement", "DOC-23", sight.nowMs);
   const cause =
     pool && !protocolOf(pool) ? `no advertisement selects its pool ${pool.name}` : reported;
@@ -134,7 +135,9 @@ function conditionIn(
   type: string,
   status: string,
 ): Condition | undefined {
-  return owners.conditions.find((one) => one.type === type && one.status === status);
+  return owners.conditions.find(
+    (condition) => condition.type === type && condition.status === status,
+  );
 }
 
 /** By the reason of the condition `Seen`. */
@@ -144,20 +147,20 @@ const unseenStates: Readonly<Record<string, string>> = {
 };
 
 /** Conditions are the present state. Without them, as with a ConfigMap, events and the doctor tell. */
-function unreached(one: ServiceSight): State | undefined {
-  const { sight, object, owners } = one;
+function unreached(seen: ServiceSight): State | undefined {
+  const { sight, object, owners } = seen;
   const { reports, nowMs } = sight;
-  const unseen = conditionIn(one, "Seen", "False");
+  const unseen = conditionIn(seen, "Seen", "False");
   const causes =
     owners.conditions.length > 0
       ? {
-          conflict: conditionIn(one, "Conflict", "True")?.message,
+          conflict: conditionIn(seen, "Conflict", "True")?.message,
           [unseenStates[unseen?.reason ?? ""] ?? "wrong answer"]: unseen?.message,
-          "port fails": conditionIn(one, "Reached", "False")?.message,
+          "port fails": conditionIn(seen, "Reached", "False")?.message,
         }
       : {
           conflict: reports.faultOf(object, "conflict", "", nowMs),
-          "not seen": wasUnannounced(one)
+          "not seen": wasUnannounced(seen)
             ? undefined
             : reports.faultOf(object, "announcement", "DOC-24", nowMs),
           "port fails": reports.faultOf(object, "port", "DOC-25", nowMs),
@@ -187,14 +190,18 @@ function otherFinding({ sight, object }: ServiceSight): State | undefined {
   return found && stateOf(found.severity, state ?? "", `${found.message}: ${found.evidence}`);
 }
 
-function reached(one: ServiceSight): State {
-  const { sight, name, owners, nodes } = one;
-  const port = conditionIn(one, "Reached", "True");
+function reached(serviceSight: ServiceSight): State {
+  const { sight, name, owners, nodes } = serviceSight;
+  const port = conditionIn(serviceSight, "Reached", "True");
   if (port !== undefined || (owners.conditions.length === 0 && sight.reports.isReached(name)))
     return stateOf("ok", "reached", port?.message ?? "another node connects to its ports");
-  const seen = conditionIn(one, "Seen", "True");
+  const seen = conditionIn(serviceSight, "Seen", "True");
   if (seen !== undefined)
-    return stateOf("ok", "seen", conditionIn(one, "Reached", "Unknown")?.message ?? seen.message);
+    return stateOf(
+      "ok",
+      "seen",
+      conditionIn(serviceSight, "Reached", "Unknown")?.message ?? seen.message,
+    );
   const isRouted = owners.bgp.some((node) =>
     nodes.get(node)?.sessions.some(({ health }) => health === "ok"),
   );
@@ -204,7 +211,7 @@ function reached(one: ServiceSight): State {
       "advertised",
       "a BGP session of an owner is up; its ports are not checked",
     );
-  const why = conditionIn(one, "Seen", "Unknown")?.message;
+  const why = conditionIn(serviceSight, "Seen", "Unknown")?.message;
   return stateOf(
     "unknown",
     "not checked",

@@ -51,13 +51,18 @@ export function addressHistory(
   const many = ofNodes
     .filter((event) => isOfSpeaker(event) && event.reason === addressesMoved)
     .flatMap((event) => oneOfMany(event, own, areNear))
-    .filter((one) => !moves.some((move) => isBetweenSame(move, one) && areNear(move.at, one.at)));
+    .filter(
+      (otherMove) =>
+        !moves.some((move) => isBetweenSame(move, otherMove) && areNear(move.at, otherMove.at)),
+    );
   const recent = [...moves, ...many];
   const older = stored
     // An entry about many Services has only their names.
     .filter((entry) => entry.uid !== undefined || !(entry.atMs < msOf(creationTimestamp)))
     .flatMap((entry) => storedMoveOf(entry, service))
-    .filter((one) => !recent.some((move) => isBetweenSame(move, one) && areNear(move.at, one.at)));
+    .filter(
+      (past) => !recent.some((move) => isBetweenSame(move, past) && areNear(move.at, past.at)),
+    );
   return [...recent, ...older].sort((a, b) => msOf(b.at) - msOf(a.at)).slice(0, maxMoves);
 }
 

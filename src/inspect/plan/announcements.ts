@@ -115,7 +115,7 @@ export function announcements(
       const others = decide(service);
       const isAnnounced =
         routes.length > 0 ||
-        Object.values(others).some((some) => some.some((one) => one.announces));
+        Object.values(others).some((some) => some.some((decision) => decision.announces));
       const answers = { layer2: () => candidates, bgp: () => bgp.decisionsOn(service) };
       const why = isAnnounced ? undefined : whyUnannounced(service, answers);
       return {
@@ -145,8 +145,8 @@ function sharesIn(
 ): Pick<ServicePlan, "shares"> {
   if (!isBalanced(balanceWishOf(service.view), pool)) return {};
   const own = endpoints.filter(({ isIpv6 = false }) => isIpv6 === (ips[0]?.family === 6));
-  const counted = (own.length > 0 ? own : endpoints).map((one) =>
-    isEvacuated(nodes.get(one.nodeName ?? "")) ? { ...one, isReady: false } : one,
+  const counted = (own.length > 0 ? own : endpoints).map((endpoint) =>
+    isEvacuated(nodes.get(endpoint.nodeName ?? "")) ? { ...endpoint, isReady: false } : endpoint,
   );
   return { shares: sharesOf(weightsOf(counted)) };
 }

@@ -43,7 +43,7 @@ export function comingApiServers(
   if (!isAnnotated(service) || service.metadata.uid !== undefined) return undefined;
   const own = viewService(service);
   if (!asksForApiServers(own, home) || listsApiServers(view, own.key)) return undefined;
-  const servers = apiServersOf(view).map((one) => ({ ...one, isReady: true }));
+  const servers = apiServersOf(view).map((server) => ({ ...server, isReady: true }));
   return servers.length === 0 ? undefined : endpointsOfSlice(sliceOf({ ...own, uid: "" }, servers));
 }
 

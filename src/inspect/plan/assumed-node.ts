@@ -36,19 +36,26 @@ export function assumedCluster(
   const endpointsFor: AssumedCluster["endpointsFor"] = (given) => {
     if (lacksEndpoints(view)) return everywhere.length > 0 ? everywhere : [ready];
     if (!isAssumed) return given;
-    return given.map((one) => (one.nodeName === undefined ? one : { ...one, nodeName: anyNode }));
+    return given.map((endpoint) =>
+      endpoint.nodeName === undefined ? endpoint : { ...endpoint, nodeName: anyNode },
+    );
   };
   return { config: isAssumed ? withoutNodeSelectors(config) : config, nodes, endpointsFor };
 }
 
 function withoutNodeSelectors(config: Config): Config {
   const pools = [...config.pools].map(([name, pool]): [string, Pool] => {
-    const l2Advertisements = pool.l2Advertisements.map((one) => ({ ...one, nodes: undefined }));
-    const bgpAdvertisements = pool.bgpAdvertisements.map((one, _, all) => {
+    const l2Advertisements = pool.l2Advertisements.map((advertisement) => ({
+      ...advertisement,
+      nodes: undefined,
+    }));
+    const bgpAdvertisements = pool.bgpAdvertisements.map((advertisement, _, all) => {
       // Advertisements for different nodes may differ in localPref. On one node that would be a conflict (BGP-33).
-      const rivals = all.filter((other) => other === one || meetOnlyHere(one, other));
+      const rivals = all.filter(
+        (other) => other === advertisement || meetOnlyHere(advertisement, other),
+      );
       const localPref = Math.max(...rivals.map((rival) => rival.localPref));
-      return { ...one, nodes: undefined, localPref };
+      return { ...advertisement, nodes: undefined, localPref };
     });
     return [name, { ...pool, l2Advertisements, bgpAdvertisements }];
   });

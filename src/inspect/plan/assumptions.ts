@@ -122,7 +122,7 @@ function asksForOther(service: Service, primary: IpFamily): boolean {
 
 function wishedFamilies(service: Service, cluster: readonly IpFamily[]): readonly IpFamily[] {
   const { spec } = service;
-  const asked = (spec.ipFamilies ?? []).filter((one) => one === "IPv4" || one === "IPv6");
+  const asked = (spec.ipFamilies ?? []).filter((family) => family === "IPv4" || family === "IPv6");
   const primary = asked[0] ?? cluster[0] ?? "IPv4";
   const isDual =
     asked.length > 1 ||

@@ -78,7 +78,7 @@ function routesOf(world: World) {
   const { pool = poolOf([advertisement()]), endpoints = [serving("n1")] } = world;
   const metadata = { name: "web", namespace: "shop", labels };
   const service: Service = { metadata, spec: { externalTrafficPolicy: policy } };
-  const byName = new Map(nodes.map((one) => [one.metadata.name, one]));
+  const byName = new Map(nodes.map((node) => [node.metadata.name, node]));
   const subject = {
     key: "shop/web",
     service: knownService(service),

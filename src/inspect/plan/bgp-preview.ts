@@ -93,7 +93,8 @@ export class BgpPreview {
   #mayUnite({ key, pool: { bgpAdvertisements: all } }: AnnounceableService): boolean {
     if (all.length < 2 && !all.some(({ isWeighted }) => isWeighted)) return false;
     const isAggregated = all.some(
-      (one) => one.aggregationLength < 32 || one.aggregationLengthV6 < 128,
+      (advertisement) =>
+        advertisement.aggregationLength < 32 || advertisement.aggregationLengthV6 < 128,
     );
     return isAggregated || this.#input.isShared(key);
   }

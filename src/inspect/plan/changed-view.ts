@@ -108,7 +108,7 @@ const lists = Object.values(resourceLists);
 function mergedLists(old: ResourceSet, now: ResourceSet): Partial<ResourceSet> {
   const merged = lists.map((list) => {
     const objects: readonly KubeObject[] = [...old[list], ...now[list]];
-    return [list, [...new Map(objects.map((one) => [one.metadata.name, one])).values()]];
+    return [list, [...new Map(objects.map((object) => [object.metadata.name, object])).values()]];
   });
   return Object.fromEntries(merged) as Partial<ResourceSet>;
 }

@@ -124,9 +124,9 @@ export function viewCluster(
       namespaces: namespacesOf(all<KubeObject>("Namespace"), services.values()),
       nodes: new Map([...all<Node>("Node")].map(([name, node]) => [name, labelsOf(node)])),
       secrets: new Map(
-        [...inNamespace(secrets, options.namespace)].map(([name, one]) => [
+        [...inNamespace(secrets, options.namespace)].map(([name, secret]) => [
           name,
-          withoutValues(one),
+          withoutValues(secret),
         ]),
       ),
     },
@@ -139,7 +139,7 @@ export function viewCluster(
       .filter(({ metadata }) => metadata.namespace === options.namespace)
       .map(loadBalancerClassBy)
       .findLast((name) => name !== undefined),
-    answersPing: speakers.map(answersPingBy).findLast((one) => one !== undefined),
+    answersPing: speakers.map(answersPingBy).findLast((answersPing) => answersPing !== undefined),
   };
   return { view, findings };
 }
@@ -215,7 +215,7 @@ function namespacesOf(
   namespaces: ReadonlyMap<string, KubeObject>,
   services: Iterable<Service>,
 ): ReadonlyMap<string, Labels> {
-  const labels = new Map([...namespaces].map(([name, one]) => [name, labelsOf(one)]));
+  const labels = new Map([...namespaces].map(([name, object]) => [name, labelsOf(object)]));
   for (const { metadata } of services) {
     const name = metadata.namespace ?? "";
     if (!labels.has(name)) labels.set(name, { "kubernetes.io/metadata.name": name });
@@ -244,7 +244,7 @@ function announcersOf(
   const runs = ({ node }: { readonly node: string }): boolean => mayHaveSpeaker(stateOf(node));
   const served = new Set(reports.filter(runs).map(({ service }) => service));
   const replaced = new Set(
-    reports.filter((one) => !runs(one) && served.has(one.service)).map(({ node }) => node),
+    reports.filter((report) => !runs(report) && served.has(report.service)).map(({ node }) => node),
   );
   return new Map(
     reports.filter(({ node }) => !replaced.has(node)).map(({ service, node }) => [service, node]),

@@ -67,12 +67,14 @@ function comparePools(
     const changes = [
       ...(old.layer2 && !now.layer2 ? [change(service, "node-lost", anyNode, null)] : []),
       ...(now.layer2 && !old.layer2 ? [change(service, "node-gained", null, anyNode)] : []),
-      ...without(old.peers, now.peers).map((one) => change(service, "peer-lost", route(one), null)),
-      ...without(now.peers, old.peers).map((one) =>
-        change(service, "peer-gained", null, route(one)),
+      ...without(old.peers, now.peers).map((peer) =>
+        change(service, "peer-lost", route(peer), null),
+      ),
+      ...without(now.peers, old.peers).map((peer) =>
+        change(service, "peer-gained", null, route(peer)),
       ),
     ];
-    return changes.map((one) => ({ ...one, subject: "its address" }));
+    return changes.map((change) => ({ ...change, subject: "its address" }));
   });
 }
 

@@ -45,8 +45,8 @@ export function planEvacuation(
     const named = view.announcers.get(service);
     const owner = named !== undefined && mayOwnAddresses(stateOf(named)) ? named : undefined;
     return [
-      ...layer2Moves(node, owner, now, then).map((one) => ({ service, ...one })),
-      ...bgpMoves(node, now, then.bgp.filter(remains)).map((one) => ({ service, ...one })),
+      ...layer2Moves(node, owner, now, then).map((move) => ({ service, ...move })),
+      ...bgpMoves(node, now, then.bgp.filter(remains)).map((move) => ({ service, ...move })),
     ];
   });
 }
@@ -83,7 +83,7 @@ function bgpMoves(node: string, now: ServicePlan, remaining: readonly BgpPlan[])
 
 /** Most other nodes have the same one. */
 function commonReason(plan: Layer2Plan | undefined, node: string): string {
-  const others = (plan?.candidates ?? []).filter((one) => one.node !== node);
+  const others = (plan?.candidates ?? []).filter((candidate) => candidate.node !== node);
   const byReason = Map.groupBy(others, ({ reason }) => reason);
   const [first] = [...byReason].sort(([, a], [, b]) => b.length - a.length);
   return first === undefined ? "there is no other node" : `${first[1][0]!.node}: ${first[0]}`;

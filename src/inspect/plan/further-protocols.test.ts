@@ -9,7 +9,7 @@ const namespace = "metallb-system";
 const everywhere: ProtocolOnNode = (nodeName) => ({
   name: "everywhere",
   decide: ({ endpoints }) =>
-    endpoints.some((one) => one.nodeName === nodeName)
+    endpoints.some((endpoint) => endpoint.nodeName === nodeName)
       ? { kind: "announce", payload: undefined }
       : { kind: "withdraw", reason: "noEndpointHere" },
 });

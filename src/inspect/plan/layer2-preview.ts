@@ -72,12 +72,13 @@ export class Layer2Preview {
     // A running speaker claims the address if that makes the shares even. The plan shows the owner after that.
     const claim = this.#protocol.dueClaim(service);
     if (claim !== undefined) this.#protocol.take(claimsOf([claim]), this.#input.config);
-    return this.#protocol.candidates(service, this.#input.ring !== undefined).map((one) => {
-      const state = this.#input.stateOf(one.node);
-      const isTheReason = one.eligible
+    return this.#protocol.candidates(service, this.#input.ring !== undefined).map((candidate) => {
+      const state = this.#input.stateOf(candidate.node);
+      const isTheReason = candidate.eligible
         ? state.kind === "absent"
-        : state.kind === "down" || (state.kind === "noSpeaker" && one.reason === speakerNotAlive);
-      return isTheReason ? { ...one, reason: nodeStateText(state) } : one;
+        : state.kind === "down" ||
+          (state.kind === "noSpeaker" && candidate.reason === speakerNotAlive);
+      return isTheReason ? { ...candidate, reason: nodeStateText(state) } : candidate;
     });
   }
 

@@ -71,7 +71,7 @@ export function lookAhead(view: ClusterView, given: PlanOptions): Outlook {
     bgpType,
     loadBalancerClass,
     assigned: new Map(balanced),
-    others: [...services.values()].filter((one) => !isLoadBalancer(one)),
+    others: [...services.values()].filter((service) => !isLoadBalancer(service)),
     sharersOf,
     findings: [
       ...configuration.findings,
@@ -85,8 +85,8 @@ export function lookAhead(view: ClusterView, given: PlanOptions): Outlook {
 }
 
 /** A refused configuration is the reason for all that does not happen: no address, or no announcement of one. */
-export function reasonIn({ configuration }: Outlook, one: Assigned): string {
-  const { reason, ips } = one;
+export function reasonIn({ configuration }: Outlook, assigned: Assigned): string {
+  const { reason, ips } = assigned;
   const { controller, speakers } = configuration;
   const cause = ({ code, message }: Finding): string => `(${code}: ${message})`;
   const error = firstError(controller);

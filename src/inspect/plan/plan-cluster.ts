@@ -11,7 +11,9 @@ import type { Plan, ServicePlan, PoolPlan } from "./plan.ts";
 export function planCluster(view: ClusterView, options: PlanOptions): Plan {
   const outlook = lookAhead(view, options);
   const assigned = [...outlook.assigned].sort(([a], [b]) => (a < b ? -1 : 1));
-  const services = assigned.map(([key, one]) => [key, planService(outlook, key, one)] as const);
+  const services = assigned.map(
+    ([key, assigned]) => [key, planService(outlook, key, assigned)] as const,
+  );
   const plan = { services: Object.fromEntries(services), findings: outlook.findings };
   const { speakers } = outlook.configuration;
   if (view.nodes.size > 0 || speakers.kind !== "accepted") return plan;

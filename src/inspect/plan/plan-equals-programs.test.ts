@@ -97,7 +97,7 @@ function annotationsOn(kind: string, oneIn = 2): fc.Arbitrary<Record<string, str
     .map((entry) =>
       fc.oneof(
         { weight: oneIn - 1, arbitrary: fc.constant([]) },
-        entry.map((one) => [one]),
+        entry.map((text) => [text]),
       ),
     );
   return fc.tuple(...entries).map((some) => Object.fromEntries(some.flat()));
@@ -125,7 +125,7 @@ const pool = (name: string, addresses: string[]): fc.Arbitrary<Pool> =>
 
 const pools = fc
   .tuple(pool("a", ["198.18.1.0-198.18.1.3"]), sometimes(pool("b", ["198.18.2.254-198.18.3.1"])))
-  .map((list) => list.filter((one) => one !== undefined));
+  .map((list) => list.filter((pool) => pool !== undefined));
 
 const advertisement = fc
   .record(
@@ -173,7 +173,9 @@ const peer = (number: number): fc.Arbitrary<KubeObject> =>
     }));
 
 const annotated = <T extends { kind: string }>(object: fc.Arbitrary<T>) =>
-  object.chain((one) => annotationsOn(one.kind).map((annotations) => ({ ...one, annotations })));
+  object.chain((object) =>
+    annotationsOn(object.kind).map((annotations) => ({ ...object, annotations })),
+  );
 
 const node = (name: string): fc.Arbitrary<Node> =>
   fc
@@ -270,7 +272,7 @@ const worlds: fc.Arbitrary<World> = fc
       ...peers,
     ],
     // Each Service has a slice, which may be empty, so that the plan never assumes endpoints.
-    slices: world.services.map((one, index) => slice(one, homes[index] ?? [])),
+    slices: world.services.map((service, index) => slice(service, homes[index] ?? [])),
   }));
 
 /** The same with the ConfigMap of v0.9.5. */
@@ -298,9 +300,9 @@ function outcomeFor(
     bgpType: "native",
     held,
   });
-  for (const one of pools) source.setObject("IPAddressPool", one.metadata.name, one);
-  for (const one of advertisements) {
-    source.setObject(one.kind as ConfigKind, one.metadata.name, one);
+  for (const pool of pools) source.setObject("IPAddressPool", pool.metadata.name, pool);
+  for (const advertisement of advertisements) {
+    source.setObject(advertisement.kind as ConfigKind, advertisement.metadata.name, advertisement);
   }
   source.setConfigMap("config", configMap);
   for (const { metadata } of nodes) source.setNode(metadata.name, metadata.labels ?? {});
@@ -328,15 +330,15 @@ class RunningController {
     const services = [...world.services].sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1));
     this.settle([
       { kind: "config", outcome: outcomeFor(world, "controller") },
-      ...services.map((one) => this.store(one)),
+      ...services.map((service) => this.store(service)),
       { kind: "servicesListed" },
     ]);
   }
 
-  store(one: Service) {
-    const key = keyOf(one);
-    const metadata = { ...one.metadata, resourceVersion: String((this.#version += 1)) };
-    const service = { ...one, metadata };
+  store(given: Service) {
+    const key = keyOf(given);
+    const metadata = { ...given.metadata, resourceVersion: String((this.#version += 1)) };
+    const service = { ...given, metadata };
     this.stored.set(key, service);
     return { kind: "service", key, service } as const;
   }
@@ -361,7 +363,7 @@ function runSpeakers(world: World, services: ReadonlyMap<string, Service>) {
   for (const { metadata } of world.nodes) {
     const nodeName = metadata.name;
     const own = { nodeName, ignoresExcludeLabel: false };
-    const names = world.nodes.map((one) => one.metadata.name);
+    const names = world.nodes.map((node) => node.metadata.name);
     const balancers = new Balancers(names, assumedReports(names));
     const speaker = new Speaker<unknown, ProtocolCommand>({
       ...own,
@@ -373,15 +375,19 @@ function runSpeakers(world: World, services: ReadonlyMap<string, Service>) {
     const events: SpeakerEvent[] = [
       { kind: "config", outcome: outcomeFor(world, { nodeName }) },
       { kind: "interfaces", names: new Set(["eth0"]) },
-      ...world.nodes.map((one): SpeakerEvent => ({
+      ...world.nodes.map((node): SpeakerEvent => ({
         kind: "node",
-        name: one.metadata.name,
-        node: one,
+        name: node.metadata.name,
+        node: node,
       })),
-      ...[...services].map(([key, one]): SpeakerEvent => ({ kind: "service", key, service: one })),
-      ...world.slices.map((one): SpeakerEvent => {
-        const key = `${one.metadata.namespace}/${one.metadata.name}`;
-        return { kind: "endpoints", key, endpoints: endpointsOfSlices([one]) };
+      ...[...services].map(([key, service]): SpeakerEvent => ({
+        kind: "service",
+        key,
+        service: service,
+      })),
+      ...world.slices.map((slice): SpeakerEvent => {
+        const key = `${slice.metadata.namespace}/${slice.metadata.name}`;
+        return { kind: "endpoints", key, endpoints: endpointsOfSlices([slice]) };
       }),
       { kind: "synced" },
       ...Array.from({ length: 10 }, (): SpeakerEvent => ({ kind: "continue" })),
@@ -429,13 +435,13 @@ function compare(world: World): void {
 
   const { stored } = new RunningController(world);
   const speakers = runSpeakers(world, stored);
-  for (const [key, one] of stored) {
+  for (const [key, service] of stored) {
     const planned = plan.services[key];
-    assert.equal(planned !== undefined, one.spec.type === "LoadBalancer", key);
+    assert.equal(planned !== undefined, service.spec.type === "LoadBalancer", key);
     if (planned === undefined) continue;
-    const shown = (one.status?.loadBalancer?.ingress ?? []).map(({ ip }) => ip);
+    const shown = (service.status?.loadBalancer?.ingress ?? []).map(({ ip }) => ip);
     assert.deepEqual(planned.ips, shown, key);
-    const pool = one.metadata.annotations?.["metallb.io/ip-allocated-from-pool"];
+    const pool = service.metadata.annotations?.["metallb.io/ip-allocated-from-pool"];
     if (configMap === undefined) assert.equal(planned.pool, pool ?? null, key);
     compareAnnouncements(key, planned, speakers);
   }
@@ -468,9 +474,11 @@ function compareChange([before, after, policy]: readonly [World, World, string])
   fc.pre(!after.pools.some(({ metadata }) => metadata.annotations?.["metallb-ts/sharing"]));
   const controller = new RunningController(before);
   const given = new Map(controller.stored);
-  const changed = [...given.values()].map((one) => {
-    const isSharer = one.metadata.annotations?.["metallb.io/allow-shared-ip"] !== undefined;
-    return isSharer ? { ...one, spec: { ...one.spec, externalTrafficPolicy: policy } } : one;
+  const changed = [...given.values()].map((service) => {
+    const isSharer = service.metadata.annotations?.["metallb.io/allow-shared-ip"] !== undefined;
+    return isSharer
+      ? { ...service, spec: { ...service.spec, externalTrafficPolicy: policy } }
+      : service;
   });
   const objects = [...after.pools, ...after.nodes, ...changed];
   const plan = planCluster(viewCluster(objects, { namespace }).view, {
@@ -479,11 +487,13 @@ function compareChange([before, after, policy]: readonly [World, World, string])
   });
   controller.settle([
     { kind: "config", outcome: outcomeFor(after, "controller") },
-    ...changed.filter((one) => given.get(keyOf(one)) !== one).map((one) => controller.store(one)),
+    ...changed
+      .filter((service) => given.get(keyOf(service)) !== service)
+      .map((service) => controller.store(service)),
   ]);
-  for (const [key, one] of controller.stored) {
-    const shown = (one.status?.loadBalancer?.ingress ?? []).map(({ ip }) => ip);
-    if (one.spec.type === "LoadBalancer") assert.deepEqual(shown, plan.services[key]?.ips, key);
+  for (const [key, service] of controller.stored) {
+    const shown = (service.status?.loadBalancer?.ingress ?? []).map(({ ip }) => ip);
+    if (service.spec.type === "LoadBalancer") assert.deepEqual(shown, plan.services[key]?.ips, key);
   }
 }
 

@@ -35,7 +35,7 @@ function isSwitchedOn(object: KubeObject, flag: string, variable?: string): bool
   const containers = spec?.template?.spec?.containers ?? [];
   const pattern = new RegExp(`^--?${flag}(?:=|$)`);
   return containers.some(({ args = [], command = [], env = [] }) => {
-    const word = [...command, ...args].findLast((one) => pattern.test(one));
+    const word = [...command, ...args].findLast((word) => pattern.test(word));
     const value =
       word === undefined
         ? env.findLast(({ name }) => name === variable)?.value

@@ -37,7 +37,9 @@ export class AddressChoice {
     this.#tables = tables;
     this.#state = state;
     for (const table of tables.values()) {
-      for (const service of new Set(table.pool.reserved?.map((one) => one.service))) {
+      for (const service of new Set(
+        table.pool.reserved?.map((reservation) => reservation.service),
+      )) {
         this.#reservedIn.set(service, [...(this.#reservedIn.get(service) ?? []), table]);
       }
     }
@@ -90,7 +92,7 @@ export class AddressChoice {
       const isMeant = poolName === undefined || poolName === table.pool.name;
       if (!isMeant || !admits(table.pool, request)) continue;
       for (const families of wishes) {
-        if (!families.some((one) => table.reservedFor(request.service, one) !== undefined))
+        if (!families.some((family) => table.reservedFor(request.service, family) !== undefined))
           continue;
         const addresses = this.#fill(table, request, families);
         if (addresses !== undefined) return addresses;
@@ -123,16 +125,21 @@ export class AddressChoice {
     table: PoolTable | undefined,
     request: AddressRequest,
   ): IpAddress | undefined {
-    return addresses.find((one) => {
-      if (one.family !== family || table === undefined || this.#state.tableOf([one]) !== table)
+    return addresses.find((address) => {
+      if (
+        address.family !== family ||
+        table === undefined ||
+        this.#state.tableOf([address]) !== table
+      )
         return false;
-      const isFree = !this.#state.isWithheld(one) && table.refuse(one, request) === undefined;
-      return isFree && this.refuseNew(request, one) === undefined;
+      const isFree =
+        !this.#state.isWithheld(address) && table.refuse(address, request) === undefined;
+      return isFree && this.refuseNew(request, address) === undefined;
     });
   }
 
   #heldOf({ service }: AddressRequest, family: Family): IpAddress | undefined {
-    return this.#state.heldBy(service).find((one) => one.family === family);
+    return this.#state.heldBy(service).find((ip) => ip.family === family);
   }
 
   /** Why a reservation, a limit or `spec.externalIPs` refuses the Service an address that it does not have yet. */
@@ -170,17 +177,17 @@ export class AddressChoice {
     asked: readonly IpAddress[],
     poolName?: string,
   ): readonly IpAddress[] {
-    const isPart = (one: IpAddress): boolean =>
-      isHostPart(one) && this.#state.tableOf([one]) === undefined;
+    const isPart = (ip: IpAddress): boolean =>
+      isHostPart(ip) && this.#state.tableOf([ip]) === undefined;
     if (!asked.some(isPart)) return asked;
     const held = this.#state.heldBy(request.service);
-    const kept = asked.map((one) => held.find((other) => isMetBy(one, other)));
-    if (kept.every((one) => one !== undefined)) return kept;
+    const kept = asked.map((ip) => held.find((other) => isMetBy(ip, other)));
+    if (kept.every((ip) => ip !== undefined)) return kept;
     let first: readonly IpAddress[] | undefined;
     for (const { pool } of this.#tables.values()) {
       const found = completeIn(pool, asked);
       if (found === undefined || (poolName !== undefined && poolName !== pool.name)) continue;
-      if (found.every((one) => this.#isOpen(request, one))) return found;
+      if (found.every((ip) => this.#isOpen(request, ip))) return found;
       first ??= found;
     }
     return first ?? asked;

@@ -28,7 +28,7 @@ function pool(name: string, prefixes: string, rest: Partial<Pool> = {}): Pool {
 
 function allocatorWith(...pools: Pool[]): Allocator {
   const allocator = new Allocator();
-  allocator.setPools(new Map(pools.map((one) => [one.name, one])));
+  allocator.setPools(new Map(pools.map((pool) => [pool.name, pool])));
   return allocator;
 }
 
@@ -72,8 +72,8 @@ describe("a pool whose addresses are shared within a namespace only", () => {
     const [own, other] = ["shop/web", "other/web"].map((service, at) =>
       request(service, { sharingKey: "web", ports: [`TCP/${at}`] }),
     ) as [AddressRequest, AddressRequest];
-    for (const one of [own, other]) {
-      assert.equal(outcome(allocator.allocate(one, v4)), "192.0.2.0");
+    for (const request of [own, other]) {
+      assert.equal(outcome(allocator.allocate(request, v4)), "192.0.2.0");
     }
     const apart = pool("lan", "192.0.2.0/29", { sharing: "namespace" });
     allocator.setPools(new Map([["lan", apart]]));
@@ -97,7 +97,7 @@ describe("withheld addresses", () => {
         family,
         value: value + BigInt(at),
       }));
-      for (const one of withheld) allocator.withhold(one, "is used by another machine");
+      for (const address of withheld) allocator.withhold(address, "is used by another machine");
       return { allocator, withheld };
     };
 
@@ -262,10 +262,10 @@ describe("the choice of a pool", () => {
     });
     const allocator = allocatorWith(mine);
     const web = { labels: { app: "web" } };
-    for (const one of [request("w/plain"), request("other/web", web)]) {
-      assert.equal(reason(allocator.allocate(one, v4)), "exhausted");
-      assert.equal(reason(allocator.allocateFromPool(one, "mine", v4)), "pool-not-compatible");
-      const asked = allocator.assign(one, [address("198.18.1.7")]);
+    for (const refused of [request("w/plain"), request("other/web", web)]) {
+      assert.equal(reason(allocator.allocate(refused, v4)), "exhausted");
+      assert.equal(reason(allocator.allocateFromPool(refused, "mine", v4)), "pool-not-compatible");
+      const asked = allocator.assign(refused, [address("198.18.1.7")]);
       assert.match(outcome(asked), /^pool "mine" not compatible for ip assignment; /);
     }
     assert.equal(outcome(allocator.allocate(request("w/web", web), v4)), "198.18.1.0");

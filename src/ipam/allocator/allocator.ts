@@ -56,7 +56,7 @@ export class Allocator {
       tables.flatMap((table) => table.pool.prefixes.map((prefix) => [prefix, table] as const)),
     );
     for (const { address } of this.#withheld) this.#tableByAddress.get(address)?.withhold(address);
-    for (const one of this.#external.all()) this.#tableByAddress.get(one)?.setExternal(one, true);
+    for (const ip of this.#external.all()) this.#tableByAddress.get(ip)?.setExternal(ip, true);
     this.#choice = this.#newChoice();
     const isKept = (name: string) => former.get(name) === this.#tables.get(name);
     for (const { name, reserved } of pools.values()) {
@@ -117,8 +117,8 @@ export class Allocator {
   assignAsked(request: AddressRequest, asked: readonly IpAddress[], poolName?: string): Assignment {
     const addresses = this.#choice.complete(request, asked, poolName);
     const held = this.#holdings.get(request.service)?.addresses ?? [];
-    const isHeld = (one: IpAddress) => held.some((other) => isSameAddress(one, other));
-    for (const address of addresses.filter((one) => !isHeld(one))) {
+    const isHeld = (ip: IpAddress) => held.some((other) => isSameAddress(ip, other));
+    for (const address of addresses.filter((address) => !isHeld(address))) {
       const refusal = this.#withheld.refuse([address]) ?? this.#choice.refuseNew(request, address);
       if (refusal !== undefined) return { ok: false, refusal };
     }
@@ -163,10 +163,10 @@ export class Allocator {
   /** Takes `spec.externalIPs` of a Service. Returns whether an address of a pool, or its port, may have become free. */
   setExternal(service: string, use: ExternalUse | undefined): boolean {
     const before = this.#external.set(service, use);
-    for (const one of [...before, ...(use?.addresses ?? [])]) {
-      this.#tableByAddress.get(one)?.setExternal(one, this.#external.has(one));
+    for (const ip of [...before, ...(use?.addresses ?? [])]) {
+      this.#tableByAddress.get(ip)?.setExternal(ip, this.#external.has(ip));
     }
-    return before.some((one) => this.#tableByAddress.get(one) !== undefined);
+    return before.some((ip) => this.#tableByAddress.get(ip) !== undefined);
   }
 
   /** Holds addresses that a Service has just left under another name, so that no other Service gets them. */
@@ -174,7 +174,7 @@ export class Allocator {
     const table = this.#findTable(addresses);
     const holding = { ...left, service: name, addresses };
     if (table?.pool.name !== left.pool || addresses.length === 0) return;
-    if (addresses.every((one) => table.refuse(one, holding) === undefined))
+    if (addresses.every((address) => table.refuse(address, holding) === undefined))
       this.#put(table, holding);
   }
 
@@ -379,7 +379,7 @@ function isSameHolding(a: Holding, b: Holding): boolean {
     a.balance === b.balance &&
     a.ports.join() === b.ports.join() &&
     a.addresses.length === b.addresses.length &&
-    a.addresses.every((one, index) => isSameAddress(one, b.addresses[index] as IpAddress))
+    a.addresses.every((address, index) => isSameAddress(address, b.addresses[index] as IpAddress))
   );
 }
 

@@ -52,7 +52,7 @@ export class ExternalAddresses {
     const text = formatAddress(address);
     for (const [service, { ports, pods }] of this.#byAddress.get(text) ?? []) {
       if (service === asker.service || (pods !== "" && pods === asker.pods)) continue;
-      const port = ports.find((one) => asker.ports.includes(one));
+      const port = ports.find((port) => asker.ports.includes(port));
       if (port === undefined) continue;
       const problem = `"${text}" is in spec.externalIPs of Service ${service}, which uses port ${port} too`;
       const fix = "remove it there, or ask for another address";

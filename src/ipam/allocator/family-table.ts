@@ -106,7 +106,8 @@ export class FamilyTable {
 
   /** The number of addresses in `spec.externalIPs` that no Service holds. */
   get externalCount(): number {
-    return [...(this.#external ?? [])].filter((one) => this.#uses.get(one) === undefined).length;
+    return [...(this.#external ?? [])].filter((value) => this.#uses.get(value) === undefined)
+      .length;
   }
 
   /** Replaces all reservations by these. Those of the other family are ignored. */
@@ -119,7 +120,7 @@ export class FamilyTable {
 
   /** The number of reserved addresses that no Service holds. */
   get reservedCount(): number {
-    return [...this.#reserved].filter((one) => this.#uses.get(one) === undefined).length;
+    return [...this.#reserved].filter((value) => this.#uses.get(value) === undefined).length;
   }
 
   *holders(): Generator<readonly [IpAddress, Sharer]> {

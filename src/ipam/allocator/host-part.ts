@@ -22,8 +22,8 @@ export function completeIn(
   pool: Pool,
   asked: readonly IpAddress[],
 ): readonly IpAddress[] | undefined {
-  const found = asked.map((one) => (isHostPart(one) ? findInPool(pool, one) : one));
-  return found.every((one) => one !== undefined) ? found : undefined;
+  const found = asked.map((ip) => (isHostPart(ip) ? findInPool(pool, ip) : ip));
+  return found.every((ip) => ip !== undefined) ? found : undefined;
 }
 
 function findInPool(pool: Pool, part: IpAddress): IpAddress | undefined {

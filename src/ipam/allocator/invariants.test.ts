@@ -36,7 +36,7 @@ const poolSets: readonly Pools[] = [
   [pool("a", "10.0.0.4/30 10.0.0.0/31 2001:db8::/126"), pool("b", "10.0.1.254/31 10.0.2.0/30")],
   [pool("a", "10.0.0.0/30", { avoidBuggyIps: true }), pool("c", "10.0.0.4/30 2001:db8::2/127")],
   [pool("b", "10.0.0.0/29", { autoAssign: false }), pool("d", "10.0.1.254/31 2001:db8::/125")],
-].map((pools) => new Map(pools.map((one) => [one.name, one])));
+].map((pools) => new Map(pools.map((pool) => [pool.name, pool])));
 
 /** The same decisions in the simplest code: a list of holders, and loops over all addresses. */
 class NaiveAllocator {
@@ -51,11 +51,11 @@ class NaiveAllocator {
   }
 
   home(addresses: readonly IpAddress[]): Pool | undefined {
-    return [...this.pools.values()].find((one) =>
+    return [...this.pools.values()].find((pool) =>
       addresses.every(
         (address) =>
-          !isAvoided(one, address) &&
-          one.prefixes.some((prefix) => prefixContains(prefix, address)),
+          !isAvoided(pool, address) &&
+          pool.prefixes.some((prefix) => prefixContains(prefix, address)),
       ),
     );
   }
@@ -65,7 +65,7 @@ class NaiveAllocator {
     return [...this.held.values()].every(
       ({ request: other, addresses }) =>
         other.service === request.service ||
-        addresses.every((one) => formatAddress(one) !== text) ||
+        addresses.every((address) => formatAddress(address) !== text) ||
         (request.sharingKey !== "" &&
           request.sharingKey === other.sharingKey &&
           request.backendKey === other.backendKey &&
@@ -75,15 +75,16 @@ class NaiveAllocator {
 
   assign(request: AddressRequest, addresses: readonly IpAddress[]): boolean {
     const isFit =
-      this.home(addresses) !== undefined && addresses.every((one) => this.mayHold(request, one));
+      this.home(addresses) !== undefined &&
+      addresses.every((address) => this.mayHold(request, address));
     if (isFit) this.held.set(request.service, { request, addresses });
     return isFit;
   }
 
   allocate(request: AddressRequest, wishes: FamilyWishes, pools: readonly Pool[]): boolean {
     for (const families of wishes) {
-      for (const one of pools) {
-        const found = families.map((family) => this.firstIn(one, family, request));
+      for (const pool of pools) {
+        const found = families.map((family) => this.firstIn(pool, family, request));
         if (found.every((address) => address !== undefined)) return this.assign(request, found);
       }
     }
@@ -132,7 +133,7 @@ const steps: fc.Arbitrary<Step> = fc.oneof(
   },
   {
     weight: 3,
-    arbitrary: fc.tuple(claims, addresses).map(([request, one]) => assignOne(request, one)),
+    arbitrary: fc.tuple(claims, addresses).map(([request, ip]) => assignOne(request, ip)),
   },
   { weight: 2, arbitrary: claims.map(({ service }) => release(service)) },
   { weight: 1, arbitrary: fc.constantFrom(...poolSets).map(replacePools) },

@@ -9,11 +9,11 @@ export class LowestFirst<T> {
   readonly #heap: T[] = [];
   readonly #inHeap = new Set<T>();
   readonly #isValid: (value: T) => boolean;
-  readonly #isLower: (one: T, other: T) => boolean;
+  readonly #isLower: (item: T, other: T) => boolean;
 
   constructor(
     isValid: (value: T) => boolean,
-    isLower = (one: T, other: T): boolean => one < other,
+    isLower = (item: T, other: T): boolean => item < other,
   ) {
     this.#isValid = isValid;
     this.#isLower = isLower;

@@ -64,7 +64,7 @@ export class NewAddressRules {
     if (owners === undefined) return this.refuseMore(service, address.family, left);
     return {
       reason: "address-reserved",
-      problem: `"${text}" is reserved for service ${owners.map((one) => `"${one}"`).join(", ")}`,
+      problem: `"${text}" is reserved for service ${owners.map((owner) => `"${owner}"`).join(", ")}`,
       fix: `use another address, or change the annotation ${reservedAnnotation} of pool ${quoted(this.#pool)}`,
     };
   }
@@ -105,8 +105,8 @@ class NamespaceUse {
   }
 
   /** The number of addresses of the Service's namespace, without the address `left` that the Service is about to leave. */
-  count(one: Pick<IpAddress, "family">, service: string, left?: IpAddress): number {
-    const held = this.#holders.get(keyOf(one, service));
+  count(ip: Pick<IpAddress, "family">, service: string, left?: IpAddress): number {
+    const held = this.#holders.get(keyOf(ip, service));
     if (held === undefined) return 0;
     return held.size - (left !== undefined && held.get(left.value) === 1 ? 1 : 0);
   }

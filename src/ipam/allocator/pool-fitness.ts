@@ -12,7 +12,7 @@ export type FamilyWishes = readonly (readonly Family[])[];
 
 /** The names of the families that the pool lacks; empty if it has all families of one acceptable set. */
 export function lackingFamilies({ prefixes }: Pool, wishes: FamilyWishes): readonly string[] {
-  const has = (family: Family): boolean => prefixes.some((one) => one.family === family);
+  const has = (family: Family): boolean => prefixes.some((prefix) => prefix.family === family);
   if (wishes.some((families) => families.every(has))) return [];
   return (wishes[0] ?? []).filter((family) => !has(family)).map((family) => `IPv${family}`);
 }

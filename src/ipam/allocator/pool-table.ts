@@ -182,7 +182,9 @@ const maxInt64 = 2n ** 63n - 1n;
 /** For metrics and status (MET-10). How many addresses of the family the pool can give. */
 function poolCapacity(pool: Pool, family: Family): bigint {
   const prefixes = pool.prefixes.filter((prefix) => prefix.family === family);
-  return saturate(prefixes.reduce((sum, one) => sum + usableCount(one, pool.avoidBuggyIps), 0n));
+  return saturate(
+    prefixes.reduce((sum, prefix) => sum + usableCount(prefix, pool.avoidBuggyIps), 0n),
+  );
 }
 
 /** Limits a number to the maximum of int64. MetalLB overflows here. */

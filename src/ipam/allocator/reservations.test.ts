@@ -43,7 +43,7 @@ const outcome = (assignment: Assignment) =>
 
 function allocatorOf(...pools: Pool[]) {
   const allocator = new Allocator();
-  const use = (...now: Pool[]) => allocator.setPools(new Map(now.map((one) => [one.name, one])));
+  const use = (...now: Pool[]) => allocator.setPools(new Map(now.map((pool) => [pool.name, pool])));
   use(...pools);
   const give = (service: string, wishes = v4, rest?: Partial<AddressRequest>) =>
     outcome(allocator.allocate(request(service, rest), wishes));
@@ -142,9 +142,9 @@ describe("a limit for namespaces", () => {
     for (const name of ["a/1", "a/2"]) give(name);
     use(limited(1));
     assert.match(ask("a/1", "192.0.2.3"), /has 1 .* may have 1$/);
-    const one = allocatorOf(limited(1));
-    one.give("a/1");
-    assert.equal(one.ask("a/1", "192.0.2.3"), "192.0.2.3");
+    const allocator = allocatorOf(limited(1));
+    allocator.give("a/1");
+    assert.equal(allocator.ask("a/1", "192.0.2.3"), "192.0.2.3");
   });
 
   it("does not count what is shared, or reserved", () => {

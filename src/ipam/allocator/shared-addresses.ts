@@ -85,7 +85,7 @@ class IndexOfKind {
       identity,
       name,
       ports: isSmall ? new Map(ports) : ports,
-      addresses: new LowestFirst((one) => this.#groupOf.get(one) === group),
+      addresses: new LowestFirst((value) => this.#groupOf.get(value) === group),
       size: 0,
     };
     groups.set(name, group);

@@ -48,8 +48,8 @@ export class SharedUse {
   identity(kind: SharingKind): string | undefined {
     const [any, ...others] = this.#holders.values().take(this.hasBalanced ? Infinity : 1);
     const identity = any && sharingIdentity(any, kind);
-    const isCommon = (one: Sharer): boolean =>
-      kind === "balanced" ? one.balance === true : one.backendKey === any?.backendKey;
+    const isCommon = (sharer: Sharer): boolean =>
+      kind === "balanced" ? sharer.balance === true : sharer.backendKey === any?.backendKey;
     return others.every(isCommon) ? identity : undefined;
   }
 
@@ -81,7 +81,7 @@ export function refuseSharing(
   if (other === undefined) return undefined;
   // Only balanced holders differ in their keys.
   const rest = use instanceof SharedUse && use.hasBalanced ? [...others] : [];
-  if (![other, ...rest].every((one) => mayShare(request, one)))
+  if (![other, ...rest].every((sharer) => mayShare(request, sharer)))
     return refuseKey(request, [other, ...rest, ...others], address);
   const ports = use instanceof SharedUse ? use.ports : new Map<string, string>();
   for (const port of request.ports) {

@@ -58,9 +58,9 @@ describe("a service of one family", () => {
   it("IPAM-33, TV-57: gets one address of it, whatever the policy and the pool", () => {
     for (const policy of ["SingleStack", "PreferDualStack"]) {
       const spec = { clusterIP: "fd00::1", clusterIPs: ["fd00::1"], ipFamilyPolicy: policy };
-      const one = stored(loadBalancer("w/a", { spec }));
-      assert.equal(ips(one), "2001:db8:5::");
-      const again = evaluate(one);
+      const service = stored(loadBalancer("w/a", { spec }));
+      assert.equal(ips(service), "2001:db8:5::");
+      const again = evaluate(service);
       assert.deepEqual([again.changed, again.notes], [undefined, []], "no flipping");
     }
   });
@@ -187,11 +187,11 @@ describe("a service that prefers both families", () => {
 
 describe("requested addresses", () => {
   it("IPAM-34, IPAM-35: a pair is given in the order of the annotation, and that order stays", () => {
-    const one = loadBalancer("w/a", {
+    const service = loadBalancer("w/a", {
       spec: requires,
       annotations: listed(" 2001:db8:5::3 , 198.18.1.3 "),
     });
-    const given = stored(one);
+    const given = stored(service);
     assert.equal(ips(given), "2001:db8:5::3 198.18.1.3");
     const { metadata } = given;
     const annotations = { ...metadata.annotations, ...listed("198.18.1.3,2001:db8:5::3") };
@@ -256,8 +256,8 @@ describe("requested addresses", () => {
   });
 
   it("IPAM-32: a Service that has its one requested address gets no second one", () => {
-    const one = shows({ ...prefers, loadBalancerIP: "198.18.1.2" }, "198.18.1.2");
-    const settled = stored(one);
+    const service = shows({ ...prefers, loadBalancerIP: "198.18.1.2" }, "198.18.1.2");
+    const settled = stored(service);
     assert.equal(ips(settled), "198.18.1.2");
     assert.deepEqual(evaluate(settled).notes, []);
   });

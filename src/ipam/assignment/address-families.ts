@@ -28,7 +28,7 @@ export function quoteList(texts: readonly string[]): string {
 }
 
 export function haveSameFamilies(a: readonly IpAddress[], b: readonly IpAddress[]): boolean {
-  return a.length === b.length && a.every(({ family }) => b.some((one) => one.family === family));
+  return a.length === b.length && a.every(({ family }) => b.some((ip) => ip.family === family));
 }
 
 /** Whether the Service requires both families and has one cluster IP only (IPAM-37). */

@@ -66,22 +66,26 @@ class Controller {
 
   /** The addresses that it has probed since the last call. */
   asked(): string[] {
-    const asked = this.commands.flatMap((one) => (one.kind === "probe" ? [one.address] : []));
+    const asked = this.commands.flatMap((command) =>
+      command.kind === "probe" ? [command.address] : [],
+    );
     this.#forget("probe");
     return asked;
   }
 
   /** Events on Services since the last call. */
   notes(): string[] {
-    const notes = this.commands.flatMap((one) =>
-      one.kind === "recordOnService" ? [`${one.service.metadata.name} ${one.note.reason}`] : [],
+    const notes = this.commands.flatMap((command) =>
+      command.kind === "recordOnService"
+        ? [`${command.service.metadata.name} ${command.note.reason}`]
+        : [],
     );
     this.#forget("recordOnService");
     return notes;
   }
 
   #forget(kind: ReconcilerCommand["kind"]): void {
-    const kept = this.commands.filter((one) => one.kind !== kind);
+    const kept = this.commands.filter((command) => command.kind !== kind);
     this.commands.splice(0, this.commands.length, ...kept);
   }
 
@@ -119,8 +123,8 @@ for (const [family, range, first, second, clusterIP] of [
     it("makes ready for questions about a new pool, once", () => {
       const controller = new Controller([lan]);
       controller.configure(lan, pool("plain", "198.51.100.0/30"));
-      const prepared = controller.commands.flatMap((one) =>
-        one.kind === "prepareProbe" ? [`${one.pool} ${one.address}`] : [],
+      const prepared = controller.commands.flatMap((command) =>
+        command.kind === "prepareProbe" ? [`${command.pool} ${command.address}`] : [],
       );
       assert.deepEqual(prepared, [`lan ${first}`]);
     });
@@ -378,7 +382,8 @@ describe("a pool with probes, where something answers for every address", () => 
       }
       assert.equal(count, 256);
       const refusal = controller.commands.findLast(
-        (one) => one.kind === "recordOnService" && one.note.reason === "AllocationFailed",
+        (command) =>
+          command.kind === "recordOnService" && command.note.reason === "AllocationFailed",
       );
       assert.match(JSON.stringify(refusal), /\(256 addresses are withheld\)/);
       controller.pass(600_000 - 256 * 5);
@@ -413,8 +418,8 @@ describe("a pool with probes, both families", () => {
         controller.answer(address, address.includes(":") ? unasked : free);
       }
     }
-    const recorded = controller.commands.flatMap((one) =>
-      one.kind === "recordOnPool" ? [one] : [],
+    const recorded = controller.commands.flatMap((command) =>
+      command.kind === "recordOnPool" ? [command] : [],
     );
     assert.deepEqual(
       recorded.map(({ pool: of, note }) => [of, note.message]),

@@ -98,7 +98,7 @@ export class AddressProbes {
     const texts = addresses.map(formatAddress);
     this.#heldBack.set(key, { decision, awaited: new Set(texts) });
     if (before !== undefined) {
-      const leaving = before.addresses.filter((one) => !isAmong(one, after.addresses));
+      const leaving = before.addresses.filter((address) => !isAmong(address, after.addresses));
       this.#allocator.holdUnderName(nameWhileProbing(key), before, leaving);
     }
     const commands: ReconcilerCommand[] = [];
@@ -248,7 +248,7 @@ function nameWhileProbing(key: string): string {
 }
 
 function isAmong({ family, value }: IpAddress, addresses: readonly IpAddress[]): boolean {
-  return addresses.some((one) => one.family === family && one.value === value);
+  return addresses.some((address) => address.family === family && address.value === value);
 }
 
 /** The addresses are compared by value, as another program may have written the status in another spelling. */

@@ -36,10 +36,10 @@ export class ChangingSharers {
    */
   takeGroup(key: string): readonly string[] {
     const group = [key, ...this.#allocator.sharersWith(key)];
-    if (!group.every((one) => this.#untilMs.has(one))) return [];
-    for (const one of group) {
-      this.#allocator.unassign(one);
-      this.#untilMs.delete(one);
+    if (!group.every((member) => this.#untilMs.has(member))) return [];
+    for (const member of group) {
+      this.#allocator.unassign(member);
+      this.#untilMs.delete(member);
     }
     return group;
   }

@@ -25,10 +25,12 @@ describe("deadlines", () => {
           } else {
             nowMs += ms;
             const due = [...model].filter(([, dueMs]) => dueMs <= nowMs);
-            for (const [one] of due) model.delete(one);
+            for (const [dueKey] of due) model.delete(dueKey);
             const taken = deadlines.takeDue(nowMs);
-            assert.deepEqual(taken.toSorted(), due.map(([one]) => one).toSorted());
-            const moments = taken.map((one) => due.find(([other]) => other === one)?.[1] ?? 0);
+            assert.deepEqual(taken.toSorted(), due.map(([dueKey]) => dueKey).toSorted());
+            const moments = taken.map(
+              (takenKey) => due.find(([other]) => other === takenKey)?.[1] ?? 0,
+            );
             assert.deepEqual(
               moments,
               moments.toSorted((a, b) => a - b),

@@ -13,7 +13,7 @@ export class Deadlines {
   /** An entry that was replaced or deleted stays here until its old deadline. */
   readonly #entries = new LowestFirst<Entry>(
     ({ key, dueMs }) => this.#dueMs.get(key) === dueMs,
-    (one, other) => one.dueMs < other.dueMs,
+    (entry, other) => entry.dueMs < other.dueMs,
   );
 
   /** Replaces an earlier deadline of the key. */

@@ -10,10 +10,10 @@ describe("spec.externalIPs", () => {
     const given = (event: ReconcilerEvent) =>
       machine
         .step(event, 0)
-        .flatMap((one) =>
-          one.kind === "writeStatus" ? one.service.status?.loadBalancer?.ingress : [],
+        .flatMap((command) =>
+          command.kind === "writeStatus" ? command.service.status?.loadBalancer?.ingress : [],
         )
-        .map((one) => one?.ip);
+        .map((ingress) => ingress?.ip);
     const withPool = (prefix: string): ReconcilerEvent => {
       const config = {
         generation: "modern",

@@ -13,7 +13,9 @@ function eventsOf(...events: ReconcilerEvent[]): string[] {
   const commands = events.flatMap((event) => machine.step(event, nowMs));
   nowMs += 60_000;
   commands.push(...machine.step({ kind: "wake" }, nowMs));
-  return commands.flatMap((one) => (one.kind === "recordOnService" ? one.note.message : []));
+  return commands.flatMap((command) =>
+    command.kind === "recordOnService" ? command.note.message : [],
+  );
 }
 
 const service = (key: string, fields = {}): ReconcilerEvent => {

@@ -53,10 +53,10 @@ const configs: readonly Config[] = [
   config("legacy", pool("four", "198.18.1.0/31"), pool("both", "198.18.2.0/31 2001:db8:5::/127")),
 ];
 
-const probingConfigs = configs.map((one) => {
-  if (one.generation === "legacy") return one;
-  const pools = [...one.pools].map(([name, of]) => [name, { ...of, probe: true }] as const);
-  return { ...one, pools: new Map<string, Pool>(pools) };
+const probingConfigs = configs.map((config) => {
+  if (config.generation === "legacy") return config;
+  const pools = [...config.pools].map(([name, of]) => [name, { ...of, probe: true }] as const);
+  return { ...config, pools: new Map<string, Pool>(pools) };
 });
 /** Addresses that other machines use from time to time. */
 const contested = ["198.18.1.0", "198.18.1.1", "198.18.1.2", "2001:db8:5::", "2001:db8:5::1"];
@@ -232,7 +232,7 @@ class History {
     const isStranding =
       wanted.generation === "legacy" &&
       [...this.#machine.held()].some(
-        ({ address }) => ![...wanted.pools.values()].some((one) => covers(one, address)),
+        ({ address }) => ![...wanted.pools.values()].some((pool) => covers(pool, address)),
       );
     if (isStranding) return { kind: "refused", findings: [] };
     this.#inForce = wanted;
@@ -301,7 +301,7 @@ class History {
   #isAskedFor(key: string, after: Service): void {
     if (this.#configs !== probingConfigs || this.#inForce?.generation !== "modern") return;
     const before = ipsOf(this.#stored.get(key) ?? after);
-    for (const ip of ipsOf(after).filter((one) => !before.includes(one))) {
+    for (const ip of ipsOf(after).filter((ip) => !before.includes(ip))) {
       const isSure = this.#sure.has(ip) || this.#shown.has(ip);
       assert.ok(isSure, `${key}: nobody was asked for ${ip}, ${this.#name()}`);
     }

@@ -40,9 +40,9 @@ export function tryPools(
   const allocator = new Allocator();
   allocator.setPools(config.pools);
   const evaluate = config.generation === "legacy" ? reconcileService : reconcileModern;
-  for (const one of [service, ...others]) {
-    allocator.setExternal(objectKey(one.metadata), externalUseOf(one));
-    if (one !== service) evaluate(one, allocator, { mayAllocate: false, loadBalancerClass });
+  for (const other of [service, ...others]) {
+    allocator.setExternal(objectKey(other.metadata), externalUseOf(other));
+    if (other !== service) evaluate(other, allocator, { mayAllocate: false, loadBalancerClass });
   }
   const asked = config.generation === "legacy" ? askLegacy(service) : askModern(service);
   if (asked === undefined) return [];

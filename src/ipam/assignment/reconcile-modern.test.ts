@@ -515,7 +515,7 @@ describe("log lines", () => {
     ];
     for (const [reason, fields] of cases) {
       const { logs } = evaluate(loadBalancer("w/a", fields));
-      const line = logs.find((one) => one.fields["event"] === "clearAssignment");
+      const line = logs.find((log) => log.fields["event"] === "clearAssignment");
       assert.equal(line?.fields["reason"], reason);
     }
     const words = ["startUpdate", "ipAllocated", "endUpdate"];

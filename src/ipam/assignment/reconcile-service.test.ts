@@ -43,13 +43,13 @@ function service(name: string, { spec, annotations, ingress }: Fields = {}): Ser
   };
 }
 
-function evaluate(allocator: Allocator, one: Service, mayAllocate = true): ServiceOutcome {
-  return reconcileService(one, allocator, { mayAllocate });
+function evaluate(allocator: Allocator, service: Service, mayAllocate = true): ServiceOutcome {
+  return reconcileService(service, allocator, { mayAllocate });
 }
 
 /** The Service after the result was stored. */
-function stored(allocator: Allocator, one: Service): Service {
-  return evaluate(allocator, one).changed ?? one;
+function stored(allocator: Allocator, service: Service): Service {
+  return evaluate(allocator, service).changed ?? service;
 }
 
 /** The addresses in the status to store; "unchanged" if nothing needs to be stored. */
@@ -320,7 +320,7 @@ describe("a service with an address", () => {
       const allocator = allocatorWith(lan, wan, six);
       stored(allocator, service("a", address("198.18.1.1")));
       const { logs } = evaluate(allocator, service("a", fields));
-      const line = logs.find((one) => one.fields["event"] === "clearAssignment");
+      const line = logs.find((log) => log.fields["event"] === "clearAssignment");
       assert.equal(line?.fields["reason"], reason);
     }
   });
@@ -421,7 +421,7 @@ describe("start and change of configuration", () => {
     const allocator = allocatorWith(lan);
     evaluate(allocator, service("a", address("198.18.1.2")));
     const held = [...allocator.holdings()].flatMap(({ service, pool, addresses }) =>
-      addresses.map((one) => ({ service, pool, address: one })),
+      addresses.map((address) => ({ service, pool, address: address })),
     );
     const result = compileConfigMap("");
     assert.ok(result.ok);

@@ -252,9 +252,9 @@ export class Reconciler {
 
   #awaitSharers(key: string, nowMs: number): void {
     this.#queue.later(key, this.#sharers.wait(key, nowMs));
-    for (const one of this.#sharers.takeGroup(key)) {
-      this.#queue.takeOut(one);
-      this.#reconcile(one, false, nowMs);
+    for (const member of this.#sharers.takeGroup(key)) {
+      this.#queue.takeOut(member);
+      this.#reconcile(member, false, nowMs);
     }
   }
 

@@ -52,7 +52,7 @@ export function wishToMove(
 /** Whether the Service holds the requested addresses, in any order (IPAM-34). */
 function areMet(asked: readonly IpAddress[], held: readonly IpAddress[]): boolean {
   return (
-    asked.length === held.length && asked.every((one) => held.some((other) => isMetBy(one, other)))
+    asked.length === held.length && asked.every((ip) => held.some((other) => isMetBy(ip, other)))
   );
 }
 

@@ -70,7 +70,7 @@ class Cluster {
   }
 
   count(kind: ReconcilerCommand["kind"]): number {
-    return this.commands.filter((one) => one.kind === kind).length;
+    return this.commands.filter((command) => command.kind === kind).length;
   }
 
   #store(key: string, service: Service): Service {

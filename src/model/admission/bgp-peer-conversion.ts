@@ -74,7 +74,7 @@ function withoutEmptyValues({ values, ...expression }: UncheckedObject): Uncheck
 
 /** Fields that only v1beta1 requires get their zero value if they are absent. */
 function toOlder(spec: UncheckedObject, selectors: readonly Selector[]): UncheckedObject {
-  const withValues = (one: UncheckedObject) => ({ ...one, values: one.values ?? [] });
+  const withValues = (object: UncheckedObject) => ({ ...object, values: object.values ?? [] });
   return { peerASN: 0, peerAddress: "", ...sharedOf(spec), ...selectorsOf(selectors, withValues) };
 }
 

@@ -62,8 +62,8 @@ describe("plan for the webhook's certificates", () => {
       { ...texts, "ca.key": "" },
       { ...texts, "ca.key": other.key },
     ];
-    for (const one of broken) {
-      const made = plan(one);
+    for (const secret of broken) {
+      const made = plan(secret);
       assert.equal(made.kind, "renewAll");
       assert.match("reason" in made ? made.reason : "", /^ca\.crt: /);
     }
@@ -81,7 +81,7 @@ describe("plan for the webhook's certificates", () => {
       textsOf(authority, foreign),
       textsOf(authority, await makeSelfSigned(serverWish())),
     ];
-    for (const one of broken) assert.equal(plan(one).kind, "renewServer");
+    for (const secret of broken) assert.equal(plan(secret).kind, "renewServer");
   });
 
   it("WH-9: an authority that may not or cannot sign is replaced", async () => {

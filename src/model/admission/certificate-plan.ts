@@ -77,16 +77,20 @@ export function bundleWith(
   const all = authoritiesOf(texts);
   if (all.some(({ raw }) => raw.equals(added.raw))) return undefined;
   const recent = all
-    .filter((one) => podOf(one) !== undefined && one.subject !== added.subject)
+    .filter(
+      (certificate) => podOf(certificate) !== undefined && certificate.subject !== added.subject,
+    )
     .slice(-maxOtherAuthorities);
-  const kept = all.filter((one) => !mayRemove || podOf(one) === undefined || recent.includes(one));
+  const kept = all.filter(
+    (certificate) => !mayRemove || podOf(certificate) === undefined || recent.includes(certificate),
+  );
   return [...kept, added].join("");
 }
 
 /** `ca.crt` with only the authorities whose keys never were in the Secret. */
 export function bundleOfPods(texts: WebhookSecretTexts): string {
   return authoritiesOf(texts)
-    .filter((one) => podOf(one) !== undefined)
+    .filter((authority) => podOf(authority) !== undefined)
     .join("");
 }
 

@@ -27,7 +27,9 @@ function shapeOf({ type, items, properties = {}, additionalProperties }: Schema)
   if (type === "integer" || type === "number") return "number";
   if (items !== undefined) return [shapeOf(items)];
   if (typeof additionalProperties === "object") return { "*": shapeOf(additionalProperties) };
-  return Object.fromEntries(Object.entries(properties).map(([name, one]) => [name, shapeOf(one)]));
+  return Object.fromEntries(
+    Object.entries(properties).map(([name, schema]) => [name, shapeOf(schema)]),
+  );
 }
 
 /**

@@ -20,12 +20,12 @@ const existing = {
 };
 
 function refusalOf(kind: string, spec: object, bgpType: string): string {
-  const webhook = validatingWebhooks.find((one) => one.kind === kind)!;
+  const webhook = validatingWebhooks.find((webhook) => webhook.kind === kind)!;
   const request = { uid: "u", kind, operation: "CREATE", namespace, object: named("new", spec) };
   return reviewAdmission(webhook, request, existing, { namespace, bgpType }).status?.message ?? "";
 }
 
-const twice = <T>(one: T): T[] => [one, one];
+const twice = <T>(item: T): T[] => [item, item];
 const labels = { matchLabels: { a: "b" } };
 const wrong = [{ matchLabels: { "a b": "c" } }];
 const expression = { key: "a", operator: "In", values: ["b"] };

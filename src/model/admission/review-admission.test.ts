@@ -273,7 +273,9 @@ describe("admission", () => {
 
   it("WH-8: every field that a definition has is checked for its type", () => {
     for (const { kind } of validatingWebhooks) {
-      const { spec } = customResourceDefinitions.find((one) => one.spec.names.kind === kind)!;
+      const { spec } = customResourceDefinitions.find(
+        (definition) => definition.spec.names.kind === kind,
+      )!;
       const fields = spec.versions.at(-1)!.schema.openAPIV3Schema.properties!["spec"]!.properties!;
       for (const [name, { type }] of Object.entries(fields)) {
         const answer = review({ [name]: type === "string" ? 5 : "5" }, { kind });

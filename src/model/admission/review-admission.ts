@@ -134,7 +134,7 @@ function reviewWithExisting(
   if (errors.length === 0) {
     const { name, namespace } = object.metadata;
     const title = `${webhook.kind} ${namespace}/${name}`;
-    const own = findings.filter((one) => !isError(one) && one.object === title);
+    const own = findings.filter((finding) => !isError(finding) && finding.object === title);
     return { allowed: true, warnings: own.map(warningText) };
   }
   return denied(listWithMore(errors, maxFindings).join("\n"));
@@ -147,7 +147,9 @@ function metallbWarnings(
 ): string[] {
   if (bgpType !== "native") return [];
   const beyond = (resources: ResourceSet): string[] =>
-    beyondMetallbNative(resources, namespace).map((one) => `${one.object} ${one.path}`.trim());
+    beyondMetallbNative(resources, namespace).map((finding) =>
+      `${finding.object} ${finding.path}`.trim(),
+    );
   const before = new Set(beyond(existing));
   return beyond(withSubmitted(webhook, object, existing))
     .filter((place) => !before.has(place))
@@ -176,7 +178,7 @@ function withSubmitted(
 ): ResourceSet {
   const set: Record<string, unknown> = { ...emptyResourceSet };
   const staying = (of: ConfigKind): readonly KubeObject[] =>
-    existing[resourceLists[of]].filter((one) => !isOutgoing(one));
+    existing[resourceLists[of]].filter((object) => !isOutgoing(object));
   for (const read of reads) {
     if (read === "Node") set["nodes"] = existing.nodes;
     else set[resourceLists[read]] = staying(read);

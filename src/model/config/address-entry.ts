@@ -98,7 +98,9 @@ function refused(text: string, why: string, advice: string): AddressEntry {
 /** Completes a sentence with the number that is too large; empty if there is none. */
 function aboveBounds(text: string): string {
   const addresses = text.slice(0, 200).match(/\d+(?:\.\d+){3}/g) ?? [];
-  const octet = addresses.flatMap((one) => one.split(".")).find((one) => Number(one) > 255);
+  const octet = addresses
+    .flatMap((address) => address.split("."))
+    .find((octet) => Number(octet) > 255);
   if (octet !== undefined) return `: ${octet} is above 255`;
   const [, start = "", length = ""] = /^([^/]+)\/(\d{1,9})$/.exec(text.trim()) ?? [];
   const max = parseAddress(start)?.family === 6 ? 128 : 32;

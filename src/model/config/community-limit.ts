@@ -21,8 +21,10 @@ export function communitiesProblem(
   advertisements: readonly (Pick<BgpAdvertisement, "communities" | "largeCommunities"> &
     PathSettings)[],
 ): string | undefined {
-  const standard = new Set(advertisements.flatMap((one) => one.communities)).size;
-  const large = new Set(advertisements.flatMap((one) => one.largeCommunities)).size;
+  const standard = new Set(advertisements.flatMap((advertisement) => advertisement.communities))
+    .size;
+  const large = new Set(advertisements.flatMap((advertisement) => advertisement.largeCommunities))
+    .size;
   const bytes = 4 * standard + 12 * large;
   const problem = `${standard + large} communities do not fit into a BGP message`;
   if (bytes > maxBytes) return problem;

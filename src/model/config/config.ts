@@ -199,7 +199,10 @@ export interface BfdProfile {
 /** Whether any pool's addresses are spread evenly over the nodes. */
 export function spreadsAddresses(config: Config | undefined): boolean {
   for (const { spread, l2Advertisements } of config?.pools.values() ?? []) {
-    if (spread !== undefined || l2Advertisements.some((one) => one.spread !== undefined))
+    if (
+      spread !== undefined ||
+      l2Advertisements.some((advertisement) => advertisement.spread !== undefined)
+    )
       return true;
   }
   return false;

@@ -23,7 +23,7 @@ export function intendedEntries(text: string): readonly string[] | undefined {
     .replace(/\s+/g, " ");
   const parts = plain.split(/\s*[,;]\s*/).filter((part) => part !== "");
   const entries = parts.map(intendedEntry);
-  return entries.length > 0 && entries.every((one) => one !== undefined) ? entries : undefined;
+  return entries.length > 0 && entries.every((entry) => entry !== undefined) ? entries : undefined;
 }
 
 /** The fix for a text that is no IP address. */

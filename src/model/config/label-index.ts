@@ -41,13 +41,13 @@ export class LabelIndex {
     if (byValue !== undefined) return byValue;
     byValue = new Map<string, Labelled[]>();
     this.#byKey.set(key, byValue);
-    for (const one of this.#all) {
-      const labels = one[1];
+    for (const entry of this.#all) {
+      const labels = entry[1];
       const value = Object.hasOwn(labels, key) ? labels[key] : undefined;
       if (value === undefined) continue;
       const same = byValue.get(value);
-      if (same === undefined) byValue.set(value, [one]);
-      else same.push(one);
+      if (same === undefined) byValue.set(value, [entry]);
+      else same.push(entry);
     }
     return byValue;
   }

@@ -17,7 +17,7 @@ export function nearestName(given: string, known: Iterable<string>): string | un
 function typingErrors(given: string, meant: string): number {
   /** `errors[i][j]` is the number of errors between the first i letters of `given` and the first j letters of `meant`. */
   const errors: number[][] = [];
-  const between = (one: number, other: number): number => errors[one]?.[other] ?? Infinity;
+  const between = (index: number, other: number): number => errors[index]?.[other] ?? Infinity;
   for (let i = 0; i <= given.length; i++) {
     const row: number[] = [];
     errors.push(row);

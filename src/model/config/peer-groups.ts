@@ -7,6 +7,6 @@ export function missingSessions<T extends { readonly group?: string | undefined 
 ): readonly T[] {
   const served = new Set(sessions.filter(isUp).flatMap(({ group }) => group ?? []));
   return sessions.filter(
-    (one) => !isUp(one) && (one.group === undefined || !served.has(one.group)),
+    (session) => !isUp(session) && (session.group === undefined || !served.has(session.group)),
   );
 }

@@ -12,7 +12,7 @@ const definitionOf = (kind: string) => {
 };
 
 const versionOf = (kind: string, name = "v1beta1") => {
-  const found = definitionOf(kind).spec.versions.find((one) => one.name === name);
+  const found = definitionOf(kind).spec.versions.find((version) => version.name === name);
   assert.ok(found, `${kind} ${name}`);
   return found;
 };

@@ -62,7 +62,7 @@ export function definition(
       group: "metallb.io",
       names: { kind, listKind: `${kind}List`, plural, singular: kind.toLowerCase() },
       scope: "Namespaced",
-      versions: versions.map((one) => definitionVersion(one, one === versions.at(-1))),
+      versions: versions.map((version) => definitionVersion(version, version === versions.at(-1))),
     },
   };
 }

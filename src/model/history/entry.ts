@@ -92,7 +92,7 @@ function detailsOf({ involvedObject: { kind, uid }, metadata: { annotations = {}
   return {
     uid: kind === "Service" ? uid?.slice(0, maxName) : undefined,
     move: moveText.length > 2 * maxMessage ? undefined : parseMove(moveText),
-    services: kind === "Node" ? named?.filter((one) => one.length <= maxName) : undefined,
+    services: kind === "Node" ? named?.filter((name) => name.length <= maxName) : undefined,
   };
 }
 

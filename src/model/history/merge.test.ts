@@ -169,7 +169,10 @@ describe("the history", () => {
   it("HIST-5: keeps the fields and reasons of later releases, and leaves damaged lines out", () => {
     const later = { ...entry(1, "pool/a", "Unheard"), more: 1 };
     const damaged = [{ atMs: 1e300 }, { message: 1 }, { move: {} }, { services: [1] }];
-    const text = entriesText([later, ...damaged.map((one) => ({ ...later, ...one }) as never)]);
+    const text = entriesText([
+      later,
+      ...damaged.map((fields) => ({ ...later, ...fields }) as never),
+    ]);
     assert.deepEqual(mergeHistory(parseEntries(`{\nnull\n${text}`), nowMs), [later]);
   });
 });

@@ -19,9 +19,11 @@ const maxLineLength = 2000;
  * as in source code, such as `\x1b`.
  */
 export function printable(text: string): string {
-  return shortenedTo(maxLineLength, text).replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, (one) => {
-    const code = (one.codePointAt(0) ?? 0).toString(16);
-    return escapes[one] ?? (code.length <= 2 ? `\\x${code.padStart(2, "0")}` : `\\u{${code}}`);
+  return shortenedTo(maxLineLength, text).replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, (character) => {
+    const code = (character.codePointAt(0) ?? 0).toString(16);
+    return (
+      escapes[character] ?? (code.length <= 2 ? `\\x${code.padStart(2, "0")}` : `\\u{${code}}`)
+    );
   });
 }
 

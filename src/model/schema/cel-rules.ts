@@ -33,7 +33,7 @@ export function hasRules(schema: Schema): boolean {
     typeof extra === "object" ? extra : undefined,
   ];
   if (schema["x-kubernetes-validations"]) return true;
-  return inner.some((one) => one !== undefined && hasRules(one));
+  return inner.some((schema) => schema !== undefined && hasRules(schema));
 }
 
 function ownErrors(value: Json, schema: Schema, path: string, old?: Json): Cause[] {

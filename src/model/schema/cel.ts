@@ -54,6 +54,6 @@ function typed(value: Json | undefined, schema: Schema | undefined): unknown {
     return isInteger ? BigInt(value as number) : value;
   }
   return new Map(
-    Object.entries(value).map(([key, one]) => [key, typed(one, fieldSchema(schema, key))]),
+    Object.entries(value).map(([key, field]) => [key, typed(field, fieldSchema(schema, key))]),
   );
 }

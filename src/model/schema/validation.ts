@@ -15,7 +15,7 @@ export function validateObject(value: Json, schema: Schema, path: string, old?: 
 function schemaErrors(value: Json, schema: Schema, path: string): Cause[] {
   if (value === null && (schema.nullable || !schema.type)) return [];
   if (!fits(value, schema)) return [wrongType(value, schema, path)];
-  const isListed = schema.enum?.some((one) => isSameJson(one, value)) ?? true;
+  const isListed = schema.enum?.some((allowed) => isSameJson(allowed, value)) ?? true;
   return [
     ...(isListed ? [] : [fieldError.notSupported(path, value, schema.enum ?? [])]),
     ...(typeof value === "string" ? textErrors(value, schema, path) : []),
@@ -120,7 +120,7 @@ function listErrors(list: Json[], schema: Schema, path: string): Cause[] {
   const causes = countErrors(list.length, [minItems, maxItems], path, "items");
   for (const [at, item] of list.entries()) {
     const field = `${path}[${at}]`;
-    const earlier = list.findIndex((one) => sameItem(one, item, schema));
+    const earlier = list.findIndex((other) => sameItem(other, item, schema));
     if (earlier >= 0 && earlier < at) causes.push(fieldError.duplicate(field, item));
     if (items) causes.push(...schemaErrors(item, items, field));
   }
@@ -151,13 +151,13 @@ function mapErrors(map: JsonObject, schema: Schema, path: string): Cause[] {
 
 function combinationErrors(value: Json, schema: Schema, path: string): Cause[] {
   const { allOf = [], anyOf, oneOf, not } = schema;
-  const valid = (one: Schema) => schemaErrors(value, one, path).length === 0;
+  const valid = (schema: Schema) => schemaErrors(value, schema, path).length === 0;
   const any = !anyOf || schema["x-kubernetes-int-or-string"] || anyOf.some(valid);
-  const one = !oneOf || oneOf.filter(valid).length === 1;
+  const matchesOne = !oneOf || oneOf.filter(valid).length === 1;
   return [
     ...allOf.flatMap((each) => schemaErrors(value, each, path)),
     ...should(any, value, path, "must validate at least one schema (anyOf)"),
-    ...should(one, value, path, "must validate one and only one schema (oneOf)"),
+    ...should(matchesOne, value, path, "must validate one and only one schema (oneOf)"),
     ...should(!not || !valid(not), value, path, "must not validate the schema (not)"),
   ];
 }

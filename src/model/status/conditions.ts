@@ -10,7 +10,7 @@ export function mergeConditions(
   updates: readonly Omit<Condition, "lastTransitionTime">[],
   now: string,
 ): Condition[] | undefined {
-  const after = new Map(before.map((one) => [one.type, one]));
+  const after = new Map(before.map((condition) => [condition.type, condition]));
   for (const condition of updates) {
     const known = after.get(condition.type);
     const isSame = known?.status === condition.status;
@@ -19,7 +19,8 @@ export function mergeConditions(
   }
   const merged = [...after.values()];
   const isEqual =
-    before.length === merged.length && before.every((one, at) => isAlike(one, merged[at]));
+    before.length === merged.length &&
+    before.every((condition, at) => isAlike(condition, merged[at]));
   return isEqual ? undefined : merged;
 }
 

@@ -58,7 +58,7 @@ export function withLeaseCondition(
   const former = leaseConditionOf(service);
   if (textOf(former) === textOf(wanted)) return service;
   const { conditions: all = [], ...rest } = service.status ?? {};
-  const conditions = all.filter((one) => one !== former);
+  const conditions = all.filter((condition) => condition !== former);
   if (wanted !== undefined) {
     const isSame = former?.status === wanted.status;
     const lastTransitionTime = isSame ? former.lastTransitionTime : conditionTime(nowMs);

@@ -201,7 +201,7 @@ function isEqual(a: object, b: object): boolean {
     JSON.stringify(
       Object.entries(status)
         .filter(([name]) => name !== "conditions")
-        .sort(([one], [other]) => (one < other ? -1 : 1)),
+        .sort(([name], [other]) => (name < other ? -1 : 1)),
     );
   return text(a) === text(b);
 }

@@ -18,7 +18,7 @@ const key = new Uint8Array(32).fill(7);
 describe("the check whether gossip reaches other speakers", { timeout: 60_000 }, () => {
   const open: { close(): void }[] = [];
   afterEach(() => {
-    for (const one of open.splice(0)) one.close();
+    for (const socket of open.splice(0)) socket.close();
   });
 
   /** A member that answers, without timers. Returns its port. */

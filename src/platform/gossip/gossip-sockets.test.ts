@@ -133,7 +133,9 @@ describe("the sockets of gossip", { timeout: 120_000 }, () => {
       if (index % 2 === 0) socket.write("GET / HTTP/1.1\r\n\r\n");
       return socket;
     });
-    await Promise.all(hostileClients.map((one) => new Promise((up) => one.once("connect", up))));
+    await Promise.all(
+      hostileClients.map((client) => new Promise((up) => client.once("connect", up))),
+    );
     a.sockets.dial(dialTo(b.place));
     assert.equal((await b.events.next()).kind, "stream-message");
     for (const socket of hostileClients) socket.destroy();

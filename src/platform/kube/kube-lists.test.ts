@@ -98,7 +98,7 @@ describe("a long list", () => {
       assert.ok(Math.max(...parsed.values()) < 3 * pieceBytes);
       assert.equal(Math.max(...passed.values()), 25);
       assert.equal(
-        [...passed.values()].reduce((sum, one) => sum + one),
+        [...passed.values()].reduce((sum, count) => sum + count),
         2000,
       );
     },

@@ -230,8 +230,12 @@ function lengthOf(body: string): Record<string, string> {
   return { "content-length": String(Buffer.byteLength(body)) };
 }
 
-function areSame(one: Certificates, other: Certificates): boolean {
-  return one.ca === other.ca && one.cert === other.cert && one.key === other.key;
+function areSame(certificates: Certificates, other: Certificates): boolean {
+  return (
+    certificates.ca === other.ca &&
+    certificates.cert === other.cert &&
+    certificates.key === other.key
+  );
 }
 
 /** Throws if certificate and key do not match. */

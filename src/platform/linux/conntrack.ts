@@ -39,7 +39,8 @@ function readTimeouts(): Timeouts {
   return new Map(
     Object.entries(openStates).map(([state, name]) => {
       const usual = readSetting(`timeout_${name}`);
-      const all = usual === undefined ? [] : [usual, ...shorter.filter((one) => one < usual)];
+      const all =
+        usual === undefined ? [] : [usual, ...shorter.filter((seconds) => seconds < usual)];
       return [Number(state), all.sort((a, b) => a - b)];
     }),
   );
@@ -49,7 +50,9 @@ function readTimeouts(): Timeouts {
  * Reports each open connection. A node may track a million, so the reading pauses after each datagram. Rejects with
  * `SystemCallError`.
  */
-export async function readOpenConnections(take: (one: TrackedConnection) => void): Promise<void> {
+export async function readOpenConnections(
+  take: (connection: TrackedConnection) => void,
+): Promise<void> {
   const timeouts = readTimeouts();
   const socket = new NetfilterSocket();
   try {

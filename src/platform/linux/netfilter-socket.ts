@@ -89,7 +89,7 @@ export class NetfilterSocket {
     if (length < 0 && libc().errorCode() === "EAGAIN") return undefined;
     checked("recv", length);
     const answer = this.#datagram.subarray(0, length);
-    const refusal = parseNetlink(answer).find((one) => one.kind === "error");
+    const refusal = parseNetlink(answer).find((message) => message.kind === "error");
     if (refusal === undefined) return answer;
     throw new SystemCallError("netfilter", getSystemErrorName(-refusal.errno));
   }

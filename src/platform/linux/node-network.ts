@@ -35,11 +35,11 @@ export function readNodeNetwork(
   const byInterface = Map.groupBy(routes, (route) => route.interface);
   const sockets = ["tcp", "tcp6"].map((table) => readOrNothing(`/proc/net/${table}`)).join("");
   return {
-    interfaces: interfaces.map((one) => {
-      const hasIpv4 = one.addresses.some((address) => !address.includes(":"));
-      const own = hasIpv4 ? [] : (byInterface.get(one.name) ?? []).slice(0, maxRoutes);
+    interfaces: interfaces.map((nic) => {
+      const hasIpv4 = nic.addresses.some((address) => !address.includes(":"));
+      const own = hasIpv4 ? [] : (byInterface.get(nic.name) ?? []).slice(0, maxRoutes);
       const networks = own.length > 0 && { routes: own.map(({ to }) => to) };
-      return { ...setupOf(one, interfaces, answering), ...networks };
+      return { ...setupOf(nic, interfaces, answering), ...networks };
     }),
     settings: readSettings("all"),
     defaultRoutes: routes.flatMap(({ to, gateway, ...route }) =>
@@ -79,7 +79,7 @@ export function interfaceKind(folder: string): InterfaceSetup["kind"] {
 
 /** The `rp_filter` that applies on an interface: the greater of its own value and that of `all`. */
 export function readRpFilter(name: string): number {
-  return Math.max(...["all", name].map((one) => readSettings(one).rp_filter ?? 0));
+  return Math.max(...["all", name].map((nic) => readSettings(nic).rp_filter ?? 0));
 }
 
 function readSettings(name: string): Ipv4Settings {

@@ -158,7 +158,7 @@ describe("serveMetrics", { timeout: 60_000 }, () => {
 
   const outside = Object.values(networkInterfaces())
     .flat()
-    .find((one) => one?.internal === false && one.family === "IPv4")?.address;
+    .find((nic) => nic?.internal === false && nic.family === "IPv4")?.address;
   const skip = outside === undefined && "this machine has no address but loopback's";
 
   it(

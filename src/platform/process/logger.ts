@@ -88,10 +88,12 @@ function formatLine(form: "legacy" | "modern", level: LineLevel, fields: LogFiel
 
 /** JSON allows some characters that control a terminal. Escaped, they are the same text for programs. */
 function lineOf(fields: LogFields): string {
-  return JSON.stringify(fields, replacer).replace(/[\u007f-\u009f\u2028\u2029\p{Cf}]/gu, (one) =>
-    Array.from({ length: one.length }, (_, at) => {
-      return `\\u${one.charCodeAt(at).toString(16).padStart(4, "0")}`;
-    }).join(""),
+  return JSON.stringify(fields, replacer).replace(
+    /[\u007f-\u009f\u2028\u2029\p{Cf}]/gu,
+    (character) =>
+      Array.from({ length: character.length }, (_, at) => {
+        return `\\u${character.charCodeAt(at).toString(16).padStart(4, "0")}`;
+      }).join(""),
   );
 }
 

@@ -51,8 +51,8 @@ describe("certificates", { skip: whyNot("openssl"), timeout: 60_000 }, () => {
     assert.equal(tls.subject, `CN=${name}`);
     assert.equal(tls.subjectAltName, `DNS:${name}`);
     assert.equal(tls.ca, false);
-    const days = (one: X509Certificate) =>
-      Math.round((one.validToDate.getTime() - Date.now()) / 86_400_000);
+    const days = (certificate: X509Certificate) =>
+      Math.round((certificate.validToDate.getTime() - Date.now()) / 86_400_000);
     assert.deepEqual([days(ca), days(tls)], [3650, 365]);
     assert.ok(tls.checkPrivateKey(createPrivateKey(server.key)));
     assert.match(verify(authority, server), /OK/);

@@ -28,8 +28,8 @@ class Reports {
     );
   }
 
-  #tell(one: KeyPair | string): void {
-    this.#reports.push(one);
+  #tell(report: KeyPair | string): void {
+    this.#reports.push(report);
     this.#wake();
   }
 }

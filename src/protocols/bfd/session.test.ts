@@ -64,7 +64,7 @@ describe("BFD packets", () => {
       assert.equal(change(at, value), undefined, `byte ${at}`);
     }
     fc.assert(
-      fc.property(fc.uint8Array({ maxLength: 30 }), (one) => void decodeControlPacket(one)),
+      fc.property(fc.uint8Array({ maxLength: 30 }), (bytes) => void decodeControlPacket(bytes)),
     );
   });
 });
@@ -77,7 +77,9 @@ describe("a BFD session that is up", () => {
     return session;
   };
   const packetsOf = (commands: readonly BfdCommand[]) =>
-    commands.flatMap((one) => (one.kind === "send" ? (decodeControlPacket(one.bytes) ?? []) : []));
+    commands.flatMap((command) =>
+      command.kind === "send" ? (decodeControlPacket(command.bytes) ?? []) : [],
+    );
 
   it("BFD-17: sends AdminDown three times at once when it stops", () => {
     const states = packetsOf(up().step({ kind: "stop" })).map(({ state }) => state);
@@ -101,8 +103,8 @@ describe("a BFD session that is up", () => {
 function line(more: [Partial<BfdOptions>, Partial<BfdOptions>] = [{}, {}]) {
   const options = { receiveMs: 300, transmitMs: 300, detectMultiplier: 3, isPassive: false };
   const random = () => 0.5;
-  const ends = more.map((one, index) => ({
-    session: new BfdSession({ ...options, discriminator: index + 1, random, ...one }),
+  const ends = more.map((overrides, index) => ({
+    session: new BfdSession({ ...options, discriminator: index + 1, random, ...overrides }),
     timers: new Map<string, number>(),
     changes: [] as string[],
     sent: 0,
@@ -204,7 +206,9 @@ describe("a BFD session", () => {
     const hear = (more: Partial<ControlPacket>): number[] =>
       session
         .step({ kind: "received", packet: { ...packet, yourDiscriminator: 7, ...more } })
-        .flatMap((one) => (one.kind === "set-timer" && one.name === "transmit" ? one.ms : []));
+        .flatMap((command) =>
+          command.kind === "set-timer" && command.name === "transmit" ? command.ms : [],
+        );
     session.step({ kind: "start" });
     hear({ requiredMinRx: 1_000_000 });
     assert.deepEqual(hear({ state: "init", requiredMinRx: 1_000_000 }), [1000]);
@@ -263,10 +267,10 @@ describe("a BFD session", () => {
       both.ends.map(({ sent }) => sent),
       [0, 0],
     );
-    const one = line([{ isPassive: true }, {}]);
-    one.start();
-    one.pass(4000);
-    assert.equal(one.ends[0]!.session.state, "up");
+    const link = line([{ isPassive: true }, {}]);
+    link.start();
+    link.pass(4000);
+    assert.equal(link.ends[0]!.session.state, "up");
   });
 
   it("BFD-17: an end that stops says so", () => {
@@ -321,7 +325,9 @@ describe("a BFD session", () => {
     const session = new BfdSession({ ...fast, discriminator: 7, random: () => 0 });
     const times = (commands: readonly BfdCommand[]) =>
       Object.fromEntries(
-        commands.flatMap((one) => (one.kind === "set-timer" ? [[one.name, one.ms]] : [])),
+        commands.flatMap((command) =>
+          command.kind === "set-timer" ? [[command.name, command.ms]] : [],
+        ),
       );
     const up = { ...packet, yourDiscriminator: 7, requiredMinRx: 20_000, desiredMinTx: 20_000 };
     const hear = (more: Partial<ControlPacket>) =>

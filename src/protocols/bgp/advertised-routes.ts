@@ -50,7 +50,7 @@ export class AdvertisedRoutes {
     const { routes, changed } =
       "routes" in wanted
         ? wanted
-        : { routes: new Map(wanted.map((one) => [routeKey(one), one])), changed: undefined };
+        : { routes: new Map(wanted.map((route) => [routeKey(route), route])), changed: undefined };
     const isOther = this.#wanted !== routes;
     this.#wanted = routes;
     for (const key of changed ?? []) this.#open?.add(key);

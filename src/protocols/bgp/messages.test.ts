@@ -21,7 +21,7 @@ const text = (bytes: Uint8Array) => {
   return Buffer.from(bytes.subarray(16)).toString("hex");
 };
 const ip = (address: string) => parseAddress(address) as IpAddress;
-const prefix = (one: string) => parsePrefix(one) as Prefix;
+const prefix = (text: string) => parsePrefix(text) as Prefix;
 
 const open = (asn: number, holdSeconds: number, id: string, more: Partial<Capabilities> = {}) =>
   ({
@@ -138,8 +138,8 @@ describe("UPDATE", () => {
     nextHops: { 4: ip("192.0.2.10"), 6: ip("2001:db8::a") },
   };
   const internal = { ...external, isInternal: true };
-  const route = (one: string, more: Partial<Route> = {}): Route => ({
-    prefix: prefix(one),
+  const route = (text: string, more: Partial<Route> = {}): Route => ({
+    prefix: prefix(text),
     localPref: 0,
     communities: [],
     largeCommunities: [],
@@ -271,7 +271,7 @@ describe("UPDATE", () => {
     });
     const messages = [
       ...encodeRoutes(all, external),
-      ...encodeWithdrawals(all.map((one) => one.prefix)),
+      ...encodeWithdrawals(all.map((route) => route.prefix)),
     ];
     assert.ok(messages.length < 80, `${messages.length} messages`);
     assert.ok(messages.every(({ length }) => length <= 4096));
@@ -320,10 +320,10 @@ describe("the stream of messages", () => {
   it("BGP-86: no bytes make a decoder throw", () => {
     const bytes = fc.uint8Array({ maxLength: 120 });
     fc.assert(
-      fc.property(bytes, (one) => {
-        decodeOpen(one);
-        decodeUpdate(one);
-        new MessageReader().read(one);
+      fc.property(bytes, (byte) => {
+        decodeOpen(byte);
+        decodeUpdate(byte);
+        new MessageReader().read(byte);
       }),
       {
         seed: Number(process.env["FUZZ_SEED"] ?? 1),

@@ -149,7 +149,7 @@ export class Offer {
       return `${peer} refuses the router ID ${this.routerIdText}: trying again with a lower one`;
     }
     const refused = subcode === 7 ? this.#refusedBy(data, theirs) : [];
-    for (const one of refused) this.#refused.add(one);
+    for (const code of refused) this.#refused.add(code);
     if (refused.length > 0) {
       return `${peer} refuses a capability: trying again without ${refused.map(capabilityName).join(", ")}`;
     }
@@ -163,11 +163,11 @@ export class Offer {
 
   /** `data`: of a NOTIFICATION 2/7. Without any, what the router does not have itself is of no use anyway. */
   #refusedBy(data: Uint8Array, theirs: Capabilities | undefined): number[] {
-    const ours = codesOf(this.#offered).filter((one) => !this.#isLeftOut(one));
+    const ours = codesOf(this.#offered).filter((code) => !this.#isLeftOut(code));
     const known = theirs === undefined ? [] : codesOf(theirs);
     return removable(
       ours,
-      data.length > 0 ? codesIn(data) : ours.filter((one) => !known.includes(one)),
+      data.length > 0 ? codesIn(data) : ours.filter((code) => !known.includes(code)),
     );
   }
 }
@@ -184,6 +184,6 @@ function mayBeOld(data: Uint8Array, theirs: Capabilities | undefined): boolean {
 /** A router also names capabilities that it misses (RFC 5492), and all our families if it has none of them. Leaving out helps in neither case. */
 function removable(ours: readonly number[], named: readonly number[]): number[] {
   const familyCodes = new Set(families.map(refusedFamily));
-  const isFamilyLeft = ours.some((one) => familyCodes.has(one) && !named.includes(one));
-  return isFamilyLeft ? ours.filter((one) => named.includes(one)) : [];
+  const isFamilyLeft = ours.some((code) => familyCodes.has(code) && !named.includes(code));
+  return isFamilyLeft ? ours.filter((code) => named.includes(code)) : [];
 }

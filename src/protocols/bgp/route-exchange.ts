@@ -95,8 +95,10 @@ export class RouteExchange {
   /** Chooses the next hops. The routes of a family whose next hop changes are sent again, or withdrawn (BGP-73). */
   setLocal(local: LocalEnd): void {
     const nextHops = nextHopsOf(local, this.#agreed.extendedNextHop === true);
-    const wanted = this.#options.families.filter((one) => this.#agreed.families.includes(one));
-    const families = wanted.filter((one) => nextHops[one] !== undefined);
+    const wanted = this.#options.families.filter((family) =>
+      this.#agreed.families.includes(family),
+    );
+    const families = wanted.filter((family) => nextHops[family] !== undefined);
     for (const family of this.#agreed.families) {
       const before = this.#families.includes(family) ? this.#facts.nextHops[family] : undefined;
       const now = families.includes(family) ? nextHops[family] : undefined;
@@ -105,7 +107,7 @@ export class RouteExchange {
     }
     this.#facts = { ...this.#facts, nextHops };
     this.#families = families;
-    this.#familyWithoutNextHop = wanted.find((one) => nextHops[one] === undefined);
+    this.#familyWithoutNextHop = wanted.find((family) => nextHops[family] === undefined);
   }
 
   /** The peer wants all routes of a family again. */

@@ -108,12 +108,12 @@ function world() {
     full: ["open", () => step({ kind: "writable", isWritable: false })],
     drained: ["open", () => step({ kind: "writable", isWritable: true })],
   };
-  const act = (one: Act | Uint8Array): void => {
-    if (one instanceof Uint8Array) {
-      if (connection === "open") step({ kind: "received", bytes: one });
+  const act = (action: Act | Uint8Array): void => {
+    if (action instanceof Uint8Array) {
+      if (connection === "open") step({ kind: "received", bytes: action });
       return;
     }
-    const [needed, run] = happen[one];
+    const [needed, run] = happen[action];
     if (needed === "any" || needed === connection) run();
   };
   step({ kind: "start" });
@@ -125,8 +125,8 @@ describe("a BGP session, whatever happens", () => {
     fc.assert(
       fc.property(acts, (all) => {
         const { session, act, connection, now } = world();
-        for (const one of all) {
-          act(one);
+        for (const action of all) {
+          act(action);
           const isUp = session.status().state === "established";
           assert.ok(!isUp || connection() === "open");
         }

@@ -327,7 +327,7 @@ describe("a BGP session", () => {
       const { establish, said, step } = talk(ours);
       step({ kind: "routes", routes: [] });
       establish(theirs);
-      assert.equal(said().filter((one) => one === "end of RIB").length, marks);
+      assert.equal(said().filter((message) => message === "end of RIB").length, marks);
     }
   });
 

@@ -121,7 +121,9 @@ export class Session {
   fits(settings: SessionSettings): boolean {
     const [local, open] = [this.#local, this.#peer];
     if (this.#state !== "established" || local === undefined || open === undefined) return false;
-    const [now, next] = [this.#options, settings].map((one) => new Offer(one).encode(local).join());
+    const [now, next] = [this.#options, settings].map((settings) =>
+      new Offer(settings).encode(local).join(),
+    );
     return now === next && isExpectedAsn(open.asn, settings);
   }
 

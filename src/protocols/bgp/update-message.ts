@@ -189,7 +189,7 @@ function writeOptionalTransitive(
     out.bytes(attribute(attributes.as4Path, asPath(localAsn, 1 + prepends, true)));
   }
   if (largeCommunities.length > 0) {
-    const parts = largeCommunities.flatMap((one) => one.split(":").map(Number));
+    const parts = largeCommunities.flatMap((community) => community.split(":").map(Number));
     out.bytes(attribute(attributes.largeCommunities, numbers(parts)));
   }
   if (isForCustomers) out.bytes(attribute(attributes.onlyToCustomer, numbers([localAsn])));
@@ -197,7 +197,7 @@ function writeOptionalTransitive(
 
 function numbers(values: readonly number[]): Uint8Array {
   const out = new ByteWriter(4 * values.length);
-  for (const one of values) out.uint32(one);
+  for (const value of values) out.uint32(value);
   return out.toBytes();
 }
 

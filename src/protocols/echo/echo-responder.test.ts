@@ -17,8 +17,8 @@ const [four, six] = [ip("192.0.2.240"), ip("2001:db8::240")];
 
 function responder(...sources: string[]): EchoResponder {
   const made = new EchoResponder();
-  const ranges = sources.length > 0 ? sources.map((one) => parsePrefix(one)!) : undefined;
-  const addresses = [four, six].map((one) => ({ ip: one, sources: ranges }));
+  const ranges = sources.length > 0 ? sources.map((source) => parsePrefix(source)!) : undefined;
+  const addresses = [four, six].map((ip) => ({ ip: ip, sources: ranges }));
   made.setAddresses(addresses, [parsePrefix("192.0.2.0/24")!]);
   return made;
 }
@@ -48,8 +48,8 @@ function request(from: string, rest: Iterable<number> = [0, 1, 0, 1], hopLimit =
   return whole;
 }
 
-function resultOf(one: EchoResponder, fragment: Fragment, nowMs = 0): string {
-  const outcome = one.take(encodeFragment(fragment), nowMs);
+function resultOf(responder: EchoResponder, fragment: Fragment, nowMs = 0): string {
+  const outcome = responder.take(encodeFragment(fragment), nowMs);
   return typeof outcome === "string" ? outcome : "answered";
 }
 
@@ -179,6 +179,8 @@ describe("the responder for ping", () => {
     const numbers = Array.from({ length: 500 }, (_, index) => BigInt(index * index));
     const ranges = rangesOf(numbers);
     assert.equal(ranges.length, 64);
-    assert.ok(numbers.every((one) => ranges.some(([first, last]) => first <= one && one <= last)));
+    assert.ok(
+      numbers.every((number) => ranges.some(([first, last]) => first <= number && number <= last)),
+    );
   });
 });

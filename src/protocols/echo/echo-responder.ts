@@ -76,7 +76,7 @@ export class EchoResponder {
 
   /** `subnets`: those of this machine, whose broadcast addresses get no reply. */
   setAddresses(addresses: readonly EchoAddress[], subnets: readonly Prefix[]): void {
-    this.#addresses = new Map(addresses.map((one) => [keyOf(one.ip), one]));
+    this.#addresses = new Map(addresses.map((address) => [keyOf(address.ip), address]));
     const withBroadcast = subnets.filter(({ family, bits }) => family === 4 && bits < 31);
     this.#broadcasts = new Set(
       withBroadcast.map((subnet) => keyOf({ family: 4, value: prefixLast(subnet) })),
@@ -125,8 +125,8 @@ export class EchoResponder {
   ): boolean {
     const client = this.#clients.get(ends, nowMs) ?? bucketOf(maxPackets.ofClient);
     const buckets = [client, this.#all];
-    if (buckets.some((one) => one.available(nowMs) < needed)) return false;
-    for (const one of buckets) one.borrow(nowMs, packets);
+    if (buckets.some((bucket) => bucket.available(nowMs) < needed)) return false;
+    for (const bucket of buckets) bucket.borrow(nowMs, packets);
     this.#clients.set(ends, client);
     return true;
   }

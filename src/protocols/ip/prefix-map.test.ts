@@ -31,7 +31,7 @@ describe("a prefix map", () => {
             const address = { family, value };
             assert.equal(
               map.get(address),
-              prefixes.find((one) => prefixContains(one, address)),
+              prefixes.find((prefix) => prefixContains(prefix, address)),
             );
           }
         }

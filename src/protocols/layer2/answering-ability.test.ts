@@ -30,7 +30,7 @@ const anyAbility: fc.Arbitrary<AnsweringAbility> = fc.record(
     reportsLinks: fc.boolean(),
     interfaces: fc
       .uniqueArray(oneInterface, { selector: ({ name }) => name, maxLength: 12 })
-      .map((list) => new Map(list.map((one) => [one.name, one]))),
+      .map((list) => new Map(list.map((ability) => [ability.name, ability]))),
     others: fc.constant("none"),
   },
   { noNullPrototype: true },
@@ -51,7 +51,7 @@ describe("the text about the interfaces of a node", () => {
     const text = formatAbility(
       {
         reportsLinks: true,
-        interfaces: new Map(interfaces.map((one) => [one.name, one])),
+        interfaces: new Map(interfaces.map((nic) => [nic.name, nic])),
         others: "none",
       },
       256,
@@ -96,7 +96,7 @@ describe("the text about the interfaces of a node", () => {
       families: [4, 6],
       subnets: index === 18 ? prefixes("192.168.1.0/24") : [],
     }));
-    const interfaces = new Map(list.map((one) => [one.name, one]));
+    const interfaces = new Map(list.map((ability) => [ability.name, ability]));
     const text = formatAbility({ reportsLinks: true, interfaces, others: "none" }, 40);
     assert.match(text, /eno18:192\.168\.1\.0\/24/);
     assert.match(text, /;\*$/);

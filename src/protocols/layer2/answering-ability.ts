@@ -61,11 +61,11 @@ export function formatAbility(ability: AnsweringAbility, maxChars: number): stri
   let { others } = ability;
   let left = maxChars - (reportsLinks ? 0 : 1) - markChars;
   const included: InterfaceAbility[] = [];
-  for (const one of [...interfaces.values()].sort((a, b) => usefulness(b) - usefulness(a))) {
-    left -= itemOf(one).length + 1;
-    if (left >= 0) included.push(one);
-    else if (one.subnets.length > 0) others = "any";
-    else if (others === "none" && canAnswerNow(one)) others = "without-subnets";
+  for (const nic of [...interfaces.values()].sort((a, b) => usefulness(b) - usefulness(a))) {
+    left -= itemOf(nic).length + 1;
+    if (left >= 0) included.push(nic);
+    else if (nic.subnets.length > 0) others = "any";
+    else if (others === "none" && canAnswerNow(nic)) others = "without-subnets";
   }
   const items = included.sort((a, b) => (a.name < b.name ? -1 : 1)).map(itemOf);
   const mark = moreMarks[others];
@@ -81,16 +81,16 @@ export function parseAbility(text: string): AnsweringAbility {
     if (item === moreMarks.any) others = "any";
     else if (item === moreMarks["without-subnets"]) others = "without-subnets";
     else if (item !== "") {
-      const one = readItem(item);
-      if (one === undefined) return { ...unknownAbility, reportsLinks };
-      interfaces.set(one.name, one);
+      const ability = readItem(item);
+      if (ability === undefined) return { ...unknownAbility, reportsLinks };
+      interfaces.set(ability.name, ability);
     }
   }
   return { reportsLinks, interfaces, others };
 }
 
-function usefulness(one: InterfaceAbility): number {
-  return (one.subnets.length > 0 ? 2 : 0) + (canAnswerNow(one) ? 1 : 0);
+function usefulness(ability: InterfaceAbility): number {
+  return (ability.subnets.length > 0 ? 2 : 0) + (canAnswerNow(ability) ? 1 : 0);
 }
 
 function itemOf({ name, link, families, subnets }: InterfaceAbility): string {

@@ -81,7 +81,7 @@ for (const [family, A, B] of [
       announce(A, 0);
       announce(B, 500);
       runTo(1100);
-      const ofB = announcements().filter((one) => one.includes(B));
+      const ofB = announcements().filter((announcement) => announcement.includes(B));
       assert.deepEqual(ofB, [`500 ${B} all`, `1100 ${B} all`]);
     });
 
@@ -119,7 +119,7 @@ for (const [family, A, B] of [
       step({ kind: "interface-came-up", name: "eth0", family, nowMs: 0 });
       runTo(60_000);
       assert.equal(announcements().length, 5);
-      assert.ok(announcements().every((one) => one.endsWith(`${A} eth0`)));
+      assert.ok(announcements().every((announcement) => announcement.endsWith(`${A} eth0`)));
     });
 
     it("L2-87: include an interface that comes up meanwhile", () => {

@@ -107,8 +107,8 @@ describe("the plan of the interfaces", () => {
   });
 
   it("L2-85: an excluded interface is one of all interfaces, and sends no requests", () => {
-    const both = [link("docker0"), link("eth0")].map((one) => {
-      return { ...one, addresses: ["192.168.1.1", "fe80::1"] };
+    const both = [link("docker0"), link("eth0")].map((nic) => {
+      return { ...nic, addresses: ["192.168.1.1", "fe80::1"] };
     });
     const { all, asking } = planInterfaces(both, compileExclusion(["^docker.*"]));
     assert.equal(all, both);

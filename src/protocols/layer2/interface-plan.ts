@@ -106,10 +106,10 @@ function askingInterfaces({ arp, ndp }: Pick<InterfacePlan, "arp" | "ndp">): Ask
   for (const { index, name, mac, addresses } of [...arp, ...ndp]) {
     const own = addresses.flatMap((text) => parseAddress(text) ?? []);
     if (own.every(isLinkLocal)) continue;
-    const ipv4 = arp.some((one) => one.index === index)
+    const ipv4 = arp.some((nic) => nic.index === index)
       ? own.find(({ family }) => family === 4)
       : undefined;
-    const linkLocal = ndp.find((one) => one.index === index)?.linkLocal;
+    const linkLocal = ndp.find((nic) => nic.index === index)?.linkLocal;
     found.set(index, {
       index,
       name,

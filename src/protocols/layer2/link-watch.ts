@@ -83,14 +83,14 @@ export class LinkWatch {
       new Set(list.map(({ name }) => name));
     const [local, arp, ndp] = [new Set(plan.localNames), namesOf(plan.arp), namesOf(plan.ndp)];
     const present = new Map(
-      plan.all.flatMap((one) =>
-        local.has(one.name) && !containerInterfaces.test(one.name) ? [[one.name, one]] : [],
+      plan.all.flatMap((nic) =>
+        local.has(nic.name) && !containerInterfaces.test(nic.name) ? [[nic.name, nic]] : [],
       ),
     );
-    for (const [name, one] of present) {
+    for (const [name, nic] of present) {
       const families = ([4, 6] as const).filter((family) => (family === 4 ? arp : ndp).has(name));
-      if (families.length > 0 && hasCarrier(one)) this.#setAble(one, families, nowMs);
-      else this.#setFailed(one, nowMs);
+      if (families.length > 0 && hasCarrier(nic)) this.#setAble(nic, families, nowMs);
+      else this.#setFailed(nic, nowMs);
     }
     for (const known of this.#known.values()) {
       if (!present.has(known.name)) this.#fail(known, "gone", nowMs);
@@ -117,15 +117,15 @@ export class LinkWatch {
     const { reportsLinks } = this.#options;
     return {
       reportsLinks,
-      interfaces: new Map(interfaces.map((one) => [one.name, one])),
+      interfaces: new Map(interfaces.map((nic) => [nic.name, nic])),
       others: "none",
     };
   }
 
-  #setAble(one: NetworkInterface, families: readonly Family[], nowMs: number): void {
-    const { name } = one;
+  #setAble(nic: NetworkInterface, families: readonly Family[], nowMs: number): void {
+    const { name } = nic;
     const known = this.#known.get(name);
-    const subnets = subnetsOf(one);
+    const subnets = subnetsOf(nic);
     if (known === undefined) {
       const upSinceMs = Number.NEGATIVE_INFINITY;
       this.#known.set(name, { name, families, subnets, failure: "gone", upSinceMs });
@@ -144,12 +144,12 @@ export class LinkWatch {
   }
 
   /** An interface may lose its addresses together with its link, so its last subnets are kept. */
-  #setFailed(one: NetworkInterface, nowMs: number): void {
-    const { name, isUp, hasNoArp, masterIndex, mac, canBroadcast } = one;
+  #setFailed(nic: NetworkInterface, nowMs: number): void {
+    const { name, isUp, hasNoArp, masterIndex, mac, canBroadcast } = nic;
     const isOne = mac !== undefined && canBroadcast && !hasNoArp && masterIndex === undefined;
     const failure = !isOne ? "gone" : isUp ? "carrier" : "down";
     const known = this.#known.get(name);
-    const subnets = subnetsOf(one);
+    const subnets = subnetsOf(nic);
     if (known === undefined) {
       if (!isOne) return;
       const families = [4, 6] as const;

@@ -66,7 +66,7 @@ describe("the queue of gossip messages", () => {
           const sent = new Map<string, number>();
           while (queue.size > 0) {
             const taken = queue.take(room, limit);
-            const bytes = taken.reduce((sum, one) => sum + one.bytes.length + 2, 0);
+            const bytes = taken.reduce((sum, message) => sum + message.bytes.length + 2, 0);
             assert.ok(taken.length > 0 && bytes <= room);
             for (const text of texts(taken)) sent.set(text, (sent.get(text) ?? 0) + 1);
           }

@@ -56,18 +56,18 @@ export class BroadcastQueue {
       if (left < shortestBytes) break;
       left = takeFitting(among, left, taken);
     }
-    for (const one of taken) {
-      one.transmissions++;
-      if (one.transmissions < limit) this.#insert(one);
-      else this.#bySubject.delete(one.subject);
+    for (const message of taken) {
+      message.transmissions++;
+      if (message.transmissions < limit) this.#insert(message);
+      else this.#bySubject.delete(message.subject);
     }
     return taken;
   }
 
-  #insert(one: Queued): void {
-    const among = (this.#bySent[one.transmissions] ??= []);
-    among.splice(placeIn(among, one), 0, one);
-    this.#bySubject.set(one.subject, one);
+  #insert(message: Queued): void {
+    const among = (this.#bySent[message.transmissions] ??= []);
+    among.splice(placeIn(among, message), 0, message);
+    this.#bySubject.set(message.subject, message);
   }
 }
 
@@ -75,25 +75,25 @@ export class BroadcastQueue {
 function takeFitting(among: Queued[], roomBytes: number, taken: Queued[]): number {
   let left = roomBytes;
   for (let at = 0; at < among.length && left >= shortestBytes;) {
-    const one = among[at]!;
-    const cost = one.bytes.length + partOverheadBytes;
+    const other = among[at]!;
+    const cost = other.bytes.length + partOverheadBytes;
     if (cost > left) {
       at++;
       continue;
     }
     left -= cost;
-    taken.push(one);
+    taken.push(other);
     among.splice(at, 1);
   }
   return left;
 }
 
 /** The index of `one` in the sorted list, or the index to insert it at. */
-function placeIn(among: readonly Queued[], one: Queued): number {
+function placeIn(among: readonly Queued[], message: Queued): number {
   let [low, high] = [0, among.length];
   while (low < high) {
     const middle = (low + high) >> 1;
-    if (isBefore(among[middle]!, one)) low = middle + 1;
+    if (isBefore(among[middle]!, message)) low = middle + 1;
     else high = middle;
   }
   return low;

@@ -74,7 +74,7 @@ function timer(commands: readonly GossipCommand[], name: string): number | undef
 }
 
 function seqNoIn(commands: readonly GossipCommand[]): number {
-  const messages = commands.flatMap((one) => (one.kind === "send" ? one.messages : []));
+  const messages = commands.flatMap((command) => (command.kind === "send" ? command.messages : []));
   const ping = messages.map(({ message }) => message).find(({ kind }) => kind === "ping");
   assert.ok(ping?.kind === "ping");
   return ping.seqNo;
@@ -97,7 +97,7 @@ describe("the prober", () => {
     const gossip = ringOf(5);
     probe(gossip, 1000);
     const commands = ring(gossip, "probe-no-answer", 1500);
-    assert.equal(sent(commands).filter((one) => one.startsWith("indirect-ping")).length, 3);
+    assert.equal(sent(commands).filter((message) => message.startsWith("indirect-ping")).length, 3);
     assert.equal(commands.filter(({ kind }) => kind === "dial").length, 1);
   });
 
@@ -145,10 +145,10 @@ describe("the prober", () => {
 
   it("ML-85: sends the indirect pings at once if the kernel refuses the packet", () => {
     const gossip = ringOf(3);
-    const [ping] = probe(gossip, 1000).filter((one) => one.kind === "send");
+    const [ping] = probe(gossip, 1000).filter((command) => command.kind === "send");
     assert.ok(ping?.kind === "send");
     const commands = gossip.step({ kind: "send-failed", to: ping.to }, 1001);
-    assert.equal(sent(commands).filter((one) => one.startsWith("indirect-ping")).length, 2);
+    assert.equal(sent(commands).filter((message) => message.startsWith("indirect-ping")).length, 2);
   });
 
   it("suspects no member if its first timer was late and its last one is in time", () => {
@@ -191,7 +191,9 @@ describe("gossip answers", () => {
     assert.deepEqual(sent(commands), ["ping>10.0.0.2"]);
     const seqNo = seqNoIn(commands);
     assert.equal(timer(commands, `relay-${seqNo}`), 500);
-    const [ack] = take(gossip, { kind: "ack", seqNo }, 2).filter((one) => one.kind === "send");
+    const [ack] = take(gossip, { kind: "ack", seqNo }, 2).filter(
+      (command) => command.kind === "send",
+    );
     assert.ok(
       ack?.kind === "send" &&
         ack.messages[0]!.message.kind === "ack" &&
@@ -228,7 +230,7 @@ describe("gossip", () => {
     take(gossip, aliveOf(2, 2), 1000);
     const packets = sent(ring(gossip, "gossip", 1200));
     assert.equal(packets.length, 3);
-    assert.ok(packets.every((one) => one.startsWith("alive+alive>")));
+    assert.ok(packets.every((packet) => packet.startsWith("alive+alive>")));
   });
 
   it("ML-95: has no queue for received messages that could be full, and answers a ping behind them at once", () => {
@@ -237,7 +239,7 @@ describe("gossip", () => {
     const messages: PacketMessage[] = [...added, { kind: "ping", seqNo: 5, node: "self" }];
     const commands = gossip.step({ kind: "packet", from, messages }, 1);
     assert.equal(gossip.members.size, 2 + added.length);
-    const acks = sent(commands).filter((one) => one.startsWith("ack"));
+    const acks = sent(commands).filter((message) => message.startsWith("ack"));
     assert.equal(acks.length, 1);
   });
 
@@ -364,7 +366,7 @@ describe("a join", () => {
   it("ML-154: exchanges tables with a few addresses at the same time, while MetalLB does so one by one", () => {
     const dials = ringOf(0)
       .step({ kind: "join", addresses }, 1)
-      .filter((one) => one.kind === "dial");
+      .filter((command) => command.kind === "dial");
     assert.deepEqual(
       dials.map(({ to }) => to),
       addresses,
@@ -379,7 +381,7 @@ describe("a join", () => {
     const gossip = ringOf(0);
     const [a, b, c] = gossip
       .step({ kind: "join", addresses }, 1)
-      .filter((one) => one.kind === "dial");
+      .filter((command) => command.kind === "dial");
     const error = "no answer";
     assert.deepEqual(gossip.step({ kind: "stream-failed", stream: a!.stream, error }, 2), []);
     const message = ownState(ringOf(1).members.values(), true);
@@ -394,7 +396,7 @@ describe("a join", () => {
     const gossip = ringOf(0);
     const [dial] = gossip
       .step({ kind: "join", addresses: addresses.slice(0, 1) }, 1)
-      .filter((one) => one.kind === "dial");
+      .filter((command) => command.kind === "dial");
     const message = { kind: "ack", seqNo: 1 } as const;
     const [joined] = gossip.step({ kind: "stream-answer", stream: dial!.stream, message }, 2);
     const failed = [{ to: addresses[0], error: "answered with ack" }];
@@ -403,7 +405,9 @@ describe("a join", () => {
 
   it("ML-104, ML-105: refutes directly to each member in whose table this speaker is dead or has left", () => {
     const gossip = ringOf(0);
-    const dials = gossip.step({ kind: "join", addresses }, 1).filter((one) => one.kind === "dial");
+    const dials = gossip
+      .step({ kind: "join", addresses }, 1)
+      .filter((command) => command.kind === "dial");
     const [self, ...others] = ownState([...ringOf(1).members.values()], true).nodes;
     const table = (state: number) =>
       ({
@@ -425,7 +429,7 @@ describe("a join", () => {
       port: 7946,
     }));
     const dialsIn = (commands: readonly GossipCommand[]) =>
-      commands.filter((one) => one.kind === "dial");
+      commands.filter((command) => command.kind === "dial");
 
     it("ML-154: dials eight, and sends one datagram to each other member of the first table", () => {
       const gossip = ringOf(0);
@@ -435,7 +439,7 @@ describe("a join", () => {
       const commands = dials.flatMap(({ stream }) =>
         gossip.step({ kind: "stream-answer", stream, message }, 2),
       );
-      const others = many.filter((one) => !dials.some(({ to }) => to === one));
+      const others = many.filter((address) => !dials.some(({ to }) => to === address));
       assert.deepEqual(
         sent(commands),
         others.map(({ address }) => `alive>${address}`),
@@ -450,7 +454,7 @@ describe("a join", () => {
       while (timer(waves.at(-1)!, "join-wave-0") === 200)
         waves.push(ring(gossip, "join-wave-0", 200 * waves.length));
       assert.deepEqual(
-        waves.map((one) => dialsIn(one).length),
+        waves.map((wave) => dialsIn(wave).length),
         [8, 8, 16, 32, 36],
       );
       assert.deepEqual(new Set(dialsIn(waves.flat()).map(({ to }) => to)), new Set(many));
@@ -467,7 +471,7 @@ describe("a join", () => {
         const failure = { kind: "stream-failed", stream, error: "refused" } as const;
         commands.push(...gossip.step(many.indexOf(to) < 80 ? answer : failure, 2));
       }
-      const joined = commands.filter((one) => one.kind === "joined");
+      const joined = commands.filter((command) => command.kind === "joined");
       assert.deepEqual(
         joined.map(({ reached, failed }) => [reached, failed.length]),
         [[80, 20]],

@@ -104,7 +104,7 @@ export class Joins {
     if (join.waiting.length === 0) return [];
     const waiting = new Map(join.waiting.map((to) => [textOf(to), to]));
     const found = [...this.#tools.members()].filter(
-      (one) => isUsable(one) && waiting.delete(textOf(one)),
+      (member) => isUsable(member) && waiting.delete(textOf(member)),
     );
     join.waiting = [...waiting.values()];
     join.reached += found.length;

@@ -42,7 +42,7 @@ describe("the exchange of tables", () => {
       ["alive", "suspect", "suspect", "dead"],
     );
     assert.deepEqual(
-      messages.slice(1).map((one) => ("from" in one ? one.from : "")),
+      messages.slice(1).map((message) => ("from" in message ? message.from : "")),
       ["self", "self", "x"],
     );
   });

@@ -29,7 +29,9 @@ function suspecting(): Gossip {
 }
 
 function timersIn(commands: readonly GossipCommand[]): number[] {
-  return commands.flatMap((one) => (one.kind === "set-timer" && one.name === timer ? one.ms : []));
+  return commands.flatMap((command) =>
+    command.kind === "set-timer" && command.name === timer ? command.ms : [],
+  );
 }
 
 describe("the timer of a suspicion", () => {

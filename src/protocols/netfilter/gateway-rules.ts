@@ -96,12 +96,12 @@ export function gatewayRules(
     nft.isNotIn("nodes"),
   ];
   return {
-    ...Object.fromEntries(networks.map((one) => [chainOf(one), marking(one)])),
+    ...Object.fromEntries(networks.map((network) => [chainOf(network), marking(network)])),
     requests: [
       [nft.meta("protocol"), nft.isNotIn("lease"), nft.accept()],
       [...isReply(), nft.accept()],
-      ...networks.map((one) => [...nft.isFrom(one.interface), nft.jump(chainOf(one))]),
-      ...networks.map((one) => [...isHandedOver, nft.jump(chainOf(one))]),
+      ...networks.map((network) => [...nft.isFrom(network.interface), nft.jump(chainOf(network))]),
+      ...networks.map((network) => [...isHandedOver, nft.jump(chainOf(network))]),
     ],
     answers,
     "own-answers": answers,

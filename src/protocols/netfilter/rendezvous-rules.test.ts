@@ -13,7 +13,7 @@ function hashesOf(node: string): Uint32Array {
   if (!hashes.has(node))
     hashes.set(
       node,
-      new Uint32Array(Uint8Array.from(bytes()).buffer).map((one) => one % hashRange),
+      new Uint32Array(Uint8Array.from(bytes()).buffer).map((hash) => hash % hashRange),
     );
   return hashes.get(node)!;
 }

@@ -18,7 +18,7 @@ const anyClaim = fc.record({
   term: fc.integer({ min: 1, max: 0xffff_ffff }),
 });
 const sorted = (claims: readonly Claim[]): string[] =>
-  claims.map((one) => JSON.stringify(one)).sort();
+  claims.map((claim) => JSON.stringify(claim)).sort();
 
 describe("encoded claims", () => {
   it("can be decoded, as one value and as packets", () => {
@@ -53,7 +53,7 @@ describe("encoded claims", () => {
     const messages = claimMessages(claims);
     // 150 owners take up to 12 bytes each, and 300 claims take 8 bytes each.
     assert.equal(messages.length, 4);
-    assert.deepEqual(sorted(messages.flatMap((one) => decodeClaims(one)!)), sorted(claims));
+    assert.deepEqual(sorted(messages.flatMap((message) => decodeClaims(message)!)), sorted(claims));
   });
 
   it("are refused as a whole if they are cut short or malformed", () => {

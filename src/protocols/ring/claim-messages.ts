@@ -78,7 +78,7 @@ export function decodeClaims(bytes: Uint8Array): Claim[] | undefined {
     for (const [index, length] of lengths.entries()) {
       const count = view.getUint16(nameEnd + 2 * index);
       if (at + count * (length + termBytes) > bytes.length) return undefined;
-      for (let one = 0; one < count; one++, at += length + termBytes) {
+      for (let read = 0; read < count; read++, at += length + termBytes) {
         const address = addressFromBytes(bytes.subarray(at, at + length));
         const term = view.getUint32(at + length);
         if (address === undefined || owner === "" || term === 0) return undefined;

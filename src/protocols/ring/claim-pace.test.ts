@@ -93,7 +93,7 @@ function assertPaced(turns: readonly Turn[], min: number): void {
   for (const [index, { atMs }] of turns.slice(1).entries()) {
     assert.ok(atMs - turns[index]!.atMs >= 5);
   }
-  const claims = turns.flatMap(({ packets }) => packets.flatMap((one) => decodeClaims(one)!));
+  const claims = turns.flatMap(({ packets }) => packets.flatMap((packet) => decodeClaims(packet)!));
   assert.equal(claims.length, 4 * min);
   assert.equal(new Set(claims.map(({ address }) => address)).size, min);
 }

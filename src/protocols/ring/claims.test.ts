@@ -38,7 +38,7 @@ describe("claims", () => {
         const sorted = (claims: Claims) =>
           claims
             .shared()
-            .map((one) => JSON.stringify(Object.entries(one)))
+            .map((claim) => JSON.stringify(Object.entries(claim)))
             .sort();
         assert.deepEqual(sorted(one), sorted(another));
         assert.equal(one.checksum, another.checksum);

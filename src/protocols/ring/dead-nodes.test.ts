@@ -24,7 +24,7 @@ class TestRing {
       if (this.#metallb.has(name)) continue;
       const tools = {
         name,
-        members: () => new Map(names.map((one) => [one, this.#member(one)])),
+        members: () => new Map(names.map((name) => [name, this.#member(name)])),
         user: (to: { address: string }, payload: Uint8Array): GossipCommand => {
           const message = decodeDetectorMessage(payload);
           assert.ok(message?.kind === "node-silent" || message?.kind === "node-marked");
@@ -49,9 +49,9 @@ class TestRing {
   change(name: string, state: MemberState): void {
     this.states.set(name, state);
     const change = state === "alive" ? "join" : "leave";
-    for (const [speaker, one] of this.#speakers) {
+    for (const [speaker, nodes] of this.#speakers) {
       if (this.states.get(speaker) !== "alive" || this.silent.has(speaker)) continue;
-      this.#run(speaker, one.onMember(change, this.#member(name)));
+      this.#run(speaker, nodes.onMember(change, this.#member(name)));
     }
   }
 

@@ -130,7 +130,7 @@ export class DeadNodes {
 
   /** Undefined if the timer belongs to another part of the speaker. */
   onTimer(name: string, nowMs: number): DeadNodeCommand[] | undefined {
-    const prefix = [markTimer, checkTimer].find((one) => name.startsWith(one));
+    const prefix = [markTimer, checkTimer].find((prefix) => name.startsWith(prefix));
     if (prefix === undefined) return undefined;
     const node = name.slice(prefix.length);
     if (!this.#isDead(node)) return this.#forget(node);

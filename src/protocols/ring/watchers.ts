@@ -15,7 +15,7 @@ export function watchersOf(name: string, others: Iterable<string>): string[] {
   for (const other of others) {
     if (other === name) continue;
     const ranked = rankedFor(name, other);
-    const at = nearest.findIndex((one) => isNearer(ranked, one));
+    const at = nearest.findIndex((other) => isNearer(ranked, other));
     if (at >= 0) nearest.splice(at, 0, ranked);
     else if (nearest.length < watcherCount) nearest.push(ranked);
     nearest.length = Math.min(nearest.length, watcherCount);
@@ -39,8 +39,8 @@ export function isWatcher(own: string, name: string, others: Iterable<string>): 
 }
 
 /** Whether `one` comes before `another` in the order of the watchers of `name`. */
-export function watchesBefore(one: string, another: string, name: string): boolean {
-  return isNearer(rankedFor(name, one), rankedFor(name, another));
+export function watchesBefore(first: string, another: string, name: string): boolean {
+  return isNearer(rankedFor(name, first), rankedFor(name, another));
 }
 
 /** So many members are enough for a task that any of them could do. That none is chosen has a chance of 1 in 9 million. */

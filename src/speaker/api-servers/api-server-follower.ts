@@ -69,10 +69,10 @@ export class ApiServerFollower {
     if (!this.#input.services.has(service)) return undefined;
     const slices = this.#speaker.cluster.endpoints.slicesOf(service);
     const revised = slices.flatMap(({ endpoints, addresses }) =>
-      endpoints.map((one, at) =>
-        one.isApiServer && this.#checks.isReady(addresses[at] ?? "") === false
-          ? { ...one, isReady: false, canServe: false }
-          : one,
+      endpoints.map((endpoint, at) =>
+        endpoint.isApiServer && this.#checks.isReady(addresses[at] ?? "") === false
+          ? { ...endpoint, isReady: false, canServe: false }
+          : endpoint,
       ),
     );
     return revised.some(({ canServe }) => canServe) ? revised : undefined;
@@ -98,7 +98,7 @@ export class ApiServerFollower {
       cluster.nodes,
     ));
     const followed = [...services].filter((key) => this.#isFollowed(key));
-    const isBeside = servers.some((one) => one.nodeName === nodeName);
+    const isBeside = servers.some((server) => server.nodeName === nodeName);
     const checks = followed.length > 0 && (isBeside || this.#isWriter(servers));
     const listed = followed.flatMap((key) => this.#ownSlices(key)).flatMap(readyAddresses);
     await this.#checks.round(checks ? servers : [], new Set(listed));
@@ -115,7 +115,7 @@ export class ApiServerFollower {
     const isWriter = this.#isWriter(servers);
     if (!isWriter) this.#writer.forget();
     for (const key of this.#input.services) {
-      const endpoints = cluster.endpoints.slicesOf(key).flatMap((one) => one.endpoints);
+      const endpoints = cluster.endpoints.slicesOf(key).flatMap((slice) => slice.endpoints);
       if (this.#ownSlices(key).length > 0) send({ kind: "endpoints", key, endpoints });
       const known = cluster.serviceOf(key);
       if (isWriter && known !== undefined && !this.#isOfOtherClass(key)) {
@@ -138,7 +138,7 @@ export class ApiServerFollower {
 
   #ownSlices(service: string): readonly KnownSlice[] {
     const slices = this.#speaker.cluster.endpoints.slicesOf(service);
-    return slices.filter(({ endpoints }) => endpoints.some((one) => one.isApiServer));
+    return slices.filter(({ endpoints }) => endpoints.some((endpoint) => endpoint.isApiServer));
   }
 
   #isOfOtherClass(service: string): boolean {
@@ -168,8 +168,8 @@ export class ApiServerFollower {
       const isLeft = view.namespace === namespace && this.#ownSlices(view.key).length > 0;
       if (isLeft) this.#writer.keep(client, view.key, undefined);
     } else if (readyClient !== undefined) {
-      const checked = servers.map((one) => {
-        return { ...one, isReady: this.#checks.isReady(one.address) === true };
+      const checked = servers.map((server) => {
+        return { ...server, isReady: this.#checks.isReady(server.address) === true };
       });
       const slice = sliceOf({ ...view, uid: reference.uid ?? "" }, checked);
       this.#writer.keep(readyClient, view.key, slice);

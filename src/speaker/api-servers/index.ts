@@ -34,7 +34,10 @@ export function apiServers({ ring }: { readonly ring: Offering<RingOffer> }) {
           )
             follow(change.key);
           // The annotation may have been removed while no speaker ran.
-          if (change.kind === "endpoints" && change.endpoints?.some((one) => one.isApiServer))
+          if (
+            change.kind === "endpoints" &&
+            change.endpoints?.some((endpoint) => endpoint.isApiServer)
+          )
             follow(change.key);
           follower?.on(change);
         },

@@ -31,7 +31,7 @@ export class ServerChecks {
   /** `listed` has the addresses that are ready endpoints. A speaker that starts goes on from there. */
   async round(servers: readonly ApiServer[], listed: ReadonlySet<string>): Promise<void> {
     const clients = this.#clientsOf(servers);
-    const problems = await Promise.all(clients.map((one) => one.whyUnready(timeoutMs)));
+    const problems = await Promise.all(clients.map((client) => client.whyUnready(timeoutMs)));
     const before = new Map(
       servers.map(({ address }) => [
         address,

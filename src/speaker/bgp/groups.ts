@@ -19,7 +19,7 @@ export const neighborName = ({ address, interface: name = "" }: Peer): string =>
 
 export const communitiesOf = ({ communities, largeCommunities }: BgpPath): string[] => [
   ...communities.map(formatCommunity),
-  ...largeCommunities.map((one) => `large:${one}`),
+  ...largeCommunities.map((community) => `large:${community}`),
 ];
 
 /** Paths without a local preference are in no group, and FRR sends 100 for them. So that of a last resort must be written. */

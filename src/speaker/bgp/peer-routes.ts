@@ -82,5 +82,8 @@ export class PeerRoutes {
 
 function united(paths: ReadonlyMap<string, BgpPath>): BgpPath {
   const [first, ...others] = paths.values();
-  return others.reduce((all, one) => ({ ...all, ...uniteAttributes(all, one) }), first as BgpPath);
+  return others.reduce(
+    (all, path) => ({ ...all, ...uniteAttributes(all, path) }),
+    first as BgpPath,
+  );
 }

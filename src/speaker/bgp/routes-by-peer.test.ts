@@ -30,7 +30,9 @@ describe("routes of each peer", () => {
         const given = new Map<string, (typeof changes)[number][1]>();
         const told = new Map(peers.map((peer) => [peer, new Map<string, BgpPath>()]));
         for (const [name, now, busy] of changes) {
-          const lists = new Map(now.map(([, list]) => [list, list.map((one) => path(...one))]));
+          const lists = new Map(
+            now.map(([, list]) => [list, list.map((fields) => path(...fields))]),
+          );
           routes.set(name, new Map(now.map(([peer, list]) => [peer, lists.get(list)!])));
           given.set(name, now);
           for (const [peer, table] of told) {
@@ -128,8 +130,8 @@ function wanted(
 ): object {
   const found: Record<string, Set<number>> = {};
   for (const lists of given.values()) {
-    for (const [last, one] of lists.find(([name]) => name === peer)?.[1] ?? []) {
-      (found[formatPrefix(path(last, one).prefix)] ??= new Set()).add(one);
+    for (const [last, fields] of lists.find(([name]) => name === peer)?.[1] ?? []) {
+      (found[formatPrefix(path(last, fields).prefix)] ??= new Set()).add(fields);
     }
   }
   return Object.fromEntries(

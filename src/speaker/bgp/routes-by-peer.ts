@@ -54,7 +54,7 @@ export class RoutesByPeer {
     for (const peer of before.keys()) shared.add(this.#viewOf(peer).table);
     for (const peer of routes.keys()) shared.add(this.#viewOf(peer).table);
     const changed: string[] = [];
-    for (const table of [...shared].flatMap((one) => this.#split(one, routes))) {
+    for (const table of [...shared].flatMap((group) => this.#split(group, routes))) {
       const [peer = ""] = table.peers;
       const [old = noPaths, now = noPaths] = [before.get(peer), routes.get(peer)];
       replacePaths(table, service, old, now);

@@ -153,13 +153,13 @@ describe("cluster watch", () => {
     const patch = { status: { conditions } };
     await admin.patch(nodes, "n2", patch, { type: "merge", subresource: "status" });
     const received = await event(
-      (one) => one.kind === "node" && one.node !== undefined && isNotReady(one.node),
+      (event) => event.kind === "node" && event.node !== undefined && isNotReady(event.node),
     );
     assert.ok(received.kind === "node" && received.name === "n2");
     assert.equal(received.node?.metadata.labels?.["rack"], "r1");
     assert.equal(labelsOf["n2"]?.["rack"], "r1");
     await admin.delete(nodes, "n2");
-    await event((one) => one.kind === "node" && one.node === undefined);
+    await event((event) => event.kind === "node" && event.node === undefined);
     assert.equal(labelsOf["n2"], undefined);
   });
 
@@ -177,7 +177,9 @@ describe("cluster watch", () => {
       spec: { ...read, selector: { app: "web" } },
     } as KubeObject);
     start();
-    const received = await event((one) => one.kind === "service" && one.key === "default/web");
+    const received = await event(
+      (event) => event.kind === "service" && event.key === "default/web",
+    );
     assert.ok(received.kind === "service");
     const { metadata, spec } = received.service ?? {};
     assert.deepEqual(metadata?.labels, { tier: "web" });

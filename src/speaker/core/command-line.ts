@@ -33,10 +33,14 @@ export function speakerCommandLine<Features extends readonly FeatureFlags[]>(
   list: Features,
 ): SpeakerCommandLine<FlagsOf<Features>> {
   const features = list as readonly FeatureFlags[] as readonly AnyFeature[];
-  const flags = Object.assign({}, coreFlags, ...features.map((one) => one.flags));
+  const flags = Object.assign({}, coreFlags, ...features.map((feature) => feature.flags));
   const commandLine: SpeakerCommandLine<typeof coreFlags> = {
     flags,
-    modernFlags: Object.assign({}, modernCoreFlags, ...features.map((one) => one.modernFlags)),
+    modernFlags: Object.assign(
+      {},
+      modernCoreFlags,
+      ...features.map((feature) => feature.modernFlags),
+    ),
     parse: (argv, env) => {
       const parsed = parseGoFlags<typeof coreFlags>("speaker", flags, argv, env);
       // Without --config the process has the interface of v0.16 (INS-36), including the port of its metrics.
@@ -48,7 +52,7 @@ export function speakerCommandLine<Features extends readonly FeatureFlags[]>(
         return "the node's name is unknown: set METALLB_NODE_NAME (from spec.nodeName) or --node-name";
       }
       const tls = parseTlsFlags(values);
-      const errors = features.map((one) => one.checkFlags?.(values as never, env));
+      const errors = features.map((feature) => feature.checkFlags?.(values as never, env));
       return errors.find(Boolean) ?? (tls.ok ? undefined : tls.error);
     },
   };

@@ -52,7 +52,9 @@ export class EndpointIndex {
   slicesOn(node: string): readonly string[] {
     return [...this.#slicesOfService.values()]
       .flat()
-      .filter(({ endpoints }) => endpoints.some((one) => one.canServe && one.nodeName === node))
+      .filter(({ endpoints }) =>
+        endpoints.some((endpoint) => endpoint.canServe && endpoint.nodeName === node),
+      )
       .map(({ key }) => key);
   }
 
@@ -69,7 +71,7 @@ export class EndpointIndex {
     const isNew = slices.every(({ key }) => key !== sliceKey);
     const after = isNew
       ? slices.concat(known)
-      : slices.map((one) => (one.key === sliceKey ? known : one));
+      : slices.map((slice) => (slice.key === sliceKey ? known : slice));
     this.#slicesOfService.set(service, after);
   }
 
@@ -84,6 +86,8 @@ export class EndpointIndex {
   #endpoints(service: string): readonly ServiceEndpoint[] | undefined {
     const slices = this.#slicesOfService.get(service);
     // With one slice the list is not copied: the speaker keeps the same one.
-    return slices?.length === 1 ? slices[0]?.endpoints : slices?.flatMap((one) => one.endpoints);
+    return slices?.length === 1
+      ? slices[0]?.endpoints
+      : slices?.flatMap((slice) => slice.endpoints);
   }
 }

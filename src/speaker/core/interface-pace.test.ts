@@ -33,7 +33,7 @@ describe("many interfaces at once", () => {
   it("L2-260: lose their carrier and go away without waiting", () => {
     const pace = new InterfacePace(undefined);
     steps(pace, pods);
-    pace.take(planInterfaces(pods.slice(0, 40).map((one) => ({ ...one, operState: "down" }))));
+    pace.take(planInterfaces(pods.slice(0, 40).map((pod) => ({ ...pod, operState: "down" }))));
     assert.deepEqual(
       pace.next().all.map(({ operState }) => operState),
       Array(40).fill("down"),

@@ -44,15 +44,15 @@ export class InterfacePace {
     this.#shown = shown;
     this.#order = all.map(({ index }) => index);
     // Clients come by interfaces with an address. Those of pods have none on the node.
-    const { node = [], pod = [] } = Object.groupBy(waiting, (one) =>
-      hasAddress(one) ? "node" : "pod",
+    const { node = [], pod = [] } = Object.groupBy(waiting, (nic) =>
+      hasAddress(nic) ? "node" : "pod",
     );
     this.#waiting = [...node, ...pod];
   }
 
   /** The plan with the next few changes. */
   next(): InterfacePlan {
-    for (const one of this.#waiting.splice(0, changesPerStep)) this.#shown.set(one.index, one);
+    for (const nic of this.#waiting.splice(0, changesPerStep)) this.#shown.set(nic.index, nic);
     const interfaces = this.#order.flatMap((index) => this.#shown.get(index) ?? []);
     return planInterfaces(interfaces, this.#exclusion);
   }

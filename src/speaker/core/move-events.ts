@@ -39,11 +39,11 @@ export class MoveEvents {
     for (const group of groups) {
       if (this.#isOfStart(group, nowMs)) continue;
       let withOwnEvent = 0;
-      for (const one of group) {
+      for (const move of group) {
         if (left === 0 || !this.#services.spend(nowMs)) break;
         left--;
         withOwnEvent++;
-        notes.push(noteOf(one));
+        notes.push(noteOf(move));
       }
       const isWhole = withOwnEvent === group.length;
       if (!isWhole && this.#summaries.spend(nowMs))

@@ -72,6 +72,7 @@ function announcesAnything({ pools, peers }: Config): boolean {
     peers.some(({ name }) => named?.has(name) ?? true);
   return [...pools.values()].some(
     (pool) =>
-      pool.l2Advertisements.length > 0 || pool.bgpAdvertisements.some((one) => hasPeer(one.peers)),
+      pool.l2Advertisements.length > 0 ||
+      pool.bgpAdvertisements.some((advertisement) => hasPeer(advertisement.peers)),
   );
 }

@@ -64,7 +64,7 @@ export function runFeatures(
 }
 
 async function run(features: readonly AnyFeature[], setup: SpeakerSetup): Promise<void> {
-  const prepared = new Map(features.map((one) => [one, one.prepare?.(setup as never)]));
+  const prepared = new Map(features.map((feature) => [feature, feature.prepare?.(setup as never)]));
   const { client, namespace } = openCluster(setup.flags, setup.env, "speaker");
   const ended = new AbortController();
   // Before anything is awaited, so that a signal is not lost while a feature loads.
@@ -135,7 +135,7 @@ function serve(
 ): ReturnType<typeof openHttpServers> {
   const { flags, logger, client, nodeName, cluster } = context;
   const status = (): StatusResponse =>
-    Object.assign({ self: nodeName }, ...features.map((one) => one.status?.()));
+    Object.assign({ self: nodeName }, ...features.map((feature) => feature.status?.()));
   return openHttpServers({
     processInterface: context.isModern ? "modern" : "legacy",
     flags,
@@ -144,8 +144,11 @@ function serve(
     metrics,
     metricsHost: flags.host,
     healthHost,
-    endpoints: Object.assign({ "/status": status }, ...features.map((one) => one.endpoints)),
-    postEndpoints: Object.assign({}, ...features.map((one) => one.postEndpoints)),
+    endpoints: Object.assign(
+      { "/status": status },
+      ...features.map((feature) => feature.endpoints),
+    ),
+    postEndpoints: Object.assign({}, ...features.map((feature) => feature.postEndpoints)),
     whyUnready: () => cluster.readiness.whyUnready(),
   });
 }

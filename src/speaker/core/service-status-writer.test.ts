@@ -109,12 +109,12 @@ describe("writer of service statuses", () => {
     const condition = { ...seen("True"), type: "Announced" } as const;
     start(serviceL2Statuses, { firstConditions: () => [condition] });
     writer.set("shop/web", { interfaces: undefined });
-    const typesOf = ([one]: ServiceL2Status[]): string[] =>
-      (one?.status?.conditions ?? []).map(({ type }) => type);
+    const typesOf = ([status]: ServiceL2Status[]): string[] =>
+      (status?.status?.conditions ?? []).map(({ type }) => type);
     const [first] = await eventually(list, (found) => typesOf(found).join() === "Announced");
     assert.equal(client.writes, 2);
     await cluster.request("DELETE", `${metallb}/servicel2statuses/${first?.metadata.name}`);
-    const isNew = ([one]: KubeObject[]) => one?.metadata.name !== first?.metadata.name;
+    const isNew = ([object]: KubeObject[]) => object?.metadata.name !== first?.metadata.name;
     await eventually(list, (found) => isNew(found) && typesOf(found).join() === "Announced");
   });
 
@@ -124,11 +124,11 @@ describe("writer of service statuses", () => {
     const [first] = await eventually(list, (found) => found.some(isComplete));
     const path = `${metallb}/servicel2statuses/${first?.metadata.name}`;
     await cluster.request("PATCH", `${path}/status`, { status: { interfaces: null } });
-    await eventually(list, ([one]) => JSON.stringify(one).includes("eth0"));
+    await eventually(list, ([object]) => JSON.stringify(object).includes("eth0"));
     await cluster.request("DELETE", path);
     await eventually(
       list,
-      ([one]) => one !== undefined && one.metadata.name !== first?.metadata.name,
+      ([object]) => object !== undefined && object.metadata.name !== first?.metadata.name,
     );
     writer.set("shop/web", undefined);
     await eventually(list, (found) => found.length === 0);

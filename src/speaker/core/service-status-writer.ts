@@ -194,7 +194,9 @@ class OwnStatuses {
     if (object === undefined) this.#byName.delete(name);
     else this.#byName.set(name, object);
     const now = object && serviceOfStatus(object);
-    const services = [known && serviceOfStatus(known), now].filter((one) => one !== undefined);
+    const services = [known && serviceOfStatus(known), now].filter(
+      (service) => service !== undefined,
+    );
     for (const service of services) {
       const others = this.of(service).filter(({ metadata }) => metadata.name !== name);
       const all = object !== undefined && service === now ? [...others, object] : others;

@@ -77,7 +77,10 @@ export function dhcpEndpoint(text: string, context: DhcpContext): Promise<string
       return { why: "its speaker has sent too many DHCP messages just now", isBusy: true };
     // Interfaces may be VLANs of one port.
     budget.borrow(monotonicMs(), on.length);
-    return exchange(request, on, { isInPool: (one) => poolOf(one)?.name === pool.name, stop });
+    return exchange(request, on, {
+      isInPool: (address) => poolOf(address)?.name === pool.name,
+      stop,
+    });
   });
 }
 
@@ -91,7 +94,7 @@ async function exchange(
   const done = Promise.withResolvers<DhcpReply>();
   const timers = new NamedTimers<"end" | "fit" | "unfit">(() => done.resolve({ replies }));
   const take = (reply: ServerReply | undefined): void => {
-    if (reply === undefined || replies.some((one) => isSameJson(one, reply))) return;
+    if (reply === undefined || replies.some((otherReply) => isSameJson(otherReply, reply))) return;
     if (replies.length < maxReplies) replies.push(reply);
     if (awaited !== undefined) {
       if (reply.server === awaited && reply.type !== "malformed") done.resolve({ replies });

@@ -43,7 +43,7 @@ function forwardingPart(
     return [...neighborsIn(around, family).keys()].filter((node) => !failed.includes(node));
   };
   const obstacles = [...byFamily.values()];
-  const blocked = obstacles.every((one) => one?.isCertain) ? obstacles[0] : undefined;
+  const blocked = obstacles.every((obstacle) => obstacle?.isCertain) ? obstacles[0] : undefined;
   const failure = refusal ?? blocked ?? tables.values().find((table) => table.failure)?.failure;
   return {
     self: around.self,

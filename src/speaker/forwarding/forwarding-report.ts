@@ -115,7 +115,7 @@ export class ForwardingReport {
   showMetrics({ packets, bytes, problems }: ForwardingMetrics): void {
     const { forwarder, keptTables, nodeName: node } = this.#options;
     const subnets = this.status()?.subnets ?? [];
-    problems.set(subnets.filter((one) => one.problem ?? one.balancingOff).length);
+    problems.set(subnets.filter((subnet) => subnet.problem ?? subnet.balancingOff).length);
     for (const metric of [packets, bytes]) metric.reset();
     for (const [family, { ports }] of forwarder.tables) {
       const counted = keptTables[family].counters?.countedElements("served");

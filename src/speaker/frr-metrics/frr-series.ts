@@ -46,7 +46,7 @@ export const frrSeries: readonly MetricOptions[] = [
   ...bfdCounts.map(([name, , help]) => counter(bfd + name, help, labelNames)),
 ];
 
-export const frrMetrics = Object.fromEntries(frrSeries.map((one) => [one.name, one]));
+export const frrMetrics = Object.fromEntries(frrSeries.map((series) => [series.name, series]));
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -69,7 +69,7 @@ export function bgpSamples(vrf: string, answer: unknown): Sample[] {
     const isAddress = /[.:]/.test(name) && /^[0-9a-f.:]+$/i.test(name);
     const peer = isAddress ? `${name}:${numberOf(neighbor["portForeign"])}` : name;
     const families = Object.values(fieldsOf(neighbor["addressFamilyInfo"])).map(fieldsOf);
-    const sent = families.reduce((sum, one) => sum + numberOf(one["sentPrefixCounter"]), 0);
+    const sent = families.reduce((sum, family) => sum + numberOf(family["sentPrefixCounter"]), 0);
     return [
       { name: `${bgp}session_up`, peer, vrf, value: state === "Established" ? 1 : 0 },
       { name: `${bgp}announced_prefixes_total`, peer, vrf, value: sent },
@@ -81,13 +81,13 @@ export function bgpSamples(vrf: string, answer: unknown): Sample[] {
 /** Reads the output of `show bfd vrf VRF peers json` and `show bfd vrf VRF peers counters json`. */
 export function bfdSamples(vrf: string, peers: unknown, counters: unknown): Sample[] {
   const listOf = (answer: unknown): Fields[] => (Array.isArray(answer) ? answer.map(fieldsOf) : []);
-  const peerOf = (one: Fields): string => String(one["peer"]);
-  const states = listOf(peers).map((one) => {
-    const value = one["status"] === "up" ? 1 : 0;
-    return { name: `${bfd}session_up`, peer: peerOf(one), vrf, value };
+  const peerOf = (fields: Fields): string => String(fields["peer"]);
+  const states = listOf(peers).map((peer) => {
+    const value = peer["status"] === "up" ? 1 : 0;
+    return { name: `${bfd}session_up`, peer: peerOf(peer), vrf, value };
   });
-  const counts = listOf(counters).flatMap((one) =>
-    countsIn(one, { start: bfd, counted: bfdCounts, peer: peerOf(one), vrf }),
+  const counts = listOf(counters).flatMap((entry) =>
+    countsIn(entry, { start: bfd, counted: bfdCounts, peer: peerOf(entry), vrf }),
   );
   return [...states, ...counts];
 }

@@ -98,7 +98,7 @@ export class InterfaceResponders<On extends ArpInterface> {
     this.#wanted = wanted;
     const names = new Set(wanted.map(({ name }) => name));
     for (const name of this.#loggedErrors) if (!names.has(name)) this.#loggedErrors.delete(name);
-    const byIndex = new Map(wanted.map((one) => [one.index, one]));
+    const byIndex = new Map(wanted.map((nic) => [nic.index, nic]));
     for (const [index, responder] of this.#responders) {
       const now = byIndex.get(index);
       if (now === undefined) this.#close(index, responder);

@@ -516,7 +516,9 @@ describe("layer 2 announcer, NDP and its groups", () => {
     node.setInterfaces([deaf]);
     mock.timers.tick(10_000);
     assert.equal(warnings().length, 2);
-    const responders = node.announcer.counts().map((one) => [one.protocol, ...one.interfaces]);
+    const responders = node.announcer
+      .counts()
+      .map((count) => [count.protocol, ...count.interfaces]);
     assert.deepEqual(responders, [["arp", "eth1"], ["ndp"]]);
   });
 

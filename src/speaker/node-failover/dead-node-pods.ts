@@ -92,7 +92,7 @@ function hasReadyContainers(pod: Pod): boolean {
 }
 
 function conditionOf({ status }: Pod, type: string): Condition | undefined {
-  return status?.conditions?.find((one) => one.type === type);
+  return status?.conditions?.find((condition) => condition.type === type);
 }
 
 async function podsOn(client: Client, node: string): Promise<readonly Pod[]> {
@@ -106,7 +106,9 @@ async function readNamespaces({
 }: Access): Promise<Map<string, boolean | undefined>> {
   try {
     const { items } = await client.list<KubeObject>(allNamespaces);
-    return new Map(items.map((one) => [one.metadata.name, choiceOf("Namespace", one, logger)]));
+    return new Map(
+      items.map((object) => [object.metadata.name, choiceOf("Namespace", object, logger)]),
+    );
   } catch (error) {
     if (!hasStatus(error, 403)) throw error;
     const msg = `the speaker may not list namespaces, so ${optOutAnnotation} counts only on pods: apply manifests/node-failover.yaml`;

@@ -63,11 +63,12 @@ function markedEndpoints(
 ): EndpointSlice["endpoints"] {
   const manager = metadata.labels?.["endpointslice.kubernetes.io/managed-by"];
   if (manager !== "endpointslice-controller.k8s.io" || !endpoints) return undefined;
-  const marked = endpoints.map((one) => {
-    const { conditions = {}, targetRef } = one;
-    if (!pods.has(targetRef?.uid ?? "") || (conditions.serving ?? true) === serving) return one;
+  const marked = endpoints.map((endpoint) => {
+    const { conditions = {}, targetRef } = endpoint;
+    if (!pods.has(targetRef?.uid ?? "") || (conditions.serving ?? true) === serving)
+      return endpoint;
     const ready = serving && conditions.terminating !== true;
-    return { ...one, conditions: { ...conditions, ready, serving } };
+    return { ...endpoint, conditions: { ...conditions, ready, serving } };
   });
-  return marked.some((one, at) => one !== endpoints[at]) ? marked : undefined;
+  return marked.some((endpoint, at) => endpoint !== endpoints[at]) ? marked : undefined;
 }

@@ -40,7 +40,9 @@ export function openNodeFailover(
     unservedSlicesOn: (node) =>
       [...services.keys()]
         .flatMap((service) => services.slicesOf(service))
-        .filter(({ endpoints }) => endpoints.some((one) => !one.canServe && one.nodeName === node))
+        .filter(({ endpoints }) =>
+          endpoints.some((endpoint) => !endpoint.canServe && endpoint.nodeName === node),
+        )
         .map(({ key }) => key),
     onChecked: (node, isSilent) => detours.setSilent(node, isSilent),
   });

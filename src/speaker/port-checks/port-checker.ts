@@ -50,7 +50,7 @@ export class PortChecker implements SpeakerObserver {
   readonly #check = new PortCheck(holds);
   readonly #connections = new PortConnections();
   readonly #tracer = new PortTracer(
-    (index) => this.#interfaces.find((one) => one.index === index)?.name ?? `if${index}`,
+    (index) => this.#interfaces.find((nic) => nic.index === index)?.name ?? `if${index}`,
   );
   /** The owners' reports, by the id of a traced check that is under way. */
   readonly #traces = new Map<number, PortTrace | undefined>();

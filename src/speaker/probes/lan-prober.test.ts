@@ -31,7 +31,7 @@ function opened({ announced = "", takesFrames = true } = {}) {
   const program = new LanProber({
     nodeName: "a",
     logger: createLogger({ form: "legacy", write: () => undefined }),
-    isAnnounced: (one) => formatAddress(one) === announced,
+    isAnnounced: (ip) => formatAddress(ip) === announced,
     found: metrics.add(probeMetrics).found,
     openSocket: (options) => {
       const socket = new FakeSocket(options);

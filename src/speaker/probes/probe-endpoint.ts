@@ -27,7 +27,7 @@ export function probeEndpoint(options: ProbeEndpointOptions): (text: string) => 
   const { nodeName: node, probes } = options;
   return (text) =>
     respondSealed(options, text, asProbeRequest, async (request) => {
-      const wanted = request.addresses.flatMap((one) => parseAddress(one) ?? []);
+      const wanted = request.addresses.flatMap((address) => parseAddress(address) ?? []);
       const answered = wanted.map(async (ip): Promise<[string, SpeakerAnswer]> => {
         const answer = request.do === "where" ? probes.where(ip) : await probes.ask(ip);
         return [formatAddress(ip), answer];

@@ -38,9 +38,9 @@ describe("where a speaker can probe an address", () => {
 
   it("is on no interface without a carrier", () => {
     const withStates = (eth1: string, eth2: string) => {
-      const now = interfaces.map((one) => ({
-        ...one,
-        operState: one.name === "eth1" ? eth1 : eth2,
+      const now = interfaces.map((nic) => ({
+        ...nic,
+        operState: nic.name === "eth1" ? eth1 : eth2,
       }));
       return { plan: planInterfaces(now) };
     };

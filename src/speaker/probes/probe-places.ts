@@ -85,7 +85,7 @@ export function ownInterface(
 }
 
 function isLinked(name: string, interfaces: readonly NetworkInterface[]): boolean {
-  return interfaces.some((one) => one.name === name && hasCarrier(one));
+  return interfaces.some((nic) => nic.name === name && hasCarrier(nic));
 }
 
 export function namesInSubnet(

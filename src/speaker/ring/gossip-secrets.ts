@@ -139,7 +139,7 @@ export class GossipSecrets {
     const { sendable, fading } = this.#known.at(nowMs);
     const [before, accepted] = [this.#accepted, [...sendable, ...fading]];
     const isSame =
-      accepted.length === before.length && accepted.every((one, at) => one === before[at]);
+      accepted.length === before.length && accepted.every((key, at) => key === before[at]);
     if (isSame && sendable.length === this.#sendableCount) return;
     this.#accepted = accepted;
     this.#sendableCount = sendable.length;
@@ -147,7 +147,7 @@ export class GossipSecrets {
     if (before.length === 0) return;
     const log = (msg: string): void => logger.info({ op: "gossipKey", keys: accepted.length, msg });
     if (accepted[0] !== before[0]) log("the key of gossip changed; the former one still works");
-    else if (accepted.some((one) => !before.includes(one))) log("a further key is accepted");
-    if (before.some((one) => !accepted.includes(one))) log("a former key is no longer accepted");
+    else if (accepted.some((key) => !before.includes(key))) log("a further key is accepted");
+    if (before.some((key) => !accepted.includes(key))) log("a former key is no longer accepted");
   }
 }

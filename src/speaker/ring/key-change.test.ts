@@ -50,7 +50,7 @@ const keysOf = (secret: string) => gossipKeys(Buffer.from(secret), 32);
 const hear = (keyring: Keyring, address: string, secret: string): void => {
   const key = keyring
     .keysFrom(address)
-    .find((one) => Buffer.compare(one, keysOf(secret)[0]!) === 0);
+    .find((bytes) => Buffer.compare(bytes, keysOf(secret)[0]!) === 0);
   keyring.heard(address, key!);
 };
 const silent = createLogger({ form: "modern", level: "all", write: () => {} });

@@ -21,7 +21,7 @@ describe("MAC addresses that members publish", () => {
     const text = macsText([...all.slice(0, 2), ...all]);
     assert.equal(text.length, 103);
     const read = memberMacs(ringOf({ a: text, b: macsText([mac(20), mac(0)]) }));
-    const expected = [...all.slice(0, 8).map((one) => [one, "a"]), [mac(20), "b"]];
+    const expected = [...all.slice(0, 8).map((mac) => [mac, "a"]), [mac(20), "b"]];
     assert.deepEqual([...read], expected);
   });
 

@@ -58,9 +58,9 @@ export class NetworkAsker {
 
   /** A node that has just got a subnet asks its neighbours once, to know which of them answer at all. */
   setInterfaces({ all, asking }: InterfacePlan): void {
-    const usable = all.filter((one) => hasCarrier(one) && !isContainerInterface(one.name));
+    const usable = all.filter((nic) => hasCarrier(nic) && !isContainerInterface(nic.name));
     const before = this.#subnets;
-    this.#interfaces = asking.filter(({ index }) => usable.some((one) => one.index === index));
+    this.#interfaces = asking.filter(({ index }) => usable.some((nic) => nic.index === index));
     this.#subnets = usable.flatMap(({ subnets = [] }) => subnets);
     if (this.#subnets.some((subnet) => !before.includes(subnet))) this.#askNeighbors();
   }

@@ -99,7 +99,7 @@ export class NodePresence {
     });
     if (absent.length === 0) return new Map();
     const living = new Map([...abilities].filter(([name]) => ring.isAlive(name)));
-    return new Map(absent.map((one) => [one.name, proxiedInterfaces(one, living, nodeName)]));
+    return new Map(absent.map((node) => [node.name, proxiedInterfaces(node, living, nodeName)]));
   }
 
   close(): void {

@@ -81,7 +81,7 @@ export class RingHistory {
     nowMs: number,
     { isEncrypted, keyBits, heartbeatMs }: KeyFacts,
   ): Omit<RingStatus, "moves"> {
-    const watched = new Map(ring.watched().map((one) => [one.name, one]));
+    const watched = new Map(ring.watched().map((member) => [member.name, member]));
     const members = [...ring.gossip.members.values()].map((member): MemberStatus => {
       const { name, address, port, state, incarnation, changedMs, meta } = member;
       const ackMs = ring.ackMs(name);

@@ -83,7 +83,7 @@ class Ring {
   /** Resolves with the log line of that message. */
   says(msg: string): Promise<Record<string, unknown>> {
     return eventually(
-      () => this.log.find((one) => one["msg"] === msg),
+      () => this.log.find((record) => record["msg"] === msg),
       (line) => line !== undefined,
       this.#patience,
     );
@@ -190,7 +190,7 @@ describe("the ring as a program", () => {
       "SpeakerDead Node n3",
     ]);
     const line = ring.log.find(
-      (one) => one["node name"] === "n3" && one["node event"] === "NodeLeave",
+      (record) => record["node name"] === "n3" && record["node event"] === "NodeLeave",
     );
     assert.match(String(line?.["why"]), /^(silent for \d+ ms, )?found by node n[12]/);
   });

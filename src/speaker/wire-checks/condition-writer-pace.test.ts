@@ -136,7 +136,7 @@ class PacedServer {
   }
 
   writesOf(service: string): string[] {
-    return this.written.filter((one) => one.service === service).map(({ types }) => types);
+    return this.written.filter((write) => write.service === service).map(({ types }) => types);
   }
 
   #list(selector: string): Promise<object> {
@@ -222,7 +222,8 @@ describe("condition writer with thousands of Services", () => {
     ];
     const server = new PacedServer(context, objects);
     for (const { service, node } of objects) {
-      for (const one of [calm, portChecksOff]) server.writer.set(service, node, one, "initial");
+      for (const condition of [calm, portChecksOff])
+        server.writer.set(service, node, condition, "initial");
     }
     await server.run(600_000);
     assert.deepEqual(

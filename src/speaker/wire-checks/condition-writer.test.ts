@@ -30,7 +30,9 @@ describe("condition writer", () => {
     );
   }
   const reported = ({ status }: ServiceL2Status): string[] =>
-    (status?.conditions ?? []).map((one) => `${one.type} ${one.status} ${one.message}`);
+    (status?.conditions ?? []).map(
+      (condition) => `${condition.type} ${condition.status} ${condition.message}`,
+    );
 
   beforeEach(async () => {
     lines.length = 0;

@@ -133,13 +133,13 @@ export class ConditionWriter {
 
   #takeEarlier(object: ServiceL2Status, self: string): void {
     const { service, node } = subjectOf(object);
-    const problems = (object.status?.conditions ?? []).filter((one) => isFailure(one));
+    const problems = (object.status?.conditions ?? []).filter((condition) => isFailure(condition));
     const wanted = this.#wanted.get(service);
     const isKnown = wanted?.conditions.some(isConflict) === true;
     if (node === self && problems.some(isConflict) && !isKnown) this.set(service, self, noConflict);
-    if (!problems.some((one) => !isConflict(one))) return;
+    if (!problems.some((problem) => !isConflict(problem))) return;
     if (wanted === undefined) this.#unconfirmed.add(service);
-    else for (const one of wanted.conditions) this.set(service, wanted.node, one);
+    else for (const condition of wanted.conditions) this.set(service, wanted.node, condition);
   }
 
   #openLane(pace: GatheringOptions): ObjectKeeper<Found> {
@@ -170,7 +170,8 @@ export class ConditionWriter {
     const earlier = object.status?.conditions ?? [];
     // "Not checked" only replaces an earlier result. A single node would otherwise write it for each Service.
     const updates = wanted.conditions.filter(
-      ({ type, reason }) => reason !== "NotChecked" || earlier.some((one) => one.type === type),
+      ({ type, reason }) =>
+        reason !== "NotChecked" || earlier.some((condition) => condition.type === type),
     );
     const conditions = mergeConditions(earlier, updates, timestampOfSecond());
     if (conditions !== undefined) return this.#write(object, conditions, found);

@@ -35,7 +35,7 @@ export function causeOf(machine: OtherMachine): ConflictCause {
   const answers = `it answers for ${alsoAnswers.join(", ")} too, which nobody has here`;
   if (alsoAnswers.length > 0 && answersForAll) return found(`${answers}: ${proxyOff}`);
   if (node !== undefined && !reach.members.has(node)) {
-    const isMissing = addresses.some((one) => reach.missing.includes(one));
+    const isMissing = addresses.some((address) => reach.missing.includes(address));
     return found(isMissing ? unreachable(reach) : kernelAnswers);
   }
   if (alsoAnswers.length > 0) {
@@ -69,7 +69,7 @@ const kernelAnswers =
 const maxNamed = 5;
 
 function unreachable({ port, missing, unreadable }: GossipReach): string {
-  const sealed = missing.filter((one) => unreadable.has(one));
+  const sealed = missing.filter((address) => unreadable.has(address));
   if (sealed.length > 0) return otherSecrets(sealed);
   return (
     `the speakers do not hear each other (not heard: ${andMore(missing, maxNamed)}), so each ` +

@@ -103,9 +103,9 @@ export class ConflictWatch {
 
   /** Reported conflicts that are not over, with the cause if it is known. */
   show(): (Conflict & { readonly cause?: string })[] {
-    return [...this.conflicts.reported()].map((one) => {
-      const { isFound, fix } = this.causeOf(one);
-      return isFound ? { ...one, cause: fix } : one;
+    return [...this.conflicts.reported()].map((conflict) => {
+      const { isFound, fix } = this.causeOf(conflict);
+      return isFound ? { ...conflict, cause: fix } : conflict;
     });
   }
 
@@ -121,18 +121,16 @@ export class ConflictWatch {
   #findCause({ ip, mac }: Conflict): ConflictCause {
     const { nodes } = this.#options;
     const free = this.#freeAddressesNear(ip);
-    const alsoAnswers = free.filter(
-      (one) => this.#identityRequests.isAnsweredBy(one, mac) === true,
-    );
+    const alsoAnswers = free.filter((ip) => this.#identityRequests.isAnsweredBy(ip, mac) === true);
     const answersForAll = alsoAnswers.length === free.length;
     // A machine that answers for every address answers for nodes' addresses too, so its answer identifies no node.
     if (!answersForAll) this.#identify(mac);
     const node = this.nodeWith(mac);
-    const own = [...nodes.internal()].filter((one) => one.node === node);
+    const own = [...nodes.internal()].filter((address) => address.node === node);
     return causeOf({
       ip,
       node,
-      addresses: own.map((one) => formatAddress(one.ip)),
+      addresses: own.map((address) => formatAddress(address.ip)),
       reach: this.#reach(),
       nodeAddress: nodes.at(ip),
       alsoAnswers: alsoAnswers.map(formatAddress),
@@ -152,7 +150,7 @@ export class ConflictWatch {
   #freeAddressesNear(text: string): readonly IpAddress[] {
     const { isUsed, nodes } = this.#options;
     const ip = parseAddress(text);
-    const isTaken = (one: string): boolean => isUsed(one) || nodes.at(one) !== undefined;
+    const isTaken = (text: string): boolean => isUsed(text) || nodes.at(text) !== undefined;
     return ip === undefined ? [] : freeAddresses(ip, this.#config, isTaken);
   }
 
@@ -174,7 +172,7 @@ export class ConflictWatch {
     if (this.#identityAskedMs.size >= maxRemembered) this.#identityAskedMs.clear();
     this.#identityAskedMs.set(ip, nowMs);
     const wanted = [...this.#freeAddressesNear(ip), ...this.#unknownNodes()];
-    for (const one of this.#identityRequests.begin(wanted, nowMs, maxAgeMs)) this.#options.ask(one);
+    for (const ip of this.#identityRequests.begin(wanted, nowMs, maxAgeMs)) this.#options.ask(ip);
   }
 
   #unknownNodes(): IpAddress[] {
@@ -202,12 +200,14 @@ export class ConflictWatch {
   }
 
   #report(changes: readonly ConflictChange[], nowMs: number): void {
-    for (const one of changes) {
-      const askedMs = this.#identityAskedMs.get(one.conflict.ip) ?? Number.NEGATIVE_INFINITY;
-      if (one.kind === "reported" && nowMs - askedMs < identityWindowMs) this.#waiting.push(one);
+    for (const change of changes) {
+      const askedMs = this.#identityAskedMs.get(change.conflict.ip) ?? Number.NEGATIVE_INFINITY;
+      if (change.kind === "reported" && nowMs - askedMs < identityWindowMs)
+        this.#waiting.push(change);
       else {
-        if (one.kind === "reported") this.#causes.set(one.conflict, this.#findCause(one.conflict));
-        this.#options.onChange(one);
+        if (change.kind === "reported")
+          this.#causes.set(change.conflict, this.#findCause(change.conflict));
+        this.#options.onChange(change);
       }
     }
   }

@@ -6,8 +6,8 @@ import { freeAddresses } from "./free-addresses.ts";
 
 describe("addresses that no machine should have", () => {
   const free = (ip: string, prefix: string, used: readonly string[] = []) =>
-    freeAddresses(parseAddress(ip)!, configOf(poolOf("lan", [prefix])), (one) =>
-      used.includes(one),
+    freeAddresses(parseAddress(ip)!, configOf(poolOf("lan", [prefix])), (address) =>
+      used.includes(address),
     ).map(formatAddress);
 
   it("are free ones next to it, and the last ones of the same pool", () => {

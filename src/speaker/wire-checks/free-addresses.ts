@@ -42,17 +42,17 @@ export function freeAddresses(
   const chosen = new Map<string, IpAddress>([[formatAddress(ip), ip]]);
   const choose = (count: number, candidates: Iterable<IpAddress>): void => {
     let left = count;
-    for (const one of candidates) {
+    for (const candidate of candidates) {
       if (left <= 0) return;
-      const text = formatAddress(one);
-      if (chosen.has(text) || isOfNetwork(one) || isUsed(text)) continue;
-      chosen.set(text, one);
+      const text = formatAddress(candidate);
+      if (chosen.has(text) || isOfNetwork(candidate) || isUsed(text)) continue;
+      chosen.set(text, candidate);
       left--;
     }
   };
   const pool = config && poolContaining(config, ip);
   if (config !== undefined && pool !== undefined) {
-    const isOfPool = (one: IpAddress): boolean => poolContaining(config, one) === pool;
+    const isOfPool = (ip: IpAddress): boolean => poolContaining(config, ip) === pool;
     choose(wantedNear, near(ip).filter(isOfPool));
     choose(wantedLast, fromTheEnd(pool, ip));
   }
@@ -70,12 +70,12 @@ function isOfNetwork(ip: IpAddress): boolean {
 function near({ family, value }: IpAddress): IpAddress[] {
   const steps = Array.from({ length: maxNear }, (_, index) => BigInt(index + 1));
   const all = steps.flatMap((step) => [value + step, value - step]);
-  return all.filter((one) => one > 0n).map((one) => ({ family, value: one }));
+  return all.filter((value) => value > 0n).map((value) => ({ family, value: value }));
 }
 
 function* fromTheEnd({ prefixes }: Pool, { family }: IpAddress): Iterable<IpAddress> {
   let left = maxTried;
-  for (const prefix of prefixes.toReversed().filter((one) => one.family === family)) {
+  for (const prefix of prefixes.toReversed().filter((prefix) => prefix.family === family)) {
     for (let value = prefixLast(prefix); value >= prefix.first; value--) {
       if (left-- === 0) return;
       yield { family, value };

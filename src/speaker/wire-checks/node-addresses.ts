@@ -20,7 +20,7 @@ export class NodeAddresses {
       all.map(({ ip, type }) => `${type} ${formatAddress(ip)}`).join();
     if (text(before) === text(now)) return [];
     for (const { ip } of before) this.#byIp.delete(formatAddress(ip));
-    for (const one of now) this.#byIp.set(formatAddress(one.ip), one);
+    for (const address of now) this.#byIp.set(formatAddress(address.ip), address);
     if (now.length > 0) this.#ofNode.set(node, now);
     else this.#ofNode.delete(node);
     return [...before, ...now].map(({ ip }) => ip);
@@ -34,7 +34,7 @@ export class NodeAddresses {
   /** The addresses by which nodes reach each other. */
   *internal(): IterableIterator<NodeAddress> {
     for (const all of this.#ofNode.values()) {
-      for (const one of all) if (one.type === "InternalIP") yield one;
+      for (const address of all) if (address.type === "InternalIP") yield address;
     }
   }
 }

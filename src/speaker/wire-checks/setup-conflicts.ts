@@ -49,9 +49,9 @@ export class SetupConflicts {
   /** Returns whether conflicts may have changed. Most changes of interfaces do not matter: pods come and go. */
   setInterfaces({ all, arp, ndp }: Pick<InterfacePlan, "all" | "arp" | "ndp">): boolean {
     const answering = [...arp, ...ndp].filter(hasCarrier);
-    this.#interfaces = new Map(answering.map((one) => [one.name, one]));
+    this.#interfaces = new Map(answering.map((nic) => [nic.name, nic]));
     this.#heard = this.#heard.filter(({ names }) =>
-      names.every((one) => this.#interfaces.has(one)),
+      names.every((name) => this.#interfaces.has(name)),
     );
     this.#shared = sharedNetworks([...this.#interfaces.values()]);
     // A kernel answers for the addresses of all its interfaces. Interfaces without ARP are excluded: kube-proxy puts
@@ -69,10 +69,12 @@ export class SetupConflicts {
    * network.
    */
   ownFrameReceived(mac: MacAddress, on: string): boolean {
-    const sender = [...this.#interfaces.values()].find((one) => one.mac === mac)?.name;
+    const sender = [...this.#interfaces.values()].find((nic) => nic.mac === mac)?.name;
     if (sender === undefined || sender === on || !this.#interfaces.has(on)) return false;
     const names = [sender, on].sort();
-    const isKnown = this.#networks().some((one) => names.every((name) => one.names.includes(name)));
+    const isKnown = this.#networks().some((network) =>
+      names.every((name) => network.names.includes(name)),
+    );
     if (isKnown) return false;
     this.#heard = [...this.#heard, { names }];
     return true;

@@ -92,7 +92,7 @@ class Watching {
   /** Whether the page shows that this node checks the address. */
   asks(ip: string): boolean {
     const { checks } = this.program.show();
-    return checks.some((one) => one.ip === ip);
+    return checks.some((check) => check.ip === ip);
   }
 
   taken(): string[] {
@@ -250,8 +250,8 @@ describe("wire checks and conflicts of a speaker", () => {
         watching.run(4000);
         return watching.asks(`${prefix}${at + 200}`);
       });
-    assert.ok(asked("n2", "192.168.1.").every((one) => one));
-    assert.ok(!asked("n3", "10.0.0.").some((one) => one));
+    assert.ok(asked("n2", "192.168.1.").every((isAsked) => isAsked));
+    assert.ok(!asked("n3", "10.0.0.").some((isAsked) => isAsked));
   });
 
   it("an owner reports at once that it announces, that no other speaker can check, and which conflicts are known", () => {

@@ -162,7 +162,9 @@ export class WireChecker {
     names: ReadonlySet<string>,
     abilities: ReadonlyMap<string, AnsweringAbility> = new Map(),
   ): void {
-    const subnets = new Map([...abilities].map(([name, one]) => [name, subnetsThatAnswer(one)]));
+    const subnets = new Map(
+      [...abilities].map(([name, ability]) => [name, subnetsThatAnswer(ability)]),
+    );
     this.#step({ kind: "speakers", names, subnets, abilities });
     this.#outside.review();
     this.#conflicts.setSpeakers(names);
@@ -303,16 +305,18 @@ export class WireChecker {
     );
     const servicesWith = (ip: string): string[] =>
       assignments.servicesWith(ip).map(({ service }) => service);
-    const setupConflicts = [...assignments.ownedServices()].flatMap((one) =>
-      this.#setup.of(one).map(({ reason, message }) => ({ service: one.service, reason, message })),
+    const setupConflicts = [...assignments.ownedServices()].flatMap((service) =>
+      this.#setup
+        .of(service)
+        .map(({ reason, message }) => ({ service: service.service, reason, message })),
     );
     return {
       node,
       seen: this.#check.counts(),
-      checks: checks.slice(0, maxShown).map((one): AddressCheckStatus => {
-        const { ip, owners, seen, why, subnet } = one;
-        const [answers, otherAnswers] = [heard(one.answers), heard(one.otherAnswers)];
-        const services = isFailure(one) ? servicesWith(ip) : undefined;
+      checks: checks.slice(0, maxShown).map((check): AddressCheckStatus => {
+        const { ip, owners, seen, why, subnet } = check;
+        const [answers, otherAnswers] = [heard(check.answers), heard(check.otherAnswers)];
+        const services = isFailure(check) ? servicesWith(ip) : undefined;
         const about = {
           ip,
           owners,
@@ -512,8 +516,8 @@ export class WireChecker {
     if (owned === undefined || seen === undefined) return;
     const { service, owner } = owned;
     const priority = this.#initial.Seen.delete(service) ? "initial" : "change";
-    for (const one of [announcedBy(owned), seen]) {
-      this.#options.conditions?.set(service, owner, one, priority);
+    for (const condition of [announcedBy(owned), seen]) {
+      this.#options.conditions?.set(service, owner, condition, priority);
     }
     // An earlier run or another speaker may have left a result, which no check will ever correct.
     if (this.#onResult === undefined) this.setReached(service, portChecksOff);
@@ -549,11 +553,12 @@ export class WireChecker {
 }
 
 function subnetsThatAnswer({ interfaces }: AnsweringAbility): Prefix[] {
-  return [...interfaces.values()].flatMap((one) => (canAnswerNow(one) ? one.subnets : []));
+  return [...interfaces.values()].flatMap((nic) => (canAnswerNow(nic) ? nic.subnets : []));
 }
 
 function isAboutSame(a: OwnedService | undefined, b: OwnedService | undefined): boolean {
-  const text = (one: OwnedService): string => [one.owner, ...one.ips.map(formatAddress)].join();
+  const text = (service: OwnedService): string =>
+    [service.owner, ...service.ips.map(formatAddress)].join();
   return a !== undefined && b !== undefined && text(a) === text(b);
 }
 

@@ -59,7 +59,7 @@ export class WireConditions {
     const nodeWith = (mac: MacAddress) => conflicts.nodeWith(mac);
     const seen = results.length < ips.length ? undefined : seenOfService(owner, results, nodeWith);
     const otherAnswers = new Set(
-      results.flatMap(([, one]) => one.otherAnswers.map(({ mac }) => mac)),
+      results.flatMap(([, result]) => result.otherAnswers.map(({ mac }) => mac)),
     );
     const causes = this.#reported(ips).filter(({ mac }) => otherAnswers.has(mac));
     const message = [`${seen?.message}${this.#causesOf(causes)}`, this.outsideFixOf(owned) ?? []];
@@ -85,7 +85,7 @@ export class WireConditions {
     const faults = setup.of(owned);
     const reason = reported.length > 0 ? "AnotherMachine" : faults[0]?.reason;
     if (reason === undefined) return undefined;
-    const byCause = Map.groupBy(reported, (one) => this.#causesOf([one]));
+    const byCause = Map.groupBy(reported, (conflict) => this.#causesOf([conflict]));
     const others = [...byCause].map(([cause, all]) => {
       const uses = all.map(
         ({ mac, kind, ip }) => `${namedMac(mac, conflicts.nodeWith(mac))} ${kind} ${ip}`,
@@ -103,7 +103,7 @@ export class WireConditions {
 
   /** The known causes, each once. */
   #causesOf(reported: readonly Conflict[]): string {
-    const found = reported.map((one) => this.#options.conflicts.causeOf(one));
+    const found = reported.map((conflict) => this.#options.conflicts.causeOf(conflict));
     const texts = found.flatMap(({ isFound, fix }) => (isFound ? `: ${fix}` : []));
     return [...new Set(texts)].join("");
   }
@@ -115,6 +115,6 @@ export class WireConditions {
     if (owned === undefined || owned.owner !== self) return [];
     const isAlone = check.assignments.askerOf(service) === self;
     const reported = [isAlone ? seenWithoutOthers(owned) : undefined, this.conflictOf(owned)];
-    return [announcedBy(owned), ...reported.filter((one) => one !== undefined)];
+    return [announcedBy(owned), ...reported.filter((condition) => condition !== undefined)];
   }
 }

@@ -24,26 +24,28 @@ protocol static { ipv4; route 10.98.0.0/24 via "eth0"; }
 protocol kernel { persist; graceful restart; ipv4 { export where source = RTS_BGP; }; }
 protocol kernel { persist; graceful restart; ipv6 { export where source = RTS_BGP; }; }
 protocol bfd { interface "eth0" { interval 60 ms; multiplier 3; }; }
-${neighbours.map((one) => protocolOf(one, one !== refused)).join("\n")}
+${neighbours.map((neighbour) => protocolOf(neighbour, neighbour !== refused)).join("\n")}
 `;
 }
 
-function protocolOf(one: Neighbour, isAccepted: boolean): string {
-  const local = routerAddresses[one.address.includes(":") ? 6 : 4];
+function protocolOf(neighbour: Neighbour, isAccepted: boolean): string {
+  const local = routerAddresses[neighbour.address.includes(":") ? 6 : 4];
   const limit =
-    one.maxPrefixes === undefined ? "" : ` import limit ${one.maxPrefixes} action disable;`;
+    neighbour.maxPrefixes === undefined
+      ? ""
+      : ` import limit ${neighbour.maxPrefixes} action disable;`;
   const parts = [
-    `local ${local} as ${routerAsn}; neighbor ${one.address} as ${one.asn}; passive on;`,
+    `local ${local} as ${routerAsn}; neighbor ${neighbour.address} as ${neighbour.asn}; passive on;`,
     "connect delay time 1; error wait time 1, 2;",
-    one.password && `password "${one.password}";`,
-    one.checksTtl && "ttl security on;",
-    one.isMultihop && "multihop 2;",
-    one.hasBfd && "bfd on;",
-    one.keepsRoutes && "graceful restart on;",
-    ...one.families.map(
+    neighbour.password && `password "${neighbour.password}";`,
+    neighbour.checksTtl && "ttl security on;",
+    neighbour.isMultihop && "multihop 2;",
+    neighbour.hasBfd && "bfd on;",
+    neighbour.keepsRoutes && "graceful restart on;",
+    ...neighbour.families.map(
       (family) => `ipv${family} { import ${isAccepted ? "all" : "none"}; export none;${limit} };`,
     ),
   ];
   const isText = (part: unknown): part is string => typeof part === "string";
-  return `protocol bgp peer_${one.name} { ${parts.filter(isText).join(" ")} }`;
+  return `protocol bgp peer_${neighbour.name} { ${parts.filter(isText).join(" ")} }`;
 }

@@ -43,20 +43,20 @@ ${neighbours
  exit-address-family`;
 }
 
-function linesOf(one: Neighbour): string {
+function linesOf(neighbour: Neighbour): string {
   const words = [
-    `remote-as ${one.asn}`,
+    `remote-as ${neighbour.asn}`,
     "passive",
-    one.password && `password ${one.password}`,
-    one.checksTtl && "ttl-security hops 1",
-    one.isMultihop && "ebgp-multihop 2",
-    one.hasBfd && "bfd profile quick",
-    one.keepsRoutes && "graceful-restart",
+    neighbour.password && `password ${neighbour.password}`,
+    neighbour.checksTtl && "ttl-security hops 1",
+    neighbour.isMultihop && "ebgp-multihop 2",
+    neighbour.hasBfd && "bfd profile quick",
+    neighbour.keepsRoutes && "graceful-restart",
   ];
   const isText = (word: unknown): word is string => typeof word === "string";
   return words
     .filter(isText)
-    .map((word) => ` neighbor ${one.address} ${word}`)
+    .map((word) => ` neighbor ${neighbour.address} ${word}`)
     .join("\n");
 }
 

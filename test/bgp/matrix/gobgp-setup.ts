@@ -19,27 +19,27 @@ function configurationOf(neighbours: readonly Neighbour[]): string {
 ${neighbours.map(tablesOf).join("\n")}`;
 }
 
-function tablesOf(one: Neighbour): string {
+function tablesOf(neighbour: Neighbour): string {
   return `
 [[neighbors]]
   [neighbors.config]
-    neighbor-address = "${one.address}"
-    peer-as = ${one.asn}
-    auth-password = "${one.password ?? ""}"
+    neighbor-address = "${neighbour.address}"
+    peer-as = ${neighbour.asn}
+    auth-password = "${neighbour.password ?? ""}"
   [neighbors.transport.config]
     passive-mode = true
   [neighbors.timers.config]
     idle-hold-time-after-reset = 1
   [neighbors.ttl-security.config]
-    enabled = ${one.checksTtl === true}
+    enabled = ${neighbour.checksTtl === true}
     ttl-min = 255
   [neighbors.ebgp-multihop.config]
-    enabled = ${one.isMultihop === true}
+    enabled = ${neighbour.isMultihop === true}
     multihop-ttl = 2
   [neighbors.graceful-restart.config]
-    enabled = ${one.keepsRoutes === true}
+    enabled = ${neighbour.keepsRoutes === true}
     restart-time = 60
-${one.families.map((family) => familyTableOf(family, one)).join("\n")}`;
+${neighbour.families.map((family) => familyTableOf(family, neighbour)).join("\n")}`;
 }
 
 function familyTableOf(family: 4 | 6, { maxPrefixes = 0, keepsRoutes }: Neighbour): string {

@@ -49,7 +49,7 @@ export const neighbours = [
 export type NeighbourName = (typeof neighbours)[number]["name"];
 
 export function neighbour(name: NeighbourName): Neighbour {
-  return neighbours.find((one) => one.name === name) as Neighbour;
+  return neighbours.find((neighbour) => neighbour.name === name) as Neighbour;
 }
 
 /** The Service address that the speaker announces to the router as this neighbour, and to nobody else. */

@@ -123,18 +123,18 @@ export class Scene {
   }
 }
 
-function peerOf(one: Neighbour) {
+function peerOf(neighbour: Neighbour) {
   return {
-    name: one.name,
-    address: routerAddresses[one.address.includes(":") ? 6 : 4],
-    sourceAddress: one.address,
-    localAsn: one.asn,
-    password: one.speakerPassword ?? one.password ?? "",
-    dualStackAddressFamily: one.families.length === 2,
+    name: neighbour.name,
+    address: routerAddresses[neighbour.address.includes(":") ? 6 : 4],
+    sourceAddress: neighbour.address,
+    localAsn: neighbour.asn,
+    password: neighbour.speakerPassword ?? neighbour.password ?? "",
+    dualStackAddressFamily: neighbour.families.length === 2,
     // A router that has just started refuses for a while, and the waits after refusals grow.
     connectTimeSeconds: 1,
-    ...(one.holdSeconds !== undefined && { holdTimeSeconds: one.holdSeconds }),
-    ...(one.hasBfd === true && { bfdProfile: "fast" }),
-    ...(one.keepsRoutes === true && { gracefulRestart: true }),
+    ...(neighbour.holdSeconds !== undefined && { holdTimeSeconds: neighbour.holdSeconds }),
+    ...(neighbour.hasBfd === true && { bfdProfile: "fast" }),
+    ...(neighbour.keepsRoutes === true && { gracefulRestart: true }),
   };
 }

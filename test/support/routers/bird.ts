@@ -39,7 +39,7 @@ export class Bird extends Router {
   protected async established(): Promise<readonly string[]> {
     const text = await this.show("show protocols all");
     return [...text.matchAll(/Established\s+Neighbor address: ([^\s%]+)/g)].map(
-      ([, one = ""]) => one,
+      ([, address = ""]) => address,
     );
   }
 
@@ -47,6 +47,6 @@ export class Bird extends Router {
     // Without a protocol for BFD the command fails.
     if (!this.host.read(file).includes("protocol bfd")) return [];
     const text = await this.show("show bfd sessions");
-    return [...text.matchAll(/^(\S+) +\S+ +Up /gm)].map(([, one = ""]) => one);
+    return [...text.matchAll(/^(\S+) +\S+ +Up /gm)].map(([, address = ""]) => address);
   }
 }

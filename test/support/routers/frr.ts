@@ -70,7 +70,7 @@ export class Frr extends Router {
     return this.expect(async () => {
       const known = await this.show("show bgp martian next-hop");
       const all = (await this.#ask("zebra", "show interface brief")).split(/^(?=\S)/m);
-      const interfaces = all.filter((one) => /^(?!lo )\S+ +up /.test(one)).join("");
+      const interfaces = all.filter((line) => /^(?!lo )\S+ +up /.test(line)).join("");
       for (const [, address] of interfaces.matchAll(/ (?!fe80:)([\d.:a-f]+)\/\d+$/gm)) {
         assert.ok(known.includes(`addr: ${address},`), `bgpd does not know ${address}: ${known}`);
       }
@@ -134,7 +134,7 @@ export class Frr extends Router {
   async bfd(address: string): Promise<FrrBfdPeer> {
     const read = async (command: string): Promise<object> => {
       const found = (await this.json<{ peer: string }[]>(command)).find(
-        (one) => one.peer === address,
+        (session) => session.peer === address,
       );
       assert.ok(found, `the router has no BFD with ${address}`);
       return found;

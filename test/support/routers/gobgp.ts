@@ -37,7 +37,7 @@ export class Gobgp extends Router {
 
   protected async established(): Promise<readonly string[]> {
     return [...(await this.show("neighbor")).matchAll(/^(\S+) .* Establ /gm)].map(
-      ([, one = ""]) => one,
+      ([, address = ""]) => address,
     );
   }
 }

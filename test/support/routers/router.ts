@@ -95,7 +95,7 @@ export abstract class Router {
     return this.expect(async () => {
       const found = await this.established();
       assert.deepEqual(
-        neighbours.filter((one) => found.includes(one)),
+        neighbours.filter((neighbour) => found.includes(neighbour)),
         neighbours,
       );
     });

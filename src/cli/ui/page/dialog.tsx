@@ -16,7 +16,7 @@ export function Dialog({ kind, name, overview, onClose }: DialogProps): VNode {
   const dialog = useRef<HTMLDialogElement>(null);
   useEffect(() => dialog.current?.showModal(), []);
   const row = (kind === "node" ? overview.nodes : overview.services).find(
-    (one) => one.name === name,
+    (row) => row.name === name,
   );
   const past = overview.history.filter(({ object }) => object === `${kind}/${name}`).slice(0, 10);
   const close = (): void => dialog.current?.close();
@@ -79,9 +79,10 @@ function NodeParts({
   return (
     <>
       {sessions.length > 0 && <h3>BGP sessions</h3>}
-      {sessions.map((one) => (
-        <p key={one.peer}>
-          <b>{one.peer}</b> {one.router} <Badge {...one} /> <span class="muted">{one.cause}</span>
+      {sessions.map((session) => (
+        <p key={session.peer}>
+          <b>{session.peer}</b> {session.router} <Badge {...session} />{" "}
+          <span class="muted">{session.cause}</span>
         </p>
       ))}
       <h3>Services</h3>

@@ -44,21 +44,21 @@ export function ServiceTable({ services }: { readonly services: readonly Service
           </tr>
         </thead>
         <tbody>
-          {shown.map((one) => (
-            <tr key={one.name}>
+          {shown.map((row) => (
+            <tr key={row.name}>
               <td>
-                <OpenButton kind="service" name={one.name} />
+                <OpenButton kind="service" name={row.name} />
               </td>
-              <td class="address">{one.addresses.join("\n") || "–"}</td>
+              <td class="address">{row.addresses.join("\n") || "–"}</td>
               <td>
-                {one.owners.length > 2
-                  ? counted(one.owners.length, "node")
-                  : one.owners.join(", ") || "–"}
+                {row.owners.length > 2
+                  ? counted(row.owners.length, "node")
+                  : row.owners.join(", ") || "–"}
               </td>
-              <td>{one.protocol || "–"}</td>
-              <td title={one.cause}>
-                <Badge {...one} />
-                {hasProblem(one) && <p class="cause">{one.cause}</p>}
+              <td>{row.protocol || "–"}</td>
+              <td title={row.cause}>
+                <Badge {...row} />
+                {hasProblem(row) && <p class="cause">{row.cause}</p>}
               </td>
             </tr>
           ))}
@@ -108,7 +108,7 @@ export function Doctor({ overview: { doctor }, nowMs }: SectionProps): VNode {
 function Finding({ group }: { readonly group: readonly FindingRow[] }): VNode {
   const { health, code, object, services, message, evidence, fix, example } = group[0]!;
   const [service] = services;
-  const others = group.slice(1).map((one) => one.object);
+  const others = group.slice(1).map((row) => row.object);
   return (
     <article class={`finding ${health}`}>
       <header>

@@ -65,7 +65,7 @@ function cardsOf({ overview: { nodes, services, sessions }, nowMs }: SectionProp
       { node, services: [] as ServiceRow[], sessions: ofNode.get(node.name) ?? [] },
     ]),
   );
-  const rank = (one: ServiceRow): number => 2 * problemRank(one) - Number(isFresh(one, nowMs));
+  const rank = (row: ServiceRow): number => 2 * problemRank(row) - Number(isFresh(row, nowMs));
   for (const service of services.toSorted((a, b) => rank(a) - rank(b)))
     for (const owner of service.owners) cards.get(owner)?.services.push(service);
   return [...cards.values()];
@@ -76,7 +76,7 @@ function urgency({ node, services, sessions }: Card, nowMs: number): number {
   if (hasProblem(node)) return 3;
   const isNotable = services
     .slice(0, chipsOnCard)
-    .some((one) => hasProblem(one) || isFresh(one, nowMs));
+    .some((service) => hasProblem(service) || isFresh(service, nowMs));
   return isNotable || sessions.some(hasProblem) ? 2 : Number(services.length > 0);
 }
 
@@ -114,14 +114,14 @@ function uplinksOf(cards: readonly Card[], hasLayer2: boolean): Uplink[] {
   const sessions = cards
     .flatMap((card) => card.sessions)
     .sort((a, b) => problemRank(a) - problemRank(b));
-  const routers = [...new Map(sessions.map((one) => [one.peer, one])).values()]
+  const routers = [...new Map(sessions.map((session) => [session.peer, session])).values()]
     .slice(0, maxRouters)
     .sort((a, b) => byName(a.peer, b.peer))
     .map(({ peer, router, asn }) => ({
       name: peer,
       about: `${router} · AS ${asn}`,
       isRouter: true,
-      lines: cards.map((card) => card.sessions.find((one) => one.peer === peer)),
+      lines: cards.map((card) => card.sessions.find((session) => session.peer === peer)),
     }));
   const lines = cards.map(({ node }) =>
     node.state === "no speaker"
@@ -155,8 +155,8 @@ function Band({
   return (
     <div class="band" style={{ maxWidth: `${Math.max(cards.length, uplinks.length) * 400}px` }}>
       <div class="row">
-        {uplinks.map((one) => (
-          <UplinkBox key={one.name} {...one} />
+        {uplinks.map((uplink) => (
+          <UplinkBox key={uplink.name} {...uplink} />
         ))}
       </div>
       {wires.length > 0 && (
@@ -240,19 +240,19 @@ function Chips({ services, nowMs }: { services: readonly ServiceRow[]; nowMs: nu
   const left = services.length - chipsOnCard;
   return (
     <div class="chips">
-      {services.slice(0, chipsOnCard).map((one) => {
-        const move = isFresh(one, nowMs) ? one.move : undefined;
+      {services.slice(0, chipsOnCard).map((service) => {
+        const move = isFresh(service, nowMs) ? service.move : undefined;
         return (
           <OpenButton
-            key={one.name}
+            key={service.name}
             kind="service"
-            name={one.name}
-            class={`chip ${one.health} ${move ? "fresh" : ""}`}
+            name={service.name}
+            class={`chip ${service.health} ${move ? "fresh" : ""}`}
           >
-            <Mark health={one.health} />
-            <b>{one.addresses[0] ?? "no address"}</b>
-            <em>{hasProblem(one) ? one.state : one.protocol}</em>
-            <small>{one.name}</small>
+            <Mark health={service.health} />
+            <b>{service.addresses[0] ?? "no address"}</b>
+            <em>{hasProblem(service) ? service.state : service.protocol}</em>
+            <small>{service.name}</small>
             {move && (
               <small class="moved">
                 → from {move.from}, {ageText(nowMs - move.atMs)} ago

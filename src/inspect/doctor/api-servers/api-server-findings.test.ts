@@ -55,7 +55,7 @@ const explained = ({ objects }: World) =>
   explainService(viewCluster(objects, { namespace }).view, key, { namespace })!;
 
 function remove(world: World, object: Plain): void {
-  world.objects = world.objects.filter((one) => one !== object);
+  world.objects = world.objects.filter((otherObject) => otherObject !== object);
 }
 
 describe("the address of the API servers", () => {
@@ -81,7 +81,7 @@ describe("the address of the API servers", () => {
 
   it("DOC-39: asks for the policy Local where Kubernetes drops the hints", () => {
     const { world, service, slice } = withAddress();
-    for (const one of slice.endpoints) delete one.hints;
+    for (const endpoint of slice.endpoints) delete endpoint.hints;
     assert.match(found(world).join("\n"), /^DOC-39 .*kubectl patch .*Local.*$/);
     service.spec.externalTrafficPolicy = "Local";
     assert.deepEqual(found(world), []);
@@ -106,16 +106,19 @@ describe("the address of the API servers", () => {
   });
 
   const mistakes: [edit: (service: Plain) => unknown, RegExp][] = [
-    [(one) => (one.metadata.namespace = "shop"), /not in namespace metallb-system/],
-    [(one) => (one.spec.selector = { app: "api" }), /remove spec.selector/],
-    [(one) => (one.spec.type = "NodePort"), /set spec.type: LoadBalancer/],
-    [(one) => (one.metadata.annotations["metallb-ts/api-server"] = "yes"), /"yes" is neither/],
+    [(service) => (service.metadata.namespace = "shop"), /not in namespace metallb-system/],
+    [(service) => (service.spec.selector = { app: "api" }), /remove spec.selector/],
+    [(service) => (service.spec.type = "NodePort"), /set spec.type: LoadBalancer/],
+    [
+      (service) => (service.metadata.annotations["metallb-ts/api-server"] = "yes"),
+      /"yes" is neither/,
+    ],
   ];
   for (const [edit, expected] of mistakes) {
     it(`OWN-30: lint says ${expected.source}`, () => {
       const { world, service } = withAddress();
       edit(service);
-      assert.match(found(world).find((one) => one.startsWith("OWN-30")) ?? "", expected);
+      assert.match(found(world).find((finding) => finding.startsWith("OWN-30")) ?? "", expected);
     });
   }
 

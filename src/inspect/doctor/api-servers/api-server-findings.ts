@@ -30,10 +30,10 @@ export const apiServerChecks = [
         code: "DOC-39",
         title: "The address of the API servers has no endpoints, or would fail over slowly",
         needs: ["metallb"],
-        find: (one) =>
-          listsApiServers(one.cluster.view, one.service.key)
-            ? [...otherFamily(one), ...slowFailover(one)]
-            : [notFollowed(one)],
+        find: (facts) =>
+          listsApiServers(facts.cluster.view, facts.service.key)
+            ? [...otherFamily(facts), ...slowFailover(facts)]
+            : [notFollowed(facts)],
       },
     ],
   ),
@@ -46,13 +46,13 @@ function apiServerServices({
 }: ClusterFacts): readonly ServiceView[] {
   return [...view.services.values()]
     .map(viewService)
-    .filter((one) => (one.loadBalancerClass ?? "") === loadBalancerClass)
-    .filter((one) => asksForApiServers(one, namespace));
+    .filter((view) => (view.loadBalancerClass ?? "") === loadBalancerClass)
+    .filter((view) => asksForApiServers(view, namespace));
 }
 
 /** The API servers whose certificates matter. None if no Service is their address. */
 export function serversWithAddress(cluster: ClusterFacts): readonly ApiServer[] {
-  const hasAddress = apiServerServices(cluster).some((one) => addressesOf(one).length > 0);
+  const hasAddress = apiServerServices(cluster).some((service) => addressesOf(service).length > 0);
   return hasAddress ? apiServersOf(cluster.view) : [];
 }
 

@@ -11,7 +11,7 @@ function hintsOf(advertisement: BGPAdvertisement, ...peers: BGPPeer[]): string[]
   const items = [
     { apiVersion, kind: "IPAddressPool", ...pool("lan", { addresses: ["203.0.113.0/24"] }) },
     { apiVersion, kind: "BGPAdvertisement", ...advertisement },
-    ...peers.map((one) => ({ apiVersion: "metallb.io/v1beta2", kind: "BGPPeer", ...one })),
+    ...peers.map((peer) => ({ apiVersion: "metallb.io/v1beta2", kind: "BGPPeer", ...peer })),
   ];
   const text = JSON.stringify({ apiVersion: "v1", kind: "List", items });
   const options = { bgpType: undefined, namespace: "metallb-system" };
@@ -39,7 +39,7 @@ describe("a hint about BGP", () => {
   });
 
   it("HINT-21: reports a peer that is alone in its group", () => {
-    const inGroup = (one: BGPPeer) => withSettings(one, { "redundancy-group": "uplinks" });
+    const inGroup = (peer: BGPPeer) => withSettings(peer, { "redundancy-group": "uplinks" });
     assert.deepEqual(hintsOf(bgp("lan"), inGroup(inner), outer), [
       "HINT-21 metallb-ts/redundancy-group",
     ]);

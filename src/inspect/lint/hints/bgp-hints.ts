@@ -19,7 +19,9 @@ import type { Everything } from "./reference-hints.ts";
 export function bgpHints({ own, all, config, namespace }: Everything): readonly LintFinding[] {
   if (config === undefined) return [];
   const manifests = new Map(
-    own.flatMap((one) => (one.kind === "BGPPeer" ? [[metadataOf(one.object).name, one]] : [])),
+    own.flatMap((manifest) =>
+      manifest.kind === "BGPPeer" ? [[metadataOf(manifest.object).name, manifest]] : [],
+    ),
   );
   return [
     ...sameRouter(config.peers, manifests, namespace),
@@ -65,7 +67,7 @@ function advertisementsIn(
   pools: Config["pools"],
 ): readonly (readonly [Manifest, BgpAdvertisement])[] {
   const used = [...pools.values()].flatMap(({ bgpAdvertisements }) => bgpAdvertisements);
-  const byName = new Map(used.map((one) => [one.name, one]));
+  const byName = new Map(used.map((advertisement) => [advertisement.name, advertisement]));
   return own.flatMap((manifest) => {
     if (manifest.kind !== "BGPAdvertisement") return [];
     const advertisement = byName.get(metadataOf(manifest.object).name);
@@ -167,7 +169,9 @@ function localServices(
 ): readonly LintFinding[] {
   const aggregates = [...pools.values()].filter((pool) => lengthOf(pool) !== undefined);
   return aggregates.flatMap((pool) => {
-    const service = all.find((one) => one.kind === "Service" && isLocalIn(one, pool));
+    const service = all.find(
+      (manifest) => manifest.kind === "Service" && isLocalIn(manifest, pool),
+    );
     if (service === undefined) return [];
     const message = `pool "${pool.name}" is announced as /${lengthOf(pool)}, so routers send packets for this Service to nodes without an endpoint of it too, and these drop them`;
     const fix =

@@ -77,9 +77,9 @@ const switchWords = /^(?:[01tTfF]|true|TRUE|True|false|FALSE|False|)$/;
 
 /** PING-10: finds speakers whose setting for ping does not do what its author expects. */
 function pingHints(all: readonly Manifest[], namespace: string): readonly LintFinding[] {
-  return all.flatMap((one) => {
-    if (one.kind !== "DaemonSet") return [];
-    const containers = listAt(one.object, "spec", "template", "spec", "containers");
+  return all.flatMap((manifest) => {
+    if (manifest.kind !== "DaemonSet") return [];
+    const containers = listAt(manifest.object, "spec", "template", "spec", "containers");
     return containers.flatMap((container, index) => {
       const env = listAt(container, "env");
       const at = env.findLastIndex((entry) => fieldAt(entry, "name") === variable);
@@ -88,7 +88,7 @@ function pingHints(all: readonly Manifest[], namespace: string): readonly LintFi
       if (typeof value === "string" && (switchWords.test(value) || value.includes("$"))) return [];
       const effect =
         typeof value === "string" ? "the speakers do not start" : "Kubernetes refuses the object";
-      return hint(one, namespace, {
+      return hint(manifest, namespace, {
         code: "PING-10",
         path: `spec.template.spec.containers[${index}].env[${at}].value`,
         value,

@@ -13,21 +13,21 @@ interface Objects {
 
 export function nodeHints({ all, config }: Objects): readonly LintFinding[] {
   if (config === undefined) return [];
-  return all.flatMap((one) => {
-    if (one.kind !== "Node") return [];
-    return listAt(one.object, "status", "addresses").flatMap((entry, index) => {
+  return all.flatMap((manifest) => {
+    if (manifest.kind !== "Node") return [];
+    return listAt(manifest.object, "status", "addresses").flatMap((entry, index) => {
       const text = fieldAt(entry, "address");
       const address = typeof text === "string" ? parseAddress(text) : undefined;
       const pool = address && poolContaining(config, address);
       // Nodes may have their addresses from the same DHCP server.
       if (address === undefined || pool === undefined || pool.dhcp) return [];
       const path = `status.addresses[${index}].address`;
-      const object = `Node ${metadataOf(one.object).name}`;
+      const object = `Node ${metadataOf(manifest.object).name}`;
       const shown = formatAddress(address);
       const message = `pool "${pool.name}" holds ${shown}, which is the node's own address`;
       const fix = "leave the addresses of nodes out of the pool";
       const finding = { code: "HINT-4", severity: "warning", object, path, message, fix } as const;
-      return [placedIn(finding, one)];
+      return [placedIn(finding, manifest)];
     });
   });
 }

@@ -68,7 +68,7 @@ export function documentsOfFile({
   const parsed = parseDocuments(text, isKustomized);
   if ("problem" in parsed) return parsed;
   const documents = parsed.documents.filter(({ json }) => json !== null);
-  return documents.map((one) => traced(one.json, sourceAt(name, one.parsed)));
+  return documents.map((document) => traced(document.json, sourceAt(name, document.parsed)));
 }
 
 /** The same for YAML that is the text of a field. Positions are those in the file of the field. */

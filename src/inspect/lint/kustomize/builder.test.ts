@@ -38,7 +38,10 @@ function built(folder: Folder, field: string): Json | undefined {
   const [kind, ...keys] = field.split(".");
   const { clusters, findings } = readRepository(filesOf(folder));
   assert.deepEqual([findings, clusters.length], [[], 1]);
-  return fieldAt(clusters[0]?.manifests.find((one) => one.kind === kind)?.object, ...keys);
+  return fieldAt(
+    clusters[0]?.manifests.find((manifest) => manifest.kind === kind)?.object,
+    ...keys,
+  );
 }
 
 const addresses = "IPAddressPool.spec.addresses";

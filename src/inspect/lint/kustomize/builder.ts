@@ -118,7 +118,7 @@ export class Builder {
     const { manifests, findings, passedOver } = isKustomized
       ? this.#files.readKustomized(file)
       : this.#files.read(file);
-    const resources = manifests.map((one) => newResource(traced(one.object, one)));
+    const resources = manifests.map((manifest) => newResource(traced(manifest.object, manifest)));
     const isPartial = manifests.length === 0 && findings.length + passedOver.length > 0;
     return { ...nothingBuilt, resources, isPartial };
   }
@@ -127,8 +127,10 @@ export class Builder {
   #seemsOurs({ name, text, isFound, isAtTop }: ManifestFile): boolean {
     if (!isFound || isAtTop || /metal-?lb/i.test(text)) return true;
     const { tree } = this.#files;
-    const beside = (tree.names(folderOf(name)) ?? []).filter((one) => /\.ya?ml$/.test(one));
-    return beside.some((one) => looksOurs(tree.file(joinPath(folderOf(name), one))?.text ?? ""));
+    const beside = (tree.names(folderOf(name)) ?? []).filter((name) => /\.ya?ml$/.test(name));
+    return beside.some((sibling) =>
+      looksOurs(tree.file(joinPath(folderOf(name), sibling))?.text ?? ""),
+    );
   }
 
   #apply(spec: Traced, base: Built, layer: Layer): Built {
@@ -145,8 +147,8 @@ export class Builder {
     }
     layer.isPartial ||= built.isPartial;
     let resources = transform(built.resources, spec, layer);
-    for (const plugin of itemsAt(spec, "transformers").flatMap((one) =>
-      this.#plugins(one, layer),
+    for (const plugin of itemsAt(spec, "transformers").flatMap((entry) =>
+      this.#plugins(entry, layer),
     )) {
       const transformed = applyBuiltin(resources, plugin, layer);
       if (transformed === undefined) layer.skip(plugin, `the plugin ${textAt(plugin, "kind")}`);
@@ -154,14 +156,16 @@ export class Builder {
     }
     for (const entry of itemsAt(spec, "transformers"))
       resources = awaiting(resources, entry, layer);
-    const configurations = itemsAt(spec, "configurations").flatMap((one) => layer.documentsIn(one));
+    const configurations = itemsAt(spec, "configurations").flatMap((entry) =>
+      layer.documentsIn(entry),
+    );
     return {
       resources,
       isPartial: layer.isPartial,
       awaited: [...built.awaited, ...layer.awaited],
       nameReferences: [
         ...built.nameReferences,
-        ...configurations.flatMap((one) => itemsAt(one, "nameReference")),
+        ...configurations.flatMap((configuration) => itemsAt(configuration, "nameReference")),
       ],
       vars: [...built.vars, ...itemsAt(spec, "vars")],
     };
@@ -190,7 +194,7 @@ export class Builder {
       this.spend(stepsPerObject * part.resources.length);
       return {
         ...part,
-        resources: part.resources.filter((one) => isNew(one, { at, seen }, layer)),
+        resources: part.resources.filter((resource) => isNew(resource, { at, seen }, layer)),
       };
     });
     return joinBuilt([base, ...parts]);

@@ -28,7 +28,7 @@ export function generate(all: Resources, generator: Generator, context: StepCont
   const behavior = textAt(entry, "behavior");
   const { data, hasUnknownKeys } = dataOf(generator, context);
   const needsHash = ![options, partAt(entry, "options")].some(
-    (one) => partAt(one, "disableNameSuffixHash")?.json === true,
+    (options) => partAt(options, "disableNameSuffixHash")?.json === true,
   );
   context.spend(all.length);
   const old = all.find(({ ids }) => ids.some((id) => id.kind === kind && id.name === name));
@@ -40,7 +40,7 @@ export function generate(all: Resources, generator: Generator, context: StepCont
       needsHash: needsHash && old.needsHash === true,
       hasUnknownKeys: hasUnknownKeys || (behavior === "merge" && old.hasUnknownKeys === true),
     };
-    return all.map((one) => (one === old ? merged : one));
+    return all.map((resource) => (resource === old ? merged : resource));
   }
   const metadata = { name, ...(namespace !== "" && { namespace }) };
   const type = kind === "Secret" && { type: textAt(entry, "type") || "Opaque" };

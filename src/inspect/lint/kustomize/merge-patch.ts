@@ -56,16 +56,16 @@ function mergeList(
   keys: MergeKeys,
   key: string | undefined,
 ): Traced | undefined {
-  const isDirective = (one: Traced): boolean =>
-    textAt(one, "$patch") !== "" && partsOf(one).size === 1;
+  const isDirective = (item: Traced): boolean =>
+    textAt(item, "$patch") !== "" && partsOf(item).size === 1;
   const directive = textAt(itemsAt(patch).find(isDirective), "$patch");
-  const items = itemsAt(patch).filter((one) => !isDirective(one));
+  const items = itemsAt(patch).filter((item) => !isDirective(item));
   if (directive === "delete") return undefined;
   if (key === undefined || directive === "replace") return withItems(patch, items);
-  const identity = (one: Traced): string =>
-    `${textAt(one, key)} ${textAt(one, "protocol") || "TCP"}`;
-  const old = new Map(itemsAt(base).map((one) => [identity(one), one]));
-  const merged = items.flatMap((one) => mergePatch(old.get(identity(one)), one, keys) ?? []);
-  for (const one of items) old.delete(identity(one));
+  const identity = (item: Traced): string =>
+    `${textAt(item, key)} ${textAt(item, "protocol") || "TCP"}`;
+  const old = new Map(itemsAt(base).map((item) => [identity(item), item]));
+  const merged = items.flatMap((item) => mergePatch(old.get(identity(item)), item, keys) ?? []);
+  for (const item of items) old.delete(identity(item));
   return withItems(patch, [...merged, ...old.values()]);
 }

@@ -35,9 +35,11 @@ export function applyPatch(all: Resources, entry: Traced, context: StepContext):
       context.fault({ at: patch, message: "the patch has no kind or no metadata.name", fix });
     }
     const isChosen = selects ?? namedBy(patch, resources, context);
-    resources = resources.flatMap((one) => {
-      if (!isChosen(one)) return one;
-      return isJsonPatch ? withOperations(one, patch, context) : withMerged(one, patch, entry);
+    resources = resources.flatMap((resource) => {
+      if (!isChosen(resource)) return resource;
+      return isJsonPatch
+        ? withOperations(resource, patch, context)
+        : withMerged(resource, patch, entry);
     });
   }
   return awaiting(resources, partAt(entry, "path") ?? entry, context, selects);
@@ -78,11 +80,13 @@ function namedBy(
   patch: Traced,
   all: Resources,
   context: StepContext,
-): (one: KustomizeResource) => boolean {
+): (resource: KustomizeResource) => boolean {
   const id = resourceIdOf(patch);
-  const found = all.find(({ ids }) => ids.some((one) => isSameId(one, id)));
+  const found = all.find(({ ids }) => ids.some((otherId) => isSameId(otherId, id)));
   if (found === undefined) {
-    const near = all.find((one) => one.id.kind === id.kind && one.id.name === id.name);
+    const near = all.find(
+      (resource) => resource.id.kind === id.kind && resource.id.name === id.name,
+    );
     const fix =
       near === undefined
         ? "correct the name, or add the object to `resources`"
@@ -95,7 +99,7 @@ function namedBy(
       kind: id.kind,
     });
   }
-  return (one) => one === found;
+  return (resource) => resource === found;
 }
 
 const annotations = ["metadata", "annotations"];
@@ -116,8 +120,8 @@ function withOperations(
   for (const operation of itemsAt(patch)) {
     context.spend(10);
     const result = applyOperation(node, operation);
-    const isTooLarge = (one: Traced): boolean =>
-      textAt(operation, "op") === "copy" && formatJson(one.json).length > maxCopied;
+    const isTooLarge = (part: Traced): boolean =>
+      textAt(operation, "op") === "copy" && formatJson(part.json).length > maxCopied;
     if (typeof result !== "string" && !isTooLarge(result)) {
       node = result;
       continue;

@@ -11,18 +11,20 @@ export interface References {
 }
 
 export function finishBuild(all: Resources, { nameReferences, vars }: References): Resources {
-  let resources: Resources = all.map((one) => (one.needsHash ? withHash(one) : one));
+  let resources: Resources = all.map((resource) =>
+    resource.needsHash ? withHash(resource) : resource,
+  );
   for (const reference of new Set(nameReferences)) resources = withNewNames(resources, reference);
   if (vars.length === 0) return resources;
   const values = new Map(
-    vars.map((one) => [`$(${textAt(one, "name")})`, valueOfVar(resources, one)]),
+    vars.map((variable) => [`$(${textAt(variable, "name")})`, valueOfVar(resources, variable)]),
   );
   const filled = (text: string): string =>
     text.replace(/\$\(\w+\)/g, (name) => values.get(name) || name);
-  return resources.map((one) =>
+  return resources.map((resource) =>
     changed(
-      one,
-      mapTexts(one.node, (text) => valued(text, filled(textAt(text)))),
+      resource,
+      mapTexts(resource.node, (text) => valued(text, filled(textAt(text)))),
     ),
   );
 }

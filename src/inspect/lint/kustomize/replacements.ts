@@ -21,11 +21,14 @@ export function applyReplacements(all: Resources, entry: Traced, context: StepCo
   const path = partAt(entry, "path");
   const documents = path === undefined ? [entry] : context.documentsIn(path);
   let resources = path === undefined ? all : awaiting(all, path, context);
-  for (const one of documents.flatMap((it) => (Array.isArray(it.json) ? itemsAt(it) : [it]))) {
+  for (const replacement of documents.flatMap((it) =>
+    Array.isArray(it.json) ? itemsAt(it) : [it],
+  )) {
     const value =
-      partAt(one, "sourceValue") ?? sourceValue(resources, partAt(one, "source") ?? one, context);
+      partAt(replacement, "sourceValue") ??
+      sourceValue(resources, partAt(replacement, "source") ?? replacement, context);
     if (value === undefined) continue;
-    for (const target of itemsAt(one, "targets")) {
+    for (const target of itemsAt(replacement, "targets")) {
       context.spend(resources.length);
       const selects = selectorOf(partAt(target, "select") ?? target);
       const rejects = itemsAt(target, "reject").map(selectorOf);
@@ -76,7 +79,7 @@ function withoutSource(
 /** `a.[b.c].[name=x].0`: brackets keep dots together. */
 function stepsOf(fieldPath: string): readonly string[] {
   const steps = fieldPath.slice(0, 1000).match(/\[[^\]]*\]|(?:\\\.|[^.])+/g) ?? [];
-  return steps.map((one) => one.replace(/^\[([^=]*)\]$/, "$1").replaceAll("\\.", "."));
+  return steps.map((step) => step.replace(/^\[([^=]*)\]$/, "$1").replaceAll("\\.", "."));
 }
 
 /** The keys of all fields that the steps lead to. */

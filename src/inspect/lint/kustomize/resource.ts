@@ -106,7 +106,7 @@ function expressionsOf(text: string): readonly LabelExpression[] {
     const [, not, key = "", word = "", list = ""] =
       /^\s*(!?)\s*([^\s!=]*)\s*(==?|!=|in\b|notin\b)?\s*\(?([^)]*)/.exec(term) ?? [];
     if (word === "") return { key, operator: not ? "DoesNotExist" : "Exists" };
-    const values = list.split(",").map((one) => one.trim());
+    const values = list.split(",").map((item) => item.trim());
     return { key, operator: word === "!=" || word === "notin" ? "NotIn" : "In", values };
   });
 }

@@ -61,12 +61,12 @@ export function itemsAt(node: Traced | undefined, ...keys: readonly string[]): r
 }
 
 export function withItems(node: Traced, items: readonly Traced[]): Traced {
-  const parts = new Map(items.map((one, index) => [String(index), one]));
+  const parts = new Map(items.map((item, index) => [String(index), item]));
   return { ...node, json: items.map(({ json }) => json), parts };
 }
 
 export function withFields(node: Traced, parts: ReadonlyMap<string, Traced>): Traced {
-  const json = Object.fromEntries([...parts].map(([key, one]) => [key, one.json]));
+  const json = Object.fromEntries([...parts].map(([key, part]) => [key, part.json]));
   return { ...node, json, parts };
 }
 

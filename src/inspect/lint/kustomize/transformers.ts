@@ -20,7 +20,7 @@ export function transform(all: Resources, spec: Traced, context: StepContext): R
     itemsAt(spec, field).reduce((resources, entry) => step(resources, entry, context), from);
   const merged = each("patches", applyPatch, each("patchesStrategicMerge", applyPatch, all));
   context.spend(merged.length);
-  const named = merged.map((one) => withMetadata(one, spec));
+  const named = merged.map((resource) => withMetadata(resource, spec));
   const patched = each("patchesJson6902", applyPatch, named);
   return each("replacements", applyReplacements, patched).map(withTextAnnotations);
 }
@@ -46,8 +46,8 @@ function withMetadata(resource: KustomizeResource, spec: Traced): KustomizeResou
     addAll(["metadata", "labels"], pairs);
     if (hasSelectors && resource.id.kind === "Service") addAll(["spec", "selector"], pairs);
   };
-  for (const one of itemsAt(spec, "labels")) {
-    addLabels(partAt(one, "pairs"), partAt(one, "includeSelectors")?.json === true);
+  for (const entry of itemsAt(spec, "labels")) {
+    addLabels(partAt(entry, "pairs"), partAt(entry, "includeSelectors")?.json === true);
   }
   addLabels(partAt(spec, "commonLabels"), true);
   addAll(["metadata", "annotations"], partAt(spec, "commonAnnotations"));
@@ -112,14 +112,14 @@ export function applyBuiltin(
     return text === undefined ? [] : [[field, withItems(text, [text])] as const];
   });
   const spec = withFields(plugin, new Map(parts));
-  const kinds = itemsAt(plugin, "fieldSpecs").map((one) => textAt(one, "kind"));
+  const kinds = itemsAt(plugin, "fieldSpecs").map((spec) => textAt(spec, "kind"));
   const isOnlyUnset = partAt(plugin, "unsetOnly")?.json === true;
   if (!isOnlyUnset && (kinds.length === 0 || kinds.includes("")))
     return transform(all, spec, context);
-  return all.map((one) => {
+  return all.map((resource) => {
     const isChosen = isOnlyUnset
-      ? !textAt(one.node, "metadata", "namespace")
-      : kinds.includes(one.id.kind);
-    return isChosen ? withMetadata(one, spec) : one;
+      ? !textAt(resource.node, "metadata", "namespace")
+      : kinds.includes(resource.id.kind);
+    return isChosen ? withMetadata(resource, spec) : resource;
   });
 }

@@ -4,18 +4,18 @@ import type { LintReport } from "../lint-finding.ts";
 
 /** Every finding has all keys. Those that do not apply are null. */
 export function reportJson({ valid, findings, passedOver, notes = [] }: LintReport): string {
-  const rows = findings.map((one) => ({
-    code: one.code,
-    severity: one.severity,
-    object: one.object,
-    path: one.path,
-    value: one.value ?? null,
-    message: one.message,
-    fix: one.fix,
-    example: one.example ?? null,
-    file: one.file ?? null,
-    line: one.line ?? null,
-    column: one.column ?? null,
+  const rows = findings.map((finding) => ({
+    code: finding.code,
+    severity: finding.severity,
+    object: finding.object,
+    path: finding.path,
+    value: finding.value ?? null,
+    message: finding.message,
+    fix: finding.fix,
+    example: finding.example ?? null,
+    file: finding.file ?? null,
+    line: finding.line ?? null,
+    column: finding.column ?? null,
   }));
   return `${formatJson({ valid, findings: rows, passedOver, ...(notes.length > 0 && { notes }) })}\n`;
 }

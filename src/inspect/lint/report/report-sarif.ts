@@ -15,7 +15,7 @@ export function reportSarif({ findings, notes = [] }: LintReport, version: strin
     },
     ...(notes.length > 0 && { invocations: [invocationOf(notes)] }),
     columnKind: "utf16CodeUnits",
-    results: findings.map((one) => resultOf(one, codes)),
+    results: findings.map((finding) => resultOf(finding, codes)),
   };
   const $schema = "https://json.schemastore.org/sarif-2.1.0.json";
   return `${JSON.stringify({ $schema, version: "2.1.0", runs: [run] }, undefined, 2)}\n`;

@@ -17,12 +17,12 @@ export function reportText(
   const texts = new Map(files.map(({ name, text }) => [name, text]));
   const shown = new Map<string, ShownText>();
   const shownOf = (file: string): ShownText => {
-    const one = shown.get(file) ?? shownText(texts.get(file) ?? "");
-    shown.set(file, one);
-    return one;
+    const fileText = shown.get(file) ?? shownText(texts.get(file) ?? "");
+    shown.set(file, fileText);
+    return fileText;
   };
-  const lines = findings.flatMap((one) => [
-    ...findingLines(one, shownOf(one.file ?? ""), paint),
+  const lines = findings.flatMap((finding) => [
+    ...findingLines(finding, shownOf(finding.file ?? ""), paint),
     "",
   ]);
   const sum = [

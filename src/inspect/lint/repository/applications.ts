@@ -26,12 +26,12 @@ export interface Application {
 }
 
 /** What the object applies. A path that is not here is taken to be one of another repository. */
-export function applicationsOf(one: Manifest, tree: FileTree): readonly Application[] {
-  const { apiVersion, kind, file } = one;
+export function applicationsOf(manifest: Manifest, tree: FileTree): readonly Application[] {
+  const { apiVersion, kind, file } = manifest;
   const isFlux = kind === "Kustomization" && apiVersion.startsWith("kustomize.toolkit.fluxcd.io/");
   if (!isFlux && !(kind.startsWith("Application") && apiVersion.startsWith("argoproj.io/")))
     return [];
-  const node = traced(one.object, one);
+  const node = traced(manifest.object, manifest);
   const name = textAt(node, "metadata", "name");
   const spec = partAt(node, "spec", "template", "spec") ?? partAt(node, "spec") ?? node;
   const sources = isFlux ? [spec] : [partAt(spec, "source"), ...itemsAt(spec, "sources")];
@@ -61,7 +61,7 @@ function fluxDetails(spec: Traced): Details {
     ),
   };
   const given = Object.entries(fields).filter(
-    (one): one is [string, Traced] => one[1] !== undefined,
+    (entry): entry is [string, Traced] => entry[1] !== undefined,
   );
   return {
     isRecursive: true,
@@ -101,10 +101,10 @@ export function buildApplication(application: Application, building: Building): 
   const walk = { ...building, isKustomized: overlay !== undefined, seen: new Set<ManifestFile>() };
   const base = buildFolder(folder, isRecursive ? maxFolderDepth : 0, walk);
   const built = overlay === undefined ? base : building.builder.customize(base, overlay, folder);
-  const resources: Resources = finishBuild(built.resources, built).map((one) =>
-    textAt(one.node, "metadata", "namespace") === "" && one.id.kind !== "Namespace"
-      ? withNamespace(one, namespace)
-      : one,
+  const resources: Resources = finishBuild(built.resources, built).map((resource) =>
+    textAt(resource.node, "metadata", "namespace") === "" && resource.id.kind !== "Namespace"
+      ? withNamespace(resource, namespace)
+      : resource,
   );
   return { ...built, resources };
 }

@@ -57,7 +57,10 @@ export function clustersOf(units: readonly Unit[]): Clusters {
   if (units.length < 2) return { clusters: [clusterOf(only?.folder ?? "", units)], elsewhere: [] };
   const keyed = units.map((unit) => ({ unit, keys: keysOf(unit) }));
   const forks = forksOf(keyed);
-  const all = keyed.map((one) => ({ ...one, branches: branchesOf(one.unit, forks) }));
+  const all = keyed.map((candidate) => ({
+    ...candidate,
+    branches: branchesOf(candidate.unit, forks),
+  }));
   const seeds = all
     .filter(({ keys }) => keys.size > 0)
     .sort((a, b) => b.branches.size - a.branches.size);
@@ -66,18 +69,18 @@ export function clustersOf(units: readonly Unit[]): Clusters {
   for (const seed of seeds) {
     if (placed.has(seed.unit)) continue;
     const members = membersWith(seed, all, forks);
-    for (const one of members) placed.add(one);
+    for (const member of members) placed.add(member);
     found.push({ seed: seed.unit, members });
   }
   if (found.length === 0) return { clusters: [clusterOf("", units)], elsewhere: [] };
   const names = namesOf(found.map(({ seed }) => seed));
   const clusters = found.map(({ members }, index) => clusterOf(names[index] ?? "", members));
   clusters.sort((a, b) => (a.name < b.name ? -1 : 1));
-  return { clusters, elsewhere: units.filter((one) => !placed.has(one)) };
+  return { clusters, elsewhere: units.filter((unit) => !placed.has(unit)) };
 }
 
 function clusterOf(name: string, units: readonly Unit[]): ClusterFiles {
-  const isPartial = units.some((one) => one.isPartial && one.manifests.some(isConfiguration));
+  const isPartial = units.some((unit) => unit.isPartial && unit.manifests.some(isConfiguration));
   const awaited = units.flatMap(({ awaited = [], folder, manifests }) =>
     manifests.some(isConfiguration) || /metal-?lb/i.test(folder) ? awaited : [],
   );
@@ -121,7 +124,7 @@ function forksOf(all: readonly Omit<Candidate, "branches">[]): Forks {
       const other = last.get(key);
       last.set(key, unit);
       if (other === undefined || isNested(unit, other)) continue;
-      for (const one of [unit, other]) add(one, sharedLength(unit, other));
+      for (const member of [unit, other]) add(member, sharedLength(unit, other));
     }
   }
   return forks;
@@ -152,20 +155,22 @@ function membersWith(seed: Candidate, all: readonly Candidate[], forks: Forks): 
       const owner = owners.get(key);
       return owner !== undefined && (owner.isBuilt || unit.isBuilt || !isNested(owner, unit));
     });
-  const configured = all.filter((one) => one !== seed && one.keys.size > 0);
+  const configured = all.filter((candidate) => candidate !== seed && candidate.keys.size > 0);
   const ranked = configured.map((one) => ({ one, rank: sharedLength(seed.unit, one.unit) }));
-  for (const one of [seed, ...ranked.sort((a, b) => b.rank - a.rank).map((it) => it.one)]) {
-    if (!fits(one) || clashes(one)) continue;
-    members.add(one.unit);
-    for (const key of one.keys) owners.set(key, one.unit);
-    for (const [fork, name] of one.branches) {
+  for (const candidate of [seed, ...ranked.sort((a, b) => b.rank - a.rank).map((it) => it.one)]) {
+    if (!fits(candidate) || clashes(candidate)) continue;
+    members.add(candidate.unit);
+    for (const key of candidate.keys) owners.set(key, candidate.unit);
+    for (const [fork, name] of candidate.branches) {
       if (!chosen.has(fork)) for (const other of forks.get(fork) ?? []) others.add(other);
       chosen.set(fork, name);
       own.add(name);
     }
   }
   return all
-    .filter((one) => (one.keys.size > 0 ? members.has(one.unit) : fits(one)))
+    .filter((candidate) =>
+      candidate.keys.size > 0 ? members.has(candidate.unit) : fits(candidate),
+    )
     .map(({ unit }) => unit);
 }
 

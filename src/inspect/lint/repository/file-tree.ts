@@ -23,14 +23,14 @@ export function isKustomization({ name, text }: ManifestFile): boolean {
 }
 
 export function segmentsOf(path: string): readonly string[] {
-  return path.split(/[/\\]/).filter((one) => one !== "" && one !== ".");
+  return path.split(/[/\\]/).filter((segment) => segment !== "" && segment !== ".");
 }
 
 export function joinPath(folder: string, path: string): string {
   const kept: string[] = [];
-  for (const one of segmentsOf(`${folder}/${path}`)) {
-    if (one === ".." && (kept.at(-1) ?? "..") !== "..") kept.pop();
-    else kept.push(one);
+  for (const segment of segmentsOf(`${folder}/${path}`)) {
+    if (segment === ".." && (kept.at(-1) ?? "..") !== "..") kept.pop();
+    else kept.push(segment);
   }
   return `${folder.startsWith("/") ? "/" : ""}${kept.join("/")}` || ".";
 }
@@ -52,12 +52,12 @@ export function isBelowAny(path: string, folders: ReadonlySet<string>): boolean 
 }
 
 export function startsWith(all: readonly string[], first: readonly string[]): boolean {
-  return first.every((one, index) => one === all[index]);
+  return first.every((segment, index) => segment === all[index]);
 }
 
 /** A tree that has only the given files. */
 export function treeOf(files: readonly ManifestFile[]): FileTree {
-  const byPath = new Map(files.map((one) => [joinPath(one.name, ""), one]));
+  const byPath = new Map(files.map((file) => [joinPath(file.name, ""), file]));
   return {
     file: (path) => byPath.get(path),
     names: (folder) => {

@@ -47,14 +47,14 @@ export function readRepository(
   const { clusters, elsewhere } = clustersOf(withVariables(units.all).map(withoutOtherProducts));
   const unused = new Set(units.unused);
   const texts = [...new Set([...given, ...files.included])].filter(
-    (one) => !isKustomization(one) && (files.included.has(one) || !files.inputs.has(one)),
+    (file) => !isKustomization(file) && (files.included.has(file) || !files.inputs.has(file)),
   );
-  const findings = texts.flatMap((one) => {
-    const found = files.read(one).findings;
-    return unused.has(one) ? found.map(asWarning) : found;
+  const findings = texts.flatMap((text) => {
+    const found = files.read(text).findings;
+    return unused.has(text) ? found.map(asWarning) : found;
   });
-  const passedOver = texts.filter((one) => files.read(one).passedOver.length > 0);
-  const unapplied = units.unused.filter((one) => files.read(one).manifests.some(matters));
+  const passedOver = texts.filter((text) => files.read(text).passedOver.length > 0);
+  const unapplied = units.unused.filter((file) => files.read(file).manifests.some(matters));
   const notes = [
     ...gapNotes(files.gaps),
     ...note(
@@ -66,7 +66,7 @@ export function readRepository(
   return {
     clusters,
     elsewhere: elsewhere.flatMap(({ manifests }) => manifests),
-    unused: units.unused.map((one) => files.read(one).manifests.filter(isChecked)),
+    unused: units.unused.map((file) => files.read(file).manifests.filter(isChecked)),
     findings: [...findings, ...files.findings],
     passedOver: passedOver.map(({ name }) => name),
     notes,
@@ -90,8 +90,8 @@ function patchedBy(given: readonly ManifestFile[], tree: FileTree): readonly Man
   });
 }
 
-function matters(one: Manifest): boolean {
-  return isConfiguration(one) || isLoadBalancer(one);
+function matters(manifest: Manifest): boolean {
+  return isConfiguration(manifest) || isLoadBalancer(manifest);
 }
 
 /** Other products have kinds named `Node` or `Service` too, and Kustomize keeps local configuration to itself. */

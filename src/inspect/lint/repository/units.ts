@@ -51,23 +51,24 @@ export class Units {
     const { files } = building;
     const kustomizations = given.filter(isKustomization);
     const isComponent = ({ text }: ManifestFile): boolean => /^kind: *["']?Component\b/m.test(text);
-    const whole = kustomizations.filter((one) => !isComponent(one));
+    const whole = kustomizations.filter((kustomization) => !isComponent(kustomization));
     // Only the builds show which files are bases and patches.
-    for (const one of whole)
+    for (const file of whole)
       this.#noteFolders(
-        one,
-        this.#guarded(one.name, () => building.builder.build(one)),
+        file,
+        this.#guarded(file.name, () => building.builder.build(file)),
       );
-    const plain = given.filter((one) => !isKustomization(one));
+    const plain = given.filter((file) => !isKustomization(file));
     const applications = plain
-      .filter((one) => one.isFound && !files.inputs.has(one))
+      .filter((file) => file.isFound && !files.inputs.has(file))
       .flatMap((file) =>
-        files.read(file).manifests.flatMap((one) => applicationsOf(one, files.tree)),
+        files.read(file).manifests.flatMap((manifest) => applicationsOf(manifest, files.tree)),
       );
-    for (const one of applications
+    for (const application of applications
       .filter(isEntry)
       .sort((a, b) => a.folder.length - b.folder.length)) {
-      if (!this.all.some(({ folder }) => folder === one.folder)) this.#apply(one, undefined);
+      if (!this.all.some(({ folder }) => folder === application.folder))
+        this.#apply(application, undefined);
     }
     // Applications and components take their folders themselves, if anything leads to them.
     const targets = new Set(applications.map(({ folder }) => folder));
@@ -108,12 +109,17 @@ export class Units {
     const folders = new Set(
       [...new Set(resources.map(({ node }) => node.source.file))].map(folderOf),
     );
-    for (const one of folders.add(own)) {
+    for (const directory of folders.add(own)) {
       // A kustomization that failed altogether may name any file as a patch.
       const hasFailed =
-        one === own && isPartial && this.#building.files.findings.some(({ file }) => file === name);
-      if (isBelow(one, own))
-        this.#kustomized.set(one, isOurs || hasFailed || this.#kustomized.get(one) === true);
+        directory === own &&
+        isPartial &&
+        this.#building.files.findings.some(({ file }) => file === name);
+      if (isBelow(directory, own))
+        this.#kustomized.set(
+          directory,
+          isOurs || hasFailed || this.#kustomized.get(directory) === true,
+        );
     }
   }
 
@@ -125,12 +131,14 @@ export class Units {
   }
 
   #addRoots(kustomizations: readonly ManifestFile[]): void {
-    for (const one of kustomizations) {
-      if (!this.#isNew(one)) continue;
-      const built = this.#guarded(one.name, () => this.#building.builder.build(one));
+    for (const kustomization of kustomizations) {
+      if (!this.#isNew(kustomization)) continue;
+      const built = this.#guarded(kustomization.name, () =>
+        this.#building.builder.build(kustomization),
+      );
       const manifests = finishBuild(built.resources, built).map(manifestOfResource);
       this.#add({
-        ...topAt(folderOf(one.name)),
+        ...topAt(folderOf(kustomization.name)),
         manifests,
         isBuilt: true,
         isPartial: built.isPartial,
@@ -141,19 +149,21 @@ export class Units {
 
   /** A component that nothing uses is built only to learn which files are its own. */
   #addComponents(components: readonly ManifestFile[]): void {
-    for (const one of components.filter((it) => this.#isNew(it))) {
+    for (const component of components.filter((it) => this.#isNew(it))) {
       const base = { ...nothingBuilt, isPartial: true };
-      const built = this.#guarded(one.name, () => this.#building.builder.build(one, base));
+      const built = this.#guarded(component.name, () =>
+        this.#building.builder.build(component, base),
+      );
       const manifests = built.resources.map(manifestOfResource);
-      this.#add({ ...topAt(folderOf(one.name)), manifests, isBuilt: true, isPartial: true });
+      this.#add({ ...topAt(folderOf(component.name)), manifests, isBuilt: true, isPartial: true });
     }
   }
 
   /** The files that the user named are one unit. */
   #addFolders(plain: readonly ManifestFile[]): void {
     const { files } = this.#building;
-    for (const [folder, inside] of Map.groupBy(plain, (one) =>
-      one.isFound ? folderOf(one.name) : "",
+    for (const [folder, inside] of Map.groupBy(plain, (file) =>
+      file.isFound ? folderOf(file.name) : "",
     )) {
       const manifests = inside.flatMap((file) => {
         if (!this.#isNew(file)) return [];
@@ -175,9 +185,9 @@ export class Units {
 
   #add(unit: Unit): void {
     this.all.push(unit);
-    for (const one of unit.manifests) {
-      if (!one.isFound) continue;
-      for (const application of applicationsOf(one, this.#building.files.tree))
+    for (const manifest of unit.manifests) {
+      if (!manifest.isFound) continue;
+      for (const application of applicationsOf(manifest, this.#building.files.tree))
         this.#apply(application, unit);
     }
   }

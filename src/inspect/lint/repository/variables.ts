@@ -40,7 +40,10 @@ export function withVariables(units: readonly Unit[]): readonly Unit[] {
   return units.map((unit) => {
     if (!unit.variables) return unit;
     const variables = variablesOf(unit, stores);
-    return { ...unit, manifests: unit.manifests.map((one) => substituted(one, variables)) };
+    return {
+      ...unit,
+      manifests: unit.manifests.map((manifest) => substituted(manifest, variables)),
+    };
   });
 }
 
@@ -55,7 +58,7 @@ function variablesOf(unit: Unit, stores: ReadonlyMap<string, readonly Store[]>):
     );
     isComplete &&= store !== undefined;
     const fields = [store?.object["data"], store?.object["stringData"]].filter(isRecord);
-    for (const [key, value] of fields.flatMap((one) => Object.entries(one))) {
+    for (const [key, value] of fields.flatMap((field) => Object.entries(field))) {
       const isKnown =
         store?.kind === "ConfigMap" && typeof value !== "object" && !isEncrypted(value);
       values.set(key, isKnown ? String(value) : undefined);
@@ -68,7 +71,7 @@ function variablesOf(unit: Unit, stores: ReadonlyMap<string, readonly Store[]>):
 
 /** Each cluster has its own settings under the same name. Undefined if it is not clear which are meant. */
 function nearest(unit: Unit, stores: readonly Store[]): Manifest | undefined {
-  const ranked = stores.map((one) => ({ ...one, rank: nearness(unit, one.unit) }));
+  const ranked = stores.map((store) => ({ ...store, rank: nearness(unit, store.unit) }));
   const [first, second] = ranked.sort((a, b) => b.rank - a.rank);
   const isClear = first?.rank !== second?.rank || first?.manifest.file === second?.manifest.file;
   return isClear ? first?.manifest : undefined;
@@ -76,11 +79,12 @@ function nearest(unit: Unit, stores: readonly Store[]): Manifest | undefined {
 
 const switchKey = "kustomize.toolkit.fluxcd.io/substitute";
 
-function substituted(one: Manifest, variables: Variables): Manifest {
+function substituted(manifest: Manifest, variables: Variables): Manifest {
   const isOff = ["labels", "annotations"].some(
-    (field) => fieldAt(one.object, "metadata", field, switchKey) === "disabled",
+    (field) => fieldAt(manifest.object, "metadata", field, switchKey) === "disabled",
   );
-  if (isOff || !(isChecked(one) || /^(?:Secret|HelmRelease|Namespace)$/.test(one.kind))) return one;
+  if (isOff || !(isChecked(manifest) || /^(?:Secret|HelmRelease|Namespace)$/.test(manifest.kind)))
+    return manifest;
   const fill = (text: Traced): Traced => {
     const filled = textAt(text).replace(
       /\$?\$\{(\w+)(?::?[=-]([^${}]*))?\}/g,
@@ -94,7 +98,7 @@ function substituted(one: Manifest, variables: Variables): Manifest {
     const isWhole = /^\$\{[^}]*\}$/.test(textAt(text)) && !text.path.startsWith("metadata");
     return valued(text, isWhole ? asYaml(filled) : filled);
   };
-  return { ...one, ...manifestOfTraced(mapTexts(traced(one.object, one), fill)) };
+  return { ...manifest, ...manifestOfTraced(mapTexts(traced(manifest.object, manifest), fill)) };
 }
 
 /** Flux substitutes in the text of the object, so a value can be a number or a list. */

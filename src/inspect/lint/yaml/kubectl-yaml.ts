@@ -44,7 +44,7 @@ function firstError(documents: readonly Document.Parsed[], text: string): YAMLEr
     code === "BAD_DQ_ESCAPE"
       ? text.startsWith("\\'", at)
       : message.startsWith("Comments must be separated");
-  return documents.flatMap(({ errors }) => errors).find((one) => !isTaken(one));
+  return documents.flatMap(({ errors }) => errors).find((error) => !isTaken(error));
 }
 
 const marks: ReadonlySet<string> = new Set([CST.DOCUMENT, CST.FLOW_END, CST.SCALAR]);

@@ -55,7 +55,7 @@ export function readDhcp(
   checkShape(pool, range, report);
   const taken = range.flatMap(({ prefixes }) => prefixes);
   const isApart = ({ prefixes }: PoolEntry): boolean =>
-    !prefixes.some((one) => taken.some((other) => prefixesOverlap(one, other)));
+    !prefixes.some((prefix) => taken.some((other) => prefixesOverlap(prefix, other)));
   return { range, all: [...range, ...pool.entries.filter(isApart)] };
 }
 

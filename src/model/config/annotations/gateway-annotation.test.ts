@@ -25,7 +25,9 @@ const naming = (gateway: string, name = "a", spec: Parameters<typeof l2>[1] = {}
 function read(given: Partial<ResourceSet>): { gateways: string; warnings: string } {
   const resources = { pools, nodes, ...given };
   const named = gatewaysOf(configOf(resources).pools.get("dmz")!);
-  const findings = findingsOf(resources).map((one) => `${one.code} ${one.object}: ${one.message}`);
+  const findings = findingsOf(resources).map(
+    (finding) => `${finding.code} ${finding.object}: ${finding.message}`,
+  );
   return {
     gateways: named.map(({ address }) => formatAddress(address)).join(" "),
     warnings: findings.join("\n"),

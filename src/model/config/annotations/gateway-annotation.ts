@@ -62,7 +62,7 @@ export function readGateways(
   if (value === undefined) return {};
   const gateways: IpAddress[] = [];
   const entries = typeof value === "string" ? value.split(",") : [JSON.stringify(value)];
-  for (const entry of entries.map((one) => one.trim())) {
+  for (const entry of entries.map((entry) => entry.trim())) {
     const address = parseAddress(entry);
     const isSecond = gateways.some(({ family }) => family === address?.family);
     if (address !== undefined && isUnicast(address) && !isSecond) {
@@ -110,9 +110,9 @@ export function checkGateways(
         const message = `the gateway ${text} is an address of pool "${pool.name}", so a Service may get it`;
         warn(message, "take it out of the pool, or name the router's own address");
       }
-      const all = gatewaysOf(pool).filter((one) => one.address.family === address.family);
-      const own = all.find((one) => one.advertisement === advertisement.title);
-      const other = own && all.find((one) => disagree(one, own));
+      const all = gatewaysOf(pool).filter((gateway) => gateway.address.family === address.family);
+      const own = all.find((gateway) => gateway.advertisement === advertisement.title);
+      const other = own && all.find((gateway) => disagree(gateway, own));
       if (other === undefined) continue;
       warn(
         `${other.advertisement} names the gateway ${formatAddress(other.address)} for pool "${pool.name}", which counts instead of ${text} where a node has both on one interface`,
@@ -122,10 +122,11 @@ export function checkGateways(
   }
 }
 
-function disagree(one: NamedGateway, other: NamedGateway): boolean {
+function disagree(gateway: NamedGateway, other: NamedGateway): boolean {
   const meet = (a: NodeNames, b: NodeNames): boolean => !a || !b || !a.isDisjointFrom(b);
   const lists = ["nodes", "interfaces", "peers"] as const;
   return (
-    !isSameAddress(one.address, other.address) && lists.every((key) => meet(one[key], other[key]))
+    !isSameAddress(gateway.address, other.address) &&
+    lists.every((key) => meet(gateway[key], other[key]))
   );
 }

@@ -110,9 +110,9 @@ function unknownName(
 
 /** The prefix does not count, as it would make all short names look alike. Users also write `prepend` for `as-path-prepend`. */
 function meantName(name: string, known: readonly string[]): string | undefined {
-  const [given = "", ...names] = [name, ...known].map((one) => one.slice(prefix.length));
+  const [given = "", ...names] = [name, ...known].map((fullName) => fullName.slice(prefix.length));
   const words = new Set(given.toLowerCase().split(/[-_.]/));
-  const related = names.filter((one) => one.split("-").some((word) => words.has(word)));
+  const related = names.filter((name) => name.split("-").some((word) => words.has(word)));
   const meant = nearestName(given, names) ?? (related.length === 1 ? related[0] : undefined);
   return meant && `${prefix}${meant}`;
 }

@@ -59,7 +59,7 @@ describe("annotations about the owner of an address", () => {
     const lan = config!.pools.get("lan")!;
     assert.deepEqual([lan.spread, lan.l2Advertisements[0]!.preempt], [undefined, undefined]);
     assert.deepEqual(
-      findings.map((one) => `${one.severity} ${one.code} ${findingText(one)}`),
+      findings.map((finding) => `${finding.severity} ${finding.code} ${findingText(finding)}`),
       [
         'warning OWN-3 IPAddressPool metallb-system/lan, metadata.annotations.metallb-ts/spread: "even" is not ' +
           '"bounded", so the annotation has no effect; write "bounded", or no such annotation',

@@ -45,7 +45,7 @@ describe("annotations of a BGPAdvertisement", () => {
         const { values, findings } = compiled({ ...all, [name]: text });
         assert.deepEqual(values, compiled(all).values.with(at, undefined));
         assert.deepEqual(
-          findings.map((one) => [one.code, one.severity, one.path, one.value]),
+          findings.map((finding) => [finding.code, finding.severity, finding.path, finding.value]),
           [[code, "warning", `metadata.annotations.metallb-ts/${name}`, text]],
         );
       }
@@ -81,7 +81,7 @@ describe("annotations of a BGPAdvertisement", () => {
   it("OWN-9: one on another kind of object is told where it belongs", () => {
     const med = { med: "1" };
     const misplaced = {
-      pools: pools.map((one) => withSettings(one, med)),
+      pools: pools.map((pool) => withSettings(pool, med)),
       peers: [withSettings(peer("tor"), med)],
       l2Advertisements: [withSettings(l2("a"), med)],
       bfdProfiles: [withSettings(bfd("a"), med)],

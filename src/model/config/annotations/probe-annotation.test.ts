@@ -31,7 +31,7 @@ describe("the annotation metallb-ts/probe", () => {
     const { probe, findings } = compiled("yes");
     assert.equal(probe, undefined);
     assert.deepEqual(
-      findings.map((one) => `${one.severity} ${one.code} ${findingText(one)}`),
+      findings.map((finding) => `${finding.severity} ${finding.code} ${findingText(finding)}`),
       [
         "warning OWN-4 IPAddressPool metallb-system/lan, metadata.annotations.metallb-ts/probe: " +
           '"yes" is neither "true" nor "false", so the annotation has no effect; write "true" or "false", in quotes',

@@ -52,7 +52,7 @@ export function compileAdvertisement(
 ): BgpAdvertisement {
   // 0.9.5 has one length for both families, so it refuses a list for most pools with IPv6 addresses.
   const isFirst = (prefix: Prefix) => prefix.family === 4 || generation === "0.9.5";
-  const [first, others] = [prefixes.filter(isFirst), prefixes.filter((one) => !isFirst(one))];
+  const [first, others] = [prefixes.filter(isFirst), prefixes.filter((prefix) => !isFirst(prefix))];
   const [length, lengthV6] = [raw["aggregation-length"], raw["aggregation-length-v6"]];
   checkLength(32, length, first, faults);
   checkLength(128, lengthV6, others, faults);

@@ -43,14 +43,14 @@ export function compileConfigMapCommunities(
   aliases: ConfigMapAliases,
   faults: Faults,
 ): number[] {
-  const communities = raw.map((one) => {
-    const text = one.value ?? "";
+  const communities = raw.map((entry) => {
+    const text = entry.value ?? "";
     const community = aliases.get(text) ?? parseStandard(text);
     if (community === undefined) {
       const problem = `"${text}" is neither an alias of bgp-communities nor a community`;
       const meant = intendedCommunity(text);
       const intended = meant === undefined ? `define the alias, or ${fix}` : `write ${meant}`;
-      faults.add("bad-community", one, problem, intended);
+      faults.add("bad-community", entry, problem, intended);
     }
     return community ?? 0;
   });

@@ -227,10 +227,15 @@ address-pools:
       fc.property(text, (document) => {
         const result = compileConfigMap(document);
         if (result.ok) return;
-        for (const one of result.findings) {
-          assert.match(one.code, /^LC-\d+$/);
-          assert.ok(one.fix !== "" && one.line !== undefined && one.column !== undefined);
-          assert.ok(!JSON.stringify([one.message, one.value]).includes(secret), one.message);
+        for (const finding of result.findings) {
+          assert.match(finding.code, /^LC-\d+$/);
+          assert.ok(
+            finding.fix !== "" && finding.line !== undefined && finding.column !== undefined,
+          );
+          assert.ok(
+            !JSON.stringify([finding.message, finding.value]).includes(secret),
+            finding.message,
+          );
         }
       }),
       { numRuns: 300 },

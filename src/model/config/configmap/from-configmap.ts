@@ -42,7 +42,7 @@ export function compileConfigMap(text: string, options: ConfigMapOptions = {}): 
   const config = read.value && compileFields(read.value, generation, { object, faults, warnings });
   const [error] = faults.errors;
   if (config !== undefined && error === undefined) return { ok: true, config, warnings };
-  const findings = faults.errors.map((one) => findingOf(one, object));
+  const findings = faults.errors.map((error) => findingOf(error, object));
   return { ok: false, error: error as ConfigError, findings };
 }
 
@@ -68,7 +68,7 @@ function compileFields(
   const odd: LocatedWarning[] = [];
   const context = { aliases, generation, faults, warnings: odd };
   const pools = compileConfigMapPools(raw["address-pools"].value, context);
-  warnings.push(...odd.map((one) => warningOf(one, object)));
+  warnings.push(...odd.map((warning) => warningOf(warning, object)));
   return { generation: "legacy", pools, peers, ...(bfdProfiles.size > 0 && { bfdProfiles }) };
 }
 

@@ -49,13 +49,16 @@ export function readLegacyDocument(text: string, name: string): LegacyDocumentRe
   if (value !== undefined && faults.errors.length === 0) {
     return { ok: true, document: plain(value) as LegacyDocument };
   }
-  return { ok: false, findings: faults.errors.map((one) => findingOf(one, `ConfigMap ${name}`)) };
+  return {
+    ok: false,
+    findings: faults.errors.map((error) => findingOf(error, `ConfigMap ${name}`)),
+  };
 }
 
 function plain(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(plain);
-  if (value instanceof Map) return new Map([...value].map(([key, one]) => [key, plain(one)]));
+  if (value instanceof Map) return new Map([...value].map(([key, item]) => [key, plain(item)]));
   if (typeof value !== "object" || value === null) return value;
   if ("location" in value && "value" in value) return plain(value.value);
-  return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, plain(one)]));
+  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, plain(item)]));
 }

@@ -23,14 +23,16 @@ export function compileNodeSelector(raw: RawSelector, faults: Faults): Selector 
     checkLabelValue(value, faults);
     requirements.push({ key, operator: "In", values: [value.value] });
   }
-  const expressions = raw["match-expressions"].value.map((one) => compileExpression(one, faults));
+  const expressions = raw["match-expressions"].value.map((expression) =>
+    compileExpression(expression, faults),
+  );
   return [...requirements, ...expressions];
 }
 
 function compileExpression({ value: raw, location }: RawExpression, faults: Faults): Requirement {
   const key = raw.key.value ?? "";
   checkLabelKey({ value: key, location: raw.key.location }, faults);
-  const operator = operators.find((one) => one === raw.operator.value);
+  const operator = operators.find((operator) => operator === raw.operator.value);
   const values = raw.values.value.map(({ value = "", location }) => ({ value, location }));
   if (operator === undefined) {
     const problem = `unknown operator "${raw.operator.value ?? ""}"`;

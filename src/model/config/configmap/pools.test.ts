@@ -152,8 +152,8 @@ describe("a pool", () => {
     fc.assert(
       fc.property(fc.array(prefixes, { maxLength: 12 }), (list) => {
         const entries = list.map((prefix) => ({ prefix }));
-        const laterIndex = list.findIndex((one, index) =>
-          list.slice(0, index).some((other) => overlaps(other, one)),
+        const laterIndex = list.findIndex((prefix, index) =>
+          list.slice(0, index).some((other) => overlaps(other, prefix)),
         );
         const found = findOverlaps(entries)[0];
         assert.equal(found?.later, entries[laterIndex]);
@@ -263,18 +263,18 @@ describe("BGP advertisements", () => {
     assert.ok(result.ok);
     const lengths = result.config.pools
       .get("t")
-      ?.bgpAdvertisements.map((one) => one.aggregationLengthV6);
+      ?.bgpAdvertisements.map((advertisement) => advertisement.aggregationLengthV6);
     assert.deepEqual(lengths, [64, 128]);
     assert.equal(late("[{aggregation-length-v6: 63}]").ok, false);
     assert.equal(late("[{aggregation-length-v6: 129}]").ok, false);
   });
 
   it("LC-11: localpref and communities are kept", () => {
-    const [one] = advertised(
+    const [advertisement] = advertised(
       "[{localpref: 4294967295, communities: ['1:2', '65535:65535', '1:2']}]",
     );
-    assert.equal(one?.localPref, 4294967295);
-    assert.deepEqual(one.communities, [65538, 0xffffffff]);
+    assert.equal(advertisement?.localPref, 4294967295);
+    assert.deepEqual(advertisement.communities, [65538, 0xffffffff]);
     assert.equal(refused("[{localpref: 4294967296}]").code, "wrong-size");
   });
 

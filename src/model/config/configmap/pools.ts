@@ -158,7 +158,9 @@ function compileProtocol(
     const fix = meant === undefined ? protocolFix : `write ${meant}`;
     faults.add("unknown-protocol", raw.protocol, `unknown protocol "${protocol}"`, fix);
   }
-  const list = advertisements.value.map((one) => compileAdvertisement(one.value, context));
+  const list = advertisements.value.map((advertisement) =>
+    compileAdvertisement(advertisement.value, context),
+  );
   const bgpAdvertisements = list.length > 0 ? list : [implicitAdvertisement];
   return { protocol: "bgp", l2Advertisements: [], bgpAdvertisements };
 }

@@ -67,7 +67,7 @@ export function refuseEchoWithIpv6(
       for (const peer of echoing.values()) {
         if (reached?.has(peer.name) === false) continue;
         echoing.delete(peer.name);
-        const object = peers.objects.find((one) => nameOf(one) === peer.name) as BGPPeer;
+        const object = peers.objects.find((object) => nameOf(object) === peer.name) as BGPPeer;
         const message =
           `the BFD profile "${peer.bfdProfile}" has echo mode, which IPv6 does not allow, but ` +
           `BGPAdvertisement "${name}" advertises the IPv6 addresses of pool "${pool.name}" here`;

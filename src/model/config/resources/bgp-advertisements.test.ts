@@ -27,7 +27,7 @@ const faults = (spec: Spec, pools = [v4, v6, dual]): string[] =>
   );
 const attached = (spec: Spec) => {
   const { pools } = configOf({ pools: [v4, v6, dual], nodes, bgpAdvertisements: [bgp("w", spec)] });
-  return [...pools.values()].filter((one) => one.bgpAdvertisements.length > 0);
+  return [...pools.values()].filter((pool) => pool.bgpAdvertisements.length > 0);
 };
 
 describe("a BGPAdvertisement", () => {
@@ -65,12 +65,18 @@ describe("a BGPAdvertisement", () => {
     assert.deepEqual(others, []);
     const {
       name,
-      bgpAdvertisements: [one, ...more],
+      bgpAdvertisements: [advertisement, ...more],
     } = only as NonNullable<typeof only>;
     assert.deepEqual([name, more], ["a", []]);
-    assert.deepEqual([one?.aggregationLength, one?.aggregationLengthV6], [24, 64]);
-    assert.deepEqual([one?.localPref, one?.peers], [4294967295, new Set(["p", "ghost"])]);
-    assert.deepEqual(one?.nodes, new Set(["n2"]));
+    assert.deepEqual(
+      [advertisement?.aggregationLength, advertisement?.aggregationLengthV6],
+      [24, 64],
+    );
+    assert.deepEqual(
+      [advertisement?.localPref, advertisement?.peers],
+      [4294967295, new Set(["p", "ghost"])],
+    );
+    assert.deepEqual(advertisement?.nodes, new Set(["n2"]));
   });
 
   it("CFG-34, TV-47, CFG-40, CFG-2: repeats are reported list by list before anything else", () => {
@@ -170,12 +176,12 @@ describe("aggregation lengths", () => {
 });
 
 describe("local preferences", () => {
-  const pair = (one: Spec, two: Spec, { pools = [v4], known = nodes } = {}): string[] =>
+  const pair = (spec: Spec, two: Spec, { pools = [v4], known = nodes } = {}): string[] =>
     faultsOf({
       pools,
       nodes: known,
       bgpAdvertisements: [
-        bgp("v", { localPref: 100, ...one }),
+        bgp("v", { localPref: 100, ...spec }),
         bgp("w", { localPref: 200, ...two }),
       ],
     });

@@ -76,7 +76,9 @@ function checkCommunities(
   const count = advertisement.communities.length + advertisement.largeCommunities.length;
   if ((count === 0 && !hasPathSettings(advertisement)) || reported.has("communities")) return;
   const others =
-    pool?.bgpAdvertisements.filter((one) => haveEqualLengths(one, advertisement, pool)) ?? [];
+    pool?.bgpAdvertisements.filter((otherAdvertisement) =>
+      haveEqualLengths(otherAdvertisement, advertisement, pool),
+    ) ?? [];
   const problem = communitiesProblem([advertisement, ...others]);
   if (problem === undefined) return;
   reported.add("communities");

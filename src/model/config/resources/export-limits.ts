@@ -42,7 +42,7 @@ function readLimit(
 ): ((pool: Pool) => BgpAdvertisement[]) | undefined {
   const spec = new Fields(object.spec, "spec", new ObjectReport(""), "");
   const all = compileCommunities(spec.words("communities"), context.aliases, spec).communities;
-  const communities = all.filter((one) => limiting.has(one));
+  const communities = all.filter((node) => limiting.has(node));
   if (communities.length === 0) return undefined;
   const pools = selected(spec, "ipAddressPoolSelectors", context.poolLabels, "ipAddressPools");
   const nodes = selected(spec, "nodeSelectors", context.nodes);
@@ -50,12 +50,14 @@ function readLimit(
   const lengths = readLengths(spec, false);
   return ({ name, prefixes, bgpAdvertisements }) =>
     (pools?.has(name) === false ? [] : bgpAdvertisements)
-      .filter((one) => prefixes.some(({ family }) => hasLength(one, lengths, family)))
-      .map((one) => ({
-        ...one,
+      .filter((advertisement) =>
+        prefixes.some(({ family }) => hasLength(advertisement, lengths, family)),
+      )
+      .map((advertisement) => ({
+        ...advertisement,
         communities,
-        nodes: both(one.nodes, nodes),
-        peers: both(one.peers, peers),
+        nodes: both(advertisement.nodes, nodes),
+        peers: both(advertisement.peers, peers),
       }));
 }
 
@@ -81,14 +83,14 @@ function selected(spec: Fields, key: string, index: LabelIndex, namesKey?: strin
 function both(a: Names, b: Names): Names {
   return a === undefined || b === undefined
     ? (a ?? b)
-    : new Set([...a].filter((one) => b.has(one)));
+    : new Set([...a].filter((node) => b.has(node)));
 }
 
 function hasLength(
-  one: BgpAdvertisement,
+  advertisement: BgpAdvertisement,
   lengths: ReturnType<typeof readLengths>,
   family: 4 | 6,
 ): boolean {
   const key = family === 4 ? "aggregationLength" : "aggregationLengthV6";
-  return one[key] === lengths[key];
+  return advertisement[key] === lengths[key];
 }

@@ -101,7 +101,7 @@ describe("the compilation of resources", () => {
     assert.deepEqual([peers, bfdProfiles], [[], undefined]);
     assert.ok(
       [...pools.values()].every(
-        (one) => one.bgpAdvertisements.length + one.l2Advertisements.length === 0,
+        (pool) => pool.bgpAdvertisements.length + pool.l2Advertisements.length === 0,
       ),
     );
     const communities = [community("c", { x: "oops" })];
@@ -280,7 +280,7 @@ describe("any resources", () => {
       "x",
     );
     const zone = fc.constantFrom("a", "b").map(inZone);
-    const byName = { selector: (one: { metadata: { name: string } }) => one.metadata.name };
+    const byName = { selector: (object: { metadata: { name: string } }) => object.metadata.name };
     const pools = fc.uniqueArray(
       fc
         .tuple(name, fc.array(entry, { maxLength: 2 }))

@@ -66,20 +66,20 @@ function readSession(peer: BGPPeer, nodes: LabelIndex, report: ObjectReport): Se
   };
 }
 
-function findConflict(one: Session, other: Session) {
+function findConflict(session: Session, other: Session) {
   const others = `of BGPPeer "${other.name}", which may run on the same node`;
-  if (one.routerId !== other.routerId) {
-    const message = `the router ID "${one.routerId}" differs from "${other.routerId}" ${others}`;
+  if (session.routerId !== other.routerId) {
+    const message = `the router ID "${session.routerId}" differs from "${other.routerId}" ${others}`;
     const fix = "give both the same routerID, or keep them apart with nodeSelectors";
     return { path: "spec.routerID", message, fix };
   }
-  if (one.identity === other.identity) {
-    const message = `address and VRF (${one.identity.trimEnd()}) are those ${others}`;
+  if (session.identity === other.identity) {
+    const message = `address and VRF (${session.identity.trimEnd()}) are those ${others}`;
     const fix = "remove one of the two, or keep them apart with nodeSelectors";
     return { path: "spec.peerAddress", message, fix };
   }
-  if (one.asn !== other.asn && one.vrf === other.vrf) {
-    const message = `the local ASN ${one.asn} differs from ${other.asn} ${others}`;
+  if (session.asn !== other.asn && session.vrf === other.vrf) {
+    const message = `the local ASN ${session.asn} differs from ${other.asn} ${others}`;
     const fix = "give both the same myASN, or keep them apart with nodeSelectors or VRFs";
     return { path: "spec.myASN", message, fix };
   }

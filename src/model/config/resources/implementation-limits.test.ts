@@ -25,7 +25,9 @@ describe("FRR", () => {
     const peers = specs.map((spec, index) => {
       return peer(`p${index}`, { peerAddress: `192.0.2.${index}`, ...spec });
     });
-    return faultsOf({ peers, nodes }, { bgpType: "frr" }).map((one) => one.replace("BGPPeer ", ""));
+    return faultsOf({ peers, nodes }, { bgpType: "frr" }).map((fault) =>
+      fault.replace("BGPPeer ", ""),
+    );
   };
   const one = { peerAddress: "192.0.2.1" };
   const [a, b] = [{ nodeSelectors: [inZone("a")] }, { nodeSelectors: [inZone("b")] }];

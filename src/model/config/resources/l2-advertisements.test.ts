@@ -19,7 +19,7 @@ const attached = (...specs: Spec[]) => {
   const l2Advertisements = specs.map((spec, index) => l2(`l${index}`, spec));
   const config = configOf({ pools, nodes, l2Advertisements });
   const entries = [...config.pools].map(([name, { l2Advertisements: list }]) => {
-    return [name, list.map((one) => one.name)] as const;
+    return [name, list.map((advertisement) => advertisement.name)] as const;
   });
   return Object.fromEntries(entries.filter(([, list]) => list.length > 0));
 };

@@ -83,9 +83,9 @@ function compilePreference(
   nodes: LabelIndex,
 ): ReadonlyMap<string, number> {
   const scores = new Map<string, number>();
-  for (const one of spec.objects("preferredNodeSelectors")) {
-    const weight = one.integer("weight", 1, 100) ?? 0;
-    const selector = compileOneSelector(one.inner("preference"));
+  for (const object of spec.objects("preferredNodeSelectors")) {
+    const weight = object.integer("weight", 1, 100) ?? 0;
+    const selector = compileOneSelector(object.inner("preference"));
     if (selector === undefined) continue;
     for (const node of nodes.namesMatching([selector])) {
       if (eligible?.has(node) === false) continue;

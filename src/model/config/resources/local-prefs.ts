@@ -49,7 +49,9 @@ export class LocalPrefs {
   ): BgpAdvertisement | undefined {
     for (const [localPref, others] of byPref) {
       if (localPref === advertisement.localPref) continue;
-      const conflicting = others.find((one) => this.#mayCoincide(advertisement, one, pool));
+      const conflicting = others.find((otherAdvertisement) =>
+        this.#mayCoincide(advertisement, otherAdvertisement, pool),
+      );
       if (conflicting !== undefined) return conflicting;
     }
     return undefined;

@@ -135,7 +135,10 @@ function refuseLargeCommunities(resources: ResourceSet, findings: FindingList): 
   for (const community of resources.communities) {
     const report = findings.begin("Community", community);
     const aliases = unreported(community?.spec).objects("communities");
-    const values = aliases.map((one) => ({ text: one.text("value"), path: one.pathOf("value") }));
+    const values = aliases.map((alias) => ({
+      text: alias.text("value"),
+      path: alias.pathOf("value"),
+    }));
     refuseLarge(values, report);
   }
 }

@@ -85,7 +85,7 @@ describe("a BGPPeer", () => {
       vrf: "red",
       dualStackAddressFamily: true,
     });
-    const texts = [routerId, sourceAddress, address].map((one) => one && formatAddress(one));
+    const texts = [routerId, sourceAddress, address].map((ip) => ip && formatAddress(ip));
     assert.deepEqual(texts, ["10.0.0.1", "192.0.2.9", "2001:db8::1"]);
     assert.deepEqual(rest, {
       name: "p",

@@ -26,7 +26,7 @@ export class PoolCache {
   /** Whether exactly these pools were found not to overlap last time. */
   areDisjoint(pools: readonly (readonly PoolEntry[])[]): boolean {
     const known = this.#disjoint;
-    return known.length === pools.length && known.every((one, index) => one === pools[index]);
+    return known.length === pools.length && known.every((pool, index) => pool === pools[index]);
   }
 
   setDisjoint(pools: readonly (readonly PoolEntry[])[]): void {

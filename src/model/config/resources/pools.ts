@@ -104,7 +104,10 @@ function narrowestBlocks(entries: readonly PoolEntry[]): Record<Family, Block | 
   for (const entry of entries) {
     const [first, ...rest] = entry.prefixes;
     if (first === undefined) continue;
-    const prefix = rest.reduce((widest, one) => (one.bits < widest.bits ? one : widest), first);
+    const prefix = rest.reduce(
+      (widest, prefix) => (prefix.bits < widest.bits ? prefix : widest),
+      first,
+    );
     const known = narrowest[prefix.family];
     if (known === undefined || prefix.bits > known.prefix.bits) {
       narrowest[prefix.family] = { prefix, entry };

@@ -22,7 +22,7 @@ export function sameRouterWarnings(
   { namespace, reviewed }: { readonly namespace: string; readonly reviewed?: KubeObject },
 ): readonly Finding[] {
   const findings = new FindingList(namespace);
-  const rank = (one: BGPPeer): number => Number(nameOf(one) === reviewed?.metadata.name);
+  const rank = (peer: BGPPeer): number => Number(nameOf(peer) === reviewed?.metadata.name);
   const objects = sorted.toSorted((a, b) => rank(a) - rank(b));
   const places = new Map(objects.map((object, at) => [nameOf(object), at]));
   const placeOf = ({ name }: Peer): number => places.get(name) ?? 0;
@@ -53,7 +53,7 @@ function* overlapping(peers: readonly Peer[], nodes: LabelIndex): Iterable<reado
   const earlier = new Map<string, Peer>();
   for (const peer of peers) {
     const { nodeSelectors } = peer;
-    const texts = nodeSelectors.map((one) => JSON.stringify(one));
+    const texts = nodeSelectors.map((selector) => JSON.stringify(selector));
     const keys = [...texts, ...nodes.namesMatching(nodeSelectors)];
     const shared = [everywhere, ...keys].find((key) => earlier.has(key));
     const other = texts.includes(everywhere) ? peers[0] : earlier.get(shared ?? everywhere);

@@ -55,8 +55,10 @@ describe("what a selector matches", () => {
     const selectors = fc.array(fc.array(requirement, { maxLength: 3 }), { maxLength: 3 });
     fc.assert(
       fc.property(fc.array(labels), selectors, (all, wanted) => {
-        const named = all.map((one, index) => [`n${index}`, one] as const);
-        const expected = named.filter(([, one]) => matchesAnySelector(wanted as Selector[], one));
+        const named = all.map((labels, index) => [`n${index}`, labels] as const);
+        const expected = named.filter(([, labels]) =>
+          matchesAnySelector(wanted as Selector[], labels),
+        );
         const names = new LabelIndex(named).namesMatching(wanted);
         assert.deepEqual([...names].sort(), expected.map(([name]) => name).sort());
       }),

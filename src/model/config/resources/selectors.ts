@@ -80,11 +80,11 @@ export function selectorText(selector: Selector): string {
 }
 
 function readSelector(fields: Fields): RawSelector {
-  const expressions = fields.objects("matchExpressions").map((one) => ({
-    path: one.path,
-    key: one.text("key"),
-    operator: one.text("operator"),
-    values: one.words("values"),
+  const expressions = fields.objects("matchExpressions").map((object) => ({
+    path: object.path,
+    key: object.text("key"),
+    operator: object.text("operator"),
+    values: object.words("values"),
   }));
   return { path: fields.path, labels: fields.textMap("matchLabels"), expressions };
 }
@@ -137,7 +137,7 @@ function compileSelector(raw: RawSelector, report: ObjectReport): Selector | und
 
 function compileExpression(raw: RawExpression, report: ObjectReport): Requirement | undefined {
   const { path, key, values } = raw;
-  const operator = operators.find((one) => one === raw.operator);
+  const operator = operators.find((operator) => operator === raw.operator);
   if (operator === undefined) {
     const message = `unknown operator "${raw.operator}"`;
     const at = { path: `${path}.operator`, value: raw.operator };

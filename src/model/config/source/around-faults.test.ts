@@ -117,8 +117,13 @@ describe("a program that starts with faulty objects", () => {
     const marked = [...(source.config?.pools.values() ?? [])].flatMap(
       ({ name, bgpAdvertisements }) =>
         bgpAdvertisements
-          .filter((one) => one.communities.length > 0)
-          .map((one) => [name, one.aggregationLength, one.communities, one.peers]),
+          .filter((advertisement) => advertisement.communities.length > 0)
+          .map((advertisement) => [
+            name,
+            advertisement.aggregationLength,
+            advertisement.communities,
+            advertisement.peers,
+          ]),
     );
     assert.deepEqual(marked, [["lan", 32, [0xffff_ff01], new Set(["tor"])]]);
   });
@@ -193,7 +198,7 @@ describe("what no router could be told", () => {
     const faultsWith = (...lists: string[][]) =>
       faultsOf({
         pools: [lan],
-        bgpAdvertisements: lists.map((one, at) => bgp(`a${at}`, { communities: one })),
+        bgpAdvertisements: lists.map((list, at) => bgp(`a${at}`, { communities: list })),
       });
     assert.deepEqual(faultsWith(communities(994), communities(994)), []);
     assert.deepEqual(faultsWith(communities(995)), ["CFG-64 BGPAdvertisement a0 spec.communities"]);

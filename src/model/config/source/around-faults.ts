@@ -72,7 +72,7 @@ export function compileAroundFaults(
       first === undefined
         ? errors.slice(0, conflicts++ < maxSingleConflicts ? 1 : undefined)
         : own.filter(({ object }) => repair.listOf(object) === first);
-    for (const [object, ofObject] of Map.groupBy(next, (one) => one.object)) {
+    for (const [object, ofObject] of Map.groupBy(next, (finding) => finding.object)) {
       if (!repair.apply(object, ofObject)) return undefined;
     }
   }
@@ -88,8 +88,10 @@ export function resourcesInForce(resources: ResourceSet, config: Config): Resour
   const secrets = new Set(config.peers.map(({ passwordSecret }) => passwordSecret));
   return {
     ...resources,
-    peers: resources.peers.filter((one) => peers.has(nameOf(one))),
-    bgpAdvertisements: resources.bgpAdvertisements.filter((one) => advertised.has(nameOf(one))),
+    peers: resources.peers.filter((peer) => peers.has(nameOf(peer))),
+    bgpAdvertisements: resources.bgpAdvertisements.filter((advertisement) =>
+      advertised.has(nameOf(advertisement)),
+    ),
     secrets: new Map([...resources.secrets].filter(([name]) => secrets.has(name))),
   };
 }
@@ -120,7 +122,10 @@ class Repair {
 
   get resources(): ResourceSet {
     const all = Map.groupBy(this.#objects.values(), ([list]) => list);
-    const entries = lists.map(([, list]) => [list, (all.get(list) ?? []).map(([, one]) => one)]);
+    const entries = lists.map(([, list]) => [
+      list,
+      (all.get(list) ?? []).map(([, object]) => object),
+    ]);
     return { ...this.#given, ...Object.fromEntries(entries), secrets: this.#secrets };
   }
 
@@ -143,8 +148,8 @@ class Repair {
 
   #limited(config: Config, { communities, pools, nodes }: ResourceSet): Config {
     const { namespace } = this.#options;
-    const leftOut = this.#given.bgpAdvertisements.filter((one) =>
-      this.#leftOut.has(objectText("BGPAdvertisement", one, namespace)),
+    const leftOut = this.#given.bgpAdvertisements.filter((advertisement) =>
+      this.#leftOut.has(objectText("BGPAdvertisement", advertisement, namespace)),
     );
     const context = {
       aliases: compileAliases(communities, new FindingList(namespace)),
@@ -188,7 +193,9 @@ class Repair {
       return secret !== undefined;
     }
     if (code === "CFG-24" || code === "CFG-35") {
-      const profile: BFDProfile | undefined = bfdProfiles.find((one) => nameOf(one) === value);
+      const profile: BFDProfile | undefined = bfdProfiles.find(
+        (profile) => nameOf(profile) === value,
+      );
       return this.#put("BFDProfile", "bfdProfiles", profile);
     }
     const aliases = communities.flatMap(({ spec }) => spec?.communities ?? []);
@@ -212,7 +219,9 @@ function byText(
 ): Map<string, readonly [List, KubeObject]> {
   return new Map(
     lists.flatMap(([kind, list]) =>
-      resources[list].map((one) => [objectText(kind, one, namespace), [list, one]] as const),
+      resources[list].map(
+        (object) => [objectText(kind, object, namespace), [list, object]] as const,
+      ),
     ),
   );
 }

@@ -262,7 +262,9 @@ export class ConfigSource {
     if (!mayFallBack || this.#configMap === undefined) return refused;
     const outcome = this.#compileConfigMap();
     if (outcome.kind === "accepted") {
-      const warnings = refused.findings.map((one) => ({ ...one, severity: "warning" }) as const);
+      const warnings = refused.findings.map(
+        (finding) => ({ ...finding, severity: "warning" }) as const,
+      );
       return { ...outcome, warnings: [...outcome.warnings, ...warnings] };
     }
     if (outcome.kind !== "refused") return refused;

@@ -179,7 +179,7 @@ export function mapping<S extends Shape>(
       const isLate = lateKeys.includes(key) && source.keys === "0.9.5";
       if (source.keys === "any" || (!isLate && Object.hasOwn(shape, key))) continue;
       const known = Object.keys(shape).filter(
-        (one) => source.keys === "late" || !lateKeys.includes(one),
+        (key) => source.keys === "late" || !lateKeys.includes(key),
       );
       if (entry.node === null) addLoneKey(source, location.at(entry.offset));
       else {
@@ -245,7 +245,7 @@ function readEntries(node: YamlNode, parent: DocumentLocation, source: Source) {
     }
     entries.set(key, { node: pair.value, offset, keyLocation });
   }
-  for (const [key, entry] of merged.flatMap((one) => mergedEntries(one, location, source))) {
+  for (const [key, entry] of merged.flatMap((node) => mergedEntries(node, location, source))) {
     if (!entries.has(key)) entries.set(key, entry);
   }
   return { location, entries };
@@ -259,7 +259,7 @@ function mergedEntries(
 ): [string, Entry][] {
   const found = resolve(node, location, source);
   const mappings = isSeq(found) ? found.items : [found];
-  return mappings.flatMap((one) => [...readEntries(one, location, source).entries]);
+  return mappings.flatMap((mapping) => [...readEntries(mapping, location, source).entries]);
 }
 
 function isMergeKey(key: ParsedNode): boolean {

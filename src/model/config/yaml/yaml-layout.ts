@@ -24,7 +24,9 @@ export function misplacedLine(text: string, start: number): MisplacedLine | unde
   const levels = levelsOf(above);
   if (levels.includes(line.blanks)) return undefined;
   const distance = (level: number): number => Math.abs(level - line.blanks);
-  const expected = levels.reduce((best, one) => (distance(one) < distance(best) ? one : best));
+  const expected = levels.reduce((best, level) =>
+    distance(level) < distance(best) ? level : best,
+  );
   return { offset: start + line.blanks, blanks: line.blanks, expected };
 }
 

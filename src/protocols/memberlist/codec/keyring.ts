@@ -45,7 +45,7 @@ export class Keyring {
     this.#fading = fading;
     this.#accepted = [...sendable, ...fading].flat();
     for (const [address, peer] of this.#peers) {
-      const key = this.#accepted.find((one) => Buffer.compare(one, peer.key) === 0);
+      const key = this.#accepted.find((key) => Buffer.compare(key, peer.key) === 0);
       if (key === undefined) this.#peers.delete(address);
       else this.#peers.set(address, { ...peer, key, isHeard: false });
     }
@@ -73,7 +73,7 @@ export class Keyring {
   /** The addresses of the peers that stay with a fading secret, as those do that read their key only once. */
   stayingWith(keys: SecretKeys): string[] {
     const stays = ({ key, isOfItsTime, isHeard }: Peer): boolean =>
-      isOfItsTime && isHeard && keys.some((one) => Buffer.compare(one, key) === 0);
+      isOfItsTime && isHeard && keys.some((known) => Buffer.compare(known, key) === 0);
     return [...this.#peers].flatMap(([address, peer]) => (stays(peer) ? address : []));
   }
 

@@ -131,8 +131,10 @@ function checkStart({ hex, decoded: { header } }: Vector): void {
   }));
   const userState = new Uint8Array(header!["UserStateLen"] as number).fill(7);
   const isJoin = header!["Join"] as boolean;
-  const body = nodes.map((one) =>
-    encodeMessage({ kind: "push-pull", isJoin, nodes: [one], userState: bytesOf("") }).subarray(29),
+  const body = nodes.map((node) =>
+    encodeMessage({ kind: "push-pull", isJoin, nodes: [node], userState: bytesOf("") }).subarray(
+      29,
+    ),
   );
   const reader = new StreamReader({ keys: [], verifiesIncoming: true });
   assert.deepEqual(reader.push(bytesOf(hex)), { kind: "more" });

@@ -124,7 +124,7 @@ describe("watchers", () => {
         assert.ok(!watchers.includes(watched));
         assert.equal(
           watchers.length,
-          Math.min(watcherCount, others.filter((one) => one !== watched).length),
+          Math.min(watcherCount, others.filter((name) => name !== watched).length),
         );
       }),
     );
@@ -144,7 +144,7 @@ describe("watchers", () => {
       fc.property(names, name, name, (others, watched, added) => {
         const before = watchersOf(watched, others);
         const after = watchersOf(watched, new Set([...others, added]));
-        assert.ok(after.filter((one) => !before.includes(one)).every((one) => one === added));
+        assert.ok(after.filter((name) => !before.includes(name)).every((name) => name === added));
       }),
     );
   });

@@ -210,7 +210,9 @@ export class Detector {
     if (isAlive === false) return undefined;
     this.#lastInquiries.begin(name, nowMs);
     // Gossip passes on only its own commands, and this inquiry ends in a death without the node's answer too.
-    const commands = this.#inquiries.begin(name, nowMs).filter((one) => one.kind !== "check-node");
+    const commands = this.#inquiries
+      .begin(name, nowMs)
+      .filter((command) => command.kind !== "check-node");
     return { commands, waitMs: lastInquiryMs };
   }
 

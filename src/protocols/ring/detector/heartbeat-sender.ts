@@ -91,7 +91,7 @@ export class HeartbeatSender {
     const others = heartbeatSenders(this.#tools.members());
     this.#watchers = watchersOf(name, others);
     this.#reconnecting = new Set(
-      [...this.deadMembers.names()].filter((one) => isWatcher(name, one, others)),
+      [...this.deadMembers.names()].filter((otherName) => isWatcher(name, otherName, others)),
     );
     return before
       .filter((watcher) => !this.#watchers.includes(watcher))

@@ -44,7 +44,7 @@ function plan(
   } = {},
 ) {
   const found = new BfdPlan({ interfaces, isForwarding: () => isForwarding, neighbors });
-  for (const one of peers) found.add(one, used);
+  for (const peer of peers) found.add(peer, used);
   return found;
 }
 
@@ -124,8 +124,8 @@ describe("sessions of BFD", () => {
   });
 
   it("BFD-18: go on without where that cannot be, and the reason names the fix", () => {
-    for (const one of ["198.51.100.1", "2001:db8::1"]) {
-      const { tasks, problems } = plan([peer(one)], { with: echo });
+    for (const address of ["198.51.100.1", "2001:db8::1"]) {
+      const { tasks, problems } = plan([peer(address)], { with: echo });
       assert.equal([...tasks.values()][0]?.settings.echoMs, undefined);
       assert.match(
         [...problems].join(),

@@ -177,8 +177,8 @@ export class BfdPlan {
       for (const text of link.subnets ?? []) {
         const subnet = parsePrefix(text);
         if (subnet === undefined || !prefixContains(subnet, address)) continue;
-        const own = link.addresses.map((one) => parseAddress(one));
-        return { link, address: own.find((one) => one && prefixContains(subnet, one)) };
+        const own = link.addresses.map((address) => parseAddress(address));
+        return { link, address: own.find((ip) => ip && prefixContains(subnet, ip)) };
       }
     }
     return undefined;

@@ -134,7 +134,7 @@ export class BfdThread {
     this.#sentTasks = text;
     const before = this.#sessions;
     this.#idOfPeer.clear();
-    for (const [id, peers] of plan.peersOf) for (const one of peers) this.#idOfPeer.set(one, id);
+    for (const [id, peers] of plan.peersOf) for (const peer of peers) this.#idOfPeer.set(peer, id);
     this.#sessions = new Map(
       tasks.map((task) => {
         const { state, whyDown, counts = new SharedCounts() } = before.get(task.id) ?? {};
@@ -187,7 +187,7 @@ export class BfdThread {
     this.#sessions.set(id, { ...known, state, whyDown });
     const { peers } = known;
     logger.info({ op: "bfd", peer: peers.join(), state, diagnostic, msg: "BFD session changed" });
-    if (isFailure) for (const one of peers) onLost(one);
+    if (isFailure) for (const peer of peers) onLost(peer);
     if (peers.length === 0) this.#follow();
   }
 

@@ -46,7 +46,7 @@ export function frrSpec(needs: FrrNeeds): object {
 /** Why the peers cannot have these routes; undefined: they can. */
 export function frrProblem({ peers, routesOf }: FrrNeeds): string | undefined {
   for (const { name } of peers) {
-    const path = routesOf(name).find((one) => communitiesOf(one).length > maxCommunities);
+    const path = routesOf(name).find((route) => communitiesOf(route).length > maxCommunities);
     if (path === undefined) continue;
     const count = communitiesOf(path).length;
     return `${formatPrefix(path.prefix)} has ${count} communities for the peer ${name}, and frr-k8s takes ${maxCommunities}`;

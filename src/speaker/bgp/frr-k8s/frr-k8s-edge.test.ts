@@ -201,7 +201,9 @@ describe("the speaker with frr-k8s", () => {
     );
     edge.passedAll();
     await eventually(() => {
-      const shown = edge.status().sessions?.map((one) => `${one.vrf ?? "-"} ${one.group ?? "-"}`);
+      const shown = edge
+        .status()
+        .sessions?.map((session) => `${session.vrf ?? "-"} ${session.group ?? "-"}`);
       assert.deepEqual(shown?.sort(), ["- -", "- b", "red a"]);
     });
   });

@@ -74,6 +74,8 @@ function groupOf(
 ): Pick<FrrK8sSession, "group"> {
   const address = parseAddress(peer.replaceAll("-", ":"));
   const name = address === undefined ? peer : formatAddress(address);
-  const group = peers.find((one) => neighborName(one) === name && (one.vrf ?? "") === vrf)?.group;
+  const group = peers.find(
+    (peer) => neighborName(peer) === name && (peer.vrf ?? "") === vrf,
+  )?.group;
   return group === undefined ? {} : { group };
 }

@@ -97,7 +97,7 @@ function neighborsOf(peers: readonly Peer[], routesOf: FrrConfNeeds["routesOf"])
       const name = neighborName(peer);
       const families = bothFamilies.filter((family) => carriesFamily(peer, family, "frr"));
       const paths = group
-        .flatMap((one) => routesOf(one.name))
+        .flatMap((peer) => routesOf(peer.name))
         .filter(({ prefix }) => families.includes(prefix.family));
       const id = peer.vrf === undefined ? name : `${name}-${peer.vrf}`;
       return { peer, name, id, families, paths };
@@ -291,8 +291,8 @@ function session({ peer, name, families }: Neighbor): string[] {
     isLinkUnchecked(peer, families) && "disable-connected-check",
   ];
   return settings
-    .filter((one) => typeof one === "string")
-    .map((one) => `  neighbor ${name} ${one}`);
+    .filter((setting) => typeof setting === "string")
+    .map((setting) => `  neighbor ${name} ${setting}`);
 }
 
 function timers({ holdTimeSeconds, keepaliveTimeSeconds, connectTimeSeconds }: Peer): string[] {

@@ -91,7 +91,7 @@ describe("the speaker's own BGP", () => {
     for (const router of routers) await router.hears([`+${dns}`], 1);
     assert.equal(events.length, 100);
     assert.match(
-      events.filter((one) => one.includes('"r7"')).join("\n"),
+      events.filter((event) => event.includes('"r7"')).join("\n"),
       /^BGPSessionDown .* closed the session .*\nBGPSessionUp /,
     );
   });

@@ -131,7 +131,8 @@ export class BgpEdge implements ProtocolEdge<BgpRoutes> {
       peers,
     );
     const kept = new Set(names.values());
-    for (const [name, one] of before) if (!kept.has(name)) void stop(one, notice(6, deconfigured));
+    for (const [name, running] of before)
+      if (!kept.has(name)) void stop(running, notice(6, deconfigured));
     this.#running = new Map();
     for (const peer of peers) {
       const known = before.get(names.get(peer.name) ?? "");
@@ -185,7 +186,7 @@ export class BgpEdge implements ProtocolEdge<BgpRoutes> {
     const isSameRouter = routerOf(connection.peer) === routerOf(peer);
     // With graceful restart the router takes the next session for the return of this one, and keeps the routes.
     const isKept =
-      isSameRouter && [connection.peer, peer].every((one) => one.gracefulRestart === true);
+      isSameRouter && [connection.peer, peer].every((peer) => peer.gracefulRestart === true);
     void stop(running, isKept ? undefined : notice(6, otherChange));
     running.connection = this.#connect(peer, events, isSameRouter ? connection.ends : undefined);
     this.#touch(peer.name);
@@ -203,9 +204,10 @@ export class BgpEdge implements ProtocolEdge<BgpRoutes> {
   #reviewSoon(): void {
     this.#review ??= setImmediate(() => {
       this.#review = undefined;
-      for (const one of this.#running.values()) {
+      for (const running of this.#running.values()) {
         // A session that has ended by itself has nothing to lose by the reset.
-        if (one.resetTimer !== undefined && !one.connection.isEstablished) this.#reset(one);
+        if (running.resetTimer !== undefined && !running.connection.isEstablished)
+          this.#reset(running);
       }
       this.#followBfd();
     });
@@ -307,8 +309,8 @@ export class BgpEdge implements ProtocolEdge<BgpRoutes> {
     clearTimeout(this.#passDeadline);
     const text = "the speaker of this node stops";
     const farewell = notice(6, adminShutdown, shutdownData(text));
-    const closed = [...this.#running.values()].map((one) =>
-      stop(one, this.#isKept(one.connection.peer) ? undefined : farewell),
+    const closed = [...this.#running.values()].map((running) =>
+      stop(running, this.#isKept(running.connection.peer) ? undefined : farewell),
     );
     this.#running.clear();
     // If BFD ends before a router has seen the end of BGP, FRR drops the routes that it was to keep, and BIRD refuses

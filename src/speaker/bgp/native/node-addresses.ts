@@ -42,8 +42,8 @@ export function localEnd(localAddress: string, interfaces: Interfaces): LocalEnd
       ? linkOf(address, interfaces)
       : interfaces.find(({ name }) => name === scope);
   const others = (link === undefined ? [] : addressesOn(link))
-    .map((one) => one.address)
-    .filter((one) => !isSameAddress(one, address) && !isLinkLocal(one));
+    .map((address) => address.address)
+    .filter((ip) => !isSameAddress(ip, address) && !isLinkLocal(ip));
   return { address, others };
 }
 
@@ -81,7 +81,7 @@ export function otherAddresses(used: IpAddress, interfaces: Interfaces): string 
 /** The first address of each interface. */
 function namesOf(addresses: readonly NodeAddress[]): string {
   const first = [...Map.groupBy(addresses, ({ name }) => name).values()].flatMap(
-    ([one]) => one ?? [],
+    ([address]) => address ?? [],
   );
   const named = first
     .slice(0, maxNamed)
@@ -105,7 +105,7 @@ function addressesOn({ name, addresses, subnets, lifetimes }: NetworkInterface):
     return ranks[lifetimes?.[text] ?? "permanent"] + (isAlone ? ranks.withoutSubnet : 0);
   };
   return addresses
-    .toSorted((one, other) => rankOf(one) - rankOf(other))
+    .toSorted((address, other) => rankOf(address) - rankOf(other))
     .flatMap((text) => {
       const address = parseAddress(text);
       return address === undefined ? [] : [{ name, address }];

@@ -31,9 +31,9 @@ export function predecessors(
 }
 
 /** Whether two BGPPeers differ at most in what a session never sees, such as selectors. */
-export function isSameSession(one: Peer, other: Peer): boolean {
-  const isSame = isSameValue(settingsOf(one, ""), settingsOf(other, ""));
-  return isSame && keepsSocket(one, other, undefined);
+export function isSameSession(peer: Peer, other: Peer): boolean {
+  const isSame = isSameValue(settingsOf(peer, ""), settingsOf(other, ""));
+  return isSame && keepsSocket(peer, other, undefined);
 }
 
 /** The nodes that have the peer take turns in the order of their names. Each finds its own turn without asking the others. */
