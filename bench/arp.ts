@@ -3,7 +3,7 @@
  * by ARP, or by NDP with `--family 6`. `--addresses 1,1000,10000` (these), `--who NAME,NAME`, `--seconds N` (5) of
  * answers counted with each window. `--start-only` measures nothing but the start.
  *
- * From the start until all addresses are answered for; memory and processor time at rest; round trips one after the
+ * From the start until all addresses are answered for; memory and CPU time at rest; round trips one after the
  * other; answers a second with 64, 256 or 1024 requests under way (`window` is the one that gives most); round trips, a
  * millisecond apart, while the API server starts anew and the speaker lists everything again; and how long a stopped
  * process is answered for. The first row, `kernel`, is the bar for answers in the kernel: the node's own kernel, asked

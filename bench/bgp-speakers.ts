@@ -2,7 +2,7 @@
  * Row `bgp-speakers`: a whole speaker starts in a cluster with `--services N` (10000), and gives each of `--peers 2,50`
  * (these) routers a prefix for each Service. `--who NAME,NAME`.
  *
- * `ms` is from the start until the last router has the last prefix, and `cpu_ms` the processor time until then. A speaker
+ * `ms` is from the start until the last router has the last prefix, and `cpu_ms` the CPU time until then. A speaker
  * that needs more than `--limit N` seconds (300) has fewer `prefixes`. The memory is read `--seconds N` (20) later, while the
  * speaker writes status objects and events.
  */

@@ -1,10 +1,10 @@
 /**
  * Row `bgp`: a sender gives a router, a real FRR, so many /32 prefixes. `--prefixes 1000,10000` (these), `--trials N` (5),
- * `--who NAME,NAME`, where `at:FOLDER` is metallb-ts of another checkout.
+ * `--who NAME,NAME`, where `at:DIRECTORY` is metallb-ts of another checkout.
  *
  * `change`: the session is up without a route, and the sender is told of all; time from then until the router has the last
  * one. `start`: the sender has the routes when the session comes up; time from then on. The senders take turns. `messages`
- * are UPDATEs as the router counts them; processor time is that of the sender alone.
+ * are UPDATEs as the router counts them; CPU time is that of the sender alone.
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { type FrrShell, startRouter } from "../test/support/routers/index.ts";

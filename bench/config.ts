@@ -84,7 +84,7 @@ function measure(row: Record<string, string | number>, samples: number, once: ()
     cpu.push((user + system) / 1000);
   }
   const [p50_ms, p99_ms] = [percentile(found, 0.5), percentile(found, 0.99)];
-  // Processor time, so that other processes do not affect the result.
+  // CPU time, so that other processes do not affect the result.
   const cpu_p50_ms = percentile(cpu, 0.5);
   const figures = { p50_ms, p99_ms, cpu_p50_ms, ok, n: samples };
   printRow({ experiment: "config", who: "ours", ...row, ...figures });

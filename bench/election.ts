@@ -119,7 +119,7 @@ function speakerTurns(services: number, nodes: number): void {
     cold_s: rounded(coldMs / 1000),
     after_node_not_ready_ms: rounded(deadMs),
     longest_turn_ms: rounded(longestMs),
-    // Processor time, so that other processes do not affect the result.
+    // CPU time, so that other processes do not affect the result.
     longest_turn_cpu_ms: rounded(longestCpuMs),
   });
 }

@@ -3,7 +3,7 @@
  * ARP) of another node, as a client on the LAN sees it. `--trials N` (20) of each fault, `--others N` for others than
  * ours (the same number; a trial of theirs takes ten times as long), `--nodes 3,15` (3), `--faults
  * power,kill,link,split,pause,term`, `--who NAME,NAME`, `--family 6` for NDP in place of ARP. With METALLB_BENCH_LOGS the
- * speakers' logs stay in that folder. `split` is a `link` that stays up: the switch passes nothing. `--outage SECONDS` (0):
+ * speakers' logs stay in that directory. `split` is a `link` that stays up: the switch passes nothing. `--outage SECONDS` (0):
  * `link`, `split` and `pause` go on for up to so long after another node took over. `kill`, `pause` and `term` hit only
  * the speaker, and by default that moves no address of ours. They are measured with `--restart-grace=0s`.
  *

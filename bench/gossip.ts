@@ -1,5 +1,5 @@
 /**
- * Row `gossip`: what a member of a ring at rest costs: processor time, packets and bytes (as the loopback counts them,
+ * Row `gossip`: what a member of a ring at rest costs: CPU time, packets and bytes (as the loopback counts them,
  * sent, all kinds) a second. Our speakers' ring with and without the fast detector beside hashicorp's memberlist in Go.
  * `--members 3,50,100`, `--seconds N` (20).
  */

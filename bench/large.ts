@@ -93,7 +93,7 @@ async function isReady(): Promise<boolean> {
   return answer?.ok === true;
 }
 
-/** Each call of the result gives the processor time and the turns since the call before, and the memory now. */
+/** Each call of the result gives the CPU time and the turns since the call before, and the memory now. */
 function costsOf({ pid, logFile }: Running, isGo: boolean): () => Record<string, number> {
   let [ranMs, logged] = [0, 0];
   return () => {

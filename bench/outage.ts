@@ -46,15 +46,15 @@ export async function run(args: string[]): Promise<void> {
 }
 
 async function oneTrial() {
-  const folder = mkdtempSync(join(tmpdir(), "metallb-outage-"));
-  const lab = await startLab({ stateDir: join(folder, "lab"), withTutorialObjects: true });
+  const directory = mkdtempSync(join(tmpdir(), "metallb-outage-"));
+  const lab = await startLab({ stateDir: join(directory, "lab"), withTutorialObjects: true });
   try {
     await lab.run("lan", ["bash", "-c", install]);
     const node = await announcingNode(lab);
     return await measureOutage(lab, { node, address, port: 3000 });
   } finally {
     await lab.stop();
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   }
 }
 

@@ -1,5 +1,5 @@
 /**
- * Row `rest`: what whole speakers in a ring cost when nothing happens: processor time and times woken a second, and
+ * Row `rest`: what whole speakers in a ring cost when nothing happens: CPU time and times woken a second, and
  * memory; our speakers in either way of answering and without the fast detector. `--nodes 3`, `--who NAME,NAME`,
  * `--warm SECONDS` (60) from the start until it counts, as V8 compiles what it runs often in the first minutes,
  * `--seconds N` (30).

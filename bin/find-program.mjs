@@ -41,16 +41,16 @@ const longestAnswerMs = 30_000;
  */
 export function hasProgram(program) {
   const { names = [program], ask, says } = marks[program] ?? {};
-  const folders = (process.env.PATH ?? "").split(delimiter);
+  const directories = (process.env.PATH ?? "").split(delimiter);
   const found = names.flatMap((name) =>
-    folders.map((folder) => resolve(folder, name)).filter(isExecutable),
+    directories.map((directory) => resolve(directory, name)).filter(isExecutable),
   );
   if (ask === undefined) return found.length > 0;
   const others = [];
   for (const path of new Set(found)) {
     const answer = answerOf(path, ask);
     if (says.test(answer)) {
-      if (others.length > 0) process.env.PATH = [dirname(path), ...folders].join(delimiter);
+      if (others.length > 0) process.env.PATH = [dirname(path), ...directories].join(delimiter);
       return true;
     }
     others.push(`${path} is not the ${program} that is needed; it says: ${answer.split("\n")[0]}`);

@@ -20,7 +20,7 @@ const oldestNode = 22;
 const { platform, arch, version, versions } = process;
 
 if (existsSync(launcher)) {
-  delete process.env.INIT_CWD; // of npm, which has not called us: paths are relative to this folder
+  delete process.env.INIT_CWD; // of npm, which has not called us: paths are relative to this directory
   process.argv.splice(2, 0, "metallb");
   await import(launcher);
 } else {

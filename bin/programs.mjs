@@ -1,6 +1,6 @@
 /**
  * The programs of the operating system that a verb calls, and the Debian packages that bring them.
- * Plain JavaScript for any Node, as all in this folder: it runs before anything is known of the machine.
+ * Plain JavaScript for any Node, as all in this directory: it runs before anything is known of the machine.
  */
 import { spawnSync } from "node:child_process";
 import { delimiter } from "node:path";

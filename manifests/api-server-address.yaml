@@ -1,5 +1,5 @@
 # Lets speakers write the endpoints of a Service with the annotation metallb-ts/api-server (docs/guides/api-server.md).
-# The right ends at the border of their own namespace, and speaker-policy.yaml confines it further.
+# The permission ends at the border of their own namespace, and speaker-policy.yaml confines it further.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

@@ -1365,7 +1365,7 @@ spec:
         status: {}
 ---
 # Who the two programs are, and what they may do: what metallb-ts or MetalLB v0.16 needs, as either one's images run with
-# this file. test/kube/rights.test.ts compares it with what both ask of a cluster.
+# this file. test/kube/permissions.test.ts compares it with what both ask of a cluster.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -1398,7 +1398,7 @@ rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     verbs: [create, get, list, update, watch]
-  # The history, and the list of DHCP leases. The right to create cannot be confined to a name.
+  # The history, and the list of DHCP leases. Permission to create cannot be confined to a name.
   - apiGroups: [""]
     resources: [configmaps]
     verbs: [create]

@@ -1,4 +1,4 @@
-# metallb-ts in the shape of MetalLB v0.9.5: the same objects, names, labels, flags and rights, and a Role for a Lease.
+# metallb-ts in the shape of MetalLB v0.9.5: the same objects, names, labels, flags and permissions, and a Role for a Lease.
 # Kubernetes 1.25 and later no longer know PodSecurityPolicy: `kubectl apply` then reports the two
 # objects of that kind, creates all others, and nothing is missing.
 apiVersion: policy/v1beta1
@@ -173,7 +173,7 @@ rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     verbs: [create, get, list, update, watch]
-  # The history. The right to create cannot be confined to a name.
+  # The history. Permission to create cannot be confined to a name.
   - apiGroups: [""]
     resources: [configmaps]
     verbs: [create]

@@ -1,6 +1,6 @@
 # Lets speakers take the pods of a dead node out of all Services within a second (docs/concepts/dead-nodes.md):
 #
-#   kubectl apply -f manifests/speaker-policy.yaml    # Kubernetes 1.30 or later: confines these rights
+#   kubectl apply -f manifests/speaker-policy.yaml    # Kubernetes 1.30 or later: confines these permissions
 #   kubectl apply -f manifests/node-failover.yaml
 #   kubectl patch daemonset speaker -n metallb-system --type=json --patch-file=manifests/net-admin/speaker.yaml    # for detours
 #   kubectl set env -n metallb-system daemonset/speaker METALLB_NODE_FAILOVER=true

@@ -7,7 +7,7 @@ import { parse, parseAllDocuments } from "yaml";
 import { jsonPatch } from "../sandbox/apiserver/json-patch.ts";
 import { speakerCommand } from "../src/speaker/main.ts";
 
-const folder = join(import.meta.dirname, "../manifests");
+const directory = join(import.meta.dirname, "../manifests");
 
 // oxlint-disable-next-line typescript/no-explicit-any -- YAML documents of any shape
 type Yaml = any;
@@ -18,11 +18,11 @@ function speakerIn(text: string): Yaml {
 }
 
 describe("the patch for answering in the kernel", () => {
-  const patch = parse(readFileSync(join(folder, "layer2-kernel/speaker.yaml"), "utf8"));
+  const patch = parse(readFileSync(join(directory, "layer2-kernel/speaker.yaml"), "utf8"));
 
   for (const manifest of ["metallb-native.yaml", "metallb.yaml"]) {
-    it(`L2-163: gives the speaker of ${manifest} its rights and its flag, and changes nothing else`, () => {
-      const before = speakerIn(readFileSync(join(folder, manifest), "utf8"));
+    it(`L2-163: gives the speaker of ${manifest} its permissions and its flag, and changes nothing else`, () => {
+      const before = speakerIn(readFileSync(join(directory, manifest), "utf8"));
       const after = jsonPatch(structuredClone(before), patch) as Yaml;
       const [container] = after.spec.template.spec.containers;
       const { drop, add } = container.securityContext.capabilities;
@@ -39,12 +39,12 @@ describe("the patch for answering in the kernel", () => {
 });
 
 describe("the patch for rules of nftables", () => {
-  const patch = parse(readFileSync(join(folder, "net-admin/speaker.yaml"), "utf8"));
+  const patch = parse(readFileSync(join(directory, "net-admin/speaker.yaml"), "utf8"));
 
   for (const manifest of ["metallb-native.yaml", "metallb-frr.yaml"]) {
     it(`adds NET_ADMIN to the speaker of ${manifest}`, () => {
       const after = jsonPatch(
-        speakerIn(readFileSync(join(folder, manifest), "utf8")),
+        speakerIn(readFileSync(join(directory, manifest), "utf8")),
         patch,
       ) as Yaml;
       const [{ securityContext }] = after.spec.template.spec.containers;

@@ -1,4 +1,4 @@
-/** The launcher's search for programs, in folders with programs of the test. */
+/** The launcher's search for programs, in directories with programs of the test. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -7,32 +7,32 @@ import { delimiter, dirname, join } from "node:path";
 import { after, describe, it } from "node:test";
 
 const search = join(dirname(import.meta.dirname), "bin/find-program.mjs");
-const folder = mkdtempSync(join(tmpdir(), "programs-"));
-after(() => rmSync(folder, { recursive: true }));
+const directory = mkdtempSync(join(tmpdir(), "programs-"));
+after(() => rmSync(directory, { recursive: true }));
 
-/** A folder with one program that always prints this. */
-function folderWith(name: string, program: string, says: string): string {
-  const path = join(folder, name);
+/** A directory with one program that always prints this. */
+function directoryWith(name: string, program: string, says: string): string {
+  const path = join(directory, name);
   mkdirSync(path);
   writeFileSync(join(path, program), `#!/bin/sh\necho '${says}'\n`, { mode: 0o755 });
   return path;
 }
 
-/** Whether it is found, the messages, and the first folder of the PATH afterwards. */
-function find(program: string, folders: readonly string[]) {
+/** Whether it is found, the messages, and the first directory of the PATH afterwards. */
+function find(program: string, directories: readonly string[]) {
   const code =
     `const { hasProgram } = await import(${JSON.stringify(search)});` +
     `console.log(JSON.stringify([hasProgram(${JSON.stringify(program)}), process.env.PATH]));`;
   const words = ["--input-type=module", "-e", code];
-  const env = { PATH: folders.join(delimiter) };
+  const env = { PATH: directories.join(delimiter) };
   const { stdout, stderr } = spawnSync(process.execPath, words, { env, encoding: "utf8" });
   const [isFound, path] = JSON.parse(stdout) as [boolean, string];
   return { isFound, said: stderr, first: path.split(delimiter)[0] };
 }
 
 describe("the search for a program", () => {
-  const busybox = folderWith("busybox", "diff", "BusyBox v1.35.0 multi-call binary.");
-  const gnu = folderWith("gnu", "diff", "diff (GNU diffutils) 3.8");
+  const busybox = directoryWith("busybox", "diff", "BusyBox v1.35.0 multi-call binary.");
+  const gnu = directoryWith("gnu", "diff", "diff (GNU diffutils) 3.8");
 
   it("takes the one that is meant, and puts it before another of the same name", () => {
     assert.deepEqual(find("diff", [gnu, busybox]), { isFound: true, said: "", first: gnu });
@@ -50,15 +50,15 @@ describe("the search for a program", () => {
   it("refuses a kubectl that is too old, and understands both forms of its version", () => {
     const says = (minor: string): string =>
       `Client Version: version.Info{Major:"1", Minor:"${minor}", GitVersion:"v1.${minor}.5"}`;
-    const old = folderWith("old", "kubectl", says("18"));
+    const old = directoryWith("old", "kubectl", says("18"));
     assert.equal(find("kubectl", [old]).isFound, false);
-    assert.equal(find("kubectl", [folderWith("debian", "kubectl", says("20"))]).isFound, true);
-    const recent = folderWith("recent", "kubectl", "Client Version: v1.36.3");
+    assert.equal(find("kubectl", [directoryWith("debian", "kubectl", says("20"))]).isFound, true);
+    const recent = directoryWith("recent", "kubectl", "Client Version: v1.36.3");
     assert.equal(find("kubectl", [old, recent]).first, recent);
   });
 
   it("uses the name alone if nothing else is known, and returns nothing if there is no program", () => {
-    const other = folderWith("other", "apt-get", "whatever");
+    const other = directoryWith("other", "apt-get", "whatever");
     assert.equal(find("apt-get", [other]).isFound, true);
     assert.deepEqual(find("diff", [other]), { isFound: false, said: "", first: other });
   });

@@ -1,9 +1,9 @@
-/** The folders and their imports are what tools/folders.ts and ARCHITECTURE.md say. */
+/** The directories and their imports are what tools/directories.ts and ARCHITECTURE.md say. */
 import assert from "node:assert/strict";
 import { globSync, readdirSync, readFileSync } from "node:fs";
 import { basename, dirname, join, posix } from "node:path";
 import { describe, it } from "node:test";
-import { folders, pureFolders } from "../tools/folders.ts";
+import { directories, pureDirectories } from "../tools/directories.ts";
 
 const root = dirname(import.meta.dirname);
 const read = (path: string): string => readFileSync(join(root, path), "utf8");
@@ -22,13 +22,15 @@ const loads = code.flatMap((from) =>
 );
 
 const first = (path: string, parts: number): string => path.split("/").slice(0, parts).join("/");
-const folderOf = (path: string): string => first(path, 2);
-const moduleOf = (path: string): string => first(path, folders[folderOf(path)]?.hasModules ? 3 : 2);
+const directoryOf = (path: string): string => first(path, 2);
+const moduleOf = (path: string): string =>
+  first(path, directories[directoryOf(path)]?.hasModules ? 3 : 2);
 
-/** Imports from one folder of the speaker into another. */
+/** Imports from one directory of the speaker into another. */
 const inSpeaker = imports.filter(
   ({ from, to }) =>
-    [from, to].every((path) => folderOf(path) === "src/speaker") && first(from, 3) !== first(to, 3),
+    [from, to].every((path) => directoryOf(path) === "src/speaker") &&
+    first(from, 3) !== first(to, 3),
 );
 
 function circles(edges: readonly { from: string; to: string }[]): string[] {
@@ -47,30 +49,30 @@ function circles(edges: readonly { from: string; to: string }[]): string[] {
 }
 
 describe("layout", () => {
-  it("has at most twelve folders in src, all of them in the table", () => {
+  it("has at most twelve directories in src, all of them in the table", () => {
     const names = readdirSync(join(root, "src"));
     assert.ok(names.length <= 12, names.join(" "));
     assert.deepEqual(
-      [...new Set(code.map(folderOf))].filter((path) => !(path in folders)),
+      [...new Set(code.map(directoryOf))].filter((path) => !(path in directories)),
       [],
     );
   });
 
-  it("has at most 25 source files in a folder of src, beside its index", () => {
+  it("has at most 25 source files in a directory of src, beside its index", () => {
     const files = code.filter((path) => path.startsWith("src/") && basename(path) !== "index.ts");
     const crowded = [...Map.groupBy(files, dirname)].filter(([, inside]) => inside.length > 25);
     assert.deepEqual(
-      crowded.map(([folder]) => folder),
+      crowded.map(([directory]) => directory),
       [],
     );
   });
 
-  it("imports only folders that stand below", () => {
+  it("imports only directories that stand below", () => {
     assert.ok(imports.length > 1000, `only ${imports.length} imports were seen`);
     const upward = imports.filter(
       ({ from, to }) =>
-        folderOf(from) !== folderOf(to) &&
-        !folders[folderOf(from)]?.imports.includes(basename(folderOf(to))),
+        directoryOf(from) !== directoryOf(to) &&
+        !directories[directoryOf(from)]?.imports.includes(basename(directoryOf(to))),
     );
     assert.deepEqual(upward, []);
   });
@@ -81,7 +83,7 @@ describe("layout", () => {
     );
     // Each verb of the command line loads only the files that it needs.
     assert.deepEqual(
-      past.filter(({ from }) => folderOf(from) !== "src/cli"),
+      past.filter(({ from }) => directoryOf(from) !== "src/cli"),
       [],
     );
   });
@@ -107,16 +109,16 @@ describe("layout", () => {
     assert.deepEqual(circles(edges.filter(({ from, to }) => from !== to)), []);
   });
 
-  it("has no folders of the speaker that import each other in a circle", () => {
+  it("has no directories of the speaker that import each other in a circle", () => {
     assert.ok(inSpeaker.length > 50, `only ${inSpeaker.length} imports were seen`);
     const edges = inSpeaker.map(({ from, to }) => ({ from: first(from, 3), to: first(to, 3) }));
     assert.deepEqual(circles(edges), []);
   });
 
-  it("has no folders of the command line that import each other in a circle", () => {
+  it("has no directories of the command line that import each other in a circle", () => {
     const place = (path: string): string => first(dirname(path), 3);
     const edges = imports
-      .filter(({ from, to }) => folderOf(from) === "src/cli" && place(from) !== place(to))
+      .filter(({ from, to }) => directoryOf(from) === "src/cli" && place(from) !== place(to))
       .map(({ from, to }) => ({ from: place(from), to: place(to) }));
     assert.deepEqual(circles(edges), []);
   });
@@ -139,13 +141,13 @@ describe("layout", () => {
     }
   });
 
-  it("lets the linter refuse effects in exactly the pure folders", () => {
+  it("lets the linter refuse effects in exactly the pure directories", () => {
     const { overrides } = JSON.parse(read(".oxlintrc.json")) as {
       overrides: { files: string[] }[];
     };
     assert.deepEqual(
       overrides[0]?.files,
-      pureFolders.map((path) => `${path}/**`),
+      pureDirectories.map((path) => `${path}/**`),
     );
   });
 });

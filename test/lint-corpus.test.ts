@@ -23,7 +23,7 @@ import {
 } from "../src/inspect/lint/index.ts";
 import { objectFaults } from "../src/model/schema/index.ts";
 
-const folder = join(import.meta.dirname, "lint-corpus");
+const directory = join(import.meta.dirname, "lint-corpus");
 const namespace = "metallb-system";
 
 interface Case {
@@ -40,7 +40,7 @@ interface Case {
 }
 
 function readCase(name: string): Case {
-  const text = readFileSync(join(folder, name), "utf8");
+  const text = readFileSync(join(directory, name), "utf8");
   const head = new Map(
     [...text.matchAll(/^# ([a-z-]+): (.*)$/gm)].map(([, key = "", value = ""]) => [key, value]),
   );
@@ -173,7 +173,7 @@ function firstErrorOf(outcome: ReturnType<ConfigSource["evaluate"]>) {
   return outcome?.kind === "refused" ? outcome.findings[0]?.code : undefined;
 }
 
-const cases = readdirSync(folder).map(readCase);
+const cases = readdirSync(directory).map(readCase);
 
 function lint({ name, text, mode: bgpType, legacyVersion }: Case): LintReport {
   return lintDocuments([{ name, text }], { bgpType, namespace, legacyVersion });

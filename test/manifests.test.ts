@@ -79,19 +79,19 @@ describe("manifests of the tutorial", () => {
     for (const object of objects) assert.equal(object.metadata.labels["app"], "metallb");
   });
 
-  it("INS-14: ask for the old rights, for Leases of their own namespace, and for the history", () => {
-    const rights = (name: string): string[] =>
+  it("INS-14: ask for the old permissions, for Leases of their own namespace, and for the history", () => {
+    const permissions = (name: string): string[] =>
       (find("ClusterRole", name).rules ?? []).map(
         (rule) => `${rule.resources.join(",")}: ${rule.verbs.join(" ")}`,
       );
-    assert.deepEqual(rights("metallb-system:controller"), [
+    assert.deepEqual(permissions("metallb-system:controller"), [
       "services: get list watch update",
       "services/status: update",
       "events: create patch",
       "events: list watch",
       "podsecuritypolicies: use",
     ]);
-    assert.deepEqual(rights("metallb-system:speaker"), [
+    assert.deepEqual(permissions("metallb-system:speaker"), [
       "services,endpoints,nodes: get list watch",
       "events: create patch",
       "podsecuritypolicies: use",
@@ -142,7 +142,7 @@ describe("manifests of the tutorial", () => {
     }
   });
 
-  it("INS-5, INS-6, INS-7: keep requests, rights and grace periods, and limit no CPU", () => {
+  it("INS-5, INS-6, INS-7: keep requests, permissions and grace periods, and limit no CPU", () => {
     const speaker = find("DaemonSet", "speaker").spec.template.spec;
     const controller = find("Deployment", "controller").spec.template.spec;
     assert.equal(speaker.terminationGracePeriodSeconds, 2);

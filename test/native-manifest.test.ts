@@ -21,8 +21,8 @@ interface Manifest {
   [field: string]: any;
 }
 
-const folder = join(import.meta.dirname, "../manifests");
-const objects = parseAllDocuments(readFileSync(join(folder, "metallb-native.yaml"), "utf8")).map(
+const directory = join(import.meta.dirname, "../manifests");
+const objects = parseAllDocuments(readFileSync(join(directory, "metallb-native.yaml"), "utf8")).map(
   (document) => document.toJS() as Manifest,
 );
 
@@ -33,7 +33,7 @@ const find = (kind: string, name: string): Manifest => {
 };
 
 /** What the rules of a role give, as `group/resource[name]: verbs`, one for each resource. */
-function rights(kind: "Role" | "ClusterRole", name: string): string[] {
+function permissions(kind: "Role" | "ClusterRole", name: string): string[] {
   const all = (find(kind, name).rules ?? []).flatMap(({ apiGroups, resources, ...rule }) =>
     resources.map((resource) => {
       const only = rule.resourceNames ? `[${rule.resourceNames.join(" ")}]` : "";
@@ -81,9 +81,9 @@ describe("the manifest of today's MetalLB", () => {
     });
   });
 
-  it("INS-21: gives the controller its rights in the namespace", () => {
+  it("INS-21: gives the controller its permissions in the namespace", () => {
     assert.deepEqual(
-      rights("Role", "controller"),
+      permissions("Role", "controller"),
       [
         "/secrets: create get list update watch",
         "/configmaps: create",
@@ -103,7 +103,7 @@ describe("the manifest of today's MetalLB", () => {
   it("INS-22: gives both programs what both need in the namespace", () => {
     const kinds = "bfdprofiles bgpadvertisements bgppeers communities ipaddresspools".split(" ");
     assert.deepEqual(
-      rights("Role", "pod-lister"),
+      permissions("Role", "pod-lister"),
       [
         "/pods: list get",
         `/secrets: ${seen}`,
@@ -115,11 +115,11 @@ describe("the manifest of today's MetalLB", () => {
     );
   });
 
-  it("INS-23, INS-25: gives the controller its rights in the cluster, reviews included", () => {
+  it("INS-23, INS-25: gives the controller its permissions in the cluster, reviews included", () => {
     const hooks = "admissionregistration.k8s.io/validatingwebhookconfigurations";
     const crds = "apiextensions.k8s.io/customresourcedefinitions";
     assert.deepEqual(
-      rights("ClusterRole", "metallb-system:controller"),
+      permissions("ClusterRole", "metallb-system:controller"),
       [
         ...reviews,
         `/services: ${seen}`,
@@ -138,9 +138,9 @@ describe("the manifest of today's MetalLB", () => {
     );
   });
 
-  it("INS-24, INS-25: gives the speaker its rights in the cluster, reviews included", () => {
+  it("INS-24, INS-25: gives the speaker its permissions in the cluster, reviews included", () => {
     assert.deepEqual(
-      rights("ClusterRole", "metallb-system:speaker"),
+      permissions("ClusterRole", "metallb-system:speaker"),
       [
         ...reviews,
         "metallb.io/servicel2statuses: create delete get list patch watch",
@@ -168,7 +168,7 @@ describe("the manifest of today's MetalLB", () => {
   });
 
   it("INS-37: has a policy that lets through what the controller's pod serves, and no more", () => {
-    const text = readFileSync(join(folder, "networkpolicy.yaml"), "utf8");
+    const text = readFileSync(join(directory, "networkpolicy.yaml"), "utf8");
     const policy = parseAllDocuments(text)[0]?.toJS() as Manifest;
     const { template } = find("Deployment", "controller").spec;
     assert.deepEqual(policy.spec.podSelector.matchLabels, template.metadata.labels);
@@ -220,7 +220,7 @@ describe("the manifest of today's MetalLB", () => {
     ]);
   });
 
-  it("INS-32: starts both programs with the arguments, ports, probes, rights and volumes of v0.16", () => {
+  it("INS-32: starts both programs with the arguments, ports, probes, permissions and volumes of v0.16", () => {
     const pods = { Deployment: "controller", DaemonSet: "speaker" };
     for (const [kind, name] of Object.entries(pods)) {
       const { spec } = find(kind, name);

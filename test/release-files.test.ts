@@ -13,7 +13,7 @@ import { releaseFiles } from "../tools/manifests.ts";
 
 const root = join(import.meta.dirname, "..");
 
-/** Folders in which all files are generated. */
+/** Directories in which all files are generated. */
 const generated = ["manifests/crds", "charts/metallb-ts/files"];
 
 describe("manifests and chart", () => {
@@ -24,9 +24,9 @@ describe("manifests and chart", () => {
       .filter(([path, text]) => !existsSync(join(root, path)) || read(path) !== text)
       .map(([path]) => path);
     const left = generated
-      .filter((folder) => existsSync(join(root, folder)))
-      .flatMap((folder) =>
-        readdirSync(join(root, folder), { recursive: true, withFileTypes: true }),
+      .filter((directory) => existsSync(join(root, directory)))
+      .flatMap((directory) =>
+        readdirSync(join(root, directory), { recursive: true, withFileTypes: true }),
       )
       .filter((entry) => entry.isFile())
       .map((entry) => join(entry.parentPath, entry.name).slice(root.length + 1))
@@ -35,10 +35,10 @@ describe("manifests and chart", () => {
   });
 
   it("name the images of a release's own registry, in every file that names one", () => {
-    const folder = mkdtempSync(join(tmpdir(), "release-files-"));
+    const directory = mkdtempSync(join(tmpdir(), "release-files-"));
     try {
       const home = "registry.example.com/team";
-      execFileSync(process.execPath, [join(root, "tools/manifests.ts"), "--to", folder], {
+      execFileSync(process.execPath, [join(root, "tools/manifests.ts"), "--to", directory], {
         env: { ...process.env, METALLB_IMAGES: `${home}/` },
       });
       for (const name of [
@@ -47,7 +47,7 @@ describe("manifests and chart", () => {
         "metallb-recommended.yaml",
         "metallb-frr.yaml",
       ]) {
-        const text = readFileSync(join(folder, "manifests", name), "utf8");
+        const text = readFileSync(join(directory, "manifests", name), "utf8");
         const images = [...text.matchAll(/^ +image: (.*)$/gm)].map(([, image]) => image);
         const named = [...new Set(images)].filter((image) => !image?.includes("/frr:")).sort();
         const expected = (["controller", "speaker"] as const).map((program) =>
@@ -56,7 +56,7 @@ describe("manifests and chart", () => {
         assert.deepEqual(named, expected);
       }
     } finally {
-      rmSync(folder, { recursive: true });
+      rmSync(directory, { recursive: true });
     }
   });
 });

@@ -57,25 +57,25 @@ describe("the list of the public surface", () => {
     "PUB-2: only grows by its tool, and its history shows a line that was removed by hand",
     { skip },
     (context) => {
-      const folder = mkdtempSync(join(tmpdir(), "surface-"));
-      context.after(() => rmSync(folder, { recursive: true }));
+      const directory = mkdtempSync(join(tmpdir(), "surface-"));
+      context.after(() => rmSync(directory, { recursive: true }));
       // In a hook of git, variables would point at the project's own repository.
       const env = { PATH: process.env["PATH"] };
       const git = (...words: string[]) =>
         execFileSync(
           "git",
           ["-c", "user.name=test", "-c", "user.email=test@example.org", ...words],
-          { cwd: folder, env, stdio: "pipe" },
+          { cwd: directory, env, stdio: "pipe" },
         );
       git("init");
-      mkdirSync(join(folder, "docs"));
-      addPromised(folder, ["verb a", "verb b"]);
-      assert.deepEqual(addPromised(folder, ["verb b", "verb c"]), ["verb c"]);
+      mkdirSync(join(directory, "docs"));
+      addPromised(directory, ["verb a", "verb b"]);
+      assert.deepEqual(addPromised(directory, ["verb b", "verb c"]), ["verb c"]);
       git("add", ".");
       git("commit", "--message=Promise");
-      writeFileSync(join(folder, listPath), "verb b\nverb c\n");
+      writeFileSync(join(directory, listPath), "verb b\nverb c\n");
       git("commit", "--all", "--message=Remove");
-      assert.deepEqual(missingFrom(readPromised(folder), everPromised(folder)), ["verb a"]);
+      assert.deepEqual(missingFrom(readPromised(directory), everPromised(directory)), ["verb a"]);
     },
   );
 });

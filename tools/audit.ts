@@ -90,12 +90,12 @@ function summarize(packages: Packages, report: Report): { text: string; isFailur
   return { text: [...lines, sum].join("\n"), isFailure: serious > 0 };
 }
 
-const folder = mkdtempSync(join(tmpdir(), "metallb-audit-"));
+const directory = mkdtempSync(join(tmpdir(), "metallb-audit-"));
 try {
-  const packages = await shippedPackages(folder);
-  const { text, isFailure } = summarize(packages, askRegistry(packages, folder));
+  const packages = await shippedPackages(directory);
+  const { text, isFailure } = summarize(packages, askRegistry(packages, directory));
   console.log(text);
   if (isFailure) process.exitCode = 1;
 } finally {
-  rmSync(folder, { recursive: true });
+  rmSync(directory, { recursive: true });
 }

@@ -28,7 +28,7 @@ const staleAfterMs = 3_600_000;
 const inputs = bundleInputs();
 const { commit, branch } = buildStamps();
 mkdirSync(output, { recursive: true });
-// Another build may run at the same time, so each writes into its own folder and then moves its files.
+// Another build may run at the same time, so each writes into its own directory and then moves its files.
 const draft = mkdtempSync(join(output, ".draft-"));
 try {
   const stamps = {

@@ -15,48 +15,51 @@ const root = dirname(import.meta.dirname);
 
 /** `define` replaces expressions by JSON. */
 export async function bundleDaemons(
-  folder: string,
+  directory: string,
   define: Readonly<Record<string, string>> = {},
 ): Promise<void> {
-  const parser = await bundleScript(folder, "yaml-parser", {
+  const parser = await bundleScript(directory, "yaml-parser", {
     input: "yaml",
     plugins: [withoutYamlTraces],
   });
   // A fifth of a daemon's code, which custom resources do not need. This file loads it at its first use.
   const onFirstUse = `new Proxy({}, { get: (_, name) => require("./${parser}")[name] })`;
-  writeScript(folder, "yaml.cjs", `Object.setPrototypeOf(exports, ${onFirstUse});`);
+  writeScript(directory, "yaml.cjs", `Object.setPrototypeOf(exports, ${onFirstUse});`);
   for (const name of ["controller", "speaker"]) {
-    const entry = await bundleScript(folder, name, {
+    const entry = await bundleScript(directory, name, {
       input: join(root, "src", name, "index.ts"),
       external: [/^@koromix\//, "yaml"],
       // `-h` runs on the oldest Node of the command line too.
       transform: { target: "node22", define },
     });
-    writeScript(folder, `${name}.cjs`, `Object.assign(exports, require("./${entry}"));`);
+    writeScript(directory, `${name}.cjs`, `Object.assign(exports, require("./${entry}"));`);
   }
 }
 
-/** Writes the bytecode of the daemons' files in a folder. `node` is the command that starts the Node which will run them. */
-export function compileDaemons(folder: string, node: readonly string[] = [process.execPath]): void {
-  const files = readdirSync(folder).filter((file) => file.endsWith(".cjs") && isChunk(file));
+/** Writes the bytecode of the daemons' files in a directory. `node` is the command that starts the Node which will run them. */
+export function compileDaemons(
+  directory: string,
+  node: readonly string[] = [process.execPath],
+): void {
+  const files = readdirSync(directory).filter((file) => file.endsWith(".cjs") && isChunk(file));
   // With a fixed seed the hashes of strings, and so the bytes of the files, are the same each time.
   const words = ["--random-seed=1", "--no-warnings", join(root, "tools/bytecode.mjs")];
   const [command = "", ...first] = node;
-  execFileSync(command, [...first, ...words, ...files.sort()], { cwd: folder, env: {} });
+  execFileSync(command, [...first, ...words, ...files.sort()], { cwd: directory, env: {} });
 }
 
 /** Returns the name of the entry's file. */
-async function bundleScript(folder: string, name: string, input: InputOptions): Promise<string> {
+async function bundleScript(directory: string, name: string, input: InputOptions): Promise<string> {
   const { output } = await build({
     ...input,
     cwd: root,
     platform: "node",
     // Code that a later part shares with the entry stays in the entry, and makes no small file of its own.
     preserveEntrySignatures: "allow-extension",
-    // A module is loaded for what it exports, and not because the index of its folder names it.
+    // A module is loaded for what it exports, and not because the index of its directory names it.
     treeshake: { moduleSideEffects: (id) => id.includes("node_modules") },
     output: {
-      dir: folder,
+      dir: directory,
       format: "cjs",
       postBanner: moduleWrapper.banner,
       postFooter: moduleWrapper.footer,
@@ -72,13 +75,13 @@ async function bundleScript(folder: string, name: string, input: InputOptions): 
     },
     write: false,
   });
-  writeChunks(output, folder, inAscii);
+  writeChunks(output, directory, inAscii);
   return output[0].fileName;
 }
 
-function writeScript(folder: string, name: string, code: string): void {
-  writeFileSync(join(folder, name), `${moduleWrapper.banner}${code}${moduleWrapper.footer}\n`);
-  writeFileSync(join(folder, name + tableEnding), sourceLineTable([], ""));
+function writeScript(directory: string, name: string, code: string): void {
+  writeFileSync(join(directory, name), `${moduleWrapper.banner}${code}${moduleWrapper.footer}\n`);
+  writeFileSync(join(directory, name + tableEnding), sourceLineTable([], ""));
 }
 
 /** One other character makes V8 keep the whole source with two bytes for each. */

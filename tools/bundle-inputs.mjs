@@ -42,9 +42,9 @@ export function buildStamps() {
  */
 export function bundleInputs() {
   const sources = ["src", "sandbox"]
-    .flatMap((folder) => {
-      const names = readdirSync(join(root, folder), { recursive: true });
-      return names.map((name) => join(folder, String(name)));
+    .flatMap((directory) => {
+      const names = readdirSync(join(root, directory), { recursive: true });
+      return names.map((name) => join(directory, String(name)));
     })
     .filter((name) => /\.(tsx?|css|json|yaml)$/.test(name) && !name.endsWith(".test.ts"));
   const hash = createHash("sha256").update(JSON.stringify(buildStamps()));

@@ -31,7 +31,7 @@ export const withoutYamlTraces: Plugin = {
 /** Bundles programs, which are given by the names of their bundles. `define` replaces expressions by JSON. */
 export async function bundle(
   programs: Readonly<Record<string, string>>,
-  folder: string,
+  directory: string,
   define: Readonly<Record<string, string>> = {},
 ): Promise<void> {
   const input = Object.entries(programs).map(([name, path]) => [name, join(root, path)]);
@@ -45,7 +45,7 @@ export async function bundle(
     transform: { target: "node22", define },
     plugins: [withoutYamlTraces],
     output: {
-      dir: folder,
+      dir: directory,
       sourcemap: "hidden",
       comments: false,
       entryFileNames: "[name].mjs",
@@ -54,11 +54,11 @@ export async function bundle(
     },
     write: false,
   });
-  writeChunks(output, folder);
+  writeChunks(output, directory);
 }
 
 /** The script of `metallb ui`'s page, with its stylesheet in it. */
-export async function bundlePage(folder: string): Promise<void> {
+export async function bundlePage(directory: string): Promise<void> {
   const { output } = await build({
     cwd: root,
     input: { "ui-page": join(root, "src/cli/ui/page/main.tsx") },
@@ -67,24 +67,24 @@ export async function bundlePage(folder: string): Promise<void> {
     tsconfig: false,
     transform: { jsx: { importSource: "preact" } },
     moduleTypes: { ".css": "text" },
-    output: { dir: folder, sourcemap: "hidden", minify: true, entryFileNames: "[name].mjs" },
+    output: { dir: directory, sourcemap: "hidden", minify: true, entryFileNames: "[name].mjs" },
     write: false,
   });
-  writeChunks(output, folder);
+  writeChunks(output, directory);
 }
 
 /** Writes each file with its table of source lines. `revise` must move no line. */
 export function writeChunks(
   output: RolldownOutput["output"],
-  folder: string,
+  directory: string,
   revise = (code: string): string => code,
 ): void {
   const chunks = output.filter((file): file is OutputChunk => file.type === "chunk");
-  mkdirSync(folder, { recursive: true });
+  mkdirSync(directory, { recursive: true });
   for (const { fileName, code, map } of chunks) {
-    const path = join(folder, fileName);
+    const path = join(directory, fileName);
     writeFileSync(path, revise(code));
-    const sources = map?.sources.map((source) => relative(root, resolve(folder, source ?? "")));
+    const sources = map?.sources.map((source) => relative(root, resolve(directory, source ?? "")));
     writeFileSync(path + tableEnding, sourceLineTable(sources ?? [], map?.mappings ?? ""));
   }
 }

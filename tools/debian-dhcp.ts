@@ -1,5 +1,5 @@
 /**
- * The DHCP servers of Debian 13, in a folder of the user's cache: dnsmasq, udhcpd of BusyBox, ISC dhcpd and Kea.
+ * The DHCP servers of Debian 13, in a directory of the user's cache: dnsmasq, udhcpd of BusyBox, ISC dhcpd and Kea.
  *
  *   node tools/debian-servers.ts    # once; needs apt
  */

@@ -1,4 +1,4 @@
-/** Programs of Debian 13 for tests, with all that they load, in a folder of the user's cache. Nothing is installed or started. */
+/** Programs of Debian 13 for tests, with all that they load, in a directory of the user's cache. Nothing is installed or started. */
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, symlinkSync } from "node:fs";
 import { writeFileSync } from "node:fs";
@@ -16,8 +16,8 @@ export const debianRoot = (name: string): string => join(cache, name, release);
  * these here go with the command.
  */
 export function inDebianRoot(root: string, command: readonly string[]): string[] {
-  const script = `for folder in /dev /proc "$2"; do
-      mkdir -p "$1$folder"; mount --rbind "$folder" "$1$folder"; done
+  const script = `for directory in /dev /proc "$2"; do
+      mkdir -p "$1$directory"; mount --rbind "$directory" "$1$directory"; done
     root=$1; shift 2; exec chroot "$root" "$@"`;
   return ["sh", "-ec", script, "sh", root, tmpdir(), ...command];
 }
@@ -44,24 +44,24 @@ export function fetchDebianRoot(
 }
 
 /** apt checks the signature of the release, and by that the sum of each package. */
-function download(folder: string, packages: readonly string[]): string[] {
+function download(directory: string, packages: readonly string[]): string[] {
   for (const part of ["state/lists/partial", "cache/archives/partial"]) {
-    mkdirSync(join(folder, part), { recursive: true });
+    mkdirSync(join(directory, part), { recursive: true });
   }
   // Nothing is installed there: so apt fetches all that the packages depend on.
-  writeFileSync(join(folder, "state/status"), "");
-  const sources = join(folder, "sources.list");
+  writeFileSync(join(directory, "state/status"), "");
+  const sources = join(directory, "sources.list");
   writeFileSync(sources, `deb [signed-by=${keyring}] ${debianMirror()} ${release} main\n`);
   const settings = {
     "APT::Sandbox::User": "",
     "Acquire::Languages": "none",
     "Acquire::IndexTargets::deb::DEP-11::DefaultEnabled": "false",
-    "Dir::Cache": join(folder, "cache"),
+    "Dir::Cache": join(directory, "cache"),
     "Dir::Etc::SourceList": sources,
     "Dir::Etc::SourceParts": "/dev/null",
     "Dir::Etc::PreferencesParts": "/dev/null",
-    "Dir::State": join(folder, "state"),
-    "Dir::State::status": join(folder, "state/status"),
+    "Dir::State": join(directory, "state"),
+    "Dir::State::status": join(directory, "state/status"),
   };
   const options = Object.entries(settings).flatMap(([name, value]) => ["-o", `${name}=${value}`]);
   const apt = (...words: string[]): unknown =>
@@ -70,7 +70,7 @@ function download(folder: string, packages: readonly string[]): string[] {
     });
   apt("update");
   apt("install", "--yes", "--download-only", "--no-install-recommends", ...packages);
-  const archives = join(folder, "cache/archives");
+  const archives = join(directory, "cache/archives");
   return readdirSync(archives)
     .filter((name) => name.endsWith(".deb"))
     .map((name) => join(archives, name));

@@ -1,5 +1,5 @@
 /**
- * Current routers for the tests of BGP: those of Debian 13, with all that they load, in a folder of the user's cache. What the
+ * Current routers for the tests of BGP: those of Debian 13, with all that they load, in a directory of the user's cache. What the
  * machine itself has installed stays as it is.
  *
  *   node tools/debian-routers.ts    # half a minute, once; needs apt
@@ -21,7 +21,7 @@ export function fetchDebianRouters(): void {
   // `vtysh` asks whether its user may come in.
   const permit = "auth required pam_permit.so\naccount required pam_permit.so\n";
   fetchDebianRoot(debianRoutersRoot, ["frr", "bird2", "gobgpd", "exabgp", "dash"], {
-    // FRR gives up root's rights for those of its own user, which here is root by another name.
+    // FRR gives up root's permissions for those of its own user, which here is root by another name.
     "etc/passwd": "root:x:0:0::/:/bin/sh\nfrr:x:0:0::/:/bin/sh\n",
     "etc/group": "root:x:0:\nfrr:x:0:\nfrrvty:x:0:frr\n",
     "etc/pam.d/frr": permit,

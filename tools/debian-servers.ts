@@ -1,5 +1,5 @@
 /**
- * MariaDB and sshd of Debian 13, in a folder of the user's cache. Both take offence at connections without a request, so they
+ * MariaDB and sshd of Debian 13, in a directory of the user's cache. Both take offence at connections without a request, so they
  * are the witnesses that a port check reaches no application. The DHCP servers are fetched too.
  *
  *   node tools/debian-servers.ts    # once; needs apt

@@ -24,14 +24,14 @@ const programs = {
 
 export type GoProgram = keyof typeof programs;
 
-function folderOf(name: GoProgram): string {
+function directoryOf(name: GoProgram): string {
   const cache = process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache");
   return join(cache, "metallb-go-programs", `${name}-${programs[name].version}`);
 }
 
 /** The path of the program, which must exist according to `missing`. */
 export function goProgram(name: GoProgram): string {
-  return join(folderOf(name), basename(programs[name].source));
+  return join(directoryOf(name), basename(programs[name].source));
 }
 
 /** The reason why a test cannot run without these programs, or false, for `skip`. */
@@ -50,8 +50,8 @@ export function builtGoProgram(name: GoProgram): string {
 function build(name: GoProgram): void {
   const { source, version } = programs[name];
   process.stderr.write(`building ${source}@${version}\n`);
-  // Built in another folder and then moved, so that no process starts an incomplete program.
-  const fresh = `${folderOf(name)}.${process.pid}`;
+  // Built in another directory and then moved, so that no process starts an incomplete program.
+  const fresh = `${directoryOf(name)}.${process.pid}`;
   mkdirSync(fresh, { recursive: true });
   // Prometheus' service discovery for clouds is left out. It is most of the program, and no test needs it.
   execFileSync("go", ["install", "-tags", "remove_all_sd", `${source}@${version}`], {
@@ -59,11 +59,11 @@ function build(name: GoProgram): void {
     env: { ...process.env, CGO_ENABLED: "0", GOFLAGS: "-buildvcs=false", GOBIN: fresh },
     stdio: ["ignore", "inherit", "inherit"],
   });
-  rmSync(folderOf(name), { recursive: true, force: true });
-  renameSync(fresh, folderOf(name));
+  rmSync(directoryOf(name), { recursive: true, force: true });
+  renameSync(fresh, directoryOf(name));
 }
 
-/** The folder with the files of a module; default: the MetalLB release with which manifests and chart are compared. */
+/** The directory with the files of a module; default: the MetalLB release with which manifests and chart are compared. */
 export function moduleSources(module = "go.universe.tf/metallb@v0.16.1"): string {
   const words = ["mod", "download", "-json", module];
   return JSON.parse(execFileSync("go", words, { cwd: "/", encoding: "utf8" })).Dir;

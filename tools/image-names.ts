@@ -11,7 +11,7 @@ export type ImageName = "controller" | "speaker";
 /** The tag of the images, and the version of everything else in a release. */
 export const releaseVersion = `v${packageJson.version}`;
 
-/** The registry and folder before both names, without a slash at the end. */
+/** The registry and directory before both names, without a slash at the end. */
 export function imageHome(environment: NodeJS.ProcessEnv = process.env): string {
   return (environment["METALLB_IMAGES"] || packageJson.config.images).replace(/\/+$/, "");
 }

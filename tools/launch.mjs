@@ -84,11 +84,11 @@ function main(verb, args) {
     process.stderr.write(`metallb-ts: ${missing}\n`);
   }
   const [script, ...words] = plan.run ?? [];
-  if (script) handOver(node, [join(root, script), ...words, ...args], { cwd: folderOf(verb) });
+  if (script) handOver(node, [join(root, script), ...words, ...args], { cwd: directoryOf(verb) });
 }
 
-/** npm runs scripts in the checkout, but `./pools.yaml` means the file in the folder where npm was called. */
-function folderOf(verb) {
+/** npm runs scripts in the checkout, but `./pools.yaml` means the file in the directory where npm was called. */
+function directoryOf(verb) {
   const { INIT_CWD, npm_lifecycle_event: script } = process.env;
   // If another npm script called this one, these variables may be those of the other one.
   const isAsked = verbs[verb].takesPaths && script === verb && process.cwd() === root;

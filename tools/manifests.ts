@@ -5,7 +5,7 @@
  *   node tools/manifests.ts --to DIR      # what a release publishes, as files below DIR
  *
  * What people edit: src/model/crds, manifests/native, manifests/monitoring, manifests/metallb.yaml and charts/metallb-ts but for
- * its folder files/ and the six kinds in values.schema.json. Wherever a file names one of our images or the version, this program puts in what tools/image-names.ts
+ * its directory files/ and the six kinds in values.schema.json. Wherever a file names one of our images or the version, this program puts in what tools/image-names.ts
  * says. A test fails while the files differ from what would be written.
  */
 import { existsSync, mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
@@ -26,8 +26,8 @@ const valuesSchema = `${chart}/values.schema.json`;
 /** The text of every manifest and chart file of a release by its path, with images from the registry `home`. */
 export function releaseFiles(home: string = imageHome()): Map<string, string> {
   const files = new Map<string, string>();
-  for (const folder of ["manifests", chart]) {
-    for (const path of filesBelow(folder)) files.set(path, read(path));
+  for (const directory of ["manifests", chart]) {
+    for (const path of filesBelow(directory)) files.set(path, read(path));
   }
   for (const [path, text] of generatedFiles()) files.set(path, text);
   for (const [path, text] of files) files.set(path, withReleaseNames(text, home));
@@ -35,9 +35,9 @@ export function releaseFiles(home: string = imageHome()): Map<string, string> {
 }
 
 /** manifests/native contains the parts of metallb-native.yaml and its variants, which are not applied one by one. */
-function filesBelow(folder: string): string[] {
-  if (!existsSync(join(root, folder))) return [];
-  return readdirSync(join(root, folder), { recursive: true, withFileTypes: true })
+function filesBelow(directory: string): string[] {
+  if (!existsSync(join(root, directory))) return [];
+  return readdirSync(join(root, directory), { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())
     .map((entry) => join(entry.parentPath, entry.name).slice(root.length + 1))
     .filter((path) => !path.startsWith("manifests/native/") && !isGenerated(path));
@@ -61,7 +61,7 @@ function generatedFiles(): Map<string, string> {
       ...["access", "webhooks"].map(part),
       ...rest,
     ].join("---\n");
-  // The policy comes before the rights that it confines. The comments of these files are about applying them alone.
+  // The policy comes before the permissions that it confines. The comments of these files are about applying them alone.
   const options = ["speaker-policy", "node-failover"].map((name) =>
     read(`manifests/${name}.yaml`).replace(/^(#.*\n)+/, ""),
   );
@@ -160,10 +160,10 @@ function withReleaseNames(text: string, home: string): string {
     .replace(/^appVersion: \S+$/m, `appVersion: ${releaseVersion}`);
 }
 
-function write(files: Map<string, string>, folder: string): void {
+function write(files: Map<string, string>, directory: string): void {
   for (const [path, text] of files) {
-    mkdirSync(dirname(join(folder, path)), { recursive: true });
-    writeFileSync(join(folder, path), text);
+    mkdirSync(dirname(join(directory, path)), { recursive: true });
+    writeFileSync(join(directory, path), text);
   }
 }
 

@@ -13,14 +13,14 @@ const modulePath = "go.universe.tf/metallb";
 /** The path of the program. Throws if this machine neither has it nor can build it. */
 export function metallbReference(version: ReferenceVersion, program: ProgramName): string {
   const cache = process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache");
-  const folder = join(cache, "metallb-reference", version);
-  const path = join(folder, program);
+  const directory = join(cache, "metallb-reference", version);
+  const path = join(directory, program);
   if (existsSync(path)) return path;
   process.stderr.write(`building MetalLB ${version}, ${program}\n`);
-  mkdirSync(folder, { recursive: true });
+  mkdirSync(directory, { recursive: true });
   execFileSync("go", ["install", `${modulePath}/${program}@${version}`], {
     cwd: "/",
-    env: { ...process.env, CGO_ENABLED: "0", GOFLAGS: "-buildvcs=false", GOBIN: folder },
+    env: { ...process.env, CGO_ENABLED: "0", GOFLAGS: "-buildvcs=false", GOBIN: directory },
     stdio: ["ignore", "pipe", "inherit"],
   });
   return path;
@@ -29,12 +29,14 @@ export function metallbReference(version: ReferenceVersion, program: ProgramName
 /** The path of the release's own manifest, as it was published. It stays in Go's module cache. */
 export function referenceManifest(version: ReferenceVersion): string {
   const args = ["mod", "download", "-json", `${modulePath}@${version}`];
-  const { Dir: folder } = JSON.parse(execFileSync("go", args, { cwd: "/", encoding: "utf8" })) as {
+  const { Dir: directory } = JSON.parse(
+    execFileSync("go", args, { cwd: "/", encoding: "utf8" }),
+  ) as {
     Dir: string;
   };
   const names = {
     "v0.9.6": "manifests/metallb.yaml",
     "v0.16.1": "config/manifests/metallb-native.yaml",
   };
-  return join(folder, names[version]);
+  return join(directory, names[version]);
 }

@@ -26,7 +26,7 @@ async function start(stateDir: string, port: string | undefined): Promise<void> 
   console.log(`KUBECONFIG=${server.kubeconfig}\nKUBE_SERVER=${server.url}`);
 }
 
-/** Ends the processes that `start` left running: only those whose command line contains the state folder. */
+/** Ends the processes that `start` left running: only those whose command line contains the state directory. */
 function stop(stateDir: string): void {
   const file = join(stateDir, "pids");
   for (const pid of readFileSync(file, "utf8").trim().split(" ")) {

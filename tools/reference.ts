@@ -142,7 +142,7 @@ export const variables: Readonly<Record<string, readonly [by: string, meaning: s
   FRR_LOGGING_LEVEL: ["speaker", "how much that FRR logs, in its own words; else as the speaker"],
   METALLB_SERVICE_ACCOUNT_DIR: [
     "controller, speaker",
-    "folder of the token and the certificate for the API server, in place of the usual one",
+    "directory of the token and the certificate for the API server, in place of the usual one",
   ],
   METALLB_HEALTH_PROBE_PORT: [
     "command line",
@@ -159,13 +159,13 @@ export const variables: Readonly<Record<string, readonly [by: string, meaning: s
     "any text: HTTP/1.1 to the API server, with one connection for each watch and a new request for it every 9 s",
   ],
   KUBECONFIG: ["command line", "kubeconfig files, as for kubectl"],
-  HOME: ["command line", "the folder of `.kube/config`"],
+  HOME: ["command line", "the directory of `.kube/config`"],
   HTTPS_PROXY: ["all", "proxy to the API server; `HTTP_PROXY` where its URL begins with `http:`"],
   NO_PROXY: ["all", "hosts and networks that are reached without the proxy"],
   NO_COLOR: ["command line", "any text: no colours"],
   TERM: ["`metallb top`", "`dumb`: one plain snapshot"],
   METALLB_LAB_SOCKET: ["`metallb ui`", "set by the demo: the descriptor of a socket to listen on"],
-  METALLB_LAB_DIR: ["`metallb demo`", "folder of the state of the demo"],
+  METALLB_LAB_DIR: ["`metallb demo`", "directory of the state of the demo"],
 };
 
 function environmentTable(): string {

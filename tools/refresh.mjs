@@ -95,7 +95,7 @@ function makeBundle() {
 }
 
 /**
- * npm's scripts `prepack`, before it packs this folder, and `dependencies`, after it has installed them here. The second
+ * npm's scripts `prepack`, before it packs this directory, and `dependencies`, after it has installed them here. The second
  * serves `npm install git+...`, which installs a clone's dependencies and then packs the clone; `prepare` would serve as
  * well, but npm warns of it wherever the package is installed. The bundler may have been left out on purpose.
  */

@@ -1,7 +1,7 @@
 /** Which test files run together. Each file is in one layer: the first that names it. */
 import { globSync } from "node:fs";
 import { dirname } from "node:path";
-import { pureFolders } from "./folders.ts";
+import { pureDirectories } from "./directories.ts";
 
 const root = dirname(import.meta.dirname);
 
@@ -16,7 +16,7 @@ export const layers = {
   pure: {
     about: "pure code and the rules of the repository",
     files: [
-      ...pureFolders.map((folder) => `${folder}/**/*.test.ts`),
+      ...pureDirectories.map((directory) => `${directory}/**/*.test.ts`),
       "test/{layout,links,rules,suite-programs,tidy}.test.ts",
     ],
   },

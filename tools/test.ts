@@ -51,8 +51,8 @@ function isReporter(flag: string): boolean {
 }
 
 function start({ files, concurrency = 2 }: Suite): { status: number | null; counts: TestCounts } {
-  const folder = mkdtempSync(join(tmpdir(), "metallb-tests-"));
-  const countsFile = join(folder, "counts.json");
+  const directory = mkdtempSync(join(tmpdir(), "metallb-tests-"));
+  const countsFile = join(directory, "counts.json");
   const reporters = [
     "--test-reporter=spec",
     "--test-reporter-destination=stdout",
@@ -80,7 +80,7 @@ function start({ files, concurrency = 2 }: Suite): { status: number | null; coun
         NODE_COMPILE_CACHE: join(root, ".cache/compiled"),
         ...process.env,
         ...suite?.env,
-        ...(requiresAll && name === "quick" && named.length === 0 && { PATH: barePath(folder) }),
+        ...(requiresAll && name === "quick" && named.length === 0 && { PATH: barePath(directory) }),
       },
     },
   );
@@ -93,7 +93,7 @@ function start({ files, concurrency = 2 }: Suite): { status: number | null; coun
     // A runner that ended before its counts has failed.
     return { status: run.status, counts: { passed: 0, failed: 1, skips: [], slowest: [] } };
   } finally {
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   }
 }
 

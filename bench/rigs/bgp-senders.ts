@@ -51,7 +51,7 @@ export function senders(names: readonly string[]): readonly Sender[] {
   });
 }
 
-/** The program of another checkout, which may be older than the folder of rigs. */
+/** The program of another checkout, which may be older than the directory of rigs. */
 function senderOf(checkout: string): string {
   const paths = ["bench/rigs/bgp-sender-program.ts", "bench/lib-bgp-sender-program.ts"];
   const found = paths.map((path) => join(checkout, path)).find((path) => existsSync(path));

@@ -54,7 +54,7 @@ export function contenders(
     "metallb-0.9.6": () => reference("v0.9.6", programs),
     "metallb-0.16.1": () => reference("v0.16.1", programs),
   };
-  // `at:FOLDER` is metallb-ts of another checkout, after `npm run build` there.
+  // `at:DIRECTORY` is metallb-ts of another checkout, after `npm run build` there.
   for (const who of wanted.filter((contender) => contender.startsWith("at:"))) {
     makers[who] = () => ({
       who,

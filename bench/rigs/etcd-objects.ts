@@ -4,8 +4,8 @@
  */
 import type { KubeObject } from "../../src/model/kube/index.ts";
 
-/** The folder of each kind below /registry. */
-const folders = {
+/** The directory of each kind below /registry. */
+const directories = {
   Endpoints: "services/endpoints",
   EndpointSlice: "endpointslices",
   Event: "events",
@@ -17,7 +17,7 @@ const folders = {
   ServiceL2Status: "metallb.io/servicel2statuses",
 } as const;
 
-export type StoredKind = keyof typeof folders;
+export type StoredKind = keyof typeof directories;
 
 export interface StoredObject {
   readonly apiVersion: string;
@@ -50,7 +50,7 @@ export async function removeObjects(etcdUrl: string, kind: StoredKind, prefix = 
   await post(`${etcdUrl}/v3/kv/deleterange`, { key: base64(key), range_end: base64(`${key}~`) });
 }
 
-const keyOf = (kind: StoredKind, path: string): string => `/registry/${folders[kind]}/${path}`;
+const keyOf = (kind: StoredKind, path: string): string => `/registry/${directories[kind]}/${path}`;
 const base64 = (text: string): string => Buffer.from(text).toString("base64");
 
 async function post(url: string, body: object): Promise<void> {

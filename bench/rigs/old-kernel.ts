@@ -1,4 +1,4 @@
-/** What balancing costs on Debian's kernel, in an emulated machine with one processor and no network (amd64 Debian). */
+/** What balancing costs on Debian's kernel, in an emulated machine with one CPU and no network (amd64 Debian). */
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -26,12 +26,12 @@ export async function measureOldKernel(): Promise<void> {
   const needed = ["qemu-system-x86_64", "busybox", "depmod"];
   if (needed.some((program) => spawnSync("which", [program]).status !== 0))
     throw new Error("--parts old-kernel: run apt-get install qemu-system-x86 busybox kmod");
-  const [kernel, folder] = [debianKernel(), mkdtempSync(join(tmpdir(), "old-kernel-"))];
+  const [kernel, directory] = [debianKernel(), mkdtempSync(join(tmpdir(), "old-kernel-"))];
   try {
-    const [program, initramfs] = [join(folder, "program.mjs"), join(folder, "initramfs")];
+    const [program, initramfs] = [join(directory, "program.mjs"), join(directory, "initramfs")];
     const input = join(import.meta.dirname, "old-kernel-program.ts");
     await build({ input, platform: "node", output: { file: program } });
-    writeInitramfs(initramfs, join(folder, "draft"), {
+    writeInitramfs(initramfs, join(directory, "draft"), {
       programs: ["sh", "modprobe", process.execPath],
       copies: {
         "/bin/busybox": "/bin/busybox",
@@ -43,7 +43,7 @@ export async function measureOldKernel(): Promise<void> {
     });
     boot(kernel.image, initramfs);
   } finally {
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   }
 }
 

@@ -9,7 +9,7 @@ export function cpuMs(pid: number): number {
   return ((Number(fields[11]) + Number(fields[12])) / ticksPerSecond) * 1000;
 }
 
-/** The processor time so far in microseconds, and how many times its threads slept and were woken. */
+/** The CPU time so far in microseconds, and how many times its threads slept and were woken. */
 export function runTime(pid: number): { readonly ranMs: number; readonly wakes: number } {
   const threads = readdirSync(`/proc/${pid}/task`).map((id) => `/proc/${pid}/task/${id}`);
   const ranNs = threads.map((path) =>

@@ -43,11 +43,11 @@ export class SpeakerRing {
     mkdirSync(secretMount, { recursive: true });
     writeFileSync(join(secretMount, "secretkey"), secret);
     mkdirSync(dirname(accountMount), { recursive: true });
-    linkFolder(account, accountMount);
+    linkDirectory(account, accountMount);
     if (!options.waits) for (const { name } of options.lan.nodes) this.start(name);
   }
 
-  /** Each starts when the one before is in the ring. Here all nodes share a few processors, which a start takes whole. */
+  /** Each starts when the one before is in the ring. Here all nodes share a few CPUs, which a start takes whole. */
   async startInTurn(): Promise<void> {
     for (const { name } of this.#options.lan.nodes) {
       this.start(name);
@@ -217,7 +217,7 @@ export class Speaker {
   }
 }
 
-function linkFolder(from: string, to: string): void {
+function linkDirectory(from: string, to: string): void {
   rmSync(to, { force: true });
   symlinkSync(from, to);
 }

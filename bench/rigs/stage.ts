@@ -64,7 +64,7 @@ export interface Stage {
   start(contender: Contender, program: ProgramName, env?: NodeJS.ProcessEnv): Promise<Running>;
   /** Creates one pool for the contender's generation, and removes that of the other one. */
   configure(contender: Contender): Promise<void>;
-  /** The folder that a pod finds at /var/run/secrets/kubernetes.io/serviceaccount. */
+  /** The directory that a pod finds at /var/run/secrets/kubernetes.io/serviceaccount. */
   readonly account: string;
   readonly port: number;
   /** The number of requests, and of writes among them, that the programs have begun so far; all, or from one address. */
@@ -110,11 +110,11 @@ export async function openStage(options: StageOptions = {}): Promise<Stage> {
   const { address, pool = "10.128.0.0/16" } = options;
   const found = await realkubeBinaries({ components: ["etcd", "kube-apiserver"] });
   if (!found.ok) throw new Error(found.reason);
-  const folder = mkdtempSync(join(tmpdir(), "metallb-bench-"));
-  const [policy, audit] = [join(folder, "policy.yaml"), join(folder, "audit.log")];
+  const directory = mkdtempSync(join(tmpdir(), "metallb-bench-"));
+  const [policy, audit] = [join(directory, "policy.yaml"), join(directory, "audit.log")];
   writeFileSync(policy, auditPolicy);
   const apiServerFlags = [`--audit-policy-file=${policy}`, `--audit-log-path=${audit}`];
-  const stateDir = join(folder, "api");
+  const stateDir = join(directory, "api");
   const start = (port?: number): Promise<RealApiServer> =>
     startRealApiServer({
       binaries: found.dir,
@@ -129,7 +129,7 @@ export async function openStage(options: StageOptions = {}): Promise<Stage> {
   const connection = loadKubeConnection({ kubeconfig: server.kubeconfig, env: {} });
   const client = new KubeClient(connection);
   await seed(client, server);
-  const account = join(folder, "account");
+  const account = join(directory, "account");
   mkdirSync(account);
   writeFileSync(join(account, "token"), server.tokens.program.token);
   writeFileSync(join(account, "namespace"), namespace);
@@ -144,7 +144,7 @@ export async function openStage(options: StageOptions = {}): Promise<Stage> {
     configure: prepare,
     start: async (contender, program, env = {}) => {
       await prepare(contender);
-      const logFile = join(folder, `${basename(contender.who)}-${program}-${count++}.log`);
+      const logFile = join(directory, `${basename(contender.who)}-${program}-${count++}.log`);
       return startProgram({ contender, program, account, logFile, port: server.port, env });
     },
     requests: (from) => countRequests(audit, from),
@@ -163,7 +163,7 @@ export async function openStage(options: StageOptions = {}): Promise<Stage> {
     close: async () => {
       await client.close();
       await server.stop();
-      rmSync(folder, { recursive: true });
+      rmSync(directory, { recursive: true });
     },
   };
 }

@@ -1,7 +1,7 @@
 /**
  * A hostile client on the LAN without a key or a token. It makes all attacks in the table of SECURITY.md at the same
  * time until standard input ends, and then prints what it did as one line of JSON. It runs in a namespace of the
- * benchmark, against the programs there. The rates leave two processors enough time to serve the others.
+ * benchmark, against the programs there. The rates leave two CPUs enough time to serve the others.
  */
 import { createSocket } from "node:dgram";
 import { request as httpRequest } from "node:http";
@@ -124,7 +124,7 @@ often(100, () => {
   for (let index = 0; index < 20; index++) frames.send(requests.ask(asked++ % 65_535));
 });
 
-/** A user with the right to create Services: sixty wait forever, and one of them changes all the time. */
+/** A user with permission to create Services: sixty wait forever, and one of them changes all the time. */
 const services: ResourceRef = {
   group: "",
   version: "v1",

@@ -1,6 +1,6 @@
 /**
  * Loaded into a program by `--import`. It logs each turn of the event loop that takes more than 10 ms of the main
- * thread's processor time, so a busy machine does not count. An immediate that is not referenced runs once in each turn
+ * thread's CPU time, so a busy machine does not count. An immediate that is not referenced runs once in each turn
  * and causes none.
  */
 import { writeSync } from "node:fs";

@@ -271,7 +271,7 @@ speaker:
   restartGrace: ""
   # Ours: hand addresses over while the interfaces that they are announced on are down.
   linkHandover: true
-  # Ours: take the pods of a dead node out of all Services within a second. It adds the right to write the status of pods,
+  # Ours: take the pods of a dead node out of all Services within a second. It adds permission to write the status of pods,
   # and the capability NET_ADMIN.
   nodeFailover: false
   # Ours: speakers may write EndpointSlices in their own namespace, for a Service with the annotation metallb-ts/api-server.

@@ -1,5 +1,5 @@
 # As servicemonitors.yaml, for a Prometheus that looks for PodMonitors: apply one of the two. Prometheus shows the token of
-# an account that may read the metrics and nothing else, so it needs no rights of its own but to list pods here.
+# an account that may read the metrics and nothing else, so it needs no permissions of its own but to list pods here.
 #
 #   kubectl apply -f manifests/monitoring/podmonitors.yaml
 #

@@ -2,7 +2,7 @@
 #
 #   kubectl apply -f manifests/monitoring/servicemonitors.yaml
 #
-# Prometheus shows its own token, and needs the right to get /metrics, which kube-prometheus gives it. It runs as
+# Prometheus shows its own token, and needs permission to get /metrics, which kube-prometheus gives it. It runs as
 # prometheus-k8s in the namespace monitoring here: change the subject at the end where yours does not.
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor

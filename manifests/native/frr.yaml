@@ -128,5 +128,5 @@ containers:
         mountPath: /etc/frr
       - name: metrics
         mountPath: /etc/frr_metrics
-# Empty folders. The ConfigMap frr-startup is a volume too.
+# Empty directories. The ConfigMap frr-startup is a volume too.
 volumes: [frr-sockets, frr-conf, reloader, metrics, frr-tmp, frr-lib, frr-log]

@@ -1,5 +1,5 @@
 /**
- * Authentication and authorisation: maps tokens to users and users to rights, and refuses in the words of the real
+ * Authentication and authorisation: maps tokens to users and users to permissions, and refuses in the words of the real
  * server.
  */
 import type { Admission } from "./admission.ts";
@@ -69,7 +69,7 @@ export class Access {
     return rbac.grantedRules(this.#options.store, user, namespace).map(({ rule }) => rule);
   }
 
-  /** Throws 403 if the user grants rights that the user does not have. */
+  /** Throws 403 if the user grants permissions that the user does not have. */
   checkEscalation({ resource, user, object, operation, namespace, name }: Admission): void {
     const isRole = resource.group === "rbac.authorization.k8s.io" && operation !== "DELETE";
     if (!this.#options.rbac || !isRole || !object) return;
@@ -83,7 +83,7 @@ export class Access {
     throw forbidden(resource, name, [why, ...missing.map(ruleText)].join("\n"));
   }
 
-  /** Whether the user has the right to grant rights: "bind" for a role, or "escalate" on one. */
+  /** Whether the user has permission to grant permissions: "bind" for a role, or "escalate" on one. */
   #mayGrant(user: User, object: ApiObject, namespace: string | undefined): boolean {
     const kind = String(object.roleRef?.kind ?? object.kind);
     const name = String(object.roleRef?.name ?? object.metadata.name);

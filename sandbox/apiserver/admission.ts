@@ -1,4 +1,4 @@
-/** What webhooks and the check of rights get to know of a write. */
+/** What webhooks and the check of permissions get to know of a write. */
 import type { ApiObject } from "./api-object.ts";
 import type { User } from "./request.ts";
 import type { Resource } from "./resource.ts";

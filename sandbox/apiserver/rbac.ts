@@ -42,7 +42,7 @@ export function allowedBecause(store: Store, user: User, act: Act): string | und
   return grantedRules(store, user, act.namespace).find(({ rule }) => covers(rule, act))?.by;
 }
 
-/** All rules of a user that apply in `namespace`. Those of ClusterRoleBindings apply everywhere. */
+/** All rules of a user that apply in `namespace`. The rules of ClusterRoleBindings apply everywhere. */
 export function grantedRules(
   store: Store,
   user: User,

@@ -25,8 +25,8 @@ function names(objects: ApiObject[]): string[] {
 }
 
 async function withFile(run: (file: string) => Promise<void>): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), "store-"));
-  await run(join(folder, "data.db")).finally(() => rmSync(folder, { recursive: true }));
+  const directory = mkdtempSync(join(tmpdir(), "store-"));
+  await run(join(directory, "data.db")).finally(() => rmSync(directory, { recursive: true }));
 }
 
 describe("the store", () => {

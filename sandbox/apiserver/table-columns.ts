@@ -1,5 +1,5 @@
 /**
- * The columns of `kubectl get`. Those of built-in kinds are in the table below, those of custom resources in their
+ * The columns of `kubectl get`. Built-in kinds have theirs in the table below, custom resources in their
  * definition.
  */
 import { type Json, textOf } from "../../src/base/index.ts";

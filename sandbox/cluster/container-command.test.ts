@@ -100,7 +100,7 @@ describe("a container's command line", () => {
   it("refuses a mount path that the shell would read, or that hides what programs need", () => {
     const mounting = { ...container, volumeMounts: [{ name: "v", mountPath: "/proc/x" }] };
     const withVolume = { ...pod, spec: { ...pod.spec, volumes: [{ name: "v", emptyDir: {} }] } };
-    const parts = { folder: "/nowhere", references: nothing, account: {} };
+    const parts = { directory: "/nowhere", references: nothing, account: {} };
     assert.throws(() => prepareMounts(withVolume, mounting, parts), {
       message: /^cannot mount "v" on \/proc\/x: /,
     });

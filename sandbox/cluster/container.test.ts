@@ -12,8 +12,8 @@ import { RunningContainer } from "./container.ts";
 import type { Container } from "./objects.ts";
 import { runProbe } from "./probe.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "container-test-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const directory = mkdtempSync(join(tmpdir(), "container-test-"));
+after(() => rmSync(directory, { recursive: true, force: true }));
 
 interface Watched {
   readonly running: RunningContainer;
@@ -28,7 +28,7 @@ function start(
   failure?: () => Error | undefined,
 ): Watched {
   const events = new EventEmitter();
-  const log = join(folder, `${Math.random()}.log`);
+  const log = join(directory, `${Math.random()}.log`);
   const running = new RunningContainer({
     container: { name: "c", image: "i", ...parts },
     restarts: true,

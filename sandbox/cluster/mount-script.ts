@@ -6,8 +6,8 @@
 /** Memory that is freed with the container. */
 const layers = "/run/volumes";
 
-/** These folders belong to the lab, and are writable. */
-const ownFolders = /^\/(?:etc|run|var\/run|var\/lib)\//;
+/** These directories belong to the lab, and are writable. */
+const ownDirectories = /^\/(?:etc|run|var\/run|var\/lib)\//;
 
 const functions = `
 layer() { # lets $1 be written to
@@ -31,12 +31,12 @@ point() { # makes the mount point $1
 }`;
 
 /**
- * `points`: the folder in $MOUNT0 is mounted at the first one, that in $MOUNT1 at the second one, and so on.
+ * `points`: the directory in $MOUNT0 is mounted at the first one, that in $MOUNT1 at the second one, and so on.
  * `isMountable` must be true for all.
  */
 export function mountScript(points: readonly string[]): string {
-  const isLayered = points.some((to) => !ownFolders.test(to));
-  // A layer would hide the folders that are mounted later.
+  const isLayered = points.some((to) => !ownDirectories.test(to));
+  // A layer would hide the directories that are mounted later.
   const staged = points.map(
     (_, index) => `mkdir ${layers}/${index}; mount --bind "$MOUNT${index}" ${layers}/${index}`,
   );
@@ -45,7 +45,7 @@ export function mountScript(points: readonly string[]): string {
     ...(isLayered ? staged : []),
     ...points.map((to, index) => {
       const from = isLayered ? `${layers}/${index}` : `"$MOUNT${index}"`;
-      return `${ownFolders.test(to) ? "mkdir -p" : "point"} '${to}'; mount --bind ${from} '${to}'`;
+      return `${ownDirectories.test(to) ? "mkdir -p" : "point"} '${to}'; mount --bind ${from} '${to}'`;
     }),
     ...points.map((_, index) => `unset MOUNT${index}`),
     'exec "$@"',
@@ -53,7 +53,7 @@ export function mountScript(points: readonly string[]): string {
 }
 
 /**
- * Folders that every program needs must not be hidden, and the path must not contain characters that the shell
+ * Directories that every program needs must not be hidden, and the path must not contain characters that the shell
  * interprets.
  */
 export function isMountable(path: string): boolean {

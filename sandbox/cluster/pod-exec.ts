@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Pod } from "./objects.ts";
-import { podFolder } from "./pod-log.ts";
+import { podDirectory } from "./pod-log.ts";
 
 /** The file that a kubelet writes about a running container. */
 interface Running {
@@ -13,21 +13,21 @@ interface Running {
 }
 
 export interface ExecPlace {
-  /** The folder that has a folder for the pods of each node. */
-  readonly nodesFolder: string;
+  /** The directory that has a directory for the pods of each node. */
+  readonly nodesDirectory: string;
   /** The beginning of a command line that runs the rest of it on a node. */
   readonly enterNode: (name: string) => readonly string[];
   /** Programs that images contain but the machine does not. */
   readonly programs: string;
 }
 
-function fileOf(folder: string, container: string): string {
-  return join(folder, `${container}.json`);
+function fileOf(directory: string, container: string): string {
+  return join(directory, `${container}.json`);
 }
 
 /** The environment may contain secrets. */
-export function writeRunning(folder: string, container: string, running: Running): void {
-  writeFileSync(fileOf(folder, container), JSON.stringify(running), { mode: 0o600 });
+export function writeRunning(directory: string, container: string, running: Running): void {
+  writeFileSync(fileOf(directory, container), JSON.stringify(running), { mode: 0o600 });
 }
 
 /**
@@ -38,8 +38,8 @@ export function execInPod(place: ExecPlace, pod: Pod, query: URLSearchParams): (
   const container = query.get("container") ?? pod.spec.containers[0]?.name ?? "";
   checkRunning(pod, container);
   const { nodeName = "" } = pod.spec;
-  const folder = join(place.nodesFolder, nodeName, podFolder(pod));
-  const { pid, env } = JSON.parse(readFileSync(fileOf(folder, container), "utf8")) as Running;
+  const directory = join(place.nodesDirectory, nodeName, podDirectory(pod));
+  const { pid, env } = JSON.parse(readFileSync(fileOf(directory, container), "utf8")) as Running;
   const inside = ["nsenter", "--target", String(pid), "--mount", "--net", "--"];
   const command = [...place.enterNode(nodeName), ...inside, ...query.getAll("command")];
   return () =>

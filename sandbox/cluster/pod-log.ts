@@ -7,8 +7,8 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Pod } from "./objects.ts";
 
-/** The path below the folder of the pod's node. */
-export function podFolder({ metadata }: Pod): string {
+/** The path below the directory of the pod's node. */
+export function podDirectory({ metadata }: Pod): string {
   return `${metadata.namespace}_${metadata.name}`;
 }
 
@@ -23,7 +23,7 @@ export function previousLog(logFile: string): string {
 
 /** The output of one container of a pod; empty if it was never started. */
 export async function readPodLog(
-  nodesFolder: string,
+  nodesDirectory: string,
   pod: Pod,
   query: URLSearchParams,
 ): Promise<string> {
@@ -32,8 +32,8 @@ export async function readPodLog(
   if (container === undefined) {
     throw new Error(`container ${asked} is not valid for pod ${pod.metadata.name}`);
   }
-  const folder = join(nodesFolder, pod.spec.nodeName ?? "", podFolder(pod));
-  const current = join(folder, logName(container));
+  const directory = join(nodesDirectory, pod.spec.nodeName ?? "", podDirectory(pod));
+  const current = join(directory, logName(container));
   const file = query.get("previous") === "true" ? previousLog(current) : current;
   const text = await readFile(file, "utf8").catch(() => "");
   const tail = query.get("tailLines");

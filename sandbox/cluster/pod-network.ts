@@ -27,7 +27,7 @@ export class PodNetworks {
     let host = 2;
     while (this.#taken.has(host)) host++;
     this.#taken.add(host);
-    // All nodes share the folder with the names, so each name contains the range.
+    // All nodes share the directory with the names, so each name contains the range.
     const netns = `pod-${this.#podRange}-${host}`;
     const address = `${this.#prefix}.${host}`;
     const address6 = `${this.#prefix6}::${host}`;

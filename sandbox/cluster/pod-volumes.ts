@@ -1,4 +1,4 @@
-/** Writes a pod's volumes and its service-account token below the pod's own folder. */
+/** Writes a pod's volumes and its service-account token below the pod's own directory. */
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { Mount } from "./container-command.ts";
@@ -10,7 +10,7 @@ import {
 } from "./container-environment.ts";
 import type { Container, Pod, Volume } from "./objects.ts";
 
-const tokenFolder = "/run/secrets/kubernetes.io/serviceaccount";
+const tokenDirectory = "/run/secrets/kubernetes.io/serviceaccount";
 
 type Files = Record<string, string | Buffer>;
 
@@ -19,10 +19,10 @@ export function prepareMounts(
   pod: Pod,
   container: Container,
   {
-    folder,
+    directory,
     references,
     account,
-  }: { folder: string; references: ReferencedObjects; account: Files },
+  }: { directory: string; references: ReferencedObjects; account: Files },
 ): Mount[] {
   const mounts = (container.volumeMounts ?? [])
     .filter(({ mountPath }) => !mountPath.endsWith("/kubernetes.io/serviceaccount"))
@@ -33,11 +33,14 @@ export function prepareMounts(
       if (!volume) throw refuse("no such volume");
       if (!isMountable(to))
         throw refuse(
-          "mountPath must be an absolute path, and no folder that the lab's programs need",
+          "mountPath must be an absolute path, and no directory that the lab's programs need",
         );
-      return { from: writeFiles(join(folder, "volumes", name), filesOf(volume, references)), to };
+      return {
+        from: writeFiles(join(directory, "volumes", name), filesOf(volume, references)),
+        to,
+      };
     });
-  return [...mounts, { from: writeFiles(join(folder, "token"), account), to: tokenFolder }];
+  return [...mounts, { from: writeFiles(join(directory, "token"), account), to: tokenDirectory }];
 }
 
 /** Whether a volume of the pod contains the Secret or ConfigMap. */
@@ -51,9 +54,9 @@ export function usesReference(pod: Pod, kind: "secrets" | "configmaps", name: st
  * Updates mounted volumes after a change of their objects. If an object is deleted its files stay, as with the real
  * kubelet.
  */
-export function renewVolumes(pod: Pod, folder: string, references: ReferencedObjects): void {
+export function renewVolumes(pod: Pod, directory: string, references: ReferencedObjects): void {
   for (const volume of pod.spec.volumes ?? []) {
-    const place = join(folder, "volumes", volume.name);
+    const place = join(directory, "volumes", volume.name);
     const [kind, name] = volume.secret
       ? (["secret", volume.secret.secretName] as const)
       : (["configmap", volume.configMap?.name ?? ""] as const);
@@ -84,15 +87,15 @@ function filesOf({ name, secret, configMap }: Volume, references: ReferencedObje
   );
 }
 
-/** Returns the folder, which is created even if it stays empty. */
-function writeFiles(folder: string, files: Files): string {
-  mkdirSync(folder, { recursive: true });
+/** Returns the directory, which is created even if it stays empty. */
+function writeFiles(directory: string, files: Files): string {
+  mkdirSync(directory, { recursive: true });
   for (const [name, content] of Object.entries(files)) {
-    const path = join(folder, name);
+    const path = join(directory, name);
     mkdirSync(dirname(path), { recursive: true });
     // The file is replaced atomically, because a program may be reading it.
     writeFileSync(`${path}.new`, content);
     renameSync(`${path}.new`, path);
   }
-  return folder;
+  return directory;
 }

@@ -24,7 +24,7 @@ import {
 import { type Launch, RunningContainer } from "./container.ts";
 import type { Container, Pod } from "./objects.ts";
 import type { PodNetwork, PodNetworks } from "./pod-network.ts";
-import { logName, podFolder } from "./pod-log.ts";
+import { logName, podDirectory } from "./pod-log.ts";
 import { prepareMounts, renewVolumes, usesReference } from "./pod-volumes.ts";
 
 /** Plain JSON, because it is read from a file. */
@@ -38,7 +38,7 @@ export interface KubeletOptions {
   readonly apiServer: { readonly host: string; readonly port: string };
   /** The PEM text for `ca.crt` in the pods. */
   readonly ca: string;
-  readonly podsFolder: string;
+  readonly podsDirectory: string;
   /** The program for each image. */
   readonly images: Readonly<Record<string, readonly string[]>>;
   readonly hasOtherUsers: boolean;
@@ -56,7 +56,7 @@ const tokenSeconds = 365 * 24 * 3600;
 
 export class PodWorker {
   readonly #context: NodeContext;
-  readonly #folder: string;
+  readonly #directory: string;
   readonly #network: PodNetwork | undefined;
   readonly #podIP: string;
   readonly #podIP6: string;
@@ -69,8 +69,8 @@ export class PodWorker {
   constructor(pod: Pod, context: NodeContext) {
     this.#pod = pod;
     this.#context = context;
-    this.#folder = join(context.podsFolder, podFolder(pod));
-    mkdirSync(this.#folder, { recursive: true });
+    this.#directory = join(context.podsDirectory, podDirectory(pod));
+    mkdirSync(this.#directory, { recursive: true });
     this.#network = pod.spec.hostNetwork ? undefined : context.networks.create();
     this.#podIP = this.#network?.address ?? context.address;
     this.#podIP6 = this.#network?.address6 ?? context.address6;
@@ -112,7 +112,7 @@ export class PodWorker {
       await new Promise((resolve) => setTimeout(resolve, 20));
     }
     this.#network?.release();
-    rmSync(join(this.#folder, "volumes"), { recursive: true, force: true });
+    rmSync(join(this.#directory, "volumes"), { recursive: true, force: true });
     const { namespace, name, uid } = this.#pod.metadata;
     const options = { gracePeriodSeconds: 0, ...(uid === undefined ? {} : { uid }) };
     await this.#writing;
@@ -143,18 +143,23 @@ export class PodWorker {
       container,
       program: [...program, ...(container.command ?? []).slice(1)],
       args: (container.args ?? []).map((arg) => expand(arg, env)),
-      mounts: prepareMounts(pod, container, { folder: this.#folder, references, account }),
+      mounts: prepareMounts(pod, container, { directory: this.#directory, references, account }),
       hasOtherUsers,
       ...(this.#network ? { netns: this.#network.netns } : {}),
     });
-    return { argv, env, podIP: this.#podIP, logFile: join(this.#folder, logName(container.name)) };
+    return {
+      argv,
+      env,
+      podIP: this.#podIP,
+      logFile: join(this.#directory, logName(container.name)),
+    };
   }
 
   /** A Secret or ConfigMap of the pod's namespace has changed. */
   async referenceChanged(kind: "secrets" | "configmaps", name: string): Promise<void> {
     if (this.#isEnding || !usesReference(this.#pod, kind, name)) return;
     const references = await this.#references();
-    if (!this.#isEnding) renewVolumes(this.#pod, this.#folder, references);
+    if (!this.#isEnding) renewVolumes(this.#pod, this.#directory, references);
   }
 
   async #references(): Promise<ReferencedObjects> {

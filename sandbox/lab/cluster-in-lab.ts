@@ -36,7 +36,7 @@ export interface HolderOptions {
 }
 
 const apiPort = 6443;
-const programsFolder = "/run/bin";
+const programsDirectory = "/run/bin";
 const defaultNodeGraceMs = 4000;
 const startLimitMs = 60_000;
 const quiet = "--disable-warning=ExperimentalWarning";
@@ -51,9 +51,9 @@ export async function startCluster(
   const { address } = topology.server;
   const tls = makeCertificate(join(stateDir, "pki"), address);
   const admin = { name: "admin", groups: ["system:masters", "system:authenticated"] };
-  const nodesFolder = join(stateDir, "pods");
+  const nodesDirectory = join(stateDir, "pods");
   const enterNode = (name: string): string[] => enterCommand(firstProcessOf(stateDir, name));
-  const execPlace = { nodesFolder, enterNode, programs: programsFolder };
+  const execPlace = { nodesDirectory, enterNode, programs: programsDirectory };
   const server = await startApiServer({
     dataFile: ":memory:",
     host: address,
@@ -62,7 +62,7 @@ export async function startCluster(
     tokens: { [randomBytes(24).toString("base64url")]: admin },
     rbac: true,
     serviceCidr: "10.96.0.0/16,fd00:96::/112",
-    podLog: (pod, query) => readPodLog(nodesFolder, pod as unknown as Pod, query),
+    podLog: (pod, query) => readPodLog(nodesDirectory, pod as unknown as Pod, query),
     podExec: (pod, query) => execInPod(execPlace, pod as unknown as Pod, query),
   });
   const kubeconfig = join(stateDir, "kubeconfig");
@@ -103,9 +103,9 @@ function metallbProgram(): string[] {
 
 /** The program's name in the images, for commands of `kubectl exec`. */
 function writeProgram(name: string, command: readonly string[]): void {
-  mkdirSync(programsFolder, { recursive: true });
+  mkdirSync(programsDirectory, { recursive: true });
   const words = command.map((word) => `'${word.replaceAll("'", "'\\''")}'`).join(" ");
-  writeFileSync(join(programsFolder, name), `#!/bin/sh\nexec ${words} "$@"\n`, { mode: 0o755 });
+  writeFileSync(join(programsDirectory, name), `#!/bin/sh\nexec ${words} "$@"\n`, { mode: 0o755 });
 }
 
 /** The kubelet of the node, as a process of the lab. */
@@ -135,15 +135,15 @@ function ownPrograms(): Record<string, string[]> {
 function startNode(
   stateDir: string,
   node: LabNode,
-  shared: Omit<KubeletOptions, keyof LabNode | "nodeName" | "podsFolder">,
+  shared: Omit<KubeletOptions, keyof LabNode | "nodeName" | "podsDirectory">,
 ): void {
-  const folder = join(stateDir, "nodes");
-  const podsFolder = join(stateDir, "pods", node.name);
-  for (const path of [folder, podsFolder]) mkdirSync(path, { recursive: true });
-  const options: KubeletOptions = { ...shared, ...node, nodeName: node.name, podsFolder };
-  const optionsFile = join(folder, `${node.name}.json`);
+  const directory = join(stateDir, "nodes");
+  const podsDirectory = join(stateDir, "pods", node.name);
+  for (const path of [directory, podsDirectory]) mkdirSync(path, { recursive: true });
+  const options: KubeletOptions = { ...shared, ...node, nodeName: node.name, podsDirectory };
+  const optionsFile = join(directory, `${node.name}.json`);
   writeFileSync(optionsFile, JSON.stringify(options));
-  const log = openSync(join(folder, `${node.name}.log`), "a");
+  const log = openSync(join(directory, `${node.name}.log`), "a");
   const kubelet = join(home, quickProgram("kubelet"));
   const sealed = ["unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"];
   const program = [process.execPath, quiet, kubelet, optionsFile];
@@ -152,7 +152,7 @@ function startNode(
     stdio: ["ignore", log, log],
     env: { PATH: process.env["PATH"] },
   });
-  writeFileSync(join(folder, `${node.name}.pid`), String(child.pid));
+  writeFileSync(join(directory, `${node.name}.pid`), String(child.pid));
 }
 
 /** A user namespace that was created without root has only one user. */

@@ -9,7 +9,7 @@ import { Socket } from "node:net";
 import { join } from "node:path";
 import type { HolderOptions } from "./cluster-in-lab.ts";
 import { buildNetwork } from "./network.ts";
-import { removeStateFolder } from "./state-folder.ts";
+import { removeStateDirectory } from "./state-directory.ts";
 import { lanPlan, planTopology } from "./topology.ts";
 
 /**
@@ -20,12 +20,12 @@ const mountCommands = [
   "mount -t sysfs sysfs /sys",
   "mount -t tmpfs -o mode=755 tmpfs /run",
   "mkdir -p /run/netns /run/lock",
-  ...["etc", "var/lib"].flatMap((folder) => {
-    const layers = `/run/overlay/${folder}`;
-    const where = `lowerdir=/${folder},upperdir=${layers}/upper,workdir=${layers}/work`;
+  ...["etc", "var/lib"].flatMap((directory) => {
+    const layers = `/run/overlay/${directory}`;
+    const where = `lowerdir=/${directory},upperdir=${layers}/upper,workdir=${layers}/work`;
     return [
       `mkdir -p ${layers}/upper ${layers}/work`,
-      `mount -t overlay -o ${where} overlay /${folder}`,
+      `mount -t overlay -o ${where} overlay /${directory}`,
     ];
   }),
 ];
@@ -42,7 +42,7 @@ async function hold(stateDir: string): Promise<void> {
   line.on("error", () => {});
   line.on("close", () => {
     if (isKept) return;
-    removeStateFolder(stateDir); // the process that should have done it was killed
+    removeStateDirectory(stateDir); // the process that should have done it was killed
     process.exit(0);
   });
   try {

@@ -7,11 +7,17 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { eventually } from "../../test/support/eventually.ts";
 import { type Lab, openLab, startLab, stopLab } from "./lab.ts";
-import { claimStateFolder, identify, isAlive, readState, writeState } from "./state-folder.ts";
+import {
+  claimStateDirectory,
+  identify,
+  isAlive,
+  readState,
+  writeState,
+} from "./state-directory.ts";
 import { whyNot } from "../../test/support/needs.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "lab-test-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const directory = mkdtempSync(join(tmpdir(), "lab-test-"));
+after(() => rmSync(directory, { recursive: true, force: true }));
 const skip = whyNot("lab");
 const networkOnly = { withCluster: false, nodeNames: ["kmaster", "knode1"] };
 
@@ -20,7 +26,7 @@ const knock = ["bash", "-c", "timeout 1 bash -c '</dev/tcp/192.168.1.11/9' 2>&1 
 
 describe("a lab of network namespaces", { skip, timeout: 120_000 }, () => {
   let lab: Lab;
-  const stateDir = join(folder, "one");
+  const stateDir = join(directory, "one");
   before(async () => {
     lab = await startLab({ stateDir, ...networkOnly });
   });
@@ -55,7 +61,7 @@ describe("a lab of network namespaces", { skip, timeout: 120_000 }, () => {
     await eventually(() => lab.run("client", knock));
   });
 
-  it("is refused a second time in the same folder, and the error names the process and the fix", async () => {
+  it("is refused a second time in the same directory, and the error names the process and the fix", async () => {
     await assert.rejects(startLab({ stateDir, stopHint: "run down", ...networkOnly }), {
       code: "ERR_LAB_RUNNING",
       message: `a lab is already running in ${stateDir} (process ${process.pid}); run down`,
@@ -63,7 +69,7 @@ describe("a lab of network namespaces", { skip, timeout: 120_000 }, () => {
   });
 
   it("leaves no process and no file behind when it is stopped", async (t) => {
-    const stateDir = join(folder, "stopped");
+    const stateDir = join(directory, "stopped");
     t.after(() => stopLab(stateDir));
     const lab = await startLab({ stateDir, ...networkOnly });
     const child = lab.spawn("client", ["sleep", "1000"], { stdio: "ignore" });
@@ -78,7 +84,7 @@ describe("a lab of network namespaces", { skip, timeout: 120_000 }, () => {
 });
 
 describe("a lab whose starter is killed", { skip, timeout: 120_000 }, () => {
-  const stateDir = join(folder, "killed");
+  const stateDir = join(directory, "killed");
   const module = new URL("lab.ts", import.meta.url).href;
   const program = `
     const { startLab } = await import(${JSON.stringify(module)});
@@ -87,7 +93,7 @@ describe("a lab whose starter is killed", { skip, timeout: 120_000 }, () => {
     console.log("up");
     setInterval(() => {}, 1000);`;
 
-  it("ends by itself and removes its folder, which the next start may take", async () => {
+  it("ends by itself and removes its directory, which the next start may take", async () => {
     const starter = spawn(process.execPath, ["--input-type=module", "-e", program], {
       stdio: ["ignore", "pipe", "inherit"],
     });
@@ -109,11 +115,11 @@ describe("a lab whose starter is killed", { skip, timeout: 120_000 }, () => {
 
 describe("a lab that is stopped before its first process is there", () => {
   it("ends that one, which its maker makes a moment later", { timeout: 20_000 }, async () => {
-    const stateDir = join(folder, "early");
+    const stateDir = join(directory, "early");
     const script = "read line; sleep 1000 & echo $!; wait";
     const maker = spawn("sh", ["-c", script], { stdio: ["pipe", "pipe", "inherit"] });
     const state = { launcher: undefined, nodeNames: [] };
-    claimStateFolder(stateDir, state, "wait");
+    claimStateDirectory(stateDir, state, "wait");
     writeState(stateDir, { ...state, unshare: identify(maker.pid ?? 0) });
     const stopped = stopLab(stateDir);
     maker.stdin.write("now\n");
@@ -123,15 +129,15 @@ describe("a lab that is stopped before its first process is there", () => {
   });
 });
 
-describe("the folder of a lab", () => {
+describe("the directory of a lab", () => {
   it("is free once the lab's first process has ended, though its maker is still about to follow", () => {
-    const stateDir = join(folder, "dying");
+    const stateDir = join(directory, "dying");
     const dead = { pid: process.pid, startTime: "another" };
     const state = { launcher: dead, nodeNames: [] };
-    claimStateFolder(stateDir, state, "wait");
+    claimStateDirectory(stateDir, state, "wait");
     writeState(stateDir, { ...state, unshare: identify(process.pid) });
-    assert.throws(() => claimStateFolder(stateDir, state, "wait"), { code: "ERR_LAB_RUNNING" });
+    assert.throws(() => claimStateDirectory(stateDir, state, "wait"), { code: "ERR_LAB_RUNNING" });
     writeState(stateDir, { ...state, unshare: identify(process.pid), holder: dead });
-    claimStateFolder(stateDir, state, "wait");
+    claimStateDirectory(stateDir, state, "wait");
   });
 });

@@ -14,19 +14,19 @@ import {
   unshareCommand,
 } from "./private-namespaces.ts";
 import {
-  claimStateFolder,
+  claimStateDirectory,
   identify,
   isAlive,
   type LabState,
   type ProcessIdentity,
   readState,
-  removeStateFolder,
+  removeStateDirectory,
   writeState,
-} from "./state-folder.ts";
+} from "./state-directory.ts";
 import { cableOf, defaultNodeNames, planTopology, type Topology } from "./topology.ts";
 
 export interface LabOptions extends HolderOptions {
-  /** The folder for the files of the lab, which is removed when it stops. There is one lab in each folder. */
+  /** The directory for the files of the lab, which is removed when it stops. There is one lab in each directory. */
   readonly stateDir: string;
   /** The fix in the error message if a lab already runs there. */
   readonly stopHint?: string;
@@ -123,7 +123,7 @@ export class Lab {
     this.#launched?.unref();
   }
 
-  /** Ends all processes of the lab, and removes its folder. */
+  /** Ends all processes of the lab, and removes its directory. */
   async stop(): Promise<void> {
     await stopLab(this.stateDir);
     this.#line?.destroy();
@@ -141,7 +141,7 @@ export async function startLab(options: LabOptions): Promise<Lab> {
   const unshare = unshareCommand();
   const nodeNames = options.nodeNames ?? defaultNodeNames;
   const state: LabState = { launcher: identify(process.pid), nodeNames };
-  claimStateFolder(stateDir, state, stopHint);
+  claimStateDirectory(stateDir, state, stopHint);
   onProgress("building a LAN of network namespaces, and a cluster in it");
   writeFileSync(join(stateDir, "options.json"), JSON.stringify({ ...rest, nodeNames }));
   const log = openSync(join(stateDir, "lab.log"), "a");
@@ -157,7 +157,7 @@ export async function startLab(options: LabOptions): Promise<Lab> {
   if (words !== "ready" || holder === undefined) {
     child.kill("SIGKILL");
     const reason = words || readFileSync(join(stateDir, "lab.log"), "utf8").trim().slice(-2000);
-    removeStateFolder(stateDir);
+    removeStateDirectory(stateDir);
     throw new LabError("ERR_LAB_START", `the lab did not start: ${reason}`);
   }
   const running = { ...started, holder };
@@ -165,19 +165,19 @@ export async function startLab(options: LabOptions): Promise<Lab> {
   return new Lab(stateDir, running, child);
 }
 
-/** The running lab in a folder, started by any process; undefined if there is none. */
+/** The running lab in a directory, started by any process; undefined if there is none. */
 export function openLab(stateDir: string): Lab | undefined {
   const state = readState(stateDir);
   return state && isAlive(state.holder) ? new Lab(stateDir, state) : undefined;
 }
 
-/** Ends the lab in a folder, if one runs there, and removes the folder. */
+/** Ends the lab in a directory, if one runs there, and removes the directory. */
 export async function stopLab(stateDir: string): Promise<boolean> {
   const members = await membersOf(readState(stateDir));
   // When the first process ends, the kernel ends all others in the lab. The process that created it then ends too.
   if (members[0]) process.kill(members[0].pid, "SIGKILL");
   while (members.some(isAlive)) await moment();
-  removeStateFolder(stateDir);
+  removeStateDirectory(stateDir);
   return members.length > 0;
 }
 

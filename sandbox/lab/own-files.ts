@@ -17,7 +17,7 @@ export const programs = {
   browser: "sandbox/lab/demo/browser-main.ts",
 } as const;
 
-/** The folder that contains manifests/. */
+/** The directory that contains manifests/. */
 export const home = join(import.meta.dirname, isBundled ? ".." : "../..");
 
 /** The command with which the user starts the demo, for messages. */
@@ -43,7 +43,7 @@ export function tutorialFile(name: string): string {
 }
 
 /**
- * The folder with everything that these programs load: the checkout, or the folder of all packages, in which npm also
+ * The directory with everything that these programs load: the checkout, or the directory of all packages, in which npm also
  * puts the dependencies.
  */
 export const everything = /^.*?\/node_modules(?=\/)/.exec(home)?.[0] ?? home;

@@ -21,16 +21,16 @@ const canRun = {
 /** Connects the router and a visitor behind it, and starts the first program that can be the router. Returns what that is. */
 export async function startRouter(lab: Lab, { bird, frr: isFrr } = canRun): Promise<string> {
   await lab.addNetwork(routerPlan(lab.topology));
-  const folder = join(lab.stateDir, "router");
-  mkdirSync(folder, { recursive: true });
+  const directory = join(lab.stateDir, "router");
+  mkdirSync(directory, { recursive: true });
   if (bird()) {
-    const file = join(folder, "bird.conf");
+    const file = join(directory, "bird.conf");
     writeFileSync(file, birdConfiguration(lab.topology));
-    start(lab, ["bird", "-f", "-c", file, "-s", join(folder, "control"), "-P", `${file}.pid`]);
+    start(lab, ["bird", "-f", "-c", file, "-s", join(directory, "control"), "-P", `${file}.pid`]);
     return "BIRD";
   }
   if (isFrr()) {
-    // Its programs give up root's rights, and their own user cannot read the lab's folder.
+    // Its programs give up root's permissions, and their own user cannot read the lab's directory.
     const script = 'install -d -o frr -g frr /run/frr; printf %s "$1" > /run/frr/bgpd.conf';
     await lab.run("lan", ["sh", "-ec", script, "sh", frrConfiguration(lab.topology)]);
     for (const [name, file] of [

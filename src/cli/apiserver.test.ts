@@ -39,11 +39,11 @@ async function failure(child: ChildProcess): Promise<{ code: number; message: st
 }
 
 describe("metallb apiserver", { timeout: 120_000 }, () => {
-  const folder = mkdtempSync(join(tmpdir(), "apiserver-"));
-  after(() => rmSync(folder, { recursive: true }));
+  const directory = mkdtempSync(join(tmpdir(), "apiserver-"));
+  after(() => rmSync(directory, { recursive: true }));
 
   it("loses no acknowledged write when it is killed", async () => {
-    const dataFile = join(folder, "killed.db");
+    const dataFile = join(directory, "killed.db");
     const first = await serving(dataFile);
     const path = "/api/v1/namespaces/default/configmaps";
     const acknowledged: string[] = [];
@@ -75,7 +75,7 @@ describe("metallb apiserver", { timeout: 120_000 }, () => {
 
   it("ends with exit code 1 where the kubeconfig cannot be written", async () => {
     const flags = ["--data-file", ":memory:", "--listen", "127.0.0.1:0"];
-    const path = join(folder, "none", "kubeconfig");
+    const path = join(directory, "none", "kubeconfig");
     const { code, message } = await failure(run(...flags, "--kubeconfig-out", path));
     assert.equal(code, 1);
     assert.match(message, /^metallb apiserver: --kubeconfig-out .*none\/kubeconfig: ENOENT.*\n$/);
@@ -91,12 +91,12 @@ describe("metallb apiserver", { timeout: 120_000 }, () => {
   });
 
   it("names a data file that cannot be, with exit code 1", async () => {
-    const dataFile = join(folder, "no", "such", "folder.db");
+    const dataFile = join(directory, "no", "such", "directory.db");
     const { code, message } = await failure(
       run("--data-file", dataFile, "--listen", "127.0.0.1:0"),
     );
     assert.equal(code, 1);
-    assert.match(message, /--data-file .*folder\.db: .*is its folder there and writable/);
+    assert.match(message, /--data-file .*directory\.db: .*is its directory there and writable/);
   });
 
   it("explains wrong use with exit code 2", async () => {

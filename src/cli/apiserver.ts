@@ -89,7 +89,7 @@ function startFailure(error: NodeJS.ErrnoException, { dataFile, host, port }: Se
     case "EACCES":
       return `--listen ${host}:${port}: not permitted; ports below 1024 need root`;
     case "ERR_SQLITE_ERROR":
-      return `--data-file ${dataFile}: ${error.message}; is its folder there and writable, and no other server on it?`;
+      return `--data-file ${dataFile}: ${error.message}; is its directory there and writable, and no other server on it?`;
     default:
       return error.message;
   }

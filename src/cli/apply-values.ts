@@ -62,7 +62,7 @@ interface Job {
 }
 
 /**
- * In a first installation the Job's rights, the definitions and the webhooks come at their own pace. In an upgrade an older
+ * In a first installation the Job's permissions, the definitions and the webhooks come at their own pace. In an upgrade an older
  * controller may still answer. Each try begins with what the cluster has then.
  */
 async function applyPatiently(job: Job): Promise<number> {

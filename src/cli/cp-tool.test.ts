@@ -17,9 +17,9 @@ import { afterEach, beforeEach, describe, it } from "node:test";
 import { runCpTool } from "./cp-tool.ts";
 
 describe("cp-tool", () => {
-  let folder: string;
+  let directory: string;
   let complaint: string;
-  const at = (name: string): string => join(folder, name);
+  const at = (name: string): string => join(directory, name);
   const copy = (...words: string[]): number => {
     complaint = "";
     const output = { out: () => undefined, err: (text: string) => void (complaint += text) };
@@ -27,11 +27,11 @@ describe("cp-tool", () => {
   };
 
   beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), "cp-tool-"));
+    directory = mkdtempSync(join(tmpdir(), "cp-tool-"));
   });
-  afterEach(() => rmSync(folder, { recursive: true }));
+  afterEach(() => rmSync(directory, { recursive: true }));
 
-  it("INS-4: copies a program with its mode, and its folder with what links there lead to", () => {
+  it("INS-4: copies a program with its mode, and its directory with what links there lead to", () => {
     writeFileSync(at("tool"), "new");
     chmodSync(at("tool"), 0o755);
     mkdirSync(at("library"));

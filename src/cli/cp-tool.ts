@@ -1,13 +1,13 @@
 /**
  * MetalLB's `/cp-tool`: init containers copy files out of the speaker's image with it, as that image has no shell. If there is a
- * folder with the name of the file and `.d`, it is copied too. It contains what our program needs in another image.
+ * directory with the name of the file and `.d`, it is copied too. It contains what our program needs in another image.
  */
 import { chmodSync, copyFileSync, cpSync, existsSync, renameSync, rmSync, statSync } from "node:fs";
 import { processOutput, type Output } from "./terminal/output.ts";
 
 const usage = `usage: cp-tool SOURCE DESTINATION
 
-Copies a file and its mode, and the folder SOURCE.d, if there is one, to DESTINATION.d.
+Copies a file and its mode, and the directory SOURCE.d, if there is one, to DESTINATION.d.
 `;
 
 export function runCpTool(
@@ -25,7 +25,7 @@ export function runCpTool(
     return 2;
   }
   try {
-    copyFolder(`${source}.d`, `${destination}.d`);
+    copyDirectory(`${source}.d`, `${destination}.d`);
     copyWhole(source, destination);
     return 0;
   } catch (error) {
@@ -35,7 +35,7 @@ export function runCpTool(
 }
 
 /** Copies the targets of links, not the links. */
-function copyFolder(source: string, destination: string): void {
+function copyDirectory(source: string, destination: string): void {
   if (!existsSync(source)) return;
   rmSync(destination, { recursive: true, force: true });
   cpSync(source, destination, { recursive: true, dereference: true });

@@ -19,7 +19,7 @@ Exit status 0: every step was checked; 1: one was not; 2: the command line is wr
     screenshot: {
       type: "string",
       value: "FILE",
-      help: "file for the screenshot of the browser; default: in the folder for temporary files",
+      help: "file for the screenshot of the browser; default: in the directory for temporary files",
     },
   },
   insteadOfWords: "the demo takes flags only",

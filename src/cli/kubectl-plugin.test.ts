@@ -7,11 +7,11 @@ import { after, describe, it } from "node:test";
 import { whyNot } from "../../test/support/needs.ts";
 
 const root = join(import.meta.dirname, "../..");
-const folder = mkdtempSync(join(tmpdir(), "metallb-plugin-"));
-after(() => rmSync(folder, { recursive: true }));
+const directory = mkdtempSync(join(tmpdir(), "metallb-plugin-"));
+after(() => rmSync(directory, { recursive: true }));
 
-function kubectl(binFolder: string, ...argv: string[]) {
-  const path = [binFolder, process.env["PATH"]].join(delimiter);
+function kubectl(binDirectory: string, ...argv: string[]) {
+  const path = [binDirectory, process.env["PATH"]].join(delimiter);
   return spawnSync("kubectl", ["metallb", ...argv], {
     cwd: root,
     encoding: "utf8",
@@ -28,9 +28,9 @@ describe("bin/kubectl-metallb", { skip: whyNot("kubectl") }, () => {
     assert.match(stdout, /^- shop\/web: changes its address from 192\.0\.2\.200 to/m);
   });
 
-  it("works by a symbolic link from another folder", () => {
-    symlinkSync(join(root, "bin/kubectl-metallb"), join(folder, "kubectl-metallb"));
-    const { status, stdout } = kubectl(folder, "--version");
+  it("works by a symbolic link from another directory", () => {
+    symlinkSync(join(root, "bin/kubectl-metallb"), join(directory, "kubectl-metallb"));
+    const { status, stdout } = kubectl(directory, "--version");
     assert.equal(status, 0);
     assert.match(stdout, /^metallb-ts \d/);
   });

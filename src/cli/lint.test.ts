@@ -8,8 +8,8 @@ import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { runLint } from "./lint.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "metallb-lint-"));
-after(() => rmSync(folder, { recursive: true }));
+const directory = mkdtempSync(join(tmpdir(), "metallb-lint-"));
+after(() => rmSync(directory, { recursive: true }));
 
 const metadata = "metadata: {name: lan, namespace: metallb-system}";
 const pool = (address: string) =>
@@ -17,7 +17,7 @@ const pool = (address: string) =>
 const advertisement = `---\napiVersion: metallb.io/v1beta1\nkind: L2Advertisement\n${metadata}\n`;
 
 function file(name: string, text: string | Buffer): string {
-  const path = join(folder, name);
+  const path = join(directory, name);
   mkdirSync(join(path, ".."), { recursive: true });
   writeFileSync(path, text);
   return path;
@@ -58,7 +58,7 @@ describe("metallb lint", { timeout: 120_000 }, () => {
   });
 
   it("says why it cannot read, without the words of the system call", async () => {
-    const absent = join(folder, "absent.yaml");
+    const absent = join(directory, "absent.yaml");
     const file = await lint(absent);
     const text = `metallb lint: cannot read ${absent}: no such file or directory\n`;
     assert.deepEqual([file.status, file.err], [2, text]);
@@ -81,9 +81,9 @@ describe("metallb lint", { timeout: 120_000 }, () => {
     assert.deepEqual([status, said], [1, ""]);
   });
 
-  it("CFG-10: a folder may be named like a file", async () => {
+  it("CFG-10: a directory may be named like a file", async () => {
     file("odd/sub.yaml/a.yaml", pool("10.0.0.1"));
-    const { status, out } = await lint(join(folder, "odd"));
+    const { status, out } = await lint(join(directory, "odd"));
     assert.equal(status, 1);
     assert.match(out, /sub\.yaml\/a\.yaml:4:20: error CFG-10/);
   });
@@ -100,44 +100,44 @@ describe("metallb lint", { timeout: 120_000 }, () => {
     assert.match(err, /^metallb lint: cannot read .*binary\.yaml: it is not text in UTF-8\n$/);
   });
 
-  it("CFG-13: reads folders with all below, and only manifests", async () => {
+  it("CFG-13: reads directories with all below, and only manifests", async () => {
     file("tree/a.yaml", pool("10.0.0.0/24"));
     file("tree/deep/b.yml", pool("10.0.1.0/24"));
     file("tree/deep/c.json", "{}");
     file("tree/notes.txt", ": [");
-    const { status, out } = await lint("-o", "json", join(folder, "tree"));
+    const { status, out } = await lint("-o", "json", join(directory, "tree"));
     const report = JSON.parse(out) as { findings: { code: string }[]; passedOver: string[] };
     assert.equal(status, 1);
     assert.deepEqual(
       report.findings.map(({ code }) => code),
       ["CFG-13"],
     );
-    assert.deepEqual(report.passedOver, [join(folder, "tree/deep/c.json")]);
+    assert.deepEqual(report.passedOver, [join(directory, "tree/deep/c.json")]);
   });
 
-  it("YAML: passes over files of a folder that are no objects, and warns of those that are no text", async () => {
+  it("YAML: passes over files of a directory that are no objects, and warns of those that are no text", async () => {
     file("mixed/pool.yaml", pool("10.0.0.0/24") + advertisement);
     file("mixed/chart/values.yaml", "replicas: 2\n");
     file("mixed/chart/templates/web.yaml", "{{- if .Values.web }}\nkind: Service\n{{- end }}\n");
     assert.match(
-      (await lint(join(folder, "mixed"))).out,
+      (await lint(join(directory, "mixed"))).out,
       /^2 files hold no Kubernetes objects: .*values\.yaml\n0 errors, 0 warnings in 3 files\n$/,
     );
     file("mixed/menu.yaml", Buffer.from("title: caf\u00e9\n", "latin1"));
-    const { status, out } = await lint(join(folder, "mixed"));
+    const { status, out } = await lint(join(directory, "mixed"));
     assert.equal(status, 0);
     assert.match(out, /menu\.yaml:1:1: warning YAML: not text in UTF-8/);
     file("mixed/bureau.yaml", Buffer.from(`# b\u00fcro\n${pool("10.0.1.0/24")}`, "latin1"));
-    assert.equal((await lint(join(folder, "mixed"))).status, 1);
+    assert.equal((await lint(join(directory, "mixed"))).status, 1);
   });
 
   it("CFG-13: reads each file once, whatever links lead to it, also in a circle", async () => {
     const path = file("linked/packages/a/pool.yaml", pool("10.0.0.0/24") + advertisement);
-    mkdirSync(join(folder, "linked/modules"));
-    symlinkSync("../packages/a", join(folder, "linked/modules/a"));
-    symlinkSync("..", join(folder, "linked/packages/up"));
-    symlinkSync("gone.yaml", join(folder, "linked/lost.yaml"));
-    const { out } = await lint(join(folder, "linked"), path);
+    mkdirSync(join(directory, "linked/modules"));
+    symlinkSync("../packages/a", join(directory, "linked/modules/a"));
+    symlinkSync("..", join(directory, "linked/packages/up"));
+    symlinkSync("gone.yaml", join(directory, "linked/lost.yaml"));
+    const { out } = await lint(join(directory, "linked"), path);
     assert.equal(out, "0 errors, 0 warnings in 1 file\n");
   });
 
@@ -154,12 +154,12 @@ describe("metallb lint", { timeout: 120_000 }, () => {
 
   it("exits 2 for what cannot be read and for flags that mean nothing", async () => {
     for (const argv of [
-      [join(folder, "absent.yaml")],
+      [join(directory, "absent.yaml")],
       [],
-      ["--mode", "quagga", folder],
-      ["-o", "xml", folder],
-      ["--legacy-version", "0.8.0", folder],
-      ["--what", folder],
+      ["--mode", "quagga", directory],
+      ["-o", "xml", directory],
+      ["--legacy-version", "0.8.0", directory],
+      ["--what", directory],
     ]) {
       const { status, out, err } = await lint(...argv);
       assert.deepEqual([status, out], [2, ""], argv.join(" "));

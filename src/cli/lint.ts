@@ -10,7 +10,7 @@ const verb = {
   synopsis: "lint PATH... [flags]",
   examples: ["lint pools.yaml", "lint clusters/ --strict -o json"],
   about: `Checks configuration files without a cluster: custom resources, the ConfigMap of older releases, and
-rendered charts. PATH is a file, a folder (.yaml, .yml, .json), or - for standard input.
+rendered charts. PATH is a file, a directory (.yaml, .yml, .json), or - for standard input.
 Kustomizations are built from local files, and each cluster of a repository is checked for itself.
 Exit status 0: no errors; 1: errors; 2: something cannot be read.`,
   flags: {
@@ -41,7 +41,7 @@ Exit status 0: no errors; 1: errors; 2: something cannot be read.`,
 } as const;
 
 export const runLint = verbProgram(verb, async ({ flags, words, output }) => {
-  if (words.length === 0) throw new UsageError("no file or folder is given");
+  if (words.length === 0) throw new UsageError("no file or directory is given");
   const files = await readFiles(words);
   const tree = diskTree(words, files);
   const legacyVersion = flags["legacy-version"] === undefined ? undefined : "0.9.5";

@@ -7,10 +7,10 @@ import { after, describe, it } from "node:test";
 import { parseCommandLine } from "./terminal/command-line.ts";
 import { verbs } from "./verbs.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "metallb-cli-"));
-after(() => rmSync(folder, { recursive: true }));
+const directory = mkdtempSync(join(tmpdir(), "metallb-cli-"));
+after(() => rmSync(directory, { recursive: true }));
 const main = join(import.meta.dirname, "main.ts");
-const configMap = join(folder, "config.json");
+const configMap = join(directory, "config.json");
 const config = "address-pools: [{ name: lan, protocol: layer2, addresses: [192.0.2.0/28] }]";
 writeFileSync(
   configMap,
@@ -54,7 +54,7 @@ describe("metallb", () => {
   });
 
   it("MIG-1: is the converter under a link of that name, also if a word names another program", () => {
-    const link = join(folder, "configmaptocrs");
+    const link = join(directory, "configmaptocrs");
     symlinkSync(main, link);
     for (const words of [["-h"], ["speaker", "-h"], ["controller", "-h"]]) {
       const linked = spawnSync(process.execPath, [link, ...words], { encoding: "utf8" });
@@ -104,7 +104,7 @@ describe("metallb", () => {
   });
 
   it("says in one line that its output or a file cannot be written, with status 2", () => {
-    const file = metallb(["migrate", configMap, "-o", join(folder, "none", "pools.yaml")]);
+    const file = metallb(["migrate", configMap, "-o", join(directory, "none", "pools.yaml")]);
     assert.equal(file.status, 2);
     assert.match(
       file.stderr,

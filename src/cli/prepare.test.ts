@@ -14,10 +14,10 @@ const text = (mode: string, strict: string): string =>
 
 describe("metallb prepare kube-proxy", () => {
   let cluster: MetallbCluster;
-  const folder = mkdtempSync(join(tmpdir(), "metallb-prepare-"));
-  const kubeconfig = join(folder, "config");
+  const directory = mkdtempSync(join(tmpdir(), "metallb-prepare-"));
+  const kubeconfig = join(directory, "config");
   after(async () => {
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
     await cluster?.close();
   });
 
@@ -28,7 +28,7 @@ describe("metallb prepare kube-proxy", () => {
     printed = "";
     const status = await runPrepare(
       words,
-      { KUBECONFIG: kubeconfig, PATH: [folder, process.env["PATH"]].join(delimiter) },
+      { KUBECONFIG: kubeconfig, PATH: [directory, process.env["PATH"]].join(delimiter) },
       {
         out: (part) => void (printed += part),
         err: (part) => void (err += part),
@@ -93,7 +93,7 @@ describe("metallb prepare kube-proxy", () => {
     });
     const network = { interfaces, settings, defaultRoutes: [] };
     const page = { self: "n1", clockMs: Date.now(), bgpType: "native", network };
-    writeFileSync(join(folder, "speaker-n1"), JSON.stringify([page]));
+    writeFileSync(join(directory, "speaker-n1"), JSON.stringify([page]));
   };
 
   before(async () => {
@@ -108,9 +108,9 @@ describe("metallb prepare kube-proxy", () => {
     };
     writeFileSync(kubeconfig, JSON.stringify(config));
     // There is no kubelet for `kubectl exec`, so this prints what the pod would.
-    const kubectl = `#!/bin/sh\nwhile [ "$1" != exec ]; do shift; done\ncat "${folder}/$2"\n`;
-    writeFileSync(join(folder, "kubectl"), kubectl);
-    chmodSync(join(folder, "kubectl"), 0o755);
+    const kubectl = `#!/bin/sh\nwhile [ "$1" != exec ]; do shift; done\ncat "${directory}/$2"\n`;
+    writeFileSync(join(directory, "kubectl"), kubectl);
+    chmodSync(join(directory, "kubectl"), 0o755);
   });
   beforeEach(async () => {
     await cluster.request("DELETE", daemonSet);

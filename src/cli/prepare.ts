@@ -74,7 +74,7 @@ export const runPrepare = verbProgram(verb, async ({ flags, words, env, output }
   });
 });
 
-/** A user who may change kube-proxy need not have rights in the namespace of MetalLB. */
+/** A user who may change kube-proxy need not have permissions in the namespace of MetalLB. */
 async function readNodeFailover(client: KubeClient, ofMetallb: string): Promise<boolean> {
   try {
     const { items } = await client.list<KubeObject>(resourceOf("DaemonSet", ofMetallb));

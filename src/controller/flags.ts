@@ -22,7 +22,7 @@ export const webhookFlags = {
   "cert-service-name": textFlag("service in front of the webhook server", {
     fallback: "metallb-webhook-service",
   }),
-  "cert-dir": textFlag("folder of the webhook's certificates", {
+  "cert-dir": textFlag("directory of the webhook's certificates", {
     fallback: "/tmp/k8s-webhook-server/serving-certs",
   }),
   "disable-cert-rotation": switchFlag("you provide the webhook's certificates"),

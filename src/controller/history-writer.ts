@@ -34,7 +34,7 @@ export interface HistoryWriterOptions {
 }
 
 const events = resourceOf("Event");
-const rightsFix = `give the controller list and watch on events, create on configmaps, and update on the ConfigMap ${historyName}`;
+const permissionsFix = `give the controller list and watch on events, create on configmaps, and update on the ConfigMap ${historyName}`;
 
 export class HistoryWriter {
   readonly #options: HistoryWriterOptions;
@@ -58,7 +58,7 @@ export class HistoryWriter {
         if (how === "listed") return;
         this.#isOn = false;
         this.#waiting = [];
-        logger.info({ op: "history", msg: `no history is kept: ${rightsFix}` });
+        logger.info({ op: "history", msg: `no history is kept: ${permissionsFix}` });
       },
     });
   }
@@ -99,7 +99,7 @@ export class HistoryWriter {
       } catch (error) {
         if (!(error instanceof KubeApiError)) throw error;
         this.#waiting.unshift(...added);
-        if (hasStatus(error, 403)) this.#report(`${error.message}; ${rightsFix}`);
+        if (hasStatus(error, 403)) this.#report(`${error.message}; ${permissionsFix}`);
         else if (!hasStatus(error, 409)) this.#report(error.message);
       }
       this.#schedule();

@@ -1,4 +1,4 @@
-/** Several controllers as processes, on an API server with the rights of the manifest. */
+/** Several controllers as processes, on an API server with the permissions of the manifest. */
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -149,7 +149,7 @@ describe("controllers and their Lease", { timeout: 120_000 }, () => {
     assert.equal(items.length, 2);
   });
 
-  it("K8S-12: allocates with a Role that has no right to Leases", async () => {
+  it("K8S-12: allocates with a Role that has no permission to Leases", async () => {
     const path = `/apis/rbac.authorization.k8s.io/v1/${system}/roles/controller`;
     const { rules } = (await cluster.request("GET", path)).body as {
       rules: { resources: string[] }[];

@@ -11,7 +11,7 @@ const poolMetrics = {
   inUse: perPool("addresses_in_use_total", "Addresses of the pool that services hold"),
 };
 
-/** Those of v0.16 (MET-16). */
+/** The metrics of v0.16 (MET-16). */
 const familyMetrics = {
   capacityV4: perPool("ipv4_addresses_total", "Usable addresses of the pool, IPv4"),
   inUseV4: perPool("ipv4_addresses_in_use_total", "Addresses of the pool in use, IPv4"),

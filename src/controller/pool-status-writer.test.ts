@@ -82,7 +82,7 @@ describe("PoolStatusWriter", () => {
     );
   };
 
-  it("ST-1, ST-2: shows what is held and left in exact digits, with the rights of the manifest", async () => {
+  it("ST-1, ST-2: shows what is held and left in exact digits, with the permissions of the manifest", async () => {
     writer.setUsage(usageOf("lan", 0n));
     writer.release();
     await until(shows(0n));

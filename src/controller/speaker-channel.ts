@@ -16,7 +16,7 @@ export interface SpeakerChannelOptions {
   readonly findSpeakers: () => Promise<SpeakerAccess | { readonly why: string }>;
   readonly post: (url: string, body: string, timeoutMs: number) => Promise<PostAnswer>;
   readonly stop: () => void;
-  /** That of the Lease. Default: the controller always holds it. */
+  /** Waits for the Lease. Default: the controller always holds it. */
   readonly untilWritable?: () => Promise<void> | undefined;
   /** Milliseconds since 1970. */
   readonly wallMs: () => number;

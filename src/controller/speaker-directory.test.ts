@@ -69,7 +69,7 @@ describe("the speakers that can be asked", () => {
     }
   });
 
-  it("are none, with the reason, without pods, without the secret, and without the right to see them", async () => {
+  it("are none, with the reason, without pods, without the secret, and without permission to see them", async () => {
     assert.deepEqual(await find(clientWith([secret], [])), { why: "no speaker runs" });
     for (const secrets of [[], [{ ...secret, data: {} }]]) {
       const found = await find(clientWith(secrets, []));

@@ -25,7 +25,7 @@ const poolPath = "/validate-metallb-io-v1beta1-ipaddresspool";
 describe("webhooks, called by the embedded API server", { timeout: 120_000 }, () => {
   let cluster: MetallbCluster;
   let client: KubeClient;
-  let folder: string;
+  let directory: string;
   let webhooks: Webhooks | undefined;
   let port: number;
   let authority: string;
@@ -36,7 +36,7 @@ describe("webhooks, called by the embedded API server", { timeout: 120_000 }, ()
     cluster = await startMetallbCluster({ webhooks: true });
     const token = cluster.tokens.controller;
     client = new KubeClient({ server: cluster.url, origin: "the test", token: () => token });
-    folder = mkdtempSync(join(tmpdir(), "metallb-webhooks-"));
+    directory = mkdtempSync(join(tmpdir(), "metallb-webhooks-"));
     const early = await create("ipaddresspools", "early", { addresses: ["192.0.2.0/24"] });
     assert.equal(early.status, 500, "WH-10: no certificate, no server, failurePolicy Fail");
     const listening = new Promise<number>((onListening) => {
@@ -53,7 +53,7 @@ describe("webhooks, called by the embedded API server", { timeout: 120_000 }, ()
     await webhooks?.close();
     await client.close();
     await cluster.close();
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
 
   const options = (): WebhookOptions => ({
@@ -66,7 +66,7 @@ describe("webhooks, called by the embedded API server", { timeout: 120_000 }, ()
       "webhook-secret": "metallb-webhook-cert",
       "webhook-http2": false,
       "cert-service-name": "metallb-webhook-service",
-      "cert-dir": folder,
+      "cert-dir": directory,
       "disable-cert-rotation": false,
     },
     tls: { minVersion: "TLSv1.3" },
@@ -88,16 +88,16 @@ describe("webhooks, called by the embedded API server", { timeout: 120_000 }, ()
       informer.start();
     });
 
-  /** Replaces the files like the kubelet: a new folder, and a symbolic link that is moved to it. */
+  /** Replaces the files like the kubelet: a new directory, and a symbolic link that is moved to it. */
   const mount = (data: Readonly<Record<string, string>>, version: string): void => {
-    mkdirSync(join(folder, version));
+    mkdirSync(join(directory, version));
     for (const [name, value] of Object.entries(data)) {
-      writeFileSync(join(folder, version, name), Buffer.from(value, "base64"));
-      rmSync(join(folder, name), { force: true });
-      symlinkSync(join("..data", name), join(folder, name));
+      writeFileSync(join(directory, version, name), Buffer.from(value, "base64"));
+      rmSync(join(directory, name), { force: true });
+      symlinkSync(join("..data", name), join(directory, name));
     }
-    symlinkSync(version, join(folder, "..new"));
-    renameSync(join(folder, "..new"), join(folder, "..data"));
+    symlinkSync(version, join(directory, "..new"));
+    renameSync(join(directory, "..new"), join(directory, "..data"));
   };
 
   /** The endpoints of the Service as the endpoint controller writes them, with the port of the test. */

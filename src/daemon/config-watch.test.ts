@@ -132,7 +132,7 @@ describe("ConfigWatch", () => {
     assert.ok(status < 300, String(body.message));
   };
 
-  it("K8S-1, CFG-3: the controller reads pools, communities, namespaces and the ConfigMap, with v0.16's rights", async () => {
+  it("K8S-1, CFG-3: the controller reads pools, communities, namespaces and the ConfigMap, with v0.16's permissions", async () => {
     start("controller");
     const kinds = ["IPAddressPool", "Community", "Namespace", "ConfigMap"];
     await notes.until(() => kinds.every((kind) => notes.known.get(kind) === "listed"));

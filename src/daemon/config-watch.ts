@@ -65,7 +65,7 @@ export type ConfigInputs = Pick<
 type Source = Parameters<ConfigSource["setKnown"]>[0];
 
 /**
- * After each compilation the next one waits twice as long as that one took. So a burst of changes uses a third of a processor
+ * After each compilation the next one waits twice as long as that one took. So a burst of changes uses a third of a CPU
  * at most.
  */
 const pauseFactor = 2;

@@ -120,7 +120,7 @@ describe("secure metrics", { timeout: 120_000 }, () => {
     }
   });
 
-  it("MET-1, INS-35: no token or an unknown one is 401, one without the right 403", async () => {
+  it("MET-1, INS-35: no token or an unknown one is 401, one without the permission 403", async () => {
     assert.equal((await get(server, "/metrics")).status, 401);
     assert.deepEqual(reviews, [], "nobody was asked about no token");
     assert.equal((await get(server, "/metrics", "forged")).status, 401);
@@ -157,15 +157,15 @@ describe("secure metrics", { timeout: 120_000 }, () => {
   });
 
   it("MET-1, INS-35: --metrics-cert-dir gives the certificate, followed as it is replaced", async () => {
-    const folder = mkdtempSync(join(tmpdir(), "metrics-"));
+    const directory = mkdtempSync(join(tmpdir(), "metrics-"));
     const put = async (commonName: string): Promise<void> => {
       const { cert, key } = await makeSelfSigned({ commonName, dnsNames: [], days: 1 });
-      writeFileSync(join(folder, "tls.crt"), cert);
-      writeFileSync(join(folder, "tls.key"), key);
+      writeFileSync(join(directory, "tls.crt"), cert);
+      writeFileSync(join(directory, "tls.key"), key);
     };
-    await assert.rejects(serve(folder), /--metrics-cert-dir=.*tls\.crt and tls\.key/);
+    await assert.rejects(serve(directory), /--metrics-cert-dir=.*tls\.crt and tls\.key/);
     await put("first");
-    const own = await serve(folder);
+    const own = await serve(directory);
     try {
       assert.equal((await get(own, "/metrics")).certificate, "first");
       await put("second");
@@ -175,7 +175,7 @@ describe("secure metrics", { timeout: 120_000 }, () => {
       );
     } finally {
       await own.close();
-      rmSync(folder, { recursive: true });
+      rmSync(directory, { recursive: true });
     }
   });
 });

@@ -35,7 +35,7 @@ export interface SecureMetricsOptions {
   /** Of the metrics; default `/metrics`. */
   readonly path?: string;
   readonly tls: TlsOptions;
-  /** The folder with tls.crt and tls.key, which are read again when they change; empty: a self-signed certificate. */
+  /** The directory with tls.crt and tls.key, which are read again when they change; empty: a self-signed certificate. */
   readonly certDir: string;
   /**
    * Returns the answer to the body of a POST to `/probe`, which has its own authentication (src/daemon/probe-exchange.ts).

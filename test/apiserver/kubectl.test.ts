@@ -12,7 +12,7 @@ import { startApiServer, type RunningApiServer } from "../../sandbox/apiserver/i
 
 const candidates = process.env["KUBECTL"]
   ? [process.env["KUBECTL"]]
-  : (process.env["PATH"] ?? "").split(delimiter).map((folder) => join(folder, "kubectl"));
+  : (process.env["PATH"] ?? "").split(delimiter).map((directory) => join(directory, "kubectl"));
 const kubectl = candidates.find((file) => existsSync(file));
 const skip = kubectl ? false : "no kubectl: put one on PATH, or name it in KUBECTL";
 
@@ -51,11 +51,11 @@ const daemonSet = {
 
 describe("kubectl against the embedded server", { skip, timeout: 240_000 }, () => {
   let server: RunningApiServer;
-  let folder: string;
+  let directory: string;
   let config: string;
   before(() => {
-    folder = mkdtempSync(join(tmpdir(), "kubectl-"));
-    config = join(folder, "config");
+    directory = mkdtempSync(join(tmpdir(), "kubectl-"));
+    config = join(directory, "config");
   });
   beforeEach(async () => {
     server = await startApiServer({ dataFile: ":memory:", host: "127.0.0.1", port: 0 });
@@ -63,7 +63,7 @@ describe("kubectl against the embedded server", { skip, timeout: 240_000 }, () =
     await create("/api/v1/namespaces", { metadata: { name: "shop" } });
   });
   afterEach(() => server.close());
-  after(() => rmSync(folder, { recursive: true }));
+  after(() => rmSync(directory, { recursive: true }));
 
   /** Without kubectl, which takes long to start. */
   async function create(path: string, object: object): Promise<void> {
@@ -84,7 +84,7 @@ describe("kubectl against the embedded server", { skip, timeout: 240_000 }, () =
     await fetch(server.url + path, { method: "PATCH", headers, body: patch });
   }
 
-  const environment = () => ({ ...process.env, HOME: folder, KUBECONFIG: config });
+  const environment = () => ({ ...process.env, HOME: directory, KUBECONFIG: config });
 
   function run(
     args: string[],
@@ -209,7 +209,7 @@ describe("kubectl against the embedded server", { skip, timeout: 240_000 }, () =
 
   it("edits with an editor that is a script", async () => {
     await createServed();
-    const editor = join(folder, "editor.sh");
+    const editor = join(directory, "editor.sh");
     writeFileSync(editor, `#!/bin/sh\nsed -i 's/type: LoadBalancer/type: NodePort/' "$1"\n`);
     chmodSync(editor, 0o755);
     succeeded(await run(["edit", "service", "web"], undefined, { KUBE_EDITOR: editor }));

@@ -11,10 +11,10 @@ import { startApiServer } from "../../sandbox/apiserver/index.ts";
 import { makeAuthority, makeServerCertificate } from "../../tools/realkube/index.ts";
 
 it("a webhook's service is asked at a ready endpoint, by the port's name, and must prove its name", async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "webhook-"));
-  t.after(() => rmSync(folder, { recursive: true }));
-  const authority = await makeAuthority(folder);
-  const pair = await makeServerCertificate(authority, folder, "hook", ["DNS:hook.default.svc"]);
+  const directory = mkdtempSync(join(tmpdir(), "webhook-"));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const authority = await makeAuthority(directory);
+  const pair = await makeServerCertificate(authority, directory, "hook", ["DNS:hook.default.svc"]);
   const tls = { cert: readFileSync(pair.certificate), key: readFileSync(pair.key) };
   const asked: string[] = [];
   const hook = createServer(tls, async (request, response) => {

@@ -26,7 +26,7 @@ const password = `secret-${"0123456789".repeat(6)}`;
 
 async function start(t: TestContext) {
   const wire = await startCable(t);
-  const [tor, own, { folder, kubeconfig }] = await Promise.all([
+  const [tor, own, { directory, kubeconfig }] = await Promise.all([
     startFrr(
       t,
       wire.on("client"),
@@ -38,11 +38,11 @@ async function start(t: TestContext) {
   createService(wire, { pods: ["speaker-x"], password });
   const reloader = new LineProgram(own.host.on([script]), {
     ...process.env,
-    SHARED_VOLUME: folder,
+    SHARED_VOLUME: directory,
   });
   t.after(() => reloader.stop());
   await reloader.line((line) => line.startsWith("waiting"));
-  const pidFile = join(folder, "reloader.pid");
+  const pidFile = join(directory, "reloader.pid");
   const words = ["--kubeconfig", kubeconfig, `--namespace=${system}`, "--bgp-debounce-timeout=200"];
   const speaker = await startMetallb(["speaker", ...words], {
     launcher: wire.on("node"),
@@ -50,7 +50,7 @@ async function start(t: TestContext) {
       METALLB_NODE_NAME: "n1",
       METALLB_POD_NAME: "speaker-x",
       METALLB_BGP_TYPE: "frr",
-      FRR_CONFIG_FILE: join(folder, "frr.conf"),
+      FRR_CONFIG_FILE: join(directory, "frr.conf"),
       FRR_RELOADER_PID_FILE: pidFile,
     },
   });

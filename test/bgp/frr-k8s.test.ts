@@ -29,7 +29,7 @@ const plurals = ["frrconfigurations", "frrnodestates", "bgpsessionstates", "frrk
 async function startFrrK8s(
   t: TestContext,
   frr: Frr,
-  folder: string,
+  directory: string,
   kubeconfig: string,
 ): Promise<LineProgram[]> {
   const start = (command: string[], env = {}): LineProgram => {
@@ -37,11 +37,11 @@ async function startFrrK8s(
     t.after(() => program.stop("SIGKILL"));
     return program;
   };
-  const [file, pid] = [join(folder, "frr.conf"), join(folder, "pid")];
+  const [file, pid] = [join(directory, "frr.conf"), join(directory, "pid")];
   const reload = `python3 ${reloader} --reload --stdout ${file}`;
   const script = `trap '${reload}' HUP\nprintf $$ > ${pid}; echo ready\nwhile true; do sleep 0.2; done\n`;
-  writeFileSync(join(folder, "reload.sh"), script);
-  const shell = start(["bash", join(folder, "reload.sh")]);
+  writeFileSync(join(directory, "reload.sh"), script);
+  const shell = start(["bash", join(directory, "reload.sh")]);
   await shell.line((line) => line === "ready");
   const place = [
     "-kubeconfig",
@@ -63,7 +63,7 @@ async function startFrrK8s(
 
 async function startCluster(t: TestContext) {
   const wire = await startCable(t);
-  const [tor, own, { folder, kubeconfig }] = await Promise.all([
+  const [tor, own, { directory, kubeconfig }] = await Promise.all([
     startFrr(t, wire.on("client"), torConfiguration(...neighbourLines(nodeAddress))),
     startFrr(t, wire.on("node"), ""),
     startApi(t, wire),
@@ -77,7 +77,7 @@ async function startCluster(t: TestContext) {
     pods: ["speaker-x", "frr-k8s-x"],
     enableGracefulRestart: true,
   });
-  const programs = await startFrrK8s(t, own, folder, kubeconfig);
+  const programs = await startFrrK8s(t, own, directory, kubeconfig);
   const startSpeaker = async (bgpType: string): Promise<LineProgram> => {
     const speaker = await startMetallb(
       ["speaker", "--kubeconfig", kubeconfig, `--namespace=${system}`],

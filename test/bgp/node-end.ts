@@ -12,21 +12,21 @@ export const node = [process.execPath, "--disable-warning=ExperimentalWarning"];
 
 export type ApiCall = readonly [method: string, path: string, body: object];
 
-/** Starts the API server for one test. Returns its kubeconfig, and a folder that goes with the test. */
+/** Starts the API server for one test. Returns its kubeconfig, and a directory that goes with the test. */
 export async function startApi(
   t: TestContext,
   wire: TestNetwork,
-): Promise<{ folder: string; kubeconfig: string }> {
-  const folder = mkdtempSync(join(tmpdir(), "bgp-node-"));
-  const kubeconfig = join(folder, "kubeconfig");
+): Promise<{ directory: string; kubeconfig: string }> {
+  const directory = mkdtempSync(join(tmpdir(), "bgp-node-"));
+  const kubeconfig = join(directory, "kubeconfig");
   const flags = ["--data-file", ":memory:", "--listen", api, "--kubeconfig-out", kubeconfig];
   const server = new LineProgram(wire.on("node", [...metallbCommand, "apiserver", ...flags]));
   t.after(async () => {
     await server.stop("SIGKILL");
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
   await server.line((line) => line.includes("serving on"));
-  return { folder, kubeconfig };
+  return { directory, kubeconfig };
 }
 
 /** Runs JavaScript there; returns what it prints. */

@@ -210,15 +210,15 @@ describe("alerts (INS-41, INS-42)", { skip: missing("promtool") }, () => {
   const rules = parse(
     readFileSync(join(import.meta.dirname, "../../manifests/monitoring/alerts.yaml"), "utf8"),
   ).spec.groups[0].rules as { alert: string; expr: string; for?: string; annotations?: object }[];
-  let folder: string;
-  before(() => (folder = mkdtempSync(join(tmpdir(), "alerts-"))));
-  after(() => rmSync(folder, { recursive: true }));
+  let directory: string;
+  before(() => (directory = mkdtempSync(join(tmpdir(), "alerts-"))));
+  after(() => rmSync(directory, { recursive: true }));
 
   function promtool(words: string[], files: Record<string, object>): void {
     for (const [name, content] of Object.entries(files)) {
-      writeFileSync(join(folder, name), stringify(content));
+      writeFileSync(join(directory, name), stringify(content));
     }
-    const options = { cwd: folder, encoding: "utf8" } as const;
+    const options = { cwd: directory, encoding: "utf8" } as const;
     const { status, stdout, stderr } = spawnSync(goProgram("promtool"), words, options);
     assert.equal(status, 0, stdout + stderr);
   }

@@ -9,7 +9,7 @@ import { parse, parseAllDocuments } from "yaml";
 import { goProgram, missing } from "../../tools/go-programs.ts";
 import {
   changesOf,
-  chartFolder,
+  chartDirectory,
   compareWithExpected,
   helmTemplate,
   render,
@@ -116,7 +116,7 @@ const refused: [string, object, RegExp][] = [
 describe("the chart", { skip: missing("helm3", "helm4") }, () => {
   for (const helm of helms) {
     it(`passes the strict lint of ${helm}`, () => {
-      const words = ["lint", "--strict", chartFolder];
+      const words = ["lint", "--strict", chartDirectory];
       const { status, stdout } = spawnSync(goProgram(helm), words, { encoding: "utf8" });
       assert.equal(status, 0, stdout);
       assert.match(stdout, /0 chart\(s\) failed/);
@@ -154,7 +154,7 @@ describe("the chart with objects in its values", { skip: missing("helm3") }, () 
   it("INS-63: as a dependency has a second Job that is no hook, as Helm may wait for addresses", (context) => {
     const parent = mkdtempSync(join(tmpdir(), "parent-"));
     context.after(() => rmSync(parent, { recursive: true }));
-    cpSync(chartFolder, join(parent, "charts/metallb-ts"), { recursive: true });
+    cpSync(chartDirectory, join(parent, "charts/metallb-ts"), { recursive: true });
     writeFileSync(join(parent, "Chart.yaml"), "{apiVersion: v2, name: parent, version: 1.0.0}");
     const values = { "metallb-ts": { enabled: true, configuration, crds: { enabled: false } } };
     const found = jobsOf(render(values, { chart: parent }));
@@ -177,7 +177,7 @@ describe("the chart beside the manifest", { skip: missing("helm3") }, () => {
   });
 
   it("FWD-8: has the options of metallb-recommended.yaml with values-recommended.yaml, and a notice for the uninstall", () => {
-    const values = parse(readFileSync(join(chartFolder, "values-recommended.yaml"), "utf8"));
+    const values = parse(readFileSync(join(chartDirectory, "values-recommended.yaml"), "utf8"));
     const plain = new Set(changesFromManifest("metallb-native.yaml", {}));
     const more = changesFromManifest("metallb-recommended.yaml", values).filter(
       (line) => !plain.has(line),

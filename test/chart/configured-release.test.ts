@@ -13,7 +13,7 @@ import { eventually } from "../support/eventually.ts";
 import { enterPrivateNetwork, whyNoNamespaces } from "../support/index.ts";
 import { scenario } from "../support/scenario.ts";
 import { ReleaseRig } from "./release-rig.ts";
-import { chartFolder, helmTemplate, type Manifest } from "./rendered.ts";
+import { chartDirectory, helmTemplate, type Manifest } from "./rendered.ts";
 
 const skip = missing("helm3", "helm4") || (whyNoNamespaces() ?? (await reasonToSkip()) ?? false);
 if (skip === false) enterPrivateNetwork();
@@ -85,7 +85,7 @@ for (const [helm, flags] of triesAll ? ways : ways.slice(0, 1)) {
       step(
         "INS-63, INS-68: are written by the first install, when the webhooks answer",
         async () => {
-          await run(["install", "metallb", chartFolder], valuesWith("lan"));
+          await run(["install", "metallb", chartDirectory], valuesWith("lan"));
           assert.match(rig.jobLog(), /waiting: .*failed calling webhook/);
           const { spec } = succeeded(await rig.cluster.api.get(peer));
           assert.equal(spec.myASN, 4_200_000_000);
@@ -102,7 +102,7 @@ for (const [helm, flags] of triesAll ? ways : ways.slice(0, 1)) {
       step(
         "INS-65, WH-24: a pool in use is renamed by an upgrade, and its Service keeps the address",
         async () => {
-          await run(["upgrade", "metallb", chartFolder], valuesWith("office"));
+          await run(["upgrade", "metallb", chartDirectory], valuesWith("office"));
           assert.deepEqual(await namesOf("ipaddresspools"), ["office"]);
           assert.deepEqual(await namesOf("bgpadvertisements"), ["of-office"]);
           await assertServedBy("office");
@@ -113,7 +113,7 @@ for (const [helm, flags] of triesAll ? ways : ways.slice(0, 1)) {
         step(
           "INS-66: a bad object fails the upgrade, and a rollback brings the earlier objects",
           async () => {
-            const words = ["upgrade", "metallb", chartFolder, ...flags];
+            const words = ["upgrade", "metallb", chartDirectory, ...flags];
             const { ok, text } = await rig.helm(helm, words, valuesWith("other", ["192.0.2.0/33"]));
             assert.equal(ok, false);
             assert.match(text, /IPAddressPool metallb-system\/other, spec\.addresses\[0\]: .*\/33/);

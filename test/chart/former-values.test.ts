@@ -4,7 +4,7 @@ import { spawnSync } from "node:child_process";
 import { describe, it } from "node:test";
 import { goProgram, missing } from "../../tools/go-programs.ts";
 import { imageReference } from "../../tools/image-names.ts";
-import { chartFolder, helmTemplate, render, type Manifest } from "./rendered.ts";
+import { chartDirectory, helmTemplate, render, type Manifest } from "./rendered.ts";
 
 /** What a copy of the defaults of 0.13 to 0.15 has, with a few choices of its user. */
 const copied = {
@@ -33,7 +33,7 @@ const copied = {
 
 /** The notes of a release, as one line. Helm 4 renders them without a cluster. */
 function notesOf(values: object): string {
-  const words = ["install", "metallb", chartFolder, "--dry-run=client", "--values=-"];
+  const words = ["install", "metallb", chartDirectory, "--dry-run=client", "--values=-"];
   const input = JSON.stringify({ crds: { enabled: false }, ...values });
   const { stdout, stderr } = spawnSync(goProgram("helm4"), words, { input, encoding: "utf8" });
   assert.match(stdout, /^NOTES:$/m, stderr);

@@ -15,7 +15,7 @@ export class ProcessKubelet {
   readonly #cluster: TestCluster;
   readonly #lan: Lan;
   readonly #path: string;
-  /** A folder with a `kubectl` that knows only `exec`. */
+  /** A directory with a `kubectl` that knows only `exec`. */
   readonly programs: string;
 
   constructor(cluster: TestCluster, lan: Lan, namespace: string) {
@@ -65,16 +65,16 @@ export class ProcessKubelet {
     const settings = Object.entries(env).map((pair) => pair.join("="));
     const command = [...launcher, "env", "-i", ...settings, ...metallbCommand];
     this.#script(name, `exec ${command.map((word) => `'${word}'`).join(" ")} "$@"`);
-    const accountFolder = await this.#accountFolder(pod);
+    const accountDirectory = await this.#accountDirectory(pod);
     return this.#cluster.spawn([...words, ...args], {
-      accountFolder,
+      accountDirectory,
       env,
       launcher,
       holds: { historyMs: 3000 },
     });
   }
 
-  /** A value that is the mount path of a Secret becomes a folder with its files. */
+  /** A value that is the mount path of a Secret becomes a directory with its files. */
   async #mounted({ metadata, spec }: Json, value: string): Promise<string> {
     const mount = spec.containers[0].volumeMounts?.find(
       ({ mountPath }: Json) => mountPath === value,
@@ -87,14 +87,18 @@ export class ProcessKubelet {
       key,
       Buffer.from(text, "base64"),
     ]);
-    return this.#folder(`${metadata.name}-${mount.name}`, Object.fromEntries(files));
+    return this.#directory(`${metadata.name}-${mount.name}`, Object.fromEntries(files));
   }
 
-  async #accountFolder({ metadata: { name, namespace }, spec }: Json): Promise<string> {
+  async #accountDirectory({ metadata: { name, namespace }, spec }: Json): Promise<string> {
     const boundObjectRef = { apiVersion: "v1", kind: "Pod", name };
     const path = `${this.#path}/serviceaccounts/${spec.serviceAccountName}/token`;
     const { token } = (await this.#cluster.create(path, { spec: { boundObjectRef } })).status;
-    return this.#folder(name, { token, namespace, "ca.crt": readFileSync(this.#cluster.caFile) });
+    return this.#directory(name, {
+      token,
+      namespace,
+      "ca.crt": readFileSync(this.#cluster.caFile),
+    });
   }
 
   /** The token of a pod that runs. */
@@ -102,11 +106,12 @@ export class ProcessKubelet {
     return readFileSync(join(this.#cluster.scratch, pod, "token"), "utf8");
   }
 
-  #folder(name: string, files: Record<string, string | Buffer>): string {
-    const folder = join(this.#cluster.scratch, name);
-    mkdirSync(folder);
-    for (const [file, content] of Object.entries(files)) writeFileSync(join(folder, file), content);
-    return folder;
+  #directory(name: string, files: Record<string, string | Buffer>): string {
+    const directory = join(this.#cluster.scratch, name);
+    mkdirSync(directory);
+    for (const [file, content] of Object.entries(files))
+      writeFileSync(join(directory, file), content);
+    return directory;
   }
 
   #script(name: string, text: string): void {

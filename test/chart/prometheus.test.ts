@@ -80,19 +80,19 @@ describe("Prometheus", { skip, timeout: 600_000 }, () => {
         },
       ],
     };
-    const folder = cluster.scratch;
-    writeFileSync(join(folder, "alerts.yaml"), stringify({ groups }));
-    writeFileSync(join(folder, "prometheus.yaml"), stringify(config));
+    const directory = cluster.scratch;
+    writeFileSync(join(directory, "alerts.yaml"), stringify({ groups }));
+    writeFileSync(join(directory, "prometheus.yaml"), stringify(config));
     const words = [
-      `--config.file=${join(folder, "prometheus.yaml")}`,
-      `--storage.tsdb.path=${join(folder, "prometheus")}`,
+      `--config.file=${join(directory, "prometheus.yaml")}`,
+      `--storage.tsdb.path=${join(directory, "prometheus")}`,
       `--web.listen-address=${new URL(prometheusUrl).host}`,
     ];
-    const logFile = join(folder, "prometheus.log");
+    const logFile = join(directory, "prometheus.log");
     return startDaemon(goProgram("prometheus"), words, { logFile });
   }
 
-  /** The account in podmonitors.yaml, with its rights. */
+  /** The account in podmonitors.yaml, with its permissions. */
   async function tokenOfReader(): Promise<string> {
     const name = "metallb-metrics-reader";
     const rbac = "/apis/rbac.authorization.k8s.io/v1";

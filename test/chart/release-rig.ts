@@ -56,7 +56,7 @@ export class ReleaseRig {
   ): Promise<{ ok: boolean; text: string }> {
     const place = [`--namespace=${systemNamespace}`, `--kubeconfig=${this.cluster.kubeconfig()}`];
     const all = [...words, ...place, ...(values ? ["--values=-"] : [])];
-    // Helm must not write to the user's own folders.
+    // Helm must not write to the user's own directories.
     const options = { env: { ...process.env, HOME: this.cluster.scratch }, maxBuffer: 64 << 20 };
     return new Promise((resolve) => {
       const child = execFile(goProgram(helm), all, options, (error, stdout, stderr) =>
@@ -99,10 +99,10 @@ export class ReleaseRig {
       const program = this.#jobs.get(uid);
       if (program === undefined) {
         const { serviceAccountName, containers } = job.spec.template.spec;
-        const accountFolder = await this.cluster.accountFolder(serviceAccountName);
+        const accountDirectory = await this.cluster.accountDirectory(serviceAccountName);
         this.#jobs.set(
           uid,
-          await this.cluster.spawn(containers[0].command.slice(1), { accountFolder }),
+          await this.cluster.spawn(containers[0].command.slice(1), { accountDirectory }),
         );
         continue;
       }
@@ -136,9 +136,9 @@ export class ReleaseRig {
     const certificates = join(this.cluster.scratch, "certificates");
     mkdirSync(certificates);
     await this.cluster.addControllerPod("metallb-controller");
-    const accountFolder = await this.cluster.accountFolder("metallb-controller");
+    const accountDirectory = await this.cluster.accountDirectory("metallb-controller");
     const flags = ["--port=0", `--cert-dir=${certificates}`];
-    this.#controller = await this.cluster.startController(flags, { accountFolder });
+    this.#controller = await this.cluster.startController(flags, { accountDirectory });
   }
 }
 

@@ -15,7 +15,7 @@ import { succeeded, type Json } from "../kube-api/api-client.ts";
 import { reasonToSkip, serverName } from "../kube-api/servers.ts";
 import { systemNamespace, TestCluster } from "../kube/cluster.ts";
 import { inSystem } from "../kube/native-cluster.ts";
-import { chartFolder } from "./rendered.ts";
+import { chartDirectory } from "./rendered.ts";
 
 const skip = missing("helm3", "helm4") || (whyNoNamespaces() ?? (await reasonToSkip()) ?? false);
 // Go may have to download the chart, which it cannot do from the private network.
@@ -45,7 +45,7 @@ for (const helm of ["helm3", "helm4"] as const) {
         `--namespace=${systemNamespace}`,
         `--kubeconfig=${cluster.kubeconfig()}`,
       ];
-      // Helm must not write to the user's own folders.
+      // Helm must not write to the user's own directories.
       const env = { ...process.env, HOME: cluster.scratch };
       return (await promisify(execFile)(goProgram(helm), all, { env })).stdout;
     }
@@ -78,7 +78,7 @@ for (const helm of ["helm3", "helm4"] as const) {
         ({ status }) => status === 201,
       );
       const before = [...(await workloadUids()), await uidOf(`${pools}/lan`)];
-      const notes = await run("upgrade", "metallb", chartFolder, ...values);
+      const notes = await run("upgrade", "metallb", chartDirectory, ...values);
       assert.match(notes, /metallb-ts v.* is installed as metallb in metallb-system/);
       assert.deepEqual([...(await workloadUids()), await uidOf(`${pools}/lan`)], before);
       const { body } = await cluster.api.get(`${workloads}/daemonsets/metallb-speaker`);
@@ -89,7 +89,7 @@ for (const helm of ["helm3", "helm4"] as const) {
     });
 
     step(
-      "INS-29, INS-31: gives the controller its rights, and leaves what it wrote at the next upgrade",
+      "INS-29, INS-31: gives the controller its permissions, and leaves what it wrote at the next upgrade",
       async () => {
         const certificates = join(cluster.scratch, "certificates");
         mkdirSync(certificates);
@@ -97,7 +97,7 @@ for (const helm of ["helm3", "helm4"] as const) {
         const controller = await cluster.startController(
           ["--port=0", `--cert-dir=${certificates}`],
           {
-            accountFolder: await cluster.accountFolder("metallb-controller"),
+            accountDirectory: await cluster.accountDirectory("metallb-controller"),
             env: {
               METALLB_ML_SECRET_NAME: "metallb-memberlist",
               METALLB_DEPLOYMENT: "metallb-controller",
@@ -112,7 +112,7 @@ for (const helm of ["helm3", "helm4"] as const) {
         await cluster.eventually(authorities, (found) => !found.includes(undefined));
         await controller.stop("SIGKILL");
         const before = await authorities();
-        await run("upgrade", "metallb", chartFolder, "--set=crds.validationFailurePolicy=Fail");
+        await run("upgrade", "metallb", chartDirectory, "--set=crds.validationFailurePolicy=Fail");
         const { body } = await cluster.api.get(registration);
         assert.equal(body.webhooks[0].failurePolicy, "Fail");
         assert.deepEqual(await authorities(), before);
@@ -132,7 +132,7 @@ for (const helm of ["helm3", "helm4"] as const) {
         );
         await uidOf(definition);
         assert.equal(await uidOf(`${pools}/lan`), before);
-        await run("install", "metallb", chartFolder, ...values);
+        await run("install", "metallb", chartDirectory, ...values);
         assert.equal(await uidOf(`${pools}/lan`), before);
       },
     );

@@ -25,7 +25,7 @@ import {
 import { metallbCommand, untilServing } from "../support/metallb-process.ts";
 import { scenario } from "../support/scenario.ts";
 import { ProcessKubelet } from "./process-kubelet.ts";
-import { chartFolder } from "./rendered.ts";
+import { chartDirectory } from "./rendered.ts";
 
 const skip =
   missing("helm4") || (whyNoNamespaces() ?? (await reasonToSkip()) ?? noDhcpServers() ?? false);
@@ -131,7 +131,7 @@ async function leadWebhooksTo(host: string): Promise<void> {
 async function install(): Promise<void> {
   const helm = [goProgram("helm4"), `--namespace=${namespace}`];
   const flags = ["--create-namespace", "--no-hooks", "--values=-"];
-  await outputOf([...helm, "install", release, chartFolder, ...flags], JSON.stringify(values));
+  await outputOf([...helm, "install", release, chartDirectory, ...flags], JSON.stringify(values));
   await leadWebhooksTo("pod");
   for (const node of nodes) await kubelet.addNode(node);
   const words = ["controller", `--cert-dir=${join(cluster.scratch, "certificates")}`];

@@ -7,7 +7,7 @@ import { parse, parseAllDocuments } from "yaml";
 import { goProgram, type GoProgram } from "../../tools/go-programs.ts";
 import { imageHome, releaseVersion } from "../../tools/image-names.ts";
 
-export const chartFolder = join(import.meta.dirname, "../../charts/metallb-ts");
+export const chartDirectory = join(import.meta.dirname, "../../charts/metallb-ts");
 
 export interface Manifest {
   readonly kind: string;
@@ -32,7 +32,7 @@ export interface RenderOptions {
 /** The output of Helm: objects on standard output, or a refusal on standard error. */
 export function helmTemplate(
   values: object,
-  { helm = "helm3", chart = chartFolder, release = "metallb", words = [] }: RenderOptions = {},
+  { helm = "helm3", chart = chartDirectory, release = "metallb", words = [] }: RenderOptions = {},
 ): { status: number | null; stdout: string; stderr: string } {
   const all = ["template", release, chart, "--namespace=metallb-system", "--values=-", ...words];
   return spawnSync(goProgram(helm), all, {
@@ -77,7 +77,7 @@ export function changesOf(before: readonly Manifest[], after: readonly Manifest[
 /** An object in a form that can be compared: lists whose order has no meaning are sorted, and texts are parsed. */
 function legible(object: Manifest): object {
   const { rules, data } = object;
-  if (Array.isArray(rules)) return { ...object, rules: rules.flatMap(rightsOf) };
+  if (Array.isArray(rules)) return { ...object, rules: rules.flatMap(permissionsOf) };
   if (data === undefined) return object;
   const entries = Object.entries(data as Record<string, string>);
   return {
@@ -86,8 +86,8 @@ function legible(object: Manifest): object {
   };
 }
 
-/** The rights in a rule of a role, as `group/resource verb`. */
-function rightsOf(rule: Record<string, string[]>): string[] {
+/** The permissions in a rule of a role, as `group/resource verb`. */
+function permissionsOf(rule: Record<string, string[]>): string[] {
   const { apiGroups = [], resources = [], nonResourceURLs = [], resourceNames, verbs = [] } = rule;
   const named = resourceNames === undefined ? "" : ` "${resourceNames.join()}"`;
   const what = resources.map((resource) => `${apiGroups.join()}/${resource}${named}`);

@@ -215,7 +215,7 @@ export const valueChanges: readonly ValueChanges[] = [
   {
     beside: { prometheus: { grafanaDashboard: { enabled: true } } },
     to: {
-      "prometheus.grafanaDashboard.labels": { folder: "net" },
+      "prometheus.grafanaDashboard.labels": { directory: "net" },
       "prometheus.grafanaDashboard.annotations": { note: "mine" },
     },
   },

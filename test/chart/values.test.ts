@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { before, describe, it } from "node:test";
 import { parse } from "yaml";
 import { missing } from "../../tools/go-programs.ts";
-import { changesOf, chartFolder, compareWithExpected, render } from "./rendered.ts";
+import { changesOf, chartDirectory, compareWithExpected, render } from "./rendered.ts";
 import { valueChanges } from "./value-changes.ts";
 
 /** For frr-k8s, which is not in the chart (former-values.test.ts). */
@@ -69,7 +69,7 @@ describe("values of the chart", { skip: missing("helm3") }, () => {
     const known = [...tried, ...withoutEffect, ...ofDefinitions, ofPolicy, ofObjects];
     const isWithin = (inner: string, outer: string): boolean =>
       inner === outer || inner.startsWith(`${outer}.`);
-    const all = leavesOf(parse(readFileSync(join(chartFolder, "values.yaml"), "utf8")));
+    const all = leavesOf(parse(readFileSync(join(chartDirectory, "values.yaml"), "utf8")));
     assert.ok(all.length > 100);
     const forgotten = all.filter(
       (leaf) => !known.some((path) => isWithin(leaf, path) || isWithin(path, leaf)),

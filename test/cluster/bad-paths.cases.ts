@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { afterEach, it } from "node:test";
 import { fetchDhcpServers } from "../../tools/debian-dhcp.ts";
+import { secondNetwork, secondRanges } from "../gateways/second-network.ts";
 import { DhcpServer } from "../support/dhcp-server.ts";
 import { eventually } from "../support/eventually.ts";
 import { HeldConnections } from "../support/held-connections.ts";
@@ -129,16 +130,12 @@ async function useSpeakersToken(cluster: RealCluster): Promise<void> {
   assert.match(stderr, /ValidatingAdmissionPolicy/);
 }
 
-/** Only node1 has the network. The order of the election gives the address to another node. */
+/** Only node1 has the network. The election gives some of the addresses to other nodes. */
 async function addSecondNetwork(cluster: RealCluster): Promise<void> {
-  await cluster.lab.run("node1", [
-    "bash",
-    "-ec",
-    "ip link add eth1 type veth peer name far; ip addr add 10.20.0.1/24 dev eth1; ip link set far up; ip link set eth1 up",
-  ]);
-  await cluster.apply(pool("second", "10.20.0.100-10.20.0.103"));
-  for (const last of [100, 101, 102, 103])
-    await cluster.apply(webService(`second-${last}`, { loadBalancerIP: `10.20.0.${last}` }));
+  await cluster.lab.addNetwork(secondNetwork("client", ["node1"]));
+  await cluster.apply(pool("second", secondRanges[0]));
+  for (const last of [240, 241, 242, 243])
+    await cluster.apply(webService(`second-${last}`, { loadBalancerIP: `192.168.2.${last}` }));
   await eventually(async () =>
     assert.match((await cluster.shell("bin/metallb.mjs doctor")).stdout, /DOC-40[^]*subnet-aware/),
   );

@@ -18,13 +18,13 @@ export async function clusterParts(
   const found = await realkubeBinaries({ components: [...clusterComponents], build: true });
   if (!found.ok) throw new Error(found.reason);
   process.env["PATH"] = [found.dir, process.env["PATH"]].join(delimiter);
-  const folder = mkdtempSync(join(tmpdir(), "test-images-"));
-  process.once("exit", () => rmSync(folder, { recursive: true }));
+  const directory = mkdtempSync(join(tmpdir(), "test-images-"));
+  process.once("exit", () => rmSync(directory, { recursive: true }));
   const release = releaseImages();
   const images = [
     release,
-    ...writeTestImages(folder, release),
-    ...references.flatMap((version) => writeReferenceImages(folder, version)),
+    ...writeTestImages(directory, release),
+    ...references.flatMap((version) => writeReferenceImages(directory, version)),
   ];
   return { binaries: found.dir, images, sandboxImage };
 }

@@ -1,4 +1,4 @@
-/** A pool on a second card, with the commands of docs/guides/second-network.md. */
+/** A pool on a second NIC, with the commands of docs/guides/second-network.md. */
 import assert from "node:assert/strict";
 import { secondNetwork, sourceCheck } from "../gateways/second-network.ts";
 import { eventually } from "../support/eventually.ts";

@@ -6,7 +6,7 @@ import { join } from "node:path";
 
 export interface ImageParts {
   reference: string;
-  /** The folder with the files of the image. */
+  /** The directory with the files of the image. */
   root: string;
   command: readonly string[];
   /**
@@ -29,11 +29,11 @@ function layersOf(archive: string): Below {
   return { layers: manifest.layers, diffIds: blob(manifest.config).rootfs.diff_ids };
 }
 
-/** Writes an OCI image layout as a tar file into `folder`, and returns its path. */
-export function writeImageArchive(folder: string, parts: ImageParts): string {
+/** Writes an OCI image layout as a tar file into `directory`, and returns its path. */
+export function writeImageArchive(directory: string, parts: ImageParts): string {
   const { reference, root, command, base } = parts;
   const below = base === undefined ? { layers: [], diffIds: [] } : layersOf(base);
-  const layout = join(folder, reference.replaceAll(/[^a-z0-9]+/g, "-"));
+  const layout = join(directory, reference.replaceAll(/[^a-z0-9]+/g, "-"));
   const blobs = join(layout, "blobs/sha256");
   mkdirSync(blobs, { recursive: true });
   const put = (mediaType: string, content: Buffer | object) => {

@@ -1,4 +1,4 @@
-/** Runs the commands on the pages of the manual unchanged, in a folder with the files that they need. */
+/** Runs the commands on the pages of the manual unchanged, in a directory with the files that they need. */
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, readFileSync, symlinkSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -20,10 +20,10 @@ export function commandsOf(page: string, heading: string): string[] {
 
 /** Runs these commands as a user who has built the release and installed `metallb` and Helm. Each must succeed. Returns their output. */
 export async function follow(cluster: RealCluster, commands = "false"): Promise<string> {
-  const folder = join(cluster.lab.stateDir, "user");
-  if (!existsSync(folder)) fill(folder);
+  const directory = join(cluster.lab.stateDir, "user");
+  if (!existsSync(directory)) fill(directory);
   const line = `set -e; export HOME=$PWD PATH=$PWD/bin:$PATH\n${commands}`;
-  const { status, stdout, stderr } = await cluster.shell(`cd ${folder}; ${line}`);
+  const { status, stdout, stderr } = await cluster.shell(`cd ${directory}; ${line}`);
   assert.equal(status, 0, stdout + stderr);
   return stdout;
 }
@@ -38,7 +38,7 @@ export function followUntil(
   return eventually(look, undefined, { withinMs: 120_000 });
 }
 
-function fill(folder: string): void {
+function fill(directory: string): void {
   const release = dirname(releaseImages());
   const links = {
     "dist/release": release,
@@ -48,7 +48,7 @@ function fill(folder: string): void {
     "bin/helm": builtGoProgram("helm4"),
   };
   for (const [name, path] of Object.entries(links)) {
-    mkdirSync(dirname(join(folder, name)), { recursive: true });
-    symlinkSync(path, join(folder, name));
+    mkdirSync(dirname(join(directory, name)), { recursive: true });
+    symlinkSync(path, join(directory, name));
   }
 }

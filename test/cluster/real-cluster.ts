@@ -11,7 +11,7 @@ import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { Family } from "../../src/protocols/ip/index.ts";
 import { type CommandResult, type Lab, startLab } from "../../sandbox/lab/index.ts";
-import { identify, isAlive } from "../../sandbox/lab/state-folder.ts";
+import { identify, isAlive } from "../../sandbox/lab/state-directory.ts";
 import { eventually } from "../support/eventually.ts";
 import { whoHas } from "../support/index.ts";
 import { logTail, removeCgroups } from "../../tools/realkube/index.ts";
@@ -20,7 +20,7 @@ import type { ClusterOrder, ClusterPlan } from "./cluster-program.ts";
 const quiet = "--disable-warning=ExperimentalWarning";
 const program = fileURLToPath(new URL("cluster-program.ts", import.meta.url));
 
-/** The names of folders and cgroups contain the process ID, so that a later run can remove those of a killed one. */
+/** The names of directories and cgroups contain the process ID, so that a later run can remove those of a killed one. */
 const ownedName = /^metallb-ts-(\d+)-(\d+)/;
 
 function ownName(): string {

@@ -18,15 +18,15 @@ export function releaseImages(): string {
     hash.update(name).update(readFileSync(join(root, name)));
   }
   const kept = join(root, ".cache/release-images");
-  const folder = join(kept, hash.digest("hex").slice(0, 16));
-  if (!existsSync(folder)) {
+  const directory = join(kept, hash.digest("hex").slice(0, 16));
+  if (!existsSync(directory)) {
     rmSync(kept, { recursive: true, force: true });
     const program = join(root, "tools/release/main.ts");
     const quiet = "--disable-warning=ExperimentalWarning";
-    const words = [quiet, program, "--architecture", architecture, "--to", `${folder}.new`];
+    const words = [quiet, program, "--architecture", architecture, "--to", `${directory}.new`];
     execFileSync(process.execPath, words, { stdio: ["ignore", "ignore", "inherit"] });
-    renameSync(`${folder}.new`, folder);
+    renameSync(`${directory}.new`, directory);
   }
-  const [archive = ""] = globSync("*.tar", { cwd: folder });
-  return join(folder, archive);
+  const [archive = ""] = globSync("*.tar", { cwd: directory });
+  return join(directory, archive);
 }

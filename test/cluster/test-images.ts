@@ -14,10 +14,10 @@ const nginxImage = "docker.io/library/nginx:latest";
 const webServer = fileURLToPath(new URL("web-server.ts", import.meta.url));
 
 /**
- * Writes the archives into `folder`, and returns their paths. The web server runs on the Node in the release's image.
+ * Writes the archives into `directory`, and returns their paths. The web server runs on the Node in the release's image.
  */
-export function writeTestImages(folder: string, release: string): string[] {
-  const roots = { pause: join(folder, "pause"), web: join(folder, "web") };
+export function writeTestImages(directory: string, release: string): string[] {
+  const roots = { pause: join(directory, "pause"), web: join(directory, "web") };
   for (const root of Object.values(roots)) mkdirSync(root, { recursive: true });
   const busybox = execFileSync("sh", ["-c", "command -v busybox"], { encoding: "utf8" }).trim();
   copyFileSync(busybox, join(roots.pause, "busybox"));
@@ -25,11 +25,11 @@ export function writeTestImages(folder: string, release: string): string[] {
   const pause = { reference: sandboxImage, command: ["/busybox", "sleep", "infinity"] };
   const node = ["/bin/node", "--disable-warning=ExperimentalWarning", "/web-server.ts"];
   const files = [
-    writeImageArchive(folder, { ...pause, root: roots.pause }),
+    writeImageArchive(directory, { ...pause, root: roots.pause }),
     ...webImages.map((reference) =>
-      writeImageArchive(folder, { reference, root: roots.web, command: node, base: release }),
+      writeImageArchive(directory, { reference, root: roots.web, command: node, base: release }),
     ),
-    writeImageArchive(folder, {
+    writeImageArchive(directory, {
       reference: nginxImage,
       root: roots.web,
       command: [...node, "80"],

@@ -29,7 +29,7 @@ export async function seenDuring(
 ): Promise<Seen> {
   const program = join(import.meta.dirname, "traffic-program.ts");
   const argv = [process.execPath, "--disable-warning=ExperimentalWarning", program, address];
-  // With priority, so that the figures are not those of a client that waits for the processor.
+  // With priority, so that the figures are not those of a client that waits for the CPU.
   const clients = new LineProgram(lab.commandLine("client", ["nice", "-n", "-15", ...argv]));
   try {
     await clients.line((line) => line === "served");

@@ -16,9 +16,9 @@ shift 2
 exec busybox timeout 5 busybox wget "$@"
 `;
 
-/** Writes the archive into `folder` and returns its path. */
-export function writeAgnhostImage(folder: string, binaries: string): string {
-  const root = join(folder, "agnhost");
+/** Writes the archive into `directory` and returns its path. */
+export function writeAgnhostImage(directory: string, binaries: string): string {
+  const root = join(directory, "agnhost");
   mkdirSync(join(root, "bin"), { recursive: true });
   copyFileSync(join(binaries, "agnhost"), join(root, "agnhost"));
   writeFileSync(join(root, "bin/wget"), wget, { mode: 0o755 });
@@ -30,7 +30,7 @@ export function writeAgnhostImage(folder: string, binaries: string): string {
     }
   }
   const reference = referenceOf(binaries);
-  const archive = writeImageArchive(folder, { reference, root, command: ["/agnhost"] });
+  const archive = writeImageArchive(directory, { reference, root, command: ["/agnhost"] });
   rmSync(root, { recursive: true });
   return archive;
 }

@@ -21,8 +21,8 @@ import { knownFailures } from "./known-failures.ts";
 import { faultsIn, type Result, resultsOf, type SuiteReport, tableOf } from "./results.ts";
 
 const root = dirname(dirname(import.meta.dirname));
-/** The folder for images and the output of the last run. */
-const folder = join(root, ".cache/conformance");
+/** The directory for images and the output of the last run. */
+const directory = join(root, ".cache/conformance");
 const nodeNames = ["node1", "node2", "node3"];
 
 /** A client behind a router, because the tests treat every client in the nodes' own network as a node. */
@@ -58,7 +58,7 @@ async function runSuite(
   family: Family,
   flags: readonly string[],
 ): Promise<Result[]> {
-  const logFile = join(folder, `ipv${family}.log`);
+  const logFile = join(directory, `ipv${family}.log`);
   process.stderr.write(`IPv${family}: the tests run, and write to ${logFile}\n`);
   const leftOut =
     flags.length > 0 ? [] : knownFailures.filter(({ families }) => families.includes(family));
@@ -73,7 +73,7 @@ async function runSuite(
     "-v",
     "--no-color",
     "--silence-skips",
-    `--output-dir=${folder}`,
+    `--output-dir=${directory}`,
     `--json-report=ipv${family}.json`,
     ...flags,
     ...leftOut.map(({ test }) => `--skip=${test}`),
@@ -86,7 +86,7 @@ async function runSuite(
   ];
   await once(cluster.lab.spawn("far", argv, { stdio: ["ignore", log, log] }), "exit");
   const [report] = JSON.parse(
-    readFileSync(join(folder, `ipv${family}.json`), "utf8"),
+    readFileSync(join(directory, `ipv${family}.json`), "utf8"),
   ) as SuiteReport[];
   const results = resultsOf(report ?? { SpecReports: [] }, family);
   if (results.length === 0) throw new Error(`no test ran; ${logFile} says why`);
@@ -106,10 +106,14 @@ const found = await realkubeBinaries({
 });
 if (!found.ok) throw new Error(found.reason);
 process.env["PATH"] = [found.dir, process.env["PATH"]].join(delimiter);
-rmSync(folder, { recursive: true, force: true });
-mkdirSync(folder, { recursive: true });
+rmSync(directory, { recursive: true, force: true });
+mkdirSync(directory, { recursive: true });
 const release = releaseImages();
-const images = [release, ...writeTestImages(folder, release), writeAgnhostImage(folder, found.dir)];
+const images = [
+  release,
+  ...writeTestImages(directory, release),
+  writeAgnhostImage(directory, found.dir),
+];
 const results: Result[] = [];
 for (const family of families) {
   const options = { binaries: found.dir, nodeNames, images, sandboxImage, family };

@@ -1,4 +1,4 @@
-/** A pool on the nodes' second card, with the real kube-proxy, strict `rp_filter`, and a router that checks sources. */
+/** A pool on the nodes' second NIC, with the real kube-proxy, strict `rp_filter`, and a router that checks sources. */
 import assert from "node:assert/strict";
 import { after, before, describe } from "node:test";
 import type { GatewayStatus } from "../../src/model/speaker-api/index.ts";

@@ -11,8 +11,8 @@ import { LineProgram } from "../support/line-program.ts";
 import { memberWaitMs } from "./mixed-ring.ts";
 
 const cache = join(dirname(dirname(import.meta.dirname)), ".cache");
-const folder = join(cache, "alertmanager");
-const program = join(folder, "usr/bin/prometheus-alertmanager");
+const directory = join(cache, "alertmanager");
+const program = join(directory, "usr/bin/prometheus-alertmanager");
 
 /** Downloads it once. If that is impossible, it returns the reason to skip. */
 export function fetchAlertmanager(): string | false {
@@ -29,7 +29,7 @@ export function fetchAlertmanager(): string | false {
       cwd: scratch,
       stdio: [...stdio],
     });
-    renameSync(scratch, folder);
+    renameSync(scratch, directory);
     return false;
   } catch (error) {
     rmSync(scratch, { recursive: true });
@@ -46,7 +46,7 @@ export interface AlertmanagerPlace {
   readonly address: string;
   readonly port: number;
   readonly peers: readonly string[];
-  /** A folder for its data. */
+  /** A directory for its data. */
   readonly data: string;
 }
 
@@ -61,7 +61,7 @@ export class Alertmanager {
     // It searches for its templates where the package would have installed them.
     const script = [
       "mount --make-rprivate /",
-      `mount --bind ${folder}/usr/share /usr/share`,
+      `mount --bind ${directory}/usr/share /usr/share`,
       `printf 'route: {receiver: none}\\nreceivers: [{name: none}]\\n' >"$0/config"`,
       'exec "$@"',
     ].join(" && ");

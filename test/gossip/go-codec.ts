@@ -4,7 +4,7 @@ import { mkdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 
-const folder = join(import.meta.dirname, "go-codec");
+const directory = join(import.meta.dirname, "go-codec");
 const program = join(dirname(dirname(import.meta.dirname)), ".cache", "go-codec", "go-codec");
 
 /** Byte fields are base64, as Go's JSON has them; nil is null. */
@@ -44,7 +44,10 @@ export function whyNoGoCodec(): string | false {
     return "Go is not installed";
   }
   try {
-    execFileSync("go", ["mod", "download"], { cwd: folder, stdio: ["ignore", "ignore", "pipe"] });
+    execFileSync("go", ["mod", "download"], {
+      cwd: directory,
+      stdio: ["ignore", "ignore", "pipe"],
+    });
     return false;
   } catch (error) {
     return `memberlist's Go modules cannot be had: ${(error as Error).message}`;
@@ -55,7 +58,7 @@ export function whyNoGoCodec(): string | false {
 export function startGoCodec(): GoCodec {
   mkdirSync(dirname(program), { recursive: true });
   const env = { ...process.env, GOWORK: "off", CGO_ENABLED: "0" };
-  execFileSync("go", ["build", "-buildvcs=false", "-o", program, "."], { cwd: folder, env });
+  execFileSync("go", ["build", "-buildvcs=false", "-o", program, "."], { cwd: directory, env });
   const child = spawn(program, { stdio: ["pipe", "pipe", "inherit"] });
   const waiting: ((line: string) => void)[] = [];
   createInterface({ input: child.stdout }).on("line", (line) => waiting.shift()?.(line));

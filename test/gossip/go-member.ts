@@ -7,7 +7,7 @@ import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync } from "node:fs";
 import { dirname, join } from "node:path";
 
-const folder = join(import.meta.dirname, "go-member");
+const directory = join(import.meta.dirname, "go-member");
 const cache = join(dirname(dirname(import.meta.dirname)), ".cache", "go-member");
 
 /** memberlist v0.5.1 is in MetalLB v0.16, v0.1.7 in v0.9.5; v0.7.0 is the latest. */
@@ -20,7 +20,8 @@ const flags: Record<GoVersion, readonly string[]> = {
 };
 
 const sources = createHash("sha256");
-for (const file of readdirSync(folder).sort()) sources.update(readFileSync(join(folder, file)));
+for (const file of readdirSync(directory).sort())
+  sources.update(readFileSync(join(directory, file)));
 const digest = sources.digest("hex").slice(0, 12);
 
 /** The name depends on the sources, so that parallel test files never overwrite a program that another one runs. */
@@ -46,7 +47,7 @@ function build(version: GoVersion): void {
   if (existsSync(program)) return;
   const unfinished = `${program}.${process.pid}`;
   execFileSync("go", ["build", "-buildvcs=false", ...flags[version], "-o", unfinished, "."], {
-    cwd: folder,
+    cwd: directory,
     env: { ...process.env, GOWORK: "off", CGO_ENABLED: "0" },
     stdio: ["ignore", "ignore", "pipe"],
   });

@@ -97,7 +97,7 @@ describe("mixed rings", { skip, concurrency: true, timeout }, () => {
         await ring.agree();
         ring.start("go0");
         await ring.agree();
-        // Not checked with the fast detector, because here members may get too little processor time for it.
+        // Not checked with the fast detector, because here members may get too little CPU time for it.
         if (settings.heartbeatMs === 0) assert.deepEqual(ring.falseDeaths(...pair), []);
       });
 

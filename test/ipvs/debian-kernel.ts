@@ -8,7 +8,7 @@ import { join } from "node:path";
 
 export interface GuestKernel {
   readonly image: string;
-  /** The folder that contains `lib/modules`. */
+  /** The directory that contains `lib/modules`. */
   readonly root: string;
 }
 
@@ -28,7 +28,7 @@ export function debianKernel(): GuestKernel {
   return { root, image: join(root, "boot", `vmlinuz-${release}`) };
 }
 
-/** Unpacked into another folder first, so that this one exists only if it is complete. */
+/** Unpacked into another directory first, so that this one exists only if it is complete. */
 function download(name: string, root: string): void {
   mkdirSync(kept, { recursive: true });
   const draft = mkdtempSync(join(kept, "draft-"));

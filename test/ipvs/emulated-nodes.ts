@@ -48,7 +48,7 @@ export class EmulatedNodes {
   readonly nodes: readonly LabNode[];
   readonly #lab: Lab;
   readonly #kernel: GuestKernel = debianKernel();
-  readonly #folder: string;
+  readonly #directory: string;
   readonly #machines: ChildProcess[] = [];
 
   /** They follow the lab's own nodes. `kubeProxy` is the path of the program that runs as kube-proxy. */
@@ -56,10 +56,10 @@ export class EmulatedNodes {
     const before = lab.topology.nodes.map(({ name }) => name);
     this.nodes = planTopology([...before, ...names]).nodes.slice(before.length);
     this.#lab = lab;
-    this.#folder = join(lab.stateDir, "machines");
-    mkdirSync(this.#folder);
+    this.#directory = join(lab.stateDir, "machines");
+    mkdirSync(this.#directory);
     const xtables = "/usr/lib/x86_64-linux-gnu/xtables";
-    writeInitramfs(join(this.#folder, "initramfs"), join(this.#folder, "draft"), {
+    writeInitramfs(join(this.#directory, "initramfs"), join(this.#directory, "draft"), {
       programs: [...programs, process.execPath],
       copies: {
         "/bin/busybox": "/bin/busybox",
@@ -88,7 +88,7 @@ export class EmulatedNodes {
       nodeName: labNode.name,
       apiServer: { host: this.#lab.topology.server.address, port: "6443" },
       ca: readFileSync(join(this.#lab.stateDir, "pki/ca.crt"), "utf8"),
-      podsFolder: "/pods",
+      podsDirectory: "/pods",
       images: {
         "k8s.gcr.io/kube-proxy": ["kube-proxy"],
         "localhost/metallb-ts/speaker": [...node, "/app/dist/metallb.mjs", "speaker"],
@@ -112,7 +112,7 @@ export class EmulatedNodes {
   }
 
   #console(name: string): string {
-    return join(this.#folder, `${name}.log`);
+    return join(this.#directory, `${name}.log`);
   }
 
   #command({ name, mac, address }: LabNode): string[] {
@@ -124,7 +124,7 @@ export class EmulatedNodes {
       cpu: "max",
       m: "2048",
       kernel: this.#kernel.image,
-      initrd: join(this.#folder, "initramfs"),
+      initrd: join(this.#directory, "initramfs"),
       append: `console=ttyS0 quiet panic=-1 mitigations=off no_timer_check ${variables}`,
       display: "none",
       serial: "stdio",

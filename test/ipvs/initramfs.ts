@@ -6,13 +6,13 @@ import { basename, dirname, join } from "node:path";
 export interface Contents {
   /** Paths, or names on the PATH. They are copied to /bin, with their libraries. */
   readonly programs: readonly string[];
-  /** The path in the machine -> the path here. Folders are copied with all their contents. */
+  /** The path in the machine -> the path here. Directories are copied with all their contents. */
   readonly copies: Readonly<Record<string, string>>;
   /** The path in the machine -> the content of the executable file. */
   readonly texts: Readonly<Record<string, string>>;
 }
 
-/** Writes the archive `file`. The folder `draft` must not exist. It gets links to the contents. */
+/** Writes the archive `file`. The directory `draft` must not exist. It gets links to the contents. */
 export function writeInitramfs(file: string, draft: string, contents: Contents): void {
   const { programs, copies, texts } = contents;
   const place = (path: string): string => {
@@ -23,8 +23,8 @@ export function writeInitramfs(file: string, draft: string, contents: Contents):
   const link = (path: string, from: string): void => {
     if (!existsSync(place(path))) symlinkSync(realpathSync(from), place(path));
   };
-  for (const folder of ["proc", "sys", "dev", "run", "tmp", "var/lib"]) {
-    mkdirSync(join(draft, folder), { recursive: true });
+  for (const directory of ["proc", "sys", "dev", "run", "tmp", "var/lib"]) {
+    mkdirSync(join(draft, directory), { recursive: true });
   }
   for (const [path, text] of Object.entries(texts)) {
     writeFileSync(place(path), text, { mode: 0o755 });

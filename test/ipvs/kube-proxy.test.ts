@@ -30,8 +30,8 @@ const [strictArp = "", programs = "", pool = ""] = readFileSync(
 
 const ownAddress = String.raw`sed 's/.* address=\([^ ]*\).*/\1/' /proc/cmdline`;
 
-const folder = mkdtempSync(join(tmpdir(), "ipvs-"));
-const stateDir = join(folder, "lab");
+const directory = mkdtempSync(join(tmpdir(), "ipvs-"));
+const stateDir = join(directory, "lab");
 let lab: Lab;
 let machines: EmulatedNodes;
 
@@ -55,7 +55,7 @@ describe("kube-proxy", { timeout: 900_000 }, () => {
   });
   after(async () => {
     await stopLab(stateDir);
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   });
 
   it("INS-53: in iptables mode one node answers ARP for a Service's address", async () => {

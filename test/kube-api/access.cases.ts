@@ -52,7 +52,7 @@ export function accessCases({ api, nobodyToken, aliceToken }: ServerUnderTest): 
   const subjectOf = (name: string): object => ({ kind: "ServiceAccount", name, namespace });
 
   /**
-   * Rights take effect a moment after the binding was created, so this repeats the request until the answer is not 403.
+   * Permissions take effect a moment after the binding was created, so this repeats the request until the answer is not 403.
    */
   async function onceAllowed(call: () => ReturnType<typeof api.get>): Promise<Json> {
     const reply = await eventually(call, ({ status }) => status !== 403);
@@ -164,7 +164,7 @@ export function accessCases({ api, nobodyToken, aliceToken }: ServerUnderTest): 
     });
   });
 
-  describe("access: rights", () => {
+  describe("access: permissions", () => {
     it("of a Role end at its namespace, resources and verbs", async () => {
       await grant(
         "reader",
@@ -244,7 +244,7 @@ export function accessCases({ api, nobodyToken, aliceToken }: ServerUnderTest): 
       await onceAllowed(() => member.get(`${core}/endpoints`));
     });
 
-    it("to make Roles do not reach beyond one's own rights", async () => {
+    it("to make Roles do not reach beyond one's own permissions", async () => {
       const maker = await account("maker");
       const all = ["get", "create", "update"];
       await grant(

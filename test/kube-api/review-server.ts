@@ -14,14 +14,14 @@ export interface ReviewServer {
   stop(): void;
 }
 
-/** `answer` returns the response to a request without its uid. `folder` is created for the certificates. */
+/** `answer` returns the response to a request without its uid. `directory` is created for the certificates. */
 export async function startReviewServer(
-  folder: string,
+  directory: string,
   answer: (request: Json) => object,
 ): Promise<ReviewServer> {
-  mkdirSync(folder);
-  const authority = await makeAuthority(folder);
-  const pair = await makeServerCertificate(authority, folder, "hook", ["IP:127.0.0.1"]);
+  mkdirSync(directory);
+  const authority = await makeAuthority(directory);
+  const pair = await makeServerCertificate(authority, directory, "hook", ["IP:127.0.0.1"]);
   const reviews: Json[] = [];
   const tls = { cert: readFileSync(pair.certificate), key: readFileSync(pair.key) };
   const server = createServer(tls, async (request, response) => {

@@ -20,11 +20,11 @@ export interface ServerUnderTest {
   name: "embedded" | "real";
   /** The client of an administrator (group system:masters). */
   api: ApiClient;
-  /** A token of the user "nobody", who has only the rights that all users have. */
+  /** A token of the user "nobody", who has only the permissions that all users have. */
   nobodyToken: string;
   /** A token of user "alice" in group "developers". */
   aliceToken: string;
-  /** A folder for the test's own files, removed by stop. */
+  /** A directory for the test's own files, removed by stop. */
   scratch: string;
   /** Makes the server forget all resource versions before the current one. */
   forgetHistory(): Promise<void>;

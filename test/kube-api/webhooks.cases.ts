@@ -168,9 +168,9 @@ export function webhookCases({ api, scratch }: ServerUnderTest): void {
     });
 
     it("fail the request when their certificate is signed by somebody else", async () => {
-      const folder = join(scratch, "stranger");
-      mkdirSync(folder);
-      const stranger = await makeAuthority(folder);
+      const directory = join(scratch, "stranger");
+      mkdirSync(directory);
+      const stranger = await makeAuthority(directory);
       const other = readFileSync(stranger.certificate).toString("base64");
       await install("validating", "stranger", {
         clientConfig: { ...server.clientConfig, caBundle: other },

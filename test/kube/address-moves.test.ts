@@ -1,4 +1,4 @@
-/** The events about addresses that move, on a real kube-apiserver with the rights of metallb-native.yaml. */
+/** The events about addresses that move, on a real kube-apiserver with the permissions of metallb-native.yaml. */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { after, before, describe } from "node:test";

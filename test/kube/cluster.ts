@@ -1,5 +1,5 @@
 /**
- * An API server with the accounts and rights of the manifests, and the programs in an environment like that of their
+ * An API server with the accounts and permissions of the manifests, and the programs in an environment like that of their
  * pods.
  */
 import assert from "node:assert/strict";
@@ -41,7 +41,7 @@ export interface ClusterOptions {
   readonly address?: string;
   /** The range of cluster IPs; default: IPv4 only. */
   readonly serviceRange?: string;
-  /** The files of manifests/ with the objects and rights; default: those of v0.9.5. */
+  /** The files of manifests/ with the objects and permissions; default: those of v0.9.5. */
   readonly manifests?: readonly string[];
   /** The kinds in these files that are left out. */
   readonly without?: readonly string[];
@@ -50,8 +50,8 @@ export interface ClusterOptions {
 }
 
 export interface ProgramOptions extends MetallbOptions {
-  /** The result of `accountFolder`; default: a new one for the account that is named like the program. */
-  readonly accountFolder?: string;
+  /** The result of `accountDirectory`; default: a new one for the account that is named like the program. */
+  readonly accountDirectory?: string;
 }
 
 /** Longer than the pauses in which the programs gather their writes. */
@@ -87,8 +87,8 @@ export class TestCluster {
     const { server: name = "real", address = "127.0.0.1" } = options;
     const { serviceRange = "10.96.0.0/12", auditsReads = false } = options;
     const scratch = mkdtempSync(join(tmpdir(), "kube-"));
-    const folder = join(scratch, "state");
-    const place = { folder, address, port: await freePort(), serviceRange, auditsReads };
+    const directory = join(scratch, "state");
+    const place = { directory, address, port: await freePort(), serviceRange, auditsReads };
     const server = await startServer(name, place);
     const cluster = new TestCluster(scratch, { name, place }, server);
     const { manifests = ["namespace.yaml", "metallb.yaml"], without = oldKinds } = options;
@@ -146,7 +146,7 @@ export class TestCluster {
     return this.#server.adminToken;
   }
 
-  /** A user with only the rights that all users have. */
+  /** A user with only the permissions that all users have. */
   get nobodyToken(): string {
     return this.#server.nobodyToken;
   }
@@ -189,14 +189,14 @@ export class TestCluster {
     return (await this.create(path, { spec: {} })).status.token;
   }
 
-  /** The folder that a pod of `account` finds at /var/run/secrets/kubernetes.io/serviceaccount. */
-  async accountFolder(account: string): Promise<string> {
-    const folder = join(this.scratch, `${account}-${++this.#accounts}`);
-    mkdirSync(folder);
-    writeFileSync(join(folder, "token"), await this.token(account));
-    writeFileSync(join(folder, "ca.crt"), readFileSync(this.#endpoint?.caFile ?? this.caFile));
-    writeFileSync(join(folder, "namespace"), systemNamespace);
-    return folder;
+  /** The directory that a pod of `account` finds at /var/run/secrets/kubernetes.io/serviceaccount. */
+  async accountDirectory(account: string): Promise<string> {
+    const directory = join(this.scratch, `${account}-${++this.#accounts}`);
+    mkdirSync(directory);
+    writeFileSync(join(directory, "token"), await this.token(account));
+    writeFileSync(join(directory, "ca.crt"), readFileSync(this.#endpoint?.caFile ?? this.caFile));
+    writeFileSync(join(directory, "namespace"), systemNamespace);
+    return directory;
   }
 
   /** Creates the pod `controller-0`, which a controller of v0.16 reads at its start. */
@@ -228,8 +228,12 @@ export class TestCluster {
   /** Starts `metallb WORDS` in an environment like that of a pod. It ends with the cluster at the latest. */
   async spawn(words: readonly string[], options: ProgramOptions): Promise<LineProgram> {
     const [verb = ""] = words;
-    const folder = options.accountFolder ?? (await this.accountFolder(verb));
-    const env = { ...this.#serverVariables(), METALLB_SERVICE_ACCOUNT_DIR: folder, ...options.env };
+    const directory = options.accountDirectory ?? (await this.accountDirectory(verb));
+    const env = {
+      ...this.#serverVariables(),
+      METALLB_SERVICE_ACCOUNT_DIR: directory,
+      ...options.env,
+    };
     const program = spawnMetallb(words, { ...options, env });
     this.#programs.set(program, `${verb} ${options.env?.["METALLB_NODE_NAME"] ?? ""}`);
     return program;
@@ -246,8 +250,8 @@ export class TestCluster {
     const inside =
       `mount --make-rprivate / && mount -t tmpfs none /run && mkdir -p ${mount} && ` +
       `mount --bind "$0" ${mount} && exec "$@"`;
-    const folder = await this.accountFolder(account);
-    const words = [...launcher, "unshare", "--mount", "sh", "-c", inside, folder, ...command];
+    const directory = await this.accountDirectory(account);
+    const words = [...launcher, "unshare", "--mount", "sh", "-c", inside, directory, ...command];
     const program = new LineProgram(words, {
       PATH: process.env["PATH"],
       ...this.#serverVariables(),

@@ -1,4 +1,4 @@
-/** The controller with custom resources on an API server, with the rights in manifests/metallb-native.yaml. */
+/** The controller with custom resources on an API server, with the permissions in manifests/metallb-native.yaml. */
 import assert from "node:assert/strict";
 import { request } from "node:https";
 import { after, before, describe } from "node:test";
@@ -136,7 +136,7 @@ describe(`the control plane on the ${serverName} API server`, { skip, timeout: 6
     assert.match(text, /^metallb_k8s_client_config_stale_bool 0$/m);
   });
 
-  step("K8S-1: was refused nothing for want of rights", () => {
+  step("K8S-1: was refused nothing for want of permissions", () => {
     native.assertNothingForbidden();
   });
 

@@ -1,4 +1,4 @@
-/** The controller on a real kube-apiserver, with exactly the rights in the manifests. */
+/** The controller on a real kube-apiserver, with exactly the permissions in the manifests. */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -20,19 +20,19 @@ const skip = await reasonToSkip();
 
 describe("the controller on a real API server", { skip, timeout: 600_000 }, () => {
   let cluster: TestCluster;
-  let folder: string;
+  let directory: string;
   let controller: LineProgram;
   const services = "/api/v1/namespaces/default/services";
 
   before(async () => {
     cluster = await TestCluster.start();
-    folder = await cluster.accountFolder("controller");
+    directory = await cluster.accountDirectory("controller");
   });
   after(() => cluster?.stop());
 
   const startController = async (): Promise<void> => {
     controller = await cluster.startController(["--port=0", "--config=config"], {
-      accountFolder: folder,
+      accountDirectory: directory,
     });
   };
   const make = async (name: string, spec: object = {}): Promise<void> => {
@@ -124,7 +124,7 @@ describe("the controller on a real API server", { skip, timeout: 600_000 }, () =
     assert.deepEqual(now, before);
   });
 
-  step("is refused nothing for want of rights", () => {
+  step("is refused nothing for want of permissions", () => {
     assert.doesNotMatch(controller.output, /forbidden/i);
   });
 
@@ -138,7 +138,7 @@ describe("the controller on a real API server", { skip, timeout: 600_000 }, () =
     "goes on with a new token when the old one is revoked and all connections are cut",
     async () => {
       const accounts = `/api/v1/namespaces/${systemNamespace}/serviceaccounts`;
-      const old = cluster.api.as(readFileSync(join(folder, "token"), "utf8"));
+      const old = cluster.api.as(readFileSync(join(directory, "token"), "utf8"));
       succeeded(await cluster.api.delete(`${accounts}/controller`));
       const whoAmI = "/apis/authentication.k8s.io/v1/selfsubjectreviews";
       await eventually(
@@ -146,7 +146,7 @@ describe("the controller on a real API server", { skip, timeout: 600_000 }, () =
         ({ status }) => status === 401,
       );
       succeeded(await cluster.api.post(accounts, { metadata: { name: "controller" } }), 201);
-      writeFileSync(join(folder, "token"), await cluster.token("controller"));
+      writeFileSync(join(directory, "token"), await cluster.token("controller"));
       await cluster.restartApiServer();
       await make("h");
       assert.match((await address("h")) ?? "", /^192\.168\.1\.24\d$/);

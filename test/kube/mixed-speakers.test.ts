@@ -70,7 +70,7 @@ for (const version of versions) {
       lan?.remove();
     });
 
-    /** MetalLB's speakers may need other rights, which are not tested here. */
+    /** MetalLB's speakers may need other permissions, which are not tested here. */
     async function allowAll(): Promise<void> {
       const subject = { kind: "ServiceAccount", name: "speaker", namespace: systemNamespace };
       const apiGroup = "rbac.authorization.k8s.io";

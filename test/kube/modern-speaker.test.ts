@@ -1,5 +1,5 @@
 /**
- * Speakers of v0.16 on a real kube-apiserver, with the rights of metallb-native.yaml: reports, handover, and the load
+ * Speakers of v0.16 on a real kube-apiserver, with the permissions of metallb-native.yaml: reports, handover, and the load
  * at rest.
  */
 import assert from "node:assert/strict";

@@ -42,7 +42,7 @@ describe("pod security", { skip, timeout: 600_000 }, () => {
   /** The API server's answer about the pod of a workload, in a namespace with this level. */
   async function admit(level: string, objects: Json[], kind: string): Promise<Json> {
     const { template } = objects.find((object) => object.kind === kind).spec;
-    // The priority class exists only after the API server has created it, and does not affect the rights.
+    // The priority class exists only after the API server has created it, and does not affect the permissions.
     const { priorityClassName: _, ...spec } = template.spec;
     const pod = { metadata: { name: "tried" }, spec: { ...spec, serviceAccountName: "default" } };
     return (await cluster.api.post(`/api/v1/namespaces/${level}/pods?dryRun=All`, pod)).body;

@@ -26,8 +26,8 @@ export interface ClusterServer {
 }
 
 export interface ServerPlace {
-  /** The folder for data and keys. A second start in the same folder continues with them. */
-  readonly folder: string;
+  /** The directory for data and keys. A second start in the same directory continues with them. */
+  readonly directory: string;
   readonly address: string;
   readonly port: number;
   /** The range of cluster IPs. Two ranges with a comma make the cluster dual-stack. */
@@ -55,8 +55,8 @@ rules:
 `;
 
 /** The file to which the real server writes all changes. */
-export function auditLogOf(folder: string): string {
-  return join(folder, "audit.log");
+export function auditLogOf(directory: string): string {
+  return join(directory, "audit.log");
 }
 
 export function startServer(name: ServerName, place: ServerPlace): Promise<ClusterServer> {
@@ -64,18 +64,18 @@ export function startServer(name: ServerName, place: ServerPlace): Promise<Clust
 }
 
 async function startReal(place: ServerPlace): Promise<ClusterServer> {
-  const { folder, address, port, serviceRange } = place;
+  const { directory, address, port, serviceRange } = place;
   const found = await realkubeBinaries({ components: ["etcd", "kube-apiserver"] });
   if (!found.ok) throw new Error(found.reason);
-  mkdirSync(folder, { recursive: true });
-  const policy = join(folder, "audit-policy.yaml");
+  mkdirSync(directory, { recursive: true });
+  const policy = join(directory, "audit-policy.yaml");
   writeFileSync(policy, place.auditsReads === true ? fullAuditPolicy : auditPolicy);
   const apiServerFlags = [
     `--audit-policy-file=${policy}`,
-    `--audit-log-path=${auditLogOf(folder)}`,
+    `--audit-log-path=${auditLogOf(directory)}`,
     `--service-cluster-ip-range=${serviceRange}`,
   ];
-  const stateDir = join(folder, "server");
+  const stateDir = join(directory, "server");
   const server = await startRealApiServer({
     binaries: found.dir,
     stateDir,
@@ -93,18 +93,18 @@ async function startReal(place: ServerPlace): Promise<ClusterServer> {
 }
 
 async function startEmbedded(place: ServerPlace): Promise<ClusterServer> {
-  const { folder, address, port, serviceRange } = place;
-  const caFile = join(folder, "ca.crt");
-  const isNew = mkdirSync(folder, { recursive: true }) !== undefined;
+  const { directory, address, port, serviceRange } = place;
+  const caFile = join(directory, "ca.crt");
+  const isNew = mkdirSync(directory, { recursive: true }) !== undefined;
   if (isNew) {
-    const authority = await makeAuthority(folder);
-    await makeServerCertificate(authority, folder, "apiserver", [`IP:${address}`]);
+    const authority = await makeAuthority(directory);
+    await makeServerCertificate(authority, directory, "apiserver", [`IP:${address}`]);
   }
   const program = fileURLToPath(new URL("embedded-server.ts", import.meta.url));
-  const logFile = join(folder, "log");
+  const logFile = join(directory, "log");
   const daemon = startDaemon(
     process.execPath,
-    [program, folder, address, String(port), serviceRange],
+    [program, directory, address, String(port), serviceRange],
     {
       logFile,
     },

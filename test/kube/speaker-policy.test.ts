@@ -57,7 +57,7 @@ describe("NODE-11: the policy for speakers", { skip, timeout: 600_000 }, () => {
       endpoints: [{ addresses: ["10.244.0.5"], ...endpoint }],
     });
 
-  /** The kind of frr-k8s, and the right that the chart grants for it. */
+  /** The kind of frr-k8s, and the permission that the chart grants for it. */
   async function addFrrKind(): Promise<void> {
     const group = "frrk8s.metallb.io";
     const openAPIV3Schema = { type: "object", "x-kubernetes-preserve-unknown-fields": true };

@@ -20,7 +20,7 @@ if (skip === false) enterPrivateNetwork();
 describe("speakers on a real API server", { skip, timeout: 600_000 }, () => {
   let lan: Lan;
   let cluster: TestCluster;
-  const folders: string[] = [];
+  const directories: string[] = [];
   const speakers = new Map<string, LineProgram>();
   const services = "/api/v1/namespaces/default/services";
   const endpoints = "/api/v1/namespaces/default/endpoints";
@@ -61,10 +61,10 @@ describe("speakers on a real API server", { skip, timeout: 600_000 }, () => {
   });
 
   async function startSpeaker(node: string): Promise<void> {
-    const folder = await cluster.accountFolder("speaker");
-    folders.push(folder);
+    const directory = await cluster.accountDirectory("speaker");
+    directories.push(directory);
     const env = { METALLB_HOST: lan.address(node) };
-    const options = { env, accountFolder: folder, launcher: lan.on(node) };
+    const options = { env, accountDirectory: directory, launcher: lan.on(node) };
     speakers.set(
       node,
       await cluster.startSpeaker(node, ["--port=7472", "--config=config"], options),
@@ -170,10 +170,10 @@ describe("speakers on a real API server", { skip, timeout: 600_000 }, () => {
     await cluster.create(accounts, { metadata: { name: "speaker" } });
     await cluster.restartApiServer(); // a restarted server does not know the old token
     await answeredBy(address, [lan.mac("node1")]);
-    for (const folder of folders) {
+    for (const directory of directories) {
       // At once, as the kubelet does it: the speakers are reading the file, and would keep an empty token.
-      writeFileSync(join(folder, "token.new"), await cluster.token("speaker"));
-      renameSync(join(folder, "token.new"), join(folder, "token"));
+      writeFileSync(join(directory, "token.new"), await cluster.token("speaker"));
+      renameSync(join(directory, "token.new"), join(directory, "token"));
     }
     await setEndpoints("renewed", ["node2"]);
     await answeredBy(address, [lan.mac("node2")]);

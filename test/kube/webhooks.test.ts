@@ -153,7 +153,7 @@ describe(`webhooks on the ${serverName} API server`, { skip, timeout: 600_000 },
     await expectPoolAdmitted("192.0.2.0/25");
   });
 
-  it("K8S-1: was refused nothing for want of rights", () => {
+  it("K8S-1: was refused nothing for want of permissions", () => {
     native.assertNothingForbidden();
   });
 });

@@ -9,8 +9,8 @@ import { type Lab, startLab, stopLab } from "../../sandbox/lab/index.ts";
 import { eventually } from "../support/eventually.ts";
 import { whyNot } from "../support/needs.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "cluster-test-"));
-const stateDir = join(folder, "lab");
+const directory = mkdtempSync(join(tmpdir(), "cluster-test-"));
+const stateDir = join(directory, "lab");
 const skip = whyNot("lab-cluster", "pgrep");
 let lab: Lab;
 
@@ -21,7 +21,7 @@ before(async () => {
 });
 after(async () => {
   await stopLab(stateDir);
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 });
 
 function shell(script: string, place = "lan", where = lab): Promise<string> {
@@ -156,7 +156,7 @@ describe("a lab node's kubelet", { skip, concurrency: 3 }, () => {
     await shell(`kubectl patch configmap settings -p '{"data": {"mode": null, "later": "loud"}}'`);
     const isRenewed = "kubectl exec mounts -- test ! -e /etc/app/mode -a -e /at-the-top/later";
     await shell(`timeout 30 sh -c 'until ${isRenewed}; do :; done'`);
-    // The machine's own folders have not changed.
+    // The machine's own directories have not changed.
     assert.deepEqual(paths.filter(existsSync), []);
   });
 });
@@ -233,7 +233,7 @@ EOF`;
 
 describe("the node monitor", { skip }, () => {
   // The other tests need their nodes.
-  const ownDir = join(folder, "monitor");
+  const ownDir = join(directory, "monitor");
   after(() => stopLab(ownDir));
 
   it("L2-172: drops the endpoints of a node whose power was cut", async () => {

@@ -11,9 +11,9 @@ import { eventually } from "../support/eventually.ts";
 import { whyNot } from "../support/needs.ts";
 
 const checkout = join(import.meta.dirname, "../..");
-const folder = mkdtempSync(join(tmpdir(), "demo-test-"));
-chmodSync(folder, 0o777); // the unprivileged user keeps its lab here, too
-after(() => rmSync(folder, { recursive: true, force: true }));
+const directory = mkdtempSync(join(tmpdir(), "demo-test-"));
+chmodSync(directory, 0o777); // the unprivileged user keeps its lab here, too
+after(() => rmSync(directory, { recursive: true, force: true }));
 
 const node = [process.execPath, "--disable-warning=ExperimentalWarning"];
 const demoCommand = [...node, join(checkout, "src/cli/main.ts"), "demo"];
@@ -27,7 +27,7 @@ interface Run {
 
 function run(argv: readonly string[], stateDir: string): Run {
   const [program = "", ...rest] = argv;
-  const env = { ...process.env, METALLB_LAB_DIR: stateDir, HOME: folder, NO_COLOR: "1" };
+  const env = { ...process.env, METALLB_LAB_DIR: stateDir, HOME: directory, NO_COLOR: "1" };
   const child = spawn(program, rest, { env, stdio: ["ignore", "pipe", "pipe"] });
   let output = "";
   for (const stream of [child.stdout, child.stderr]) {
@@ -51,7 +51,7 @@ function run(argv: readonly string[], stateDir: string): Run {
   };
 }
 
-/** The running processes with a lab's folder in their command line. */
+/** The running processes with a lab's directory in their command line. */
 function processesOf(stateDir: string): string[] {
   return readdirSync("/proc")
     .filter((name) => /^\d+$/.test(name))
@@ -67,8 +67,8 @@ function processesOf(stateDir: string): string[] {
 
 describe("npm run demo", { skip: whyNot("lab-cluster"), timeout: 600_000 }, () => {
   it("L2-191 L2-193: runs the tutorial to its end, and refuses a second demo meanwhile", async () => {
-    const stateDir = join(folder, "whole");
-    const picture = join(folder, "grafana.png");
+    const stateDir = join(directory, "whole");
+    const picture = join(directory, "grafana.png");
     const first = run([...demoCommand, "--screenshot", picture], stateDir);
     await first.shows("1. How is kube-proxy set up?");
     const second = await run(demoCommand, stateDir).ended;
@@ -89,7 +89,7 @@ describe("npm run demo", { skip: whyNot("lab-cluster"), timeout: 600_000 }, () =
 
   for (const moment of ["building a LAN", "2. Turn strict ARP on"]) {
     it(`leaves nothing behind when it is interrupted at "${moment}"`, async () => {
-      const stateDir = join(folder, "interrupted");
+      const stateDir = join(directory, "interrupted");
       const demo = run(demoCommand, stateDir);
       await demo.shows(moment);
       demo.child.kill("SIGINT");
@@ -100,7 +100,7 @@ describe("npm run demo", { skip: whyNot("lab-cluster"), timeout: 600_000 }, () =
   }
 
   it("leaves nothing behind if its output is closed early", async () => {
-    const stateDir = join(folder, "unread");
+    const stateDir = join(directory, "unread");
     const demo = run(demoCommand, stateDir);
     await demo.shows("building a LAN");
     demo.child.stdout?.destroy();
@@ -111,12 +111,12 @@ describe("npm run demo", { skip: whyNot("lab-cluster"), timeout: 600_000 }, () =
   });
 
   it("ends a lab that was left running by --down, and says when there is none", async () => {
-    const { status, output } = await run([...demoCommand, "--down"], join(folder, "none")).ended;
+    const { status, output } = await run([...demoCommand, "--down"], join(directory, "none")).ended;
     assert.deepEqual([status, output], [0, "No lab was running.\n"]);
   });
 
   it("names the flag that was meant", async () => {
-    const { status, output } = await run([...demoCommand, "--kepp"], join(folder, "none")).ended;
+    const { status, output } = await run([...demoCommand, "--kepp"], join(directory, "none")).ended;
     const line = "metallb demo: unknown flag --kepp; did you mean --keep?\n";
     assert.deepEqual([status, output], [2, line]);
   });
@@ -126,7 +126,7 @@ describe("without root", { timeout: 600_000 }, () => {
   const skip = whyNot("root", "lab-cluster");
 
   it("starts a whole lab as any user, in a user namespace", { skip }, async () => {
-    const stateDir = join(folder, "nobody");
+    const stateDir = join(directory, "nobody");
     const module = join(checkout, "sandbox/lab/index.ts");
     const program = `
       const { startLab } = await import(${JSON.stringify(module)});

@@ -11,8 +11,8 @@ import { eventually } from "../support/eventually.ts";
 import { scenario } from "../support/scenario.ts";
 import { whyNot } from "../support/needs.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "lab-six-"));
-const stateDir = join(folder, "lab");
+const directory = mkdtempSync(join(tmpdir(), "lab-six-"));
+const stateDir = join(directory, "lab");
 const address = "fd00:1::240";
 const config = `address-pools:
 - {name: six, protocol: layer2, addresses: ["fd00:1::240-fd00:1::249"]}`;
@@ -60,7 +60,7 @@ describe("an IPv6 address in the lab", { skip: whyNot("lab-cluster"), timeout: 2
   });
   after(async () => {
     await stopLab(stateDir);
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   });
 
   const step = scenario("serves the client before and after the death of its node");

@@ -35,8 +35,8 @@ kubectl patch service grafana -n monitoring -p '{"spec": {"type": "LoadBalancer"
 kubectl create service loadbalancer odd --tcp=80 --dry-run=client -o yaml | kubectl annotate --local -f - -o yaml 'metallb.universe.tf/address-pool=${markup}' | kubectl create -f -`;
 
 describe("the live views of a running cluster", { skip, timeout: 600_000 }, () => {
-  const folder = mkdtempSync(join(tmpdir(), "live-views-"));
-  const stateDir = join(folder, "lab");
+  const directory = mkdtempSync(join(tmpdir(), "live-views-"));
+  const stateDir = join(directory, "lab");
   const step = scenario("follow a failover");
   const complaints: string[] = [];
   let lab: Lab;
@@ -45,7 +45,7 @@ describe("the live views of a running cluster", { skip, timeout: 600_000 }, () =
   let owner = "";
 
   const tmux = (...words: string[]): string =>
-    execFileSync("tmux", ["-u", "-f", "/dev/null", "-S", join(folder, "tmux"), ...words], {
+    execFileSync("tmux", ["-u", "-f", "/dev/null", "-S", join(directory, "tmux"), ...words], {
       encoding: "utf8",
     });
   const shows = (pattern: RegExp): Promise<string> =>
@@ -115,7 +115,7 @@ describe("the live views of a running cluster", { skip, timeout: 600_000 }, () =
     await browser?.close();
     await lab?.stop();
     tmux("start-server", ";", "kill-server");
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   });
 
   step(
@@ -182,7 +182,7 @@ describe("the live views of a running cluster", { skip, timeout: 600_000 }, () =
   step(
     "VIEW-7: a snapshot shows the same from a file, and neither page loads anything else",
     async () => {
-      const path = join(folder, "snapshot.html");
+      const path = join(directory, "snapshot.html");
       await lab.run("lan", [...metallb, "ui", "--out", path]);
       const saved = await openPage(`file://${path}`);
       await saved

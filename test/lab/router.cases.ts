@@ -14,9 +14,9 @@ const prefix = "203.0.113.5/32";
 export function routerCase(name: string, skip: string | undefined): void {
   const can = { bird: () => name === "BIRD", frr: () => name === "FRR" };
   it(`the lab's router is ${name}`, { skip, timeout: 170_000 }, async (context) => {
-    const folder = mkdtempSync(join(tmpdir(), "lab-router-"));
-    context.after(() => rmSync(folder, { recursive: true, force: true }));
-    const stateDir = join(folder, "lab");
+    const directory = mkdtempSync(join(tmpdir(), "lab-router-"));
+    context.after(() => rmSync(directory, { recursive: true, force: true }));
+    const stateDir = join(directory, "lab");
     const lab = await startLab({ stateDir, withCluster: false, nodeNames: ["knode1", "knode2"] });
     const speakers = lab.topology.nodes.map(
       ({ name }) => new BgpSpeaker(lab.commandLine(name, [])),

@@ -19,10 +19,10 @@ import { after, before, describe, it } from "node:test";
 
 const root = join(import.meta.dirname, "../..");
 // A copy, because other tests use the bundle of this checkout at the same time.
-const folder = mkdtempSync(join(tmpdir(), "metallb-checkout-"));
-const checkout = join(folder, "checkout");
-const elsewhere = join(folder, "elsewhere");
-after(() => rmSync(folder, { recursive: true }));
+const directory = mkdtempSync(join(tmpdir(), "metallb-checkout-"));
+const checkout = join(directory, "checkout");
+const elsewhere = join(directory, "elsewhere");
+after(() => rmSync(directory, { recursive: true }));
 
 const stamps = { METALLB_BUILD_COMMIT: "c0ffee", METALLB_BUILD_BRANCH: "trunk" };
 /** Without the variables that an outer npm sets for its own script. */

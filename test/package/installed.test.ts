@@ -1,5 +1,5 @@
 /**
- * The package as its users have it: packed, installed by npm into a folder outside any checkout, and run there, by the Node
+ * The package as its users have it: packed, installed by npm into a directory outside any checkout, and run there, by the Node
  * that it brings and by one of theirs. macOS is a Linux here that says it is one, and that refuses native modules.
  */
 import assert from "node:assert/strict";
@@ -12,16 +12,16 @@ import { after, before, describe, it } from "node:test";
 import { whyNot } from "../support/needs.ts";
 
 const root = join(import.meta.dirname, "../..");
-const folder = mkdtempSync(join(tmpdir(), "metallb-package-"));
-const project = join(folder, "project");
+const directory = mkdtempSync(join(tmpdir(), "metallb-package-"));
+const project = join(directory, "project");
 const installed = join(project, "node_modules");
-after(() => rmSync(folder, { recursive: true }));
+after(() => rmSync(directory, { recursive: true }));
 
 /** Without the variables that an outer npm sets for its own script. */
 const env: NodeJS.ProcessEnv = {
   ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^npm_/i.test(name))),
   PATH: [join(installed, ".bin"), process.env["PATH"]].join(delimiter),
-  METALLB_LAB_DIR: join(folder, "lab"),
+  METALLB_LAB_DIR: join(directory, "lab"),
 };
 
 function run(program: string, ...argv: string[]): SpawnSyncReturns<string> {
@@ -48,24 +48,24 @@ describe("the installed package", { timeout: 600_000 }, () => {
   before(() => {
     mkdirSync(project);
     const pack = (name: string): Buffer => {
-      mkdirSync(join(folder, name));
-      const argv = ["pack", root, "--silent", "--pack-destination", join(folder, name)];
+      mkdirSync(join(directory, name));
+      const argv = ["pack", root, "--silent", "--pack-destination", join(directory, name)];
       const { status, stdout, stderr } = spawnSync("npm", argv, { encoding: "utf8", env });
       assert.equal(status, 0, stderr);
-      return readFileSync(join(folder, name, stdout.trim()));
+      return readFileSync(join(directory, name, stdout.trim()));
     };
     packed = pack("first");
     assert.ok(packed.equals(pack("second")), "packing twice gives different bytes");
-    writeFileSync(join(folder, "metallb-ts.tgz"), packed);
+    writeFileSync(join(directory, "metallb-ts.tgz"), packed);
     writeFileSync(join(project, "package.json"), "{}");
     copyFileSync(join(root, "docs/examples/shop.yaml"), join(project, "shop.yaml"));
     const older = `node22@npm:node-linux-${process.arch}@22.0.0`;
-    const npm = run("npm", "install", "--no-audit", join(folder, "metallb-ts.tgz"), older);
+    const npm = run("npm", "install", "--no-audit", join(directory, "metallb-ts.tgz"), older);
     assert.deepEqual([npm.status, npm.stderr], [0, ""]);
   });
 
   it("holds what runs and nothing else", () => {
-    const { stdout } = run("tar", "-tzf", join(folder, "metallb-ts.tgz"));
+    const { stdout } = run("tar", "-tzf", join(directory, "metallb-ts.tgz"));
     const names = stdout.trim().split("\n");
     const isWanted =
       /^package\/(?:bin\/[\w-]+\.mjs|dist\/[\w.-]+\.(?:[cm]js|code|lines|yaml|txt)|manifests\/.+|package\.json|README\.md|LICENSE)$/;

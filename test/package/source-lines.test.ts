@@ -8,8 +8,8 @@ import { after, describe, it } from "node:test";
 import { bundle } from "../../tools/bundle.ts";
 
 const root = join(import.meta.dirname, "../..");
-const folder = mkdtempSync(join(tmpdir(), "metallb-bundle-"));
-after(() => rmSync(folder, { recursive: true }));
+const directory = mkdtempSync(join(tmpdir(), "metallb-bundle-"));
+after(() => rmSync(directory, { recursive: true }));
 
 // The line numbers below refer to this text. The bundle has the whole chain of calls on one line.
 const program = `import { createLogger, traceSources } from "${join(root, "src/platform/process/index.ts")}";
@@ -31,11 +31,11 @@ work([{ value: 1 }, { value: 2 }]);
 `;
 
 describe("a bundle", async () => {
-  const source = join(folder, "counting.ts");
+  const source = join(directory, "counting.ts");
   writeFileSync(source, program);
-  await bundle({ counting: relative(root, source) }, join(folder, "out"));
+  await bundle({ counting: relative(root, source) }, join(directory, "out"));
   const run = () =>
-    spawnSync(process.execPath, [join(folder, "out/counting.mjs")], { encoding: "utf8" });
+    spawnSync(process.execPath, [join(directory, "out/counting.mjs")], { encoding: "utf8" });
 
   it("LC-44: names the source file and line in each log line", () => {
     const lines = run().stdout.trim().split("\n");
@@ -51,8 +51,10 @@ describe("a bundle", async () => {
   });
 
   it("runs without its tables, and then names its own lines", () => {
-    for (const file of readdirSync(join(folder, "out")).filter((name) => name.endsWith(".lines"))) {
-      rmSync(join(folder, "out", file));
+    for (const file of readdirSync(join(directory, "out")).filter((name) =>
+      name.endsWith(".lines"),
+    )) {
+      rmSync(join(directory, "out", file));
     }
     const { stdout, stderr } = run();
     assert.match(stdout, /"caller":"counting\.mjs:\d+"/);

@@ -41,7 +41,7 @@ describe("a release", () => {
   before(() => {
     const made = release(architecture, "--images", home, "--to", first);
     assert.equal(made.status, 0, made.stderr);
-    for (const folder of [layout, files]) mkdirSync(folder);
+    for (const directory of [layout, files]) mkdirSync(directory);
     const archive = join(first, `metallb-ts-${version}-images-${architecture}.tar`);
     assert.equal(run("tar", ["-C", layout, "-xf", archive]).status, 0);
     const [{ Layers: layers }] = json(join(layout, "manifest.json"));
@@ -96,9 +96,9 @@ describe("a release", () => {
   it("has in its images what runs, its licences, and nothing else", () => {
     const top = readdirSync(files).sort();
     const loader = architecture === "amd64" ? ["lib64"] : [];
-    const folders = ["app", "bin", "etc", "lib", ...loader, "licenses"];
+    const directories = ["app", "bin", "etc", "lib", ...loader, "licenses"];
     const forFrr = ["cp-tool", "frr-metrics", "frr-metrics.d", "frr-reloader.sh"];
-    assert.deepEqual(top, [...folders, ...forFrr, "controller", "speaker"].sort());
+    assert.deepEqual(top, [...directories, ...forFrr, "controller", "speaker"].sort());
     assert.deepEqual(readdirSync(join(files, "bin")).sort(), ["metallb", "node"]);
     const bundle = readdirSync(join(files, "app/dist")).join(" ");
     assert.match(bundle, /metallb\.mjs/);

@@ -338,7 +338,7 @@ export const harmMutations: readonly Omit<RingMutation, "wishes">[] = [
 ];
 
 const query = "?mutation=";
-const mutatedFolders = /\/src\/protocols\/(memberlist|ring)\//;
+const mutatedDirectories = /\/src\/protocols\/(memberlist|ring)\//;
 const product = join(import.meta.dirname, "../../src/protocols");
 
 /** The ring with the bug. Other imports of the ring are not affected. */
@@ -352,7 +352,7 @@ export async function mutatedRing({
     resolve(specifier, context, nextResolve) {
       const resolved = nextResolve(specifier, context);
       const isMarked = context.parentURL?.endsWith(mark) === true;
-      if (!isMarked || !mutatedFolders.test(resolved.url)) return resolved;
+      if (!isMarked || !mutatedDirectories.test(resolved.url)) return resolved;
       return { ...resolved, url: `${resolved.url}${mark}` };
     },
     load(url, context, nextLoad) {

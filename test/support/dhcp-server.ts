@@ -39,13 +39,13 @@ const untilEndOfInput = [
 
 export class DhcpServer {
   readonly #program: LineProgram;
-  readonly #folder = mkdtempSync(join(tmpdir(), "dhcp-server-"));
+  readonly #directory = mkdtempSync(join(tmpdir(), "dhcp-server-"));
 
   private constructor(options: DhcpServerOptions) {
-    const { words, text } = setupOf(options, this.#folder);
-    writeFileSync(join(this.#folder, "conf"), `${text}\n`);
-    writeFileSync(join(this.#folder, "leases"), "");
-    const env = { ...process.env, KEA_PIDFILE_DIR: this.#folder, KEA_LOCKFILE_DIR: "none" };
+    const { words, text } = setupOf(options, this.#directory);
+    writeFileSync(join(this.#directory, "conf"), `${text}\n`);
+    writeFileSync(join(this.#directory, "leases"), "");
+    const env = { ...process.env, KEA_PIDFILE_DIR: this.#directory, KEA_LOCKFILE_DIR: "none" };
     this.#program = new LineProgram(
       [...options.on, ...untilEndOfInput, ...inDhcpServers(words)],
       env,
@@ -65,7 +65,7 @@ export class DhcpServer {
 
   /** Its file of leases. */
   get leases(): string {
-    return readFileSync(join(this.#folder, "leases"), "utf8");
+    return readFileSync(join(this.#directory, "leases"), "utf8");
   }
 
   async expectLog(pattern: RegExp): Promise<void> {
@@ -78,16 +78,20 @@ export class DhcpServer {
   async stop(): Promise<void> {
     this.#program.endInput();
     await this.#program.ended();
-    rmSync(this.#folder, { recursive: true, force: true });
+    rmSync(this.#directory, { recursive: true, force: true });
   }
 }
 
 function setupOf(
   { kind, link, network, range, seconds }: DhcpServerOptions,
-  folder: string,
+  directory: string,
 ): { words: string[]; text: string } {
   const [first, last] = range.map((end) => `${network}.${end}`);
-  const [conf, leases, pid] = [join(folder, "conf"), join(folder, "leases"), join(folder, "pid")];
+  const [conf, leases, pid] = [
+    join(directory, "conf"),
+    join(directory, "leases"),
+    join(directory, "pid"),
+  ];
   const subnet = { id: 1, subnet: `${network}.0/24`, pools: [{ pool: `${first}-${last}` }] };
   const kea = {
     "interfaces-config": { interfaces: [link] },

@@ -1,5 +1,5 @@
 /**
- * Floods eth0 of its network namespace as fast as one processor can, until it is stopped. It sends ARP and NDP requests
+ * Floods eth0 of its network namespace as fast as one CPU can, until it is stopped. It sends ARP and NDP requests
  * for the addresses in its arguments with changing senders, and malformed frames of both protocols.
  */
 import { setImmediate } from "node:timers/promises";

@@ -17,7 +17,7 @@ describe("a cluster for tests", () => {
   });
   afterEach(() => cluster.close());
 
-  it("serves the custom resources, and gives each program its rights and no more", async () => {
+  it("serves the custom resources, and gives each program its permissions and no more", async () => {
     const { request, tokens } = cluster;
     const pools = `${group}/ipaddresspools`;
     assert.equal((await request("POST", pools, pool)).status, 201);
@@ -48,7 +48,7 @@ describe("a cluster for tests", () => {
     assert.match(Buffer.from(value).toString(), /"availableIPv6":9223372036854775807/);
   });
 
-  it("INS-25: lets each program ask for the owner of a token, and for the rights of that owner", async () => {
+  it("INS-25: lets each program ask for the owner of a token, and for the permissions of that owner", async () => {
     const { request, tokens } = cluster;
     for (const token of [tokens.controller, tokens.speaker]) {
       const shown = { spec: { token: tokens.speaker } };

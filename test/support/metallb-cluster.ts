@@ -38,7 +38,7 @@ const namespace = "/api/v1/namespaces/metallb-system";
 const webhookKind = "ValidatingWebhookConfiguration";
 
 /**
- * RBAC is on, so each token has exactly the rights of the manifest. The data are in memory, and `close` ends the
+ * RBAC is on, so each token has exactly the permissions of the manifest. The data are in memory, and `close` ends the
  * server.
  */
 export async function startMetallbCluster({

@@ -44,7 +44,7 @@ export async function untilServing(program: LineProgram): Promise<LineProgram> {
 }
 
 /**
- * On a node a pod's request gives it the processor beside busy neighbours. Here other tests would stop a speaker for
+ * On a node a pod's request gives it the CPU beside busy neighbours. Here other tests would stop a speaker for
  * seconds, which its ring rightly takes for a death.
  */
 export function prioritize({ pid }: LineProgram): void {

@@ -1,6 +1,6 @@
 /**
  * A cable inside this process's private network. The tested code uses the near end, and the test uses the far end.
- * Frames arrive in the order in which they were sent, because everything runs on one processor.
+ * Frames arrive in the order in which they were sent, because everything runs on one CPU.
  */
 
 import { execFileSync } from "node:child_process";
@@ -17,7 +17,7 @@ export interface WireEnd {
   readonly mac: string;
 }
 
-/** Keeps this process on one processor, because each processor has its own queue of received frames. */
+/** Keeps this process on one CPU, because each CPU has its own queue of received frames. */
 export function stayOnOneProcessor(): void {
   const affinity = execFileSync("taskset", ["-cp", String(process.pid)], { encoding: "utf8" });
   const [first = "0"] = /\d+/.exec(affinity.split(":")[1] ?? "") ?? [];

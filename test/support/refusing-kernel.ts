@@ -11,7 +11,7 @@ const seccompSetModeFilter = 1;
 const returnErrno = 0x0005_0000;
 const returnAllow = 0x7fff_0000;
 
-/** The numbers of system calls, by processor. */
+/** The numbers of system calls, by CPU. */
 const calls = {
   x64: { socket: 41, sendto: 44, setsockopt: 54, seccomp: 317, bpf: 321 },
   arm64: { socket: 198, sendto: 206, setsockopt: 208, seccomp: 277, bpf: 280 },

@@ -1,17 +1,17 @@
-/** Small repositories in memory, for tests of how lint and plan read folders. */
+/** Small repositories in memory, for tests of how lint and plan read directories. */
 import { lintDocuments, type ManifestFile } from "../../src/inspect/lint/index.ts";
 
 /** Texts by their paths. */
-export type Folder = Readonly<Record<string, string>>;
+export type Directory = Readonly<Record<string, string>>;
 
-export function filesOf(folder: Folder): readonly ManifestFile[] {
-  return Object.entries(folder).map(([name, text]) => ({ name, text, isFound: true }));
+export function filesOf(directory: Directory): readonly ManifestFile[] {
+  return Object.entries(directory).map(([name, text]) => ({ name, text, isFound: true }));
 }
 
 /** The findings as `severity code file:line`, and all notes as one text. */
-export function lintFolder(folder: Folder): { found: readonly string[]; notes: string } {
+export function lintDirectory(directory: Directory): { found: readonly string[]; notes: string } {
   const options = { bgpType: undefined, namespace: undefined };
-  const { findings, notes = [] } = lintDocuments(filesOf(folder), options);
+  const { findings, notes = [] } = lintDocuments(filesOf(directory), options);
   const found = findings.map(
     ({ severity, code, file, line }) => `${severity} ${code} ${file}:${line}`,
   );

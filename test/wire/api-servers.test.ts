@@ -24,7 +24,7 @@ const addressOf = (node: string): string => `192.0.2.${node.slice(1)}`;
 const [nodes, address] = [["n1", "n2", "n3"], "192.0.2.240"];
 
 describe("the address of the API servers", { skip: whyNoNamespaces(), timeout: 300_000 }, () => {
-  const folder = mkdtempSync(join(tmpdir(), "api-servers-"));
+  const directory = mkdtempSync(join(tmpdir(), "api-servers-"));
   const fronts: Server[] = [];
   const unready = new Set<string>();
   /** All requests that the speaker sends to the address of an API server. */
@@ -102,7 +102,7 @@ describe("the address of the API servers", { skip: whyNoNamespaces(), timeout: 3
     const place = ["--namespace=metallb-system", "--node-name=n1", "--pod-name=speaker"];
     speaker = await startMetallb([
       "speaker",
-      `--kubeconfig=${join(folder, "kubeconfig")}`,
+      `--kubeconfig=${join(directory, "kubeconfig")}`,
       ...place,
     ]);
   }
@@ -132,7 +132,7 @@ describe("the address of the API servers", { skip: whyNoNamespaces(), timeout: 3
       contexts: [{ name: "c", context: { cluster: "c", user: "u" } }],
       "current-context": "c",
     };
-    writeFileSync(join(folder, "kubeconfig"), JSON.stringify(kubeconfig));
+    writeFileSync(join(directory, "kubeconfig"), JSON.stringify(kubeconfig));
     await startSpeaker();
   });
 
@@ -140,7 +140,7 @@ describe("the address of the API servers", { skip: whyNoNamespaces(), timeout: 3
     await speaker?.stop("SIGKILL");
     for (const front of fronts) front.close().closeAllConnections();
     await cluster?.close();
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
 
   const step = scenario("a Service follows the API servers");

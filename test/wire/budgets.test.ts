@@ -33,14 +33,14 @@ interface Report {
 }
 
 describe("budgets of a start", { skip: whyNoNamespaces(), timeout: 300_000 }, () => {
-  const folder = mkdtempSync(join(tmpdir(), "budgets-"));
+  const directory = mkdtempSync(join(tmpdir(), "budgets-"));
   let api: RunningApiServer;
 
   before(async () => {
     enterPrivateNetwork();
     api = await startApiServer({ dataFile: ":memory:", host: "127.0.0.1", port: 0 });
-    writeFileSync(join(folder, "admin"), api.kubeconfig);
-    const client = KubeClient.fromEnvironment({ kubeconfig: join(folder, "admin"), env: {} });
+    writeFileSync(join(directory, "admin"), api.kubeconfig);
+    const client = KubeClient.fromEnvironment({ kubeconfig: join(directory, "admin"), env: {} });
     const create = (group: string, version: string, plural: string, object: object) => {
       const isGlobal = ["namespaces", "nodes", "customresourcedefinitions"].includes(plural);
       return client.create({ group, version, plural, ...(!isGlobal && { namespace }) }, object);
@@ -62,7 +62,7 @@ describe("budgets of a start", { skip: whyNoNamespaces(), timeout: 300_000 }, ()
 
   after(async () => {
     await api.close();
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
 
   for (const [name, budget] of Object.entries(budgets)) {
@@ -73,10 +73,10 @@ describe("budgets of a start", { skip: whyNoNamespaces(), timeout: 300_000 }, ()
         return undefined;
       });
       context.after(() => gate.close());
-      writeFileSync(join(folder, name), api.kubeconfig.replace(api.url, gate.url));
+      writeFileSync(join(directory, name), api.kubeconfig.replace(api.url, gate.url));
       const node = [process.execPath, `--import=${join(import.meta.dirname, "start-report.mjs")}`];
       const flags = [
-        `--kubeconfig=${join(folder, name)}`,
+        `--kubeconfig=${join(directory, name)}`,
         `--namespace=${namespace}`,
         "--pod-name=program",
         name === "speaker" ? "--node-name=n1" : "--webhook-mode=disabled",

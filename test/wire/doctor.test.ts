@@ -44,10 +44,10 @@ describe("metallb doctor", { skip, timeout: 600_000 }, () => {
       world.lan.ip(node, `route add default via ${world.lan.address("router")} dev eth0`);
     }
     env = {
-      PATH: [world.folder, process.env["PATH"]].join(delimiter),
+      PATH: [world.directory, process.env["PATH"]].join(delimiter),
       KUBECONFIG: writeFiles(),
       // An examination on a node starts the command line there.
-      NODE_COMPILE_CACHE: join(world.folder, "compiled"),
+      NODE_COMPILE_CACHE: join(world.directory, "compiled"),
     };
   });
   after(() => world?.remove());
@@ -71,8 +71,8 @@ case $pod in
 ${runs.join("\n")}
 esac
 `;
-    writeFileSync(join(world.folder, "kubectl"), kubectl);
-    chmodSync(join(world.folder, "kubectl"), 0o755);
+    writeFileSync(join(world.directory, "kubectl"), kubectl);
+    chmodSync(join(world.directory, "kubectl"), 0o755);
     return world.writeKubeconfig("admin");
   }
 
@@ -90,7 +90,7 @@ esac
   /** Runs the command on a node, where there is no kubeconfig. */
   async function examineOn(node: string): Promise<Report> {
     const [program, ...words] = [...world.lan.on(node), ...metallbCommand, "doctor", "-o", "json"];
-    const place = { env: { ...env, KUBECONFIG: "", HOME: world.folder } };
+    const place = { env: { ...env, KUBECONFIG: "", HOME: world.directory } };
     const [status, text] = await new Promise<[unknown, string]>((resolve) => {
       execFile(program, words, place, (error, out) => resolve([error?.code ?? 0, out]));
     });
@@ -429,13 +429,13 @@ esac
     return proves(jump, /^DOC-7 Node n2: its clock is 3\d{3} s ahead of the others$/, jump);
   });
 
-  it("DOC-14: a Wi-Fi interface, for which a made-up sysfs folder stands in, as this kernel has no radio", async (t) => {
-    // `ip netns exec` gave the speaker mounts of its own. The folder has the interface's real files, and `wireless`.
+  it("DOC-14: a Wi-Fi interface, for which a made-up sysfs directory stands in, as this kernel has no radio", async (t) => {
+    // `ip netns exec` gave the speaker mounts of its own. The directory has the interface's real files, and `wireless`.
     const inMounts = (script: string) => {
       const words = [`--target=${world.speakers.get("n2")?.pid}`, "--mount", "sh", "-ec", script];
       execFileSync("nsenter", words);
     };
-    const [real, madeUp] = [join(world.folder, "eth0"), join(world.folder, "wifi")];
+    const [real, madeUp] = [join(world.directory, "eth0"), join(world.directory, "wifi")];
     t.after(() => {
       inMounts(`umount /sys/class/net/eth0 ${real}`);
       world.lan.ip("n2", "link set eth0 promisc off");
@@ -519,9 +519,9 @@ esac
   });
 
   it("DOC-5: a speaker that started with another gossip key", () => {
-    writeFileSync(join(world.folder, "secretkey"), "correct-horse-battery-staple");
+    writeFileSync(join(world.directory, "secretkey"), "correct-horse-battery-staple");
     return proves(
-      () => restart("n2", "env", `METALLB_ML_SECRET_KEY_PATH=${world.folder}`),
+      () => restart("n2", "env", `METALLB_ML_SECRET_KEY_PATH=${world.directory}`),
       /^DOC-5 Node n2: the mark of the gossip key is [0-9a-f]{4}, and none on n1$/,
       () => restart("n2"),
     );

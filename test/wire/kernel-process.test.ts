@@ -1,4 +1,4 @@
-/** The program in the kernel exists as long as its process. Without the rights it is refused. */
+/** The program in the kernel exists as long as its process. Without the permissions it is refused. */
 import assert from "node:assert/strict";
 import { after, afterEach, before, describe, it } from "node:test";
 import { addressBytes, type IpAddress, parseAddress } from "../../src/protocols/ip/index.ts";
@@ -108,7 +108,7 @@ describe("the process of the responder in the kernel", { skip: whyNot("ebpf") },
       assert.ok(!(await isAnswered(family)));
     });
 
-    it(`L2-163: CAP_BPF and CAP_NET_ADMIN are all the rights that it needs to answer ${protocol}`, async () => {
+    it(`L2-163: CAP_BPF and CAP_NET_ADMIN are all the permissions that it needs to answer ${protocol}`, async () => {
       const bounds = "--bounding-set=-all,+bpf,+net_admin";
       const command = programCommand("kernel-responder", longMs, family.vip);
       const responder = run(["setpriv", bounds, "--", ...command]);

@@ -391,7 +391,7 @@ const suite = (family: 4 | 6) => () => {
     assert.deepEqual([...new Set(kinds)], known);
   });
 
-  it("answers what a network card left in pieces, of both families", async () => {
+  it("answers what a NIC left in pieces, of both families", async () => {
     const ipv4 = "192.168.1.240";
     for (const target of [ipv4, "fd00:1::240"]) responder.announce(address(target), "all");
     const solicitation =

@@ -25,19 +25,19 @@ if (skip === false) enterPrivateNetwork();
 
 describe("PORT-2: a port check", { skip, timeout: 120_000 }, () => {
   let lan: Lan;
-  let folder: string;
+  let directory: string;
   const servers: LineProgram[] = [];
   const connections = new PortConnections();
 
   before(async () => {
     lan = await Lan.create(["pod"]);
-    folder = mkdtempSync(join(tmpdir(), "port-check-"));
+    directory = mkdtempSync(join(tmpdir(), "port-check-"));
   });
   after(async () => {
     connections.close();
     for (const server of servers) await server.stop("SIGKILL");
     lan.remove();
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
 
   const onPod = (...command: string[]): string =>
@@ -77,7 +77,7 @@ describe("PORT-2: a port check", { skip, timeout: 120_000 }, () => {
 
   it("does not count against max_connect_errors=1 of MariaDB, as a whole connection does", async () => {
     const bare = ["--no-defaults", "--user=root", "--skip-grant-tables", "--skip-innodb"];
-    const files = [`--datadir=${folder}`, `--socket=${folder}/socket`];
+    const files = [`--datadir=${directory}`, `--socket=${directory}/socket`];
     const settings = ["--default-storage-engine=MyISAM", "--max-connect-errors=1"];
     await serve(/ready for connections/, "/usr/sbin/mariadbd", ...bare, ...files, ...settings);
     await checkFiveTimes(3306);
@@ -86,7 +86,7 @@ describe("PORT-2: a port check", { skip, timeout: 120_000 }, () => {
   });
 
   it("leaves no line in the log of sshd, as a whole connection does", async () => {
-    const key = join(folder, "key");
+    const key = join(directory, "key");
     onPod(...inDebianServers(["/usr/bin/ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key]));
     const settings = ["-f", "/dev/null", "-h", key, "-o", "LogLevel=VERBOSE"];
     const sshd = await serve(/listening on/, "/usr/sbin/sshd", "-D", "-e", "-4", ...settings);

@@ -11,8 +11,8 @@ import { WireRig } from "./wire-rig.ts";
 const api = "127.0.0.1:16443";
 
 export class SingleNode extends WireRig {
-  readonly #folder = mkdtempSync(join(tmpdir(), "single-node-"));
-  readonly #kubeconfig = join(this.#folder, "kubeconfig");
+  readonly #directory = mkdtempSync(join(tmpdir(), "single-node-"));
+  readonly #kubeconfig = join(this.#directory, "kubeconfig");
 
   static override async create(): Promise<SingleNode> {
     const node = await new SingleNode().plug();
@@ -22,7 +22,7 @@ export class SingleNode extends WireRig {
 
   /** It finds the objects of the server before it. */
   async startServer(): Promise<LineProgram> {
-    const flags = ["--data-file", join(this.#folder, "db"), "--listen", api];
+    const flags = ["--data-file", join(this.#directory, "db"), "--listen", api];
     const server = this.keep(
       spawnMetallb(["apiserver", ...flags, "--kubeconfig-out", this.#kubeconfig]),
     );
@@ -57,6 +57,6 @@ export class SingleNode extends WireRig {
 
   override async close(): Promise<void> {
     await super.close();
-    rmSync(this.#folder, { recursive: true });
+    rmSync(this.#directory, { recursive: true });
   }
 }

@@ -78,11 +78,11 @@ const optional = {
 } as const;
 
 describe("features of the speaker", { skip: whyNoNamespaces(), timeout: 300_000 }, () => {
-  const folder = mkdtempSync(join(tmpdir(), "features-"));
-  const kubeconfig = join(folder, "kubeconfig");
+  const directory = mkdtempSync(join(tmpdir(), "features-"));
+  const kubeconfig = join(directory, "kubeconfig");
   const mains = {
     sources: join(root, "src/cli/main.ts"),
-    "the files of an image": join(folder, "image/metallb.mjs"),
+    "the files of an image": join(directory, "image/metallb.mjs"),
   };
   let api: RunningApiServer;
 
@@ -106,17 +106,17 @@ describe("features of the speaker", { skip: whyNoNamespaces(), timeout: 300_000 
     });
     for (const name of ["n1", "n2", "other"]) await create("Node", name);
     await client.close();
-    symlinkSync(join(root, "node_modules"), join(folder, "node_modules"));
-    await bundle(programs, join(folder, "dist"));
-    await bundleDaemons(join(folder, "dist"));
-    for (const name of bundleFiles(join(folder, "dist")).names) {
-      cpSync(join(folder, "dist", name), join(folder, "image", name));
+    symlinkSync(join(root, "node_modules"), join(directory, "node_modules"));
+    await bundle(programs, join(directory, "dist"));
+    await bundleDaemons(join(directory, "dist"));
+    for (const name of bundleFiles(join(directory, "dist")).names) {
+      cpSync(join(directory, "dist", name), join(directory, "image", name));
     }
   });
 
   after(async () => {
     await api.close();
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
 
   function spawnSpeaker(context: TestContext, main: string, argv: string[], env = {}): LineProgram {
@@ -137,8 +137,8 @@ describe("features of the speaker", { skip: whyNoNamespaces(), timeout: 300_000 
     return speaker;
   }
 
-  it("takes a feature with a flag, a metric and an HTTP endpoint in one new folder and one line", async (context) => {
-    const copy = join(folder, "copy");
+  it("takes a feature with a flag, a metric and an HTTP endpoint in one new directory and one line", async (context) => {
+    const copy = join(directory, "copy");
     for (const name of ["src", "package.json"])
       cpSync(join(root, name), join(copy, name), { recursive: true });
     mkdirSync(join(copy, "src/speaker/node-counter"));
@@ -191,7 +191,7 @@ describe("features of the speaker", { skip: whyNoNamespaces(), timeout: 300_000 
       [
         "FRR and node failover",
         ["--node-failover"],
-        { ...gossip, METALLB_BGP_TYPE: "frr", FRR_CONFIG_FILE: join(folder, "frr.conf") },
+        { ...gossip, METALLB_BGP_TYPE: "frr", FRR_CONFIG_FILE: join(directory, "frr.conf") },
         ["bgp/frr", "node-failover", ...checks, "probes", "ring"],
       ],
       ["frr-k8s", [], { METALLB_BGP_TYPE: "frr-k8s" }, ["bgp/frr-k8s", ...checks, "probes"]],
@@ -206,7 +206,7 @@ describe("features of the speaker", { skip: whyNoNamespaces(), timeout: 300_000 
           .all((record) => "loaded" in record)
           .map(({ loaded }) => loaded as string)
           .flatMap((path) =>
-            path.startsWith(join(folder, "image")) ? sourcesOf(path) : relative(root, path),
+            path.startsWith(join(directory, "image")) ? sourcesOf(path) : relative(root, path),
           );
         const loaded = Object.entries<readonly string[]>(optional).filter(
           ([feature, declaration]) =>

@@ -170,7 +170,7 @@ const suite = (mode: string) => () => {
     }
   });
 
-  it("L2-163: without the rights for the kernel, auto answers with packet sockets and says once what is missing", async () => {
+  it("L2-163: without the permissions for the kernel, auto answers with packet sockets and says once what is missing", async () => {
     await speaker.stop();
     speaker = startSpeaker("n1", 17472, "auto");
     await announced(1);

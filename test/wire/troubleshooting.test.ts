@@ -304,7 +304,7 @@ describe("an address that clients do not reach", { skip, timeout: 600_000 }, () 
     const arpIgnore = () => world.on(owner, "cat", "/proc/sys/net/ipv4/conf/all/arp_ignore").trim();
     const warning = { msg: /ipvs\.strictARP: true/ };
     const runProxy = async (strictARP: boolean): Promise<void> => {
-      const file = join(world.folder, "proxy.yaml");
+      const file = join(world.directory, "proxy.yaml");
       const clientConnection = { kubeconfig: world.writeKubeconfig("speaker") };
       writeFileSync(file, JSON.stringify({ mode: "ipvs", ipvs: { strictARP }, clientConnection }));
       const proxy = start(

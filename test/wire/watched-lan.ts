@@ -57,8 +57,8 @@ export class WatchedLan {
   readonly lan: Lan;
   readonly cluster: MetallbCluster;
   readonly speakers = new Map<string, LineProgram>();
-  /** A temporary folder with the kubeconfigs. */
-  readonly folder = mkdtempSync(join(tmpdir(), "wire-"));
+  /** A temporary directory with the kubeconfigs. */
+  readonly directory = mkdtempSync(join(tmpdir(), "wire-"));
   readonly #options: WatchedLanOptions;
   /** Name of each Service -> its UID, as an earlier one of that name has left its events. */
   readonly #uids = new Map<string, string>();
@@ -102,7 +102,7 @@ export class WatchedLan {
     for (const speaker of this.speakers.values()) await speaker.stop("SIGKILL");
     await this.cluster.close();
     this.lan.remove();
-    rmSync(this.folder, { recursive: true });
+    rmSync(this.directory, { recursive: true });
   }
 
   /** Runs a command on a host. Throws if it fails. */
@@ -119,13 +119,13 @@ export class WatchedLan {
 
   /** Runs `metallb` as an administrator. There is no kubelet for `kubectl exec`, so a script runs the command on the pod's node. */
   metallb(...words: string[]): LineProgram {
-    const kubectl = join(this.folder, "kubectl");
+    const kubectl = join(this.directory, "kubectl");
     const command = [...this.lan.on("$node"), ...metallbCommand].join(" ");
     const script = `#!/bin/sh\nnode=\${4#speaker-}; shift 8; exec ${command} "$@"\n`;
     if (!existsSync(kubectl)) writeFileSync(kubectl, script, { mode: 0o755 });
     return new LineProgram([...metallbCommand, ...words], {
       KUBECONFIG: this.writeKubeconfig("admin"),
-      PATH: [this.folder, process.env["PATH"]].join(delimiter),
+      PATH: [this.directory, process.env["PATH"]].join(delimiter),
     });
   }
 
@@ -206,7 +206,7 @@ export class WatchedLan {
 
   /** Returns the path. */
   writeKubeconfig(user: "admin" | "speaker"): string {
-    const path = join(this.folder, user);
+    const path = join(this.directory, user);
     const config = {
       "current-context": "lab",
       contexts: [{ name: "lab", context: { cluster: "lab", user } }],

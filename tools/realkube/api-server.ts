@@ -1,4 +1,4 @@
-/** A real kube-apiserver with its etcd on loopback. RBAC is on, and all files are in one state folder. */
+/** A real kube-apiserver with its etcd on loopback. RBAC is on, and all files are in one state directory. */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { request } from "node:https";
 import { join } from "node:path";
@@ -6,7 +6,7 @@ import { makeAuthority, makeServerCertificate, makeTokenKeys } from "./certifica
 import { freePort, logTail, startDaemon, type Daemon } from "./daemon.ts";
 import { etcdFlags } from "./etcd.ts";
 
-/** Static bearer tokens of test users. A user without a role has no rights. */
+/** Static bearer tokens of test users. A user without a role has no permissions. */
 export const realTokens = {
   admin: { token: "admin-token", user: "admin", groups: ["system:masters"] },
   /** A second administrator, so that the audit log distinguishes the two. */
@@ -23,16 +23,16 @@ export interface TokenUser {
 }
 
 export interface RealApiServerOptions {
-  /** The folder of `etcd` and `kube-apiserver` (see realkubeBinaries). */
+  /** The directory of `etcd` and `kube-apiserver` (see realkubeBinaries). */
   binaries: string;
-  /** The folder for keys, data and logs. A second start in the same folder continues with them. */
+  /** The directory for keys, data and logs. A second start in the same directory continues with them. */
   stateDir: string;
   /** The port of the API server; by default a free one. */
   port?: number;
   /** The address to listen on; by default 127.0.0.1. */
   address?: string;
   apiServerFlags?: string[];
-  /** Further users. They are written when the state folder is new. */
+  /** Further users. They are written when the state directory is new. */
   users?: readonly TokenUser[];
   readyTimeoutMs?: number;
   /** Keeps the processes running when this one ends (for `start` of the command line). */
@@ -102,27 +102,27 @@ export async function startRealApiServer(options: RealApiServerOptions): Promise
   };
 }
 
-/** The keys of a state folder, which are created once and then read again. */
+/** The keys of a state directory, which are created once and then read again. */
 export async function keysOf(
   stateDir: string,
   addresses: readonly string[],
   users: readonly TokenUser[],
 ): Promise<{ ca: string }> {
-  const folder = join(stateDir, "pki");
-  const ca = join(folder, "ca.crt");
-  const done = join(folder, ".complete");
+  const directory = join(stateDir, "pki");
+  const ca = join(directory, "ca.crt");
+  const done = join(directory, ".complete");
   if (!existsSync(done)) {
-    mkdirSync(folder, { recursive: true });
-    const authority = await makeAuthority(folder);
+    mkdirSync(directory, { recursive: true });
+    const authority = await makeAuthority(directory);
     const names = ["DNS:localhost", "DNS:kubernetes.default.svc", "IP:127.0.0.1"];
     names.push("IP:10.96.0.1", "IP:fd00:10:96::1");
     for (const address of addresses) if (address !== "127.0.0.1") names.push(`IP:${address}`);
-    await makeServerCertificate(authority, folder, "apiserver", names);
-    await makeTokenKeys(folder);
+    await makeServerCertificate(authority, directory, "apiserver", names);
+    await makeTokenKeys(directory);
     const rows = [...Object.values(realTokens), ...users].map(
       ({ token, user, groups }) => `${token},${user},${user},"${groups.join(",")}"`,
     );
-    writeFileSync(join(folder, "tokens.csv"), `${rows.join("\n")}\n`);
+    writeFileSync(join(directory, "tokens.csv"), `${rows.join("\n")}\n`);
     writeFileSync(done, "");
   }
   return { ca };

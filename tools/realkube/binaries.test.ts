@@ -5,23 +5,23 @@ import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { realkubeBinaries } from "./binaries.ts";
 import { standInModule } from "./build.ts";
-import { cacheFolder, kubernetesVersion, stampPrefix } from "./versions.ts";
+import { cacheDirectory, kubernetesVersion, stampPrefix } from "./versions.ts";
 
 const root = mkdtempSync(join(tmpdir(), "realkube-binaries-"));
 after(() => rmSync(root, { recursive: true }));
 
-function program(folder: string, name: string): void {
-  mkdirSync(folder, { recursive: true });
-  writeFileSync(join(folder, name), "");
-  chmodSync(join(folder, name), 0o755);
+function program(directory: string, name: string): void {
+  mkdirSync(directory, { recursive: true });
+  writeFileSync(join(directory, name), "");
+  chmodSync(join(directory, name), 0o755);
 }
 
 describe("where the real Kubernetes comes from", () => {
-  const cache = cacheFolder({ XDG_CACHE_HOME: root });
+  const cache = cacheDirectory({ XDG_CACHE_HOME: root });
 
   it("takes REALKUBE_BIN before KUBEBUILDER_ASSETS before the cache", async () => {
     const [first, second] = [join(root, "first"), join(root, "second")];
-    for (const folder of [first, second, cache]) program(folder, "etcd");
+    for (const directory of [first, second, cache]) program(directory, "etcd");
     writeFileSync(join(cache, ".etcd.stamp"), `${stampPrefix("etcd")}go1 amd64\n`);
     const environment = { REALKUBE_BIN: first, KUBEBUILDER_ASSETS: second, XDG_CACHE_HOME: root };
     const search = { components: ["etcd" as const], environment };
@@ -40,7 +40,7 @@ describe("where the real Kubernetes comes from", () => {
     assert.deepEqual(await realkubeBinaries(search), { ok: true, dir: cache, found: "cache" });
   });
 
-  it("names the variable, the folder and the program that a given folder lacks", async () => {
+  it("names the variable, the directory and the program that a given directory lacks", async () => {
     const environment = { REALKUBE_BIN: join(root, "empty") };
     const answer = await realkubeBinaries({ components: ["kube-apiserver"], environment });
     assert.ok(!answer.ok);

@@ -1,12 +1,12 @@
-/** Finds the real Kubernetes binaries in a given folder or in the cache, or builds them on request. */
+/** Finds the real Kubernetes binaries in a given directory or in the cache, or builds them on request. */
 import { accessSync, constants, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { buildComponents, goVersion } from "./build.ts";
-import { cacheFolder, programsOf, stampPrefix, type Component } from "./versions.ts";
+import { cacheDirectory, programsOf, stampPrefix, type Component } from "./versions.ts";
 
 export interface FoundBinaries {
   ok: true;
-  /** The folder with all requested components. */
+  /** The directory with all requested components. */
   dir: string;
   found: "REALKUBE_BIN" | "KUBEBUILDER_ASSETS" | "cache" | "build";
 }
@@ -43,7 +43,7 @@ function isCached(dir: string, component: Component): boolean {
 }
 
 /**
- * Returns the folder of the binaries, or a reason that says how to get them. A folder from the environment is used as
+ * Returns the directory of the binaries, or a reason that says how to get them. A directory from the environment is used as
  * it is, and must be complete. The cache is used if its stamps match.
  */
 export async function realkubeBinaries(
@@ -60,14 +60,14 @@ export async function realkubeBinaries(
       reason: `${found}=${dir} has no executable ${missing.join(", ")}; put them there or unset it`,
     };
   }
-  const dir = cacheFolder(environment);
+  const dir = cacheDirectory(environment);
   const missing = search.components.filter((name) => !isCached(dir, name));
   if (missing.length === 0) return { ok: true, dir, found: "cache" };
   const wanted = `no ${missing.join(", ")} in ${dir}`;
   if (!(search.build ?? environment["REALKUBE_BUILD"] === "1")) {
     return {
       ok: false,
-      reason: `${wanted}; run "node tools/realkube.ts build" (needs Go), or name a folder in REALKUBE_BIN`,
+      reason: `${wanted}; run "node tools/realkube.ts build" (needs Go), or name a directory in REALKUBE_BIN`,
     };
   }
   if ((await goVersion()) === undefined) {

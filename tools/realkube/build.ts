@@ -2,7 +2,7 @@
  * Builds Kubernetes' own programs, etcd and containerd out of the Go module proxy, without git or a registry.
  *
  * `go install k8s.io/kubernetes/...@v` cannot work: its go.mod points each staging library
- * (k8s.io/api, k8s.io/client-go, ...) at a folder that the published module does not contain. The same
+ * (k8s.io/api, k8s.io/client-go, ...) at a directory that the published module does not contain. The same
  * libraries are published as modules of their own: v1.X.Y of Kubernetes is v0.X.Y of each of them. So a
  * small stand-in module repeats Kubernetes' requirements and redirects each library to that version.
  */
@@ -58,22 +58,22 @@ export async function buildComponents(components: Component[], dir: string): Pro
   }
 }
 
-/** Writes the stand-in module, and returns its folder. */
+/** Writes the stand-in module, and returns its directory. */
 async function prepareKubernetesModule(work: string): Promise<string> {
-  const folder = join(work, `kube-${kubernetesVersion}`);
-  if (existsSync(join(folder, ".ready"))) return folder;
-  mkdirSync(folder, { recursive: true });
-  const moduleFile = join(folder, "go.mod");
+  const directory = join(work, `kube-${kubernetesVersion}`);
+  if (existsSync(join(directory, ".ready"))) return directory;
+  mkdirSync(directory, { recursive: true });
+  const moduleFile = join(directory, "go.mod");
   writeFileSync(moduleFile, "module x\n");
   const module = `k8s.io/kubernetes@${kubernetesVersion}`;
   const { stdout } = await run("go", ["mod", "download", "-json", module], {
-    cwd: folder,
+    cwd: directory,
     env: goEnvironment,
   });
   const { GoMod: original } = JSON.parse(stdout) as { GoMod: string };
   writeFileSync(moduleFile, standInModule(readFileSync(original, "utf8")));
-  writeFileSync(join(folder, ".ready"), "");
-  return folder;
+  writeFileSync(join(directory, ".ready"), "");
+  return directory;
 }
 
 /** Converts Kubernetes' own go.mod to that of a module that uses the published libraries. */
@@ -93,7 +93,11 @@ const packages: Partial<Record<Component, string>> = {
   ginkgo: "github.com/onsi/ginkgo/v2/ginkgo",
 };
 
-async function buildKubernetes(component: Component, folder: string, out: string): Promise<void> {
+async function buildKubernetes(
+  component: Component,
+  directory: string,
+  out: string,
+): Promise<void> {
   const [major, minor] = kubernetesVersion.slice(1).split(".");
   const flags = ["-s", "-w"];
   for (const place of ["k8s.io/component-base/version", "k8s.io/client-go/pkg/version"]) {
@@ -111,7 +115,7 @@ async function buildKubernetes(component: Component, folder: string, out: string
   const source = packages[component] ?? `k8s.io/kubernetes/cmd/${component}`;
   // The test suite has no main function. It is built like `go test` does.
   const command = component === "e2e.test" ? ["test", "-c"] : ["build"];
-  await go(folder, [...command, ...options, "-o", out, source]);
+  await go(directory, [...command, ...options, "-o", out, source]);
 }
 
 /** All of etcd's modules are published with the same version, which is that of the client that Kubernetes requires. */
@@ -119,33 +123,41 @@ async function buildEtcd(work: string, kubernetes: string, out: string): Promise
   const requirements = readFileSync(join(kubernetes, "go.mod"), "utf8");
   const version = /go\.etcd\.io\/etcd\/client\/v3 (v[\d.]+)/.exec(requirements)?.[1];
   if (version === undefined) throw new Error("Kubernetes' go.mod names no etcd client version");
-  const folder = join(work, `etcd-${version}`);
-  mkdirSync(folder, { recursive: true });
+  const directory = join(work, `etcd-${version}`);
+  mkdirSync(directory, { recursive: true });
   const server = "go.etcd.io/etcd/server/v3";
-  if (!existsSync(join(folder, "go.mod"))) {
+  if (!existsSync(join(directory, "go.mod"))) {
     const text = `module realkube-etcd\n\ngo 1.24.0\n\nrequire ${server} ${version}\n`;
-    writeFileSync(join(folder, "go.mod"), text);
+    writeFileSync(join(directory, "go.mod"), text);
   }
-  await go(folder, ["build", "-mod=mod", "-trimpath", "-ldflags", "-s -w", "-o", out, server]);
+  await go(directory, ["build", "-mod=mod", "-trimpath", "-ldflags", "-s -w", "-o", out, server]);
 }
 
 /** Without the snapshotters for file systems that need C libraries. */
 async function buildContainerd(work: string, program: string, out: string): Promise<void> {
   const name = "github.com/containerd/containerd/v2";
-  const folder = join(work, `containerd-${containerdVersion}`);
-  mkdirSync(folder, { recursive: true });
-  if (!existsSync(join(folder, "go.mod"))) {
+  const directory = join(work, `containerd-${containerdVersion}`);
+  mkdirSync(directory, { recursive: true });
+  if (!existsSync(join(directory, "go.mod"))) {
     const text = `module realkube-containerd\n\ngo 1.26.0\n\nrequire ${name} ${containerdVersion}\n`;
-    writeFileSync(join(folder, "go.mod"), text);
+    writeFileSync(join(directory, "go.mod"), text);
   }
   const flags = `-s -w -X ${name}/version.Version=${containerdVersion}`;
   const options = ["-mod=mod", "-trimpath", "-tags", "no_btrfs no_devmapper no_zfs"];
-  await go(folder, ["build", ...options, "-ldflags", flags, "-o", out, `${name}/cmd/${program}`]);
+  await go(directory, [
+    "build",
+    ...options,
+    "-ldflags",
+    flags,
+    "-o",
+    out,
+    `${name}/cmd/${program}`,
+  ]);
 }
 
-async function go(folder: string, args: string[]): Promise<void> {
+async function go(directory: string, args: string[]): Promise<void> {
   const child = spawn("go", args, {
-    cwd: folder,
+    cwd: directory,
     env: goEnvironment,
     stdio: ["ignore", "inherit", "inherit"],
   });

@@ -1,4 +1,4 @@
-/** Creates keys and certificates for servers on this machine with openssl, in a given folder. */
+/** Creates keys and certificates for servers on this machine with openssl, in a given directory. */
 import { execFile } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -17,9 +17,9 @@ async function makeKey(file: string): Promise<void> {
   await run("openssl", ["genpkey", ...options, "-out", file]);
 }
 
-/** Creates `ca.crt` and `ca.key` in `folder`. */
-export async function makeAuthority(folder: string): Promise<Authority> {
-  const authority = { certificate: join(folder, "ca.crt"), key: join(folder, "ca.key") };
+/** Creates `ca.crt` and `ca.key` in `directory`. */
+export async function makeAuthority(directory: string): Promise<Authority> {
+  const authority = { certificate: join(directory, "ca.crt"), key: join(directory, "ca.key") };
   await makeKey(authority.key);
   const subject = ["-key", authority.key, "-subj", "/CN=realkube-ca", "-days", "3650"];
   const use = "keyUsage=critical,keyCertSign,cRLSign";
@@ -36,16 +36,16 @@ export async function makeAuthority(folder: string): Promise<Authority> {
   return authority;
 }
 
-/** Creates `NAME.crt` and `NAME.key` in `folder` for a server with these `names` ("IP:127.0.0.1", "DNS:x"). */
+/** Creates `NAME.crt` and `NAME.key` in `directory` for a server with these `names` ("IP:127.0.0.1", "DNS:x"). */
 export async function makeServerCertificate(
   authority: Authority,
-  folder: string,
+  directory: string,
   name: string,
   names: string[],
 ): Promise<{ certificate: string; key: string }> {
-  const made = { certificate: join(folder, `${name}.crt`), key: join(folder, `${name}.key`) };
-  const request = join(folder, `${name}.csr`);
-  const extensions = join(folder, `${name}.ext`);
+  const made = { certificate: join(directory, `${name}.crt`), key: join(directory, `${name}.key`) };
+  const request = join(directory, `${name}.csr`);
+  const extensions = join(directory, `${name}.ext`);
   await makeKey(made.key);
   await run("openssl", ["req", "-new", "-key", made.key, "-subj", `/CN=${name}`, "-out", request]);
   const lines = ["basicConstraints=CA:FALSE", "extendedKeyUsage=serverAuth"];
@@ -56,9 +56,11 @@ export async function makeServerCertificate(
   return made;
 }
 
-/** Creates the key pair that signs the tokens of service accounts: `sa.key` and `sa.pub` in `folder`. */
-export async function makeTokenKeys(folder: string): Promise<{ key: string; publicKey: string }> {
-  const made = { key: join(folder, "sa.key"), publicKey: join(folder, "sa.pub") };
+/** Creates the key pair that signs the tokens of service accounts: `sa.key` and `sa.pub` in `directory`. */
+export async function makeTokenKeys(
+  directory: string,
+): Promise<{ key: string; publicKey: string }> {
+  const made = { key: join(directory, "sa.key"), publicKey: join(directory, "sa.pub") };
   await makeKey(made.key);
   await run("openssl", ["pkey", "-in", made.key, "-pubout", "-out", made.publicKey]);
   return made;

@@ -16,12 +16,12 @@ const root = "/sys/fs/cgroup";
 /** By default all pods of a node together get the share of one process, which is too little on a busy machine. */
 const nodeWeights = { "cpu.shares": "8192", "cpu.weight": "800" };
 
-/** The folders in which cgroups are created: one for each controller in version 1, or the root in version 2. */
+/** The directories in which cgroups are created: one for each controller in version 1, or the root in version 2. */
 function hierarchies(): string[] {
   if (existsSync(join(root, "cgroup.controllers"))) return [root];
   return readdirSync(root)
     .map((name) => join(root, name))
-    .filter((folder) => existsSync(join(folder, "cgroup.procs")));
+    .filter((directory) => existsSync(join(directory, "cgroup.procs")));
 }
 
 /** Creates `/NAME` for a kubelet's `cgroupRoot`. */
@@ -30,15 +30,15 @@ export function makeCgroup(name: string): void {
   // In version 2 a new cgroup has only the controllers that its parent offers.
   if (existsSync(offered)) writeFileSync(offered, "+cpu +cpuset +memory +pids");
   for (const hierarchy of hierarchies()) {
-    const folder = join(hierarchy, name);
-    mkdirSync(folder, { recursive: true });
+    const directory = join(hierarchy, name);
+    mkdirSync(directory, { recursive: true });
     for (const [file, weight] of Object.entries(nodeWeights)) {
-      if (existsSync(join(folder, file))) writeFileSync(join(folder, file), weight);
+      if (existsSync(join(directory, file))) writeFileSync(join(directory, file), weight);
     }
-    // In version 1 a new cpuset has no processor and no memory, and accepts no process until it has both.
+    // In version 1 a new cpuset has no CPU and no memory, and accepts no process until it has both.
     for (const file of ["cpuset.cpus", "cpuset.mems"]) {
       if (hierarchy === root || !existsSync(join(hierarchy, file))) continue;
-      writeFileSync(join(folder, file), readFileSync(join(hierarchy, file)));
+      writeFileSync(join(directory, file), readFileSync(join(hierarchy, file)));
     }
   }
 }
@@ -46,17 +46,17 @@ export function makeCgroup(name: string): void {
 /** Removes the cgroups for whose names `isLeft` is true, with all cgroups below them. */
 export function removeCgroups(isLeft: (name: string) => boolean): void {
   for (const hierarchy of hierarchies()) {
-    for (const name of foldersIn(hierarchy).filter(isLeft)) removeTree(join(hierarchy, name));
+    for (const name of directoriesIn(hierarchy).filter(isLeft)) removeTree(join(hierarchy, name));
   }
 }
 
-function removeTree(folder: string): void {
-  for (const name of foldersIn(folder)) removeTree(join(folder, name));
-  rmdirSync(folder);
+function removeTree(directory: string): void {
+  for (const name of directoriesIn(directory)) removeTree(join(directory, name));
+  rmdirSync(directory);
 }
 
-function foldersIn(folder: string): string[] {
-  return readdirSync(folder, { withFileTypes: true })
+function directoriesIn(directory: string): string[] {
+  return readdirSync(directory, { withFileTypes: true })
     .filter((entry) => entry.isDirectory())
     .map((entry) => entry.name);
 }

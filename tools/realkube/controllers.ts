@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { kubeconfigText, type RealApiServer, type TokenUser } from "./api-server.ts";
 import { startDaemon, type Daemon } from "./daemon.ts";
 
-/** The users of the programs around the API server. Every cluster has roles with their rights. */
+/** The users of the programs around the API server. Every cluster has roles with their permissions. */
 const componentUsers = {
   "kube-controller-manager": userOf("system:kube-controller-manager"),
   "kube-scheduler": userOf("system:kube-scheduler"),
@@ -35,7 +35,7 @@ export const clusterApiServerFlags = [
   "--kubelet-preferred-address-types=InternalIP",
 ];
 
-/** Writes the kubeconfig of a component, or of a node's kubelet ("node:NAME"), to the server's state folder. */
+/** Writes the kubeconfig of a component, or of a node's kubelet ("node:NAME"), to the server's state directory. */
 export function componentKubeconfig(
   server: Pick<RealApiServer, "url" | "caFile">,
   stateDir: string,
@@ -51,7 +51,7 @@ export function componentKubeconfig(
 
 export interface ControllersOptions {
   binaries: string;
-  /** The state folder of the API server, which contains its keys. */
+  /** The state directory of the API server, which contains its keys. */
   stateDir: string;
   server: Pick<RealApiServer, "url" | "caFile">;
   podRanges: readonly string[];

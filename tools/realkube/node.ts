@@ -16,7 +16,7 @@ export interface RealNodeOptions {
   /** The pod ranges of all nodes. */
   clusterRanges: readonly string[];
   binaries: string;
-  /** The folder for all its files. */
+  /** The directory for all its files. */
   stateDir: string;
   kubeconfig: string;
   proxyKubeconfig: string;
@@ -33,8 +33,8 @@ export interface RealNodeOptions {
 /** Starts the three programs of a node. The API server shows when it is ready. */
 export async function startNode(options: RealNodeOptions): Promise<void> {
   const { name, binaries, stateDir } = options;
-  for (const folder of ["cni", "manifests", "registries/_default"])
-    mkdirSync(join(stateDir, folder), { recursive: true });
+  for (const directory of ["cni", "manifests", "registries/_default"])
+    mkdirSync(join(stateDir, directory), { recursive: true });
   const write = (file: string, content: string): string => {
     writeFileSync(join(stateDir, file), content);
     return join(stateDir, file);

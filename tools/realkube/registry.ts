@@ -15,7 +15,7 @@ interface Descriptor {
 
 export interface RegistryOptions {
   archives: readonly string[];
-  /** The folder for the unpacked archives. */
+  /** The directory for the unpacked archives. */
   stateDir: string;
   address: string;
   port: number;
@@ -53,24 +53,24 @@ export async function startRegistry(options: RegistryOptions): Promise<string> {
   return `http://${options.address}:${options.port}`;
 }
 
-function blobPath(folder: string, digest: string): string {
-  return join(folder, "blobs", digest.replace(":", "/"));
+function blobPath(directory: string, digest: string): string {
+  return join(directory, "blobs", digest.replace(":", "/"));
 }
 
 /** The type is in the manifest, and clients need it in the header. */
-function mediaTypeOf(folder: string, kind: string | undefined, digest: string): string {
-  const path = blobPath(folder, digest);
+function mediaTypeOf(directory: string, kind: string | undefined, digest: string): string {
+  const path = blobPath(directory, digest);
   if (kind === "blobs" || !existsSync(path)) return "application/octet-stream";
   return (JSON.parse(readFileSync(path, "utf8")) as Descriptor).mediaType;
 }
 
 function answer(
   reply: ServerResponse,
-  folder: string,
+  directory: string,
   method: string | undefined,
   found: Pick<Descriptor, "mediaType" | "digest"> | undefined,
 ): void {
-  const path = found === undefined ? "" : blobPath(folder, found.digest);
+  const path = found === undefined ? "" : blobPath(directory, found.digest);
   if (found === undefined || !existsSync(path)) {
     const errors = [{ code: "MANIFEST_UNKNOWN", message: "there is no such image here" }];
     reply.writeHead(404, { "content-type": "application/json" });

@@ -24,8 +24,8 @@ export type Component =
   | "kubectl"
   | "kubelet";
 
-/** The folder for builds, which all checkouts of a user share. */
-export function cacheFolder(environment: NodeJS.ProcessEnv = process.env): string {
+/** The directory for builds, which all checkouts of a user share. */
+export function cacheDirectory(environment: NodeJS.ProcessEnv = process.env): string {
   const base = environment["XDG_CACHE_HOME"] || join(homedir(), ".cache");
   return join(base, "realkube", kubernetesVersion);
 }

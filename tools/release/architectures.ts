@@ -6,7 +6,7 @@ export interface Architecture {
   readonly name: "amd64" | "arm64";
   /** The name in Node.js, and in npm packages with programs. */
   readonly node: "x64" | "arm64";
-  /** The folder of the libraries, and the prefix of the tools in Debian's binutils. */
+  /** The directory of the libraries, and the prefix of the tools in Debian's binutils. */
   readonly triplet: string;
   /** The path of the dynamic loader. */
   readonly loader: string;
@@ -27,7 +27,7 @@ export const architectures: readonly Architecture[] = [
   },
 ];
 
-/** The command that starts the Node in an image's root folder, with the libraries there. */
+/** The command that starts the Node in an image's root directory, with the libraries there. */
 export function nodeIn({ loader, triplet }: Architecture, root: string): string[] {
   return [join(root, loader), "--library-path", join(root, "lib", triplet), join(root, "bin/node")];
 }

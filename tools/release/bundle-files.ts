@@ -8,18 +8,18 @@ import { packagesIn, sourcesOf } from "../bundled-sources.ts";
 const workstation = /^(?:sandbox|src\/cli\/live)\//;
 
 export interface BundleFiles {
-  /** The names in the bundle's folder, including tables of source lines. */
+  /** The names in the bundle's directory, including tables of source lines. */
   readonly names: readonly string[];
   /** The npm packages whose code is in these files. */
   readonly packages: readonly string[];
 }
 
-export function bundleFiles(folder: string): BundleFiles {
+export function bundleFiles(directory: string): BundleFiles {
   const reached = new Set(["metallb.mjs", "bfd-worker.mjs", "controller.cjs", "speaker.cjs"]);
   for (const name of reached) {
-    const text = readFileSync(join(folder, name), "utf8");
+    const text = readFileSync(join(directory, name), "utf8");
     for (const [, call, imported] of text.matchAll(importOfPart)) {
-      if (!needsWorkstation(folder, imported!)) {
+      if (!needsWorkstation(directory, imported!)) {
         reached.add(imported!);
       } else if (call !== "(") {
         throw new Error(`${name} cannot start without ${imported}, a part of the lab`);
@@ -28,7 +28,7 @@ export function bundleFiles(folder: string): BundleFiles {
   }
   return {
     names: [...reached].flatMap((name) => [name, name + tableEnding]),
-    packages: packagesIn([...reached].map((name) => join(folder, name))),
+    packages: packagesIn([...reached].map((name) => join(directory, name))),
   };
 }
 
@@ -36,10 +36,10 @@ export function bundleFiles(folder: string): BundleFiles {
  * Whether a file needs one of them to start. A part may have no source of its own, and only export what another one
  * has.
  */
-function needsWorkstation(folder: string, name: string): boolean {
+function needsWorkstation(directory: string, name: string): boolean {
   const needed = new Set([name]);
   for (const file of needed) {
-    const path = join(folder, file);
+    const path = join(directory, file);
     if (sourcesOf(path).some((source) => workstation.test(source))) return true;
     for (const [, call, imported] of readFileSync(path, "utf8").matchAll(importOfPart)) {
       if (call !== "(") needed.add(imported!);

@@ -26,18 +26,18 @@ export function run(
 }
 
 /**
- * Packs a folder so that equal files result in equal bytes: sorted names, and neither owners nor times nor special
+ * Packs a directory so that equal files result in equal bytes: sorted names, and neither owners nor times nor special
  * permissions.
  */
-export function packFolder(folder: string, archive: string): void {
+export function packDirectory(directory: string, archive: string): void {
   const nobody = ["--owner=0", "--group=0", "--numeric-owner", "--mode=u+rw,go-w,a+rX"];
   const same = ["--format=gnu", "--sort=name", "--mtime=@0", ...nobody];
-  run("tar", [...same, "-C", folder, "-cf", archive, ...readdirSync(folder).sort()]);
+  run("tar", [...same, "-C", directory, "-cf", archive, ...readdirSync(directory).sort()]);
 }
 
 /**
  * Replaces a file by its compressed form, and returns the new path. libdeflate makes it 4 % smaller than gzip in the
- * same time. It writes the same bytes on every processor, in contrast to Node's own zlib.
+ * same time. It writes the same bytes on every CPU, in contrast to Node's own zlib.
  */
 export function compress(file: string): string {
   run("libdeflate-gzip", ["-12", file]);

@@ -1,6 +1,6 @@
 /**
  * Gets the C and C++ libraries that Node needs from Debian's packages, for each architecture on any other. apt uses
- * separate lists below the work folder, so the packages and settings of the machine do not change.
+ * separate lists below the work directory, so the packages and settings of the machine do not change.
  */
 import {
   copyFileSync,
@@ -31,10 +31,10 @@ export interface DebianPackage {
   readonly copyright: string;
 }
 
-/** Puts the libraries and the dynamic loader below `rootFolder`, and returns their packages. */
+/** Puts the libraries and the dynamic loader below `rootDirectory`, and returns their packages. */
 export function installLibraries(
   architecture: Architecture,
-  rootFolder: string,
+  rootDirectory: string,
   work: string,
 ): DebianPackage[] {
   const unpacked = join(work, "unpacked");
@@ -42,12 +42,12 @@ export function installLibraries(
   const apt = new PrivateApt(architecture, join(work, "apt"));
   const archives = apt.download(Object.keys(wanted));
   for (const archive of archives) unpack(archive);
-  const place = join(rootFolder, "lib", architecture.triplet);
+  const place = join(rootDirectory, "lib", architecture.triplet);
   mkdirSync(place, { recursive: true });
   for (const library of Object.values(wanted).flat()) {
     copyFileSync(findLibrary(unpacked, architecture, library), join(place, library));
   }
-  const loader = join(rootFolder, architecture.loader);
+  const loader = join(rootDirectory, architecture.loader);
   mkdirSync(dirname(loader), { recursive: true });
   copyFileSync(findLibrary(unpacked, architecture, basename(architecture.loader)), loader);
   return archives.map((archive) => {
@@ -81,23 +81,23 @@ export function fetchEmulator({ triplet }: Architecture, work: string): string {
 /** apt for one architecture, with separate lists and downloads, and with the package sources of this machine. */
 class PrivateApt {
   readonly #options: readonly string[];
-  readonly #folder: string;
+  readonly #directory: string;
 
-  constructor(architecture: Architecture, folder: string) {
-    this.#folder = folder;
+  constructor(architecture: Architecture, directory: string) {
+    this.#directory = directory;
     for (const part of ["state/lists/partial", "cache/archives/partial"]) {
-      mkdirSync(join(folder, part), { recursive: true });
+      mkdirSync(join(directory, part), { recursive: true });
     }
-    writeFileSync(join(folder, "state/status"), "");
+    writeFileSync(join(directory, "state/status"), "");
     const settings = {
       "APT::Architecture": architecture.name,
       "APT::Architectures::": architecture.name,
       "APT::Sandbox::User": "",
       "Acquire::Languages": "none",
       "Acquire::IndexTargets::deb::DEP-11::DefaultEnabled": "false",
-      "Dir::Cache": join(folder, "cache"),
-      "Dir::State": join(folder, "state"),
-      "Dir::State::status": join(folder, "state/status"),
+      "Dir::Cache": join(directory, "cache"),
+      "Dir::State": join(directory, "state"),
+      "Dir::State::status": join(directory, "state/status"),
     };
     this.#options = Object.entries(settings).flatMap(([name, value]) => ["-o", `${name}=${value}`]);
     run("apt-get", [...this.#options, "-q", "update"]);
@@ -105,7 +105,7 @@ class PrivateApt {
 
   /** The paths of the packages, in the order of their names. */
   download(names: readonly string[]): string[] {
-    const place = join(this.#folder, names.join("+"));
+    const place = join(this.#directory, names.join("+"));
     mkdirSync(place);
     run("apt-get", [...this.#options, "-q", "download", ...names], { cwd: place });
     return readdirSync(place)
@@ -116,7 +116,7 @@ class PrivateApt {
 
 /** Before release 13 Debian had them in /lib and /usr/lib. Since then they are only in /usr/lib. */
 function findLibrary(unpacked: string, { triplet }: Architecture, library: string): string {
-  const places = ["usr/lib", "lib"].map((folder) => join(unpacked, folder, triplet, library));
+  const places = ["usr/lib", "lib"].map((directory) => join(unpacked, directory, triplet, library));
   const found = places.find((path) => existsSync(path));
   if (found === undefined) throw new Error(`Debian's packages have no ${library} for ${triplet}`);
   return realpathSync(found);

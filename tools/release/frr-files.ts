@@ -8,7 +8,7 @@ import type { Architecture } from "./architectures.ts";
 
 const root = dirname(dirname(import.meta.dirname));
 
-/** `path` is the root folder of the image. It must contain Node.js and the bundle already. */
+/** `path` is the root directory of the image. It must contain Node.js and the bundle already. */
 export function installFrrFiles(architecture: Architecture, path: string): void {
   const scripts = {
     "frr-reloader.sh": "src/speaker/bgp/frr/frr-reloader.sh",
@@ -19,8 +19,8 @@ export function installFrrFiles(architecture: Architecture, path: string): void 
     chmodSync(join(path, name), 0o755);
   }
   // These are links, as the image has the files already. cp-tool copies their targets.
-  const folder = join(path, "frr-metrics.d");
-  mkdirSync(folder);
+  const directory = join(path, "frr-metrics.d");
+  mkdirSync(directory);
   const needed = {
     node: "/bin/node",
     loader: architecture.loader,
@@ -28,6 +28,6 @@ export function installFrrFiles(architecture: Architecture, path: string): void 
     app: "/app/dist",
   };
   for (const [name, target] of Object.entries(needed)) {
-    symlinkSync(target, join(folder, name));
+    symlinkSync(target, join(directory, name));
   }
 }

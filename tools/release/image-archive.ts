@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { imageReference, releaseVersion, type ImageName } from "../image-names.ts";
 import type { Architecture } from "./architectures.ts";
-import { compress, packFolder } from "./commands.ts";
+import { compress, packDirectory } from "./commands.ts";
 
 export interface Layer {
   readonly architecture: Architecture;
@@ -48,11 +48,11 @@ interface Descriptor {
 /** Packs the files of one architecture. */
 export async function makeLayer(
   architecture: Architecture,
-  rootFolder: string,
+  rootDirectory: string,
   work: string,
 ): Promise<Layer> {
   const archive = join(work, "layer.tar");
-  packFolder(rootFolder, archive);
+  packDirectory(rootDirectory, archive);
   const diffId = await digestOf(archive);
   const file = compress(archive);
   return { architecture, file, digest: await digestOf(file), size: statSync(file).size, diffId };
@@ -105,13 +105,13 @@ function namesOf(name: ImageName): Record<string, string> {
   };
 }
 
-/** A folder in the OCI layout, which becomes an archive. */
+/** A directory in the OCI layout, which becomes an archive. */
 class ImageLayout {
-  readonly #folder: string;
+  readonly #directory: string;
 
-  constructor(folder: string) {
-    this.#folder = folder;
-    mkdirSync(join(folder, "blobs/sha256"), { recursive: true });
+  constructor(directory: string) {
+    this.#directory = directory;
+    mkdirSync(join(directory, "blobs/sha256"), { recursive: true });
   }
 
   addImage(
@@ -150,22 +150,22 @@ class ImageLayout {
   addJson(mediaType: string, value: object): Descriptor {
     const text = JSON.stringify(value);
     const digest = `sha256:${createHash("sha256").update(text).digest("hex")}`;
-    writeFileSync(join(this.#folder, pathOf(digest)), text);
+    writeFileSync(join(this.#directory, pathOf(digest)), text);
     return { mediaType, digest, size: Buffer.byteLength(text) };
   }
 
   write(name: string, value: object): void {
-    writeFileSync(join(this.#folder, name), JSON.stringify(value));
+    writeFileSync(join(this.#directory, name), JSON.stringify(value));
   }
 
   pack(archive: string): void {
-    packFolder(this.#folder, archive);
-    rmSync(this.#folder, { recursive: true });
+    packDirectory(this.#directory, archive);
+    rmSync(this.#directory, { recursive: true });
   }
 
   /** A hard link, because both images and several archives share the file. */
   #addLayer({ file, digest }: Layer): void {
-    const path = join(this.#folder, pathOf(digest));
+    const path = join(this.#directory, pathOf(digest));
     rmSync(path, { force: true });
     linkSync(file, path);
   }

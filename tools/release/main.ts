@@ -1,5 +1,5 @@
 /**
- * Creates a release in one folder, without a container engine or a registry:
+ * Creates a release in one directory, without a container engine or a registry:
  *
  * npm run release [-- --to DIR] [--architecture amd64] [--images registry.example.com/team/metallb-ts]
  */
@@ -11,9 +11,9 @@ import { architectures, type Architecture } from "./architectures.ts";
 import { billOfMaterials, type ImageContents } from "./bill-of-materials.ts";
 import { run } from "./commands.ts";
 import { makeLayer, writeArchive, type Layer, type Source } from "./image-archive.ts";
-import { deliver } from "./output-folder.ts";
+import { deliver } from "./output-directory.ts";
 import { writePackages } from "./packages.ts";
-import { makeRootFolder } from "./root-folder.ts";
+import { makeRootDirectory } from "./root-directory.ts";
 
 const root = dirname(dirname(import.meta.dirname));
 
@@ -47,7 +47,7 @@ function readWishes(args: string[]): Wishes {
 
 async function release({ to, chosen }: Wishes): Promise<void> {
   mkdirSync(to, { recursive: true });
-  // The work folder is beside the result, so that hard links are possible.
+  // The work directory is beside the result, so that hard links are possible.
   const work = mkdtempSync(join(to, ".work-"));
   const made = join(work, "made");
   const file = (name: string): string => join(made, `metallb-ts-${releaseVersion}-${name}`);
@@ -59,7 +59,7 @@ async function release({ to, chosen }: Wishes): Promise<void> {
     for (const architecture of chosen) {
       const place = join(work, architecture.name);
       mkdirSync(place);
-      const { path, ...parts } = makeRootFolder(architecture, join(root, "dist"), place);
+      const { path, ...parts } = makeRootDirectory(architecture, join(root, "dist"), place);
       const layer = await makeLayer(architecture, path, place);
       say(`images for ${architecture.name}: ${(layer.size / 1e6).toFixed(1)} MB packed`);
       layers.push(layer);

@@ -19,32 +19,32 @@ export function lockedPackages(): ReadonlyMap<string, LockedPackage> {
   const lock = JSON.parse(readFileSync(join(root, "package-lock.json"), "utf8")) as {
     packages: Record<string, LockedPackage>;
   };
-  const folder = "node_modules/";
+  const directory = "node_modules/";
   return new Map(
     Object.entries(lock.packages)
-      .filter(([path]) => path.startsWith(folder))
-      .map(([path, locked]) => [path.slice(folder.length), locked]),
+      .filter(([path]) => path.startsWith(directory))
+      .map(([path, locked]) => [path.slice(directory.length), locked]),
   );
 }
 
-/** Unpacks a package from the lock file below `work`, and returns its folder. */
+/** Unpacks a package from the lock file below `work`, and returns its directory. */
 export function fetchPackage(name: string, work: string): string {
   const locked = lockedPackages().get(name);
   if (locked === undefined) throw new Error(`package-lock.json has no package "${name}"`);
-  const { folder, integrity } = unpack(`${name}@${locked.version}`, work);
+  const { directory, integrity } = unpack(`${name}@${locked.version}`, work);
   if (integrity !== locked.integrity) {
     const what = `${name}@${locked.version} has the checksum ${integrity}`;
     throw new Error(`${what}, and package-lock.json says ${locked.integrity}`);
   }
-  return folder;
+  return directory;
 }
 
 /** The same for a package that is not in the lock file. The caller names the version. */
 export function fetchUnlockedPackage(name: string, version: string, work: string): string {
-  return unpack(`${name}@${version}`, work).folder;
+  return unpack(`${name}@${version}`, work).directory;
 }
 
-function unpack(wanted: string, work: string): { folder: string; integrity: string } {
+function unpack(wanted: string, work: string): { directory: string; integrity: string } {
   mkdirSync(work, { recursive: true });
   const place = mkdtempSync(join(work, "npm-"));
   const packed = run("npm", ["pack", "--json", "--pack-destination", place, wanted], { cwd: work });
@@ -53,5 +53,5 @@ function unpack(wanted: string, work: string): { folder: string; integrity: stri
   const [first] = Object.values(answer as Record<string, { filename: string; integrity: string }>);
   if (first === undefined) throw new Error(`npm pack ${wanted} packed nothing`);
   run("tar", ["-C", place, "-xf", join(place, first.filename)]);
-  return { folder: join(place, "package"), integrity: first.integrity };
+  return { directory: join(place, "package"), integrity: first.integrity };
 }

@@ -2,7 +2,7 @@
 import { copyFileSync, existsSync, mkdirSync, renameSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { releaseFiles } from "../manifests.ts";
-import { compress, packFolder, run } from "./commands.ts";
+import { compress, packDirectory, run } from "./commands.ts";
 
 const root = dirname(dirname(import.meta.dirname));
 /** Files that users apply by their URL, without unpacking anything. */
@@ -14,7 +14,7 @@ const applied = [
   "metallb-frr.yaml",
 ];
 
-/** `file` is the name of a part of the release. All parts are in one folder. */
+/** `file` is the name of a part of the release. All parts are in one directory. */
 export function writePackages(file: (part: string) => string, work: string): void {
   const files = join(work, "files");
   for (const [path, text] of releaseFiles()) {
@@ -26,24 +26,24 @@ export function writePackages(file: (part: string) => string, work: string): voi
   }
   packCompressed(join(files, "charts"), file("chart.tgz"));
   writeNpmPackage(join(files, "manifests"), file("npm.tgz"), work);
-  // The archive contains a single folder, so that unpacking does not spread files.
+  // The archive contains a single directory, so that unpacking does not spread files.
   const whole = join(work, "whole");
   mkdirSync(whole);
   renameSync(join(files, "manifests"), join(whole, "manifests"));
   packCompressed(whole, file("manifests.tgz"));
 }
 
-function packCompressed(folder: string, archive: string): void {
+function packCompressed(directory: string, archive: string): void {
   const plain = archive.replace(/\.tgz$/, ".tar");
-  packFolder(folder, plain);
+  packDirectory(directory, plain);
   renameSync(compress(plain), archive);
 }
 
 /** npm selects the files by package.json. The manifests among them get the images of the release. */
 function writeNpmPackage(manifests: string, archive: string, work: string): void {
-  const pack = (folder: string): string => {
+  const pack = (directory: string): string => {
     const words = ["pack", "--ignore-scripts", "--silent", "--pack-destination", work];
-    return join(work, run("npm", words, { cwd: folder }).trim().split("\n").at(-1)!);
+    return join(work, run("npm", words, { cwd: directory }).trim().split("\n").at(-1)!);
   };
   run("tar", ["-C", work, "-xf", pack(root)]);
   const unpacked = join(work, "package");

@@ -1,6 +1,6 @@
 /**
  * Preloaded into each program of the soak, so that the product needs no hooks. It reports pauses and the heap, shifts
- * the wall clock, and crashes worker threads. It imports only Node's modules, as it runs from a temporary folder.
+ * the wall clock, and crashes worker threads. It imports only Node's modules, as it runs from a temporary directory.
  */
 import { openSync, readSync } from "node:fs";
 import { BroadcastChannel, isMainThread } from "node:worker_threads";
@@ -13,9 +13,9 @@ export type GaugeOrder =
 /** A time in which the main thread ran no timer. What is left of `ms` was a blocking call, or a stop of the machine. */
 export interface Pause {
   readonly ms: number;
-  /** The thread had a processor for this long: the program's own work. */
+  /** The thread had a CPU for this long: the program's own work. */
   readonly ranMs: number;
-  /** It was ready to run for this long, while others had the processors. */
+  /** It was ready to run for this long, while others had the CPUs. */
   readonly waitedMs: number;
 }
 

@@ -26,7 +26,7 @@ export interface GaugedProgramOptions {
   readonly command: readonly string[];
   readonly env: Readonly<Record<string, string>>;
   /** For the copy of its log. `writeGauge` has prepared it. */
-  readonly folder: string;
+  readonly directory: string;
 }
 
 /** `atSeconds` is its end. */
@@ -36,9 +36,9 @@ const keptPauses = 200;
 const answerMs = 30_000;
 
 /** As JavaScript, because a program that loads TypeScript carries a compiler in its heap. */
-export function writeGauge(folder: string): void {
+export function writeGauge(directory: string): void {
   const source = readFileSync(join(import.meta.dirname, "gauge.ts"), "utf8");
-  writeFileSync(join(folder, "gauge.mjs"), stripTypeScriptTypes(source));
+  writeFileSync(join(directory, "gauge.mjs"), stripTypeScriptTypes(source));
 }
 
 export class GaugedProgram extends EventEmitter<{ record: [LogRecord]; heap: [number] }> {
@@ -54,18 +54,18 @@ export class GaugedProgram extends EventEmitter<{ record: [LogRecord]; heap: [nu
   readonly #holder: number;
   #reader: Socket | undefined;
 
-  constructor({ name, address, command, env, folder }: GaugedProgramOptions) {
+  constructor({ name, address, command, env, directory }: GaugedProgramOptions) {
     super();
     this.name = name;
     this.address = address;
-    this.logFile = join(folder, `${name}.log`);
-    this.#pipe = join(folder, `${name}.pipe`);
+    this.logFile = join(directory, `${name}.log`);
+    this.#pipe = join(directory, `${name}.pipe`);
     execFileSync("mkfifo", [this.#pipe]);
     this.#holder = openSync(this.#pipe, constants.O_RDONLY | constants.O_NONBLOCK);
     const [out, errors] = [openSync(this.#pipe, "w"), openSync(this.logFile, "a")];
-    const options = `--expose-gc --heapsnapshot-signal=SIGUSR2 --import=${join(folder, "gauge.mjs")}`;
+    const options = `--expose-gc --heapsnapshot-signal=SIGUSR2 --import=${join(directory, "gauge.mjs")}`;
     this.#child = spawn("setpriv", ["--pdeathsig", "KILL", "--", ...command], {
-      cwd: folder,
+      cwd: directory,
       stdio: ["ignore", out, errors, "ipc"],
       env: { PATH: process.env["PATH"], NODE_OPTIONS: options, ...env },
     });

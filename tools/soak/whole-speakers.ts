@@ -17,7 +17,7 @@ export async function soakSpeakers(
   plan: SoakPlan & { readonly hasLoadPhases: boolean },
 ): Promise<SoakResult> {
   const world = await startWorld(plan.members);
-  say(`the logs are in ${world.folder}, which stays if the soak fails`);
+  say(`the logs are in ${world.directory}, which stays if the soak fails`);
   await untilRingIsWhole(world);
   const churn = new Churn(world);
   await churn.begin();
@@ -41,7 +41,7 @@ export async function soakSpeakers(
     counts.brokenConnections > 0 ? [`${counts.brokenConnections} broken connections`] : [];
   const failures = [...ringFailures({ falseDeaths, agreedMs }), ...broken, ...growth];
   for (const program of sampler.samples.keys()) await program.kill();
-  if (failures.length === 0) rmSync(world.folder, { recursive: true });
+  if (failures.length === 0) rmSync(world.directory, { recursive: true });
   const seen = { ...counts, rounds: churn.rounds, faults: faults.counts };
   return { falseDeaths, agreedMs, ...seen, failures };
 }

@@ -39,7 +39,7 @@ export interface SoakWorld {
   readonly speakers: readonly GaugedProgram[];
   readonly clients: Clients;
   /** It has the logs. */
-  readonly folder: string;
+  readonly directory: string;
 }
 
 /** All processes end with this one. */
@@ -64,17 +64,17 @@ export async function startWorld(members: number): Promise<SoakWorld> {
     new LineProgram(network.on(host, [process.execPath, join(root, file), ...words])).line(Boolean);
   await startOn("pods", "test/forwarding/pod-program.ts", ...nodes.map((node) => podAddress(node)));
   await startOn("peers", "bench/rigs/bgp-routers-program.ts");
-  const folder = prepareFolder(cluster);
+  const directory = prepareDirectory(cluster);
   const controller = new GaugedProgram({
     name: "controller",
     address: addresses.api,
-    command: [...commandOf("controller", folder), "--webhook-mode=disabled"],
+    command: [...commandOf("controller", directory), "--webhook-mode=disabled"],
     env: { METALLB_POD_NAME: "controller" },
-    folder,
+    directory,
   });
-  const speakers = nodes.map((name) => startSpeaker(name, network, folder));
+  const speakers = nodes.map((name) => startSpeaker(name, network, directory));
   const clients = new Clients(network.on("client"));
-  return { nodes, network, cluster, objects, router, controller, speakers, clients, folder };
+  return { nodes, network, cluster, objects, router, controller, speakers, clients, directory };
 }
 
 async function createObjects(objects: SoakObjects, nodes: readonly string[]): Promise<void> {
@@ -93,26 +93,26 @@ async function createObjects(objects: SoakObjects, nodes: readonly string[]): Pr
 }
 
 /** The programs sign in as an administrator, because the server has only the roles of metallb-native.yaml. */
-function prepareFolder({ url, tokens }: MetallbCluster): string {
-  const folder = mkdtempSync(join(tmpdir(), "metallb-soak-"));
+function prepareDirectory({ url, tokens }: MetallbCluster): string {
+  const directory = mkdtempSync(join(tmpdir(), "metallb-soak-"));
   const kubeconfig = {
     "current-context": "soak",
     contexts: [{ name: "soak", context: { cluster: "soak", user: "soak" } }],
     clusters: [{ name: "soak", cluster: { server: url } }],
     users: [{ name: "soak", user: { token: tokens.admin } }],
   };
-  writeFileSync(join(folder, "kubeconfig"), JSON.stringify(kubeconfig));
-  writeFileSync(join(folder, "secretkey"), gossipSecret);
-  writeGauge(folder);
-  return folder;
+  writeFileSync(join(directory, "kubeconfig"), JSON.stringify(kubeconfig));
+  writeFileSync(join(directory, "secretkey"), gossipSecret);
+  writeGauge(directory);
+  return directory;
 }
 
-function commandOf(program: ProgramName, folder: string): string[] {
-  const place = [`--kubeconfig=${join(folder, "kubeconfig")}`, `--namespace=${system}`];
+function commandOf(program: ProgramName, directory: string): string[] {
+  const place = [`--kubeconfig=${join(directory, "kubeconfig")}`, `--namespace=${system}`];
   return [...contenders([], "ours")[0]!.command(program), ...place, "--port=9120"];
 }
 
-function startSpeaker(name: string, network: SoakNetwork, folder: string): GaugedProgram {
+function startSpeaker(name: string, network: SoakNetwork, directory: string): GaugedProgram {
   const address = nodeAddress(name);
   const env = {
     ...recommended,
@@ -121,10 +121,10 @@ function startSpeaker(name: string, network: SoakNetwork, folder: string): Gauge
     METALLB_HOST: address,
     METALLB_ML_BIND_ADDR: address,
     METALLB_ML_LABELS: speakerLabels,
-    METALLB_ML_SECRET_KEY_PATH: folder,
+    METALLB_ML_SECRET_KEY_PATH: directory,
   };
-  const command = network.on(name, commandOf("speaker", folder));
-  return new GaugedProgram({ name, address, command, env, folder });
+  const command = network.on(name, commandOf("speaker", directory));
+  return new GaugedProgram({ name, address, command, env, directory });
 }
 
 function birdConfiguration(nodes: readonly string[]): string {

@@ -46,7 +46,7 @@ func openWire(question *question) (*wire, error) {
 	if err != nil {
 		return nil, fmt.Errorf("socket: %w", err)
 	}
-	// The first one needs more rights, and the second one gives no more than the machine's limit.
+	// The first one needs more permissions, and the second one gives no more than the machine's limit.
 	if syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_RCVBUFFORCE, receiveBytes) != nil {
 		if err := syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_RCVBUF, receiveBytes); err != nil {
 			return nil, fmt.Errorf("SO_RCVBUF: %w", err)

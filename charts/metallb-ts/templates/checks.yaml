@@ -59,7 +59,7 @@
 {{- if and .rbacPrometheus (or .podMonitor.enabled .serviceMonitor.enabled) }}
 {{- range $field, $example := dict "serviceAccount" "prometheus-k8s" "namespace" "monitoring" }}
 {{- if not (get $.Values.prometheus $field) }}
-{{- fail (printf "prometheus.%s is empty, and prometheus.rbacPrometheus=true gives rights to Prometheus: set it to Prometheus' own, such as %s, or set prometheus.rbacPrometheus=false." $field $example) }}
+{{- fail (printf "prometheus.%s is empty, and prometheus.rbacPrometheus=true gives permissions to Prometheus: set it to Prometheus' own, such as %s, or set prometheus.rbacPrometheus=false." $field $example) }}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -1,5 +1,5 @@
 {{- include "metallb.settle" . }}
-{{/* Templates, not Helm's folder crds/, so that `helm upgrade` brings new fields, as MetalLB's chart does. */}}
+{{/* Templates, not Helm's directory crds/, so that `helm upgrade` brings new fields, as MetalLB's chart does. */}}
 {{- if .Values.crds.enabled }}
 {{- range $path, $_ := .Files.Glob "files/crds/*.yaml" }}
 {{- $crd := $.Files.Get $path | fromYaml }}

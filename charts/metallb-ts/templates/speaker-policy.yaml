@@ -1,5 +1,5 @@
 {{/*
-The policies of manifests/speaker-policy.yaml. `helm template` knows no APIs of a cluster, so with the rights of node failover
+The policies of manifests/speaker-policy.yaml. `helm template` knows no APIs of a cluster, so with the permissions of node failover
 the version of Kubernetes decides too. An account that the controller shares cannot be confined.
 */}}
 {{- $speaker := include "metallb.account" (list . "speaker") }}

@@ -14,8 +14,8 @@ const driver = "playwright-core";
 
 /** The first program that prints its version. Some are scripts that only name the package to install. */
 export function findBrowser(): string | undefined {
-  const folders = (process.env["PATH"] ?? "").split(delimiter);
-  const paths = names.flatMap((name) => folders.map((folder) => join(folder, name)));
+  const directories = (process.env["PATH"] ?? "").split(delimiter);
+  const paths = names.flatMap((name) => directories.map((directory) => join(directory, name)));
   return paths.find((path) => {
     if (!existsSync(path)) return false;
     const { stdout } = spawnSync(path, ["--version"], { encoding: "utf8", timeout: 30_000 });

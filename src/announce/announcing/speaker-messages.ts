@@ -28,7 +28,7 @@ export type SpeakerEvent =
       readonly abilities?: ReadonlyMap<string, AnsweringAbility>;
       /** What each speaker that knows balancing reports of its paths (`forwardingField`). Default: none does. */
       readonly forwarding?: ReadonlyMap<string, string>;
-      /** Those of `alive` whose rules of forwarding count without their speaker. Default: none. */
+      /** The members of `alive` whose rules of forwarding count without their speaker. Default: none. */
       readonly absent?: ReadonlySet<string>;
       /** Nothing but `absent` has changed. */
       readonly isOnlyOfAbsence?: boolean;

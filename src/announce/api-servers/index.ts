@@ -8,5 +8,5 @@ export {
   sliceNameOf,
   sliceOf,
   writerAmong,
-  writeRightFix,
+  writePermissionFix,
 } from "./server-slice.ts";

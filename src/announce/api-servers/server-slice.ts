@@ -7,7 +7,7 @@ import { apiServerSliceLabels } from "../election/index.ts";
 /** Each API server enters its address into the endpoints of this Service. */
 export const apiServerService = "default/kubernetes";
 
-export const writeRightFix =
+export const writePermissionFix =
   "kubectl apply -f manifests/api-server-address.yaml, or set the chart's value speaker.apiServerAddress: true";
 
 export interface ApiServer {

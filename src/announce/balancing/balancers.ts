@@ -70,7 +70,7 @@ export class Balancers {
   /** The ready nodes of each subnet in which balancing is on. */
   readonly #ready = new Map<string, ReadonlySet<string>>();
 
-  /** Those that others stand in for. */
+  /** The absent speakers that other nodes stand in for. */
   readonly #absent: ReadonlySet<string>;
 
   /** `fields` has the value of `forwardingField` by member. `absent`: those of `alive` that have no speaker now. */

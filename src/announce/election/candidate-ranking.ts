@@ -98,7 +98,7 @@ function firstPlace(
     return `${place}, which alone counts while node ${other} has MetalLB's own speaker`;
   }
   if (!ownership.keeps) return place;
-  return `${place}; whoever has it when another starts keeps it (preempt is false)`;
+  return `${place}; the node that has it when another starts keeps it (preempt is false)`;
 }
 
 /** Excludes nodes outside the subnet if they are to be in it. That does not apply if the owner is outside too. */

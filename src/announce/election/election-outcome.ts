@@ -117,7 +117,7 @@ export type OwnerStanding = "kept" | "spread" | "stands-in" | "outside-subnets";
 
 /** The reason of a condition, and the text that follows `node "n1" announces it`. */
 export const standingWords = {
-  kept: ["KeepsAddress", "and keeps it whoever comes back (metallb-ts/preempt is false)"],
+  kept: ["KeepsAddress", "and keeps it when other nodes come back (metallb-ts/preempt is false)"],
   spread: ["SpreadAddress", "so that the nodes' shares of addresses are even (metallb-ts/spread)"],
   "stands-in": [
     "StandsIn",

@@ -19,7 +19,7 @@ export class Electorate {
   readonly #candidates = new Set<string>();
   /** By name, with the reason. */
   readonly #unfit = new Map<string, string>();
-  /** Those of `#unfit` that only the exclude label keeps out, and no evacuation. */
+  /** The nodes in `#unfit` that only the exclude label keeps out, and no evacuation. */
   readonly #onlyLabelled = new Set<string>();
   /** The nodes for which an election has called `isCandidateForApiServer`. Only their changes can affect it. */
   readonly #hasBeenAskedFor = new Set<string>();

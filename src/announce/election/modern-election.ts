@@ -67,7 +67,7 @@ interface Agreed {
 export interface Succession extends Agreed {
   readonly ownership: Ownership;
   readonly order: readonly string[];
-  /** Those of `order` that come first because they run a ready API server. */
+  /** The nodes in `order` that come first because they run a ready API server. */
   readonly withApiServer?: readonly string[];
 }
 

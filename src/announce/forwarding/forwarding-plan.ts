@@ -237,7 +237,7 @@ export class ForwardingPlan {
 
   /**
    * The election waits for the path to a node that has joined. That node may have connections of addresses that now come
-   * here, and without the path their segments would be reset. Those of a dead node are lost in any case.
+   * here, and without the path their segments would be reset. The connections of a dead node are lost in any case.
    */
   #setMembers({ alive, speakers, forwarding, absent }: EventOf<"members">): void {
     const hasJoined = !alive.isSubsetOf(this.#members.alive ?? new Set());

@@ -57,7 +57,7 @@ export function planGateways(pools: Iterable<Pool>, node: GatewayNode): GatewayP
   return { paths: [...paths.values()], unusable };
 }
 
-/** One gateway for each interface. Those of advertisements that the node follows come first. */
+/** One gateway for each interface. Gateways of advertisements that the node follows come first. */
 function choose(pool: Pool, named: readonly NamedGateway[], node: GatewayNode): GatewayPlan {
   const follows = ({ nodes, interfaces }: NamedGateway): boolean =>
     (nodes?.has(node.name) ?? true) &&

@@ -36,7 +36,7 @@ type RoutingChange =
 interface WantedRouting {
   readonly paths: readonly NumberedPath[];
   readonly interfaces: readonly NetworkInterface[];
-  /** Those of them on which requests arrive that the main table would answer by another one. */
+  /** The interfaces on which requests arrive that the main table would answer by another one. */
   readonly receiving: ReadonlySet<NetworkInterface>;
 }
 

@@ -63,7 +63,7 @@ export class RoutingPlan {
     return table >= this.#firstTable && table < this.#firstTable + tables.perClass;
   }
 
-  /** Those of the speakers of other classes. */
+  /** The gateway numbers that speakers of other classes use. */
   #foreignNumbers(all: readonly RoutingRule[]): ReadonlySet<number | undefined> {
     const foreign = all.filter(
       (rule) => rule.priority === priorities.gateway && !this.#hasTable(rule),

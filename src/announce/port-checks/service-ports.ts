@@ -29,7 +29,7 @@ export type NoPath = "OptedOut" | "NotTcp" | "NotChecked" | "Pending";
 export interface AnnouncedPort {
   /** `namespace/name` */
   readonly service: string;
-  /** That of the Service: one that is created again under its name is another. */
+  /** The UID of the Service. A Service that is created again under its name has a new one. */
   readonly uid?: string | undefined;
   readonly owner: string;
   /** Such as `192.168.1.240:80/TCP`. */

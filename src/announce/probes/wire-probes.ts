@@ -4,7 +4,7 @@
  *
  * RFC 5227 section 2.1.1 sends three probes, one to two seconds apart, and then waits two seconds: seven seconds are
  * too long for a Service. On the wired LAN of a cluster a machine answers in a millisecond. Three probes 200 ms apart
- * tolerate a lost frame and a busy processor, and 200 ms more remain for the last answer.
+ * tolerate a lost frame and a busy CPU, and 200 ms more remain for the last answer.
  */
 import { formatAddress, type IpAddress, type MacAddress } from "../../protocols/ip/index.ts";
 

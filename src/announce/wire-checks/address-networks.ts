@@ -13,7 +13,7 @@ export interface AddressNetwork {
   readonly subnet: string;
   /** Nodes with an interface in such a subnet, also one whose link has failed. */
   readonly nodes: ReadonlySet<string>;
-  /** Those of them whose link is up and has been for a while, by name. */
+  /** The subset of `nodes` whose link is up and has been for a while, by name. */
   readonly connected: ReadonlySet<string>;
 }
 

@@ -5,7 +5,7 @@
 
 /**
  * Regular requests that are due within this time are sent together with the first. A process that is woken for each of
- * twenty a second uses five times as much processor time.
+ * twenty a second uses five times as much CPU time.
  */
 const togetherMs = 500;
 

@@ -12,8 +12,8 @@ import { readRing } from "./read-ring.ts";
 import { readSessions } from "./read-sessions.ts";
 import { runStatus } from "../status/status.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "metallb-speakers-"));
-after(() => rmSync(folder, { recursive: true }));
+const directory = mkdtempSync(join(tmpdir(), "metallb-speakers-"));
+after(() => rmSync(directory, { recursive: true }));
 
 const pod = (node: string, phase = "Running", args: string[] = []) => ({
   metadata: { name: `speaker-${node}`, labels: { component: "speaker" } },
@@ -27,16 +27,16 @@ const controller = { metadata: { name: "controller", labels: { component: "contr
  * names the port in the file `forward`, and is forbidden without one.
  */
 const kubectl = `#!/bin/sh
-echo "$*" >> ${folder}/calls
+echo "$*" >> ${directory}/calls
 echo 'E1223 13:48:24.795258 memcache.go:265] "Unhandled Error"' >&2
 case "$*" in *port-forward*)
-  [ -s ${folder}/forward ] || { echo 'error: pods "speaker" is forbidden' >&2; exit 1; }
-  echo $$ > ${folder}/pid
-  echo "Forwarding from 127.0.0.1:$(cat ${folder}/forward) -> 17472"
+  [ -s ${directory}/forward ] || { echo 'error: pods "speaker" is forbidden' >&2; exit 1; }
+  echo $$ > ${directory}/pid
+  echo "Forwarding from 127.0.0.1:$(cat ${directory}/forward) -> 17472"
   exec sleep 60
 esac
 while [ "$1" != exec ]; do shift; done
-cat ${folder}/$2
+cat ${directory}/$2
 `;
 
 describe("the speakers of a cluster", () => {
@@ -44,8 +44,8 @@ describe("the speakers of a cluster", () => {
   let nodes: object[];
   let statusOfNodes: number;
   let url: string;
-  const kubeconfig = join(folder, "kubeconfig");
-  const env = { PATH: [folder, process.env["PATH"]].join(delimiter), KUBECONFIG: kubeconfig };
+  const kubeconfig = join(directory, "kubeconfig");
+  const env = { PATH: [directory, process.env["PATH"]].join(delimiter), KUBECONFIG: kubeconfig };
   const server = createServer((request, response) => {
     const isOfNodes = request.url?.startsWith("/api/v1/nodes?") === true;
     const isList = request.url === "/api/v1/namespaces/metallb-system/pods";
@@ -54,8 +54,8 @@ describe("the speakers of a cluster", () => {
   });
 
   before(async () => {
-    writeFileSync(join(folder, "kubectl"), kubectl);
-    chmodSync(join(folder, "kubectl"), 0o755);
+    writeFileSync(join(directory, "kubectl"), kubectl);
+    chmodSync(join(directory, "kubectl"), 0o755);
     await new Promise<void>((listening) => server.listen(0, "127.0.0.1", listening));
     url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
     const contexts = [{ name: "lab", context: { cluster: "lab" } }];
@@ -67,20 +67,20 @@ describe("the speakers of a cluster", () => {
     pods = [pod("n2"), controller, pod("n1")];
     nodes = [];
     statusOfNodes = 200;
-    writeFileSync(join(folder, "calls"), "");
-    writeFileSync(join(folder, "forward"), "");
+    writeFileSync(join(directory, "calls"), "");
+    writeFileSync(join(directory, "forward"), "");
   });
 
-  const calls = () => readFileSync(join(folder, "calls"), "utf8").trim().split("\n");
+  const calls = () => readFileSync(join(directory, "calls"), "utf8").trim().split("\n");
   /** Makes `port-forward` lead to a server that answers so. */
   const forwardTo = async (context: TestContext, answer: RequestListener): Promise<void> => {
     const speaker = createServer(answer);
     await new Promise<void>((listening) => speaker.listen(0, "127.0.0.1", listening));
     context.after(() => void speaker.close());
-    writeFileSync(join(folder, "forward"), String((speaker.address() as AddressInfo).port));
+    writeFileSync(join(directory, "forward"), String((speaker.address() as AddressInfo).port));
   };
   const show = (node: string, page: unknown) =>
-    writeFileSync(join(folder, `speaker-${node}`), JSON.stringify(page));
+    writeFileSync(join(directory, `speaker-${node}`), JSON.stringify(page));
   const run = async (verb: typeof runStatus, ...argv: string[]) => {
     let [out, err] = ["", ""];
     const output = {
@@ -161,7 +161,7 @@ describe("the speakers of a cluster", () => {
         .sort(),
       ["pod/speaker-n0 :17472", "pod/speaker-n1 :7473", "pod/speaker-n2 :9000"],
     );
-    const pid = readFileSync(join(folder, "pid"), "utf8").trim();
+    const pid = readFileSync(join(directory, "pid"), "utf8").trim();
     await eventually(
       () => existsSync(`/proc/${pid}`),
       (isRunning) => !isRunning,
@@ -189,7 +189,7 @@ describe("the speakers of a cluster", () => {
     const { status, out } = await run(runMembers);
     assert.equal(status, 1);
     assert.match(out, /\nn1 +2 +off +n3 \(dead\)\nn2 +1 +on +n1 \(unknown\)\n$/);
-    const ring = join(folder, "ring.json");
+    const ring = join(directory, "ring.json");
     writeFileSync(ring, (await run(runMembers, "-o=json")).out);
     assert.deepEqual((await readRing(ring))?.alive, new Set(["n1", "n2"]));
   });
@@ -272,6 +272,6 @@ describe("the speakers of a cluster", () => {
         ["unknown", false, null, "FRR has the sessions"],
       ],
     );
-    assert.match(readFileSync(join(folder, "calls"), "utf8"), /--url \S+:17472\/bgp/);
+    assert.match(readFileSync(join(directory, "calls"), "utf8"), /--url \S+:17472\/bgp/);
   });
 });

@@ -187,7 +187,7 @@ const maxBuffer = 64 * 1024 * 1024;
 
 /**
  * The endpoints are for the speaker's own node, so the API server's proxy cannot read them, and a forwarded port can. A speaker
- * that is reached so and does not answer may be short of processor time, and gets no second process beside it (ST-60).
+ * that is reached so and does not answer may be short of CPU time, and gets no second process beside it (ST-60).
  */
 async function askPod(
   endpoint: string,

@@ -8,8 +8,8 @@ import { after, before, describe, it } from "node:test";
 import { findPlace } from "./find-namespace.ts";
 
 describe("the namespace of MetalLB", () => {
-  const folder = mkdtempSync(join(tmpdir(), "metallb-namespace-"));
-  const kubeconfig = join(folder, "config");
+  const directory = mkdtempSync(join(tmpdir(), "metallb-namespace-"));
+  const kubeconfig = join(directory, "config");
   /** By resource: the namespaces of its objects. All other lists are forbidden. */
   let stored: Record<string, readonly string[]> = {};
   const server = createServer(({ url = "" }, response) => {
@@ -29,7 +29,7 @@ describe("the namespace of MetalLB", () => {
   });
   after(() => {
     server.close();
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
   const find = async (objects: typeof stored, namespace?: string): Promise<string> => {
     stored = objects;
@@ -43,7 +43,7 @@ describe("the namespace of MetalLB", () => {
     assert.equal(await find({ ipaddresspools: ["networking"] }), "networking");
   });
 
-  it("ST-62: is metallb-system without rights and among several, and otherwise the user's choice", async () => {
+  it("ST-62: is metallb-system without permissions and among several, and otherwise the user's choice", async () => {
     assert.equal(await find({}), "metallb-system");
     assert.equal(await find({ daemonsets: ["lb", "metallb-system"] }), "metallb-system");
     await assert.rejects(find({ daemonsets: ["b", "a"] }), /namespaces a, b: name one with/);

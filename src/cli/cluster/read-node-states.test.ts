@@ -18,17 +18,17 @@ import { runTop } from "../top/top.ts";
 const own = `/apis/metallb.io/v1beta1/namespaces/${namespace}`;
 const pods = `/api/v1/namespaces/${namespace}/pods`;
 const services = "/api/v1/namespaces/default/services";
-const folder = mkdtempSync(join(tmpdir(), "metallb-node-states-"));
-const kubeconfig = join(folder, "config");
-after(() => rmSync(folder, { recursive: true }));
+const directory = mkdtempSync(join(tmpdir(), "metallb-node-states-"));
+const kubeconfig = join(directory, "config");
+after(() => rmSync(directory, { recursive: true }));
 
 async function run(verb: typeof runStatus, line = "", more: object = { KUBECONFIG: kubeconfig }) {
   let out = "";
   const print = (text: string): void => void (out += text);
-  const path = [folder, process.env["PATH"]].join(delimiter);
+  const path = [directory, process.env["PATH"]].join(delimiter);
   const env = {
     PATH: path,
-    HOME: folder,
+    HOME: directory,
     NODE_COMPILE_CACHE: process.env["NODE_COMPILE_CACHE"],
     ...more,
   };
@@ -68,8 +68,8 @@ describe("the state of a node in all verbs", { timeout: 240_000 }, () => {
     const kubectl = `#!/bin/sh
 case "$*" in *port-forward*) echo "only pods/exec is served" >&2; exit 1; esac
 while [ "$1" != exec ]; do shift; done
-cat "${folder}/$2" 2>/dev/null || { echo "error dialing backend" >&2; exit 1; }`;
-    writeFileSync(join(folder, "kubectl"), kubectl, { mode: 0o755 });
+cat "${directory}/$2" 2>/dev/null || { echo "error dialing backend" >&2; exit 1; }`;
+    writeFileSync(join(directory, "kubectl"), kubectl, { mode: 0o755 });
     for (const name of ["n1", "n2", "n3"]) {
       await request("POST", "/api/v1/nodes", { metadata: { name } });
       await request("POST", pods, {
@@ -137,7 +137,7 @@ cat "${folder}/$2" 2>/dev/null || { echo "error dialing backend" >&2; exit 1; }`
     };
     for (const node of healthy().nodes.slice(0, 2)) {
       const page = { ...node, clockMs: Date.now(), members, absent, bgp: { lan: session } };
-      writeFileSync(join(folder, `speaker-${node.self}`), JSON.stringify(page));
+      writeFileSync(join(directory, `speaker-${node.self}`), JSON.stringify(page));
     }
   }
   const inCluster = `-n ${namespace}`;

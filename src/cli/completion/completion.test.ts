@@ -9,8 +9,8 @@ import { after, describe, it } from "node:test";
 import { runComplete as completeAmong, runCompletion } from "./completion.ts";
 import { verbs } from "../verbs.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "metallb-completion-"));
-after(() => rmSync(folder, { recursive: true }));
+const directory = mkdtempSync(join(tmpdir(), "metallb-completion-"));
+after(() => rmSync(directory, { recursive: true }));
 
 const runComplete = completeAmong.bind(undefined, verbs);
 
@@ -66,7 +66,7 @@ describe("metallb completion", () => {
     });
     await new Promise<void>((listening) => server.listen(0, "127.0.0.1", listening));
     const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-    const kubeconfig = join(folder, "kubeconfig");
+    const kubeconfig = join(directory, "kubeconfig");
     const contexts = [{ name: "lab", context: { cluster: "lab", namespace: "shop" } }];
     const clusters = [{ name: "lab", cluster: { server: url } }];
     writeFileSync(kubeconfig, JSON.stringify({ "current-context": "lab", contexts, clusters }));

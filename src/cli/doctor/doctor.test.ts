@@ -27,11 +27,11 @@ const page = (self: string, more: object = {}) => ({
 
 describe("metallb doctor, the command", () => {
   let cluster: MetallbCluster;
-  const folder = mkdtempSync(join(tmpdir(), "metallb-doctor-"));
-  const kubeconfig = join(folder, "config");
-  const env = { PATH: [folder, process.env["PATH"]].join(delimiter), KUBECONFIG: kubeconfig };
+  const directory = mkdtempSync(join(tmpdir(), "metallb-doctor-"));
+  const kubeconfig = join(directory, "config");
+  const env = { PATH: [directory, process.env["PATH"]].join(delimiter), KUBECONFIG: kubeconfig };
   after(async () => {
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
     await cluster?.close();
   });
 
@@ -58,14 +58,14 @@ describe("metallb doctor, the command", () => {
     assert.ok(status < 300, body.message);
   };
   const answer = (node: string, text: string): void =>
-    writeFileSync(join(folder, `speaker-${node}`), text);
+    writeFileSync(join(directory, `speaker-${node}`), text);
 
   before(async () => {
     cluster = await startMetallbCluster();
     // These nodes have no kubelet for `kubectl exec`, so this prints what the pod would.
-    const kubectl = `#!/bin/sh\nwhile [ "$1" != exec ]; do shift; done\ncat "${folder}/$2"\n`;
-    writeFileSync(join(folder, "kubectl"), kubectl);
-    chmodSync(join(folder, "kubectl"), 0o755);
+    const kubectl = `#!/bin/sh\nwhile [ "$1" != exec ]; do shift; done\ncat "${directory}/$2"\n`;
+    writeFileSync(join(directory, "kubectl"), kubectl);
+    chmodSync(join(directory, "kubectl"), 0o755);
     for (const name of ["n1", "n2"]) {
       await create("/api/v1/nodes", { metadata: { name } });
       const pods = "/api/v1/namespaces/metallb-system/pods";
@@ -174,7 +174,7 @@ describe("metallb doctor, the command", () => {
 
   it("ST-64: says which checks it did not make, and gives no verdict", async () => {
     answer("n1", "{}");
-    rmSync(join(folder, "speaker-n2"));
+    rmSync(join(directory, "speaker-n2"));
     const { status, out } = await run([]);
     assert.equal(status, 2);
     assert.equal(JSON.parse((await run(["-o", "json"])).out).result, "incomplete");
@@ -183,7 +183,7 @@ describe("metallb doctor, the command", () => {
     assert.match(out, /\nno verdict: .*\n$/);
   });
 
-  it("goes on with the rights of a speaker, which may not read all of the cluster", async () => {
+  it("goes on with the permissions of a speaker, which may not read all of the cluster", async () => {
     for (const name of ["n1", "n2"]) answer(name, JSON.stringify([page(name)]));
     configure(cluster.tokens.speaker);
     const { findings, skipped } = JSON.parse((await run(["-o", "json"])).out);

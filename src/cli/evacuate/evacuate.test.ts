@@ -13,10 +13,10 @@ const metallb = "/apis/metallb.io/v1beta1/namespaces/metallb-system";
 
 describe("metallb evacuate and metallb restore", () => {
   let cluster: MetallbCluster;
-  let folder: string;
+  let directory: string;
   let kubeconfig: string;
   afterEach(async () => {
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
     await cluster?.close();
   });
 
@@ -24,7 +24,7 @@ describe("metallb evacuate and metallb restore", () => {
     let [out, err] = ["", ""];
     const status = await verb(
       words,
-      { KUBECONFIG: kubeconfig, PATH: [folder, process.env["PATH"]].join(delimiter) },
+      { KUBECONFIG: kubeconfig, PATH: [directory, process.env["PATH"]].join(delimiter) },
       {
         out: (text) => void (out += text),
         err: (text) => void (err += text),
@@ -56,8 +56,8 @@ describe("metallb evacuate and metallb restore", () => {
   };
 
   beforeEach(async () => {
-    folder = mkdtempSync(join(tmpdir(), "metallb-evacuate-"));
-    kubeconfig = join(folder, "config");
+    directory = mkdtempSync(join(tmpdir(), "metallb-evacuate-"));
+    kubeconfig = join(directory, "config");
     cluster = await startMetallbCluster();
     const config = {
       apiVersion: "v1",
@@ -183,7 +183,7 @@ describe("metallb evacuate and metallb restore", () => {
   describe("where the label alone has no effect", () => {
     /** There is no kubelet for `kubectl exec`, so a script prints what the pod would. */
     const show = (self: string, page: string, fields: object): void =>
-      writeFileSync(join(folder, `${self}.${page}`), JSON.stringify([{ self, ...fields }]));
+      writeFileSync(join(directory, `${self}.${page}`), JSON.stringify([{ self, ...fields }]));
     const showRing = (isOurs: boolean): void =>
       show("n1", "members", {
         members: [
@@ -203,7 +203,9 @@ describe("metallb evacuate and metallb restore", () => {
         await create(pods, { metadata, spec: { nodeName: name, containers } });
         await cluster.request("PATCH", `${pods}/${name}/status`, { status: { phase: "Running" } });
       }
-      writeFileSync(join(folder, "kubectl"), `#!/bin/sh\ncat "${folder}/$4.$9"\n`, { mode: 0o755 });
+      writeFileSync(join(directory, "kubectl"), `#!/bin/sh\ncat "${directory}/$4.$9"\n`, {
+        mode: 0o755,
+      });
     });
 
     it("EVAC-3: changes nothing unless the speakers that must follow can do so", async () => {

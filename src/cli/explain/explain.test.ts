@@ -5,12 +5,12 @@ import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { runExplain } from "./explain.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "metallb-explain-"));
-after(() => rmSync(folder, { recursive: true }));
+const directory = mkdtempSync(join(tmpdir(), "metallb-explain-"));
+after(() => rmSync(directory, { recursive: true }));
 
 function file(name: string, content: unknown): string {
-  writeFileSync(join(folder, name), JSON.stringify(content));
-  return join(folder, name);
+  writeFileSync(join(directory, name), JSON.stringify(content));
+  return join(directory, name);
 }
 
 const pool = (namespace: string, prefix: string) => ({

@@ -1,10 +1,10 @@
-/** Finds the configuration files below a folder, and returns each once, even if several links lead to it. */
+/** Finds the configuration files below a directory, and returns each once, even if several links lead to it. */
 import { readdirSync, statSync, type Stats } from "node:fs";
 import { join } from "node:path";
 import { kustomizationNames } from "../../inspect/lint/index.ts";
 
 /** The paths of all `.yaml`, `.yml` and `.json` files, by their identity on disk. */
-export function findFiles(folder: string): ReadonlyMap<string, string> {
+export function findFiles(directory: string): ReadonlyMap<string, string> {
   const found = new Map<string, string>();
   const entered = new Set<string>();
   // Links are read last, so that a file is reported under the name of its real location.
@@ -25,8 +25,8 @@ export function findFiles(folder: string): ReadonlyMap<string, string> {
     const identity = identityOf(path);
     if (!found.has(identity)) found.set(identity, path);
   };
-  enter(folder);
-  // The list grows while the loop enters folders behind links.
+  enter(directory);
+  // The list grows while the loop enters directories behind links.
   for (const link of links) {
     const target = targetOf(link);
     if (target?.isDirectory()) enter(link);
@@ -44,13 +44,13 @@ function targetOf(link: string): Stats | undefined {
   }
 }
 
-/** Equal for all names of one file or folder. */
+/** Equal for all names of one file or directory. */
 export function identityOf(path: string): string {
   const { dev, ino } = statSync(path, { bigint: true });
   return `${dev}:${ino}`;
 }
 
-/** Kubernetes stores the versions of a mounted ConfigMap in folders that begin with `..`, and puts links beside them. */
+/** Kubernetes stores the versions of a mounted ConfigMap in directories that begin with `..`, and puts links beside them. */
 export function isSkipped(name: string): boolean {
   return name.startsWith("..") || name === ".git" || name === "node_modules";
 }

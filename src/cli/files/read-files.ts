@@ -10,7 +10,7 @@ import { findFiles, identityOf } from "./find-files.ts";
 import { UnreadableError } from "../terminal/verb-program.ts";
 
 /**
- * Reads files, the `.yaml`, `.yml` and `.json` files below folders, and standard input for `-`. A file that is named
+ * Reads files, the `.yaml`, `.yml` and `.json` files below directories, and standard input for `-`. A file that is named
  * twice is read once. Throws UnreadableError.
  */
 export async function readFiles(paths: readonly string[]): Promise<readonly ManifestFile[]> {
@@ -32,12 +32,10 @@ async function readPath(path: string, seen: Set<string>): Promise<readonly Manif
       const top = dirname(join(path, "file"));
       const paths = [...found].filter(([identity]) => isNew(identity)).map(([, file]) => file);
       // One after the other, as a repository may have more files than a process may open.
-      return paths
-        .sort()
-        .map((path) => ({
-          ...foundFile(path, readFileSync(path)),
-          isAtTop: dirname(path) === top,
-        }));
+      return paths.sort().map((path) => ({
+        ...foundFile(path, readFileSync(path)),
+        isAtTop: dirname(path) === top,
+      }));
     }
   } catch (error) {
     if (error instanceof UnreadableError) throw error;
@@ -61,7 +59,7 @@ function namedFile(name: string, bytes: Buffer): ManifestFile {
   return { name, text };
 }
 
-/** A folder may contain files of other programs, so the others are still read. */
+/** A directory may contain files of other programs, so the others are still read. */
 export function foundFile(name: string, bytes: Buffer): ManifestFile {
   const text = textOfBytes(bytes);
   if (text !== undefined) return { name, text, isFound: true };

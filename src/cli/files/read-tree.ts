@@ -34,7 +34,7 @@ export function diskTree(paths: readonly string[], given: readonly ManifestFile[
   };
   return {
     file: (path) => byName.get(path) ?? (existsSync(path) ? orNone(() => read(path)) : undefined),
-    names: (folder) => orNone(() => readdirSync(folder).filter((name) => !isSkipped(name))),
+    names: (directory) => orNone(() => readdirSync(directory).filter((name) => !isSkipped(name))),
     tops: (file) => topsOf(file, paths),
     files: () => [...given, ...further],
   };
@@ -48,12 +48,12 @@ function orNone<T>(read: () => T): T | undefined {
   }
 }
 
-/** The checkout of git that has the file, then the folders that the user named, then the current one. */
+/** The checkout of git that has the file, then the directories that the user named, then the current one. */
 function topsOf(file: string, paths: readonly string[]): readonly string[] {
-  const isAround = (folder: string): boolean => !relative(folder, file).startsWith("..");
+  const isAround = (directory: string): boolean => !relative(directory, file).startsWith("..");
   const others = [...paths, "."].filter(isAround);
-  for (let folder = dirname(file); ; folder = join(folder, "..")) {
-    if (existsSync(join(folder, ".git"))) return [folder, ...others];
-    if (resolve(folder) === resolve(folder, "..")) return others;
+  for (let directory = dirname(file); ; directory = join(directory, "..")) {
+    if (existsSync(join(directory, ".git"))) return [directory, ...others];
+    if (resolve(directory) === resolve(directory, "..")) return others;
   }
 }

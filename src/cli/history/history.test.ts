@@ -1,4 +1,4 @@
-/** The real controller and the verb, on the embedded API server with the rights of metallb-native.yaml. */
+/** The real controller and the verb, on the embedded API server with the permissions of metallb-native.yaml. */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -171,7 +171,7 @@ describe("metallb history", { timeout: 240_000 }, () => {
     assert.equal((await get(stored)).metadata.resourceVersion, resourceVersion);
   });
 
-  it("HIST-4, HIST-6: with MetalLB's rights the controller says so once, and the last hour is shown", async () => {
+  it("HIST-4, HIST-6: with MetalLB's permissions the controller says so once, and the last hour is shown", async () => {
     const role = "/apis/rbac.authorization.k8s.io/v1/clusterroles/metallb-system:controller";
     const rules = (await get(role)).rules.filter(
       ({ resources, verbs }: Record<string, string[]>) =>

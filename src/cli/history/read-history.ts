@@ -50,7 +50,7 @@ async function storedEntries(client: KubeClient, namespace: string): Promise<Rea
   if (object !== undefined && fault === undefined) return { entries, gaps: [] };
   const why = {
     absent:
-      "does not exist. The controller writes it some seconds after the first entry, if it has the rights of our manifests",
+      "does not exist. The controller writes it some seconds after the first entry, if it has the permissions of our manifests",
     format: "has the format of a later release. Use the command line of that release",
     damaged: "is damaged. The controller replaces it with the next entry",
   }[fault ?? "absent"];

@@ -129,13 +129,13 @@ describe("the live views", { timeout: 240_000 }, () => {
     rmSync(dir, { recursive: true });
   });
 
-  it("VIEW-5, VIEW-6: top prints one plain snapshot to a pipe, names missing rights, and only reads", async () => {
+  it("VIEW-5, VIEW-6: top prints one plain snapshot to a pipe, names missing permissions, and only reads", async () => {
     refusal = { paths: /\/events/, status: 403 };
     const { status, out } = await run(runTop);
     assert.equal(status, 0);
     assert.match(
       out,
-      /^You lack the right to list and watch events in the whole cluster, so moves/m,
+      /^You lack permission to list and watch events in the whole cluster, so moves/m,
     );
     assert.match(out, /^default\/web +- +- +- +pending\n {2}default\/web: .*<img src=x>\\x1b\[2J/m);
     assert.match(out, /^lan +░{10} +0\/4 +not advertised +192\.0\.2\.8-192\.0\.2\.11$/m);

@@ -27,7 +27,7 @@ import { type LiveKind, watchedKinds } from "./watched-kinds.ts";
 const gatherMs = 40;
 /** A watch does not notice a server that hangs. */
 const askServerEveryMs = 5000;
-/** The doctor waits for the rest of a change, and pauses after a run for 20 times its processor time. */
+/** The doctor waits for the rest of a change, and pauses after a run for 20 times its CPU time. */
 const [examineAfterMs, minPauseMs, pausePerCpu] = [1000, 5000, 20];
 const maxAskedSpeakers = 32;
 
@@ -287,7 +287,7 @@ function missingPermissions(
     const where = namespace === undefined ? "in the whole cluster" : `in namespace ${namespace}`;
     return {
       health: "warning",
-      text: `You lack the right to list and watch ${plurals} ${where}, so ${effect}`,
+      text: `You lack permission to list and watch ${plurals} ${where}, so ${effect}`,
     };
   });
 }

@@ -38,7 +38,7 @@ export async function runConfigMapToCrs(
   argv: readonly string[],
   env: NodeJS.ProcessEnv,
   output: Output = processOutput(env),
-  folder = "/var/input",
+  directory = "/var/input",
 ): Promise<number> {
   const parsed = parseGoFlags("configmaptocrs", flags, argv, env);
   if (!parsed.ok) {
@@ -47,12 +47,12 @@ export async function runConfigMapToCrs(
   }
   const { source, stdout } = parsed.values;
   try {
-    const text = await convert(join(folder, source), folder, {
+    const text = await convert(join(directory, source), directory, {
       hasOnlyData: parsed.values["only-data"],
       output,
     });
     if (stdout) output.out(text);
-    else await writeFile(join(folder, "resources.yaml"), text);
+    else await writeFile(join(directory, "resources.yaml"), text);
     return 0;
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
@@ -73,10 +73,10 @@ interface Conversion {
 /** Returns the manifest. Throws an Error with the problem. */
 async function convert(
   path: string,
-  folder: string,
+  directory: string,
   { hasOnlyData, output }: Conversion,
 ): Promise<string> {
-  if (relative(folder, path).startsWith("..")) throw new Error(`unsafe path ${path}`);
+  if (relative(directory, path).startsWith("..")) throw new Error(`unsafe path ${path}`);
   const bytes = await readFile(path);
   const input = textOfBytes(bytes) ?? bytes.toString();
   const { text, name, namespace } = hasOnlyData

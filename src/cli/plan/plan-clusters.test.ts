@@ -9,7 +9,7 @@ import {
   kustomization,
   objectText,
   pool,
-  type Folder,
+  type Directory,
 } from "../../../test/support/repository-files.ts";
 import { runLint } from "../lint.ts";
 import { runPlan } from "./plan.ts";
@@ -18,7 +18,7 @@ const top = mkdtempSync(join(tmpdir(), "metallb-repository-"));
 after(() => rmSync(top, { recursive: true, force: true }));
 
 /** Two overlays of one base in namespace `edge`, and a Service for both. */
-function repository(name: string, west: string, more: Folder = {}): string {
+function repository(name: string, west: string, more: Directory = {}): string {
   const overlay = kustomization(
     "namespace: edge",
     "resources: [../base]",
@@ -71,7 +71,7 @@ describe("a repository on disk", () => {
     assert.deepEqual(clusters[join(now, "west")].services["default/web"].ips, ["10.0.2.1"]);
   });
 
-  it("REPO-9: plan compares each cluster with the one in the same folder", async () => {
+  it("REPO-9: plan compares each cluster with the one in the same directory", async () => {
     const { status, said } = await run(
       runPlan,
       "-f",
@@ -135,11 +135,11 @@ describe("a repository on disk", () => {
     }
   });
 
-  it("REPO-6: lint reads the base of an overlay from outside of the given folder", async () => {
-    const folder = repository("outside", "10.0.2.1/32", {
+  it("REPO-6: lint reads the base of an overlay from outside of the given directory", async () => {
+    const directory = repository("outside", "10.0.2.1/32", {
       "base/all.yaml": pool("") + advertisement("spec: {x: 1}"),
     });
-    const { status, said } = await run(runLint, join(folder, "west"));
+    const { status, said } = await run(runLint, join(directory, "west"));
     assert.equal(status, 1);
     assert.match(said, /base\/all\.yaml:10:\d+: error CRD-11: .*\n +10 \| spec: \{x: 1\}/);
   });

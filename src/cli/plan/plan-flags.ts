@@ -10,7 +10,7 @@ export const fileFlag = {
   short: "f",
   multiple: true,
   value: "PATH",
-  help: "file, folder, - or cluster; may be repeated",
+  help: "file, directory, - or cluster; may be repeated",
 } as const;
 
 export const planFlags = {

@@ -29,7 +29,7 @@ import { UnreadableError } from "../terminal/verb-program.ts";
 export const bgpTypes = ["native", "frr", "frr-k8s", "metallb-native"] as const;
 
 export interface PlanInput {
-  /** The folder by which users know the cluster. */
+  /** The directory by which users know the cluster. */
   readonly name: string;
   /** The namespace of MetalLB. */
   readonly namespace: string;
@@ -74,7 +74,7 @@ function severalClusters(clusters: readonly { readonly name: string }[]): Unread
     10,
   );
   return new UnreadableError(
-    `the files are for ${clusters.length} clusters (${names}): give the folders of one`,
+    `the files are for ${clusters.length} clusters (${names}): give the directories of one`,
   );
 }
 
@@ -268,9 +268,9 @@ export async function readPlanCases(
   if (against === undefined || (only !== undefined && givens.length === 1)) {
     return givens.map((given) => ({ given, before: only }));
   }
-  const byFolder = new Map(befores.map((before) => [relative(against, before.name), before]));
+  const byDirectory = new Map(befores.map((before) => [relative(against, before.name), before]));
   return givens.map((given) => {
-    const before = file.map((path) => byFolder.get(relative(path, given.name))).find(Boolean);
+    const before = file.map((path) => byDirectory.get(relative(path, given.name))).find(Boolean);
     if (before !== undefined && givens.length === befores.length) return { given, before };
     throw severalClusters(givens.length > befores.length ? givens : befores);
   });

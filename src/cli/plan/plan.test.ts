@@ -54,11 +54,11 @@ addressType: IPv4
 endpoints: [{addresses: [10.0.0.1], nodeName: n1}]
 ---`;
 
-const folder = mkdtempSync(join(tmpdir(), "metallb-plan-"));
-after(() => rmSync(folder, { recursive: true }));
+const directory = mkdtempSync(join(tmpdir(), "metallb-plan-"));
+after(() => rmSync(directory, { recursive: true }));
 
 function file(name: string, ...documents: string[]): string {
-  const path = join(folder, name);
+  const path = join(directory, name);
   writeFileSync(path, documents.join("\n"));
   return path;
 }
@@ -217,7 +217,7 @@ spec: {template: {spec: {containers: [{name: speaker, env: [{name: METALLB_BGP_T
   });
 
   it("exits with 2 where it cannot read, or is misused", async () => {
-    const absent = await run(runPlan, ["-f", join(folder, "absent")]);
+    const absent = await run(runPlan, ["-f", join(directory, "absent")]);
     assert.equal(absent.exit, 2);
     assert.match(absent.err, /^metallb plan: cannot read .*absent/);
     for (const argv of [[], ["x"], ["-f", small, "--mode", "bird"], ["--order", "size"]]) {
@@ -241,8 +241,8 @@ spec: {myASN: 1, peerASN: 2, peerAddress: 192.0.2.1, disableMP: true}
     assert.equal((await planJson("-f", path, "--mode", "frr")).exit, 0);
   });
 
-  it("reads folders, and lets later sources win", async () => {
-    const dir = join(folder, "dir");
+  it("reads directories, and lets later sources win", async () => {
+    const dir = join(directory, "dir");
     mkdirSync(dir);
     writeFileSync(join(dir, "1.yaml"), lan + advertisement);
     writeFileSync(join(dir, "2.yaml"), service("web"));
@@ -316,7 +316,7 @@ describe("metallb explain", () => {
     for (const [source, why] of [
       [off, /gossip is off: METALLB_ML_LABELS not set/],
       [path, /--ring .*: /],
-      [join(folder, "none.json"), /--ring .*none\.json: ENOENT/],
+      [join(directory, "none.json"), /--ring .*none\.json: ENOENT/],
     ] as const) {
       const wrong = await run(runExplain, [...request, "--ring", source]);
       assert.deepEqual([wrong.exit, why.test(wrong.err)], [2, true], wrong.err);
@@ -340,7 +340,7 @@ describe("metallb explain", () => {
     const out = await explain(ours, away);
     assert.match(
       out,
-      /^ {4}1 +n2 +first in the order; whoever has it when another starts keeps it/m,
+      /^ {4}1 +n2 +first in the order; the node that has it when another starts keeps it/m,
     );
     assert.match(
       out,
@@ -426,7 +426,7 @@ describe("with a cluster", { timeout: 120_000 }, () => {
   });
 
   function as(user: keyof MetallbCluster["tokens"]): NodeJS.ProcessEnv {
-    const kubeconfig = join(folder, `kubeconfig-${user}`);
+    const kubeconfig = join(directory, `kubeconfig-${user}`);
     const config = {
       "current-context": "lab",
       contexts: [{ name: "lab", context: { cluster: "lab", user: "me" } }],
@@ -437,7 +437,7 @@ describe("with a cluster", { timeout: 120_000 }, () => {
     return { KUBECONFIG: kubeconfig };
   }
 
-  /** Events as the speaker on node n1 writes them, with the rights of its service account. */
+  /** Events as the speaker on node n1 writes them, with the permissions of its service account. */
   async function asSpeaker(...notes: EventNote[]): Promise<void> {
     const client = KubeClient.fromEnvironment({
       kubeconfig: as("speaker")["KUBECONFIG"],
@@ -561,7 +561,7 @@ describe("with a cluster", { timeout: 120_000 }, () => {
     assert.equal(wire.events[0]?.reason, reason);
   });
 
-  it("says that moves are not known without a cluster, or without the right to read events", async () => {
+  it("says that moves are not known without a cluster, or without permission to read events", async () => {
     const refused = await run(runExplain, ["service", "shop/a"], as("speaker"));
     assert.equal(refused.exit, 0, refused.err);
     assert.match(refused.out, /^Moved lately\n {2}not known: GET .*events: 403 /m);

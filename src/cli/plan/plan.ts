@@ -31,7 +31,7 @@ const verb = {
   examples: ["plan -f pools.yaml -f services/", "plan -f pools.yaml --against cluster"],
   about: `Shows which address each Service of type LoadBalancer would have after a restart of MetalLB, and which
 nodes would announce it by layer 2 or BGP. It reads Services, Nodes, EndpointSlices, Namespaces, Secrets and
-the configuration, and writes nothing. PATH is a file, a folder, - for standard input, or the word cluster.
+the configuration, and writes nothing. PATH is a file, a directory, - for standard input, or the word cluster.
 With --against it shows what kubectl apply of the files in -f would change there. Objects that -f does not
 contain stay, unless --prune is given, and Services keep their addresses.
 Exit status 0: nothing is lost; 1: the configuration has errors; 2: something cannot be read;
@@ -67,7 +67,7 @@ export const runPlan = verbProgram(verb, async ({ flags, words: [word], env, out
 });
 
 interface Outcome {
-  /** The folder of the cluster. */
+  /** The directory of the cluster. */
   readonly name: string;
   readonly notes: readonly string[];
   readonly plan: Plan;

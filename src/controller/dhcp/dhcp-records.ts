@@ -23,7 +23,7 @@ export interface DhcpRecordsOptions {
 /** A new lease is stored at once. A line that stays too long costs one needless RELEASE at worst, so removals are gathered. */
 const removalMs = 2000;
 const backOff = { firstMs: 500, maxMs: 60_000 };
-const rightsFix = `give the controller get and create on configmaps, and update on the ConfigMap ${recordsName}`;
+const permissionsFix = `give the controller get and create on configmaps, and update on the ConfigMap ${recordsName}`;
 
 export class DhcpRecords {
   readonly #options: DhcpRecordsOptions;
@@ -114,7 +114,7 @@ export class DhcpRecords {
     // One failure may be a conflict with the controller of another class.
     if (++this.#failures !== 2) return;
     const { logger, namespace } = this.#options;
-    const fix = hasStatus(error, 403) ? rightsFix : "trying again";
+    const fix = hasStatus(error, 403) ? permissionsFix : "trying again";
     const msg = `cannot keep the list of leases in the ConfigMap ${namespace}/${recordsName}, so a Service that is deleted while no controller runs may not be released; ${fix}`;
     logger.warn({ op: "dhcp", error, msg });
   }

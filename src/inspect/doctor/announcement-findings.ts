@@ -142,7 +142,7 @@ function otherControllers({ namespace, loadBalancers }: ClusterFacts): readonly 
   ];
 }
 
-/** Many access points and cards lose broadcasts and multicasts, which ARP and NDP need. */
+/** Many access points and NICs lose broadcasts and multicasts, which ARP and NDP need. */
 function wirelessInterfaces(node: NodeFacts, facts: SetupFacts): readonly SetupFault[] {
   const { cluster } = facts;
   return node.network.interfaces.flatMap((nic) => {
@@ -156,7 +156,7 @@ function wirelessInterfaces(node: NodeFacts, facts: SetupFacts): readonly SetupF
       object: `Node ${node.self}`,
       evidence: `${name} is a Wi-Fi interface, and not in promiscuous mode`,
       message:
-        "many Wi-Fi cards and access points do not pass on the questions of clients, so that they reach an address only now and then",
+        "many Wi-Fi adapters and access points do not pass on the questions of clients, so that they reach an address only now and then",
       fix: `use a cable; or ${runOnNode(distributionIn(facts))}: ${command`ip link set ${name} promisc on`}`,
     } as const;
   });

@@ -9,7 +9,7 @@ interface NodeInfo {
   readonly nodeInfo?: { readonly osImage?: string; readonly kubeletVersion?: string };
 }
 
-/** That of the first node that shows one. */
+/** The distribution of the first node that shows one. */
 export function distributionOf(nodes: Iterable<Node>): Distribution {
   for (const { metadata, status } of nodes) {
     const { osImage = "", kubeletVersion = "" } = (status as NodeInfo | undefined)?.nodeInfo ?? {};

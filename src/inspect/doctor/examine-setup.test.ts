@@ -233,7 +233,7 @@ describe("metallb doctor", () => {
     assert.deepEqual(examine(ours), [], "the clock of the workstation is wrong");
   });
 
-  it("DOC-8: a speaker that cannot open packet sockets, for lack of a right or of a kernel feature", () => {
+  it("DOC-8: a speaker that cannot open packet sockets, for lack of a permission or of a kernel feature", () => {
     for (const [error, fix] of [
       ["EPERM", /^add NET_RAW to /],
       ["EAFNOSUPPORT", /CONFIG_PACKET/],

@@ -19,7 +19,7 @@ import { statusFindings } from "./status-findings.ts";
 const annotation = "kubectl annotate l2advertisement -n metallb-system lan";
 
 /** The nodes' default route leads to another network than that of the pool. */
-function secondCard(rpFilter: number): World {
+function secondNic(rpFilter: number): World {
   const world = healthy();
   for (const { network } of world.nodes)
     network.defaultRoutes = [{ gateway: "10.9.0.1", interface: "eth1", metric: 1 }];
@@ -39,7 +39,7 @@ const notesOf = (world: World): string =>
 
 describe("a pool in a second network", () => {
   it("DOC-3: the fix is the annotation, with the router of a second default route", () => {
-    const world = secondCard(1);
+    const world = secondNic(1);
     assert.deepEqual(fixesOf(world, "DOC-3"), [
       `${annotation} metallb-ts/gateway=ROUTER, with the router's address in that network`,
     ]);
@@ -60,13 +60,13 @@ describe("a pool in a second network", () => {
 
   it("DOC-3: where the annotation has not helped, the fix is the sysctl", () => {
     assert.match(
-      fixesOf(annotate(secondCard(1), "192.168.1.1"), "DOC-3").join(),
+      fixesOf(annotate(secondNic(1), "192.168.1.1"), "DOC-3").join(),
       /DOC-36.*rp_filter=2$/,
     );
   });
 
   it("DOC-3, DOC-16: without a strict filter a note names the annotation, until it is there", () => {
-    const world = secondCard(0);
+    const world = secondNic(0);
     world.objects.push(own("BGPAdvertisement", "lan", {}));
     assert.match(notesOf(world), /annotate l2advertisement/);
     assert.match(notesOf(world), /annotate bgpadvertisement \S+ \S+ lan \S+=192.168.1.1$/m);
@@ -85,7 +85,7 @@ describe("a pool in a second network", () => {
   });
 
   it("DOC-37: a speaker that is too old for the annotation", () => {
-    const world = secondCard(0);
+    const world = secondNic(0);
     world.nodes[0].config = configOfSpeaker(world, "n1").show();
     annotate(world, "192.168.1.1");
     world.nodes[1].config = configOfSpeaker(world, "n2").show();

@@ -45,7 +45,7 @@ export function hasMetallb(cluster: ClusterFacts): boolean {
 
 function missingPods(cluster: ClusterFacts): readonly SetupFault[] {
   const { namespace, speakers, podRefusal } = cluster;
-  // Without the right to list pods there seem to be none.
+  // Without permission to list pods there seem to be none.
   if (speakers === undefined || cluster.areProgramsHidden === true) return [];
   const count = speakerPods(cluster).length;
   const { desiredNumberScheduled: wanted = 0 } = speakers.status ?? {};

@@ -14,7 +14,7 @@ export interface LintReport {
   /** True if no finding is an error. */
   readonly valid: boolean;
   readonly findings: readonly LintFinding[];
-  /** Files in folders that contain no Kubernetes objects. */
+  /** Files in directories that contain no Kubernetes objects. */
   readonly passedOver: readonly string[];
   /** What was assumed or not examined, and advice. Notes have no effect on the result. */
   readonly notes?: readonly string[];

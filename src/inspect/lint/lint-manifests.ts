@@ -79,7 +79,7 @@ export function lintManifests(read: ReadManifests, options: LintOptions): LintRe
   return { ...reportOf(findings, read.passedOver), ...(notes.length > 0 && { notes }) };
 }
 
-/** REPO-1: objects of other products are ignored in a folder, and cause warnings in a file that the user named. */
+/** REPO-1: objects of other products are ignored in a directory, and cause warnings in a file that the user named. */
 function singleFindings(
   { manifest, problems }: MeantKind,
   namespace: string,
@@ -103,7 +103,7 @@ function isInside({ object }: Manifest, namespace: string): boolean {
 
 function isConfigMap(manifest: Manifest, namespace: string): boolean {
   const isNamed = manifest.kind === "ConfigMap" && metadataOf(manifest.object).name === "config";
-  // In a folder a ConfigMap "config" without a namespace may be that of any product.
+  // In a directory a ConfigMap "config" without a namespace may be that of any product.
   const isUnsure = manifest.isFound && metadataOf(manifest.object).namespace === undefined;
   return isNamed && isInside(manifest, namespace) && (!isUnsure || isConfiguration(manifest));
 }

@@ -6,13 +6,13 @@ export interface ManifestFile {
   readonly name: string;
   readonly text: string;
   /**
-   * True for files that were found in a folder, where files of other programs are normal; false for files that the user
+   * True for files that were found in a directory, where files of other programs are normal; false for files that the user
    * named.
    */
   readonly isFound?: boolean;
   /** The file is not valid UTF-8, so `text` was decoded as Latin-1. */
   readonly isForeign?: boolean;
-  /** The file lies directly in a folder that the user named. */
+  /** The file lies directly in a directory that the user named. */
   readonly isAtTop?: boolean;
   /** Kustomize reads the file. Unlike kubectl it takes `yes` and `no` for texts, and refuses a key that is given twice. */
   readonly isKustomized?: boolean;
@@ -39,7 +39,7 @@ export interface Manifest extends Source {
   readonly object: JsonObject;
   /** The document had no ConfigMap, so one was created around it. */
   readonly isBare?: true;
-  /** The user did not name the file: it was found in a folder, or a kustomization names it. */
+  /** The user did not name the file: it was found in a directory, or a kustomization names it. */
   readonly isFound?: boolean;
   /** The path of a patch that may be for this object, and that is made at deployment. */
   readonly awaitedPatch?: string;

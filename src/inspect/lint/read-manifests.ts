@@ -21,7 +21,7 @@ export interface ReadManifests {
   readonly manifests: readonly Manifest[];
   /** Findings about text that could not be read. */
   readonly findings: readonly LintFinding[];
-  /** Files in folders that contain no objects, such as the templates and values of a chart. */
+  /** Files in directories that contain no objects, such as the templates and values of a chart. */
   readonly passedOver: readonly string[];
 }
 
@@ -51,7 +51,7 @@ function readFile(file: ManifestFile): ReadManifests {
   return { ...read, findings: [oldLineEnds(name), ...read.findings] };
 }
 
-/** REPO-1: in a folder only the files of MetalLB and of Services have to be right. */
+/** REPO-1: in a directory only the files of MetalLB and of Services have to be right. */
 function broken({ name, text, isFound = false }: ManifestFile, fault: Unreadable): ReadManifests {
   const isUnrendered = isTemplate(text, fault.line);
   const isOthers = isFound && !looksChecked(text);

@@ -15,7 +15,7 @@ export interface Owners {
   readonly bgp: readonly string[];
   /** If there is no owner, that is a fact and not a lack of reports. */
   readonly isCertain: boolean;
-  /** Those of the layer 2 owner. */
+  /** The conditions of the layer 2 owner. */
   readonly conditions: readonly Condition[];
 }
 

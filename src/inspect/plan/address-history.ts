@@ -76,7 +76,7 @@ function storedMoveOf(entry: HistoryEntry & { at: string }, { metadata }: KubeOb
 }
 
 function isOfSpeaker(event: KubeEvent): boolean {
-  // Events of the newer API have no source. Those of metallb-ts have both.
+  // Events of the newer API have no source. Events of metallb-ts have both.
   return (event.source as KubeEvent["source"] | undefined)?.component === source;
 }
 

@@ -113,7 +113,7 @@ function poolFamilies(outcome: ConfigOutcome): readonly IpFamily[] {
   return hasIpv4 || pools.length === 0 ? ["IPv4"] : ["IPv6"];
 }
 
-/** Whoever prefers two families and asks for an address of the second one has a cluster with both. */
+/** A Service that prefers two families and asks for an address of the second one has a cluster with both. */
 function asksForOther(service: Service, primary: IpFamily): boolean {
   const view = viewService(service);
   const asked = [view.loadBalancerIp, ...readAnnotation(view, "loadBalancerIPs").value.split(",")];

@@ -224,7 +224,7 @@ function namespacesOf(
 }
 
 /**
- * The node that announces each Service, from the labels of the status objects. Those of a speaker that does not run still
+ * The node that announces each Service, from the labels of the status objects. The objects of a speaker that does not run still
  * hold while its node keeps its addresses (L2-230), which ends when another node reports one of them.
  */
 function announcersOf(

@@ -66,7 +66,7 @@ describe("a plan with owners that keep their addresses", () => {
     const [first, second] = reasons(keeps);
     assert.match(
       first!,
-      /first in the order; whoever has it when another starts keeps it \(preempt/,
+      /first in the order; the node that has it when another starts keeps it \(preempt/,
     );
     assert.match(second!, /: comes after n\d$/);
   });

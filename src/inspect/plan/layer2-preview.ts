@@ -17,13 +17,13 @@ import type { Layer2Plan } from "./plan.ts";
 /** The ring of speakers as one of them sees it. */
 export interface RingState {
   readonly alive: ReadonlySet<string>;
-  /** Those of them whose speaker is MetalLB's own. */
+  /** The members that run a MetalLB speaker. */
   readonly metallbSpeakers: ReadonlySet<string>;
   /** What the interfaces of our speakers' nodes can answer, by name. */
   readonly abilities: ReadonlyMap<string, AnsweringAbility>;
   /** What the speakers that know balancing report of their paths. */
   readonly forwarding?: ReadonlyMap<string, string>;
-  /** Those of `alive` whose speaker is absent. */
+  /** The members of `alive` whose speaker is absent. */
   readonly absent?: ReadonlySet<string>;
 }
 

@@ -30,7 +30,7 @@ export type RingStanding = "alive" | "dead" | "missing" | { readonly leftSeconds
 
 export interface NodeEvidence {
   readonly node: Node | undefined;
-  /** That of its speaker. `unknown`: pods may not be read, or the input has none. */
+  /** The pod of its speaker. `unknown`: pods may not be read, or the input has none. */
   readonly pod: KubePod | "none" | "unknown";
   /** Undefined: its speaker was not asked. */
   readonly answer?: "answered" | { readonly error: string } | undefined;

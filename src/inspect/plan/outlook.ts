@@ -37,7 +37,7 @@ export interface Outlook {
   readonly loadBalancerClass: string;
   /** Services of type LoadBalancer, by key, in the order of asking. */
   readonly assigned: ReadonlyMap<string, Assigned>;
-  /** Those of other types. */
+  /** Services of other types. */
   readonly others: readonly Service[];
   readonly announcements: PlannedAnnouncements;
   /** Keys of the other services that hold one of its addresses. */

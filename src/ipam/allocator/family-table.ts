@@ -110,7 +110,7 @@ export class FamilyTable {
       .length;
   }
 
-  /** Replaces all reservations by these. Those of the other family are ignored. */
+  /** Replaces all reservations by these. Reservations of the other family are ignored. */
   reserve(reservations: readonly Reservation[]): void {
     const former = this.#reserved;
     const ofFamily = reservations.filter(({ address }) => address.family === this.#family);

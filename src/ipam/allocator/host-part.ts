@@ -36,7 +36,7 @@ function findInPool(pool: Pool, part: IpAddress): IpAddress | undefined {
   return undefined;
 }
 
-/** The host part of IPv6 has 64 bits. That of IPv4 has as many bytes as the user wrote. */
+/** The host part of IPv6 has 64 bits. With IPv4 it has as many bytes as the user wrote. */
 function hostMask({ family, value }: IpAddress): bigint {
   if (family === 6) return (1n << 64n) - 1n;
   if (value < 1n << 8n) return (1n << 8n) - 1n;

@@ -189,7 +189,7 @@ describe("LeaderElection", () => {
     assert.deepEqual([third.machine.role, third.machine.followsFailure], ["leader", false]);
   });
 
-  it("K8S-12: without the right it allocates at once, and stands by when it gets the right", () => {
+  it("K8S-12: without the permission it allocates at once, and stands by when it gets the permission", () => {
     const world = new World();
     world.join();
     const late = new Member("late");

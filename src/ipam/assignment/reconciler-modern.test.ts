@@ -414,7 +414,7 @@ describe("configuration", () => {
     assert.equal(bench.taken("log").length, 2);
   });
 
-  it("IPAM-50, IPAM-51, IPAM-55: other pools, or other rights to use them, cause an evaluation of all Services", () => {
+  it("IPAM-50, IPAM-51, IPAM-55: other pools, or other permissions to use them, cause an evaluation of all Services", () => {
     const bench = Bench.ready(small);
     for (const key of ["w/a", "w/b"]) bench.put(key);
     bench.config(pool("renamed", "192.0.2.0/32"), pool("new", "198.51.100.0/24"));

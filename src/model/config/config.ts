@@ -7,7 +7,7 @@ export type Generation = "legacy" | "modern";
 
 export interface Config {
   readonly generation: Generation;
-  /** Pools by name. Those of a ConfigMap have the order of the document, those of custom resources are sorted (CFG-1). */
+  /** Pools by name. From a ConfigMap they have the order of the document; from custom resources they are sorted (CFG-1). */
   readonly pools: ReadonlyMap<string, Pool>;
   readonly peers: readonly Peer[];
   readonly bfdProfiles?: ReadonlyMap<string, BfdProfile>;

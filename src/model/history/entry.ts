@@ -45,7 +45,7 @@ export interface HistoryEntry {
   readonly reason: string;
   readonly isWarning: boolean;
   readonly message: string;
-  /** That of the Service. */
+  /** The UID of the Service. */
   readonly uid?: string;
   /** For many addresses at once it is the first of their moves. */
   readonly move?: AddressMove;

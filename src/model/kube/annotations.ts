@@ -102,7 +102,7 @@ export const userAnnotations = {
     on: "IPAddressPool, Service",
     values: "`true`, `false`",
     effect:
-      "All nodes with a pod serve a Service with `externalTrafficPolicy: Local`. That of the Service counts first.",
+      "All nodes with a pod serve a Service with `externalTrafficPolicy: Local`. The Service's annotation overrides the pool's.",
     page: "concepts/balancing.md",
   },
   "metallb-ts/api-server": {
@@ -121,7 +121,7 @@ export const userAnnotations = {
     on: "Pod, Namespace",
     values: "`true`, `false`",
     effect:
-      "`false`: no speaker marks the pod as not ready when its node is dead. That of the pod counts first.",
+      "`false`: no speaker marks the pod as not ready when its node is dead. The pod's annotation overrides the namespace's.",
     page: "concepts/dead-nodes.md#opting-out",
   },
   "metallb-ts/spread": {

@@ -325,7 +325,7 @@ function isGone({ status, reason, message }: Failure): boolean {
 
 const unrelatedStatuses: ReadonlySet<number> = new Set([401, 403, 429, 502, 503, 504]);
 
-/** Whether the version may be the cause of the failure. A busy API server or missing rights have nothing to do with it. */
+/** Whether the version may be the cause of the failure. A busy API server or missing permissions have nothing to do with it. */
 function mayConcernVersion(failure: Failure | undefined): boolean {
   return failure?.status !== undefined && !unrelatedStatuses.has(failure.status);
 }

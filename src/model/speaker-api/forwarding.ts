@@ -46,7 +46,7 @@ export interface ForwardingStatus {
 
 export interface ForwardingSubnet {
   readonly family: 4 | 6;
-  /** That of the node's InternalIP. */
+  /** The subnet of the node's InternalIP. */
   readonly subnet?: string | undefined;
   /** The nodes to which the path is proved. */
   readonly proved: readonly string[];

@@ -5,7 +5,7 @@
 
 import { libc } from "../linux/index.ts";
 
-/** `__NR_bpf` by processor. */
+/** `__NR_bpf` by CPU. */
 const callNumber: Partial<Record<string, number>> = { x64: 321, arm64: 280 };
 
 export const bpfCommand = {

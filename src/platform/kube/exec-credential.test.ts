@@ -6,27 +6,27 @@ import { after, describe, it } from "node:test";
 import { execCredential, type ExecSection } from "./exec-credential.ts";
 import { loadKubeConnection } from "./kube-config.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "metallb-exec-"));
-after(() => rmSync(folder, { recursive: true }));
+const directory = mkdtempSync(join(tmpdir(), "metallb-exec-"));
+after(() => rmSync(directory, { recursive: true }));
 
 const v1 = "client.authentication.k8s.io/v1";
 
 /** A plugin that records its input and answers with the text. */
 function plugin(name: string, answer: string, exitStatus = 0): string {
-  const asked = join(folder, `${name}.asked`);
+  const asked = join(directory, `${name}.asked`);
   const lines = [
     "#!/bin/sh",
     `echo "$KUBERNETES_EXEC_INFO $1 $COLOUR" >> '${asked}'`,
     `cat <<'END'\n${answer}\nEND`,
     `exit ${exitStatus}`,
   ];
-  writeFileSync(join(folder, name), lines.join("\n"));
-  chmodSync(join(folder, name), 0o700);
+  writeFileSync(join(directory, name), lines.join("\n"));
+  chmodSync(join(directory, name), 0o700);
   return `./${name}`;
 }
 
 const askedOf = (name: string): string[] =>
-  readFileSync(join(folder, `${name}.asked`), "utf8")
+  readFileSync(join(directory, `${name}.asked`), "utf8")
     .trim()
     .split("\n");
 
@@ -35,7 +35,7 @@ const credential = (status: object, apiVersion = v1): string =>
 
 const run = (section: ExecSection) =>
   execCredential(section, {
-    path: join(folder, "kubeconfig"),
+    path: join(directory, "kubeconfig"),
     where: 'context "lab" of kubeconfig k',
     cluster: { server: "https://192.0.2.1:6443" },
     hasTerminal: false,
@@ -101,7 +101,7 @@ describe("execCredential", () => {
 
   it("signs in for a kubeconfig whose user names a plugin", () => {
     const command = plugin("user", credential({ token: "t9" }));
-    const kubeconfig = join(folder, "kubeconfig");
+    const kubeconfig = join(directory, "kubeconfig");
     const config = {
       "current-context": "lab",
       contexts: [{ name: "lab", context: { cluster: "c", user: "u" } }],
@@ -114,7 +114,7 @@ describe("execCredential", () => {
 
   it("a plugin that asks for the cluster gets its authority as data, and its own settings", () => {
     const asked = plugin("info", credential({ token: "t" }));
-    writeFileSync(join(folder, "ca.crt"), "CA");
+    writeFileSync(join(directory, "ca.crt"), "CA");
     const extension = "{name: client.authentication.k8s.io/exec, extension: {audience: x}}";
     const cluster = `{server: 'https://192.0.2.1', certificate-authority: ca.crt, extensions: [${extension}]}`;
     const exec = `{apiVersion: ${v1}, command: ${asked}, provideClusterInfo: true}`;
@@ -124,7 +124,7 @@ describe("execCredential", () => {
       `clusters: [{name: c, cluster: ${cluster}}]`,
       `users: [{name: u, user: {exec: ${exec}}}]`,
     ];
-    const kubeconfig = join(folder, "with-plugin");
+    const kubeconfig = join(directory, "with-plugin");
     writeFileSync(kubeconfig, lines.join("\n"));
     loadKubeConnection({ kubeconfig, env: {} });
     const [request = ""] = askedOf("info")[0]?.split(" ") ?? [];

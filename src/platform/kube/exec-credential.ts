@@ -19,7 +19,7 @@ export interface ExecSection {
 }
 
 export interface ExecContext {
-  /** The path of the kubeconfig. A relative command is relative to its folder. */
+  /** The path of the kubeconfig. A relative command is relative to its directory. */
   readonly path: string;
   /** The context and the file, for messages. */
   readonly where: string;

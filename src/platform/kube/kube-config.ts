@@ -69,7 +69,7 @@ export function loadKubeConnection({ kubeconfig, context, env }: KubeConfigSourc
   return { ...found, usesHttp2, ...(proxy !== undefined && { proxy }) };
 }
 
-/** The folder with `token`, `ca.crt` and `namespace` of this pod. The lab sets METALLB_SERVICE_ACCOUNT_DIR. */
+/** The directory with `token`, `ca.crt` and `namespace` of this pod. The lab sets METALLB_SERVICE_ACCOUNT_DIR. */
 function serviceAccountDir(env: Environment): string {
   return env["METALLB_SERVICE_ACCOUNT_DIR"] ?? serviceAccountDirDefault;
 }

@@ -20,7 +20,7 @@ import { whyNot } from "../../../test/support/needs.ts";
 const namespaces = { group: "", version: "v1", plural: "namespaces" };
 
 describe("KubeClient over TLS", { skip: whyNot("openssl") }, () => {
-  let folder: string;
+  let directory: string;
   let authority: Authority;
   let server: Server;
   let connection: KubeConnection;
@@ -28,10 +28,10 @@ describe("KubeClient over TLS", { skip: whyNot("openssl") }, () => {
   let shownName: string;
 
   before(async () => {
-    folder = mkdtempSync(join(tmpdir(), "kube-tls-"));
-    authority = await makeAuthority(folder);
+    directory = mkdtempSync(join(tmpdir(), "kube-tls-"));
+    authority = await makeAuthority(directory);
     const names = ["DNS:kubernetes.default.svc", "IP:127.0.0.1"];
-    const own = await makeServerCertificate(authority, folder, "apiserver", names);
+    const own = await makeServerCertificate(authority, directory, "apiserver", names);
     const options = {
       cert: readFileSync(own.certificate),
       key: readFileSync(own.key),
@@ -51,7 +51,7 @@ describe("KubeClient over TLS", { skip: whyNot("openssl") }, () => {
 
   after(() => {
     server.close();
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
 
   async function listWith(more: Partial<KubeConnection>): Promise<string> {
@@ -71,13 +71,13 @@ describe("KubeClient over TLS", { skip: whyNot("openssl") }, () => {
   });
 
   it("trusts what it was given, also what another authority has signed, as an intermediate one", async () => {
-    const own = readFileSync(join(folder, "apiserver.crt"), "utf8");
+    const own = readFileSync(join(directory, "apiserver.crt"), "utf8");
     assert.equal(await listWith({ certificates: () => ({ ca: own }) }), "7");
   });
 
   it("takes up a renewed authority after a refusal, and keeps what serves while cert and key do not fit", async () => {
-    const other = await makeAuthority(mkdtempSync(join(folder, "other-")));
-    const alice = await makeServerCertificate(authority, folder, "bob", ["DNS:bob"]);
+    const other = await makeAuthority(mkdtempSync(join(directory, "other-")));
+    const alice = await makeServerCertificate(authority, directory, "bob", ["DNS:bob"]);
     const cert = readFileSync(alice.certificate, "utf8");
     let now: Certificates = { ca: readFileSync(other.certificate, "utf8") };
     const client = new KubeClient({ ...connection, certificates: () => now });
@@ -100,7 +100,7 @@ describe("KubeClient over TLS", { skip: whyNot("openssl") }, () => {
   });
 
   it("shows the client certificate of its kubeconfig", async () => {
-    const made = await makeServerCertificate(authority, folder, "alice", ["DNS:alice"]);
+    const made = await makeServerCertificate(authority, directory, "alice", ["DNS:alice"]);
     const cert = readFileSync(made.certificate, "utf8");
     const key = readFileSync(made.key, "utf8");
     assert.equal(await listWith({ certificates: () => ({ ca: ca(), cert, key }) }), "7");

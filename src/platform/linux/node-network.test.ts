@@ -6,16 +6,16 @@ import { describe, it } from "node:test";
 import { bgpPeersIn, interfaceKind, ipv4Routes } from "./node-network.ts";
 
 describe("the setup of a node's network", () => {
-  it("DOC-14: has the kinds of interfaces, by the folders that the kernel makes for them", () => {
+  it("DOC-14: has the kinds of interfaces, by the directories that the kernel makes for them", () => {
     // A stand-in for /sys/class/net: test machines have no Wi-Fi.
-    const folder = mkdtempSync(join(tmpdir(), "metallb-net-"));
+    const directory = mkdtempSync(join(tmpdir(), "metallb-net-"));
     for (const path of ["wlan0/phy80211", "wlan1/wireless", "br0/bridge", "eth0/queues"]) {
-      mkdirSync(join(folder, path), { recursive: true });
+      mkdirSync(join(directory, path), { recursive: true });
     }
     const kinds = ["wlan0", "wlan1", "br0", "eth0"].map((name) =>
-      interfaceKind(join(folder, name)),
+      interfaceKind(join(directory, name)),
     );
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
     assert.deepEqual(kinds, ["wifi", "wifi", "bridge", undefined]);
   });
 

@@ -11,7 +11,7 @@ import { AF_PACKET } from "./packet-socket.ts";
 import { openRawSocket } from "./readable-descriptor.ts";
 import type { InterfaceSetup, Ipv4Settings, NodeNetwork } from "../../model/speaker-api/index.ts";
 
-const interfacesFolder = "/sys/class/net";
+const interfacesDirectory = "/sys/class/net";
 /** IFF_PROMISC of netdevice(7). */
 const promiscuousFlag = 0x100;
 /** 179 in hexadecimal, as in /proc/net/tcp, and the state TCP_LISTEN. */
@@ -56,9 +56,9 @@ function setupOf(
   all: readonly NetworkInterface[],
   answering: ReadonlySet<string>,
 ): InterfaceSetup {
-  const kind = interfaceKind(join(interfacesFolder, name));
+  const kind = interfaceKind(join(interfacesDirectory, name));
   const master = all.find(({ index }) => index === masterIndex)?.name;
-  const flags = Number(readOrNothing(join(interfacesFolder, name, "flags")));
+  const flags = Number(readOrNothing(join(interfacesDirectory, name, "flags")));
   return {
     name,
     ...(kind !== undefined && { kind }),
@@ -70,9 +70,9 @@ function setupOf(
   };
 }
 
-/** The kernel makes these entries in the folder of an interface, by its kind. */
-export function interfaceKind(folder: string): InterfaceSetup["kind"] {
-  const has = (entry: string): boolean => existsSync(join(folder, entry));
+/** The kernel makes these entries in the directory of an interface, by its kind. */
+export function interfaceKind(directory: string): InterfaceSetup["kind"] {
+  const has = (entry: string): boolean => existsSync(join(directory, entry));
   if (has("phy80211") || has("wireless")) return "wifi";
   return has("bridge") ? "bridge" : undefined;
 }

@@ -8,7 +8,7 @@ export const [TCP_MD5SIG, TCP_AO_ADD_KEY] = [14, 38];
 const md5Bytes = 216;
 const [md5LengthAt, md5KeyAt, maxKeyBytes] = [130, 136, 80];
 
-/** Those of RFC 5926, in the kernel's words. */
+/** The algorithms of RFC 5926, in the kernel's words. */
 const algorithms = {
   "hmac-sha-1-96": "hmac(sha1)",
   "aes-128-cmac-96": "cmac(aes128)",

@@ -24,7 +24,7 @@ type ModuleFunction = (
   exports: object,
   require: (name: string) => unknown,
   file: string,
-  folder: string,
+  directory: string,
 ) => void;
 
 /** The exports of a file beside this one. The parts that it requires are loaded in the same way. */

@@ -24,7 +24,7 @@ export const modernFlags = {
   "tls-min-version": textFlag("VersionTLS12 or VersionTLS13 (the default)"),
   "tls-cipher-suites": textFlag("suites in IANA's names, comma separated, for TLS 1.2"),
   "tls-curve-preferences": textFlag("curve numbers, comma separated"),
-  "metrics-cert-dir": textFlag("folder with tls.crt and tls.key of the metrics page"),
+  "metrics-cert-dir": textFlag("directory with tls.crt and tls.key of the metrics page"),
 } as const;
 
 /** Checks the TLS flags together, as a valid one may not fit the others (FL-4). */

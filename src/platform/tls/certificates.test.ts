@@ -25,21 +25,24 @@ const authorityWish = {
 };
 
 describe("certificates", { skip: whyNot("openssl"), timeout: 60_000 }, () => {
-  let folder: string;
+  let directory: string;
   let authority: KeyPair;
   before(async () => {
-    folder = mkdtempSync(join(tmpdir(), "metallb-certificates-"));
+    directory = mkdtempSync(join(tmpdir(), "metallb-certificates-"));
     authority = await makeCertificateAuthority(authorityWish);
   });
-  after(() => rmSync(folder, { recursive: true }));
+  after(() => rmSync(directory, { recursive: true }));
 
   /** Checks the certificate with another implementation, strictly by RFC 5280. */
   const verify = (root: KeyPair, leaf: KeyPair): string => {
-    writeFileSync(join(folder, "root"), root.cert);
-    writeFileSync(join(folder, "leaf"), leaf.cert);
+    writeFileSync(join(directory, "root"), root.cert);
+    writeFileSync(join(directory, "leaf"), leaf.cert);
     const words = ["verify", "-x509_strict", "-purpose", "sslserver", "-verify_hostname", name];
     const files = ["-CAfile", "root", "leaf"];
-    return execFileSync("openssl", [...words, ...files], { cwd: folder, stdio: "pipe" }).toString();
+    return execFileSync("openssl", [...words, ...files], {
+      cwd: directory,
+      stdio: "pipe",
+    }).toString();
   };
 
   it("WH-9, INS-29: the authority is cert of metallb for ten years, the server its DNS name for one", async () => {
@@ -60,14 +63,14 @@ describe("certificates", { skip: whyNot("openssl"), timeout: 60_000 }, () => {
 
   it("WH-9: signs with the RSA authority that MetalLB left in the secret, too", async () => {
     const openssl = (...words: string[]) =>
-      execFileSync("openssl", words, { cwd: folder, stdio: "pipe" });
+      execFileSync("openssl", words, { cwd: directory, stdio: "pipe" });
     const subject = ["-subj", "/O=metallb/CN=cert", "-days", "3650"];
     const key = ["-newkey", "rsa:2048", "-nodes", "-keyout", "ca.key"];
     const usage = ["-addext", "keyUsage=digitalSignature,keyEncipherment,keyCertSign"];
     openssl("req", "-x509", ...key, ...subject, ...usage, "-out", "ca.crt");
     // PKCS #1, as MetalLB writes it.
     openssl("rsa", "-in", "ca.key", "-traditional", "-out", "ca.key");
-    const read = (file: string) => readFileSync(join(folder, file), "utf8");
+    const read = (file: string) => readFileSync(join(directory, file), "utf8");
     const rsa = { cert: read("ca.crt"), key: read("ca.key") };
     assert.match(verify(rsa, await makeServerCertificate(rsa, wish)), /OK/);
   });
@@ -79,9 +82,9 @@ describe("certificates", { skip: whyNot("openssl"), timeout: 60_000 }, () => {
     const again = await makeServerCertificate(authority, wish);
     const number = ({ cert }: KeyPair) => new X509Certificate(cert).serialNumber;
     assert.notEqual(number(server), number(again));
-    writeFileSync(join(folder, "both"), other.cert + authority.cert);
-    writeFileSync(join(folder, "leaf"), server.cert);
-    const both = execFileSync("openssl", ["verify", "-CAfile", "both", "leaf"], { cwd: folder });
+    writeFileSync(join(directory, "both"), other.cert + authority.cert);
+    writeFileSync(join(directory, "leaf"), server.cert);
+    const both = execFileSync("openssl", ["verify", "-CAfile", "both", "leaf"], { cwd: directory });
     assert.match(both.toString(), /OK/);
   });
 

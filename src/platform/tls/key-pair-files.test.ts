@@ -36,7 +36,7 @@ class Reports {
 
 describe("files of a key pair", { timeout: 120_000 }, () => {
   let scratch: string;
-  let folder: string;
+  let directory: string;
   let first: KeyPair;
   let second: KeyPair;
   before(async () => {
@@ -47,26 +47,26 @@ describe("files of a key pair", { timeout: 120_000 }, () => {
   });
   after(() => rmSync(scratch, { recursive: true }));
   beforeEach(() => {
-    folder = mkdtempSync(join(scratch, "certs-"));
+    directory = mkdtempSync(join(scratch, "certs-"));
   });
 
-  /** Replaces the files like the kubelet: a new folder, and one symbolic link to it. */
+  /** Replaces the files like the kubelet: a new directory, and one symbolic link to it. */
   const mount = (pair: KeyPair, version: string): void => {
-    const data = join(folder, version);
+    const data = join(directory, version);
     mkdirSync(data);
     writeFileSync(join(data, "tls.crt"), pair.cert);
     writeFileSync(join(data, "tls.key"), pair.key);
-    symlinkSync(version, join(folder, "..data_tmp"));
-    renameSync(join(folder, "..data_tmp"), join(folder, "..data"));
+    symlinkSync(version, join(directory, "..data_tmp"));
+    renameSync(join(directory, "..data_tmp"), join(directory, "..data"));
     for (const name of ["tls.crt", "tls.key"]) {
-      rmSync(join(folder, name), { force: true });
-      symlinkSync(join("..data", name), join(folder, name));
+      rmSync(join(directory, name), { force: true });
+      symlinkSync(join("..data", name), join(directory, name));
     }
   };
 
   it("WH-10: waits for the files, and sees them replaced as the kubelet does", async () => {
     const reports = new Reports();
-    const following = followKeyPair(folder, reports);
+    const following = followKeyPair(directory, reports);
     assert.match(await reports.error(), /tls\.crt and tls\.key cannot be read \(ENOENT\)/);
     mount(first, "..1");
     assert.deepEqual(await reports.next(), first);
@@ -76,26 +76,26 @@ describe("files of a key pair", { timeout: 120_000 }, () => {
   });
 
   it("WH-10: a certificate without its key is no pair; the old one stays until there is another", async () => {
-    writeFileSync(join(folder, "tls.crt"), first.cert);
-    writeFileSync(join(folder, "tls.key"), first.key);
+    writeFileSync(join(directory, "tls.crt"), first.cert);
+    writeFileSync(join(directory, "tls.key"), first.key);
     const reports = new Reports();
-    const following = followKeyPair(folder, reports);
+    const following = followKeyPair(directory, reports);
     assert.deepEqual(await reports.next(), first);
-    writeFileSync(join(folder, "tls.crt"), second.cert);
+    writeFileSync(join(directory, "tls.crt"), second.cert);
     assert.match(await reports.error(), /tls\.key is not the key of tls\.crt/);
-    writeFileSync(join(folder, "tls.key"), second.key);
+    writeFileSync(join(directory, "tls.key"), second.key);
     assert.deepEqual(await reports.next(), second);
     following.stop();
   });
 
-  it("says what is wrong, with the folder, and never the key", () => {
-    writeFileSync(join(folder, "tls.crt"), "garbage");
-    writeFileSync(join(folder, "tls.key"), first.key);
-    const result = readKeyPair(folder);
+  it("says what is wrong, with the directory, and never the key", () => {
+    writeFileSync(join(directory, "tls.crt"), "garbage");
+    writeFileSync(join(directory, "tls.key"), first.key);
+    const result = readKeyPair(directory);
     assert.ok(!result.ok);
-    assert.ok(result.error.includes(folder));
+    assert.ok(result.error.includes(directory));
     assert.doesNotMatch(result.error, /PRIVATE/);
-    const nowhere = readKeyPair(join(folder, "nowhere"));
+    const nowhere = readKeyPair(join(directory, "nowhere"));
     assert.ok(!nowhere.ok && /ENOENT/.test(nowhere.error));
   });
 });

@@ -27,7 +27,7 @@ export const packetField = {
 export const TCX_NEXT = -1;
 /** `sll_pkttype` of packet(7): for another host. */
 export const PACKET_OTHERHOST = 3;
-/** Updates the checksum that some network cards deliver with a packet. */
+/** Updates the checksum that some NICs deliver with a packet. */
 export const recomputeChecksum = 1;
 
 export const ETH_P_ARP = 0x0806;

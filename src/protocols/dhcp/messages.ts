@@ -121,7 +121,7 @@ function encodeMessage(message: ClientMessage): Uint8Array {
   body.set([1, 1, 6]);
   new DataView(body.buffer).setUint32(offsets.xid, xid);
   if (type === "release") body.set(ipv4Bytes(address), offsets.ciaddr);
-  // No card listens to the identity, so the answer must be a broadcast.
+  // No NIC listens to the identity, so the answer must be a broadcast.
   else body[offsets.flags] = 0x80;
   body.set(macBytes(mac), offsets.chaddr);
   body.set([...cookie, ...options], offsets.cookie);
@@ -130,7 +130,7 @@ function encodeMessage(message: ClientMessage): Uint8Array {
 
 /**
  * Undefined if the frame is no answer to this transaction. Never throws. The UDP checksum is not checked: a server in a
- * virtual machine on the same host leaves it to a card that the frame never passes.
+ * virtual machine on the same host leaves it to a NIC that the frame never passes.
  */
 export function decodeServerFrame(
   frame: Uint8Array,

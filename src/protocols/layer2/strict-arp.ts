@@ -35,6 +35,6 @@ export function strictArpAdvice(
   const names = lax.join(", ");
   return (
     `${ipvsDevice} exists and arp_ignore is 0 on ${names}: this node's kernel answers ARP for every service address, ` +
-    "whoever announces it; set ipvs.strictARP: true in ConfigMap kube-system/kube-proxy and restart kube-proxy's pods"
+    "whichever node announces it; set ipvs.strictARP: true in ConfigMap kube-system/kube-proxy and restart kube-proxy's pods"
   );
 }

@@ -44,7 +44,7 @@ export function detourTable(family: Family, name: string): TableLayout {
     family,
     name,
     sets: { pods: { key: ["address", "protocol", "port", "number"], value: ["address", "port"] } },
-    // The first chain that translates an address decides. Those of kube-proxy have the priorities -100 and 100.
+    // The first chain that translates an address decides. kube-proxy's chains have the priorities -100 and 100.
     chains: {
       prerouting: { type: "nat", hook: "prerouting", priority: -110 },
       postrouting: { type: "nat", hook: "postrouting", priority: 110 },

@@ -342,7 +342,7 @@ export interface NeighborPath {
 }
 
 /**
- * The two chains that lead to a node. Those of a node without a path are empty, so a packet goes on to the next choice,
+ * The two chains that lead to a node. For a node without a path they are empty, so a packet goes on to the next choice,
  * and no chain of a Service changes when a node dies.
  */
 export function neighborRules(

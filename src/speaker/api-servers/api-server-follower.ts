@@ -27,7 +27,7 @@ export interface FollowerInput {
   isSynced: boolean;
   /** The nodes with a metallb-ts speaker. Undefined without gossip. */
   speakers: ReadonlySet<string> | undefined;
-  /** Those of them whose speaker is away. */
+  /** The nodes whose speaker is absent. */
   absent: ReadonlyMap<string, unknown>;
 }
 

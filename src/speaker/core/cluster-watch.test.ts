@@ -89,7 +89,7 @@ describe("cluster watch", () => {
     await server.close();
   });
 
-  it("INS-13 INS-14: with v0.9.5's rights the speaker falls back to Endpoints, until it may read slices", async () => {
+  it("INS-13 INS-14: with v0.9.5's permissions the speaker falls back to Endpoints, until it may read slices", async () => {
     let isForbidden = true;
     const gate = await forbidSlices(server.url, () => isForbidden);
     start(gate.url);
@@ -119,7 +119,7 @@ describe("cluster watch", () => {
     gate.close();
   });
 
-  it("INS-13: with rights on endpointslices it reads only those", async () => {
+  it("INS-13: with permissions on endpointslices it reads only those", async () => {
     await admin.create(
       { group: "discovery.k8s.io", version: "v1", plural: "endpointslices", namespace: "default" },
       {

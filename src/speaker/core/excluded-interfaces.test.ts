@@ -92,9 +92,9 @@ describe("excluded interfaces", () => {
   });
 
   it("INS-26: the error names the file, the entry, its value and the fix", () => {
-    const folder = mkdtempSync(join(tmpdir(), "excludel2-"));
+    const directory = mkdtempSync(join(tmpdir(), "excludel2-"));
     try {
-      const file = join(folder, "excludel2.yaml");
+      const file = join(directory, "excludel2.yaml");
       for (const [text, wanted] of [
         [fileWith(["^lo$", "eth(0"]), /announcedInterfacesToExclude\[1\].*"eth\(0"/],
         ["announcedInterfacesToExclude: [5]", /\[0\]: it must be a text/],
@@ -112,9 +112,9 @@ describe("excluded interfaces", () => {
           },
         );
       }
-      assert.throws(() => readExcludedInterfaces(folder), /EISDIR/);
+      assert.throws(() => readExcludedInterfaces(directory), /EISDIR/);
     } finally {
-      rmSync(folder, { recursive: true });
+      rmSync(directory, { recursive: true });
     }
   });
 });

@@ -1,5 +1,5 @@
 /**
- * A feature of the speaker is a folder whose `index.ts` exports one function. That function takes the features that it
+ * A feature of the speaker is a directory whose `index.ts` exports one function. That function takes the features that it
  * builds on, and returns the declaration below. Each speaker loads every `index.ts`, so a feature that can be off imports
  * the rest of its code in `open`.
  */
@@ -31,7 +31,7 @@ export type SpeakerEnvironment = Readonly<Record<string, string | undefined>>;
 export interface Feature<Flags extends FlagSpecs, Table, Prepared, Opened extends OpenFeature> {
   /** They are parsed and shown by `-h` also if the feature is off. */
   readonly flags?: Flags;
-  /** Those of `flags` that came with v0.16, and have no effect beside `--config`. */
+  /** The subset of `flags` that came with v0.16, and have no effect beside `--config`. */
   readonly modernFlags?: FlagSpecs;
   /** They are in the reference, and on `/metrics` once the feature has called `addMetrics`. */
   readonly metrics?: Table;

@@ -2,7 +2,7 @@
 import { clusterFlags } from "../../platform/kube/index.ts";
 import { type FlagSpecs, modernFlags, switchFlag, textFlag } from "../../platform/process/index.ts";
 
-/** Those of v0.16. */
+/** The flags of v0.16. */
 export const modernCoreFlags = {
   ...modernFlags,
   "ignore-exclude-lb": switchFlag("announce from nodes excluded by label too"),

@@ -43,7 +43,7 @@ export class InterfacePace {
     }
     this.#shown = shown;
     this.#order = all.map(({ index }) => index);
-    // Clients come by interfaces with an address. Those of pods have none on the node.
+    // Clients come by interfaces with an address. The interfaces of pods have none on the node.
     const { node = [], pod = [] } = Object.groupBy(waiting, (nic) =>
       hasAddress(nic) ? "node" : "pod",
     );

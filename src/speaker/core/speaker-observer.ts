@@ -11,7 +11,7 @@ import type { ClusterEvent } from "./cluster-watch.ts";
 
 /** The nodes that may announce, after each change (L2-57): those of members, and those of absent speakers (L2-230). */
 export interface RingMembers extends Required<Extract<SpeakerEvent, { kind: "members" }>> {
-  /** Those of `alive` that are metallb-ts speakers. */
+  /** The members of `alive` that are metallb-ts speakers. */
   readonly speakers: ReadonlySet<string>;
   /** MAC address -> node, for members that publish theirs. */
   readonly macs: ReadonlyMap<MacAddress, string>;

@@ -15,7 +15,7 @@ export interface SpeakerView {
   serviceOf(service: string): KnownService | undefined;
   /** Undefined if the Service has no address that speakers may announce. */
   announceable(service: string): AnnounceableService | undefined;
-  /** Those of this node. Includes Services that are being handed over, as clients may still come for them. */
+  /** The Services that this node announces. Includes Services that are being handed over, as clients may still come for them. */
   announcedServices(): readonly string[];
   configOfAllNodes(): Config | undefined;
   readonly endpoints: Pick<EndpointIndex, "hasPort" | "slicesOf" | "slicesOn">;

@@ -87,7 +87,7 @@ export function openForwarding(
   };
 }
 
-/** With the rights of v0.9.5 a speaker knows only Endpoints. Each of those counts for all ports. */
+/** With the permissions of v0.9.5 a speaker knows only Endpoints. Each of those counts for all ports. */
 function slicesIn(cluster: SpeakerView, service: string): readonly KnownSlice[] {
   const slices = cluster.endpoints.slicesOf(service);
   const found = slices.length === 0 ? cluster.announceable(service) : undefined;

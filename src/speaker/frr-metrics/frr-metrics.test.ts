@@ -25,7 +25,7 @@ const neighbors = {
 };
 
 describe("the exporter of FRR's metrics", { timeout: 60_000 }, () => {
-  let folder: string;
+  let directory: string;
   let api: Server;
   let exporter: LineProgram;
   let port: number;
@@ -36,7 +36,7 @@ describe("the exporter of FRR's metrics", { timeout: 60_000 }, () => {
       const text = typeof answer === "string" ? answer : JSON.stringify(answer);
       return `"${command}") echo '${text}';;`;
     });
-    const file = join(folder, "vtysh");
+    const file = join(directory, "vtysh");
     writeFileSync(file, `#!/bin/sh\ncase "$2" in\n${cases.join("\n")}\n*) exit 1;;\nesac\n`);
     chmodSync(file, 0o755);
   }
@@ -50,7 +50,7 @@ describe("the exporter of FRR's metrics", { timeout: 60_000 }, () => {
   }
 
   before(async () => {
-    folder = mkdtempSync(join(tmpdir(), "frr-metrics-"));
+    directory = mkdtempSync(join(tmpdir(), "frr-metrics-"));
     api = createServer((_, response) => {
       const status = { authenticated: true, user: { username: "prometheus" }, allowed: true };
       response.setHeader("content-type", "application/json");
@@ -58,7 +58,7 @@ describe("the exporter of FRR's metrics", { timeout: 60_000 }, () => {
     });
     api.listen(0, "127.0.0.1");
     await once(api, "listening");
-    const kubeconfig = join(folder, "kubeconfig");
+    const kubeconfig = join(directory, "kubeconfig");
     const server = `http://127.0.0.1:${(api.address() as AddressInfo).port}`;
     const named = (name: string, content: object) => [{ name: "one", [name]: content }];
     const config = {
@@ -70,14 +70,14 @@ describe("the exporter of FRR's metrics", { timeout: 60_000 }, () => {
     writeFileSync(kubeconfig, JSON.stringify(config));
     const words = ["frr-metrics", "--metrics-port=0", "--metrics-bind-address=127.0.0.1"];
     const program = [process.execPath, "src/cli/main.ts", ...words, `--kubeconfig=${kubeconfig}`];
-    const path = `${folder}:${process.env["PATH"]}`;
+    const path = `${directory}:${process.env["PATH"]}`;
     exporter = new LineProgram(program, { ...process.env, PATH: path });
     port = Number((await exporter.log.expect({ msg: /serving/ }))["port"]);
   });
   after(async () => {
     assert.equal(await exporter?.stop(), 0);
     api?.close();
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
 
   it("BGP-106, BGP-109: shows each neighbour of each VRF, and keeps to BGP where BFD fails", async () => {

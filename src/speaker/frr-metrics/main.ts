@@ -35,7 +35,7 @@ const flags = {
   "metrics-bind-address": textFlag("address of the pages", { fallback: "0.0.0.0" }),
   "metrics-path": textFlag("path of the metrics", { fallback: "/metrics" }),
   "tls-cert-file": textFlag("certificate, named tls.crt; empty: self-signed"),
-  "tls-private-key-file": textFlag("its key, named tls.key in the same folder"),
+  "tls-private-key-file": textFlag("its key, named tls.key in the same directory"),
   "tls-min-version": textFlag("VersionTLS12 or VersionTLS13 (the default)"),
   "tls-cipher-suites": textFlag("suites in IANA's names, comma separated, for TLS 1.2"),
   "tls-curve-preferences": textFlag("curve numbers, comma separated"),
@@ -98,20 +98,20 @@ function serve(
     port: values["metrics-port"],
     path: values["metrics-path"],
     tls: tls.options,
-    certDir: certificateFolder(values),
+    certDir: certificateDirectory(values),
     publicEndpoints: { "/livez": livenessPage(logger) },
   });
 }
 
-/** The folder of the certificate, which is read again when it changes. A mounted Secret has these names of files. */
-function certificateFolder(values: Flags): string {
+/** The directory of the certificate, which is read again when it changes. A mounted Secret has these names of files. */
+function certificateDirectory(values: Flags): string {
   const [certificate, key] = [values["tls-cert-file"], values["tls-private-key-file"]];
   if (certificate === "" && key === "") return "";
-  const folder = dirname(certificate);
+  const directory = dirname(certificate);
   const areNamed = basename(certificate) === "tls.crt" && basename(key) === "tls.key";
-  if (areNamed && dirname(key) === folder) return folder;
+  if (areNamed && dirname(key) === directory) return directory;
   const what = `--tls-cert-file=${certificate} --tls-private-key-file=${key}`;
-  throw new Error(`${what}: they must be tls.crt and tls.key in one folder`);
+  throw new Error(`${what}: they must be tls.crt and tls.key in one directory`);
 }
 
 /** Reads all values. If FRR does not answer a command, the others are shown all the same. */

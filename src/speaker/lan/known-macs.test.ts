@@ -32,7 +32,7 @@ describe("known MAC addresses", () => {
     assert.deepEqual(nodes(), [undefined, undefined, "a"]);
   });
 
-  it("go to another node with the network card", () => {
+  it("go to another node with the NIC", () => {
     const known = new KnownMacs();
     known.setMembers(reported({ a: [one, two], b: [] }));
     known.setMembers(reported({ a: [one], b: [two] }));

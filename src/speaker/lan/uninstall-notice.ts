@@ -1,6 +1,6 @@
 /**
  * Learns that the speakers are about to be removed, and are to take their lasting rules with them (FWD-8). A speaker that
- * stops cannot ask: by then it may have lost its rights.
+ * stops cannot ask: by then it may have lost its permissions.
  */
 import { type KubeObject, resourceOf } from "../../model/kube/index.ts";
 import { OptionalInformer } from "../../daemon/index.ts";

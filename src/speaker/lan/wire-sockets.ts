@@ -34,7 +34,7 @@ export interface FrameSocket {
 export interface WireSocketsOptions {
   readonly logger: Logger;
   readonly onSighting: (sighting: Sighting, on: AskingInterface) => void;
-  /** Frames that were not inspected: a flood, or too little processor time. */
+  /** Frames that were not inspected: a flood, or too little CPU time. */
   readonly onFlood: (on: AskingInterface, frames: number) => void;
   /** Default: a packet socket of the kernel. */
   readonly openSocket?: (options: PacketSocketOptions) => FrameSocket;

@@ -303,7 +303,7 @@ export class InterfaceResponders<On extends ArpInterface> {
     });
   }
 
-  /** Reasons are a flood, or too little processor time for this process. */
+  /** Reasons are a flood, or too little CPU time for this process. */
   #countNotRead(index: number, frames: number): void {
     this.#count(notRead, frames);
     const responder = this.#responders.get(index);
@@ -316,7 +316,7 @@ export class InterfaceResponders<On extends ArpInterface> {
       frames,
       msg:
         `more ${protocol.name} questions came than were read, some got no answer and will be asked again; see who ` +
-        "asks so much (tcpdump) and whether the container has enough processor time; a greater net.core.rmem_default may help",
+        "asks so much (tcpdump) and whether the container has enough CPU time; a greater net.core.rmem_default may help",
     });
   }
 

@@ -168,7 +168,7 @@ export class DeadNodeMarker implements NodeChecker {
       try {
         isDone = await this.#tryRestoring(node, run, hasMarked);
       } catch (error) {
-        // A speaker without the rights says so when it is to mark pods, and not for each member that joins.
+        // A speaker without the permissions says so when it is to mark pods, and not for each member that joins.
         if (hasStatus(error, 403) && !hasMarked) break;
         const msg = "the pods of a node that answers again cannot be restored, trying again";
         if (!hasFailed) this.#options.logger.warn({ op: "deadNode", node, error, msg });
@@ -270,7 +270,7 @@ export class DeadNodeMarker implements NodeChecker {
       if (slices > 0) logger.info({ op: "deadNode", node, slices, msg });
     } catch (error) {
       const fix = hasStatus(error, 403)
-        ? ": manifests/node-failover.yaml has the rights to be faster"
+        ? ": manifests/node-failover.yaml has the permissions to be faster"
         : "";
       const msg = `endpoints are left to the EndpointSlice controller${fix}`;
       logger.warn({ op: "deadNode", node, error, msg });

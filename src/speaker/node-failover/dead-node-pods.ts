@@ -99,7 +99,7 @@ async function podsOn(client: Client, node: string): Promise<readonly Pod[]> {
   return (await client.list<Pod>(allPods, { fieldSelector: `spec.nodeName=${node}` })).items;
 }
 
-/** The choice of each namespace by its name. A role from before the annotation may lack the right to read them. */
+/** The choice of each namespace by its name. A role from before the annotation may lack permission to read them. */
 async function readNamespaces({
   client,
   logger,

@@ -15,7 +15,7 @@ export function nodeFailover({ ring }: { readonly ring: Offering<RingOffer> }) {
       "node-failover": {
         kind: "bool",
         default: false,
-        usage: "take the pods of a dead node out of all Services at once; needs more rights",
+        usage: "take the pods of a dead node out of all Services at once; needs more permissions",
         env: "METALLB_NODE_FAILOVER",
       },
     },

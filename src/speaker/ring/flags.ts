@@ -8,7 +8,7 @@ import {
 } from "../../platform/process/index.ts";
 
 export const modernRingFlags = {
-  "ml-secret-key-path": textFlag("folder with the gossip secret in file secretkey", {
+  "ml-secret-key-path": textFlag("directory with the gossip secret in file secretkey", {
     env: "METALLB_ML_SECRET_KEY_PATH",
   }),
   "ml-wan-config": switchFlag("gossip timers for wide area networks"),

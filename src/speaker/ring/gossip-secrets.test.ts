@@ -10,20 +10,20 @@ import { KubeClient } from "../../platform/kube/index.ts";
 import { GossipSecrets } from "./gossip-secrets.ts";
 
 describe("the secrets of gossip in a cluster", { timeout: 120_000 }, () => {
-  it("ML-190: a speaker has the new key of its Secret, by its own rights, while the file has the former one", async (context) => {
+  it("ML-190: a speaker has the new key of its Secret, by its own permissions, while the file has the former one", async (context) => {
     const [former, next] = ["the former secret of the ring", "the next secret of the ring"];
     const namespace = "metallb-system";
     const cluster = await startMetallbCluster();
     const clientOf = (who: "speaker" | "controller"): KubeClient =>
       new KubeClient({ server: cluster.url, origin: "the test", token: () => cluster.tokens[who] });
     const [speaker, writer] = [clientOf("speaker"), clientOf("controller")];
-    const folder = mkdtempSync(join(tmpdir(), "gossip-secrets-"));
-    writeFileSync(join(folder, "secretkey"), former);
+    const directory = mkdtempSync(join(tmpdir(), "gossip-secrets-"));
+    writeFileSync(join(directory, "secretkey"), former);
     const secrets = new GossipSecrets({
       flags: {
         "ml-secret-key": "",
         "ml-extra-key": "",
-        "ml-secret-key-path": folder,
+        "ml-secret-key-path": directory,
         "ml-bindaddr": "",
       },
       isModern: true,
@@ -33,10 +33,10 @@ describe("the secrets of gossip in a cluster", { timeout: 120_000 }, () => {
       secrets.stop();
       await Promise.all([speaker.close(), writer.close()]);
       await cluster.close();
-      rmSync(folder, { recursive: true });
+      rmSync(directory, { recursive: true });
     });
     const spec = {
-      containers: [{ volumeMounts: [{ name: "key", mountPath: folder }] }],
+      containers: [{ volumeMounts: [{ name: "key", mountPath: directory }] }],
       volumes: [{ name: "key", secret: { secretName: "ring" } }],
     };
     const pod = { metadata: { name: "speaker" }, spec };

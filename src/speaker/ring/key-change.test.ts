@@ -20,24 +20,24 @@ const [former, next] = ["the former secret of the ring", "the next secret of the
 const root = mkdtempSync(join(tmpdir(), "key-change-"));
 after(() => rmSync(root, { recursive: true }));
 
-/** The secrets of a speaker with a mounted folder and a clock that the test sets. */
+/** The secrets of a speaker with a mounted directory and a clock that the test sets. */
 function mounted(secretkey: string) {
-  const folder = mkdtempSync(join(root, "secret-"));
+  const directory = mkdtempSync(join(root, "secret-"));
   const log: string[] = [];
   let nowMs = 0;
-  writeFileSync(join(folder, "secretkey"), secretkey);
+  writeFileSync(join(directory, "secretkey"), secretkey);
   const logger = createLogger({ form: "modern", level: "all", write: (line) => log.push(line) });
-  const flags = { ...unset, "ml-secret-key-path": folder };
+  const flags = { ...unset, "ml-secret-key-path": directory };
   const secrets = new GossipSecrets({ flags, logger, isModern: true, nowMs: () => nowMs });
   const pass = (ms: number): void => {
     nowMs += ms;
     secrets.read();
   };
   const write = (text: string, name = "secretkey"): void => {
-    writeFileSync(join(folder, name), text);
+    writeFileSync(join(directory, name), text);
     pass(1000);
   };
-  return { secrets, logger, log, folder, pass, write };
+  return { secrets, logger, log, directory, pass, write };
 }
 
 const unset = {
@@ -102,10 +102,10 @@ describe("the secrets of gossip", () => {
   });
 
   it("ML-190: a file that is empty or gone leaves the key in use, and says so once", () => {
-    const { secrets, write, pass, log, folder } = mounted(former);
+    const { secrets, write, pass, log, directory } = mounted(former);
     write("");
     pass(acceptFormerForMs);
-    rmSync(join(folder, "secretkey"));
+    rmSync(join(directory, "secretkey"));
     pass(acceptFormerForMs);
     assert.deepEqual(secrets.accepted, [former]);
     assert.equal(log.length, 2);
@@ -128,7 +128,7 @@ describe("the secrets of gossip", () => {
     assert.deepEqual(secrets.accepted, [next, former]);
   });
 
-  it("ML-190: the pod names the Secret that is mounted at the folder", () => {
+  it("ML-190: the pod names the Secret that is mounted at the directory", () => {
     const podWith = (secret: object) => ({
       metadata: { name: "speaker" },
       spec: {

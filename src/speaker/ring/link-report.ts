@@ -44,7 +44,7 @@ export class LinkReport {
   }
 
   /**
-   * MAC addresses of the answering interfaces, starting with those that can also send requests. Those of containers
+   * MAC addresses of the answering interfaces, starting with those that can also send requests. Container interfaces
    * come and go with pods, and each change is an event of the ring.
    */
   #publishMacs({ asking, arp, ndp }: InterfacePlan): void {

@@ -10,21 +10,21 @@ const unset = { "ml-secret-key": "", "ml-secret-key-path": "", "ml-bindaddr": "1
 const legacy = (text: string) => readMemberlistSecret({ ...unset, "ml-secret-key": text }, false);
 
 describe("memberlist secret", () => {
-  let folder: string;
+  let directory: string;
   before(() => {
-    folder = mkdtempSync(join(tmpdir(), "memberlist-secret-"));
+    directory = mkdtempSync(join(tmpdir(), "memberlist-secret-"));
   });
-  after(() => rmSync(folder, { recursive: true }));
+  after(() => rmSync(directory, { recursive: true }));
   const modern = (text: string) => {
-    writeFileSync(join(folder, "secretkey"), text);
-    return readMemberlistSecret({ ...unset, "ml-secret-key-path": folder }, true);
+    writeFileSync(join(directory, "secretkey"), text);
+    return readMemberlistSecret({ ...unset, "ml-secret-key-path": directory }, true);
   };
 
   it("ML-53: v0.9.5 reads it from a variable, v0.16 from a mounted file, and each ignores the other source", () => {
     const both = {
       ...unset,
       "ml-secret-key": "the text of the variable",
-      "ml-secret-key-path": folder,
+      "ml-secret-key-path": directory,
     };
     assert.equal(modern("the text of the file\n").secret, "the text of the file\n");
     assert.equal(readMemberlistSecret(both, true).secret, "the text of the file\n");
@@ -60,7 +60,7 @@ describe("memberlist secret", () => {
 
   it("ML-53: a file that cannot be read stops the speaker with status 1, and says which", async () => {
     const reported: string[] = [];
-    const nowhere = join(folder, "nowhere");
+    const nowhere = join(directory, "nowhere");
     const env = { METALLB_NODE_NAME: "n1", METALLB_ML_SECRET_KEY_PATH: nowhere };
     const write = (text: string): void => void reported.push(text);
     assert.equal(await runSpeaker([], env, { out: write, err: write }), 1);

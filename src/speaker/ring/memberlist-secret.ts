@@ -20,30 +20,30 @@ export interface MemberlistSecret {
 }
 
 /**
- * v0.9.5 passes the text itself, v0.16 a mounted folder (INS-32). Throws if the file cannot be read. A secret that
+ * v0.9.5 passes the text itself, v0.16 a mounted directory (INS-32). Throws if the file cannot be read. A secret that
  * gossip would not use causes no warning.
  */
 export function readMemberlistSecret(
   flags: Omit<SecretFlags, "ml-extra-key">,
   isModern: boolean,
 ): MemberlistSecret {
-  const folder = flags["ml-secret-key-path"];
+  const directory = flags["ml-secret-key-path"];
   if (!isModern) return judged(flags["ml-secret-key"], "METALLB_ML_SECRET_KEY");
-  if (folder === "" && flags["ml-bindaddr"] === "") return { secret: "" };
-  return judged(readSecretFile(folder), "METALLB_ML_SECRET_KEY_PATH");
+  if (directory === "" && flags["ml-bindaddr"] === "") return { secret: "" };
+  return judged(readSecretFile(directory), "METALLB_ML_SECRET_KEY_PATH");
 }
 
 /** The second secret that gossip accepts while the key changes (ML-193); empty if there is none. Throws as above. */
 export function readExtraSecret(flags: SecretFlags, isModern: boolean): string {
-  const folder = flags["ml-secret-key-path"];
-  const isMounted = isModern && folder !== "" && existsSync(join(folder, "extrakey"));
-  return isMounted ? readSecretFile(folder, "extrakey") : flags["ml-extra-key"];
+  const directory = flags["ml-secret-key-path"];
+  const isMounted = isModern && directory !== "" && existsSync(join(directory, "extrakey"));
+  return isMounted ? readSecretFile(directory, "extrakey") : flags["ml-extra-key"];
 }
 
-/** The Secret that the pod mounts at the folder. Undefined if there is none, or if its keys have other names there. */
-export function mountedSecretName({ spec }: KubePod, folder: string): string | undefined {
+/** The Secret that the pod mounts at the directory. Undefined if there is none, or if its keys have other names there. */
+export function mountedSecretName({ spec }: KubePod, directory: string): string | undefined {
   const mounts = spec?.containers?.flatMap(({ volumeMounts }) => volumeMounts ?? []);
-  const mount = mounts?.find(({ mountPath }) => resolve(mountPath) === resolve(folder));
+  const mount = mounts?.find(({ mountPath }) => resolve(mountPath) === resolve(directory));
   const secret = spec?.volumes?.find(({ name }) => name === mount?.name)?.secret;
   return secret?.items === undefined ? secret?.secretName : undefined;
 }
@@ -62,9 +62,9 @@ function judged(secret: string, source: string): MemberlistSecret {
   return { secret, weakness };
 }
 
-function readSecretFile(folder: string, name = "secretkey"): string {
-  if (folder === "") return "";
-  const file = join(folder, name);
+function readSecretFile(directory: string, name = "secretkey"): string {
+  if (directory === "") return "";
+  const file = join(directory, name);
   try {
     return readFileSync(file, "utf8");
   } catch (error) {

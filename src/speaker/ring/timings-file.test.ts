@@ -63,9 +63,9 @@ describe("the file with memberlist's timings", () => {
   });
 
   it("may begin with the mark that editors of Windows leave", () => {
-    const folder = mkdtempSync(join(tmpdir(), "timings-"));
-    after(() => rmSync(folder, { recursive: true }));
-    const file = join(folder, "config.json");
+    const directory = mkdtempSync(join(tmpdir(), "timings-"));
+    after(() => rmSync(directory, { recursive: true }));
+    const file = join(directory, "config.json");
     writeFileSync(file, `\ufeff${JSON.stringify(complete)}`);
     assert.deepEqual(readTimingsFile(file), lanTimings);
   });

@@ -5,7 +5,7 @@ import type { Report } from "../core/reporter.ts";
 
 /**
  * The fix moves the address, and with it the check to another speaker, which knows of no problem. So the speaker that has
- * reported the problem follows its cause, whoever checks the address by then.
+ * reported the problem follows its cause, even if another speaker checks the address by then.
  */
 export class OutsideOwners {
   readonly #check: Pick<WireCheck, "assignments" | "networks" | "resultOf">;

@@ -35,7 +35,7 @@ export class Exabgp extends Router {
   /** Each `neighbor` of the configuration must report to the process `recorder`. */
   async startBgp(configuration: string): Promise<void> {
     const settings = [
-      // It gives up no rights: they are root's in a namespace of the test.
+      // It gives up no permissions: they are root's in a namespace of the test.
       "exabgp_daemon_user=root",
       "exabgp_api_cli=false",
       "exabgp_api_ack=false",

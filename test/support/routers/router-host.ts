@@ -9,12 +9,12 @@ import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { LineProgram } from "../line-program.ts";
 
 const setUp = `root=$1
-for folder in /run /var/run /var/tmp /var/lib/frr /etc/frr; do
-  [ -z "$root" ] || mkdir -p "$root$folder"
-  [ -L "$root$folder" ] || [ ! -d "$root$folder" ] || mount -t tmpfs none "$root$folder"
+for directory in /run /var/run /var/tmp /var/lib/frr /etc/frr; do
+  [ -z "$root" ] || mkdir -p "$root$directory"
+  [ -L "$root$directory" ] || [ ! -d "$root$directory" ] || mount -t tmpfs none "$root$directory"
 done
 mkdir -p -m 777 "$root/run/frr" "$root/var/run/frr"
-[ -z "$root" ] || for folder in /dev /proc; do mkdir -p "$root$folder"; mount --rbind $folder "$root$folder"; done
+[ -z "$root" ] || for directory in /dev /proc; do mkdir -p "$root$directory"; mount --rbind $directory "$root$directory"; done
 exec chroot "$root/" sh`;
 
 const quoted = (word: string): string => `'${word.replaceAll("'", `'\\''`)}'`;
@@ -36,7 +36,7 @@ export class RouterHost {
     this.#shell = shell;
   }
 
-  /** `root`: the folder with the router's programs and all that they load; empty for those that are installed. */
+  /** `root`: the directory with the router's programs and all that they load; empty for those that are installed. */
   static async start(launcher: readonly string[], root: string): Promise<RouterHost> {
     const unshare = ["unshare", "--mount", "--pid", "--fork", "--kill-child"];
     const host = new RouterHost(

@@ -69,7 +69,7 @@ describe("the address of the API servers", () => {
     );
   });
 
-  it("DOC-39: names the right if no speaker has written the endpoints", () => {
+  it("DOC-39: names the permission if no speaker has written the endpoints", () => {
     const { world, slice } = withAddress();
     remove(world, slice);
     assert.match(found(world).join("\n"), /^DOC-39 .*api-server-address.yaml.*$/);

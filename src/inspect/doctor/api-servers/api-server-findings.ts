@@ -1,5 +1,5 @@
 /** Faults of a Service that is the address of the API servers (CP-7). */
-import { type ApiServer, writeRightFix } from "../../../announce/api-servers/index.ts";
+import { type ApiServer, writePermissionFix } from "../../../announce/api-servers/index.ts";
 import { isShared } from "../../../announce/election/index.ts";
 import { asksForApiServers } from "../../../model/config/index.ts";
 import { type ServiceView, viewService } from "../../../model/kube/index.ts";
@@ -97,7 +97,7 @@ function notFollowed({ cluster, service: { key, namespace, name } }: Subject): S
     ...aboutService(key),
     evidence: `it has no EndpointSlice of the speakers, and Kubernetes lists ${apiServersOf(cluster.view).length} API servers`,
     message: "no speaker has written the API servers into its endpoints",
-    fix: `${writeRightFix}; if that is done, the events name the cause: ${events}`,
+    fix: `${writePermissionFix}; if that is done, the events name the cause: ${events}`,
   };
 }
 

@@ -50,9 +50,9 @@ export class BuildFiles {
     return this.read(file);
   }
 
-  kustomizationIn(folder: string): ManifestFile | undefined {
+  kustomizationIn(directory: string): ManifestFile | undefined {
     for (const name of kustomizationNames) {
-      const file = this.tree.file(joinPath(folder, name));
+      const file = this.tree.file(joinPath(directory, name));
       if (file !== undefined && isKustomization({ ...file, name })) return file;
     }
     return undefined;

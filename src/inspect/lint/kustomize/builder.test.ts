@@ -5,10 +5,10 @@ import {
   advertisement,
   filesOf,
   kustomization,
-  lintFolder,
+  lintDirectory,
   objectText,
   pool,
-  type Folder,
+  type Directory,
 } from "../../../../test/support/repository-files.ts";
 import type { Json } from "../../../base/index.ts";
 import { fieldAt } from "../manifest.ts";
@@ -23,7 +23,7 @@ const base = {
     objectText("v1", "Service", "name: web, labels: {tier: front}", ports),
 };
 /** Its own fields begin in line 2. */
-const overlay = (lines: string, more: Folder = {}): Folder => ({
+const overlay = (lines: string, more: Directory = {}): Directory => ({
   ...base,
   "site/kustomization.yaml": kustomization("resources: [../base]", lines),
   ...more,
@@ -31,12 +31,12 @@ const overlay = (lines: string, more: Folder = {}): Folder => ({
 const patchOf = (spec: string): string => pool("").replace(/spec.*/, spec);
 const operations = (list: string): string =>
   `patches: [{target: {kind: IPAddressPool}, patch: '[${list}]'}]`;
-const found = (folder: Folder): readonly string[] => lintFolder(folder).found;
+const found = (directory: Directory): readonly string[] => lintDirectory(directory).found;
 
 /** The field `Kind.key.key` of the built objects. */
-function built(folder: Folder, field: string): Json | undefined {
+function built(directory: Directory, field: string): Json | undefined {
   const [kind, ...keys] = field.split(".");
-  const { clusters, findings } = readRepository(filesOf(folder));
+  const { clusters, findings } = readRepository(filesOf(directory));
   assert.deepEqual([findings, clusters.length], [[], 1]);
   return fieldAt(
     clusters[0]?.manifests.find((manifest) => manifest.kind === kind)?.object,
@@ -51,7 +51,7 @@ replacements: [{source: {kind: ConfigMap, ${source}}, targets: [{select: {kind: 
 
 const rows: readonly (readonly [
   what: string,
-  folder: Folder,
+  directory: Directory,
   field: string,
   value: Json | undefined,
 ])[] = [
@@ -213,8 +213,8 @@ const rows: readonly (readonly [
 ];
 
 describe("a build", () => {
-  for (const [what, folder, field, value] of rows) {
-    it(`REPO-6: has ${what}`, () => assert.deepEqual(built(folder, field), value));
+  for (const [what, directory, field, value] of rows) {
+    it(`REPO-6: has ${what}`, () => assert.deepEqual(built(directory, field), value));
   }
 
   it("REPO-6: shows a finding where its value was written", () => {
@@ -229,8 +229,8 @@ describe("a build", () => {
     ]);
     const inline =
       "patches:\n- target: {name: lan}\n  patch: |\n    - op: add\n      path: /spec/addresses/0\n      value: x";
-    const folder = overlay(inline, { "base/a.yaml": pool("10.0.0.1") });
-    assert.deepEqual(found(folder), [
+    const directory = overlay(inline, { "base/a.yaml": pool("10.0.0.1") });
+    assert.deepEqual(found(directory), [
       "error CFG-10 site/kustomization.yaml:7",
       "error CFG-10 base/a.yaml:5",
     ]);
@@ -249,11 +249,11 @@ describe("a build", () => {
   it("REPO-6, LC-8: shows a fault of a generated ConfigMap in its file", () => {
     const generator =
       "configMapGenerator: [{name: config, files: [config=c.yaml], options: {disableNameSuffixHash: true}}]";
-    const folder = {
+    const directory = {
       "kustomization.yaml": kustomization("namespace: lb", generator),
       "c.yaml": "address-pools:\n- name: a\n  protocol: layer2\n  addresses: [x]\n",
     };
-    assert.deepEqual(found(folder), ["error LC-8 c.yaml:4"]);
+    assert.deepEqual(found(directory), ["error LC-8 c.yaml:4"]);
   });
 
   it("REPO-6, CFG-23: knows that the name of a generated Secret has a hash", () => {
@@ -273,7 +273,7 @@ describe("a build", () => {
   });
 
   it("REPO-6: names what it cannot build, without the secrets of an address", () => {
-    const { found, notes } = lintFolder({
+    const { found, notes } = lintDirectory({
       "kustomization.yaml": kustomization(
         "resources: ['https://me:hunter2@git.example/lb?token=hunter2']",
         "helmCharts: [{name: metallb}]\ngenerators: [g.yaml]\npatches: [{path: p.yaml}]",
@@ -289,7 +289,7 @@ describe("a build", () => {
   });
 
   it("REPO-6: does not count files that it does not name, unless it has no configuration", () => {
-    const { found: warnings, notes } = lintFolder({ ...base, "base/old.yaml": pool("x") });
+    const { found: warnings, notes } = lintDirectory({ ...base, "base/old.yaml": pool("x") });
     assert.deepEqual(warnings, ["warning CFG-10 base/old.yaml:5"]);
     assert.match(notes, /not applied.*base\/old\.yaml/);
     assert.deepEqual(found({ "kustomization.yaml": "resources: []", "a.yaml": pool("x") }), [
@@ -336,12 +336,12 @@ describe("a build that fails", () => {
   });
 
   it("REPO-7: is a warning for another product", () => {
-    const folder = { ...base, "shop/kustomization.yaml": "resources: [gone.yaml]" };
-    assert.deepEqual(found(folder), ["warning REPO-7 shop/kustomization.yaml:1"]);
+    const directory = { ...base, "shop/kustomization.yaml": "resources: [gone.yaml]" };
+    assert.deepEqual(found(directory), ["warning REPO-7 shop/kustomization.yaml:1"]);
   });
 
   it("REPO-7: ends at the limits of depth and size", () => {
-    const chain = (count: number, entries: (next: string) => string): Folder => {
+    const chain = (count: number, entries: (next: string) => string): Directory => {
       const levels = Array.from({ length: count }, (_, at) => [
         `${at}/kustomization.yaml`,
         `resources: [${entries(at + 1 < count ? `../${at + 1}` : "../a.yaml")}]`,

@@ -1,7 +1,7 @@
 /** Builds kustomizations from local files, as `kustomize build` does for the fields that the checks read (REPO-6). */
 import { quoted } from "../../../model/kube/index.ts";
 import { isChecked, type ManifestFile } from "../manifest.ts";
-import { folderOf, joinPath } from "../repository/file-tree.ts";
+import { directoryOf, joinPath } from "../repository/file-tree.ts";
 import { looksOurs } from "../text-findings.ts";
 import type { BuildFiles } from "./build-files.ts";
 import { generate } from "./generators.ts";
@@ -65,7 +65,7 @@ export class Builder {
   readonly #built = new Map<ManifestFile, Built>();
   /** The kustomizations that are being built, the outermost first. */
   readonly #open: ManifestFile[] = [];
-  /** Those of them that include themselves, with the layers that close the circles. */
+  /** The kustomizations that include themselves, with the layers that close the circles. */
   readonly #circles = new Map<ManifestFile, Layer>();
   #stepsLeft = maxSteps;
 
@@ -86,7 +86,7 @@ export class Builder {
     if (this.#open.length >= maxDepth)
       throw new BuildLimitError(`more than ${maxDepth} kustomizations include each other`);
     this.spend(2000 + 10 * file.text.length);
-    const layer = new Layer(this.#files, folderOf(file.name), this.spend);
+    const layer = new Layer(this.#files, directoryOf(file.name), this.spend);
     const spec = layer.fieldsOf(file, base !== undefined);
     this.#open.push(file);
     try {
@@ -105,8 +105,8 @@ export class Builder {
   }
 
   /** Applies the fields of a kustomization that an application of Flux or Argo CD has. */
-  customize(base: Built, spec: Traced, folder: string): Built {
-    const layer = new Layer(this.#files, folder, this.spend);
+  customize(base: Built, spec: Traced, directory: string): Built {
+    const layer = new Layer(this.#files, directory, this.spend);
     const built = this.#apply(spec, base, layer);
     layer.close(() => hasConfiguration(built.resources));
     return built;
@@ -127,9 +127,9 @@ export class Builder {
   #seemsOurs({ name, text, isFound, isAtTop }: ManifestFile): boolean {
     if (!isFound || isAtTop || /metal-?lb/i.test(text)) return true;
     const { tree } = this.#files;
-    const beside = (tree.names(folderOf(name)) ?? []).filter((name) => /\.ya?ml$/.test(name));
+    const beside = (tree.names(directoryOf(name)) ?? []).filter((name) => /\.ya?ml$/.test(name));
     return beside.some((sibling) =>
-      looksOurs(tree.file(joinPath(folderOf(name), sibling))?.text ?? ""),
+      looksOurs(tree.file(joinPath(directoryOf(name), sibling))?.text ?? ""),
     );
   }
 
@@ -185,7 +185,7 @@ export class Builder {
     const seen = new Set<string>();
     let count = base.resources.length;
     const parts = entries.map((at) => {
-      const file = this.#files.tree.file(joinPath(layer.folder, textAt(at)));
+      const file = this.#files.tree.file(joinPath(layer.directory, textAt(at)));
       const part = (file ? this.objectsOf(file) : this.#include(at, layer)) ?? nothingBuilt;
       if (layer.awaits(at)) layer.awaited.push(textAt(at));
       count += part.resources.length;
@@ -200,12 +200,12 @@ export class Builder {
     return joinBuilt([base, ...parts]);
   }
 
-  /** Builds the folder that the entry names. */
+  /** Builds the directory that the entry names. */
   #include(entry: Traced, layer: Layer, base?: Built): Built | undefined {
-    const file = this.#files.kustomizationIn(joinPath(layer.folder, textAt(entry)));
+    const file = this.#files.kustomizationIn(joinPath(layer.directory, textAt(entry)));
     if (file === undefined) layer.absent(entry);
     else if (this.#open.includes(file)) {
-      const circle = this.#circles.get(file) ?? new Layer(this.#files, layer.folder, this.spend);
+      const circle = this.#circles.get(file) ?? new Layer(this.#files, layer.directory, this.spend);
       const message = `${quoted(textAt(entry))} leads in a cycle back to ${file.name}`;
       circle.fault({ at: entry, message, fix: "remove the entry" });
       this.#circles.set(file, circle);
@@ -217,7 +217,7 @@ export class Builder {
     return undefined;
   }
 
-  /** The configurations of plugins are in a text, a file, or a folder that is built. */
+  /** The configurations of plugins are in a text, a file, or a directory that is built. */
   #plugins(entry: Traced, layer: Layer): readonly Traced[] {
     if (textAt(entry).includes("\n")) return layer.documentsOf(entry);
     if (layer.file(textAt(entry)) !== undefined) return layer.documentsIn(entry);

@@ -38,7 +38,7 @@ export function hasConfiguration(resources: Resources): boolean {
 }
 
 export class Layer implements StepContext {
-  readonly folder: string;
+  readonly directory: string;
   readonly spend: (steps: number) => void;
   /** Some objects are missing, because a part could not be built. */
   isPartial = false;
@@ -49,14 +49,14 @@ export class Layer implements StepContext {
   readonly #files: BuildFiles;
   readonly #faults: { readonly finding: LintFinding; readonly kind?: string | undefined }[] = [];
 
-  constructor(files: BuildFiles, folder: string, spend: (steps: number) => void) {
+  constructor(files: BuildFiles, directory: string, spend: (steps: number) => void) {
     this.#files = files;
-    this.folder = folder;
+    this.directory = directory;
     this.spend = spend;
   }
 
   file(path: string): ManifestFile | undefined {
-    const file = this.#files.tree.file(joinPath(this.folder, path));
+    const file = this.#files.tree.file(joinPath(this.directory, path));
     if (file !== undefined) this.#files.inputs.add(file);
     return file;
   }
@@ -130,7 +130,7 @@ export class Layer implements StepContext {
     const absence: Absence =
       path.startsWith("/") || variableIn(path) !== undefined
         ? { cause: "generated", sign: "or lies elsewhere" }
-        : absenceOf({ folder: this.folder, path, named: this.#named }, tree);
+        : absenceOf({ directory: this.directory, path, named: this.#named }, tree);
     this.#absences.set(path, absence);
     // A template is not applied as it is, so its placeholders are no faults.
     const template = "template" in absence ? tree.file(absence.template ?? "") : undefined;
@@ -141,7 +141,7 @@ export class Layer implements StepContext {
   #refuse(at: Traced, path: string, meant: string | undefined): void {
     this.fault({
       at,
-      message: `${quoted(path)} is no file, and no folder with a kustomization`,
+      message: `${quoted(path)} is no file, and no directory with a kustomization`,
       fix: meant === undefined ? "correct the path, or add what it names" : `write ${meant}`,
     });
     this.isPartial = true;
@@ -174,7 +174,7 @@ export class Layer implements StepContext {
       } else fields.set(near, at);
     }
     for (const text of textsIn(spec.json))
-      this.#named.add(joinPath(this.folder, text.replace(/^[\w.-]+=/, "")));
+      this.#named.add(joinPath(this.directory, text.replace(/^[\w.-]+=/, "")));
     this.#checkKind(fields.get("kind") ?? valued(spec, ""), isComponent);
     return withFields(spec, fields);
   }

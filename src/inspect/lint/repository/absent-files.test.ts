@@ -5,18 +5,18 @@ import {
   advertisement,
   filesOf,
   kustomization,
-  lintFolder,
+  lintDirectory,
   objectText,
   pool,
-  type Folder,
+  type Directory,
 } from "../../../../test/support/repository-files.ts";
 import { lintDocuments } from "../lint-documents.ts";
 import { treeOf } from "./file-tree.ts";
 import { anyName, isIgnoredBy } from "./absent-files.ts";
 
 /** As on disk, only YAML files are given, and the others can be read. */
-function lint(folder: Folder): { found: string[]; notes: string } {
-  const files = filesOf(folder);
+function lint(directory: Directory): { found: string[]; notes: string } {
+  const files = filesOf(directory);
   const given = files.filter(({ name }) => name.endsWith(".yaml"));
   const options = { bgpType: undefined, namespace: undefined };
   const { findings, notes = [] } = lintDocuments(given, options, treeOf(files));
@@ -24,7 +24,7 @@ function lint(folder: Folder): { found: string[]; notes: string } {
   return { found, notes: notes.join("\n") };
 }
 
-const site = (lines: string, objects = pool("10.0.0.0/24") + advertisement()): Folder => ({
+const site = (lines: string, objects = pool("10.0.0.0/24") + advertisement()): Directory => ({
   "lb/kustomization.yaml": kustomization("namespace: metallb-system", lines),
   "lb/main.yaml": objects,
 });
@@ -32,7 +32,7 @@ const peer = (fields: string): string =>
   objectText("metallb.io/v1beta2", "BGPPeer", "name: tor", `spec: {peerASN: 2, ${fields}}`);
 
 describe("a path of a kustomization that is absent", () => {
-  const signs: [sign: string, files: Folder][] = [
+  const signs: [sign: string, files: Directory][] = [
     ["as git ignores it", { ".gitignore": "lb/extra.yaml\n" }],
     ["as git ignores it", { "lb/.gitignore": "ex*\n" }],
     ["from lb/extra.yaml.j2", { "lb/extra.yaml.j2": "" }],
@@ -68,7 +68,7 @@ describe("a path of a kustomization that is absent", () => {
     "secretGenerator: [{name: a, files: [PATH]}]",
   ];
   for (const field of [...fields, ...inputs]) {
-    const naming = (path: string): Folder =>
+    const naming = (path: string): Directory =>
       site(`resources: [main.yaml]\n${field.replace("PATH", path)}`);
 
     it(`REPO-10: does not fail in ${field}, and is named`, () => {
@@ -144,8 +144,8 @@ describe("a path of a kustomization that is absent", () => {
 
 describe("what an absent file may settle", () => {
   const ignored = { ".gitignore": "later*\n" };
-  const codes = (folder: Folder): string[] =>
-    lint({ ...folder, ...ignored }).found.map((line) => line.split(":")[0] ?? "");
+  const codes = (directory: Directory): string[] =>
+    lint({ ...directory, ...ignored }).found.map((line) => line.split(":")[0] ?? "");
 
   it("REPO-10: objects that others need are a note, unless the file is one of Secrets", () => {
     const objects =
@@ -184,7 +184,7 @@ describe("what an absent file may settle", () => {
     assert.deepEqual(patched(pool("PLACEHOLDER"), ", target: {kind: BGPPeer}"), ["error CFG-10"]);
   });
 
-  const replacing = (generator: string, kind = "ConfigMap", options = ""): Folder =>
+  const replacing = (generator: string, kind = "ConfigMap", options = ""): Directory =>
     site(
       `resources: [main.yaml]\n${generator}
 replacements:
@@ -197,14 +197,14 @@ replacements:
 
   it("REPO-10: a value that a replacement takes from an absent file is not checked", () => {
     const env = "configMapGenerator: [{name: vars, envs: [.env]}]";
-    for (const folder of [
+    for (const directory of [
       replacing(env),
       replacing(env, "ConfigMap", ", options: {delimiter: '-', index: 1}"),
       replacing("configMapGenerator: [{name: vars, files: [range, asn]}]"),
       replacing("secretGenerator: [{name: vars, envs: [.env]}]", "Secret"),
       replacing("bases: [later.yaml]"),
     ]) {
-      const { found, notes } = lint({ ...folder, ...ignored });
+      const { found, notes } = lint({ ...directory, ...ignored });
       assert.deepEqual(found, []);
       assert.match(notes, /no value for it: .*\$\{(?:range|SECRET)\} in lb\/kustomization\.yaml/);
     }
@@ -223,16 +223,16 @@ replacements:
   });
 
   it("REPO-7: a key that a present file lacks is an error", () => {
-    const folder = replacing("configMapGenerator: [{name: vars, envs: [.env]}]");
-    assert.deepEqual(codes({ ...folder, "lb/.env": "range=10.0.0.0/24\nasn=1\n" }), []);
+    const directory = replacing("configMapGenerator: [{name: vars, envs: [.env]}]");
+    assert.deepEqual(codes({ ...directory, "lb/.env": "range=10.0.0.0/24\nasn=1\n" }), []);
     assert.ok(
-      codes({ ...folder, "lb/.env": "rnage=10.0.0.0/24\nasn=1\n" }).includes("error REPO-7"),
+      codes({ ...directory, "lb/.env": "rnage=10.0.0.0/24\nasn=1\n" }).includes("error REPO-7"),
     );
   });
 
   it("REPO-5: the marks of scripts are placeholders", () => {
     for (const mark of ["__RANGE__", "@RANGE@", "%%RANGE%%", "<RANGE>", "$(range)", "#{Range}"]) {
-      const { found, notes } = lintFolder({ "a.yaml": pool(`"${mark}"`) + advertisement() });
+      const { found, notes } = lintDirectory({ "a.yaml": pool(`"${mark}"`) + advertisement() });
       assert.deepEqual([found, notes.includes(`no value for it: ${mark}`)], [[], true], mark);
     }
   });

@@ -1,6 +1,6 @@
 /** Tells why a path that a kustomization names is not in the repository: a mistake, or a file that is made later (REPO-10). */
 import { nearestName } from "../../../model/config/index.ts";
-import { folderOf, joinPath, segmentsOf, type FileTree } from "./file-tree.ts";
+import { directoryOf, joinPath, segmentsOf, type FileTree } from "./file-tree.ts";
 
 export type Absence =
   | { readonly cause: "mistake"; readonly meant?: string }
@@ -10,7 +10,7 @@ export type Absence =
 
 export interface AbsentPath {
   /** The directory of the kustomization. */
-  readonly folder: string;
+  readonly directory: string;
   /** As the kustomization has it. */
   readonly path: string;
   /** All paths that the kustomization names, from the top of the tree. None of these is what a wrong one means. */
@@ -18,7 +18,7 @@ export interface AbsentPath {
 }
 
 export function absenceOf(absent: AbsentPath, tree: FileTree): Absence {
-  const path = joinPath(absent.folder, absent.path);
+  const path = joinPath(absent.directory, absent.path);
   const inside = tree.names(path);
   const wanted = inside === undefined ? path : joinPath(path, "kustomization.yaml");
   const template = templateOf(wanted, tree);
@@ -26,7 +26,7 @@ export function absenceOf(absent: AbsentPath, tree: FileTree): Absence {
   const meant = inside === undefined ? meantPath(absent, tree) : undefined;
   // `*.env` covers a misspelt name too, but then it also covers the right one.
   const isOnlyThisIgnored =
-    isIgnored(wanted, tree) && !(meant && isIgnored(joinPath(absent.folder, meant), tree));
+    isIgnored(wanted, tree) && !(meant && isIgnored(joinPath(absent.directory, meant), tree));
   if (isOnlyThisIgnored) return { cause: "generated", sign: "as git ignores it" };
   const script = scriptThatWrites(wanted, tree);
   if (script !== undefined) return { cause: "generated", sign: `by ${script}` };
@@ -48,36 +48,36 @@ function templateOf(path: string, tree: FileTree): string | undefined {
   const stem = (words: readonly string[]): string =>
     words.filter((word) => !/^ya?ml$/.test(word)).join(" ");
   const wanted = stem(wordsOf(nameOf(path)));
-  const found = tree.names(folderOf(path))?.find((name) => {
+  const found = tree.names(directoryOf(path))?.find((name) => {
     const words = wordsOf(name);
     const rest = words.filter((word) => !templateWord.test(word));
     return rest.length < words.length && stem(rest) === wanted;
   });
-  return found && joinPath(folderOf(path), found);
+  return found && joinPath(directoryOf(path), found);
 }
 
 /** An existing path that differs by a slip in one name, or by one level. */
-function meantPath({ folder, path, named }: AbsentPath, tree: FileTree): string | undefined {
+function meantPath({ directory, path, named }: AbsentPath, tree: FileTree): string | undefined {
   const exists = (relative: string): boolean => {
-    const whole = joinPath(folder, relative);
+    const whole = joinPath(directory, relative);
     return (
       tree.names(whole) !== undefined ||
-      tree.names(folderOf(whole))?.includes(nameOf(whole)) === true
+      tree.names(directoryOf(whole))?.includes(nameOf(whole)) === true
     );
   };
   const parts = segmentsOf(path);
   const wrong = parts.findIndex(
     (part, at) => part !== ".." && !exists(parts.slice(0, at + 1).join("/")),
   );
-  const beside = tree.names(joinPath(folder, parts.slice(0, wrong).join("/"))) ?? [];
+  const beside = tree.names(joinPath(directory, parts.slice(0, wrong).join("/"))) ?? [];
   const respelt = beside
     .filter((name) => isSlip(parts[wrong] ?? "", name))
     .map((name) => parts.with(wrong, name).join("/"));
   // Overlays often have files of one name, so only a path that already leaves its directory may lack a level.
   const moved = parts[0] === ".." ? [["..", ...parts].join("/"), parts.slice(1).join("/")] : [];
   return [...respelt, ...moved].find((other) => {
-    const whole = joinPath(folder, other);
-    return exists(other) && !named.has(whole) && whole !== folder;
+    const whole = joinPath(directory, other);
+    return exists(other) && !named.has(whole) && whole !== directory;
   });
 }
 
@@ -108,29 +108,32 @@ function isSwappedEnding(given: string, existing: string): boolean {
 const maxLevels = 30;
 
 /** The directories from that of the path up to the top of its repository, each with the way back down. */
-function foldersAbove(path: string, tree: FileTree): { folder: string; way: readonly string[] }[] {
-  const [top = folderOf(path)] = tree.tops(path).map((folder) => joinPath(folder, ""));
+function directoriesAbove(
+  path: string,
+  tree: FileTree,
+): { directory: string; way: readonly string[] }[] {
+  const [top = directoryOf(path)] = tree.tops(path).map((directory) => joinPath(directory, ""));
   const levels = [];
-  let [folder, way] = [folderOf(path), [nameOf(path)]];
+  let [directory, way] = [directoryOf(path), [nameOf(path)]];
   for (let left = maxLevels; left > 0; left -= 1) {
-    levels.push({ folder, way });
-    if (folder === top || folder === "/") return levels;
-    way = [/^\.{0,2}$/.test(nameOf(folder)) ? anyName : nameOf(folder), ...way];
-    folder = folderOf(folder);
+    levels.push({ directory, way });
+    if (directory === top || directory === "/") return levels;
+    way = [/^\.{0,2}$/.test(nameOf(directory)) ? anyName : nameOf(directory), ...way];
+    directory = directoryOf(directory);
   }
   // The path leaves the repository.
   return levels.slice(0, 1);
 }
 
 function isIgnored(path: string, tree: FileTree): boolean {
-  const matches = foldersAbove(path, tree).map(({ folder, way }) =>
-    isIgnoredBy(tree.file(joinPath(folder, ".gitignore"))?.text ?? "", way),
+  const matches = directoriesAbove(path, tree).map(({ directory, way }) =>
+    isIgnoredBy(tree.file(joinPath(directory, ".gitignore"))?.text ?? "", way),
   );
   return matches.find((isIgnored) => isIgnored !== undefined) ?? false;
 }
 
 const scriptName = /\.(?:sh|bash|mk)$|^(?:Makefile|[Jj]ustfile|Taskfile\.ya?ml|\.gitlab-ci\.yml)$/;
-const scriptFolders = ["", "scripts", "hack", "bin", ".github/workflows"];
+const scriptDirectories = ["", "scripts", "hack", "bin", ".github/workflows"];
 
 /** A script nearby that redirects or copies to a file of this name, or has it as a target of make. */
 function scriptThatWrites(path: string, tree: FileTree): string | undefined {
@@ -138,12 +141,12 @@ function scriptThatWrites(path: string, tree: FileTree): string | undefined {
   const command = String.raw`(?:>|\btee|\s-o|--output=?|\b(?:cp|mv) +\S+) *`;
   const file = String.raw`["']?(?:\S{0,200}/)?${name}`;
   const writes = new RegExp(String.raw`${command}${file}(?![\w.-])|^${file}:`, "m");
-  return foldersAbove(path, tree)
-    .flatMap(({ folder }) => scriptFolders.map((below) => joinPath(folder, below)))
-    .flatMap((folder) =>
-      (tree.names(folder) ?? [])
-        .filter((script) => scriptName.test(script) || folder.endsWith("workflows"))
-        .map((script) => joinPath(folder, script)),
+  return directoriesAbove(path, tree)
+    .flatMap(({ directory }) => scriptDirectories.map((below) => joinPath(directory, below)))
+    .flatMap((directory) =>
+      (tree.names(directory) ?? [])
+        .filter((script) => scriptName.test(script) || directory.endsWith("workflows"))
+        .map((script) => joinPath(directory, script)),
     )
     .find((script) => writes.test(tree.file(script)?.text.slice(0, 100_000) ?? ""));
 }

@@ -1,4 +1,4 @@
-/** The objects by which Flux and Argo CD apply a folder of the repository (REPO-8). */
+/** The objects by which Flux and Argo CD apply a directory of the repository (REPO-8). */
 import { joinBuilt, nothingBuilt, type Builder, type Built } from "../kustomize/builder.ts";
 import type { BuildFiles } from "../kustomize/build-files.ts";
 import { finishBuild } from "../kustomize/references.ts";
@@ -12,8 +12,8 @@ export interface Application {
   readonly name: string;
   /** The file that has the object. */
   readonly file: string;
-  readonly folder: string;
-  /** Without a kustomization the folders below count too. */
+  readonly directory: string;
+  /** Without a kustomization the directories below count too. */
   readonly isRecursive: boolean;
   /** Fields of a kustomization, which are applied on top. */
   readonly overlay: Traced | undefined;
@@ -39,17 +39,17 @@ export function applicationsOf(manifest: Manifest, tree: FileTree): readonly App
     const path = textAt(source, "path");
     // Every repository has a top, so such a path says nothing.
     if (source === undefined || segmentsOf(path).length === 0 || path.includes("..")) return [];
-    const folder = tree
+    const directory = tree
       .tops(file)
       .map((top) => joinPath(top, path))
       .find((it) => tree.names(it));
-    if (folder === undefined || tree.names(folder)?.includes("Chart.yaml")) return [];
+    if (directory === undefined || tree.names(directory)?.includes("Chart.yaml")) return [];
     const details = isFlux ? fluxDetails(spec) : argoDetails(spec, source);
-    return details === undefined ? [] : [{ name, file, folder, ...details }];
+    return details === undefined ? [] : [{ name, file, directory, ...details }];
   });
 }
 
-type Details = Omit<Application, "name" | "file" | "folder">;
+type Details = Omit<Application, "name" | "file" | "directory">;
 
 function fluxDetails(spec: Traced): Details {
   const fields = {
@@ -87,8 +87,8 @@ function argoDetails(spec: Traced, source: Traced): Details | undefined {
 }
 
 /** Whether the application applies itself, as the first one of a cluster does. */
-export function isEntry({ file, folder }: Application): boolean {
-  return isBelow(file, folder);
+export function isEntry({ file, directory }: Application): boolean {
+  return isBelow(file, directory);
 }
 
 export interface Building {
@@ -97,10 +97,10 @@ export interface Building {
 }
 
 export function buildApplication(application: Application, building: Building): Built {
-  const { folder, overlay, namespace, isRecursive } = application;
+  const { directory, overlay, namespace, isRecursive } = application;
   const walk = { ...building, isKustomized: overlay !== undefined, seen: new Set<ManifestFile>() };
-  const base = buildFolder(folder, isRecursive ? maxFolderDepth : 0, walk);
-  const built = overlay === undefined ? base : building.builder.customize(base, overlay, folder);
+  const base = buildDirectory(directory, isRecursive ? maxDirectoryDepth : 0, walk);
+  const built = overlay === undefined ? base : building.builder.customize(base, overlay, directory);
   const resources: Resources = finishBuild(built.resources, built).map((resource) =>
     textAt(resource.node, "metadata", "namespace") === "" && resource.id.kind !== "Namespace"
       ? withNamespace(resource, namespace)
@@ -109,7 +109,7 @@ export function buildApplication(application: Application, building: Building): 
   return { ...built, resources };
 }
 
-const maxFolderDepth = 20;
+const maxDirectoryDepth = 20;
 
 interface Walk extends Building {
   readonly isKustomized: boolean;
@@ -117,16 +117,16 @@ interface Walk extends Building {
   readonly seen: Set<ManifestFile>;
 }
 
-function buildFolder(folder: string, depth: number, building: Walk): Built {
+function buildDirectory(directory: string, depth: number, building: Walk): Built {
   const { files, builder, seen } = building;
   const isNew = (file: ManifestFile): boolean => seen.size < seen.add(file).size;
-  const kustomization = files.kustomizationIn(folder);
+  const kustomization = files.kustomizationIn(directory);
   if (kustomization !== undefined) {
     files.included.add(kustomization);
     return isNew(kustomization) ? builder.build(kustomization) : nothingBuilt;
   }
-  const parts = (files.tree.names(folder) ?? []).toSorted().map((name) => {
-    const path = joinPath(folder, name);
+  const parts = (files.tree.names(directory) ?? []).toSorted().map((name) => {
+    const path = joinPath(directory, name);
     builder.spend(1000);
     const file = /\.(?:ya?ml|json)$/.test(name) ? files.tree.file(path) : undefined;
     if (file !== undefined)
@@ -134,7 +134,7 @@ function buildFolder(folder: string, depth: number, building: Walk): Built {
         ? nothingBuilt
         : builder.objectsOf(file, building.isKustomized);
     return depth > 0 && files.tree.names(path)
-      ? buildFolder(path, depth - 1, building)
+      ? buildDirectory(path, depth - 1, building)
       : nothingBuilt;
   });
   return joinBuilt(parts);

@@ -7,7 +7,7 @@ import { segmentsOf, startsWith } from "./file-tree.ts";
 import type { Unit } from "./units.ts";
 
 export interface ClusterFiles {
-  /** The folder by which users know the cluster. */
+  /** The directory by which users know the cluster. */
   readonly name: string;
   readonly manifests: readonly Manifest[];
   /** Some objects are missing, because a part could not be built. */
@@ -16,7 +16,7 @@ export interface ClusterFiles {
   readonly awaited?: readonly string[];
 }
 
-/** Folders whose subfolders are one cluster each, except for the shared ones. */
+/** Directories whose subdirectories are one cluster each, except for the shared ones. */
 const forkName = /^(?:clusters|overlays|envs?|environments|sites|stages|regions)$/i;
 const sharedName = /^_?(?:bases?|common|shared|all|global|components|defaults?)$/i;
 const stageName = /^(?:prod|production|stage|staging|dev|development|qa|uat)$/i;
@@ -54,7 +54,8 @@ export interface Clusters {
 
 export function clustersOf(units: readonly Unit[]): Clusters {
   const [only] = units;
-  if (units.length < 2) return { clusters: [clusterOf(only?.folder ?? "", units)], elsewhere: [] };
+  if (units.length < 2)
+    return { clusters: [clusterOf(only?.directory ?? "", units)], elsewhere: [] };
   const keyed = units.map((unit) => ({ unit, keys: keysOf(unit) }));
   const forks = forksOf(keyed);
   const all = keyed.map((candidate) => ({
@@ -81,18 +82,18 @@ export function clustersOf(units: readonly Unit[]): Clusters {
 
 function clusterOf(name: string, units: readonly Unit[]): ClusterFiles {
   const isPartial = units.some((unit) => unit.isPartial && unit.manifests.some(isConfiguration));
-  const awaited = units.flatMap(({ awaited = [], folder, manifests }) =>
-    manifests.some(isConfiguration) || /metal-?lb/i.test(folder) ? awaited : [],
+  const awaited = units.flatMap(({ awaited = [], directory, manifests }) =>
+    manifests.some(isConfiguration) || /metal-?lb/i.test(directory) ? awaited : [],
   );
   return { name, manifests: units.flatMap(({ manifests }) => manifests), isPartial, awaited };
 }
 
 /** What a cluster can have only once. */
-function keysOf({ manifests, isBuilt, trail, folder }: Unit): ReadonlySet<string> {
+function keysOf({ manifests, isBuilt, trail, directory }: Unit): ReadonlySet<string> {
   const own = manifests.filter(isConfiguration);
   const keys = new Set(own.map(({ kind, object }) => `${kind} ${metadataOf(object).name}`));
   // An application says itself where it goes.
-  if (!isBuilt || trail.length > segmentsOf(folder).length) return keys;
+  if (!isBuilt || trail.length > segmentsOf(directory).length) return keys;
   // Overlays may give the objects of their base different names.
   for (const { file, kind } of own) keys.add(`${kind} of ${file}`);
   const has = (ending: string): boolean => own.some(({ kind }) => kind.endsWith(ending));
@@ -103,7 +104,7 @@ function forkAt({ trail }: Unit, depth: number): string {
   return trail.slice(0, depth).join("/");
 }
 
-/** Forks are known by the names of folders, and by objects of one name, which one cluster cannot have. */
+/** Forks are known by the names of directories, and by objects of one name, which one cluster cannot have. */
 function forksOf(all: readonly Omit<Candidate, "branches">[]): Forks {
   const forks: Forks = new Map();
   const add = (unit: Unit, depth: number): void => {
@@ -149,7 +150,7 @@ function membersWith(seed: Candidate, all: readonly Candidate[], forks: Forks): 
   const fits = ({ unit, branches }: Candidate): boolean =>
     [...branches].every(([fork, name]) => (chosen.get(fork) ?? name) === name) &&
     (unit.trail.some((name) => own.has(name)) || !unit.trail.some((name) => others.has(name)));
-  // A plain folder is applied together with those below it, so there two objects of one name are a fault.
+  // A plain directory is applied together with those below it, so there two objects of one name are a fault.
   const clashes = ({ unit, keys }: Candidate): boolean =>
     [...keys].some((key) => {
       const owner = owners.get(key);
@@ -178,8 +179,8 @@ function membersWith(seed: Candidate, all: readonly Candidate[], forks: Forks): 
 function namesOf(seeds: readonly Unit[]): readonly string[] {
   const kinds = [
     seeds.map(({ root }) => root || "."),
-    seeds.map(({ folder }) => folder || "."),
-    seeds.map(({ root, folder }) => (root === folder ? root : `${folder} by ${root}`)),
+    seeds.map(({ directory }) => directory || "."),
+    seeds.map(({ root, directory }) => (root === directory ? root : `${directory} by ${root}`)),
   ];
   return (
     kinds.find((names) => new Set(names).size === seeds.length) ??

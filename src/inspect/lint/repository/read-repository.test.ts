@@ -1,27 +1,27 @@
-/** What lint says about folders as users keep them. */
+/** What lint says about directories as users keep them. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
   advertisement,
   filesOf,
   kustomization,
-  lintFolder,
+  lintDirectory,
   objectText,
   pool,
-  type Folder,
+  type Directory,
 } from "../../../../test/support/repository-files.ts";
 import { lintDocuments } from "../lint-documents.ts";
 import { fieldAt } from "../manifest.ts";
 import { readRepository } from "./read-repository.ts";
 
 const good = pool("192.0.2.0/24") + advertisement();
-const found = (folder: Folder): readonly string[] => lintFolder(folder).found;
+const found = (directory: Directory): readonly string[] => lintDirectory(directory).found;
 const service = (name: string, more = ""): string =>
   objectText("v1", "Service", `name: ${name}`, `spec: {type: LoadBalancer${more}}`);
 
 /** The addresses of the pools and the names of the Services, by cluster. */
-function clustersIn(folder: Folder): Record<string, string> {
-  const rows = readRepository(filesOf(folder)).clusters.map(({ name, manifests }) => {
+function clustersIn(directory: Directory): Record<string, string> {
+  const rows = readRepository(filesOf(directory)).clusters.map(({ name, manifests }) => {
     const words = manifests.flatMap(({ kind, object }) => {
       if (kind === "Service") return fieldAt(object, "metadata", "name");
       return fieldAt(object, "spec", "addresses") ?? [];
@@ -33,7 +33,7 @@ function clustersIn(folder: Folder): Record<string, string> {
 
 describe("files of other products", () => {
   it("REPO-1: are at most a warning", () => {
-    const folder = {
+    const directory = {
       "pool.yaml": good,
       "script.yaml": "// a script\nlet a: 1: 2\n",
       "settings.json": '{\n  // a comment\n  "a": [1,]\n} }',
@@ -44,19 +44,19 @@ describe("files of other products", () => {
       "chart/templates/a.yaml": objectText("v1", "Service", 'name: "{{ .Release.Name }}"'),
       "chart/templates/b.yaml": 'apiVersion: v1\nkind: Service\nname: "{{ include "a" . }}"\n',
     };
-    assert.deepEqual(found(folder), ["warning YAML route.yaml:6"]);
+    assert.deepEqual(found(directory), ["warning YAML route.yaml:6"]);
   });
 
   it("REPO-1: do not excuse a broken file of MetalLB or of a Service", () => {
-    const folder = {
+    const directory = {
       "a.yaml": `${pool("192.0.2.0/24")} b: [\n`,
       "b.yaml": `${service("a")} b: [\n`,
     };
-    assert.deepEqual(found(folder), ["error YAML a.yaml:6", "error YAML b.yaml:6"]);
+    assert.deepEqual(found(directory), ["error YAML a.yaml:6", "error YAML b.yaml:6"]);
   });
 
   it("REPO-1: a template of MetalLB is named as not checked", () => {
-    const { found, notes } = lintFolder({ "a.yaml": pool("{{ .Values.range }}") });
+    const { found, notes } = lintDirectory({ "a.yaml": pool("{{ .Values.range }}") });
     assert.deepEqual(found, []);
     assert.match(notes, /no configuration of MetalLB was found/);
     assert.match(notes, /rendered first: a\.yaml/);
@@ -83,7 +83,7 @@ describe("the namespace of MetalLB", () => {
   const inEdge = good.replaceAll("metallb-system", "edge");
 
   it("REPO-2: is the one of its configuration, which is then checked", () => {
-    const { found, notes } = lintFolder({ "a.yaml": inEdge.replace("/24", "") });
+    const { found, notes } = lintDirectory({ "a.yaml": inEdge.replace("/24", "") });
     assert.deepEqual(found, ["error CFG-10 a.yaml:5"]);
     assert.match(notes, /taken to be edge/);
   });
@@ -194,19 +194,19 @@ describe("Flux and Argo CD", () => {
   const open = pool('"${RANGE}"') + advertisement();
 
   it("REPO-5, REPO-9: each cluster fills in its own variables", () => {
-    const folder = {
+    const directory = {
       "lb/pool.yaml": open,
       "clusters/a/lb.yaml": flux("lb", fromSettings) + settings("10.0.1.0/24"),
       "clusters/b/lb.yaml": flux("lb", fromSettings) + settings("10.0.2.1"),
       "clusters/c/lb.yaml": flux("lb", "path: ./lb, postBuild: {substitute: {RANGE: 10.0.3.0/24}}"),
     };
-    assert.deepEqual(clustersIn(folder), {
+    assert.deepEqual(clustersIn(directory), {
       "clusters/a": "10.0.1.0/24",
       "clusters/b": "10.0.2.1",
       "clusters/c": "10.0.3.0/24",
     });
-    assert.deepEqual(found(folder), ["error CFG-10 lb/pool.yaml:5"]);
-    const { findings } = lintDocuments(filesOf(folder), {
+    assert.deepEqual(found(directory), ["error CFG-10 lb/pool.yaml:5"]);
+    const { findings } = lintDocuments(filesOf(directory), {
       bgpType: undefined,
       namespace: undefined,
     });
@@ -215,7 +215,7 @@ describe("Flux and Argo CD", () => {
 
   it("REPO-5: a variable without a value, or from a Secret, is a note and hides no other fault", () => {
     const secret = objectText("v1", "Secret", "name: settings", "stringData: {RANGE: hunter2}");
-    const { found, notes } = lintFolder({
+    const { found, notes } = lintDirectory({
       "lb/pool.yaml": open + pool("10.0.0.1", "other"),
       "lb.yaml": flux("lb", fromSettings.replace("ConfigMap", "Secret")) + secret,
     });
@@ -231,7 +231,7 @@ describe("Flux and Argo CD", () => {
       "name: a, namespace: metallb-system",
       spec,
     );
-    const { found, notes } = lintFolder({
+    const { found, notes } = lintDirectory({
       "lb/a.yaml": peer,
       "lb.yaml": flux("lb", fromSettings) + settings("a"),
     });
@@ -254,34 +254,34 @@ describe("Flux and Argo CD", () => {
 
   it("REPO-8: a copy of the first application of a cluster makes no second cluster", () => {
     const first = flux("all", "path: ./flux");
-    const folder = {
+    const directory = {
       "flux/a.yaml": first + flux("lb", "path: lb"),
       "setup/a.yaml": first,
       "lb/a.yaml": good,
     };
-    assert.deepEqual(clustersIn(folder), { flux: "192.0.2.0/24" });
+    assert.deepEqual(clustersIn(directory), { flux: "192.0.2.0/24" });
   });
 
   it("REPO-8: an object of Flux, or a template, may be named like a kustomization", () => {
-    const folder = {
+    const directory = {
       "metallb/kustomization.yaml": flux("metallb", "path: lb, targetNamespace: lb"),
       "lb/a.yaml": good,
       "t/kustomization.yaml": "namespace: {{ metallb }}",
     };
-    const { found, notes } = lintFolder(folder);
+    const { found, notes } = lintDirectory(directory);
     assert.deepEqual(found, []);
     assert.match(notes, /is a template.*taken to be lb/s);
   });
 
   it("REPO-8: applications that apply each other end", () => {
-    const folder = { "a/b.yaml": flux("b", "path: b") + good, "b/a.yaml": flux("a", "path: a") };
-    assert.deepEqual(found(folder), []);
+    const directory = { "a/b.yaml": flux("b", "path: b") + good, "b/a.yaml": flux("a", "path: a") };
+    assert.deepEqual(found(directory), []);
   });
 });
 
 describe("several clusters", () => {
-  it("REPO-9: are known by objects of one name, and share the other folders", () => {
-    const folder = {
+  it("REPO-9: are known by objects of one name, and share the other directories", () => {
+    const directory = {
       "metallb/east/pool.yaml": pool("10.0.1.0/24"),
       "metallb/west/pool.yaml": pool("10.0.2.0/24"),
       "metallb/all.yaml": advertisement(),
@@ -289,24 +289,24 @@ describe("several clusters", () => {
       "apps/west/b.yaml": service("b"),
       "apps/c.yaml": service("c"),
     };
-    assert.deepEqual(clustersIn(folder), {
+    assert.deepEqual(clustersIn(directory), {
       "metallb/east": "10.0.1.0/24 a c",
       "metallb/west": "10.0.2.0/24 b c",
     });
-    assert.deepEqual(found(folder), []);
+    assert.deepEqual(found(directory), []);
   });
 
-  it("REPO-9: are known by the names of their folders", () => {
+  it("REPO-9: are known by the names of their directories", () => {
     for (const [a, b] of [
       ["clusters/a", "clusters/b"],
       ["prod", "staging"],
     ]) {
-      const folder = {
+      const directory = {
         [`${a}/a.yaml`]: pool("10.0.0.0/24", "a"),
         [`${b}/b.yaml`]: pool("10.0.0.0/24", "b"),
         "c.yaml": advertisement(),
       };
-      assert.deepEqual(found(folder), []);
+      assert.deepEqual(found(directory), []);
     }
   });
 
@@ -323,35 +323,44 @@ describe("several clusters", () => {
       "b/kustomization.yaml": kustomization("resources: [b.yaml]", "namePrefix: b-"),
       "b/b.yaml": good,
     };
-    for (const folder of [renamed, whole])
-      assert.deepEqual(Object.keys(clustersIn(folder)), ["a", "b"]);
+    for (const directory of [renamed, whole])
+      assert.deepEqual(Object.keys(clustersIn(directory)), ["a", "b"]);
   });
 
-  it("REPO-9, CFG-12: other folders are one cluster", () => {
-    const folder = { "a/a.yaml": pool("10.0.0.0/24", "a"), "b/b.yaml": pool("10.0.0.0/24", "b") };
-    assert.deepEqual(found(folder), ["error CFG-12 b/b.yaml:5"]);
+  it("REPO-9, CFG-12: other directories are one cluster", () => {
+    const directory = {
+      "a/a.yaml": pool("10.0.0.0/24", "a"),
+      "b/b.yaml": pool("10.0.0.0/24", "b"),
+    };
+    assert.deepEqual(found(directory), ["error CFG-12 b/b.yaml:5"]);
   });
 
   it("REPO-9: a Service of a cluster without MetalLB is still checked", () => {
-    const folder = { "clusters/a/a.yaml": good, "clusters/b/b.yaml": service("b", ", ports: 1") };
-    assert.deepEqual(clustersIn(folder), { "clusters/a": "192.0.2.0/24" });
-    assert.deepEqual(found(folder), ["error CRD-1 clusters/b/b.yaml:5"]);
+    const directory = {
+      "clusters/a/a.yaml": good,
+      "clusters/b/b.yaml": service("b", ", ports: 1"),
+    };
+    assert.deepEqual(clustersIn(directory), { "clusters/a": "192.0.2.0/24" });
+    assert.deepEqual(found(directory), ["error CRD-1 clusters/b/b.yaml:5"]);
   });
 
   it("REPO-6, REPO-9: a fault of a base is reported once", () => {
     const overlay = kustomization("resources: [../base]");
-    const folder = {
+    const directory = {
       "base/kustomization.yaml": kustomization("resources: [a.yaml]"),
       "base/a.yaml": pool("10.0.0.1"),
       "east/kustomization.yaml": overlay,
       "west/kustomization.yaml": overlay,
     };
-    assert.deepEqual(Object.keys(clustersIn(folder)), ["east", "west"]);
-    assert.deepEqual(found(folder), ["error CFG-10 base/a.yaml:5"]);
+    assert.deepEqual(Object.keys(clustersIn(directory)), ["east", "west"]);
+    assert.deepEqual(found(directory), ["error CFG-10 base/a.yaml:5"]);
   });
 
   it("CFG-10, CFG-13: of two pools of one name in one cluster, each has its own findings", () => {
-    const folder = { "a.yaml": pool("10.0.0.1"), "b.yaml": pool("10.0.1.0/24") };
-    assert.deepEqual(found(folder).toSorted(), ["error CFG-10 a.yaml:5", "error CFG-13 b.yaml:4"]);
+    const directory = { "a.yaml": pool("10.0.0.1"), "b.yaml": pool("10.0.1.0/24") };
+    assert.deepEqual(found(directory).toSorted(), [
+      "error CFG-10 a.yaml:5",
+      "error CFG-13 b.yaml:4",
+    ]);
   });
 });

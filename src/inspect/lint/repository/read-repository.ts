@@ -15,7 +15,7 @@ import {
 } from "../manifest.ts";
 import { looksOurs } from "../text-findings.ts";
 import { clustersOf, type ClusterFiles } from "./clusters.ts";
-import { folderOf, isKustomization, treeOf, type FileTree } from "./file-tree.ts";
+import { directoryOf, isKustomization, treeOf, type FileTree } from "./file-tree.ts";
 import { Units, type Unit } from "./units.ts";
 import { withVariables } from "./variables.ts";
 
@@ -28,7 +28,7 @@ export interface Repository {
   readonly unused: readonly (readonly Manifest[])[];
   /** Findings about text that cannot be read, and about builds that fail. */
   readonly findings: readonly LintFinding[];
-  /** Files in folders that contain no objects. */
+  /** Files in directories that contain no objects. */
   readonly passedOver: readonly string[];
   /** What was not examined. */
   readonly notes: readonly string[];
@@ -79,7 +79,7 @@ function patchedBy(given: readonly ManifestFile[], tree: FileTree): readonly Man
   const builder = new Builder(files);
   return given.flatMap((file) => {
     const isNamed = !file.isFound && file.name !== "-";
-    const beside = isNamed ? files.kustomizationIn(folderOf(file.name)) : undefined;
+    const beside = isNamed ? files.kustomizationIn(directoryOf(file.name)) : undefined;
     if (beside === undefined || !beside.text.includes("patch")) return [];
     try {
       builder.build(beside);
@@ -121,6 +121,6 @@ function gapNotes(gaps: readonly Gap[]): readonly string[] {
   const sorted = [...new Set(texts)].sort((a, b) => rank(a) - rank(b));
   if (sorted.length === 0) return [];
   return [
-    `not built, so not checked: ${firstFew(sorted)}; \`kustomize build FOLDER | metallb lint -\` checks all of a build`,
+    `not built, so not checked: ${firstFew(sorted)}; \`kustomize build DIRECTORY | metallb lint -\` checks all of a build`,
   ];
 }

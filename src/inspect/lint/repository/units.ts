@@ -1,4 +1,4 @@
-/** Divides a repository into units, which are applied as a whole: applications, kustomizations, and plain folders. */
+/** Divides a repository into units, which are applied as a whole: applications, kustomizations, and plain directories. */
 import { BuildLimitError, nothingBuilt, type Built } from "../kustomize/builder.ts";
 import { hasConfiguration } from "../kustomize/layer.ts";
 import { finishBuild } from "../kustomize/references.ts";
@@ -13,13 +13,13 @@ import {
   type Application,
   type Building,
 } from "./applications.ts";
-import { folderOf, isBelow, isBelowAny, isKustomization, segmentsOf } from "./file-tree.ts";
+import { directoryOf, isBelow, isBelowAny, isKustomization, segmentsOf } from "./file-tree.ts";
 
 export interface Unit {
-  readonly folder: string;
-  /** The folder of the unit that applies this one, directly or not; else its own. */
+  readonly directory: string;
+  /** The directory of the unit that applies this one, directly or not; else its own. */
   readonly root: string;
-  /** The names of all folders and applications on the way from the top to this unit. */
+  /** The names of all directories and applications on the way from the top to this unit. */
   readonly trail: readonly string[];
   readonly manifests: readonly Manifest[];
   /** False for files that are applied as they are. */
@@ -38,11 +38,11 @@ export class Units {
   /** Files beside a kustomization that does not name them. */
   readonly unused: ManifestFile[] = [];
   readonly #building: Building;
-  /** The folders that kustomizations take files from, and whether one of those builds configuration of MetalLB. */
+  /** The directories that kustomizations take files from, and whether one of those builds configuration of MetalLB. */
   readonly #kustomized = new Map<string, boolean>();
   readonly #taken = new Set<ManifestFile>();
   readonly #applied = new Set<string>();
-  /** The folders of applications that apply themselves. */
+  /** The directories of applications that apply themselves. */
   readonly #entries = new Set<string>();
   #isOverLimit = false;
 
@@ -54,7 +54,7 @@ export class Units {
     const whole = kustomizations.filter((kustomization) => !isComponent(kustomization));
     // Only the builds show which files are bases and patches.
     for (const file of whole)
-      this.#noteFolders(
+      this.#noteDirectories(
         file,
         this.#guarded(file.name, () => building.builder.build(file)),
       );
@@ -66,19 +66,19 @@ export class Units {
       );
     for (const application of applications
       .filter(isEntry)
-      .sort((a, b) => a.folder.length - b.folder.length)) {
-      if (!this.all.some(({ folder }) => folder === application.folder))
+      .sort((a, b) => a.directory.length - b.directory.length)) {
+      if (!this.all.some(({ directory }) => directory === application.directory))
         this.#apply(application, undefined);
     }
-    // Applications and components take their folders themselves, if anything leads to them.
-    const targets = new Set(applications.map(({ folder }) => folder));
+    // Applications and components take their directories themselves, if anything leads to them.
+    const targets = new Set(applications.map(({ directory }) => directory));
     const components = kustomizations.filter(isComponent);
-    const claimed = new Set([...targets, ...components.map(({ name }) => folderOf(name))]);
+    const claimed = new Set([...targets, ...components.map(({ name }) => directoryOf(name))]);
     this.#addRoots(whole.filter(({ name }) => !isBelowAny(name, targets)));
-    this.#addFolders(plain.filter(({ name }) => !isBelowAny(name, claimed)));
+    this.#addDirectories(plain.filter(({ name }) => !isBelowAny(name, claimed)));
     this.#addRoots(whole);
     this.#addComponents(components);
-    this.#addFolders(plain);
+    this.#addDirectories(plain);
   }
 
   #guarded(file: string, build: () => Built): Built {
@@ -103,13 +103,13 @@ export class Units {
     }
   }
 
-  #noteFolders({ name }: ManifestFile, { resources, isPartial }: Built): void {
-    const own = folderOf(name);
+  #noteDirectories({ name }: ManifestFile, { resources, isPartial }: Built): void {
+    const own = directoryOf(name);
     const isOurs = hasConfiguration(resources);
-    const folders = new Set(
-      [...new Set(resources.map(({ node }) => node.source.file))].map(folderOf),
+    const directories = new Set(
+      [...new Set(resources.map(({ node }) => node.source.file))].map(directoryOf),
     );
-    for (const directory of folders.add(own)) {
+    for (const directory of directories.add(own)) {
       // A kustomization that failed altogether may name any file as a patch.
       const hasFailed =
         directory === own &&
@@ -138,7 +138,7 @@ export class Units {
       );
       const manifests = finishBuild(built.resources, built).map(manifestOfResource);
       this.#add({
-        ...topAt(folderOf(kustomization.name)),
+        ...topAt(directoryOf(kustomization.name)),
         manifests,
         isBuilt: true,
         isPartial: built.isPartial,
@@ -155,20 +155,25 @@ export class Units {
         this.#building.builder.build(component, base),
       );
       const manifests = built.resources.map(manifestOfResource);
-      this.#add({ ...topAt(folderOf(component.name)), manifests, isBuilt: true, isPartial: true });
+      this.#add({
+        ...topAt(directoryOf(component.name)),
+        manifests,
+        isBuilt: true,
+        isPartial: true,
+      });
     }
   }
 
   /** The files that the user named are one unit. */
-  #addFolders(plain: readonly ManifestFile[]): void {
+  #addDirectories(plain: readonly ManifestFile[]): void {
     const { files } = this.#building;
-    for (const [folder, inside] of Map.groupBy(plain, (file) =>
-      file.isFound ? folderOf(file.name) : "",
+    for (const [directory, inside] of Map.groupBy(plain, (file) =>
+      file.isFound ? directoryOf(file.name) : "",
     )) {
       const manifests = inside.flatMap((file) => {
         if (!this.#isNew(file)) return [];
         const objects = files.read(file).manifests;
-        const hasOwn = this.#kustomized.get(folder);
+        const hasOwn = this.#kustomized.get(directory);
         // Many install MetalLB by a kustomization, and apply the pools beside it once its kinds exist.
         if (
           hasOwn === undefined ||
@@ -179,7 +184,7 @@ export class Units {
         return [];
       });
       if (manifests.length > 0)
-        this.#add({ ...topAt(folder), manifests, isBuilt: false, isPartial: false });
+        this.#add({ ...topAt(directory), manifests, isBuilt: false, isPartial: false });
     }
   }
 
@@ -193,12 +198,12 @@ export class Units {
   }
 
   #apply(application: Application, parent: Unit | undefined): void {
-    const { name, file, folder, destination, variables } = application;
-    const root = parent?.root ?? folder;
-    const key = [root, name, folder, destination].join("\n");
+    const { name, file, directory, destination, variables } = application;
+    const root = parent?.root ?? directory;
+    const key = [root, name, directory, destination].join("\n");
     // Copies of the first application of a cluster serve to set it up, and lead to the same cluster.
-    if (this.#entries.has(folder) || (parent?.folder === folder && parent.isBuilt)) return;
-    if (parent === undefined) this.#entries.add(folder);
+    if (this.#entries.has(directory) || (parent?.directory === directory && parent.isBuilt)) return;
+    if (parent === undefined) this.#entries.add(directory);
     if (this.#applied.size === this.#applied.add(key).size) return;
     const built = this.#guarded(file, () => {
       if ((parent?.trail.length ?? 0) > maxTrail)
@@ -211,10 +216,10 @@ export class Units {
           ? [...parent.trail, name]
           : []
         : ["clusters", destination, name];
-    const trail = [...above, ...segmentsOf(folder)];
+    const trail = [...above, ...segmentsOf(directory)];
     const manifests = built.resources.map(manifestOfResource);
     this.#add({
-      folder,
+      directory,
       root,
       trail,
       manifests,
@@ -226,6 +231,6 @@ export class Units {
   }
 }
 
-function topAt(folder: string): Pick<Unit, "folder" | "root" | "trail"> {
-  return { folder, root: folder, trail: segmentsOf(folder) };
+function topAt(directory: string): Pick<Unit, "directory" | "root" | "trail"> {
+  return { directory, root: directory, trail: segmentsOf(directory) };
 }

@@ -19,7 +19,7 @@ export function apiServerProblem(service: Annotated, home: string): ObjectProble
   if (value !== "true") return settingProblem(apiServerSetting, value);
   const problem = (reason: string, fix: string): ObjectProblem =>
     noEffect({ ...apiServerSetting, fix }, value, reason);
-  // Otherwise whoever may create a Service anywhere could open the API server to the network of any pool.
+  // Otherwise anyone who may create a Service anywhere could open the API server to the network of any pool.
   if (service.namespace !== home)
     return problem(`the Service is not in namespace ${home}`, `create it in namespace ${home}`);
   if (service.type !== "LoadBalancer")

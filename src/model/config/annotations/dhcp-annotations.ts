@@ -13,7 +13,7 @@ export const dhcpAnnotation = "metallb-ts/dhcp";
 export const dhcpRangeAnnotation = "metallb-ts/dhcp-range";
 
 interface WrittenPool extends Pick<Pool, "autoAssign" | "avoidBuggyIps"> {
-  /** Those of `spec.addresses`. */
+  /** The entries of `spec.addresses`. */
   readonly entries: readonly PoolEntry[];
   readonly readEntry: (word: Omit<PoolEntry, "prefixes">) => readonly Prefix[];
 }

@@ -1,6 +1,6 @@
 /**
  * The annotation `metallb-ts/dhcp-hostname`. A DHCP server takes a name from the machine that had it, so only the owner of
- * the pool chooses whole names. Whoever may create a Service chooses no more than the beginning of one (DHCP-12).
+ * the pool chooses whole names. A user who may create a Service chooses no more than the beginning of one (DHCP-12).
  */
 import { type KubeObject, quoted } from "../../kube/index.ts";
 import type { Pool } from "../config.ts";

@@ -32,7 +32,7 @@ export interface NamedGateway {
 
 type AdvertisedPool = Pick<Pool, "name" | "prefixes" | "l2Advertisements" | "bgpAdvertisements">;
 
-/** Those of the pool's families, in the order in which they count: layer 2 first, and then by name. */
+/** The gateways of the pool's families, in order of precedence: layer 2 first, and then by name. */
 export function gatewaysOf(pool: AdvertisedPool): NamedGateway[] {
   const named = [
     ...pool.l2Advertisements.flatMap(({ name, nodes, interfaces, gateways = [] }) =>

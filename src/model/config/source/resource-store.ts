@@ -26,7 +26,7 @@ export class ResourceStore {
     return replace(objects, name, object, isSameVersion);
   }
 
-  /** Stores the labels of a namespace or node. Those of namespaces matter only if a pool selects by them (IPAM-55). */
+  /** Stores the labels of a namespace or node. Namespace labels matter only if a pool selects by them (IPAM-55). */
   setLabels(of: "namespaces" | "nodes", name: string, labels: Labels | undefined): boolean {
     const isChanged = replace(this.#labels[of], name, labels, isSameValue);
     return isChanged && (of === "nodes" || this.#selectsNamespaces());

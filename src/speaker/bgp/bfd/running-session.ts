@@ -164,7 +164,7 @@ export class RunningSession {
     const { id } = this.#task;
     if (state === "up") this.#counts.add("ups");
     if (state === "down") this.#counts.add("downs");
-    // The peer may come back with another network card.
+    // The peer may come back with another NIC.
     this.#echoFrame = undefined;
     this.#report({ id, state, diagnostic, isFailure, detectionMs: this.#detectionMs });
   }

@@ -31,7 +31,7 @@ const tor: Peer = {
 };
 
 describe("the speaker with an FRR in its pod", () => {
-  let folder: string;
+  let directory: string;
   let config: string;
   let pid: string;
   let env: Record<string, string>;
@@ -40,8 +40,8 @@ describe("the speaker with an FRR in its pod", () => {
   let log: Record<string, unknown>[];
 
   beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), "frr-edge-"));
-    [config, pid] = [join(folder, "frr.conf"), join(folder, "reloader.pid")];
+    directory = mkdtempSync(join(tmpdir(), "frr-edge-"));
+    [config, pid] = [join(directory, "frr.conf"), join(directory, "reloader.pid")];
     env = { FRR_CONFIG_FILE: config, FRR_RELOADER_PID_FILE: pid };
     log = [];
   });
@@ -49,7 +49,7 @@ describe("the speaker with an FRR in its pod", () => {
     edge?.close();
     await shell?.stop("SIGKILL");
     shell = undefined;
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
 
   /** Prints a line for each SIGHUP. Its file appears complete, as an empty one is another error for the speaker. */
@@ -124,10 +124,10 @@ describe("the speaker with an FRR in its pod", () => {
     frr.passedAll();
     await reloader.line(isLoad);
     assert.deepEqual(frr.status(), {});
-    writeFileSync(join(folder, ".status"), "1767323045 failure");
+    writeFileSync(join(directory, ".status"), "1767323045 failure");
     await reloader.line(isLoad, reloader.lines.length);
     assert.deepEqual(frr.status(), { lastLoad: "failure", at: "2026-01-02T03:04:05.000Z" });
-    writeFileSync(join(folder, ".status"), "1767323046 success");
+    writeFileSync(join(directory, ".status"), "1767323046 success");
     await eventually(() => assert.match(JSON.stringify(log.at(-1)), /accepted its configuration/));
     const errors = log.filter(({ level }) => level === "error");
     assert.deepEqual(
@@ -155,7 +155,7 @@ describe("the speaker with an FRR in its pod", () => {
     assert.ok(parsed.ok);
     const flags = parsed.values;
     const place = { flags, logger: silentLogger, bgpType: "frr" };
-    const nowhere = join(folder, "none");
+    const nowhere = join(directory, "none");
     const absent = {
       FRR_CONFIG_FILE: join(nowhere, "frr.conf"),
       FRR_RELOADER_PID_FILE: join(nowhere, "pid"),

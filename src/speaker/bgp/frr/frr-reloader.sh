@@ -1,10 +1,10 @@
 #!/bin/sh
 # Loads frr.conf into FRR when the speaker sends SIGHUP, and writes whether FRR accepted it (FRR-17). It runs in FRR's image, in a
-# container of the speaker's pod, and shares a folder with the speaker.
-folder=${SHARED_VOLUME:-/etc/frr_reloader}
+# container of the speaker's pod, and shares a directory with the speaker.
+directory=${SHARED_VOLUME:-/etc/frr_reloader}
 reload=/usr/lib/frr/frr-reload.py
 # The speaker may write its file again between the check and the load. So both read a copy.
-copy=$folder/.frr.conf.loading
+copy=$directory/.frr.conf.loading
 
 # A signal ends the sleep below. If it comes before the process of the sleep is known, the loop does not wait, as it checks
 # `wanted` and `ended` after that.
@@ -23,14 +23,14 @@ run_reload() {
 
 # Replaces the file at once, as the speaker may read it at any time.
 report() {
-  printf '%s %s' "$(date +%s)" "$1" > "$folder/.status.new"
-  mv "$folder/.status.new" "$folder/.status"
+  printf '%s %s' "$(date +%s)" "$1" > "$directory/.status.new"
+  mv "$directory/.status.new" "$directory/.status"
   echo "FRR's configuration: $1"
 }
 
 load() {
   echo "checking FRR's new configuration"
-  if cp "$folder/frr.conf" "$copy" && run_reload --test && run_reload --reload --overwrite; then
+  if cp "$directory/frr.conf" "$copy" && run_reload --test && run_reload --reload --overwrite; then
     report success
   else
     report failure
@@ -38,7 +38,7 @@ load() {
   rm -f "$copy"
 }
 
-printf '%s' "$$" > "$folder/reloader.pid"
+printf '%s' "$$" > "$directory/reloader.pid"
 echo "waiting for the speaker as process $$"
 while [ -z "$ended" ]; do
   if [ -n "$wanted" ]; then
@@ -52,4 +52,4 @@ while [ -z "$ended" ]; do
   kill "$sleeper" 2> /dev/null
   sleeper=''
 done
-rm -f "$folder/reloader.pid"
+rm -f "$directory/reloader.pid"

@@ -14,11 +14,11 @@ export function openFrr({ flags, env, logger, bgpType }: FrrSetup): FrrEdge | un
   if (bgpType !== "frr") return undefined;
   const reloader = new Reloader(env);
   if (!reloader.isThere()) {
-    const msg = `BGP: this speaker has the sessions itself, as its pod has no FRR: there is no ${reloader.folder}`;
+    const msg = `BGP: this speaker has the sessions itself, as its pod has no FRR: there is no ${reloader.directory}`;
     logger.info({ op: "startup", msg });
     return undefined;
   }
-  const msg = `BGP: the FRR in this pod has the sessions, and gets its configuration in ${reloader.folder}`;
+  const msg = `BGP: the FRR in this pod has the sessions, and gets its configuration in ${reloader.directory}`;
   logger.info({ op: "startup", msg });
   return new FrrEdge({
     reloader,

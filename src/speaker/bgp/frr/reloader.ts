@@ -21,14 +21,14 @@ export class Reloader {
     this.#pidFile = env["FRR_RELOADER_PID_FILE"] ?? "/etc/frr_reloader/reloader.pid";
   }
 
-  /** The folder of these files, a volume that both containers mount. */
-  get folder(): string {
+  /** The directory of these files, a volume that both containers mount. */
+  get directory(): string {
     return dirname(this.#configFile);
   }
 
-  /** Whether the pod has an FRR. The folder counts, as the reloader may start after the speaker and write its file then. */
+  /** Whether the pod has an FRR. The directory counts, as the reloader may start after the speaker and write its file then. */
   isThere(): boolean {
-    return [this.folder, this.#pidFile].some((path) => existsSync(path));
+    return [this.directory, this.#pidFile].some((path) => existsSync(path));
   }
 
   /** Writes the configuration and signals the reloader. Throws if one of both fails. */
@@ -44,7 +44,7 @@ export class Reloader {
   lastResult(): ReloadResult | undefined {
     let text: string;
     try {
-      text = readFileSync(join(this.folder, ".status"), "utf8");
+      text = readFileSync(join(this.directory, ".status"), "utf8");
     } catch {
       return undefined;
     }

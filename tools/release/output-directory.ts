@@ -1,4 +1,4 @@
-/** Puts the files of a release into the user's folder, which may have other files. */
+/** Puts the files of a release into the user's directory, which may have other files. */
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -16,7 +16,7 @@ export function deliver(made: string, to: string): string[] {
   const earlier = earlierRelease(to);
   for (const name of [...names, sumsName]) {
     if (!existsSync(join(to, name)) || earlier.includes(name)) continue;
-    const fix = "move it away, or name another folder with --to";
+    const fix = "move it away, or name another directory with --to";
     throw new Error(`${join(to, name)} is not as a release wrote it, and would be lost: ${fix}`);
   }
   const sums = names.map((name) => `${sumOf(join(made, name))}  ${name}\n`);
@@ -26,17 +26,17 @@ export function deliver(made: string, to: string): string[] {
   return [...names, sumsName];
 }
 
-/** The files in `folder` that are still as the checksums of a release list them, and the file of these checksums. */
-function earlierRelease(folder: string): string[] {
-  if (!existsSync(join(folder, sumsName))) return [];
-  const lines = readFileSync(join(folder, sumsName), "utf8").trimEnd().split("\n");
+/** The files in `directory` that are still as the checksums of a release list them, and the file of these checksums. */
+function earlierRelease(directory: string): string[] {
+  if (!existsSync(join(directory, sumsName))) return [];
+  const lines = readFileSync(join(directory, sumsName), "utf8").trimEnd().split("\n");
   const listed = lines.map((line) => ({ sum: line.slice(0, 64), name: line.slice(66) }));
   const isOfRelease =
     listed.every(({ name }) => releaseName.test(name)) &&
     listed.some(({ name }) => name.startsWith("metallb-ts-"));
   if (!isOfRelease) return [];
   const unchanged = listed.filter(
-    ({ sum, name }) => existsSync(join(folder, name)) && sumOf(join(folder, name)) === sum,
+    ({ sum, name }) => existsSync(join(directory, name)) && sumOf(join(directory, name)) === sum,
   );
   return [...unchanged.map(({ name }) => name), sumsName];
 }

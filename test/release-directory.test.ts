@@ -4,9 +4,9 @@ import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
-import { deliver } from "../tools/release/output-folder.ts";
+import { deliver } from "../tools/release/output-directory.ts";
 
-describe("the folder of a release", () => {
+describe("the directory of a release", () => {
   let work: string;
   let to: string;
 

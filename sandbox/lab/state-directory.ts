@@ -1,5 +1,5 @@
 /**
- * The folder of a lab. It records the lab's processes, so that a second start is refused, and a dead lab is cleaned up.
+ * The directory of a lab. It records the lab's processes, so that a second start is refused, and a dead lab is cleaned up.
  */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -38,46 +38,46 @@ export function isAlive(identity: ProcessIdentity | undefined): boolean {
 }
 
 /**
- * Claims the folder for this process, after removing the files of a dead lab. Throws ERR_LAB_RUNNING if a living lab
+ * Claims the directory for this process, after removing the files of a dead lab. Throws ERR_LAB_RUNNING if a living lab
  * has it. The message names the process and how to stop it.
  */
-export function claimStateFolder(folder: string, state: LabState, stopHint: string): void {
-  const found = readState(folder);
+export function claimStateDirectory(directory: string, state: LabState, stopHint: string): void {
+  const found = readState(directory);
   // After the end of the first process its creator ends too, within a short time.
   const owner = [found?.launcher, found?.holder ?? found?.unshare].find(isAlive);
   if (owner !== undefined) {
     throw new LabError(
       "ERR_LAB_RUNNING",
-      `a lab is already running in ${folder} (process ${owner.pid}); ${stopHint}`,
+      `a lab is already running in ${directory} (process ${owner.pid}); ${stopHint}`,
     );
   }
-  removeStateFolder(folder);
-  mkdirSync(folder, { recursive: true, mode: 0o755 });
+  removeStateDirectory(directory);
+  mkdirSync(directory, { recursive: true, mode: 0o755 });
   try {
-    writeFileSync(stateFile(folder), JSON.stringify(state), { flag: "wx" });
+    writeFileSync(stateFile(directory), JSON.stringify(state), { flag: "wx" });
   } catch (cause) {
-    const message = `another lab has just taken the folder ${folder}; ${stopHint}`;
+    const message = `another lab has just taken the directory ${directory}; ${stopHint}`;
     throw new LabError("ERR_LAB_RUNNING", message, { cause });
   }
 }
 
-export function writeState(folder: string, state: LabState): void {
-  writeFileSync(stateFile(folder), JSON.stringify(state));
+export function writeState(directory: string, state: LabState): void {
+  writeFileSync(stateFile(directory), JSON.stringify(state));
 }
 
 /** Undefined if there is no lab, or if its first line is not written yet. */
-export function readState(folder: string): LabState | undefined {
+export function readState(directory: string): LabState | undefined {
   try {
-    return JSON.parse(readFileSync(stateFile(folder), "utf8")) as LabState;
+    return JSON.parse(readFileSync(stateFile(directory), "utf8")) as LabState;
   } catch {
     return undefined;
   }
 }
 
-export function removeStateFolder(folder: string): void {
-  rmSync(folder, { recursive: true, force: true, maxRetries: 5, retryDelay: 20 });
+export function removeStateDirectory(directory: string): void {
+  rmSync(directory, { recursive: true, force: true, maxRetries: 5, retryDelay: 20 });
 }
 
-function stateFile(folder: string): string {
-  return join(folder, "lab.json");
+function stateFile(directory: string): string {
+  return join(directory, "lab.json");
 }

@@ -1,17 +1,17 @@
-/** The table of the folders of src/ and sandbox/, as ARCHITECTURE.md draws it. */
+/** The table of the directories of src/ and sandbox/, as ARCHITECTURE.md draws it. */
 
-export interface Folder {
+export interface Directory {
   /** Its code has no effects. The linter refuses them, and `npm run check` runs all its tests. */
   readonly isPure?: true;
-  /** Each folder in it is a module of its own, with an `index.ts`. */
+  /** Each directory in it is a module of its own, with an `index.ts`. */
   readonly hasModules?: true;
-  /** The other folders that it may import. */
+  /** The other directories that it may import. */
   readonly imports: readonly string[];
 }
 
 const below = ["base", "protocols", "model"];
 
-export const folders: Readonly<Record<string, Folder>> = {
+export const directories: Readonly<Record<string, Directory>> = {
   "src/base": { isPure: true, imports: [] },
   "src/protocols": { isPure: true, hasModules: true, imports: ["base"] },
   "src/model": { isPure: true, hasModules: true, imports: ["base", "protocols"] },
@@ -39,4 +39,4 @@ export const folders: Readonly<Record<string, Folder>> = {
   "sandbox/lab": { imports: [...below, "platform", "apiserver", "cluster"] },
 };
 
-export const pureFolders = Object.keys(folders).filter((path) => folders[path]?.isPure);
+export const pureDirectories = Object.keys(directories).filter((path) => directories[path]?.isPure);

@@ -13,23 +13,23 @@ import { fetchPackage, fetchUnlockedPackage, lockedPackages } from "./npm-packag
 
 const root = dirname(dirname(import.meta.dirname));
 
-export interface RootFolder {
+export interface RootDirectory {
   readonly path: string;
   readonly libraries: readonly DebianPackage[];
   /** The npm packages whose code is in the bundle. */
   readonly packages: readonly string[];
 }
 
-/** `bundle` is the folder that `npm run build` fills. */
-export function makeRootFolder(
+/** `bundle` is the directory that `npm run build` fills. */
+export function makeRootDirectory(
   architecture: Architecture,
   bundle: string,
   work: string,
-): RootFolder {
+): RootDirectory {
   const path = join(work, "root");
   const licences = join(path, "licenses");
-  for (const folder of ["bin", "etc", "app/dist", "licenses"]) {
-    mkdirSync(join(path, folder), { recursive: true });
+  for (const directory of ["bin", "etc", "app/dist", "licenses"]) {
+    mkdirSync(join(path, directory), { recursive: true });
   }
   installNode(architecture, path, work);
   const libraries = installLibraries(architecture, path, join(work, "debian"));

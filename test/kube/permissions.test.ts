@@ -1,6 +1,6 @@
 /**
- * Compares the rights in metallb-native.yaml with the requests of both programs on a real kube-apiserver. MetalLB's
- * programs run with the same manifest, as users may change only the images. No request is refused, and no granted right
+ * Compares the permissions in metallb-native.yaml with the requests of both programs on a real kube-apiserver. MetalLB's
+ * programs run with the same manifest, as users may change only the images. No request is refused, and no granted permission
  * is unused.
  */
 import assert from "node:assert/strict";
@@ -49,12 +49,12 @@ const pluralOf = (kind: string): string =>
 
 /** MetalLB's webhook server reads its certificate here, and ignores --cert-dir. */
 const certificates = "/tmp/k8s-webhook-server/serving-certs";
-/** In a mount namespace with its own /run: creates the folder `$0` and runs the command. */
+/** In a mount namespace with its own /run: creates the directory `$0` and runs the command. */
 const withCertificates =
   `mkdir /run/certificates && mount --bind "$0" /run/certificates && mount -t tmpfs none /tmp && ` +
   `mkdir -p ${certificates} && mount --bind /run/certificates ${certificates} && exec "$@"`;
 
-/** `account group/resource verb` of each right that one of the two projects used. */
+/** `account group/resource verb` of each permission that one of the two projects used. */
 const used = new Set<string>();
 
 /** Adds the steps in which the programs of one project run, on a cluster of their own. */
@@ -108,16 +108,16 @@ function runPrograms(whose: string, step: ReturnType<typeof scenario>): void {
 
   /** Writes the files of a Secret's volume, like the kubelet. */
   async function mount(secret: string, keys: readonly string[]): Promise<string> {
-    const folder = join(cluster.scratch, secret);
-    mkdirSync(folder, { recursive: true });
+    const directory = join(cluster.scratch, secret);
+    mkdirSync(directory, { recursive: true });
     const { body } = await cluster.eventually(
       () => cluster.api.get(`${inSystem}/secrets/${secret}`),
       ({ body: { data } }) => keys.every((key) => data?.[key]),
     );
     for (const [name, value] of Object.entries(body.data)) {
-      writeFileSync(join(folder, name), Buffer.from(String(value), "base64"));
+      writeFileSync(join(directory, name), Buffer.from(String(value), "base64"));
     }
-    return folder;
+    return directory;
   }
 
   /**
@@ -223,12 +223,12 @@ function runPrograms(whose: string, step: ReturnType<typeof scenario>): void {
   });
 }
 
-describe("the rights of metallb-native.yaml", { skip, timeout: 600_000 }, () => {
+describe("the permissions of metallb-native.yaml", { skip, timeout: 600_000 }, () => {
   const step = scenario("both projects run with them, one after the other");
   for (const whose of ["metallb-ts", "MetalLB v0.16.1"]) runPrograms(whose, step);
 
   step("are all used by metallb-ts or MetalLB", () => {
-    assert.ok(used.size > 30, `only ${used.size} rights were used`);
+    assert.ok(used.size > 30, `only ${used.size} permissions were used`);
     const unused = grants().flatMap(({ role, accounts, resource, verb }) => {
       // A user who may list and watch may also get a single object.
       const verbs = reads.includes(verb) ? reads : [verb];
@@ -243,7 +243,7 @@ describe("the rights of metallb-native.yaml", { skip, timeout: 600_000 }, () => 
 
 const reads = ["get", "list", "watch"];
 
-/** Rights for which the manifest's comments have a reason, and which no test above uses. */
+/** Permissions for which the manifest's comments have a reason, and which no test above uses. */
 const rare: ReadonlySet<string> = new Set([
   "/events patch",
   "/configmaps update",
