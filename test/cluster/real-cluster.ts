@@ -136,7 +136,7 @@ export class RealCluster {
    */
   async rolledOut(prefix = ""): Promise<void> {
     for (const name of [`daemonset/${prefix}speaker`, `deployment/${prefix}controller`]) {
-      await this.kubectl("-n", "metallb-system", "rollout", "status", name, "--timeout=180s");
+      await this.kubectl("-n", "metallb-system", "rollout", "status", name, "--timeout=300s");
     }
   }
 
