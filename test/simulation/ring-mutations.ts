@@ -158,8 +158,8 @@ export const ringMutations: readonly RingMutation[] = [
     edits: [
       [
         "memberlist/broadcast-queue.ts",
-        "if (one.transmissions < limit)",
-        "if (one.transmissions < 1 && limit > 0)",
+        "if (message.transmissions < limit)",
+        "if (message.transmissions < 1 && limit > 0)",
       ],
     ],
     wishes: { kind: "stock", nodes: 16 },
