@@ -1,6 +1,6 @@
 /**
  * `npm run mutate -- [PATH...] [--sample N] [--seed S]`: plants bugs in a copy of the checkout, one at a time, and reports those
- * that no unit test notices.
+ * that no unit test notices. `--uncovered` plants none, and lists the lines that no unit test runs.
  *
  * Stryker finds the mutants. Its own runner is not used: it has no plugin for `node:test` with coverage, so its command runner
  * would run all tests for each mutant, and it cannot draw a sample.
@@ -10,7 +10,7 @@ import { join, posix } from "node:path";
 import { parseArgs } from "node:util";
 import { filesOf } from "../test-layers.ts";
 import { loadInstrumenter, type Mutant, mutantsOf } from "./mutants.ts";
-import { isCaught, mutantLine, sampleOf, scoreLine, type Verdict } from "./score.ts";
+import { isCaught, mutantLine, sampleOf, scoreLine, type MutantResult } from "./score.ts";
 import { UnitTests } from "./unit-tests.ts";
 import { WorkingCopy } from "./working-copy.ts";
 
@@ -19,7 +19,11 @@ const defaultPaths = ["ipam", "announce", "protocols", "controller", "platform/k
 
 const { values: flags, positionals } = parseArgs({
   allowPositionals: true,
-  options: { sample: { type: "string" }, seed: { type: "string", default: "1" } },
+  options: {
+    sample: { type: "string" },
+    seed: { type: "string", default: "1" },
+    uncovered: { type: "boolean" },
+  },
 });
 if (flags.sample !== undefined && !/^[1-9]\d*$/.test(flags.sample))
   refuse("--sample takes the number of mutants for each path");
@@ -39,29 +43,46 @@ const unitTests = [...filesOf("pure"), ...filesOf("loopback")];
 const tests = new UnitTests(
   copy,
   unitTests.filter((test) => test.startsWith("src/")),
+  join(checkout, ".cache/mutate"),
 );
 
-const verdicts: Verdict[] = [];
-for (const path of paths) verdicts.push(...(await judgeSample(path)));
+const results: MutantResult[] = [];
+for (const path of paths) {
+  const mutants = await mutantsIn(path);
+  if (flags.uncovered) await printUncovered(path, mutants);
+  else results.push(...(await trySample(path, mutants)));
+}
 for (const test of tests.failing) console.log(`left out, as it fails without a mutant: ${test}`);
-if (paths.length > 1) console.log(scoreLine("all", verdicts));
+if (paths.length > 1 && !flags.uncovered) console.log(scoreLine("all", results));
 
-/** Prints each survivor and the score at once, as a run is long and may be interrupted. */
-async function judgeSample(path: string): Promise<Verdict[]> {
+async function mutantsIn(path: string): Promise<Mutant[]> {
   const pattern = path.endsWith(".ts") ? path : `${path}/**/*.ts`;
   const mutants: Mutant[] = [];
-  for (const file of globSync(pattern, { cwd: copy.root, exclude: ["**/*.test.ts"] }))
+  for (const file of globSync(pattern, { cwd: copy.root, exclude: ["**/*.test.ts"] }).sort())
     mutants.push(...(await mutantsOf(instrumenter, file, copy.read(file))));
+  return mutants;
+}
+
+/** Prints each survivor and the score at once, as a run is long and may be interrupted. */
+async function trySample(path: string, mutants: readonly Mutant[]): Promise<MutantResult[]> {
   const sample = sampleOf(mutants, Number(flags.sample ?? Infinity), flags.seed);
   console.error(`${path}: trying ${sample.length} of ${mutants.length} mutants`);
-  const found: Verdict[] = [];
+  const found: MutantResult[] = [];
   for (const mutant of sample) {
-    const verdict = await tests.judge(mutant);
-    found.push(verdict);
-    if (!isCaught(verdict)) console.log(`${verdict} ${mutantLine(mutant)}`);
+    const result = await tests.try(mutant);
+    found.push(result);
+    if (!isCaught(result)) console.log(`${result} ${mutantLine(mutant)}`);
   }
   console.log(scoreLine(path, found));
   return found;
+}
+
+async function printUncovered(path: string, mutants: readonly Mutant[]): Promise<void> {
+  const uncovered: Mutant[] = [];
+  for (const mutant of mutants) if (!(await tests.isCovered(mutant))) uncovered.push(mutant);
+  for (const [file, found] of Map.groupBy(uncovered, (mutant) => mutant.file))
+    console.log(`${file}: ${[...new Set(found.map(({ line }) => line))].join(" ")}`);
+  console.log(`${path}: no test runs ${uncovered.length} of ${mutants.length} mutants`);
 }
 
 function refuse(problem: string): never {

@@ -3,7 +3,7 @@ import { hash } from "node:crypto";
 import type { Mutant } from "./mutants.ts";
 
 /** `timeout` counts as caught, and `uncovered`, which no test runs, as survived. */
-export type Verdict = "caught" | "timeout" | "survived" | "uncovered";
+export type MutantResult = "caught" | "timeout" | "survived" | "uncovered";
 
 /** Each mutant draws its own lot, so an edit of other files, or a larger size, keeps most of a sample. */
 export function sampleOf(mutants: readonly Mutant[], size: number, seed: string): Mutant[] {
@@ -15,18 +15,19 @@ export function sampleOf(mutants: readonly Mutant[], size: number, seed: string)
   return drawn.slice(0, size).map(({ mutant }) => mutant);
 }
 
-export function isCaught(verdict: Verdict): boolean {
-  return verdict === "caught" || verdict === "timeout";
+export function isCaught(result: MutantResult): boolean {
+  return result === "caught" || result === "timeout";
 }
 
 /** The share is rounded down, so that no score seems to reach a goal that it misses. */
-export function scoreLine(name: string, verdicts: readonly Verdict[]): string {
-  if (verdicts.length === 0) return `${name}: no mutants`;
-  const count = (wanted: Verdict): number => verdicts.filter((found) => found === wanted).length;
-  const caught = verdicts.filter(isCaught).length;
-  const percent = Math.floor((100 * caught) / verdicts.length);
+export function scoreLine(name: string, results: readonly MutantResult[]): string {
+  if (results.length === 0) return `${name}: no mutants`;
+  const count = (wanted: MutantResult): number =>
+    results.filter((found) => found === wanted).length;
+  const caught = results.filter(isCaught).length;
+  const percent = Math.floor((100 * caught) / results.length);
   const details = `${count("timeout")} by timeout; ${count("uncovered")} run by no test`;
-  return `${name}: ${caught} of ${verdicts.length} caught, ${percent} % (${details})`;
+  return `${name}: ${caught} of ${results.length} caught, ${percent} % (${details})`;
 }
 
 export function mutantLine({ file, line, original, replacement }: Mutant): string {
