@@ -11,7 +11,7 @@ import {
   type WantedTable,
 } from "../../protocols/netfilter/index.ts";
 import { NamedTimers } from "../process/index.ts";
-import { type NetfilterProblem, netfilterProblem } from "./netfilter-socket.ts";
+import { type NetfilterProblem, transactionProblem } from "./netfilter-socket.ts";
 import { NftConnection } from "./nft-connection.ts";
 
 export type TableConnection = Pick<NftConnection, keyof NftConnection>;
@@ -134,7 +134,7 @@ export class KeptTable {
     if (error === undefined) kept.handle ??= this.#connect().handle() ?? "removed";
     else if (!this.#noticeLoss(kept)) {
       this.#remove();
-      kept.end = netfilterProblem(error);
+      kept.end = transactionProblem(error);
       this.#options.onFailure?.(kept.end);
     }
   }

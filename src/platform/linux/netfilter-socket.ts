@@ -125,6 +125,17 @@ export function netfilterProblem(error: unknown): NetfilterProblem {
   };
 }
 
+/** For a transaction. Even reading needs NET_ADMIN, so a process that may read was refused for another reason. */
+export function transactionProblem(error: unknown): NetfilterProblem {
+  if ((error as NodeJS.ErrnoException).code !== "EPERM") return netfilterProblem(error);
+  return (
+    checkNetfilter() ?? {
+      problem: "the kernel does not permit the speaker's rules, although it has NET_ADMIN",
+      fix: "do not run the node in a user namespace, such as an unprivileged container, and run only one speaker of a class on it",
+    }
+  );
+}
+
 /** Why this process cannot use nftables. It changes nothing, so a kernel may still refuse a rule later. */
 export function checkNetfilter(): NetfilterProblem | undefined {
   let socket: NetfilterSocket | undefined;

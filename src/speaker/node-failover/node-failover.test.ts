@@ -572,5 +572,14 @@ describe("detours", () => {
     const { problem, fix } = offer.failure!;
     const msg = `no detours around the pods of silent nodes, as ${problem}`;
     assert.deepEqual(rig.lines[0], { level: "warn", op: "detour", msg, fix });
+    assert.match(problem, /lacks the capability NET_ADMIN/);
+  });
+
+  it("NODE-7: a speaker that may read rules but not write them is not said to lack NET_ADMIN", async (context) => {
+    const rig = await withService(context);
+    // A transaction begins with a message that belongs to no subsystem.
+    rig.kernel.netfilter.refuses = (request) => (request[5] === 0 ? "EPERM" : undefined);
+    await rig.clock.pass();
+    assert.match((rig.feature.offer as FailoverOffer).failure!.fix, /user namespace/);
   });
 });
