@@ -1531,6 +1531,10 @@ rules:
   - apiGroups: [discovery.k8s.io]
     resources: [endpointslices]
     verbs: [get, list, watch]
+  # To tell a broken port from one that is only closed to the nodes (PORT-9).
+  - apiGroups: [networking.k8s.io]
+    resources: [networkpolicies]
+    verbs: [list]
   - apiGroups: [""]
     resources: [events]
     verbs: [create, patch]

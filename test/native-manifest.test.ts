@@ -149,6 +149,7 @@ describe("the manifest of today's MetalLB", () => {
         "metallb.io/configurationstates/status: patch",
         ...["services", "endpoints", "nodes", "namespaces"].map((kind) => `/${kind}: ${seen}`),
         `discovery.k8s.io/endpointslices: ${seen}`,
+        "networking.k8s.io/networkpolicies: list",
         "/events: create patch",
       ].sort(),
     );

@@ -44,6 +44,7 @@ export function rigRing(hasGossip = true) {
     metaFields: [] as Readonly<Record<string, string>>[],
     messages: [] as { member: string; payload: Uint8Array }[],
     checkers: [] as NodeChecker[],
+    kubeProxyDown: [] as boolean[],
   };
   const events = new EventEmitter();
   const membership = {
@@ -54,7 +55,8 @@ export function rigRing(hasGossip = true) {
     setMetaFields: (fields: Record<string, string>) => void told.metaFields.push(fields),
     checkNodesWith: (checker: NodeChecker) => void told.checkers.push(checker),
   };
-  const offer = { restartGraceMs: 30_000, ...(hasGossip && { membership }) };
+  const setKubeProxyDown = (isDown: boolean) => void told.kubeProxyDown.push(isDown);
+  const offer = { restartGraceMs: 30_000, ...(hasGossip && { membership, setKubeProxyDown }) };
   return { ...told, events, offer, ring: offering(offer as unknown as RingOffer) };
 }
 

@@ -118,10 +118,14 @@ export class ForwardingRig {
     });
   }
 
-  setMembers(names: readonly string[], marks: Record<string, string> = {}): void {
+  setMembers(
+    names: readonly string[],
+    marks: Record<string, string> = {},
+    more: object = {},
+  ): void {
     const alive = new Set(names);
     const forwarding = new Map(names.map((node) => [node, tag + (marks[node] ?? "")]));
-    this.send({ kind: "members", alive, speakers: alive, forwarding, absent: new Set() });
+    this.send({ kind: "members", alive, speakers: alive, forwarding, absent: new Set(), ...more });
   }
 
   balance(key: string, isBalanced = true): void {

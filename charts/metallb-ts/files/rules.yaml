@@ -273,6 +273,12 @@ ClusterRole speaker:
       - list
       - watch
   - apiGroups:
+      - networking.k8s.io
+    resources:
+      - networkpolicies
+    verbs:
+      - list
+  - apiGroups:
       - ""
     resources:
       - events

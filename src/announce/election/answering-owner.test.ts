@@ -191,3 +191,22 @@ describe("the election among nodes that can answer", () => {
     assert.equal(why(two, v4, ["eth9"], true), "it has no interface eth9");
   });
 });
+
+describe("a node whose kube-proxy is down", () => {
+  it("PORT-10: owns an address only if no other node can, and the reason is named", () => {
+    const down = parseAbility("eth0?:192.168.1.0/24;kube-proxy!down");
+    const advertised = { ip: v4, advertisements: [{} as never] };
+    const ownerBeside = (other: string) =>
+      electAnswering(
+        () => ["a", "b"],
+        advertised,
+        (node) => (node === "a" ? down : parseAbility(other)),
+      ).owner;
+    assert.deepEqual(["eth0", "eth0!carrier", "eth0?;kube-proxy!down"].map(ownerBeside), [
+      "b",
+      "a",
+      "a",
+    ]);
+    assert.equal(notReadyBy(down, advertised, "a"), "its kube-proxy does not work");
+  });
+});

@@ -93,6 +93,7 @@ export function whyNotReady(ability: AnsweringAbility, task: AnsweringTask): str
   if (isSubnetAware && inSubnet.length === 0 && (interfaces === undefined || asked.length > 0)) {
     return `${noneOf(interfaces && asked)} address in the subnet of ${formatAddress(ip)}`;
   }
+  if (ability.isKubeProxyDown) return "its kube-proxy does not work";
   const [first] = fitting;
   if (first !== undefined) return whyNot(first, ip);
   if (interfaces === undefined) return "it has no interface that could answer";

@@ -6,7 +6,7 @@ import type {
   ForwardingProblem,
 } from "../../model/speaker-api/index.ts";
 import type { Family } from "../../protocols/ip/index.ts";
-import type { InterfacePlan } from "../../protocols/layer2/index.ts";
+import type { AnsweringAbility, InterfacePlan } from "../../protocols/layer2/index.ts";
 import type { WantedTable } from "../../protocols/netfilter/index.ts";
 import type { ClusterServices, SpeakerEvent } from "../announcing/index.ts";
 import type { PathProofs } from "./path-proofs.ts";
@@ -50,6 +50,7 @@ export type ForwardingEvent =
       readonly speakers: ReadonlySet<string>;
       readonly forwarding: ReadonlyMap<string, string>;
       readonly absent: ReadonlySet<string>;
+      readonly abilities?: ReadonlyMap<string, AnsweringAbility>;
     }
   | { readonly kind: "timer"; readonly name: ForwardingTimer }
   /** A path was proved, or has failed. */

@@ -128,7 +128,7 @@ describe("the addresses that a node forwards", () => {
     assert.deepEqual(rig.table.addressesIn("local"), []);
   });
 
-  it("BAL-2: a node gets its share once its kube-proxy has had time, and none while it is evacuated", () => {
+  it("BAL-2: a node gets its share once its kube-proxy has had time, and none while it is evacuated or kube-proxy is down", () => {
     const rig = new ForwardingRig().start();
     const sharing = () => [
       ...rig.plan.tables.get(4)!.ports.byService.get("web")![0]!.first.weights.keys(),
@@ -143,6 +143,10 @@ describe("the addresses that a node forwards", () => {
     rig.setNode("n2", true);
     assert.deepEqual(sharing(), ["n1", "n3"]);
     rig.setNode("n2");
+    assert.deepEqual(sharing(), nodes);
+    rig.setMembers(nodes, {}, { abilities: new Map([["n3", { isKubeProxyDown: true }]]) });
+    assert.deepEqual(sharing(), ["n1", "n2"]);
+    rig.setMembers(nodes);
     assert.deepEqual(sharing(), nodes);
   });
 });

@@ -63,6 +63,7 @@ export class ForwardingPlan {
   #interfaces: readonly Pick<NetworkInterface, "name" | "index" | "addresses" | "subnets">[] = [];
   #linksUp: ReadonlySet<string> = new Set();
   #members: Pick<Surroundings, "alive" | "speakers" | "balancers" | "absent">;
+  #withoutKubeProxy: ReadonlySet<string> = new Set();
   /** The families whose table or one of whose paths has failed. */
   readonly #failing = new Set<Family>();
   #filtered: SecondEntry | undefined;
@@ -241,7 +242,11 @@ export class ForwardingPlan {
    * The election waits for the path to a node that has joined. That node may have connections of addresses that now come
    * here, and without the path their segments would be reset. The connections of a dead node are lost in any case.
    */
-  #setMembers({ alive, speakers, forwarding, absent }: EventOf<"members">): void {
+  #setMembers({ alive, speakers, forwarding, absent, abilities }: EventOf<"members">): void {
+    const down = new Set(alive.values().filter((node) => abilities?.get(node)?.isKubeProxyDown));
+    if (down.symmetricDifference(this.#withoutKubeProxy).size > 0)
+      for (const service of this.#balanced) this.#waiting.add(service);
+    this.#withoutKubeProxy = down;
     const hasJoined = !alive.isSubsetOf(this.#members.alive ?? new Set());
     this.#members = { alive, speakers, absent, balancers: new Balancers(alive, forwarding) };
     this.#due.add("paths");
@@ -440,7 +445,8 @@ export class ForwardingPlan {
     if (!isBalanced) this.#starting.forget(service);
     else if (starting.size > 0)
       this.#emit({ kind: "recheck", key: service, ms: kubeProxyDelayMs + 10 });
-    const isLeaving = (node: string): boolean => this.#nodes.get(node)?.isLeaving === true;
+    const isLeaving = (node: string): boolean =>
+      this.#nodes.get(node)?.isLeaving === true || this.#withoutKubeProxy.has(node);
     for (const [family, table] of this.#tables) {
       const places = { family, self, near: table.near!, starting, absent, isLeaving };
       const ports = known && !table.failure ? portChoices(known, slices, places) : [];

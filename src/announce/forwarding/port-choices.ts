@@ -20,7 +20,7 @@ export interface PodPlaces {
   readonly self: string;
   /** This node, and the others of its subnet. */
   readonly near: ReadonlySet<string>;
-  /** The pods of a node that is evacuated count as terminating. */
+  /** The pods of a node that is evacuated, or whose kube-proxy is down, count as terminating. */
   readonly isLeaving: (node: string) => boolean;
   /** Nodes whose first pod has just become ready. Their kube-proxy may still drop its packets. */
   readonly starting: ReadonlySet<string>;

@@ -37,6 +37,7 @@ const withoutTrace: ReadonlySet<PortReason | undefined> = new Set([
   "RejectedOnNode",
   "NoEndpoint",
   "SourceRanges",
+  "NetworkPolicy",
 ] as const);
 
 export class PortCheck {

@@ -66,6 +66,23 @@ export function diagnosePort(port: AnnouncedPort, evidence: PortEvidence): PortR
   return { reason: "Silent", text };
 }
 
+/** Network plugins drop or reject what a policy forbids, before or after the packet has left for the pod. */
+export function mayBePolicy({ reason }: PortResult): boolean {
+  return ["RejectedOnNode", "DroppedOnNode", "PodSilent", "Silent"].includes(reason);
+}
+
+export function restrictedBy(policy: string, source: IpAddress): PortResult {
+  const text = `unknown, as NetworkPolicy "${policy}" does not admit ${formatAddress(source)}; add the nodes' network there if the port is to be checked`;
+  return { reason: "NetworkPolicy", text };
+}
+
+/** For a speaker that is not allowed to read them. */
+export function withUnreadPolicies({ reason, text }: PortResult): PortResult {
+  const doubt =
+    "a NetworkPolicy that admits only your clients looks the same, unless the speakers may list networkpolicies";
+  return { reason, text: `${text}; ${doubt}` };
+}
+
 /** The last place where the owner saw a packet decides. */
 function whereItEnds(trace: PortTrace, node: string, client: string): PortResult {
   const { arrivedOn, forwardedTo, answeredOn, leftBy } = trace;

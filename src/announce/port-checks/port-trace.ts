@@ -31,7 +31,19 @@ const fields = [
   "leftBy",
 ] as const;
 
+/** The speaker on node `from`, whose own kube-proxy is healthy, could not connect from the address `source` (PORT-10). */
+export interface FailedCheck {
+  readonly kind: "failure";
+  readonly id: number;
+  readonly from: string;
+  readonly source: string;
+  readonly service: string;
+  readonly ip: string;
+  readonly port: number;
+}
+
 export type TraceMessage =
+  | FailedCheck
   | { readonly kind: "request"; readonly id: number; readonly from: string; readonly ip: string }
   | { readonly kind: "report"; readonly id: number; readonly trace: PortTrace };
 
@@ -78,13 +90,25 @@ export function encodeTraceMessage(message: TraceMessage): Uint8Array {
 
 /** Undefined for other user messages, and for malformed ones. */
 export function decodeTraceMessage(bytes: Uint8Array): TraceMessage | undefined {
-  const { kind, id, from, ip, trace } = fieldsOf(new TextDecoder().decode(bytes));
+  const message = fieldsOf(new TextDecoder().decode(bytes));
+  const { kind, id, from, ip, trace } = message;
   if (typeof id !== "number" || id >>> 0 !== id) return undefined;
   if (kind === "request") return isText(from) && isText(ip) ? { kind, id, from, ip } : undefined;
+  if (kind === "failure") return failedCheckOf(id, message);
   if (kind !== "report") return undefined;
   const given: Record<string, unknown> = Object(trace);
   const known = fields.filter((name) => isText(given[name])).map((name) => [name, given[name]]);
   return { kind, id, trace: Object.fromEntries(known) };
+}
+
+function failedCheckOf(
+  id: number,
+  { from, source, service, ip, port }: Record<string, unknown>,
+): FailedCheck | undefined {
+  if (!isText(from) || !isText(source) || !isText(ip) || typeof service !== "string")
+    return undefined;
+  if (typeof port !== "number" || (port & 0xffff) !== port) return undefined;
+  return { kind: "failure", id, from, source, service, ip, port };
 }
 
 function fieldsOf(text: string): Record<string, unknown> {

@@ -67,7 +67,7 @@ export function announcedPorts(
     const hasPath = typeof path === "object";
     // kube-proxy applies only the ranges of the address's family.
     const ranges = sourceRanges.filter((range) => range.includes(":") === (ip.family === 6));
-    const isOutsideRanges = hasPath && ranges.length > 0 && !isIn(ranges, path.source);
+    const isOutsideRanges = hasPath && ranges.length > 0 && !isInPrefixes(ranges, path.source);
     return ports.map(({ port, name = "", protocol = "TCP", targetPort = port }) => ({
       service,
       owner,
@@ -92,7 +92,7 @@ function pathTo(
   if (result === undefined) return "Pending";
   if (result.seen !== "yes" || isServedHere) return "NotChecked";
   const paths = interfaces.flatMap(({ index, name, addresses, subnets = [] }) => {
-    const near = subnets.filter((subnet) => isIn([subnet], ip));
+    const near = subnets.filter((subnet) => isInPrefixes([subnet], ip));
     // The result has only the answers from the network of the owner's InternalIP.
     const heard = near.length > 0 ? wire.macOn(owner, name) : undefined;
     const [ownerMac = heard] = result.answers
@@ -104,13 +104,13 @@ function pathTo(
       .filter((source) => source.family === ip.family && !isLinkLocal(source))
       .map((source) => ({
         path: { interfaceIndex: index, source, ownerMac },
-        isNear: isIn(near, source),
+        isNear: isInPrefixes(near, source),
       }));
   });
   return (paths.find(({ isNear }) => isNear) ?? paths[0])?.path ?? "NotChecked";
 }
 
-function isIn(prefixes: readonly string[], ip: IpAddress): boolean {
+export function isInPrefixes(prefixes: readonly string[], ip: IpAddress): boolean {
   return prefixes.some((text) => {
     // The API server accepts source ranges with spaces around them.
     const prefix = parsePrefix(text.trim());

@@ -47,6 +47,7 @@ export const wireConditions = {
     DroppedOnReturn: ["False", "The endpoint answers, and the answer is lost"],
     Silent: ["False", "There is no answer, and the owner's speaker does not report why"],
     SourceRanges: ["Unknown", "`loadBalancerSourceRanges` exclude the node that checks"],
+    NetworkPolicy: ["Unknown", "A NetworkPolicy admits some clients, but not the node that checks"],
     NotTcp: ["Unknown", "UDP and SCTP ports are not checked"],
     OptedOut: ["Unknown", 'The Service has `metallb-ts/port-check: "false"`'],
     NotChecked: [

@@ -38,6 +38,13 @@ describe("the faults that a speaker reports", () => {
     );
   });
 
+  it("DOC-46: a node that has given its addresses up", () => {
+    assert.deepEqual(lines({ ports: { checks: [] } }), []);
+    assert.deepEqual(lines({ ports: { checks: [], kubeProxyDown: "why" } }), [
+      "DOC-46 Node n1: why",
+    ]);
+  });
+
   it("DOC-35: a speaker that lacks something for ping", () => {
     const ping = { addresses: 1, packets: {} };
     const problem = { lacks: "rules", problem: "no NET_ADMIN", fix: "add it" };

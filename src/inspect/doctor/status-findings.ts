@@ -65,6 +65,12 @@ export const statusChecks: readonly StatusCheck[] = [
     needs: ["status"],
     find: unusableGateways,
   },
+  {
+    code: "DOC-46",
+    title: "A node has given its addresses up because of its kube-proxy",
+    needs: ["status"],
+    find: deadKubeProxy,
+  },
 ];
 
 export function statusFindings(view: StatusResponse): readonly SetupFinding[] {
@@ -105,6 +111,16 @@ function pingFaults({ self, ping }: StatusResponse): readonly SetupFault[] {
       ? "the addresses of this node do not answer ping"
       : "ping may show ICMP errors beside the replies, and gets none on the node itself or in IPVS mode";
   return [{ severity: "warning", object: `Node ${self}`, evidence, message, fix }];
+}
+
+function deadKubeProxy({ self, ports }: StatusResponse): readonly SetupFault[] {
+  const evidence = ports?.kubeProxyDown;
+  if (evidence === undefined) return [];
+  const message =
+    "kube-proxy does not work, so the node owns only addresses that no other node can";
+  const fix =
+    "read the log of kube-proxy on that node, and restart it. This finding then stays for up to two minutes";
+  return [{ severity: "error", object: `Node ${self}`, evidence, message, fix }];
 }
 
 function unreachedPorts({ ports }: StatusResponse): readonly SetupFault[] {
@@ -156,7 +172,12 @@ export function statusNotes(views: readonly StatusResponse[]): readonly string[]
   ];
 }
 
-const neverChecked: ReadonlySet<string> = new Set(["NotTcp", "OptedOut", "SourceRanges"]);
+const neverChecked: ReadonlySet<string> = new Set([
+  "NotTcp",
+  "OptedOut",
+  "SourceRanges",
+  "NetworkPolicy",
+]);
 
 /** A failure is reported only after 20 s (PORT-4), and people ask right after they have applied a Service. */
 export function undecidedPorts(views: readonly StatusResponse[]): readonly SkippedChecks[] {

@@ -29,6 +29,7 @@ const paths = {
   Deployment: ["apps", "v1", "deployments"],
   EndpointSlice: ["discovery.k8s.io", "v1", "endpointslices"],
   Lease: ["coordination.k8s.io", "v1", "leases"],
+  NetworkPolicy: ["networking.k8s.io", "v1", "networkpolicies"],
   ServiceCIDR: ["networking.k8s.io", "v1", "servicecidrs"],
   TokenReview: ["authentication.k8s.io", "v1", "tokenreviews"],
   SubjectAccessReview: ["authorization.k8s.io", "v1", "subjectaccessreviews"],

@@ -97,6 +97,8 @@ export interface PortsStatus {
     readonly service: string;
     readonly failure?: string | undefined;
   }[];
+  /** The evidence, while this node has given its addresses up because of its kube-proxy. */
+  readonly kubeProxyDown?: string | undefined;
 }
 
 export interface PortCheckStatus {
@@ -109,6 +111,7 @@ export interface PortCheckStatus {
     | "DroppedBeforeNode"
     | "DroppedOnNode"
     | "DroppedOnReturn"
+    | "NetworkPolicy"
     | "NoEndpoint"
     | "NotChecked"
     | "NotTcp"

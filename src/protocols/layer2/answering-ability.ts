@@ -7,6 +7,7 @@
  * Each interface has its name, its state and its subnets. `?`: it came back a moment ago. `!` and a reason: it cannot answer.
  * `/4` or `/6`: it answers for that family only. `*`: there are more interfaces, without subnets. `*:*`: there are more
  * interfaces of any kind. `+` at the beginning: the node counts as able to answer, whatever its links do.
+ * `kube-proxy!down` is no interface, but the reason why the working ones have `?`.
  */
 
 import { type Family, formatPrefix, parsePrefix, type Prefix } from "../ip/index.ts";
@@ -33,6 +34,8 @@ export interface AnsweringAbility {
   readonly interfaces: ReadonlyMap<string, InterfaceAbility>;
   /** Whether the text had no room for some interfaces, and for which kind. */
   readonly others: "none" | "without-subnets" | "any";
+  /** Its working interfaces are `settling` for this reason, so that earlier releases elect the same owners. */
+  readonly isKubeProxyDown?: true;
 }
 
 /** Nothing is known, so the node counts as able to answer on any interface. */
@@ -46,6 +49,8 @@ const bothFamilies: readonly Family[] = [4, 6];
 const moreMarks = { none: "", "without-subnets": "*", any: "*:*" } as const;
 /** The length of the longest mark with its separator. */
 const markChars = 4;
+/** Earlier releases read it as a failed interface without a subnet, which has no effect. */
+const kubeProxyMark = "kube-proxy!down";
 
 export function canAnswerNow({ link }: InterfaceAbility): boolean {
   return link === "up" || link === "settling";
@@ -60,6 +65,7 @@ export function formatAbility(ability: AnsweringAbility, maxChars: number): stri
   const { reportsLinks, interfaces } = ability;
   let { others } = ability;
   let left = maxChars - (reportsLinks ? 0 : 1) - markChars;
+  if (ability.isKubeProxyDown) left -= kubeProxyMark.length + 1;
   const included: InterfaceAbility[] = [];
   for (const nic of [...interfaces.values()].sort((a, b) => usefulness(b) - usefulness(a))) {
     left -= itemOf(nic).length + 1;
@@ -68,6 +74,7 @@ export function formatAbility(ability: AnsweringAbility, maxChars: number): stri
     else if (others === "none" && canAnswerNow(nic)) others = "without-subnets";
   }
   const items = included.sort((a, b) => (a.name < b.name ? -1 : 1)).map(itemOf);
+  if (ability.isKubeProxyDown) items.push(kubeProxyMark);
   const mark = moreMarks[others];
   return `${reportsLinks ? "" : "+"}${[...items, ...(mark === "" ? [] : [mark])].join(";")}`;
 }
@@ -77,7 +84,9 @@ export function parseAbility(text: string): AnsweringAbility {
   const reportsLinks = !text.startsWith("+");
   const interfaces = new Map<string, InterfaceAbility>();
   let others: AnsweringAbility["others"] = "none";
-  for (const item of text.slice(reportsLinks ? 0 : 1).split(";")) {
+  const items = new Set(text.slice(reportsLinks ? 0 : 1).split(";"));
+  const isKubeProxyDown = items.delete(kubeProxyMark);
+  for (const item of items) {
     if (item === moreMarks.any) others = "any";
     else if (item === moreMarks["without-subnets"]) others = "without-subnets";
     else if (item !== "") {
@@ -86,7 +95,7 @@ export function parseAbility(text: string): AnsweringAbility {
       interfaces.set(ability.name, ability);
     }
   }
-  return { reportsLinks, interfaces, others };
+  return { reportsLinks, interfaces, others, ...(isKubeProxyDown && { isKubeProxyDown }) };
 }
 
 function usefulness(ability: InterfaceAbility): number {

@@ -55,6 +55,16 @@ class Reports {
 }
 
 describe("the report about the interfaces", () => {
+  it("PORT-10: has working links as settling while kube-proxy is down", () => {
+    const reports = new Reports();
+    const healthy = reports.at(0, link("eth0"), link("eth1", { ...noCarrier, subnets: [] }));
+    reports.watch.isKubeProxyDown = true;
+    assert.equal(reports.pass(1000), "eth0?:192.168.1.0/24;eth1!carrier;kube-proxy!down");
+    assert.deepEqual(parseAbility(reports.text), reports.watch.ability(1000));
+    reports.watch.isKubeProxyDown = false;
+    assert.equal(reports.pass(2000), healthy);
+  });
+
   it("has the interfaces that take part, with the subnets of their global addresses", () => {
     const reports = new Reports();
     const text = reports.at(

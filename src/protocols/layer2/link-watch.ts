@@ -66,6 +66,7 @@ interface Known {
 }
 
 export class LinkWatch {
+  isKubeProxyDown = false;
   readonly #options: LinkWatchOptions;
   readonly #holdMs: number;
   readonly #known = new Map<string, Known>();
@@ -114,13 +115,20 @@ export class LinkWatch {
   ability(nowMs: number): AnsweringAbility {
     const interfaces = [...this.#known.values()].map((known): InterfaceAbility => {
       const { name, families, subnets } = known;
-      return { name, link: linkOf(known, nowMs, this.#holdMs), families, subnets };
+      const link = linkOf(known, nowMs, this.#holdMs);
+      return {
+        name,
+        link: link === "up" && this.isKubeProxyDown ? "settling" : link,
+        families,
+        subnets,
+      };
     });
     const { reportsLinks } = this.#options;
     return {
       reportsLinks,
       interfaces: new Map(interfaces.map((nic) => [nic.name, nic])),
       others: "none",
+      ...(this.isKubeProxyDown && { isKubeProxyDown: true }),
     };
   }
 

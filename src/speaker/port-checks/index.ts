@@ -26,13 +26,15 @@ export function portChecks(needs: Needs) {
     metrics: portMetrics,
     async open(speaker) {
       const { flags, cluster } = speaker;
-      const [{ membership }, wire] = [speaker.offerOf(needs.ring), speaker.offerOf(needs.wire)];
+      const { membership, setKubeProxyDown } = speaker.offerOf(needs.ring);
+      const wire = speaker.offerOf(needs.wire);
       if (wire === undefined || !flags["port-check"]) return {};
       const { PortChecker } = await import("./port-checker.ts");
       const ports = new PortChecker({
         ...speaker,
         metrics: speaker.addMetrics(),
         wire,
+        setKubeProxyDown,
         serviceOf: (service) => cluster.serviceOf(service),
         hasEndpoint: ({ service, name, ip }) => cluster.endpoints.hasPort(service, name, ip.family),
         isServedHere(service) {

@@ -1,7 +1,7 @@
 /** The port check with the parts that carry it out: connections, traces, the timer, conditions, events and metrics. */
-import { randomInt } from "node:crypto";
 import type { KnownService } from "../../announce/announcing/index.ts";
-import { formatAddress } from "../../protocols/ip/index.ts";
+import type { KubeApiError, KubeClient } from "../../platform/kube/index.ts";
+import { formatAddress, type IpAddress } from "../../protocols/ip/index.ts";
 import type { NetworkInterface } from "../../protocols/layer2/index.ts";
 import { atMostEvery, holds, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
 import type { PortMetrics } from "./metrics.ts";
@@ -12,23 +12,30 @@ import {
   diagnosePort,
   type DueCheck,
   encodeTraceMessage,
+  mayBePolicy,
   PortCheck,
   type PortNews,
   type PortResult,
   type PortTrace,
   reachedCondition,
+  restrictedBy,
   severityOrder,
   statusOfPort,
   type TraceMessage,
+  withUnreadPolicies,
 } from "../../announce/port-checks/index.ts";
 import type { SpeakerChange, SpeakerObserver } from "../core/speaker-observer.ts";
-import { Reporter, type ReportOutputs, wireEventLimit } from "../core/reporter.ts";
+import { Reporter, wireEventLimit } from "../core/reporter.ts";
 import type { WireOffer } from "../wire-checks/index.ts";
-import { PortConnections } from "./port-connections.ts";
+import { KubeProxyGuard, type KubeProxyGuardOptions } from "./kube-proxy-guard.ts";
+import { kubeProxyProblem } from "./kube-proxy-health.ts";
+import { PolicyReader } from "./policy-reader.ts";
+import { newCheckId, PortConnections } from "./port-connections.ts";
 import { PortTracer } from "./port-tracer.ts";
 import type { PortCheckStatus, PortsStatus } from "../../model/speaker-api/index.ts";
 
-export interface PortCheckerOptions extends ReportOutputs {
+export interface PortCheckerOptions extends KubeProxyGuardOptions {
+  readonly client: KubeClient;
   readonly metrics: PortMetrics;
   /** The speaker that checks the addresses of a Service checks its ports too. */
   readonly wire: WireOffer;
@@ -55,6 +62,8 @@ export class PortChecker implements SpeakerObserver {
   /** The owners' reports, by the id of a traced check that is under way. */
   readonly #traces = new Map<number, PortTrace | undefined>();
   readonly #reporter: Reporter;
+  readonly #policies: PolicyReader;
+  readonly #kubeProxy: KubeProxyGuard;
   readonly #timers = new NamedTimers<"check">(() => this.#beginDue());
   #interfaces: readonly NetworkInterface[] = [];
   #isClosed = false;
@@ -66,9 +75,12 @@ export class PortChecker implements SpeakerObserver {
   constructor(options: PortCheckerOptions) {
     this.#options = options;
     this.#reporter = new Reporter(options, { limit: wireEventLimit });
+    this.#policies = new PolicyReader(options.client);
+    this.#kubeProxy = new KubeProxyGuard(options);
   }
 
   on(change: SpeakerChange): void {
+    this.#kubeProxy.on(change);
     if (change.kind === "service" || change.kind === "endpoints") this.serviceChanged(change.key);
     if (change.kind === "owner-changed") this.serviceChanged(change.service);
     if (change.kind === "interfaces") this.#interfaces = change.plan.all;
@@ -97,6 +109,8 @@ export class PortChecker implements SpeakerObserver {
   onMessage(payload: Uint8Array): void {
     const message = decodeTraceMessage(payload);
     if (message?.kind === "request") this.#trace(message).catch(this.#warn);
+    if (message?.kind === "failure" && this.#options.wire.isOwn(message.ip))
+      this.#kubeProxy.take(message);
     if (message?.kind === "report" && this.#traces.has(message.id))
       this.#traces.set(message.id, message.trace);
   }
@@ -127,6 +141,7 @@ export class PortChecker implements SpeakerObserver {
         .undecided()
         .slice(0, maxShown)
         .map(({ port, failures }) => ({ service: port.service, failure: failures?.reason })),
+      kubeProxyDown: this.#kubeProxy.evidence,
     };
   }
 
@@ -146,6 +161,7 @@ export class PortChecker implements SpeakerObserver {
     this.#timers.cancelAll();
     this.#connections.close();
     this.#tracer.close();
+    this.#kubeProxy.close();
   }
 
   #setTimer(): void {
@@ -164,6 +180,7 @@ export class PortChecker implements SpeakerObserver {
     const found = await this.#connect(due).catch((error: unknown): undefined => {
       this.#warn(error);
     });
+    if (this.#isClosed) return;
     // A failure may come from a path that is out of date, such as an address that this node no longer has.
     if (found?.reason !== "PodAnswers") this.serviceChanged(port.service);
     const news = this.#check.finish(due.checked, found, monotonicMs());
@@ -173,7 +190,7 @@ export class PortChecker implements SpeakerObserver {
 
   async #connect({ checked: { port }, path, isTraced }: DueCheck): Promise<PortResult> {
     const { nodeName: from, send, metrics, hasEndpoint } = this.#options;
-    const id = randomInt(2 ** 30) * 4;
+    const id = newCheckId();
     if (isTraced) {
       this.#traces.set(id, undefined);
       send(
@@ -185,15 +202,40 @@ export class PortChecker implements SpeakerObserver {
       const outcome = await this.#connections.connect(id, port, path);
       metrics.connections.inc(1, { outcome });
       const trace = this.#traces.get(id);
-      return diagnosePort(port, {
-        outcome,
-        source: path.source,
-        trace,
-        hasEndpoint: hasEndpoint(port),
-      });
+      const { source } = path;
+      const seen = diagnosePort(port, { outcome, source, trace, hasEndpoint: hasEndpoint(port) });
+      const result = mayBePolicy(seen) ? await this.#byPolicies(port, source, seen) : seen;
+      if (statusOfPort(result) === "False") void this.#warnOwner(id, port, source);
+      return result;
     } finally {
       this.#traces.delete(id);
     }
+  }
+
+  /** With the policy Cluster, pods see a node's address for clients too, so a check fares as they do. */
+  async #byPolicies(port: AnnouncedPort, source: IpAddress, seen: PortResult): Promise<PortResult> {
+    if (this.#options.serviceOf(port.service)?.view.externalTrafficPolicy !== "Local") return seen;
+    try {
+      const policy = await this.#policies.restricting(port, source);
+      return policy === undefined ? seen : restrictedBy(policy, source);
+    } catch (error) {
+      const { status } = error as KubeApiError;
+      if (status === 403) return withUnreadPolicies(seen);
+      if (status === 404) return seen;
+      // The last result stays, so that an outage of the API server raises no alarm.
+      throw error;
+    }
+  }
+
+  async #warnOwner(
+    id: number,
+    { owner, service, ip, port }: AnnouncedPort,
+    source: IpAddress,
+  ): Promise<void> {
+    const { nodeName: from, send } = this.#options;
+    if ((await kubeProxyProblem()) !== undefined || this.#isClosed) return;
+    const ends = { source: formatAddress(source), ip: formatAddress(ip), port };
+    send(owner, encodeTraceMessage({ kind: "failure", id, from, service, ...ends }));
   }
 
   async #trace({ id, from, ip }: Extract<TraceMessage, { kind: "request" }>): Promise<void> {

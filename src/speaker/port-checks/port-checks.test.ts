@@ -1,102 +1,18 @@
 import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
-import { ethernet, FeatureRig, offering, rigRing } from "../../../test/support/feature-rig.ts";
-import { configOf, poolOf } from "../../../test/support/layer2-config.ts";
+import { ethernet, offering } from "../../../test/support/feature-rig.ts";
+import { answerTo, ownerMac, PortRig, web } from "../../../test/support/port-rig.ts";
+import { apiRefusal } from "../../../test/support/rig-api.ts";
 import { RigRouting } from "../../../test/support/rig-routing.ts";
-import {
-  decodeTraceMessage,
-  encodeTraceMessage,
-  type TraceMessage,
-} from "../../announce/port-checks/index.ts";
-import type { PortsStatus } from "../../model/speaker-api/index.ts";
 import { parseAddress } from "../../protocols/ip/index.ts";
-import {
-  ACK,
-  decodeCheckPacket,
-  encodeTcpPacket,
-  RST,
-  SYN,
-  type TcpSegment,
-} from "../../protocols/tcp/index.ts";
-import type { WireOffer } from "../wire-checks/index.ts";
+import { ACK, encodeTcpPacket, RST, SYN, type TcpSegment } from "../../protocols/tcp/index.ts";
 import { portChecks } from "./index.ts";
-import "./port-checker.ts";
 
-const web = "192.168.1.240";
 const title = `${web}:80/TCP`;
-const ownerMac = "02:00:00:00:02:02";
 const refusedText =
   "refused: the pod does not listen on targetPort 80, or only on localhost; correct targetPort, or give a pod that starts slowly a readinessProbe";
 const eventOf = (kind: string, text: string): string =>
   `${kind} Service/web: ${title}: ${text} (checked from node "n1")`;
-
-/** n1 checks shop/web, which n2 announces. */
-class PortRig extends FeatureRig {
-  readonly ring = rigRing();
-  /** The flags of the answer to a SYN for a port. Undefined: silence. */
-  answer: (port: number) => number | undefined = () => SYN | ACK;
-  isChecking = true;
-  ip = web;
-  readonly conditions: string[] = [];
-  onResult: (service: string) => void = () => {};
-  readonly wire = offering({
-    checkedHere: (service: string) =>
-      this.isChecking && service === "shop/web"
-        ? { service, owner: "n2", ips: [parseAddress(this.ip)] }
-        : undefined,
-    resultOf: () => ({ seen: "yes", answers: [{ on: "eth0", mac: ownerMac }] }),
-    macOn: () => undefined,
-    isOwn: (ip: string) => ["192.168.1.241", "fd00::241"].includes(ip),
-    setReached: (service: string, { status, reason }: Record<string, string>) =>
-      this.conditions.push(`${service} ${status} ${reason}`),
-    followResults: (onResult: (service: string) => void) => (this.onResult = onResult),
-  } as unknown as WireOffer);
-
-  async start(more: Parameters<FeatureRig["setService"]>[2] = {}): Promise<this> {
-    this.kernel.onSent = ({ bytes }) => {
-      const syn = decodeCheckPacket(bytes) as TcpSegment;
-      const flags = syn.flags === SYN ? this.answer(syn.destinationPort) : undefined;
-      if (flags !== undefined) setImmediate(() => this.kernel.receive(answerTo(syn, flags)));
-    };
-    await this.open(portChecks({ ring: this.ring.ring, wire: this.wire }));
-    this.setInterfaces(ethernet(2, "192.168.1.1/24", "fd00::1/64"), ethernet(3, "10.0.0.1/24"));
-    this.setConfig(configOf(poolOf("lan", ["192.168.1.240/28", "fd00::240/124"])));
-    this.setService("shop/web", [this.ip], more);
-    return this;
-  }
-
-  get ports(): Required<PortsStatus> {
-    return this.status()["ports"] as Required<PortsStatus>;
-  }
-
-  get segments(): TcpSegment[] {
-    return this.kernel.sent.map(({ bytes }) => decodeCheckPacket(bytes) as TcpSegment);
-  }
-
-  get messages() {
-    return this.ring.messages.map(({ member, payload }) => ({
-      member,
-      ...decodeTraceMessage(payload)!,
-    }));
-  }
-
-  hear(message: TraceMessage): void {
-    this.ring.events.emit("message", encodeTraceMessage(message));
-  }
-}
-
-function answerTo(syn: TcpSegment, flags: number): Uint8Array {
-  const { source: destination, sourcePort: destinationPort } = syn;
-  const from = { source: syn.destination, sourcePort: syn.destinationPort };
-  return encodeTcpPacket({
-    ...from,
-    destination,
-    destinationPort,
-    flags,
-    seq: 77,
-    ack: syn.seq + 1,
-  });
-}
 
 describe("the feature port checks", () => {
   it("is off with METALLB_PORT_CHECK=false, and without wire checks", async (context) => {
@@ -402,5 +318,57 @@ describe("the owner of an address", () => {
     await rig.assertCloses();
     await rig.clock.pass(6000);
     assert.deepEqual(rig.messages, []);
+  });
+});
+
+describe("a silent port behind a NetworkPolicy", () => {
+  const ingress = [{ from: [{ ipBlock: { cidr: "192.168.1.50/32" } }] }];
+  const policy = {
+    metadata: { name: "office" },
+    spec: { podSelector: { matchLabels: { app: "web" } }, ingress },
+  };
+
+  async function checked(context: TestContext, { app = "web", traffic = "Local", refusal = 0 }) {
+    const rig = new PortRig(context);
+    rig.answer = () => undefined;
+    rig.kubeProxyStatus = 200;
+    rig.api.respond = ({ line }) => {
+      if (refusal > 0) throw apiRefusal(refusal);
+      return line.startsWith("list") ? [policy] : { spec: { selector: { app } } };
+    };
+    await rig.start({ spec: { externalTrafficPolicy: traffic } });
+    await rig.clock.pass(35_000);
+    return rig;
+  }
+
+  it("PORT-9: is restricted, which is no warning, and three checks read the policies twice", async (context) => {
+    const rig = await checked(context, {});
+    assert.deepEqual([rig.conditions, rig.messages], [["shop/web Unknown NetworkPolicy"], []]);
+    assert.match(
+      rig.takeEvents().join(),
+      /^Normal PortRestricted .*"office" does not admit 192.168.1.1;/,
+    );
+    const reading = ["list networkpolicies shop", "get services shop/web"];
+    assert.deepEqual(rig.api.takeLines(), [...reading, ...reading]);
+  });
+
+  for (const [what, setup] of [
+    ["the policy is for other pods", { app: "db" }],
+    ["clients are masqueraded like the check", { traffic: "Cluster" }],
+    ["the API server has no such kind", { refusal: 404 }],
+  ] as const) {
+    it(`PORT-9: fails if ${what}`, async (context) => {
+      assert.deepEqual((await checked(context, setup)).conditions, ["shop/web False Silent"]);
+    });
+  }
+
+  it("PORT-9: fails and names the permission that the speaker lacks", async (context) => {
+    const rig = await checked(context, { refusal: 403 });
+    assert.match(rig.takeEvents().join(), /^Warning PortNotReached .* may list networkpolicies/);
+  });
+
+  it("PORT-9: causes no alarm while the API server fails", async (context) => {
+    const rig = await checked(context, { refusal: 503 });
+    assert.deepEqual([rig.conditions, rig.takeEvents()], [[], []]);
   });
 });

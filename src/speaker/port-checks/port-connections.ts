@@ -1,4 +1,5 @@
 /** Runs the connections of port checks on sockets and timers. */
+import { randomInt } from "node:crypto";
 import type { Family } from "../../protocols/ip/index.ts";
 import { type CapturedPacket, CheckSocket, reserveTcpPort } from "../../platform/linux/index.ts";
 import {
@@ -16,6 +17,10 @@ interface OpenConnection {
   readonly reject: (error: Error) => void;
 }
 
+export function newCheckId(): number {
+  return randomInt(2 ** 30) * 4;
+}
+
 export class PortConnections {
   readonly #sockets = new Map<Family, CheckSocket>();
   /** By the id of the check. */
@@ -24,7 +29,7 @@ export class PortConnections {
   /** Rejects if this node cannot send, for example while its interface is down. */
   async connect(
     id: number,
-    { ip, port }: AnnouncedPort,
+    { ip, port }: Pick<AnnouncedPort, "ip" | "port">,
     path: ClientPath,
   ): Promise<ConnectionOutcome> {
     const { source, interfaceIndex, ownerMac } = path;

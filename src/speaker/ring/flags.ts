@@ -47,7 +47,7 @@ export const ringFlags = {
     kind: "bool",
     default: true,
     usage:
-      "another node takes an address over while the owner's interfaces are down; false: as MetalLB",
+      "another node takes an address over while the owner's interfaces or kube-proxy are down; false: as MetalLB",
     env: "METALLB_LAYER2_LINK_HANDOVER",
   },
   ...modernRingFlags,

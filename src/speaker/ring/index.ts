@@ -24,6 +24,8 @@ export interface RingOffer {
     | "checkNodesWith"
     | "setMetaFields"
   >;
+  /** Lets other nodes come first in every election. Absent without gossip, and with `--layer2-link-handover=false`. */
+  readonly setKubeProxyDown?: (isDown: boolean) => void;
   /** `--restart-grace` */
   readonly restartGraceMs: number;
 }

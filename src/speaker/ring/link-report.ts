@@ -39,6 +39,11 @@ export class LinkReport {
     this.#publishMacs(plan);
   }
 
+  setKubeProxyDown(isDown: boolean): void {
+    this.#watch.isKubeProxyDown = isDown;
+    this.#publish();
+  }
+
   close(): void {
     this.#timers.cancelAll();
   }

@@ -149,6 +149,16 @@ describe("what a speaker publishes in the ring", () => {
     assert.deepEqual(Object.keys(speaker.saysOf("n1") ?? {}), ["l2"]);
   });
 
+  it("PORT-10: says that its kube-proxy is down, unless handovers are off", async (context) => {
+    const bench = new RingBench(context, 2);
+    const [first, second] = await bench.startPair();
+    second.feature.offer.setKubeProxyDown?.(true);
+    await bench.time.pass(1000);
+    assert.equal(first.elections.at(-1)?.abilities.get("n2")?.isKubeProxyDown, true);
+    const mute = await bench.start(3, { METALLB_LAYER2_LINK_HANDOVER: "false" });
+    assert.equal(mute.feature.offer.setKubeProxyDown, undefined);
+  });
+
   it("says that a link has failed after the failover time, unless a flag forbids it", async (context) => {
     const bench = new RingBench(context, 0);
     const speaker = await bench.start(1, { METALLB_FAILOVER_TIME: "2s" });

@@ -47,7 +47,14 @@ export function openRing(
       }),
   });
   return {
-    offer: { secrets, membership: ring, restartGraceMs: times.graceMs },
+    offer: {
+      secrets,
+      membership: ring,
+      restartGraceMs: times.graceMs,
+      ...(flags["layer2-link-handover"] && {
+        setKubeProxyDown: (isDown: boolean) => links.setKubeProxyDown(isDown),
+      }),
+    },
     sendsMembers: true,
     endpoints: { "/members": () => ring.members() },
     beforeScrape: () => ring.showMetrics(),
