@@ -9,12 +9,13 @@ import { readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import type { Family } from "../../src/protocols/ip/index.ts";
 import { type CommandResult, type Lab, startLab } from "../../sandbox/lab/index.ts";
+import type { NetworkPlan } from "../../sandbox/lab/network-plan.ts";
 import { identify, isAlive } from "../../sandbox/lab/state-directory.ts";
+import { lanPlan } from "../../sandbox/lab/topology.ts";
 import { eventually } from "../support/eventually.ts";
 import { whoHas } from "../support/index.ts";
-import { logTail, removeCgroups } from "../../tools/realkube/index.ts";
+import { logTail, Machine, removeCgroups } from "../../tools/realkube/index.ts";
 import type { ClusterOrder, ClusterPlan } from "./cluster-program.ts";
 
 const quiet = "--disable-warning=ExperimentalWarning";
@@ -43,22 +44,23 @@ function clearLeftovers(): void {
   }
 }
 
-export interface RealClusterOptions {
-  binaries: string;
-  nodeNames: readonly string[];
-  /** Nodes that are on the LAN, and join the cluster by `addNode`. */
-  spareNodes?: readonly string[];
-  /** Image archives from which the nodes can pull. */
-  images: readonly string[];
-  /** See ClusterPlan. */
-  lacksImages?: boolean | undefined;
-  sandboxImage: string;
-  /** Further flags of kube-proxy. */
-  proxyFlags?: readonly string[];
-  /** See ClusterPlan. */
-  family?: Family;
-  /** See ClusterPlan. */
-  apiAddresses?: readonly string[] | undefined;
+export interface RealClusterOptions extends Omit<
+  ClusterPlan,
+  "stateDir" | "address" | "address6" | "nodes" | "cgroup"
+> {
+  readonly nodeNames: readonly string[];
+}
+
+/** The part of a network that ends with a node's namespace. */
+function partOf(
+  { hosts = {}, bridges = [], links = [] }: NetworkPlan,
+  node: string,
+): Required<NetworkPlan> {
+  return {
+    hosts: { [node]: hosts[node] ?? {} },
+    bridges: bridges.filter(({ host }) => host === node),
+    links: links.filter((ends) => ends.some(({ host }) => host === node)),
+  };
 }
 
 export class RealCluster {
@@ -66,10 +68,12 @@ export class RealCluster {
   /** The nodes that have joined. */
   readonly nodeNames: string[] = [];
   readonly #program: ChildProcess;
+  readonly #networks: NetworkPlan[];
 
   private constructor(lab: Lab, child: ChildProcess) {
     this.lab = lab;
     this.#program = child;
+    this.#networks = [lanPlan(lab.topology)];
   }
 
   /** Resolves when all nodes are Ready. */
@@ -106,6 +110,34 @@ export class RealCluster {
   async addNode(name: string): Promise<void> {
     await this.order(`start node ${name}`);
     await this.#joined(name);
+  }
+
+  machine(node: string): Machine {
+    return new Machine(node, join(this.lab.stateDir, node), this.lab.commandLine("lan", []));
+  }
+
+  /** Adds hosts and links, which nodes have again after a reboot. */
+  async addNetwork(plan: NetworkPlan): Promise<void> {
+    await this.lab.addNetwork(plan);
+    this.#networks.push(plan);
+  }
+
+  /** The node sends no further packet, and loses its processes and all that its kernel knew. */
+  async cutPower(node: string): Promise<void> {
+    const own = this.#networks
+      .flatMap((plan) => partOf(plan, node).links.flat())
+      .filter(({ host }) => host === node);
+    const unplug = own.map(({ name }) => `ip link set ${name} group 9`).join("\n");
+    await this.lab.run(node, ["sh", "-ec", `${unplug}\nip link delete group 9`]);
+    await this.machine(node).powerOff();
+    await this.lab.run("lan", ["ip", "netns", "delete", node]);
+  }
+
+  /** `early` runs when the node has its interfaces, before its programs start. */
+  async restorePower(node: string, early?: () => Promise<unknown>): Promise<void> {
+    for (const plan of this.#networks) await this.lab.addNetwork(partOf(plan, node));
+    await early?.();
+    await this.order(`start node ${node}`);
   }
 
   async #joined(name: string): Promise<void> {

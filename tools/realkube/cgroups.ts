@@ -51,8 +51,13 @@ export function removeCgroups(isLeft: (name: string) => boolean): void {
 }
 
 function removeTree(directory: string): void {
-  for (const name of directoriesIn(directory)) removeTree(join(directory, name));
-  rmdirSync(directory);
+  try {
+    for (const name of directoriesIn(directory)) removeTree(join(directory, name));
+    rmdirSync(directory);
+  } catch (error) {
+    // Another run may be removing the same leftovers.
+    if (existsSync(directory)) throw error;
+  }
 }
 
 function directoriesIn(directory: string): string[] {

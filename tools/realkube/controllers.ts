@@ -87,7 +87,6 @@ export function startControllers(options: ControllersOptions): Daemon[] {
       "--kube-api-qps=200",
       // The network gives the nodes their ranges.
       "--allocate-node-cidrs=false",
-      "--controllers=*,-node-ipam-controller",
     ]),
     start("kube-scheduler"),
   ];

@@ -12,7 +12,9 @@ export {
   startControllers,
 } from "./controllers.ts";
 export { makeCgroup, removeCgroups } from "./cgroups.ts";
-export { startNode } from "./node.ts";
+export { kubeadmInit, kubeadmJoin, startKubeadmNode } from "./kubeadm.ts";
+export { Machine } from "./machine.ts";
+export { type NodeOptions, startNode } from "./node.ts";
 export { startRegistry } from "./registry.ts";
-export { clusterComponents, testSuiteComponents } from "./versions.ts";
+export { clusterComponents, kubernetesVersion, testSuiteComponents } from "./versions.ts";
 export { ControlPlane, type ControlPlaneProgram } from "./control-plane.ts";

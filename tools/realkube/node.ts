@@ -1,121 +1,112 @@
-/** A real node in a network namespace: containerd, kubelet, kube-proxy. */
-import { execFile } from "node:child_process";
+/** The programs of a real node: containerd, kubelet, kube-proxy. */
 import { mkdirSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
-import { promisify } from "node:util";
-import { startDaemon, type Daemon, logTail } from "./daemon.ts";
+import { dirname, join } from "node:path";
+import { logTail } from "./daemon.ts";
+import type { Machine } from "./machine.ts";
 
-const run = promisify(execFile);
-
-export interface RealNodeOptions {
-  name: string;
+export interface NodeOptions {
+  machine: Machine;
   /** The addresses of its LAN interface, one for each family. */
   addresses: readonly string[];
   /** The address ranges of its pods, one for each family. The bridge `cni0` has the first address of each. */
   podRanges: readonly string[];
   /** The pod ranges of all nodes. */
   clusterRanges: readonly string[];
+  /** Default: that of the LAN. */
+  podMtu?: number | undefined;
   binaries: string;
-  /** The directory for all its files. */
-  stateDir: string;
-  kubeconfig: string;
-  proxyKubeconfig: string;
   /** An existing cgroup, so that several nodes on one machine do not share `/kubepods`. */
   cgroup: string;
   /** The registry that replaces all others (see startRegistry). */
   registry: string;
   /** The image for the process that holds a pod's namespaces. */
   sandboxImage: string;
+}
+
+export interface NodeAccess {
+  kubeconfig: string;
+  proxyKubeconfig: string;
   /** Further flags of kube-proxy. */
   proxyFlags: readonly string[];
 }
 
-/** Starts the three programs of a node. The API server shows when it is ready. */
-export async function startNode(options: RealNodeOptions): Promise<void> {
-  const { name, binaries, stateDir } = options;
-  for (const directory of ["cni", "manifests", "registries/_default"])
-    mkdirSync(join(stateDir, directory), { recursive: true });
-  const write = (file: string, content: string): string => {
-    writeFileSync(join(stateDir, file), content);
-    return join(stateDir, file);
-  };
-  write("cni/10-lab.conflist", JSON.stringify(podNetwork(options)));
-  write("resolv.conf", "nameserver 127.0.0.1\n");
-  const { registry } = options;
-  const settings = [
-    `server = "${registry}"`,
-    `[host."${registry}"]`,
-    '  capabilities = ["pull", "resolve"]',
-  ];
-  write("registries/_default/hosts.toml", `${settings.join("\n")}\n`);
-  // `ip netns exec` is not used, because it mounts a /sys without cgroups.
-  const inNode = [`--net=/run/netns/${name}`, "--"];
-  const start = (program: string, flags: string[]): Daemon =>
-    startDaemon("nsenter", [...inNode, join(binaries, program), ...flags], {
-      logFile: join(stateDir, `${program}.log`),
-      environment: { ...process.env, PATH: `${binaries}:${process.env["PATH"]}` },
-    });
-  const containerd = start("containerd", [
-    "--config",
-    write("containerd.toml", containerdSettings(options)),
+/** Starts the three programs on a machine that has booted. The API server shows when the node is ready. */
+export async function startNode(node: NodeOptions, access: NodeAccess): Promise<void> {
+  const { machine, binaries } = node;
+  await startRuntime(node);
+  await machine.start("kubelet", [
+    ...kubeletCommand(node),
+    `--config=${write(node, "kubelet.json", JSON.stringify(kubeletSettings))}`,
+    `--kubeconfig=${access.kubeconfig}`,
   ]);
-  await answering(options, containerd);
-  start("kubelet", [
-    `--config=${write("kubelet.json", JSON.stringify(kubeletSettings(options)))}`,
-    `--kubeconfig=${options.kubeconfig}`,
-    `--hostname-override=${name}`,
-    `--node-ip=${options.addresses.join(",")}`,
-    `--root-dir=${join(stateDir, "kubelet")}`,
-    `--cert-dir=${join(stateDir, "pki")}`,
-  ]);
-  start("kube-proxy", [
-    `--kubeconfig=${options.proxyKubeconfig}`,
-    `--hostname-override=${name}`,
+  await machine.start("kube-proxy", [
+    join(binaries, "kube-proxy"),
+    `--kubeconfig=${access.proxyKubeconfig}`,
     "--proxy-mode=nftables",
-    `--cluster-cidr=${options.clusterRanges.join(",")}`,
+    `--cluster-cidr=${node.clusterRanges.join(",")}`,
     // These sysctls belong to the machine, and not to the node's namespace.
     "--conntrack-max-per-core=0",
     "--conntrack-min=0",
-    ...options.proxyFlags,
+    ...access.proxyFlags,
   ]);
 }
 
-function socketOf(options: RealNodeOptions): string {
-  return join(options.stateDir, "containerd.sock");
-}
-
-async function answering(options: RealNodeOptions, containerd: Daemon): Promise<void> {
-  const deadline = Date.now() + 60_000;
-  let end: string | undefined;
-  void containerd.ended.then((how) => (end = how));
-  for (;;) {
-    try {
-      await run(join(options.binaries, "ctr"), ["--address", socketOf(options), "version"]);
-      return;
-    } catch (cause) {
-      if (end === undefined && Date.now() < deadline) {
-        await new Promise((resolve) => setTimeout(resolve, 50));
-        continue;
-      }
-      const tail = logTail(join(options.stateDir, "containerd.log"));
-      const what = end === undefined ? "does not answer in 60 s" : `ended (${end})`;
-      throw new Error(`containerd of ${options.name} ${what}:\n${tail}`, { cause });
-    }
+/** Resolves when containerd answers. */
+export async function startRuntime(node: NodeOptions): Promise<void> {
+  const { machine, binaries, registry } = node;
+  write(node, "cni/10-lab.conflist", JSON.stringify(podNetwork(node)));
+  const hosts = `server = "${registry}"\n[host."${registry}"]\n  capabilities = ["pull", "resolve"]\n`;
+  write(node, "registries/_default/hosts.toml", hosts);
+  const withPath = ["env", `PATH=${binaries}:${process.env["PATH"]}`];
+  const settings = write(node, "containerd.toml", containerdSettings(node));
+  await machine.start("containerd", [...withPath, "containerd", "--config", settings]);
+  const wait = 'until ctr --address "$0" version; do sleep 0.05; done';
+  try {
+    await machine.run([...withPath, "timeout", "60", "sh", "-c", wait, socketOf(node)]);
+  } catch (cause) {
+    const tail = logTail(join(machine.stateDir, "containerd.log"));
+    throw new Error(`containerd of ${machine.name} does not answer in 60 s:\n${tail}`, { cause });
   }
 }
 
-function containerdSettings(options: RealNodeOptions): string {
-  const { name, stateDir, sandboxImage } = options;
+/** With the settings in which nodes differ. */
+export function kubeletCommand(node: NodeOptions): string[] {
+  return [
+    join(node.binaries, "kubelet"),
+    `--node-ip=${node.addresses.join(",")}`,
+    `--cgroup-root=/${node.cgroup}`,
+    `--container-runtime-endpoint=${runtimeEndpoint(node)}`,
+    `--resolv-conf=${write(node, "resolv.conf", "nameserver 127.0.0.1\n")}`,
+  ];
+}
+
+export function runtimeEndpoint(node: NodeOptions): string {
+  return `unix://${socketOf(node)}`;
+}
+
+function socketOf({ machine }: NodeOptions): string {
+  return join(machine.stateDir, "containerd.sock");
+}
+
+/** Returns the path. */
+function write({ machine }: NodeOptions, file: string, content: string): string {
+  const path = join(machine.stateDir, file);
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, content);
+  return path;
+}
+
+function containerdSettings(options: NodeOptions): string {
+  const { stateDir } = options.machine;
   return `version = 3
 root = "${join(stateDir, "containerd")}"
-state = "/run/containerd-${name}"
 disabled_plugins = ["io.containerd.nri.v1.nri", "io.containerd.internal.v1.opt"]
 [grpc]
   address = "${socketOf(options)}"
 [ttrpc]
   address = "${socketOf(options)}.ttrpc"
 [plugins."io.containerd.cri.v1.images".pinned_images]
-  sandbox = "${sandboxImage}"
+  sandbox = "${options.sandboxImage}"
 [plugins."io.containerd.cri.v1.images".registry]
   config_path = "${join(stateDir, "registries")}"
 [plugins."io.containerd.cri.v1.runtime"]
@@ -131,48 +122,45 @@ disabled_plugins = ["io.containerd.nri.v1.nri", "io.containerd.internal.v1.opt"]
 }
 
 /** Pods are connected to the node's bridge, with an address of each family. */
-function podNetwork({ name, podRanges }: RealNodeOptions): object {
+function podNetwork({ podRanges, podMtu }: NodeOptions): object {
   const ipam = {
     type: "host-local",
-    dataDir: `/run/cni-${name}`,
+    dataDir: "/run/cni",
     ranges: podRanges.map((subnet) => [{ subnet }]),
     routes: [{ dst: "0.0.0.0/0" }, { dst: "::/0" }],
   };
   const bridge = { type: "bridge", bridge: "cni0", isGateway: true, hairpinMode: true, ipam };
-  return { cniVersion: "1.0.0", name: "lab", plugins: [bridge] };
+  return { cniVersion: "1.0.0", name: "lab", plugins: [{ ...bridge, mtu: podMtu }] };
 }
 
-function kubeletSettings(options: RealNodeOptions): object {
-  const { stateDir } = options;
-  return {
-    apiVersion: "kubelet.config.k8s.io/v1beta1",
-    kind: "KubeletConfiguration",
-    // Only the lab can reach it.
-    authentication: { anonymous: { enabled: true }, webhook: { enabled: false } },
-    authorization: { mode: "AlwaysAllow" },
-    cgroupDriver: "cgroupfs",
-    cgroupRoot: `/${options.cgroup}`,
-    enforceNodeAllocatable: [],
-    failCgroupV1: false,
-    failSwapOn: false,
-    containerRuntimeEndpoint: `unix://${socketOf(options)}`,
-    // No DNS server answers there, as the tests need no names. Pods get this setting like in any other cluster.
-    clusterDNS: ["10.96.0.10"],
-    clusterDomain: "cluster.local",
-    resolvConf: join(stateDir, "resolv.conf"),
-    staticPodPath: join(stateDir, "manifests"),
-    podLogsDir: join(stateDir, "logs"),
-    makeIPTablesUtilChains: false,
-    localStorageCapacityIsolation: false,
-    // The tests do not depend on free disk space.
-    evictionHard: {
-      "memory.available": "10Mi",
-      "nodefs.available": "0%",
-      "nodefs.inodesFree": "0%",
-      "imagefs.available": "0%",
-    },
-    imageGCHighThresholdPercent: 100,
-    nodeStatusUpdateFrequency: "5s",
-    shutdownGracePeriod: "0s",
-  };
-}
+/** What every kubelet needs to run beside others on one machine. */
+export const labKubeletSettings = {
+  apiVersion: "kubelet.config.k8s.io/v1beta1",
+  kind: "KubeletConfiguration",
+  cgroupDriver: "cgroupfs",
+  enforceNodeAllocatable: ["none"],
+  failCgroupV1: false,
+  failSwapOn: false,
+  localStorageCapacityIsolation: false,
+  // The tests do not depend on free disk space.
+  evictionHard: {
+    "memory.available": "10Mi",
+    "nodefs.available": "0%",
+    "nodefs.inodesFree": "0%",
+    "imagefs.available": "0%",
+  },
+  imageGCHighThresholdPercent: 100,
+};
+
+const kubeletSettings = {
+  ...labKubeletSettings,
+  // Only the lab can reach it.
+  authentication: { anonymous: { enabled: true }, webhook: { enabled: false } },
+  authorization: { mode: "AlwaysAllow" },
+  // No DNS server answers there, as the tests need no names. Pods get this setting like in any other cluster.
+  clusterDNS: ["10.96.0.10"],
+  clusterDomain: "cluster.local",
+  makeIPTablesUtilChains: false,
+  nodeStatusUpdateFrequency: "5s",
+  shutdownGracePeriod: "0s",
+};

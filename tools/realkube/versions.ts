@@ -21,6 +21,7 @@ export type Component =
   | "kube-controller-manager"
   | "kube-proxy"
   | "kube-scheduler"
+  | "kubeadm"
   | "kubectl"
   | "kubelet";
 
