@@ -21,7 +21,7 @@ import {
 } from "./rigs/announced.ts";
 import { Asker } from "./rigs/asker.ts";
 import { type Contender, contenders } from "./rigs/contenders.ts";
-import { buildGoProgram } from "./rigs/go-program.ts";
+import { buildGoProgram } from "../tools/own-go-program.ts";
 import { apiServerAddress, BenchLan, layManagement } from "./rigs/lan.ts";
 import { listFlag, numberFlag, printRow } from "./rigs/numbers.ts";
 import { cpuMs, memoryMib, settled } from "./rigs/processes.ts";
@@ -55,7 +55,7 @@ export async function run(args: string[]): Promise<void> {
   const counts = listFlag(args, "addresses", "1,1000,10000").map(Number);
   const family = numberFlag(args, "family", 4) === 6 ? 6 : 4;
   const seconds = numberFlag(args, "seconds", 5);
-  const program = buildGoProgram("go-asker");
+  const program = buildGoProgram("bench/rigs/go-asker");
   enterPrivateWorld();
   const otherwise = "ours-kernel,ours-packet,metallb-0.16.1,metallb-0.9.6";
   const all = contenders(args, otherwise, ["speaker"]);

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as pause } from "node:timers/promises";
 import { defaultHeartbeatMs } from "../src/protocols/ring/index.ts";
-import { buildGoProgram } from "./rigs/go-program.ts";
+import { buildGoProgram } from "../tools/own-go-program.ts";
 import { listFlag, numberFlag, percentile, printRow } from "./rigs/numbers.ts";
 import { cpuMs, memoryMib } from "./rigs/processes.ts";
 import { enterPrivateNetwork } from "./rigs/stage.ts";
@@ -57,7 +57,7 @@ function ourKinds(): Kind[] {
 function goKinds(): Kind[] {
   let program: string;
   try {
-    program = buildGoProgram("go-member");
+    program = buildGoProgram("bench/rigs/go-member");
   } catch (error) {
     process.stderr.write(`bench: without memberlist: ${(error as Error).message}\n`);
     return [];

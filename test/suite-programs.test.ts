@@ -22,6 +22,8 @@ const indirect: Readonly<Record<string, readonly string[]>> = {
   ],
   // containerd, the kubelet and kube-proxy.
   "test/cluster/real-cluster.ts": ["/usr/lib/cni/bridge", "conntrack", "iptables", "runc"],
+  // kube-router
+  "test/platforms/flannel.ts": ["ipset"],
   // `metallb install --ssh`, and the keys of the nodes.
   "test/cluster/workstation.ts": ["ssh", "ssh-keygen"],
   // These copy programs into images.
@@ -36,6 +38,7 @@ const notNeeded: Readonly<Record<string, readonly string[]>> = {
   // They are used only if they are installed.
   "sandbox/lab/router.ts": ["bird"],
   "sandbox/lab/demo/browser.ts": ["chromium"],
+  "test/platforms/oldest.ts": ["micromamba"],
   // They run only for a test that asks for them, which is found by its `whyNoRouter` or `whyNot`.
   "test/support/routers/index.ts": ["bird"],
   "test/support/routers/bird.ts": ["bird", "birdc"],

@@ -38,6 +38,7 @@ const verbs = {
   "test:all": suite("all"),
   "test:kube": suite("kube"),
   "test:cluster": { ...suite("cluster"), needsRoot: true },
+  "test:platforms": { ...suite("platforms"), needsRoot: true },
   "test:ipvs": suite("ipvs"),
   "test:conformance": {
     programs: suitePrograms.conformance,
@@ -45,7 +46,11 @@ const verbs = {
     run: ["test/conformance/main.ts"],
     needsRoot: true,
   },
-  soak: { programs: labPrograms, build: true, run: ["tools/soak/main.ts"] },
+  soak: {
+    programs: process.argv.includes("--cluster") ? suitePrograms.platforms : labPrograms,
+    build: true,
+    run: ["tools/soak/main.ts"],
+  },
   routers: { programs: routerPrograms, build: false, run: ["tools/debian-routers.ts"] },
   check: { programs: {}, build: false, run: ["tools/check.ts"] },
   build: { programs: {}, build: true, run: undefined },

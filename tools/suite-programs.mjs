@@ -54,6 +54,8 @@ const realNodes = {
   "/usr/lib/cni/bridge": "containernetworking-plugins",
 };
 
+const platforms = { ...realNodes, ipset: "ipset", ping: "iputils-ping" };
+
 /** For emulated machines: the programs that run them, and those of this machine that are copied into them. */
 const ipvs = {
   ...lab,
@@ -71,11 +73,11 @@ export const suitePrograms = {
   all: { ...quick, ...rest },
   kube,
   cluster: {
-    ...realNodes,
-    ping: "iputils-ping",
+    ...platforms,
     ssh: "openssh-client",
     "ssh-keygen": "openssh-client",
   },
+  platforms,
   ipvs,
   conformance: { ...realNodes, "nc.openbsd": "netcat-openbsd" },
 };

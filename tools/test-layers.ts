@@ -46,7 +46,7 @@ export const layers = {
   integration: {
     about: "real routers, gossip peers, kernels and kube-proxy, API faults and packages",
     files: ["test/**/*.test.ts"],
-    except: ["test/{cluster,ipvs}/**"],
+    except: ["test/{cluster,ipvs,platforms}/**"],
   },
 } satisfies Record<string, Layer>;
 

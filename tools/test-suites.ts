@@ -62,5 +62,6 @@ export const suites: Readonly<Record<string, () => Suite>> = {
     builds: ["etcd", "kube-apiserver"],
   }),
   cluster: () => ({ files: matching("test/cluster/*.test.ts"), builds: clusterComponents }),
+  platforms: () => ({ files: matching("test/platforms/*.test.ts"), builds: clusterComponents }),
   ipvs: () => ({ files: matching("test/ipvs/kube-proxy.test.ts"), builds: ["kube-proxy"] }),
 };

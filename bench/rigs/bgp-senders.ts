@@ -6,7 +6,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { startRouter } from "../../test/support/routers/index.ts";
 import { type CabledHosts, LineProgram } from "../../test/support/index.ts";
 import { builtGoProgram } from "../../tools/go-programs.ts";
-import { buildGoProgram } from "./go-program.ts";
+import { buildGoProgram } from "../../tools/own-go-program.ts";
 
 export const routerAddress = "10.99.0.1";
 export const nodeAddress = "10.99.0.10";
@@ -32,7 +32,11 @@ export function senders(names: readonly string[]): readonly Sender[] {
   const makers: Readonly<Record<string, () => Sender>> = {
     ours: () => byLines("ours", [...node, ownProgram, routerAddress]),
     "metallb-0.16.1": () => {
-      return byLines("metallb-0.16.1", [buildGoProgram("go-bgp"), "-peer", routerAddress]);
+      return byLines("metallb-0.16.1", [
+        buildGoProgram("bench/rigs/go-bgp"),
+        "-peer",
+        routerAddress,
+      ]);
     },
     gobgp: () => {
       const program = builtGoProgram("gobgpd");
@@ -62,7 +66,7 @@ function senderOf(checkout: string): string {
 /** The speaker's BGP and that of MetalLB with sessions to so many routers, which have consecutive addresses. */
 export function manySessions(first: string, routers: number): readonly Sender[] {
   const count = String(routers);
-  const theirs = [buildGoProgram("go-bgp"), "-peer", first, "-peers", count];
+  const theirs = [buildGoProgram("bench/rigs/go-bgp"), "-peer", first, "-peers", count];
   return [byLines("ours", [...node, ownProgram, first, count]), byLines("metallb-0.16.1", theirs)];
 }
 

@@ -1,12 +1,11 @@
 /** metallb-recommended.yaml while things go wrong around it. A client connects and holds connections throughout. */
 import assert from "node:assert/strict";
 import { afterEach, it } from "node:test";
-import { fetchDhcpServers } from "../../tools/debian-dhcp.ts";
 import { secondNetwork, secondRanges } from "../gateways/second-network.ts";
-import { DhcpServer } from "../support/dhcp-server.ts";
 import { eventually } from "../support/eventually.ts";
 import { HeldConnections } from "../support/held-connections.ts";
 import { pool } from "./installs.ts";
+import { startLanDhcp } from "./lan-dhcp.ts";
 import { commandsOf, follow } from "./manual.ts";
 import { answer, losesNothing } from "./probe.ts";
 import type { RealCluster } from "./real-cluster.ts";
@@ -89,15 +88,7 @@ async function pauseLeader(cluster: RealCluster): Promise<void> {
 }
 
 async function deleteLeasedServiceUnseen(cluster: RealCluster): Promise<void> {
-  fetchDhcpServers();
-  const server = await DhcpServer.start({
-    kind: "dnsmasq",
-    on: [...cluster.lab.commandLine("lan", []), "unshare", "--mount"],
-    link: "br-lan",
-    network: "192.168.1",
-    range: [100, 199],
-    seconds: 3600,
-  });
+  const server = await startLanDhcp(cluster);
   try {
     await follow(cluster, commandsOf("guides/dhcp.md", "Set it up")[0]);
     const address = await cluster.addressOf("shop");

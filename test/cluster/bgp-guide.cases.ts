@@ -23,6 +23,13 @@ async function isServed({ lab, nodeNames }: RealCluster): Promise<void> {
   });
 }
 
+/** FRR on the host of `routerPlan`, by default as the guide configures it. */
+export function startLanRouter({ lab }: RealCluster, text = configuration): Promise<Frr> {
+  // Only the network is the lab's: the rig of routers needs the process IDs of this machine.
+  const launcher = ["nsenter", `--net=/proc/${lab.holderPid}/root/run/netns/${router.name}`];
+  return startRouter("frr", { launcher, configuration: text });
+}
+
 export function bgpGuideCases(cluster: RealCluster): void {
   const { lab, nodeNames } = cluster;
   const skip = whyNoRouter("frr");
@@ -31,9 +38,7 @@ export function bgpGuideCases(cluster: RealCluster): void {
 
   async function restartFrr(text: string): Promise<void> {
     await frr?.stop();
-    // Only the network is the lab's: the rig of routers needs the process IDs of this machine.
-    const launcher = ["nsenter", `--net=/proc/${lab.holderPid}/root/run/netns/${router.name}`];
-    frr = await startRouter("frr", { launcher, configuration: text });
+    frr = await startLanRouter(cluster, text);
   }
 
   step("each node has its session, and a client behind the router is served", async () => {

@@ -9,7 +9,13 @@ import { writeReferenceImages } from "./reference-images.ts";
 import { releaseImages } from "./release-images.ts";
 import { sandboxImage, writeTestImages } from "./test-images.ts";
 
-export type ClusterParts = Pick<RealClusterOptions, "binaries" | "images" | "sandboxImage">;
+export interface ClusterParts extends Pick<
+  RealClusterOptions,
+  "binaries" | "images" | "sandboxImage"
+> {
+  /** A directory for further parts, which is removed when this process ends. */
+  readonly scratch: string;
+}
 
 /** Builds what is missing, also these versions of MetalLB. Any number of clusters can use the result. */
 export async function clusterParts(
@@ -26,5 +32,5 @@ export async function clusterParts(
     ...writeTestImages(directory, release),
     ...references.flatMap((version) => writeReferenceImages(directory, version)),
   ];
-  return { binaries: found.dir, images, sandboxImage };
+  return { binaries: found.dir, images, sandboxImage, scratch: directory };
 }

@@ -1,8 +1,8 @@
 /** docs/guides/dhcp.md, with dnsmasq on the LAN. */
 import assert from "node:assert/strict";
 import { after, it } from "node:test";
-import { fetchDhcpServers } from "../../tools/debian-dhcp.ts";
-import { DhcpServer } from "../support/dhcp-server.ts";
+import type { DhcpServer } from "../support/dhcp-server.ts";
+import { startLanDhcp } from "./lan-dhcp.ts";
 import { commandsOf, follow } from "./manual.ts";
 import { answer } from "./probe.ts";
 import type { RealCluster } from "./real-cluster.ts";
@@ -10,18 +10,10 @@ import type { RealCluster } from "./real-cluster.ts";
 export function dhcpCases(cluster: RealCluster): void {
   const { lab } = cluster;
   let server: DhcpServer | undefined;
-  fetchDhcpServers();
   after(() => server?.stop());
 
   it("DHCP-2, DHCP-8: the Service of the guide is served at its leased address, and releases it", async () => {
-    server = await DhcpServer.start({
-      kind: "dnsmasq",
-      on: [...lab.commandLine("lan", []), "unshare", "--mount"],
-      link: "br-lan",
-      network: "192.168.1",
-      range: [100, 199],
-      seconds: 3600,
-    });
+    server = await startLanDhcp(cluster);
     await follow(cluster, commandsOf("guides/dhcp.md", "Set it up")[0]);
     const address = await cluster.addressOf("shop");
     await server.expectLog(new RegExp(`DHCPACK\\(br-lan\\) ${address} 02:\\S+ shop-default-`));

@@ -1,8 +1,8 @@
 /** A pool on a second NIC, with the commands of docs/guides/second-network.md. */
 import assert from "node:assert/strict";
-import { secondNetwork, sourceCheck } from "../gateways/second-network.ts";
 import { eventually } from "../support/eventually.ts";
 import { scenario } from "../support/scenario.ts";
+import { addGuestNetwork } from "./guest-network.ts";
 import { commandsOf, follow } from "./manual.ts";
 import type { RealCluster } from "./real-cluster.ts";
 
@@ -32,37 +32,10 @@ export function gatewayCases(cluster: RealCluster): void {
     "ip rule; ip -6 rule; nft list tables | grep -c gateways || true; sysctl net.ipv4.conf.eth1.rp_filter";
   let untouched: string[];
 
-  /** The router is in the LAN too, where the nodes' own routes send the answers to it. */
-  async function connect(): Promise<void> {
-    const second = secondNetwork("firewall", nodeNames);
-    const toGuest = ["203.0.113.128/25 via 192.168.1.3", "fd00:c:2::/64 via fd00:1::3"];
-    const strict = { sysctls: { "ipv4/conf/eth1/rp_filter": 1 }, routes: toGuest };
-    await lab.addNetwork({
-      ...second,
-      hosts: {
-        ...Object.fromEntries(nodeNames.map((node) => [node, strict])),
-        firewall: { sysctls: { "ipv4/ip_forward": 1, "ipv6/conf/all/forwarding": 1 } },
-        guest: { routes: ["default via 203.0.113.129", "default via fd00:c:2::1"] },
-      },
-      links: [
-        ...second.links!,
-        [
-          { host: "self", name: "v-firewall", bridge: "br-lan" },
-          { host: "firewall", name: "eth0", addresses: ["192.168.1.3/24", "fd00:1::3/64"] },
-        ],
-        [
-          { host: "firewall", name: "out", addresses: ["203.0.113.129/25", "fd00:c:2::1/64"] },
-          { host: "guest", name: "eth0", addresses: ["203.0.113.130/25", "fd00:c:2::2/64"] },
-        ],
-      ],
-    });
-    await lab.run("firewall", ["nft", sourceCheck]);
-  }
-
   step(
     "GW-3, GW-5: 20 of 20 connections pass the router, and nodes reach the addresses",
     async () => {
-      await connect();
+      await addGuestNetwork(cluster);
       untouched = await onNodes(state);
       await follow(cluster, commandsOf(page, "Name the gateway")[0]);
       await cluster.apply(policies.map(service).join("---\n"));

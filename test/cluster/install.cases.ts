@@ -2,71 +2,20 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after } from "node:test";
-import { fetchDhcpServers } from "../../tools/debian-dhcp.ts";
-import { DhcpServer } from "../support/dhcp-server.ts";
+import { router, routerPlan } from "../../sandbox/lab/topology.ts";
 import { eventually } from "../support/eventually.ts";
 import { HeldConnections } from "../support/held-connections.ts";
 import { LineProgram } from "../support/line-program.ts";
 import { scenario } from "../support/scenario.ts";
+import { startLanRouter } from "./bgp-guide.cases.ts";
+import { allObjects, expectState, stateOf } from "./cluster-state.ts";
 import { installs } from "./installs.ts";
+import { startLanDhcp } from "./lan-dhcp.ts";
 import { answer, losesNothing } from "./probe.ts";
 import type { RealCluster } from "./real-cluster.ts";
 import { workstationOf } from "./workstation.ts";
 
 const addresses = ["--addresses", "192.168.1.240-192.168.1.249", "--yes"];
-
-interface Listed {
-  readonly kind: string;
-  readonly metadata: Readonly<Record<string, unknown>>;
-  readonly status?: unknown;
-}
-
-async function allObjects(cluster: RealCluster): Promise<Listed[]> {
-  const names = await cluster.kubectl("api-resources", "--verbs=list", "-o=name");
-  const kinds = names
-    .split("\n")
-    .filter((name) => name && !/^(?:events|componentstatuses)\b/.test(name));
-  return (
-    JSON.parse(await cluster.kubectl("get", kinds.join(), "-A", "-o=json")) as { items: Listed[] }
-  ).items;
-}
-
-/** Every object with its labels and annotations, the status of Services, and each node's rules, routes and settings. */
-async function stateOf(cluster: RealCluster): Promise<string[]> {
-  const isOfWeb = ({ kind, metadata }: Listed): boolean =>
-    metadata["namespace"] === "default" && kind !== "Service";
-  const objects = (await allObjects(cluster))
-    .filter((object) => !isOfWeb(object))
-    .map(({ kind, metadata, status }) => {
-      const { namespace, name, labels, annotations, finalizers } = metadata;
-      return JSON.stringify([
-        kind,
-        namespace,
-        name,
-        labels,
-        annotations,
-        finalizers,
-        kind === "Service" && status,
-      ]);
-    });
-  const script = `nft list tables; ip rule; ip -6 rule; ip -4 route show table all | grep -v cni0; ip -o address show eth0 | cut -d' ' -f1-8
-    grep -r . /proc/sys/net/ipv4/conf/{all,eth0}/{rp_filter,arp_ignore,src_valid_mark}`;
-  const nodes = cluster.nodeNames.map(async (node) =>
-    (await cluster.lab.run(node, ["bash", "-c", script]))
-      .split("\n")
-      .map((line) => `${node}: ${line}`),
-  );
-  return [...objects, ...(await Promise.all(nodes)).flat()].sort();
-}
-
-async function expectState(cluster: RealCluster, before: readonly string[]): Promise<void> {
-  const difference = async (): Promise<string[]> => [
-    ...new Set(await stateOf(cluster)).symmetricDifference(new Set(before)),
-  ];
-  await eventually(async () => assert.deepEqual(await difference(), []), undefined, {
-    withinMs: 60_000,
-  });
-}
 
 async function deployWeb(cluster: RealCluster): Promise<void> {
   await cluster.kubectl("apply", "-f", "test/cluster/web.yaml");
@@ -79,10 +28,7 @@ const placesOf = (cluster: RealCluster): Promise<string[]> =>
 
 async function addPools(cluster: RealCluster): Promise<void> {
   const { metallb } = await workstationOf(cluster);
-  fetchDhcpServers();
-  const on = [...cluster.lab.commandLine("lan", []), "unshare", "--mount"];
-  const lan = { link: "br-lan", network: "192.168.1", seconds: 3600 };
-  const server = await DhcpServer.start({ kind: "dnsmasq", on, range: [100, 199], ...lan });
+  const server = await startLanDhcp(cluster);
   try {
     const { stdout } = await metallb(
       "install",
@@ -200,6 +146,27 @@ export function installCases(cluster: RealCluster): void {
 
   step("SETUP-4: adds a pool with DHCP leases, and one for a router that is not there yet", () =>
     addPools(cluster),
+  );
+
+  step(
+    "SETUP-4: once the router runs, it gets the route of a Service in that pool",
+    async (context) => {
+      await cluster.lab.addNetwork(routerPlan({ ...cluster.lab.topology, nodes: [] }));
+      const frr = await startLanRouter(cluster);
+      context.after(() => frr.stop());
+      const address = "203.0.113.9";
+      const expose = [
+        "expose",
+        "deployment/web",
+        "--name=routed",
+        "--port=80",
+        "--target-port=3000",
+      ];
+      await cluster.kubectl(...expose, "--type=LoadBalancer", `--load-balancer-ip=${address}`);
+      await frr.expectRoute(`${address}/32`);
+      assert.match(await answer(cluster.lab, `http://${address}/`, router.name), /^pod=web-/);
+      await cluster.kubectl("delete", "service/routed");
+    },
   );
 
   step("SETUP-13: with --delete-pools the cluster and its nodes are as before", async () => {

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, readFileSync, symlinkSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { builtGoProgram } from "../../tools/go-programs.ts";
+import { builtGoProgram, goProgram } from "../../tools/go-programs.ts";
 import { eventually } from "../support/eventually.ts";
 import type { RealCluster } from "./real-cluster.ts";
 import { releaseImages } from "./release-images.ts";
@@ -22,6 +22,7 @@ export function commandsOf(page: string, heading: string): string[] {
 export async function follow(cluster: RealCluster, commands = "false"): Promise<string> {
   const directory = join(cluster.lab.stateDir, "user");
   if (!existsSync(directory)) fill(directory);
+  if (commands.includes("helm ")) builtGoProgram("helm4");
   const line = `set -e; export HOME=$PWD PATH=$PWD/bin:$PATH\n${commands}`;
   const { status, stdout, stderr } = await cluster.shell(`cd ${directory}; ${line}`);
   assert.equal(status, 0, stdout + stderr);
@@ -45,7 +46,7 @@ function fill(directory: string): void {
     manifests: join(root, "manifests"),
     "metallb-native.yaml": join(release, "metallb-native.yaml"),
     "bin/metallb": join(root, "bin/metallb.mjs"),
-    "bin/helm": builtGoProgram("helm4"),
+    "bin/helm": goProgram("helm4"),
   };
   for (const [name, path] of Object.entries(links)) {
     mkdirSync(dirname(join(directory, name)), { recursive: true });

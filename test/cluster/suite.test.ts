@@ -1,9 +1,13 @@
 /**
- * The release on real Kubernetes clusters. Most of the time is spent waiting, so five clusters run side by side.
+ * The release on real Kubernetes clusters. Most of the time is spent waiting, so six clusters run side by side.
  * The chapters of a cluster continue one another, as a new cluster takes long. So select them by `CHAPTERS=NAME,NAME`,
  * which gives each what it needs, and not by the name of a test.
  */
 import { after, afterEach, before, describe } from "node:test";
+import { trafficCases } from "../platforms/common.cases.ts";
+import { flannel } from "../platforms/flannel.ts";
+import { bootPlatform, type Platform } from "../platforms/platform.ts";
+import { Site } from "../platforms/site.ts";
 import { variants } from "../support/variants.ts";
 import { apiServerCases } from "./api-server.cases.ts";
 import { badPathCases } from "./bad-paths.cases.ts";
@@ -14,10 +18,12 @@ import { deadNodeCases } from "./dead-node.cases.ts";
 import { dhcpCases } from "./dhcp.cases.ts";
 import { disturbanceCases } from "./disturbance.cases.ts";
 import { drainingCases } from "./draining.cases.ts";
+import { earlierReleaseFile } from "./earlier-releases.ts";
 import { faultCases } from "./fault.cases.ts";
 import { faultNodes, faults } from "./faults.ts";
 import { gatewayCases } from "./gateway.cases.ts";
 import { gettingStartedCases, serveNginx } from "./getting-started.cases.ts";
+import { addGuestNetwork } from "./guest-network.ts";
 import { installCases, replaceCases } from "./install.cases.ts";
 import { hurryRollOuts, installs } from "./installs.ts";
 import { manyServicesCases } from "./many-services.cases.ts";
@@ -30,6 +36,7 @@ import { serveWeb, serviceCases } from "./services.cases.ts";
 import { standbyCases } from "./standby.cases.ts";
 import { swapCases } from "./swap.cases.ts";
 import { serveGrafana, tutorialCases } from "./tutorial.cases.ts";
+import { rollBackCases, upgradeCases } from "./upgrade.cases.ts";
 
 type Step = (cluster: RealCluster) => Promise<unknown>;
 
@@ -45,10 +52,8 @@ interface Chapter {
   readonly addsNode?: boolean;
   /** It needs a cluster of its own, for which a whole run has no time. */
   readonly runsOnlyIfNamed?: boolean;
-  /** The registry of the nodes does not have the release's images. */
-  readonly lacksImages?: boolean;
-  /** Every node is a control plane node, with these addresses in its certificate. */
-  readonly apiAddresses?: readonly string[];
+  /** How its cluster differs. It counts for a cluster's first chapter. */
+  readonly prepare?: Platform["prepare"];
 }
 
 const tutorial = [installs.tutorial.apply, serveGrafana];
@@ -71,6 +76,26 @@ const tutorialFaults = variants({
   few: ["killed", "roll-out", "node-added", "api-server"],
   all: Object.keys(faults),
 });
+
+const withoutImages = () => ({ lacksImages: true });
+
+function upgradeFrom(commit: string, setup: "native" | "recommended"): Chapter {
+  return {
+    cases: (cluster) => upgradeCases(cluster, commit, setup),
+    needs: [addGuestNetwork],
+    prepare: ({ images }) => ({ images: [...images, earlierReleaseFile(commit, "*.tar")] }),
+    runsOnlyIfNamed: true,
+  };
+}
+
+/** The quick cases of `npm run test:platforms`. */
+function flannelCases(cluster: RealCluster): void {
+  const site = new Site(cluster);
+  before(() => site.install());
+  before(() => site.deploy());
+  trafficCases(site);
+  flannel.cases(site);
+}
 
 /** The chapters of each cluster's life, in their order. */
 const lives: Record<string, Chapter>[] = [
@@ -119,10 +144,20 @@ const lives: Record<string, Chapter>[] = [
     helm: { cases: helmCases, needs: [...native, removeManifest] },
   },
   {
+    flannel: {
+      cases: flannelCases,
+      needs: [(cluster) => bootPlatform(cluster, flannel.boot)],
+      prepare: flannel.prepare,
+    },
+  },
+  { "upgrade-native": upgradeFrom("273b2f3", "native") },
+  { "upgrade-recommended": upgradeFrom("dcdc8ed", "recommended") },
+  { "roll-back": { cases: rollBackCases, needs: [addGuestNetwork], runsOnlyIfNamed: true } },
+  {
     "control-plane": {
       cases: controlPlaneCases,
       needs: [installs.default.apply],
-      apiAddresses,
+      prepare: () => ({ apiAddresses }),
       runsOnlyIfNamed: true,
     },
   },
@@ -134,13 +169,13 @@ const lives: Record<string, Chapter>[] = [
     },
   },
   {
-    install: { cases: installCases, needs: [], lacksImages: true, runsOnlyIfNamed: true },
+    install: { cases: installCases, needs: [], prepare: withoutImages, runsOnlyIfNamed: true },
   },
   {
     "install-over-metallb": {
       cases: replaceCases,
       needs: [],
-      lacksImages: true,
+      prepare: withoutImages,
       runsOnlyIfNamed: true,
     },
   },
@@ -187,13 +222,18 @@ function live(cluster: RealCluster, life: Record<string, Chapter>): void {
 
 const chosen = chosenLives(process.env["CHAPTERS"]);
 const parts = await clusterParts([oldPair.version, today.version]);
+// A build would block the clusters that are starting.
+const differences = await Promise.all(
+  chosen.map(async (life) => Object.values(life)[0]?.prepare?.(parts)),
+);
 const started = await Promise.all(
-  chosen.map(async (life) => {
+  chosen.map(async (life, index) => {
     const addsNode = Object.values(life).some((chapter) => chapter.addsNode);
     const nodes = addsNode ? faultNodes : { nodeNames: faultNodes.nodeNames };
-    const plane = { apiAddresses: Object.values(life)[0]?.apiAddresses };
-    const images = { lacksImages: Object.values(life)[0]?.lacksImages };
-    return { life, cluster: await RealCluster.start({ ...parts, ...nodes, ...plane, ...images }) };
+    return {
+      life,
+      cluster: await RealCluster.start({ ...parts, ...nodes, ...differences[index] }),
+    };
   }),
 );
 

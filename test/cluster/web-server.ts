@@ -1,13 +1,23 @@
-/** The program of the test pods. It answers with the pod, the node and the client's address as the pod sees it. */
+/**
+ * The program of the test pods. It answers with the pod, the node and the client's address as the pod sees it. `/large` adds
+ * 256 KiB, and a datagram is sent back.
+ */
+import { createSocket } from "node:dgram";
 import { createServer } from "node:http";
 import { hostname } from "node:os";
 
+const port = Number(process.argv[2] ?? 3000);
 const server = createServer((request, reply) => {
   const node = process.env["NODE_NAME"];
   const { remoteAddress } = request.socket;
+  if (request.url?.startsWith("/large")) reply.write(Buffer.alloc(2 ** 18, "."));
   reply.end(`pod=${hostname()} node=${node} client=${remoteAddress}\n`);
 });
 // An open connection outlasts any silence.
 server.keepAliveTimeout = 0;
-server.listen(Number(process.argv[2] ?? 3000), "::");
-process.on("SIGTERM", () => process.exit(0));
+server.listen(port, "::");
+const udp = createSocket("udp6", (data, from) => udp.send(data, from.port, from.address));
+udp.bind(port);
+process.on("SIGTERM", () =>
+  setTimeout(() => process.exit(0), Number(process.env["LINGER_MS"] ?? 0)),
+);

@@ -12,10 +12,11 @@ export const sourceCheck =
 export function secondNetwork(router: string, hosts: readonly string[]): NetworkPlan {
   const addresses = (number: number) => [`192.168.2.${number}/24`, `fd00:2::${number}/64`];
   return {
-    bridges: [{ host: router, name: "second", addresses: addresses(1) }],
+    // Without a MAC address of its own, the router would change it when a node reboots.
+    bridges: [{ host: router, name: "second", mac: "02:00:00:00:02:01", addresses: addresses(1) }],
     links: hosts.map((host, index): LinkPlan => [
       { host: router, name: `s${index}`, bridge: "second" },
-      { host, name: "eth1", addresses: addresses(10 + index) },
+      { host, name: "eth1", mac: `02:00:00:00:02:${10 + index}`, addresses: addresses(10 + index) },
     ]),
   };
 }
