@@ -11,6 +11,7 @@ import { startLanDhcp } from "./lan-dhcp.ts";
 import { commandsOf, follow } from "./manual.ts";
 import type { RealCluster } from "./real-cluster.ts";
 import { tablesOnNodes } from "./recommended.cases.ts";
+import { workstationOf } from "./workstation.ts";
 
 const ns = "--namespace=metallb-system";
 
@@ -69,7 +70,8 @@ export function upgradeCases(
     await patiently(() => cluster.apply(pool("lan", ...lanRanges)));
     await site.deploy();
     if (hasAllFeatures) await site.balanced();
-    const action = () => site.metallb("install", "--yes", "--skip-images");
+    const { metallb, bySsh } = await workstationOf(cluster);
+    const action = () => metallb("install", "--yes", ...bySsh);
     await change(site, context, { action, image: "localhost/", hasAllFeatures });
     assert.match(await site.metallb("history"), /default\/balanced/);
   });

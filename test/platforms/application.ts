@@ -44,7 +44,7 @@ spec:
           env:
             - { name: NODE_NAME, valueFrom: { fieldRef: { fieldPath: spec.nodeName } } }
             # It goes on while kube-proxies and speakers learn that it is about to end.
-            - { name: LINGER_MS, value: "5000" }
+            - { name: LINGER_MS, value: "15000" }
           readinessProbe: { tcpSocket: { port: 3000 }, periodSeconds: 2 }`;
 
 const local = { externalTrafficPolicy: "Local" };
