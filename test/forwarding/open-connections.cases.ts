@@ -169,6 +169,28 @@ function moveCases(scene: Scene): void {
     },
   );
 
+  step(
+    "FWD-13: the address returns to a node that had left their first SYN unanswered",
+    async () => {
+      const { lan } = scene;
+      const unanswered = () =>
+        lan.world
+          .on("n4", "conntrack", "-L", "-p", "tcp", "--state", "SYN_SENT")
+          .match(/src=(198|fd00:c).* dport=80 /g) ?? [];
+      const deaf =
+        "chain c { type filter hook prerouting priority raw; tcp sport 3000 tcp flags syn drop; }";
+      lan.world.on("n4", "nft", `table inet deaf { ${deaf}; }`);
+      const late = await lan.open(...services.plain.ips.map((host) => ({ host, count: 5 })));
+      await eventually(unanswered, ({ length }) => length >= 10);
+      await scene.announceFrom("n3");
+      lan.world.on("n4", "nft", "delete table inet deaf");
+      await late.expectAllServed();
+      await eventually(unanswered, ({ length }) => length === 0);
+      await scene.announceFrom("n4");
+      for (const flows of [scene.flows, late]) await flows.expectAllServed();
+    },
+  );
+
   step("FWD-7: the speakers are rolled out, and one is killed", async () => {
     const { world } = scene.lan;
     for (const node of nodes) {

@@ -39,8 +39,15 @@ export class RigNetfilter {
   readonly chainCounts = new Map<string, number>();
   /** What each element of a set with counters has counted. */
   elementCounts = { packets: 0, bytes: 0 };
-  /** Established TCP connections, each with the seconds until it times out. */
-  connections: readonly { source: string; destination: string; secondsLeft: number }[] = [];
+  /** TCP connections, each with the seconds until it times out. The default state is established. */
+  connections: readonly {
+    source: string;
+    destination: string;
+    secondsLeft: number;
+    state?: number;
+  }[] = [];
+  /** The indexes of those that were deleted. */
+  readonly deleted: number[] = [];
   /** The errno with which the kernel refuses a transaction or request, if it does. */
   refuses: (messages: Buffer) => string | undefined = () => undefined;
   transactions = 0;
@@ -80,7 +87,7 @@ export class RigNetfilter {
 
   request(message: Buffer): Uint8Array[] {
     this.#check(message);
-    if (message[5] === 1) return this.#trackedConnections();
+    if (message[5] === 1) return this.#trackedConnections(message);
     if (message[4] === 16) return [answer()];
     const table = this.#tableOf(message);
     if (table.handle === undefined && message[4] === 1) throw new Refusal("ENOENT");
@@ -104,14 +111,24 @@ export class RigNetfilter {
     return this.table(message[16] === 2 ? 4 : 6, textIn(message, 1));
   }
 
-  #trackedConnections(): Uint8Array[] {
-    return this.connections.map(({ source, destination, secondsLeft }) => {
+  #trackedConnections(request: Buffer): Uint8Array[] {
+    if (request[4] === 2) {
+      this.deleted.push(attributeIn(bodyOf(request), 12)!.readUInt32BE());
+      return [];
+    }
+    return this.connections.map(({ source, destination, secondsLeft, state = 3 }, index) => {
       const ends = [source, destination].map((text, at) =>
         attribute(at + 1, addressBytes(parseAddress(text)!)),
       );
-      const established = nested(4, nested(1, attribute(1, Uint8Array.of(3))));
+      const tcp = nested(4, nested(1, attribute(1, Uint8Array.of(state))));
       const [seenReply, timeout] = [numberAttribute(3, 2), numberAttribute(7, secondsLeft)];
-      return answer(nested(1, nested(1, ...ends)), seenReply, established, timeout);
+      return answer(
+        nested(1, nested(1, ...ends)),
+        seenReply,
+        tcp,
+        timeout,
+        numberAttribute(12, index),
+      );
     });
   }
 }

@@ -1,7 +1,7 @@
-/** Reads the TCP connections that the kernel tracks, by netlink, with the numbers of nfnetlink_conntrack.h. */
+/** Reads and removes the TCP connections that the kernel tracks, by netlink, with the numbers of nfnetlink_conntrack.h. */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { addressFromBytes, type IpAddress } from "../../protocols/ip/index.ts";
-import { conntrackRequest } from "../../protocols/netfilter/index.ts";
+import { conntrackDeletion, conntrackRequest } from "../../protocols/netfilter/index.ts";
 import { readNumberIfThere } from "../process/index.ts";
 import { attributeIn, bodyOf, NetfilterSocket } from "./netfilter-socket.ts";
 import { netlinkMessagesIn, parseAttributes } from "./netlink-messages.ts";
@@ -14,13 +14,20 @@ export interface TrackedConnection {
   readonly idleMs: number;
 }
 
+type Ends = Pick<TrackedConnection, "source" | "destination">;
+/** Its attributes by their types. */
+type Entry = ReadonlyMap<number, Buffer>;
+
 const CTA_TUPLE_ORIG = 1;
 const CTA_STATUS = 3;
 const CTA_PROTOINFO = 4;
 const CTA_TIMEOUT = 7;
+const CTA_ID = 12;
 const IPS_SEEN_REPLY = 2;
 /** The states by their numbers in which the server has answered, and one side at least has not closed. */
 const openStates = { 2: "syn_recv", 3: "established", 4: "fin_wait", 5: "close_wait" };
+/** SYN_SENT and TIME_WAIT. CLOSE is left out, as a connection can recover from a reset that its peer has ignored. */
+const deadStates: ReadonlySet<number> = new Set([1, 7]);
 
 /** By state: the seconds that a packet may give a connection, in ascending order. */
 type Timeouts = ReadonlyMap<number, readonly number[]>;
@@ -49,39 +56,54 @@ function readTimeouts(): Timeouts {
   );
 }
 
-/**
- * Reports each open connection. A node may track a million, so the reading pauses after each datagram. Rejects with
- * `SystemCallError`.
- */
+/** Reports each open connection. Rejects with `SystemCallError`. */
 export async function readOpenConnections(
   take: (connection: TrackedConnection) => void,
 ): Promise<void> {
   const timeouts = readTimeouts();
+  await readEntries((entry) => {
+    const possible = timeouts.get(tcpStateOf(entry));
+    const status = entry.get(CTA_STATUS)?.readUInt32BE() ?? 0;
+    if (possible === undefined || (status & IPS_SEEN_REPLY) === 0) return;
+    const ends = endsOf(entry);
+    if (ends) take({ ...ends, idleMs: idleMsOf(entry.get(CTA_TIMEOUT), possible) });
+  });
+}
+
+/** Removes the chosen ones of the connections that were never answered, or have ended. Rejects with `SystemCallError`. */
+export async function forgetDeadConnections(isChosen: (ends: Ends) => boolean): Promise<void> {
+  // Its answers are not read: the only one to expect is that an entry has expired meanwhile.
+  const socket = new NetfilterSocket();
+  await readEntries((entry) => {
+    const ends = deadStates.has(tcpStateOf(entry)) && endsOf(entry);
+    const [tuple, id] = [entry.get(CTA_TUPLE_ORIG), entry.get(CTA_ID)];
+    if (ends && tuple && id && isChosen(ends))
+      socket.send(conntrackDeletion(ends.source.family, tuple, id));
+  }).finally(() => socket.close());
+}
+
+/** A node may track a million, so the reading pauses after each datagram. */
+async function readEntries(take: (entry: Entry) => void): Promise<void> {
   const socket = new NetfilterSocket();
   try {
     socket.send(conntrackRequest());
-    for (let datagram; (datagram = socket.receive()); await nextTurn()) {
-      for (const message of netlinkMessagesIn(datagram)) {
-        const connection = openConnectionIn(bodyOf(message), timeouts);
-        if (connection !== undefined) take(connection);
-      }
-    }
+    for (let datagram; (datagram = socket.receive()); await nextTurn())
+      for (const message of netlinkMessagesIn(datagram)) take(parseAttributes(bodyOf(message)));
   } finally {
     socket.close();
   }
 }
 
-function openConnectionIn(body: Buffer, timeouts: Timeouts): TrackedConnection | undefined {
-  const attributes = parseAttributes(body);
-  // CTA_PROTOINFO_TCP, and in it CTA_PROTOINFO_TCP_STATE.
-  const possible = timeouts.get(attributeIn(attributes.get(CTA_PROTOINFO), 1, 1)?.at(0) ?? 0);
-  const status = attributes.get(CTA_STATUS)?.readUInt32BE() ?? 0;
-  if (possible === undefined || (status & IPS_SEEN_REPLY) === 0) return undefined;
-  const idleMs = idleMsOf(attributes.get(CTA_TIMEOUT), possible);
+/** CTA_PROTOINFO_TCP, and in it CTA_PROTOINFO_TCP_STATE. 0 for other protocols. */
+function tcpStateOf(entry: Entry): number {
+  return attributeIn(entry.get(CTA_PROTOINFO), 1, 1)?.at(0) ?? 0;
+}
+
+function endsOf(entry: Entry): Ends | undefined {
   // CTA_TUPLE_IP has source and destination, of either family.
-  const addresses = attributeIn(attributes.get(CTA_TUPLE_ORIG), 1) ?? Buffer.alloc(0);
+  const addresses = attributeIn(entry.get(CTA_TUPLE_ORIG), 1) ?? Buffer.alloc(0);
   const [source, destination] = parseAttributes(addresses).values().map(addressFromBytes);
-  return source && destination && { source, destination, idleMs };
+  return source && destination && { source, destination };
 }
 
 /** The kernel keeps no time of the last packet, but each packet starts the timeout anew. 0 if that is not known. */

@@ -37,7 +37,7 @@ export class NetfilterSocket {
   #fd = openRawSocket(AF_NETLINK, NETLINK_NETFILTER);
   #isClosing = false;
 
-  /** For requests that only read. They take no lock. */
+  /** For requests that are no transaction, and so do not wait for its lock. */
   send(request: Uint8Array): void {
     checked("send", libc().send(this.#fd, request, request.length, 0));
   }

@@ -39,6 +39,7 @@ export { holdTable } from "./hold-rules.ts";
 export { pingRules, pingTable } from "./ping-rules.ts";
 export { type Choice, nodeNumber, rendezvousRules } from "./rendezvous-rules.ts";
 export {
+  conntrackDeletion,
   conntrackRequest,
   elementsRequest,
   generationRequest,

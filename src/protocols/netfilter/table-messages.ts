@@ -268,3 +268,9 @@ export function generationRequest(): Uint8Array {
 export function conntrackRequest(): Uint8Array {
   return message({ type: (1 << 8) | 1, flags: flags.dump });
 }
+
+/** IPCTNL_MSG_CT_DELETE for one entry of that list, by its CTA_TUPLE_ORIG and CTA_ID. */
+export function conntrackDeletion(family: Family, tuple: Uint8Array, id: Uint8Array): Uint8Array {
+  const head = { type: (1 << 8) | 2, family: netfilterFamilies[family] };
+  return message(head, nested(1, tuple), attribute(12, id));
+}

@@ -10,6 +10,7 @@ import type { SpeakerView } from "../core/speaker-view.ts";
 import { leaseMarginMs, UninstallNotice } from "../lan/uninstall-notice.ts";
 import type { RingOffer } from "../ring/index.ts";
 import { ConnectionForwarder } from "./connection-forwarder.ts";
+import { ConntrackSweeper } from "./conntrack-sweeper.ts";
 import { drainingResponse } from "./draining-endpoint.ts";
 import type { forwardingFlags } from "./flags.ts";
 import { ForwardingReport } from "./forwarding-report.ts";
@@ -63,6 +64,7 @@ export function openForwarding(
     forwarder: forwarder.plan,
     keptTables: forwarder.tables,
   });
+  const sweeper = new ConntrackSweeper({ ...speaker, plan: forwarder.plan });
   return {
     beforeElection: () => forwarder.awaited,
     catchUp(changes) {
@@ -72,6 +74,7 @@ export function openForwarding(
     },
     on(change) {
       follow(forwarder, change);
+      if (shared.keepsConnections) sweeper.on(change);
       if (change.kind === "service") report.serviceChanged(change.key);
     },
     draining: () => drainingResponse(forwarder, services),
@@ -81,6 +84,7 @@ export function openForwarding(
     },
     showMetrics: () => lasting && report.showMetrics(lasting.metrics),
     close() {
+      sweeper.close();
       lasting?.notice.stop();
       forwarder.close(lasting?.notice.isGiven === true);
     },
