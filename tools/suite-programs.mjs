@@ -54,8 +54,6 @@ const realNodes = {
   "/usr/lib/cni/bridge": "containernetworking-plugins",
 };
 
-const platforms = { ...realNodes, ipset: "ipset", ping: "iputils-ping" };
-
 /** For emulated machines: the programs that run them, and those of this machine that are copied into them. */
 const ipvs = {
   ...lab,
@@ -73,11 +71,12 @@ export const suitePrograms = {
   all: { ...quick, ...rest },
   kube,
   cluster: {
-    ...platforms,
+    ...realNodes,
+    ping: "iputils-ping",
     ssh: "openssh-client",
     "ssh-keygen": "openssh-client",
   },
-  platforms,
+  platforms: { ...realNodes, ipset: "ipset", ping: "iputils-ping" },
   ipvs,
   conformance: { ...realNodes, "nc.openbsd": "netcat-openbsd" },
 };

@@ -24,7 +24,8 @@ export async function stateOf(cluster: RealCluster): Promise<string[]> {
   const isOfWeb = ({ kind, metadata }: Listed): boolean =>
     metadata["namespace"] === "default" && kind !== "Service";
   const objects = (await allObjects(cluster))
-    .filter((object) => !isOfWeb(object))
+    // A kubelet may create its Lease only after its node is Ready.
+    .filter((object) => !isOfWeb(object) && object.metadata["namespace"] !== "kube-node-lease")
     .map(({ kind, metadata, status }) => {
       const { namespace, name, labels, annotations, finalizers } = metadata;
       return JSON.stringify([

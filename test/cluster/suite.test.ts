@@ -1,18 +1,14 @@
 /**
- * The release on real Kubernetes clusters. Most of the time is spent waiting, so six clusters run side by side.
+ * The release on real Kubernetes clusters. Most of the time is spent waiting, so five clusters run side by side.
  * The chapters of a cluster continue one another, as a new cluster takes long. So select them by `CHAPTERS=NAME,NAME`,
  * which gives each what it needs, and not by the name of a test.
  */
 import { after, afterEach, before, describe } from "node:test";
-import { trafficCases } from "../platforms/common.cases.ts";
-import { flannel } from "../platforms/flannel.ts";
-import { bootPlatform, type Platform } from "../platforms/platform.ts";
-import { Site } from "../platforms/site.ts";
 import { variants } from "../support/variants.ts";
 import { apiServerCases } from "./api-server.cases.ts";
 import { badPathCases } from "./bad-paths.cases.ts";
 import { bgpGuideCases } from "./bgp-guide.cases.ts";
-import { clusterParts } from "./cluster-parts.ts";
+import { type ClusterParts, clusterParts } from "./cluster-parts.ts";
 import { apiAddresses, controlPlaneCases } from "./control-plane.cases.ts";
 import { deadNodeCases } from "./dead-node.cases.ts";
 import { dhcpCases } from "./dhcp.cases.ts";
@@ -29,7 +25,7 @@ import { hurryRollOuts, installs } from "./installs.ts";
 import { manyServicesCases } from "./many-services.cases.ts";
 import { migrationCases } from "./migration.cases.ts";
 import { mistakeCases } from "./mistake.cases.ts";
-import { RealCluster } from "./real-cluster.ts";
+import { RealCluster, type RealClusterOptions } from "./real-cluster.ts";
 import { recommendedCases } from "./recommended.cases.ts";
 import { helmCases, manifestCases, removeManifest } from "./reinstall.cases.ts";
 import { serveWeb, serviceCases } from "./services.cases.ts";
@@ -53,7 +49,7 @@ interface Chapter {
   /** It needs a cluster of its own, for which a whole run has no time. */
   readonly runsOnlyIfNamed?: boolean;
   /** How its cluster differs. It counts for a cluster's first chapter. */
-  readonly prepare?: Platform["prepare"];
+  readonly prepare?: (parts: ClusterParts) => Partial<RealClusterOptions>;
 }
 
 const tutorial = [installs.tutorial.apply, serveGrafana];
@@ -86,15 +82,6 @@ function upgradeFrom(commit: string, setup: "native" | "recommended"): Chapter {
     prepare: ({ images }) => ({ images: [...images, earlierReleaseFile(commit, "*.tar")] }),
     runsOnlyIfNamed: true,
   };
-}
-
-/** The quick cases of `npm run test:platforms`. */
-function flannelCases(cluster: RealCluster): void {
-  const site = new Site(cluster);
-  before(() => site.install());
-  before(() => site.deploy());
-  trafficCases(site);
-  flannel.cases(site);
 }
 
 /** The chapters of each cluster's life, in their order. */
@@ -142,13 +129,6 @@ const lives: Record<string, Chapter>[] = [
       startsAnew: true,
     },
     helm: { cases: helmCases, needs: [...native, removeManifest] },
-  },
-  {
-    flannel: {
-      cases: flannelCases,
-      needs: [(cluster) => bootPlatform(cluster, flannel.boot)],
-      prepare: flannel.prepare,
-    },
   },
   { "upgrade-native": upgradeFrom("273b2f3", "native") },
   { "upgrade-recommended": upgradeFrom("dcdc8ed", "recommended") },
@@ -223,9 +203,7 @@ function live(cluster: RealCluster, life: Record<string, Chapter>): void {
 const chosen = chosenLives(process.env["CHAPTERS"]);
 const parts = await clusterParts([oldPair.version, today.version]);
 // A build would block the clusters that are starting.
-const differences = await Promise.all(
-  chosen.map(async (life) => Object.values(life)[0]?.prepare?.(parts)),
-);
+const differences = chosen.map((life) => Object.values(life)[0]?.prepare?.(parts));
 const started = await Promise.all(
   chosen.map(async (life, index) => {
     const addsNode = Object.values(life).some((chapter) => chapter.addsNode);

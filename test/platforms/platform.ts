@@ -25,14 +25,12 @@ export async function startPlatform(
   boot?: Platform["boot"],
 ): Promise<RealCluster> {
   const cluster = await RealCluster.start({ nodeNames: workers, ...options });
-  await bootPlatform(cluster, boot).catch(async (error: unknown) => {
+  try {
+    await addGuestNetwork(cluster);
+    if (boot) await Promise.all(cluster.nodeNames.map((node) => boot(cluster, node)));
+  } catch (error) {
     await cluster.stop();
     throw error;
-  });
+  }
   return cluster;
-}
-
-export async function bootPlatform(cluster: RealCluster, boot: Platform["boot"]): Promise<void> {
-  await addGuestNetwork(cluster);
-  if (boot) await Promise.all(cluster.nodeNames.map((node) => boot(cluster, node)));
 }

@@ -1,6 +1,10 @@
-/** `metallb install` and the same cases on each platform, side by side. `PLATFORMS=NAME,NAME` runs only these. */
-import { after, afterEach, before, describe, it } from "node:test";
+/**
+ * `metallb install` and the same cases on each platform. `PLATFORMS=NAME,NAME` runs only these, and `QUICK=1` leaves out
+ * the cases of doctor and the power cut, which take minutes.
+ */
+import { describe, it, type TestContext } from "node:test";
 import { clusterParts } from "../cluster/cluster-parts.ts";
+import type { RealClusterOptions } from "../cluster/real-cluster.ts";
 import { doctorCases, powerCase, trafficCases } from "./common.cases.ts";
 import { firewalld, ufw } from "./firewalls.ts";
 import { flannel } from "./flannel.ts";
@@ -11,37 +15,42 @@ import { type Platform, startPlatform } from "./platform.ts";
 import { Site } from "./site.ts";
 
 const platforms: Record<string, Platform> = { flannel, kubeadm, ufw, firewalld, networkd, oldest };
+const names = process.env["PLATFORMS"]?.split(",") ?? Object.keys(platforms);
+const isQuick = process.env["QUICK"] === "1";
+const unknown = names.find((name) => !Object.hasOwn(platforms, name));
+if (unknown !== undefined)
+  throw new Error(
+    `PLATFORMS: no platform "${unknown}"; one or more of ${Object.keys(platforms).join()}`,
+  );
+
 const parts = await clusterParts();
-const sites = new Map<string, Site>();
-for (const name of process.env["PLATFORMS"]?.split(",") ?? Object.keys(platforms)) {
-  const platform = platforms[name];
-  if (platform === undefined)
-    throw new Error(
-      `PLATFORMS: no platform "${name}"; one or more of ${Object.keys(platforms).join()}`,
-    );
-  const { skip, prepare, boot } = platform;
-  if (skip !== undefined) it(name, { skip });
-  else
-    sites.set(name, new Site(await startPlatform({ ...parts, ...(await prepare(parts)) }, boot)));
+// A build would block the clusters that run.
+const prepared = new Map<Platform, Partial<RealClusterOptions>>();
+for (const platform of names.map((name) => platforms[name]!))
+  if (platform.skip === undefined) prepared.set(platform, await platform.prepare(parts));
+
+async function runOn(platform: Platform, context: TestContext): Promise<void> {
+  const site = new Site(
+    await startPlatform({ ...parts, ...prepared.get(platform) }, platform.boot),
+  );
+  context.after(() => site.cluster.stop());
+  context.afterEach(async ({ passed, name }) => {
+    if (!passed) process.stderr.write(`${context.name}: ${name}\n${await site.cluster.report()}\n`);
+  });
+  await site.install();
+  await site.deploy();
+  trafficCases(site);
+  if (!isQuick) doctorCases(site);
+  platform.cases(site);
+  if (!isQuick) powerCase(site, platform);
 }
 
-for (const site of sites.values()) after(() => site.cluster.stop());
-
-describe("platforms", { concurrency: true }, () => {
-  for (const [name, site] of sites) {
-    describe(name, { concurrency: false }, () => {
-      before(async () => {
-        await site.install();
-        await site.deploy();
-      });
-      afterEach(async (context) => {
-        if (!context.passed)
-          process.stderr.write(`${name}: ${context.name}\n${await site.cluster.report()}\n`);
-      });
-      trafficCases(site);
-      doctorCases(site);
-      platforms[name]!.cases(site);
-      powerCase(site, platforms[name]!);
-    });
+// Two cores carry three of these clusters.
+describe("platforms", { concurrency: 3, timeout: 3_600_000 }, () => {
+  for (const name of names) {
+    const platform = platforms[name]!;
+    it(name, { skip: platform.skip, concurrency: false, timeout: 1_800_000 }, (context) =>
+      runOn(platform, context),
+    );
   }
 });
