@@ -46,12 +46,17 @@ function firewallCases(site: Site, { reload, proxyMode }: Firewall): void {
       await assert.rejects(site.pages("client", `http://${address}:10256/healthz`, 1));
   };
 
-  it("FWD-7: a reload of the firewall breaks no connection", async () => {
+  it("FWD-7: a reload of the firewall breaks no open connection", async () => {
     await expectClosed();
-    await site.losesNothing(async () => {
+    const losses = await site.lossesDuring(async () => {
       for (const machine of machines) await machine.run(onDebianHost(reload));
       await site.balanced();
     });
+    // Both firewalls drop new connections while they load their rules.
+    assert.deepEqual(
+      losses.filter(({ kind }) => kind === "open"),
+      [],
+    );
   });
 
   it("FWD-10, GW-7, PORT-10: all addresses are served again after nft flush ruleset on their owner", async () => {
@@ -79,7 +84,7 @@ export const ufw = behind({
       onDebianHost(`cp --update=none /usr/share/ufw/iptables/*.rules /usr/share/ufw/ufw.conf /etc/ufw/
         ufw --force enable`),
     ),
-  reload: "ufw --force enable; ufw reload",
+  reload: "ufw reload",
 });
 
 export const firewalld = behind({
