@@ -45,7 +45,7 @@ export class Machine {
       nsenter --net=/run/netns/$1 unshare --mount --uts --pid --fork --mount-proc \\
         bash -ec "$2" "$0" "$1" >"$0/machine.log" 2>&1 &
       echo $! >"$0/machine.pid"
-      until [ -e "$0/booted" ]; do [ ! -s "$0/machine.log" ] || { cat "$0/machine.log" >&2; exit 1; }; sleep 0.02; done`;
+      until [ -e "$0/booted" ]; do kill -0 $! || { cat "$0/machine.log" >&2; exit 1; }; sleep 0.02; done`;
     await this.#shell(script, [this.name, init]);
   }
 
