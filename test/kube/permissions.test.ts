@@ -248,6 +248,8 @@ const reads = ["get", "list", "watch"];
 const rare: ReadonlySet<string> = new Set([
   "/events patch",
   "/configmaps update",
+  // Only after a failed port check, as in test/platforms/network-policy.cases.ts.
+  "networking.k8s.io/networkpolicies list",
   ...reads.map((verb) => `/endpoints ${verb}`),
   ...["servicel2statuses", "servicebgpstatuses", "configurationstates"].map(
     (kind) => `metallb.io/${kind} patch`,
