@@ -1,4 +1,4 @@
-/** The long times for which a program waits before it acts on what it sees. Tests shorten them; users cannot. */
+/** The long times for which a program waits before it acts on what it sees. Tests change them; users cannot. */
 
 export const defaultHolds = {
   /** A port fails when all checks failed for this long. Handovers and the starts of most pods take less. */
@@ -32,6 +32,8 @@ export const defaultHolds = {
   pathFailureMs: 10_000,
   /** The controller gathers entries of the history for this long, so that one failover is one write. */
   historyMs: 10_000,
+  /** Added to each wait of the controller for a speaker's probe, after which a Service gets its address without one. */
+  probeSlackMs: 0,
 };
 
 export type Holds = Readonly<typeof defaultHolds>;

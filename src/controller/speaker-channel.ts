@@ -9,7 +9,7 @@ import {
   sealRequest,
 } from "../daemon/index.ts";
 import type { PostAnswer } from "../platform/http/index.ts";
-import { monotonicMs } from "../platform/process/index.ts";
+import { holds, monotonicMs } from "../platform/process/index.ts";
 import type { SpeakerAccess, SpeakerAddress } from "./speaker-directory.ts";
 
 export interface SpeakerChannelOptions {
@@ -82,7 +82,7 @@ export class SpeakerChannel {
     speaker: SpeakerAddress,
     key: Uint8Array,
     request: Pick<ProbeRequest, "addresses" | "do">,
-    timeoutMs = request.do === "where" ? whereTimeoutMs : probeTimeoutMs,
+    timeoutMs = (request.do === "where" ? whereTimeoutMs : probeTimeoutMs) + holds.probeSlackMs,
   ): Promise<ProbeReply | { readonly why: string }> {
     const read = (nonce: string, text: string) => openReply(key, nonce, text);
     return this.post(speaker, { key, path: probePath, request, timeoutMs }, read);

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { ProbeAnswer } from "../ipam/assignment/index.ts";
 import { formatPrefix, parseAddress, prefixAround } from "../protocols/ip/index.ts";
 import { whenAllowed } from "../platform/kube/index.ts";
-import { monotonicMs } from "../platform/process/index.ts";
+import { holds, monotonicMs } from "../platform/process/index.ts";
 import { maxProbeAddresses, type ProbeReply, type SpeakerAnswer } from "../daemon/index.ts";
 import type { AddressProber } from "./controller-loop.ts";
 import { failure, SpeakerChannel, type SpeakerChannelOptions } from "./speaker-channel.ts";
@@ -210,7 +210,7 @@ export class SpeakerProber implements AddressProber {
     let timer: NodeJS.Timeout | undefined;
     const late = new Promise<{ readonly why: string }>((resolve) => {
       const why = "no speaker of its segment was found in time; it is looked for";
-      timer = setTimeout(() => resolve({ why }), ms);
+      timer = setTimeout(() => resolve({ why }), ms + holds.probeSlackMs);
     });
     const first = await Promise.race([found, late]);
     clearTimeout(timer);

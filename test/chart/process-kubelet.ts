@@ -67,6 +67,7 @@ export class ProcessKubelet {
     this.#script(name, `exec ${command.map((word) => `'${word}'`).join(" ")} "$@"`);
     const accountDirectory = await this.#accountDirectory(pod);
     return this.#cluster.spawn([...words, ...args], {
+      holds: { probeSlackMs: 20_000 },
       accountDirectory,
       env,
       launcher,

@@ -19,7 +19,7 @@ export interface MetallbOptions {
   readonly env?: Readonly<Record<string, string | undefined>> | undefined;
   /** A command that runs the program, such as `ip netns exec NAME`. */
   readonly launcher?: readonly string[] | undefined;
-  /** Holds that are shorter than their defaults. A run with `REAL_HOLDS=1` keeps the defaults, and must pass too. */
+  /** Holds that differ from their defaults. A run with `REAL_HOLDS=1` keeps the defaults, and must pass too. */
   readonly holds?: Partial<Holds> | undefined;
 }
 

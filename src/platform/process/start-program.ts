@@ -11,7 +11,7 @@ import {
   type ProgramOutput,
 } from "./process.ts";
 import { traceSources } from "./source-lines.ts";
-import { shortenHolds } from "./test-holds.ts";
+import { setTestHolds } from "./test-holds.ts";
 
 /**
  * The MetalLB release whose flags, exit codes, log lines and pages the program has: v0.9.5, whose manifests contain
@@ -67,7 +67,7 @@ export async function startProgram<Specs extends FlagSpecs>(
   }
   try {
     const testHolds = start.env["METALLB_TEST_HOLDS"];
-    if (testHolds) shortenHolds(testHolds, logger);
+    if (testHolds) setTestHolds(testHolds, logger);
     return await start.run(parsed.values, logger, processInterface);
   } catch (error) {
     if (error instanceof StoppedAtStart) {
