@@ -26,7 +26,7 @@ export {
   unsealReply,
 } from "./probe-exchange.ts";
 export { findServed } from "./discovery.ts";
-export { OptionalInformer } from "./optional-informer.ts";
+export { type Availability, OptionalInformer } from "./optional-informer.ts";
 export { readOwnPod } from "./own-pod.ts";
 export { retryWhileUnready } from "./retry-while-unready.ts";
 export { type PostEndpoints, serveSecureMetrics } from "./secure-metrics.ts";

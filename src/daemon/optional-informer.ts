@@ -15,7 +15,7 @@ export type Availability = "listed" | "unavailable";
 
 export interface OptionalInformerOptions<T> extends Pick<
   InformerOptions<T>,
-  "onChange" | "project" | "fieldSelector" | "labelSelector" | "exactKeys"
+  "onChange" | "project" | "fieldSelector" | "labelSelector" | "narrowed" | "exactKeys"
 > {
   readonly logger: Logger;
   /**

@@ -57,7 +57,6 @@ describe("the node of a dead speaker", { skip, timeout: 60_000 }, () => {
       ownEvents: { record: ({ reason }: { reason: string }) => events.push(reason) },
       found: new Metrics().add(failoverMetrics).found,
       gossipPort: 7946,
-      slicesOn: () => [],
       unservedSlicesOn: () => [],
       onChecked: (_: string, isSilent: boolean) => results.push(isSilent),
     } as unknown as DeadNodeOptions);

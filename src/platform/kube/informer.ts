@@ -24,6 +24,8 @@ export interface InformerOptions<T> extends Selectors, Reading {
   readonly onRecovered?: () => void;
   /** Selects the fields to keep of an object; default: all except `managedFields`. */
   readonly project?: (object: T) => T;
+  /** Selectors that only save bytes. They replace the others until a server refuses them, as an older one may. */
+  readonly narrowed?: Selectors | undefined;
   readonly pageSize?: number;
   readonly timeoutSeconds?: number;
 }
@@ -46,11 +48,13 @@ export class Informer<T extends KubeObject> {
   #watch: AbortController | undefined;
   #endAwait = (): void => {};
   #isRunning = false;
+  #narrowed: Selectors | undefined;
 
   constructor(client: KubeClient, ref: ResourceRef, options: InformerOptions<T>) {
     this.#client = client;
     this.#ref = ref;
     this.#options = options;
+    this.#narrowed = options.narrowed;
     this.#reflector = new Reflector<T>({
       random: Math.random,
       clientCount: () => client.clientCount,
@@ -62,6 +66,10 @@ export class Informer<T extends KubeObject> {
 
   get isSynced(): boolean {
     return this.#reflector.isSynced;
+  }
+
+  get isNarrowed(): boolean {
+    return this.#narrowed !== undefined;
   }
 
   start(): void {
@@ -138,7 +146,9 @@ export class Informer<T extends KubeObject> {
         ...(continueToken === undefined ? {} : { continue: continueToken }),
       });
     } catch (error) {
-      this.#step({ kind: "listFailed", failure: failureOf(error) });
+      const failure = failureOf(error);
+      if (this.#widensAfter(failure)) await this.#list(limit, continueToken);
+      else this.#step({ kind: "listFailed", failure });
       return;
     }
     let passedOn = 0;
@@ -165,9 +175,17 @@ export class Informer<T extends KubeObject> {
     } catch (error) {
       if (watch.signal.aborted) return;
       failure = failureOf(error);
+      if (this.#widensAfter(failure)) return this.#follow(resourceVersion, timeoutSeconds);
     }
     const lastedMs = monotonicMs() - beganMs;
     this.#step({ kind: "watchEnded", lastedMs, ...(failure ? { failure } : {}) });
+  }
+
+  /** The server does not know a field, or a proxy finds the request too long. */
+  #widensAfter({ status = 0 }: Failure): boolean {
+    if (!this.#isRunning || !this.isNarrowed || ![400, 414, 431].includes(status)) return false;
+    this.#narrowed = undefined;
+    return true;
   }
 
   /** The programs do not use `managedFields`, which are often the larger half of an object. */
@@ -177,7 +195,7 @@ export class Informer<T extends KubeObject> {
   }
 
   #selectors(): Selectors & Reading {
-    const { labelSelector, fieldSelector, exactKeys } = this.#options;
+    const { labelSelector, fieldSelector, exactKeys } = { ...this.#options, ...this.#narrowed };
     return {
       ...(exactKeys === undefined ? {} : { exactKeys }),
       ...(labelSelector === undefined ? {} : { labelSelector }),

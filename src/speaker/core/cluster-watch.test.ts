@@ -56,6 +56,7 @@ describe("cluster watch", () => {
   function start(url = server.url): void {
     client = new KubeClient({ server: url, origin: "the test" });
     watch = new ClusterWatch({
+      namespace: "metallb-system",
       client,
       logger: silentLogger,
       slicesAgainMs: 20,
@@ -123,6 +124,8 @@ describe("cluster watch", () => {
   });
 
   it("INS-13: with permissions on endpointslices it reads only those", async () => {
+    const spec = { type: "LoadBalancer", ports: [{ port: 80 }] };
+    await admin.create(core("services", "default"), { metadata: { name: "api" }, spec });
     await admin.create(
       { group: "discovery.k8s.io", version: "v1", plural: "endpointslices", namespace: "default" },
       {
@@ -200,6 +203,7 @@ function watchInMemory(context: TestContext) {
   const events: SpeakerEvent[] = [];
   const labels: [string, Labels | undefined][] = [];
   const watch = new ClusterWatch({
+    namespace: "metallb-system",
     client,
     logger: outputs.logger,
     config: { setNode: (...node) => void labels.push(node), nodesListed: () => undefined },
@@ -223,7 +227,8 @@ describe("the cluster watch over time", () => {
     it(`is not synced before it has listed the ${plural}`, async (context) => {
       const { client, events, watch } = watchInMemory(context);
       const answer = Promise.withResolvers<void>();
-      client.intercept = (request) => (request === `list ${plural}` ? answer.promise : undefined);
+      client.intercept = (request) =>
+        request.startsWith(`list ${plural}`) ? answer.promise : undefined;
       watch.start();
       await turns();
       assert.deepEqual(events, []);
@@ -232,6 +237,28 @@ describe("the cluster watch over time", () => {
       assert.deepEqual(events, [{ kind: "synced" }]);
     });
   }
+
+  it("K8S-26: selects load balancers and their slices", async (context) => {
+    const { client, watch } = watchInMemory(context);
+    client.put("services", { metadata: { name: "web", namespace: "shop" }, spec: {} });
+    watch.start();
+    await turns();
+    assert.deepEqual(client.takeRequests("="), ["list services spec.type=LoadBalancer"]);
+    client.put("services", { metadata: { name: "db", namespace: "shop" }, spec: {} });
+    await turns();
+    assert.deepEqual(client.takeRequests(), [
+      "list endpointslices kubernetes.io/service-name in (db)",
+    ]);
+  });
+
+  it("K8S-26: takes all from a server that cannot select by type, without a warning", async (context) => {
+    const { client, events, outputs, watch } = watchInMemory(context);
+    client.intercept = (request) => (request.includes("spec.type") ? 400 : undefined);
+    watch.start();
+    await turns();
+    assert.deepEqual([events, outputs.lines], [[{ kind: "synced" }], []]);
+    assert.deepEqual(client.takeRequests("slices"), ["list endpointslices"]);
+  });
 
   it("K8S-3: tells a node without labels from a deleted one", async (context) => {
     const { client, labels, watch } = watchInMemory(context);
@@ -279,6 +306,7 @@ describe("the cluster watch over time", () => {
     const { client, time, events, watch } = watchInMemory(context);
     client.intercept = withoutSlices;
     client.put("endpointslices", webSlice);
+    client.put("services", { metadata: { name: "web", namespace: "shop" }, spec: {} });
     watch.start();
     await turns();
     events.length = 0;
@@ -288,7 +316,12 @@ describe("the cluster watch over time", () => {
       { kind: "endpoints", key: "shop/web", endpoints: [] },
       { kind: "endpoints", key: "shop/db", endpoints: undefined },
     ]);
-    assert.deepEqual(client.watched.toSorted(), ["endpointslices", "nodes", "services"]);
+    assert.deepEqual(client.watched.toSorted(), [
+      "endpointslices",
+      "nodes",
+      "services",
+      "services",
+    ]);
     client.takeRequests();
     await time.pass(120_000);
     assert.deepEqual(client.takeRequests("get /"), []);

@@ -17,15 +17,15 @@ import {
   type ResourceRef,
 } from "../../platform/kube/index.ts";
 import { type Logger, NamedTimers } from "../../platform/process/index.ts";
-import { type ConfigWatch, findServed, OptionalInformer } from "../../daemon/index.ts";
+import { type ConfigWatch, findServed } from "../../daemon/index.ts";
 import { EndpointIndex } from "./endpoint-index.ts";
 import { projectNode, projectService, type ServiceFields } from "./projections.ts";
+import { SliceWatch } from "./slice-watch.ts";
 import type { SpeakerEvent } from "../../announce/announcing/index.ts";
 
 const serviceResource = resourceOf("Service");
 const nodeResource = resourceOf("Node");
 const endpointsResource = resourceOf("Endpoints");
-const sliceResource = resourceOf("EndpointSlice");
 
 export type ClusterEvent = Extract<
   SpeakerEvent,
@@ -35,6 +35,8 @@ export type ClusterEvent = Extract<
 export interface ClusterWatchOptions {
   readonly client: KubeClient;
   readonly logger: Logger;
+  /** The speaker's own. */
+  readonly namespace: string;
   /** Receives node labels, since configurations select nodes too. */
   readonly config: Pick<ConfigWatch, "setNode" | "nodesListed">;
   readonly onEvent: (event: ClusterEvent) => void;
@@ -46,16 +48,19 @@ export interface ClusterWatchOptions {
   readonly slicesAgainMs?: number;
 }
 
-type Source = "services" | "endpoints" | "nodes";
+type Source = "services" | "own-services" | "endpoints" | "nodes";
 
 const longestPauseMs = 600_000;
 
 export class ClusterWatch {
   readonly #options: ClusterWatchOptions;
   readonly #informers = new Set<{ stop(): void }>();
-  readonly #awaited = new Set<Source>(["services", "endpoints", "nodes"]);
+  readonly #awaited = new Set<Source>(["services", "own-services", "endpoints", "nodes"]);
   readonly #index = new EndpointIndex();
-  readonly #slices: OptionalInformer<EndpointSlice>;
+  readonly #slices: SliceWatch;
+  #services: Informer<Service> | undefined;
+  /** By key. The slices of the first one list the API servers. */
+  readonly #serviceNames = new Map([["", "kubernetes"]]);
   /** Services whose endpoints come from Endpoints objects, while EndpointSlices cannot be read. */
   readonly #fromEndpointsObjects = new Set<string>();
   #endpoints: Informer<Endpoints> | undefined;
@@ -64,21 +69,24 @@ export class ClusterWatch {
 
   constructor(options: ClusterWatchOptions) {
     this.#options = options;
-    this.#slices = new OptionalInformer(options.client, sliceResource, {
+    this.#slices = new SliceWatch({
+      client: options.client,
       logger: options.logger,
+      ...this.#logsOf("endpointslices"),
+      // Servers that cannot select by type read all slices from etcd for each list.
+      wanted: () => (this.#services?.isNarrowed ? new Set(this.#serviceNames.values()) : undefined),
       onChange: (key, slice) => this.#onSlice(key, slice),
       onSettled: (how) => (how === "listed" ? this.#leaveEndpoints() : this.#useEndpoints()),
     });
   }
 
-  get endpoints(): Pick<EndpointIndex, "hasPort" | "slicesOf" | "slicesOn"> {
+  get endpoints(): Pick<EndpointIndex, "hasPort" | "slicesOf"> {
     return this.#index;
   }
 
   start(): void {
     this.#watchServices();
     this.#watchNodes();
-    this.#slices.start();
   }
 
   stop(): void {
@@ -88,12 +96,33 @@ export class ClusterWatch {
     this.#informers.clear();
   }
 
+  /** K8S-26: load balancers, and in the speaker's namespace all, as there any Service may follow the API servers. */
   #watchServices(): void {
-    this.#watch<Service>(serviceResource, {
-      project: (service) => projectService(service, this.#options.serviceFields),
-      onChange: (key, service) => this.#emit({ kind: "service", key, service }),
-      onSynced: () => this.#synced("services"),
+    const { namespace, serviceFields } = this.#options;
+    const optionsOf = (source: Source): InformerOptions<Service> => ({
+      project: (service) => projectService(service, serviceFields),
+      onChange: (key, service) => {
+        if (key.startsWith(`${namespace}/`) === (source === "own-services"))
+          this.#onService(key, service);
+      },
+      onSynced: () => {
+        this.#synced(source);
+        if (!this.#awaited.has("services") && !this.#awaited.has("own-services"))
+          this.#slices.start();
+      },
     });
+    const narrowed = { fieldSelector: "spec.type=LoadBalancer" };
+    this.#services = this.#watch(serviceResource, { ...optionsOf("services"), narrowed });
+    this.#watch({ ...serviceResource, namespace }, optionsOf("own-services"));
+  }
+
+  #onService(key: string, service: Service | undefined): void {
+    if (service === undefined) this.#serviceNames.delete(key);
+    else {
+      this.#serviceNames.set(key, service.metadata.name);
+      this.#slices.add(service.metadata.name);
+    }
+    this.#emit({ kind: "service", key, service });
   }
 
   /** Kubelet heartbeats change Node objects all the time, so each receiver compares the fields that it uses (K8S-3). */
@@ -150,6 +179,7 @@ export class ClusterWatch {
   #leaveEndpoints(): void {
     this.#timers.cancelAll();
     if (this.#endpoints !== undefined) {
+      this.#options.logger.info({ op: "watch", resource: "endpointslices", msg: "readable now" });
       this.#endpoints.stop();
       this.#informers.delete(this.#endpoints);
       this.#endpoints = undefined;
@@ -163,10 +193,7 @@ export class ClusterWatch {
 
   #watch<T extends KubeObject>(ref: ResourceRef, options: InformerOptions<T>): Informer<T> {
     const informer = new Informer<T>(this.#options.client, ref, {
-      onError: ({ message }) => this.#warn(ref, message),
-      onRecovered: () => {
-        this.#options.logger.info({ op: "watch", resource: ref.plural, msg: "watching again" });
-      },
+      ...this.#logsOf(ref.plural),
       ...options,
     });
     this.#informers.add(informer);
@@ -174,9 +201,13 @@ export class ClusterWatch {
     return informer;
   }
 
-  #warn({ plural }: ResourceRef, error: string): void {
+  #logsOf(resource: string): Pick<InformerOptions<unknown>, "onError" | "onRecovered"> {
+    const { logger } = this.#options;
     const msg = "cannot list or watch, trying again; announcements stay as they are";
-    this.#options.logger.warn({ op: "watch", resource: plural, error, msg });
+    return {
+      onError: ({ message: error }) => logger.warn({ op: "watch", resource, error, msg }),
+      onRecovered: () => logger.info({ op: "watch", resource, msg: "watching again" }),
+    };
   }
 
   /** Announcing begins when all objects that an election reads have been listed once. */

@@ -101,15 +101,6 @@ describe("what the endpoint index knows of slices", () => {
     assert.equal(index.hasPort("shop/db", "http", 4), undefined);
   });
 
-  it("finds the slices that can serve on a node", () => {
-    const index = new EndpointIndex();
-    index.apply("shop/a", slice("web", "n1", "n2"));
-    index.apply("shop/b", slice("web", "n1"));
-    index.apply("shop/c", { ...slice("db"), endpoints: [unready] });
-    index.apply("shop/d", slice("api", "n2"));
-    assert.deepEqual(index.slicesOn("n2"), ["shop/a", "shop/d"]);
-  });
-
   it("gives the speaker the list of a single slice without a copy", () => {
     const index = new EndpointIndex();
     const [change] = index.apply("shop/a", slice("web", "n1"));

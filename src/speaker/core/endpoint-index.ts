@@ -48,16 +48,6 @@ export class EndpointIndex {
     return this.#slicesOfService.get(service) ?? [];
   }
 
-  /** The keys of the slices with an endpoint that can serve on the node. */
-  slicesOn(node: string): readonly string[] {
-    return [...this.#slicesOfService.values()]
-      .flat()
-      .filter(({ endpoints }) =>
-        endpoints.some((endpoint) => endpoint.canServe && endpoint.nodeName === node),
-      )
-      .map(({ key }) => key);
-  }
-
   #add(sliceKey: string, service: string, slice: EndpointSlice): void {
     this.#serviceOfSlice.set(sliceKey, service);
     const slices = this.#slicesOfService.get(service) ?? [];

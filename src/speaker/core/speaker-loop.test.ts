@@ -63,7 +63,7 @@ describe("the start of the speaker's loop", () => {
     const bench = new LoopBench(context);
     const slices = Promise.withResolvers<void>();
     bench.client.intercept = (request) =>
-      request === "list endpointslices" ? slices.promise : undefined;
+      request.startsWith("list endpointslices") ? slices.promise : undefined;
     await bench.start();
     assert.deepEqual(bench.takeKinds(), ["config-accepted", "config-changed"]);
     assert.match(bench.loop.view.readiness.whyUnready() ?? "", /first lists/);
@@ -127,7 +127,7 @@ describe("what the speaker's loop shows of the cluster", () => {
     assert.equal(view.announceable(web)?.pool.name, "lan");
     assert.deepEqual(view.announcedServices(), [web]);
     assert.deepEqual([...(view.configOfAllNodes()?.pools.keys() ?? [])], ["lan"]);
-    assert.deepEqual(view.endpoints.slicesOn("n1"), [web]);
+    assert.equal(view.endpoints.slicesOf(web).length, 1);
   });
 
   it("K8S-23: has the nodes, and tells the client how many speakers watch", async (context) => {

@@ -130,6 +130,7 @@ export class SpeakerLoop {
     this.#watch = new ClusterWatch({
       client,
       logger,
+      namespace,
       config: this.#config,
       serviceFields: parts.serviceFields,
       onEvent: (event) => this.#takeEvent(event),

@@ -10,7 +10,7 @@ import type { EndpointIndex } from "./endpoint-index.ts";
 import type { SpeakerReadiness } from "./readiness.ts";
 
 export interface SpeakerView {
-  /** The keys of all Services of the cluster. */
+  /** The keys of all load balancers, and of some other Services (K8S-26). */
   services(): Iterable<string>;
   serviceOf(service: string): KnownService | undefined;
   /** Whether Services of this class are its own. */
@@ -20,7 +20,7 @@ export interface SpeakerView {
   /** The Services that this node announces. Includes Services that are being handed over, as clients may still come for them. */
   announcedServices(): readonly string[];
   configOfAllNodes(): Config | undefined;
-  readonly endpoints: Pick<EndpointIndex, "hasPort" | "slicesOf" | "slicesOn">;
+  readonly endpoints: Pick<EndpointIndex, "hasPort" | "slicesOf">;
   readonly nodes: ReadonlyMap<string, Node>;
   readonly readiness: Pick<SpeakerReadiness, "whyUnready" | "configuration">;
 }

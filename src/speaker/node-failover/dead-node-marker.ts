@@ -10,19 +10,17 @@ import { monotonicMs, NamedTimers } from "../../platform/process/index.ts";
 import type { Metric } from "../../platform/metrics/index.ts";
 import { type NodeAnswer, watchersOf } from "../../protocols/ring/index.ts";
 import { markPodsNotReady, restorePods } from "./dead-node-pods.ts";
-import { setEndpointsServing } from "./dead-node-slices.ts";
+import { setEndpointsServing, slicesServing } from "./dead-node-slices.ts";
 import { Reporter, type ReportOutputs } from "../core/reporter.ts";
 import { NodeAsker, portState } from "../lan/node-asker.ts";
 import type { DeadNodeFinding, NodeChecker } from "../ring/index.ts";
 
 export interface DeadNodeOptions extends ReportOutputs {
-  readonly client: Pick<KubeClient, "get" | "list" | "patch">;
+  readonly client: Pick<KubeClient, "get" | "list" | "pages" | "patch">;
   /** Counts what was found, by result. */
   readonly found: Metric;
   readonly gossipPort: number;
-  /** The EndpointSlices with an endpoint that serves on the node, as `namespace/name`. */
-  readonly slicesOn: (node: string) => readonly string[];
-  /** Those with an endpoint there that does not serve. */
+  /** The EndpointSlices with an endpoint on the node that does not serve, as `namespace/name`. */
   readonly unservedSlicesOn: (node: string) => readonly string[];
   /** Takes the result of each request of this speaker to a node. */
   readonly onChecked: (node: string, isSilent: boolean) => void;
@@ -262,11 +260,12 @@ export class DeadNodeMarker implements NodeChecker {
 
   /** A failure costs only time, as the controller does the same. */
   async #writeEndpoints(node: string, pods: ReadonlySet<string>, serving: boolean): Promise<void> {
-    const { client, logger, slicesOn, unservedSlicesOn } = this.#options;
+    const { client, logger, unservedSlicesOn } = this.#options;
     await sleep(controllerMs);
     if (this.#isClosed || this.#silences.has(node) === serving) return;
     try {
-      const keys = serving ? unservedSlicesOn(node) : slicesOn(node);
+      const keys = serving ? unservedSlicesOn(node) : await slicesServing(client, pods);
+      if (this.#silences.has(node) === serving) return;
       const slices = await setEndpointsServing(client, keys, { pods, serving });
       const msg = `${serving ? "restored" : "marked"} endpoints ahead of the EndpointSlice controller`;
       if (slices > 0) logger.info({ op: "deadNode", node, slices, msg });

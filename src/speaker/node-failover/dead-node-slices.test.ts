@@ -1,8 +1,9 @@
 /** Functions stand in for the API server here. test/cluster has the same with a real one. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { InMemoryClient } from "../../../test/support/in-memory-client.ts";
 import { KubeApiError } from "../../platform/kube/index.ts";
-import { setEndpointsServing } from "./dead-node-slices.ts";
+import { setEndpointsServing, slicesServing } from "./dead-node-slices.ts";
 
 const conflict = new KubeApiError("", { code: "ERR_KUBE_CONFLICT", status: 409, reason: "" });
 const endpoint = (uid: string, ready = true) => ({
@@ -43,6 +44,21 @@ describe("the endpoints of a dead node", () => {
       { metadata: { resourceVersion: "1" }, endpoints },
     ]);
     assert.equal((await patchesOf({ conflicts: 9 })).length, 3);
+  });
+
+  it("NODE-6: are found in the slices of all Services, which the speaker does not watch", async () => {
+    const client = new InMemoryClient();
+    const labels = { "endpointslice.kubernetes.io/managed-by": "endpointslice-controller.k8s.io" };
+    for (const [name, only] of Object.entries({
+      db: endpoint("dead"),
+      marked: endpoint("dead", false),
+      other: endpoint("alive"),
+    }))
+      client.put("endpointslices", {
+        metadata: { name, namespace: "shop", labels },
+        endpoints: [only],
+      });
+    assert.deepEqual(await slicesServing(client, new Set(["dead"])), ["shop/db"]);
   });
 
   it("NODE-9: serve again with their pods, and a terminating one is not ready by that", async () => {

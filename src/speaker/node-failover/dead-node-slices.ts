@@ -42,6 +42,19 @@ export async function setEndpointsServing(
   return changed.length;
 }
 
+/** The keys of the slices in which one of the pods serves. They are listed, because speakers watch only those of load balancers. */
+export async function slicesServing(
+  client: Pick<KubeClient, "pages">,
+  pods: ReadonlySet<string>,
+): Promise<string[]> {
+  const keys: string[] = [];
+  for await (const page of client.pages<EndpointSlice>(resourceOf("EndpointSlice"))) {
+    const found = page.filter((slice) => markedEndpoints(slice, { pods, serving: false }));
+    keys.push(...found.map(({ metadata }) => `${metadata.namespace}/${metadata.name}`));
+  }
+  return keys;
+}
+
 async function mark(client: Client, key: string, wanted: WantedEndpoints): Promise<boolean> {
   const [namespace = "", name = ""] = key.split("/");
   const slices = resourceOf("EndpointSlice", namespace);

@@ -35,7 +35,6 @@ export function openNodeFailover(
   const deadNodes = new DeadNodeMarker({
     ...speaker,
     gossipPort: ring.port,
-    slicesOn: (node) => cluster.endpoints.slicesOn(node),
     found: metrics.found,
     unservedSlicesOn: (node) =>
       [...services.keys()]
