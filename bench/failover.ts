@@ -6,6 +6,7 @@
  * speakers' logs stay in that directory. `split` is a `link` that stays up: the switch passes nothing. `--outage SECONDS` (0):
  * `link`, `split` and `pause` go on for up to so long after another node took over. `kill`, `pause` and `term` hit only
  * the speaker, and by default that moves no address of ours. They are measured with `--restart-grace=0s`.
+ * `--failover-time MS` (500) is for ours. With `--rest SECONDS` (0) before each trial, such as 10, it hits a ring at rest.
  *
  * The client asks every 10 ms. Of a planned end (`term`) it asks every ms, and what is told is the longest time
  * between two answers, and how many requests nobody answered. `back_ms` are, after the fault: the first answer of the
@@ -33,12 +34,14 @@ const addressCount = 4;
 /** The contenders take turns after a few trials, so that a slow minute of the machine affects all of them. */
 const trialsPerTurn = 25;
 
+type Times = Readonly<Record<"outageMs" | "restMs" | "failoverMs", number>>;
+
 interface Plan {
   readonly stage: Stage;
   readonly lan: BenchLan;
   readonly ips: readonly string[];
   readonly faults: readonly FaultName[];
-  readonly outageMs: number;
+  readonly times: Times;
   readonly env: Record<string, string>;
 }
 
@@ -59,7 +62,11 @@ export async function run(args: string[]): Promise<void> {
   const others = numberFlag(args, "others", trials);
   const nodeCounts = listFlag(args, "nodes", "3").map(Number);
   const faults = listFlag(args, "faults", faultNames.join()).map(faultNamed);
-  const outageMs = numberFlag(args, "outage", 0) * 1000;
+  const times = {
+    outageMs: numberFlag(args, "outage", 0) * 1000,
+    restMs: numberFlag(args, "rest", 0) * 1000,
+    failoverMs: numberFlag(args, "failover-time", 500),
+  };
   const family = numberFlag(args, "family", 4) === 6 ? 6 : 4;
   enterPrivateWorld();
   const all = contenders(args, "ours,metallb-0.16.1,metallb-0.9.6", ["speaker"]);
@@ -67,7 +74,7 @@ export async function run(args: string[]): Promise<void> {
   const stage = await openStage({ address: apiServerAddress, pool: announcedRanges[family] });
   try {
     for (const nodes of nodeCounts)
-      await measureWith(nodes, { stage, faults, outageMs, all, trials, others, family });
+      await measureWith(nodes, { stage, faults, times, all, trials, others, family });
   } finally {
     await stage.close();
   }
@@ -78,14 +85,14 @@ async function measureWith(
   what: {
     stage: Stage;
     faults: readonly FaultName[];
-    outageMs: number;
+    times: Times;
     all: readonly Contender[];
     trials: number;
     others: number;
     family: 4 | 6;
   },
 ): Promise<void> {
-  const { stage, faults, outageMs, all, family } = what;
+  const { stage, faults, times, all, family } = what;
   const lan = await BenchLan.create(nodes);
   await createNodes(stage.client, lan.nodes);
   const ips = await createAnnounced(stage, lan.nodes, addressCount, family);
@@ -98,7 +105,7 @@ async function measureWith(
       const count = Math.min(trialsPerTurn, wanted - done);
       if (count <= 0) continue;
       for (const [env, alike] of Map.groupBy(faults, environmentFor)) {
-        const turn = { stage, lan, ips, faults: alike, outageMs, env };
+        const turn = { stage, lan, ips, faults: alike, times, env };
         await takeTurn(contender, turn, {
           count,
           results: results.get(contender.who) ?? new Map(),
@@ -116,13 +123,18 @@ async function measureWith(
 
 async function takeTurn(
   contender: Contender,
-  { stage, lan, ips, faults, outageMs, env }: Plan,
+  { stage, lan, ips, faults, times, env }: Plan,
   { count, results }: { count: number; results: Results },
 ): Promise<void> {
   await stage.configure(contender);
-  const ring = new SpeakerRing({ contender, lan, stage, env });
+  const ring = new SpeakerRing({
+    contender,
+    lan,
+    stage,
+    env: { ...env, METALLB_FAILOVER_TIME: `${times.failoverMs}ms` },
+  });
   const probe = new LanProbe(lan.on(lan.client));
-  const trialStage: TrialStage = { lan, ring, probe, outageMs };
+  const trialStage: TrialStage = { lan, ring, probe, ...times };
   try {
     for (const ip of ips) await calmOwner(trialStage, ip);
     for (const fault of faults) {

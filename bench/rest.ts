@@ -1,8 +1,7 @@
 /**
- * Row `rest`: what whole speakers in a ring cost when nothing happens: CPU time and times woken a second, and
- * memory; our speakers in either way of answering and without the fast detector. `--nodes 3`, `--who NAME,NAME`,
- * `--warm SECONDS` (60) from the start until it counts, as V8 compiles what it runs often in the first minutes,
- * `--seconds N` (30).
+ * Row `rest`: what speakers in a ring and their controllers cost when nothing happens: CPU time, wake-ups and memory.
+ * `--nodes 3`, `--who NAME,NAME`, `--setups default,recommended,quick` for metallb-ts, `--seconds N` (60), and
+ * `--warm SECONDS` (90) before, as programs check more and compile in their first minutes.
  */
 import { setTimeout as pause } from "node:timers/promises";
 import {
@@ -11,44 +10,60 @@ import {
   createNodes,
   deleteAnnounced,
   deleteNodes,
+  serveAllAddresses,
 } from "./rigs/announced.ts";
 import { type Contender, contenders } from "./rigs/contenders.ts";
 import { apiServerAddress, BenchLan, layManagement } from "./rigs/lan.ts";
-import { numberFlag, percentile, printRow } from "./rigs/numbers.ts";
+import { listFlag, numberFlag, percentile, printRow } from "./rigs/numbers.ts";
 import { memoryMib, runTime } from "./rigs/processes.ts";
 import { SpeakerRing } from "./rigs/ring.ts";
-import { openStage, type Stage } from "./rigs/stage.ts";
+import { openStage, type Running, type Stage } from "./rigs/stage.ts";
 import { enterPrivateWorld } from "./rigs/world.ts";
 
 const addressCount = 4;
 const wholeLimitMs = 60_000;
 
-/** Only for metallb-ts. */
-const ways: readonly { readonly way: string; readonly env: Record<string, string> }[] = [
-  { way: "kernel", env: { METALLB_LAYER2_RESPONDER: "kernel" } },
-  { way: "packet", env: { METALLB_LAYER2_RESPONDER: "packet" } },
-  {
-    way: "packet, fast failover off",
-    env: { METALLB_LAYER2_RESPONDER: "packet", METALLB_FAST_FAILOVER: "false" },
+/** Only for metallb-ts: the speakers' environment, and the number of controllers. */
+const setups: Readonly<Record<string, Setup>> = {
+  default: { env: {}, controllers: 1 },
+  recommended: {
+    env: {
+      METALLB_LAYER2_RESPONDER: "auto",
+      METALLB_KEEP_CONNECTIONS: "true",
+      METALLB_NODE_FAILOVER: "true",
+      METALLB_ANSWER_PING: "true",
+    },
+    controllers: 2,
   },
-];
+  quick: { env: { METALLB_FAILOVER_TIME: "250ms" }, controllers: 0 },
+};
+
+interface Setup {
+  readonly env: Record<string, string>;
+  readonly controllers: number;
+}
 
 export async function run(args: string[]): Promise<void> {
   const nodes = numberFlag(args, "nodes", 3);
-  const [warmMs, seconds] = [numberFlag(args, "warm", 60) * 1000, numberFlag(args, "seconds", 30)];
+  const [warmMs, seconds] = [numberFlag(args, "warm", 90) * 1000, numberFlag(args, "seconds", 60)];
+  const known = Object.keys(setups).join();
+  const ours = listFlag(args, "setups", known);
+  if (!ours.every((name) => name in setups)) throw new Error(`--setups: one or more of ${known}`);
   enterPrivateWorld();
-  const all = contenders(args, "ours,metallb-0.16.1,bare-node", ["speaker"]);
+  const all = contenders(args, "ours,metallb-0.16.1");
   await layManagement();
   const stage = await openStage({ address: apiServerAddress, pool: announcedRanges[4] });
   try {
     const lan = await BenchLan.create(nodes);
     await createNodes(stage.client, lan.nodes);
     await createAnnounced(stage, lan.nodes, addressCount, 4);
+    const servers = serveAllAddresses(lan);
     for (const contender of all) {
       await stage.configure(contender);
-      const chosen = contender.who === "ours" ? ways : [{ way: "packet", env: {} }];
-      for (const way of chosen) await measure({ stage, lan, contender, warmMs, seconds, ...way });
+      for (const setup of contender.who === "ours" ? ours : ["default"])
+        await measure({ stage, lan, contender, warmMs, seconds, setup });
     }
+    for (const server of servers) await server.stop();
     await deleteAnnounced(stage);
     await deleteNodes(stage.client, lan.nodes);
     lan.remove();
@@ -61,37 +76,58 @@ async function measure(what: {
   stage: Stage;
   lan: BenchLan;
   contender: Contender;
-  way: string;
-  env: Record<string, string>;
+  setup: string;
   warmMs: number;
   seconds: number;
 }): Promise<void> {
-  const { stage, lan, contender, way, env, warmMs, seconds } = what;
+  const { stage, lan, contender, setup, warmMs, seconds } = what;
+  const { env, controllers: count } = setups[setup]!;
+  const controllers: Running[] = [];
   const ring = new SpeakerRing({ contender, lan, stage, env });
   try {
+    for (const flags of [[], ["--port=9121", "--health-probe-port=17473"]].slice(0, count))
+      controllers.push(
+        await stage.start(
+          contender,
+          "controller",
+          { KUBERNETES_SERVICE_HOST: apiServerAddress },
+          flags,
+        ),
+      );
     const deadline = performance.now() + wholeLimitMs;
     while (!ring.isWhole()) {
       if (performance.now() > deadline) throw new Error(`no whole ring:\n${ring.describe()}`);
       await pause(100);
     }
     await pause(warmMs);
-    const pids = lan.nodes.map(({ name }) => ring.speaker(name).pid);
-    const before = pids.map(runTime);
-    await pause(seconds * 1000);
-    const after = pids.map(runTime);
-    const perSecond = (of: "ranMs" | "wakes"): number[] =>
-      after.map((now, index) => (now[of] - (before[index]?.[of] ?? 0)) / seconds);
-    printRow({
-      experiment: "rest",
-      who: contender.who,
-      way,
-      nodes: pids.length,
-      cpu_ms_per_s: percentile(perSecond("ranMs"), 0.5),
-      wakes_per_s: percentile(perSecond("wakes"), 0.5),
-      rss_mib: memoryMib(pids[0] ?? 0, "VmRSS"),
-      anonymous_mib: memoryMib(pids[0] ?? 0, "RssAnon"),
-    });
+    const speakers = lan.nodes.map(({ name }) => ring.speaker(name).pid);
+    const groups = [speakers, ...controllers.map(({ pid }) => [pid])];
+    const costs = await Promise.all(groups.map((pids) => costOf(pids, seconds)));
+    for (const [at, cost] of costs.entries())
+      printRow({
+        experiment: "rest",
+        who: contender.who,
+        setup,
+        program: at === 0 ? "speaker" : "controller",
+        ...cost,
+      });
   } finally {
-    await ring.stop();
+    await Promise.all([ring, ...controllers].map((program) => program.stop()));
   }
+}
+
+/** The medians of the processes. */
+async function costOf(pids: readonly number[], seconds: number): Promise<Record<string, number>> {
+  const before = pids.map(runTime);
+  await pause(seconds * 1000);
+  const median = (read: (pid: number, at: number) => number): number =>
+    percentile(pids.map(read), 0.5);
+  const perSecond = (of: "ranMs" | "wakes"): number =>
+    median((pid, at) => (runTime(pid)[of] - before[at]![of]) / seconds);
+  return {
+    cpu_ms_per_s: perSecond("ranMs"),
+    wakes_per_s: perSecond("wakes"),
+    rss_mib: median((pid) => memoryMib(pid, "VmRSS")),
+    anonymous_mib: median((pid) => memoryMib(pid, "RssAnon")),
+  };
 }

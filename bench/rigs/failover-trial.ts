@@ -11,6 +11,8 @@ export interface TrialStage {
   readonly probe: LanProbe;
   /** A split lasts for up to this time after another node took over. */
   readonly outageMs: number;
+  /** The time without a fault before each trial. */
+  readonly restMs?: number;
 }
 
 export interface TrialResult {
@@ -45,6 +47,7 @@ export async function runTrial(
 ): Promise<TrialResult | undefined> {
   const { probe } = stage;
   const fault = faultOf(name, stage);
+  await pause(stage.restMs ?? 0);
   const owner = await calmOwner(stage, ip);
   probe.watch(ip, name === "term" ? fineProbeEveryMs : probeEveryMs);
   // A random time between two heartbeats, two probes of the ring, or two requests.

@@ -61,7 +61,12 @@ export interface Stage {
    * Starts a contender's program in an environment like that of its pod, with its kind of configuration. stop() ends it
    * at once.
    */
-  start(contender: Contender, program: ProgramName, env?: NodeJS.ProcessEnv): Promise<Running>;
+  start(
+    contender: Contender,
+    program: ProgramName,
+    env?: NodeJS.ProcessEnv,
+    flags?: readonly string[],
+  ): Promise<Running>;
   /** Creates one pool for the contender's generation, and removes that of the other one. */
   configure(contender: Contender): Promise<void>;
   /** The directory that a pod finds at /var/run/secrets/kubernetes.io/serviceaccount. */
@@ -142,10 +147,10 @@ export async function openStage(options: StageOptions = {}): Promise<Stage> {
     account,
     port: server.port,
     configure: prepare,
-    start: async (contender, program, env = {}) => {
+    start: async (contender, program, env = {}, flags = []) => {
       await prepare(contender);
       const logFile = join(directory, `${basename(contender.who)}-${program}-${count++}.log`);
-      return startProgram({ contender, program, account, logFile, port: server.port, env });
+      return startProgram({ contender, program, account, logFile, port: server.port, env, flags });
     },
     requests: (from) => countRequests(audit, from),
     store: async (objects) => {
@@ -293,6 +298,7 @@ function startProgram(what: {
   logFile: string;
   port: number;
   env: NodeJS.ProcessEnv;
+  flags: readonly string[];
 }): Running {
   const { contender, program } = what;
   const old = contender.generation === "configmap";
@@ -306,11 +312,11 @@ function startProgram(what: {
   const mount = "/var/run/secrets/kubernetes.io/serviceaccount";
   // A new /run in a separate mount namespace, so that the service account has the same path as in a pod.
   const inside =
-    `mount --make-rprivate / && mount -t tmpfs none /run && mkdir -p ${mount} && ` +
-    `mount --bind "$0" ${mount} && exec "$@"`;
+    `cd "$0" && mount --make-rprivate / && mount -t tmpfs none /run && mkdir -p ${mount} && ` +
+    `mount --no-canonicalize --bind . ${mount} && exec "$@"`;
   const log = openSync(what.logFile, "a");
   const words = ["--mount", "sh", "-c", inside, what.account, ...contender.command(program)];
-  const child = spawn("unshare", [...words, ...flags], {
+  const child = spawn("unshare", [...words, ...flags, ...what.flags], {
     stdio: ["ignore", log, log],
     env: {
       PATH: process.env["PATH"],

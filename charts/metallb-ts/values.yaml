@@ -263,7 +263,7 @@ speaker:
   wanConfig: false
   # Ours: notice a dead speaker in under a second; false: by memberlist's own timers.
   fastFailover: true
-  # Ours: how long a node may be silent before its addresses move, from 500ms to 1m, such as 3s. Empty: 500ms. A longer time
+  # Ours: how long a node may be silent before its addresses move, from 250ms to 1m, such as 3s. Empty: 500ms. A longer time
   # keeps open connections where links blink, and a real death then costs that long.
   failoverTime: ""
   # Ours: how long addresses stay on a living node whose speaker is away, as in a restart or a roll-out. Empty: 2m.

@@ -67,11 +67,10 @@ export class ProcessKubelet {
     this.#script(name, `exec ${command.map((word) => `'${word}'`).join(" ")} "$@"`);
     const accountDirectory = await this.#accountDirectory(pod);
     return this.#cluster.spawn([...words, ...args], {
-      holds: { probeSlackMs: 20_000 },
       accountDirectory,
       env,
       launcher,
-      holds: { historyMs: 3000 },
+      holds: { historyMs: 3000, probeSlackMs: 20_000 },
     });
   }
 

@@ -47,7 +47,7 @@ export function planHarm(seed: number, kinds: readonly HarmFault["kind"][] = any
   const random = seededRandom(Math.imul(seed, 2_654_435_761) ^ 0x4a53);
   const oneOf = <T>(choices: readonly T[]): T => choices[Math.floor(random() * choices.length)]!;
   const nodes = oneOf([2, 3, 3, 3, 4, 5, 7]);
-  const times = { failoverMs: oneOf([500, 500, 500, 3000]), graceMs: oneOf([15_000, 120_000]) };
+  const times = { failoverMs: oneOf([500, 500, 250, 3000]), graceMs: oneOf([15_000, 120_000]) };
   const hasGateway = random() < 0.8;
   // Without a gateway a speaker cannot tell these from the death of all others.
   const possible = kinds.filter((kind) => hasGateway || !["switch", "deaf", "mute"].includes(kind));
@@ -92,7 +92,13 @@ class HarmHistory implements SimulationObserver {
   constructor(plan: HarmPlan, ring: typeof Ring | undefined) {
     const { seed, nodes, times } = plan;
     this.#plan = plan;
-    this.simulation = new RingSimulation({ seed, nodes, absence: times, ...(ring && { ring }) });
+    this.simulation = new RingSimulation({
+      seed,
+      nodes,
+      absence: times,
+      withShort: nodes,
+      ...(ring && { ring }),
+    });
     this.simulation.machines.hasGateway = plan.hasGateway;
     const names = this.simulation.nodes.map(({ name }) => name);
     this.#addresses = Array.from({ length: 3 * nodes }, (_, at) => {

@@ -8,7 +8,8 @@ import type { PacketMessage, SocketAddress } from "../../src/protocols/memberlis
 export interface RecordedPacket {
   readonly from: SocketAddress;
   readonly to: SocketAddress;
-  readonly messages: readonly PacketMessage[];
+  /** Or the words of a short heartbeat. */
+  readonly messages: readonly PacketMessage[] | Uint32Array;
 }
 
 /** The last packets of each node. */

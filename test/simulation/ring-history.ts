@@ -83,7 +83,15 @@ class History {
     this.#plan = plan;
     const rings = ring === undefined ? {} : { ring };
     const absence = plan.asksNodes && plan.kind !== "stock" ? defaultTimes : undefined;
-    this.simulation = new RingSimulation({ seed, nodes, metallbFrom, delayMs, absence, ...rings });
+    this.simulation = new RingSimulation({
+      seed,
+      nodes,
+      metallbFrom,
+      delayMs,
+      absence,
+      withShort: absence ? nodes : 0,
+      ...rings,
+    });
     this.#bounds = bounds(plan);
     this.#links = hasLinkFaults(plan) ? new SimulatedLinks(this.simulation) : undefined;
     this.properties = new RingProperties(

@@ -324,7 +324,7 @@ export const harmMutations: readonly Omit<RingMutation, "planOptions">[] = [
       ["ring/detector/inquiry.ts", "Math.max(notBeforeMs, earliestMs,", "Math.max(notBeforeMs,"],
       [
         "ring/detector/watched-members.ts",
-        "const inquiryShareMs = 60;",
+        "const inquiryShareMs = 110;",
         "const inquiryShareMs = 1e6;",
       ],
     ],

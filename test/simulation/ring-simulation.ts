@@ -15,6 +15,10 @@ import {
   Ring,
   type RingCommand,
   type RingEvent,
+  heartbeatMsFor,
+  heartbeatTimer,
+  shortField,
+  shortSecretBytes,
   waitField,
 } from "../../src/protocols/ring/index.ts";
 import { memberToPushPull } from "../../src/protocols/memberlist/member.ts";
@@ -32,6 +36,8 @@ export interface SimulationOptions {
   /** Members from this index on are MetalLB speakers: they have no metadata and send no heartbeats. */
   readonly metallbFrom?: number;
   readonly heartbeatMs?: number;
+  /** So many members, from the first on, have short heartbeats. The others are of an earlier release. Default: 0. */
+  readonly withShort?: number;
   readonly timings?: Timings;
   readonly delayMs?: readonly [number, number];
   /** The ring of the product, or one with a planted bug. */
@@ -80,6 +86,9 @@ export class RingSimulation {
   readonly network: SimulatedNetwork;
   readonly machines = new SimulatedMachines(this);
   packets = 0;
+  /** Timers and packets that a process had to run for, and how many of them needed a whole step. */
+  readonly work = { wakeUps: 0, steps: 0 };
+  dropsShort = false;
   /** The recorded packets that were sent again and arrived, and the packets that nodes sent as direct answers. */
   readonly replays = { packets: 0, answers: 0 };
   bytes = 0;
@@ -251,8 +260,35 @@ export class RingSimulation {
   }
 
   step(node: SimulatedNode, event: RingEvent): void {
-    const commands = node.ring.step(event, this.nowMs + node.offsetMs);
-    for (const command of commands) this.#carryOut(node, command);
+    for (const command of this.#commandsFor(node, event)) this.#carryOut(node, command);
+  }
+
+  #commandsFor(node: SimulatedNode, event: RingEvent): RingCommand[] {
+    const { ring, offsetMs, index } = node;
+    for (const { words, atMs } of node.unread.splice(0)) ring.hearShort(words, atMs + offsetMs);
+    this.work.wakeUps++;
+    const isBeat = event.kind === "timer" && event.name === heartbeatTimer;
+    const short = isBeat ? ring.beatAtRest(this.nowMs + offsetMs) : undefined;
+    if (short !== undefined) {
+      for (const to of short.to) this.#sendPacket(node, to, short.words.slice());
+      return [{ kind: "set-timer", name: heartbeatTimer, ms: this.#heartbeatMsOf(index) }];
+    }
+    this.work.steps++;
+    const addsField = event.kind === "meta" && this.#hasShort(index);
+    const whole = addsField
+      ? { ...event, fields: new Map(event.fields).set(shortField, "") }
+      : event;
+    return ring.step(whole, this.nowMs + offsetMs);
+  }
+
+  #hasShort(index: number): boolean {
+    return index < (this.#options.withShort ?? 0) && this.#heartbeatMsOf(index) > 0;
+  }
+
+  #heartbeatMsOf(index: number): number {
+    const { heartbeatMs, absence, metallbFrom = Infinity } = this.#options;
+    if (index >= metallbFrom) return 0;
+    return heartbeatMs ?? (absence ? heartbeatMsFor(absence.failoverMs) : defaultHeartbeatMs);
   }
 
   /** A machine that is no speaker answers the node. */
@@ -338,13 +374,17 @@ export class RingSimulation {
 
   #send(from: SimulatedNode, { to, messages }: CommandOf<"send">): void {
     if (this.#isSilent) return;
-    this.packets++;
     for (const { bytes, message } of messages) {
       this.bytes += bytes.length;
       if (message.kind === "suspect" || message.kind === "dead") this.#noteSuspicion(from, message);
     }
     const values = messages.map(({ message }) => message);
-    const packet = { from: from.socketAddress, to, messages: values };
+    this.#sendPacket(from, to, values);
+  }
+
+  #sendPacket(from: SimulatedNode, to: SocketAddress, messages: RecordedPacket["messages"]): void {
+    this.packets++;
+    const packet = { from: from.socketAddress, to, messages };
     this.#recorded.add(from.index, packet);
     this.machines.send(from.index, () => this.#transmit(from.index, packet));
   }
@@ -353,6 +393,10 @@ export class RingSimulation {
     const target = this.#at(to);
     if (target === undefined || !this.#passes(sender, target.index)) return;
     for (const delayMs of this.network.arrivals()) {
+      if (messages instanceof Uint32Array) {
+        this.at(this.nowMs + delayMs, () => this.#queueShort(target, messages));
+        continue;
+      }
       this.#arrive(target, delayMs, () => {
         const { packets } = this;
         this.step(target, { kind: "packet", from, messages });
@@ -361,6 +405,11 @@ export class RingSimulation {
         this.replays.answers += this.packets - packets;
       });
     }
+  }
+
+  /** The kernel notes the time also while the speaker is paused. */
+  #queueShort(target: SimulatedNode, words: Uint32Array): void {
+    if (target.isUp && !this.dropsShort) target.unread.push({ words, atMs: this.nowMs });
   }
 
   /** The node that has the address now. */
@@ -400,7 +449,7 @@ export class RingSimulation {
     if (target === undefined || !this.#connects(from, target)) return;
     this.#arrive(target, this.network.streamDelay(), () => {
       const event = { kind: "stream-message", stream, message } as const;
-      for (const answer of target.ring.step(event, this.nowMs + target.offsetMs)) {
+      for (const answer of this.#commandsFor(target, event)) {
         if (answer.kind !== "answer") this.#carryOut(target, answer);
         else if (answer.message !== undefined && this.#connects(from, target)) {
           const delayMs = this.network.streamDelay();
@@ -438,8 +487,8 @@ export class RingSimulation {
 
   #begin(node: SimulatedNode): void {
     node.begin(this.#makeRing(node.index, node.address, node.wallOffsetMs));
-    if (this.#absenceOf(node.index) === undefined) return;
-    this.step(node, { kind: "meta", fields: new Map([[waitField, ""]]) });
+    const fields = new Map(this.#absenceOf(node.index) && [[waitField, ""]]);
+    if (fields.size > 0 || this.#hasShort(node.index)) this.step(node, { kind: "meta", fields });
   }
 
   #absenceOf(index: number): AbsenceTimes | undefined {
@@ -448,7 +497,6 @@ export class RingSimulation {
   }
 
   #makeRing(index: number, address: number, wallOffsetMs: number): Ring {
-    const { heartbeatMs = defaultHeartbeatMs, metallbFrom = Infinity } = this.#options;
     const RingClass = this.#options.ring ?? Ring;
     return new RingClass({
       name: `node${index}`,
@@ -457,7 +505,10 @@ export class RingSimulation {
       timings: this.#timings,
       isEncrypted: true,
       random: this.#random,
-      heartbeatMs: index >= metallbFrom ? 0 : heartbeatMs,
+      heartbeatMs: this.#heartbeatMsOf(index),
+      shortSecret: this.#hasShort(index)
+        ? Uint8Array.from({ length: shortSecretBytes }, () => this.#random() * 256)
+        : undefined,
       absence: this.#absenceOf(index),
       findsDeadNodes: this.#options.findsDeadNodes ?? false,
       firstSeq: (earliestSeq + Math.floor((this.nowMs + wallOffsetMs) / 50)) >>> 0,

@@ -23,6 +23,8 @@ export class SimulatedNode {
   machineBackMs = 0;
   /** Events that wait during a pause. Timers come first when the node continues, as in Node's event loop. */
   held: Held[] = [];
+  /** Short heartbeats that wait in its socket, with the time of the simulation at their arrival. */
+  unread: { readonly words: Uint32Array; readonly atMs: number }[] = [];
   /** Counts starts and ends, so that events for an earlier process are dropped. */
   life = 0;
   /** The difference between its clock and that of the simulation. */
@@ -58,6 +60,7 @@ export class SimulatedNode {
     this.life++;
     this.timers.clear();
     this.held = [];
+    this.unread = [];
   }
 }
 

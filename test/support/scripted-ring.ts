@@ -311,6 +311,8 @@ export class ScriptedRing {
         return `request ${message.about}`;
       case "answer":
         return `answer ${message.about} ${message.isReachable ? "reachable" : "unreachable"} #${message.id}`;
+      case "missed":
+        return message.kind;
       case "node-silent":
       case "node-marked":
       case "node-gone":

@@ -47,8 +47,8 @@
 {{- with .speaker.failoverTime }}
 {{- $start := toDate "2006" "2000" }}
 {{- $ms := sub (dateModify . $start).UnixMilli $start.UnixMilli }}
-{{- if or (lt $ms 500) (gt $ms 60000) }}
-{{- fail (printf "speaker.failoverTime=%s is out of range, and no speaker would start: set it to a time from 500ms to 1m." .) }}
+{{- if or (lt $ms 250) (gt $ms 60000) }}
+{{- fail (printf "speaker.failoverTime=%s is out of range, and no speaker would start: set it to a time from 250ms to 1m." .) }}
 {{- end }}
 {{- end }}
 

@@ -57,7 +57,7 @@ describe("the plan of ping", () => {
     assert.deepEqual([answered(), plan.subnets.map(formatPrefix)], [[], ["192.0.2.0/24"]]);
   });
 
-  it("PING-7: edits its table, whose lease outlasts a missed renewal and ends within 15 s", () => {
+  it("PING-7: edits its table, whose lease outlasts a missed renewal and ends within 45 s", () => {
     const kernel = new FakeTable();
     const first = pingTableWith([parseAddress(web)!], name);
     kernel.write(first);
@@ -65,7 +65,7 @@ describe("the plan of ping", () => {
     assert.deepEqual([kernel.created, kernel.addressesIn("addresses")], [1, ["192.0.2.9"]]);
     assert.ok(kernel.mentions("redirects", Uint8Array.of(192, 0, 2, 9)));
     const { durationMs, renewalMs, checkMs } = first.lease!;
-    assert.ok(2 * renewalMs < durationMs && durationMs <= 15_000 && checkMs <= 5000);
+    assert.ok(2 * renewalMs < durationMs && durationMs <= 45_000 && checkMs <= 5000);
     assert.deepEqual([...kernel.sets.get("lease")!.keys()], ["01"]);
   });
 });

@@ -70,7 +70,7 @@ export class PingedAddresses {
 }
 
 /** The table has no owner, as that makes the reload of a saved firewall fail. So a lease ends its rules if the speaker is killed. */
-const leaseTimes = { durationMs: 15_000, renewalMs: 5000, checkMs: 5000 } as const;
+const leaseTimes = { durationMs: 45_000, renewalMs: 20_000, checkMs: 5000 } as const;
 
 /** Edits the table from `before`, so that only the differences reach the kernel. */
 export function pingTableWith(

@@ -41,6 +41,21 @@ for (const [family, VIP, NODE] of [
       assert.deepEqual(wire.found(), [`${VIP} yes`]);
     });
 
+    it("ML-204: asks less often after 30 s, and still finds a second machine within ten", () => {
+      const wire = cluster();
+      const lastGapMs = () => {
+        const times = wire.asked.filter((request) => request.ip === VIP).map(({ atMs }) => atMs);
+        return times.at(-1)! - times.at(-2)!;
+      };
+      wire.run(58_600);
+      assert.equal(lastGapMs(), 7500);
+      wire.answers.set(VIP, [ownerMac, foreign]);
+      wire.run(9500);
+      assert.equal(wire.check.resultOf(VIP)?.seen, "two");
+      wire.run(60_000);
+      assert.equal(lastGapMs(), 2000);
+    });
+
     it("keeps its result if only the reason for the owner changes", () => {
       const wire = cluster();
       wire.run(1600);

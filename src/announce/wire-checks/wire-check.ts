@@ -68,7 +68,7 @@ type EventOf<Kind extends WireEvent["kind"]> = Extract<WireEvent, { kind: Kind }
 export type WireCommand =
   /** Send a request on every interface. */
   | { readonly kind: "ask"; readonly ip: IpAddress }
-  /** Send the event `timer` once after this time; replaces the previous timer. */
+  /** Send the event `timer` once after this time; replaces the previous timer. At rest it may come late. */
   | { readonly kind: "set-timer"; readonly ms: number }
   /** The result has changed. After each change of the owner the first result is reported again. */
   | {
@@ -119,6 +119,8 @@ export class WireCheck {
   readonly #gossiped = new GossipedMacs();
   #interfaces: Readonly<Record<4 | 6, readonly string[]>> = { 4: [], 6: [] };
   #wakeMs = Number.POSITIVE_INFINITY;
+  /** When an address was last new, moved, or had an unexpected result. */
+  #disturbedMs = 0;
 
   constructor(self: string, holds: Holds = defaultHolds) {
     this.#self = self;
@@ -146,6 +148,17 @@ export class WireCheck {
         this.#take(event);
         return this.#wake(nowMs);
     }
+  }
+
+  isResting(nowMs: number): boolean {
+    return nowMs - this.#disturbedMs >= restAfterMs;
+  }
+
+  #periodMs(nowMs: number): number {
+    return Math.max(
+      periodMs(this.assignments.addressCount),
+      this.isResting(nowMs) ? restingPeriodMs : 0,
+    );
   }
 
   /** The number of addresses that this node checks, by result. */
@@ -255,6 +268,7 @@ export class WireCheck {
       if (!this.assignments.isCheckedHere(text)) continue;
       this.#forget(text);
       this.#requests.add(text, urgency, nowMs);
+      this.#disturbedMs = nowMs;
     }
   }
 
@@ -276,7 +290,7 @@ export class WireCheck {
 
   #askDue(nowMs: number): WireCommand[] {
     const commands: WireCommand[] = [];
-    const period = periodMs(this.assignments.addressCount);
+    const period = this.#periodMs(nowMs);
     while (this.#pace.available(nowMs) >= 1) {
       const next = this.#requests.next(nowMs, period, commands.length > 0);
       if (next === undefined || next.dueMs > nowMs) break;
@@ -388,6 +402,7 @@ export class WireCheck {
 
   #judge(ip: string, answers: readonly AddressAnswer[], nowMs: number): WireCommand[] {
     const judged = this.#judgeWithHold(ip, this.#evidence(ip, answers, nowMs), nowMs);
+    if (judged.seen !== "yes" && judged.why !== "alone") this.#disturbedMs = nowMs;
     const isSecond = this.#doubted.delete(ip);
     const before = this.#results.get(ip);
     // The other machine may have missed only this request.
@@ -442,7 +457,7 @@ export class WireCheck {
   }
 
   #wake(nowMs: number): WireCommand[] {
-    const next = this.#requests.next(nowMs, periodMs(this.assignments.addressCount));
+    const next = this.#requests.next(nowMs, this.#periodMs(nowMs));
     const askMs = next === undefined ? Number.POSITIVE_INFINITY : this.#whenAsked(next, nowMs);
     const atMs = Math.min(this.#open.nextMs(), askMs);
     if (atMs >= this.#wakeMs) return [];
@@ -465,6 +480,9 @@ function isSameService(a: OwnedService, b: OwnedService): boolean {
 const togetherPerMs = 20 / 1000;
 /** The shortest time between two checks of an address. With few addresses a problem shows within five seconds. */
 const shortestPeriodMs = 2000;
+/** The same after all was well for `restAfterMs`. Each check wakes two speakers. */
+const restingPeriodMs = 7500;
+const restAfterMs = 30_000;
 
 /** Milliseconds between two checks of an address, by the number of addresses in the cluster. */
 export function periodMs(addresses: number): number {

@@ -70,6 +70,8 @@ export class GossipSockets {
     const family = isIPv6(options.address) ? 6 : 4;
     this.#udp = createSocket({
       type: `udp${family}`,
+      // For `ShortHeartbeatSocket`. The TCP listener keeps a second speaker off the port.
+      reusePort: true,
       // Accepts only addresses of the socket's family, so that Node neither looks up a name nor checks the address for
       // each packet.
       lookup: (host, _options, callback) => callback(null, host, family),

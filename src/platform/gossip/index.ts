@@ -6,3 +6,4 @@ export {
   ofOtherSecrets,
 } from "./gossip-reach.ts";
 export { GossipSockets } from "./gossip-sockets.ts";
+export { ShortHeartbeatSocket } from "./short-heartbeat-socket.ts";

@@ -5,6 +5,7 @@ import { createRequire } from "node:module";
 import type { ClientHttp2Session, ClientHttp2Stream } from "node:http2";
 import { isIP } from "node:net";
 import { connect, type ConnectionOptions, type TLSSocket } from "node:tls";
+import { SharedTimer } from "../process/index.ts";
 import {
   checkSilence,
   connectTimeoutMs,
@@ -56,7 +57,8 @@ export class SharedConnection {
   readonly #session: ClientHttp2Session;
   readonly #socket: TLSSocket;
   readonly #checks: typeof connectionChecks;
-  /** The next PING, or the next step while one is unanswered. */
+  readonly #nextPing = new SharedTimer(() => this.#ping());
+  /** The next step while a PING is unanswered. */
   #timer: NodeJS.Timeout | undefined;
   #isPinging = false;
   #isPingLate = false;
@@ -77,12 +79,13 @@ export class SharedConnection {
     // Each request gets the error too.
     this.#session.on("error", () => undefined);
     this.#session.on("close", () => {
+      this.#nextPing.cancel();
       clearTimeout(this.#timer);
       // Node waits for the server to close its side, which a dead one never does.
       socket.destroy();
     });
     this.#countStreams(0);
-    this.#after(checks.pingEveryMs, () => this.#ping());
+    this.#nextPing.set(checks.pingEveryMs);
   }
 
   /** Whether new requests should use it. */
@@ -142,7 +145,8 @@ export class SharedConnection {
     const onAnswer = (error: Error | null): void => {
       if (error !== null) return;
       this.#isPinging = this.#isPingLate = false;
-      this.#after(pingEveryMs, () => this.#ping());
+      clearTimeout(this.#timer);
+      this.#nextPing.set(pingEveryMs);
     };
     // Watches stay after a GOAWAY, when Node sends no PING any more. The server acknowledges SETTINGS just the same.
     if (this.#session.closed) this.#session.settings({}, onAnswer);

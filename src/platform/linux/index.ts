@@ -30,6 +30,7 @@ export { OwnedDescriptor } from "./owned-descriptor.ts";
 export {
   arpRequestFilter,
   arpSightingFilter,
+  attachFilter,
   type SenderRange,
   neighborSightingFilter,
   neighborSolicitationFilter,
@@ -37,5 +38,7 @@ export {
   type FilterInstruction,
   type PacketSocketOptions,
 } from "./packet-socket.ts";
+export { checked } from "./readable-descriptor.ts";
+export { socketAddress } from "./socket-address.ts";
 export { sendFrame } from "./send-frame.ts";
 export { keepHeapSmall, keepReturningMemory } from "./small-heap.ts";

@@ -39,6 +39,7 @@ class FakeKernel {
         return made;
       },
       handle: () => this.table.handle?.toString(),
+      hasRulesetChanged: () => true,
       hasOriginalGuard: () => !this.isCopy,
       counted: () => 0,
       countedElements: () => new Map(),

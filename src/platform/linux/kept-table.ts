@@ -10,7 +10,7 @@ import {
   type TableName,
   type WantedTable,
 } from "../../protocols/netfilter/index.ts";
-import { NamedTimers } from "../process/index.ts";
+import { SharedTimer } from "../process/index.ts";
 import { type NetfilterProblem, transactionProblem } from "./netfilter-socket.ts";
 import { NftConnection } from "./nft-connection.ts";
 
@@ -35,7 +35,7 @@ interface Kept {
 
 export class KeptTable {
   readonly #options: KeptTableOptions;
-  readonly #timers = new NamedTimers<"check" | "renew">((name) => this.#onTimer(name));
+  #timers: readonly SharedTimer[] = [];
   #kept: Kept | undefined;
   #connection: TableConnection | undefined;
   /** What the kernel may have that would outlive the connection. */
@@ -73,9 +73,9 @@ export class KeptTable {
   set(wanted: WantedTable | undefined): Promise<void> {
     if (wanted === undefined || wanted !== this.#kept?.wanted) {
       if (!wanted?.layout.replaces) this.#remove();
-      this.#timers.cancelAll();
+      this.#stopTimers();
       this.#kept = wanted && { wanted };
-      if (wanted?.lease) for (const name of ["check", "renew"] as const) this.#startTimer(name);
+      if (this.#kept) this.#startTimers(this.#kept);
     }
     return wanted ? this.#flush() : Promise.resolve();
   }
@@ -92,7 +92,7 @@ export class KeptTable {
   }
 
   #disconnect(): void {
-    this.#timers.cancelAll();
+    this.#stopTimers();
     this.#connection?.close();
     this.#connection = undefined;
   }
@@ -139,23 +139,32 @@ export class KeptTable {
     }
   }
 
-  #startTimer(name: "check" | "renew"): void {
-    const { checkMs, renewalMs } = this.#kept!.wanted.lease!;
-    this.#timers.set(name, name === "check" ? checkMs : renewalMs);
+  #startTimers(kept: Kept): void {
+    const { lease } = kept.wanted;
+    if (lease === undefined) return;
+    const check = (): void => {
+      if (kept.handle !== undefined && this.#connection?.hasRulesetChanged())
+        this.#noticeLoss(kept);
+    };
+    const renew = (): void => {
+      if (this.#noticeLoss(kept)) return;
+      kept.wanted.renewLease();
+      void this.#flush();
+    };
+    this.#timers = [
+      SharedTimer.every(lease.checkMs, check),
+      SharedTimer.every(lease.renewalMs, renew),
+    ];
   }
 
-  #onTimer(name: "check" | "renew"): void {
-    const kept = this.#kept!;
-    this.#startTimer(name);
-    if (this.#noticeLoss(kept) || name === "check") return;
-    kept.wanted.renewLease();
-    void this.#flush();
+  #stopTimers(): void {
+    for (const timer of this.#timers) timer.cancel();
   }
 
   #noticeLoss(kept: Kept): boolean {
     if (!this.isLost) return false;
     kept.end = "lost";
-    this.#timers.cancelAll();
+    this.#stopTimers();
     this.#options.onLost?.();
     return true;
   }

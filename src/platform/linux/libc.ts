@@ -52,6 +52,9 @@ interface Calls {
     address: Uint8Array,
     addressLength: number,
   ): number;
+  /** The messages are an array of `struct mmsghdr` at this address. */
+  sendmmsg(fd: number, messages: number, count: number, flags: number): number;
+  recvmmsg(fd: number, messages: number, count: number, flags: number, timeout: 0): number;
   getsockname(fd: number, address: Uint8Array, addressLength: Uint8Array): number;
   /** For calls of the kernel that the C library has no function for. */
   syscall(number: number, command: number, argument: Uint8Array, length: number): number;
@@ -72,6 +75,8 @@ const signatures: Record<keyof Calls, [result: string, parameters: string[]]> = 
   recvfrom: ["int64_t", ["int", "void *", "size_t", "int", "void *", "void *"]],
   send: ["int64_t", ["int", "void *", "size_t", "int"]],
   sendto: ["int64_t", ["int", "void *", "size_t", "int", "void *", "uint32_t"]],
+  sendmmsg: ["int", ["int", "uintptr_t", "uint32_t", "int"]],
+  recvmmsg: ["int", ["int", "uintptr_t", "uint32_t", "int", "uintptr_t"]],
   listen: ["int", ["int", "int"]],
   getsockname: ["int", ["int", "void *", "void *"]],
   syscall: ["int64_t", ["int64_t", "int64_t", "void *", "size_t"]],

@@ -12,6 +12,8 @@ const MSG_DONTWAIT = 0x40;
 const SOL_SOCKET = 1;
 const SO_SNDBUF = 7;
 const SO_SNDBUFFORCE = 32;
+const NFT_MSG_NEWGEN = 15;
+const askGeneration = generationRequest();
 /** The kernel writes datagrams of at most 32 KiB. */
 const datagramBytes = 32_768;
 
@@ -40,6 +42,16 @@ export class NetfilterSocket {
   /** For requests that are no transaction, and so do not wait for its lock. */
   send(request: Uint8Array): void {
     checked("send", libc().send(this.#fd, request, request.length, 0));
+  }
+
+  /** The number that each transaction raises. NaN: the kernel gives none. */
+  generation(): number {
+    libc().send(this.#fd, askGeneration, askGeneration.length, 0);
+    const length = libc().recv(this.#fd, this.#datagram, datagramBytes, MSG_DONTWAIT);
+    // NFTA_GEN_ID is the first attribute.
+    return length > 0 && this.#datagram[4] === NFT_MSG_NEWGEN
+      ? this.#datagram.readUInt32BE(24)
+      : Number.NaN;
   }
 
   /** The kernel answers only if it refuses the transaction. Nothing else may use the socket meanwhile. */
@@ -141,7 +153,7 @@ export function checkNetfilter(): NetfilterProblem | undefined {
   let socket: NetfilterSocket | undefined;
   try {
     socket = new NetfilterSocket();
-    socket.send(generationRequest());
+    socket.send(askGeneration);
     socket.receive();
     return undefined;
   } catch (error) {

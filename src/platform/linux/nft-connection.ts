@@ -8,6 +8,7 @@ import {
   tableRequest,
   transaction,
 } from "../../protocols/netfilter/index.ts";
+import { monotonicMs } from "../process/index.ts";
 import { attributeIn, bodyOf, NetfilterSocket } from "./netfilter-socket.ts";
 import { attributesIn, netlinkMessagesIn } from "./netlink-messages.ts";
 
@@ -16,12 +17,16 @@ export interface ElementCounts {
   readonly bytes: bigint;
 }
 
+/** All tables that are checked in one wake-up share the answer. */
+let latest = { generation: Number.NaN, untilMs: 0 };
+
 /** Constructor and methods throw `SystemCallError`. */
 export class NftConnection {
   readonly #table: TableName;
   readonly #writing = new NetfilterSocket();
   /** Answers to requests must not mix with those to a transaction that is under way. */
   readonly #reading: NetfilterSocket;
+  #generation = Number.NaN;
 
   constructor(table: TableName) {
     this.#table = table;
@@ -35,6 +40,15 @@ export class NftConnection {
 
   transact(messages: readonly Uint8Array[]): Promise<void> {
     return this.#writing.transact(Buffer.concat(transaction(messages)));
+  }
+
+  /** Whether any program has changed any table since the last call. It costs far less than a look at this one. */
+  hasRulesetChanged(): boolean {
+    const [before, nowMs] = [this.#generation, monotonicMs()];
+    if (nowMs >= latest.untilMs)
+      latest = { generation: this.#reading.generation(), untilMs: nowMs + 10 };
+    this.#generation = latest.generation;
+    return this.#generation !== before;
   }
 
   /** The kernel's number of the table. Undefined: there is no such table. */

@@ -262,7 +262,11 @@ function closeInBackground(fd: number): void {
  * `struct sock_fprog` followed by its instructions in one buffer, because an address alone does not protect a second
  * buffer from garbage collection.
  */
-export function attachFilter(fd: number, filter: readonly FilterInstruction[]): void {
+export function attachFilter(
+  fd: number,
+  filter: readonly FilterInstruction[],
+  option = SO_ATTACH_FILTER,
+): void {
   const program = Buffer.alloc(programBytes + filter.length * 8);
   for (const [index, [code, jt, jf, k]] of filter.entries()) {
     const at = programBytes + index * 8;
@@ -273,7 +277,7 @@ export function attachFilter(fd: number, filter: readonly FilterInstruction[]): 
   }
   program.writeUInt16LE(filter.length, 0);
   program.writeBigUInt64LE(libc().address(program) + BigInt(programBytes), 8);
-  const result = libc().setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, program, programBytes);
+  const result = libc().setsockopt(fd, SOL_SOCKET, option, program, programBytes);
   checked("setsockopt SO_ATTACH_FILTER", result);
 }
 

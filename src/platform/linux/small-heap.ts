@@ -1,5 +1,6 @@
 /** Limits the memory of a program that reads much and keeps little. */
 
+import { SharedTimer } from "../process/index.ts";
 import { libc } from "./libc.ts";
 
 const returnEveryMs = 30_000;
@@ -24,5 +25,5 @@ export function keepHeapSmall(): void {
  * native calls, which the programs that use this have loaded anyway.
  */
 export function keepReturningMemory(): void {
-  setInterval(() => libc().malloc_trim(0), returnEveryMs).unref();
+  SharedTimer.every(returnEveryMs, () => libc().malloc_trim(0));
 }

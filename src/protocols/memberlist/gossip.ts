@@ -41,6 +41,8 @@ export interface GossipOptions extends PacketSenderOptions {
   readonly isIsolated?: (nowMs: number) => boolean;
   /** Whether this speaker notices by other means when its table differs from others (ML-110). Absent: as in MetalLB. */
   readonly comparesTables?: () => boolean;
+  /** Whether the next probe waits for `resumeProbes` (ML-201). Absent: as in MetalLB. */
+  readonly skipsProbes?: () => boolean;
   /** Whether the member is known to be alive. Then a report of its death is only a suspicion (ML-182). */
   readonly isFresh?: (name: string, nowMs: number) => boolean;
 }
@@ -92,6 +94,7 @@ export class Gossip {
       timings,
       random: options.random,
       selfName: options.name,
+      skipsProbes: options.skipsProbes,
       member: (name) => this.#membership.get(name),
       names: () => this.#membership.members.keys(),
       forgetGone: (nowMs) => this.#membership.forgetGone(nowMs),
@@ -180,6 +183,10 @@ export class Gossip {
   /** This speaker did not run for a while. The current probe suspects no member, as its answer may still be unread. */
   onPause(): void {
     this.#prober.onPause();
+  }
+
+  resumeProbes(nowMs: number): GossipCommand[] {
+    return this.#prober.resume(nowMs);
   }
 
   /** A message for metallb-ts speakers: MetalLB speakers ignore messages of the type "user" (ML-27d). */

@@ -16,6 +16,8 @@ export interface ProbeTools {
   readonly selfName: string;
   member(name: string): Member | undefined;
   names(): Iterable<string>;
+  /** Whether the next probe waits for `resume`. */
+  readonly skipsProbes?: (() => boolean) | undefined;
   forgetGone(nowMs: number): void;
   nextSeqNo(): number;
   ping(member: Member, seqNo: number): GossipCommand;
@@ -56,6 +58,7 @@ export class Prober {
   #probe: Probe | undefined;
   /** The next probe is due, but the current one has not ended. Only one probe can wait (ML-80). */
   #isDue = false;
+  #isSuspended = false;
   /**
    * Memberlist's health score. 0 is healthy. A higher value means that this speaker itself may have a problem, so it
    * probes more slowly (ML-89).
@@ -76,6 +79,14 @@ export class Prober {
   start(): GossipCommand[] {
     const { random, timings } = this.#tools;
     return [setTimer(tick, random() * timings.probeIntervalMs)];
+  }
+
+  /** Probes now, if the timer of the probes is off. */
+  resume(nowMs: number): GossipCommand[] {
+    if (!this.#isSuspended) return [];
+    // With rare probes, the end of their order would come too late for this.
+    this.#tools.forgetGone(nowMs);
+    return this.#onTick(nowMs);
   }
 
   addCandidate(name: string): void {
@@ -139,9 +150,10 @@ export class Prober {
   }
 
   #onTick(nowMs: number): GossipCommand[] {
-    const next = setTimer(tick, this.#tools.timings.probeIntervalMs);
+    this.#isSuspended = this.#tools.skipsProbes?.() === true;
+    const next = this.#isSuspended ? [] : [setTimer(tick, this.#tools.timings.probeIntervalMs)];
     this.#isDue = this.#probe !== undefined;
-    return this.#isDue ? [next] : [next, ...this.#begin(nowMs)];
+    return this.#isDue ? next : [...next, ...this.#begin(nowMs)];
   }
 
   #begin(nowMs: number): GossipCommand[] {

@@ -4,7 +4,7 @@
 export { minSilenceLimitMs } from "./detector/heartbeat-record.ts";
 export type { ClaimChanges } from "./claim-gossip.ts";
 export type { ClaimedAddressUse } from "./claims.ts";
-export type { DetectorNews } from "./detector/detector.ts";
+export { type DetectorNews, heartbeatTimer } from "./detector/detector.ts";
 export type { AbsenceNews, AbsenceTimes } from "./absences.ts";
 export type { AskedMember } from "./node-requests.ts";
 export {
@@ -13,6 +13,15 @@ export {
   maxGossipedMacs,
   waitField,
 } from "./speaker-meta.ts";
-export { defaultHeartbeatMs, Ring, type RingCommand, type RingEvent } from "./ring.ts";
+export { defaultHeartbeatMs, heartbeatMsFor, minFailoverMs } from "./detector/failover-times.ts";
+export {
+  shortField,
+  type ShortHeartbeat,
+  shortMagic,
+  shortSecretBytes,
+  shortWords,
+} from "./detector/short-heartbeats.ts";
+export type { RingCommand, RingEvent } from "./ring-messages.ts";
+export { Ring } from "./ring.ts";
 export { isAmongFew, watchersOf, watchesBefore } from "./watchers.ts";
 export type { NodeAnswer } from "./detector/detector-tools.ts";

@@ -8,7 +8,8 @@ import { ourVersions } from "../memberlist/member.ts";
 import { splitAbsences, withAbsences } from "./absence-state.ts";
 import { encodeClaims } from "./claim-messages.ts";
 import { type DetectorMessage, encodeDetectorMessage } from "./detector/detector-messages.ts";
-import { Ring, type RingEvent, type RingOptions } from "./ring.ts";
+import { Ring } from "./ring.ts";
+import type { RingEvent, RingOptions } from "./ring-messages.ts";
 import { encodeSpeakerMeta } from "./speaker-meta.ts";
 
 const waiting = new Map([["wait", ""]]);

@@ -76,6 +76,11 @@ export class Presence {
     ];
   }
 
+  /** Does what `heard` does, unless that may end an isolation. Returns whether it did. */
+  heardAsUsual(nowMs: number): boolean {
+    return this.#isolation.continues(this.#options.failoverMs, nowMs);
+  }
+
   /** After a pause that is longer than the grace, others have announced this speaker's addresses. */
   onPause(ms: number, nowMs: number): void {
     this.absences.forgetRequests();
@@ -131,7 +136,7 @@ export class Presence {
   }
 }
 
-/** At rest a speaker hears at least the answer to its own ping, once a second. */
+/** A speaker hears heartbeats, or else the answer to its own ping, once a second. */
 const deafAfterMs = 1200;
 
 /**
@@ -149,6 +154,12 @@ class Isolation {
     this.#isIsolated = false;
     this.#heardMs = nowMs;
     return wasIsolated;
+  }
+
+  continues(limitMs: number, nowMs: number): boolean {
+    if (this.#isIsolated || nowMs - (this.#heardMs ?? nowMs) > limitMs) return false;
+    this.#heardMs = nowMs;
+    return true;
   }
 
   /** This speaker did not run, so it could not hear anything. */

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { takeoverMs } from "../../../test/simulation/ring-bounds.ts";
 import { minSilenceLimitMs } from "./detector/heartbeat-record.ts";
 import { answerTimeoutMs } from "./detector/inquiry.ts";
-import { defaultHeartbeatMs } from "./ring.ts";
+import { defaultHeartbeatMs } from "./index.ts";
 import { RingSimulation } from "../../../test/simulation/ring-simulation.ts";
 
 /** A ping and its answer, for this speaker and for another one. */

@@ -3,12 +3,9 @@
  * speakers. It tells the election which members are alive.
  */
 
-import type { Holds } from "../../base/index.ts";
 import {
   Gossip,
   type GossipCommand,
-  type GossipEvent,
-  type GossipOptions,
   isUsable,
   type Member,
   broadcastMs,
@@ -22,84 +19,19 @@ import {
   type DetectorMessage,
   type NodeMessage,
 } from "./detector/detector-messages.ts";
-import { minSilenceLimitMs } from "./detector/heartbeat-record.ts";
+import type { ShortHeartbeat } from "./detector/short-heartbeats.ts";
+import { Rest } from "./rest.ts";
+import type { RingCommand, RingEvent, RingOptions } from "./ring-messages.ts";
 import { Presence, type PresenceCommand } from "./presence.ts";
-import { ClaimGossip, type ClaimCommand, type ClaimChanges } from "./claim-gossip.ts";
-import type { ClaimedAddressUse } from "./claims.ts";
+import { ClaimGossip, type ClaimCommand } from "./claim-gossip.ts";
 import { type DeadNodeCommand, DeadNodes } from "./dead-nodes.ts";
-import { Detector, type DetectorCommand, type DetectorNews } from "./detector/detector.ts";
-import {
-  encodeSpeakerMeta,
-  type SpeakerMeta,
-  type MetaFields,
-  decodeSpeakerMeta,
-} from "./speaker-meta.ts";
-import type { DetectorTools, NodeAnswer, ResolveCommand } from "./detector/detector-tools.ts";
+import { Detector, type DetectorCommand, heartbeatTimer } from "./detector/detector.ts";
+import { encodeSpeakerMeta, type SpeakerMeta, decodeSpeakerMeta } from "./speaker-meta.ts";
+import type { DetectorTools, NodeAnswer } from "./detector/detector-tools.ts";
 import type { WatchedMember } from "./detector/watched-members.ts";
-
-export interface RingOptions extends Omit<
-  GossipOptions,
-  "meta" | "extendSuspicion" | "isIsolated" | "isFresh" | "comparesTables"
-> {
-  /** The time between two heartbeats; 0 switches the fast detector off. */
-  readonly heartbeatMs: number;
-  /**
-   * The first sequence number of heartbeats and inquiries, from 0 to 2^32 - 1. It must be above all numbers of earlier
-   * processes of this speaker, so that recorded packets do not count as new ones.
-   */
-  readonly firstSeq: number;
-  /** Whether speakers find out together if a node died with its speaker. Default: false. */
-  readonly findsDeadNodes?: boolean;
-  /** Absent: nodes are not asked, and only members count in elections, as in MetalLB. */
-  readonly absence?: AbsenceTimes | undefined;
-  readonly holds?: Holds;
-}
-
-export type RingEvent =
-  | GossipEvent
-  /** The addresses of all speaker pods. */
-  | { readonly kind: "addresses"; readonly addresses: ReadonlySet<string> }
-  /** The interface with the address of this speaker can send again. */
-  | { readonly kind: "link-returned" }
-  /** The metadata that other speakers need about this one. The event may come before the start. */
-  | { readonly kind: "meta"; readonly fields: MetaFields }
-  | { readonly kind: "use"; readonly use: ClaimedAddressUse }
-  /** Another part of the speaker has a user message for a member. */
-  | { readonly kind: "send-message"; readonly member: string; readonly payload: Uint8Array }
-  /** The answer to the command `check-node`. */
-  | ({ readonly kind: "node-checked"; readonly node: string } & NodeAnswer)
-  /** Answers to the commands `ask-node` and `ask-network`. */
-  | { readonly kind: "node-answered"; readonly node: string }
-  | { readonly kind: "network-answered" }
-  /** Whether the Node object shows that the node shuts down or is removed. */
-  | { readonly kind: "node-ending"; readonly node: string; readonly isEnding: boolean }
-  /** This speaker is about to leave, and its node is not to keep its addresses. */
-  | { readonly kind: "hand-over" }
-  /** The command `node-dead` was carried out. */
-  | { readonly kind: "node-marked"; readonly node: string };
-
-export type RingCommand =
-  | Exclude<
-      GossipCommand,
-      { kind: "user" | "user-state" | "ack-time" | "suspected" | "ping-answered" | "member" }
-    >
-  /** `silentMs`: the time since its last heartbeat; undefined if this speaker does not watch it. */
-  | (Extract<GossipCommand, { kind: "member" }> & { readonly silentMs: number | undefined })
-  | ResolveCommand
-  /** A user message that is not about the ring. */
-  | { readonly kind: "message"; readonly payload: Uint8Array }
-  | { readonly kind: "detector-news"; readonly news: DetectorNews }
-  | Exclude<DeadNodeCommand | PresenceCommand, GossipCommand>
-  | ({ readonly kind: "claims" } & ClaimChanges);
 
 type MemberSign = Extract<GossipCommand, { kind: "suspected" | "ping-answered" }>;
 type InnerCommand = DetectorCommand | ClaimCommand | DeadNodeCommand | PresenceCommand;
-
-/**
- * Two missing heartbeats and the delays of a busy machine stay below half a second. A shorter interval would wake
- * sender and receiver more often.
- */
-export const defaultHeartbeatMs = 200;
 
 /** Without heartbeats a speaker hears the answers to its own probes. One of them may go to a dead member. */
 const quietProbes = 2.5;
@@ -118,10 +50,12 @@ export class Ring {
   readonly #heartbeatMs: number;
   /** The time of the current step. */
   #nowMs = 0;
+  readonly #rest: Rest;
 
   constructor(options: RingOptions) {
     const { heartbeatMs } = options;
     this.#heartbeatMs = heartbeatMs;
+    this.#rest = new Rest(options.absence?.failoverMs);
     this.gossip = new Gossip({
       ...options,
       meta: encodeSpeakerMeta(heartbeatMs),
@@ -129,6 +63,7 @@ export class Ring {
       isIsolated: (nowMs) => this.#presence?.isIsolated(nowMs) === true,
       isFresh: (name, nowMs) => this.#detector?.isFresh(name, nowMs) === true,
       comparesTables: () => this.#detector?.isWatching === true,
+      skipsProbes: () => this.#skipsProbes,
       userState: () => withAbsences(this.absent(this.#nowMs), this.#claimGossip.state()),
     });
     const { gossip } = this;
@@ -141,6 +76,8 @@ export class Ring {
     const tools = {
       name: options.name,
       firstSeq: options.firstSeq,
+      shortSecret: options.shortSecret,
+      isResting: (nowMs: number) => this.#rest.isResting(nowMs),
       checksNodes: false,
       members: () => gossip.members,
       user: gossip.sendUser.bind(gossip),
@@ -160,10 +97,10 @@ export class Ring {
     if (options.findsDeadNodes === true) this.findDeadNodes();
   }
 
-  #openPresence({ name, timings, heartbeatMs }: RingOptions, times: AbsenceTimes): Presence {
+  #openPresence({ name, timings }: RingOptions, times: AbsenceTimes): Presence {
     const quietMs = (): number =>
       this.#detector?.isWatching === true
-        ? minSilenceLimitMs(heartbeatMs)
+        ? this.#detector.quietMs
         : quietProbes * timings.probeIntervalMs;
     return new Presence({ ...times, name, gossip: this.gossip, quietMs });
   }
@@ -260,24 +197,79 @@ export class Ring {
     return this.#detector?.ackMs(name);
   }
 
+  /** As of the last step. */
+  get isResting(): boolean {
+    return this.#rest.isResting(this.#nowMs);
+  }
+
+  /** Heartbeats tell all that probes would. A speaker that gets none needs probes to know that it is connected. */
+  get #skipsProbes(): boolean {
+    return this.isResting && this.#detector?.isWatching === true;
+  }
+
+  /** Takes a short heartbeat. All that have arrived must be passed before each `step` and `beatAtRest`. */
+  hearShort(words: Uint32Array, arrivedMs: number): void {
+    this.#detector?.hearShort(words, arrivedMs);
+  }
+
+  /**
+   * A cheap step for the timer `heartbeatTimer`. The result is to be sent, and the timer set for another interval.
+   * Undefined: the timer needs `step`.
+   */
+  beatAtRest(nowMs: number): ShortHeartbeat | undefined {
+    if (!this.#rest.isResting(nowMs) || this.#rest.isRoundDue(nowMs)) return undefined;
+    const heartbeat = this.#detector?.beatAtRest(this.#heardAsUsual, nowMs);
+    if (heartbeat === undefined) return undefined;
+    this.#nowMs = nowMs;
+    this.#dueMs.set(heartbeatTimer, nowMs + this.#heartbeatMs);
+    return heartbeat;
+  }
+
+  readonly #heardAsUsual = (arrivedMs: number): boolean => {
+    this.#claimGossip.heard(arrivedMs);
+    return this.#presence?.heardAsUsual(arrivedMs) ?? true;
+  };
+
   step(event: RingEvent, nowMs: number): RingCommand[] {
     const idleMs = nowMs - this.#nowMs;
     this.#nowMs = nowMs;
-    if (event.kind === "packet") this.#claimGossip.heard(nowMs);
     const paused = this.#detector?.detectPause(nowMs) ?? [];
     if (paused.length > 0) {
       this.gossip.onPause();
       this.#presence?.onPause(idleMs, nowMs);
     }
-    const heard = isOfMember(event) ? this.#heard(nowMs) : [];
-    if (isAnswer(event)) heard.push(...this.#answered(nowMs));
+    const heard = this.#hear(event, nowMs);
     const commands = this.#process([...paused, ...heard, ...this.#take(event, nowMs)], nowMs);
     if (this.#pinged.size > 0) commands.push(...this.#askPingedNodes(nowMs));
+    commands.push(...this.#reviewRest(event, nowMs));
     for (const command of commands) {
       if (command.kind === "set-timer") this.#dueMs.set(command.name, nowMs + command.ms);
       if (command.kind === "cancel-timer") this.#dueMs.delete(command.name);
     }
     return commands;
+  }
+
+  #hear(event: RingEvent, nowMs: number): InnerCommand[] {
+    const onShort = (ms: number): InnerCommand[] => (this.#heardAsUsual(ms) ? [] : this.#heard(ms));
+    const heard = this.#detector?.takeShort(onShort, nowMs) ?? [];
+    if (event.kind === "packet") {
+      this.#claimGossip.heard(nowMs);
+      this.#rest.onPacket(event.messages, nowMs);
+    }
+    if (isOfMember(event)) heard.push(...this.#heard(nowMs));
+    if (isAnswer(event)) heard.push(...this.#answered(nowMs));
+    return heard;
+  }
+
+  /** Ends the rest if the step has changed anything, and resumes probes then and once in each round. */
+  #reviewRest(event: RingEvent, nowMs: number): RingCommand[] {
+    if (this.#detector?.isSteady !== true || isReturn(event)) this.#rest.disturb(nowMs);
+    else this.#rest.onClaims(this.#claimGossip.checksum, nowMs);
+    const isRound =
+      event.kind === "timer" && event.name === heartbeatTimer && this.#rest.beginsRound(nowMs);
+    return this.#skipsProbes && !isRound
+      ? []
+      : this.#process(this.gossip.resumeProbes(nowMs), nowMs);
   }
 
   #heard(nowMs: number): PresenceCommand[] {
@@ -442,6 +434,7 @@ export class Ring {
     from: SocketAddress,
     nowMs: number,
   ): InnerCommand[] {
+    this.#rest.onMessage(message, nowMs);
     // These come also to a speaker that can receive and cannot send. It is as isolated as one that hears nothing.
     const isForDead = message.kind === "heartbeat" && message.isReconnect;
     const heard = isForDead ? [] : this.#heard(nowMs);
@@ -475,6 +468,12 @@ function isOfNodes(event: RingEvent): event is NodeEvent {
 function isOfMember(event: RingEvent): boolean {
   if (event.kind === "packet") return event.messages.some(({ kind }) => kind !== "user");
   return event.kind === "stream-message" || event.kind === "stream-answer";
+}
+
+/** The watchers of this speaker may know nothing about it any more. */
+function isReturn(event: RingEvent): boolean {
+  if (event.kind !== "stream-message") return event.kind === "link-returned";
+  return event.message.kind === "push-pull" && event.message.isJoin;
 }
 
 function isAnswer(event: RingEvent): boolean {

@@ -6,7 +6,7 @@
 import { formatAddress, type IpAddress } from "../../protocols/ip/index.ts";
 import type { AnnouncedAddresses, InterfacePlan } from "../../protocols/layer2/index.ts";
 import { defaultHeartbeatLimitMs, MapFullError } from "../../platform/bpf/index.ts";
-import { type Logger, NamedTimers } from "../../platform/process/index.ts";
+import { type Logger, SharedTimer } from "../../platform/process/index.ts";
 import type { KernelTable } from "./layer2-responder.ts";
 import type { KernelStatus } from "../../model/speaker-api/index.ts";
 
@@ -46,7 +46,7 @@ export class KernelAnswering {
   readonly #options: KernelAnsweringOptions;
   /** Undefined after an error or `close`. */
   #kernel: KernelTable | undefined;
-  readonly #timers = new NamedTimers<"heartbeat">(() => this.#writeHeartbeat());
+  readonly #timer = new SharedTimer(() => this.#writeHeartbeat());
   readonly #errors = new Map<KernelErrorKind, number>([
     ["no-room", 0],
     ["interface", 0],
@@ -131,7 +131,7 @@ export class KernelAnswering {
   /** Ends answering in the kernel; the counts remain. */
   close(): void {
     this.#read();
-    this.#timers.cancelAll();
+    this.#timer.cancel();
     const kernel = this.#kernel;
     this.#kernel = undefined;
     kernel?.close();
@@ -195,7 +195,7 @@ export class KernelAnswering {
     this.#attempt((kernel) => {
       kernel.beat(this.#validMs);
       this.#heartbeatAtMs = nowMs();
-      this.#timers.set("heartbeat", wakeAt * this.#validMs);
+      this.#timer.set(wakeAt * this.#validMs);
     });
   }
 
@@ -218,7 +218,7 @@ export class KernelAnswering {
 
   #giveUp(kernel: KernelTable, { message }: Error): void {
     this.#kernel = undefined;
-    this.#timers.cancelAll();
+    this.#timer.cancel();
     try {
       this.#counts = { answers: kernel.answers(), passedOn: kernel.drops() };
     } catch {

@@ -6,6 +6,7 @@ import {
   switchFlag,
   textFlag,
 } from "../../platform/process/index.ts";
+import { minFailoverMs } from "../../protocols/ring/index.ts";
 
 export const modernRingFlags = {
   "ml-secret-key-path": textFlag("directory with the gossip secret in file secretkey", {
@@ -36,7 +37,7 @@ export const ringFlags = {
     env: "METALLB_FAST_FAILOVER",
   },
   "failover-time": textFlag(
-    "how long a node or its link must be silent before its addresses move; 500ms to 1m",
+    "how long a node or its link must be silent before its addresses move; 250ms to 1m",
     { fallback: "500ms", env: "METALLB_FAILOVER_TIME" },
   ),
   "restart-grace": textFlag(
@@ -56,7 +57,7 @@ export const ringFlags = {
 export type RingFlags = FlagValues<typeof ringFlags>;
 
 const durationRangesMs = {
-  "failover-time": [500, 60_000],
+  "failover-time": [minFailoverMs, 60_000],
   "restart-grace": [0, 3_600_000],
 } as const;
 

@@ -3,7 +3,7 @@
 import { type KubeObject, type Secret, resourceOf } from "../../model/kube/index.ts";
 import { gossipKeys, Keyring } from "../../protocols/memberlist/index.ts";
 import type { KubeClient } from "../../platform/kube/index.ts";
-import { type Logger, monotonicMs } from "../../platform/process/index.ts";
+import { type Logger, monotonicMs, SharedTimer } from "../../platform/process/index.ts";
 import { OptionalInformer } from "../../daemon/index.ts";
 import { KnownSecrets } from "./known-secrets.ts";
 import {
@@ -38,7 +38,7 @@ export class GossipSecrets {
   #sendableCount = 0;
   #readMs = -Infinity;
   #problem: string | undefined;
-  #timer: NodeJS.Timeout | undefined;
+  #timer: SharedTimer | undefined;
   #informer: OptionalInformer<Secret> | undefined;
 
   /** Throws if the file cannot be read. Logs a warning if the secret is weak (INS-15). */
@@ -67,7 +67,7 @@ export class GossipSecrets {
   follow(client: KubeClient, namespace: string, pod: KubeObject | undefined): void {
     const { flags, isModern, logger } = this.#options;
     if (!isModern || flags["ml-secret-key-path"] === "") return;
-    this.#timer = setInterval(() => this.read(), readEveryMs).unref();
+    this.#timer = SharedTimer.every(readEveryMs, () => this.read());
     const name = pod && mountedSecretName(pod, flags["ml-secret-key-path"]);
     if (name === undefined || this.current === "") return;
     const secrets = resourceOf("Secret", namespace);
@@ -81,7 +81,7 @@ export class GossipSecrets {
   }
 
   stop(): void {
-    clearInterval(this.#timer);
+    this.#timer?.cancel();
     this.#informer?.stop();
   }
 

@@ -8,8 +8,8 @@ import {
   type Timings,
   wanTimings,
 } from "../../protocols/memberlist/index.ts";
-import { defaultHeartbeatMs } from "../../protocols/ring/index.ts";
-import type { RingFlags } from "./flags.ts";
+import { heartbeatMsFor } from "../../protocols/ring/index.ts";
+import { durationOf, type RingFlags } from "./flags.ts";
 
 export interface GossipSettings {
   /** The address on which the sockets listen. */
@@ -61,7 +61,7 @@ export function gossipSettings(
     labels,
     keys,
     timings,
-    heartbeatMs: flags["fast-failover"] ? defaultHeartbeatMs : 0,
+    heartbeatMs: flags["fast-failover"] ? heartbeatMsFor(durationOf(flags, "failover-time")) : 0,
   };
   return { settings };
 }

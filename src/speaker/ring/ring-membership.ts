@@ -1,5 +1,6 @@
 /** The ring with the parts that carry out its commands: sockets, timers, the pod list, log lines. */
 
+import { randomBytes } from "node:crypto";
 import { EventEmitter } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { addressFromBytes, formatAddress, parseAddress } from "../../protocols/ip/index.ts";
@@ -7,13 +8,7 @@ import type { Node } from "../../model/kube/index.ts";
 import { type InterfacePlan, RingNeighbors } from "../../protocols/layer2/index.ts";
 import { ofOtherSecrets } from "../../platform/gossip/index.ts";
 import type { KubeClient } from "../../platform/kube/index.ts";
-import {
-  holds,
-  monotonicMs,
-  NamedTimers,
-  restartNumber,
-  within,
-} from "../../platform/process/index.ts";
+import { holds, monotonicMs, restartNumber, within } from "../../platform/process/index.ts";
 import type { RingMetrics } from "./metrics.ts";
 import {
   type AbsenceTimes,
@@ -25,6 +20,8 @@ import {
   type RingCommand,
   type RingEvent,
   minSilenceLimitMs,
+  shortField,
+  shortSecretBytes,
 } from "../../protocols/ring/index.ts";
 import { ElectionMembers } from "./election-members.ts";
 import type { GossipSettings } from "./gossip-settings.ts";
@@ -38,6 +35,7 @@ import { RingHistory } from "./ring-history.ts";
 import { RingLog } from "./ring-log.ts";
 import { machineNetwork, type RingNetwork } from "./ring-network.ts";
 import { RingPeers } from "./ring-peers.ts";
+import { RingTimers } from "./ring-timers.ts";
 import type { GossipSetup, RingStatus } from "../../model/speaker-api/index.ts";
 import type { RingMembers } from "../core/speaker-observer.ts";
 import type { DeadNodeFinding, GossipReach, MembershipEvents, NodeChecker } from "./ring-offer.ts";
@@ -93,7 +91,7 @@ export class RingMembership {
   readonly #neighbors: RingNeighbors;
   /** This speaker's own metadata. */
   readonly #metaFields = new Map<string, string>();
-  readonly #timers = new NamedTimers((name) => this.#step({ kind: "timer", name }));
+  readonly #timers: RingTimers;
   #sockets: Awaited<ReturnType<RingNetwork["openSockets"]>> | undefined;
   /** Undefined: a dead speaker has no effect on the pods of its node. */
   #nodeChecker: NodeChecker | undefined;
@@ -157,9 +155,13 @@ export class RingMembership {
       random: Math.random,
       heartbeatMs: settings.heartbeatMs,
       firstSeq: restartNumber(),
+      shortSecret: randomBytes(shortSecretBytes),
       absence: options.absence,
       holds,
     });
+    this.#timers = new RingTimers(this.#ring, settings.heartbeatMs, (name) =>
+      this.#step({ kind: "timer", name }),
+    );
     this.#electionMembers = new ElectionMembers(this.#ring);
     this.#log = new RingLog(logger);
     this.#presence =
@@ -203,6 +205,18 @@ export class RingMembership {
       onEvent: (event) => this.#step(event),
       onProblem: (reason, from) => this.#dropped(reason, from),
     });
+    if (settings.heartbeatMs > 0) this.#listenForShortHeartbeats();
+  }
+
+  #listenForShortHeartbeats(): void {
+    const { bindAddress: address, port } = this.#options.settings;
+    try {
+      this.#timers.socket = this.#network.openShortSocket?.({ address, port });
+      if (this.#timers.socket) this.setMetaFields({});
+    } catch (error) {
+      const msg = "cannot read short heartbeats, so all speakers use more CPU time at rest";
+      this.#options.logger.info({ op: "memberlist", error, msg });
+    }
   }
 
   start(): void {
@@ -229,7 +243,10 @@ export class RingMembership {
   /** Publishes fields of this speaker's metadata to all members. It may be called before `start`. */
   setMetaFields(fields: Readonly<Record<string, string>>): void {
     for (const [field, value] of Object.entries(fields)) this.#metaFields.set(field, value);
-    this.#step({ kind: "meta", fields: new Map(this.#metaFields) });
+    const all = new Map(this.#metaFields);
+    // It comes last, so it takes no room from a field that elections need.
+    if (this.#timers.socket) all.set(shortField, "");
+    this.#step({ kind: "meta", fields: all });
   }
 
   /** Undefined: the node was deleted. A change of this node's object is a reason to look for members (ML-153). */
@@ -330,13 +347,15 @@ export class RingMembership {
     clearTimeout(this.#settleTimer);
     this.#keyWait?.stop();
     this.#presence?.close();
-    this.#timers.cancelAll();
+    this.#timers.close();
     this.#sockets?.close();
   }
 
   #step(event: RingEvent): void {
     this.events.emit("turn");
-    for (const command of this.#ring.step(event, monotonicMs())) {
+    const nowMs = monotonicMs();
+    this.#timers.readHeartbeats(nowMs);
+    for (const command of this.#ring.step(event, nowMs)) {
       const handler = this.#handlers[command.kind] as (command: RingCommand) => void;
       handler(command);
     }
@@ -406,7 +425,7 @@ export class RingMembership {
       isNeeded: () => [...this.#ring.alive()].some(announces),
       onEnd: () => {
         this.#metaFields.delete(keyWaitField);
-        this.#step({ kind: "meta", fields: new Map(this.#metaFields) });
+        this.setMetaFields({});
         this.#reportMembers();
       },
     });

@@ -3,6 +3,7 @@
  * conditions.
  */
 
+import { defaultHeartbeatMs } from "../../protocols/ring/index.ts";
 import type { Config } from "../../model/config/index.ts";
 import {
   formatAddress,
@@ -21,7 +22,7 @@ import {
   type InterfacePlan,
   type Sighting,
 } from "../../protocols/layer2/index.ts";
-import { holds, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
+import { holds, monotonicMs, NamedTimers, SharedTimer } from "../../platform/process/index.ts";
 import type { WireMetrics } from "./metrics.ts";
 import {
   type ConflictChange,
@@ -102,6 +103,7 @@ export class WireChecker {
   /** Undefined: port checks are off. */
   #onResult: ((service: string) => void) | undefined;
   readonly #timers = new NamedTimers<"check">(() => this.#step({ kind: "timer" }));
+  readonly #restingTimer = new SharedTimer(() => this.#step({ kind: "timer" }));
   readonly #macs = new KnownMacs();
 
   constructor(options: WireCheckerOptions) {
@@ -365,6 +367,7 @@ export class WireChecker {
 
   close(): void {
     this.#timers.cancelAll();
+    this.#restingTimer.cancel();
     this.#conflicts.close();
     this.#sockets.close();
     this.#options.conditions?.stop();
@@ -389,7 +392,10 @@ export class WireChecker {
         this.#ask(command.ip);
         return;
       case "set-timer":
-        this.#timers.set("check", command.ms);
+        // A shared timer may run one heartbeat early.
+        if (this.#check.isResting(monotonicMs()))
+          this.#restingTimer.set(command.ms + defaultHeartbeatMs);
+        else this.#timers.set("check", command.ms);
         return;
       case "found":
         this.#found(command.ip, command.result, command.before);

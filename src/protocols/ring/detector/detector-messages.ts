@@ -4,6 +4,8 @@
  * of length.
  */
 
+import { shortSecretBytes } from "./short-heartbeats.ts";
+
 export type DetectorMessage =
   /** The sender is alive. A speaker sends this to its watchers at every interval. */
   | {
@@ -20,7 +22,11 @@ export type DetectorMessage =
       readonly isReconnect: boolean;
       /** The sender has heard nobody for a while; absent: it has. */
       readonly isDeaf?: true;
+      /** From which the sender computes its short heartbeats, after the name; absent: it sends none. */
+      readonly secret?: Uint8Array;
     }
+  /** The sender misses the receiver's heartbeats, so they are not to be short. */
+  | { readonly kind: "missed"; readonly name: string }
   /** Can the receiver reach the member `about`? */
   | {
       readonly kind: "request";
@@ -61,11 +67,13 @@ const types = [
   "node-silent",
   "node-marked",
   "node-gone",
+  "missed",
 ] as const;
 const lastFlag = 1;
 const reconnectFlag = 2;
 const claimsFlag = 4;
 const deafFlag = 8;
+const secretFlag = 16;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 const headBytes = magic.length + 6;
@@ -75,7 +83,8 @@ export function encodeDetectorMessage(message: DetectorMessage): Uint8Array {
   const names = [message.name, ...("about" in message ? [message.about] : [])];
   const texts = names.map((name) => encoder.encode(name).subarray(0, 255));
   const head = headBytes + (message.kind === "heartbeat" ? checksumBytes : 0);
-  const end = head + texts.reduce((sum, { length }) => sum + 1 + length, 0);
+  const secret = (message.kind === "heartbeat" && message.secret) || [];
+  const end = head + texts.reduce((sum, { length }) => sum + 1 + length, secret.length);
   const claims = message.kind === "heartbeat" ? message.claimsChecksum : undefined;
   const bytes = new Uint8Array(end + (claims === undefined ? 0 : checksumBytes));
   const view = new DataView(bytes.buffer);
@@ -91,14 +100,13 @@ export function encodeDetectorMessage(message: DetectorMessage): Uint8Array {
     bytes.set(text, at + 1);
     at += 1 + text.length;
   }
+  bytes.set(secret, at);
   return bytes;
 }
 
 /** Undefined for user messages of other programs, for later versions, and for messages that are cut short. */
 export function decodeDetectorMessage(bytes: Uint8Array): DetectorMessage | undefined {
-  if (bytes.length < headBytes || magic.some((byte, index) => bytes[index] !== byte)) {
-    return undefined;
-  }
+  if (!hasHead(bytes)) return undefined;
   const kind = types[bytes[4]!];
   const flags = bytes[5]!;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -108,16 +116,23 @@ export function decodeDetectorMessage(bytes: Uint8Array): DetectorMessage | unde
   if (kind === undefined || !name) return undefined;
   if (kind === "heartbeat") return heartbeatOf(bytes, name);
   if (kind === "counted-dead") return { kind, name, incarnation: number };
+  if (kind === "missed") return { kind, name };
   if (!about) return undefined;
   if (kind !== "request" && kind !== "answer") return { kind, name, about };
   const request = { name, id: number, about };
   return kind === "request" ? { kind, ...request } : { kind, ...request, isReachable: flags === 1 };
 }
 
+function hasHead(bytes: Uint8Array): boolean {
+  return bytes.length >= headBytes && magic.every((byte, index) => bytes[index] === byte);
+}
+
 function heartbeatOf(bytes: Uint8Array, name: string): DetectorMessage {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const flags = bytes[5]!;
   const hasClaims = (flags & claimsFlag) !== 0 && bytes.length >= headBytes + 2 * checksumBytes;
+  const secretAt = headBytes + checksumBytes + 1 + bytes[headBytes + checksumBytes]!;
+  const secret = new Uint8Array(bytes.subarray(secretAt, secretAt + shortSecretBytes));
   return {
     kind: "heartbeat",
     name,
@@ -127,6 +142,7 @@ function heartbeatOf(bytes: Uint8Array, name: string): DetectorMessage {
     isLast: (flags & lastFlag) !== 0,
     isReconnect: (flags & reconnectFlag) !== 0,
     ...((flags & deafFlag) !== 0 && { isDeaf: true }),
+    ...((flags & secretFlag) !== 0 && secret.length === shortSecretBytes && { secret }),
   };
 }
 
@@ -135,7 +151,7 @@ function flagsOf(message: DetectorMessage): number {
   if (message.kind !== "heartbeat") return 0;
   const claims = message.claimsChecksum === undefined ? 0 : claimsFlag;
   const role = (message.isLast ? lastFlag : 0) | (message.isReconnect ? reconnectFlag : 0);
-  return role | claims | (message.isDeaf ? deafFlag : 0);
+  return role | claims | (message.isDeaf ? deafFlag : 0) | (message.secret ? secretFlag : 0);
 }
 
 function numberOf(message: DetectorMessage): number {
@@ -147,6 +163,7 @@ function numberOf(message: DetectorMessage): number {
     case "node-silent":
     case "node-marked":
     case "node-gone":
+    case "missed":
       return 0;
     default:
       return message.id;

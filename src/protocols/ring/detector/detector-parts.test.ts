@@ -22,7 +22,7 @@ import {
   resultOfInquiry,
   withUnreachable,
 } from "./inquiry.ts";
-import { defaultHeartbeatMs } from "../ring.ts";
+import { defaultHeartbeatMs } from "./failover-times.ts";
 import { encodeSpeakerMeta } from "../speaker-meta.ts";
 import { checksumOfMembers } from "./heartbeat-sender.ts";
 import { isWatcher, watcherCount, watchersOf } from "../watchers.ts";

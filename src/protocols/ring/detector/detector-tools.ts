@@ -42,6 +42,9 @@ export interface GossipTools {
 export interface DetectorTools extends GossipTools {
   /** The first sequence number of this process. It is above those of every earlier process of this speaker. */
   readonly firstSeq: number;
+  /** Random bytes of this process for its short heartbeats. Absent: it sends none. */
+  readonly shortSecret?: Uint8Array | undefined;
+  isResting?(nowMs: number): boolean;
   /** Whether each inquiry asks the member's node too. */
   readonly checksNodes?: boolean;
   /** No member is declared dead for a shorter silence. Absent: two missing heartbeats and an inquiry decide. */

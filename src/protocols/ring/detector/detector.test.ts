@@ -7,7 +7,7 @@ import {
 } from "../../../../test/support/scripted-ring.ts";
 import { lanTimings } from "../../memberlist/index.ts";
 import { minSilenceLimitMs } from "./heartbeat-record.ts";
-import { defaultHeartbeatMs } from "../ring.ts";
+import { defaultHeartbeatMs } from "./failover-times.ts";
 import { isWatcher } from "../watchers.ts";
 
 const heartbeatMs = defaultHeartbeatMs;

@@ -28,7 +28,15 @@ import { minSilenceLimitMs } from "./heartbeat-record.ts";
 import { HeartbeatSender } from "./heartbeat-sender.ts";
 import { Inquiries, type InquiryOutcome } from "./inquiries.ts";
 import { LastInquiries, lastInquiryMs } from "./last-inquiries.ts";
-import { type SilenceLimitChange, type WatchedMember, WatchedMembers } from "./watched-members.ts";
+import { minHeartbeatMs } from "./failover-times.ts";
+import { readsShortHeartbeats, type ShortHeartbeat } from "./short-heartbeats.ts";
+import {
+  type Proof,
+  type ShortArrival,
+  type SilenceLimitChange,
+  type WatchedMember,
+  WatchedMembers,
+} from "./watched-members.ts";
 
 /**
  * What the detector reports to its users. `metallb members` shows these objects as they are, and a metric counts them
@@ -54,7 +62,7 @@ export type DetectorCommand =
 export type WatchMessage = Exclude<DetectorMessage, { kind: `node-${string}` }>;
 type Heartbeat = Extract<DetectorMessage, { kind: "heartbeat" }>;
 
-const heartbeatTimer = "heartbeat";
+export const heartbeatTimer = "heartbeat";
 const silenceTimer = "silence";
 /** A heartbeat that is due within this share of the interval is sent early, together with one that arrives. */
 const alignableShare = 0.3;
@@ -86,6 +94,8 @@ export class Detector {
   /** When the last pause was noticed. */
   #resumedMs = Number.NEGATIVE_INFINITY;
   #isSilenceTimed = false;
+  /** They wait until it is known whether this speaker was paused. */
+  #arrivals: ShortArrival[] = [];
 
   constructor(tools: DetectorTools, heartbeatMs: number) {
     this.#tools = tools;
@@ -110,7 +120,54 @@ export class Detector {
   /** Whether a heartbeat of the member came a moment ago, so that a report of its death is wrong or old (ML-182). */
   isFresh(name: string, nowMs: number): boolean {
     if (!this.#watched.isHeard(name, nowMs) || this.#extensions.areExhausted(name)) return false;
-    return (this.silentForMs(name, nowMs) ?? 0) < minSilenceLimitMs(this.#heartbeatMs);
+    const intervalMs = Math.max(this.#heartbeatMs, this.#watched.heartbeatMs(name));
+    return (this.silentForMs(name, nowMs) ?? 0) < minSilenceLimitMs(intervalMs);
+  }
+
+  get quietMs(): number {
+    return Math.max(minSilenceLimitMs(this.#heartbeatMs), this.#watched.quietMs());
+  }
+
+  /** Whether nothing is going on that needs full heartbeats. */
+  get isSteady(): boolean {
+    return this.#sender.isSteady && this.#inquiries.isIdle;
+  }
+
+  hearShort(words: Uint32Array, arrivedMs: number): void {
+    const arrival = this.#watched.identify(words, arrivedMs);
+    if (arrival !== undefined) this.#arrivals.push(arrival);
+  }
+
+  /** Those that waited during a pause count as arriving now, like all other packets. */
+  takeShort<Command>(
+    onHeard: (ms: number) => Command[],
+    nowMs: number,
+  ): (Command | DetectorCommand)[] {
+    const earliestMs = this.#resumedMs;
+    return this.#arrivals.splice(0).flatMap((arrival) => {
+      const arrivedMs = Math.max(arrival.arrivedMs, earliestMs);
+      const proof = this.#watched.onShort({ ...arrival, arrivedMs });
+      return proof ? [...onHeard(arrivedMs), ...this.#onProof(arrival.name, proof, nowMs)] : [];
+    });
+  }
+
+  /**
+   * The heartbeat's timer at rest. Undefined if it needs a whole step: it is late, a member may fall silent before the
+   * next one, or `isUsual` denies that an arrival changes nothing but times.
+   */
+  beatAtRest(isUsual: (arrivedMs: number) => boolean, nowMs: number): ShortHeartbeat | undefined {
+    if (nowMs - this.#nextHeartbeatMs > pauseMs) return undefined;
+    for (let arrival; (arrival = this.#arrivals[0]); this.#arrivals.shift()) {
+      if (!isUsual(arrival.arrivedMs)) return undefined;
+      this.#watched.onShort(arrival);
+    }
+    const nextMs = nowMs + this.#heartbeatMs;
+    const expiryMs = this.#watched.nextExpiryMs();
+    if (expiryMs !== undefined && expiryMs <= nextMs) return undefined;
+    if (this.#tools.isDeaf?.(nowMs)) return undefined;
+    this.#lastRunMs = nowMs;
+    this.#nextHeartbeatMs = nextMs;
+    return this.#sender.nextShort();
   }
 
   /** Whether heartbeats come to this speaker. */
@@ -234,6 +291,8 @@ export class Detector {
     switch (message.kind) {
       case "heartbeat":
         return [...notified, ...this.#onAnyHeartbeat(message, from, nowMs)];
+      case "missed":
+        return notified;
       case "request":
         return [...notified, ...this.#inquiries.onRequest(message, nowMs)];
       case "answer":
@@ -308,15 +367,18 @@ export class Detector {
     }
     const news =
       limitChange === undefined ? [] : [newsCommand({ kind: "widened", ...limitChange })];
-    const answers = proof === "for-all" ? this.#inquiries.onAlive(name) : [];
-    const isProof = proof !== "none" && !this.#extensions.areExhausted(name);
-    const cleared = isProof ? [...answers, ...this.#clear(name, nowMs)] : [];
     return [
       ...news,
-      ...cleared,
+      ...this.#onProof(name, proof, nowMs),
       ...this.#alignHeartbeat(nowMs),
       ...this.#compareChecksums(heartbeat, nowMs),
     ];
+  }
+
+  #onProof(name: string, proof: Proof, nowMs: number): DetectorCommand[] {
+    const answers = proof === "for-all" ? this.#inquiries.onAlive(name) : [];
+    const isProof = proof !== "none" && !this.#extensions.areExhausted(name);
+    return isProof ? [...answers, ...this.#clear(name, nowMs)] : [];
   }
 
   /**
@@ -325,7 +387,11 @@ export class Detector {
    * speaker up.
    */
   #alignHeartbeat(nowMs: number): DetectorCommand[] {
-    const isNearlyDue = this.#nextHeartbeatMs - nowMs <= alignableShare * this.#heartbeatMs;
+    const earlyMs = Math.min(
+      alignableShare * this.#heartbeatMs,
+      this.#heartbeatMs - minHeartbeatMs,
+    );
+    const isNearlyDue = this.#nextHeartbeatMs - nowMs <= earlyMs && !this.#tools.isResting?.(nowMs);
     return isNearlyDue ? this.#sendHeartbeat(nowMs) : this.#timeSilence(nowMs);
   }
 
@@ -384,7 +450,12 @@ export class Detector {
       if (this.#inquiries.has(name)) return [];
       const commands = this.#inquiries.begin(name, nowMs);
       this.#watched.postpone(name, nowMs + 4 * this.#heartbeatMs);
-      return commands;
+      const member = this.#tools.members().get(name)!;
+      if (!readsShortHeartbeats(member)) return commands;
+      return [
+        ...commands,
+        sendMessage(this.#tools, member, { kind: "missed", name: this.#tools.name }),
+      ];
     });
     return [...begun, ...this.#timeSilence(nowMs)];
   }

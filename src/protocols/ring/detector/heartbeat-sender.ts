@@ -15,6 +15,12 @@ import {
   type ResolveCommand,
   sendMessage,
 } from "./detector-tools.ts";
+import {
+  readsShortHeartbeats,
+  type ShortHeartbeat,
+  shortWords,
+  Tokens,
+} from "./short-heartbeats.ts";
 import { decodeSpeakerMeta } from "../speaker-meta.ts";
 import { hashOf, isWatcher, watchersOf } from "../watchers.ts";
 
@@ -34,10 +40,27 @@ export class HeartbeatSender {
   #membersChecksum = 0;
   #seq: number;
   #isDeaf = false;
+  readonly #tokens: Tokens | undefined;
+  /** Undefined unless all members read short heartbeats. */
+  #short: ShortHeartbeat | undefined;
 
   constructor(tools: DetectorTools) {
     this.#tools = tools;
     this.#seq = tools.firstSeq;
+    this.#tokens = tools.shortSecret && new Tokens(tools.shortSecret);
+  }
+
+  /** Whether a short heartbeat would say as much as a full one. */
+  get isSteady(): boolean {
+    const hasNews = this.#isOutdated || this.#isDeaf || this.#reconnecting.size > 0;
+    return this.#short !== undefined && !hasNews;
+  }
+
+  /** Only if `isSteady`. */
+  nextShort(): ShortHeartbeat {
+    this.#seq = (this.#seq + 1) >>> 0;
+    this.#tokens!.write(this.#short!.words, this.#seq);
+    return this.#short!;
   }
 
   get watchers(): readonly string[] {
@@ -80,6 +103,7 @@ export class HeartbeatSender {
   stop(): GossipCommand[] {
     const released = this.#sendToWatchers(true);
     this.#watchers = [];
+    this.#short = undefined;
     return released;
   }
 
@@ -90,12 +114,20 @@ export class HeartbeatSender {
     const before = this.#watchers;
     const others = heartbeatSenders(this.#tools.members());
     this.#watchers = watchersOf(name, others);
+    this.#short = this.#tokens && this.#prepareShort();
     this.#reconnecting = new Set(
       [...this.deadMembers.names()].filter((otherName) => isWatcher(name, otherName, others)),
     );
     return before
       .filter((watcher) => !this.#watchers.includes(watcher))
       .flatMap((watcher) => this.#release(watcher));
+  }
+
+  #prepareShort(): ShortHeartbeat | undefined {
+    const members = this.#tools.members();
+    if (!members.values().filter(isUsable).every(readsShortHeartbeats)) return undefined;
+    const to = this.#watchers.map((name) => socketAddressOf(members.get(name)!));
+    return { words: new Uint32Array(shortWords), to };
   }
 
   /** All watchers get the same message object, so that its packet is encoded once. */
@@ -127,6 +159,7 @@ export class HeartbeatSender {
       isLast,
       isReconnect: false,
       ...(this.#isDeaf && { isDeaf: true }),
+      ...(this.#short && { secret: this.#tokens!.secret }),
     };
   }
 }

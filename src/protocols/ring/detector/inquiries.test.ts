@@ -7,7 +7,7 @@ import {
 } from "../../../../test/support/scripted-ring.ts";
 import { minSilenceLimitMs } from "./heartbeat-record.ts";
 import { answerTimeoutMs } from "./inquiry.ts";
-import { defaultHeartbeatMs } from "../ring.ts";
+import { defaultHeartbeatMs } from "./failover-times.ts";
 import { watchersOf } from "../watchers.ts";
 
 const heartbeatMs = defaultHeartbeatMs;

@@ -13,7 +13,6 @@ import {
 import {
   answerTimeoutMs,
   endMs,
-  failoverMarginMs,
   helperPingMs,
   type Inquiry,
   type InquiryResult,
@@ -24,6 +23,7 @@ import {
   unanswered,
   withUnreachable,
 } from "./inquiry.ts";
+import { deadlySilenceMs } from "./failover-times.ts";
 import type { WatchedMembers } from "./watched-members.ts";
 import { watchersOf } from "../watchers.ts";
 
@@ -70,6 +70,10 @@ export class Inquiries {
     this.#nextId = tools.firstSeq;
   }
 
+  get isIdle(): boolean {
+    return this.#inquiries.size + this.#requests.size === 0;
+  }
+
   has(about: string): boolean {
     return this.#inquiries.has(about);
   }
@@ -113,7 +117,7 @@ export class Inquiries {
     const { failoverMs } = this.#tools;
     const silentMs = this.#watched.silentForMs(about, nowMs);
     if (failoverMs === undefined || silentMs === undefined) return 0;
-    return nowMs - silentMs + failoverMs + failoverMarginMs;
+    return nowMs - silentMs + deadlySilenceMs(failoverMs);
   }
 
   onNodeAnswer(about: string, { isSilent, gatewayAnswers }: NodeAnswer): void {

@@ -340,7 +340,7 @@ describe("the bytes of the detector's messages", () => {
     const request = bytesOf("6d747301 01 00 00000007 0161 026263");
     for (let length = 0; length < request.length; length++)
       assert.equal(decodeDetectorMessage(request.slice(0, length)), undefined);
-    for (const hex of ["6d747302 03 00 00000009 0161", "6d747301 07 00 00000000 0161 0162"])
+    for (const hex of ["6d747302 03 00 00000009 0161", "6d747301 08 00 00000000 0161 0162"])
       assert.equal(decodeDetectorMessage(bytesOf(hex)), undefined);
     assert.equal(decodeDetectorMessage(bytesOf("6d747301 03 00 00000009 00")), undefined);
   });

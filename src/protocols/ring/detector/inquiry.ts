@@ -59,12 +59,6 @@ export const pingIntervalMs = 10;
 /** An indirect ping costs other members as much as this speaker, so these are rarer. */
 export const relayIntervalMs = 50;
 
-/**
- * A fault begins up to 200 ms after the last heartbeat. With this margin on the failover time, a takeover comes no
- * later than 50 ms after that time, and a link that is out for 150 ms less than that time moves nothing.
- */
-export const failoverMarginMs = 50;
-
 /** `ackMs` is the longest measured time of an answer to a ping. */
 export function answerTimeoutMs(ackMs: number): number {
   return Math.min(maxAnswerTimeoutMs, Math.max(minAnswerTimeoutMs, 3 * ackMs));

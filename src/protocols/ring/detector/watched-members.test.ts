@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { nameWatchedBySelf, ScriptedRing } from "../../../../test/support/scripted-ring.ts";
 import { minSilenceLimitMs } from "./heartbeat-record.ts";
 import { encodeSpeakerMeta } from "../speaker-meta.ts";
-import { defaultHeartbeatMs } from "../ring.ts";
+import { defaultHeartbeatMs } from "./failover-times.ts";
 
 const heartbeatMs = defaultHeartbeatMs;
 const silenceLimitMs = minSilenceLimitMs(heartbeatMs);

@@ -12,10 +12,16 @@ import {
   withHeartbeat,
   withNewSequence,
 } from "./heartbeat-record.ts";
+import { deadlySilenceMs } from "./failover-times.ts";
+import { Tokens } from "./short-heartbeats.ts";
+import { roundMs } from "../rest.ts";
 import { decodeSpeakerMeta } from "../speaker-meta.ts";
 import { isWatcher, watchesBefore } from "../watchers.ts";
 
 interface Watch {
+  readonly name: string;
+  /** From its last full heartbeat. */
+  short?: { readonly tokens: Tokens; readonly untilMs: number } | undefined;
   record: HeartbeatRecord;
   /** This speaker took the watch over from another one, and no heartbeat has come yet. */
   readonly isTakenOver: boolean;
@@ -65,14 +71,24 @@ const narrowedFactor = 1.3;
  */
 const establishedAfterMs = 5000;
 
-/** The inquiry begins so long before the failover time is over. */
-const inquiryShareMs = 60;
+/** The inquiry begins so long before it may end. */
+const inquiryShareMs = 110;
+
+/** Only full heartbeats show that their sender still has the gossip key. */
+const secretValidMs = 4 * roundMs;
+
+/** A short heartbeat with a valid token. */
+export interface ShortArrival {
+  readonly name: string;
+  readonly seq: number;
+  readonly arrivedMs: number;
+}
 
 /**
  * What a heartbeat proves. The first one proves nothing, as there is nothing to compare it with. Later ones prove to
  * this speaker that the member is alive, and it tells other members so only once the watch is established.
  */
-type Proof = "none" | "for-this-speaker" | "for-all";
+export type Proof = "none" | "for-this-speaker" | "for-all";
 
 interface Numbered {
   readonly seq: number;
@@ -110,7 +126,11 @@ export class WatchedMembers {
    * sender is no metallb-ts speaker, or other members watch that sender.
    */
   onHeartbeat(
-    { name, seq }: { readonly name: string; readonly seq: number },
+    {
+      name,
+      seq,
+      secret,
+    }: { readonly name: string; readonly seq: number; readonly secret?: Uint8Array },
     { address: sourceAddress }: SocketAddress,
     nowMs: number,
   ): { readonly proof: Proof; readonly limitChange: SilenceLimitChange | undefined } | undefined {
@@ -121,11 +141,42 @@ export class WatchedMembers {
       if (!this.#isWatcherOf(name)) return undefined;
       const record = firstHeartbeat(heartbeatMs, seq, nowMs);
       this.#begin(name, { record, sourceAddress, isTakenOver: false });
+      takeSecret(this.#watches.get(name)!, secret, nowMs);
       return { proof: "none", limitChange: undefined };
     }
     if (!accept(watch, { seq, sourceAddress }, nowMs)) return undefined;
-    const proof = isEstablished(watch, nowMs) ? "for-all" : "for-this-speaker";
-    return { proof, limitChange: limitChange(name, watch) };
+    takeSecret(watch, secret, nowMs);
+    return { proof: proofOf(watch, nowMs), limitChange: limitChange(name, watch) };
+  }
+
+  /** Undefined unless a watched member has sent these words. */
+  identify(words: Uint32Array, arrivedMs: number): ShortArrival | undefined {
+    for (const { name, short, record } of this.#watches.values()) {
+      if (short && arrivedMs < short.untilMs && short.tokens.verifies(words, record.seq))
+        return { name, seq: words[1]!, arrivedMs };
+    }
+    return undefined;
+  }
+
+  /** Undefined if it is an old one. */
+  onShort({ name, seq, arrivedMs }: ShortArrival): Proof | undefined {
+    const watch = this.#watches.get(name);
+    if (watch === undefined || !isNext(watch.record, seq, arrivedMs)) return undefined;
+    watch.record = withHeartbeat(watch.record, seq, arrivedMs);
+    return proofOf(watch, arrivedMs);
+  }
+
+  /** Members have different intervals while a new failover time is rolled out. */
+  heartbeatMs(name: string): number {
+    return this.#watches.get(name)?.record.heartbeatMs ?? 0;
+  }
+
+  /** The longest time without any heartbeat on a perfect network. Infinite if no member is watched. */
+  quietMs(): number {
+    let intervalMs = Number.POSITIVE_INFINITY;
+    for (const { record } of this.#watches.values())
+      intervalMs = Math.min(intervalMs, record.heartbeatMs);
+    return minSilenceLimitMs(intervalMs);
   }
 
   /**
@@ -213,7 +264,9 @@ export class WatchedMembers {
   /** When the next watched member would count as silent. Undefined if none is watched. */
   nextExpiryMs(): number | undefined {
     if (this.#watches.size === 0) return undefined;
-    return Math.min(...[...this.#watches.values()].map(expiryMs));
+    let firstMs = Number.POSITIVE_INFINITY;
+    for (const watch of this.#watches.values()) firstMs = Math.min(firstMs, expiryMs(watch));
+    return firstMs;
   }
 
   /**
@@ -245,8 +298,9 @@ export class WatchedMembers {
   }
 
   #begin(name: string, watch: Pick<Watch, "record" | "sourceAddress" | "isTakenOver">): void {
-    const floorMs = (this.#tools.failoverMs ?? 0) - inquiryShareMs;
+    const floorMs = deadlySilenceMs(this.#tools.failoverMs ?? 0) - inquiryShareMs;
     this.#watches.set(name, {
+      name,
       ...watch,
       record: { ...watch.record, floorMs },
       sinceMs: watch.record.heardMs,
@@ -280,6 +334,17 @@ function accept(watch: Watch, { seq, sourceAddress }: Numbered, nowMs: number): 
   watch.sourceAddress = sourceAddress;
   if (!watch.hasLowerSequence) watch.restartableUntilMs = 0;
   return true;
+}
+
+function takeSecret(watch: Watch, secret: Uint8Array | undefined, nowMs: number): void {
+  const known = watch.short?.tokens;
+  const tokens =
+    secret && (known && Buffer.compare(known.secret, secret) === 0 ? known : new Tokens(secret));
+  watch.short = tokens && { tokens, untilMs: nowMs + secretValidMs };
+}
+
+function proofOf(watch: Watch, nowMs: number): Proof {
+  return isEstablished(watch, nowMs) ? "for-all" : "for-this-speaker";
 }
 
 function mayRestart(
