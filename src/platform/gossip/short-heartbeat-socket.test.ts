@@ -39,6 +39,7 @@ describe("ML-200: the socket of short heartbeats", { timeout: 60_000 }, () => {
 
   it("sends to the other watchers if the kernel refuses one", async (context) => {
     const [a, b] = [await open(context), await open(context)];
+    a.socket.send({ words, to: [] });
     a.socket.send({ words, to: [b.own, { ...b.own, port: 0 }, b.own] });
     assert.deepEqual((await b.read(2))[1]!.words, [...words]);
   });

@@ -274,6 +274,18 @@ describe("the requests of a KubeClient", { timeout: 60_000 }, () => {
     );
   });
 
+  it("are repeated sooner than asked, twice, while the server fills the cache of one of our kinds", async (context) => {
+    const filling = { ...retryAfter("1"), body: "storage is (re)initializing" };
+    const { api, client, clock } = scripted(context, Array(6).fill(filling));
+    for (const group of ["metallb.io", "apps"])
+      void client.get({ ...services, group }, "x").catch(() => {});
+    await clock.pass(999);
+    assert.deepEqual(
+      api.requests.map(({ call }) => call.path.split("/")[2]),
+      ["metallb.io", "apps", "metallb.io", "metallb.io"],
+    );
+  });
+
   it("K8S-22: have the headers of the connection, and only lists may be compressed", async (context) => {
     const headers = { "impersonate-user": "bob" };
     const { api, client } = scripted(context, [ok('{"items":[]}')], { headers, token: () => "t" });

@@ -99,6 +99,7 @@ const longestParseMs = 2;
 const pageSize = 500;
 /** How many times a request is sent if the server asks to repeat it later. */
 const maxTries = 10;
+const quickPausesMs = [50, 150];
 /** If the server asks for a longer pause than this, the caller gets the error. */
 const longestPauseMs = 120_000;
 /** How long to wait for the answer to a readiness check. */
@@ -329,7 +330,8 @@ export class KubeClient {
       if (pauseMs === undefined) {
         throw KubeApiError.refused(`${call.method} ${call.path}`, statusCode, text);
       }
-      await this.#pause(pauseMs, call.signal);
+      const quickMs = isFillingCache(call, text) ? quickPausesMs[tries - 1] : undefined;
+      await this.#pause(quickMs ?? pauseMs, call.signal);
     }
   }
 
@@ -474,6 +476,11 @@ function askedPauseMs({ statusCode = 0, headers }: HttpAnswer): number | undefin
   if ((statusCode !== 429 && statusCode < 500) || !/^\d{1,6}$/.test(asked)) return undefined;
   const ms = Number(asked) * 1000;
   return ms <= longestPauseMs ? ms : undefined;
+}
+
+/** The first read of a custom kind makes the server fill its cache. For ours that takes far less than the second that it asks for. */
+function isFillingCache({ path }: Call, answer: string): boolean {
+  return path.startsWith("/apis/metallb.io/") && answer.includes("storage is (re)initializing");
 }
 
 function badAnswer(call: Call, text: string, what = "not JSON"): KubeApiError {

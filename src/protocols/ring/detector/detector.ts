@@ -156,7 +156,7 @@ export class Detector {
    * next one, or `isUsual` denies that an arrival changes nothing but times.
    */
   beatAtRest(isUsual: (arrivedMs: number) => boolean, nowMs: number): ShortHeartbeat | undefined {
-    if (nowMs - this.#nextHeartbeatMs > pauseMs) return undefined;
+    if (nowMs - this.#nextHeartbeatMs > pauseMs || !this.#sender.isSteady) return undefined;
     for (let arrival; (arrival = this.#arrivals[0]); this.#arrivals.shift()) {
       if (!isUsual(arrival.arrivedMs)) return undefined;
       this.#watched.onShort(arrival);
