@@ -61,6 +61,7 @@ const ipvs = {
   depmod: "kmod",
   ipset: "ipset",
   iptables: "iptables",
+  ping: "iputils-ping",
   "qemu-system-x86_64": "qemu-system-x86",
 };
 

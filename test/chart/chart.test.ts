@@ -48,7 +48,7 @@ const refused: [string, object, RegExp][] = [
   [
     "a failover time that no speaker takes",
     { speaker: { failoverTime: "1m1s" } },
-    /speaker\.failoverTime=1m1s is out of range.* from 500ms to 1m/,
+    /speaker\.failoverTime=1m1s is out of range.* from 250ms to 1m/,
   ],
   [
     "two replicas of MetalLB's controller",

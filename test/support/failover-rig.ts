@@ -62,6 +62,7 @@ export class FailoverRig extends FeatureRig {
     if (status !== undefined) throw apiRefusal(status);
     if (line === "list pods") return this.pods;
     if (line === "list namespaces") return this.namespaces;
+    if (line === "list endpointslices") return [sliceWith(true)];
     return line.startsWith("get endpointslices") ? this.slice : {};
   }
 

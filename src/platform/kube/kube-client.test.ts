@@ -276,7 +276,10 @@ describe("the requests of a KubeClient", { timeout: 60_000 }, () => {
 
   it("are repeated sooner than asked, twice, while the server fills the cache of one of our kinds", async (context) => {
     const filling = { ...retryAfter("1"), body: "storage is (re)initializing" };
-    const { api, client, clock } = scripted(context, Array(6).fill(filling));
+    const { api, client, clock } = scripted(
+      context,
+      Array.from({ length: 6 }, () => filling),
+    );
     for (const group of ["metallb.io", "apps"])
       void client.get({ ...services, group }, "x").catch(() => {});
     await clock.pass(999);

@@ -12,7 +12,8 @@ const MSG_DONTWAIT = 0x40;
 const SOL_SOCKET = 1;
 const SO_SNDBUF = 7;
 const SO_SNDBUFFORCE = 32;
-const NFT_MSG_NEWGEN = 15;
+/** NFT_MSG_NEWGEN */
+const generationAnswer = 15;
 const askGeneration = generationRequest();
 /** The kernel writes datagrams of at most 32 KiB. */
 const datagramBytes = 32_768;
@@ -49,7 +50,7 @@ export class NetfilterSocket {
     libc().send(this.#fd, askGeneration, askGeneration.length, 0);
     const length = libc().recv(this.#fd, this.#datagram, datagramBytes, MSG_DONTWAIT);
     // NFTA_GEN_ID is the first attribute.
-    return length > 0 && this.#datagram[4] === NFT_MSG_NEWGEN
+    return length > 0 && this.#datagram[4] === generationAnswer
       ? this.#datagram.readUInt32BE(24)
       : Number.NaN;
   }

@@ -146,6 +146,22 @@ describe("cluster watch", () => {
     assert.deepEqual(keys, ["default/api"]);
   });
 
+  it("K8S-26, K8S-27: lists not a byte of other Services, and has the endpoints of one that changes its type", async (context) => {
+    const list = context.mock.method(KubeClient.prototype, "list");
+    const services = core("services", "default");
+    const slices = { ...services, group: "discovery.k8s.io", plural: "endpointslices" };
+    const metadata = { name: "inner", labels: { "kubernetes.io/service-name": "inner" } };
+    await admin.create(services, { metadata, spec: { ports: [{ port: 80 }] } });
+    await admin.create(slices, { metadata, addressType: "IPv4", endpoints: [] });
+    start();
+    await event(({ kind }) => kind === "synced");
+    const lists = await Promise.all(list.mock.calls.map(async ({ result }) => result));
+    assert.equal(lists.length, 4);
+    assert.doesNotMatch(JSON.stringify(lists), /inner/);
+    await admin.patch(services, "inner", { spec: { type: "LoadBalancer" } }, { type: "merge" });
+    await event((received) => received.kind === "endpoints" && received.key === "default/inner");
+  });
+
   it("K8S-3: reports nodes with conditions and labels, and their deletion; the configuration gets the labels too", async () => {
     start();
     await event(({ kind }) => kind === "synced");

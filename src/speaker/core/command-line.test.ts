@@ -19,7 +19,7 @@ describe("speaker flags", () => {
       durationOf(values([], { METALLB_FAILOVER_TIME: text }), "failover-time");
     assert.deepEqual([time("1.5s"), durationOf(values([]), "restart-grace")], [1500, 120_000]);
     assert.throws(() => time("3"), /--failover-time=3 .*is no duration: write 3s$/);
-    assert.throws(() => time("100ms"), /METALLB_FAILOVER_TIME\): it must be from 0.5s to 1m0s$/);
+    assert.throws(() => time("100ms"), /METALLB_FAILOVER_TIME\): it must be from 0.25s to 1m0s$/);
   });
 
   it("INS-12 LC-40 L2-221: the port is 80 unless given, the ConfigMap is named config", () => {

@@ -192,7 +192,7 @@ describe("the rules and routes of gateways", () => {
     const [{ written }, { pending }] = [rig, rig.clock];
     await rig.configure();
     await rig.clock.pass(2000);
-    assert.deepEqual([rig.written, rig.status(), rig.clock.pending], [[], {}, pending - 3]);
+    assert.deepEqual([rig.written, rig.status(), rig.clock.pending], [[], {}, pending - 1]);
     await rig.configure(dmz());
     assert.deepEqual(rig.written, written);
   });

@@ -15,6 +15,7 @@ const writingSlice = [
   "get services shop/web",
   "patch endpointslices shop/web-x",
 ];
+const markingSlice = ["list endpointslices", ...writingSlice];
 const returnText = (pods: number): string =>
   `the node answers again: ${pods} of its pods are set Ready again, and its kubelet decides about any others`;
 const started = (context: TestContext) => new FailoverRig(context).start();
@@ -286,12 +287,12 @@ describe("the endpoints of marked pods", () => {
   it("NODE-6: are marked 50 ms after the pods", async (context) => {
     const rig = await marked(context);
     await rig.clock.pass(1);
-    const { body, options } = rig.api.requests[2]!;
+    const { body, options } = rig.api.requests[3]!;
     assert.deepEqual(body, {
       metadata: { resourceVersion: "3" },
       endpoints: sliceWith(false).endpoints,
     });
-    assert.deepEqual([rig.api.takeLines(), options], [writingSlice, { type: "merge" }]);
+    assert.deepEqual([rig.api.takeLines(), options], [markingSlice, { type: "merge" }]);
     const msg = "marked endpoints ahead of the EndpointSlice controller";
     assert.deepEqual(rig.lines, [{ level: "info", ...aboutN2, slices: 1, msg }]);
   });
@@ -308,7 +309,7 @@ describe("the endpoints of marked pods", () => {
       const rig = await marked(context);
       change(rig);
       await rig.clock.pass(1);
-      assert.deepEqual([rig.api.takeLines(), rig.lines], [[writingSlice[0]], []]);
+      assert.deepEqual([rig.api.takeLines(), rig.lines], [markingSlice.slice(0, 2), []]);
     });
   }
 
@@ -322,7 +323,7 @@ describe("the endpoints of marked pods", () => {
       await rig.clock.pass(1000);
       const msg = `endpoints are left to the EndpointSlice controller${fix}`;
       assert.deepEqual(rig.lines, [{ level: "warn", ...aboutN2, error: "refused", msg }]);
-      assert.deepEqual(rig.api.takeLines(), writingSlice);
+      assert.deepEqual(rig.api.takeLines(), markingSlice);
     });
   }
 

@@ -147,8 +147,8 @@ describe("the flags of the ring", () => {
   it("L2-235: take durations up to their limits, and none beyond", () => {
     const msOf = (name: "failover-time" | "restart-grace") => (text: string) =>
       durationOf(flagsWith(`--${name}=${text}`), name);
-    assert.deepEqual(["500ms", "1m"].map(msOf("failover-time")), [500, 60_000]);
-    assert.throws(() => msOf("failover-time")("499ms"), /it must be from 0.5s to 1m0s$/);
+    assert.deepEqual(["250ms", "1m"].map(msOf("failover-time")), [250, 60_000]);
+    assert.throws(() => msOf("failover-time")("249ms"), /it must be from 0.25s to 1m0s$/);
     assert.deepEqual(["0s", "1h"].map(msOf("restart-grace")), [0, 3_600_000]);
     assert.throws(() => msOf("restart-grace")("1h1ms"), {
       message: "--restart-grace=1h1ms (METALLB_RESTART_GRACE): it must be from 0s to 1h0m0s",

@@ -1,0 +1,57 @@
+import assert from "node:assert/strict";
+import { describe, it, type TestContext } from "node:test";
+import { VirtualTime } from "../../../test/support/virtual-time.ts";
+import { SharedTimer } from "../../platform/process/index.ts";
+import { RingTimers } from "./ring-timers.ts";
+
+/** The ring is a script. test/simulation/resting-ring.test.ts has the real one. */
+function running(context: TestContext) {
+  context.after(() => {
+    check.cancel();
+    timers.close();
+  });
+  const time = new VirtualTime(context);
+  const lines: string[] = [];
+  const note = (what: string) => void lines.push(`${time.nowMs} ${what}`);
+  const ring = {
+    isResting: true,
+    needsStep: false,
+    hearShort() {},
+    beatAtRest: () => (ring.isResting && !ring.needsStep ? {} : undefined),
+  };
+  const timers = new RingTimers(ring as never, 200, (name) => {
+    note("step");
+    timers.set(name, 200);
+  });
+  timers.socket = { send: () => note("short"), read() {}, close() {} };
+  timers.set("heartbeat", 200);
+  const check = SharedTimer.every(450, () => note("check"));
+  const pass = (ms: number) => {
+    time.advance(ms);
+    return lines.splice(0).join(", ");
+  };
+  return { time, ring, timers, pass };
+}
+
+describe("ML-204: the timers of a ring", () => {
+  it("are one at rest, which checks share, also through a full heartbeat", (context) => {
+    const { time, ring, pass } = running(context);
+    assert.equal(pass(600), "200 short, 400 short, 400 check, 600 short");
+    ring.needsStep = true;
+    assert.deepEqual([pass(200), time.pending], ["800 step, 800 check", 1]);
+  });
+
+  it("give checks their own timers back when the rest ends", (context) => {
+    const { ring, pass } = running(context);
+    pass(200);
+    ring.isResting = false;
+    assert.equal(pass(400), "400 step, 450 check, 600 step");
+  });
+
+  it("do so too when the speaker leaves the ring", (context) => {
+    const { timers, pass } = running(context);
+    pass(200);
+    timers.cancel("heartbeat");
+    assert.equal(pass(800), "450 check, 900 check");
+  });
+});
