@@ -1,5 +1,5 @@
 /**
- * The tutorial with the real kube-proxy: two emulated nodes with IPVS, a quick one beside them, and a client. Needs root,
+ * The tutorial and the recommended setup with the real kube-proxy: two emulated nodes with IPVS, a quick one beside them, and a client. Needs root,
  * an x86-64 Debian and some minutes; `npm run test:ipvs` brings the rest.
  */
 import assert from "node:assert/strict";
@@ -28,18 +28,17 @@ const [strictArp = "", programs = "", pool = ""] = readFileSync(
   .slice(1)
   .map((section) => /```sh\n([^]*?)```/.exec(section)?.[1] ?? "");
 
-const ownAddress = String.raw`sed 's/.* address=\([^ ]*\).*/\1/' /proc/cmdline`;
-
 const directory = mkdtempSync(join(tmpdir(), "ipvs-"));
 const stateDir = join(directory, "lab");
 let lab: Lab;
 let machines: EmulatedNodes;
+let pagesPort = 7472;
 
 function shell(script: string, place = "lan"): Promise<string> {
   return lab.run(place, ["bash", "-c", script]);
 }
 
-describe("kube-proxy", { timeout: 900_000 }, () => {
+describe("kube-proxy", { timeout: 1_800_000 }, () => {
   before(async () => {
     const obstacle = whyNoEmulation();
     if (obstacle !== undefined) throw new Error(`npm run test:ipvs ${obstacle}`);
@@ -118,11 +117,35 @@ describe("kube-proxy", { timeout: 900_000 }, () => {
     const [owner = ""] = await whoAnnounces();
     // The command itself needs `kubectl exec`, which emulated nodes do not have.
     await shell(`kubectl annotate node ${owner} metallb-ts/evacuating=now`);
-    await machines.until(
-      () => machines.onEach(`wget -qO- http://$(${ownAddress}):7472/draining`),
-      (pages) => pages.every((page) => page.includes('"isForwarding": true')),
-    );
+    await forwardingIsOn();
     const { end } = await openDownloads(4);
+    await moveAwayFrom(owner);
+    assert.deepEqual(await end(), Array(4).fill("end\n"));
+    await restore(owner);
+  });
+
+  it("INS-53: in IPVS mode the recommended setup replaces that of the tutorial", async () => {
+    // The lab's API server has no admission policies.
+    await shell(`cd ${checkout}; kubectl apply -f manifests/metallb-recommended.yaml
+      set -e; for workload in daemonset/speaker deployment/controller; do
+        kubectl rollout status -n metallb-system $workload --timeout=600s; done
+      bin/metallb.mjs migrate --from-cluster | kubectl apply -f -
+      kubectl delete configmap config -n metallb-system`);
+    pagesPort = 17_472;
+    await announcerServesAlone();
+  });
+
+  it("PING-8: in IPVS mode the address answers ping, once", async () => {
+    await machines.until(
+      () => shell(`ping -n -c3 -W20 ${vip} || true`, "client"),
+      (output) => output.includes(" 3 received, 0% "),
+    );
+  });
+
+  it("FWD-2: in IPVS mode open connections survive a move that nobody has prepared", async () => {
+    await forwardingIsOn();
+    const { end } = await openDownloads(4);
+    const [owner = ""] = await whoAnnounces();
     await moveAwayFrom(owner);
     assert.deepEqual(await end(), Array(4).fill("end\n"));
     await restore(owner);
@@ -134,7 +157,7 @@ describe("kube-proxy", { timeout: 900_000 }, () => {
         kubectl annotate service web ${annotation}`);
     await patch("metallb-ts/balance=true", "Local");
     await machines.until(
-      () => machines.onEach(`wget -qO- http://$(${ownAddress}):7472/status`),
+      () => speakerPages("status"),
       (pages) => pages.every((page) => JSON.parse(page).forwarding?.balanced.length === 1),
     );
     // Until kube-proxy has followed, a node also leads connections to the other node's endpoint.
@@ -156,10 +179,6 @@ describe("kube-proxy", { timeout: 900_000 }, () => {
   });
 
   it("NODE-7: in IPVS mode a detour keeps new connections from a node without a cable", async () => {
-    const speakers = "-n metallb-system daemonset/speaker";
-    await shell(`kubectl apply -f ${checkout}/manifests/node-failover.yaml
-      kubectl set env ${speakers} METALLB_NODE_FAILOVER=true
-      kubectl rollout status ${speakers} --timeout=300s`);
     await announcerServesAlone();
     const [owner] = await whoAnnounces();
     await lab.setLink(
@@ -204,6 +223,17 @@ async function addressIsOnEach(): Promise<void> {
   await machines.until(
     () => machines.onEach("ip addr show kube-ipvs0"),
     (found) => found.every((addresses) => addresses.includes(`inet ${vip}/32`)),
+  );
+}
+
+function speakerPages(path: string): Promise<string[]> {
+  return machines.onEach(`wget -qO- http://127.0.0.1:${pagesPort}/${path}`);
+}
+
+async function forwardingIsOn(): Promise<void> {
+  await machines.until(
+    () => speakerPages("draining"),
+    (pages) => pages.every((page) => page.includes('"isForwarding": true')),
   );
 }
 
@@ -257,6 +287,12 @@ async function announcerServesAlone(): Promise<void> {
 
 /** The nodes whose speakers report that they announce the address. */
 async function whoAnnounces(): Promise<string[]> {
+  if (pagesPort !== 7472) {
+    const nodes = await shell(
+      "kubectl get servicel2statuses -n metallb-system -o jsonpath={..status.node}",
+    );
+    return names.filter((name) => nodes.includes(name));
+  }
   const metrics = await machines.askEach("7472/metrics");
   return names.filter((_, at) => /^metallb_speaker_announced.* 1$/m.test(metrics[at] ?? ""));
 }
