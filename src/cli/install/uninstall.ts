@@ -12,7 +12,7 @@ import {
   unreadyNodes,
 } from "../../inspect/install/index.ts";
 import { resourceLists } from "../../model/config/index.ts";
-import type { Kind, KubePod } from "../../model/kube/index.ts";
+import { type Kind, type KubePod, resourceOf } from "../../model/kube/index.ts";
 import type { KubeClient } from "../../platform/kube/index.ts";
 import { placeFlags } from "../cluster/place-flags.ts";
 import { withCluster } from "../cluster/read-cluster.ts";
@@ -215,7 +215,10 @@ async function removeRest(job: Job, before: Survey, shown: UninstallPlan): Promi
       agreed.has(titleOf(object)) ||
       !["Namespace", "CustomResourceDefinition"].includes(object.kind),
   );
-  for (const object of deletions) await removeObject(client, object);
+  for (const object of deletions) {
+    await fillCache(client, object);
+    await removeObject(client, object);
+  }
   // Kubernetes finishes these by itself. The pods of a node that is down keep their namespace until it returns.
   const slow = deletions.filter(
     ({ kind }) => kind === "CustomResourceDefinition" || kind === "Namespace",
@@ -229,4 +232,15 @@ async function removeRest(job: Job, before: Survey, shown: UninstallPlan): Promi
     { say, timeoutMs: Math.min(job.timeoutMs, 30_000) },
   );
   if (left !== undefined) say(`Kubernetes is still deleting ${titleOf(left)}.`);
+}
+
+/** If nobody has read the kind of a definition yet, the API server fails to list its objects, and may not retry for minutes. */
+async function fillCache(client: KubeClient, { kind, spec }: ReleaseObject): Promise<void> {
+  if (kind !== "CustomResourceDefinition") return;
+  const { names } = spec as { names: { kind: Kind } };
+  try {
+    await client.list(resourceOf(names.kind));
+  } catch {
+    // Then the deletion may only take longer.
+  }
 }
