@@ -46,6 +46,7 @@ export async function run(args: string[]): Promise<void> {
 }
 
 async function startUp(stage: Stage, contender: Contender, program: ProgramName): Promise<number> {
+  await stage.configure(contender);
   const started = performance.now();
   const running = await stage.start(contender, program);
   try {

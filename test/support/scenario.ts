@@ -1,4 +1,5 @@
 /** One test in named steps, for a story in which each step needs the state that those before it leave. */
+import assert from "node:assert/strict";
 import { it, type TestContext, type TestOptions } from "node:test";
 
 type StepBody = (context: TestContext) => unknown;
@@ -14,6 +15,9 @@ export function scenario(
 ): (title: string, body: StepBody) => void {
   const steps: [title: string, body: StepBody][] = [];
   it(title, options, async (context) => {
+    // Inside a running test this starts at once, before the steps are added.
+    await Promise.resolve();
+    assert.notEqual(steps.length, 0);
     let skip: string | false = false;
     for (const [name, body] of steps) {
       let hasPassed = false;

@@ -244,7 +244,7 @@ describe("addresses that answer ping", { skip, timeout: 300_000 }, () => {
   it("PING-6, PING-7: the rules end with the last address, and with the speaker", async () => {
     for (const name of ["s1", "s3"]) await removeService(name);
     await eventually(() => assert.deepEqual(tables(), ["ip metallb-ts-ping"]));
-    assert.match(world.on("n1", "nft", "list set ip metallb-ts-ping lease"), /icmp timeout 15s/);
+    assert.match(world.on("n1", "nft", "list set ip metallb-ts-ping lease"), /icmp timeout 45s/);
     await world.speakers.get("n1")!.stop();
     assert.equal(tables(), null);
   });
