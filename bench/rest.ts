@@ -32,6 +32,7 @@ const setups: Readonly<Record<string, Setup>> = {
       METALLB_KEEP_CONNECTIONS: "true",
       METALLB_NODE_FAILOVER: "true",
       METALLB_ANSWER_PING: "true",
+      METALLB_REFUSE_CLOSED_PORTS: "true",
     },
     controllers: 2,
   },

@@ -1467,6 +1467,10 @@ rules:
   - apiGroups: [""]
     resources: [nodes]
     verbs: [list]
+  # To keep the address of the control plane from Services. Only its static pods are read (CP-16).
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [list, watch]
   - apiGroups: [""]
     resources: [services/status]
     verbs: [update]
@@ -2150,6 +2154,8 @@ spec:
             - name: METALLB_NODE_FAILOVER
               value: "true"
             - name: METALLB_ANSWER_PING
+              value: "true"
+            - name: METALLB_REFUSE_CLOSED_PORTS
               value: "true"
           ports:
             - name: metricshttps

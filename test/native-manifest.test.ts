@@ -125,6 +125,7 @@ describe("the manifest of today's MetalLB", () => {
         `/services: ${seen}`,
         `/namespaces: ${seen}`,
         "/nodes: list",
+        "/pods: list watch",
         "/services/status: update",
         "/events: create patch",
         "/events: list watch",

@@ -51,6 +51,8 @@ describe("tidy", () => {
       // The lab's kubelet, in place of a network plugin.
       "sandbox/cluster/pod-network.ts",
       "sandbox/lab/network-plan.ts",
+      // Inside emulated machines, which the builder does not reach.
+      "test/ipvs/kube-proxy.test.ts",
       // The burst of new links is the event under test.
       "test/support/link-burst-program.ts",
     ]);

@@ -7,6 +7,7 @@ const speakerSettings = {
   METALLB_KEEP_CONNECTIONS: "true",
   METALLB_NODE_FAILOVER: "true",
   METALLB_ANSWER_PING: "true",
+  METALLB_REFUSE_CLOSED_PORTS: "true",
 };
 
 export function withRecommendedOptions(workloads: string): string {

@@ -6,3 +6,4 @@ speaker:
   keepConnections: true
   nodeFailover: true
   answerPing: true
+  refuseClosedPorts: true

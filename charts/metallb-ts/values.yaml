@@ -282,6 +282,8 @@ speaker:
   keepConnections: false
   # Ours: announced addresses answer ping. With netAdmin clients see no ICMP errors beside the replies.
   answerPing: false
+  # Ours: a port that an address does not serve refuses connections at once. It adds the capability NET_ADMIN.
+  refuseClosedPorts: false
   # Ours: add the capability NET_ADMIN, with which Services can be balanced, and open connections survive metallb evacuate.
   netAdmin: false
   # Ours: see on the wire whether addresses of other nodes are answered, and who else uses ours.

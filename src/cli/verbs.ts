@@ -70,6 +70,10 @@ export const verbGroups: Readonly<Record<string, Readonly<Record<string, Verb>>>
       "remove metallb-ts from the cluster and its nodes, and keep the pools",
       async () => (await import("./install/uninstall.ts")).runUninstall,
     ),
+    manifest: command(
+      "print a static pod that holds an address for the API servers, even before the cluster exists",
+      async () => (await import("./control-plane/manifest.ts")).runManifest,
+    ),
     prepare: command(
       "set what kube-proxy needs, such as strictARP, and restart its pods",
       async () => (await import("./prepare.ts")).runPrepare,
@@ -121,6 +125,13 @@ export const verbGroups: Readonly<Record<string, Readonly<Record<string, Verb>>>
       summary: "announce addresses from this node (the program of the DaemonSet)",
       isService: true,
       load: () => loadDaemon("speaker"),
+    },
+    "control-plane": {
+      ...command(
+        "hold the address of the control plane (the program of that static pod)",
+        async () => (await import("./control-plane/control-plane.ts")).runControlPlane,
+      ),
+      isService: true,
     },
     "frr-metrics": {
       summary: "show the metrics of the FRR in the speaker's pod (its container frr-metrics)",

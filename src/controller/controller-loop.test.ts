@@ -13,6 +13,8 @@ import { Metrics } from "../platform/metrics/index.ts";
 import { ControllerLoop, untilStopped, type ControllerLoopOptions } from "./controller-loop.ts";
 import { DhcpRecords } from "./dhcp/dhcp-records.ts";
 import { clientMetrics } from "../daemon/index.ts";
+import { controlPlanePod } from "../model/kube/index.ts";
+import { eventually } from "../../test/support/eventually.ts";
 import { loggedLines } from "../../test/support/logged-lines.ts";
 import { MemoryApi } from "../../test/support/memory-api.ts";
 import { SteppedClock } from "../../test/support/stepped-clock.ts";
@@ -60,6 +62,42 @@ describe("ControllerLoop", { timeout: 60_000 }, () => {
     await stepped.promise;
     return loop;
   }
+
+  it("CP-16: the address of the control plane is known before any is given out", async (context) => {
+    const { name, namespace, labels, annotation } = controlPlanePod;
+    const pod = {
+      metadata: { name, namespace, labels, annotations: { [annotation]: "192.0.2.1" } },
+    };
+    const services = Promise.withResolvers<void>();
+    const list = client.list.bind(client);
+    context.mock.method(client, "list", async (...given: Parameters<typeof list>) => {
+      const [{ plural }] = given;
+      if (plural === "pods") await services.promise;
+      const page = await list(...given);
+      if (plural === "services") services.resolve();
+      return plural === "pods" ? { ...page, items: [pod] } : page;
+    });
+    const machine = new Reconciler();
+    const step = context.mock.method(machine, "step");
+    const state = { start() {}, stop() {}, report() {} } as never;
+    const metrics = new Metrics().add(clientMetrics);
+    const loop = new ControllerLoop(machine, {
+      client,
+      logger,
+      metrics,
+      namespace,
+      configName: "config",
+      bgpType: "native",
+      state,
+    });
+    context.after(() => loop.stop());
+    loop.start();
+    const kinds = () => step.mock.calls.map(({ arguments: [event] }) => event.kind).join();
+    assert.match(
+      await eventually(kinds, (text) => text.includes("servicesListed")),
+      /controlPlane.*servicesListed/,
+    );
+  });
 
   it("K8S-11: the writes that wait at the stop are not sent", async (context) => {
     const answer = Promise.withResolvers<object>();

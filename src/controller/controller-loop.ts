@@ -10,6 +10,8 @@ import type {
 } from "../ipam/assignment/index.ts";
 import { ConfigSource, type ConfigOutcome } from "../model/config/index.ts";
 import {
+  controlPlaneAddresses,
+  controlPlanePod,
   type EventNote,
   type Failure,
   type KubeObject,
@@ -23,7 +25,12 @@ import {
   type Logger,
   type ProcessInterface,
 } from "../platform/process/index.ts";
-import { type ClientMetrics, ConfigWatch, type ConfigurationStateWriter } from "../daemon/index.ts";
+import {
+  type ClientMetrics,
+  ConfigWatch,
+  type ConfigurationStateWriter,
+  OptionalInformer,
+} from "../daemon/index.ts";
 import type { HistoryWriter } from "./history-writer.ts";
 import type { DhcpClient } from "./dhcp/dhcp-client.ts";
 import type { DhcpRecords } from "./dhcp/dhcp-records.ts";
@@ -92,6 +99,9 @@ export class ControllerLoop {
   readonly #options: ControllerLoopOptions;
   readonly #events: EventRecorder;
   readonly #services: Informer<Service>;
+  readonly #controlPlane: OptionalInformer<KubeObject> | undefined;
+  /** No Service gets an address before these lists have arrived. */
+  readonly #unlisted = new Set(["services"]);
   readonly #config: ConfigWatch;
   readonly #pools: PoolStatusWriter;
   readonly #writes: StatusWrites;
@@ -103,7 +113,6 @@ export class ControllerLoop {
   readonly #waitingEvents: EventNote[] = [];
   #historyWritten: Promise<void> | undefined;
   #isRunning = false;
-  #isListed = false;
   #hasConfig = false;
   #burstBeganMs: number | undefined;
   #fail: (error: unknown) => void = () => undefined;
@@ -121,13 +130,10 @@ export class ControllerLoop {
     this.#writes = new StatusWrites(client, (answer) => this.#onAnswer(answer));
     this.#services = new Informer<Service>(client, resourceOf("Service"), {
       onChange: (key, service) => this.#step({ kind: "service", key, service }),
-      onSynced: () => {
-        this.#isListed = true;
-        this.#step({ kind: "servicesListed" });
-        this.#schedulePoolWrites();
-      },
+      onSynced: () => this.#listed("services"),
       ...this.#connectionLogs("services"),
     });
+    this.#controlPlane = this.#watchControlPlane();
     const held = () => machine.held();
     const about = { namespace, configName, bgpType };
     this.#config = new ConfigWatch({
@@ -147,6 +153,7 @@ export class ControllerLoop {
     this.#config.start();
     if (this.#options.isStandby) return;
     this.#services.start();
+    this.#controlPlane?.start();
     this.#options.state?.start();
     this.#options.history?.start();
   }
@@ -154,6 +161,7 @@ export class ControllerLoop {
   stop(): void {
     this.#isRunning = false;
     this.#services.stop();
+    this.#controlPlane?.stop();
     this.#config.stop();
     this.#options.state?.stop();
     this.#options.dhcpRecords?.stop();
@@ -173,6 +181,26 @@ export class ControllerLoop {
   /** Whether no write to a Service can still arrive, of this controller or of an earlier one. */
   get isSettled(): boolean {
     return this.#writes.isSettled && this.#machine.isFenced;
+  }
+
+  /** The roles of v0.9.5 do not allow it. */
+  #watchControlPlane(): OptionalInformer<KubeObject> | undefined {
+    const { client, logger, state } = this.#options;
+    if (state === undefined) return undefined;
+    this.#unlisted.add("pods");
+    return new OptionalInformer(client, resourceOf("Pod", controlPlanePod.namespace), {
+      logger,
+      labelSelector: controlPlanePod.labelSelector,
+      onChange: (_key, pod) =>
+        this.#step({ kind: "controlPlane", addresses: controlPlaneAddresses(pod) }),
+      onSettled: () => this.#listed("pods"),
+    });
+  }
+
+  #listed(kind: "services" | "pods"): void {
+    if (!this.#unlisted.delete(kind) || this.#unlisted.size > 0) return;
+    this.#step({ kind: "servicesListed" });
+    this.#schedulePoolWrites();
   }
 
   #onOutcome(outcome: ConfigOutcome): void {
@@ -308,7 +336,7 @@ export class ControllerLoop {
 
   /** Writes the status of pools soon, but not before all Services are known, as the numbers would be too low. */
   #schedulePoolWrites(): void {
-    if (!this.#isListed) return;
+    if (this.#unlisted.size > 0) return;
     const nowMs = monotonicMs();
     this.#burstBeganMs ??= nowMs;
     const leftMs = Math.max(0, this.#burstBeganMs + maxBurstMs - nowMs);

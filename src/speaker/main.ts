@@ -3,10 +3,12 @@
 import { type ProgramOutput, standardStreams } from "../platform/process/index.ts";
 import { apiServers } from "./api-servers/index.ts";
 import { bgp } from "./bgp/index.ts";
+import { closedPorts } from "./closed-ports/index.ts";
 import { speakerCommandLine } from "./core/command-line.ts";
 import type { SpeakerEnvironment } from "./core/feature.ts";
 import { runFeatures } from "./core/run-features.ts";
 import { dhcp } from "./dhcp/index.ts";
+import { egress } from "./egress/index.ts";
 import { forwarding } from "./forwarding/index.ts";
 import { gateways } from "./gateways/index.ts";
 import { layer2 } from "./layer2/index.ts";
@@ -25,6 +27,7 @@ const wire = wireChecks({ ring, responder });
 const probes = addressProbes({ ring, responder });
 const sessions = bgp();
 const failover = nodeFailover({ ring });
+const forwarder = forwarding({ ring });
 
 /** Features open, get events, leave and close in this order, so each stands below those that it builds on. */
 export const speakerFeatures = [
@@ -37,8 +40,10 @@ export const speakerFeatures = [
   apiServers({ ring }),
   sessions,
   failover,
-  forwarding({ ring }),
+  forwarder,
+  egress({ ring, responder, forwarder }),
   ping(),
+  closedPorts(),
   gateways({ ring }),
   reports({ ring, responder, wire, sessions, failover }),
 ] as const;

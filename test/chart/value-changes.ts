@@ -109,6 +109,7 @@ export const valueChanges: readonly ValueChanges[] = [
       "speaker.apiServerAddress": true,
       "speaker.keepConnections": true,
       "speaker.answerPing": true,
+      "speaker.refuseClosedPorts": true,
       "speaker.netAdmin": true,
       "speaker.layer2Responder": "auto",
       "speaker.excludeInterfaces.enabled": false,

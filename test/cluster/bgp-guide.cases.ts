@@ -3,15 +3,14 @@ import assert from "node:assert/strict";
 import { after } from "node:test";
 import { cableOf, router, routerPlan, visitor } from "../../sandbox/lab/topology.ts";
 import { eventually } from "../support/eventually.ts";
-import { blocksOf } from "../support/manual-pages.ts";
-import { type Frr, startRouter, whyNoRouter } from "../support/routers/index.ts";
+import { configuration, startLanRouter } from "../support/lan-router.ts";
+import { type Frr, whyNoRouter } from "../support/routers/index.ts";
 import { scenario } from "../support/scenario.ts";
 import { gettingStarted } from "./getting-started.cases.ts";
 import { commandsOf, follow, followUntil } from "./manual.ts";
 import type { RealCluster } from "./real-cluster.ts";
 
 const page = "guides/bgp.md";
-const configuration = blocksOf(page).find(({ language }) => language === "frr")?.text ?? "";
 const [status, route = "", curl = ""] = commandsOf(page, "3.");
 
 /** The router has a path by each node, and the client behind it is served. */
@@ -21,13 +20,6 @@ async function isServed({ lab, nodeNames }: RealCluster): Promise<void> {
     assert.equal(shown.match(/nexthop via /g)?.length, nodeNames.length, shown);
     assert.match(await lab.run(visitor.name, ["bash", "-ec", curl]), /^pod=/);
   });
-}
-
-/** FRR on the host of `routerPlan`, by default as the guide configures it. */
-export function startLanRouter({ lab }: RealCluster, text = configuration): Promise<Frr> {
-  // Only the network is the lab's: the rig of routers needs the process IDs of this machine.
-  const launcher = ["nsenter", `--net=/proc/${lab.holderPid}/root/run/netns/${router.name}`];
-  return startRouter("frr", { launcher, configuration: text });
 }
 
 export function bgpGuideCases(cluster: RealCluster): void {

@@ -121,9 +121,12 @@ interface StartedCluster {
 
 async function startByKubeadm(nodes: readonly NodeOptions[]): Promise<StartedCluster> {
   await Promise.all(nodes.map(startKubeadmNode));
-  const controlPlane = nodes.at(-1)!;
-  writeFileSync(kubeconfig, await kubeadmInit(controlPlane, serviceRanges));
-  await Promise.all(nodes.slice(0, -1).map((node) => kubeadmJoin(node, controlPlane)));
+  const controlPlane = nodes.at(-1);
+  // With spare nodes alone, the test runs kubeadm itself.
+  if (controlPlane) writeFileSync(kubeconfig, await kubeadmInit(controlPlane, serviceRanges));
+  await Promise.all(
+    nodes.slice(0, -1).map((node) => kubeadmJoin(node, controlPlane!.addresses[0]!)),
+  );
   return {
     startNode: startKubeadmNode,
     carryOut: (order) => Promise.reject(new Error(`a cluster of kubeadm cannot ${order}`)),

@@ -7,7 +7,7 @@ import { eventually } from "../support/eventually.ts";
 import { HeldConnections } from "../support/held-connections.ts";
 import { LineProgram } from "../support/line-program.ts";
 import { scenario } from "../support/scenario.ts";
-import { startLanRouter } from "./bgp-guide.cases.ts";
+import { startLanRouter } from "../support/lan-router.ts";
 import { allObjects, expectState, stateOf } from "./cluster-state.ts";
 import { installs } from "./installs.ts";
 import { startLanDhcp } from "./lan-dhcp.ts";

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { type Lab, startLab, stopLab } from "../../sandbox/lab/index.ts";
 import { excludeLabel } from "../../src/announce/election/index.ts";
-import { whoHas } from "../support/index.ts";
+import { LineProgram, whoHas } from "../support/index.ts";
 import { realkubeBinaries } from "../../tools/realkube/index.ts";
 import { EmulatedNodes } from "./emulated-nodes.ts";
 import { whyNot } from "../support/needs.ts";
@@ -125,6 +125,10 @@ describe("kube-proxy", { timeout: 1_800_000 }, () => {
   });
 
   it("INS-53: in IPVS mode the recommended setup replaces that of the tutorial", async () => {
+    // Emulated nodes have no pod network for a controller.
+    await shell(`kubectl cordon ${names.join(" ")}`);
+    // With custom resources it could announce without an endpoint, and it has no IPVS.
+    await shell(`kubectl label node ${quick} ${excludeLabel}=`);
     // The lab's API server has no admission policies.
     await shell(`cd ${checkout}; kubectl apply -f manifests/metallb-recommended.yaml
       set -e; for workload in daemonset/speaker deployment/controller; do
@@ -176,6 +180,32 @@ describe("kube-proxy", { timeout: 1_800_000 }, () => {
     assert.deepEqual(await end(), Array(20).fill("end\n"));
     await restore(owner);
     await patch("metallb-ts/balance-", "Cluster");
+  });
+
+  it("CLS-1: in IPVS mode a port of the node itself is refused, also without kube-proxy's own rule", async () => {
+    await machines.onEach("iptables -I INPUT -j ACCEPT");
+    await machines.until(
+      () => shell(`curl -sv --max-time 60 http://${vip}:8081 2>&1 || true`, "client"),
+      (output) => output.includes("refused"),
+    );
+    await machines.onEach("iptables -D INPUT -j ACCEPT");
+  });
+
+  it("EGR-3: in IPVS mode pods on both nodes send from their Service's address", async (context) => {
+    const program = [process.execPath, join(checkout, "test/platforms/source-server.ts"), "25"];
+    const server = new LineProgram(lab.commandLine("client", program));
+    context.after(() => server.endInput());
+    // A namespace on each node stands in for a pod.
+    await machines.onEach(`n=$(echo $node | tr -d a-z); mkdir -p /var/run; ip netns add pod
+      ip link add veth0 up type veth peer eth0 netns pod; ip address add 10.9.$n.1/24 dev veth0
+      ip -n pod address add 10.9.$n.9/24 dev eth0; ip -n pod link set eth0 up; ip -n pod route add default via 10.9.$n.1`);
+    await shell(`kubectl annotate ipaddresspool default -n metallb-system metallb-ts/allow-egress=true
+      kubectl apply -f ${import.meta.dirname}/mail.yaml`);
+    await machines.until(
+      () => machines.onEach("(echo; sleep 2) | ip netns exec pod nc -w 5 192.168.1.50 25"),
+      (sources) => sources.every((source) => source === "192.168.1.241"),
+    );
+    await shell("kubectl delete service mail");
   });
 
   it("NODE-7: in IPVS mode a detour keeps new connections from a node without a cable", async () => {

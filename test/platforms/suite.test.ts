@@ -6,15 +6,25 @@ import { describe, it, type TestContext } from "node:test";
 import { clusterParts } from "../cluster/cluster-parts.ts";
 import type { RealClusterOptions } from "../cluster/real-cluster.ts";
 import { doctorCases, powerCase, trafficCases } from "./common.cases.ts";
+import { egressCases } from "./egress.cases.ts";
 import { firewalld, ufw } from "./firewalls.ts";
 import { flannel } from "./flannel.ts";
+import { joinedByAddress } from "./joined-by-address.ts";
 import { kubeadm } from "./kubeadm.ts";
 import { networkd } from "./networkd.ts";
 import { oldest } from "./oldest.ts";
 import { type Platform, startPlatform } from "./platform.ts";
 import { Site } from "./site.ts";
 
-const platforms: Record<string, Platform> = { flannel, kubeadm, ufw, firewalld, networkd, oldest };
+const platforms: Record<string, Platform> = {
+  flannel,
+  kubeadm,
+  ufw,
+  firewalld,
+  networkd,
+  oldest,
+  "control-plane": kubeadm,
+};
 const names = process.env["PLATFORMS"]?.split(",") ?? Object.keys(platforms);
 const isQuick = process.env["QUICK"] === "1";
 const unknown = names.find((name) => !Object.hasOwn(platforms, name));
@@ -26,7 +36,7 @@ if (unknown !== undefined)
 const parts = await clusterParts();
 // A build would block the clusters that run.
 const prepared = new Map<Platform, Partial<RealClusterOptions>>();
-for (const platform of names.map((name) => platforms[name]!))
+for (const platform of new Set(names.map((name) => platforms[name]!)))
   if (platform.skip === undefined) prepared.set(platform, await platform.prepare(parts));
 
 async function runOn(platform: Platform, context: TestContext): Promise<void> {
@@ -40,6 +50,7 @@ async function runOn(platform: Platform, context: TestContext): Promise<void> {
   await site.install();
   await site.deploy();
   trafficCases(site);
+  egressCases(site);
   if (!isQuick) doctorCases(site);
   platform.cases(site);
   if (!isQuick) powerCase(site, platform);
@@ -50,7 +61,9 @@ describe("platforms", { concurrency: 3, timeout: 3_600_000 }, () => {
   for (const name of names) {
     const platform = platforms[name]!;
     it(name, { skip: platform.skip, concurrency: false, timeout: 1_800_000 }, (context) =>
-      runOn(platform, context),
+      name === "control-plane"
+        ? joinedByAddress({ ...parts, ...prepared.get(platform) }, context)
+        : runOn(platform, context),
     );
   }
 });

@@ -160,6 +160,7 @@ export class RigRouting {
       throw new Refusal("ENOENT");
     const entry = Buffer.from(body);
     entry.writeUInt16LE(state, 8);
-    return [entry];
+    // NDA_LLADDR
+    return [Buffer.concat([entry, attribute(2, Uint8Array.of(2, 0, 0, 0, 0, 1))])];
   }
 }

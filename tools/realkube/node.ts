@@ -80,11 +80,11 @@ export function kubeletCommand(node: NodeOptions): string[] {
   ];
 }
 
-export function runtimeEndpoint(node: NodeOptions): string {
+export function runtimeEndpoint(node: Pick<NodeOptions, "machine">): string {
   return `unix://${socketOf(node)}`;
 }
 
-function socketOf({ machine }: NodeOptions): string {
+function socketOf({ machine }: Pick<NodeOptions, "machine">): string {
   return join(machine.stateDir, "containerd.sock");
 }
 

@@ -145,6 +145,13 @@ ClusterRole controller:
   - apiGroups:
       - ""
     resources:
+      - pods
+    verbs:
+      - list
+      - watch
+  - apiGroups:
+      - ""
+    resources:
       - services/status
     verbs:
       - update

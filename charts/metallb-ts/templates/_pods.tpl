@@ -110,6 +110,6 @@ command: [{{ . | quote }}]
 {{/* Not empty if the speakers get the capability NET_ADMIN. */}}
 {{- define "metallb.hasNetAdmin" -}}
 {{- with .Values.speaker }}
-{{- if or .netAdmin .keepConnections .nodeFailover (ne (.layer2Responder | default "packet") "packet") }}true{{ end }}
+{{- if or .netAdmin .refuseClosedPorts .keepConnections .nodeFailover (ne (.layer2Responder | default "packet") "packet") }}true{{ end }}
 {{- end }}
 {{- end }}

@@ -129,6 +129,10 @@ spec:
             - name: METALLB_ANSWER_PING
               value: "true"
             {{- end }}
+            {{- if $own.refuseClosedPorts }}
+            - name: METALLB_REFUSE_CLOSED_PORTS
+              value: "true"
+            {{- end }}
             {{- if $own.nodeFailover }}
             - name: METALLB_NODE_FAILOVER
               value: "true"

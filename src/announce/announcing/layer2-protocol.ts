@@ -157,7 +157,11 @@ export class Layer2Protocol implements Protocol<Layer2Payload, Layer2Command> {
   }
 
   hasOwner(service: string): boolean {
-    return this.#owners.get(service)?.owner !== undefined;
+    return this.ownerOf(service) !== undefined;
+  }
+
+  ownerOf(service: string): string | undefined {
+    return this.#owners.get(service)?.owner;
   }
 
   /** Every node's place in the election, with the reason. `hasReports`: speakers have reported their interfaces. */

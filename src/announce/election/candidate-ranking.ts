@@ -48,8 +48,8 @@ export function rankCandidates(input: CandidateRankingInput): {
     const ahead = names[index - 1];
     const rank =
       ahead === undefined ? firstPlace(node, node === first, input) : `comes after ${ahead}`;
-    const place = succession.withApiServer?.includes(node)
-      ? `runs a ready API server; ${rank}`
+    const place = succession.preferred?.nodes.includes(node)
+      ? `${succession.preferred.because}; ${rank}`
       : rank;
     const problem =
       index === 0 && lacksSubnets(input)

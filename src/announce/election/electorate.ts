@@ -67,6 +67,11 @@ export class Electorate {
     return this.objection(name, "modern", true) === undefined;
   }
 
+  /** MetalLB speakers prefer no node for egress, and all must elect the same owner (EGR-4). */
+  isCandidateForEgress(name: string): boolean {
+    return this.#metallbSpeakers.size === 0 && this.isCandidate(name);
+  }
+
   /** For v0.9.5. Without gossip an unknown node counts as alive, because there the endpoints decide. */
   isAlive(name: string): boolean {
     return this.#members?.has(name) ?? !this.#dead.has(name);

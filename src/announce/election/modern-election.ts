@@ -2,7 +2,7 @@
  * The election with custom resources. It keeps the first nodes of each Service's order, so that few digests are
  * computed twice.
  */
-import type { Layer2Advertisement } from "../../model/config/index.ts";
+import { egressRequest, type Layer2Advertisement } from "../../model/config/index.ts";
 import {
   type AnsweringElected,
   electAnswering,
@@ -20,9 +20,10 @@ import {
   type OwnerStanding,
 } from "./election-outcome.ts";
 import type { Electorate } from "./electorate.ts";
-import { advertisementsFor, scoresOf, selectsNode } from "./layer2-advertisements.ts";
+import { advertisementsFor, isShared, scoresOf, selectsNode } from "./layer2-advertisements.ts";
 import { electionKey, electionOrder, leadingNodes, type Scores } from "./layer2-election.ts";
 import { type Ownership, ownershipOf } from "./ownership.ts";
+import { servingNodes } from "./service-endpoints.ts";
 import { SpreadCandidates } from "./spread-candidates.ts";
 import type { SpreadAddress } from "./spread-groups.ts";
 
@@ -43,6 +44,8 @@ interface Terms {
   readonly ownership: Ownership;
   /** Empty unless the Service is that of the API servers. */
   readonly apiServerNodes: readonly string[];
+  /** Empty unless the Service has egress. */
+  readonly egressNodes: readonly string[];
 }
 
 /** The data of a Service's last election, kept for the next one. */
@@ -67,10 +70,11 @@ interface Agreed {
 export interface Succession extends Agreed {
   readonly ownership: Ownership;
   readonly order: readonly string[];
-  /** The nodes in `order` that come first because they run a ready API server. */
-  readonly withApiServer?: readonly string[];
+  /** The nodes in `order` that come first because of what they run. */
+  readonly preferred?: { readonly nodes: readonly string[]; readonly because: string };
 }
 
+const noNodes: readonly string[] = [];
 const orderAlone: Agreed = { spreadTo: undefined, keeper: undefined };
 
 /** Makes the elections for all Services. The kept data saves time, and has no effect on the results. */
@@ -124,7 +128,9 @@ export class ModernElection {
     const all = isRefused ? [] : [...this.#agreedFirst(ranking, agreed)];
     const standIn = this.#standInFor(this.#elect(ranking, agreed).owner, ranking, agreed);
     const order = standIn === undefined || isRefused ? all : [...new Set([standIn, ...all])];
-    return { ...agreed, ownership, order, withApiServer: this.#withApiServer(ranking) };
+    const because =
+      ranking.egressNodes.length > 0 ? "runs a pod (metallb-ts/egress)" : "runs a ready API server";
+    return { ...agreed, ownership, order, preferred: { nodes: this.#preferred(ranking), because } };
   }
 
   /** The node that is to announce the address by the last call of `spread`. Undefined if it is not spread, or new. */
@@ -160,7 +166,7 @@ export class ModernElection {
     const terms = current ?? termsOf(subject);
     const { ownership, key, advertisements } = terms;
     if (!ownership.spreads || advertisements.length === 0) return undefined;
-    if (terms.apiServerNodes.length > 0) return undefined;
+    if (terms.apiServerNodes.length + terms.egressNodes.length > 0) return undefined;
     if (refusalOfAll(subject, advertisements) !== undefined) return undefined;
     const ranking = current ?? this.#rank(terms);
     const candidates = known.of(ranking.base, advertisedAddressOf(ranking));
@@ -253,22 +259,24 @@ export class ModernElection {
   }
 
   #isCandidate(name: string, ranking: Ranking): boolean {
-    const first = this.#withApiServer(ranking);
+    const first = this.#preferred(ranking);
     if (first.length > 0) return first.includes(name);
     return ranking.base.has(name) && this.#electorate.isCandidate(name);
   }
 
-  /** The candidates that run a ready API server, in MetalLB's order. */
-  #withApiServer({ apiServerNodes: nodes, base, key, scores }: Ranking): readonly string[] {
-    if (nodes.length === 0) return nodes;
-    const fit = nodes.filter(
-      (name) => base.has(name) && this.#electorate.isCandidateForApiServer(name),
-    );
+  /** The candidates that run a ready API server, or a pod with egress, in MetalLB's order. */
+  #preferred(ranking: Ranking): readonly string[] {
+    const { apiServerNodes: servers, egressNodes: withPods, base, key, scores } = ranking;
+    if (servers.length + withPods.length === 0) return noNodes;
+    const fit =
+      servers.length > 0
+        ? servers.filter((name) => base.has(name) && this.#electorate.isCandidateForApiServer(name))
+        : withPods.filter((name) => base.has(name) && this.#electorate.isCandidateForEgress(name));
     return electionOrder(fit, key, scores);
   }
 
   #inOrder(ranking: Ranking): Iterable<string> {
-    const first = this.#withApiServer(ranking);
+    const first = this.#preferred(ranking);
     const all = this.#inMetallbOrder(ranking);
     return first.length === 0 ? all : new Set([...first, ...all]);
   }
@@ -361,7 +369,14 @@ function termsOf(subject: ElectionSubject): Terms {
     advertisements,
     ownership,
     apiServerNodes: apiServerNodes(subject),
+    egressNodes: egressNodes(subject),
   };
+}
+
+/** Replies reach a pod on the owner directly. Services that may share an address must all elect the same owner (EGR-4). */
+function egressNodes({ service, pool, endpoints }: ElectionSubject): readonly string[] {
+  const hasEgress = pool.allowsEgress && egressRequest(service.annotations).limits;
+  return hasEgress && !isShared(service) ? [...servingNodes(endpoints)] : noNodes;
 }
 
 function claimedBy({ ownership, key, advertisements }: Terms): string | undefined {

@@ -148,6 +148,16 @@ export class FamilyPlan {
     );
   }
 
+  /** The addresses whose replies go round the nodes (EGR-3). */
+  setEgress(service: string, ips: readonly IpAddress[]): void {
+    const own = ips.filter(({ family }) => family === this.#options.family);
+    this.#table.setElementsOf(
+      service,
+      "egress",
+      own.map((ip) => addressElement(ip)),
+    );
+  }
+
   endLingering(): void {
     this.#round = new Map();
   }

@@ -15,6 +15,7 @@ export interface ForwardingOptions {
   readonly nodeName: string;
   readonly services: ClusterServices;
   readonly isBalanced: (service: string) => boolean;
+  readonly hasEgress?: (service: string) => boolean;
   /** `--keep-connections` */
   readonly keepsConnections: boolean;
   readonly hasGossip: boolean;

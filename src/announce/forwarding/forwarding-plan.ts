@@ -52,6 +52,7 @@ export class ForwardingPlan {
   readonly #balanced = new Set<string>();
   /** The Services with the policy Local that are balanced, or whose connections are kept. */
   readonly #local = new Set<string>();
+  readonly #egress = new Set<string>();
   /** Services whose ports are to be written. */
   readonly #waiting = new Set<string>();
   readonly #starting = new StartingNodes();
@@ -190,6 +191,13 @@ export class ForwardingPlan {
     const isCovered = this.coversAll || this.#balanced.has(service) || this.#covered.has(service);
     if (isCovered) this.#cover(service, ips);
     this.#setLocal(service);
+    this.#setEgress(service);
+  }
+
+  #setEgress(service: string): void {
+    const hasEgress = this.#options.keepsConnections && this.#options.hasEgress?.(service);
+    if (this.#egress.delete(service) || hasEgress) this.#waiting.add(service);
+    if (hasEgress) this.#egress.add(service);
   }
 
   #setLocal(service: string): void {
@@ -419,7 +427,7 @@ export class ForwardingPlan {
       this.#tryIfDue(family, table);
       const near = new Set([around.self, ...subnetPeers(around, family)]);
       if (table.near?.symmetricDifference(near).size !== 0)
-        for (const service of this.#local) this.#waiting.add(service);
+        for (const service of this.#local.union(this.#egress)) this.#waiting.add(service);
       table.near = near;
     }
   }
@@ -431,6 +439,10 @@ export class ForwardingPlan {
     if (isUntried || (hasFailed && !this.#failing.has(family))) this.#emit({ kind: "try", family });
     if (hasFailed) this.#failing.add(family);
     else this.#failing.delete(family);
+  }
+
+  #egressAddresses(service: string): readonly IpAddress[] {
+    return (this.#egress.has(service) && this.#covered.get(service)) || [];
   }
 
   #writeNextPorts(nowMs: number): void {
@@ -450,6 +462,7 @@ export class ForwardingPlan {
     for (const [family, table] of this.#tables) {
       const places = { family, self, near: table.near!, starting, absent, isLeaving };
       const ports = known && !table.failure ? portChoices(known, slices, places) : [];
+      table.setEgress(service, this.#egressAddresses(service));
       table.ports.set(service, isBalanced ? ports : []);
       // A client outside of the source ranges gets no pod either, and is not to visit all nodes.
       table.setLocalPorts(service, known?.view.sourceRanges.length === 0 ? ports : []);

@@ -7,7 +7,9 @@ export type {
   ForwardingTimer,
 } from "./forwarding-messages.ts";
 export {
+  clientInterfaces,
   type ForwardingNode,
+  forwardingNode,
   isLocalClient,
   type Neighborhood,
   neighborsIn,

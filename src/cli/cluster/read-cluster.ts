@@ -5,6 +5,7 @@ import { delimiter, join } from "node:path";
 import {
   type KubeObject,
   ClusterSnapshot,
+  controlPlanePod,
   type Kind,
   resourceOf,
   type ResourceRef,
@@ -76,11 +77,26 @@ export function readCluster(
   return withCluster(place, env, async (client) => {
     const lists: (readonly KubeObject[])[] = [];
     for (const kind of kinds) lists.push(await listIfReadable(client, kind, place));
+    const { snapshot = new ClusterSnapshot(), isPassive } = place;
+    if (!isPassive) lists.push((snapshot.controlPlanePods ??= await listControlPlanePods(client)));
     const objects = lists.flat();
     if (objects.some(({ kind }) => kind === "EndpointSlice")) return objects;
     // Older servers do not have this version of EndpointSlices, but they have Endpoints.
     return [...objects, ...(await listIfReadable(client, "Endpoints", place))];
   });
+}
+
+async function listControlPlanePods(client: KubeClient): Promise<readonly KubeObject[]> {
+  const { namespace, labelSelector } = controlPlanePod;
+  try {
+    const { items } = await client.list<KubeObject>(resourceOf("Pod", namespace), {
+      labelSelector,
+    });
+    return items.map((pod) => ({ ...pod, apiVersion: "v1", kind: "Pod" }));
+  } catch (error) {
+    if (hasStatus(error, 403) || hasStatus(error, 404)) return [];
+    throw error;
+  }
 }
 
 function listIfReadable(

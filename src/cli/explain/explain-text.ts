@@ -1,6 +1,11 @@
 /** The explanation as text for people, from the request down to the nodes. */
 import { counted } from "../../base/index.ts";
-import { attributeTexts, type Explanation, type NodeDecision } from "../../inspect/plan/index.ts";
+import {
+  attributeTexts,
+  egressText,
+  type Explanation,
+  type NodeDecision,
+} from "../../inspect/plan/index.ts";
 import { painter, type Output } from "../terminal/output.ts";
 import { findingLines } from "../plan/plan-text.ts";
 import { timeText } from "../status/bgp-status-text.ts";
@@ -35,6 +40,7 @@ export function explainText(
     ...section(title("Layer 2"), layer2Lines(found)),
     ...section(title("Balanced"), shareLines(found)),
     ...section(title("Answers leave by"), gatewayLines(found)),
+    ...section(title("Egress"), egressLines(found)),
     ...section(title("On the wire"), report === undefined ? [] : wireLines(found, report.wire)),
     ...section(title("Moved lately"), report === undefined ? [] : moveLines(found, report.moves)),
     ...section(title("BGP"), bgpLines(found)),
@@ -118,6 +124,12 @@ function shareLines({ shares }: Explanation): string[] {
     ...textTable(rows),
     "metallb status shows whether balancing is on, and the shares in each subnet",
   ];
+}
+
+function egressLines({ egress }: Explanation): string[] {
+  if (egress === undefined) return [];
+  const more = egress.isOn ? ["metallb status shows which pods are covered"] : [];
+  return [printable(egressText({ egress })), ...more];
 }
 
 function pingLines({ ping }: Explanation): string[] {

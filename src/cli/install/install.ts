@@ -27,6 +27,7 @@ import { formatAddress, parseAddress } from "../../protocols/ip/index.ts";
 import { kubeconfigFlags } from "../cluster/place-flags.ts";
 import { withCluster } from "../cluster/read-cluster.ts";
 import { deliverImages, imageFlags, type ImagePlan, planImages } from "../images/index.ts";
+import { asnFlags, asnOf } from "../terminal/asn-flags.ts";
 import {
   timeoutMsOf,
   UnreadableError,
@@ -75,8 +76,7 @@ Exit status 0: it is installed; 1: it was refused, or does not work yet; 2: the 
       value: "ADDRESS",
       help: "announce them to this router, not by ARP and NDP",
     },
-    "peer-asn": { type: "string", value: "NUMBER", help: "AS number of the router" },
-    "my-asn": { type: "string", value: "NUMBER", help: "AS number of the nodes" },
+    ...asnFlags,
     pool: {
       type: "string",
       value: "NAME",
@@ -168,13 +168,6 @@ function poolRequestOf(flags: Flags): PoolRequest {
     myAsn: asnOf(flags, "my-asn"),
   };
   return { ...request, peer };
-}
-
-function asnOf(flags: Flags, name: "peer-asn" | "my-asn"): number {
-  const text = flags[name];
-  if (text === undefined) throw new UsageError(`--bgp-peer needs --${name} NUMBER`);
-  if (/^[1-9]\d*$/.test(text) && Number(text) < 2 ** 32) return Number(text);
-  throw new UsageError(`--${name} ${quoted(text)}: give a number from 1 to 4294967295`);
 }
 
 interface Job extends Call {

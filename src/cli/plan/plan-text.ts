@@ -5,6 +5,7 @@ import { exampleLines } from "../../inspect/lint/index.ts";
 import {
   anyNode,
   type Plan,
+  egressText,
   gatewayText,
   type PlanChange,
   type PlanFinding,
@@ -58,7 +59,17 @@ function planLines({ services, pools = {} }: Plan, paint: Paint): string[] {
   const routed = entries.flatMap(([key, service]) =>
     service.gateways === undefined ? [] : printable(`${key} answers by ${gatewayText(service)}`),
   );
-  const notes = [...balanced, ...routed, ...sentences, ...warnings, ...pingLines(services)];
+  const leaving = entries.flatMap(([key, service]) =>
+    service.egress ? printable(`${key} has egress ${egressText(service)}`) : [],
+  );
+  const notes = [
+    ...balanced,
+    ...routed,
+    ...leaving,
+    ...sentences,
+    ...warnings,
+    ...pingLines(services),
+  ];
   const sum = `${entries.length - without.length} of ${entries.length} Services have an address.`;
   return [paint("bold", first), ...rest, "", ...notes, sum];
 }
@@ -144,6 +155,7 @@ const changeSentences: Readonly<Record<PlanChange["kind"], ChangeSentence>> = {
   "peer-gained": (_from, to) => `new route: ${to}`,
   "peer-lost": (from) => `lost route: ${from}`,
   "route-changed": (from, to, subject) => `${subject} changes: ${from} becomes ${to}`,
+  "egress-changed": (from, to) => `has egress ${to}, before ${from}`,
   "gateway-changed": (from, to) => `answers by ${to}, before by ${from}`,
 };
 

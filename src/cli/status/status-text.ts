@@ -31,7 +31,7 @@ export function statusText(view: StatusResponse): string {
     ...portLines(view.ports),
     ...(view.forwarding ? ["", ...forwardingLines(view.forwarding)] : []),
     ...(view.ping ? ["", ...pingLines(view.ping)] : []),
-    ...gatewayLines([view]).map((line) => line && `  ${line}`),
+    ...[...gatewayLines([view]), ...egressLines([view])].map((line) => line && `  ${line}`),
     ...(sessions.length === 0 ? [] : ["", ...sessions]),
   ];
   return `${lines.map(printable).join("\n")}\n`;
@@ -84,7 +84,21 @@ export function statusTable(
     rows.push([name, `(${nodeStateNames[kind]})`, ...titles.slice(2).map(() => "-")]);
   const byNode = sortedByName(rows, ([node = ""]) => node);
   const peers = peerLines(views).map(printable);
-  return `${[...textTable([titles, ...byNode]), ...peers, ...allBalancedLines(views), ...gatewayLines(views)].join("\n")}\n`;
+  return `${[...textTable([titles, ...byNode]), ...peers, ...allBalancedLines(views), ...gatewayLines(views), ...egressLines(views)].join("\n")}\n`;
+}
+
+function egressLines(views: readonly StatusResponse[]): string[] {
+  const rows = views
+    .flatMap(({ egress = [] }) => egress)
+    .map(({ service, pod, node, address, uncovered }) => [
+      service,
+      pod,
+      node,
+      uncovered ? `not covered: ${uncovered.problem}` : address,
+    ]);
+  return rows.length === 0
+    ? []
+    : ["", ...textTable([["EGRESS OF", "POD", "NODE", "SOURCE"], ...rows])];
 }
 
 function gatewayLines(views: readonly StatusResponse[]): string[] {

@@ -28,6 +28,7 @@ export function configurationFindings({
 }: ClusterFacts): readonly SetupFinding[] {
   const manifests = objects
     .filter(({ apiVersion = "", kind = "" }) => ownGroup.test(apiVersion) || checked.has(kind))
+    .concat(view.controlPlanePods ?? [])
     .map(manifestOf);
   const read = { manifests, findings: [], passedOver: [] };
   const { findings } = lintManifests(read, { bgpType: undefined, namespace });

@@ -1,6 +1,7 @@
 /** Runs all checks of `metallb doctor` on what was read of a cluster and its nodes. */
 import { announcementChecks } from "./announcement-findings.ts";
 import { apiServerChecks } from "./api-servers/api-server-findings.ts";
+import { controlPlaneChecks } from "./api-servers/control-plane-findings.ts";
 import { bgpPathNotes, bgpPathChecks } from "./bgp-path-findings.ts";
 import type { Check } from "./check.ts";
 import { configurationFindings } from "./configuration-findings.ts";
@@ -28,6 +29,7 @@ const ofSetup = [
   gatewayChecks,
   failoverChecks,
   apiServerChecks,
+  controlPlaneChecks,
   poolChecks,
 ].flat();
 

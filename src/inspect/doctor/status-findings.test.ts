@@ -45,6 +45,20 @@ describe("the faults that a speaker reports", () => {
     ]);
   });
 
+  it("DOC-47, DOC-48: pods without egress are one finding, and so are closed ports that hang", () => {
+    const problem = { problem: "why", fix: "how" };
+    const pod = { service: "shop/mail", node: "n1", address: "192.0.2.1", pod: "10.1.0.1" };
+    assert.deepEqual(lines({ egress: [pod], closedPorts: {} }), []);
+    const egress = [
+      pod,
+      ...["10.1.0.2", "10.1.0.3"].map((ip) => ({ ...pod, pod: ip, uncovered: problem })),
+    ];
+    assert.deepEqual(lines({ egress, closedPorts: { problem } }), [
+      "DOC-47 Service shop/mail: why",
+      "DOC-48 Node n1: why",
+    ]);
+  });
+
   it("DOC-35: a speaker that lacks something for ping", () => {
     const ping = { addresses: 1, packets: {} };
     const problem = { lacks: "rules", problem: "no NET_ADMIN", fix: "add it" };

@@ -71,6 +71,19 @@ export const statusChecks: readonly StatusCheck[] = [
     needs: ["status"],
     find: deadKubeProxy,
   },
+  {
+    code: "DOC-47",
+    title:
+      "Connections of a pod do not leave from its Service's address, though it asks for egress",
+    needs: ["status"],
+    find: uncoveredPods,
+  },
+  {
+    code: "DOC-48",
+    title: "A node cannot refuse connections to closed ports",
+    needs: ["status"],
+    find: unrefusedPorts,
+  },
 ];
 
 export function statusFindings(view: StatusResponse): readonly SetupFinding[] {
@@ -110,6 +123,31 @@ function pingFaults({ self, ping }: StatusResponse): readonly SetupFault[] {
     lacks === "socket"
       ? "the addresses of this node do not answer ping"
       : "ping may show ICMP errors beside the replies, and gets none on the node itself or in IPVS mode";
+  return [{ severity: "warning", object: `Node ${self}`, evidence, message, fix }];
+}
+
+function uncoveredPods({ egress = [] }: StatusResponse): readonly SetupFault[] {
+  const groups = Map.groupBy(egress, ({ service, node, address, uncovered }) =>
+    [service, node, address, uncovered?.problem].join(),
+  );
+  return [...groups.values()].flatMap((pods) => {
+    const { service, node, address, uncovered } = pods[0]!;
+    if (uncovered === undefined) return [];
+    const message = `connections of pod ${listed(pods.map(({ pod }) => pod))} on node ${node} do not leave from ${address}`;
+    return {
+      severity: "warning",
+      ...aboutService(service),
+      evidence: uncovered.problem,
+      message,
+      fix: uncovered.fix,
+    };
+  });
+}
+
+function unrefusedPorts({ self, closedPorts }: StatusResponse): readonly SetupFault[] {
+  if (closedPorts?.problem === undefined) return [];
+  const { problem: evidence, fix } = closedPorts.problem;
+  const message = "connections to closed ports hang instead of being refused";
   return [{ severity: "warning", object: `Node ${self}`, evidence, message, fix }];
 }
 

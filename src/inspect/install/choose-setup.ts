@@ -11,6 +11,7 @@ export const optionVariables = {
   METALLB_KEEP_CONNECTIONS: "kept connections: they survive when an address moves to another node",
   METALLB_LAYER2_RESPONDER: "ARP and NDP replies from the kernel",
   METALLB_ANSWER_PING: "replies to ping",
+  METALLB_REFUSE_CLOSED_PORTS: "closed ports refuse connections at once",
 } as const;
 export type OptionVariable = keyof typeof optionVariables;
 

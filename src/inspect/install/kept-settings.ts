@@ -153,7 +153,7 @@ function keptArguments(
   resetsOptions: boolean,
 ): string[] {
   const isOption = (word: string): boolean =>
-    /^--?(?:node-failover|keep-connections|answer-ping)(?:=|$)/.test(word);
+    /^--?(?:node-failover|keep-connections|answer-ping|refuse-closed-ports)(?:=|$)/.test(word);
   const kept = theirs.filter(
     (word) => !formerArguments.has(word) && !(resetsOptions && isOption(word)),
   );

@@ -92,7 +92,7 @@ describe("what metallb install chooses", () => {
       "replies from the kernel on n1: they need Linux 6.6, so the speaker replies",
       "a second controller: there is only one node",
     ]);
-    assert.deepEqual(optionsOf(plan), ["LAYER2_RESPONDER", "ANSWER_PING"]);
+    assert.deepEqual(optionsOf(plan), ["LAYER2_RESPONDER", "ANSWER_PING", "REFUSE_CLOSED_PORTS"]);
     assert.equal(plan.objects.length, manifests.native.length);
     assert.equal(podOf(plan).containers[0].args.at(-1), "--ignore-exclude-lb");
   });

@@ -5,6 +5,8 @@ import {
   apiServerSetting,
   balanceProblem,
   balanceSetting,
+  egressAnnotations,
+  egressRequest,
   hostNameAnnotation,
   hostNameProblem,
   misplacedAnnotation,
@@ -28,7 +30,7 @@ import { fieldAt, type Manifest, metadataOf, textsAt } from "./manifest.ts";
 const settings = [preempt, portCheckSetting];
 const settingNames = [...settings, apiServerSetting, balanceSetting]
   .map(({ name }) => name)
-  .concat(hostNameAnnotation);
+  .concat(hostNameAnnotation, egressAnnotations);
 
 /** `title` names the object in findings, and `home` is the namespace of MetalLB. */
 export function serviceFindings(
@@ -43,6 +45,7 @@ export function serviceFindings(
   const problems = [
     ...settings.map((setting) => settingProblem(setting, own[setting.name])),
     balanceProblem(own[balanceSetting.name], policy),
+    egressRequest(own).problem,
     hostNameProblem(own[hostNameAnnotation]),
     apiServerProblem({ ...placeOf(object, home), annotations: own }, home),
   ].filter((problem) => problem !== undefined);

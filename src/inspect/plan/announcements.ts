@@ -12,14 +12,15 @@ import { endpointsOfObject, isEvacuated } from "../../announce/election/index.ts
 import type { Node } from "../../model/kube/index.ts";
 import { legacyBgpEndpoints } from "../../announce/routes/index.ts";
 import { formatAddress } from "../../protocols/ip/index.ts";
-import { comingApiServers } from "./api-server-preview.ts";
+import { comingApiServers } from "./previews/api-server-preview.ts";
 import type { Assigned } from "./assign-addresses.ts";
 import { assumedCluster } from "./assumed-node.ts";
-import { type BgpNodePlan, BgpPreview } from "./bgp-preview.ts";
+import { type BgpNodePlan, BgpPreview } from "./previews/bgp-preview.ts";
 import { endpointsOf, type ClusterView } from "./cluster-view.ts";
-import { layer2Plans, Layer2Preview, type RingState } from "./layer2-preview.ts";
+import { layer2Plans, Layer2Preview, type RingState } from "./previews/layer2-preview.ts";
 import { nodeStates, type SpeakerReports } from "./node-state.ts";
-import { pingPlan } from "./ping-preview.ts";
+import { egressIn } from "./previews/egress-preview.ts";
+import { pingPlan } from "./previews/ping-preview.ts";
 import type { ServicePlan } from "./plan.ts";
 import { decisionsOf, type ProtocolOnNode } from "./protocol-decisions.ts";
 
@@ -42,7 +43,7 @@ export interface SpeakerSettings {
 
 export type Announced = Pick<
   ServicePlan,
-  "l2" | "bgp" | "protocols" | "unannounced" | "shares" | "ping" | "gateways"
+  "l2" | "bgp" | "protocols" | "unannounced" | "shares" | "ping" | "gateways" | "egress"
 >;
 
 export interface PlannedAnnouncements {
@@ -125,6 +126,7 @@ export function announcements(
         ...sharesIn(service, nodes),
         ...(view.answersPing && { ping: pingPlan(service, why === undefined) }),
         ...gatewaysIn(service),
+        ...egressIn(service, why === undefined),
         ...(protocols.length > 0 && { protocols: others }),
         ...(why !== undefined && { unannounced: why.message }),
       };

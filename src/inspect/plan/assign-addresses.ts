@@ -34,9 +34,11 @@ export function assignAddresses(
   services: ReadonlyMap<string, Service>,
   outcome: ConfigOutcome,
   loadBalancerClass: string,
+  controlPlane: readonly IpAddress[] = [],
 ): ReadonlyMap<string, Assigned> {
   const run = new Run(new Reconciler({ loadBalancerClass }));
   for (const [key, service] of services) run.add(key, service);
+  run.settle({ kind: "controlPlane", addresses: controlPlane });
   run.settle({ kind: "servicesListed" });
   run.settle({ kind: "config", outcome });
   return run.result(outcome);

@@ -43,6 +43,7 @@ export function changeView(
     endpoints: merge(endpointsFrom.endpoints, given.endpoints),
     announcers: new Map([...before.announcers, ...given.announcers]),
     speakerPods: given.speakerPods ?? before.speakerPods,
+    controlPlanePods: [before, given].flatMap(({ controlPlanePods = [] }) => controlPlanePods),
     bgpType: given.bgpType ?? before.bgpType,
     ignoresExcludeLabel: given.ignoresExcludeLabel ?? before.ignoresExcludeLabel,
     loadBalancerClass: given.loadBalancerClass ?? before.loadBalancerClass,

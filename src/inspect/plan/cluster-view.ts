@@ -12,6 +12,7 @@ import {
   type ServiceEndpoint,
 } from "../../announce/election/index.ts";
 import {
+  controlPlaneAddresses,
   objectKey,
   type ConfigMap,
   type Endpoints,
@@ -27,6 +28,7 @@ import {
   type Kind,
   resourceOf,
 } from "../../model/kube/index.ts";
+import type { IpAddress } from "../../protocols/ip/index.ts";
 import { asStored, bgpTypeIn, withoutValues } from "../lint/index.ts";
 import { findMalformed } from "./malformed-objects.ts";
 import { mayHaveSpeaker, nodeStates, type NodeStates } from "./node-state.ts";
@@ -48,6 +50,8 @@ export interface ClusterView {
   readonly announcers: ReadonlyMap<string, string>;
   /** By node, whether they run or not; absent if the input does not show them. */
   readonly speakerPods?: ReadonlyMap<string, KubePod> | undefined;
+  /** The static pods that hold the address of the control plane. */
+  readonly controlPlanePods?: readonly KubePod[];
   readonly resources: ResourceSet;
   /** The ConfigMap with the configuration, and the one with text for FRR. */
   readonly configMap: ConfigMap | undefined;
@@ -76,19 +80,15 @@ export interface ViewOptions {
  * are left out with a finding. Never throws.
  */
 export function viewCluster(
-  objects: Iterable<KubeObject>,
+  given: Iterable<KubeObject>,
   options: ViewOptions,
 ): { readonly view: ClusterView; readonly findings: readonly Finding[] } {
+  const objects = [...given];
   const findings: Finding[] = [];
   /** Kind -> key -> object. */
   const kinds = new Map<string, Map<string, KubeObject>>();
-  let bgpType: string | undefined;
-  let ignoresExcludeLabel: boolean | undefined;
-  const speakers: KubeObject[] = [];
+  const speakers = objects.filter((object) => isSpeakerPod(object) || runsSpeakers(object));
   for (const object of objects) {
-    bgpType = bgpTypeIn([object]) ?? bgpType;
-    ignoresExcludeLabel = ignoresExcludeLabelBy(object) ?? ignoresExcludeLabel;
-    if (isSpeakerPod(object) || runsSpeakers(object)) speakers.push(object);
     const kind = kindOf(object);
     if (kind === undefined) continue;
     const malformed = findMalformed(object);
@@ -112,6 +112,9 @@ export function viewCluster(
   const view: ClusterView = {
     services,
     ...placed,
+    controlPlanePods: objects.filter(
+      (object) => object?.kind === "Pod" && controlPlaneAddresses(object).length > 0,
+    ),
     slices: slicesByService(all<EndpointSlice>("EndpointSlice").values()),
     endpoints: all<Endpoints>("Endpoints"),
     announcers: announcersOf(all<KubeObject>("ServiceL2Status").values(), nodeStates(placed)),
@@ -133,15 +136,26 @@ export function viewCluster(
     configMap: configMaps.get(`${options.namespace}/${configName}`),
     bgpExtras: configMaps.get(`${options.namespace}/bgpextras`),
     hasSecrets: secrets.size > 0,
-    bgpType,
-    ignoresExcludeLabel,
-    loadBalancerClass: speakers
-      .filter(({ metadata }) => metadata.namespace === options.namespace)
-      .map(loadBalancerClassBy)
-      .findLast((name) => name !== undefined),
-    answersPing: speakers.map(answersPingBy).findLast((answersPing) => answersPing !== undefined),
+    bgpType: lastOf(objects, (object) => bgpTypeIn([object])),
+    ignoresExcludeLabel: lastOf(speakers, ignoresExcludeLabelBy),
+    loadBalancerClass: lastOf(
+      speakers.filter(({ metadata }) => metadata.namespace === options.namespace),
+      loadBalancerClassBy,
+    ),
+    answersPing: lastOf(speakers, answersPingBy),
   };
   return { view, findings };
+}
+
+function lastOf<T>(
+  objects: readonly KubeObject[],
+  read: (object: KubeObject) => T | undefined,
+): T | undefined {
+  return objects.map(read).findLast((value) => value !== undefined);
+}
+
+export function controlPlaneOf({ controlPlanePods = [] }: ClusterView): readonly IpAddress[] {
+  return controlPlanePods.flatMap(controlPlaneAddresses);
 }
 
 /**

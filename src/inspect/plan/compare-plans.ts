@@ -1,6 +1,7 @@
 /** Compares two plans, and marks the changes that interrupt traffic. */
 import { anyNode } from "./assumed-node.ts";
-import { attributeTexts } from "./bgp-preview.ts";
+import { attributeTexts } from "./previews/bgp-preview.ts";
+import { egressText } from "./previews/egress-preview.ts";
 import type { Plan, ServicePlan } from "./plan.ts";
 
 export type PlanChangeKind =
@@ -15,7 +16,8 @@ export type PlanChangeKind =
   | "peer-gained"
   | "peer-lost"
   | "route-changed"
-  | "gateway-changed";
+  | "gateway-changed"
+  | "egress-changed";
 
 export interface PlanChange {
   /** `namespace/name`, or `every Service of pool NAME` */
@@ -49,6 +51,7 @@ export function comparePlans(before: Plan, after: Plan): readonly PlanChange[] {
       ...compareNodes(service, old, now),
       ...compareRoutes(service, old, now),
       ...compareGateways(service, old, now),
+      ...compareEgress(service, old, now),
     ];
   });
   return [...ofServices, ...comparePools(before, after)];
@@ -137,6 +140,13 @@ function compareGateways(service: string, old: ServicePlan, now: ServicePlan): P
   const to = gatewayText(now);
   if (from === to || kept(old, now).length === 0) return [];
   return [change(service, "gateway-changed", from, to)];
+}
+
+/** Firewalls outside may admit only the Service's address. */
+function compareEgress(service: string, old: ServicePlan, now: ServicePlan): PlanChange[] {
+  const [from, to] = [egressText(old), egressText(now)];
+  const isLoss = old.egress?.isOn === true && now.egress?.isOn !== true;
+  return from === to ? [] : [{ ...change(service, "egress-changed", from, to), isLoss }];
 }
 
 export function gatewayText({ gateways = [] }: Pick<ServicePlan, "gateways">): string {

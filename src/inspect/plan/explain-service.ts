@@ -3,11 +3,11 @@ import { tryPools, type PoolTrial } from "../../ipam/assignment/index.ts";
 import { type Finding, isInternalPeer } from "../../model/config/index.ts";
 import { compareAddresses, formatAddress } from "../../protocols/ip/index.ts";
 import { viewService, type Service } from "../../model/kube/index.ts";
-import type { BgpNodePlan } from "./bgp-preview.ts";
+import type { BgpNodePlan } from "./previews/bgp-preview.ts";
 import type { ClusterView } from "./cluster-view.ts";
 import { isAboutOtherLoadBalancer } from "../lint/index.ts";
 import { lookAhead, reasonIn, type Outlook, type PlanOptions } from "./outlook.ts";
-import { pingSetting } from "./ping-preview.ts";
+import { pingSetting } from "./previews/ping-preview.ts";
 import type { ServicePlan } from "./plan.ts";
 import { poolRulesFor, type PoolRules } from "./pool-rules.ts";
 
@@ -139,7 +139,7 @@ function holdersOf({ assigned }: Outlook, pools: readonly PoolTrial[]): readonly
 }
 
 function trialsOf(
-  { configuration, assigned, others, loadBalancerClass }: Outlook,
+  { configuration, assigned, others, loadBalancerClass, controlPlane }: Outlook,
   key: string,
 ): readonly PoolTrial[] {
   const { controller } = configuration;
@@ -148,7 +148,7 @@ function trialsOf(
   const all = [...[...assigned.values()].map(({ service }) => service), ...others];
   const { config } = controller;
   const rest = all.filter((service) => service !== asking);
-  return tryPools(asking, rest, { config, loadBalancerClass });
+  return tryPools(asking, rest, { config, loadBalancerClass, controlPlane });
 }
 
 function shownBy({ status }: Service): string[] {

@@ -1,7 +1,7 @@
 /** Previews a configuration: runs the decision code of controller and speaker on files or on a cluster. */
 export { addressHistory, announcerOf, type PastMove } from "./address-history.ts";
 export { anyNode, withNodesOf } from "./assumed-node.ts";
-export { attributeTexts } from "./bgp-preview.ts";
+export { attributeTexts } from "./previews/bgp-preview.ts";
 export { changeView, countUnnamed } from "./changed-view.ts";
 export { type EvacuatedAddress, planEvacuation } from "./evacuation.ts";
 export { viewCluster, type ClusterView } from "./cluster-view.ts";
@@ -15,5 +15,6 @@ export { speakerPodsByNode, runsNodeFailover } from "./running-speakers.ts";
 export { planCluster } from "./plan-cluster.ts";
 export type { PlanOptions } from "./outlook.ts";
 export type { Plan, PlanFinding, ServicePlan } from "./plan.ts";
-export { apiServersOf, listsApiServers } from "./api-server-preview.ts";
+export { apiServersOf, listsApiServers } from "./previews/api-server-preview.ts";
 export { hasNodeAddresses, ignoredFindings, nodeAddresses } from "./ignored-findings.ts";
+export { egressText } from "./previews/egress-preview.ts";

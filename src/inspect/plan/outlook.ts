@@ -1,6 +1,6 @@
 /** What would be, in full: the configuration as compiled, every service's addresses, and what decides who announces. */
 import type { Finding } from "../../model/config/index.ts";
-import { formatAddress } from "../../protocols/ip/index.ts";
+import { formatAddress, type IpAddress } from "../../protocols/ip/index.ts";
 import type { Service } from "../../model/kube/index.ts";
 import {
   type PlannedAnnouncements,
@@ -8,7 +8,7 @@ import {
   noAnnouncements,
   type SpeakerSettings,
 } from "./announcements.ts";
-import { apiServerFindings } from "./api-server-preview.ts";
+import { apiServerFindings } from "./previews/api-server-preview.ts";
 import { assignAddresses, type Assigned } from "./assign-addresses.ts";
 import {
   inOrder,
@@ -18,7 +18,7 @@ import {
   withClusterIps,
   type ServiceOrder,
 } from "./assumptions.ts";
-import type { ClusterView } from "./cluster-view.ts";
+import { type ClusterView, controlPlaneOf } from "./cluster-view.ts";
 import {
   compileView,
   firstError,
@@ -38,6 +38,8 @@ export interface Outlook {
   readonly loadBalancerClass: string;
   /** Services of type LoadBalancer, by key, in the order of asking. */
   readonly assigned: ReadonlyMap<string, Assigned>;
+  /** Its addresses, which no Service gets. */
+  readonly controlPlane: readonly IpAddress[];
   /** Services of other types. */
   readonly others: readonly Service[];
   readonly announcements: PlannedAnnouncements;
@@ -59,7 +61,8 @@ export function lookAhead(view: ClusterView, given: PlanOptions): Outlook {
   const { controller, speakers } = configuration;
   const complete = withClusterIps(view.services, controller);
   const services = inOrder(complete.services, order);
-  const assigned = assignAddresses(services, controller, loadBalancerClass);
+  const controlPlane = controlPlaneOf(view);
+  const assigned = assignAddresses(services, controller, loadBalancerClass, controlPlane);
   const balanced = [...assigned].filter(([, { service }]) => isLoadBalancer(service));
   const sharersOf = sharersIn(assigned);
   const scene = { view, assigned, isShared: (key: string) => sharersOf(key).length > 0 };
@@ -71,6 +74,7 @@ export function lookAhead(view: ClusterView, given: PlanOptions): Outlook {
     configuration,
     bgpType,
     loadBalancerClass,
+    controlPlane,
     assigned: new Map(balanced),
     others: [...services.values()].filter((service) => !isLoadBalancer(service)),
     sharersOf,

@@ -39,6 +39,8 @@ export interface ServicePlan {
   readonly shares?: readonly NodeShare[];
   /** Present if the speakers run with `--answer-ping`; in an explanation also if they are known not to. */
   readonly ping?: PingPlan;
+  /** Present if the Service asks for egress. `reason` has the addresses and limits, or says why it is off. */
+  readonly egress?: { readonly isOn: boolean; readonly reason: string };
   /** Present if advertisements of its pool name routers for its answers, in the order in which they count. */
   readonly gateways?: readonly PlannedGateway[];
   /** The decisions of nodes by other protocols, by the name of the protocol; absent if the speakers have no others. */

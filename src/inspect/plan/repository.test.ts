@@ -244,3 +244,56 @@ describe("an address in spec.externalIPs", () => {
     assert.deepEqual(webOf(lan, gateway(), { ...web, status } as KubeObject).ips, ["192.0.2.8"]);
   });
 });
+
+describe("the address of the control plane", () => {
+  const pod = (place: string) => ({
+    apiVersion: "v1",
+    kind: "Pod",
+    metadata: {
+      name: "p",
+      namespace: place,
+      annotations: { "metallb-ts/control-plane-address": "192.0.2.8" },
+    },
+  });
+
+  it("CP-17: is passed over, if its pod is in kube-system", () => {
+    assert.deepEqual(
+      ["kube-system", "shop"].flatMap((place) => webOf(lan, pod(place), web).ips),
+      ["192.0.2.9", "192.0.2.8"],
+    );
+    assert.match(
+      explained("shop/web", lan, pod("kube-system"), web),
+      /lan +would give 192\.0\.2\.9/,
+    );
+  });
+});
+
+describe("a Service with egress", () => {
+  const allowing = ours("IPAddressPool", "lan", lan.spec, { "metallb-ts/allow-egress": "true" });
+  const mail = service(
+    "web",
+    {},
+    {
+      "metallb-ts/egress": "true",
+      "metallb-ts/egress-ports": "tcp/25",
+      "metallb-ts/egress-destinations": "!10.0.0.0/8",
+    },
+  );
+
+  it("EGR-8: is shown with its limits, or with why it is off", () => {
+    assert.match(
+      textOf(allowing, layer2, mail),
+      /has egress from 192.0.2.8 except to 10.0.0.0\/8 for ports TCP\/25$/m,
+    );
+    assert.match(textOf(allowing, mail), /has egress off: no node announces it/);
+    assert.match(
+      explained("shop/web", lan, layer2, mail),
+      /^Egress\n +off: pool "lan" does not allow egress/m,
+    );
+  });
+
+  it("EGR-8: has a loss if it ends", () => {
+    assert.deepEqual(changesOf([allowing, layer2, mail], [lan, layer2, mail]), ["egress-changed!"]);
+    assert.deepEqual(changesOf([lan, layer2, web], [allowing, layer2, mail]), ["egress-changed"]);
+  });
+});

@@ -1,10 +1,16 @@
 /** The table of all addresses and the Services that hold them. Every assignment goes through it. */
 import { isAvoided, type Pool } from "../../model/config/index.ts";
-import { PrefixMap, type Family, type IpAddress, isSameAddress } from "../../protocols/ip/index.ts";
+import {
+  formatAddress,
+  PrefixMap,
+  type Family,
+  type IpAddress,
+  isSameAddress,
+} from "../../protocols/ip/index.ts";
 import { quoted, shortened } from "../../model/kube/index.ts";
 import { AddressChoice, type AddressRequest } from "./address-choice.ts";
 import { admits, isPinnedTo, orderPools, type PoolOrder } from "./choose-pool.ts";
-import { ExternalAddresses, type ExternalUse } from "./external-addresses.ts";
+import { controlPlaneUser, ExternalAddresses, type ExternalUse } from "./external-addresses.ts";
 import { type FamilyChoices, lackingFamilies, refuseEveryPool } from "./pool-fitness.ts";
 import { PoolTable } from "./pool-table.ts";
 import type { PoolUsage } from "../../model/status/index.ts";
@@ -158,6 +164,13 @@ export class Allocator {
   release(address: IpAddress): void {
     this.#withheld.delete(address);
     this.#tableByAddress.get(address)?.release(address);
+  }
+
+  /** No Service gets them any more. They are never freed, as their pod is missing for a while during its upgrade. */
+  keepForControlPlane(added: readonly IpAddress[]): void {
+    const all = [...this.#external.of(controlPlaneUser), ...added];
+    const addresses = [...new Map(all.map((ip) => [formatAddress(ip), ip])).values()];
+    this.setExternal(controlPlaneUser, { addresses, ports: [], pods: "" });
   }
 
   /** Takes `spec.externalIPs` of a Service. Returns whether an address of a pool, or its port, may have become free. */
@@ -354,7 +367,8 @@ export class Allocator {
     const sum = (count: "withheldCount" | "externalCount"): number =>
       pools.reduce((all, name) => all + (this.#tables.get(name)?.[count] ?? 0), 0);
     const external = sum("externalCount");
-    const note = external === 0 ? "" : ` (${external} in spec.externalIPs of Services)`;
+    const also = this.#external.of(controlPlaneUser).length > 0 ? ", or of the control plane" : "";
+    const note = external === 0 ? "" : ` (${external} in spec.externalIPs of Services${also})`;
     return `${withheldNote(sum("withheldCount"))}${note}`;
   }
 

@@ -10,6 +10,9 @@ export interface ExternalUse {
   readonly pods: string;
 }
 
+/** Stands for the static pods that hold the address of the control plane, with all its ports. No Service has this key (CP-16). */
+export const controlPlaneUser = "control plane";
+
 export class ExternalAddresses {
   readonly #byService = new Map<string, ExternalUse>();
   /** By the text of the address, then by Service. */
@@ -50,6 +53,10 @@ export class ExternalAddresses {
   ): Refusal | undefined {
     if (this.#byAddress.size === 0) return undefined;
     const text = formatAddress(address);
+    if (this.#byAddress.get(text)?.has(controlPlaneUser)) {
+      const problem = `"${text}" is the address of the control plane`;
+      return { reason: "address-external", problem, fix: "ask for another address" };
+    }
     for (const [service, { ports, pods }] of this.#byAddress.get(text) ?? []) {
       if (service === asker.service || (pods !== "" && pods === asker.pods)) continue;
       const port = ports.find((port) => asker.ports.includes(port));

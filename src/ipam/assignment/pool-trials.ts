@@ -8,7 +8,7 @@ import {
   type FamilyChoices,
 } from "../allocator/index.ts";
 import type { Config, Pool } from "../../model/config/index.ts";
-import { formatAddress } from "../../protocols/ip/index.ts";
+import { formatAddress, type IpAddress } from "../../protocols/ip/index.ts";
 import { objectKey, viewService, type Service } from "../../model/kube/index.ts";
 import { familyChoices, readAddresses } from "./address-families.ts";
 import { reconcileModern } from "./reconcile-modern.ts";
@@ -35,10 +35,19 @@ export interface PoolTrial {
 export function tryPools(
   service: Service,
   others: Iterable<Service>,
-  { config, loadBalancerClass }: { readonly config: Config; readonly loadBalancerClass: string },
+  {
+    config,
+    loadBalancerClass,
+    controlPlane = [],
+  }: {
+    readonly config: Config;
+    readonly loadBalancerClass: string;
+    readonly controlPlane?: readonly IpAddress[];
+  },
 ): readonly PoolTrial[] {
   const allocator = new Allocator();
   allocator.setPools(config.pools);
+  allocator.keepForControlPlane(controlPlane);
   const evaluate = config.generation === "legacy" ? reconcileService : reconcileModern;
   const options = { mayAllocate: false, loadBalancerClass, migrated: config.migrated };
   for (const other of [service, ...others]) {

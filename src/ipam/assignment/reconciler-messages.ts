@@ -11,6 +11,7 @@ import type { ServiceLog, ServiceNote, ServiceOutcome } from "./service-outcome.
 export type ReconcilerEvent =
   /** The watch delivered a Service; undefined: it was deleted. */
   | { readonly kind: "service"; readonly key: string; readonly service: Service | undefined }
+  | { readonly kind: "controlPlane"; readonly addresses: readonly IpAddress[] }
   /** All Services of the first list have been delivered. */
   | { readonly kind: "servicesListed" }
   /** The configuration was read. An accepted one is in force from now on. */

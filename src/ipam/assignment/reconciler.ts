@@ -150,6 +150,8 @@ export class Reconciler {
     switch (event.kind) {
       case "service":
         return this.#onService(event.key, event.service);
+      case "controlPlane":
+        return this.#allocator.keepForControlPlane(event.addresses);
       case "servicesListed":
         return this.#queue.add(listedKey);
       case "config":

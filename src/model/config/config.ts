@@ -47,6 +47,8 @@ export interface Pool {
   readonly hostNames?: ReadonlyMap<string, string> | "none";
   /** Its Services with the policy Local are balanced, unless they say otherwise (`metallb-ts/balance`). */
   readonly balance?: true;
+  /** Its Services may send from their addresses (`metallb-ts/allow-egress`). */
+  readonly allowsEgress?: true;
   /** Services share its addresses within their namespace only (`metallb-ts/sharing`). */
   readonly sharing?: "namespace";
   /** Addresses that are kept for certain Services, which need not exist yet (`metallb-ts/reserved`). */

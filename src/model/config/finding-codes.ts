@@ -96,6 +96,7 @@ export const findingCodes: Readonly<Record<string, string>> = {
   "OWN-42":
     "A pool with `metallb-ts/dhcp` is advertised by BGP only, so no speaker asks a DHCP server",
   "OWN-43": "`metallb-ts/dhcp-hostname` has a wrong value, repeats a name, or has no effect",
+  "OWN-44": "An annotation of egress has a wrong value, or no effect",
   "OWN-50": "An entry of `metallb-ts/migrated-from` is wrong",
 
   "HINT-1": "No advertisement selects the pool, so clients do not reach its addresses",
@@ -118,6 +119,7 @@ export const findingCodes: Readonly<Record<string, string>> = {
   "PING-10": "The speakers' variable METALLB_ANSWER_PING is neither true nor false",
   "HINT-20": "`localPref` or prepending of a BGPAdvertisement is sent to none of its peers",
   "HINT-21": "A BGPPeer is alone in its redundancy group",
+  "HINT-22": "A pool holds the address of the control plane",
 
   "PLAN-1": "There are no Nodes, so one is assumed that every node selector selects",
   "PLAN-2":

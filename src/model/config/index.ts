@@ -82,6 +82,7 @@ export {
   balanceSettingOf,
   isBalanced,
 } from "./annotations/balance-annotation.ts";
+export { egressAnnotations, egressRequest } from "./annotations/egress-annotations.ts";
 export {
   hostNameAnnotation,
   hostNameProblem,

@@ -29,7 +29,13 @@ export const otherLoadBalancers: readonly OtherLoadBalancer[] = [
     classes: ["kube-vip.io/kube-vip-class"],
     sharesByAddress: true,
     unsupported: {
-      "kube-vip.io/egress": "use the egress gateway of your network plugin",
+      "kube-vip.io/egress":
+        'write metallb-ts/egress: "true", and metallb-ts/allow-egress: "true" on the pool',
+      "kube-vip.io/egress-destination-ports": "write metallb-ts/egress-ports, with the same value",
+      "kube-vip.io/egress-allowed-networks":
+        "write metallb-ts/egress-destinations, with the same value",
+      "kube-vip.io/egress-denied-networks":
+        "write them into metallb-ts/egress-destinations, each after a !",
       "kube-vip.io/forwardUPNP": "forward the ports in your router",
       "kube-vip.io/serviceVLAN":
         "create the VLAN interface on the nodes, and name it in an L2Advertisement",

@@ -117,6 +117,30 @@ export const userAnnotations = {
     effect: "The endpoints of a Service in MetalLB's namespace are the API servers that are ready.",
     page: "guides/api-server.md",
   },
+  "metallb-ts/allow-egress": {
+    on: "IPAddressPool",
+    values: "`true`, `false`",
+    effect: "Services of the pool may use `metallb-ts/egress`.",
+    page: "guides/egress.md",
+  },
+  "metallb-ts/egress": {
+    on: "Service",
+    values: "`true`, `false`",
+    effect: "Connections that its pods open to the outside have the Service's address as source.",
+    page: "guides/egress.md",
+  },
+  "metallb-ts/egress-ports": {
+    on: "Service",
+    values: "`tcp/25, udp/5060-5061, 443`",
+    effect: "Limits egress to these destination ports.",
+    page: "guides/egress.md",
+  },
+  "metallb-ts/egress-destinations": {
+    on: "Service",
+    values: "addresses and prefixes, with commas; `!` excepts one",
+    effect: "Limits egress to these destinations.",
+    page: "guides/egress.md",
+  },
   "metallb-ts/port-check": {
     on: "Service",
     values: "`true`, `false`",
@@ -307,6 +331,12 @@ export const programAnnotations = {
     effect:
       "The namespace was there before `metallb install`, with these Pod Security labels. `metallb uninstall` restores them.",
     page: "getting-started/upgrade.md#uninstall",
+  },
+  "metallb-ts/control-plane-address": {
+    on: "Pod",
+    values: "addresses, with commas",
+    effect: "The addresses that this static pod in `kube-system` holds. No Service gets them.",
+    page: "guides/control-plane.md",
   },
   "metallb-ts/release": {
     on: "all six kinds of the configuration (label)",

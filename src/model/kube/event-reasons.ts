@@ -293,6 +293,14 @@ export const eventReasons = {
     page: "guides/api-server.md",
     isOwn: true,
   },
+  EgressNotCovered: {
+    on: "Service",
+    type: "Warning",
+    by: "speaker",
+    when: "connections of some pods do not leave from the Service's address. The event says which pods, and why",
+    page: "guides/egress.md",
+    isOwn: true,
+  },
   NotBalanced: {
     on: "Service",
     type: "Warning",

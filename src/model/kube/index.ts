@@ -32,3 +32,4 @@ export { podsOf, viewService, type ServiceView, selectorKey } from "./service-vi
 export { ClusterSnapshot } from "./snapshot.ts";
 export { printable, quoted, shortened, shortenedTo } from "./user-text.ts";
 export { WorkQueue } from "./work-queue.ts";
+export { controlPlaneAddresses, controlPlanePod } from "./control-plane-pod.ts";

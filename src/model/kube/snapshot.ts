@@ -5,6 +5,8 @@ import type { KubeObject } from "./objects.ts";
 
 /** It belongs to one namespace of MetalLB: of some kinds it has only the objects in that one. */
 export class ClusterSnapshot {
+  /** They are in another namespace than the other pods. Undefined: they are not listed yet. */
+  controlPlanePods: readonly KubeObject[] | undefined;
   readonly #objects = new Map<Kind, Map<string, KubeObject>>();
   readonly #listed = new Set<Kind>();
 

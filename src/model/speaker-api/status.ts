@@ -1,6 +1,6 @@
 /** `/status` of a speaker: what it currently does, with one part for each of its features. */
 import type { FrrK8sStatus, FrrStatus, PeerStatus } from "./bgp.ts";
-import type { ForwardingStatus } from "./forwarding.ts";
+import type { ForwardingProblem, ForwardingStatus } from "./forwarding.ts";
 import type { GatewayStatus } from "./gateways.ts";
 import type { WireResponse } from "./wire.ts";
 import { has, isString, listOf, optional } from "./shape.ts";
@@ -24,6 +24,10 @@ export interface StatusResponse {
   readonly forwarding?: ForwardingStatus;
   /** Present with `--answer-ping`. */
   readonly ping?: PingStatus;
+  /** Present with `--refuse-closed-ports`. */
+  readonly closedPorts?: { readonly problem?: ForwardingProblem | undefined };
+  /** Present if the node has a pod of a Service with egress. */
+  readonly egress?: readonly EgressStatus[];
   /** Present if an advertisement names a gateway that concerns the node. */
   readonly gateways?: readonly GatewayStatus[];
   /** By the name of the BGPPeer. Absent if FRR has the sessions. */
@@ -70,6 +74,16 @@ export interface KernelStatus {
   /** Addresses that do not fit into the kernel's table; the process answers for them. */
   readonly withoutRoom: number;
   readonly heartbeat: { readonly holdsMs: number; readonly beatMsAgo: number };
+}
+
+export interface EgressStatus {
+  readonly service: string;
+  readonly address: string;
+  /** The pod's own address. */
+  readonly pod: string;
+  readonly node: string;
+  /** Why its connections do not leave from `address`. */
+  readonly uncovered?: ForwardingProblem;
 }
 
 export interface PingStatus {

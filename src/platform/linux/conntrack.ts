@@ -1,7 +1,11 @@
-/** Reads and removes the TCP connections that the kernel tracks, by netlink, with the numbers of nfnetlink_conntrack.h. */
+/** Reads and removes the connections that the kernel tracks, by netlink, with the numbers of nfnetlink_conntrack.h. */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { addressFromBytes, type IpAddress } from "../../protocols/ip/index.ts";
-import { conntrackDeletion, conntrackRequest } from "../../protocols/netfilter/index.ts";
+import {
+  conntrackDeletion,
+  conntrackRequest,
+  protocolNumbers,
+} from "../../protocols/netfilter/index.ts";
 import { readNumberIfThere } from "../process/index.ts";
 import { attributeIn, bodyOf, NetfilterSocket } from "./netfilter-socket.ts";
 import { netlinkMessagesIn, parseAttributes } from "./netlink-messages.ts";
@@ -19,11 +23,13 @@ type Ends = Pick<TrackedConnection, "source" | "destination">;
 type Entry = ReadonlyMap<number, Buffer>;
 
 const CTA_TUPLE_ORIG = 1;
+const CTA_TUPLE_REPLY = 2;
 const CTA_STATUS = 3;
 const CTA_PROTOINFO = 4;
 const CTA_TIMEOUT = 7;
 const CTA_ID = 12;
 const IPS_SEEN_REPLY = 2;
+const IPS_DST_NAT = 0x20;
 /** The states by their numbers in which the server has answered, and one side at least has not closed. */
 const openStates = { 2: "syn_recv", 3: "established", 4: "fin_wait", 5: "close_wait" };
 /** SYN_SENT and TIME_WAIT. CLOSE is left out, as a connection can recover from a reset that its peer has ignored. */
@@ -71,14 +77,43 @@ export async function readOpenConnections(
 }
 
 /** Removes the chosen ones of the connections that were never answered, or have ended. Rejects with `SystemCallError`. */
-export async function forgetDeadConnections(isChosen: (ends: Ends) => boolean): Promise<void> {
+export function forgetDeadConnections(isChosen: (ends: Ends) => boolean): Promise<void> {
+  return forget((entry) => {
+    const ends = deadStates.has(tcpStateOf(entry)) && endsOf(entry);
+    return !!ends && isChosen(ends);
+  });
+}
+
+interface UdpFlow extends Ends {
+  readonly port: number;
+  /** Its source after NAT. */
+  readonly shownAddress: IpAddress;
+  readonly shownPort: number;
+}
+
+/** Removes the chosen ones of the UDP flows whose destination is not translated. Rejects with `SystemCallError`. */
+export function forgetUdpFlows(isChosen: (flow: UdpFlow) => boolean): Promise<void> {
+  return forget((entry) => {
+    // CTA_TUPLE_PROTO has the protocol, the source port and the destination port.
+    const isUdp = attributeIn(entry.get(CTA_TUPLE_ORIG), 2, 1)?.at(0) === protocolNumbers.UDP;
+    if (!isUdp || (entry.get(CTA_STATUS)?.readUInt32BE() ?? 0) & IPS_DST_NAT) return false;
+    const [port = 0, shownPort = 0] = [CTA_TUPLE_ORIG, CTA_TUPLE_REPLY].map((tuple) =>
+      attributeIn(entry.get(tuple), 2, 3)?.readUInt16BE(),
+    );
+    const [ends, reply] = [endsOf(entry), endsOf(entry, CTA_TUPLE_REPLY)];
+    return (
+      !!ends && !!reply && isChosen({ ...ends, port, shownAddress: reply.destination, shownPort })
+    );
+  });
+}
+
+async function forget(isChosen: (entry: Entry) => boolean): Promise<void> {
   // Its answers are not read: the only one to expect is that an entry has expired meanwhile.
   const socket = new NetfilterSocket();
   await readEntries((entry) => {
-    const ends = deadStates.has(tcpStateOf(entry)) && endsOf(entry);
     const [tuple, id] = [entry.get(CTA_TUPLE_ORIG), entry.get(CTA_ID)];
-    if (ends && tuple && id && isChosen(ends))
-      socket.send(conntrackDeletion(ends.source.family, tuple, id));
+    if (tuple && id && isChosen(entry))
+      socket.send(conntrackDeletion(endsOf(entry)!.source.family, tuple, id));
   }).finally(() => socket.close());
 }
 
@@ -99,9 +134,9 @@ function tcpStateOf(entry: Entry): number {
   return attributeIn(entry.get(CTA_PROTOINFO), 1, 1)?.at(0) ?? 0;
 }
 
-function endsOf(entry: Entry): Ends | undefined {
+function endsOf(entry: Entry, tuple = CTA_TUPLE_ORIG): Ends | undefined {
   // CTA_TUPLE_IP has source and destination, of either family.
-  const addresses = attributeIn(entry.get(CTA_TUPLE_ORIG), 1) ?? Buffer.alloc(0);
+  const addresses = attributeIn(entry.get(tuple), 1) ?? Buffer.alloc(0);
   const [source, destination] = parseAttributes(addresses).values().map(addressFromBytes);
   return source && destination && { source, destination };
 }

@@ -7,7 +7,12 @@ export {
   openEchoSocket,
 } from "./bfd-socket.ts";
 export { CheckSocket, reserveTcpPort } from "./check-socket.ts";
-export { forgetDeadConnections, isConntrackLoose, readOpenConnections } from "./conntrack.ts";
+export {
+  forgetDeadConnections,
+  forgetUdpFlows,
+  isConntrackLoose,
+  readOpenConnections,
+} from "./conntrack.ts";
 export { type Dial, type DialEvents, dialTcp } from "./dial-tcp.ts";
 export { findRouter } from "./find-router.ts";
 export { type CapturedPacket, IpSocket } from "./ip-socket.ts";

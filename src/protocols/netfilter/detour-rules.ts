@@ -7,7 +7,14 @@
  */
 import { addressBytes, type Family, type IpAddress } from "../ip/index.ts";
 import { joinAligned, machineNumber } from "./attributes.ts";
-import { addressLengths, hasAnyBit, nft, type NftRule, packetFields } from "./expressions.ts";
+import {
+  addressLengths,
+  hasAnyBit,
+  nft,
+  type NftRule,
+  packetFields,
+  portBytes,
+} from "./expressions.ts";
 import type { SetElement, TableLayout } from "./table-messages.ts";
 
 export const protocolNumbers = { TCP: 6, UDP: 17, SCTP: 132 } as const;
@@ -22,8 +29,6 @@ export interface ServedPort extends AddressAndPort {
   readonly protocol: keyof typeof protocolNumbers;
 }
 
-const portBytes = (number: number): Uint8Array => Uint8Array.of(number >> 8, number);
-
 /** Address, protocol and port as the key of a set. */
 export function portKey({ ip, protocol, port }: ServedPort): Uint8Array {
   return joinAligned(addressBytes(ip), Uint8Array.of(protocolNumbers[protocol]), portBytes(port));
@@ -37,7 +42,7 @@ export interface Detour extends ServedPort {
 
 /** kube-proxy masquerades packets with this mark, and lets them through a firewall that forwards nothing else. */
 const masqueradeMark = 0x4000;
-const dnatStatus = 0x20;
+export const dnatStatus = 0x20;
 
 export function detourTable(family: Family, name: string): TableLayout {
   return {

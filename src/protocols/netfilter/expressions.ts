@@ -2,8 +2,9 @@
  * The steps of an nftables rule, with the numbers of linux/netfilter/nf_tables.h. A step loads into registers of 32 bits,
  * compares them, or acts. A comparison or lookup that fails ends the rule. Most steps here use the first register.
  */
-import type { Family } from "../ip/index.ts";
+import { addressBytes, type Family, type IpAddress, type Prefix, prefixLast } from "../ip/index.ts";
 import {
+  attribute,
   machineNumber,
   nested,
   numberAttribute,
@@ -28,13 +29,14 @@ function step(name: string, ...attributes: readonly Uint8Array[]): NftStep {
 export const netfilterFamilies = { 4: 2, 6: 10 } as const;
 export const addressLengths = { 4: 4, 6: 16 } as const;
 
-/** A field of the network header (1) or of the transport header (2). */
-export type PacketField = readonly [header: 1 | 2, offset: number, length: number];
+/** A field of the link header (0), the network header (1) or the transport header (2). */
+export type PacketField = readonly [header: 0 | 1 | 2, offset: number, length: number];
 
 export const packetFields = {
   source: (family: Family): PacketField => (family === 4 ? [1, 12, 4] : [1, 8, 16]),
   destination: (family: Family): PacketField => (family === 4 ? [1, 16, 4] : [1, 24, 16]),
   ttl: (family: Family): PacketField => [1, family === 4 ? 8 : 7, 1],
+  sourceMac: [0, 6, 6],
   sourcePort: [2, 0, 2],
   destinationPort: [2, 2, 2],
   tcpSequence: [2, 4, 4],
@@ -46,7 +48,13 @@ function placeOf([header, offset, length]: PacketField): Uint8Array[] {
   return [numberAttribute(2, header), numberAttribute(3, offset), numberAttribute(4, length)];
 }
 
-const metaKeys = { mark: 3, interfaceName: 6, outputName: 7, protocol: 16 } as const;
+const metaKeys = {
+  mark: 3,
+  interfaceName: 6,
+  outputName: 7,
+  interfaceType: 8,
+  protocol: 16,
+} as const;
 const conntrackKeys = { state: 0, direction: 1, status: 2, mark: 3 } as const;
 const operators = { "==": 0, "!=": 1, "<": 2 } as const;
 
@@ -78,10 +86,12 @@ function padded(interfaceName: string): Uint8Array {
   return bytes;
 }
 
+export const portBytes = (number: number): Uint8Array => Uint8Array.of(number >> 8, number);
+
 /** `at` is the position of a register. */
 export const nft = {
-  value: (bytes: Uint8Array): NftStep =>
-    step("immediate", numberAttribute(1, first), valueAttribute(2, bytes)),
+  value: (bytes: Uint8Array, at = 0): NftStep =>
+    step("immediate", numberAttribute(1, register(at)), valueAttribute(2, bytes)),
   field: (field: PacketField, at = 0): NftStep =>
     step("payload", numberAttribute(1, register(at)), ...placeOf(field)),
   /** It updates no checksum. */
@@ -142,6 +152,20 @@ export const nft = {
   isNotFrom: (name: string): NftRule => [nft.meta("interfaceName"), nft.is("!=", padded(name))],
   isNotTo: (name: string): NftRule => [nft.meta("outputName"), nft.is("!=", padded(name))],
   isFrom: (name: string): NftRule => [nft.meta("interfaceName"), nft.is("==", padded(name))],
+  isTo: (name: string): NftRule => [nft.meta("outputName"), nft.is("==", padded(name))],
+  isToPrefix: (prefix: Prefix): NftRule => [
+    nft.field(packetFields.destination(prefix.family)),
+    nft.isBetween(
+      "==",
+      addressBytes({ family: prefix.family, value: prefix.first }),
+      addressBytes({ family: prefix.family, value: prefixLast(prefix) }),
+    ),
+  ],
+  isToPorts: (from: number, to: number): NftRule => [
+    nft.field(packetFields.destinationPort),
+    nft.isBetween("==", portBytes(from), portBytes(to)),
+  ],
+  nextHop: (family: Family): NftStep => numbersStep("rt", first, family === 4 ? 1 : 2),
   isIn: (set: string): NftStep => lookupStep(set),
   isNotIn: (set: string): NftStep => lookupStep(set, numberAttribute(5, 1)),
   /** Replaces a key by its value in the map. */
@@ -159,6 +183,21 @@ export const nft = {
       numberAttribute(3, first),
       numberAttribute(5, register(addressLengths[family] / 4)),
     ),
+  /** Changes the source of the connection, and its port to one of this range. */
+  snat: (address: IpAddress, ports: readonly number[] = []): NftRule => [
+    nft.value(addressBytes(address)),
+    ...ports.map((port, end) => nft.value(portBytes(port), 4 + 4 * end)),
+    step(
+      "nat",
+      numberAttribute(1, 0),
+      numberAttribute(2, netfilterFamilies[address.family]),
+      numberAttribute(3, first),
+      ...ports.map((_, end) => numberAttribute(5 + end, register(4 + 4 * end))),
+    ),
+  ],
+  reset: (): NftStep => numbersStep("reject", 1),
+  portUnreachable: (family: Family): NftStep =>
+    step("reject", numberAttribute(1, 0), attribute(2, Uint8Array.of(family === 4 ? 3 : 4))),
   /** With random ports, as kube-proxy does it, so that new connections do not race for the same one. */
   masquerade: (): NftStep => step("masq", numberAttribute(1, 0x10)),
   count: (): NftStep => step("counter"),

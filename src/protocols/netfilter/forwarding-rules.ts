@@ -16,6 +16,8 @@ import { addressLengths, hasAnyBit, nft, type NftRule, packetFields } from "./ex
 import type { SetElement, TableLayout, TableName } from "./table-messages.ts";
 
 export const maxForwardingNodes = 64;
+/** The source ports of egress on nodes that do not get their replies directly. They are below node ports and the ports of clients. */
+export const forwardedEgressPorts = [16_384, 29_999] as const;
 
 /**
  * The TTL with which a packet arrives says how far it has come. Clients begin with 64, 128 or 255, so their packets have
@@ -41,6 +43,7 @@ const icmp = { 4: 1, 6: 58 } as const;
 const finFlag = 1;
 const synFlag = 2;
 const rstFlag = 4;
+const ackFlag = 16;
 /** A rule has at most 128 steps. */
 const maxInterfaces = 60;
 
@@ -86,6 +89,8 @@ export function forwardingTable(
     replaces: true,
     sets: {
       addresses: { key: ["address"] },
+      /** Those from which pods open connections. */
+      egress: { key: ["address"] },
       "former-owners": { key: ["address"], value: "verdict" },
       ...Object.fromEntries(choices),
       /** The ports of other protocols than TCP that one node alone serves. */
@@ -132,7 +137,7 @@ export interface ForwardingSetup {
 }
 
 /** The steps that rules of one family share. */
-function stepsOf(family: Family) {
+export function stepsOf(family: Family) {
   const ttl = packetFields.ttl(family);
   const destination = nft.field(packetFields.destination(family));
   const after = packetFields.destination(family)[2] / 4;
@@ -175,10 +180,10 @@ function stepsOf(family: Family) {
 }
 
 const hasState = (state: number): NftRule => [nft.conntrack("state"), ...hasAnyBit(state)];
-const isNew = hasState(conntrackStates.new);
+export const isNew = hasState(conntrackStates.new);
 const isInvalid = hasState(conntrackStates.invalid);
 
-function isProtocol(number: number, operator: "==" | "!=" = "=="): NftRule {
+export function isProtocol(number: number, operator: "==" | "!=" = "=="): NftRule {
   return [nft.meta("protocol"), nft.is(operator, Uint8Array.of(number))];
 }
 
@@ -217,11 +222,13 @@ export function forwardingRules(setup: ForwardingSetup): Record<string, readonly
       [nft.accept()],
     ],
     unserved: unservedRules(setup),
+    ...replyRules(setup),
     prerouting: [
       [nft.conntrack("status"), ...hasAnyBit(confirmedStatus), nft.accept()],
       ...ifInForce,
       [...isProbe, nft.goTo("probe")],
       [nft.jump("pick")],
+      [destination, nft.isIn("egress"), nft.jump("replies")],
       [nft.jump("unknown")],
       ...(balancing?.newConnections ?? []),
     ],
@@ -234,6 +241,25 @@ export function forwardingRules(setup: ForwardingSetup): Record<string, readonly
       [...ttlIn(ttls.lowest - 1, ttls.picked - 1), nft.drop()],
     ],
     ...(setup.hasIpvs && ipvsRules(family)),
+  };
+}
+
+/** A reply that this node does not expect goes round the nodes, to the one whose pod has opened the connection (EGR-3). */
+function replyRules({ family, path, interfaces }: ForwardingSetup): Record<string, NftRule[]> {
+  const { ttlIn, arriveWith, sendTo } = stepsOf(family);
+  const round = path && [
+    [...isFromPod(interfaces), nft.return()],
+    [...ttlIn(ttls.lowest, ttls.last), nft.return()],
+    [...ttlIn(ttls.last + 1, ttls.firstOfRound), ...sendTo(path.next)],
+    [...arriveWith(ttls.last + Math.min(path.others, maxForwardingNodes)), ...sendTo(path.next)],
+  ];
+  return {
+    // Later segments are forwarded like those of any unknown connection.
+    replies: [
+      [...tcpFlags(synFlag, "!="), ...tcpFlags(ackFlag, "!=")],
+      [...isProtocol(protocolNumbers.UDP), ...nft.isToPorts(...forwardedEgressPorts)],
+    ].map((is) => [...is, nft.goTo("reply-round")]),
+    "reply-round": round ?? [],
   };
 }
 

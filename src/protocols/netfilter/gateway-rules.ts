@@ -2,7 +2,7 @@
  * The rules that mark answers for the routing table of their gateway (GW-3). An answer still has the pod's address when it
  * is routed, so only its connection knows where the request came from.
  */
-import { addressBytes, type Family, type Prefix, prefixLast } from "../ip/index.ts";
+import type { Family, Prefix } from "../ip/index.ts";
 import { machineNumber } from "./attributes.ts";
 import { hasAnyBit, nft, type NftRule, packetFields } from "./expressions.ts";
 import type { TableLayout } from "./table-messages.ts";
@@ -67,12 +67,7 @@ export function gatewayRules(
   const chainOf = ({ number }: MarkedNetwork): string => `gateway-${number}`;
   const marking = ({ number, prefixes }: MarkedNetwork): NftRule[] =>
     prefixes.map((prefix) => [
-      nft.field(packetFields.destination(family)),
-      nft.isBetween(
-        "==",
-        addressBytes({ family, value: prefix.first }),
-        addressBytes({ family, value: prefixLast(prefix) }),
-      ),
+      ...nft.isToPrefix(prefix),
       nft.conntrack("mark"),
       withMark(connectionMarks, number),
       nft.setConntrackMark(),

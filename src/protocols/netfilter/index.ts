@@ -1,5 +1,6 @@
 /** nftables: its netlink messages, what a table is to contain, and all rules of the speaker. */
 export { attribute, joinAligned, machineNumber, nested, textAttribute } from "./attributes.ts";
+export { closedPortTable } from "./closed-port-rules.ts";
 export { copyGuard } from "./copy-guard.ts";
 export {
   type AddressAndPort,
@@ -11,12 +12,20 @@ export {
   protocolNumbers,
   type ServedPort,
 } from "./detour-rules.ts";
+export {
+  type EgressLimits,
+  type EgressRules,
+  type EgressSource,
+  egressTable,
+  type PortRange,
+} from "./egress-rules.ts";
 export { nft, type NftRule } from "./expressions.ts";
 export {
   addressElement,
   choiceMaps,
   type ChoiceUse,
   choiceUses,
+  forwardedEgressPorts,
   type ForwardingPath,
   forwardingRules,
   forwardingTable,

@@ -18,6 +18,10 @@ import type { OpenForwarding } from "./open-forwarding.ts";
 /** The last of each is all that the code has missed, besides what the view of the cluster has. */
 const lastingChanges = ["interfaces", "members", "ready"] as const;
 
+export interface ForwardingOffer {
+  readonly keepsConnections: boolean;
+}
+
 export function forwarding(needs: { readonly ring: Offering<RingOffer> }) {
   return defineFeature({
     serviceFields: { annotations: [balanceSetting.name] },
@@ -43,6 +47,7 @@ export function forwarding(needs: { readonly ring: Offering<RingOffer> }) {
       const hasRules = ([4, 6] as const).some((family) => hasNftTable({ family, name }));
       if (flags["keep-connections"] || hasRules) await load();
       return {
+        offer: { keepsConnections: flags["keep-connections"] },
         endpoints: { "/draining": async () => (await load()).draining() },
         status: () => opened?.status() ?? {},
         beforeElection: () => opened?.beforeElection(),

@@ -2,7 +2,7 @@
 import type { ClusterServices } from "../../announce/announcing/index.ts";
 import { forwardingField } from "../../announce/balancing/index.ts";
 import type { KnownSlice } from "../../announce/election/index.ts";
-import { balanceSettingOf, isBalanced } from "../../model/config/index.ts";
+import { balanceSettingOf, egressRequest, isBalanced } from "../../model/config/index.ts";
 import type { DrainingResponse, StatusResponse } from "../../model/speaker-api/index.ts";
 import type { SpeakerContext } from "../core/feature.ts";
 import type { SpeakerChange } from "../core/speaker-observer.ts";
@@ -49,6 +49,7 @@ export function openForwarding(
     arrivedMs,
     services: { ...services, slicesOf: (service) => slicesIn(cluster, service) },
     isBalanced: (service) => isBalancedIn(cluster, service),
+    hasEgress: (service) => hasEgressIn(cluster, service),
     hasGossip: membership !== undefined,
     leaseMs: restartGraceMs + leaseMarginMs,
     onWritten(reports) {
@@ -112,6 +113,11 @@ function isBalancedIn(cluster: SpeakerView, service: string): boolean {
   const setting = view === undefined ? false : balanceSettingOf(view);
   const pool = setting === false ? undefined : cluster.announceable(service)?.pool;
   return pool !== undefined && isBalanced(setting, pool);
+}
+
+function hasEgressIn(cluster: SpeakerView, service: string): boolean {
+  const { limits } = egressRequest(cluster.serviceOf(service)?.view.annotations ?? {});
+  return limits !== undefined && cluster.announceable(service)?.pool.allowsEgress === true;
 }
 
 function follow(forwarder: ConnectionForwarder, change: SpeakerChange): void {

@@ -35,7 +35,7 @@ import {
   kernelRouting,
   resolveNeighbor,
   setRpFilter,
-} from "./policy-routing.ts";
+} from "../lan/rtnetlink.ts";
 
 interface FamilyParts {
   readonly family: Family;

@@ -141,3 +141,60 @@ describe("the address of the API servers", () => {
     assert.match(explained(world).l2[address]!.node ?? "", /^n[12]$/);
   });
 });
+
+function withStaticPods(held = "192.168.1.200") {
+  const { world, service } = withAddress();
+  const pods: Plain[] = ["n1", "n2"].map((nodeName) => ({
+    apiVersion: "v1",
+    kind: "Pod",
+    metadata: {
+      name: `metallb-control-plane-${nodeName}`,
+      namespace: "kube-system",
+      annotations: { "metallb-ts/control-plane-address": held },
+    },
+    spec: { nodeName, containers: [{ args: ["--bgp-peer=192.168.1.254"] }] },
+    status: { conditions: [{ type: "Ready", status: "True" }] },
+  }));
+  world.objects.push(...pods);
+  return { world, service, pod: pods[1]! };
+}
+
+describe("the static pods of the control plane's address", () => {
+  it("DOC-49: are found if one is not ready, differs or is missing", () => {
+    const { world, pod } = withStaticPods();
+    assert.deepEqual(found(world), []);
+    pod.status = {};
+    pod.metadata.annotations["metallb-ts/control-plane-address"] = "192.168.1.201";
+    assert.match(
+      found(world).join("\n"),
+      /^DOC-49 .*kubectl logs -n kube-system metallb-control-plane-n2.*\nDOC-49 .*different addresses.*$/,
+    );
+    remove(world, pod);
+    assert.match(found(world).join("\n"), /^DOC-49 the node cannot take.*put the same output.*$/);
+  });
+
+  it("DOC-49: cannot share a router with a speaker", () => {
+    const { world, pod } = withStaticPods();
+    const spec = { myASN: 1, peerASN: 2, peerAddress: "192.168.1.254" };
+    world.objects.push({
+      apiVersion: "metallb.io/v1beta2",
+      kind: "BGPPeer",
+      metadata: { name: "core", namespace },
+      spec,
+    });
+    pod.spec.containers[0].args.push("--bgp-source=10.0.0.0/8");
+    assert.equal(
+      found(world).filter((text) => text.includes("only one of the two sessions")).length,
+      1,
+    );
+  });
+
+  it("CP-16, CP-17, HINT-22: a Service that has their address keeps it, and no other gets it", () => {
+    const { world, service } = withStaticPods(address);
+    assert.match(found(world).join("\n"), /^DOC-49 two nodes may answer.*\nHINT-22 .*$/);
+    assert.deepEqual(explained(world).ips, [address]);
+    service.status = {};
+    service.spec.loadBalancerIP = address;
+    assert.match(explained(world).reason, /is the address of the control plane/);
+  });
+});

@@ -8,6 +8,7 @@ import { exampleOf } from "../example.ts";
 import { hint, type LintFinding } from "../lint-finding.ts";
 import { metadataOf, fieldAt, type Manifest, listAt } from "../manifest.ts";
 import { nameHints } from "./name-hints.ts";
+import { controlPlaneHints, egressHints } from "./pool-use-hints.ts";
 import { nodeHints } from "./node-hints.ts";
 import { otherLoadBalancerHints } from "./other-load-balancer-hints.ts";
 import { referenceHints, type Everything } from "./reference-hints.ts";
@@ -23,6 +24,8 @@ export function hints(everything: Everything): readonly LintFinding[] {
     ...nameHints(everything.own, everything.namespace),
     ...selectorHints(everything),
     ...apiServerHints(everything.all),
+    ...controlPlaneHints(everything),
+    ...egressHints(everything),
     ...otherLoadBalancerHints(everything),
     ...pingHints(everything.all, everything.namespace),
     ...homeless(everything),

@@ -17,6 +17,7 @@ import { spread } from "../annotations/ownership-annotations.ts";
 import type { PoolCache, PoolEntry } from "./pool-cache.ts";
 import { findOverlaps } from "../prefix-overlap.ts";
 import { readReservations, reservedAnnotation } from "../annotations/reservations.ts";
+import { allowEgress } from "../annotations/egress-annotations.ts";
 import { balanceSetting } from "../annotations/balance-annotation.ts";
 import { dhcpAnnotation, dhcpRangeAnnotation, readDhcp } from "../annotations/dhcp-annotations.ts";
 import { hostNameAnnotation, readHostNames } from "../annotations/dhcp-hostname.ts";
@@ -35,7 +36,9 @@ const sharing: OwnSetting = {
   fix: 'write "namespace", so that Services share within their namespace only, or remove the annotation',
 };
 
-const ownSettings = [subnetAware, spread, probe, sharing, balanceSetting].map(({ name }) => name);
+const ownSettings = [subnetAware, spread, probe, sharing, balanceSetting, allowEgress].map(
+  ({ name }) => name,
+);
 const otherAnnotations = [
   reservedAnnotation,
   limitAnnotation,
@@ -178,6 +181,7 @@ function readSwitches(
     // An offer of a DHCP server is always probed.
     ...(readSetting(object, probe, report) === "true" && !isDhcp && { probe: true }),
     ...(readSetting(object, balanceSetting, report) === "true" && { balance: true }),
+    ...(readSetting(object, allowEgress, report) === "true" && { allowsEgress: true }),
     ...(readSetting(object, sharing, report) === "namespace" && { sharing: "namespace" }),
   };
 }

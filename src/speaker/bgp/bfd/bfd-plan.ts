@@ -1,4 +1,5 @@
 /** Which BFD sessions the peers of this node need, and of which kind (BFD-7, BFD-18). */
+import type { ConnectionEnds } from "../../peering/peer-connection.ts";
 import type { BfdProfile, Peer } from "../../../model/config/index.ts";
 import {
   formatAddress,
@@ -12,12 +13,6 @@ import type { BfdTask, EchoLink } from "./bfd-messages.ts";
 
 /** What FRR uses for a session of MetalLB. Routers may send multihop packets with any TTL: BIRD takes 64. */
 const defaults = { intervalMs: 300, echoMs: 50, multiplier: 3, minimumTtl: 1 };
-
-/** The addresses of a peer's last BGP connection or, before the first one, of the last attempt. */
-export interface ConnectionEnds {
-  readonly router: IpAddress | undefined;
-  readonly source: IpAddress | undefined;
-}
 
 export interface BfdSurroundings {
   readonly interfaces: readonly NetworkInterface[];

@@ -11,7 +11,7 @@ import {
 } from "../../../../test/support/played-routers.ts";
 import type { BfdProfile, Peer } from "../../../model/config/index.ts";
 import type { BfdTask } from "./bfd-messages.ts";
-import type { ConnectionEnds } from "./bfd-plan.ts";
+import type { ConnectionEnds } from "../../peering/peer-connection.ts";
 import { BfdThread } from "./bfd-thread.ts";
 
 const fast: BfdProfile = { name: "fast", echoMode: false, passiveMode: false };

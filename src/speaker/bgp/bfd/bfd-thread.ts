@@ -12,7 +12,8 @@ import {
   type BfdTask,
   SharedCounts,
 } from "./bfd-messages.ts";
-import { BfdPlan, type ConnectionEnds } from "./bfd-plan.ts";
+import type { ConnectionEnds } from "../../peering/peer-connection.ts";
+import { BfdPlan } from "./bfd-plan.ts";
 
 const program = new URL(isBundled ? "./bfd-worker.mjs" : "./worker-main.ts", import.meta.url);
 

@@ -11,7 +11,7 @@ import { loopback, ScriptedRouter } from "../../../../test/support/scripted-rout
 import { ip } from "../../../../test/support/bgp-talk.ts";
 import { BgpEdge } from "./bgp-edge.ts";
 import { resetDelayMs } from "./peer-edits.ts";
-import { SessionEvents } from "./session-events.ts";
+import { SessionEvents } from "../../peering/session-events.ts";
 import { bgpMetrics } from "../metrics.ts";
 
 const noProfiles: ReadonlyMap<string, BfdProfile> = new Map();

@@ -2,7 +2,7 @@
 import { isSameValue } from "../../../base/index.ts";
 import { matchesAnySelector, type Peer } from "../../../model/config/index.ts";
 import type { Labels } from "../../../model/kube/index.ts";
-import { keepsSocket, peerText, settingsOf } from "./peer-settings.ts";
+import { keepsSocket, peerText, settingsOf } from "../../peering/peer-settings.ts";
 import { routerOf } from "./shared-sessions.ts";
 
 /** Enough for a session to come back. GoBGP refuses a neighbour for 5 s after a reset. */

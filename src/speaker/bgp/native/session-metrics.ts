@@ -3,7 +3,7 @@ import type { SessionCounts, SessionStatus } from "../../../protocols/bgp/index.
 import type { Peer } from "../../../model/config/index.ts";
 import type { BgpMetrics } from "../metrics.ts";
 import type { BfdSessionView } from "../bfd/bfd-thread.ts";
-import { peerText } from "./peer-settings.ts";
+import { peerText } from "../../peering/peer-settings.ts";
 
 interface SessionView {
   readonly peer: Peer;

@@ -1,0 +1,161 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { HolderElection, type HolderEvent, type HolderState, serverStateOf } from "./index.ts";
+
+/** The pod of node b. Each call returns what it does, without its reports. */
+function pod(others: Record<string, string> = {}, options = {}) {
+  const election = new HolderElection({
+    self: "b",
+    isInherited: false,
+    isRouted: false,
+    ...options,
+  });
+  let nowMs = 0;
+  const send = (event: HolderEvent): string[] =>
+    election.handle(event, nowMs).flatMap((command) => {
+      if (command.kind === "publish") own.report = command.report;
+      if (command.kind === "hold") return `hold ${command.term}`;
+      if (command.kind === "probe") return `probe ${command.waitMs}`;
+      return command.kind === "publish" ? [] : command.kind;
+    });
+  const own = {
+    election,
+    report: "",
+    sees: (reports: Record<string, string>) =>
+      send({ kind: "members", reports: new Map(Object.entries(reports)) }),
+    probed: (port: "open" | "refused" | "silent") => send({ kind: "probed", port }),
+    is: (server: HolderState, ms: number, isReachable = true): string[] =>
+      Array.from({ length: ms / 500 }).flatMap(() => {
+        nowMs += 500;
+        return send({ kind: "checked", server, isReachable });
+      }),
+  };
+  own.sees(others);
+  return own;
+}
+
+function standby(options = {}) {
+  const b = pod({ a: "ready,3", c: "ready," }, options);
+  assert.deepEqual([b.is("ready", 10_000), b.report], [[], "ready,"]);
+  return b;
+}
+
+function owner() {
+  const b = standby();
+  b.sees({ c: "ready," });
+  b.probed("silent");
+  assert.deepEqual([b.is("ready", 10_000), b.report], [Array(5).fill("announce"), "ready,4"]);
+  return b;
+}
+
+describe("the election of the control plane's address", () => {
+  it("CP-13: the first node takes it without an API server, after it has looked for others", () => {
+    const b = pod();
+    assert.deepEqual([b.is("down", 1000), b.is("down", 2000)], [[], ["probe 1200"]]);
+    assert.deepEqual([b.probed("silent"), b.is("unready", 5000)], [["hold 0", "announce"], []]);
+    b.sees({ c: "down," });
+    assert.deepEqual(b.is("ready", 5000).slice(-2), ["hold 1", "announce"]);
+  });
+
+  it("CP-12: a node that has taken it while it was alone gives way, even if its API server seems ready", () => {
+    const b = standby();
+    b.sees({});
+    b.probed("silent");
+    b.is("ready", 60_000);
+    b.sees({ c: "ready," });
+    b.is("ready", 1000);
+    assert.deepEqual([b.report, b.sees({ c: "ready,", d: "ready,3" })], ["ready,0", ["release"]]);
+  });
+
+  it("CP-13: an unknown machine keeps it, but a router's refusal does not count", () => {
+    for (const [port, isRouted, takes] of [
+      ["open", false, false],
+      ["refused", false, false],
+      ["open", true, false],
+      ["refused", true, true],
+    ] as const) {
+      const b = pod({}, { isRouted });
+      b.is("ready", 2000);
+      assert.deepEqual([b.probed(port).includes("announce"), b.election.isTaken], [takes, !takes]);
+    }
+  });
+
+  it("CP-13: a node without its pod keeps it until its API server stops", () => {
+    const b = standby();
+    assert.deepEqual(
+      [b.sees({ c: "ready," }), b.probed("open"), b.is("ready", 500)],
+      [["probe 150"], [], ["probe 150"]],
+    );
+    assert.deepEqual(b.probed("refused"), ["hold 4", "announce"]);
+    assert.equal(b.is("ready", 90_000).length, 60);
+  });
+
+  it("CP-13: only the best member probes, and a late result is ignored", () => {
+    assert.deepEqual(pod({ a: "ready," }).is("ready", 5000), []);
+    assert.deepEqual(pod({ c: "unready," }).is("down", 5000), []);
+    for (const report of ["down,3", "ready,"]) {
+      const b = standby();
+      b.is("down", 500);
+      assert.deepEqual(
+        [b.sees({}), b.sees({ a: report }), b.probed("silent")],
+        [["probe 150"], [], []],
+      );
+    }
+  });
+
+  it("CP-12: a slow etcd moves nothing, and a server that alone is unready loses it after 5 s", () => {
+    const b = standby();
+    const done = [
+      b.sees({ a: "unready,3" }),
+      b.is("ready", 4500),
+      b.is("unready", 60_000),
+      b.is("ready", 5000),
+    ];
+    assert.deepEqual([done.flat(), b.is("ready", 500)], [[], ["hold 4", "announce"]]);
+  });
+
+  it("CP-12: it leaves a dead server, and a node that is cut off, at once", () => {
+    for (const a of ["down,3", "cut-off,3", "of-a-later-release,3,x"])
+      assert.deepEqual(standby().sees({ a }), ["hold 4", "announce"]);
+  });
+
+  it("CP-12: after a partition the better or later owner stays, and tells the clients", () => {
+    for (const a of ["ready,", "ready,3", "ready,0"])
+      assert.deepEqual(owner().sees({ a, c: "ready," }), ["announce"]);
+    assert.deepEqual(owner().sees({ a: "unready,9" }), ["hold 10", "announce"]);
+    for (const a of ["ready,4", "ready,5"]) assert.deepEqual(owner().sees({ a }), ["release"]);
+  });
+
+  it("CP-13: a restarted pod keeps what its node has, unless another has taken over", () => {
+    assert.deepEqual(pod({ a: "ready," }, { isInherited: true }).is("ready", 1500), [
+      "hold 1",
+      "announce",
+    ]);
+    assert.deepEqual(pod({ c: "ready,1" }, { isInherited: true }).is("ready", 1500), ["release"]);
+  });
+
+  it("CP-11: a blink of the link is not published", () => {
+    const b = owner();
+    const reports = [1, 2].map(() => b.is("ready", 500, false) && b.report);
+    assert.deepEqual(reports, ["ready,4", "cut-off,4"]);
+  });
+
+  it("CP-14: without a successor the address outlives the pod for longer", () => {
+    assert.deepEqual(
+      ["ready,", "unready,"].map((a) => pod({ a }).election.lifetimeAtStopMs),
+      [60_000, 600_000],
+    );
+  });
+
+  it("CP-11: the answer of /readyz gives the state", () => {
+    assert.deepEqual(
+      [
+        serverStateOf(200, "ok"),
+        serverStateOf(401, ""),
+        serverStateOf(500, "[-]etcd failed\n[+]shutdown ok"),
+        serverStateOf(500, "[-]shutdown failed"),
+      ],
+      ["ready", "ready", "unready", "down"],
+    );
+  });
+});

@@ -1,0 +1,39 @@
+import assert from "node:assert/strict";
+import { it } from "node:test";
+import { ethernet } from "../../../test/support/feature-rig.ts";
+import { formatAddress, parseAddress } from "../../protocols/ip/index.ts";
+import { placeAddresses } from "./index.ts";
+
+const lifetimes = {
+  "fd00::7": "temporary",
+  "fd00::200": "deprecated",
+  "192.0.2.1": "leased",
+} as const;
+const interfaces = [
+  ethernet(2, "fe80::1/64", "fd00:9::1/64", "10.0.0.1/24"),
+  { ...ethernet(3, "fd00::200/128", "fd00::7/64", "fd00::1/64", "192.0.2.1/24"), lifetimes },
+  ethernet(4, "fe80::2/64"),
+];
+
+function placed(address: string, more = {}): string {
+  const found = placeAddresses(
+    { addresses: [parseAddress(address)!], nodes: [], ...more },
+    interfaces,
+  );
+  return typeof found === "string" ? found : `${found.link.name} ${formatAddress(found.own)}`;
+}
+
+it("CP-10: the address goes to the interface of its subnet, and gossip uses a lasting address", () => {
+  assert.equal(placed("192.0.2.200"), "eth1 192.0.2.1");
+  assert.equal(placed("fd00::200"), "eth1 fd00::1");
+  assert.equal(placed("192.0.2.200", { nodes: [parseAddress("10.0.0.1")] }), "eth1 10.0.0.1");
+  for (const more of [{ interface: "eth0" }, { routerInterface: 2 }])
+    assert.equal(placed("203.0.113.1", more), "eth0 10.0.0.1");
+});
+
+it("CP-10: a node's own address is never taken, and each obstacle has its fix", () => {
+  assert.match(placed("192.0.2.1"), /is an address of eth1 already/);
+  assert.match(placed("203.0.113.1"), /no interface is in the subnet/);
+  assert.match(placed("192.0.2.200", { interface: "eth9" }), /has no interface eth9/);
+  assert.match(placed("192.0.2.200", { interface: "eth2" }), /eth2 has no address/);
+});

@@ -1,0 +1,4 @@
+/** Egress: which pods of this node get their Service's address as source, and why others do not. */
+export { type EgressNode, type EgressPlan, type EgressService, planEgress } from "./egress-plan.ts";
+export { PodMacs } from "./pod-macs.ts";
+export { staleFlows } from "./stale-flows.ts";

@@ -1,0 +1,62 @@
+/**
+ * Ties the address of a pod to its MAC address. The next pod with that address has another one, so it gets no rule, even if
+ * the EndpointSlice is out of date or the speaker is away (EGR-5).
+ */
+import type { ForwardingProblem } from "../../model/speaker-api/index.ts";
+import { formatAddress, type IpAddress, type MacAddress } from "../../protocols/ip/index.ts";
+
+export interface EgressPod {
+  readonly service: string;
+  readonly ip: IpAddress;
+  readonly isReady: boolean;
+}
+
+interface Pin {
+  readonly mac: MacAddress | undefined;
+  readonly isReady: boolean;
+  /** How often the MAC address was looked for. */
+  readonly tries: number;
+}
+
+/** The kernel first has to ask the pod. */
+const quickTries = 20;
+
+export class PodMacs {
+  readonly #lookUp: (ip: IpAddress) => MacAddress | undefined;
+  #before = new Map<string, Pin>();
+  #pins = new Map<string, Pin>();
+
+  /** `lookUp` reads the node's neighbour table. */
+  constructor(lookUp: (ip: IpAddress) => MacAddress | undefined) {
+    this.#lookUp = lookUp;
+  }
+
+  /** Whether the answer of a new pod is due in a moment. */
+  get isAsking(): boolean {
+    return this.#pins.values().some(({ mac, tries }) => mac === undefined && tries < quickTries);
+  }
+
+  /** Pods that are not asked for until the next call are forgotten. */
+  beginPlan(): void {
+    this.#before = this.#pins;
+    this.#pins = new Map();
+  }
+
+  of({ service, ip, isReady }: EgressPod): MacAddress | ForwardingProblem {
+    const key = `${service} ${formatAddress(ip)}`;
+    const known = this.#before.get(key) ?? { mac: undefined, isReady, tries: 0 };
+    const current = this.#lookUp(ip);
+    // A pod that has just become ready surely has its address, perhaps in a new sandbox.
+    const mac = isReady && !known.isReady ? (current ?? known.mac) : (known.mac ?? current);
+    this.#pins.set(key, { mac, isReady, tries: known.tries + 1 });
+    if (mac === undefined) {
+      const problem = "the pod does not answer ARP or NDP on its node";
+      return { problem, fix: "if it runs, use the egress feature of the network plugin" };
+    }
+    if (mac === (current ?? mac)) return mac;
+    return {
+      problem: "another interface has its address now",
+      fix: "delete the pod if it still exists",
+    };
+  }
+}

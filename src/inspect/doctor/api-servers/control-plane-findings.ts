@@ -1,0 +1,117 @@
+/** Faults of the static pods that hold the address of the control plane (CP-17). */
+import { matchesAnySelector } from "../../../model/config/index.ts";
+import {
+  controlPlaneAddresses,
+  ingressAddresses,
+  type KubePod,
+} from "../../../model/kube/index.ts";
+import { formatAddress, isSameAddress, parseAddress } from "../../../protocols/ip/index.ts";
+import { isNotReady } from "../../../announce/election/index.ts";
+import { apiServersOf } from "../../plan/index.ts";
+import { forCluster, type SetupFault } from "../check.ts";
+import { aboutService, type ClusterFacts, listed } from "../setup-finding.ts";
+import { command } from "../shell-command.ts";
+
+export const controlPlaneChecks = [
+  forCluster([
+    {
+      code: "DOC-49",
+      title: "The address of the control plane would not fail over, or a Service has it too",
+      needs: ["cluster"],
+      find: (cluster) =>
+        [unreadyPods, missingPods, otherAddresses, rivalServices, sharedRouters].flatMap((find) =>
+          cluster.view.controlPlanePods?.length ? find(cluster.view.controlPlanePods, cluster) : [],
+        ),
+    },
+  ]),
+];
+
+type Pods = readonly KubePod[];
+
+const nodeOf = ({ spec }: KubePod): string => spec?.nodeName ?? "";
+const addressesOf = (pod: KubePod): string[] => controlPlaneAddresses(pod).map(formatAddress);
+const copyFix = "put the same output of metallb manifest control-plane on each control plane node";
+
+/** A node that is down has a finding of its own. */
+function unreadyPods(pods: Pods, { view }: ClusterFacts): SetupFault[] {
+  return pods.flatMap((pod) => {
+    const node = view.nodes.get(nodeOf(pod));
+    const isReady = pod.status?.conditions?.some(
+      ({ type, status }) => type === "Ready" && status === "True",
+    );
+    if (isReady || (node && isNotReady(node))) return [];
+    return {
+      severity: "error",
+      object: `Node ${nodeOf(pod)}`,
+      evidence: `pod kube-system/${pod.metadata.name} is not Ready`,
+      message: "the node cannot take the address of the control plane",
+      fix: command`kubectl logs -n kube-system ${pod.metadata.name} --all-containers`,
+    };
+  });
+}
+
+function missingPods(pods: Pods, { view }: ClusterFacts): SetupFault[] {
+  const lacking = apiServersOf(view).flatMap(({ nodeName: node }) =>
+    node === undefined || pods.map(nodeOf).includes(node) ? [] : node,
+  );
+  return lacking.map((node) => ({
+    severity: "warning",
+    object: `Node ${node}`,
+    evidence: "it runs an API server, and no pod metallb-control-plane",
+    message: "the node cannot take the address of the control plane",
+    fix: copyFix,
+  }));
+}
+
+function otherAddresses(pods: Pods): SetupFault[] {
+  const groups = [...Map.groupBy(pods, (pod) => addressesOf(pod).join())];
+  if (groups.length === 1) return [];
+  const evidence = groups
+    .map(([addresses, some]) => `${addresses} on ${listed(some.map(nodeOf))}`)
+    .join("; ");
+  const message = "the pods of the control plane's address have different addresses";
+  return [{ severity: "error", object: "Namespace kube-system", evidence, message, fix: copyFix }];
+}
+
+function rivalServices(pods: Pods, { view }: ClusterFacts): SetupFault[] {
+  const held = pods.flatMap(addressesOf);
+  return [...view.services].flatMap(([key, service]) =>
+    ingressAddresses(service)
+      .map(formatAddress)
+      .filter((text) => held.includes(text))
+      .map((text) => ({
+        severity: "error",
+        ...aboutService(key),
+        evidence: `it has ${text}, the address of the control plane`,
+        message: "two nodes may answer for the address",
+        fix: "take the address out of the pool, or delete the Service",
+      })),
+  );
+}
+
+/** A router takes one session from each address. */
+function sharedRouters(pods: Pods, { view, config }: ClusterFacts): SetupFault[] {
+  return pods.flatMap((pod) => {
+    const args = pod.spec?.containers?.[0]?.args ?? [];
+    if (!view.speakerPods?.has(nodeOf(pod)) || args.some((word) => word.startsWith("--bgp-source")))
+      return [];
+    const routers = args
+      .flatMap((word) => /^--bgp-peer=(.*)/.exec(word)?.[1]?.split(",") ?? [])
+      .flatMap((text) => parseAddress(text.trim()) ?? []);
+    const labels = view.nodes.get(nodeOf(pod))?.metadata.labels ?? {};
+    const rivals = [...(config?.peers ?? [])].filter(
+      ({ address, source, sourceAddress, nodeSelectors }) =>
+        address &&
+        !(source ?? sourceAddress) &&
+        routers.some((router) => isSameAddress(router, address)) &&
+        matchesAnySelector(nodeSelectors, labels),
+    );
+    return rivals.map(({ name }) => ({
+      severity: "error",
+      object: `Node ${nodeOf(pod)}`,
+      evidence: `its speaker (BGPPeer "${name}") and pod ${pod.metadata.name} connect to the same router`,
+      message: "the router accepts only one of the two sessions",
+      fix: "leave the control plane nodes out by nodeSelectors of the BGPPeer, or give the pods --bgp-source",
+    }));
+  });
+}

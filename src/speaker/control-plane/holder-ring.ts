@@ -1,0 +1,181 @@
+/** The ring of the control plane pods. It is the speakers' protocol, with a port and a key of its own. */
+import { holderField, type Placement } from "../../announce/control-plane/index.ts";
+import { GossipSockets } from "../../platform/gossip/index.ts";
+import { sendFrame } from "../../platform/linux/index.ts";
+import {
+  type Logger,
+  monotonicMs,
+  NamedTimers,
+  restartNumber,
+} from "../../platform/process/index.ts";
+import { addressBytes, formatAddress, type IpAddress } from "../../protocols/ip/index.ts";
+import { type NetworkInterface, RingNeighbors } from "../../protocols/layer2/index.ts";
+import { lanTimings } from "../../protocols/memberlist/index.ts";
+import {
+  defaultHeartbeatMs,
+  Ring,
+  type RingCommand,
+  type RingEvent,
+} from "../../protocols/ring/index.ts";
+import { type Discovery, openDiscovery } from "./discovery.ts";
+import type { HolderSettings } from "./settings.ts";
+
+interface HolderRingOptions extends Pick<HolderSettings, "nodes" | "gossipPort"> {
+  readonly name: string;
+  readonly key: Uint8Array;
+  readonly placement: Placement;
+  readonly logger: Logger;
+  /** The reports of the other living members. */
+  readonly onMembers: (reports: ReadonlyMap<string, string>) => void;
+}
+
+const searchTimer = "search";
+const searchMs = 500;
+/** A pod that is heard for so long and is no member is behind a firewall. */
+const blockedMs = 10_000;
+
+export class HolderRing {
+  readonly #options: HolderRingOptions;
+  readonly #ring: Ring;
+  readonly #neighbors: RingNeighbors;
+  readonly #timers = new NamedTimers((name) =>
+    name === searchTimer ? this.#search() : this.#step({ kind: "timer", name }),
+  );
+  /** By the address of a pod that was heard and is no member: the first and the last time. */
+  readonly #heard = new Map<string, { readonly firstMs: number; readonly lastMs: number }>();
+  readonly #joinedMs = new Map<string, number>();
+  #sockets: GossipSockets | undefined;
+  #discovery: Discovery | undefined;
+
+  constructor(options: HolderRingOptions) {
+    const addr = addressBytes(options.placement.own);
+    this.#options = options;
+    this.#neighbors = new RingNeighbors(addr);
+    this.#ring = new Ring({
+      name: options.name,
+      addr,
+      port: options.gossipPort,
+      timings: lanTimings,
+      isEncrypted: true,
+      random: Math.random,
+      heartbeatMs: defaultHeartbeatMs,
+      firstSeq: restartNumber(),
+    });
+  }
+
+  get problem(): string | undefined {
+    const [address] =
+      this.#heard.entries().find(([, { firstMs, lastMs }]) => lastMs - firstMs > blockedMs) ?? [];
+    return (
+      address &&
+      `the pod at ${address} does not join: open TCP and UDP port ${this.#options.gossipPort}, and give each node its own host name`
+    );
+  }
+
+  /** Rejects if a port is taken. */
+  async start(): Promise<void> {
+    const { placement, gossipPort: port, key } = this.#options;
+    this.#sockets = await GossipSockets.open({
+      address: formatAddress(placement.own),
+      port,
+      keys: [key],
+      compresses: false,
+      verifiesIncoming: true,
+      verifiesOutgoing: true,
+      tcpTimeoutMs: lanTimings.tcpTimeoutMs,
+      onEvent: (event) => this.#step(event),
+      onProblem: () => {},
+    });
+    this.#step({ kind: "start" });
+    this.#discovery = await openDiscovery(placement, port + 1, key, (ip) => this.#found(ip));
+    this.#search();
+  }
+
+  publish(report: string): void {
+    this.#step({ kind: "meta", fields: new Map([[holderField, report]]) });
+  }
+
+  setInterfaces(interfaces: readonly NetworkInterface[]): void {
+    if (this.#neighbors.setInterfaces(interfaces)) this.#step({ kind: "link-returned" });
+  }
+
+  /** The others notice the silence, and then ask the address itself. */
+  close(): void {
+    this.#timers.cancelAll();
+    this.#discovery?.close();
+    this.#sockets?.close();
+    this.#sockets = undefined;
+  }
+
+  #search(): void {
+    this.#timers.set(searchTimer, searchMs);
+    this.#discovery?.send();
+    for (const ip of this.#options.nodes) this.#join(formatAddress(ip));
+    for (const [address, { lastMs }] of this.#heard)
+      if (monotonicMs() - lastMs > 4 * searchMs) this.#heard.delete(address);
+  }
+
+  #found(ip: IpAddress): void {
+    const [address, lastMs] = [formatAddress(ip), monotonicMs()];
+    if (this.#isMember(address)) return;
+    this.#heard.set(address, { firstMs: this.#heard.get(address)?.firstMs ?? lastMs, lastMs });
+    this.#join(address);
+  }
+
+  #isMember(address: string): boolean {
+    return this.#ring.gossip.members
+      .values()
+      .some((member) => member.address === address && this.#ring.isAlive(member.name));
+  }
+
+  #join(address: string): void {
+    if (
+      this.#isMember(address) ||
+      monotonicMs() - (this.#joinedMs.get(address) ?? -Infinity) < 2 * searchMs
+    )
+      return;
+    this.#joinedMs.set(address, monotonicMs());
+    this.#step({ kind: "join", addresses: [{ address, port: this.#options.gossipPort }] });
+  }
+
+  #step(event: RingEvent): void {
+    const commands = this.#ring.step(event, monotonicMs());
+    for (const command of commands) this.#run(command);
+    // Later, as the election answers with a report, which is another step.
+    if (commands.some(({ kind }) => kind === "member")) setImmediate(() => this.#reportMembers());
+  }
+
+  #reportMembers(): void {
+    const others = [...this.#ring.alive()].filter((name) => name !== this.#options.name);
+    const reports = others.map(
+      (name) => [name, this.#ring.speakerMeta(name)?.fields.get(holderField) ?? ""] as const,
+    );
+    if (this.#sockets) this.#options.onMembers(new Map(reports));
+  }
+
+  #run(command: RingCommand): void {
+    if (command.kind === "set-timer") this.#timers.set(command.name, command.ms);
+    if (command.kind === "cancel-timer") this.#timers.cancel(command.name);
+    if (command.kind === "resolve") this.#resolve(command.address);
+    if (command.kind === "member" && command.change !== "update")
+      this.#options.logger.info({
+        op: "memberlist",
+        node: command.member.name,
+        msg: `member event: ${command.change}`,
+      });
+    const sockets = this.#sockets;
+    if (sockets === undefined) return;
+    if (command.kind === "send") sockets.send(command);
+    if (command.kind === "dial") sockets.dial(command);
+    if (command.kind === "answer") sockets.answer(command.stream, command.message);
+  }
+
+  #resolve(address: string): void {
+    const request = this.#neighbors.request(address);
+    try {
+      if (request) sendFrame(request.interfaceIndex, request.frame);
+    } catch {
+      // The kernel asks as well, only later.
+    }
+  }
+}

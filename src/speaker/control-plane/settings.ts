@@ -1,0 +1,18 @@
+/** What the command line gives the program of the control plane's address. */
+import type { Peer } from "../../model/config/index.ts";
+import type { IpAddress } from "../../protocols/ip/index.ts";
+
+export interface HolderSettings {
+  /** One, or one of each family. */
+  readonly addresses: readonly IpAddress[];
+  /** Other pods to join, besides those that are found on the link. */
+  readonly nodes: readonly IpAddress[];
+  readonly interface: string | undefined;
+  readonly apiPort: number;
+  /** Pods find each other on the next port. */
+  readonly gossipPort: number;
+  /** Empty for layer 2. */
+  readonly peers: readonly Peer[];
+}
+
+export const healthAddress = { host: "127.0.0.1", port: 17_474 } as const;

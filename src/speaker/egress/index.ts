@@ -1,0 +1,74 @@
+/**
+ * Egress: connections of a Service's pods leave from its address. The code is loaded when a Service first asks for that, or
+ * if an earlier speaker has left rules.
+ */
+import { egressAnnotations } from "../../model/config/index.ts";
+import { hasNftTable } from "../../platform/linux/index.ts";
+import { defineFeature, type Offering } from "../core/feature.ts";
+import type { SpeakerChange } from "../core/speaker-observer.ts";
+import { clusterServices, tableName } from "../core/speaker-view.ts";
+import type { ForwardingOffer } from "../forwarding/index.ts";
+import type { Layer2Offer } from "../layer2/index.ts";
+import type { RingOffer } from "../ring/index.ts";
+import type { EgressKeeper, EgressInputs } from "./egress-keeper.ts";
+
+interface Needs {
+  readonly ring: Offering<RingOffer>;
+  readonly responder: Offering<Layer2Offer>;
+  readonly forwarder: Offering<ForwardingOffer>;
+}
+
+export function egress(needs: Needs) {
+  return defineFeature({
+    serviceFields: { annotations: egressAnnotations },
+    open(speaker) {
+      const name = tableName("egress", clusterServices(speaker.flags["lb-class"], speaker.cluster));
+      const hasRules = ([4, 6] as const).some((family) => hasNftTable({ family, name }));
+      const { membership, restartGraceMs } = speaker.offerOf(needs.ring);
+      const { protocol } = speaker.offerOf(needs.responder);
+      const parts = {
+        name,
+        hasRules,
+        restartGraceMs,
+        protocol,
+        ...speaker.offerOf(needs.forwarder),
+      };
+      const followed: EgressInputs = { services: new Set(), interfaces: [] };
+      let keeper: EgressKeeper | undefined;
+      let isRunning = false;
+      const update = async (): Promise<void> => {
+        const { EgressKeeper } = await import("./egress-keeper.ts");
+        if (!isRunning || (membership && !followed.members)) return;
+        (keeper ??= new EgressKeeper(speaker, parts, followed)).planSoon();
+      };
+      return {
+        status: () => keeper?.status() ?? {},
+        on(change) {
+          if (change.kind === "ready") isRunning = true;
+          if (follow(followed, change) && (keeper || hasRules || followed.services.size > 0))
+            void update();
+        },
+        close() {
+          isRunning = false;
+          keeper?.close();
+        },
+      };
+    },
+  });
+}
+
+/** Returns whether the plan may change. */
+function follow(followed: EgressInputs, change: SpeakerChange): boolean {
+  const { services } = followed;
+  if (change.kind === "interfaces") followed.interfaces = change.plan.all;
+  if (change.kind === "members") followed.members = change;
+  if (change.kind === "endpoints") return services.has(change.key);
+  if (change.kind === "announced" || change.kind === "owner-changed")
+    return services.has(change.service);
+  if (change.kind !== "service")
+    return ["interfaces", "members", "ready", "node", "config-changed"].includes(change.kind);
+  const annotations = change.service?.metadata.annotations ?? {};
+  if (!egressAnnotations.some((name) => name in annotations)) return services.delete(change.key);
+  services.add(change.key);
+  return true;
+}

@@ -1,0 +1,147 @@
+/** This process is a node with the tables of egress and closed ports, between a pod and a server, in a real kernel. */
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { join } from "node:path";
+import { after, before, describe, it, type TestContext } from "node:test";
+import { KeptTable } from "../../src/platform/linux/index.ts";
+import { parseAddress, parsePrefix } from "../../src/protocols/ip/index.ts";
+import {
+  addressElement,
+  closedPortTable,
+  type EgressRules,
+  egressTable,
+  portKey,
+  type WantedTable,
+} from "../../src/protocols/netfilter/index.ts";
+import {
+  LineProgram,
+  type LinkPlan,
+  ownHost,
+  TestNetwork,
+  whyNoNamespaces,
+} from "../support/index.ts";
+
+const skip = whyNoNamespaces("nft");
+
+const mac = "02:00:00:00:00:09";
+const families = [
+  { family: 4, pods: "10.1.0.", lan: "192.0.2.", far: "198.51.100.", bits: 24 },
+  { family: 6, pods: "fd00:a::", lan: "fd00:1::", far: "fd00:f::", bits: 64 },
+] as const;
+const ip = (text: string) => parseAddress(text)!;
+const here = (script: string) => execFileSync("bash", ["-ec", script]);
+const reloadRuleset = () =>
+  here('saved=$(nft list ruleset); nft flush ruleset; nft -f - <<<"$saved"');
+
+const network = new TestNetwork();
+const [pod, server] = ["pod", "server"];
+
+function ask(from: string, host: string, port = 25, protocol = "tcp"): string {
+  const script = `exec 2>&1 3<>/dev/${protocol}/${host}/${port}; echo >&3; dd count=1 status=none <&3`;
+  return network.run(from, ["timeout", "20", "bash", "-ec", script]).stdout;
+}
+
+function write(context: TestContext, wanted: WantedTable): Promise<void> {
+  const table = new KeptTable(wanted.layout);
+  context.after(() => table.close());
+  return table.set(wanted);
+}
+
+/** This node has the address 1, and the host 9. */
+function linkTo(host: string, name: "pods" | "lan"): LinkPlan {
+  const addresses = (last: number) => families.map((net) => `${net[name]}${last}/${net.bits}`);
+  return [
+    { host: ownHost, name, addresses: addresses(1) },
+    { host, name: "eth0", mac, addresses: addresses(9) },
+  ];
+}
+
+const hosts = {
+  [ownHost]: {
+    sysctls: { "ipv4/ip_forward": 1, "ipv6/conf/all/forwarding": 1 },
+    routes: families.map(({ far, lan }) => `${far}9 via ${lan}9`),
+  },
+  pod: { routes: families.map(({ pods }) => `default via ${pods}1`) },
+  server: {
+    loopback: families.map(({ far }) => `${far}9`),
+    routes: families.map(({ lan }) => `default via ${lan}1`),
+  },
+};
+
+describe("a node between a pod and a server", { skip, timeout: 120_000 }, () => {
+  let programs: LineProgram[] = [];
+  before(async () => {
+    await network.add({ hosts, links: [linkTo(pod, "pods"), linkTo(server, "lan")] });
+    const command = [
+      process.execPath,
+      join(import.meta.dirname, "../platforms/source-server.ts"),
+      "25",
+      "26",
+    ];
+    programs = [pod, server].map((host) => new LineProgram(network.on(host, command)));
+    for (const program of programs) await program.line(Boolean);
+  });
+  after(() => Promise.all(programs.map((program) => program.stop())));
+
+  for (const { family, pods, lan, far, bits } of families) {
+    const name = { family, name: "metallb-ts-test" };
+    const [own, shown] = [`${pods}9`, `${far}240`];
+    const limits = {
+      ports: [{ protocol: "TCP", first: 25, last: 25 }],
+      only: [],
+      except: [],
+    } as const;
+    const source = {
+      address: ip(shown),
+      pods: [{ ip: ip(own), mac }],
+      limits,
+      interfaces: ["lan"],
+      sourcePorts: [16_384, 29_999],
+    } as const;
+
+    it(`EGR-2, EGR-5, FWD-10: IPv${family} is translated only for that pod, on its way out`, async (context) => {
+      const seen = async (more: Partial<EgressRules>) => {
+        await write(
+          context,
+          egressTable(name, { sources: [source], nodes: [], podRanges: [], ...more }, 60_000)!,
+        );
+        return ask(pod, `${far}9`);
+      };
+      const range = [parsePrefix(`${far}0/${bits}`)!];
+      const others = [
+        { pods: [{ ip: ip(own), mac: "02:00:00:00:00:08" }] },
+        { interfaces: ["eth1"] },
+        { limits: { ...limits, except: range } },
+      ].map((more) => ({ ...source, ...more }));
+      for (const more of [
+        { nodes: [ip(`${far}9`)] },
+        { nodes: [ip(`${lan}9`)] },
+        { podRanges: range },
+        { sources: others },
+      ])
+        assert.equal(await seen(more), own);
+      assert.deepEqual(
+        [await seen({ sources: [...others, source] }), ask(pod, `${far}9`, 26)],
+        [shown, own],
+      );
+      reloadRuleset();
+      assert.equal(ask(pod, `${far}9`), own);
+    });
+
+    it(`CLS-1, CLS-2, FWD-10: IPv${family} is refused unless a Service or kube-proxy has the port`, async (context) => {
+      const table = closedPortTable(name, false);
+      for (const text of [own, shown]) table.setElement("addresses", addressElement(ip(text)));
+      table.setElement("ports", { key: portKey({ ip: ip(own), protocol: "TCP", port: 25 }) });
+      await write(context, table);
+      const word = family === 4 ? "ip" : "ip6";
+      here(
+        `nft 'table ${word} proxy { chain services { type nat hook prerouting priority -100; tcp dport 80 dnat to ${family === 4 ? `${lan}9` : `[${lan}9]`}:25; }; }'`,
+      );
+      assert.deepEqual([ask(pod, shown, 80), /^[\d.:f]/.test(ask(server, own))], [own, true]);
+      for (const answer of [ask(server, own, 26), ask(server, own, 25, "udp")])
+        assert.match(answer, /refused/);
+      reloadRuleset();
+      assert.equal(ask(server, own, 26), ask(server, own));
+    });
+  }
+});
