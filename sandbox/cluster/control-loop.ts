@@ -14,7 +14,7 @@ import type {
 } from "../../src/model/kube/index.ts";
 import { hasStatus, Informer, type KubeClient } from "../../src/platform/kube/index.ts";
 import { type Logger, monotonicMs } from "../../src/platform/process/index.ts";
-import { refOf, write, type Action } from "./actions.ts";
+import { refOf, retryMs, write, type Action } from "./actions.ts";
 import { planEndpoints } from "./endpoints.ts";
 import { NodeMonitor } from "./node-monitor.ts";
 import type { NodeLease, Pod, Workload } from "./objects.ts";
@@ -125,5 +125,7 @@ export class ControlLoop {
 
   #report(op: string, error: unknown): void {
     this.#options.logger.error({ op, error: String(error) });
+    // No change may follow that would start the next pass.
+    setTimeout(() => this.#want(), retryMs);
   }
 }

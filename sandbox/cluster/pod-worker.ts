@@ -13,7 +13,7 @@ import {
   type EventRecorder,
   type KubeClient,
 } from "../../src/platform/kube/index.ts";
-import { refOf } from "./actions.ts";
+import { refOf, retryMs } from "./actions.ts";
 import { containerCommand } from "./container-command.ts";
 import {
   ContainerConfigError,
@@ -53,6 +53,20 @@ export interface NodeContext extends KubeletOptions {
 }
 
 const tokenSeconds = 365 * 24 * 3600;
+
+/** A pod may never change again, so a lost request is repeated. 404 and 409 mean that the pod is gone. */
+async function untilAnswered(what: string, request: () => Promise<unknown>): Promise<void> {
+  for (;;) {
+    try {
+      await request();
+      return;
+    } catch (error) {
+      if (hasStatus(error, 404) || hasStatus(error, 409)) return;
+      console.error(`${what}: ${String(error)}`);
+      await new Promise((resolve) => setTimeout(resolve, retryMs));
+    }
+  }
+}
 
 export class PodWorker {
   readonly #context: NodeContext;
@@ -116,7 +130,10 @@ export class PodWorker {
     const { namespace, name, uid } = this.#pod.metadata;
     const options = { gracePeriodSeconds: 0, ...(uid === undefined ? {} : { uid }) };
     await this.#writing;
-    await this.#context.client.delete(refOf("pods", namespace), name, options).catch(() => {});
+    const { client } = this.#context;
+    await untilAnswered(`deletion of pod ${name}`, () =>
+      client.delete(refOf("pods", namespace), name, options),
+    );
   }
 
   async #prepare(container: Container): Promise<Launch> {
@@ -192,17 +209,16 @@ export class PodWorker {
     return { token: status?.token ?? "", "ca.crt": this.#context.ca, namespace };
   }
 
-  /** Writes the current status of the pod when its turn comes. After a refusal the next change repeats it. */
+  /** Writes the current status of the pod when its turn comes. */
   #report(): void {
     const { client } = this.#context;
     const { namespace, name } = this.#pod.metadata;
-    this.#writing = this.#writing.then(async () => {
-      const options = { type: "merge", subresource: "status" } as const;
-      const patch = { status: this.#status() };
-      await client.patch(refOf("pods", namespace), name, patch, options).catch((error: unknown) => {
-        if (!hasStatus(error, 404)) console.error(`status of pod ${name}: ${String(error)}`);
-      });
-    });
+    const options = { type: "merge", subresource: "status" } as const;
+    this.#writing = this.#writing.then(() =>
+      untilAnswered(`status of pod ${name}`, () =>
+        client.patch(refOf("pods", namespace), name, { status: this.#status() }, options),
+      ),
+    );
   }
 
   #status() {

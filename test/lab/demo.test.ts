@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { findBrowser } from "../../sandbox/lab/demo/browser.ts";
-import { stopLab } from "../../sandbox/lab/lab.ts";
+import { openLab, stopLab } from "../../sandbox/lab/lab.ts";
 import { eventually } from "../support/eventually.ts";
 import { whyNot } from "../support/needs.ts";
 
@@ -66,6 +66,14 @@ function processesOf(stateDir: string): string[] {
     });
 }
 
+/** What a kept lab knows about a failed step. */
+async function stateOf(stateDir: string): Promise<string> {
+  const script = `kubectl get nodes,pods -A -o wide
+    kubectl get events -A | grep Warning | tail -n 15
+    tail -n 20 "$0"/lab.log "$0"/nodes/*.log`;
+  return (await openLab(stateDir)?.exec("lan", ["sh", "-c", script, stateDir]))?.stdout ?? "";
+}
+
 describe("npm run demo", { skip: whyNot("lab-cluster"), timeout: 600_000 }, () => {
   it("L2-191 L2-193: runs to its end, refuses a second demo meanwhile, and keeps a healthy cluster", async (context) => {
     const stateDir = join(directory, "whole");
@@ -83,7 +91,7 @@ describe("npm run demo", { skip: whyNot("lab-cluster"), timeout: 600_000 }, () =
     assert.ok(second.output.includes(owner), second.output);
     assert.match(second.output, /stop it with Ctrl-C there, or with: npm run demo -- --down/);
     const { status, output } = await first.ended;
-    assert.equal(status, 0, output);
+    if (status !== 0) assert.fail(`${output}\n${await stateOf(stateDir)}`);
     assert.match(output, /^LoadBalancer Ingress: {5}192\.168\.1\.240\b/m);
     assert.match(output, /until the speakers had noticed, knode\d had decided/);
     assert.match(output, /the router spreads connections over kmaster, knode1 and knode2/);
