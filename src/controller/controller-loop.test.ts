@@ -8,7 +8,7 @@ import {
   type ReconcilerEvent,
 } from "../ipam/assignment/index.ts";
 import { createLogger, type Logger } from "../platform/process/index.ts";
-import { KubeClient } from "../platform/kube/index.ts";
+import { KubeApiError, KubeClient } from "../platform/kube/index.ts";
 import { Metrics } from "../platform/metrics/index.ts";
 import { ControllerLoop, untilStopped, type ControllerLoopOptions } from "./controller-loop.ts";
 import { DhcpRecords } from "./dhcp/dhcp-records.ts";
@@ -63,6 +63,20 @@ describe("ControllerLoop", { timeout: 60_000 }, () => {
     return loop;
   }
 
+  /** Starts a loop as in v0.16. Resolves with the kinds of its events when it may allocate. */
+  function eventsUntilListed(context: TestContext): Promise<string> {
+    const machine = new Reconciler();
+    const step = context.mock.method(machine, "step");
+    const state = { start() {}, stop() {}, report() {} } as never;
+    const metrics = new Metrics().add(clientMetrics);
+    const config = { namespace: "default", configName: "config", bgpType: "native" };
+    const loop = new ControllerLoop(machine, { client, logger, metrics, state, ...config });
+    context.after(() => loop.stop());
+    loop.start();
+    const kinds = () => step.mock.calls.map(({ arguments: [event] }) => event.kind).join();
+    return eventually(kinds, (text) => text.includes("servicesListed"));
+  }
+
   it("CP-16: the address of the control plane is known before any is given out", async (context) => {
     const { name, namespace, labels, annotation } = controlPlanePod;
     const pod = {
@@ -77,26 +91,18 @@ describe("ControllerLoop", { timeout: 60_000 }, () => {
       if (plural === "services") services.resolve();
       return plural === "pods" ? { ...page, items: [pod] } : page;
     });
-    const machine = new Reconciler();
-    const step = context.mock.method(machine, "step");
-    const state = { start() {}, stop() {}, report() {} } as never;
-    const metrics = new Metrics().add(clientMetrics);
-    const loop = new ControllerLoop(machine, {
-      client,
-      logger,
-      metrics,
-      namespace,
-      configName: "config",
-      bgpType: "native",
-      state,
+    assert.match(await eventsUntilListed(context), /controlPlane.*servicesListed/);
+  });
+
+  it("CP-16: with MetalLB's roles, one review of the refused pods lets it allocate", async (context) => {
+    const list = client.list.bind(client);
+    context.mock.method(client, "list", async (...given: Parameters<typeof list>) => {
+      if (given[0].plural === "pods") throw KubeApiError.refused("GET pods", 403, "");
+      return list(...given);
     });
-    context.after(() => loop.stop());
-    loop.start();
-    const kinds = () => step.mock.calls.map(({ arguments: [event] }) => event.kind).join();
-    assert.match(
-      await eventually(kinds, (text) => text.includes("servicesListed")),
-      /controlPlane.*servicesListed/,
-    );
+    const review = context.mock.method(client, "create", async () => ({ status: {} }));
+    await eventsUntilListed(context);
+    assert.equal(review.mock.callCount(), 1);
   });
 
   it("K8S-11: the writes that wait at the stop are not sent", async (context) => {

@@ -190,6 +190,7 @@ export class ControllerLoop {
     this.#unlisted.add("pods");
     return new OptionalInformer(client, resourceOf("Pod", controlPlanePod.namespace), {
       logger,
+      permission: resourceOf("Pod"),
       labelSelector: controlPlanePod.labelSelector,
       onChange: (_key, pod) =>
         this.#step({ kind: "controlPlane", addresses: controlPlaneAddresses(pod) }),

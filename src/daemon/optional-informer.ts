@@ -18,6 +18,8 @@ export interface OptionalInformerOptions<T> extends Pick<
   "onChange" | "project" | "fieldSelector" | "labelSelector" | "narrowed" | "exactKeys"
 > {
   readonly logger: Logger;
+  /** What to ask about after a 403; default: what it lists. `mayList` cannot confirm a refusal in a foreign namespace. */
+  readonly permission?: ResourceRef;
   /**
    * `listed`: all objects of the first list went through `onChange`. `unavailable`: the kind does not exist, or this program
    * may not read it. `isFirst` is true in the first call.
@@ -93,7 +95,7 @@ export class OptionalInformer<T extends KubeObject> {
   /** After a 403, finds out whether it is final, or the API server has not read its roles yet. */
   async #checkAccess(): Promise<void> {
     const informer = this.#informer;
-    const isAllowed = await mayList(this.#client, this.ref);
+    const isAllowed = await mayList(this.#client, this.#options.permission ?? this.ref);
     if (this.#informer !== informer) return;
     const refusedForMs = monotonicMs() - (this.#refusedSinceMs ?? monotonicMs());
     if (isAllowed === false || (isAllowed === undefined && refusedForMs > maxUnexplainedMs)) {

@@ -233,6 +233,11 @@ describe("addresses that are probed before a Service gets them", { skip, timeout
         namespace: systemNamespace,
       });
       await cluster.merge(`${path}/pod-lister`, { subjects: [account("speaker")] });
+      const role = "/apis/rbac.authorization.k8s.io/v1/clusterroles/metallb-system:controller";
+      const granted = succeeded(await cluster.api.get(role)).rules;
+      await cluster.merge(role, {
+        rules: granted.filter(({ resources }: Json) => !resources?.includes("pods")),
+      });
       const rules = [
         { apiGroups: [""], resources: ["pods"], verbs: ["get"] },
         { apiGroups: [""], resources: ["configmaps"], verbs: ["get", "list", "watch"] },
