@@ -183,16 +183,21 @@ function moveCases(scene: Scene): void {
       const late = await lan.open(...services.plain.ips.map((host) => ({ host, count: 5 })));
       await eventually(unanswered, ({ length }) => length >= 10);
       await scene.announceFrom("n3");
-      lan.world.on("n4", "nft", "delete table inet deaf");
       await late.expectAllServed();
       await eventually(unanswered, ({ length }) => length === 0);
+      // Any earlier, and the first pod's repeated SYN-ACK would be an answer after all.
+      lan.world.on("n4", "nft", "delete table inet deaf");
       await scene.announceFrom("n4");
       for (const flows of [scene.flows, late]) await flows.expectAllServed();
     },
   );
 
-  step("FWD-7: the speakers are rolled out, and one is killed", async () => {
+  step("FWD-7, FWD-13: the speakers are rolled out, and one is killed", async () => {
     const { world } = scene.lan;
+    const conntrack = (words: string) =>
+      world.on("n1", "conntrack", ...`-p tcp -s 198.18.0.1 --state TIME_WAIT ${words}`.split(" "));
+    for (const entry of ["--sport 1001", "--sport 1002 --src-nat 192.168.1.10"])
+      conntrack(`-I -t 600 -d ${services.plain.ips[0]} --dport 80 ${entry}`);
     for (const node of nodes) {
       await world.speakers.get(node)!.stop(node === "n4" ? "SIGKILL" : "SIGTERM");
       await scene.flows.expectAllServed();
@@ -200,6 +205,7 @@ function moveCases(scene: Scene): void {
       await scene.settle();
     }
     await scene.flows.expectAllServed();
+    assert.deepEqual(conntrack("-L").match(/sport=100\d/g), ["sport=1002"]);
   });
 
   step("BAL-2, FWD-3: pods are added, and others terminate", async () => {

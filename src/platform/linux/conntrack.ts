@@ -29,11 +29,13 @@ const CTA_PROTOINFO = 4;
 const CTA_TIMEOUT = 7;
 const CTA_ID = 12;
 const IPS_SEEN_REPLY = 2;
+const IPS_SRC_NAT = 0x10;
 const IPS_DST_NAT = 0x20;
 /** The states by their numbers in which the server has answered, and one side at least has not closed. */
 const openStates = { 2: "syn_recv", 3: "established", 4: "fin_wait", 5: "close_wait" };
+const timeWait = 7;
 /** SYN_SENT and TIME_WAIT. CLOSE is left out, as a connection can recover from a reset that its peer has ignored. */
-const deadStates: ReadonlySet<number> = new Set([1, 7]);
+const deadStates: ReadonlySet<number> = new Set([1, timeWait]);
 
 /** By state: the seconds that a packet may give a connection, in ascending order. */
 type Timeouts = ReadonlyMap<number, readonly number[]>;
@@ -69,18 +71,27 @@ export async function readOpenConnections(
   const timeouts = readTimeouts();
   await readEntries((entry) => {
     const possible = timeouts.get(tcpStateOf(entry));
-    const status = entry.get(CTA_STATUS)?.readUInt32BE() ?? 0;
-    if (possible === undefined || (status & IPS_SEEN_REPLY) === 0) return;
+    if (possible === undefined || (statusOf(entry) & IPS_SEEN_REPLY) === 0) return;
     const ends = endsOf(entry);
     if (ends) take({ ...ends, idleMs: idleMsOf(entry.get(CTA_TIMEOUT), possible) });
   });
 }
 
+export interface DeadConnection extends Ends {
+  /** Otherwise it was never answered. */
+  readonly hasEnded: boolean;
+  readonly isMasqueraded: boolean;
+}
+
 /** Removes the chosen ones of the connections that were never answered, or have ended. Rejects with `SystemCallError`. */
-export function forgetDeadConnections(isChosen: (ends: Ends) => boolean): Promise<void> {
+export function forgetDeadConnections(
+  isChosen: (connection: DeadConnection) => boolean,
+): Promise<void> {
   return forget((entry) => {
-    const ends = deadStates.has(tcpStateOf(entry)) && endsOf(entry);
-    return !!ends && isChosen(ends);
+    const state = tcpStateOf(entry);
+    const ends = deadStates.has(state) && endsOf(entry);
+    const isMasqueraded = (statusOf(entry) & IPS_SRC_NAT) !== 0;
+    return !!ends && isChosen({ ...ends, hasEnded: state === timeWait, isMasqueraded });
   });
 }
 
@@ -96,7 +107,7 @@ export function forgetUdpFlows(isChosen: (flow: UdpFlow) => boolean): Promise<vo
   return forget((entry) => {
     // CTA_TUPLE_PROTO has the protocol, the source port and the destination port.
     const isUdp = attributeIn(entry.get(CTA_TUPLE_ORIG), 2, 1)?.at(0) === protocolNumbers.UDP;
-    if (!isUdp || (entry.get(CTA_STATUS)?.readUInt32BE() ?? 0) & IPS_DST_NAT) return false;
+    if (!isUdp || statusOf(entry) & IPS_DST_NAT) return false;
     const [port = 0, shownPort = 0] = [CTA_TUPLE_ORIG, CTA_TUPLE_REPLY].map((tuple) =>
       attributeIn(entry.get(tuple), 2, 3)?.readUInt16BE(),
     );
@@ -127,6 +138,10 @@ async function readEntries(take: (entry: Entry) => void): Promise<void> {
   } finally {
     socket.close();
   }
+}
+
+function statusOf(entry: Entry): number {
+  return entry.get(CTA_STATUS)?.readUInt32BE() ?? 0;
 }
 
 /** CTA_PROTOINFO_TCP, and in it CTA_PROTOINFO_TCP_STATE. 0 for other protocols. */

@@ -8,6 +8,7 @@ export {
 } from "./bfd-socket.ts";
 export { CheckSocket, reserveTcpPort } from "./check-socket.ts";
 export {
+  type DeadConnection,
   forgetDeadConnections,
   forgetUdpFlows,
   isConntrackLoose,

@@ -4,14 +4,14 @@
  * connection for the dead one, and not forward it.
  */
 import { type ForwardingPlan, isLocalClient } from "../../announce/forwarding/index.ts";
-import { forgetDeadConnections } from "../../platform/linux/index.ts";
+import { type DeadConnection, forgetDeadConnections } from "../../platform/linux/index.ts";
 import { type Logger, NamedTimers } from "../../platform/process/index.ts";
 import { formatAddress } from "../../protocols/ip/index.ts";
 import type { SpeakerChange, SpeakerObserver } from "../core/speaker-observer.ts";
 import type { SpeakerView } from "../core/speaker-view.ts";
 
 interface SweeperOptions {
-  readonly cluster: Pick<SpeakerView, "serviceOf" | "announcedServices">;
+  readonly cluster: Pick<SpeakerView, "services" | "serviceOf" | "announcedServices">;
   readonly logger: Logger;
   readonly plan: Pick<ForwardingPlan, "balanced" | "around">;
 }
@@ -30,6 +30,7 @@ export class ConntrackSweeper implements SpeakerObserver {
   }
 
   on(change: SpeakerChange): void {
+    if (change.kind === "ready") void this.#sweepAtStart();
     if (change.kind !== "announced" || change.ips.length > 0) return;
     this.#withdrawn.add(change.service);
     this.#schedule();
@@ -47,27 +48,47 @@ export class ConntrackSweeper implements SpeakerObserver {
   }
 
   async #sweep(): Promise<void> {
-    const { cluster, plan, logger } = this.#options;
-    const addressesOf = (services: readonly string[]): Set<string> =>
-      new Set(
-        services
-          .flatMap((service) => cluster.serviceOf(service)?.ips ?? [])
-          .map((ip) => formatAddress(ip)),
-      );
+    const { cluster, plan } = this.#options;
     // Where new connections still begin on this node, an unanswered one may just be young.
-    const served = addressesOf([...cluster.announcedServices(), ...plan.balanced]);
-    const left = addressesOf([...this.#withdrawn]).difference(served);
-    const own = plan.around.nodes.get(plan.around.self);
+    const served = this.#addressesOf([...cluster.announcedServices(), ...plan.balanced]);
+    const left = this.#addressesOf(this.#withdrawn).difference(served);
     this.#withdrawn.clear();
-    if (left.size > 0) {
-      const msg =
-        "cannot remove dead connections of addresses that left; a few may break if these come back soon";
-      await forgetDeadConnections(
-        ({ source, destination }) =>
-          left.has(formatAddress(destination)) && !isLocalClient(own, source),
-      ).catch((error: unknown) => logger.warn({ op: "sweepConnections", error, msg }));
-    }
+    await this.#forget(left, () => true);
     this.#isBusy = false;
     this.#schedule();
+  }
+
+  /**
+   * Any address may have left while no speaker ran, or may be served here all along. So a masqueraded entry stays: it keeps
+   * other clients from getting a port that the pod still has in TIME_WAIT.
+   */
+  #sweepAtStart(): Promise<void> {
+    const { cluster, plan } = this.#options;
+    return this.#forget(
+      this.#addressesOf(cluster.services()).difference(this.#addressesOf(plan.balanced)),
+      ({ hasEnded, isMasqueraded }) => hasEnded && !isMasqueraded,
+    );
+  }
+
+  #addressesOf(services: Iterable<string>): Set<string> {
+    const ips = [...services].flatMap((key) => this.#options.cluster.serviceOf(key)?.ips ?? []);
+    return new Set(ips.map((ip) => formatAddress(ip)));
+  }
+
+  async #forget(
+    addresses: ReadonlySet<string>,
+    isChosen: (connection: DeadConnection) => boolean,
+  ): Promise<void> {
+    if (addresses.size === 0) return;
+    const { plan, logger } = this.#options;
+    const own = plan.around.nodes.get(plan.around.self);
+    const msg =
+      "cannot remove dead connections of addresses that left; a few may break if these come back soon";
+    await forgetDeadConnections(
+      (connection) =>
+        isChosen(connection) &&
+        addresses.has(formatAddress(connection.destination)) &&
+        !isLocalClient(own, connection.source),
+    ).catch((error: unknown) => logger.warn({ op: "sweepConnections", error, msg }));
   }
 }
