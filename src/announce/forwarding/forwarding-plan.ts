@@ -248,19 +248,22 @@ export class ForwardingPlan {
 
   /**
    * The election waits for the path to a node that has joined. That node may have connections of addresses that now come
-   * here, and without the path their segments would be reset. The connections of a dead node are lost in any case.
+   * here, and without the path their segments would be reset. A node that leaves lingers in the round, so nothing waits
+   * for it. One with MetalLB's speaker never was in the round, and only the hold saves its connections (SETUP-9).
    */
   #setMembers({ alive, speakers, forwarding, absent, abilities }: EventOf<"members">): void {
     const down = new Set(alive.values().filter((node) => abilities?.get(node)?.isKubeProxyDown));
     if (down.symmetricDifference(this.#withoutKubeProxy).size > 0)
       for (const service of this.#balanced) this.#waiting.add(service);
     this.#withoutKubeProxy = down;
-    const hasJoined = !alive.isSubsetOf(this.#members.alive ?? new Set());
+    const before = this.#members.alive ?? new Set<string>();
+    const hasJoined = !alive.isSubsetOf(before);
+    const hasMetallbLeft = !before.difference(alive).isSubsetOf(this.#members.speakers ?? before);
     this.#members = { alive, speakers, absent, balancers: new Balancers(alive, forwarding) };
     this.#due.add("paths");
     if (!this.#isStarted) return;
     const isRestart = this.#tables.values().some(({ isInherited }) => isInherited);
-    const isAwaited = hasJoined && this.#tables.size > 0;
+    const isAwaited = (hasJoined || hasMetallbLeft) && this.#tables.size > 0;
     const awaitMs = maxElectionWaitsMs[isRestart ? "restart" : "join"];
     this.#emit({ kind: "write-now", ...(isAwaited && { awaitMs }) });
   }

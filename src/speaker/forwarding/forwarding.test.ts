@@ -228,6 +228,21 @@ describe("an election after a change of the ring", () => {
     return { isOver: awaited(rig), unlock: lock.resolve };
   }
 
+  it("FWD-11, SETUP-9: waits until the kernel drops unknown segments if a speaker of MetalLB has left", async (context) => {
+    const rig = await new ForwardingRig(context, keeps).start();
+    rig.setMembers(["n1", "n2"], { speakers: new Set(["n1"]) });
+    await rig.clock.pass(1000);
+    const lock = Promise.withResolvers<void>();
+    rig.kernel.lock = lock.promise;
+    rig.setMembers(["n1"]);
+    const isOver = awaited(rig);
+    await rig.clock.pass(50);
+    const wasOver = isOver();
+    lock.resolve();
+    await rig.clock.pass();
+    assert.deepEqual([wasOver, isOver()], [false, true]);
+  });
+
   it("FWD-11: waits until the kernel has the path to a node that has joined", async (context) => {
     const rig = new ForwardingRig(context, keeps);
     const { isOver, unlock } = await joined(rig);
