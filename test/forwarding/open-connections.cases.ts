@@ -196,16 +196,19 @@ function moveCases(scene: Scene): void {
     const { world } = scene.lan;
     const conntrack = (words: string) =>
       world.on("n1", "conntrack", ...`-p tcp -s 198.18.0.1 --state TIME_WAIT ${words}`.split(" "));
-    for (const entry of ["--sport 1001", "--sport 1002 --src-nat 192.168.1.10"])
-      conntrack(`-I -t 600 -d ${services.plain.ips[0]} --dport 80 ${entry}`);
+    for (const [index, address] of [services.plain.ips[0], "192.168.1.99"].entries())
+      conntrack(`-I -t 110 -d ${address} --dport 80 --sport ${1001 + index}`);
     for (const node of nodes) {
       await world.speakers.get(node)!.stop(node === "n4" ? "SIGKILL" : "SIGTERM");
       await scene.flows.expectAllServed();
       await world.startSpeaker(node);
       await scene.settle();
+      if (node === "n1")
+        await eventually(() =>
+          assert.deepEqual(conntrack("-L").match(/sport=100\d/g), ["sport=1002"]),
+        );
     }
     await scene.flows.expectAllServed();
-    assert.deepEqual(conntrack("-L").match(/sport=100\d/g), ["sport=1002"]);
   });
 
   step("BAL-2, FWD-3: pods are added, and others terminate", async () => {

@@ -45,8 +45,6 @@ export class RigNetfilter {
     destination: string;
     secondsLeft: number;
     state?: number;
-    /** The bits of the kernel; default: a reply was seen. */
-    status?: number;
   }[] = [];
   /** The indexes of those that were deleted. */
   readonly deleted: number[] = [];
@@ -118,21 +116,19 @@ export class RigNetfilter {
       this.deleted.push(attributeIn(bodyOf(request), 12)!.readUInt32BE());
       return [];
     }
-    return this.connections.map(
-      ({ source, destination, secondsLeft, state = 3, status = 2 }, index) => {
-        const ends = [source, destination].map((text, at) =>
-          attribute(at + 1, addressBytes(parseAddress(text)!)),
-        );
-        const tcp = nested(4, nested(1, attribute(1, Uint8Array.of(state))));
-        const [bits, timeout] = [numberAttribute(3, status), numberAttribute(7, secondsLeft)];
-        return answer(
-          nested(1, nested(1, ...ends)),
-          bits,
-          tcp,
-          timeout,
-          numberAttribute(12, index),
-        );
-      },
-    );
+    return this.connections.map(({ source, destination, secondsLeft, state = 3 }, index) => {
+      const ends = [source, destination].map((text, at) =>
+        attribute(at + 1, addressBytes(parseAddress(text)!)),
+      );
+      const tcp = nested(4, nested(1, attribute(1, Uint8Array.of(state))));
+      const [seenReply, timeout] = [numberAttribute(3, 2), numberAttribute(7, secondsLeft)];
+      return answer(
+        nested(1, nested(1, ...ends)),
+        seenReply,
+        tcp,
+        timeout,
+        numberAttribute(12, index),
+      );
+    });
   }
 }

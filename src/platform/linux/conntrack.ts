@@ -29,11 +29,11 @@ const CTA_PROTOINFO = 4;
 const CTA_TIMEOUT = 7;
 const CTA_ID = 12;
 const IPS_SEEN_REPLY = 2;
-const IPS_SRC_NAT = 0x10;
 const IPS_DST_NAT = 0x20;
 /** The states by their numbers in which the server has answered, and one side at least has not closed. */
 const openStates = { 2: "syn_recv", 3: "established", 4: "fin_wait", 5: "close_wait" };
 const timeWait = 7;
+const defaultTimeWaitSeconds = 120;
 /** SYN_SENT and TIME_WAIT. CLOSE is left out, as a connection can recover from a reset that its peer has ignored. */
 const deadStates: ReadonlySet<number> = new Set([1, timeWait]);
 
@@ -78,21 +78,30 @@ export async function readOpenConnections(
 }
 
 export interface DeadConnection extends Ends {
-  /** Otherwise it was never answered. */
-  readonly hasEnded: boolean;
-  readonly isMasqueraded: boolean;
+  /** The time since its end, up to a second too long. Undefined: it was never answered. */
+  readonly endedMs: number | undefined;
 }
 
-/** Removes the chosen ones of the connections that were never answered, or have ended. Rejects with `SystemCallError`. */
+/** Reports each connection that was never answered, or has ended. Rejects with `SystemCallError`. */
+export function readDeadConnections(take: (connection: DeadConnection) => void): Promise<void> {
+  return readEntries(forDead(take));
+}
+
+/** Removes the chosen ones of them. Rejects with `SystemCallError`. */
 export function forgetDeadConnections(
   isChosen: (connection: DeadConnection) => boolean,
 ): Promise<void> {
-  return forget((entry) => {
+  return forget(forDead(isChosen));
+}
+
+function forDead<T>(visit: (connection: DeadConnection) => T): (entry: Entry) => T | false {
+  const timeouts = [readSetting("timeout_time_wait") ?? defaultTimeWaitSeconds];
+  return (entry) => {
     const state = tcpStateOf(entry);
     const ends = deadStates.has(state) && endsOf(entry);
-    const isMasqueraded = (statusOf(entry) & IPS_SRC_NAT) !== 0;
-    return !!ends && isChosen({ ...ends, hasEnded: state === timeWait, isMasqueraded });
-  });
+    const endedMs = state === timeWait ? idleMsOf(entry.get(CTA_TIMEOUT), timeouts) : undefined;
+    return !!ends && visit({ ...ends, endedMs });
+  };
 }
 
 interface UdpFlow extends Ends {

@@ -12,6 +12,7 @@ export {
   forgetDeadConnections,
   forgetUdpFlows,
   isConntrackLoose,
+  readDeadConnections,
   readOpenConnections,
 } from "./conntrack.ts";
 export { type Dial, type DialEvents, dialTcp } from "./dial-tcp.ts";

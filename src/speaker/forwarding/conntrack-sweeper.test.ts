@@ -41,16 +41,19 @@ describe("the conntrack entries of an address that has left", () => {
     await rig.assertCloses();
   });
 
-  for (const [name, service, deleted] of [
-    ["are removed at a start if they are a client's, closed and not masqueraded", {}, [0]],
-    ["stay at a start if it is balanced", balanced, []],
+  for (const [name, service, lastClient, deleted] of [
+    ["are removed at a start if they are a client's, and closed", {}, "192.168.1.1", [0]],
+    ["stay at a start if a client has just closed another", {}, "198.51.100.8", []],
+    ["are removed at a start if it is balanced too", balanced, "192.168.1.1", [0]],
   ] as const) {
     it(`FWD-13: ${name}`, async (context) => {
       const rig = new ForwardingRig(context, { keeps: true });
       const others = [entry(7, "192.168.1.1"), entry(7, undefined, "192.168.1.241")];
-      const masqueraded = { ...entry(7), status: 0x12 };
-      rig.kernel.netfilter.connections = [entry(7), entry(1), entry(3), masqueraded, ...others];
-      assert.deepEqual(await deletedAfter(await rig.start(service), 0), deleted);
+      const fresh = { ...entry(7, lastClient), secondsLeft: 119 };
+      rig.kernel.netfilter.connections = [entry(7), entry(1), entry(3), fresh, ...others];
+      await rig.start(service);
+      // The entries are read twice.
+      assert.deepEqual([...(await deletedAfter(rig, 0)), ...(await deletedAfter(rig, 0))], deleted);
     });
   }
 

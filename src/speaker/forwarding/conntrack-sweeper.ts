@@ -4,7 +4,11 @@
  * connection for the dead one, and not forward it.
  */
 import { type ForwardingPlan, isLocalClient } from "../../announce/forwarding/index.ts";
-import { type DeadConnection, forgetDeadConnections } from "../../platform/linux/index.ts";
+import {
+  type DeadConnection,
+  forgetDeadConnections,
+  readDeadConnections,
+} from "../../platform/linux/index.ts";
 import { type Logger, NamedTimers } from "../../platform/process/index.ts";
 import { formatAddress } from "../../protocols/ip/index.ts";
 import type { SpeakerChange, SpeakerObserver } from "../core/speaker-observer.ts";
@@ -18,6 +22,8 @@ interface SweeperOptions {
 
 /** Clients have followed the address by then, and one sweep serves all addresses that left together. */
 const sweepAfterMs = 1000;
+/** An address on which no connection has ended for so long is elsewhere, or has few clients. */
+const quietMs = 3000;
 
 export class ConntrackSweeper implements SpeakerObserver {
   readonly #options: SweeperOptions;
@@ -30,7 +36,7 @@ export class ConntrackSweeper implements SpeakerObserver {
   }
 
   on(change: SpeakerChange): void {
-    if (change.kind === "ready") void this.#sweepAtStart();
+    if (change.kind === "ready") this.#sweepAtStart().catch((error: unknown) => this.#warn(error));
     if (change.kind !== "announced" || change.ips.length > 0) return;
     this.#withdrawn.add(change.service);
     this.#schedule();
@@ -53,20 +59,29 @@ export class ConntrackSweeper implements SpeakerObserver {
     const served = this.#addressesOf([...cluster.announcedServices(), ...plan.balanced]);
     const left = this.#addressesOf(this.#withdrawn).difference(served);
     this.#withdrawn.clear();
-    await this.#forget(left, () => true);
+    if (left.size > 0) {
+      await forgetDeadConnections((connection) => this.#isClientOf(left, connection)).catch(
+        (error: unknown) => this.#warn(error),
+      );
+    }
     this.#isBusy = false;
     this.#schedule();
   }
 
   /**
-   * Any address may have left while no speaker ran, or may be served here all along. So a masqueraded entry stays: it keeps
-   * other clients from getting a port that the pod still has in TIME_WAIT.
+   * Any address may have left while no speaker ran. One that is busy here keeps its entries, as they keep masquerading from
+   * choosing a port that the pod still has in TIME_WAIT.
    */
-  #sweepAtStart(): Promise<void> {
-    const { cluster, plan } = this.#options;
-    return this.#forget(
-      this.#addressesOf(cluster.services()).difference(this.#addressesOf(plan.balanced)),
-      ({ hasEnded, isMasqueraded }) => hasEnded && !isMasqueraded,
+  async #sweepAtStart(): Promise<void> {
+    const quiet = this.#addressesOf(this.#options.cluster.services());
+    if (quiet.size === 0) return;
+    await readDeadConnections((connection) => {
+      const { endedMs = quietMs, destination } = connection;
+      if (endedMs < quietMs && this.#isClientOf(quiet, connection))
+        quiet.delete(formatAddress(destination));
+    });
+    await forgetDeadConnections(
+      (connection) => (connection.endedMs ?? 0) >= quietMs && this.#isClientOf(quiet, connection),
     );
   }
 
@@ -75,20 +90,14 @@ export class ConntrackSweeper implements SpeakerObserver {
     return new Set(ips.map((ip) => formatAddress(ip)));
   }
 
-  async #forget(
-    addresses: ReadonlySet<string>,
-    isChosen: (connection: DeadConnection) => boolean,
-  ): Promise<void> {
-    if (addresses.size === 0) return;
-    const { plan, logger } = this.#options;
-    const own = plan.around.nodes.get(plan.around.self);
+  #isClientOf(addresses: ReadonlySet<string>, { source, destination }: DeadConnection): boolean {
+    const { nodes, self } = this.#options.plan.around;
+    return addresses.has(formatAddress(destination)) && !isLocalClient(nodes.get(self), source);
+  }
+
+  #warn(error: unknown): void {
     const msg =
       "cannot remove dead connections of addresses that left; a few may break if these come back soon";
-    await forgetDeadConnections(
-      (connection) =>
-        isChosen(connection) &&
-        addresses.has(formatAddress(connection.destination)) &&
-        !isLocalClient(own, connection.source),
-    ).catch((error: unknown) => logger.warn({ op: "sweepConnections", error, msg }));
+    this.#options.logger.warn({ op: "sweepConnections", error, msg });
   }
 }
