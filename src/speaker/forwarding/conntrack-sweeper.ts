@@ -80,6 +80,7 @@ export class ConntrackSweeper implements SpeakerObserver {
       if (endedMs < quietMs && this.#isClientOf(quiet, connection))
         quiet.delete(formatAddress(destination));
     });
+    if (quiet.size === 0) return;
     await forgetDeadConnections(
       (connection) => (connection.endedMs ?? 0) >= quietMs && this.#isClientOf(quiet, connection),
     );
