@@ -13,9 +13,6 @@ export interface Action {
   readonly subresource?: "status";
 }
 
-/** The pause before a failed request is repeated. */
-export const retryMs = 500;
-
 const groupOf: Readonly<Record<string, string>> = {
   deployments: "apps",
   daemonsets: "apps",

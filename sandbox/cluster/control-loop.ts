@@ -14,7 +14,7 @@ import type {
 } from "../../src/model/kube/index.ts";
 import { hasStatus, Informer, type KubeClient } from "../../src/platform/kube/index.ts";
 import { type Logger, monotonicMs } from "../../src/platform/process/index.ts";
-import { refOf, retryMs, write, type Action } from "./actions.ts";
+import { refOf, write, type Action } from "./actions.ts";
 import { planEndpoints } from "./endpoints.ts";
 import { NodeMonitor } from "./node-monitor.ts";
 import type { NodeLease, Pod, Workload } from "./objects.ts";
@@ -32,6 +32,7 @@ const watched =
     " ",
   );
 const settleMs = 15;
+const tickMs = 250;
 
 export class ControlLoop {
   readonly #options: ControlLoopOptions;
@@ -39,6 +40,7 @@ export class ControlLoop {
   readonly #monitor: NodeMonitor;
   #isWanted = false;
   #isRunning = false;
+  #hasFailed = false;
 
   constructor(options: ControlLoopOptions) {
     this.#options = options;
@@ -52,7 +54,16 @@ export class ControlLoop {
   /** It runs as long as the process. */
   start(): void {
     for (const informer of this.#informers) informer.start();
-    setInterval(() => void this.#watchNodes(), 250);
+    void this.#tick();
+  }
+
+  /** Each tick waits for the last one. Otherwise requests would pile up at a slow server, and slow it further. */
+  async #tick(): Promise<void> {
+    await this.#watchNodes().catch((error: unknown) => this.#report("node monitor", error));
+    // No change may follow that would start the next pass.
+    if (this.#hasFailed) this.#want();
+    this.#hasFailed = false;
+    setTimeout(() => void this.#tick(), tickMs);
   }
 
   #want(): void {
@@ -93,16 +104,11 @@ export class ControlLoop {
   }
 
   async #watchNodes(): Promise<void> {
-    try {
-      const [leases, nodes, pods] = await Promise.all([
-        this.#list<NodeLease>("leases"),
-        this.#list<Node>("nodes"),
-        this.#list<Pod>("pods"),
-      ]);
-      await this.#apply(this.#monitor.plan({ leases, nodes, pods }, monotonicMs()));
-    } catch (error) {
-      this.#report("node monitor", error);
-    }
+    const leases = await this.#list<NodeLease>("leases");
+    const nowMs = monotonicMs();
+    if (!this.#monitor.findsSilence(leases, nowMs)) return;
+    const [nodes, pods] = await Promise.all([this.#list<Node>("nodes"), this.#list<Pod>("pods")]);
+    await this.#apply(this.#monitor.plan({ leases, nodes, pods }, nowMs));
   }
 
   async #list<T>(plural: string): Promise<T[]> {
@@ -125,7 +131,6 @@ export class ControlLoop {
 
   #report(op: string, error: unknown): void {
     this.#options.logger.error({ op, error: String(error) });
-    // No change may follow that would start the next pass.
-    setTimeout(() => this.#want(), retryMs);
+    this.#hasFailed = true;
   }
 }

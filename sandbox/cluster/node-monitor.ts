@@ -17,13 +17,19 @@ export class NodeMonitor {
     this.#graceMs = graceMs;
   }
 
-  plan(view: { nodes: Node[]; pods: Pod[]; leases: NodeLease[] }, nowMs: number): Action[] {
-    for (const { metadata } of view.leases) {
+  /** Records the heartbeats. While it returns false, `plan` has nothing to do. */
+  findsSilence(leases: readonly NodeLease[], nowMs: number): boolean {
+    for (const { metadata } of leases) {
       const version = metadata.resourceVersion ?? "";
       if (this.#lastBeat.get(metadata.name)?.version !== version) {
         this.#lastBeat.set(metadata.name, { version, atMs: nowMs });
       }
     }
+    return [...this.#lastBeat.keys()].some((name) => this.#isSilent(name, nowMs));
+  }
+
+  plan(view: { nodes: Node[]; pods: Pod[]; leases: NodeLease[] }, nowMs: number): Action[] {
+    if (!this.findsSilence(view.leases, nowMs)) return [];
     return view.nodes
       .filter(({ metadata }) => this.#isSilent(metadata.name, nowMs))
       .flatMap((node) => [

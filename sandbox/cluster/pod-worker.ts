@@ -13,7 +13,7 @@ import {
   type EventRecorder,
   type KubeClient,
 } from "../../src/platform/kube/index.ts";
-import { refOf, retryMs } from "./actions.ts";
+import { refOf } from "./actions.ts";
 import { containerCommand } from "./container-command.ts";
 import {
   ContainerConfigError,
@@ -53,6 +53,7 @@ export interface NodeContext extends KubeletOptions {
 }
 
 const tokenSeconds = 365 * 24 * 3600;
+const retryMs = 500;
 
 /** A pod may never change again, so a lost request is repeated. 404 and 409 mean that the pod is gone. */
 async function untilAnswered(what: string, request: () => Promise<unknown>): Promise<void> {
