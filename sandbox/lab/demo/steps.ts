@@ -69,7 +69,7 @@ async function turnStrictArpOn({ narrator, lab }: DemoContext): Promise<void> {
   const pods = "kubectl get pods -n kube-system | grep kube-proxy | awk '{print $1}'";
   const before = await lab.run("lan", ["bash", "-c", pods]);
   await narrator.type(`${pods} | \\\nxargs -n1 kubectl delete pod -n kube-system`);
-  await narrator.type("kubectl rollout status daemonset kube-proxy -n kube-system --timeout=20s");
+  await narrator.type("kubectl rollout status daemonset kube-proxy -n kube-system --timeout=5m");
   const after = await narrator.type("kubectl get pods -n kube-system -o wide");
   const old = before.trim().split("\n");
   narrator.check(
@@ -118,9 +118,9 @@ async function installMetallb({ narrator }: DemoContext): Promise<void> {
       '--from-literal=secretkey="$(openssl rand -base64 128)"',
   );
   await narrator.type(poolConfig);
-  await narrator.type("kubectl rollout status daemonset speaker -n metallb-system --timeout=20s");
+  await narrator.type("kubectl rollout status daemonset speaker -n metallb-system --timeout=5m");
   await narrator.type(
-    "kubectl rollout status deployment controller -n metallb-system --timeout=20s",
+    "kubectl rollout status deployment controller -n metallb-system --timeout=5m",
   );
   const after = await narrator.type(pods);
   narrator.check(count(" 1/1 ")(after.stdout) === 4, "controller and three speakers run");

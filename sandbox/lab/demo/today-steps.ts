@@ -43,7 +43,7 @@ export async function upgrade({ narrator, lab }: DemoContext): Promise<void> {
   await narrator.succeed("metallb prepare kube-proxy --apply");
   for (const workload of ["daemonset/speaker", "deployment/controller"]) {
     await narrator.succeed(
-      `kubectl rollout status ${workload} -n metallb-system --timeout=120s | tail -n 1`,
+      `kubectl rollout status ${workload} -n metallb-system --timeout=5m | tail -n 1`,
     );
   }
   await narrator.expect(
@@ -65,7 +65,7 @@ export async function balance({ narrator, lab }: DemoContext): Promise<void> {
   const api = shopService("api", "metallb.io/loadBalancerIPs: 192.168.1.249");
   await narrator.succeed(applying(`${web}\n---\n${api}`));
   const { length } = lab.topology.nodes;
-  await narrator.succeed("kubectl rollout status daemonset/web -n shop --timeout=60s | tail -n 1");
+  await narrator.succeed("kubectl rollout status daemonset/web -n shop --timeout=5m | tail -n 1");
   const requests = `curl -s --fail-early --max-time 1 "http://${balancedAddress}/?[1-60]" | sort | uniq -c`;
   await narrator.expect(
     "kubectl get services -n shop",
