@@ -101,6 +101,10 @@ export class FamilyPlan {
     return this.#isInherited;
   }
 
+  get hasAddresses(): boolean {
+    return this.#addresses.size > 0;
+  }
+
   get subnet(): Prefix | undefined {
     return this.#subnet;
   }

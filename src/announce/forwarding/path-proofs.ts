@@ -16,6 +16,10 @@ interface Path {
 export class PathProofs {
   readonly #failureMs: number;
   readonly #paths = new Map<string, Path>();
+  /** Since when no probe could be sent, and the last error. */
+  #unsent:
+    | { readonly sinceMs: number; readonly error: string; readonly isLasting: boolean }
+    | undefined;
 
   /** A path fails when its probes have had no answer for `failureMs`. */
   constructor(failureMs: number) {
@@ -34,17 +38,45 @@ export class PathProofs {
     }
   }
 
-  /** The nodes to probe now. */
+  /** The nodes to probe now. The caller then says whether the probes were sent. */
   takeDue(nowMs: number): string[] {
     const due = [...this.#paths].filter(([, { dueMs }]) => dueMs <= nowMs);
     for (const [, path] of due) {
       const silentMs = nowMs - (path.silentSinceMs ??= nowMs);
       if (silentMs >= this.#failureMs) path.state = "failed";
-      const waitMs = Math.min(Math.max(silentMs / 2, minRetryMs), maxRetryMs);
       const untilFailureMs = path.state === "failed" ? Infinity : this.#failureMs - silentMs;
-      path.dueMs = nowMs + Math.min(waitMs, untilFailureMs);
+      path.dueMs = nowMs + Math.min(retryMs(silentMs), untilFailureMs);
     }
     return due.map(([node]) => node);
+  }
+
+  sent(): void {
+    this.#unsent = undefined;
+  }
+
+  /** This node could not send. That says nothing about the paths. */
+  notSent(error: string, nowMs: number): void {
+    const sinceMs = this.#unsent?.sinceMs ?? nowMs;
+    this.#unsent = { sinceMs, error, isLasting: nowMs - sinceMs >= this.#failureMs };
+    this.#forgetSilence(nowMs + retryMs(nowMs - sinceMs));
+  }
+
+  /** There is no address to probe. Proofs stay, so that the next Service need not wait for them. */
+  pause(): void {
+    this.#unsent = undefined;
+    this.#forgetSilence(Infinity);
+  }
+
+  /** Returns whether a path was paused. */
+  resume(): boolean {
+    const paused = [...this.#paths.values()].filter(({ dueMs }) => dueMs === Infinity);
+    for (const path of paused) path.dueMs = 0;
+    return paused.length > 0;
+  }
+
+  /** Why no probe has left this node for as long as a path takes to fail. */
+  get sendError(): string | undefined {
+    return this.#unsent?.isLasting ? this.#unsent.error : undefined;
   }
 
   answered(node: string, nowMs: number): void {
@@ -66,4 +98,16 @@ export class PathProofs {
   nodesThatAre(state: Path["state"]): string[] {
     return [...this.#paths].flatMap(([node, path]) => (path.state === state ? node : [])).sort();
   }
+
+  /** A failure that no probe can confirm or end is no longer known. */
+  #forgetSilence(dueMs: number): void {
+    for (const [node, { state }] of this.#paths) {
+      const known = state === "failed" ? "unknown" : state;
+      this.#paths.set(node, { state: known, silentSinceMs: undefined, dueMs });
+    }
+  }
+}
+
+function retryMs(waitedMs: number): number {
+  return Math.min(Math.max(waitedMs / 2, minRetryMs), maxRetryMs);
 }

@@ -171,8 +171,14 @@ export class ConnectionForwarder {
     this.#writes++;
     void Promise.all(this.#step({ kind: "commit" })).then(() => {
       this.#writes--;
-      if (!this.#isClosed) this.#options.onWritten(this.plan.report(hasAllPorts));
+      if (!this.#isClosed) this.#written(hasAllPorts);
       for (const resolve of waiting) resolve();
     });
+  }
+
+  #written(hadAllPorts: boolean): void {
+    for (const [family, { hasAddresses }] of this.plan.tables)
+      if (hasAddresses) this.#provers.get(family)?.resume();
+    this.#options.onWritten(this.plan.report(hadAllPorts));
   }
 }

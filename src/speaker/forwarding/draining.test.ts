@@ -396,13 +396,13 @@ describe("the probes of paths", () => {
   });
 
   for (const cause of ["no port", "no socket"]) {
-    it(`FWD-6: fail after 10 s with ${cause}`, async (context) => {
+    it(`FWD-6: do not fail with ${cause}`, async (context) => {
       const { rig, proofs, state } = proving(context);
       if (cause === "no port") state.hasTarget = false;
       else rig.kernel.errors.packet = "EPERM";
       await rig.clock.pass(10_010);
-      assert.deepEqual([proofs.nodesThatAre("failed"), state.changes], [["n2"], 2]);
-      assert.deepEqual(rig.kernel.sent, []);
+      assert.deepEqual([proofs.nodesThatAre("unknown"), rig.kernel.sent], [["n2"], []]);
+      assert.equal(rig.clock.pending, cause === "no port" ? 0 : 1);
     });
   }
 

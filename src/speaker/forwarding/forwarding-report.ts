@@ -142,11 +142,11 @@ export class ForwardingReport {
     this.#reporter.set(key, message === undefined ? [] : [{ ...about, type: "Warning", message }]);
   }
 
-  /** Why this node does not forward the family, or not to all neighbours. */
+  /** Why this node does not forward the family, or not to all neighbours. Without an address nothing is lost. */
   #ownProblem(family: Family): ForwardingProblem | undefined {
     const { forwarder, nodeName } = this.#options;
     const table = forwarder.tables.get(family);
-    if (table === undefined) return undefined;
+    if (!table?.hasAddresses) return undefined;
     const obstacle = forwarder.obstacles.get(family);
     // Without gossip a node that does not answer may have no speaker.
     const failed = forwarder.around.balancers ? table.proofs.nodesThatAre("failed") : [];
@@ -155,7 +155,7 @@ export class ForwardingReport {
     const own = isInTheWay ? obstacle : table.failure;
     if (own !== undefined) return { problem: `on ${nodeName} ${own.problem}`, fix: own.fix };
     if (failed.length > 0) return lostProbes(nodeName, failed);
-    return this.#networkProblem(family);
+    return unsentProbes(nodeName, table.proofs) ?? this.#networkProblem(family);
   }
 
   #networkProblem(family: Family): ForwardingProblem | undefined {
@@ -169,7 +169,8 @@ export class ForwardingReport {
 
   #whyOff(family: Family): ForwardingProblem | undefined {
     const { tables, around } = this.#options.forwarder;
-    const subnet = tables.get(family)?.subnet;
+    const table = tables.get(family);
+    const subnet = table?.hasAddresses ? table.subnet : undefined;
     return around.balancers === undefined
       ? withoutGossip
       : subnet && around.balancers.whyOff(subnetTag(subnet));
@@ -184,6 +185,15 @@ function lostProbes(self: string, nodes: readonly string[]): ForwardingProblem {
   return {
     problem: `packets that ${self} forwards to ${andMore(nodes, 3)} do not come back`,
     fix: "let the nodes send from any address (source guard of the switch, spoofing protection of the hypervisor), and use kube-proxy: a proxy in eBPF takes packets before netfilter",
+  };
+}
+
+function unsentProbes(self: string, proofs: FamilyPlan["proofs"]): ForwardingProblem | undefined {
+  const unproved = proofs.nodesThatAre("unknown");
+  if (proofs.sendError === undefined || unproved.length === 0) return undefined;
+  return {
+    problem: `${self} cannot send the probes that prove its paths to ${andMore(unproved, 3)} (${proofs.sendError})`,
+    fix: "give the speaker the capability NET_RAW, and check that the node's interface lo is up",
   };
 }
 

@@ -457,6 +457,50 @@ describe("why connections are not kept", () => {
     assert.deepEqual([rig.gossip.at(-1), rig.series()], ["LAN-,+", ["forwarding_problems 1"]]);
   });
 
+  it("FWD-6: nothing is sent and no path fails while a family has no address", async (context) => {
+    const rig = await new ForwardingRig(context, keeps).start();
+    rig.setService("shop/web", undefined);
+    rig.answering = [];
+    await rig.clock.pass(200_000);
+    assert.deepEqual(rig.forwarding.subnets, [{ ...lan, proved: ["n2", "n3"] }]);
+    assert.deepEqual([rig.takeEvents(), rig.gossip.at(-1)], [[], "LAN,+"]);
+  });
+
+  it("FWD-6: a failure ends with the last address, and the next one proves the path at once", async (context) => {
+    const rig = new ForwardingRig(context, keeps);
+    rig.answering = ["n2"];
+    await rig.start();
+    await rig.clock.pass(10_010);
+    rig.setService("shop/web", undefined);
+    await rig.clock.pass();
+    assert.deepEqual(rig.forwarding.subnets, [{ ...lan, proved: ["n2"] }]);
+    await rig.clock.pass(75_000);
+    assert.equal(rig.gossip.at(-1), "LAN?,+");
+    rig.answering = ["n2", "n3"];
+    rig.setService("shop/web", [web]);
+    await rig.clock.pass();
+    assert.deepEqual(rig.forwarding.subnets, [{ ...lan, proved: ["n2", "n3"] }]);
+    assert.equal(rig.gossip.at(-1), "LAN,+");
+  });
+
+  it("FWD-6: probes that cannot be sent are this node's problem, and end no proof", async (context) => {
+    const rig = new ForwardingRig(context, keeps);
+    rig.answering = ["n2"];
+    await rig.start();
+    const { onSent } = rig.kernel;
+    rig.kernel.onSent = () => assert.fail("sendto: ENOBUFS");
+    await rig.clock.pass(100_000);
+    const [{ proved, problem } = assert.fail()] = rig.forwarding.subnets;
+    assert.deepEqual(
+      [proved, problem?.problem],
+      [["n2"], "n1 cannot send the probes that prove its paths to n3 (sendto: ENOBUFS)"],
+    );
+    rig.kernel.onSent = onSent;
+    rig.answering = ["n2", "n3"];
+    await rig.clock.pass(10_010);
+    assert.deepEqual(rig.forwarding.subnets, [{ ...lan, proved: ["n2", "n3"] }]);
+  });
+
   it("EVAC-9: a trial names the cause of a failed path, until the path works", async (context) => {
     const rig = new ForwardingRig(context, keeps);
     rig.answering = [];
@@ -521,6 +565,9 @@ describe("why connections are not kept", () => {
         fix: "give the kubelet's --node-ip an IPv6 address in a subnet with other nodes, or switch off what needs it",
       },
     });
+    rig.setService("shop/web", [web]);
+    await rig.clock.pass();
+    assert.deepEqual(rig.forwarding.subnets[1], { family: 6, proved: [] });
   });
 
   it("EVAC-6: an evacuation alone reports a firewall, and no missing subnet", async (context) => {

@@ -19,9 +19,9 @@ export interface ProverOptions {
   readonly family: Family;
   readonly nodeName: string;
   readonly proofs: PathProofs;
-  /** Undefined: no probe can be sent now. */
+  /** Undefined: the family has no address. */
   readonly target: () => AddressAndPort | undefined;
-  /** A path was proved, or has failed. */
+  /** A path was proved or has failed, or probes cannot be sent. */
   readonly onChange: () => void;
 }
 
@@ -48,6 +48,11 @@ export class PathProver {
     this.#timers.set("probe", 0);
   }
 
+  /** To be called when the kernel has rules for an address of the family. */
+  resume(): void {
+    if (this.#proofs.resume()) this.#timers.set("probe", 0);
+  }
+
   close(): void {
     this.#timers.cancelAll();
     this.#closeSocket();
@@ -55,13 +60,19 @@ export class PathProver {
 
   #probe(): void {
     const due = this.#proofs.takeDue(monotonicMs());
-    const target = due.length > 0 ? this.#options.target() : undefined;
-    try {
-      if (target !== undefined) for (const node of due) this.#send(node, target);
-    } catch {
-      // The path fails, and the trial of forwarding then names the error.
-    }
+    if (due.length > 0) this.#sendAll(due);
     this.#report();
+  }
+
+  #sendAll(nodes: readonly string[]): void {
+    const target = this.#options.target();
+    if (target === undefined) return this.#proofs.pause();
+    try {
+      for (const node of nodes) this.#send(node, target);
+      this.#proofs.sent();
+    } catch (error) {
+      this.#proofs.notSent((error as Error).message, monotonicMs());
+    }
   }
 
   #send(node: string, { ip, port }: AddressAndPort): void {
@@ -89,8 +100,9 @@ export class PathProver {
     if (Number.isFinite(waitMs)) this.#timers.set("probe", Math.max(0, Math.ceil(waitMs)) + 1);
     if (!this.#proofs.isWaiting) this.#closeSocket();
     const states = (["proved", "failed"] as const).map((state) => this.#proofs.nodesThatAre(state));
-    if (states.join(" ") === this.#reported) return;
-    this.#reported = states.join(" ");
+    const news = [...states, this.#proofs.sendError].join(" ");
+    if (news === this.#reported) return;
+    this.#reported = news;
     this.#options.onChange();
   }
 
