@@ -238,6 +238,7 @@ export class FeatureRig {
     this.tell({
       kind: "members",
       alive: new Set(names),
+      podRules: new Map(),
       speakers: new Set(names),
       metallbSpeakers: new Set(),
       absent: new Set(),

@@ -26,7 +26,12 @@ export const speakerPod = {
 
 export function ringOf(...names: string[]): RingMembers {
   const [alive, none] = [new Set(names), new Set<string>()];
-  const published = { abilities: new Map(), forwarding: new Map(), macs: new Map() };
+  const published = {
+    abilities: new Map(),
+    forwarding: new Map(),
+    podRules: new Map(),
+    macs: new Map(),
+  };
   const kinds = { speakers: alive, metallbSpeakers: none, absent: none };
   return { kind: "members", alive, ...kinds, ...published, isOnlyOfAbsence: false };
 }

@@ -7,7 +7,7 @@ import type { AnnounceableService } from "./known-service.ts";
 import { type ProtocolInput, startProtocol } from "./start-protocol.ts";
 
 export interface BgpNodesInput
-  extends Omit<BgpOptions, "nodeName">, Pick<ProtocolInput, "services"> {
+  extends Omit<BgpOptions, "nodeName">, Pick<ProtocolInput, "services" | "ring"> {
   readonly config: Config;
   readonly nodes: ReadonlyMap<string, Node>;
 }
@@ -41,15 +41,21 @@ export class BgpNodes {
     return { routes, heldBack, refusal: refusalIn(decision, service, heldBack) };
   }
 
+  /** Whether routers are to prefer other nodes, because the pods of this one terminate (FWD-14). */
+  isLeftBy(nodeName: string, service: AnnounceableService): boolean {
+    return this.#protocolOf(nodeName).isLeftBy(service);
+  }
+
   #protocolOf(nodeName: string): BgpProtocol {
     const known = this.#protocols.get(nodeName);
     if (known !== undefined) return known;
-    const { config, nodes, services, ...options } = this.#input;
+    const { config, nodes, services, ring = [], ...options } = this.#input;
     // BGP-25: other nodes do not matter to it, and all of them would take quadratic time.
     const node = nodes.get(nodeName);
     const input = {
       config,
       services,
+      ring,
       nodes: node === undefined ? [] : [[nodeName, node] as const],
     };
     const protocol = startProtocol(new BgpProtocol({ ...options, nodeName }), input);

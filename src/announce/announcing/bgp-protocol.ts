@@ -17,8 +17,9 @@ import {
   lastResort,
   legacyBgpAdvertisementsFor,
 } from "../routes/index.ts";
-import { isEvacuated, unfitness } from "../election/index.ts";
-import type { Family } from "../../protocols/ip/index.ts";
+import { Balancers } from "../balancing/index.ts";
+import { hasTerminatingPod, isEvacuated, PodRules, unfitness } from "../election/index.ts";
+import type { Family, Prefix } from "../../protocols/ip/index.ts";
 import type { Node } from "../../model/kube/index.ts";
 import type { AnnouncementDecision, Protocol, Review } from "./protocol.ts";
 import type { AnnounceableService, KnownService } from "./known-service.ts";
@@ -61,6 +62,9 @@ export class BgpProtocol implements Protocol<BgpRoutes, BgpCommand> {
   readonly #limits = new PrefixLimits();
   #isCompared = false;
   #wanted = new WeakMap<KnownService, Comparison>();
+  #podRules = new PodRules();
+  /** The Services whose routes depend on the members of the ring. */
+  readonly #dependOnRing = new Set<string>();
 
   constructor(options: BgpOptions) {
     this.#options = options;
@@ -73,6 +77,12 @@ export class BgpProtocol implements Protocol<BgpRoutes, BgpCommand> {
       this.#forget();
       this.#follow(config);
       this.#standbyPrepends = config?.standbyPrepends;
+    }
+    if (event.kind === "members") {
+      this.#podRules = podRulesOf(event);
+      if (this.#dependOnRing.size === 0) return undefined;
+      this.#forget();
+      return { services: [...this.#dependOnRing], cause: "ring" };
     }
     if (event.kind !== "node" || event.name !== this.#options.nodeName) return undefined;
     const before = this.#nodeFacts();
@@ -159,9 +169,12 @@ export class BgpProtocol implements Protocol<BgpRoutes, BgpCommand> {
   }
 
   decide(service: AnnounceableService): BgpDecision {
+    const { key, service: known, endpoints } = service;
+    if (service.isForEgressOnly || hasTerminatingPod(known.view, endpoints))
+      this.#dependOnRing.add(key);
+    else this.#dependOnRing.delete(key);
     const wanted = this.#routesTo(service);
     if ("reason" in wanted) return { kind: "withdraw", ...wanted };
-    const { key, service: known } = service;
     const routes = new Map<string, readonly BgpPath[]>();
     const commands: SpeakerCommand[] = [];
     for (const [peer, paths] of wanted) {
@@ -179,6 +192,21 @@ export class BgpProtocol implements Protocol<BgpRoutes, BgpCommand> {
       : { kind: "announce", payload: routes, commands };
   }
 
+  release(key: string): readonly BgpCommand[] {
+    this.#dependOnRing.delete(key);
+    return [];
+  }
+
+  /**
+   * Whether routers are to prefer other nodes, because the pods of this one terminate (FWD-14). It keeps its routes, as only
+   * the routers know whether they have another. A balanced Service needs no move.
+   */
+  isLeftBy({ service, endpoints, needsNoPod, generation }: AnnounceableService): boolean {
+    if (needsNoPod || generation === "legacy") return false;
+    const staying = this.#podRules.stayingNodes(service.view, endpoints);
+    return staying?.includes(this.#options.nodeName) === false;
+  }
+
   statusOf(routes: BgpRoutes): ServiceAnnouncement {
     return { peers: [...routes.keys()] };
   }
@@ -186,8 +214,15 @@ export class BgpProtocol implements Protocol<BgpRoutes, BgpCommand> {
   /** Returns the routes by the name of the peer, or the reason why this node announces nothing. */
   #routesTo(service: AnnounceableService): BgpRoutes | Withdrawal {
     const { generation, service: known, pool, endpoints, ips } = service;
+    const isForEgressOnly = this.#podRules.announcesUnready ? service.isForEgressOnly : undefined;
     const { nodeName, ignoresExcludeLabel } = this.#options;
-    const candidacy = { service: known.view, pool, endpoints, ignoresExcludeLabel };
+    const candidacy = {
+      service: known.view,
+      pool,
+      endpoints,
+      isForEgressOnly,
+      ignoresExcludeLabel,
+    };
     const isLegacy = generation === "legacy";
     const found = isLegacy
       ? legacyBgpAdvertisementsFor(candidacy, nodeName, this.#node)
@@ -206,13 +241,17 @@ export class BgpProtocol implements Protocol<BgpRoutes, BgpCommand> {
     const localEndpoints = isWeighted
       ? endpoints.filter((endpoint) => endpoint.nodeName === nodeName)
       : undefined;
+    const isLeft = this.isLeftBy(service);
     return this.#routesByPeer(
       found,
       (forPeer, { families, isLast, isInternal, standbyPrepends }) => {
         const carried = spoken.filter(({ family }) => families.includes(family));
         const context = { isInternal, standbyPrepends, localEndpoints };
         const paths = bgpPaths(carried, forPeer, generation, context);
-        return isLast ? paths.map(lastResort) : paths;
+        if (isLast) return paths.map(lastResort);
+        return isLeft
+          ? paths.map((path) => (isHost(path.prefix) ? lastResort(path) : path))
+          : paths;
       },
     );
   }
@@ -250,6 +289,24 @@ export class BgpProtocol implements Protocol<BgpRoutes, BgpCommand> {
     };
     return { ...facts, peer: peer.name, kind: JSON.stringify(facts) };
   }
+}
+
+type Members = Extract<SpeakerEvent, { kind: "members" }>;
+
+/** A plan gives the same event to the protocol of each node, which would take quadratic time. */
+const knownRules = new WeakMap<Members, PodRules>();
+
+function podRulesOf(members: Members): PodRules {
+  const rules =
+    knownRules.get(members) ??
+    new PodRules(members, new Balancers(members.alive, members.forwarding));
+  knownRules.set(members, rules);
+  return rules;
+}
+
+/** A shorter prefix carries the traffic of other Services too. */
+function isHost({ family, bits }: Prefix): boolean {
+  return bits === (family === 4 ? 32 : 128);
 }
 
 /** What the routes for a peer depend on, apart from the Service. */

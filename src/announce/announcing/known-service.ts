@@ -6,6 +6,7 @@ import {
   type BalanceSetting,
   balanceSettingOf,
   type Config,
+  egressRequest,
   isBalanced,
   type Generation,
   type Pool,
@@ -75,6 +76,8 @@ export interface AnnounceableService {
   readonly endpoints: readonly ServiceEndpoint[];
   /** It is balanced, and so are all Services that share its address. So its owner may be a node without a pod. */
   readonly needsNoPod?: true;
+  /** It has egress and pods, and none of these can serve. They may need the address to become ready (EGR-4). */
+  readonly isForEgressOnly?: true;
 }
 
 /** Why a Service has nothing to announce, as `reason` in the log. */
@@ -128,7 +131,17 @@ export function announceable({
   if (pool === undefined) return "ipNotAllowed";
   if (pool.dhcp === true && service.lease === undefined) return "noLease";
   const found = { key, service, ips, pool, generation, endpoints: endpoints ?? noEndpoints };
-  return withBalancing(found, sharers);
+  return withBalancing(withEgress(found), sharers);
+}
+
+function withEgress(found: AnnounceableService): AnnounceableService {
+  const { pool, service, endpoints } = found;
+  const isForEgressOnly =
+    pool.allowsEgress &&
+    endpoints.every(({ canServe }) => !canServe) &&
+    endpoints.some(({ nodeName }) => nodeName !== undefined) &&
+    egressRequest(service.view.annotations).limits !== undefined;
+  return isForEgressOnly ? { ...found, isForEgressOnly } : found;
 }
 
 function withBalancing(

@@ -102,9 +102,18 @@ const noOwner: Elected = {
 };
 
 export function subjectOf(
-  { service, ips: [ip], pool, endpoints, needsNoPod }: AnnounceableService,
-  electorate: Electorate,
+  { service, ips: [ip], pool, endpoints, needsNoPod, isForEgressOnly }: AnnounceableService,
+  { balancers, podRules }: Electorate,
 ): ElectionSubject | undefined {
-  const balancers = needsNoPod ? electorate.balancers : undefined;
-  return ip && { service: service.view, ip, pool, endpoints, balancers };
+  if (ip === undefined) return undefined;
+  return {
+    service: service.view,
+    ip,
+    pool,
+    endpoints,
+    isForEgressOnly: podRules.announcesUnready ? isForEgressOnly : undefined,
+    balancers: needsNoPod ? balancers : undefined,
+    // Balancing takes new connections past terminating pods without a move (BAL-2).
+    staying: needsNoPod ? undefined : podRules.stayingNodes(service.view, endpoints),
+  };
 }

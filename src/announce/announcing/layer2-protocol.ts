@@ -10,6 +10,7 @@ import {
   LegacyElection,
   ModernElection,
   objectionToNode,
+  PodRules,
   standingWords,
 } from "../election/index.ts";
 import {
@@ -118,6 +119,7 @@ export class Layer2Protocol implements Protocol<Layer2Payload, Layer2Command> {
   #takeMembers(members: Members): PassCause {
     const { alive, metallbSpeakers = noNames, abilities = new Map(), absent = noNames } = members;
     this.#electorate.balancers = new Balancers(alive, members.forwarding, absent);
+    this.#electorate.podRules = new PodRules(members, this.#electorate.balancers);
     const { isOnlyOfLinks } = this.#electorate.setMembers(alive, abilities, metallbSpeakers);
     const isOfClaims = this.#agreed.setMembers(alive, metallbSpeakers);
     this.#agreed.touch();

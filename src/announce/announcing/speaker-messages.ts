@@ -28,6 +28,8 @@ export type SpeakerEvent =
       readonly abilities?: ReadonlyMap<string, AnsweringAbility>;
       /** What each speaker that knows balancing reports of its paths (`forwardingField`). Default: none does. */
       readonly forwarding?: ReadonlyMap<string, string>;
+      /** Which rules about pods each speaker follows (`podRulesField`). Default: none follows any. */
+      readonly podRules?: ReadonlyMap<string, string>;
       /** The members of `alive` whose rules of forwarding count without their speaker. Default: none. */
       readonly absent?: ReadonlySet<string>;
       /** Nothing but `absent` has changed. */

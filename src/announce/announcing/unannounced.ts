@@ -49,12 +49,16 @@ export function whyUnannounced(
 }
 
 /** Causes that do not depend on any node. */
-function withoutNodes({ pool, endpoints }: AnnounceableService): Unannounced | undefined {
+function withoutNodes({
+  pool,
+  endpoints,
+  isForEgressOnly,
+}: AnnounceableService): Unannounced | undefined {
   if (pool.l2Advertisements.length + pool.bgpAdvertisements.length === 0) {
     const message = `no L2Advertisement or BGPAdvertisement selects pool ${quoted(pool.name)}; create one, or add the pool to the ipAddressPools of one`;
     return { reason: "no_advertisement", message, causes: [] };
   }
-  if (endpoints.some(({ canServe }) => canServe)) return undefined;
+  if (isForEgressOnly || endpoints.some(({ canServe }) => canServe)) return undefined;
   const message =
     endpoints.length === 0
       ? "the Service has no endpoints; start its pods, or correct its selector"

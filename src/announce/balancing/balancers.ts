@@ -141,6 +141,12 @@ export class Balancers {
     return [...first].filter((node) => others.every((nodes) => nodes.has(node)));
   }
 
+  /** Whether each of the nodes can hand packets of all these families to each other one. */
+  forwardAmong(nodes: readonly string[], families: readonly Family[]): boolean {
+    const common = [...this.#ready].filter(([, ready]) => nodes.every((node) => ready.has(node)));
+    return families.every((family) => common.some(([subnet]) => subnet.startsWith(String(family))));
+  }
+
   /**
    * The nodes that come before this one for balanced addresses, because it has no speaker (BAL-7). They balance in the same
    * subnets, so a move to them breaks no connection.

@@ -6,17 +6,18 @@ import type { AnsweringAbility } from "../../protocols/layer2/index.ts";
 import type { Balancers } from "../balancing/index.ts";
 import { notReadyBy } from "./advertised-readiness.ts";
 import { isSharedButSelected, selectsNode } from "./layer2-advertisements.ts";
-import { type ServiceEndpoint, servingNodes } from "./service-endpoints.ts";
+import { podNodes, type ServicePods, terminatingReason } from "./pod-nodes.ts";
 
 /** The input of an election. If it has the same objects again, nothing has changed. */
-export interface ElectionSubject {
+export interface ElectionSubject extends ServicePods {
   readonly service: ServiceView;
   /** The first ingress address, which decides for all of them (L2-41). */
   readonly ip: IpAddress;
   readonly pool: Pool;
-  readonly endpoints: readonly ServiceEndpoint[];
   /** Present if the Service is balanced, and so are all that share its address. */
   readonly balancers?: Balancers | undefined;
+  /** The nodes with a ready pod, if they come before those whose pods terminate (FWD-14). */
+  readonly staying?: readonly string[] | undefined;
 }
 
 /** Why no node announces the Service, or why this one does not. These words are in the log. */
@@ -54,10 +55,10 @@ export interface ElectionOutcome {
  * node.
  */
 export function refusalOfAll(
-  { endpoints, service }: ElectionSubject,
+  { endpoints, service, isForEgressOnly }: ElectionSubject,
   advertisements: readonly Layer2Advertisement[],
 ): ElectionRefusal | undefined {
-  if (!endpoints.some(({ canServe }) => canServe)) return "notOwner";
+  if (!isForEgressOnly && !endpoints.some(({ canServe }) => canServe)) return "notOwner";
   return isSharedButSelected(advertisements, service) ? "sharedIPWithServiceSelector" : undefined;
 }
 
@@ -87,17 +88,16 @@ export function objectionOf(
     const detail = "externalTrafficPolicy is Local and no endpoint on it can serve";
     return { because: "endpoints", detail };
   }
+  if (subject.staying?.includes(node) === false)
+    return { because: "endpoints", detail: terminatingReason };
   const detail = ability && notReadyBy(ability, { ip: subject.ip, advertisements }, node);
   return detail === undefined ? undefined : { because: "link", detail };
 }
 
-/** The nodes with an endpoint that can serve (L2-23), and those that hand packets to one (BAL-3). */
-export function localNodes({
-  endpoints,
-  balancers,
-  service,
-}: ElectionSubject): ReadonlySet<string> {
-  const serving = servingNodes(endpoints);
+/** The nodes with an endpoint that can serve (L2-23, EGR-4), and those that hand packets to one (BAL-3). */
+export function localNodes(subject: ElectionSubject): ReadonlySet<string> {
+  const { balancers, service } = subject;
+  const serving = podNodes(subject);
   if (balancers === undefined) return serving;
   const families = service.ingress.map(({ ip = "" }) => familyOfText(ip));
   return new Set([...serving, ...balancers.nodesFor(serving, families)]);

@@ -4,6 +4,7 @@ import type { Node } from "../../model/kube/index.ts";
 import type { AnsweringAbility } from "../../protocols/layer2/index.ts";
 import { Balancers } from "../balancing/index.ts";
 import { evacuatedReason, isEvacuated, isNotReady, unfitness } from "./eligible-nodes.ts";
+import { PodRules } from "./pod-nodes.ts";
 
 /** Whether a change of nodes may change the results of elections, by generation. */
 export type ElectionEffect = Readonly<Record<Generation, boolean>>;
@@ -32,6 +33,7 @@ export class Electorate {
   #names: ReadonlySet<string> = new Set();
   /** Which nodes may own the address of a balanced Service without a pod. */
   balancers = new Balancers([]);
+  podRules = new PodRules();
 
   constructor(ignoresExcludeLabel: boolean) {
     this.#ignoresExcludeLabel = ignoresExcludeLabel;
@@ -67,8 +69,8 @@ export class Electorate {
     return this.objection(name, "modern", true) === undefined;
   }
 
-  /** MetalLB speakers prefer no node for egress, and all must elect the same owner (EGR-4). */
-  isCandidateForEgress(name: string): boolean {
+  /** MetalLB speakers prefer no node for its pods, and all must elect the same owner (EGR-4). */
+  isCandidateForPod(name: string): boolean {
     return this.#metallbSpeakers.size === 0 && this.isCandidate(name);
   }
 

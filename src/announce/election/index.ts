@@ -28,6 +28,15 @@ export { interfacesOn, isShared } from "./layer2-advertisements.ts";
 export { layer2Candidates, type Layer2Candidate, speakerNotAlive } from "./layer2-candidates.ts";
 export { LegacyElection } from "./legacy-election.ts";
 export { ModernElection } from "./modern-election.ts";
+export {
+  hasTerminatingPod,
+  podNodes,
+  PodRules,
+  podRulesField,
+  podRulesText,
+  type ServicePods,
+  terminatingReason,
+} from "./pod-nodes.ts";
 export { preemptProblem } from "./ownership.ts";
 export {
   apiServerSliceLabels,

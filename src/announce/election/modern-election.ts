@@ -23,7 +23,7 @@ import type { Electorate } from "./electorate.ts";
 import { advertisementsFor, isShared, scoresOf, selectsNode } from "./layer2-advertisements.ts";
 import { electionKey, electionOrder, leadingNodes, type Scores } from "./layer2-election.ts";
 import { type Ownership, ownershipOf } from "./ownership.ts";
-import { servingNodes } from "./service-endpoints.ts";
+import { podNodes } from "./pod-nodes.ts";
 import { SpreadCandidates } from "./spread-candidates.ts";
 import type { SpreadAddress } from "./spread-groups.ts";
 
@@ -128,9 +128,8 @@ export class ModernElection {
     const all = isRefused ? [] : [...this.#agreedFirst(ranking, agreed)];
     const standIn = this.#standInFor(this.#elect(ranking, agreed).owner, ranking, agreed);
     const order = standIn === undefined || isRefused ? all : [...new Set([standIn, ...all])];
-    const because =
-      ranking.egressNodes.length > 0 ? "runs a pod (metallb-ts/egress)" : "runs a ready API server";
-    return { ...agreed, ownership, order, preferred: { nodes: this.#preferred(ranking), because } };
+    const preferred = { nodes: this.#preferred(ranking), because: whyPreferred(ranking) };
+    return { ...agreed, ownership, order, preferred };
   }
 
   /** The node that is to announce the address by the last call of `spread`. Undefined if it is not spread, or new. */
@@ -169,7 +168,9 @@ export class ModernElection {
     if (terms.apiServerNodes.length + terms.egressNodes.length > 0) return undefined;
     if (refusalOfAll(subject, advertisements) !== undefined) return undefined;
     const ranking = current ?? this.#rank(terms);
-    const candidates = known.of(ranking.base, advertisedAddressOf(ranking));
+    const staying = this.#preferred(ranking);
+    const base = staying.length > 0 ? new Set(staying) : ranking.base;
+    const candidates = known.of(base, advertisedAddressOf(ranking));
     const keeper = this.#keeper(ranking);
     const isClaimed = keeper !== undefined && candidates.includes(keeper);
     const at = isClaimed ? keeper : this.#firstOf(candidates, ranking);
@@ -264,14 +265,15 @@ export class ModernElection {
     return ranking.base.has(name) && this.#electorate.isCandidate(name);
   }
 
-  /** The candidates that run a ready API server, or a pod with egress, in MetalLB's order. */
+  /** The candidates that run a ready API server, a pod that stays, or a pod with egress, in MetalLB's order. */
   #preferred(ranking: Ranking): readonly string[] {
-    const { apiServerNodes: servers, egressNodes: withPods, base, key, scores } = ranking;
+    const { apiServerNodes: servers, base, key, scores } = ranking;
+    const withPods = ranking.subject.staying ?? ranking.egressNodes;
     if (servers.length + withPods.length === 0) return noNodes;
     const fit =
       servers.length > 0
         ? servers.filter((name) => base.has(name) && this.#electorate.isCandidateForApiServer(name))
-        : withPods.filter((name) => base.has(name) && this.#electorate.isCandidateForEgress(name));
+        : withPods.filter((name) => base.has(name) && this.#electorate.isCandidateForPod(name));
     return electionOrder(fit, key, scores);
   }
 
@@ -374,9 +376,16 @@ function termsOf(subject: ElectionSubject): Terms {
 }
 
 /** Replies reach a pod on the owner directly. Services that may share an address must all elect the same owner (EGR-4). */
-function egressNodes({ service, pool, endpoints }: ElectionSubject): readonly string[] {
+function egressNodes(subject: ElectionSubject): readonly string[] {
+  const { service, pool } = subject;
   const hasEgress = pool.allowsEgress && egressRequest(service.annotations).limits;
-  return hasEgress && !isShared(service) ? [...servingNodes(endpoints)] : noNodes;
+  return hasEgress && !isShared(service) ? [...podNodes(subject)] : noNodes;
+}
+
+function whyPreferred({ subject, apiServerNodes: servers }: Terms): string {
+  if (servers.length > 0) return "runs a ready API server";
+  if (subject.staying) return "runs a ready pod, while those of another node are terminating";
+  return `runs a pod${subject.isForEgressOnly ? " that is not ready" : ""} (metallb-ts/egress)`;
 }
 
 function claimedBy({ ownership, key, advertisements }: Terms): string | undefined {
@@ -394,6 +403,8 @@ function isSame(a: ElectionSubject, b: ElectionSubject): boolean {
     a.ip === b.ip &&
     a.pool === b.pool &&
     a.endpoints === b.endpoints &&
-    a.balancers === b.balancers
+    a.balancers === b.balancers &&
+    a.isForEgressOnly === b.isForEgressOnly &&
+    a.staying?.join() === b.staying?.join()
   );
 }

@@ -40,7 +40,12 @@ describe("the endpoints of a Service", () => {
         { metadata, addressType: "IPv4", endpoints },
         { metadata, addressType: "IPv4" },
       ]),
-      [{ nodeName: "n1", ...ready }, { isReady: false, canServe: true }, down, ready],
+      [
+        { nodeName: "n1", ...ready },
+        { isReady: false, canServe: true },
+        down,
+        { ...ready, despite: "not-serving" },
+      ],
     );
   });
 

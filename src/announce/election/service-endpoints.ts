@@ -12,6 +12,8 @@ export interface ServiceEndpoint {
   readonly isReady: boolean;
   /** The endpoint is ready, or is terminating and still serves (L2-26, K8S-5). */
   readonly canServe: boolean;
+  /** It counts as ready only because its Service has `publishNotReadyAddresses`. */
+  readonly despite?: "terminating" | "not-serving";
   /** It is from a slice of IPv6 addresses. A pod of a dual-stack Service is an endpoint of each family. */
   readonly isIpv6?: true;
   /** It is from the slice in which speakers list the API servers (CP-3). */
@@ -52,11 +54,20 @@ export function endpointsOfSlice({
   const all = (endpoints ?? []).map(({ nodeName, conditions }): ServiceEndpoint => {
     const isReady = conditions?.ready ?? true;
     const canServe = isReady || conditions?.serving === true;
-    const endpoint = nodeName ? { nodeName, isReady, canServe } : { isReady, canServe };
+    const known = nodeName ? { nodeName, isReady, canServe } : { isReady, canServe };
+    const despite = isReady && stateDespiteReady(conditions);
+    const endpoint = despite ? { ...known, despite } : known;
     return addressType === "IPv6" ? { ...endpoint, isIpv6: true } : endpoint;
   });
   const isOwn = metadata.labels?.[managerLabel] === apiServerManager;
   return isOwn ? all.map((endpoint) => ({ ...endpoint, isApiServer: true })) : all;
+}
+
+function stateDespiteReady(
+  conditions: NonNullable<EndpointSlice["endpoints"]>[number]["conditions"],
+): ServiceEndpoint["despite"] {
+  if (conditions?.terminating === true) return "terminating";
+  return conditions?.serving === false ? "not-serving" : undefined;
 }
 
 /** The names of the nodes with an endpoint that can serve (L2-26, L2-27). */

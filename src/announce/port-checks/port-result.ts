@@ -30,6 +30,10 @@ export const resultsWithoutPath: Readonly<Record<NoPath, PortResult | undefined>
   NotTcp: { reason: "NotTcp", text: "unknown, only TCP is checked" },
   NotChecked: { reason: "NotChecked", text: "unknown, no other speaker can connect to the owner" },
   Pending: undefined,
+  NoReadyPod: {
+    reason: "NoEndpoint",
+    text: "no pod is ready, and the address is announced only for their egress; see why they are not Ready",
+  },
 };
 
 export function statusOfPort({ reason }: Pick<PortResult, "reason">): WireCondition["status"] {

@@ -21,7 +21,7 @@ const interfaces = [
   link(2, ["10.0.2.2"], ["10.0.2.0/24"]),
 ];
 
-interface Setup extends ServiceFields, Pick<PortSurroundings, "isServedHere"> {
+interface Setup extends ServiceFields, Pick<PortSurroundings, "isServedHere" | "isForEgressOnly"> {
   readonly ip?: string;
   /** Each as `interface mac`. Null: the wire check has no result. */
   readonly answers?: readonly string[] | null;
@@ -34,6 +34,7 @@ function portsOf({
   answers = ["eth0 m1"],
   heardOn = [],
   isServedHere = false,
+  isForEgressOnly,
   ...fields
 }: Setup) {
   const result: CheckResult | undefined =
@@ -58,6 +59,7 @@ function portsOf({
     interfaces,
     wire,
     isServedHere,
+    isForEgressOnly,
   });
 }
 
@@ -130,6 +132,8 @@ describe("the ports of an announced Service", () => {
       optedOut,
     ]);
     assert.deepEqual(resultsOf({ isServedHere: true }), [notChecked, notChecked]);
+    const unready = resultsOf({ isForEgressOnly: true }).map((result) => result?.reason);
+    assert.deepEqual(unready, ["NoEndpoint", "NotTcp"], "EGR-4");
     assert.deepEqual(resultsOf({}), [
       undefined,
       { reason: "NotTcp", text: "unknown, only TCP is checked" },

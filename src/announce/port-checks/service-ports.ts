@@ -23,7 +23,7 @@ export interface ClientPath {
 }
 
 /** Why no connection is made. `Pending`: the wire check has no result for the address yet. */
-export type NoPath = "OptedOut" | "NotTcp" | "NotChecked" | "Pending";
+export type NoPath = "OptedOut" | "NotTcp" | "NotChecked" | "Pending" | "NoReadyPod";
 
 /** A port is checked anew when any of these fields changes. */
 export interface AnnouncedPort {
@@ -48,6 +48,8 @@ export interface PortSurroundings {
   readonly interfaces: readonly NetworkInterface[];
   /** The Service is balanced, and only this node has pods. It would drop a check that comes back with its own address. */
   readonly isServedHere?: boolean;
+  /** No pod is ready, and the address is announced for their egress. */
+  readonly isForEgressOnly?: boolean | undefined;
   readonly wire: {
     /** The result of the wire check for an address. */
     resultOf(ip: string): CheckResult | undefined;
@@ -63,7 +65,8 @@ export function announcedPorts(
 ): AnnouncedPort[] {
   const isOptedOut = annotations[portCheckSetting.name] === "false";
   return ips.flatMap((ip) => {
-    const path = isOptedOut ? "OptedOut" : pathTo(ip, owner, surroundings);
+    const unready = surroundings.isForEgressOnly ? "NoReadyPod" : undefined;
+    const path = isOptedOut ? "OptedOut" : (unready ?? pathTo(ip, owner, surroundings));
     const hasPath = typeof path === "object";
     // kube-proxy applies only the ranges of the address's family.
     const ranges = sourceRanges.filter((range) => range.includes(":") === (ip.family === 6));
@@ -76,7 +79,7 @@ export function announcedPorts(
       port,
       name,
       targetPort,
-      path: hasPath && protocol !== "TCP" ? "NotTcp" : path,
+      path: (hasPath || path === "NoReadyPod") && protocol !== "TCP" ? "NotTcp" : path,
       isOutsideRanges,
     }));
   });

@@ -6,6 +6,7 @@ import {
   isEvacuated,
   unfitness,
   type ServiceEndpoint,
+  type ServicePods,
 } from "../election/index.ts";
 
 export type BgpRefusalReason =
@@ -25,10 +26,9 @@ export interface BgpRefusal {
 }
 
 /** The facts that the checks need, except those about the node. */
-export interface BgpCandidacy {
+export interface BgpCandidacy extends ServicePods {
   readonly service: ServiceView;
   readonly pool: Pool;
-  readonly endpoints: readonly ServiceEndpoint[];
   /** `--ignore-exclude-lb`. */
   readonly ignoresExcludeLabel: boolean;
 }
@@ -63,8 +63,9 @@ export function bgpAdvertisementsFor(
   const label = node && unfitness(node, ignoresExcludeLabel);
   if (label !== undefined) return refuse("nodeLabeledExcludeBalancers", label);
   if (isEvacuated(node)) return evacuated;
-  const isServing = ({ canServe }: ServiceEndpoint): boolean => canServe;
-  return refuseEndpoints(candidacy, name, isServing) ?? matching;
+  const counts = ({ canServe }: ServiceEndpoint): boolean =>
+    canServe || candidacy.isForEgressOnly === true;
+  return refuseEndpoints(candidacy, name, counts) ?? matching;
 }
 
 /** v0.9.5 checks only the endpoints (OLD-3). An evacuation counts too (EVAC-1). */

@@ -4,6 +4,7 @@
  */
 import { readFile } from "node:fs/promises";
 import { forwardingField } from "../../announce/balancing/index.ts";
+import { podRulesField } from "../../announce/election/index.ts";
 import { parseAbility } from "../../protocols/layer2/index.ts";
 import { fetchText } from "../../platform/http/index.ts";
 import type { PlanOptions } from "../../inspect/plan/index.ts";
@@ -49,14 +50,17 @@ export function ringOf(
     alive: new Set([...there.map(({ name }) => name), ...kept]),
     metallbSpeakers: new Set(there.flatMap(({ name, isOurs }) => (isOurs ? [] : name))),
     abilities: new Map(there.flatMap(abilityIn)),
-    forwarding: new Map(there.flatMap(forwardingIn)),
+    forwarding: new Map(there.flatMap(valueOf(forwardingField))),
+    podRules: new Map(there.flatMap(valueOf(podRulesField))),
     ...(kept.size > 0 && { absent: kept }),
   };
 }
 
-function forwardingIn({ name, says }: MemberStatus): [string, string][] {
-  const text = says?.[forwardingField];
-  return typeof text === "string" ? [[name, text]] : [];
+function valueOf(field: string): (member: MemberStatus) => [string, string][] {
+  return ({ name, says }) => {
+    const text = says?.[field];
+    return typeof text === "string" ? [[name, text]] : [];
+  };
 }
 
 function abilityIn({ name, says }: MemberStatus): [string, ReturnType<typeof parseAbility>][] {

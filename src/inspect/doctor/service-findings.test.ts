@@ -76,6 +76,18 @@ describe("metallb doctor and Services", () => {
     assert.deepEqual(lines(world), ["warning DOC-22 its selector app=wbe matches no running pod"]);
   });
 
+  it("DOC-22, EGR-4: says that an address with egress is announced, and serves no client", () => {
+    const world = healthy();
+    named(world, "IPAddressPool", "lan").metadata.annotations = {
+      "metallb-ts/allow-egress": "true",
+    };
+    web(world).metadata.annotations = { "metallb-ts/egress": "true" };
+    named(world, "EndpointSlice", "web-1").endpoints[0].conditions = { ready: false };
+    named(world, "EndpointSlice", "web-1").endpoints[0].nodeName = "n2";
+    assert.deepEqual(lines(world), ["warning DOC-22 0 of its 1 endpoints are ready"]);
+    assert.match(examine(world)[0]!.message, /announced only for egress, and serves no client/);
+  });
+
   it("DOC-22: names the dead node that has all the pods", () => {
     const world = healthy();
     const [endpoint] = named(world, "EndpointSlice", "web-1").endpoints;

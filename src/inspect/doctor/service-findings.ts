@@ -215,7 +215,12 @@ function awaitsApiServers({ cluster: { view, namespace }, key, service }: Planne
 }
 
 /** A warning, as a workload may be scaled to zero on purpose. */
-function withoutEndpoints({ cluster: { view }, key, service }: PlannedService): Fault | undefined {
+function withoutEndpoints({
+  cluster: { view },
+  key,
+  service,
+  plan,
+}: PlannedService): Fault | undefined {
   const slices = view.slices.get(key);
   const object = view.endpoints.get(key);
   const endpoints = slices ? endpointsOfSlices(slices) : object ? endpointsOfObject(object) : [];
@@ -223,7 +228,9 @@ function withoutEndpoints({ cluster: { view }, key, service }: PlannedService): 
   if (evidence === undefined) return undefined;
   const { metadata } = service;
   const selector = selectorText(service);
-  const message = "the Service has no ready endpoint, so no node announces its address";
+  const message = plan.egress?.isOn
+    ? "the Service has no ready endpoint, so its address is announced only for egress, and serves no client"
+    : "the Service has no ready endpoint, so no node announces its address";
   const lost = lostNodesOf(endpoints, (name) => {
     const node = view.nodes.get(name);
     return node !== undefined && isNotReady(node);

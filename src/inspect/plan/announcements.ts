@@ -102,7 +102,13 @@ export function announcements(
   });
   // A plan of files that show no speakers is about a cluster in which all of them run.
   const isOfPresent = view.speakerPods !== undefined || settings.reports !== undefined;
-  const bgp = new BgpPreview({ ...input, bgpType, isShared, ...(isOfPresent && { stateOf }) });
+  const bgp = new BgpPreview({
+    ...input,
+    bgpType,
+    isShared,
+    ring: ring ? [{ kind: "members", ...ring }] : [],
+    ...(isOfPresent && { stateOf }),
+  });
   const decide = decisionsOf(protocols, input);
   return {
     bgpNodesOf: (key) => {

@@ -28,8 +28,11 @@ export function bgp() {
       const { nodeName: self, ignoresExcludeLabel, cluster } = speaker;
       const bgpType = bgpTypeOf(speaker.env);
       const { edge, peersDown, ...sessions } = await openSessions({ ...speaker, bgpType });
+      // Without a ready pod kube-proxy would never answer, and the pods would wait for their egress.
       const healthPortOf = (service: string) =>
-        cluster.serviceOf(service)?.view.healthCheckNodePort;
+        cluster.announceable(service)?.isForEgressOnly
+          ? undefined
+          : cluster.serviceOf(service)?.view.healthCheckNodePort;
       return {
         endpoints: { "/bgp": () => ({ self, off: "FRR has the sessions" }) },
         announces: {

@@ -3,7 +3,7 @@
  * loaded when the flag, an evacuation or an annotation first asks for it.
  */
 import { forwardingField } from "../../announce/balancing/index.ts";
-import { isBeingEvacuated } from "../../announce/election/index.ts";
+import { isBeingEvacuated, podRulesField, podRulesText } from "../../announce/election/index.ts";
 import { balanceSetting } from "../../model/config/index.ts";
 import { hasNftTable } from "../../platform/linux/index.ts";
 import { monotonicMs } from "../../platform/process/index.ts";
@@ -30,7 +30,10 @@ export function forwarding(needs: { readonly ring: Offering<RingOffer> }) {
     async open(speaker) {
       const { flags, cluster, nodeName } = speaker;
       const ring = speaker.offerOf(needs.ring);
-      ring.membership?.setMetaFields({ [forwardingField]: "" });
+      ring.membership?.setMetaFields({
+        [forwardingField]: "",
+        [podRulesField]: podRulesText(flags["keep-connections"]),
+      });
       const services = clusterServices(flags["lb-class"], cluster);
       const missed = new Map<string, SpeakerChange>();
       const arrivedMs = new Map<string, number>();

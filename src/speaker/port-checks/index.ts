@@ -41,6 +41,7 @@ export function portChecks(needs: Needs) {
           const { needsNoPod, endpoints = [] } = cluster.announceable(service) ?? {};
           return needsNoPod === true && [...servingNodes(endpoints)].join() === speaker.nodeName;
         },
+        isForEgressOnly: (service) => cluster.announceable(service)?.isForEgressOnly === true,
         send: (member, payload) => membership?.send(member, payload),
       });
       wire.followResults((service) => ports.serviceChanged(service));

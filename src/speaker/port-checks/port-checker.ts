@@ -44,6 +44,8 @@ export interface PortCheckerOptions extends KubeProxyGuardOptions {
   readonly hasEndpoint: (port: AnnouncedPort) => boolean | undefined;
   /** Whether the Service is balanced, and this node alone has pods of it. */
   readonly isServedHere?: (service: string) => boolean;
+  /** Whether its address is announced although no pod is ready (EGR-4). */
+  readonly isForEgressOnly?: (service: string) => boolean;
   /** Sends a message to another member of the ring. It may be lost. */
   readonly send: (member: string, payload: Uint8Array) => void;
 }
@@ -97,7 +99,8 @@ export class PortChecker implements SpeakerObserver {
     const owned = wire.checkedHere(service);
     const known = serviceOf(service);
     const isServedHere = owned !== undefined && this.#options.isServedHere?.(service) === true;
-    const surroundings = { interfaces: this.#interfaces, wire, isServedHere };
+    const isForEgressOnly = owned && this.#options.isForEgressOnly?.(service);
+    const surroundings = { interfaces: this.#interfaces, wire, isServedHere, isForEgressOnly };
     const ports = owned && known ? announcedPorts(owned, known.view, surroundings) : [];
     const own = ports.map((port) => ({ ...port, uid: known?.reference.uid }));
     if (!this.#check.setPorts(service, own, monotonicMs())) return;

@@ -1,6 +1,7 @@
 /** Derives from the ring who takes part in elections, and whether that has changed. It has no effects. */
 
 import { forwardingField } from "../../announce/balancing/index.ts";
+import { podRulesField } from "../../announce/election/index.ts";
 import { type AnsweringAbility, parseAbility } from "../../protocols/layer2/index.ts";
 import type { Ring } from "../../protocols/ring/index.ts";
 import type { RingMembers } from "../core/speaker-observer.ts";
@@ -71,12 +72,19 @@ export class ElectionMembers {
     this.#lastAbsent = absent;
     const metallbSpeakers = new Set(ring.metallbSpeakers());
     const speakers = new Set([...alive].filter((name) => !metallbSpeakers.has(name)));
-    const forwarding = new Map<string, string>();
-    for (const name of speakers) {
-      const text = forwardingOf(name);
-      if (text !== undefined) forwarding.set(name, text);
+    const forwarding = this.#valuesOf(forwardingField, speakers);
+    const podRules = this.#valuesOf(podRulesField, speakers);
+    const members = { alive, speakers, metallbSpeakers, macs: memberMacs(ring) };
+    return { kind: "members", ...members, forwarding, podRules, absent, isOnlyOfAbsence };
+  }
+
+  /** By name, for the members that have the field. */
+  #valuesOf(field: string, members: Iterable<string>): ReadonlyMap<string, string> {
+    const values = new Map<string, string>();
+    for (const name of members) {
+      const text = this.#ring.speakerMeta(name)?.fields.get(field);
+      if (text !== undefined) values.set(name, text);
     }
-    const members = { alive, speakers, metallbSpeakers, forwarding, macs: memberMacs(ring) };
-    return { kind: "members", ...members, absent, isOnlyOfAbsence };
+    return values;
   }
 }

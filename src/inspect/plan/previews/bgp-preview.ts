@@ -5,6 +5,7 @@ import {
   type BgpNodesInput,
   type NodeRoutes,
 } from "../../../announce/announcing/index.ts";
+import { terminatingReason } from "../../../announce/election/index.ts";
 import { formatCommunity, type Peer } from "../../../model/config/index.ts";
 import { type BgpPath, expectedNextHop, uniteAttributes } from "../../../announce/routes/index.ts";
 import { formatAddress, formatPrefix } from "../../../protocols/ip/index.ts";
@@ -81,9 +82,12 @@ export class BgpPreview {
 
   nodesOf(service: AnnounceableService): readonly BgpNodePlan[] {
     return [...this.decisionsOn(service)].map(([node, { routes, refusal, heldBack }]) => {
+      const notes = this.#nodes.isLeftBy(node, service)
+        ? [`as the last resort: ${terminatingReason}`, ...heldBack]
+        : heldBack;
       const reason =
         refusal === undefined
-          ? [`advertises to ${[...routes.keys()].join(", ")}`, ...heldBack].join("; ")
+          ? [`advertises to ${[...routes.keys()].join(", ")}`, ...notes].join("; ")
           : [refusal.reason, refusal.detail].filter((part) => part !== "").join(": ");
       return { node, advertises: refusal === undefined, reason };
     });

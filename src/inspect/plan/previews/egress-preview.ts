@@ -5,7 +5,7 @@ import { formatAddress, formatPrefix } from "../../../protocols/ip/index.ts";
 import type { ServicePlan } from "../plan.ts";
 
 export function egressIn(
-  { service, pool, ips }: AnnounceableService,
+  { service, pool, ips, isForEgressOnly }: AnnounceableService,
   isAnnounced: boolean,
 ): Pick<ServicePlan, "egress"> {
   const { limits, problem } = egressRequest(service.view.annotations, pool);
@@ -23,7 +23,8 @@ export function egressIn(
   const parts = Object.entries(lists).flatMap(([word, list]) =>
     list.length === 0 ? [] : `${word} ${list.join(", ")}`,
   );
-  return { egress: { isOn: true, reason: parts.join(" ") } };
+  const unserved = isForEgressOnly ? "; no pod is ready, so the address serves no client" : "";
+  return { egress: { isOn: true, reason: `${parts.join(" ")}${unserved}` } };
 }
 
 export function egressText({ egress }: Pick<ServicePlan, "egress">): string {

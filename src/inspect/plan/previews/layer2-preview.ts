@@ -7,7 +7,11 @@ import {
 } from "../../../announce/announcing/index.ts";
 import { assumedReports, Balancers } from "../../../announce/balancing/index.ts";
 import type { Config } from "../../../model/config/index.ts";
-import { type Layer2Candidate, speakerNotAlive } from "../../../announce/election/index.ts";
+import {
+  type Layer2Candidate,
+  podRulesText,
+  speakerNotAlive,
+} from "../../../announce/election/index.ts";
 import { formatAddress, type IpAddress } from "../../../protocols/ip/index.ts";
 import type { Node } from "../../../model/kube/index.ts";
 import type { AnsweringAbility } from "../../../protocols/layer2/index.ts";
@@ -23,6 +27,8 @@ export interface RingState {
   readonly abilities: ReadonlyMap<string, AnsweringAbility>;
   /** What the speakers that know balancing report of their paths. */
   readonly forwarding?: ReadonlyMap<string, string>;
+  /** Which rules about pods each speaker follows. */
+  readonly podRules?: ReadonlyMap<string, string>;
   /** The members of `alive` whose speaker is absent. */
   readonly absent?: ReadonlySet<string>;
 }
@@ -90,7 +96,9 @@ export class Layer2Preview {
     if (speakerPods === undefined) return [];
     const names = [...nodes.keys(), ...speakerPods.keys()];
     const alive = new Set(names.filter((name) => mayOwnAddresses(stateOf(name))));
-    return [{ kind: "members", alive, forwarding: this.#assumedReports(alive) }];
+    // Only the ring shows whether open connections would survive a move.
+    const podRules = new Map(alive.values().map((name) => [name, podRulesText(false)]));
+    return [{ kind: "members", alive, forwarding: this.#assumedReports(alive), podRules }];
   }
 
   #assumedReports(nodes: Iterable<string>): ReadonlyMap<string, string> {
