@@ -1,4 +1,4 @@
-# Lets speakers take the pods of a dead node out of all Services within a second (docs/concepts/dead-nodes.md):
+# Lets speakers take the pods of a dead node out of all Services within seconds (docs/concepts/dead-nodes.md):
 #
 #   kubectl apply -f manifests/speaker-policy.yaml    # Kubernetes 1.30 or later: confines these permissions
 #   kubectl apply -f manifests/node-failover.yaml

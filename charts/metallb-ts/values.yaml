@@ -271,9 +271,11 @@ speaker:
   restartGrace: ""
   # Ours: hand addresses over while the interfaces that they are announced on are down.
   linkHandover: true
-  # Ours: take the pods of a dead node out of all Services within a second. It adds permission to write the status of pods,
+  # Ours: take the pods of a dead node out of all Services within seconds. It adds permission to write the status of pods,
   # and the capability NET_ADMIN.
   nodeFailover: false
+  # Ours: with nodeFailover, how long a node may stand still before its pods are marked, up to 20s. Empty: 5s.
+  stallTime: ""
   # Ours: speakers may write EndpointSlices in their own namespace, for a Service with the annotation metallb-ts/api-server.
   apiServerAddress: false
   # Ours: confine what a speaker may write and who may write its events by ValidatingAdmissionPolicies, where the cluster has them (Kubernetes 1.30).

@@ -51,6 +51,11 @@ const refused: [string, object, RegExp][] = [
     /speaker\.failoverTime=1m1s is out of range.* from 250ms to 1m/,
   ],
   [
+    "a stall time that no speaker takes",
+    { speaker: { stallTime: "21s" } },
+    /speaker\.stallTime=21s is out of range.* up to 20s/,
+  ],
+  [
     "two replicas of MetalLB's controller",
     { controller: { replicas: 2, image: { repository: "metallb/controller", tag: "v0.16.1" } } },
     /give an address twice: set controller\.replicas=1/,

@@ -303,6 +303,19 @@ describe(
         });
         const spec = { nodeName: "n3", containers: [{ name: "web", image: "none" }] };
         await cluster.create(pods, { metadata: { name: "web" }, spec });
+        const { uid } = (await cluster.expectObject(`${pods}/web`, Boolean)).metadata;
+        await cluster.create(services, {
+          metadata: { name: "inner" },
+          spec: { ports: [{ port: 80 }] },
+        });
+        await cluster.create("/apis/discovery.k8s.io/v1/namespaces/default/endpointslices", {
+          metadata: { name: "inner", labels: { "kubernetes.io/service-name": "inner" } },
+          addressType: "IPv4",
+          endpoints: [
+            { addresses: ["10.1.0.1"], nodeName: "n1" },
+            { addresses: ["10.1.0.3"], nodeName: "n3", targetRef: { uid } },
+          ],
+        });
         const conditions = [{ type: "Ready", status: "True" }];
         await cluster.merge(`${pods}/web/status`, {
           status: { phase: "Running", podIP: "10.1.0.3", conditions },

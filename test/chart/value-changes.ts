@@ -102,6 +102,7 @@ export const valueChanges: readonly ValueChanges[] = [
       "speaker.fastFailover": false,
       "speaker.failoverTime": "3s",
       "speaker.restartGrace": "0s",
+      "speaker.stallTime": "10s",
       "speaker.linkHandover": false,
       "speaker.wireCheck": false,
       "speaker.portCheck": false,

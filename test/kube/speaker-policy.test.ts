@@ -166,7 +166,7 @@ describe("NODE-11: the policy for speakers", { skip, timeout: 600_000 }, () => {
       "n2",
       () => true,
     );
-    assert.deepEqual(marked, { pods: new Set([uid]), optedOut: 1 });
+    assert.deepEqual(marked, { pods: new Set([uid]), optedOut: 1, spared: 0 });
     await setEndpointsServing(client, ["default/web"], { pods: marked.pods, serving: false });
     assert.deepEqual(await state(), [
       "False",

@@ -36,6 +36,8 @@ export class FailoverRig extends FeatureRig {
   pods: object[] = [readyPod];
   namespaces: object[] = [];
   slice = sliceWith(true);
+  /** The list of all slices. */
+  slices: object[] = [sliceWith(true)];
   /** By the beginning of a request's line: the status with which it is refused. */
   refusals: Record<string, number> = {};
   /** The nodes for which the ring was told that their pods are marked. */
@@ -62,7 +64,7 @@ export class FailoverRig extends FeatureRig {
     if (status !== undefined) throw apiRefusal(status);
     if (line === "list pods") return this.pods;
     if (line === "list namespaces") return this.namespaces;
-    if (line === "list endpointslices") return [sliceWith(true)];
+    if (line === "list endpointslices") return this.slices;
     return line.startsWith("get endpointslices") ? this.slice : {};
   }
 

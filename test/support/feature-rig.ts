@@ -56,7 +56,11 @@ export function rigRing(hasGossip = true) {
     checkNodesWith: (checker: NodeChecker) => void told.checkers.push(checker),
   };
   const setKubeProxyDown = (isDown: boolean) => void told.kubeProxyDown.push(isDown);
-  const offer = { restartGraceMs: 30_000, ...(hasGossip && { membership, setKubeProxyDown }) };
+  const offer = {
+    restartGraceMs: 30_000,
+    stallMs: 5000,
+    ...(hasGossip && { membership, setKubeProxyDown }),
+  };
   return { ...told, events, offer, ring: offering(offer as unknown as RingOffer) };
 }
 

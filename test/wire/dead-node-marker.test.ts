@@ -50,9 +50,13 @@ describe("the node of a dead speaker", { skip, timeout: 60_000 }, () => {
       patches.push(body);
       pod.status = body.status;
     };
+    const slice = {
+      metadata: { name: "web", labels: { "kubernetes.io/service-name": "web" } },
+      endpoints: [{ nodeName: "n1", targetRef: { uid: "u" } }, { nodeName: "n2" }],
+    };
     const program = new DeadNodeMarker({
       nodeName: "n2",
-      client: { list, patch },
+      client: { list, patch, pages: () => [[slice]], get: async () => ({ metadata: {} }) },
       logger: { warn: () => undefined, info: () => undefined },
       ownEvents: { record: ({ reason }: { reason: string }) => events.push(reason) },
       found: new Metrics().add(failoverMetrics).found,

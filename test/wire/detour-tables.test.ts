@@ -96,6 +96,7 @@ describe("NODE-7: a detour", { skip, timeout: 120_000 }, () => {
       detoured: metrics.add(failoverMetrics).detoured,
       onDetours: (silent, count) => reports.push(`${silent.join()}: ${count}`),
       onFailure: ({ problem }) => reports.push(problem),
+      onStuckConnections: assert.ifError,
     });
     context.after(async () => {
       program.close();
@@ -157,16 +158,9 @@ describe("NODE-7: a detour", { skip, timeout: 120_000 }, () => {
     assert.deepEqual(reports, ["n5: 2", "n5,n4: 2"]);
   });
 
-  it("leaves Services to kube-proxy where that does more than choose a pod, or has no other one", async (context) => {
+  it("leaves Services to kube-proxy that are of another class, or have no other pod", async (context) => {
     const { program, add, reports } = open(context);
-    const specs = [
-      { externalTrafficPolicy: "Local" },
-      { loadBalancerSourceRanges: ["10.9.0.0/16"] },
-      { sessionAffinity: "ClientIP" },
-      { loadBalancerClass: "other" },
-    ];
-    for (const [index, spec] of specs.entries())
-      add(`s${index}`, `192.0.2.2${index}`, [1, 2], spec);
+    add("other", "192.0.2.20", [1, 2], { loadBalancerClass: "other" });
     add("unaffected", "192.0.2.28", [1, 3]);
     add("alone", "192.0.2.29", [-1, 2]);
     add("web", "192.0.2.1", [1, 2]);
@@ -174,6 +168,62 @@ describe("NODE-7: a detour", { skip, timeout: 120_000 }, () => {
     await reaches("192.0.2.1", 1);
     assert.doesNotMatch(elements(), /192\.0\.2\.2/);
     assert.deepEqual(reports, ["n2: 1"]);
+  });
+
+  /** Stands in for the choices of kube-proxy. The pods with the number 5 do not answer. */
+  function choosePods(context: TestContext, ...rules: string[]): void {
+    const chain = `chain c { type nat hook prerouting priority -100; ${rules.join("; ")}; }`;
+    const answers =
+      "chain p { type nat hook postrouting priority 100; ct status dnat masquerade; }";
+    nft(`table inet choices { ${chain}; ${answers}; }`);
+    context.after(() => nft("delete table inet choices"));
+  }
+
+  it("takes only those sticky clients whose pod is on the silent node, to one pod, and gives them back", async (context) => {
+    const { program, add, reports } = open(context);
+    choosePods(
+      context,
+      "ip daddr 192.0.2.1 tcp dport 80 dnat ip to 10.1.0.4:3000",
+      "ip daddr 192.0.2.2 tcp dport 80 dnat ip to 10.1.0.3:3000",
+      "ip6 daddr fd00:b::1 tcp dport 80 dnat ip6 to [fd00:a::5]:3000",
+    );
+    const sticky = { sessionAffinity: "ClientIP" };
+    add("hit", "192.0.2.1", [1, 2, 4], sticky);
+    add("spared", "192.0.2.2", [1, 2, 3, 4], sticky);
+    add("six", "fd00:b::1", [1, 4, 5], sticky);
+    add("refused", "192.0.2.3", [1, 4], { loadBalancerSourceRanges: ["10.9.0.0/16"] });
+    for (const node of ["n4", "n5"]) program.setSilent(node, true);
+    await eventually(() => assert.deepEqual(reports, ["n4,n5: 4"]));
+    const answers = await Promise.all(["192.0.2.1", "fd00:b::1"].map((host) => answersOf(host)));
+    assert.match(answers.join(), /^10\.1\.0\.[12] [\d.]+,fd00:a::1 fd00:9::1$/);
+    await reaches("192.0.2.2", 3);
+    await reaches("192.0.2.3");
+    execFileSync("unshare", ["--net", "nft", "-f", "-"], { input: nft("list ruleset") });
+    for (const node of ["n4", "n5"]) program.setSilent(node, false);
+    await reaches("192.0.2.1", 4);
+  });
+
+  it("frees a flow that went to the silent node before it, unless its pod has answered", async (context) => {
+    const { program, add } = open(context);
+    choosePods(
+      context,
+      "ip daddr 192.0.2.1 udp dport 53 dnat ip to 10.1.0.5:5353",
+      "ip daddr 192.0.2.2 udp dport 53 dnat ip to 10.1.0.1:5353",
+    );
+    add("stuck", "192.0.2.1", [1, 5]);
+    add("answered", "192.0.2.2", [1, 2]);
+    const asks = `for (const host of ["192.0.2.1", "192.0.2.2"]) {
+      const udp = require("dgram").createSocket("udp4").on("message", () => console.log(host));
+      setInterval(() => udp.send("?", 53, host), 20); }`;
+    const flows = new LineProgram([...lan.on("client"), process.execPath, "-e", asks]);
+    context.after(() => flows.stop("SIGKILL"));
+    await flows.line((line) => line === "192.0.2.2");
+    program.setSilent("n5", true);
+    await flows.line((line) => line === "192.0.2.1");
+    // The pod of n1 still answers, and that of n2 would not.
+    program.setSilent("n1", true);
+    await reaches("192.0.2.2", 2);
+    await flows.line((line) => line === "192.0.2.2", flows.lines.length + 10);
   });
 
   it("lasts a minute longer than the endpoints name a pod of the node as serving", async (context) => {

@@ -52,6 +52,13 @@
 {{- end }}
 {{- end }}
 
+{{- with .speaker.stallTime }}
+{{- $start := toDate "2006" "2000" }}
+{{- if gt (sub (dateModify . $start).UnixMilli $start.UnixMilli) 20000 }}
+{{- fail (printf "speaker.stallTime=%s is out of range, and no speaker would start: set it to a time of up to 20s." .) }}
+{{- end }}
+{{- end }}
+
 {{- with .prometheus }}
 {{- if and .podMonitor.enabled .serviceMonitor.enabled }}
 {{- fail "prometheus.podMonitor.enabled and prometheus.serviceMonitor.enabled are both true, and each metric would be scraped twice: set one to false." }}

@@ -143,7 +143,7 @@ spec:
               value: "false"
             {{- end }}
             {{- end }}
-            {{- range $variable, $time := dict "METALLB_FAILOVER_TIME" $own.failoverTime "METALLB_RESTART_GRACE" $own.restartGrace }}
+            {{- range $variable, $time := dict "METALLB_FAILOVER_TIME" $own.failoverTime "METALLB_RESTART_GRACE" $own.restartGrace "METALLB_STALL_TIME" $own.stallTime }}
             {{- with $time }}
             - name: {{ $variable }}
               value: {{ . | quote }}

@@ -78,8 +78,8 @@ describe("the plan of detours", () => {
     timers.pass(600_000);
     assert.deepEqual([detours(), tables[6].sets.get("pods")?.size], [[web, web], 2]);
     setSilent("n2");
-    // The jump to the guard, and a rule for each number of pods.
-    assert.deepEqual([detours(), tables[4].chains.get("prerouting")?.length], [[web], 3]);
+    // The jump to the guard, and two rules for each number of pods.
+    assert.deepEqual([detours(), tables[4].chains.get("prerouting")?.length], [[web], 5]);
     setSilent("n2", false);
     assert.deepEqual(detours(), [web, web]);
     setSilent("n3", false);
@@ -89,14 +89,29 @@ describe("the plan of detours", () => {
     );
   });
 
-  it("NODE-7: leaves Services to kube-proxy where that does more than choose a pod, or has no other one", () => {
-    const { add, setSilent, plan, reports } = open();
+  it("NODE-7: only corrects kube-proxy where that does more than choose a pod", () => {
+    const { add, setSilent, detours, tables } = open();
     add("local", [web], ["n1", "n2"], { externalTrafficPolicy: "Local" });
-    add("ranges", [web], ["n1", "n2"], { loadBalancerSourceRanges: ["10.0.0.0/8"] });
-    add("affinity", [web], ["n1", "n2"], { sessionAffinity: "ClientIP" });
-    add("alone", [web], ["n1!", "n2"]);
+    add("ranges", ["192.0.2.2"], ["n1", "n2"], { loadBalancerSourceRanges: ["10.0.0.0/8"] });
+    add("affinity", ["192.0.2.3"], ["n1", "n2"], { sessionAffinity: "ClientIP" });
+    add("alone", ["192.0.2.4"], ["n1!", "n2"]);
     setSilent("n2");
-    assert.deepEqual([plan.detouredServices, reports], [0, []]);
+    const corrected = [web, "192.0.2.2", "192.0.2.3"];
+    assert.deepEqual(
+      [detours(), tables[4].addressesIn("second-pods"), tables[4].addressesIn("avoided")],
+      [[], corrected, corrected],
+    );
+  });
+
+  it("NODE-7: gives sticky clients back to kube-proxy 2 s after the mark", () => {
+    const { add, setPods, setSilent, plan, timers } = open();
+    add("web", [web], ["n1", "n2"], { sessionAffinity: "ClientIP" });
+    setSilent("n2");
+    setPods("web", "n1", "n2!");
+    timers.pass(1999);
+    assert.equal(plan.detouredServices, 1);
+    timers.pass(1);
+    assert.equal(plan.detouredServices, 0);
   });
 
   it("NODE-7: ends a minute after the last pod of a silent node has served", () => {
@@ -166,7 +181,7 @@ describe("the commands of the plan of detours", () => {
     assert.equal(plan.needsTurn, false);
     const trial = new FakeTable();
     trial.write(plan.tableOf(4));
-    assert.equal(trial.chains.get("prerouting")?.length, 2);
+    assert.equal(trial.chains.get("prerouting")?.length, 3);
   });
 
   it("NODE-7: the timer runs only while a detour has no serving pod to avoid, and its end is written", () => {
@@ -209,6 +224,6 @@ describe("the commands of the plan of detours", () => {
     setSilent("n2", false);
     setPods("web", "n1", "n2");
     setSilent("n2");
-    assert.equal(tables[4].chains.get("prerouting")?.length, 2);
+    assert.equal(tables[4].chains.get("prerouting")?.length, 3);
   });
 });

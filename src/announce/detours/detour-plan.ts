@@ -3,7 +3,7 @@
  * does itself, so it needs neither a majority nor the API server.
  */
 import type { ForwardingProblem } from "../../model/speaker-api/index.ts";
-import type { Family } from "../../protocols/ip/index.ts";
+import { type Family, formatAddress, type IpAddress } from "../../protocols/ip/index.ts";
 import {
   type Detour,
   detourElements,
@@ -12,7 +12,7 @@ import {
   WantedTable,
 } from "../../protocols/netfilter/index.ts";
 import type { ClusterServices } from "../announcing/index.ts";
-import { detoursOf, podsOnSilentNodes } from "./detour-pods.ts";
+import { detoursOf, podsOnSilentNodes, silentPods } from "./detour-pods.ts";
 
 export type DetourEvent =
   | { readonly kind: "node-checked"; readonly node: string; readonly isSilent: boolean }
@@ -34,8 +34,13 @@ export type DetourCommand =
 
 /** kube-proxy follows the endpoints within a second. After an outage of the API server its watch may pause for a minute. */
 const kubeProxyMs = 60_000;
+/** At the end kube-proxy gives a sticky client a pod of its own choice. The sooner, the less of a session is lost by that. */
+const stickyMs = 2000;
 /** Heartbeats must not wait for thousands of Services. */
 const servicesPerTurn = 100;
+
+const wayOf = (address: IpAddress, pod: IpAddress): string =>
+  `${formatAddress(address)} ${formatAddress(pod)}`;
 
 export class DetourPlan {
   readonly #services: ClusterServices;
@@ -74,6 +79,21 @@ export class DetourPlan {
   tableOf(family: Family): WantedTable | undefined {
     if (this.#failures.get(family)) return undefined;
     return this.#tables.get(family) ?? this.#trials.get(family);
+  }
+
+  /**
+   * Whether a connection to this address that went to this pod would now have a detour. If it was never answered, the kernel is
+   * to forget it: each further try of its client would take the same way.
+   */
+  avoidedWays(): (address: IpAddress, pod: IpAddress) => boolean {
+    const ways = this.#detoured.values().flatMap((key) => {
+      const pods = silentPods(this.#services.slicesOf(key), this.#silent);
+      return (this.#services.get(key)?.ips ?? []).flatMap((ip) =>
+        pods.map((pod) => wayOf(ip, pod)),
+      );
+    });
+    const all = new Set(ways);
+    return (address, pod) => all.has(wayOf(address, pod));
   }
 
   handle(event: DetourEvent): DetourCommand[] {
@@ -121,7 +141,7 @@ export class DetourPlan {
     const detours = known && (begins || goesOn) ? detoursOf(known, slices, this.#silent) : [];
     if (begins || detours.length === 0) yield { kind: "cancel-timer", key };
     if (pods !== "serving" && detours.length > 0)
-      yield { kind: "start-timer", key, ms: kubeProxyMs };
+      yield { kind: "start-timer", key, ms: known?.view.hasAffinity ? stickyMs : kubeProxyMs };
     this.#setDetours(key, detours);
   }
 
@@ -136,7 +156,8 @@ export class DetourPlan {
     }
     for (const [family, table] of this.#tables) {
       const own = detours.filter(({ ip }) => ip.family === family);
-      table.setElementsOf(service, "pods", own.flatMap(detourElements));
+      for (const [set, elements] of Object.entries(detourElements(own)))
+        table.setElementsOf(service, set, elements);
     }
     if (detours.length > 0) this.#detoured.add(service);
     else this.#detoured.delete(service);

@@ -21,24 +21,40 @@ export function podsOnSilentNodes(
   return there.some(({ canServe }) => canServe) ? "serving" : "not-serving";
 }
 
-/** Empty for a Service where kube-proxy does more than choose any pod: a detour would bypass that. */
+/** The pods of the Service on silent nodes. */
+export function silentPods(
+  slices: readonly KnownSlice[],
+  silent: ReadonlySet<string>,
+): IpAddress[] {
+  return slices.flatMap(({ endpoints, addresses }) =>
+    endpoints.flatMap(({ nodeName = "" }, index) =>
+      silent.has(nodeName) ? (parseAddress(addresses[index] ?? "") ?? []) : [],
+    ),
+  );
+}
+
+/** Where kube-proxy does more than choose any pod, a detour must not bypass that, and only corrects its choice. */
 export function detoursOf(
   { view, ips = [] }: KnownService,
   slices: readonly KnownSlice[],
   silent: ReadonlySet<string>,
 ): Detour[] {
+  if ("service.kubernetes.io/service-proxy-name" in view.labels) return [];
   const isPlain =
-    view.externalTrafficPolicy === "Cluster" &&
-    view.sourceRanges.length === 0 &&
-    !view.hasAffinity &&
-    !("service.kubernetes.io/service-proxy-name" in view.labels);
-  if (!isPlain) return [];
+    view.externalTrafficPolicy === "Cluster" && view.sourceRanges.length === 0 && !view.hasAffinity;
+  const avoided = isPlain ? undefined : silentPods(slices, silent);
   return ips.flatMap((ip) =>
     view.ports.flatMap((port) => {
       const { protocol = "TCP" } = port;
       const pods = slices.flatMap((slice) => readyPods(slice, { ip, port, silent }));
       if (pods.length === 0 || !Object.hasOwn(protocolNumbers, protocol)) return [];
-      return { ip, port: port.port, protocol: protocol as Detour["protocol"], pods };
+      return {
+        ip,
+        port: port.port,
+        protocol: protocol as Detour["protocol"],
+        pods,
+        ...(avoided && { avoided: avoided.filter(({ family }) => family === ip.family) }),
+      };
     }),
   );
 }

@@ -7,7 +7,7 @@ import { ebpfProxy, isVersionBelow, linuxNodes, type Survey } from "./survey.ts"
 /** The variables by which metallb-recommended.yaml differs from metallb-native.yaml. */
 export const optionVariables = {
   METALLB_NODE_FAILOVER:
-    "node failover: the pods of a dead node are marked not Ready within a second, in all namespaces, which can move a database's primary (docs/concepts/dead-nodes.md)",
+    "node failover: the pods of a dead node are marked not Ready after 5 s, in all namespaces, which can move a database's primary (docs/concepts/dead-nodes.md)",
   METALLB_KEEP_CONNECTIONS: "kept connections: they survive when an address moves to another node",
   METALLB_LAYER2_RESPONDER: "ARP and NDP replies from the kernel",
   METALLB_ANSWER_PING: "replies to ping",

@@ -163,7 +163,7 @@ export const eventReasons = {
     on: "Node",
     type: "Warning",
     by: "speaker",
-    when: "most speakers get no answer from the node, so its pods are taken out of all Services",
+    when: "most speakers get no answer from the node for the stall time, so its pods are taken out of the Services that have others",
     page: "concepts/dead-nodes.md",
     isOwn: true,
   },

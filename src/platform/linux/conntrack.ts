@@ -5,6 +5,7 @@ import {
   conntrackDeletion,
   conntrackRequest,
   protocolNumbers,
+  type StatusFilter,
 } from "../../protocols/netfilter/index.ts";
 import { readNumberIfThere } from "../process/index.ts";
 import { attributeIn, bodyOf, NetfilterSocket } from "./netfilter-socket.ts";
@@ -127,21 +128,33 @@ export function forgetUdpFlows(isChosen: (flow: UdpFlow) => boolean): Promise<vo
   });
 }
 
-async function forget(isChosen: (entry: Entry) => boolean): Promise<void> {
+/** Removes the chosen ones of the connections that NAT has led to a server which never answered. Rejects with `SystemCallError`. */
+export function forgetUnanswered(
+  isChosen: (destination: IpAddress, server: IpAddress) => boolean,
+): Promise<void> {
+  const only = { bits: IPS_DST_NAT, mask: IPS_DST_NAT | IPS_SEEN_REPLY };
+  return forget((entry) => {
+    if ((statusOf(entry) & only.mask) !== only.bits) return false;
+    const [ends, reply] = [endsOf(entry), endsOf(entry, CTA_TUPLE_REPLY)];
+    return !!ends && !!reply && isChosen(ends.destination, reply.source);
+  }, only);
+}
+
+async function forget(isChosen: (entry: Entry) => boolean, only?: StatusFilter): Promise<void> {
   // Its answers are not read: the only one to expect is that an entry has expired meanwhile.
   const socket = new NetfilterSocket();
   await readEntries((entry) => {
     const [tuple, id] = [entry.get(CTA_TUPLE_ORIG), entry.get(CTA_ID)];
     if (tuple && id && isChosen(entry))
       socket.send(conntrackDeletion(endsOf(entry)!.source.family, tuple, id));
-  }).finally(() => socket.close());
+  }, only).finally(() => socket.close());
 }
 
 /** A node may track a million, so the reading pauses after each datagram. */
-async function readEntries(take: (entry: Entry) => void): Promise<void> {
+async function readEntries(take: (entry: Entry) => void, only?: StatusFilter): Promise<void> {
   const socket = new NetfilterSocket();
   try {
-    socket.send(conntrackRequest());
+    socket.send(conntrackRequest(only));
     for (let datagram; (datagram = socket.receive()); await nextTurn())
       for (const message of netlinkMessagesIn(datagram)) take(parseAttributes(bodyOf(message)));
   } finally {

@@ -11,6 +11,7 @@ export {
   type DeadConnection,
   forgetDeadConnections,
   forgetUdpFlows,
+  forgetUnanswered,
   isConntrackLoose,
   readDeadConnections,
   readOpenConnections,

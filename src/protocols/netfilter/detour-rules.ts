@@ -4,6 +4,9 @@
  *
  * A rule can draw a random number only from a fixed range. So there is one rule for each number of pods, and each has
  * numbers of its own: 0 for one pod, 1 and 2 for two, 3 to 5 for three. The map has address, port and number as its key.
+ *
+ * Where kube-proxy does more than choose any pod, it chooses first. If that pod is on a silent node, the packet is dropped
+ * before its connection is tracked, and the client is noted. Its second try, and its further connections, have the detour.
  */
 import { addressBytes, type Family, type IpAddress } from "../ip/index.ts";
 import { joinAligned, machineNumber } from "./attributes.ts";
@@ -12,6 +15,7 @@ import {
   hasAnyBit,
   nft,
   type NftRule,
+  type PacketField,
   packetFields,
   portBytes,
 } from "./expressions.ts";
@@ -38,20 +42,31 @@ export function portKey({ ip, protocol, port }: ServedPort): Uint8Array {
 export interface Detour extends ServedPort {
   /** Never empty. */
   readonly pods: readonly AddressAndPort[];
+  /** If present, the detour is only for clients that kube-proxy has sent to one of these pods. */
+  readonly avoided?: readonly IpAddress[];
 }
 
 /** kube-proxy masquerades packets with this mark, and lets them through a firewall that forwards nothing else. */
 const masqueradeMark = 0x4000;
 export const dnatStatus = 0x20;
+const confirmedStatus = 8;
+const portFields = ["address", "protocol", "port"] as const;
+const podMap = { key: [...portFields, "number"], value: ["address", "port"] } as const;
 
 export function detourTable(family: Family, name: string): TableLayout {
   return {
     family,
     name,
-    sets: { pods: { key: ["address", "protocol", "port", "number"], value: ["address", "port"] } },
+    sets: {
+      pods: podMap,
+      "second-pods": podMap,
+      avoided: { key: [...portFields, "address"] },
+      clients: { key: [...portFields, "address"], dynamic: { size: 65_535, timeoutMs: 60_000 } },
+    },
     // The first chain that translates an address decides. kube-proxy's chains have the priorities -100 and 100.
     chains: {
       prerouting: { type: "nat", hook: "prerouting", priority: -110 },
+      forward: { type: "filter", hook: "forward", priority: -110 },
       postrouting: { type: "nat", hook: "postrouting", priority: 110 },
     },
   };
@@ -68,21 +83,36 @@ export function detourRules(
   const mark = machineNumber(masqueradeMark);
   const otherMarks = machineNumber(~masqueradeMark);
   const markAt = 8;
-  const choose = (pods: number): NftRule => [
+  const port = [
     nft.field(packetFields.destination(family)),
     nft.meta("protocol", after),
     nft.field(packetFields.destinationPort, after + 1),
+  ];
+  const source = nft.field(packetFields.source(family), after + 2);
+  const choose = (map: string, number: NftRule): NftRule => [
+    ...port,
     // `nft` reads its own listing again only if each part of a key has a type. So the number passes through the mark.
+    ...number,
     nft.meta("mark", markAt),
-    nft.random(lowestNumber(pods), pods, after + 2),
     nft.setMark(after + 2),
     nft.meta("mark", after + 2),
     nft.setMark(markAt),
-    nft.lookUp("pods"),
+    nft.lookUp(map),
     nft.meta("mark", markAt),
     nft.bits(otherMarks, mark, markAt),
     nft.setMark(markAt),
     nft.dnat(family),
+  ];
+  const client = { at: after + 2, bytes: addressLengths[family] };
+  const chooseAmong = (pods: number): NftRule[] => [
+    choose("pods", [nft.random(lowestNumber(pods), pods, after + 2)]),
+    // The client's address decides, so that it stays with one pod.
+    [
+      ...port,
+      source,
+      nft.isIn("clients"),
+      ...choose("second-pods", [source, nft.hashedNumber(lowestNumber(pods), pods, client)]),
+    ],
   ];
   // This rule counts only where kube-proxy uses another mark. Answers of pods must come back by this node.
   const masquerade = [
@@ -95,11 +125,50 @@ export function detourRules(
     nft.setMark(),
     nft.masquerade(),
   ];
-  return { prerouting: [...podCounts].map(choose), postrouting: [masquerade] };
+  return {
+    prerouting: [...podCounts].flatMap(chooseAmong),
+    forward: noteRules(family),
+    postrouting: [masquerade],
+  };
 }
 
-/** The elements of the map `pods`. */
-export function detourElements(detour: Detour): SetElement[] {
+/** `nft` knows the type of the original port only in a rule for one protocol. */
+function noteRules(family: Family): NftRule[] {
+  const after = addressLengths[family] / 4;
+  const portAnd = (field: PacketField): NftRule => [
+    nft.originalAddress(family),
+    nft.meta("protocol", after),
+    nft.originalPort(after + 1),
+    nft.field(field, after + 2),
+  ];
+  return Object.values(protocolNumbers).map((protocol) => [
+    nft.conntrack("status"),
+    nft.bits(machineNumber(dnatStatus | confirmedStatus)),
+    nft.is("==", machineNumber(dnatStatus)),
+    nft.meta("protocol"),
+    nft.is("==", Uint8Array.of(protocol)),
+    ...portAnd(packetFields.destination(family)),
+    nft.isIn("avoided"),
+    ...portAnd(packetFields.source(family)),
+    nft.addTo("clients"),
+    nft.drop(),
+  ]);
+}
+
+/** By set. */
+export function detourElements(detours: readonly Detour[]): Record<string, SetElement[]> {
+  return {
+    pods: detours.filter(({ avoided }) => !avoided).flatMap(podElements),
+    "second-pods": detours.filter(({ avoided }) => avoided).flatMap(podElements),
+    avoided: detours.flatMap((detour) =>
+      (detour.avoided ?? []).map((pod) => ({
+        key: joinAligned(portKey(detour), addressBytes(pod)),
+      })),
+    ),
+  };
+}
+
+function podElements(detour: Detour): SetElement[] {
   const { pods } = detour;
   return pods.map((pod, index) => ({
     key: joinAligned(portKey(detour), machineNumber(lowestNumber(pods.length) + index)),

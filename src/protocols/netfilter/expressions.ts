@@ -76,6 +76,11 @@ function numbersStep(name: string, ...values: readonly number[]): NftStep {
   return step(name, ...values.map((value, index) => numberAttribute(index + 1, value)));
 }
 
+function originalStep(key: number, at: number): NftStep {
+  const direction = attribute(3, Uint8Array.of(0));
+  return step("ct", numberAttribute(1, register(at)), numberAttribute(2, key), direction);
+}
+
 function lookupStep(set: string, ...more: readonly Uint8Array[]): NftStep {
   return step("lookup", textAttribute(1, set), numberAttribute(2, first), ...more);
 }
@@ -114,6 +119,15 @@ export const nft = {
     step("ct", numberAttribute(1, first), numberAttribute(2, conntrackKeys[key])),
   setConntrackMark: (): NftStep =>
     step("ct", numberAttribute(2, conntrackKeys.mark), numberAttribute(4, first)),
+  /** The destination of the connection as its client sends it, before any NAT. */
+  originalAddress: (family: Family, at = 0): NftStep => originalStep(family === 4 ? 20 : 22, at),
+  originalPort: (at: number): NftStep => originalStep(12, at),
+  /** As `random`, but the same for the same bytes. It replaces them. */
+  hashedNumber: (
+    lowest: number,
+    count: number,
+    { at, bytes }: Record<"at" | "bytes", number>,
+  ): NftStep => numbersStep("hash", register(at), register(at), bytes, count, 1, lowest),
   /** One of `count` numbers from `lowest` on. */
   random: (lowest: number, count: number, at: number): NftStep =>
     numbersStep("numgen", register(at), count, 1, lowest),
@@ -168,6 +182,9 @@ export const nft = {
   nextHop: (family: Family): NftStep => numbersStep("rt", first, family === 4 ? 1 : 2),
   isIn: (set: string): NftStep => lookupStep(set),
   isNotIn: (set: string): NftStep => lookupStep(set, numberAttribute(5, 1)),
+  /** Adds a key to a set that rules fill. The rule ends if that is full. */
+  addTo: (set: string): NftStep =>
+    step("dynset", textAttribute(1, set), numberAttribute(3, 0), numberAttribute(4, first)),
   /** Replaces a key by its value in the map. */
   lookUp: (map: string): NftStep => lookupStep(map, numberAttribute(3, first)),
   /** Jumps to the chain that the map has for the key. */

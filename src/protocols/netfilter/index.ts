@@ -54,6 +54,7 @@ export {
   generationRequest,
   removalMessages,
   rulesRequest,
+  type StatusFilter,
   type TableLayout,
   type TableName,
   tableRequest,

@@ -37,6 +37,8 @@ interface SetLayout {
   readonly hasTimeouts?: boolean;
   /** Each element counts the packets that match it. */
   readonly hasCounters?: boolean;
+  /** Rules fill it, with at most so many elements, which last for so long. */
+  readonly dynamic?: { readonly size: number; readonly timeoutMs: number };
 }
 
 interface ChainHook {
@@ -79,7 +81,7 @@ const flags = {
 } as const;
 /** NFT_TABLE_F_OWNER, since Linux 5.12: no other program can change the table, and it ends with its socket. */
 const ownedFlag = 2;
-const setFlags = { map: 8, timeouts: 0x10 } as const;
+const setFlags = { map: 8, timeouts: 0x10, dynamic: 0x20 } as const;
 const verdictType = 0xffff_ff00;
 
 interface MessageHead {
@@ -147,12 +149,17 @@ export function tableMessages(table: TableLayout): Uint8Array[] {
 }
 
 function setAttributes(set: SetLayout, family: Family): Uint8Array[] {
-  const { key, value = [], hasTimeouts, hasCounters } = set;
+  const { key, value = [], hasTimeouts, hasCounters, dynamic } = set;
   return [
     numberAttribute(
       3,
-      (value.length > 0 ? setFlags.map : 0) | (hasTimeouts ? setFlags.timeouts : 0),
+      (value.length > 0 ? setFlags.map : 0) |
+        (hasTimeouts ? setFlags.timeouts : 0) |
+        (dynamic ? setFlags.dynamic | setFlags.timeouts : 0),
     ),
+    ...(dynamic
+      ? [nested(9, numberAttribute(1, dynamic.size)), attribute(11, wide(dynamic.timeoutMs))]
+      : []),
     ...typeAttributes(4, key, family),
     ...(value === "verdict" ? [numberAttribute(6, verdictType)] : typeAttributes(6, value, family)),
     ...(hasCounters ? [nested(17, textAttribute(1, "counter"))] : []),
@@ -242,9 +249,12 @@ export function elementMessages(
   return [...messagesOf("deleteElements", keys), ...messagesOf("newElements", changes.added)];
 }
 
+/** A time has 64 bits. */
+function wide(ms: number): Uint8Array {
+  return joinAligned(machineNumber(0), machineNumber(ms).reverse());
+}
+
 function elementAttribute({ key, value, chain, timeoutMs }: SetElement): Uint8Array {
-  const wide = (ms: number): Uint8Array =>
-    joinAligned(machineNumber(0), machineNumber(ms).reverse());
   return nested(
     1,
     valueAttribute(1, key),
@@ -264,9 +274,19 @@ export function generationRequest(): Uint8Array {
   return message({ type: (subsystem << 8) | types.getGeneration });
 }
 
-/** The request to list all connections that the kernel tracks: IPCTNL_MSG_CT_GET of the subsystem 1. */
-export function conntrackRequest(): Uint8Array {
-  return message({ type: (1 << 8) | 1, flags: flags.dump });
+/** Connections whose status has these of the bits of the mask. */
+export interface StatusFilter {
+  readonly bits: number;
+  readonly mask: number;
+}
+
+/**
+ * The request to list the connections that the kernel tracks: IPCTNL_MSG_CT_GET of the subsystem 1. `only` becomes CTA_STATUS
+ * and CTA_STATUS_MASK, which older kernels ignore.
+ */
+export function conntrackRequest(only?: StatusFilter): Uint8Array {
+  const filter = only ? [numberAttribute(3, only.bits), numberAttribute(26, only.mask)] : [];
+  return message({ type: (1 << 8) | 1, flags: flags.dump }, ...filter);
 }
 
 /** IPCTNL_MSG_CT_DELETE for one entry of that list, by its CTA_TUPLE_ORIG and CTA_ID. */

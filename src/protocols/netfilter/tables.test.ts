@@ -200,11 +200,11 @@ for (const { family, net, bits, icmp, request, reply, redirect } of families) {
     function openDetours() {
       const { wanted, kernel } = open(detourTable(family, "detours"));
       wanted.setRules(detourRules(family, [1, 2, 3]));
-      const elements = [1, 2, 3].flatMap((count) => {
+      const detours = [1, 2, 3].map((count) => {
         const port = { ip: ip(service), protocol: "TCP", port: 440 + count } as const;
-        return detourElements({ ...port, pods: pods.slice(0, count) });
+        return { ...port, pods: pods.slice(0, count) };
       });
-      wanted.setElementsOf("default/web", "pods", elements);
+      wanted.setElementsOf("default/web", "pods", detourElements(detours)["pods"]!);
       kernel.write(wanted);
       return kernel;
     }
@@ -213,6 +213,7 @@ for (const { family, net, bits, icmp, request, reply, redirect } of families) {
       const kernel = openDetours();
       assert.deepEqual(placesOf(kernel), [
         "prerouting: nat prerouting -110",
+        "forward: filter forward -110",
         "postrouting: nat postrouting 110",
       ]);
       assert.equal(kernel.isOwned, true);

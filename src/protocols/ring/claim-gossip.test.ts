@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { lanTimings } from "../memberlist/index.ts";
+import { lanTimings, type Member } from "../memberlist/index.ts";
 import { seededRandom } from "../../../test/simulation/seeded-random.ts";
+import { ClaimGossip } from "./claim-gossip.ts";
+import { encodeClaims } from "./claim-messages.ts";
 import { claimAfterMs, unusedClaimMs } from "./claims.ts";
 import { Ring, type RingCommand } from "./index.ts";
 
@@ -43,6 +45,34 @@ describe("a speaker that claims addresses", () => {
     assert.deepEqual(claimTimer(ring.step(use(true), completeMs)), ["set-timer"]);
     const timed = ring.step({ kind: "timer", name: "claims" }, completeMs + claimAfterMs);
     assert.deepEqual(claimed(timed), ["self"]);
+  });
+
+  it("NODE-13: leaves the claim of a dead owner for the stall time, and claims others meanwhile", () => {
+    const states = { self: "alive", other: "alive", stalled: "dead" };
+    const members = new Map(
+      Object.entries(states).map(([name, state]) => {
+        return [name, { name, state, meta: new Uint8Array(), changedMs: completeMs } as Member];
+      }),
+    );
+    const tools = { name: "self", members: () => members, user: assert.fail as never };
+    const gossip = new ClaimGossip({ ...tools, random: seededRandom(1) });
+    gossip.stallMs = 5000;
+    const claims = ["stalled", "other"].map((owner, at) => ({
+      address: `192.0.2.${at}`,
+      owner,
+      term: 1,
+    }));
+    gossip.onState(encodeClaims(claims), completeMs);
+    for (const { address } of claims)
+      gossip.use({ address, isWanted: true, isHeld: true }, completeMs);
+    const claimedAfter = (ms: number): string[] => {
+      gossip.heard(completeMs + ms);
+      return gossip
+        .onTimer("claims", completeMs + ms)!
+        .flatMap((command) => (command.kind === "claims" ? command.news : []))
+        .map((claim) => claim.address);
+    };
+    assert.deepEqual([4999, 5000].map(claimedAfter), [["192.0.2.1"], ["192.0.2.0"]]);
   });
 
   it("claims nothing more after leaving, whatever it still announces", () => {

@@ -43,6 +43,8 @@ const isolatedAfterMs = 2000;
 const expiryIntervalMs = 60_000;
 
 export class ClaimGossip {
+  /** For so long a dead member may only stand still, and gets its addresses back with its clients (NODE-13). */
+  stallMs = 0;
   readonly #tools: ClaimGossipTools;
   readonly #claims: Claims;
   readonly #unsent = new UnsentClaims();
@@ -135,7 +137,10 @@ export class ClaimGossip {
   #make(nowMs: number): ClaimCommand[] {
     const allowsFirst = nowMs - this.#joinedMs >= (this.#tools.holds ?? defaultHolds).firstClaimMs;
     const limit = Math.max(0, batchSize - this.#unsent.size);
-    const made = this.#claims.make(nowMs, { allowsFirst, limit });
+    const awaited = [...this.#tools.members().values()].flatMap(({ name, state, changedMs }) =>
+      state === "dead" && nowMs - changedMs < this.stallMs ? name : [],
+    );
+    const made = this.#claims.make(nowMs, { allowsFirst, limit, awaited });
     const news = claimChanges(made, this.#expire(nowMs));
     const againMs = made.length < limit ? claimIntervalMs : batchIntervalMs;
     return [...news, ...this.#passOn(made), ...this.#time(againMs)];

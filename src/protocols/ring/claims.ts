@@ -28,6 +28,13 @@ export interface ClaimedAddressUse {
   readonly isToClaim?: boolean;
 }
 
+interface ClaimLimits {
+  readonly allowsFirst: boolean;
+  readonly limit: number;
+  /** Dead members that may be back in a moment. No address that may be theirs is claimed. */
+  readonly awaited?: readonly string[];
+}
+
 interface Known {
   readonly claim: Claim;
   readonly hash: number;
@@ -129,14 +136,13 @@ export class Claims {
    * no speaker has claimed yet. While a ring forms, the order of the election decides about those. Only an address that
    * was taken over is claimed even then, because its former owner would take it back.
    */
-  make(
-    nowMs: number,
-    { allowsFirst, limit }: { readonly allowsFirst: boolean; readonly limit: number },
-  ): Claim[] {
+  make(nowMs: number, { allowsFirst, limit, awaited = [] }: ClaimLimits): Claim[] {
     const made: Claim[] = [];
     for (const [address, sinceMs] of this.#unclaimed) {
       if (made.length >= limit) break;
-      const isFirst = !this.#known.has(address);
+      const owner = this.ownerOf(address);
+      const isFirst = owner === undefined;
+      if (isFirst ? awaited.length > 0 : awaited.includes(owner)) continue;
       if (isFirst && !allowsFirst && !this.#takenOver.has(address)) continue;
       if (!this.#isClaimable(address, sinceMs, nowMs)) continue;
       const claim = this.#nextClaim(address);

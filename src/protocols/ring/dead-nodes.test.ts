@@ -16,8 +16,9 @@ class TestRing {
   readonly log: string[] = [];
   readonly #timers = new Map<string, number>();
   #nowMs = 0;
+  #changedMs = 0;
 
-  constructor(names: readonly string[], metallbSpeakers: readonly string[] = []) {
+  constructor(names: readonly string[], metallbSpeakers: readonly string[] = [], stallMs = 0) {
     this.#metallb = new Set(metallbSpeakers);
     for (const name of names) {
       this.states.set(name, "alive");
@@ -35,19 +36,25 @@ class TestRing {
           return { kind: "cancel-timer", name: "nothing" };
         },
       };
-      this.#speakers.set(name, new DeadNodes(tools));
+      this.#speakers.set(name, new DeadNodes(tools, { stallMs, failoverMs: 500 }));
     }
   }
 
   #member(name: string): Member {
     const meta = this.#metallb.has(name) ? new Uint8Array() : encodeSpeakerMeta(200);
     const state = this.states.get(name)!;
-    const rest = { addr: new Uint8Array(4), vsn: new Uint8Array(), incarnation: 1, changedMs: 0 };
+    const rest = {
+      addr: new Uint8Array(4),
+      vsn: new Uint8Array(),
+      incarnation: 1,
+      changedMs: this.#changedMs,
+    };
     return { name, address: name, port: 7946, meta, state, ...rest };
   }
 
   change(name: string, state: MemberState): void {
     this.states.set(name, state);
+    this.#changedMs = this.#nowMs;
     const change = state === "alive" ? "join" : "leave";
     for (const [speaker, nodes] of this.#speakers) {
       if (this.states.get(speaker) !== "alive" || this.silent.has(speaker)) continue;
@@ -109,6 +116,35 @@ describe("dead nodes", () => {
     // If the first one is cut off from the API server, the second one does it.
     ring.pass(3000);
     assert.match(ring.log[1]!, new RegExp(`^${second}: n5 is dead`));
+  });
+
+  it("NODE-2: are none that only stand still, again and again, but those that stay silent for the stall time", () => {
+    const ring = new TestRing(five, [], 5000);
+    for (const _ of [1, 2, 3]) {
+      ring.silent.add("n5");
+      ring.change("n5", "dead");
+      ring.pass(4400);
+      ring.silent.clear();
+      ring.change("n5", "alive");
+    }
+    ring.silent.add("n5");
+    ring.change("n5", "dead");
+    ring.pass(4400);
+    assert.deepEqual(ring.log, []);
+    ring.pass(100);
+    assert.match(ring.log.join(), /^n\d: n5 is dead for [34] of 5$/);
+  });
+
+  it("NODE-2: have the whole stall time after their last answer, if the speaker died before", () => {
+    const ring = new TestRing(five, [], 5000);
+    ring.change("n5", "dead");
+    ring.pass(9900);
+    ring.log.length = 0;
+    ring.silent.add("n5");
+    ring.pass(5000);
+    assert.deepEqual(ring.log, []);
+    ring.pass(100);
+    assert.match(ring.log.join(), /n5 is dead/);
   });
 
   it("cost a watcher no pass over the members for each vote", () => {

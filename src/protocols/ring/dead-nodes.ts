@@ -1,7 +1,7 @@
 /**
  * Finds out whether a node died together with its speaker. A dead speaker proves nothing about its node, so each
  * speaker asks the node itself, and sends the result to the watchers of the dead member. A node counts as dead if more
- * than half of the ring get no answer.
+ * than half of the ring get no answer, and have had none for longer than a node stands still.
  */
 import { type GossipCommand, isUsable, type Member, socketAddressOf } from "../memberlist/index.ts";
 import { encodeDetectorMessage, type NodeMessage } from "./detector/detector-messages.ts";
@@ -31,6 +31,13 @@ export type DeadNodeCommand =
       readonly isInMinority: boolean;
     };
 
+export interface StallTimes {
+  /** How long a node that is silent may only stand still, as a virtual machine does for a snapshot. */
+  readonly stallMs: number;
+  /** How long a member has been silent when it is found dead. */
+  readonly failoverMs: number;
+}
+
 const markTimer = "dead-node ";
 const checkTimer = "check-node ";
 /** A node may die after its speaker, and a vote may be lost. So the request is repeated, and old votes expire. */
@@ -47,6 +54,8 @@ interface NodeCase {
   votedTo?: string | undefined;
   /** Whether it answered this speaker the last time. */
   answers: boolean;
+  /** From when on this speaker votes, if the node stays silent. */
+  voteFromMs?: number;
   /** `waiting`: a majority agrees, and the timer runs. `closed`: this speaker does nothing more about it. */
   state: "open" | "waiting" | "closed";
   /** It is closed because the pods are marked. They are restored when the node answers, which opens it again. */
@@ -65,12 +74,14 @@ interface TableFacts {
 
 export class DeadNodes {
   readonly #tools: GossipTools;
+  readonly #times: StallTimes;
   readonly #cases = new Map<string, NodeCase>();
   #pods = 0;
   #facts: TableFacts | undefined;
 
-  constructor(tools: GossipTools) {
+  constructor(tools: GossipTools, times: StallTimes = { stallMs: 0, failoverMs: 0 }) {
     this.#tools = tools;
+    this.#times = times;
   }
 
   /** The number of speaker pods, including those of dead nodes. */
@@ -99,8 +110,14 @@ export class DeadNodes {
     const hadAnswered = known.answers;
     known.answers = !isSilent;
     if (isSilent) {
+      const { stallMs, failoverMs } = this.#times;
+      if (hadAnswered) known.voteFromMs = nowMs + stallMs;
+      known.voteFromMs ??= this.#tools.members().get(node)!.changedMs - failoverMs + stallMs;
       const fault = this.#networkFault();
       if (fault !== undefined) return [again, ...fault];
+      // NODE-2. It is the vote that waits, so that a watcher of an earlier release needs this long too.
+      const leftMs = known.voteFromMs - nowMs;
+      if (leftMs > 0) return [{ ...again, ms: Math.min(leftMs, checkAgainMs) }];
       const watchers = this.#watchers(node);
       [known.votedTo] = watchers;
       return [

@@ -42,7 +42,7 @@ export class Ring {
   readonly #claimGossip: ClaimGossip;
   #deadNodes: DeadNodes | undefined;
   /** Does what the option `findsDeadNodes` does. To be called before the first event. */
-  readonly findDeadNodes: () => void;
+  readonly findDeadNodes: (stallMs: number) => void;
   readonly #presence: Presence | undefined;
   /** The members that the detector has pinged in this step. Their nodes are asked too. */
   readonly #pinged = new Set<string>();
@@ -90,11 +90,12 @@ export class Ring {
       ...(options.absence && this.#presence && this.#nodeTools(this.#presence, options.absence)),
     };
     this.#detector = heartbeatMs > 0 ? new Detector(tools, heartbeatMs) : undefined;
-    this.findDeadNodes = () => {
+    this.findDeadNodes = (stallMs) => {
       tools.checksNodes = true;
-      this.#deadNodes = new DeadNodes(tools);
+      this.#deadNodes = new DeadNodes(tools, { stallMs, failoverMs: tools.failoverMs ?? 0 });
+      this.#claimGossip.stallMs = stallMs;
     };
-    if (options.findsDeadNodes === true) this.findDeadNodes();
+    if (options.findsDeadNodes === true) this.findDeadNodes(0);
   }
 
   #openPresence({ name, timings }: RingOptions, times: AbsenceTimes): Presence {

@@ -10,7 +10,7 @@ import { monotonicMs, NamedTimers } from "../../platform/process/index.ts";
 import type { Metric } from "../../platform/metrics/index.ts";
 import { type NodeAnswer, watchersOf } from "../../protocols/ring/index.ts";
 import { markPodsNotReady, restorePods } from "./dead-node-pods.ts";
-import { setEndpointsServing, slicesServing } from "./dead-node-slices.ts";
+import { readMarkChoice, setEndpointsServing } from "./dead-node-slices.ts";
 import { Reporter, type ReportOutputs } from "../core/reporter.ts";
 import { NodeAsker, portState } from "../lan/node-asker.ts";
 import type { DeadNodeFinding, NodeChecker } from "../ring/index.ts";
@@ -44,6 +44,8 @@ const markerMs = 150;
 /** After a longer silence the node may have rebooted. Its kernel then answers long before its pods run. */
 const rebootMs = 10_000;
 const connectMs = 200;
+/** The time until the last pods of Services are looked at again. Each time lists all slices. */
+const reviewMs = 5000;
 
 export class DeadNodeMarker implements NodeChecker {
   readonly #options: DeadNodeOptions;
@@ -57,6 +59,7 @@ export class DeadNodeMarker implements NodeChecker {
   readonly #reporter: Reporter;
   /** By silent node. */
   readonly #requests = new NamedTimers((node) => void this.ask(node));
+  readonly #reviews = new NamedTimers((node) => this.#silences.get(node)?.review?.());
   #isClosed = false;
 
   constructor(options: DeadNodeOptions) {
@@ -104,7 +107,7 @@ export class DeadNodeMarker implements NodeChecker {
     this.#options.found.inc(1, { result: finding.kind });
     if (finding.kind === "node-dead") {
       const silence = this.#noteSilence(finding.node);
-      silence.marking = this.#markPods(finding, silence, onMarked);
+      silence.marking = this.#markPods({ finding, silence, onMarked, beganMs: monotonicMs() });
       this.#askAgain(finding.node, silence);
     } else if (finding.kind === "network-fault") this.#reportFault(finding);
     else {
@@ -118,6 +121,7 @@ export class DeadNodeMarker implements NodeChecker {
     this.#silences.clear();
     this.#returns.clear();
     this.#requests.cancelAll();
+    this.#reviews.cancelAll();
     this.#asker.close();
   }
 
@@ -146,6 +150,7 @@ export class DeadNodeMarker implements NodeChecker {
   #endSilence(node: string): void {
     const silence = this.#silences.get(node);
     this.#requests.cancel(node);
+    this.#reviews.cancel(node);
     if (silence === undefined) return;
     this.#silences.delete(node);
     const mayBeBooting = monotonicMs() - silence.sinceMs > rebootMs;
@@ -181,7 +186,7 @@ export class DeadNodeMarker implements NodeChecker {
 
   /** False: it is too early. */
   async #tryRestoring(node: string, run: Return, hasMarked: boolean): Promise<boolean> {
-    const { client, gossipPort } = this.#options;
+    const { client, gossipPort, unservedSlicesOn } = this.#options;
     // Kubernetes marks the pods of a node that is not Ready too, and leaves our reason in their condition.
     const isBack = (): boolean =>
       this.#returns.get(node) === run && this.#nodes.get(node)?.isReady === true;
@@ -192,7 +197,7 @@ export class DeadNodeMarker implements NodeChecker {
       return false;
     const pods = await restorePods(client, node, isBack);
     if (hasMarked || pods.size > 0) this.#reportReturn(node, pods.size);
-    if (pods.size > 0) await this.#writeEndpoints(node, pods, true);
+    if (pods.size > 0) await this.#writeEndpoints(node, pods, true, () => unservedSlicesOn(node));
     return true;
   }
 
@@ -215,35 +220,14 @@ export class DeadNodeMarker implements NodeChecker {
     for (const node of isInMinority ? [nodeName] : nodes) this.#record(node, "NetworkFault", why);
   }
 
-  /** Returns whether it has marked any. */
-  async #markPods(
-    { node, silentFor, speakers }: Extract<DeadNodeFinding, { kind: "node-dead" }>,
-    silence: Silence,
-    onMarked: (node: string) => void,
-  ): Promise<boolean> {
-    const { client, logger } = this.#options;
-    const beganMs = monotonicMs();
-    const why = `${silentFor.length} of ${speakers} speakers get no answer from the node (${shortened(silentFor.join(", "))})`;
-    const isStillDead = (): boolean =>
-      this.#silences.get(node) === silence && monotonicMs() - beganMs < retryForMs;
+  /** Returns whether it has reported the node as dead. */
+  async #markPods(marking: Marking): Promise<boolean> {
+    const { logger } = this.#options;
+    const { node } = marking.finding;
     let logged: string | undefined;
     do {
       try {
-        const { pods, optedOut } = await markPodsNotReady({ client, logger }, node, isStillDead);
-        logger.warn({
-          op: "deadNode",
-          node,
-          pods: pods.size,
-          optedOut,
-          ms: Math.round(monotonicMs() - beganMs),
-          msg: why,
-        });
-        if (isStillDead()) onMarked(node);
-        if (pods.size === 0) return false;
-        const what = `${why}; Services skip its ${counted(pods.size, "pod")}, now marked not Ready`;
-        this.#record(node, "NodeDead", what);
-        await this.#writeEndpoints(node, pods, false);
-        return true;
+        return await this.#tryMarking(marking);
       } catch (error) {
         // An API server that has just started refuses all requests for a moment, so a refusal is tried again too.
         const msg = hasStatus(error, 403)
@@ -254,19 +238,68 @@ export class DeadNodeMarker implements NodeChecker {
       }
       await sleep(retryMs);
       // NODE-5: the node may be back before its speaker is.
-    } while (isStillDead() && (await this.ask(node)).isSilent);
+    } while (this.#isStillDead(marking) && (await this.ask(node)).isSilent);
     return false;
   }
 
+  #isStillDead({ finding, silence, beganMs }: Marking): boolean {
+    return this.#silences.get(finding.node) === silence && monotonicMs() - beganMs < retryForMs;
+  }
+
+  async #tryMarking(marking: Marking): Promise<boolean> {
+    const { client, logger } = this.#options;
+    const { finding, beganMs, only } = marking;
+    const { node, silentFor, speakers } = finding;
+    const choice = await readMarkChoice(client, node, (other) => this.#silences.has(other));
+    const isHelpful = (pod: string): boolean =>
+      (choice?.helpful.has(pod) ?? true) && (only?.has(pod) ?? true);
+    if (only !== undefined && !only.values().some(isHelpful)) {
+      this.#reviewLater(marking, choice?.last);
+      return false;
+    }
+    // The lists may have waited for an API server that was away.
+    const isChosen = (pod: string): boolean => isHelpful(pod) && this.#isStillDead(marking);
+    const { pods, optedOut, spared } = await markPodsNotReady({ client, logger }, node, isChosen);
+    const why = `${silentFor.length} of ${speakers} speakers get no answer from the node (${shortened(silentFor.join(", "))})`;
+    const ms = Math.round(monotonicMs() - beganMs);
+    logger.warn({ op: "deadNode", node, pods: pods.size, optedOut, spared, ms, msg: why });
+    const isDead = this.#isStillDead(marking);
+    if (isDead) marking.onMarked(node);
+    this.#reviewLater(marking, choice?.last);
+    if (pods.size === 0 && (spared === 0 || !isDead)) return false;
+    const what =
+      pods.size > 0
+        ? `Services skip its ${counted(pods.size, "pod")}, now marked not Ready`
+        : "no pod is marked, as that would lead no client to another one";
+    this.#record(node, "NodeDead", `${why}; ${what}`);
+    if (pods.size > 0) await this.#writeEndpoints(node, pods, false, () => choice?.slices ?? []);
+    return true;
+  }
+
+  /** NODE-12. A Service may get another pod before Kubernetes has noticed the dead node. */
+  #reviewLater(marking: Marking, last: ReadonlySet<string> = new Set()): void {
+    const { finding, silence } = marking;
+    const only = last.intersection(marking.only ?? last);
+    if (only.size === 0 || !this.#isStillDead(marking)) return;
+    silence.review = () => {
+      const all = Promise.all([silence.marking, this.#markPods({ ...marking, only })]);
+      silence.marking = all.then((reported) => reported.includes(true));
+    };
+    this.#reviews.set(finding.node, reviewMs);
+  }
+
   /** A failure costs only time, as the controller does the same. */
-  async #writeEndpoints(node: string, pods: ReadonlySet<string>, serving: boolean): Promise<void> {
-    const { client, logger, unservedSlicesOn } = this.#options;
+  async #writeEndpoints(
+    node: string,
+    pods: ReadonlySet<string>,
+    serving: boolean,
+    keys: () => readonly string[],
+  ): Promise<void> {
+    const { client, logger } = this.#options;
     await sleep(controllerMs);
     if (this.#isClosed || this.#silences.has(node) === serving) return;
     try {
-      const keys = serving ? unservedSlicesOn(node) : await slicesServing(client, pods);
-      if (this.#silences.has(node) === serving) return;
-      const slices = await setEndpointsServing(client, keys, { pods, serving });
+      const slices = await setEndpointsServing(client, keys(), { pods, serving });
       const msg = `${serving ? "restored" : "marked"} endpoints ahead of the EndpointSlice controller`;
       if (slices > 0) logger.info({ op: "deadNode", node, slices, msg });
     } catch (error) {
@@ -290,8 +323,19 @@ export class DeadNodeMarker implements NodeChecker {
 
 interface Silence {
   readonly sinceMs: number;
-  /** Present if this speaker is to mark the pods. It says whether there were any. */
+  /** Present if this speaker is to mark the pods. It says whether it has reported the node as dead. */
   marking: Promise<boolean> | undefined;
+  /** Marks those of the pods that were the last of their Services, and are not any more. */
+  review?: () => void;
+}
+
+interface Marking {
+  readonly finding: Extract<DeadNodeFinding, { kind: "node-dead" }>;
+  readonly silence: Silence;
+  readonly onMarked: (node: string) => void;
+  readonly beganMs: number;
+  /** In a review: the UIDs of the pods that may be marked. No pod is marked twice, against its kubelet (NODE-4). */
+  readonly only?: ReadonlySet<string>;
 }
 
 interface Return extends Pick<Silence, "marking"> {

@@ -11,7 +11,7 @@ import {
 } from "../../model/kube/index.ts";
 import { hasStatus, type KubeClient } from "../../platform/kube/index.ts";
 import { type Logger, timestampOfSecond } from "../../platform/process/index.ts";
-import { writeInParallel } from "./in-parallel.ts";
+import { filterInParallel } from "./in-parallel.ts";
 
 interface Pod extends KubeObject {
   readonly spec?: { readonly readinessGates?: readonly { readonly conditionType: string }[] };
@@ -41,22 +41,32 @@ const marked = {
 /** A ready pod has no reason and no message, and null removes them. */
 const restored = { status: "True", reason: null, message: null } as const;
 
-/** `pods` has the UIDs of those that were changed. Rejects if the API server refuses or cannot be reached. */
+export interface MarkedPods {
+  /** The UIDs of those that were changed. */
+  readonly pods: ReadonlySet<string>;
+  readonly optedOut: number;
+  /** The number of ready pods that `isChosen` has left. */
+  readonly spared: number;
+}
+
+/** `isChosen` takes a UID. Rejects if the API server refuses or cannot be reached. */
 export async function markPodsNotReady(
   access: Access,
   node: string,
-  isStillDead: () => boolean,
-): Promise<{ readonly pods: ReadonlySet<string>; readonly optedOut: number }> {
+  isChosen: (pod: string) => boolean,
+): Promise<MarkedPods> {
   const { client, logger } = access;
   const [all, namespaces] = await Promise.all([podsOn(client, node), readNamespaces(access)]);
-  // The lists may have waited for an API server that was away.
-  const ready = isStillDead()
-    ? all.filter((pod) => conditionOf(pod, "Ready")?.status === "True")
-    : [];
-  const wanted = ready.filter(
+  const ready = all.filter((pod) => conditionOf(pod, "Ready")?.status === "True");
+  const allowed = ready.filter(
     (pod) => choiceOf("Pod", pod, logger) ?? namespaces.get(pod.metadata.namespace ?? "") ?? true,
   );
-  return { pods: await setReady(client, wanted, marked), optedOut: ready.length - wanted.length };
+  const chosen = allowed.filter(({ metadata }) => isChosen(metadata.uid ?? ""));
+  return {
+    pods: await setReady(client, chosen, marked),
+    optedOut: ready.length - allowed.length,
+    spared: allowed.length - chosen.length,
+  };
 }
 
 /** NODE-9. Returns the UIDs of the pods that were changed. Rejects as `markPodsNotReady` does. */
@@ -139,7 +149,7 @@ async function setReady(
   state: typeof marked | typeof restored,
 ): Promise<ReadonlySet<string>> {
   const conditions = [{ type: "Ready", ...state, lastTransitionTime: timestampOfSecond() }];
-  const changed = await writeInParallel(pods, async ({ metadata }) => {
+  const changed = await filterInParallel(pods, async ({ metadata }) => {
     // The version makes the request fail if the kubelet has written meanwhile: it knows better.
     const { name, namespace = "", resourceVersion } = metadata;
     const patch = { metadata: { resourceVersion }, status: { conditions } };

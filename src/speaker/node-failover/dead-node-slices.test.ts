@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { InMemoryClient } from "../../../test/support/in-memory-client.ts";
 import { KubeApiError } from "../../platform/kube/index.ts";
-import { setEndpointsServing, slicesServing } from "./dead-node-slices.ts";
+import { readMarkChoice, setEndpointsServing } from "./dead-node-slices.ts";
 
 const conflict = new KubeApiError("", { code: "ERR_KUBE_CONFLICT", status: 409, reason: "" });
 const endpoint = (uid: string, ready = true) => ({
@@ -46,21 +46,6 @@ describe("the endpoints of a dead node", () => {
     assert.equal((await patchesOf({ conflicts: 9 })).length, 3);
   });
 
-  it("NODE-6: are found in the slices of all Services, which the speaker does not watch", async () => {
-    const client = new InMemoryClient();
-    const labels = { "endpointslice.kubernetes.io/managed-by": "endpointslice-controller.k8s.io" };
-    for (const [name, only] of Object.entries({
-      db: endpoint("dead"),
-      marked: endpoint("dead", false),
-      other: endpoint("alive"),
-    }))
-      client.put("endpointslices", {
-        metadata: { name, namespace: "shop", labels },
-        endpoints: [only],
-      });
-    assert.deepEqual(await slicesServing(client, new Set(["dead"])), ["shop/db"]);
-  });
-
   it("NODE-9: serve again with their pods, and a terminating one is not ready by that", async () => {
     const ending = (serving: boolean) => ({
       ...endpoint("dead"),
@@ -77,5 +62,55 @@ describe("the endpoints of a dead node", () => {
     assert.deepEqual(await patchesOf({ endpoints }), []);
     assert.deepEqual(await patchesOf({ manager: "mesh.example" }), []);
     assert.deepEqual(await patchesOf({ spec: { publishNotReadyAddresses: true } }), []);
+  });
+});
+
+describe("NODE-12: the pods of the dead node n1 that are worth a mark", () => {
+  /** By slice: its pods as POD@NODE, with "!" for one that does not serve. The Service's name ends at a dash. n3 is silent. */
+  async function choiceFor(slices: Record<string, string>, spec = {}): Promise<string[][]> {
+    const client = new InMemoryClient();
+    for (const [name, pods] of Object.entries(slices)) {
+      const [service = ""] = name.split("-");
+      const addressType = name.endsWith("IPv6") ? "IPv6" : "IPv4";
+      const labels = { "kubernetes.io/service-name": service };
+      const endpoints = pods.split(" ").map((pod) => {
+        const [uid = "", nodeName] = pod.replace("!", "").split("@");
+        return { ...endpoint(uid, !pod.endsWith("!")), nodeName };
+      });
+      client.put("endpointslices", {
+        metadata: { name, namespace: "shop", labels },
+        addressType,
+        endpoints,
+      });
+      client.put("services", { metadata: { name: service, namespace: "shop" }, spec });
+    }
+    const choice = await readMarkChoice(client, "n1", (node) => node === "n3");
+    return [[...choice!.helpful], [...choice!.last], [...choice!.slices]];
+  }
+
+  it("have another pod in their Service, in any slice", async () => {
+    assert.deepEqual(await choiceFor({ "web-1": "a@n1 b@n1 c@n1!", "web-2": "d@n2" }), [
+      ["a", "b"],
+      [],
+      ["shop/web-1"],
+    ]);
+  });
+
+  it("are not the last ones, whatever is left on silent nodes, not ready, or of the other family", async () => {
+    const slices = { db: "a@n1 b@n1 c@n3 d@n2!", "db-IPv6": "e@n2" };
+    assert.deepEqual(await choiceFor(slices), [[], ["a", "b"], []]);
+  });
+
+  it("need only one such Service", async () => {
+    assert.deepEqual(await choiceFor({ all: "a@n1 b@n2", primary: "a@n1" }), [
+      ["a"],
+      [],
+      ["shop/all", "shop/primary"],
+    ]);
+  });
+
+  it("are none whose Service ignores readiness", async () => {
+    const spec = { publishNotReadyAddresses: true };
+    assert.deepEqual(await choiceFor({ peers: "a@n1 b@n2" }, spec), [[], [], []]);
   });
 });

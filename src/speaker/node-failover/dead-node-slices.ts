@@ -5,7 +5,8 @@
  */
 import { type EndpointSlice, type KubeObject, resourceOf } from "../../model/kube/index.ts";
 import { hasStatus, type KubeClient } from "../../platform/kube/index.ts";
-import { writeInParallel } from "./in-parallel.ts";
+import { AffectedServices, chooseMarks, type MarkChoice } from "./helpful-marks.ts";
+import { filterInParallel } from "./in-parallel.ts";
 
 type Client = Pick<KubeClient, "get" | "patch">;
 
@@ -28,7 +29,7 @@ export async function setEndpointsServing(
   slices: readonly string[],
   wanted: WantedEndpoints,
 ): Promise<number> {
-  const changed = await writeInParallel(slices, async (key) => {
+  const changed = await filterInParallel(slices, async (key) => {
     for (let tries = 0; tries < maxTries; tries++) {
       try {
         return await mark(client, key, wanted);
@@ -42,17 +43,43 @@ export async function setEndpointsServing(
   return changed.length;
 }
 
-/** The keys of the slices in which one of the pods serves. They are listed, because speakers watch only those of load balancers. */
-export async function slicesServing(
-  client: Pick<KubeClient, "pages">,
-  pods: ReadonlySet<string>,
-): Promise<string[]> {
-  const keys: string[] = [];
-  for await (const page of client.pages<EndpointSlice>(resourceOf("EndpointSlice"))) {
-    const found = page.filter((slice) => markedEndpoints(slice, { pods, serving: false }));
-    keys.push(...found.map(({ metadata }) => `${metadata.namespace}/${metadata.name}`));
+/**
+ * NODE-12. The slices are listed, because speakers watch only those of load balancers. Undefined: the speaker may not read
+ * them, as with the permissions of MetalLB v0.9.5.
+ */
+export async function readMarkChoice(
+  client: Pick<KubeClient, "get" | "pages">,
+  node: string,
+  isSilent: (node: string) => boolean,
+): Promise<MarkChoice | undefined> {
+  const affected = new AffectedServices(node, isSilent);
+  try {
+    for await (const page of client.pages<EndpointSlice>(resourceOf("EndpointSlice")))
+      for (const slice of page) affected.add(slice);
+  } catch (error) {
+    if (hasStatus(error, 403)) return undefined;
+    throw error;
   }
-  return keys;
+  return chooseMarks(
+    await filterInParallel(affected.all, ({ namespace, name }) =>
+      followsReadiness(client, namespace, name),
+    ),
+  );
+}
+
+/** Whether clients of the Service avoid a pod that is not ready. */
+async function followsReadiness(
+  client: Pick<KubeClient, "get">,
+  namespace: string,
+  name: string,
+): Promise<boolean> {
+  try {
+    const service = await client.get<Service>(resourceOf("Service", namespace), name);
+    return service.spec?.publishNotReadyAddresses !== true;
+  } catch (error) {
+    if (hasStatus(error, 404)) return false;
+    throw error;
+  }
 }
 
 async function mark(client: Client, key: string, wanted: WantedEndpoints): Promise<boolean> {
@@ -62,9 +89,8 @@ async function mark(client: Client, key: string, wanted: WantedEndpoints): Promi
   const endpoints = markedEndpoints(slice, wanted);
   if (endpoints === undefined) return false;
   const { labels = {}, resourceVersion } = slice.metadata;
-  const services = resourceOf("Service", namespace);
-  const service = await client.get<Service>(services, labels["kubernetes.io/service-name"] ?? name);
-  if (service.spec?.publishNotReadyAddresses === true) return false;
+  const service = labels["kubernetes.io/service-name"] ?? name;
+  if (!(await followsReadiness(client, namespace, service))) return false;
   await client.patch(slices, name, { metadata: { resourceVersion }, endpoints }, { type: "merge" });
   return true;
 }

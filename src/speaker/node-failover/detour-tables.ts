@@ -1,7 +1,7 @@
 /** Carries out the plan of detours (NODE-7): its timers, its turns and its tables. */
 import type { ClusterServices } from "../../announce/announcing/index.ts";
 import { type DetourEvent, DetourPlan } from "../../announce/detours/index.ts";
-import { KeptTable, type NetfilterProblem } from "../../platform/linux/index.ts";
+import { forgetUnanswered, KeptTable, type NetfilterProblem } from "../../platform/linux/index.ts";
 import type { Metric } from "../../platform/metrics/index.ts";
 import { NamedTimers } from "../../platform/process/index.ts";
 import { tableName } from "../core/speaker-view.ts";
@@ -13,6 +13,8 @@ export interface DetourOptions {
   /** Called when the Services that a silent node affects have their detours, if there are any. */
   readonly onDetours: (silent: readonly string[], services: number) => void;
   readonly onFailure: (failure: NetfilterProblem) => void;
+  /** The connections that went to a silent node before its detours cannot be removed. */
+  readonly onStuckConnections: (error: unknown) => void;
 }
 
 const families = [4, 6] as const;
@@ -70,7 +72,10 @@ export class DetourTables {
       if (command.kind === "start-timer") this.#timers.setOnce(command.key, command.ms);
       if (command.kind === "cancel-timer") this.#timers.cancel(command.key);
       if (command.kind === "write") void this.#write();
-      if (command.kind === "report") this.#options.onDetours(command.silent, command.services);
+      if (command.kind === "report") {
+        this.#options.onDetours(command.silent, command.services);
+        forgetUnanswered(this.#plan.avoidedWays()).catch(this.#options.onStuckConnections);
+      }
     }
     if (!this.#plan.needsTurn) return;
     this.#nextTurn ??= setImmediate(() => {

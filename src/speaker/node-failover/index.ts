@@ -15,16 +15,17 @@ export function nodeFailover({ ring }: { readonly ring: Offering<RingOffer> }) {
       "node-failover": {
         kind: "bool",
         default: false,
-        usage: "take the pods of a dead node out of all Services at once; needs more permissions",
+        usage:
+          "take the pods of a dead node out of all Services after --stall-time; needs more permissions",
         env: "METALLB_NODE_FAILOVER",
       },
     },
     metrics: failoverMetrics,
     async open(speaker) {
-      const { membership } = speaker.offerOf(ring);
+      const { membership, stallMs } = speaker.offerOf(ring);
       if (membership === undefined || !speaker.flags["node-failover"]) return { offer: undefined };
       const { openNodeFailover } = await import("./open-node-failover.ts");
-      return openNodeFailover(speaker, membership);
+      return openNodeFailover(speaker, membership, stallMs);
     },
   });
 }

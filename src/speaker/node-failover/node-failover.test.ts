@@ -8,14 +8,14 @@ import { type FailoverOffer, nodeFailover } from "./index.ts";
 
 const aboutN2 = { op: "deadNode", node: "n2" };
 const why = "2 of 3 speakers get no answer from the node (n1, n3)";
-const reading = ["list pods", "list namespaces"];
+const choosing = ["list endpointslices", "get services shop/web"];
+const reading = [...choosing, "list pods", "list namespaces"];
 const patchPod = "patch pods shop/web-2";
 const writingSlice = [
   "get endpointslices shop/web-x",
   "get services shop/web",
   "patch endpointslices shop/web-x",
 ];
-const markingSlice = ["list endpointslices", ...writingSlice];
 const returnText = (pods: number): string =>
   `the node answers again: ${pods} of its pods are set Ready again, and its kubelet decides about any others`;
 const started = (context: TestContext) => new FailoverRig(context).start();
@@ -161,7 +161,7 @@ describe("the pods of a dead node", () => {
     await rig.clock.pass(1000);
     rig.api.respond = (request) => ((rig.clock.nowMs += 2), rig.answer(request));
     await rig.declareDead();
-    const [list, , patch] = rig.api.requests;
+    const [, , list, , patch] = rig.api.requests;
     assert.deepEqual(rig.api.takeLines(), [...reading, patchPod]);
     assert.deepEqual(list?.options, { fieldSelector: "spec.nodeName=n2" });
     assert.deepEqual(patch?.options, { type: "strategic", subresource: "status" });
@@ -175,7 +175,7 @@ describe("the pods of a dead node", () => {
     const metadata = { resourceVersion: "7" };
     assert.deepEqual(patch?.body, { metadata, status: { conditions: [condition] } });
     assert.deepEqual(rig.lines, [
-      { level: "warn", ...aboutN2, pods: 1, optedOut: 1, ms: 6, msg: why },
+      { level: "warn", ...aboutN2, pods: 1, optedOut: 1, spared: 0, ms: 10, msg: why },
     ]);
     assert.deepEqual(rig.takeEvents(), [
       `Warning NodeDead Node/n2: ${why}; Services skip its 1 pod, now marked not Ready`,
@@ -255,7 +255,8 @@ describe("the pods of a dead node", () => {
   it("stay if the node returns while they are read", async (context) => {
     const rig = await started(context);
     const list = Promise.withResolvers();
-    rig.api.respond = ({ line }) => (line === "list pods" ? list.promise : []);
+    rig.api.respond = (request) =>
+      request.line === "list pods" ? list.promise : rig.answer(request);
     await rig.declareDead();
     rig.checker.returned("n2");
     list.resolve([readyPod]);
@@ -287,12 +288,12 @@ describe("the endpoints of marked pods", () => {
   it("NODE-6: are marked 50 ms after the pods", async (context) => {
     const rig = await marked(context);
     await rig.clock.pass(1);
-    const { body, options } = rig.api.requests[3]!;
+    const { body, options } = rig.api.requests[2]!;
     assert.deepEqual(body, {
       metadata: { resourceVersion: "3" },
       endpoints: sliceWith(false).endpoints,
     });
-    assert.deepEqual([rig.api.takeLines(), options], [markingSlice, { type: "merge" }]);
+    assert.deepEqual([rig.api.takeLines(), options], [writingSlice, { type: "merge" }]);
     const msg = "marked endpoints ahead of the EndpointSlice controller";
     assert.deepEqual(rig.lines, [{ level: "info", ...aboutN2, slices: 1, msg }]);
   });
@@ -309,7 +310,7 @@ describe("the endpoints of marked pods", () => {
       const rig = await marked(context);
       change(rig);
       await rig.clock.pass(1);
-      assert.deepEqual([rig.api.takeLines(), rig.lines], [markingSlice.slice(0, 2), []]);
+      assert.deepEqual([rig.api.takeLines(), rig.lines], [writingSlice.slice(0, 1), []]);
     });
   }
 
@@ -323,7 +324,7 @@ describe("the endpoints of marked pods", () => {
       await rig.clock.pass(1000);
       const msg = `endpoints are left to the EndpointSlice controller${fix}`;
       assert.deepEqual(rig.lines, [{ level: "warn", ...aboutN2, error: "refused", msg }]);
-      assert.deepEqual(rig.api.takeLines(), markingSlice);
+      assert.deepEqual(rig.api.takeLines(), writingSlice);
     });
   }
 
@@ -445,7 +446,7 @@ describe("a node that answers again", () => {
     rig.checker.returned("n2");
     await rig.clock.pass(600);
     assert.deepEqual(
-      [rig.api.takeLines().slice(3), rig.lines.length],
+      [rig.api.takeLines().slice(5), rig.lines.length],
       [["list pods", "list pods"], 2],
     );
   });

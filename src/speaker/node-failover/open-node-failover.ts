@@ -12,6 +12,7 @@ import type { failoverMetrics } from "./metrics.ts";
 export function openNodeFailover(
   speaker: SpeakerContext<{}, typeof failoverMetrics>,
   ring: NonNullable<RingOffer["membership"]>,
+  stallMs: number,
 ) {
   const { flags, logger, cluster } = speaker;
   const reporter = new Reporter(speaker);
@@ -31,6 +32,11 @@ export function openNodeFailover(
       const msg = `no detours around the pods of silent nodes, as ${problem}`;
       logger.warn({ op: "detour", msg, fix });
     },
+    onStuckConnections: (error) => {
+      const msg =
+        "connections that went to the pods of a silent node before the detour keep trying those";
+      logger.warn({ op: "detour", error, msg });
+    },
   });
   const deadNodes = new DeadNodeMarker({
     ...speaker,
@@ -45,7 +51,7 @@ export function openNodeFailover(
         .map(({ key }) => key),
     onChecked: (node, isSilent) => detours.setSilent(node, isSilent),
   });
-  ring.checkNodesWith(deadNodes);
+  ring.checkNodesWith(deadNodes, stallMs);
   return {
     offer: detours,
     on(change) {

@@ -40,6 +40,10 @@ export const ringFlags = {
     "how long a node or its link must be silent before its addresses move; 250ms to 1m",
     { fallback: "500ms", env: "METALLB_FAILOVER_TIME" },
   ),
+  "stall-time": textFlag(
+    "with --node-failover: how long a node must be silent before its pods are marked; up to 20s",
+    { fallback: "5s", env: "METALLB_STALL_TIME" },
+  ),
   "restart-grace": textFlag(
     "how long a node that answers keeps its addresses without its speaker; up to 1h, and 0s: as MetalLB",
     { fallback: "2m", env: "METALLB_RESTART_GRACE" },
@@ -58,6 +62,8 @@ export type RingFlags = FlagValues<typeof ringFlags>;
 
 const durationRangesMs = {
   "failover-time": [minFailoverMs, 60_000],
+  // The ring forgets a dead member after 30 s, and then no speaker votes.
+  "stall-time": [0, 20_000],
   "restart-grace": [0, 3_600_000],
 } as const;
 

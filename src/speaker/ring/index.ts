@@ -28,6 +28,8 @@ export interface RingOffer {
   readonly setKubeProxyDown?: (isDown: boolean) => void;
   /** `--restart-grace` */
   readonly restartGraceMs: number;
+  /** `--stall-time` */
+  readonly stallMs: number;
 }
 
 export function gossipRing() {
@@ -39,6 +41,7 @@ export function gossipRing() {
       times: {
         failoverMs: durationOf(setup.flags, "failover-time"),
         graceMs: durationOf(setup.flags, "restart-grace"),
+        stallMs: durationOf(setup.flags, "stall-time"),
       },
       secrets: new GossipSecrets(setup),
       fileTimings: setup.isModern ? readTimingsFile() : undefined,
@@ -52,7 +55,7 @@ export function gossipRing() {
       }
       const msg = `${gossip.off}: no gossip between speakers, a dead node is noticed through the API only`;
       speaker.logger.info({ op: "startup", msg });
-      const offer: RingOffer = { secrets, restartGraceMs: times.graceMs };
+      const offer: RingOffer = { secrets, restartGraceMs: times.graceMs, stallMs: times.stallMs };
       return { offer, endpoints: { "/members": () => gossip }, close: () => secrets.stop() };
     },
   });

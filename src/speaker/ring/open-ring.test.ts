@@ -500,7 +500,7 @@ describe("what the ring does for other features", () => {
       returned: (node) => void calls.push(`returned ${node}`),
     };
     const [first, second] = await bench.startPair(withoutGrace);
-    first.membership.checkNodesWith(checker);
+    first.membership.checkNodesWith(checker, 0);
     const findings: RingCommand[] = [
       { kind: "node-alive", node: "n9" },
       { kind: "node-dead", node: "n9", silentFor: [], speakers: 2 },

@@ -13,7 +13,7 @@ import { RingMembership } from "./ring-membership.ts";
 
 interface RingParts {
   readonly settings: GossipSettings;
-  readonly times: AbsenceTimes;
+  readonly times: AbsenceTimes & { readonly stallMs: number };
   readonly secrets: GossipSecrets;
 }
 
@@ -51,6 +51,7 @@ export function openRing(
       secrets,
       membership: ring,
       restartGraceMs: times.graceMs,
+      stallMs: times.stallMs,
       ...(flags["layer2-link-handover"] && {
         setKubeProxyDown: (isDown: boolean) => links.setKubeProxyDown(isDown),
       }),

@@ -226,9 +226,9 @@ export class RingMembership {
   }
 
   /** To be called before `listen`. */
-  checkNodesWith(checker: NodeChecker): void {
+  checkNodesWith(checker: NodeChecker, stallMs: number): void {
     this.#nodeChecker = checker;
-    this.#ring.findDeadNodes();
+    this.#ring.findDeadNodes(stallMs);
   }
 
   get port(): number {
