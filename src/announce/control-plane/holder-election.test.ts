@@ -23,7 +23,7 @@ function pod(others: Record<string, string> = {}, options = {}) {
     report: "",
     sees: (reports: Record<string, string>) =>
       send({ kind: "members", reports: new Map(Object.entries(reports)) }),
-    probed: (port: "open" | "refused" | "silent") => send({ kind: "probed", port }),
+    probed: (port: "open" | "refused" | "silent" | "unsent") => send({ kind: "probed", port }),
     is: (server: HolderState, ms: number, isReachable = true): string[] =>
       Array.from({ length: ms / 500 }).flatMap(() => {
         nowMs += 500;
@@ -88,6 +88,15 @@ describe("the election of the control plane's address", () => {
     );
     assert.deepEqual(b.probed("refused"), ["hold 4", "announce"]);
     assert.equal(b.is("ready", 90_000).length, 60);
+  });
+
+  it("CP-13: a connection that could not be made is made again, and proves nothing", () => {
+    const b = standby();
+    b.sees({ c: "ready," });
+    assert.deepEqual(
+      [b.probed("unsent"), b.election.isTaken, b.is("ready", 500)],
+      [[], false, ["probe 150"]],
+    );
   });
 
   it("CP-13: only the best member probes, and a late result is ignored", () => {

@@ -13,7 +13,7 @@ export type HolderEvent =
   | { readonly kind: "checked"; readonly server: HolderState; readonly isReachable: boolean }
   /** The reports of the other living members, by name. */
   | { readonly kind: "members"; readonly reports: ReadonlyMap<string, string> }
-  | { readonly kind: "probed"; readonly port: "open" | "refused" | "silent" };
+  | { readonly kind: "probed"; readonly port: "open" | "refused" | "silent" | "unsent" };
 
 export type HolderCommand =
   | { readonly kind: "publish"; readonly report: string }
@@ -100,7 +100,7 @@ export class HolderElection {
     if (event.kind === "checked") this.#checked(event, nowMs);
     if (event.kind === "members") this.#setMembers(event.reports, nowMs);
     if (this.#others.length === 0) this.#aloneMs = nowMs;
-    if (event.kind === "probed") this.#probed(event.port, nowMs);
+    if (event.kind === "probed") this.#probed(event, nowMs);
     else if (nowMs - this.#startedMs >= settleMs) this.#elect(nowMs);
     const report = formatReport(this.#self);
     if (report !== this.#published) this.#commands.push({ kind: "publish", report });
@@ -160,9 +160,9 @@ export class HolderElection {
     });
   }
 
-  #probed(port: "open" | "refused" | "silent", nowMs: number): void {
+  #probed({ port }: HolderEvent & { kind: "probed" }, nowMs: number): void {
     this.#isProbing = false;
-    if (this.owner !== undefined || this.members[0] !== this.#self) return;
+    if (port === "unsent" || this.owner !== undefined || this.members[0] !== this.#self) return;
     const isAbandoned = port === "refused" && (this.#hadOwner || this.#options.isRouted);
     this.#isTaken = port !== "silent" && !isAbandoned;
     if (this.#isTaken) return;

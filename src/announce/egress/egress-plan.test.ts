@@ -203,6 +203,17 @@ describe("the plan of egress", () => {
     assert.equal(next("c", true), "c");
   });
 
+  it("EGR-5: a pod that could not be asked is not reported as silent", () => {
+    const unasked = { problem: "no route", fix: "add one" };
+    const found = [unasked, "a", unasked];
+    const macs = new PodMacs(() => found.shift());
+    const seen = [1, 2, 3].map(() => {
+      macs.beginPlan();
+      return macs.of({ service: "mail", ip: ip("10.1.1.9"), isReady: true });
+    });
+    assert.deepEqual(seen, [unasked, "a", "a"]);
+  });
+
   it("EGR-6: only UDP flows with another source than a new one are stale", () => {
     const limits = { [ports]: "udp:5060-5061,tcp/25", [destinations]: "0.0.0.0/0 !192.0.2.9" };
     const [direct, forwarded, none] = ["n1", "n2", undefined].map(

@@ -18,16 +18,18 @@ interface Pin {
   readonly tries: number;
 }
 
+/** Reads the node's neighbour table. Undefined: the pod was asked, and has not answered. A problem: it was not asked. */
+type MacLookUp = (ip: IpAddress) => MacAddress | ForwardingProblem | undefined;
+
 /** The kernel first has to ask the pod. */
 const quickTries = 20;
 
 export class PodMacs {
-  readonly #lookUp: (ip: IpAddress) => MacAddress | undefined;
+  readonly #lookUp: MacLookUp;
   #before = new Map<string, Pin>();
   #pins = new Map<string, Pin>();
 
-  /** `lookUp` reads the node's neighbour table. */
-  constructor(lookUp: (ip: IpAddress) => MacAddress | undefined) {
+  constructor(lookUp: MacLookUp) {
     this.#lookUp = lookUp;
   }
 
@@ -45,11 +47,13 @@ export class PodMacs {
   of({ service, ip, isReady }: EgressPod): MacAddress | ForwardingProblem {
     const key = `${service} ${formatAddress(ip)}`;
     const known = this.#before.get(key) ?? { mac: undefined, isReady, tries: 0 };
-    const current = this.#lookUp(ip);
+    const found = this.#lookUp(ip);
+    const current = typeof found === "object" ? undefined : found;
     // A pod that has just become ready surely has its address, perhaps in a new sandbox.
     const mac = isReady && !known.isReady ? (current ?? known.mac) : (known.mac ?? current);
     this.#pins.set(key, { mac, isReady, tries: known.tries + 1 });
     if (mac === undefined) {
+      if (typeof found === "object") return found;
       const problem = "the pod does not answer ARP or NDP on its node";
       return { problem, fix: "if it runs, use the egress feature of the network plugin" };
     }

@@ -13,6 +13,8 @@ interface Contact {
   /** When the gateway last had a MAC address, or was first asked for it. */
   readonly sinceMs: number;
   readonly hasAnswered: boolean;
+  /** A request could not be made, so its silence begins with the next one. */
+  readonly isInterrupted?: true;
 }
 
 export class GatewayContacts {
@@ -31,8 +33,15 @@ export class GatewayContacts {
 
   /** Notes that the gateway is asked. If it has a route already, it has answered an earlier speaker. */
   asked({ key }: GatewayPath, nowMs: number, hasRoute: () => boolean): void {
-    if (!this.#contacts.has(key))
-      this.#contacts.set(key, { sinceMs: nowMs, hasAnswered: hasRoute() });
+    const known = this.#contacts.get(key);
+    if (known === undefined || known.isInterrupted)
+      this.#contacts.set(key, { sinceMs: nowMs, hasAnswered: known?.hasAnswered ?? hasRoute() });
+  }
+
+  /** The kernel has refused the request. */
+  notAsked({ key }: GatewayPath): void {
+    const known = this.#contacts.get(key);
+    if (known !== undefined) this.#contacts.set(key, { ...known, isInterrupted: true });
   }
 
   answered({ key }: GatewayPath, nowMs: number): void {

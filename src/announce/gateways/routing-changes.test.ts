@@ -179,6 +179,8 @@ describe("the contact with a gateway", () => {
       "used, again in 2000",
       "used, silent, again in 2000",
     ]);
+    contacts.notAsked(path);
+    assert.equal(stateAt(60_000), "used, again in 2000");
   });
 
   it("GW-6, GW-7: the route of an earlier speaker counts as an answer, until the gateway is no longer named", () => {

@@ -10,9 +10,10 @@ export type Seen = "yes" | "nobody" | "wrong" | "two" | "unknown";
 /**
  * `alone`: there is no other speaker that could ask; `apart`: the asker has no network in common with the owner;
  * `silent`: it had one, but the owner's own address is not answered any more either; `stranger`: a machine answers
- * where the owner's own address is not answered; `elsewhere`: the owner answers, but not in the subnet of the address.
+ * where the owner's own address is not answered; `elsewhere`: the owner answers, but not in the subnet of the address;
+ * `unsent`: the asker could not send its request.
  */
-export type WhyUnknown = "alone" | "apart" | "silent" | "stranger" | "elsewhere";
+export type WhyUnknown = "alone" | "apart" | "silent" | "stranger" | "elsewhere" | "unsent";
 
 export interface AddressAnswer {
   readonly mac: MacAddress;
@@ -48,6 +49,8 @@ export interface Evidence {
   readonly wasSeenOn: (node: string, on: string) => boolean;
   /** The asker's interfaces on which the address should be answered, by the names in the advertisements. */
   readonly where: readonly string[];
+  /** The asker's interfaces by which a request did not leave. */
+  readonly unsent?: readonly string[];
   /** Absent if no node has an interface in the subnet of the address. Then a router brings its packets, to any network. */
   readonly home?: HomeNetwork | undefined;
 }
@@ -92,8 +95,22 @@ export function isAnsweredByOwner(evidence: Evidence): boolean {
   return evidence.answers.some((answer) => isRight(answer, evidence));
 }
 
-/** An owner answers in all its networks, and only an answer in the subnet of the address shows that clients get one. */
+/** Silence counts only where the request was sent. An answer counts in any case. */
 export function judge(evidence: Evidence): CheckResult {
+  const result = judgeAtHome(evidence);
+  const { unsent = [], where, home, owners, wasSeenOn } = evidence;
+  const isSilence = result.seen === "nobody" || silentWhys.has(result.why);
+  if (!isSilence || unsent.length === 0) return result;
+  const known = where.filter((on) => owners.some((owner) => wasSeenOn(owner, on)));
+  const needed = [home?.on ?? [], known, where].find((names) => names.length > 0) ?? [];
+  if (needed.length === 0 || needed.some((on) => !unsent.includes(on))) return result;
+  return { seen: "unknown", why: "unsent", answers: [], otherAnswers: [] };
+}
+
+const silentWhys: ReadonlySet<CheckResult["why"]> = new Set(["apart", "silent", "elsewhere"]);
+
+/** An owner answers in all its networks, and only an answer in the subnet of the address shows that clients get one. */
+function judgeAtHome(evidence: Evidence): CheckResult {
   const result = judgeAnywhere(evidence);
   const { answers, owners, home, isExcludedBy, wasSeenOn } = evidence;
   if (home === undefined || owners.length === 0 || isFailure(result)) return result;

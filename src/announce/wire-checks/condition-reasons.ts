@@ -28,6 +28,7 @@ export const wireConditions = {
     NoSharedNetwork: ["Unknown", "No other speaker has a network in common with the owner"],
     OtherNetwork: ["Unknown", "The owner answers, but was not heard in the subnet of the address"],
     NotChecked: ["Unknown", "The Service was created again a moment ago"],
+    RequestNotSent: ["Unknown", "The speaker that checks the address could not send its request"],
     OwnerSilent: ["Unknown", "The owner node does not answer for its own address either"],
     OwnerNotRecognised: [
       "Unknown",

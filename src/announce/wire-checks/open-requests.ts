@@ -14,6 +14,8 @@ const timesAgain = 4;
 interface Open {
   readonly endMs: number;
   readonly answers: AddressAnswer[];
+  /** The interfaces by which a request did not leave. */
+  readonly unsent: string[];
   /** Addresses to ask for again; empty after the last repetition. */
   again: readonly IpAddress[];
   timesLeft: number;
@@ -35,6 +37,7 @@ export class OpenRequests {
     this.#open.set(formatAddress(ip), {
       endMs: nowMs + this.#windowMs,
       answers: [],
+      unsent: [],
       again,
       timesLeft: timesAgain,
       nextMs: nowMs + againMs,
@@ -48,17 +51,21 @@ export class OpenRequests {
       answers.push({ mac, on });
   }
 
+  addUnsent(ip: string, names: readonly string[]): void {
+    this.#open.get(ip)?.unsent.push(...names);
+  }
+
   remove(ip: string): void {
     this.#open.delete(ip);
   }
 
   /** Removes and returns the requests whose time is over, with their answers. */
-  takeClosed(nowMs: number): [ip: string, answers: readonly AddressAnswer[]][] {
-    const closed: [string, readonly AddressAnswer[]][] = [];
-    for (const [ip, { endMs, answers }] of this.#open) {
+  takeClosed(nowMs: number): [ip: string, answers: readonly AddressAnswer[], unsent: string[]][] {
+    const closed: [string, readonly AddressAnswer[], string[]][] = [];
+    for (const [ip, { endMs, answers, unsent }] of this.#open) {
       if (endMs > nowMs) break;
       this.#open.delete(ip);
-      closed.push([ip, answers]);
+      closed.push([ip, answers, unsent]);
     }
     return closed;
   }

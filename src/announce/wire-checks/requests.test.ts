@@ -62,7 +62,7 @@ describe("the open requests of the wire check", () => {
     );
     assert.deepEqual(
       [open.takeClosed(1100), open.nextMs()],
-      [[[text, answers.slice(0, 8)]], Infinity],
+      [[[text, answers.slice(0, 8), []]], Infinity],
     );
   });
 

@@ -23,6 +23,10 @@ const whyUnknown: Readonly<Record<WhyUnknown, readonly [reason: WireReason, text
     "nobody answers where the owner node did for its own address, which it no longer does: it or the asker is cut " +
       "off, or something between them filters broadcasts or multicasts",
   ],
+  unsent: [
+    "RequestNotSent",
+    "the speaker that checks it could not send its request; see that speaker's log and its node's interfaces",
+  ],
   stranger: ["OwnerNotRecognised", "answers, but where the owner's own address is not answered"],
   elsewhere: [
     "OtherNetwork",

@@ -56,6 +56,18 @@ for (const [family, VIP, NODE] of [
       assert.equal(lastGapMs(), 2000);
     });
 
+    it("blames nobody for requests that it could not send", () => {
+      const wire = cluster();
+      wire.run(2000);
+      wire.answers.clear();
+      for (let ms = 0; ms < 10_000; ms += 100) {
+        wire.run(100);
+        wire.step({ kind: "unsent", ip: ip(VIP), on: ["eth0"] });
+      }
+      const seen = seenOfService("n1", [[VIP, wire.check.resultOf(VIP)!]]);
+      assert.deepEqual([seen?.status, seen?.reason], ["Unknown", "RequestNotSent"]);
+    });
+
     it("keeps its result if only the reason for the owner changes", () => {
       const wire = cluster();
       wire.run(1600);

@@ -60,6 +60,8 @@ export type WireEvent = { readonly nowMs: number } & (
       readonly on: string;
       readonly mac: MacAddress;
     }
+  /** The request for the address did not leave by these interfaces. */
+  | { readonly kind: "unsent"; readonly ip: IpAddress; readonly on: readonly string[] }
   | { readonly kind: "timer" }
 );
 
@@ -138,6 +140,9 @@ export class WireCheck {
       case "answer":
         this.#takeAnswer(event);
         return [];
+      case "unsent":
+        this.#open.addUnsent(formatAddress(event.ip), event.on);
+        return [];
       case "timer": {
         this.#wakeMs = Number.POSITIVE_INFINITY;
         const closed = this.#closeWindows(nowMs);
@@ -190,7 +195,7 @@ export class WireCheck {
     return node !== undefined && this.#gossiped.isExcludedBy(node, mac) ? undefined : node;
   }
 
-  #take(event: Exclude<WireEvent, { kind: "answer" | "timer" }>): void {
+  #take(event: Exclude<WireEvent, { kind: "answer" | "unsent" | "timer" }>): void {
     switch (event.kind) {
       case "owner-changed":
         return this.#takeOwner(event.owned, event.nowMs);
@@ -356,7 +361,9 @@ export class WireCheck {
     return this.#open
       .takeClosed(nowMs)
       .filter(([ip]) => this.assignments.isCheckedHere(ip))
-      .flatMap(([ip, answers]) => this.#judge(ip, answers, nowMs));
+      .flatMap(([ip, answers, unsent]) =>
+        this.#judge(ip, { ...this.#evidence(ip, answers, nowMs), unsent }, nowMs),
+      );
   }
 
   #evidence(ip: string, answers: readonly AddressAnswer[], nowMs: number): Evidence {
@@ -400,8 +407,8 @@ export class WireCheck {
     return judge({ ...evidence, home: { ...evidence.home, isOwnerOutside: false } });
   }
 
-  #judge(ip: string, answers: readonly AddressAnswer[], nowMs: number): WireCommand[] {
-    const judged = this.#judgeWithHold(ip, this.#evidence(ip, answers, nowMs), nowMs);
+  #judge(ip: string, evidence: Evidence, nowMs: number): WireCommand[] {
+    const judged = this.#judgeWithHold(ip, evidence, nowMs);
     if (judged.seen !== "yes" && judged.why !== "alone") this.#disturbedMs = nowMs;
     const isSecond = this.#doubted.delete(ip);
     const before = this.#results.get(ip);

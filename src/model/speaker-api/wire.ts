@@ -30,7 +30,15 @@ export interface AddressCheckStatus {
   readonly owners: readonly string[];
   readonly seen: "yes" | "nobody" | "wrong" | "two" | "unknown";
   /** Why the result is unknown; or `outside` with `nobody`: the owner has no address in the subnet. */
-  readonly why?: "alone" | "apart" | "silent" | "stranger" | "elsewhere" | "outside" | undefined;
+  readonly why?:
+    | "alone"
+    | "apart"
+    | "silent"
+    | "stranger"
+    | "elsewhere"
+    | "unsent"
+    | "outside"
+    | undefined;
   /** The subnet of the address. With `yes` the owner was heard in it. Absent if no node is in it, and in older speakers. */
   readonly subnet?: string | undefined;
   /** With `outside`: what to do. */

@@ -59,6 +59,12 @@ describe("the check whether gossip reaches other speakers", { timeout: 60_000 },
     assert.deepEqual(await check([]), []);
   });
 
+  it("DOC-6: says nothing about members to which it could not send", async () => {
+    const peers = [{ address, port: await startMember([key]) }];
+    const options = { ...settings, from: "192.0.2.77", keys: [key] };
+    assert.deepEqual(await checkGossipReach(peers, options), []);
+  });
+
   it("DOC-6: sees which of the two is closed, and that a member with another key gives no answer", async () => {
     const server = createServer((socket) => socket.end());
     await new Promise<void>((listening) => server.listen(0, address, listening));

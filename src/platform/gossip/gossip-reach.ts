@@ -19,6 +19,7 @@ import {
   StreamReader,
 } from "../../protocols/memberlist/index.ts";
 import type { SpeakerReach } from "../../model/speaker-api/index.ts";
+import { isOwnSendError } from "../process/index.ts";
 
 export interface GossipReachOptions {
   /** The address from which this speaker sends. */
@@ -34,7 +35,7 @@ export interface GossipReachOptions {
 /** A single lost packet must not count as a closed port. */
 const tries = 3;
 
-/** In the order of `peers`. Never rejects. */
+/** In the order of `peers`, without those to which this speaker could not send. Never rejects. */
 export async function checkGossipReach(
   peers: readonly SocketAddress[],
   options: GossipReachOptions,
@@ -44,18 +45,17 @@ export async function checkGossipReach(
     pingAll(peers, options),
     Promise.all(peers.map((peer) => pingOverTcp(peer, options))),
   ]);
-  return peers.map(({ address }, index) => ({
-    address,
-    udp: answered.has(index),
-    tcp: accepted[index]?.isAccepted === true,
-  }));
+  return peers.flatMap(({ address }, index) => {
+    const { isAccepted: tcp, isSent } = accepted[index]!;
+    return answered && isSent ? { address, udp: answered.has(index), tcp } : [];
+  });
 }
 
-/** The positions of the peers that answer over UDP. */
+/** The positions of the peers that answer over UDP. Undefined: no packet can be sent from this address. */
 async function pingAll(
   peers: readonly SocketAddress[],
   options: GossipReachOptions,
-): Promise<ReadonlySet<number>> {
+): Promise<ReadonlySet<number> | undefined> {
   const { from, withinMs = 1500 } = options;
   const keyring = Keyring.of(options.keys);
   const answered = new Set<number>();
@@ -93,7 +93,7 @@ async function pingAll(
     send();
     await done.promise;
   } catch {
-    // No packet can be sent from this address.
+    return undefined;
   } finally {
     clearTimeout(end);
     clearInterval(repeat);
@@ -134,15 +134,16 @@ export async function checkGossipKey(
 function pingOverTcp(
   { address, port }: SocketAddress,
   options: GossipReachOptions,
-): Promise<{ readonly isAccepted: boolean; readonly answer: KeyAnswer }> {
+): Promise<{ readonly isSent: boolean; readonly isAccepted: boolean; readonly answer: KeyAnswer }> {
   const { from, withinMs = 1500 } = options;
   const keyring = Keyring.of(options.keys);
   return new Promise((resolve) => {
+    let isSent = true;
     let isAccepted = false;
     const end = (answer: KeyAnswer = "silent"): void => {
       clearTimeout(timer);
       socket.destroy();
-      resolve({ isAccepted, answer });
+      resolve({ isSent, isAccepted, answer });
     };
     const timer = setTimeout(end, withinMs);
     const socket = connect({ host: address, port, localAddress: from });
@@ -161,6 +162,7 @@ function pingOverTcp(
       if (read.kind === "message") end("same-key");
       if (read.kind === "failed") end(ofOtherSecrets.has(read.reason) ? "other-key" : "silent");
     });
+    socket.once("error", (error) => (isSent = !isOwnSendError(error)));
     for (const event of ["error", "close"]) socket.once(event, () => end());
   });
 }

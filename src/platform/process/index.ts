@@ -16,6 +16,7 @@ export { createLogger, silentLogger, type Logger } from "./logger.ts";
 export { modernFlags, modernOnly, parseTlsFlags, switchFlag, textFlag } from "./modern-flags.ts";
 export { readIfThere, readNumberIfThere } from "./optional-file.ts";
 export { standardStreams, StoppedAtStart, stopSignal, type ProgramOutput } from "./process.ts";
+export { isOwnSendError } from "./send-error.ts";
 export { SharedTimer } from "./shared-timers.ts";
 export { traceSources } from "./source-lines.ts";
 export { startProgram, type ProcessInterface } from "./start-program.ts";

@@ -5,7 +5,12 @@ import {
   type HolderEvent,
   type Placement,
 } from "../../announce/control-plane/index.ts";
-import { type Logger, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
+import {
+  atMostEvery,
+  type Logger,
+  monotonicMs,
+  NamedTimers,
+} from "../../platform/process/index.ts";
 import { formatAddress } from "../../protocols/ip/index.ts";
 import type { NetworkInterface } from "../../protocols/layer2/index.ts";
 import { AddressAnnouncer } from "./address-announcer.ts";
@@ -30,6 +35,10 @@ export class AddressHolder {
   readonly #ring: HolderRing;
   readonly #timers = new NamedTimers<"check">(() => void this.#check());
   #isClosed = false;
+  readonly #warnUnsent = atMostEvery(60_000, (error: Error) => {
+    const msg = "this pod cannot ask its node's API server, which so counts as unready";
+    this.#options.logger.warn({ op: "controlPlane", error, msg });
+  });
 
   constructor(
     options: AddressHolderOptions,
@@ -83,7 +92,7 @@ export class AddressHolder {
   }
 
   async #check(): Promise<void> {
-    const server = await checkServer(this.own, this.#options.apiPort);
+    const server = await checkServer(this.own, this.#options.apiPort, this.#warnUnsent);
     this.#handle({ kind: "checked", server, isReachable: this.#address.problem === undefined });
     if (!this.#isClosed) this.#timers.set("check", checkMs);
   }

@@ -2,14 +2,22 @@
 import { text } from "node:stream/consumers";
 import { type HolderState, serverStateOf } from "../../announce/control-plane/index.ts";
 import { https } from "../../platform/http/index.ts";
+import { isOwnSendError } from "../../platform/process/index.ts";
 import type { IpAddress } from "../../protocols/ip/index.ts";
 import { portState } from "../lan/node-asker.ts";
 
 const timeoutMs = 1000;
 const probes = 3;
 
-/** It sends no credentials and stays on this node, so the certificate is not verified. Never rejects. */
-export function checkServer(host: string, port: number): Promise<HolderState> {
+/**
+ * It sends no credentials and stays on this node, so the certificate is not verified. Never rejects. A server that cannot be
+ * asked counts as unready, so that a node that knows its state gets the address, and `onUnsent` gets the true cause.
+ */
+export function checkServer(
+  host: string,
+  port: number,
+  onUnsent: (error: Error) => void,
+): Promise<HolderState> {
   const request = {
     host,
     port,
@@ -18,8 +26,10 @@ export function checkServer(host: string, port: number): Promise<HolderState> {
     signal: AbortSignal.timeout(timeoutMs),
   };
   return new Promise((resolve) => {
-    const onError = ({ code }: NodeJS.ErrnoException): void =>
-      resolve(code === "ECONNREFUSED" ? "down" : "unready");
+    const onError = (error: NodeJS.ErrnoException): void => {
+      if (isOwnSendError(error)) onUnsent(error);
+      resolve(error.code === "ECONNREFUSED" ? "down" : "unready");
+    };
     https
       .get(request, (answer) =>
         text(answer).then((body) => resolve(serverStateOf(answer.statusCode!, body)), onError),

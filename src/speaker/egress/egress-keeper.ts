@@ -9,7 +9,11 @@ import {
 } from "../../announce/egress/index.ts";
 import { forwardingNode } from "../../announce/forwarding/index.ts";
 import { isSameValue } from "../../base/index.ts";
-import type { EgressStatus, StatusResponse } from "../../model/speaker-api/index.ts";
+import type {
+  EgressStatus,
+  ForwardingProblem,
+  StatusResponse,
+} from "../../model/speaker-api/index.ts";
 import {
   checkNetfilter,
   defaultRouteOf,
@@ -148,12 +152,15 @@ export class EgressKeeper {
   }
 }
 
-function neighborMacOf(ip: IpAddress): MacAddress | undefined {
+function neighborMacOf(ip: IpAddress): MacAddress | ForwardingProblem | undefined {
+  const fix = "if the pod runs, use the egress feature of the network plugin";
   try {
     const route = routeTo(ip);
-    return route && !route.gateway ? resolveNeighbor(ip, route.interfaceIndex)?.mac : undefined;
-  } catch {
-    // The pod's interface has just gone.
-    return undefined;
+    if (route && !route.gateway) return resolveNeighbor(ip, route.interfaceIndex)?.mac;
+    return { problem: "the node has no direct route to the pod", fix };
+  } catch (error) {
+    // Mostly the pod's interface has just gone.
+    const problem = `the node cannot ask for the pod's MAC address (${(error as Error).message})`;
+    return { problem, fix };
   }
 }

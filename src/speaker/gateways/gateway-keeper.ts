@@ -162,11 +162,7 @@ export class GatewayKeeper {
     try {
       parts.isInKernel = true;
       const numbered = this.#routing.number(paths, kernel.rules());
-      for (const path of numbered) {
-        this.#contacts.asked(path, monotonicMs(), () => hasRoute(kernel, path));
-        if (resolveNeighbor(path.gateway, path.link.index))
-          this.#contacts.answered(path, monotonicMs());
-      }
+      for (const path of numbered) this.#ask(kernel, path);
       const used = numbered.filter((path) => this.#contacts.isUsed(path));
       this.#nodes ??= [...this.#speaker.cluster.nodes.values()].flatMap(internalAddresses);
       // The table tells the next speaker that there is something to remove, so it comes first.
@@ -180,6 +176,17 @@ export class GatewayKeeper {
         problem: `the kernel refuses its route (${(error as Error).message})`,
         fix: "use a kernel with CONFIG_IP_MULTIPLE_TABLES and CONFIG_IPV6_MULTIPLE_TABLES, and let the main table have a route to the gateway",
       });
+    }
+  }
+
+  #ask(kernel: KernelRouting, path: NumberedPath): void {
+    try {
+      const neighbor = resolveNeighbor(path.gateway, path.link.index);
+      this.#contacts.asked(path, monotonicMs(), () => hasRoute(kernel, path));
+      if (neighbor) this.#contacts.answered(path, monotonicMs());
+    } catch (error) {
+      this.#contacts.notAsked(path);
+      throw error;
     }
   }
 

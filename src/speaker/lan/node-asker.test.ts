@@ -133,6 +133,31 @@ describe("the check of a node", { timeout: 60_000 }, () => {
   });
 });
 
+describe("a node that cannot be asked", { timeout: 60_000 }, () => {
+  it("NODE-1: is not silent: the check waits until it can connect", async (context) => {
+    const codes = ["EMFILE", "EMFILE", "EMFILE", "ECONNREFUSED"];
+    const { asker } = start(context, (socket) => void socket.destroy(failure(codes.shift()!)));
+    assert.equal((await asker.check(addresses, [10_250], false)).isSilent, false);
+  });
+
+  it("CP-13: has a port whose state is not known", async (context) => {
+    start(context, (socket) => void socket.destroy(failure("ENOBUFS")));
+    assert.equal(await portState(addresses, 6443, 200), "unsent");
+  });
+
+  it("L2-230: has the error of the last request", async (context) => {
+    const { asker, sockets } = start(context);
+    const errors = [];
+    for (const code of ["EMFILE", "EHOSTUNREACH"]) {
+      asker.ask(n2, assert.fail);
+      sockets.at(-1)!.destroy(failure(code));
+      await nextTurn();
+      errors.push(asker.sendError);
+    }
+    assert.deepEqual(errors, ["EMFILE", undefined]);
+  });
+});
+
 describe("the state of a node's port", { timeout: 60_000 }, () => {
   const dualStack = [...addresses, parseAddress("fd00::2")!];
 

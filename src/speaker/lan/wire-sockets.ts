@@ -36,6 +36,8 @@ export interface WireSocketsOptions {
   readonly onSighting: (sighting: Sighting, on: AskingInterface) => void;
   /** Frames that were not inspected: a flood, or too little CPU time. */
   readonly onFlood: (on: AskingInterface, frames: number) => void;
+  /** The request of `ask` did not leave by these interfaces, which have no socket or refused it. */
+  readonly onUnsent?: (ip: IpAddress, names: readonly string[]) => void;
   /** Default: a packet socket of the kernel. */
   readonly openSocket?: (options: PacketSocketOptions) => FrameSocket;
 }
@@ -104,6 +106,10 @@ export class WireSockets {
       const frame = requestFrame(on, ip);
       return frame === undefined ? [] : [frame];
     });
+    const unsent = this.#wanted.flatMap((on) =>
+      canAsk(on, ip.family) && !names.includes(on.name) ? on.name : [],
+    );
+    if (unsent.length > 0) this.#options.onUnsent?.(ip, unsent);
     return names.length;
   }
 

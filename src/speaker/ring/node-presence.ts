@@ -123,7 +123,9 @@ export class NodePresence {
         "neither this node nor another speaker or the gateway answers: this speaker may be cut off, and takes no addresses over";
       logger.warn({ ...fields, msg });
     } else {
-      const msg = `other nodes take the addresses of node "${news.name}" over: ${whyReleased[news.why]}`;
+      const error = news.why === "silent" ? this.#nodes.sendError : undefined;
+      const why = error ? `this speaker cannot ask the node (${error})` : whyReleased[news.why];
+      const msg = `other nodes take the addresses of node "${news.name}" over: ${why}`;
       logger.info({ ...fields, why: news.why, msg });
       if (news.why === "expired") this.#recordExpiry(news.name, msg);
     }

@@ -128,6 +128,7 @@ export class WireChecker {
       logger,
       onSighting: (sighting, on) => this.#takeSighting(sighting, on),
       onFlood: (_, frames) => metrics.dropped.inc(frames, { reason: "too-many" }),
+      onUnsent: (ip, on) => this.#step({ kind: "unsent", ip, on }),
       ...(openSocket !== undefined && { openSocket }),
     });
   }
