@@ -464,7 +464,8 @@ export class ForwardingPlan {
       this.#nodes.get(node)?.isLeaving === true || this.#withoutKubeProxy.has(node);
     for (const [family, table] of this.#tables) {
       const places = { family, self, near: table.near!, starting, absent, isLeaving };
-      const ports = known && !table.failure ? portChoices(known, slices, places) : [];
+      const ports =
+        known && !table.failure ? portChoices(known, slices, { ...places, ...this.#kind }) : [];
       table.setEgress(service, this.#egressAddresses(service));
       table.ports.set(service, isBalanced ? ports : []);
       // A client outside of the source ranges gets no pod either, and is not to visit all nodes.

@@ -138,14 +138,32 @@ describe("BAL-2: the pods that count for a port", () => {
     assert.equal(choicesWith("a", "a")[0]?.isSole, true);
   });
 
-  it("include a new pod beside terminating ones only if it is ready and its speaker is absent", () => {
-    const firstOf = (absent: string, ...pods: string[]) =>
-      choicesOn("a", [slice(pods)], ["b"], absent)[0]?.[1];
+  it("include a new pod at once if it is ready and all others terminate", () => {
+    const firstOf = (...pods: string[]) => choicesOn("a", [slice(pods)], ["b"])[0]?.[1];
     assert.deepEqual(
-      [firstOf("", "a~", "b"), firstOf("b", "a~", "b~"), firstOf("b", "a~", "c", "b")],
-      ["a,1", "a,1", "c,1"],
+      [firstOf("a~", "b"), firstOf("a~", "b~"), firstOf("a~", "c", "b")],
+      ["b,1", "a,1", "c,1"],
     );
-    assert.deepEqual([...choicesWith("a~", "b")[0]!.first.weights.keys()], ["a"]);
+  });
+
+  it("FWD-12: wait for its kube-proxy where a connection would not go on from there, unless its speaker is absent", () => {
+    const firstOf = (service: typeof known, more: object) => {
+      const [choices] = portChoices(service, [slice(["a~", "b"])], {
+        ...places,
+        family: 4,
+        ...more,
+      });
+      return [...choices!.first.weights.keys()].join();
+    };
+    const limited = { ...known, view: { ...known.view, sourceRanges: ["10.0.0.0/8"] } };
+    assert.deepEqual(
+      [
+        firstOf(known, { hasIpvs: true }),
+        firstOf(limited, {}),
+        firstOf(limited, { absent: new Set("b") }),
+      ],
+      ["a", "a", "b"],
+    );
   });
 
   it("are new from the moment in which they can serve, unless the Service is new too", () => {

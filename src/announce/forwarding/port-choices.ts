@@ -26,13 +26,15 @@ export interface PodPlaces {
   readonly starting: ReadonlySet<string>;
   /** Nodes whose speaker is absent. */
   readonly absent?: ReadonlySet<string>;
+  /** kube-proxy is in IPVS mode. */
+  readonly hasIpvs?: boolean;
 }
 
 /** Ports without a pod in the subnet are left to kube-proxy. */
 export function portChoices(
   { view, ips = [] }: KnownService,
   slices: readonly KnownSlice[],
-  { family, self, near, isLeaving, starting, absent }: PodPlaces,
+  { family, self, near, isLeaving, starting, absent, hasIpvs }: PodPlaces,
 ): PortChoices[] {
   const ip = ips.find((ip) => ip.family === family);
   if (ip === undefined) return [];
@@ -42,6 +44,8 @@ export function portChoices(
     weights,
     hasAffinity: view.hasAffinity,
   });
+  // FWD-12
+  const passesUnservedOn = !hasIpvs && view.sourceRanges.length === 0;
   return view.ports.flatMap(({ port, name = "", protocol = "TCP" }) => {
     const serving = slices
       .filter(({ addressType }) => addressType === `IPv${family}`)
@@ -53,9 +57,12 @@ export function portChoices(
       );
     if (serving.length === 0 || !Object.hasOwn(protocolNumbers, protocol)) return [];
     const earlier = serving.filter(({ nodeName = "" }) => !starting.has(nodeName));
-    // Terminating pods may stop to serve long before an absent speaker is back.
+    // Terminating pods may exit at any moment. So a ready one does not wait, if they get what its kube-proxy would drop, or if
+    // the wait is for an absent speaker.
     const isNeeded = ({ nodeName = "", isReady }: (typeof serving)[number]): boolean =>
-      isReady && absent?.has(nodeName) === true && !earlier.some((pod) => pod.isReady);
+      isReady &&
+      (passesUnservedOn || absent?.has(nodeName) === true) &&
+      !earlier.some((pod) => pod.isReady);
     const settled = [...earlier, ...serving.filter(isNeeded)];
     const others = podsByNode(settled);
     others.delete(self);
