@@ -11,7 +11,8 @@ import { commandsOf } from "./manual.ts";
 import { answer } from "./probe.ts";
 import type { RealCluster } from "./real-cluster.ts";
 
-const routed = `apiVersion: metallb.io/v1beta1
+/** A pool with one address, which nodes advertise to the lab's router. */
+export const routedPool = `apiVersion: metallb.io/v1beta1
 kind: IPAddressPool
 metadata: { name: routed, namespace: metallb-system }
 spec: { addresses: [203.0.113.5/32], autoAssign: false }
@@ -25,7 +26,9 @@ apiVersion: metallb.io/v1beta2
 kind: BGPPeer
 metadata: { name: router, namespace: metallb-system }
 spec: { myASN: ${nodesAsn}, peerASN: ${routerAsn}, peerAddress: ${router.address}, connectTime: 1s }
----
+`;
+
+const routed = `${routedPool}---
 apiVersion: v1
 kind: Service
 metadata: { name: routed, annotations: { metallb.io/address-pool: routed } }

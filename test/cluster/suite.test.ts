@@ -28,6 +28,7 @@ import { mistakeCases } from "./mistake.cases.ts";
 import { RealCluster, type RealClusterOptions } from "./real-cluster.ts";
 import { recommendedCases } from "./recommended.cases.ts";
 import { helmCases, manifestCases, removeManifest } from "./reinstall.cases.ts";
+import { rollOutCases } from "./roll-out.cases.ts";
 import { serveWeb, serviceCases } from "./services.cases.ts";
 import { standbyCases } from "./standby.cases.ts";
 import { swapCases } from "./swap.cases.ts";
@@ -145,6 +146,13 @@ const lives: Record<string, Chapter>[] = [
     "bad-paths": {
       cases: badPathCases,
       needs: [installs.recommended.apply, serveWeb],
+      runsOnlyIfNamed: true,
+    },
+  },
+  {
+    "roll-outs": {
+      cases: rollOutCases,
+      needs: [installs.recommended.apply],
       runsOnlyIfNamed: true,
     },
   },

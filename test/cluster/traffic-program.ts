@@ -1,7 +1,8 @@
 /**
  * Runs on the client: `traffic-program.ts ADDRESS`. It is three clients of one Service at once: one makes new
  * connections, one holds connections open, and one asks by ARP all the time. Prints "served" once all three are. When
- * its standard input ends it prints what they have seen since then, as one JSON line.
+ * its standard input ends it prints what they have seen since then, as one JSON line. With `new-only` after the address it is
+ * only the first client.
  */
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
@@ -22,6 +23,7 @@ const giveUpMs = 3000;
 const hangsAfterMs = 20_000;
 const request = "GET / HTTP/1.1\r\nHost: web\r\n\r\n";
 const host = process.argv[2] ?? "";
+const isNewOnly = process.argv[3] === "new-only";
 
 const nothing = (): Seen => ({
   connections: 0,
@@ -64,7 +66,7 @@ function connectOnce(): void {
 }
 
 /** When each of the open connections last had an answer. */
-const answeredAt = Array<number>(heldConnections).fill(0);
+const answeredAt = Array<number>(isNewOnly ? 0 : heldConnections).fill(0);
 
 /** A broken connection is opened again, as by a pool, so it can break twice. */
 function hold(index: number): void {
@@ -127,10 +129,11 @@ function arpClient(): () => void {
   };
 }
 
-const timers = [connectOnce, arpClient()].map((act) => setInterval(act, everyMs));
+const clients = isNewOnly ? [connectOnce] : [connectOnce, arpClient()];
+const timers = clients.map((act) => setInterval(act, everyMs));
 for (const index of answeredAt.keys()) hold(index);
 await eventually(
-  () => answeredAt.includes(0) || seen.macs.length === 0,
+  () => answeredAt.includes(0) || (!isNewOnly && seen.macs.length === 0),
   (waits) => !waits,
 );
 askedAt.length = 0;

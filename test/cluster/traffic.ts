@@ -26,11 +26,13 @@ export async function seenDuring(
   lab: Lab,
   address: string,
   action: () => Promise<unknown>,
+  { client = "client", isNewOnly = false } = {},
 ): Promise<Seen> {
   const program = join(import.meta.dirname, "traffic-program.ts");
   const argv = [process.execPath, "--disable-warning=ExperimentalWarning", program, address];
+  if (isNewOnly) argv.push("new-only");
   // With priority, so that the figures are not those of a client that waits for the CPU.
-  const clients = new LineProgram(lab.commandLine("client", ["nice", "-n", "-15", ...argv]));
+  const clients = new LineProgram(lab.commandLine(client, ["nice", "-n", "-15", ...argv]));
   try {
     await clients.line((line) => line === "served");
     await action();

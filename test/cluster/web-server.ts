@@ -1,6 +1,6 @@
 /**
  * The program of the test pods. It answers with the pod, the node and the client's address as the pod sees it. `/large` adds
- * 256 KiB, and a datagram is sent back.
+ * 256 KiB, `/exit` ends the program, and a datagram is sent back.
  */
 import { createSocket } from "node:dgram";
 import { createServer } from "node:http";
@@ -11,6 +11,7 @@ const server = createServer((request, reply) => {
   const node = process.env["NODE_NAME"];
   const { remoteAddress } = request.socket;
   if (request.url?.startsWith("/large")) reply.write(Buffer.alloc(2 ** 18, "."));
+  if (request.url === "/exit") reply.on("finish", () => process.exit(0));
   reply.end(`pod=${hostname()} node=${node} client=${remoteAddress}\n`);
 });
 // An open connection outlasts any silence.

@@ -1,6 +1,6 @@
 /** Open connections through every kind of move, with layer 2 and with ECMP by a real FRR, in both families. */
 import assert from "node:assert/strict";
-import { after, before, describe } from "node:test";
+import { after, before, describe, it } from "node:test";
 import { excludeLabel } from "../../src/announce/election/index.ts";
 import { eventually } from "../support/eventually.ts";
 import { type Frr, startRouter, whyNoRouter } from "../support/routers/index.ts";
@@ -72,8 +72,8 @@ class Scene {
     await this.flows.expectAllServed();
   }
 
-  async expectNextHops(count: number): Promise<void> {
-    for (const ip of services["routed-plain"].ips) {
+  async expectNextHops(count: number, ips = services["routed-plain"].ips): Promise<void> {
+    for (const ip of ips) {
       const route = () =>
         this.lan.world.lan.ip("router", `-${ip.includes(":") ? 6 : 4} route show ${ip}`);
       await eventually(() => assert.equal(route().match(/via/g)?.length, count, route()));
@@ -132,6 +132,7 @@ export function openConnectionCases(mode: ProxyMode): void {
       await scene.lan?.remove();
     });
     moveCases(scene);
+    terminatingCase(scene);
     faultCases(scene);
   });
 }
@@ -231,6 +232,44 @@ function moveCases(scene: Scene): void {
     await scene.lan.closeFlows();
     await scene.setPods(pods);
     await scene.lan.announceFrom(undefined);
+  });
+}
+
+function terminatingCase(scene: Scene): void {
+  const local = {
+    local: ["192.168.1.242", "fd00:1::242"],
+    "routed-local": ["203.0.113.3", "fd00:b::3"],
+  };
+  const clients = Object.values(local).flatMap((ips) => ips.map((host) => ({ host, count: 10 })));
+
+  it("FWD-14: stay with a terminating pod, while new ones go to a ready pod", async () => {
+    const { lan } = scene;
+    const setPods = async (wanted: readonly string[], node: string): Promise<void> => {
+      for (const name of Object.keys(local)) await lan.setPods(name, wanted);
+      await lan.proxiesFollow();
+      await lan.owner("local", (owner) => owner === node);
+      await scene.expectNextHops(1, local["routed-local"]);
+    };
+    for (const [name, ips] of Object.entries(local))
+      await lan.addService(name, { ips, pods: [], spec: { externalTrafficPolicy: "Local" } });
+    await lan.pathsProved();
+    await setPods(["n1"], "n1");
+    // In one of the two directions the old node is the first in the order.
+    for (const [old, ready] of [
+      ["n1", "n2"],
+      ["n2", "n1"],
+    ] as const) {
+      const open = await lan.open(...clients);
+      await open.expectAllServed();
+      await setPods([`${old}~`, ready], ready);
+      const fresh = await lan.served(...clients);
+      assert.deepEqual(
+        countBy(fresh, ({ pod }) => nodeOfPod(pod)),
+        { [ready]: 40 },
+      );
+      await open.expectAllServed();
+      await lan.closeFlows();
+    }
   });
 }
 

@@ -18,9 +18,8 @@ const ns = "--namespace=metallb-system";
 export const leaseSeconds = 120;
 
 const anything: Allowance = () => true;
-/** An unbalanced Service with the policy Local stays with its pod until Kubernetes reports the exit (L2-26). */
-const ofEndedPods: Allowance = ({ pod, service }, pods) =>
-  pod === undefined ? service === "local" : !pods.includes(pod);
+/** Only connections that a pod had when it exited. New ones have left it by then (FWD-14). */
+const ofEndedPods: Allowance = ({ pod }, pods) => pod !== undefined && !pods.includes(pod);
 
 async function reboot(life: Life, node: string, hasSavedRules: boolean): Promise<void> {
   const { site } = life;
