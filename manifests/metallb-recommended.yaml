@@ -1928,6 +1928,10 @@ rules:
   - apiGroups: [""]
     resources: ["pods", "namespaces"]
     verbs: ["list"]
+  # For egress, which follows the pods of the speaker's own node (docs/guides/egress.md).
+  - apiGroups: [""]
+    resources: ["pods"]
+    verbs: ["watch"]
   - apiGroups: [""]
     resources: ["pods/status"]
     verbs: ["patch"]

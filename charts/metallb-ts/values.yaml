@@ -276,6 +276,8 @@ speaker:
   nodeFailover: false
   # Ours: with nodeFailover, how long a node may stand still before its pods are marked, up to 20s. Empty: 5s.
   stallTime: ""
+  # Ours: speakers may read all pods, so that egress checks whose a pod is, and covers its first connection. nodeFailover includes it.
+  watchPods: false
   # Ours: speakers may write EndpointSlices in their own namespace, for a Service with the annotation metallb-ts/api-server.
   apiServerAddress: false
   # Ours: confine what a speaker may write and who may write its events by ValidatingAdmissionPolicies, where the cluster has them (Kubernetes 1.30).

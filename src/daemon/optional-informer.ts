@@ -25,6 +25,10 @@ export interface OptionalInformerOptions<T> extends Pick<
    * may not read it. `isFirst` is true in the first call.
    */
   readonly onSettled: (how: Availability, isFirst: boolean) => void;
+  /** It may list, but not watch, and has stopped. Without this it keeps trying. */
+  readonly onWatchRefused?: () => void;
+  /** From a failure until the recovery, what is known may be out of date. */
+  readonly onInterrupted?: (isInterrupted: boolean) => void;
 }
 
 /**
@@ -60,7 +64,7 @@ export class OptionalInformer<T extends KubeObject> {
 
   /** May be called once, and again while the kind is unavailable. */
   start(): void {
-    const { logger, onSettled: _, ...options } = this.#options;
+    const { logger, onSettled: _, onWatchRefused, onInterrupted, ...options } = this.#options;
     const resource = this.ref.plural;
     const informer = new Informer<T>(this.#client, this.ref, {
       ...options,
@@ -75,12 +79,19 @@ export class OptionalInformer<T extends KubeObject> {
           informer.stop();
           this.#refusedSinceMs ??= monotonicMs();
           void this.#checkAccess();
+        } else if (status === 403 && onWatchRefused) {
+          this.stop();
+          onWatchRefused();
         } else {
+          onInterrupted?.(true);
           const msg = "cannot list or watch, trying again; what is known stays";
           logger.error({ op: "watch", resource, error: message, msg });
         }
       },
-      onRecovered: () => logger.info({ op: "watch", resource, msg: "recovered" }),
+      onRecovered: () => {
+        onInterrupted?.(false);
+        logger.info({ op: "watch", resource, msg: "recovered" });
+      },
     });
     this.#informer = informer;
     informer.start();

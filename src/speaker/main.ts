@@ -28,6 +28,7 @@ const probes = addressProbes({ ring, responder });
 const sessions = bgp();
 const failover = nodeFailover({ ring });
 const forwarder = forwarding({ ring });
+const routers = gateways({ ring });
 
 /** Features open, get events, leave and close in this order, so each stands below those that it builds on. */
 export const speakerFeatures = [
@@ -41,10 +42,10 @@ export const speakerFeatures = [
   sessions,
   failover,
   forwarder,
-  egress({ ring, responder, forwarder }),
   ping(),
   closedPorts(),
-  gateways({ ring }),
+  routers,
+  egress({ ring, responder, forwarder, routers }),
   reports({ ring, responder, wire, sessions, failover }),
 ] as const;
 

@@ -107,6 +107,7 @@ export const valueChanges: readonly ValueChanges[] = [
       "speaker.wireCheck": false,
       "speaker.portCheck": false,
       "speaker.nodeFailover": true,
+      "speaker.watchPods": true,
       "speaker.apiServerAddress": true,
       "speaker.keepConnections": true,
       "speaker.answerPing": true,

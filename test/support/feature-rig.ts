@@ -47,12 +47,15 @@ export function rigRing(hasGossip = true) {
     kubeProxyDown: [] as boolean[],
   };
   const events = new EventEmitter();
+  /** What other members have published. */
+  const metaOf = new Map<string, Readonly<Record<string, string>>>();
   const membership = {
     events,
     port: 7946,
     silenceLimitMs: 300,
     send: (member: string, payload: Uint8Array) => void told.messages.push({ member, payload }),
     setMetaFields: (fields: Record<string, string>) => void told.metaFields.push(fields),
+    metaFieldOf: (member: string, field: string) => metaOf.get(member)?.[field],
     checkNodesWith: (checker: NodeChecker) => void told.checkers.push(checker),
   };
   const setKubeProxyDown = (isDown: boolean) => void told.kubeProxyDown.push(isDown);
@@ -61,7 +64,7 @@ export function rigRing(hasGossip = true) {
     stallMs: 5000,
     ...(hasGossip && { membership, setKubeProxyDown }),
   };
-  return { ...told, events, offer, ring: offering(offer as unknown as RingOffer) };
+  return { ...told, events, metaOf, offer, ring: offering(offer as unknown as RingOffer) };
 }
 
 /** The interface `eth{index - 2}`, with addresses such as `192.168.1.1/24`. */

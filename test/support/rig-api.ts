@@ -22,6 +22,8 @@ export class RigApi {
   respond: (request: RigRequest) => unknown = () => undefined;
   whyUnready: (client: KubeClient, timeoutMs: number) => Promise<string | undefined> = async () =>
     undefined;
+  /** The resources whose watch is forbidden. */
+  readonly unwatchable = new Set<string>();
   readonly #watches = new Set<{ plural: string; take: (event: unknown) => void }>();
 
   constructor(standIns: StandIns) {
@@ -76,6 +78,7 @@ export class RigApi {
   }
 
   async *#watch({ plural }: ResourceRef, options: { onOpen?(): void }, signal: AbortSignal) {
+    if (this.unwatchable.has(plural)) throw apiRefusal(403);
     options.onOpen?.();
     const watch = { plural, take: (_event: unknown): void => {} };
     this.#watches.add(watch);

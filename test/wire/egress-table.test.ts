@@ -9,7 +9,9 @@ import {
   addressElement,
   closedPortTable,
   type EgressRules,
+  egressMark,
   egressTable,
+  entranceRules,
   portKey,
   type WantedTable,
 } from "../../src/protocols/netfilter/index.ts";
@@ -63,7 +65,7 @@ const hosts = {
   },
   pod: { routes: families.map(({ pods }) => `default via ${pods}1`) },
   server: {
-    loopback: families.map(({ far }) => `${far}9`),
+    loopback: families.flatMap(({ far }) => [`${far}9`, `${far}7`]),
     routes: families.map(({ lan }) => `default via ${lan}1`),
   },
 };
@@ -116,6 +118,7 @@ describe("a node between a pod and a server", { skip, timeout: 120_000 }, () => 
       for (const more of [
         { nodes: [ip(`${far}9`)] },
         { nodes: [ip(`${lan}9`)] },
+        { addresses: [ip(`${far}9`)] },
         { podRanges: range },
         { sources: others },
       ])
@@ -128,9 +131,49 @@ describe("a node between a pod and a server", { skip, timeout: 120_000 }, () => 
       assert.equal(ask(pod, `${far}9`), own);
     });
 
-    it(`CLS-1, CLS-2, FWD-10: IPv${family} is refused unless a Service or kube-proxy has the port`, async (context) => {
+    it(`EGR-10: the first IPv${family} connection of an unknown pod waits for its rule, and no longer than the kernel's timeout`, async (context) => {
+      const table = new KeptTable(name);
+      context.after(() => table.close());
+      const set = (more: Partial<EgressRules>) =>
+        table.set(egressTable(name, { sources: [], nodes: [], podRanges: [], ...more }, 60_000));
+      const podRanges = [parsePrefix(`${pods}0/${bits}`)!];
+      const hold = { sources: [source], podRanges, knownPods: [] };
+      const first = async (meanwhile: () => Promise<void>): Promise<string> => {
+        await set({ hold });
+        const script = `require("net").connect(25, "${far}9", function () { this.write("?"); })
+          .on("connectionAttempt", () => setImmediate(() => console.log("sent")))
+          .on("data", (data) => { console.log(String(data)); process.exit(); })`;
+        const client = new LineProgram(network.on(pod, [process.execPath, "-e", script]));
+        await client.line(Boolean);
+        await meanwhile();
+        await client.line(Boolean, 1);
+        return client.lines[1]!;
+      };
+      assert.equal(await first(() => set({ sources: [source] })), shown);
+      if (family === 4) assert.equal(await first(async () => {}), own);
+    });
+
+    it(`EGR-11, FWD-10: IPv${family} packets of a covered connection have the mark of their gateway`, async (context) => {
+      const route = (change: string) =>
+        here(
+          `ip -${family} rule ${change} fwmark ${egressMark(7)} table 7; ip route ${change} ${far}7 via ${lan}9 table 7`,
+        );
+      route("add");
+      context.after(() => route("del"));
+      const sources = [{ ...source, gateway: 7 }];
+      await write(context, egressTable(name, { sources, nodes: [], podRanges: [] }, 60_000)!);
+      assert.equal(ask(pod, `${far}7`), shown);
+      assert.match(ask(pod, `${far}7`, 26), /unreachable/);
+      reloadRuleset();
+      assert.match(ask(pod, `${far}7`), /unreachable/);
+    });
+
+    it(`CLS-1, CLS-2, CLS-3, FWD-10: IPv${family} is refused unless a Service or kube-proxy has the port, or the node only routes it`, async (context) => {
       const table = closedPortTable(name, false);
-      for (const text of [own, shown]) table.setElement("addresses", addressElement(ip(text)));
+      for (const text of [own, shown, `${far}9`])
+        table.setElement("addresses", addressElement(ip(text)));
+      table.setElement("near", addressElement(ip(shown)));
+      table.setRules(entranceRules(family, { routed: [], others: ["lan"] }));
       table.setElement("ports", { key: portKey({ ip: ip(own), protocol: "TCP", port: 25 }) });
       await write(context, table);
       const word = family === 4 ? "ip" : "ip6";
@@ -138,8 +181,9 @@ describe("a node between a pod and a server", { skip, timeout: 120_000 }, () => 
         `nft 'table ${word} proxy { chain services { type nat hook prerouting priority -100; tcp dport 80 dnat to ${family === 4 ? `${lan}9` : `[${lan}9]`}:25; }; }'`,
       );
       assert.deepEqual([ask(pod, shown, 80), /^[\d.:f]/.test(ask(server, own))], [own, true]);
-      for (const answer of [ask(server, own, 26), ask(server, own, 25, "udp")])
+      for (const answer of [ask(server, own, 26), ask(server, own, 25, "udp"), ask(pod, shown, 26)])
         assert.match(answer, /refused/);
+      assert.equal(ask(pod, `${far}9`, 26), own);
       reloadRuleset();
       assert.equal(ask(server, own, 26), ask(server, own));
     });

@@ -44,11 +44,14 @@ rules:
     resources: [endpointslices]
     verbs: [create, update, delete]
   {{- end }}
-  {{- if and $.Values.speaker.nodeFailover (eq $role.name "speaker") }}
-  # Pods of dead nodes are taken out of all Services.
+  {{- if and (or $.Values.speaker.nodeFailover $.Values.speaker.watchPods) (eq $role.name "speaker") }}
+  # Node failover lists the pods of a dead node, and egress follows those of the speaker's own.
   - apiGroups: [""]
     resources: [pods]
-    verbs: [list]
+    verbs: [list, watch]
+  {{- end }}
+  {{- if and $.Values.speaker.nodeFailover (eq $role.name "speaker") }}
+  # Pods of dead nodes are taken out of all Services.
   - apiGroups: [""]
     resources: [pods/status]
     verbs: [patch]

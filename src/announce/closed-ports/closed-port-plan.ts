@@ -1,22 +1,37 @@
-/** Follows what this node announces, and keeps a table for each family with an address (CLS-1, CLS-2). */
+/** Follows what this node announces, and keeps a table for each family with an address (CLS-1..CLS-3). */
 import { isSameValue } from "../../base/index.ts";
+import { gatewaysOf } from "../../model/config/index.ts";
 import type { Node } from "../../model/kube/index.ts";
-import { type Family, formatAddress, type IpAddress } from "../../protocols/ip/index.ts";
+import {
+  type Family,
+  formatAddress,
+  type IpAddress,
+  prefixContains,
+} from "../../protocols/ip/index.ts";
 import type { NetworkInterface } from "../../protocols/layer2/index.ts";
 import {
   addressElement,
   closedPortTable,
+  entranceRules,
   portKey,
   type ServedPort,
   type WantedTable,
 } from "../../protocols/netfilter/index.ts";
-import type { KnownService } from "../announcing/index.ts";
+import type { AnnounceableService, KnownService } from "../announcing/index.ts";
 import { isShared } from "../election/index.ts";
+import { clientInterfaces, forwardingNode } from "../forwarding/index.ts";
+import { subnetsOf } from "../gateways/index.ts";
 
 interface Cluster {
   serviceOf(service: string): KnownService | undefined;
+  announceable(service: string): AnnounceableService | undefined;
   announcedServices(): readonly string[];
   readonly nodes: ReadonlyMap<string, Node>;
+}
+
+interface OwnNode {
+  readonly name: string;
+  readonly defaultInterfaceIndex: (family: Family) => number | undefined;
 }
 
 const ipvsInterface = "kube-ipvs0";
@@ -24,14 +39,18 @@ const ipvsInterface = "kube-ipvs0";
 export class ClosedPortPlan {
   readonly #cluster: Cluster;
   readonly #name: string;
+  readonly #node: OwnNode;
   readonly #tables = new Map<Family, WantedTable>();
   /** Their ports may be on an address that this node announces for another Service. */
   readonly #sharers = new Set<string>();
   #announced: ReadonlySet<string> = new Set();
   #ownAddresses: readonly string[] = [];
+  /** The Ethernet interfaces by which no pods arrive. */
+  #uplinks: readonly NetworkInterface[] = [];
   #hasIpvs = false;
 
-  constructor(cluster: Cluster, tableName: string) {
+  constructor(cluster: Cluster, tableName: string, node: OwnNode) {
+    this.#node = node;
     this.#cluster = cluster;
     this.#name = tableName;
   }
@@ -46,7 +65,7 @@ export class ClosedPortPlan {
 
   /** Returns whether the tables may have changed. */
   setInterfaces(all: readonly NetworkInterface[]): boolean {
-    const before = [this.#hasIpvs, this.#ownAddresses];
+    const before = [this.#hasIpvs, this.#ownAddresses, this.#uplinks];
     const others = all.filter(({ name }) => name !== ipvsInterface);
     const hasIpvs = others.length < all.length;
     if (hasIpvs !== this.#hasIpvs) this.#tables.clear();
@@ -55,7 +74,10 @@ export class ClosedPortPlan {
     this.#ownAddresses = others
       .flatMap(({ addresses }) => addresses)
       .filter((text) => !text.startsWith("fe80:"));
-    return !isSameValue(before, [hasIpvs, this.#ownAddresses]);
+    const node = this.#cluster.nodes.get(this.#node.name);
+    const names = clientInterfaces(all, node && forwardingNode(node));
+    this.#uplinks = all.filter(({ name, mac }) => mac !== undefined && names.includes(name));
+    return !isSameValue(before, [hasIpvs, this.#ownAddresses, this.#uplinks]);
   }
 
   /** Edits the last table, unless a new one is asked for. Undefined: the family needs none. */
@@ -80,7 +102,32 @@ export class ClosedPortPlan {
       "ports",
       ports.map((port) => ({ key: portKey(port) })),
     );
+    this.#setEntrances(table, [...addresses.values()]);
     return table;
+  }
+
+  /** A pool may hold the address of a router beyond the LAN, so that Services show it. Pods and other hosts reach that by this node. */
+  #setEntrances(table: WantedTable, addresses: readonly IpAddress[]): void {
+    const { family } = table.layout;
+    const subnets = this.#uplinks.flatMap(subnetsOf);
+    const near = addresses.filter((ip) => subnets.some((subnet) => prefixContains(subnet, ip)));
+    const routed = [...this.#announced].flatMap((key) => {
+      const { pool, ips = [] } = this.#cluster.announceable(key) ?? {};
+      const isRouted = pool && pool.bgpAdvertisements.length + gatewaysOf(pool).length > 0;
+      return isRouted ? ips.filter((ip) => ip.family === family) : [];
+    });
+    for (const [set, ips] of Object.entries({ near, routed }))
+      table.setElementsOf(
+        "all",
+        set,
+        ips.map((ip) => addressElement(ip)),
+      );
+    const usual = this.#node.defaultInterfaceIndex(family);
+    const others = this.#uplinks.filter(({ index }) => index === (usual ?? index));
+    const namesOf = (links: readonly NetworkInterface[]): string[] => links.map(({ name }) => name);
+    table.setRules(
+      entranceRules(family, { routed: namesOf(this.#uplinks), others: namesOf(others) }),
+    );
   }
 
   /** Some pools hold the address of a node on purpose. Its other ports, such as that of SSH, must stay open. */

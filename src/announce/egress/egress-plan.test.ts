@@ -3,11 +3,22 @@ import { describe, it } from "node:test";
 import { ethernet } from "../../../test/support/feature-rig.ts";
 import { poolOf } from "../../../test/support/layer2-config.ts";
 import { type BgpAdvertisement, egressRequest } from "../../model/config/index.ts";
-import { parseAddress, parsePrefix } from "../../protocols/ip/index.ts";
+import { formatAddress, parseAddress, parsePrefix } from "../../protocols/ip/index.ts";
 import { knownService } from "../announcing/known-service.ts";
 import { Balancers, subnetTag } from "../balancing/index.ts";
 import { Electorate, ModernElection } from "../election/index.ts";
-import { type EgressNode, type EgressService, planEgress, PodMacs, staleFlows } from "./index.ts";
+import type { NumberedPath } from "../gateways/index.ts";
+import {
+  publishedAddresses,
+  addressesText,
+  type EgressNode,
+  type EgressService,
+  type NodePod,
+  nodePodOf,
+  planEgress,
+  PodMacs,
+  staleFlows,
+} from "./index.ts";
 
 const ip = (text: string) => parseAddress(text)!;
 const pool = { ...poolOf("lan", ["192.168.1.240/28"]), allowsEgress: true } as const;
@@ -23,14 +34,19 @@ function mail(
 ): EgressService {
   const endpoints = nodes.map((nodeName) => ({ nodeName, isReady: true, canServe: true }));
   const service = knownService({
-    metadata: { name: "mail", annotations: { "metallb-ts/egress": "true", ...annotations } },
-    spec: { externalTrafficPolicy: policy },
+    metadata: {
+      namespace: "shop",
+      name: "mail",
+      annotations: { "metallb-ts/egress": "true", ...annotations },
+    },
+    spec: { externalTrafficPolicy: policy, selector: { app: "mail" } },
   });
   const slices = [
     {
       key: "",
       addressType: "IPv4",
       ports: [],
+      isManaged: true,
       endpoints,
       addresses: nodes.map((name) => `10.1.${name[1]}.9`),
     },
@@ -49,7 +65,9 @@ function mail(
   };
 }
 
-function plan(service: EgressService, more: Partial<EgressNode> = {}) {
+const byInterface = (interfaceIndex: number) => () => ({ interfaceIndex, gateway: undefined });
+
+function plan(services: EgressService | EgressService[], more: Partial<EgressNode> = {}) {
   const nodes = ["192.168.1.1", "192.168.1.2", "192.168.7.3"].map(
     (text, at) =>
       [
@@ -62,13 +80,18 @@ function plan(service: EgressService, more: Partial<EgressNode> = {}) {
         },
       ] as const,
   );
-  return planEgress([service], {
+  return planEgress([services].flat(), {
     self: "n1",
     nodes: new Map(nodes),
     interfaces: [eth0, ethernet(3, "10.0.0.1/24")],
     speakers: undefined,
     balancers: new Balancers([]),
-    defaultInterfaceIndex: () => 2,
+    nowMs: 0,
+    pods: undefined,
+    mayHold: true,
+    furtherAddresses: [],
+    gateways: [],
+    routeTo: byInterface(2),
     macOf: () => "02:00:00:00:00:01",
     ...more,
   });
@@ -102,7 +125,7 @@ describe("the plan of egress", () => {
     ["replies arrive at node n3, and", { owner: "n3" }, {}],
     ["replies arrive at node n2, which", { owner: "n2" }, { balancers: undefined }],
     ["n2 cannot forward", { owner: "n2" }, { balancers: failing }],
-    ["the address belongs to eth0", {}, { defaultInterfaceIndex: () => 3 }],
+    ["the address belongs to eth0", {}, { routeTo: byInterface(3) }],
     ["Cilium", {}, { interfaces: [eth0, { ...ethernet(3), name: "cilium_host" }] }],
     ["the pod uses the node's network", {}, { interfaces: [eth0, ethernet(3, "10.1.1.9/24")] }],
   ] as const) {
@@ -112,7 +135,9 @@ describe("the plan of egress", () => {
 
   it("EGR-3: a second network works with named destinations, and those of another family leave the address out", () => {
     assert.equal(
-      outcome(mail({}, { [destinations]: "192.168.1.77" }), { defaultInterfaceIndex: () => 3 }),
+      outcome(mail({}, { [destinations]: "192.168.1.77" }), {
+        routeTo: (to) => byInterface(formatAddress(to) === "192.168.1.77" ? 2 : 3)(),
+      }),
       "by eth0 from any port",
     );
     assert.equal(outcome(mail({}, { [destinations]: "fd00::/8" })), "");
@@ -186,7 +211,7 @@ describe("the plan of egress", () => {
     const macs = new PodMacs(() => current);
     const next = (mac: string | undefined, isReady: boolean) => {
       current = mac;
-      macs.beginPlan();
+      macs.beginPlan(0);
       const found = macs.of({ service: "mail", ip: ip("10.1.1.9"), isReady });
       return typeof found === "string" ? found : macs.isAsking;
     };
@@ -199,7 +224,7 @@ describe("the plan of egress", () => {
       next("b", true),
     ];
     assert.deepEqual(seen, [true, "a", "a", false, false, "b"]);
-    macs.beginPlan();
+    macs.beginPlan(0);
     assert.equal(next("c", true), "c");
   });
 
@@ -208,7 +233,7 @@ describe("the plan of egress", () => {
     const found = [unasked, "a", unasked];
     const macs = new PodMacs(() => found.shift());
     const seen = [1, 2, 3].map(() => {
-      macs.beginPlan();
+      macs.beginPlan(0);
       return macs.of({ service: "mail", ip: ip("10.1.1.9"), isReady: true });
     });
     assert.deepEqual(seen, [unasked, "a", "a"]);
@@ -240,5 +265,173 @@ describe("the plan of egress", () => {
       [flow, translated],
     );
     assert.deepEqual(all.filter(staleFlows(direct, none!)), [translated]);
+  });
+});
+
+/** A pod of the Service that has run for long, unless `more` says otherwise. */
+function podAt(address: string | undefined, more: Partial<NodePod> = {}): NodePod {
+  const metadata = { name: "pod", namespace: "shop", labels: { app: "mail" } };
+  const status = address === undefined ? {} : { podIP: address };
+  return { ...nodePodOf({ metadata, status }, undefined, -3_600_000)!, ...more };
+}
+
+function covered(...given: Parameters<typeof plan>): string[] {
+  return plan(...given).rules.sources.flatMap(({ pods }) =>
+    pods.map((pod) => formatAddress(pod.ip)),
+  );
+}
+
+describe("the pods of egress", () => {
+  const own = mail({}, {}, ["n1"]);
+  const { service } = own;
+  const manual = {
+    ...own,
+    service: { ...service, view: { ...service.view, selector: {} } },
+  };
+
+  it("EGR-9: a selector covers the pods of its namespace, whatever the slices list", () => {
+    const pods = [
+      podAt("10.1.1.9", { namespace: "bank" }),
+      podAt("10.1.1.10", { labels: {} }),
+      podAt("10.1.1.11"),
+    ];
+    assert.deepEqual(covered(own, { pods }), ["10.1.1.11"]);
+  });
+
+  it("EGR-9: a slice by hand covers only pods of its namespace", () => {
+    assert.deepEqual(covered(manual, { pods: [podAt("10.1.1.9"), podAt("10.1.1.8")] }), [
+      "10.1.1.9",
+    ]);
+    const pods = [podAt("10.1.1.9", { namespace: "bank" })];
+    assert.match(outcome(manual, { pods }), /^10.1.1.9: no pod of the Service's namespace/);
+  });
+
+  it("EGR-9: without access to pods only the slices of a selector count", () => {
+    const slices = own.slices.map((slice) => ({ ...slice, isManaged: false }));
+    for (const service of [manual, { ...own, slices }])
+      assert.match(
+        outcome(service),
+        /^10.1.1.9: the address is from an EndpointSlice that no selector/,
+      );
+  });
+
+  it("EGR-9: an address belongs to the pod that got it last, and to none that has ended", () => {
+    const pods = [podAt("10.1.1.9", { namespace: "bank", sinceMs: 0 }), podAt("10.1.1.9")];
+    assert.deepEqual(covered(own, { pods }), []);
+    const ended = { metadata: { name: "job" }, status: { phase: "Succeeded", podIP: "10.1.1.9" } };
+    assert.equal(nodePodOf(ended, undefined, 0), undefined);
+  });
+
+  it("EGR-5: a pod's MAC address is read again while it is new, and when a container restarts", () => {
+    let current = "";
+    const macs = new PodMacs(() => current);
+    const isTaken = (mac: string, nowMs: number, restarts: number): boolean => {
+      current = mac;
+      macs.beginPlan(nowMs);
+      const object = { uid: "u", hasHostNetwork: false, restarts, sinceMs: 0 };
+      return macs.of({ service: "mail", ip: ip("10.1.1.9"), isReady: false, object }) === mac;
+    };
+    assert.deepEqual(
+      [isTaken("a", 0, 0), isTaken("b", 9000, 0), isTaken("c", 60_000, 0), isTaken("c", 65_000, 1)],
+      [true, true, false, true],
+    );
+  });
+
+  it("EGR-10: unknown pods wait only while a pod starts that can be covered", () => {
+    const other = podAt("10.1.1.5", { labels: {} });
+    const known = (pod: NodePod, more: Partial<EgressNode> = {}, service = own) =>
+      plan(service, { pods: [pod, other], ...more }).rules.hold?.knownPods.map(formatAddress);
+    const [starting, started] = [undefined, "10.1.1.9"].map((text) => podAt(text, { sinceMs: 0 }));
+    const unannounced = { ...own, owner: undefined };
+    for (const found of [
+      known(starting!),
+      known(starting!, {}, unannounced),
+      known(started!, {}, unannounced),
+    ])
+      assert.deepEqual(found, ["10.1.1.5"]);
+    for (const found of [
+      known(started!),
+      known(started!, { nowMs: 5000 }, unannounced),
+      known(starting!, { nowMs: 300_000 }),
+      known(starting!, { mayHold: false }),
+      known(starting!, { routeTo: byInterface(3) }),
+      known({ ...starting!, labels: {} }),
+      known({ ...starting!, hasHostNetwork: true }),
+    ])
+      assert.equal(found, undefined);
+  });
+
+  it("EGR-3: with BGP and the policy Local, a pod that is not ready uses the route of another node", () => {
+    const bgpAdvertisements = [{ aggregationLength: 32 } as BgpAdvertisement];
+    const routed = mail(
+      { owner: undefined, pool: { ...pool, bgpAdvertisements } },
+      {},
+      ["n2"],
+      "Local",
+    );
+    assert.deepEqual(covered(routed, { pods: [podAt("10.1.1.9")] }), ["10.1.1.9"]);
+  });
+});
+
+describe("the way of egress", () => {
+  const named = mail({}, { [destinations]: "172.30.0.0/24" }, ["n1"]);
+
+  it("EGR-11: a pod is not shown as covered if a destination is routed by another interface, or by a node", () => {
+    assert.match(
+      outcome(named, { routeTo: byInterface(3) }),
+      /10.1.1.9: the address belongs to eth0, and the node's route to 172.30.0.0\/24 uses eth1$/,
+    );
+    const routeTo = () => ({ interfaceIndex: 2, gateway: ip("192.168.1.2") });
+    assert.match(
+      outcome(mail(), { routeTo }),
+      /^10.1.1.9: .* leads to 192.168.1.2, which is a node/,
+    );
+  });
+
+  it("EGR-11: the pool's gateway takes the place of the default route", () => {
+    const path = { gateway: ip("192.168.1.254"), link: eth0, pools: [pool], number: 7 };
+    const { rules, pods } = plan(named, {
+      gateways: [path as Partial<NumberedPath> as NumberedPath],
+      routeTo: (_to, mark) => byInterface(mark === 0x9047 ? 2 : 3)(),
+    });
+    assert.deepEqual([rules.sources[0]?.gateway, pods[0]?.uncovered], [7, undefined]);
+  });
+
+  it("EGR-2, EGR-7: a pod is not shown as covered by a Service that gets none of its connections", () => {
+    const isTaken = (first: object, second: object, address = "192.168.1.241"): boolean => {
+      const later = mail({ key: "shop/news", ips: [ip(address)] }, second);
+      return /belongs to shop\/mail, which comes first/.test(outcome([mail({}, first), later]));
+    };
+    const [smtp, lan] = [{ [ports]: "tcp/25" }, { [destinations]: "192.168.0.0/16" }];
+    const hole = { [destinations]: "!192.168.1.50" };
+    assert.deepEqual(
+      [isTaken({}, {}), isTaken({}, smtp), isTaken(lan, lan), isTaken(hole, hole)],
+      [true, true, true, true],
+    );
+    assert.deepEqual(
+      [isTaken(smtp, {}), isTaken(lan, {}), isTaken(hole, lan), isTaken({}, {}, "192.168.1.240")],
+      [false, false, false, false],
+    );
+  });
+
+  it("EGR-12: a speaker publishes the addresses that its Node does not list, as many as fit", () => {
+    const node = {
+      metadata: { name: "n1" },
+      status: { addresses: [{ type: "InternalIP", address: "192.168.1.1" }] },
+    };
+    const links = [
+      ethernet(2, "192.168.1.1/24", "fd00::9/64", "192.168.1.21/32", "fe80::1/64"),
+      { ...ethernet(1, "127.0.0.1/8", "10.9.9.9/32"), name: "lo" },
+      { ...ethernet(4, "10.96.0.1/32"), name: "kube-ipvs0" },
+    ];
+    assert.deepEqual(
+      publishedAddresses(`${addressesText(links, node).text},x`).map(formatAddress),
+      ["10.9.9.9", "192.168.1.21", "fd00::9"],
+    );
+    const many = ethernet(2, ...Array.from({ length: 30 }, (_, at) => `10.0.0.${at}/32`));
+    assert.deepEqual(addressesText([many], node).leftOut.map(formatAddress), [
+      "10.0.0.28",
+      "10.0.0.29",
+    ]);
   });
 });

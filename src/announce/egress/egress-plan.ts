@@ -6,13 +6,13 @@ import {
   formatAddress,
   type IpAddress,
   type MacAddress,
-  parseAddress,
-  parsePrefix,
+  isSameAddress,
   type Prefix,
   prefixContains,
 } from "../../protocols/ip/index.ts";
 import type { NetworkInterface } from "../../protocols/layer2/index.ts";
 import {
+  type EgressHold,
   type EgressLimits,
   type EgressRules,
   type EgressSource,
@@ -21,8 +21,11 @@ import {
 import type { AnnounceableService } from "../announcing/index.ts";
 import { type Balancers, subnetTag } from "../balancing/index.ts";
 import { type KnownSlice, servingNodes } from "../election/index.ts";
-import { clientInterfaces, type ForwardingNode } from "../forwarding/index.ts";
+import { subnetsOf } from "../gateways/index.ts";
+import { takesAll } from "./earlier-source.ts";
+import { type Exit, exitFor, type ExitNode } from "./egress-exit.ts";
 import type { EgressPod } from "./pod-macs.ts";
+import { listedPods, type NodePod, type PlacedPod, podsOn, selects } from "./service-pods.ts";
 
 export interface EgressService extends AnnounceableService {
   readonly slices: readonly KnownSlice[];
@@ -31,15 +34,18 @@ export interface EgressService extends AnnounceableService {
   readonly isAnnouncedHere: boolean;
 }
 
-export interface EgressNode {
-  readonly self: string;
-  readonly nodes: ReadonlyMap<string, ForwardingNode>;
-  readonly interfaces: readonly NetworkInterface[];
+export interface EgressNode extends ExitNode {
+  readonly nowMs: number;
+  /** Those of this node. Undefined: the speaker may not read pods. */
+  readonly pods: readonly NodePod[] | undefined;
+  /** The speaker would know of a new pod at once, and can write rules. */
+  readonly mayHold: boolean;
+  /** The addresses of nodes beside their InternalIPs. */
+  readonly furtherAddresses: readonly IpAddress[];
   /** The nodes with a metallb-ts speaker. Undefined without gossip. */
   readonly speakers: ReadonlySet<string> | undefined;
   /** Undefined unless the speakers forward packets for all addresses. */
   readonly balancers: Balancers | undefined;
-  readonly defaultInterfaceIndex: (family: Family) => number | undefined;
   readonly macOf: (pod: EgressPod) => MacAddress | ForwardingProblem;
 }
 
@@ -48,7 +54,6 @@ export interface EgressPlan {
   readonly pods: readonly EgressStatus[];
 }
 
-type PlacedPod = EgressPod & { readonly node: string };
 type Way = Pick<EgressSource, "interfaces" | "sourcePorts">;
 
 /** By an interface that they create: network plugins that can take the packets of pods past netfilter. */
@@ -57,71 +62,177 @@ const bypassingPlugins = new Map([
   ["ovn-k8s-mp0", "OVN-Kubernetes"],
 ]);
 
+/** An image may take minutes to arrive, and the kubelet may report the address only after that. */
+const maxStartMs = 300_000;
+/** From the report of a pod's address, for its Service to be announced and for the pod to answer ARP. */
+const maxWaitMs = 5000;
+
+interface AddressPlan {
+  readonly key: string;
+  readonly source: EgressSource | undefined;
+  /** Present while a pod starts. `awaited` has those whose address is known. */
+  readonly held: EgressHold["sources"][number] | undefined;
+  readonly awaited: readonly IpAddress[];
+  readonly pods: readonly EgressStatus[];
+}
+
 /** A pod of several Services gets the address of the first one whose limits admit the connection. */
 export function planEgress(services: readonly EgressService[], node: EgressNode): EgressPlan {
-  const all = services.flatMap((service) => {
+  const all: AddressPlan[] = [];
+  const shown: IpAddress[] = [];
+  for (const service of services) {
     const { limits } = egressRequest(service.service.view.annotations, service.pool);
-    return limits ? service.ips.map((address) => planAddress(service, address, limits, node)) : [];
-  });
+    if (limits === undefined) continue;
+    shown.push(...service.ips);
+    for (const address of service.ips) {
+      if (limits.only.length === 0 || limits.only.some(({ family }) => family === address.family))
+        all.push(planAddress(service, { address, limits }, all, node));
+    }
+  }
   const nodes = [...node.nodes.values()];
   return {
     rules: {
       sources: all.flatMap(({ source }) => source ?? []),
       nodes: nodes.flatMap(({ addresses }) => addresses),
       podRanges: nodes.flatMap(({ podRanges }) => podRanges),
+      // The refusal of a closed port would go to the address itself.
+      addresses: [...node.furtherAddresses, ...shown],
+      hold: holdOf(all, node),
     },
     pods: all.flatMap(({ pods }) => pods),
   };
 }
 
-function planAddress(
-  service: EgressService,
-  address: IpAddress,
-  limits: EgressLimits,
-  node: EgressNode,
-): { readonly source?: EgressSource; readonly pods: readonly EgressStatus[] } {
-  const { only } = limits;
-  if (only.length > 0 && only.every(({ family }) => family !== address.family)) return { pods: [] };
-  const way = wayOf(service, address, limits, node);
-  const results = podsOf(service, address.family).flatMap((pod) => {
-    if (pod.node === node.self)
-      return {
-        pod,
-        result: "problem" in way ? way : (inHostNetwork(pod, node) ?? node.macOf(pod)),
-      };
-    const isUnreported = service.owner === node.self && node.speakers?.has(pod.node) === false;
-    const result = {
-      problem: "no metallb-ts speaker runs on that node",
-      fix: "run the pods on nodes with one",
-    };
-    return isUnreported && pod.isReady ? { pod, result } : [];
-  });
-  const covered = results.flatMap(({ pod, result }) =>
-    typeof result === "string" ? { ip: pod.ip, mac: result } : [],
-  );
-  const pods = results.map(({ pod, result }) => ({
-    service: service.key,
-    address: formatAddress(address),
-    pod: formatAddress(pod.ip),
-    node: pod.node,
-    ...(typeof result !== "string" && { uncovered: result }),
-  }));
-  if ("problem" in way || covered.length === 0) return { pods };
-  return { pods, source: { address, limits, pods: covered, ...way } };
+function holdOf(
+  all: readonly AddressPlan[],
+  { self, nodes, mayHold, pods = [] }: EgressNode,
+): EgressHold | undefined {
+  const sources = all.flatMap(({ held }) => held ?? []);
+  if (!mayHold || sources.length === 0) return undefined;
+  const awaited = all.flatMap((plan) => plan.awaited);
+  return {
+    sources,
+    podRanges: nodes.get(self)?.podRanges ?? [],
+    knownPods: pods
+      .flatMap(({ ips }) => ips)
+      .filter((ip) => !awaited.some((own) => isSameAddress(own, ip))),
+  };
 }
 
-/** Pods that are not ready count too, as they may need a connection to become ready. */
-function podsOf({ key, slices }: EgressService, family: Family): PlacedPod[] {
-  const pods = new Map<string, PlacedPod>();
-  for (const { endpoints, addresses } of slices) {
-    for (const [at, { nodeName: node, isReady }] of endpoints.entries()) {
-      const text = addresses[at] ?? "";
-      const ip = parseAddress(text);
-      if (node !== undefined && ip?.family === family && !pods.get(text)?.isReady)
-        pods.set(text, { service: key, ip, node, isReady });
+function planAddress(
+  service: EgressService,
+  { address, limits }: Pick<EgressSource, "address" | "limits">,
+  earlier: readonly AddressPlan[],
+  node: EgressNode,
+): AddressPlan {
+  const { key } = service;
+  const statusOf = (
+    { ip }: EgressPod,
+    uncovered?: ForwardingProblem,
+    name = node.self,
+  ): EgressStatus => ({
+    service: key,
+    address: formatAddress(address),
+    pod: formatAddress(ip),
+    node: name,
+    ...(uncovered && { uncovered }),
+  });
+  const { own, unproved } = podsOn(node.self, service, address.family, node.pods);
+  const others = [
+    ...unproved.map((pod) => statusOf(pod, node.pods ? notOwn : notProved)),
+    ...unreportedPods(service, address.family, node).map((pod) =>
+      statusOf(pod, noSpeaker, pod.node),
+    ),
+  ];
+  const isStarting = hasStartingPod(service, node);
+  if (own.length === 0 && !isStarting)
+    return { key, source: undefined, held: undefined, awaited: [], pods: others };
+
+  const exit = exitFor(address, service.pool.name, limits, node);
+  const unannounced = whyUnannounced(service, address, node);
+  const way =
+    whyNoExit(exit, limits, node) ?? unannounced ?? wayOf(service, address, exit.links, node);
+  const results = own.map((pod) => ({
+    pod,
+    result: inHostNetwork(pod, node) ?? ("problem" in way ? way : node.macOf(pod)),
+  }));
+  const pods = results.flatMap(({ pod, result }) =>
+    typeof result === "string" ? { ip: pod.ip, mac: result } : [],
+  );
+  const base = {
+    address,
+    limits,
+    gateway: exit.gateway,
+    interfaces: exit.links.map(({ name }) => name),
+  };
+  const source = "problem" in way || pods.length === 0 ? undefined : { ...base, pods, ...way };
+  const statuses = results.map(({ pod, result }) =>
+    statusOf(
+      pod,
+      typeof result === "string" ? (whyTaken(pod, source!, earlier) ?? exit.astray) : result,
+    ),
+  );
+  const awaited = results.flatMap(({ pod, result }) =>
+    typeof result !== "string" && hasJustStarted(pod, node) ? pod.ip : [],
+  );
+  const isPromising = way === unannounced || !("problem" in way);
+  const holds = isPromising && (isStarting || awaited.length > 0);
+  const hold = holds ? { held: base, awaited } : { held: undefined, awaited: [] };
+  return { key, source, ...hold, pods: [...statuses, ...others] };
+}
+
+function hasStartingPod(service: EgressService, { pods = [], nowMs }: EgressNode): boolean {
+  return pods.some(
+    (pod) =>
+      pod.ips.length === 0 &&
+      !pod.hasHostNetwork &&
+      nowMs - pod.sinceMs < maxStartMs &&
+      selects(service, pod),
+  );
+}
+
+function hasJustStarted({ object }: EgressPod, { nowMs }: EgressNode): boolean {
+  return object?.hasHostNetwork === false && nowMs - object.sinceMs < maxWaitMs;
+}
+
+/** The owner speaks for nodes that cannot. */
+function unreportedPods(
+  service: EgressService,
+  family: Family,
+  { self, speakers }: EgressNode,
+): PlacedPod[] {
+  if (service.owner !== self) return [];
+  return listedPods(service, family).filter(
+    (pod) => pod.isReady && speakers?.has(pod.node) === false,
+  );
+}
+
+const noSpeaker: ForwardingProblem = {
+  problem: "no metallb-ts speaker runs on that node",
+  fix: "run the pods on nodes with one",
+};
+const notOwn: ForwardingProblem = {
+  problem: "no pod of the Service's namespace has this address on that node",
+  fix: "correct the EndpointSlice",
+};
+const notProved: ForwardingProblem = {
+  problem:
+    "the address is from an EndpointSlice that no selector made, and the speaker may not check its pod",
+  fix: "give the Service a selector, or let speakers list and watch pods (docs/guides/egress.md)",
+};
+
+function whyTaken(
+  { ip }: EgressPod,
+  source: EgressSource,
+  earlier: readonly AddressPlan[],
+): ForwardingProblem | undefined {
+  const first = earlier.find((plan) => plan.source && takesAll(plan.source, source, ip));
+  return (
+    first && {
+      problem: `the pod also belongs to ${first.key}, which comes first, so it leaves from ${formatAddress(first.source!.address)}`,
+      fix: "switch egress off for one of them, or limit the first to some ports or destinations",
     }
-  }
-  return [...pods.values()];
+  );
 }
 
 function inHostNetwork(
@@ -132,36 +243,42 @@ function inHostNetwork(
   return { problem: "the pod uses the node's network", fix: "run it without hostNetwork" };
 }
 
-const subnetsOf = ({ subnets = [] }: NetworkInterface): Prefix[] =>
-  subnets.flatMap((text) => parsePrefix(text) ?? []);
+/** With named destinations the rules are written, as some of them may take the right way. */
+function whyNoExit(
+  { links, astray }: Exit,
+  { only }: EgressLimits,
+  node: EgressNode,
+): ForwardingProblem | undefined {
+  const plugin = node.interfaces.map(({ name }) => bypassingPlugins.get(name)).find(Boolean);
+  if (plugin === undefined) return only.length === 0 || links.length === 0 ? astray : undefined;
+  return {
+    problem: `${plugin} routes the packets of pods itself`,
+    fix: `use the egress feature of ${plugin}`,
+  };
+}
+
+/** A speaker does not know the sessions of others. So it relies on them only if it is not meant to advertise the address itself. */
+function whyUnannounced(
+  service: EgressService,
+  address: IpAddress,
+  node: EgressNode,
+): ForwardingProblem | undefined {
+  if (service.owner !== undefined || service.isAnnouncedHere) return undefined;
+  const receivers = receiversOf(service, address, node);
+  if (receivers.length > 0 && !receivers.includes(node.self)) return undefined;
+  return {
+    problem: "the address is not announced",
+    fix: `run metallb explain service ${service.key}`,
+  };
+}
 
 function wayOf(
   service: EgressService,
   address: IpAddress,
-  { only }: EgressLimits,
+  exits: readonly NetworkInterface[],
   node: EgressNode,
 ): Way | ForwardingProblem {
-  const plugin = node.interfaces.map(({ name }) => bypassingPlugins.get(name)).find(Boolean);
-  if (plugin !== undefined)
-    return {
-      problem: `${plugin} routes the packets of pods itself`,
-      fix: `use the egress feature of ${plugin}`,
-    };
-  if (service.owner === undefined && !service.isAnnouncedHere)
-    return {
-      problem: "the address is not announced",
-      fix: `run metallb explain service ${service.key}`,
-    };
-  const exits = exitsFor(address, node);
   const interfaces = exits.map(({ name }) => name);
-  const usual = node.defaultInterfaceIndex(address.family);
-  const leavesElsewhere = usual !== undefined && exits.every(({ index }) => index !== usual);
-  if (leavesElsewhere && only.length === 0) {
-    return {
-      problem: `the address belongs to ${interfaces.join(", ")}, and the node's default route uses another interface`,
-      fix: "name the networks behind the address's interface in metallb-ts/egress-destinations",
-    };
-  }
   const others = receiversOf(service, address, node).filter((name) => name !== node.self);
   if (others.length === 0) return { interfaces, sourcePorts: undefined };
   return (
@@ -172,29 +289,21 @@ function wayOf(
   );
 }
 
-/** On another network the address would be taken for spoofed, or its replies would take another way. */
-function exitsFor(address: IpAddress, { self, nodes, interfaces }: EgressNode): NetworkInterface[] {
-  const names = clientInterfaces(interfaces, nodes.get(self));
-  const all = interfaces.filter(({ name, mac }) => mac !== undefined && names.includes(name));
-  const near = all.filter((link) =>
-    subnetsOf(link).some((subnet) => prefixContains(subnet, address)),
-  );
-  return near.length > 0
-    ? near
-    : all.filter(({ addresses }) => addresses.some((text) => !text.startsWith("fe80:")));
-}
-
 /** The nodes at which replies may arrive. */
 function receiversOf(
   { owner, pool, service, endpoints }: EgressService,
   { family }: IpAddress,
   node: EgressNode,
 ): string[] {
+  const serving = servingNodes(endpoints);
+  // While no pod serves, each counts (EGR-4).
+  const withPods =
+    serving.size > 0 ? serving : new Set(endpoints.flatMap(({ nodeName }) => nodeName ?? []));
   const routed = pool.bgpAdvertisements.flatMap(
     ({ aggregationLength, aggregationLengthV6, nodes }) => {
       const isHostRoute = family === 4 ? aggregationLength === 32 : aggregationLengthV6 === 128;
       const isLocal = isHostRoute && service.view.externalTrafficPolicy === "Local";
-      return [...(isLocal ? servingNodes(endpoints) : (nodes ?? node.nodes.keys()))];
+      return [...(isLocal ? withPods : (nodes ?? node.nodes.keys()))];
     },
   );
   return owner === undefined ? routed : [owner, ...routed];
@@ -228,7 +337,7 @@ function whyNotForwarded(
 
 /** Nodes do not know each other's connections, so each chooses from source ports of its own. */
 function portShare(service: EgressService, family: Family, self: string): Way["sourcePorts"] {
-  const names = [...new Set(podsOf(service, family).map(({ node }) => node)).add(self)].sort();
+  const names = [...new Set(listedPods(service, family).map(({ node }) => node)).add(self)].sort();
   const [first, last] = forwardedEgressPorts;
   const size = Math.floor((last + 1 - first) / names.length);
   const start = first + size * names.indexOf(self);

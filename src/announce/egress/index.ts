@@ -1,4 +1,11 @@
 /** Egress: which pods of this node get their Service's address as source, and why others do not. */
 export { type EgressNode, type EgressPlan, type EgressService, planEgress } from "./egress-plan.ts";
+export {
+  addressesField,
+  publishedAddresses,
+  addressesText,
+  listedAddresses,
+} from "./node-addresses.ts";
 export { PodMacs } from "./pod-macs.ts";
+export { listedPods, type NodePod, nodePodOf } from "./service-pods.ts";
 export { staleFlows } from "./stale-flows.ts";

@@ -9,11 +9,19 @@ export interface EgressPod {
   readonly service: string;
   readonly ip: IpAddress;
   readonly isReady: boolean;
+  /** Absent if only a slice tells of the pod. */
+  readonly object?: {
+    readonly uid: string;
+    readonly hasHostNetwork: boolean;
+    readonly restarts: number;
+    readonly sinceMs: number;
+  };
 }
 
 interface Pin {
   readonly mac: MacAddress | undefined;
   readonly isReady: boolean;
+  readonly restarts: number | undefined;
   /** How often the MAC address was looked for. */
   readonly tries: number;
 }
@@ -23,11 +31,14 @@ type MacLookUp = (ip: IpAddress) => MacAddress | ForwardingProblem | undefined;
 
 /** The kernel first has to ask the pod. */
 const quickTries = 20;
+/** For so long the neighbour table may still have the former pod with a new pod's address. */
+const unsettledMs = 15_000;
 
 export class PodMacs {
   readonly #lookUp: MacLookUp;
   #before = new Map<string, Pin>();
   #pins = new Map<string, Pin>();
+  #nowMs = 0;
 
   constructor(lookUp: MacLookUp) {
     this.#lookUp = lookUp;
@@ -39,19 +50,21 @@ export class PodMacs {
   }
 
   /** Pods that are not asked for until the next call are forgotten. */
-  beginPlan(): void {
+  beginPlan(nowMs: number): void {
+    this.#nowMs = nowMs;
     this.#before = this.#pins;
     this.#pins = new Map();
   }
 
-  of({ service, ip, isReady }: EgressPod): MacAddress | ForwardingProblem {
-    const key = `${service} ${formatAddress(ip)}`;
-    const known = this.#before.get(key) ?? { mac: undefined, isReady, tries: 0 };
+  of(pod: EgressPod): MacAddress | ForwardingProblem {
+    const { service, ip, isReady, object } = pod;
+    const { uid, restarts } = object ?? {};
+    const key = `${service} ${formatAddress(ip)} ${uid}`;
+    const known = this.#before.get(key) ?? { mac: undefined, isReady, restarts, tries: 0 };
     const found = this.#lookUp(ip);
     const current = typeof found === "object" ? undefined : found;
-    // A pod that has just become ready surely has its address, perhaps in a new sandbox.
-    const mac = isReady && !known.isReady ? (current ?? known.mac) : (known.mac ?? current);
-    this.#pins.set(key, { mac, isReady, tries: known.tries + 1 });
+    const mac = this.#hasAddress(pod, known) ? (current ?? known.mac) : (known.mac ?? current);
+    this.#pins.set(key, { mac, isReady, restarts, tries: known.tries + 1 });
     if (mac === undefined) {
       if (typeof found === "object") return found;
       const problem = "the pod does not answer ARP or NDP on its node";
@@ -62,5 +75,14 @@ export class PodMacs {
       problem: "another interface has its address now",
       fix: "delete the pod if it still exists",
     };
+  }
+
+  /** A pod that has just started or become ready surely has its address, perhaps in a new sandbox. */
+  #hasAddress({ isReady, object }: EgressPod, known: Pin): boolean {
+    if (isReady && !known.isReady) return true;
+    return (
+      object !== undefined &&
+      (object.restarts !== known.restarts || this.#nowMs - object.sinceMs < unsettledMs)
+    );
   }
 }

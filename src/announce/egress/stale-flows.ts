@@ -42,7 +42,7 @@ function hasPod({ pods }: EgressSource, { source }: Flow): boolean {
 
 function sourceFor(
   flow: Flow,
-  { sources, nodes, podRanges }: EgressRules,
+  { sources, nodes, podRanges, addresses = [] }: EgressRules,
 ): EgressSource | undefined {
   const { destination, port } = flow;
   const isIn = (prefixes: readonly Prefix[]): boolean =>
@@ -55,7 +55,9 @@ function sourceFor(
         ({ protocol, first, last }) => protocol === "UDP" && first <= port && port <= last,
       ));
   const found = sources.find((source) => hasPod(source, flow) && admits(source));
-  return found && !isIn(podRanges) && !nodes.some((ip) => isSameAddress(ip, destination))
+  return found &&
+    !isIn(podRanges) &&
+    ![...nodes, ...addresses].some((ip) => isSameAddress(ip, destination))
     ? found
     : undefined;
 }

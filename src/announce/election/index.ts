@@ -44,6 +44,7 @@ export {
   endpointsOfSlice,
   endpointsOfSlices,
   type ServiceEndpoint,
+  isManagedSlice,
   type KnownSlice,
   serviceOfSlice,
   servingNodes,

@@ -28,6 +28,12 @@ export interface KnownSlice {
   readonly addresses: readonly string[];
   readonly addressType: string;
   readonly ports: NonNullable<EndpointSlice["ports"]>;
+  /** Its label says that Kubernetes' own controller writes it. */
+  readonly isManaged?: boolean;
+}
+
+export function isManagedSlice({ metadata }: EndpointSlice): boolean {
+  return metadata.labels?.[managerLabel] === "endpointslice-controller.k8s.io";
 }
 
 /** The labels of the slice in which speakers list the API servers for the Service with this name. */

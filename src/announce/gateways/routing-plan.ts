@@ -10,6 +10,7 @@ import {
 } from "../../protocols/ip/index.ts";
 import {
   connectionMarks,
+  egressMarks,
   maxGatewayNumber,
   nodeNumber,
   packetMarks,
@@ -47,7 +48,9 @@ const tables = { first: 747_200_000, classes: 1000, perClass: 100, formerRpFilte
 
 /** The gateway's number in a rule of this release or of an earlier one. */
 function numberIn({ mark }: RoutingRule): number | undefined {
-  const isOurs = [packetMarks, connectionMarks].some(({ mask }) => mask === mark?.mask);
+  const isOurs = [packetMarks, connectionMarks, egressMarks].some(
+    ({ mask }) => mask === mark?.mask,
+  );
   return isOurs ? mark!.value & maxGatewayNumber : undefined;
 }
 
@@ -101,12 +104,17 @@ export class RoutingPlan {
 
   /**
    * With `src_valid_mark` the kernel checks the source of an answer by its mark, as if a packet came from the gateway's
-   * interface. The first rule lets that lookup find the pod.
+   * interface. The first rule lets that lookup find the pod. For egress the gateway replaces only the default route, as a pod also
+   * connects to other pods (EGR-11).
    */
-  rulesOf({ number, table, link }: NumberedPath, checksByMark: boolean): RoutingRule[] {
+  rulesOf({ number, table, link, pools }: NumberedPath, checksByMark: boolean): RoutingRule[] {
     const mark = { value: packetMarks.flags | number, mask: packetMarks.mask };
     const check = { priority: priorities.sourceCheck, table: mainTable, mark, from: link.name };
+    const ofPods = { value: egressMarks.flags | number, mask: egressMarks.mask };
+    const egress = { priority: priorities.sourceCheck, table: mainTable, mark: ofPods };
+    const hasEgress = pools.some(({ allowsEgress }) => allowsEgress);
     return [
+      ...(hasEgress ? [{ ...egress, action: "specific" } as const] : []),
       ...(checksByMark ? [{ ...check, action: "specific" } as const] : []),
       { priority: priorities.gateway, table, action: "lookup", mark },
     ];

@@ -100,6 +100,7 @@ export interface Node extends KubeObject {
 
 export interface KubePodSpec {
   nodeName?: string;
+  hostNetwork?: boolean;
   readinessGates?: readonly { conditionType: string }[];
   containers?: readonly {
     name?: string;
@@ -120,6 +121,8 @@ export interface KubePod extends KubeObject {
   status?: {
     phase?: string;
     podIP?: string;
+    podIPs?: readonly { ip?: string }[];
+    initContainerStatuses?: readonly { restartCount?: number }[];
     hostIP?: string;
     conditions?: readonly NodeCondition[];
     containerStatuses?: readonly {

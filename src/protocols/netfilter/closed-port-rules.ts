@@ -1,6 +1,7 @@
 /** The rules that refuse connections to ports that an address does not serve (CLS-1). */
+import type { Family } from "../ip/index.ts";
 import { protocolNumbers } from "./detour-rules.ts";
-import { nft, packetFields } from "./expressions.ts";
+import { nft, type NftRule, packetFields } from "./expressions.ts";
 import { isNew, isProtocol, stepsOf } from "./forwarding-rules.ts";
 import type { TableLayout, TableName } from "./table-messages.ts";
 import { WantedTable } from "./wanted-table.ts";
@@ -15,7 +16,29 @@ const lease = {
   checkMs: 5000,
 };
 
-/** Its sets `addresses` and `ports` are empty. */
+/** The interfaces by which a packet comes to this node because it announces the address, and not to be routed on (CLS-3). */
+interface Entrances {
+  /** For the addresses in the set `routed`, for which routers have a route to this node. */
+  readonly routed: readonly string[];
+  readonly others: readonly string[];
+}
+
+/** An address in the set `near` is on a link of this node, so there is nowhere to route it. */
+export function entranceRules(
+  family: Family,
+  { routed, others }: Entrances,
+): Record<string, NftRule[]> {
+  const { destination } = stepsOf(family);
+  return {
+    entrances: [
+      [destination, nft.isIn("near")],
+      ...routed.map((name) => [...nft.isFrom(name), destination, nft.isIn("routed")]),
+      ...others.map(nft.isFrom),
+    ].map((is) => [...is, nft.goTo("closed")]),
+  };
+}
+
+/** Its sets of addresses and ports are empty, and it has no entrances. */
 export function closedPortTable(name: TableName, hasIpvs: boolean): WantedTable {
   const layout: TableLayout = {
     ...name,
@@ -23,6 +46,8 @@ export function closedPortTable(name: TableName, hasIpvs: boolean): WantedTable 
     replaces: true,
     sets: {
       addresses: { key: ["address"] },
+      near: { key: ["address"] },
+      routed: { key: ["address"] },
       ports: { key: ["address", "protocol", "port"] },
       lease: { key: ["protocol"], hasTimeouts: true },
     },
@@ -37,11 +62,16 @@ export function closedPortTable(name: TableName, hasIpvs: boolean): WantedTable 
   ];
   const table = new WantedTable(layout, lease);
   table.setRules({
+    ...entranceRules(name.family, { routed: [], others: [] }),
     refuse: [
       [destination, nft.isNotIn("addresses"), nft.accept()],
       [nft.meta("protocol"), nft.isNotIn("lease"), nft.accept()],
       // While kube-proxy lacks a port, its clients are better off trying again.
       [...port, nft.isIn("ports"), nft.accept()],
+      // IPVS makes each address the node's own.
+      [nft.goTo(hasIpvs ? "closed" : "entrances")],
+    ],
+    closed: [
       [...isProtocol(protocolNumbers.TCP), ...isSyn, nft.reset()],
       [...isProtocol(protocolNumbers.TCP, "!="), ...isNew, nft.portUnreachable(name.family)],
     ],

@@ -117,6 +117,14 @@ export const nft = {
     step("meta", numberAttribute(2, metaKeys.mark), numberAttribute(3, register(at))),
   conntrack: (key: keyof typeof conntrackKeys): NftStep =>
     step("ct", numberAttribute(1, first), numberAttribute(2, conntrackKeys[key])),
+  /** The address to which the replies of the connection go. */
+  shownAddress: (family: Family): NftStep =>
+    step(
+      "ct",
+      numberAttribute(1, first),
+      numberAttribute(2, family === 4 ? 20 : 22),
+      attribute(3, Uint8Array.of(1)),
+    ),
   setConntrackMark: (): NftStep =>
     step("ct", numberAttribute(2, conntrackKeys.mark), numberAttribute(4, first)),
   /** The destination of the connection as its client sends it, before any NAT. */
@@ -167,8 +175,16 @@ export const nft = {
   isNotTo: (name: string): NftRule => [nft.meta("outputName"), nft.is("!=", padded(name))],
   isFrom: (name: string): NftRule => [nft.meta("interfaceName"), nft.is("==", padded(name))],
   isTo: (name: string): NftRule => [nft.meta("outputName"), nft.is("==", padded(name))],
-  isToPrefix: (prefix: Prefix): NftRule => [
-    nft.field(packetFields.destination(prefix.family)),
+  /** By the start of the interface's name. */
+  isFromAny: (start: string): NftRule => [
+    nft.meta("interfaceName"),
+    nft.is("==", new TextEncoder().encode(start)),
+  ],
+  /** The type of its route is RTN_LOCAL. */
+  isToThisHost: (): NftRule => [numbersStep("fib", first, 3, 2), nft.is("==", machineNumber(2))],
+  isToPrefix: (prefix: Prefix): NftRule => nft.hasPrefix("destination", prefix),
+  hasPrefix: (end: "source" | "destination", prefix: Prefix): NftRule => [
+    nft.field(packetFields[end](prefix.family)),
     nft.isBetween(
       "==",
       addressBytes({ family: prefix.family, value: prefix.first }),

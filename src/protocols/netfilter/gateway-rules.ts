@@ -4,7 +4,7 @@
  */
 import type { Family, Prefix } from "../ip/index.ts";
 import { machineNumber } from "./attributes.ts";
-import { hasAnyBit, nft, type NftRule, packetFields } from "./expressions.ts";
+import { hasAnyBit, nft, type NftRule, type NftStep, packetFields } from "./expressions.ts";
 import type { TableLayout } from "./table-messages.ts";
 
 export const maxGatewayNumber = 63;
@@ -19,6 +19,10 @@ interface MarkBits {
 export const packetMarks: MarkBits = { flags: 0x9000, mask: 0x903f };
 /** Open connections keep these through an upgrade. Earlier releases gave them to packets too. */
 export const connectionMarks: MarkBits = { flags: 0x1000, mask: 0x103f };
+/** One more bit, for the packets of connections that pods open. */
+export const egressMarks: MarkBits = { flags: 0x9040, mask: 0x907f };
+
+export const egressMark = (number: number): number => egressMarks.flags | number;
 
 export interface MarkedNetwork {
   readonly number: number;
@@ -51,13 +55,13 @@ export function gatewayTable(family: Family, name: string): TableLayout {
   };
 }
 
-const hasMark = ({ flags, mask }: MarkBits, number: number): NftRule => [
+export const hasMark = ({ flags, mask }: MarkBits, number: number): NftRule => [
   nft.bits(machineNumber(mask)),
   nft.is("==", machineNumber(flags | number)),
 ];
-const withMark = ({ flags, mask }: MarkBits, number: number) =>
+export const withMark = ({ flags, mask }: MarkBits, number: number): NftStep =>
   nft.bits(machineNumber(~mask), machineNumber(flags | number));
-const isReply = (): NftRule => [nft.conntrack("direction"), nft.is("==", Uint8Array.of(1))];
+export const isReply = (): NftRule => [nft.conntrack("direction"), nft.is("==", Uint8Array.of(1))];
 
 /** By chain. Of several networks with one address the first gets the connections that other nodes hand over. */
 export function gatewayRules(

@@ -1,6 +1,6 @@
 /** nftables: its netlink messages, what a table is to contain, and all rules of the speaker. */
 export { attribute, joinAligned, machineNumber, nested, textAttribute } from "./attributes.ts";
-export { closedPortTable } from "./closed-port-rules.ts";
+export { closedPortTable, entranceRules } from "./closed-port-rules.ts";
 export { copyGuard } from "./copy-guard.ts";
 export {
   type AddressAndPort,
@@ -13,10 +13,12 @@ export {
   type ServedPort,
 } from "./detour-rules.ts";
 export {
+  type EgressHold,
   type EgressLimits,
   type EgressRules,
   type EgressSource,
   egressTable,
+  renewEgressHold,
   type PortRange,
 } from "./egress-rules.ts";
 export { nft, type NftRule } from "./expressions.ts";
@@ -39,6 +41,8 @@ export {
 } from "./forwarding-rules.ts";
 export {
   connectionMarks,
+  egressMark,
+  egressMarks,
   gatewayRules,
   gatewayTable,
   maxGatewayNumber,

@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
 import { ethernet, FeatureRig } from "../../../test/support/feature-rig.ts";
+import { configOf, poolOf } from "../../../test/support/layer2-config.ts";
+import type { BgpAdvertisement } from "../../model/config/index.ts";
 import { closedPorts } from "./index.ts";
 
 const address = "192.168.1.240";
@@ -54,6 +56,22 @@ describe("the feature closed ports", () => {
     rig.setNode("n2", [address]);
     rig.setInterfaces();
     assert.equal(await open(), undefined);
+  });
+
+  it("CLS-3: knows which addresses are on its links, and which ones routers send to it", async (context) => {
+    const { rig, open } = await started(context);
+    const sets = async (): Promise<string[][]> => {
+      await open();
+      const table = rig.kernel.netfilter.table(4, "metallb-ts-closed-ports");
+      return [table.addressesIn("near"), table.addressesIn("routed")];
+    };
+    rig.setInterfaces(ethernet(2, "192.168.1.1/24"));
+    assert.deepEqual(await sets(), [[address], []]);
+    rig.setInterfaces(ethernet(2, "10.0.0.1/24"));
+    assert.deepEqual(await sets(), [[], []]);
+    const bgpAdvertisements = [{ aggregationLength: 32 } as BgpAdvertisement];
+    rig.setConfig(configOf({ ...poolOf("public", [`${address}/32`]), bgpAdvertisements }));
+    assert.deepEqual(await sets(), [[], [address]]);
   });
 
   it("DOC-48: reports a refusal of the kernel once, and tries again", async (context) => {

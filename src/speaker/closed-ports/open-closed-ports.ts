@@ -1,6 +1,6 @@
 /** Connects the plan of closed ports to the speaker and the kernel. */
 import { ClosedPortPlan } from "../../announce/closed-ports/index.ts";
-import type { NetfilterProblem } from "../../platform/linux/index.ts";
+import { defaultRouteOf, type NetfilterProblem } from "../../platform/linux/index.ts";
 import { NamedTimers } from "../../platform/process/index.ts";
 import type { OpenFeature, SpeakerContext } from "../core/feature.ts";
 import { clusterServices, tableName } from "../core/speaker-view.ts";
@@ -9,9 +9,12 @@ import { FamilyTables } from "../lan/family-tables.ts";
 /** A takeover announces many Services at once, and no client of theirs waits for this feature. */
 const gatherMs = 200;
 
-export function openClosedPorts({ cluster, flags, logger }: SpeakerContext): OpenFeature {
+export function openClosedPorts({ cluster, flags, logger, nodeName }: SpeakerContext): OpenFeature {
   const name = tableName("closed-ports", clusterServices(flags["lb-class"], cluster));
-  const plan = new ClosedPortPlan(cluster, name);
+  const plan = new ClosedPortPlan(cluster, name, {
+    name: nodeName,
+    defaultInterfaceIndex: (family) => defaultRouteOf(family)?.interfaceIndex,
+  });
   let problem: NetfilterProblem | undefined;
   const tables: FamilyTables = new FamilyTables({
     name,
@@ -30,6 +33,7 @@ export function openClosedPorts({ cluster, flags, logger }: SpeakerContext): Ope
     on(change) {
       const hasChanged =
         change.kind === "announced" ||
+        change.kind === "config-changed" ||
         (change.kind === "service" && plan.serviceChanged(change.key)) ||
         (change.kind === "interfaces" && plan.setInterfaces(change.plan.all));
       if (hasChanged) timers.setOnce("write", gatherMs);

@@ -4,6 +4,7 @@
 
 import {
   endpointsOfSlice,
+  isManagedSlice,
   type KnownSlice,
   type ServiceEndpoint,
   serviceOfSlice,
@@ -57,6 +58,7 @@ export class EndpointIndex {
       addresses: (slice.endpoints ?? []).map(({ addresses }) => addresses[0] ?? ""),
       addressType: slice.addressType,
       ports: slice.ports ?? [],
+      ...(isManagedSlice(slice) && { isManaged: true }),
     };
     const isNew = slices.every(({ key }) => key !== sliceKey);
     const after = isNew

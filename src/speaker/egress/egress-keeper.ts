@@ -1,47 +1,61 @@
 /** Makes the plan of egress after each change, and gives its rules to the kernel. */
 import { Balancers } from "../../announce/balancing/index.ts";
 import {
+  type EgressNode,
   type EgressPlan,
   type EgressService,
+  listedPods,
   planEgress,
   PodMacs,
   staleFlows,
 } from "../../announce/egress/index.ts";
 import { forwardingNode } from "../../announce/forwarding/index.ts";
+import type { NumberedPath } from "../../announce/gateways/index.ts";
 import { isSameValue } from "../../base/index.ts";
 import type {
   EgressStatus,
   ForwardingProblem,
   StatusResponse,
 } from "../../model/speaker-api/index.ts";
+import { checkNetfilter, forgetUdpFlows } from "../../platform/linux/index.ts";
+import { monotonicMs, NamedTimers } from "../../platform/process/index.ts";
 import {
-  checkNetfilter,
-  defaultRouteOf,
-  forgetUdpFlows,
-  routeTo,
-} from "../../platform/linux/index.ts";
-import { NamedTimers } from "../../platform/process/index.ts";
-import { familyOfText, type IpAddress, type MacAddress } from "../../protocols/ip/index.ts";
+  type Family,
+  familyOfText,
+  formatAddress,
+  type IpAddress,
+  type MacAddress,
+} from "../../protocols/ip/index.ts";
 import type { NetworkInterface } from "../../protocols/layer2/index.ts";
-import { type EgressRules, egressTable } from "../../protocols/netfilter/index.ts";
+import {
+  type EgressRules,
+  egressTable,
+  renewEgressHold,
+  type WantedTable,
+} from "../../protocols/netfilter/index.ts";
 import type { SpeakerContext } from "../core/feature.ts";
 import type { RingMembers } from "../core/speaker-observer.ts";
 import type { ForwardingOffer } from "../forwarding/index.ts";
 import { FamilyTables } from "../lan/family-tables.ts";
-import { resolveNeighbor } from "../lan/rtnetlink.ts";
+import { markedRouteTo, resolveNeighbor } from "../lan/rtnetlink.ts";
 import { leaseMarginMs, UninstallNotice } from "../lan/uninstall-notice.ts";
 import type { Layer2Offer } from "../layer2/index.ts";
+import type { RingOffer } from "../ring/index.ts";
+import { AddressGossip } from "./address-gossip.ts";
 import { EgressReport } from "./egress-report.ts";
+import { NodePods } from "./node-pods.ts";
 
 /** What the view of the cluster does not have. */
 export interface EgressInputs {
   /** Those with an annotation of egress. */
   readonly services: Set<string>;
   interfaces: readonly NetworkInterface[];
+  gateways: readonly NumberedPath[];
   members?: RingMembers;
 }
 
 interface KeeperParts extends ForwardingOffer, Pick<Layer2Offer, "protocol"> {
+  readonly membership: RingOffer["membership"];
   readonly name: string;
   /** An earlier speaker has left its table. */
   readonly hasRules: boolean;
@@ -53,6 +67,13 @@ const gatherMs = 20;
 const inheritedMs = 1000;
 /** No event says that a route or a neighbour has changed. */
 const reviewMs = 5000;
+/** Well within the time after which the kernel ends a hold. */
+const renewalMs = 1000;
+
+const notWritten = {
+  problem: "the kernel does not have its rule yet",
+  fix: "if that lasts, look for a program on the node that flushes nftables",
+};
 
 export class EgressKeeper {
   readonly #speaker: SpeakerContext;
@@ -64,21 +85,27 @@ export class EgressKeeper {
   readonly #notice: UninstallNotice;
   readonly #report: EgressReport;
   readonly #timers = new NamedTimers<"plan" | "review">(() => this.#makePlan());
+  readonly #addresses: AddressGossip;
+  readonly #wanted = new Map<Family, WantedTable | undefined>();
+  /** Only while a Service asks for egress. */
+  #nodePods: NodePods | undefined;
   #plan: EgressPlan | undefined;
-  #swept: EgressRules | undefined;
+  /** The rules that the kernel has taken. */
+  #written: EgressRules | undefined;
+  /** Flows may have begun without the rules. */
+  #wasLost = false;
 
   constructor(speaker: SpeakerContext, parts: KeeperParts, followed: EgressInputs) {
-    const { name, restartGraceMs } = parts;
     this.#speaker = speaker;
     this.#parts = parts;
     this.#followed = followed;
     this.#notice = new UninstallNotice(speaker, "egress");
     this.#report = new EgressReport(speaker);
+    this.#addresses = new AddressGossip(speaker, parts.membership);
     this.#tables = new FamilyTables({
-      name,
-      wanted: (family) =>
-        egressTable({ family, name }, this.#plan!.rules, restartGraceMs + leaseMarginMs),
-      onWritten: () => this.#sweep(),
+      name: parts.name,
+      wanted: (family, isAnew) => this.#tableOf(family, isAnew),
+      onWritten: () => this.#takeWritten(),
     });
     if (parts.hasRules) this.#timers.set("plan", inheritedMs);
   }
@@ -96,37 +123,87 @@ export class EgressKeeper {
   close(): void {
     this.#timers.cancelAll();
     this.#notice.stop();
+    this.#nodePods?.stop();
     const isAwaited = this.#parts.restartGraceMs > 0 && !this.#notice.isGiven;
     this.#tables.close(isAwaited ? "leave" : "remove");
   }
 
   #pods(): EgressStatus[] {
+    const written = new Set(
+      this.#written?.sources.flatMap(({ address, pods }) =>
+        pods.map(({ ip }) => `${formatAddress(address)} ${formatAddress(ip)}`),
+      ),
+    );
+    const isLost = { 4: this.#tables.isLost(4), 6: this.#tables.isLost(6) };
     return (this.#plan?.pods ?? []).map((pod) => {
-      const uncovered = pod.uncovered ?? this.#tables.failureOf(familyOfText(pod.address));
+      const family = familyOfText(pod.address);
+      const hasRule = written.has(`${pod.address} ${pod.pod}`) && !isLost[family];
+      const uncovered = pod.uncovered ?? this.#tables.failureOf(family) ?? (!hasRule && notWritten);
       return uncovered ? { ...pod, uncovered } : pod;
     });
   }
 
+  /** Returns false while the pods are not known. The inherited rules stay meanwhile. */
+  #followPods(services: readonly EgressService[]): boolean {
+    if (this.#followed.services.size === 0) {
+      this.#nodePods?.stop();
+      this.#nodePods = undefined;
+      return true;
+    }
+    this.#nodePods ??= new NodePods(this.#speaker, () => this.planSoon());
+    const listed = services
+      .flatMap((service) => [...listedPods(service, 4), ...listedPods(service, 6)])
+      .filter(({ node }) => node === this.#speaker.nodeName);
+    this.#nodePods.setListed(
+      listed.map(({ service, ip, isReady }) => [service, ip.value, isReady]).join(),
+    );
+    return this.#nodePods.isSettled;
+  }
+
   #makePlan(): void {
+    const [before, services, nowMs] = [this.#plan, this.#services(), monotonicMs()];
+    if (services.length > 0) this.#addresses.publish(this.#followed.interfaces);
+    if (!this.#followPods(services)) return;
+    this.#macs.beginPlan(nowMs);
+    this.#plan = planEgress(services, this.#node(nowMs));
+    const { rules } = this.#plan;
+    const hasChanged = !isSameValue(before?.rules, rules);
+    if (hasChanged || rules.hold) this.#tables.write(hasChanged);
+    this.#report.update(services, this.#pods());
+    const waitMs = this.#macs.isAsking ? gatherMs : rules.hold ? renewalMs : reviewMs;
+    if (services.length > 0) this.#timers.set("review", waitMs);
+  }
+
+  #node(nowMs: number): EgressNode {
     const { cluster, nodeName } = this.#speaker;
-    const { members, interfaces } = this.#followed;
-    const [before, services] = [this.#plan, this.#services()];
-    this.#macs.beginPlan();
-    this.#plan = planEgress(services, {
+    const { members, interfaces, gateways } = this.#followed;
+    return {
       self: nodeName,
+      nowMs,
       nodes: new Map(cluster.nodes.entries().map(([name, node]) => [name, forwardingNode(node)])),
+      furtherAddresses: this.#addresses.ofAllNodes(),
       interfaces,
+      gateways,
+      pods: this.#nodePods?.all,
+      mayHold: this.#nodePods?.isLive === true && this.#incapable === undefined,
       speakers: members?.speakers,
       balancers:
         members && this.#parts.keepsConnections
           ? new Balancers(members.alive, members.forwarding)
           : undefined,
-      defaultInterfaceIndex: (family) => defaultRouteOf(family)?.interfaceIndex,
+      routeTo,
       macOf: (pod) => this.#incapable ?? this.#macs.of(pod),
-    });
-    if (!isSameValue(before?.rules, this.#plan.rules)) this.#tables.write();
-    this.#report.update(services, this.#pods());
-    if (services.length > 0) this.#timers.set("review", this.#macs.isAsking ? gatherMs : reviewMs);
+    };
+  }
+
+  #tableOf(family: Family, isAnew: boolean): WantedTable | undefined {
+    const { name, restartGraceMs } = this.#parts;
+    const leaseMs = restartGraceMs + leaseMarginMs;
+    this.#wasLost ||= this.#tables.isLost(family);
+    if (isAnew) this.#wanted.set(family, egressTable({ family, name }, this.#plan!.rules, leaseMs));
+    const table = this.#wanted.get(family);
+    if (table && !isAnew) renewEgressHold(table);
+    return table;
   }
 
   #services(): EgressService[] {
@@ -140,15 +217,34 @@ export class EgressKeeper {
     });
   }
 
-  #sweep(): void {
-    const [before, { rules }] = [this.#swept, this.#plan!];
-    if (this.#tables.failureOf(4) ?? this.#tables.failureOf(6)) return;
-    this.#swept = rules;
+  #takeWritten(): void {
+    const [before, rules] = [this.#written, { ...this.#plan!.rules, hold: undefined }];
+    const lacking = [...this.#wanted].filter(
+      ([family, table]) => table && !this.#tables.isWritten(family),
+    );
+    // A later write is under way.
+    if (lacking.some(([family]) => !this.#tables.failureOf(family))) return;
+    const sources = rules.sources.filter(({ address }) => !this.#tables.failureOf(address.family));
+    this.#written = { ...rules, sources };
+    if (!isSameValue(before, this.#written) || this.#wasLost) this.#sweep(before, this.#written);
+    this.#wasLost = false;
+  }
+
+  #sweep(before: EgressRules | undefined, rules: EgressRules): void {
     if (rules.sources.length === 0 && !before?.sources.length) return;
     forgetUdpFlows(staleFlows(before, rules)).catch((error: unknown) => {
       const msg = "running UDP flows keep their source address";
       this.#speaker.logger.warn({ op: "egress", error, msg });
     });
+  }
+}
+
+function routeTo(to: IpAddress, mark = 0): ReturnType<typeof markedRouteTo> {
+  try {
+    return markedRouteTo(to, mark);
+  } catch {
+    // There is no route.
+    return undefined;
   }
 }
 

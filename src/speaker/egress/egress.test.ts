@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
 import { ethernet, FeatureRig, offering, rigRing } from "../../../test/support/feature-rig.ts";
 import { configOf, poolOf } from "../../../test/support/layer2-config.ts";
+import { apiRefusal } from "../../../test/support/rig-api.ts";
 import { RigRouting } from "../../../test/support/rig-routing.ts";
 import "./egress-keeper.ts";
 import { egress } from "./index.ts";
@@ -9,18 +10,30 @@ import { egress } from "./index.ts";
 const pool = poolOf("lan", ["192.168.1.240/28"]);
 const covered = { service: "shop/mail", address: "192.168.1.240", pod: "10.1.0.1", node: "n1" };
 
+function podAt(podIP: string | undefined, resourceVersion = "1"): object {
+  const metadata = { namespace: "shop", name: "mail", labels: { app: "mail" }, resourceVersion };
+  return { metadata, status: { podIP } };
+}
+
 class EgressRig extends FeatureRig {
   readonly routing = new RigRouting(this.kernel);
+  readonly ring = rigRing();
   owner = "n1";
+  pods = [podAt("10.1.0.1")];
 
   constructor(context: TestContext) {
     super(context);
     this.routing.addMainRoute("10.1.0.0/24", 3);
     this.routing.neighbors.set("10.1.0.1%3", 2);
+    this.api.respond = ({ line }) => (line === "list pods" ? this.pods : undefined);
   }
 
   get hasTable(): boolean {
     return this.kernel.netfilter.tableNames.length > 0;
+  }
+
+  addressesIn(set: string): string[] {
+    return this.kernel.netfilter.table(4, "metallb-ts-egress").addressesIn(set);
   }
 
   async start(
@@ -28,16 +41,24 @@ class EgressRig extends FeatureRig {
   ): Promise<this> {
     const responder = offering({ protocol: { ownerOf: () => this.owner } } as never);
     await this.open(
-      egress({ ...rigRing(), responder, forwarder: offering({ keepsConnections: false }) }),
+      egress({
+        ...this.ring,
+        routers: offering({ onPaths() {} }),
+        responder,
+        forwarder: offering({ keepsConnections: false }),
+      }),
     );
     this.setConfig(configOf({ ...pool, allowsEgress: true }));
     this.setInterfaces(ethernet(2, "192.168.1.1/24"));
     for (const at of [1, 2]) this.setNode(`n${at}`, [`192.168.1.${at}`]);
-    this.setService("shop/mail", ["192.168.1.240"], { annotations });
+    this.setService("shop/mail", ["192.168.1.240"], {
+      annotations,
+      spec: { selector: { app: "mail" } },
+    });
     this.setPods("shop/mail", ["n1!"]);
     this.tell({ kind: "ready" });
     this.setMembers(["n1", "n2"]);
-    await this.clock.pass(20);
+    await this.clock.pass(40);
     return this;
   }
 }
@@ -97,6 +118,77 @@ describe("the feature egress", () => {
     await rig.clock.pass();
     await rig.assertCloses();
     assert.equal(rig.hasTable, false);
+  });
+
+  it("EGR-7: a pod is not shown as covered while the kernel lacks the table", async (context) => {
+    const rig = await new EgressRig(context).start();
+    rig.kernel.netfilter.table(4, "metallb-ts-egress").remove();
+    assert.match(JSON.stringify(rig.status()), /"uncovered".*does not have its rule/);
+    await rig.clock.pass(1000);
+    assert.deepEqual(rig.status(), { egress: [covered] });
+  });
+
+  it("EGR-9, EGR-10: it follows the pods of its node while a Service has egress, and holds while one starts", async (context) => {
+    const rig = new EgressRig(context);
+    rig.pods = [podAt(undefined)];
+    await rig.start();
+    const holds = (): boolean =>
+      rig.kernel.netfilter.table(4, "metallb-ts-egress").sets.get("hold")?.size === 2;
+    assert.match(JSON.stringify(rig.api.requests), /"fieldSelector":"spec.nodeName=n1"/);
+    assert.deepEqual([rig.status(), holds()], [{}, true]);
+    rig.api.emit("pods", "MODIFIED", podAt("10.1.0.1", "2"));
+    await rig.clock.pass(40);
+    assert.deepEqual([rig.status(), holds()], [{ egress: [covered] }, false]);
+    rig.setService("shop/mail", ["192.168.1.240"]);
+    await rig.clock.pass(40);
+    assert.deepEqual([rig.hasTable, rig.api.watched], [false, ["configmaps"]]);
+  });
+
+  it("EGR-9: if it may not watch pods, it lists them when the slices change, and holds nothing", async (context) => {
+    const rig = new EgressRig(context);
+    rig.api.unwatchable.add("pods");
+    rig.pods = [podAt(undefined)];
+    await rig.start();
+    assert.equal(rig.hasTable, false);
+    rig.pods = [podAt("10.1.0.1")];
+    rig.setPods("shop/mail", ["n1"]);
+    await rig.clock.pass(500);
+    assert.deepEqual([rig.status(), rig.lines.length], [{ egress: [covered] }, 1]);
+    await rig.assertCloses();
+  });
+
+  it("EGR-9: if it may not list pods, it covers those of Kubernetes' own slices", async (context) => {
+    const rig = new EgressRig(context);
+    rig.api.respond = ({ line }) => {
+      if (line === "list pods") throw apiRefusal(403);
+      return line.startsWith("create") ? { status: { allowed: false } } : undefined;
+    };
+    await rig.start();
+    assert.match(JSON.stringify(rig.status()), /"uncovered".*no selector made/);
+    const labels = {
+      "kubernetes.io/service-name": "mail",
+      "endpointslice.kubernetes.io/managed-by": "endpointslice-controller.k8s.io",
+    };
+    rig.setSlice("shop/mail-v4", {
+      metadata: { namespace: "shop", name: "mail-v4", labels },
+      addressType: "IPv4",
+      endpoints: [{ addresses: ["10.1.0.1"], nodeName: "n1" }],
+    });
+    await rig.clock.pass(40);
+    assert.deepEqual(rig.status(), { egress: [covered] });
+  });
+
+  it("EGR-12: the further addresses of a node are not outside, also while its speaker is away", async (context) => {
+    const rig = await new EgressRig(context).start();
+    rig.setInterfaces(ethernet(2, "192.168.1.1/24", "192.168.1.22/32"));
+    await rig.clock.pass(40);
+    rig.ring.metaOf.set("n2", rig.ring.metaFields.at(-1)!);
+    for (const members of [["n1", "n2"], ["n1"]]) {
+      rig.setMembers(members);
+      await rig.clock.pass(40);
+      assert.ok(rig.addressesIn("addresses").includes("192.168.1.22"));
+      rig.ring.metaOf.clear();
+    }
   });
 
   it("EGR-7: without NET_ADMIN no pod is shown as covered", async (context) => {

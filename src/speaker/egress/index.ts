@@ -8,6 +8,7 @@ import { defineFeature, type Offering } from "../core/feature.ts";
 import type { SpeakerChange } from "../core/speaker-observer.ts";
 import { clusterServices, tableName } from "../core/speaker-view.ts";
 import type { ForwardingOffer } from "../forwarding/index.ts";
+import type { GatewayOffer } from "../gateways/index.ts";
 import type { Layer2Offer } from "../layer2/index.ts";
 import type { RingOffer } from "../ring/index.ts";
 import type { EgressKeeper, EgressInputs } from "./egress-keeper.ts";
@@ -16,11 +17,12 @@ interface Needs {
   readonly ring: Offering<RingOffer>;
   readonly responder: Offering<Layer2Offer>;
   readonly forwarder: Offering<ForwardingOffer>;
+  readonly routers: Offering<GatewayOffer>;
 }
 
 export function egress(needs: Needs) {
   return defineFeature({
-    serviceFields: { annotations: egressAnnotations },
+    serviceFields: { annotations: egressAnnotations, selectorWith: "metallb-ts/egress" },
     open(speaker) {
       const name = tableName("egress", clusterServices(speaker.flags["lb-class"], speaker.cluster));
       const hasRules = ([4, 6] as const).some((family) => hasNftTable({ family, name }));
@@ -31,9 +33,10 @@ export function egress(needs: Needs) {
         hasRules,
         restartGraceMs,
         protocol,
+        membership,
         ...speaker.offerOf(needs.forwarder),
       };
-      const followed: EgressInputs = { services: new Set(), interfaces: [] };
+      const followed: EgressInputs = { services: new Set(), interfaces: [], gateways: [] };
       let keeper: EgressKeeper | undefined;
       let isRunning = false;
       const update = async (): Promise<void> => {
@@ -41,6 +44,10 @@ export function egress(needs: Needs) {
         if (!isRunning || (membership && !followed.members)) return;
         (keeper ??= new EgressKeeper(speaker, parts, followed)).planSoon();
       };
+      speaker.offerOf(needs.routers).onPaths((paths) => {
+        followed.gateways = paths;
+        if (keeper) void update();
+      });
       return {
         status: () => keeper?.status() ?? {},
         on(change) {

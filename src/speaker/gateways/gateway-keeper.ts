@@ -44,6 +44,7 @@ interface FamilyParts {
   readonly table: KeptTable;
   /** The kernel may have something of this family, also from an earlier speaker. */
   isInKernel: boolean;
+  routed: readonly NumberedPath[];
 }
 
 export class GatewayKeeper {
@@ -54,6 +55,8 @@ export class GatewayKeeper {
   readonly #timers = new NamedTimers<"check">(() => void this.#check());
   readonly #contacts = new GatewayContacts(holds.pathFailureMs);
   readonly #routing: RoutingPlan;
+  readonly #onPaths: (paths: readonly NumberedPath[]) => void;
+  #toldPaths = "";
   #pools: readonly Pool[] = [];
   #interfaces: readonly NetworkInterface[] = [];
   #nodes: readonly IpAddress[] | undefined;
@@ -64,7 +67,9 @@ export class GatewayKeeper {
   constructor(
     speaker: GatewaySpeaker,
     table: { readonly name: string; readonly restartGraceMs: number },
+    onPaths: (paths: readonly NumberedPath[]) => void,
   ) {
+    this.#onPaths = onPaths;
     this.#speaker = speaker;
     this.#report = new GatewayReport(speaker);
     this.#notice = new UninstallNotice(speaker, "gateway");
@@ -83,7 +88,14 @@ export class GatewayKeeper {
         onLost,
         onFailure: () => marks.forget(),
       });
-      return { family, kernel: kernelRouting(family), marks, table: kept, isInKernel: true };
+      return {
+        family,
+        kernel: kernelRouting(family),
+        marks,
+        table: kept,
+        isInKernel: true,
+        routed: [],
+      };
     });
   }
 
@@ -146,12 +158,19 @@ export class GatewayKeeper {
     if (isOutdated) return void this.#check();
     this.#gateways = gateways;
     this.#report.show(this.#gateways);
+    const paths = this.#families.flatMap(({ routed }) => routed);
+    const text = paths
+      .map(({ key, number, pools }) => [key, number, pools.map(({ name }) => name)])
+      .join();
+    if (text !== this.#toldPaths) this.#onPaths(paths);
+    this.#toldPaths = text;
     if (this.#pools.length > 0) this.#timers.set("check", this.#contacts.waitMs(monotonicMs()));
   }
 
   async #write(parts: FamilyParts, paths: readonly GatewayPath[]): Promise<GatewayStatus[]> {
     const failed = (problem: GatewayStatus["problem"]): GatewayStatus[] =>
       paths.map((path) => gatewayStatus(path, false, problem));
+    parts.routed = [];
     if (paths.length === 0) {
       this.#remove(parts);
       return [];
@@ -170,6 +189,7 @@ export class GatewayKeeper {
       if (this.#state === "closed") return [];
       this.#route(parts, table.failure ? [] : used);
       if (table.failure) return failed(table.failure);
+      parts.routed = used;
       return paths.map((path) => this.#contacts.statusOf(path, monotonicMs()));
     } catch (error) {
       return failed({

@@ -2,6 +2,7 @@
  * Gateways: answers leave by the network that their request came from. The code is loaded when an advertisement first names
  * a gateway, or if an earlier speaker has left rules.
  */
+import type { NumberedPath } from "../../announce/gateways/index.ts";
 import { type Config, gatewaysOf } from "../../model/config/index.ts";
 import { hasNftTable } from "../../platform/linux/index.ts";
 import type { NetworkInterface } from "../../protocols/layer2/index.ts";
@@ -10,6 +11,11 @@ import { clusterServices, tableName } from "../core/speaker-view.ts";
 import type { RingOffer } from "../ring/index.ts";
 import type { GatewayKeeper } from "./gateway-keeper.ts";
 import { gatewayMetrics } from "./metrics.ts";
+
+export interface GatewayOffer {
+  /** The listener gets the gateways that have their routes in the kernel, whenever they change. */
+  onPaths(listener: (paths: readonly NumberedPath[]) => void): void;
+}
 
 export function gateways(needs: { readonly ring: Offering<RingOffer> }) {
   return defineFeature({
@@ -24,6 +30,7 @@ export function gateways(needs: { readonly ring: Offering<RingOffer> }) {
       let config: Config | undefined;
       let interfaces: readonly NetworkInterface[] | undefined;
       let keeper: GatewayKeeper | undefined;
+      let onPaths: Parameters<GatewayOffer["onPaths"]>[0] | undefined;
       let isReady = false;
       let isClosed = false;
       const update = async (): Promise<void> => {
@@ -31,10 +38,14 @@ export function gateways(needs: { readonly ring: Offering<RingOffer> }) {
         const { GatewayKeeper } = await import("./gateway-keeper.ts");
         // Before all Services are known, a setting that balanced ones need would be set back.
         if (!isReady || isClosed || config === undefined || interfaces === undefined) return;
-        keeper ??= new GatewayKeeper(speaker, { name, restartGraceMs });
+        keeper ??= new GatewayKeeper(speaker, { name, restartGraceMs }, (paths) =>
+          onPaths?.(paths),
+        );
         keeper.set(config, interfaces);
       };
+      const offer: GatewayOffer = { onPaths: (listener) => void (onPaths = listener) };
       return {
+        offer,
         status: () => keeper?.status() ?? {},
         on(change) {
           if (change.kind === "node") keeper?.nodesChanged();

@@ -34,6 +34,15 @@ export class FamilyTables {
     return this.#tables.get(family)?.failure;
   }
 
+  /** Whether the kernel has the last table, as this process wrote it. */
+  isWritten(family: Family): boolean {
+    return this.#tables.get(family)?.counters !== undefined;
+  }
+
+  isLost(family: Family): boolean {
+    return this.#tables.get(family)?.isLost ?? false;
+  }
+
   write(isAnew = false): void {
     const { wanted, onWritten } = this.#options;
     const writes = Array.from(this.#tables, ([family, table]) => table.set(wanted(family, isAnew)));

@@ -53,6 +53,7 @@ const RTA_DST = 1;
 const RTA_OIF = 4;
 const RTA_GATEWAY = 5;
 const RTA_TABLE = 15;
+const RTA_MARK = 16;
 const RTN_UNICAST = 1;
 const RTN_THROW = 9;
 const IFLA_AF_SPEC = 26;
@@ -151,6 +152,23 @@ function* readRoutes(
       ...(gateway && { via: { gateway, interfaceIndex: index } }),
     };
   }
+}
+
+/** The route that a packet with this mark takes. */
+export function markedRouteTo(
+  to: IpAddress,
+  mark: number,
+): { readonly interfaceIndex: number; readonly gateway: IpAddress | undefined } | undefined {
+  const bytes = addressBytes(to);
+  const about = [head(familyNumbers[to.family], 8 * bytes.length), attribute(RTA_DST, bytes)];
+  const [route] = ask(RTM_GETROUTE, 0, ...about, number(RTA_MARK, mark));
+  const attributes = route && parseAttributes(route.subarray(headBytes));
+  return (
+    attributes && {
+      interfaceIndex: attributes.get(RTA_OIF)?.readUInt32LE() ?? 0,
+      gateway: addressFromBytes(attributes.get(RTA_GATEWAY) ?? new Uint8Array()),
+    }
+  );
 }
 
 /** A new route replaces the one to its prefix. */

@@ -23,6 +23,7 @@ export interface RingOffer {
     | "checkReach"
     | "checkNodesWith"
     | "setMetaFields"
+    | "metaFieldOf"
   >;
   /** Lets other nodes come first in every election. Absent without gossip, and with `--layer2-link-handover=false`. */
   readonly setKubeProxyDown?: (isDown: boolean) => void;

@@ -249,6 +249,11 @@ export class RingMembership {
     this.#step({ kind: "meta", fields: all });
   }
 
+  /** A change of it is reported as one of the members. */
+  metaFieldOf(member: string, field: string): string | undefined {
+    return this.#ring.speakerMeta(member)?.fields.get(field);
+  }
+
   /** Undefined: the node was deleted. A change of this node's object is a reason to look for members (ML-153). */
   setNode(name: string, node: Node | undefined): void {
     this.#presence?.setNode(name, node);
