@@ -56,7 +56,7 @@ export const balanced = {
 /** The node nX has the pods 10.244.X.2 and fd00:244:X::2, and the next ones. */
 export const nodeOfPod = (pod = ""): string => `n${pod.split(/[.:]/)[2]}`;
 
-function podAddress(node: string, family: 4 | 6, host: number): string {
+export function podAddress(node: string, family: 4 | 6, host: number): string {
   return family === 4 ? `10.244.${node.slice(1)}.${host}` : `fd00:244:${node.slice(1)}::${host}`;
 }
 

@@ -87,6 +87,7 @@ function plan(services: EgressService | EgressService[], more: Partial<EgressNod
     speakers: undefined,
     balancers: new Balancers([]),
     nowMs: 0,
+    isExcluded: false,
     pods: undefined,
     mayHold: true,
     furtherAddresses: [],
@@ -374,6 +375,17 @@ describe("the pods of egress", () => {
 });
 
 describe("the way of egress", () => {
+  it("EGR-3: with BGP, a node that is excluded relies on the routes of others", () => {
+    const bgpAdvertisements = [{ aggregationLength: 32 } as BgpAdvertisement];
+    const routed = mail(
+      { owner: undefined, pool: { ...pool, bgpAdvertisements } },
+      {},
+      ["n1", "n2"],
+      "Local",
+    );
+    assert.deepEqual([covered(routed), covered(routed, { isExcluded: true })], [[], ["10.1.1.9"]]);
+  });
+
   const named = mail({}, { [destinations]: "172.30.0.0/24" }, ["n1"]);
 
   it("EGR-11: a pod is not shown as covered if a destination is routed by another interface, or by a node", () => {

@@ -27,6 +27,7 @@ import { type Exit, exitFor, type ExitNode } from "./egress-exit.ts";
 import type { EgressPod } from "./pod-macs.ts";
 import { listedPods, type NodePod, type PlacedPod, podsOn, selects } from "./service-pods.ts";
 
+/** Its pool has the BGP advertisements of all nodes, and none if there is no peer. */
 export interface EgressService extends AnnounceableService {
   readonly slices: readonly KnownSlice[];
   /** By layer 2. */
@@ -36,6 +37,8 @@ export interface EgressService extends AnnounceableService {
 
 export interface EgressNode extends ExitNode {
   readonly nowMs: number;
+  /** It announces nothing, by its label or an evacuation. */
+  readonly isExcluded: boolean;
   /** Those of this node. Undefined: the speaker may not read pods. */
   readonly pods: readonly NodePod[] | undefined;
   /** The speaker would know of a new pod at once, and can write rules. */
@@ -263,9 +266,11 @@ function whyUnannounced(
   address: IpAddress,
   node: EgressNode,
 ): ForwardingProblem | undefined {
-  if (service.owner !== undefined || service.isAnnouncedHere) return undefined;
+  if (service.owner !== undefined) return undefined;
   const receivers = receiversOf(service, address, node);
-  if (receivers.length > 0 && !receivers.includes(node.self)) return undefined;
+  const hasOthers = receivers.some((name) => name !== node.self);
+  const isMeant = receivers.includes(node.self) && !node.isExcluded;
+  if (isMeant ? service.isAnnouncedHere : hasOthers) return undefined;
   return {
     problem: "the address is not announced",
     fix: `run metallb explain service ${service.key}`,

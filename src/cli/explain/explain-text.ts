@@ -128,7 +128,9 @@ function shareLines({ shares }: Explanation): string[] {
 
 function egressLines({ egress }: Explanation): string[] {
   if (egress === undefined) return [];
-  const more = egress.isOn ? ["metallb status shows which pods are covered"] : [];
+  const more = egress.isOn
+    ? ["that is what it asks for; metallb status shows which pods are covered"]
+    : [];
   return [printable(egressText({ egress })), ...more];
 }
 

@@ -60,6 +60,7 @@ const reasons = [
   "PortReached",
   "PortRestricted",
   "NotBalanced",
+  "EgressNotCovered",
   // The address was probed before the Service got it (metallb-ts/probe).
   "AddressInUse",
 ];

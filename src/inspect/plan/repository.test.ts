@@ -286,6 +286,15 @@ describe("a Service with egress", () => {
       /has egress from 192.0.2.8 except to 10.0.0.0\/8 for ports TCP\/25$/m,
     );
     assert.match(textOf(allowing, mail), /has egress off: no node announces it/);
+    const toIpv6 = service(
+      "web",
+      {},
+      { "metallb-ts/egress": "true", "metallb-ts/egress-destinations": "fd00::/8" },
+    );
+    assert.match(
+      textOf(allowing, layer2, toIpv6),
+      /has egress off: it has no address of the family/,
+    );
     assert.match(
       explained("shop/web", lan, layer2, mail),
       /^Egress\n +off: pool "lan" does not allow egress/m,

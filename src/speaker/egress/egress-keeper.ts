@@ -9,9 +9,11 @@ import {
   PodMacs,
   staleFlows,
 } from "../../announce/egress/index.ts";
+import { isEvacuated, unfitness } from "../../announce/election/index.ts";
 import { forwardingNode } from "../../announce/forwarding/index.ts";
 import type { NumberedPath } from "../../announce/gateways/index.ts";
 import { isSameValue } from "../../base/index.ts";
+import type { Config, Pool } from "../../model/config/index.ts";
 import type {
   EgressStatus,
   ForwardingProblem,
@@ -52,6 +54,8 @@ export interface EgressInputs {
   interfaces: readonly NetworkInterface[];
   gateways: readonly NumberedPath[];
   members?: RingMembers;
+  /** That of all nodes. It is costly, so it is kept until an object changes. */
+  config?: Config | undefined;
 }
 
 interface KeeperParts extends ForwardingOffer, Pick<Layer2Offer, "protocol"> {
@@ -175,11 +179,15 @@ export class EgressKeeper {
   }
 
   #node(nowMs: number): EgressNode {
-    const { cluster, nodeName } = this.#speaker;
+    const { cluster, nodeName, ignoresExcludeLabel } = this.#speaker;
     const { members, interfaces, gateways } = this.#followed;
+    const own = cluster.nodes.get(nodeName);
     return {
       self: nodeName,
       nowMs,
+      isExcluded:
+        own !== undefined &&
+        (isEvacuated(own) || unfitness(own, ignoresExcludeLabel) !== undefined),
       nodes: new Map(cluster.nodes.entries().map(([name, node]) => [name, forwardingNode(node)])),
       furtherAddresses: this.#addresses.ofAllNodes(),
       interfaces,
@@ -213,8 +221,18 @@ export class EgressKeeper {
       const service = cluster.announceable(key);
       const slices = cluster.endpoints.slicesOf(key);
       const owner = this.#parts.protocol.ownerOf(key);
-      return service ? { ...service, slices, owner, isAnnouncedHere: announced.has(key) } : [];
+      if (service === undefined) return [];
+      const pool = this.#ofAllNodes(service.pool);
+      return { ...service, pool, slices, owner, isAnnouncedHere: announced.has(key) };
     });
+  }
+
+  /** A speaker's own configuration has only the advertisements that select its node, and replies arrive by all. */
+  #ofAllNodes(pool: Pool): Pool {
+    const config = (this.#followed.config ??= this.#speaker.cluster.configOfAllNodes());
+    if (config === undefined) return pool;
+    const { bgpAdvertisements } = config.pools.get(pool.name) ?? pool;
+    return { ...pool, bgpAdvertisements: config.peers.length > 0 ? bgpAdvertisements : [] };
   }
 
   #takeWritten(): void {

@@ -4,6 +4,7 @@ import { ethernet, FeatureRig, offering, rigRing } from "../../../test/support/f
 import { configOf, poolOf } from "../../../test/support/layer2-config.ts";
 import { apiRefusal } from "../../../test/support/rig-api.ts";
 import { RigRouting } from "../../../test/support/rig-routing.ts";
+import type { BgpAdvertisement, Peer } from "../../model/config/index.ts";
 import "./egress-keeper.ts";
 import { egress } from "./index.ts";
 
@@ -18,7 +19,7 @@ function podAt(podIP: string | undefined, resourceVersion = "1"): object {
 class EgressRig extends FeatureRig {
   readonly routing = new RigRouting(this.kernel);
   readonly ring = rigRing();
-  owner = "n1";
+  owner: string | undefined = "n1";
   pods = [podAt("10.1.0.1")];
 
   constructor(context: TestContext) {
@@ -188,6 +189,31 @@ describe("the feature egress", () => {
       await rig.clock.pass(40);
       assert.ok(rig.addressesIn("addresses").includes("192.168.1.22"));
       rig.ring.metaOf.clear();
+    }
+  });
+
+  it("EGR-3: the BGP advertisements of other nodes count, and none without a peer", async (context) => {
+    const rig = await new EgressRig(context).start();
+    const configFor = (...nodes: string[]) => {
+      const bgpAdvertisements = nodes.map(
+        (node) =>
+          ({
+            aggregationLength: 32,
+            nodes: new Set([node]),
+          }) as Partial<BgpAdvertisement> as BgpAdvertisement,
+      );
+      return configOf({ ...pool, allowsEgress: true, bgpAdvertisements });
+    };
+    rig.owner = undefined;
+    rig.announced = ["shop/mail"];
+    for (const [peers, problem] of [
+      [[{} as Peer], /replies arrive at node n2/],
+      [[], /the address is not announced/],
+    ] as const) {
+      rig.cluster.configOfAllNodes = () => ({ ...configFor("n1", "n2"), peers });
+      rig.setConfig(configFor("n1"));
+      await rig.clock.pass(40);
+      assert.match(JSON.stringify(rig.status()), problem);
     }
   });
 

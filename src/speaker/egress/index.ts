@@ -69,6 +69,7 @@ function follow(followed: EgressInputs, change: SpeakerChange): boolean {
   const { services } = followed;
   if (change.kind === "interfaces") followed.interfaces = change.plan.all;
   if (change.kind === "members") followed.members = change;
+  if (change.kind === "config-changed" || change.kind === "node") followed.config = undefined;
   if (change.kind === "endpoints") return services.has(change.key);
   if (change.kind === "announced" || change.kind === "owner-changed")
     return services.has(change.service);

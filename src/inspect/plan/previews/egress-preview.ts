@@ -12,8 +12,15 @@ export function egressIn(
   if (problem) return { egress: { isOn: false, reason: `${problem.message}; ${problem.fix}` } };
   if (limits === undefined) return {};
   if (!isAnnounced) return { egress: { isOn: false, reason: "no node announces it" } };
+  const used = ips.filter(
+    (ip) => limits.only.length === 0 || limits.only.some(({ family }) => family === ip.family),
+  );
+  if (used.length === 0)
+    return {
+      egress: { isOn: false, reason: "it has no address of the family of its destinations" },
+    };
   const lists = {
-    from: ips.map(formatAddress),
+    from: used.map(formatAddress),
     to: limits.only.map(formatPrefix),
     "except to": limits.except.map(formatPrefix),
     "for ports": limits.ports.map(
