@@ -1,12 +1,16 @@
 /** Open connections through every kind of move, with layer 2 and with ECMP by a real FRR, in both families. */
 import assert from "node:assert/strict";
+import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { excludeLabel } from "../../src/announce/election/index.ts";
 import { eventually } from "../support/eventually.ts";
+import { LineProgram } from "../support/index.ts";
 import { type Frr, startRouter, whyNoRouter } from "../support/routers/index.ts";
 import { scenario } from "../support/scenario.ts";
+import { nodeCommand } from "../wire/wire-rig.ts";
 import { countBy, type Flows } from "./flows.ts";
 import { balanced, nodeOfPod, ProxiedLan, type ProxyMode, whyNoProxy } from "./proxied-lan.ts";
+import { straySequence } from "./stray-program.ts";
 
 const nodes = ["n1", "n2", "n3", "n4"];
 const pods = ["n1", "n2", "n3"];
@@ -116,6 +120,15 @@ class Scene {
     );
   }
 
+  /** With a count of 0 it goes on until it is stopped. Its source address is one that no flow has. */
+  sendStrays(to: string, count: number): LineProgram {
+    const { lan } = this.lan.world;
+    const from = to.includes(":") ? "fd00:c::99" : "198.51.100.99";
+    const words = ["eth0", lan.mac("router", "eth1"), from, to, String(count)];
+    const program = join(import.meta.dirname, "stray-program.ts");
+    return new LineProgram(lan.on("client", [...nodeCommand, program, ...words]));
+  }
+
   async announceFrom(node: string): Promise<void> {
     await this.lan.announceFrom(node);
     for (const name of ["plain", "web"]) await this.lan.owner(name, (owner) => owner === node);
@@ -139,6 +152,24 @@ export function openConnectionCases(mode: ProxyMode): void {
 
 function moveCases(scene: Scene): void {
   const step = scenario("survive each change that leaves their nodes alive");
+
+  step("FWD-15: stray segments stay on the node that gets them", async () => {
+    const { world } = scene.lan;
+    const count = `tcp sequence ${straySequence} counter`;
+    world.on(
+      "switch",
+      "nft",
+      `table bridge strays { chain c { type filter hook prerouting priority 0; ${count}; }; }`,
+    );
+    const frames = () =>
+      Number(/packets (\d+)/.exec(world.on("switch", "nft", "list table bridge strays"))![1]);
+    for (const ip of [...services.plain.ips, services["routed-plain"].ips[0]!]) {
+      const before = frames();
+      assert.equal(await scene.sendStrays(ip, 2000).ended(), 0);
+      const sent = frames() - before;
+      assert.ok(sent >= 2000 && sent <= 2500, `${sent} frames for 2,000 segments to ${ip}`);
+    }
+  });
 
   step("FWD-2: the owner is excluded, so the router loses a next hop too", async () => {
     await scene.open();
@@ -169,6 +200,23 @@ function moveCases(scene: Scene): void {
       }
     },
   );
+
+  step("FWD-15: the address moves twice during a flood", async () => {
+    const floods = services.plain.ips.map((ip) => scene.sendStrays(ip, 0));
+    try {
+      for (const flood of floods) await flood.line(Boolean);
+      const later = await scene.lan.open(
+        ...services.plain.ips.map((host) => ({ host, count: 10 })),
+      );
+      await later.expectAllServed();
+      for (const node of ["n2", "n4"]) {
+        await scene.announceFrom(node);
+        for (const flows of [scene.flows, later]) await flows.expectAllServed();
+      }
+    } finally {
+      for (const flood of floods) await flood.stop("SIGKILL");
+    }
+  });
 
   step(
     "FWD-13: the address returns to a node that had left their first SYN unanswered",

@@ -149,6 +149,7 @@ export class ForwardingRig {
     const hold = this.table.sets.get("hold")!;
     const isHeld = hold.size > 0;
     hold.clear();
+    this.table.sets.get("settling")!.clear();
     return isHeld;
   }
 

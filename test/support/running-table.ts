@@ -77,6 +77,7 @@ export interface KernelSet {
   readonly valueType?: number;
   readonly valueBytes?: number;
   readonly statement?: string;
+  readonly timeoutMs?: number;
 }
 
 interface Verdict {
@@ -106,8 +107,17 @@ function verdictIn(data: Buffer): Verdict {
   return code === jumpCode || code === goToCode ? { code, chain: textIn(data, 2, 2) } : { code };
 }
 
+const parsedRules = new WeakMap<Buffer, [name: string, data: Buffer][]>();
+
 function stepsIn(rule: Buffer): [name: string, data: Buffer][] {
-  return [...attributesIn(rule)].map(([, step]) => [textIn(step, 1), required(step, 2)]);
+  const steps =
+    parsedRules.get(rule) ??
+    [...attributesIn(rule)].map(([, step]): [string, Buffer] => [
+      textIn(step, 1),
+      required(step, 2),
+    ]);
+  parsedRules.set(rule, steps);
+  return steps;
 }
 
 function transportOf(packet: TestPacket): Buffer {
@@ -144,6 +154,7 @@ class Passage {
   readonly #registers = Buffer.alloc(64);
   /** For each byte of the registers: whether the current rule has written it. */
   readonly #written = Buffer.alloc(64);
+  #rule: Buffer | undefined;
   #mark: number;
   #connectionMark: number;
 
@@ -187,6 +198,7 @@ class Passage {
 
   #runRule(chain: string, rule: Buffer): Verdict | undefined {
     this.#written.fill(0);
+    this.#rule = rule;
     for (const [name, data] of stepsIn(rule)) {
       const result = name === "counter" ? this.#count(chain) : this.#steps[name]!(data);
       if (result !== true) return result || undefined;
@@ -204,6 +216,17 @@ class Passage {
     meta: (data) => this.#meta(data),
     ct: (data) => this.#conntrack(data),
     lookup: (data) => this.#lookUp(data),
+    dynset: (data) => {
+      const name = textIn(data, 1);
+      const { flags, keyBytes, timeoutMs: usualMs } = this.#table.setLayouts.get(name)!;
+      assert.equal(flags & 0x20, 0x20, "NFT_SET_EVAL");
+      const timeoutMs = numberIn(data, 3) === 2 ? 0 : usualMs!;
+      return this.#table.learn(name, this.#load(numberIn(data, 4), keyBytes), timeoutMs);
+    },
+    limit: (data) => {
+      const perSecond = Number(required(data, 1).readBigUInt64BE());
+      return this.#table.takeToken(this.#rule!, perSecond) === (numberIn(data, 5) === 0);
+    },
     numgen: (data) => {
       assert.equal(numberIn(data, 3), 1, "NFT_NG_RANDOM");
       const drawn = (this.#packet.random ?? 0) % numberIn(data, 2);
@@ -365,6 +388,10 @@ export class RunningTable extends FakeTable {
   #nowMs = 0;
   /** By set and key. */
   readonly #expiries = new Map<string, number>();
+  /** By rule. */
+  readonly #buckets = new WeakMap<Buffer, { tokens: number; atMs: number }>();
+  /** The most elements that rules can add to a set. */
+  maxLearned = 65_535;
 
   override apply(messages: readonly Uint8Array[]): void {
     for (const message of netlinkMessagesIn(Buffer.concat(messages))) {
@@ -394,6 +421,26 @@ export class RunningTable extends FakeTable {
     const hex = Buffer.from(key).toString("hex");
     const expiry = this.#expiries.get(`${set} ${hex}`) ?? Infinity;
     return this.#nowMs < expiry ? this.sets.get(set)!.get(hex) : undefined;
+  }
+
+  /** False: the set is full. A timeout of 0 removes the key. */
+  learn(name: string, key: Buffer, timeoutMs: number): boolean {
+    const [set, hex] = [this.sets.get(name)!, key.toString("hex")];
+    if (timeoutMs === 0) return (set.delete(hex), true);
+    if (set.size >= this.maxLearned)
+      for (const old of set.keys())
+        if (this.#expiries.get(`${name} ${old}`)! <= this.#nowMs) set.delete(old);
+    if (!set.has(hex) && set.size >= this.maxLearned) return false;
+    set.set(hex, key);
+    this.#expiries.set(`${name} ${hex}`, this.#nowMs + timeoutMs);
+    return true;
+  }
+
+  takeToken(rule: Buffer, perSecond: number): boolean {
+    const { tokens = perSecond, atMs = this.#nowMs } = this.#buckets.get(rule) ?? {};
+    const now = Math.min(perSecond, tokens + ((this.#nowMs - atMs) * perSecond) / 1000);
+    this.#buckets.set(rule, { tokens: now >= 1 ? now - 1 : now, atMs: this.#nowMs });
+    return now >= 1;
   }
 
   /** Runs the chains of a hook by priority, or only the one that is named. */
@@ -449,6 +496,7 @@ export class RunningTable extends FakeTable {
       keyBytes: numberIn(body, 5),
       ...(has(body, 6) && { valueType: numberIn(body, 6) }),
       ...(has(body, 7) && { valueBytes: numberIn(body, 7) }),
+      ...(has(body, 11) && { timeoutMs: Number(required(body, 11).readBigUInt64BE()) }),
       ...(has(body, 17) && { statement: textIn(body, 17, 1) }),
     });
   }

@@ -95,10 +95,10 @@ describe("BAL-4: the reports in the gossip", () => {
   it("have a form that other releases read", () => {
     const states = ["ready", "proving", "failing", "incapable"] as const;
     const reports = states.map((state, at) => ({ subnet: `40000${at}`, state }));
-    assert.equal(forwardingText(reports), "400000,400001?,400002-,400003!,+");
+    assert.equal(forwardingText(reports), "400000,400001?,400002-,400003!,+,e");
     assert.equal(forwardingText([]), "+");
     assert.match(`${lan} ${six}`, /^4[0-9a-f]{5} 6[0-9a-f]{5}$/);
-    const balancers = of({ a: forwardingText(reports), b: "400000#,500000,4xyz00,+" });
+    const balancers = of({ a: forwardingText(reports), b: "400000#,500000,4xyz00,+,e" });
     assert.deepEqual(
       reports.map(({ subnet }) => balancers.stateOf("a", subnet)),
       states,
@@ -145,10 +145,10 @@ describe("BAL-4: the reports in the gossip", () => {
 describe("BAL-7: the nodes that stand in for an absent speaker", () => {
   const fields = {
     a: `${lan},${six}`,
-    b: `${lan},${six},+`,
-    c: `${lan},+`,
-    d: `${rack},+`,
-    e: `${lan},${six},+`,
+    b: `${lan},${six},+,e`,
+    c: `${lan},+,e`,
+    d: `${rack},+,e`,
+    e: `${lan},${six},+,e`,
   };
   const standIns = (node: string, absent: string, changed = {}, ...others: string[]) => {
     const all = new Map(Object.entries({ ...fields, ...changed }));

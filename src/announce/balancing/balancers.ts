@@ -40,10 +40,12 @@ export function reportsText(reports: readonly PathReport[]): string {
 
 /** The item by which a speaker says that it elects by BAL-7. Earlier releases ignore it. */
 const standsInMark = "+";
+/** The item by which it says that it keeps to the blocks of source ports (EGR-20). */
+const portBlocksMark = "e";
 
 /** The value of `forwardingField`. */
 export function forwardingText(reports: readonly PathReport[]): string {
-  return [reportsText(reports), standsInMark].filter(Boolean).join(",");
+  return [reportsText(reports), standsInMark, portBlocksMark].filter(Boolean).join(",");
 }
 
 /** The fields of nodes that are all ready, in one subnet of each family. */
@@ -63,6 +65,8 @@ function parseReports(text: string): PathReport[] {
 }
 
 export class Balancers {
+  /** A speaker is from before the blocks of source ports. One that has just started has an empty field, and does not count. */
+  readonly lacksPortBlocks: boolean;
   /** Living members that do not know balancing. They would elect other owners. */
   readonly #others: readonly string[];
   readonly #reports = new Map<string, readonly PathReport[]>();
@@ -85,6 +89,9 @@ export class Balancers {
     const agrees = (node: string): boolean =>
       absent.has(node) || fields.get(node)?.split(",").includes(standsInMark) === true;
     this.#absent = members.every(agrees) ? absent : new Set();
+    const isOlder = (text = ""): boolean =>
+      text !== "" && !text.split(",").includes(portBlocksMark);
+    this.lacksPortBlocks = members.some((node) => isOlder(fields.get(node)));
     this.#others = members.filter((node) => !fields.has(node));
     for (const node of members) {
       const reports = parseReports(fields.get(node) ?? "");

@@ -243,13 +243,13 @@ describe("the table of a family", () => {
   it("BAL-4: reports nothing and probes nobody without a subnet of its own", () => {
     const rig = keeping();
     rig.send({ kind: "node", name: "n1", node: undefined });
-    assert.deepEqual([rig.state, rig.take("probe").at(-1)?.nodes], ["+", []]);
+    assert.deepEqual([rig.state, rig.take("probe").at(-1)?.nodes], ["+,e", []]);
   });
 
   it("BAL-4: is not ready before the members are known", () => {
     const rig = new ForwardingRig({ keepsConnections: true });
     rig.send({ kind: "ready" });
-    assert.equal(rig.state, "subnet?,+");
+    assert.equal(rig.state, "subnet?,+,e");
   });
 
   it("BAL-4: a refusal is worse than strict rp_filter, which names both interfaces", () => {
@@ -264,7 +264,7 @@ describe("the table of a family", () => {
     );
     rig.send({ kind: "table-failed", family: 4, problem: refusal });
     rig.timers.pass(2000);
-    assert.equal(rig.state, "subnet!,+");
+    assert.equal(rig.state, "subnet!,+,e");
   });
 
   it("BAL-2: all pods of a Service that is balanced again count at once", () => {

@@ -9,12 +9,16 @@ import {
 } from "../../protocols/ip/index.ts";
 import {
   addressElement,
+  type BlockNode,
   forwardingRules,
   forwardingTable,
   neighborRules,
   nodeNumber,
   portKey,
   probeRules,
+  replyRules,
+  roundLimitRules,
+  type ServedPort,
   timedKeys,
   WantedTable,
 } from "../../protocols/netfilter/index.ts";
@@ -45,6 +49,8 @@ export interface Surroundings extends Neighborhood {
   readonly interfaces: readonly string[];
   /** During an evacuation segments go to nodes without a proof too, as those may have other speakers. */
   readonly needsProofs: boolean;
+  /** The nodes by their blocks of source ports. Undefined: not known, or some speaker does not keep to them. */
+  readonly portBlocks?: ReadonlyMap<number, string> | undefined;
 }
 
 export interface TableKind {
@@ -55,6 +61,10 @@ export interface TableKind {
 
 /** A node that has fallen silent stays in the round until all others hold segments back. */
 const lingerMs = 500;
+/** Clients that wait for a reset double their pauses, and have all tried again in this time. */
+const settlingMs = 120_000;
+/** An address counts as just moved for one to two of these. */
+const movedMs = 15_000;
 /** After the reload of a firewall nothing is forwarded until the next check. */
 const leaseTimes = { renewalMs: 20_000, checkMs: 250 } as const;
 
@@ -72,6 +82,8 @@ export class FamilyPlan {
   #awaitsAll: boolean;
   /** By address: the number of Services that have it, and the node from which it came here. */
   readonly #addresses = new Map<string, { ip: IpAddress; users: number; formerOwner?: string }>();
+  /** The addresses that have just moved, in this period and in the one before. */
+  #moved = [new Map<string, IpAddress>(), new Map<string, IpAddress>()] as const;
   /** The nodes that have chains. These are never deleted, and cost nothing while they are empty. */
   readonly #chained = new Set<string>();
   /** The nodes of the last round, with those that linger. */
@@ -119,6 +131,8 @@ export class FamilyPlan {
       this.#table.setElement("addresses", addressElement(ip));
       if (formerOwner) this.#table.setElement("former-owners", addressElement(ip, formerOwner));
     }
+    for (const ip of this.#moved.flatMap((period) => [...period.values()]))
+      this.#table.setElement("moved", addressElement(ip));
     this.#ports = new BalancedPorts(this.#table, this.#options.nodeName);
   }
 
@@ -135,10 +149,28 @@ export class FamilyPlan {
       this.#table.deleteElement(set, addressElement(ip));
   }
 
-  /** In a large cluster it spares a segment the round of all nodes. */
+  /** Connections of other nodes arrive here now, so their first segments go round at once (FWD-15). */
+  noteMove(ip: IpAddress): void {
+    const { family, emit } = this.#options;
+    this.#moved[0].set(formatAddress(ip), ip);
+    this.#table.setElement("moved", addressElement(ip));
+    emit({ kind: "start-timer", name: `moved-${family}`, ms: movedMs });
+  }
+
+  ageMoves(): void {
+    const { family, emit } = this.#options;
+    const [later, earlier] = this.#moved;
+    for (const [address, ip] of earlier)
+      if (!later.has(address)) this.#table.deleteElement("moved", addressElement(ip));
+    this.#moved = [new Map(), later];
+    if (later.size > 0) emit({ kind: "start-timer", name: `moved-${family}`, ms: movedMs });
+  }
+
+  /** It is asked first, and also during a flood. */
   setFormerOwner(address: string, node: string): void {
     const known = this.#addresses.get(address);
     if (known === undefined || !this.#chained.has(node)) return;
+    this.noteMove(known.ip);
     known.formerOwner = node;
     this.#table.setElement("former-owners", addressElement(known.ip, node));
   }
@@ -152,14 +184,13 @@ export class FamilyPlan {
     );
   }
 
-  /** The addresses whose replies go round the nodes (EGR-3). */
-  setEgress(service: string, ips: readonly IpAddress[]): void {
-    const own = ips.filter(({ family }) => family === this.#options.family);
-    this.#table.setElementsOf(
-      service,
-      "egress",
-      own.map((ip) => addressElement(ip)),
-    );
+  /** The addresses that get replies for other nodes, and the ports at which clients arrive all the same (EGR-21). */
+  setEgress(service: string, ips: readonly IpAddress[], ports: readonly ServedPort[]): void {
+    const isOwn = ({ family }: IpAddress): boolean => family === this.#options.family;
+    const addresses = ips.filter(isOwn).map((ip) => addressElement(ip));
+    const keys = ports.filter(({ ip }) => isOwn(ip)).map((port) => ({ key: portKey(port) }));
+    this.#table.setElementsOf(service, "egress", addresses);
+    this.#table.setElementsOf(service, "open-ports", keys);
   }
 
   endLingering(): void {
@@ -171,6 +202,7 @@ export class FamilyPlan {
     const { family, holds } = this.#options;
     const keys = timedKeys("hold", family);
     if (this.#isLasting) this.#table.setTimed("hold", keys, holds.unknownSegmentMs);
+    this.#table.setTimed("settling", timedKeys("settling", family), settlingMs);
   }
 
   setSurroundings(around: Surroundings): void {
@@ -195,9 +227,12 @@ export class FamilyPlan {
     }
     const numbered = [...near].map(([node, address]) => [nodeNumber(node), address] as const);
     const isOn = this.#subnet && around.balancers?.isOn(nodeName, subnetTag(this.#subnet));
-    const setup = { family, path, ...this.#kind, isLoose: kernel.isConntrackLoose() };
+    const node = { interfaces: around.interfaces, isLoose: kernel.isConntrackLoose() };
+    const setup = { family, path, ...this.#kind, ...node, isBalancing: isOn === true };
     this.#table.setRules({
-      ...forwardingRules({ ...setup, interfaces: around.interfaces, isBalancing: isOn === true }),
+      ...forwardingRules(setup),
+      ...roundLimitRules(setup),
+      ...replyRules(setup, blockNodes(around, near, living)),
       probe: probeRules(family, this.#isLasting ? numbered : []),
     });
   }
@@ -274,4 +309,15 @@ export class FamilyPlan {
       emit({ kind: "start-timer", name: `linger-${family}`, ms: lingerMs });
     return (this.#round = this.#isLasting ? new Map([...this.#round, ...members]) : members);
   }
+}
+
+function blockNodes(
+  { self, portBlocks }: Surroundings,
+  near: ReadonlyMap<string, IpAddress>,
+  living: ReadonlyMap<string, IpAddress>,
+): BlockNode[] | undefined {
+  const blocks = portBlocks && [...portBlocks].sort(([a], [b]) => a - b);
+  return blocks
+    ?.filter(([, node]) => node === self || near.has(node))
+    .map(([block, node]) => ({ block, address: near.get(node), isAlive: living.has(node) }));
 }

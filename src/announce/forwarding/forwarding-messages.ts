@@ -36,7 +36,12 @@ export interface ForwardingOptions {
   };
 }
 
-export type ForwardingTimer = "evacuation" | "balancing" | "filter" | "retry" | `linger-${Family}`;
+export type ForwardingTimer =
+  | "evacuation"
+  | "balancing"
+  | "filter"
+  | "retry"
+  | `${"linger" | "moved"}-${Family}`;
 
 export type ForwardingEvent =
   /** `ready`: all objects are known. `config-changed`: any Service may have begun or ceased to be balanced. */
@@ -53,6 +58,8 @@ export type ForwardingEvent =
       readonly absent: ReadonlySet<string>;
       readonly abilities?: ReadonlyMap<string, AnsweringAbility>;
     }
+  /** The nodes by their blocks of source ports for egress. */
+  | { readonly kind: "port-blocks"; readonly nodes: ReadonlyMap<number, string> }
   | { readonly kind: "timer"; readonly name: ForwardingTimer }
   /** A path was proved, or has failed. */
   | { readonly kind: "proofs" }

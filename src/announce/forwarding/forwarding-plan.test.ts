@@ -73,7 +73,7 @@ describe("the addresses that a node forwards", () => {
     );
     assert.deepEqual(
       [rig.table.sets.get("lease")!.size, rig.takeHold(), rig.state],
-      [0, false, "+"],
+      [0, false, "+,e"],
     );
     rig.setNode("n2");
     rig.timers.pass(dayMs);
@@ -158,17 +158,17 @@ describe("the paths of a node", () => {
     rig.prove("n2");
     assert.deepEqual(
       [rig.reached("to"), rig.reached("ask"), rig.state],
-      [["n2"], ["n2"], "subnet?,+"],
+      [["n2"], ["n2"], "subnet?,+,e"],
     );
     rig.prove("n3");
-    assert.deepEqual([rig.plan.report(false), rig.state], [`${tag}?,+`, "subnet,+"]);
+    assert.deepEqual([rig.plan.report(false), rig.state], [`${tag}?,+,e`, "subnet,+,e"]);
     rig.setMembers(nodes, { n3: "!" });
     assert.deepEqual(
       [rig.take("probe").at(-1)?.nodes, rig.table.mentions("pick", "first-ports")],
       [["n2"], false],
     );
     rig.setMembers(nodes);
-    assert.deepEqual([rig.state, rig.table.mentions("pick", "first-ports")], ["subnet,+", true]);
+    assert.deepEqual([rig.state, rig.table.mentions("pick", "first-ports")], ["subnet,+,e", true]);
   });
 
   it("FWD-6: a path that fails is reported, and gets one trial", () => {
@@ -177,7 +177,7 @@ describe("the paths of a node", () => {
       rig.plan.tables.get(4)!.proofs.takeDue(nowMs);
       rig.send({ kind: "proofs" });
     }
-    assert.deepEqual([rig.state, rig.take("try").length], ["subnet-,+", 1]);
+    assert.deepEqual([rig.state, rig.take("try").length], ["subnet-,+,e", 1]);
   });
 
   it("FWD-2, FWD-4: after a death segments are held back, and the node stays in the round for a moment", () => {
@@ -249,10 +249,10 @@ describe("the paths of a node", () => {
     rig.prove("n2", "n3");
     rig.rpFilter = 1;
     rig.timers.pass(20_000);
-    assert.equal(rig.state, "subnet-,+");
+    assert.equal(rig.state, "subnet-,+,e");
     rig.rpFilter = 2;
     rig.timers.pass(2000);
-    assert.equal(rig.state, "subnet,+");
+    assert.equal(rig.state, "subnet,+,e");
   });
 });
 
@@ -266,7 +266,7 @@ describe("the table of forwarding", () => {
     for (const kind of ["write-paths", "commit"] as const) rig.step({ kind });
     assert.deepEqual([rig.table.handle, rig.take("write-now").at(-1)?.awaitMs], [1, 1500]);
     for (const kind of ["write-ports", "commit"] as const) rig.step({ kind });
-    assert.deepEqual([rig.table.handle, rig.reached("to"), rig.state], [2, ["n2"], "subnet,+"]);
+    assert.deepEqual([rig.table.handle, rig.reached("to"), rig.state], [2, ["n2"], "subnet,+,e"]);
   });
 
   it("FWD-7: a lost one is written again with all that it had, and does not wait for its ports", () => {
@@ -286,6 +286,38 @@ describe("the table of forwarding", () => {
     assert.deepEqual([rig.addresses, rig.take("log").at(-1)?.level], [[web, other], "warn"]);
     rig.send({ kind: "table-lost", family: 6 });
     assert.deepEqual([rig.table.chains, rig.table.sets], before);
+  });
+
+  it("FWD-15: an address counts as moved for 15 to 30 s after it came here, or after its pods changed", () => {
+    const rig = keeping();
+    const moved = () => rig.table.addressesIn("moved");
+    rig.send({ kind: "endpoints", key: "web" });
+    assert.deepEqual(moved(), []);
+    rig.send({ kind: "moved", move: { ips: [other], from: "n2", to: "n1" } });
+    rig.timers.pass(15_000);
+    rig.services.add("web", [web], ["n1", "n3"], { externalTrafficPolicy: "Local" });
+    rig.send({ kind: "endpoints", key: "web" });
+    assert.deepEqual(moved(), [web, other]);
+    rig.timers.pass(15_000);
+    assert.deepEqual(moved(), [web]);
+    rig.timers.pass(15_000);
+    assert.deepEqual(moved(), []);
+  });
+
+  it("EGR-21: replies go by the blocks of ports, unless a speaker is older", () => {
+    const rig = new ForwardingRig({
+      keepsConnections: true,
+      hasEgress: (key) => key === "web",
+    }).start();
+    const goesByPort = () => rig.table.mentions("reply-nodes", Uint8Array.of(192, 168, 1, 3));
+    rig.send({ kind: "port-blocks", nodes: new Map([[4, "n3"]]) });
+    assert.equal(goesByPort(), false);
+    rig.setMembers(nodes, { n1: ",+,e", n2: ",+,e", n3: ",+,e" });
+    assert.equal(goesByPort(), true);
+    assert.deepEqual(
+      ["egress", "open-ports"].map((set) => rig.table.addressesIn(set)),
+      [[web], [web]],
+    );
   });
 
   it("FWD-9: it is replaced as a whole when IPVS appears", () => {
@@ -310,10 +342,10 @@ describe("the table of forwarding", () => {
       rig.timers.pass(19_999);
       assert.deepEqual(
         [rig.state, rig.table.handle, rig.take("probe").at(-1)?.nodes],
-        ["subnet!,+", undefined, []],
+        ["subnet!,+,e", undefined, []],
       );
       rig.timers.pass(1);
-      assert.deepEqual([rig.state, rig.addresses], ["subnet?,+", [web, other]]);
+      assert.deepEqual([rig.state, rig.addresses], ["subnet?,+,e", [web, other]]);
     }
   });
 

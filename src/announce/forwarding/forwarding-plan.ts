@@ -12,7 +12,10 @@ import {
   parsePrefix,
 } from "../../protocols/ip/index.ts";
 import type { InterfacePlan, NetworkInterface } from "../../protocols/layer2/index.ts";
+import type { ServedPort } from "../../protocols/netfilter/index.ts";
+import type { KnownService } from "../announcing/index.ts";
 import { Balancers, forwardingText } from "../balancing/index.ts";
+import { isShared } from "../election/index.ts";
 import { FamilyPlan, type Surroundings, type TableKind } from "./family-plan.ts";
 import type {
   ForwardingCommand,
@@ -28,7 +31,7 @@ import {
   secondEntry,
   subnetPeers,
 } from "./forwarding-path.ts";
-import { kubeProxyDelayMs, portChoices, StartingNodes } from "./port-choices.ts";
+import { kubeProxyDelayMs, type PortChoices, portChoices, StartingNodes } from "./port-choices.ts";
 
 type EventOf<Kind> = ForwardingEvent & { readonly kind: Kind };
 
@@ -52,7 +55,10 @@ export class ForwardingPlan {
   readonly #balanced = new Set<string>();
   /** The Services with the policy Local that are balanced, or whose connections are kept. */
   readonly #local = new Set<string>();
+  /** The Services that have egress, or may share an address that has. */
   readonly #egress = new Set<string>();
+  /** By Service of `#local`: its pods and their nodes, as a text. */
+  readonly #podPlaces = new Map<string, string>();
   /** Services whose ports are to be written. */
   readonly #waiting = new Set<string>();
   readonly #starting = new StartingNodes();
@@ -68,6 +74,7 @@ export class ForwardingPlan {
   /** The families whose table or one of whose paths has failed. */
   readonly #failing = new Set<Family>();
   #filtered: SecondEntry | undefined;
+  #portBlocks: Surroundings["portBlocks"];
   #hasIpvs = false;
   #isStarted = false;
   /** What the next write is to do, besides the ports. */
@@ -131,7 +138,8 @@ export class ForwardingPlan {
   get around(): Omit<Surroundings, "interfaces" | "needsProofs"> {
     const self = this.#options.nodeName;
     const nodes = this.#nodes;
-    return { self, nodes, subnets: this.#subnets, ...this.#members };
+    const portBlocks = this.#members.balancers?.lacksPortBlocks ? undefined : this.#portBlocks;
+    return { self, nodes, subnets: this.#subnets, portBlocks, ...this.#members };
   }
 
   /** The text for the gossip, once the kernel has a write. */
@@ -156,7 +164,8 @@ export class ForwardingPlan {
     if (event.kind === "members") this.#setMembers(event);
     if (event.kind === "moved") this.#moved(event, nowMs);
     if (event.kind === "timer") this.#onTimer(event.name);
-    if (event.kind === "proofs") this.#due.add("paths");
+    if (event.kind === "port-blocks") this.#portBlocks = event.nodes;
+    if (event.kind === "proofs" || event.kind === "port-blocks") this.#due.add("paths");
     if (event.kind === "tried") this.#tried(event);
     if (event.kind === "table-lost" || event.kind === "table-failed") this.#tableEnded(event);
     if (event.kind === "write-paths" && this.#due.delete("paths")) this.#writePaths();
@@ -195,9 +204,11 @@ export class ForwardingPlan {
   }
 
   #setEgress(service: string): void {
-    const hasEgress = this.#options.keepsConnections && this.#options.hasEgress?.(service);
-    if (this.#egress.delete(service) || hasEgress) this.#waiting.add(service);
-    if (hasEgress) this.#egress.add(service);
+    const { keepsConnections, hasEgress, services } = this.#options;
+    const view = services.get(service)?.view;
+    const counts = keepsConnections && view && (hasEgress?.(service) || isShared(view));
+    if (this.#egress.delete(service) || counts) this.#waiting.add(service);
+    if (counts) this.#egress.add(service);
   }
 
   #setLocal(service: string): void {
@@ -351,6 +362,10 @@ export class ForwardingPlan {
       this.#tables.get(name === "linger-4" ? 4 : 6)?.endLingering();
       return void this.#due.add("paths");
     }
+    if (name === "moved-4" || name === "moved-6") {
+      this.#tables.get(name === "moved-4" ? 4 : 6)?.ageMoves();
+      return void this.#due.add("commit");
+    }
     if (name === "retry") this.#retryFailed();
     if (name === "retry" || this.#filtered) this.#due.add("filter");
   }
@@ -444,8 +459,22 @@ export class ForwardingPlan {
     else this.#failing.delete(family);
   }
 
-  #egressAddresses(service: string): readonly IpAddress[] {
-    return (this.#egress.has(service) && this.#covered.get(service)) || [];
+  #writeEgress(service: string): void {
+    const { services, hasEgress } = this.#options;
+    const ips = (this.#egress.has(service) && this.#covered.get(service)) || [];
+    const ports = ips.flatMap((ip) => servedPorts(ip, services.get(service)?.view.ports ?? []));
+    for (const table of this.#tables.values())
+      table.setEgress(service, hasEgress?.(service) ? ips : [], ports);
+  }
+
+  /** With other pods, the hash or a router sends open connections to other nodes. */
+  #notePods(service: string, ports: readonly PortChoices[]): void {
+    const before = this.#podPlaces.get(service);
+    const now = ports.map(({ first }) => [...first.weights].map(String).sort()).join(" ");
+    if (ports.length > 0) this.#podPlaces.set(service, now);
+    else this.#podPlaces.delete(service);
+    if (before !== undefined && before !== now)
+      for (const { ip } of ports) this.#tables.get(ip.family)?.noteMove(ip);
   }
 
   #writeNextPorts(nowMs: number): void {
@@ -462,16 +491,25 @@ export class ForwardingPlan {
       this.#emit({ kind: "recheck", key: service, ms: kubeProxyDelayMs + 10 });
     const isLeaving = (node: string): boolean =>
       this.#nodes.get(node)?.isLeaving === true || this.#withoutKubeProxy.has(node);
+    const all: PortChoices[] = [];
     for (const [family, table] of this.#tables) {
       const places = { family, self, near: table.near!, starting, absent, isLeaving };
       const ports =
         known && !table.failure ? portChoices(known, slices, { ...places, ...this.#kind }) : [];
-      table.setEgress(service, this.#egressAddresses(service));
+      all.push(...ports);
       table.ports.set(service, isBalanced ? ports : []);
       // A client outside of the source ranges gets no pod either, and is not to visit all nodes.
       table.setLocalPorts(service, known?.view.sourceRanges.length === 0 ? ports : []);
     }
+    this.#notePods(service, all);
+    this.#writeEgress(service);
   }
+}
+
+function servedPorts(ip: IpAddress, ports: KnownService["view"]["ports"]): ServedPort[] {
+  return ports.flatMap(({ port, protocol = "TCP" }) =>
+    protocol === "TCP" || protocol === "UDP" ? { ip, port, protocol } : [],
+  );
 }
 
 const reasonTexts = {

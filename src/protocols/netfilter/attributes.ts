@@ -23,6 +23,12 @@ export function nested(type: number, ...inner: readonly Uint8Array[]): Uint8Arra
   return attribute(type | nestedFlag, joinAligned(...inner));
 }
 
+export function longAttribute(type: number, value: number): Uint8Array {
+  const bytes = new Uint8Array(8);
+  new DataView(bytes.buffer).setBigUint64(0, BigInt(value));
+  return attribute(type, bytes);
+}
+
 export function textAttribute(type: number, text: string): Uint8Array {
   return attribute(type, encoder.encode(`${text}\0`));
 }

@@ -61,7 +61,7 @@ export function detourTable(family: Family, name: string): TableLayout {
       pods: podMap,
       "second-pods": podMap,
       avoided: { key: [...portFields, "address"] },
-      clients: { key: [...portFields, "address"], dynamic: { size: 65_535, timeoutMs: 60_000 } },
+      clients: { key: [...portFields, "address"], learnsForMs: 60_000 },
     },
     // The first chain that translates an address decides. kube-proxy's chains have the priorities -100 and 100.
     chains: {

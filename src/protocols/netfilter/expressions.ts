@@ -5,6 +5,7 @@
 import { addressBytes, type Family, type IpAddress, type Prefix, prefixLast } from "../ip/index.ts";
 import {
   attribute,
+  longAttribute,
   machineNumber,
   nested,
   numberAttribute,
@@ -83,6 +84,11 @@ function originalStep(key: number, at: number): NftStep {
 
 function lookupStep(set: string, ...more: readonly Uint8Array[]): NftStep {
   return step("lookup", textAttribute(1, set), numberAttribute(2, first), ...more);
+}
+
+function changeStep(set: string, operation: number): NftStep {
+  const change = [numberAttribute(3, operation), numberAttribute(4, first)];
+  return step("dynset", textAttribute(1, set), ...change);
 }
 
 function padded(interfaceName: string): Uint8Array {
@@ -199,12 +205,23 @@ export const nft = {
   isIn: (set: string): NftStep => lookupStep(set),
   isNotIn: (set: string): NftStep => lookupStep(set, numberAttribute(5, 1)),
   /** Adds a key to a set that rules fill. The rule ends if that is full. */
-  addTo: (set: string): NftStep =>
-    step("dynset", textAttribute(1, set), numberAttribute(3, 0), numberAttribute(4, first)),
+  addTo: (set: string): NftStep => changeStep(set, 0),
   /** Replaces a key by its value in the map. */
   lookUp: (map: string): NftStep => lookupStep(map, numberAttribute(3, first)),
   /** Jumps to the chain that the map has for the key. */
   follow: (map: string): NftStep => lookupStep(map, numberAttribute(3, verdictRegister)),
+  /** Adds the key to a set, or starts its timeout anew. The rule ends if the set is full. */
+  remember: (set: string): NftStep => changeStep(set, 1),
+  forget: (set: string): NftStep => changeStep(set, 2),
+  /** Compares the packets that reach this step with a token bucket that holds those of one second. */
+  rateIs: (side: "within" | "over", perSecond: number): NftStep =>
+    step(
+      "limit",
+      longAttribute(1, perSecond),
+      longAttribute(2, 1),
+      numberAttribute(3, perSecond),
+      numberAttribute(5, side === "over" ? 1 : 0),
+    ),
   /** Sends a copy of the packet to the neighbour with this address. Its destination stays as it is. */
   duplicate: (): NftStep => step("dup", numberAttribute(1, first)),
   /** Changes the destination of the connection to an address and the port behind it. */

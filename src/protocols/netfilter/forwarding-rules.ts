@@ -4,7 +4,8 @@
  *
  * A packet of a connection that this node tracks stays here. Any other packet for a balanced port goes to the node that
  * its hash picks. Only the node where a connection began has its NAT state, so a TCP segment that finds none there goes
- * round all nodes. If none knows it, it is handled as usual where the round began, and the client gets a reset.
+ * round all nodes, if `round-limits.ts` lets it. If none knows it, it is handled as usual where the round began, and the client
+ * gets a reset.
  *
  * Older kernels validate a chain anew for each jump that leads to it, in each transaction that adds one. So a port has only the
  * number of its chain, and each map of chains is followed from one place (FWD-11).
@@ -16,20 +17,21 @@ import { addressLengths, hasAnyBit, nft, type NftRule, packetFields } from "./ex
 import type { SetElement, TableLayout, TableName } from "./table-messages.ts";
 
 export const maxForwardingNodes = 64;
-/** The source ports of egress on nodes that do not get their replies directly. They are below node ports and the ports of clients. */
 export const forwardedEgressPorts = [16_384, 29_999] as const;
 
 /**
  * The TTL with which a packet arrives says how far it has come. Clients begin with 64, 128 or 255, so their packets have
  * none of these. A rule only ever lowers a TTL of this range, so no packet loops, whatever nodes believe.
  */
-const ttls = {
+export const ttls = {
   /** The hash has picked this node. */
   picked: 209,
-  /** The same for a node without a speaker. The sender knows its pods better, so it passes no new connection on. */
+  /** The sender knows best, so no new connection is passed on: the node has no speaker, or a reply of egress is for its port. */
   direct: 208,
   /** This is the second choice for a datagram. */
   second: 206,
+  /** The node is asked outside of a round, and drops what it does not know. */
+  only: 205,
   /** In a round, above `last`: the number of nodes that follow. */
   firstOfRound: 140 + maxForwardingNodes,
   /** The packet is not forwarded again. The values below it are a margin, as hosts without these rules may route it back. */
@@ -40,10 +42,8 @@ const ttls = {
 const conntrackStates = { invalid: 1, related: 4, new: 8, untracked: 64 } as const;
 const confirmedStatus = 8;
 const icmp = { 4: 1, 6: 58 } as const;
-const finFlag = 1;
-const synFlag = 2;
-const rstFlag = 4;
-const ackFlag = 16;
+export const tcpFlagBits = { fin: 1, syn: 2, rst: 4, ack: 16 } as const;
+const { fin: finFlag, syn: synFlag, rst: rstFlag } = tcpFlagBits;
 /** A rule has at most 128 steps. */
 const maxInterfaces = 60;
 
@@ -78,6 +78,7 @@ export function forwardingTable(
   { isLasting, hasIpvs }: Pick<ForwardingSetup, "isLasting" | "hasIpvs">,
 ): TableLayout {
   const byPort = { key: ["address", "protocol", "port"], value: ["number"] } as const;
+  const connection = ["address", "port", "address", "port"] as const;
   const choices = choiceUses.map(choiceMaps).flatMap(({ ports, chains }) => [
     [ports, byPort],
     [chains, { key: ["number"], value: "verdict" }],
@@ -91,6 +92,10 @@ export function forwardingTable(
       addresses: { key: ["address"] },
       /** Those from which pods open connections. */
       egress: { key: ["address"] },
+      /** The ports of Services that may be on such an address. */
+      "open-ports": { key: byPort.key },
+      /** Those whose connections have just begun to arrive here. */
+      moved: { key: ["address"] },
       "former-owners": { key: ["address"], value: "verdict" },
       ...Object.fromEntries(choices),
       /** The ports of other protocols than TCP that one node alone serves. */
@@ -101,6 +106,16 @@ export function forwardingTable(
       /** Protocols. The kernel removes them when their time is over, also if the speaker has ended. */
       lease: { key: ["protocol"], hasTimeouts: true },
       hold: { key: ["protocol"], hasTimeouts: true },
+      settling: { key: ["protocol"], hasTimeouts: true },
+      /** First segments, for longer than the longest pause between two retransmissions or keep-alive probes. */
+      seen: { key: connection, learnsForMs: 130_000 },
+      /** Takes over while a flood fills `seen`, long enough for the first retransmissions. */
+      recent: { key: connection, learnsForMs: 2000 },
+      /** Connections whose round did not come back, so another node has them. */
+      found: { key: connection, learnsForMs: 3_600_000 },
+      /** Rounds that find nothing are over their small budget, and over their large one. */
+      busy: { key: ["protocol"], learnsForMs: 2000 },
+      flooded: { key: ["protocol"], learnsForMs: 250 },
     },
     // Connection tracking has the priority -200, and kube-proxy's first rules have -110.
     chains: {
@@ -187,7 +202,7 @@ export function isProtocol(number: number, operator: "==" | "!=" = "=="): NftRul
   return [nft.meta("protocol"), nft.is(operator, Uint8Array.of(number))];
 }
 
-function tcpFlags(mask: number, operator: "==" | "!="): NftRule {
+export function tcpFlags(mask: number, operator: "==" | "!="): NftRule {
   return [
     ...isProtocol(protocolNumbers.TCP),
     nft.field(packetFields.tcpFlags),
@@ -217,12 +232,13 @@ export function forwardingRules(setup: ForwardingSetup): Record<string, readonly
     unknown: [...knownRules(setup), ...unknownRules(setup)],
     // For a segment that no node knows. Without NAT this node's kernel may answer an invalid one.
     last: [
+      [...ttlIn(ttls.lowest, ttls.last), ...isProtocol(protocolNumbers.TCP), nft.jump("in-vain")],
       [nft.meta("protocol"), nft.isIn("hold"), nft.drop()],
       ...(isLoose ? [[...ttlIn(ttls.lowest, ttls.last), ...isInvalid, nft.drop()]] : []),
       [nft.accept()],
     ],
     unserved: unservedRules(setup),
-    ...replyRules(setup),
+    likely: likelyRules(setup),
     prerouting: [
       [nft.conntrack("status"), ...hasAnyBit(confirmedStatus), nft.accept()],
       ...ifInForce,
@@ -244,27 +260,8 @@ export function forwardingRules(setup: ForwardingSetup): Record<string, readonly
   };
 }
 
-/** A reply that this node does not expect goes round the nodes, to the one whose pod has opened the connection (EGR-3). */
-function replyRules({ family, path, interfaces }: ForwardingSetup): Record<string, NftRule[]> {
-  const { ttlIn, arriveWith, sendTo } = stepsOf(family);
-  const round = path && [
-    [...isFromPod(interfaces), nft.return()],
-    [...ttlIn(ttls.lowest, ttls.last), nft.return()],
-    [...ttlIn(ttls.last + 1, ttls.firstOfRound), ...sendTo(path.next)],
-    [...arriveWith(ttls.last + Math.min(path.others, maxForwardingNodes)), ...sendTo(path.next)],
-  ];
-  return {
-    // Later segments are forwarded like those of any unknown connection.
-    replies: [
-      [...tcpFlags(synFlag, "!="), ...tcpFlags(ackFlag, "!=")],
-      [...isProtocol(protocolNumbers.UDP), ...nft.isToPorts(...forwardedEgressPorts)],
-    ].map((is) => [...is, nft.goTo("reply-round")]),
-    "reply-round": round ?? [],
-  };
-}
-
 /** kube-proxy leads the connections of pods to any endpoint itself. */
-function isFromPod(interfaces: readonly string[]): NftRule {
+export function isFromPod(interfaces: readonly string[]): NftRule {
   return interfaces.slice(0, maxInterfaces).flatMap((name) => nft.isNotFrom(name));
 }
 
@@ -350,17 +347,27 @@ function knownRules({ family, isLoose }: ForwardingSetup): NftRule[] {
   ].map((is) => [...is, nft.return()]);
 }
 
-function unknownRules({ family, path, isBalancing }: ForwardingSetup): NftRule[] {
-  const { destination, follow, ttlIn, sendTo } = stepsOf(family);
-  const isLast = ttlIn(ttls.lowest, ttls.last);
+function unknownRules(setup: ForwardingSetup): NftRule[] {
+  const { family, path } = setup;
+  const { ttlIs, ttlIn, sendTo } = stepsOf(family);
   const round = path && [
-    [...isLast, nft.goTo("last")],
+    [...ttlIn(ttls.lowest, ttls.last), nft.goTo("last")],
     [...ttlIn(ttls.last + 1, ttls.firstOfRound), ...sendTo(path.next)],
-    ...(isBalancing ? [follow("second")] : []),
-    [destination, nft.follow("former-owners")],
+    [nft.jump("may-go-round")],
+    ...askLikelyNodes(setup),
     [nft.jump(askChain(path.first))],
   ];
-  return [...(round ?? []), [nft.goTo("last")]];
+  return [[...ttlIs(ttls.only), nft.drop()], ...(round ?? []), [nft.goTo("last")]];
+}
+
+function askLikelyNodes({ family, isBalancing }: ForwardingSetup): NftRule[] {
+  const { destination, follow } = stepsOf(family);
+  return [...(isBalancing ? [follow("second")] : []), [destination, nft.follow("former-owners")]];
+}
+
+/** For a segment that may not go round. The TTL tells the chain of the node that it alone is asked. */
+function likelyRules(setup: ForwardingSetup): NftRule[] {
+  return [stepsOf(setup.family).arriveWith(ttls.only), ...askLikelyNodes(setup), [nft.drop()]];
 }
 
 /** A chain's name has at most 255 bytes. */
@@ -384,7 +391,7 @@ export function neighborRules(
 ): Record<string, readonly NftRule[]> {
   if (path === undefined) return { [handChain(node)]: [], [askChain(node)]: [] };
   const { address, following } = path;
-  const { port, ttlIn, arriveWith, sendTo } = stepsOf(address.family);
+  const { port, ttlIs, ttlIn, arriveWith, sendTo } = stepsOf(address.family);
   // A node drops packets that come with its own address, such as those of its port checks.
   const notItsOwn = [
     nft.field(packetFields.source(address.family)),
@@ -406,6 +413,7 @@ export function neighborRules(
     [askChain(node)]: [
       notItsOwn,
       [...isNew, ...isProtocol(protocolNumbers.TCP, "!="), ...arriveWith(ttls.second), ...send],
+      [...ttlIs(ttls.only + 1), ...send],
       [...arriveWith(ttls.last + Math.min(following, maxForwardingNodes)), ...send],
     ],
   };
@@ -442,7 +450,7 @@ export function addressElement(address: IpAddress, node?: string): SetElement {
 }
 
 /** The keys of the sets with timeouts. */
-export function timedKeys(set: "lease" | "hold", family: Family): Uint8Array[] {
+export function timedKeys(set: "lease" | "hold" | "settling", family: Family): Uint8Array[] {
   const all = [...Object.values(protocolNumbers), icmp[family]];
-  return (set === "hold" ? [protocolNumbers.TCP] : all).map((number) => Uint8Array.of(number));
+  return (set === "lease" ? all : [protocolNumbers.TCP]).map((number) => Uint8Array.of(number));
 }

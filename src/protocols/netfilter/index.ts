@@ -50,6 +50,9 @@ export {
 } from "./gateway-rules.ts";
 export { holdTable } from "./hold-rules.ts";
 export { pingRules, pingTable } from "./ping-rules.ts";
+export { blockPorts, portBlockCount, type PortSpan } from "./port-blocks.ts";
+export { type BlockNode, replyRules } from "./reply-rules.ts";
+export { roundLimitRules } from "./round-limits.ts";
 export { type Choice, nodeNumber, rendezvousRules } from "./rendezvous-rules.ts";
 export {
   conntrackDeletion,

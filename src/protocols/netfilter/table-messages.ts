@@ -3,6 +3,7 @@ import type { Family } from "../ip/index.ts";
 import {
   attribute,
   joinAligned,
+  longAttribute,
   machineNumber,
   nested,
   numberAttribute,
@@ -37,8 +38,8 @@ interface SetLayout {
   readonly hasTimeouts?: boolean;
   /** Each element counts the packets that match it. */
   readonly hasCounters?: boolean;
-  /** Rules fill it, with at most so many elements, which last for so long. */
-  readonly dynamic?: { readonly size: number; readonly timeoutMs: number };
+  /** Rules fill it, with elements that last for so long. The kernel allows 65,535 of them. */
+  readonly learnsForMs?: number;
 }
 
 interface ChainHook {
@@ -149,17 +150,15 @@ export function tableMessages(table: TableLayout): Uint8Array[] {
 }
 
 function setAttributes(set: SetLayout, family: Family): Uint8Array[] {
-  const { key, value = [], hasTimeouts, hasCounters, dynamic } = set;
+  const { key, value = [], hasTimeouts, hasCounters, learnsForMs } = set;
   return [
     numberAttribute(
       3,
       (value.length > 0 ? setFlags.map : 0) |
         (hasTimeouts ? setFlags.timeouts : 0) |
-        (dynamic ? setFlags.dynamic | setFlags.timeouts : 0),
+        (learnsForMs ? setFlags.dynamic | setFlags.timeouts : 0),
     ),
-    ...(dynamic
-      ? [nested(9, numberAttribute(1, dynamic.size)), attribute(11, wide(dynamic.timeoutMs))]
-      : []),
+    ...(learnsForMs ? [longAttribute(11, learnsForMs)] : []),
     ...typeAttributes(4, key, family),
     ...(value === "verdict" ? [numberAttribute(6, verdictType)] : typeAttributes(6, value, family)),
     ...(hasCounters ? [nested(17, textAttribute(1, "counter"))] : []),
@@ -249,18 +248,13 @@ export function elementMessages(
   return [...messagesOf("deleteElements", keys), ...messagesOf("newElements", changes.added)];
 }
 
-/** A time has 64 bits. */
-function wide(ms: number): Uint8Array {
-  return joinAligned(machineNumber(0), machineNumber(ms).reverse());
-}
-
 function elementAttribute({ key, value, chain, timeoutMs }: SetElement): Uint8Array {
   return nested(
     1,
     valueAttribute(1, key),
     ...(value === undefined ? [] : [valueAttribute(2, value)]),
     ...(chain === undefined ? [] : [verdictData("jump", chain)]),
-    ...(timeoutMs === undefined ? [] : [attribute(4, wide(timeoutMs))]),
+    ...(timeoutMs === undefined ? [] : [longAttribute(4, timeoutMs)]),
   );
 }
 

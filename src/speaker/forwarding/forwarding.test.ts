@@ -55,7 +55,7 @@ describe("the feature forwarding", () => {
       subnets: [{ ...lan, proved: ["n2", "n3"] }],
       balanced: [],
     });
-    assert.deepEqual(rig.gossip, ["", "LAN?,+", "LAN,+"]);
+    assert.deepEqual(rig.gossip, ["", "LAN?,+,e", "LAN,+,e"]);
     assert.deepEqual([rig.notes, rig.lines, rig.series()], [[], [], ["forwarding_problems 0"]]);
   });
 
@@ -454,7 +454,7 @@ describe("why connections are not kept", () => {
     assert.deepEqual(rig.takeEvents(), [`Warning ConnectionsNotKept Node/n1: ${broken(problem)}`]);
     assert.deepEqual(rig.lines, [{ level: "warn", op: "forward", msg: broken(problem) }]);
     assert.deepEqual(rig.forwarding.subnets, [{ ...lan, proved: ["n2"], problem }]);
-    assert.deepEqual([rig.gossip.at(-1), rig.series()], ["LAN-,+", ["forwarding_problems 1"]]);
+    assert.deepEqual([rig.gossip.at(-1), rig.series()], ["LAN-,+,e", ["forwarding_problems 1"]]);
   });
 
   it("FWD-6: nothing is sent and no path fails while a family has no address", async (context) => {
@@ -463,7 +463,7 @@ describe("why connections are not kept", () => {
     rig.answering = [];
     await rig.clock.pass(200_000);
     assert.deepEqual(rig.forwarding.subnets, [{ ...lan, proved: ["n2", "n3"] }]);
-    assert.deepEqual([rig.takeEvents(), rig.gossip.at(-1)], [[], "LAN,+"]);
+    assert.deepEqual([rig.takeEvents(), rig.gossip.at(-1)], [[], "LAN,+,e"]);
   });
 
   it("FWD-6: a failure ends with the last address, and the next one proves the path at once", async (context) => {
@@ -475,12 +475,12 @@ describe("why connections are not kept", () => {
     await rig.clock.pass();
     assert.deepEqual(rig.forwarding.subnets, [{ ...lan, proved: ["n2"] }]);
     await rig.clock.pass(75_000);
-    assert.equal(rig.gossip.at(-1), "LAN?,+");
+    assert.equal(rig.gossip.at(-1), "LAN?,+,e");
     rig.answering = ["n2", "n3"];
     rig.setService("shop/web", [web]);
     await rig.clock.pass();
     assert.deepEqual(rig.forwarding.subnets, [{ ...lan, proved: ["n2", "n3"] }]);
-    assert.equal(rig.gossip.at(-1), "LAN,+");
+    assert.equal(rig.gossip.at(-1), "LAN,+,e");
   });
 
   it("FWD-6: probes that cannot be sent are this node's problem, and end no proof", async (context) => {
@@ -521,7 +521,7 @@ describe("why connections are not kept", () => {
     refuseTable(rig);
     await rig.start();
     assert.deepEqual(rig.forwarding.subnets, [{ ...lan, proved: [], problem: kernelRefuses }]);
-    assert.equal(rig.gossip.at(-1), "LAN!,+");
+    assert.equal(rig.gossip.at(-1), "LAN!,+,e");
     rig.kernel.netfilter.refuses = () => undefined;
     await rig.clock.pass(20_000);
     assert.deepEqual(rig.forwarding.subnets, [{ ...lan, proved: ["n2", "n3"] }]);
