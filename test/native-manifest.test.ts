@@ -111,6 +111,7 @@ describe("the manifest of today's MetalLB", () => {
         ...[...kinds, "l2advertisements"].map((kind) => `metallb.io/${kind}: ${seen}`),
         "metallb.io/servicebgpstatuses: create delete get list patch watch",
         "metallb.io/servicebgpstatuses/status: patch",
+        "coordination.k8s.io/leases: create delete list watch",
       ].sort(),
     );
   });

@@ -80,6 +80,10 @@ rules:
   - apiGroups: [metallb.io]
     resources: [servicebgpstatuses/status]
     verbs: [patch]
+  # A node with pods that have egress claims its source ports by a Lease (EGR-13).
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    verbs: [create, delete, list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole

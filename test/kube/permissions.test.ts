@@ -248,6 +248,8 @@ const reads = ["get", "list", "watch"];
 const rare: ReadonlySet<string> = new Set([
   "/events patch",
   "/configmaps update",
+  // Only with egress, as in test/platforms/egress.cases.ts.
+  "coordination.k8s.io/leases delete",
   // Only after a failed port check, as in test/platforms/network-policy.cases.ts.
   "networking.k8s.io/networkpolicies list",
   ...reads.map((verb) => `/endpoints ${verb}`),

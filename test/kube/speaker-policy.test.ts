@@ -137,6 +137,27 @@ describe("NODE-11: the policy for speakers", { skip, timeout: 600_000 }, () => {
     succeeded(await speaker.delete(`${own}/api-api-servers`));
   });
 
+  it("EGR-13: lets a speaker claim source ports for its own node, and touch no other Lease", async () => {
+    const leases = `/apis/coordination.k8s.io/v1/namespaces/${systemNamespace}/leases`;
+    const lease = (name: string, holderIdentity: string) => ({
+      metadata: { name },
+      spec: { holderIdentity },
+    });
+    for (const other of [
+      lease("metallb-ts-egress-ports-0", "n2"),
+      lease("metallb-controller", "n1"),
+    ]) {
+      isRefused(await speaker.post(leases, other), /only the Leases of its own node/);
+      await cluster.create(leases, other);
+      isRefused(
+        await speaker.delete(`${leases}/${other.metadata.name}`),
+        /only the Leases of its own node/,
+      );
+    }
+    succeeded(await speaker.post(leases, lease("metallb-ts-egress-ports-1", "n1")), 201);
+    succeeded(await speaker.delete(`${leases}/metallb-ts-egress-ports-1`));
+  });
+
   it("NODE-9: lets a speaker mark pods and endpoints, and restore them as they were", async () => {
     const spec = { nodeName: "n2" };
     const { uid } = (await addPod("web", { conditions: conditions("True") }, { spec })).metadata;

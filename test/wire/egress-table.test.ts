@@ -98,7 +98,8 @@ describe("a node between a pod and a server", { skip, timeout: 120_000 }, () => 
       pods: [{ ip: ip(own), mac }],
       limits,
       interfaces: ["lan"],
-      sourcePorts: [16_384, 29_999],
+      sourcePorts: { TCP: [1024, 6399], UDP: [32_768, 35_455] },
+      keepsChosenPorts: true,
     } as const;
 
     it(`EGR-2, EGR-5, FWD-10: IPv${family} is translated only for that pod, on its way out`, async (context) => {

@@ -114,6 +114,15 @@ Role pod-lister:
       - servicebgpstatuses/status
     verbs:
       - patch
+  - apiGroups:
+      - coordination.k8s.io
+    resources:
+      - leases
+    verbs:
+      - create
+      - delete
+      - list
+      - watch
 ClusterRole controller:
   - apiGroups:
       - authentication.k8s.io

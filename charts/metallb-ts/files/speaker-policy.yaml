@@ -36,6 +36,15 @@ matchConstraints:
         - configurationstates
         - configurationstates/status
     - apiGroups:
+        - coordination.k8s.io
+      apiVersions:
+        - v1
+      operations:
+        - CREATE
+        - DELETE
+      resources:
+        - leases
+    - apiGroups:
         - frrk8s.metallb.io
       apiVersions:
         - "*"
@@ -164,6 +173,14 @@ validations:
     reason: Forbidden
     expression: variables.resource != "configurationstates" || variables.node == ""
       || request.name == "speaker-" + variables.node
+  - message: a speaker creates and deletes only the Leases of its own node's source
+      ports
+    reason: Forbidden
+    expression: variables.resource != "leases" || [variables.now,
+      variables.was].all(one, one == null ||
+      one.metadata.name.startsWith("metallb-ts-egress-ports-") &&
+      (variables.node == "" || one.?spec.?holderIdentity.orValue("") ==
+      variables.node))
   - message: a speaker configures FRR only on its own node
     reason: Forbidden
     expression: variables.resource != "frrconfigurations" || variables.node == "" ||

@@ -96,7 +96,7 @@ describe("BAL-4: the reports in the gossip", () => {
     const states = ["ready", "proving", "failing", "incapable"] as const;
     const reports = states.map((state, at) => ({ subnet: `40000${at}`, state }));
     assert.equal(forwardingText(reports), "400000,400001?,400002-,400003!,+,e");
-    assert.equal(forwardingText([]), "+");
+    assert.equal(forwardingText([]), "+,e");
     assert.match(`${lan} ${six}`, /^4[0-9a-f]{5} 6[0-9a-f]{5}$/);
     const balancers = of({ a: forwardingText(reports), b: "400000#,500000,4xyz00,+,e" });
     assert.deepEqual(

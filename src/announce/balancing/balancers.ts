@@ -40,7 +40,7 @@ export function reportsText(reports: readonly PathReport[]): string {
 
 /** The item by which a speaker says that it elects by BAL-7. Earlier releases ignore it. */
 const standsInMark = "+";
-/** The item by which it says that it keeps to the blocks of source ports (EGR-20). */
+/** The item by which it says that it keeps to the blocks of source ports (EGR-13). */
 const portBlocksMark = "e";
 
 /** The value of `forwardingField`. */

@@ -93,6 +93,7 @@ function plan(services: EgressService | EgressService[], more: Partial<EgressNod
     furtherAddresses: [],
     gateways: [],
     routeTo: byInterface(2),
+    portBlock: 1,
     macOf: () => "02:00:00:00:00:01",
     ...more,
   });
@@ -101,8 +102,8 @@ function plan(services: EgressService | EgressService[], more: Partial<EgressNod
 function outcome(...given: Parameters<typeof plan>): string {
   const { pods, rules } = plan(...given);
   const sources = rules.sources.map(
-    ({ interfaces, sourcePorts }) =>
-      `by ${interfaces.join()} from ${sourcePorts?.join("-") ?? "any port"}`,
+    ({ interfaces, keepsChosenPorts }) =>
+      `by ${interfaces.join()} from ${keepsChosenPorts ? "any port" : "its block"}`,
   );
   return [
     ...sources,
@@ -111,10 +112,30 @@ function outcome(...given: Parameters<typeof plan>): string {
 }
 
 describe("the plan of egress", () => {
-  it("EGR-3: the owner keeps ports, and other nodes share a range", () => {
+  it("EGR-13: a node uses its block whoever owns the address, and the owner keeps chosen ports of UDP", () => {
+    const portsOf = (...given: Parameters<typeof plan>) =>
+      plan(...given).rules.sources[0]?.sourcePorts;
     assert.equal(outcome(mail(), { balancers: undefined }), "by eth0 from any port");
-    assert.equal(outcome(mail({ owner: "n2" })), "by eth0 from 16384-23191");
-    assert.equal(outcome(mail(), { self: "n2" }), "by eth0 from 23192-29999");
+    assert.equal(outcome(mail({ owner: "n2" })), "by eth0 from its block");
+    for (const service of [mail(), mail({ owner: "n2" }), mail({}, {}, ["n1"])])
+      assert.deepEqual(portsOf(service), { TCP: [6400, 11_775], UDP: [35_456, 38_143] });
+    const balancers = new Balancers(["n2"], new Map([["n2", "+"]]));
+    assert.deepEqual(portsOf(mail(), { balancers })?.UDP, [17_504, 18_623]);
+  });
+
+  it("EGR-13: no pod is covered without a block, and only a node with a pod needs one", () => {
+    assert.equal(
+      outcome(mail(), { portBlock: undefined }),
+      "10.1.1.9: the node has no source ports yet",
+    );
+    assert.equal(
+      outcome(mail(), { portBlock: { problem: "none left", fix: "" } }),
+      "10.1.1.9: none left",
+    );
+    assert.deepEqual(
+      [plan(mail()).needsPorts, plan(mail({}, {}, ["n2"])).needsPorts],
+      [true, false],
+    );
   });
 
   const failing = new Balancers(
@@ -262,9 +283,11 @@ describe("the plan of egress", () => {
     const all = [flow, translated, ...others.map((more) => ({ ...flow, ...more }))];
     assert.deepEqual(all.filter(staleFlows(undefined, direct!)), [flow]);
     assert.deepEqual(
-      [...all, { ...translated, shownPort: 20_000 }].filter(staleFlows(direct, forwarded!)),
+      [...all, { ...translated, shownPort: 36_000 }].filter(staleFlows(direct, forwarded!)),
       [flow, translated],
     );
+    const inOtherBlock = { ...translated, shownPort: 33_000 };
+    assert.ok([direct, forwarded].every((rules) => staleFlows(rules, rules!)(inOtherBlock)));
     assert.deepEqual(all.filter(staleFlows(direct, none!)), [translated]);
   });
 });

@@ -12,11 +12,11 @@ import {
 } from "../../protocols/ip/index.ts";
 import type { NetworkInterface } from "../../protocols/layer2/index.ts";
 import {
+  blockPorts,
   type EgressHold,
   type EgressLimits,
   type EgressRules,
   type EgressSource,
-  forwardedEgressPorts,
 } from "../../protocols/netfilter/index.ts";
 import type { AnnounceableService } from "../announcing/index.ts";
 import { type Balancers, subnetTag } from "../balancing/index.ts";
@@ -49,15 +49,19 @@ export interface EgressNode extends ExitNode {
   readonly speakers: ReadonlySet<string> | undefined;
   /** Undefined unless the speakers forward packets for all addresses. */
   readonly balancers: Balancers | undefined;
+  /** The node's block of source ports, or why it has none. Undefined: it is about to get one. */
+  readonly portBlock: number | ForwardingProblem | undefined;
   readonly macOf: (pod: EgressPod) => MacAddress | ForwardingProblem;
 }
 
 export interface EgressPlan {
   readonly rules: EgressRules;
   readonly pods: readonly EgressStatus[];
+  /** A pod with egress runs or starts on this node. */
+  readonly needsPorts: boolean;
 }
 
-type Way = Pick<EgressSource, "interfaces" | "sourcePorts">;
+type Way = Pick<EgressSource, "interfaces" | "sourcePorts" | "keepsChosenPorts">;
 
 /** By an interface that they create: network plugins that can take the packets of pods past netfilter. */
 const bypassingPlugins = new Map([
@@ -76,6 +80,7 @@ interface AddressPlan {
   /** Present while a pod starts. `awaited` has those whose address is known. */
   readonly held: EgressHold["sources"][number] | undefined;
   readonly awaited: readonly IpAddress[];
+  readonly hasPods?: true;
   readonly pods: readonly EgressStatus[];
 }
 
@@ -103,6 +108,7 @@ export function planEgress(services: readonly EgressService[], node: EgressNode)
       hold: holdOf(all, node),
     },
     pods: all.flatMap(({ pods }) => pods),
+    needsPorts: all.some(({ hasPods }) => hasPods),
   };
 }
 
@@ -178,10 +184,10 @@ function planAddress(
   const awaited = results.flatMap(({ pod, result }) =>
     typeof result !== "string" && hasJustStarted(pod, node) ? pod.ip : [],
   );
-  const isPromising = way === unannounced || !("problem" in way);
+  const isPromising = way === unannounced || way === noPortsYet || !("problem" in way);
   const holds = isPromising && (isStarting || awaited.length > 0);
   const hold = holds ? { held: base, awaited } : { held: undefined, awaited: [] };
-  return { key, source, ...hold, pods: [...statuses, ...others] };
+  return { key, source, ...hold, hasPods: true, pods: [...statuses, ...others] };
 }
 
 function hasStartingPod(service: EgressService, { pods = [], nowMs }: EgressNode): boolean {
@@ -213,6 +219,10 @@ function unreportedPods(
 const noSpeaker: ForwardingProblem = {
   problem: "no metallb-ts speaker runs on that node",
   fix: "run the pods on nodes with one",
+};
+const noPortsYet: ForwardingProblem = {
+  problem: "the node has no source ports yet",
+  fix: "if that lasts, check that its speaker reaches the API server",
 };
 const notOwn: ForwardingProblem = {
   problem: "no pod of the Service's namespace has this address on that node",
@@ -285,13 +295,17 @@ function wayOf(
 ): Way | ForwardingProblem {
   const interfaces = exits.map(({ name }) => name);
   const others = receiversOf(service, address, node).filter((name) => name !== node.self);
-  if (others.length === 0) return { interfaces, sourcePorts: undefined };
-  return (
-    whyNotForwarded(others, exits, address.family, node) ?? {
-      interfaces,
-      sourcePorts: portShare(service, address.family, node.self),
-    }
-  );
+  const keepsChosenPorts = others.length === 0;
+  const obstacle = !keepsChosenPorts && whyNotForwarded(others, exits, address.family, node);
+  const { portBlock = noPortsYet, balancers } = node;
+  if (obstacle) return obstacle;
+  if (typeof portBlock !== "number") return portBlock;
+  const udp = blockPorts(portBlock, balancers?.lacksPortBlocks ? "olderUDP" : "UDP");
+  return {
+    interfaces,
+    sourcePorts: { TCP: blockPorts(portBlock, "TCP"), UDP: udp },
+    keepsChosenPorts,
+  };
 }
 
 /** The nodes at which replies may arrive. */
@@ -338,13 +352,4 @@ function whyNotForwarded(
     };
   const off = balancers.whyOff(subnetTag(subnet));
   return off && { problem: off.problem, fix: off.fix };
-}
-
-/** Nodes do not know each other's connections, so each chooses from source ports of its own. */
-function portShare(service: EgressService, family: Family, self: string): Way["sourcePorts"] {
-  const names = [...new Set(listedPods(service, family).map(({ node }) => node)).add(self)].sort();
-  const [first, last] = forwardedEgressPorts;
-  const size = Math.floor((last + 1 - first) / names.length);
-  const start = first + size * names.indexOf(self);
-  return [start, start + size - 1];
 }

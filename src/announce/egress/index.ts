@@ -7,5 +7,6 @@ export {
   listedAddresses,
 } from "./node-addresses.ts";
 export { PodMacs } from "./pod-macs.ts";
+export { blocksByAge, type PortClaim, PortClaims, type PortRequest } from "./port-claims.ts";
 export { listedPods, type NodePod, nodePodOf } from "./service-pods.ts";
 export { staleFlows } from "./stale-flows.ts";

@@ -6,9 +6,9 @@ import {
   prefixContains,
 } from "../../protocols/ip/index.ts";
 import {
+  chosenUdpPorts,
   type EgressRules,
   type EgressSource,
-  forwardedEgressPorts,
 } from "../../protocols/netfilter/index.ts";
 
 interface Flow {
@@ -31,8 +31,10 @@ export function staleFlows(
     const isShown = ({ address }: EgressSource): boolean => isSameAddress(address, shownAddress);
     if (wanted === undefined)
       return before?.sources.some((source) => isShown(source) && hasPod(source, flow)) ?? false;
-    const [first, last] = wanted.sourcePorts ? forwardedEgressPorts : [0, 65_535];
-    return !isShown(wanted) || shownPort < first || shownPort > last;
+    const spans = [wanted.sourcePorts.UDP, ...(wanted.keepsChosenPorts ? [chosenUdpPorts] : [])];
+    return (
+      !isShown(wanted) || spans.every(([first, last]) => shownPort < first || shownPort > last)
+    );
   };
 }
 

@@ -184,7 +184,7 @@ export class FamilyPlan {
     );
   }
 
-  /** The addresses that get replies for other nodes, and the ports at which clients arrive all the same (EGR-21). */
+  /** The addresses that get replies for other nodes, and the ports at which clients arrive all the same (EGR-14). */
   setEgress(service: string, ips: readonly IpAddress[], ports: readonly ServedPort[]): void {
     const isOwn = ({ family }: IpAddress): boolean => family === this.#options.family;
     const addresses = ips.filter(isOwn).map((ip) => addressElement(ip));

@@ -304,7 +304,7 @@ describe("the table of forwarding", () => {
     assert.deepEqual(moved(), []);
   });
 
-  it("EGR-21: replies go by the blocks of ports, unless a speaker is older", () => {
+  it("EGR-14: replies go by the blocks of ports, unless a speaker is older", () => {
     const rig = new ForwardingRig({
       keepsConnections: true,
       hasEgress: (key) => key === "web",

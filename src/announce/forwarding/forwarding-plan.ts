@@ -358,14 +358,12 @@ export class ForwardingPlan {
 
   #onTimer(name: ForwardingTimer): void {
     if (name === "evacuation" || name === "balancing") return this.#setReason(name, false);
-    if (name === "linger-4" || name === "linger-6") {
-      this.#tables.get(name === "linger-4" ? 4 : 6)?.endLingering();
-      return void this.#due.add("paths");
+    for (const [family, table] of this.#tables) {
+      if (name === `linger-${family}`) table.endLingering();
+      if (name === `moved-${family}`) table.ageMoves();
     }
-    if (name === "moved-4" || name === "moved-6") {
-      this.#tables.get(name === "moved-4" ? 4 : 6)?.ageMoves();
-      return void this.#due.add("commit");
-    }
+    if (name.startsWith("linger")) return void this.#due.add("paths");
+    if (name.startsWith("moved")) return void this.#due.add("commit");
     if (name === "retry") this.#retryFailed();
     if (name === "retry" || this.#filtered) this.#due.add("filter");
   }

@@ -12,7 +12,7 @@ import {
   unreadyNodes,
 } from "../../inspect/install/index.ts";
 import { resourceLists } from "../../model/config/index.ts";
-import { type Kind, type KubePod, resourceOf } from "../../model/kube/index.ts";
+import { egressPortsLabel, type Kind, type KubePod, resourceOf } from "../../model/kube/index.ts";
 import type { KubeClient } from "../../platform/kube/index.ts";
 import { placeFlags } from "../cluster/place-flags.ts";
 import { withCluster } from "../cluster/read-cluster.ts";
@@ -156,11 +156,14 @@ async function readPlan(
   const ofFrrK8s = (await list(["FRRConfiguration"])).filter(({ metadata }) =>
     names.has(metadata.name),
   );
+  const leases = (await list(["Lease"], home)).filter(
+    ({ metadata }) => metadata.labels?.[egressPortsLabel],
+  );
   const request = {
     deletesPools: flags["delete-pools"],
     inNamespace: await list(usersKinds, home),
     configuration: await list(Object.keys(resourceLists) as Kind[]),
-    written: [...slices, ...ofFrrK8s],
+    written: [...slices, ...ofFrrK8s, ...leases],
   };
   return { survey, plan: planUninstall(request, survey, manifests) };
 }

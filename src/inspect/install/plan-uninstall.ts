@@ -61,7 +61,7 @@ export interface UninstallRequest {
   readonly inNamespace: readonly ReleaseObject[];
   /** Pools, peers and the like of all namespaces. */
   readonly configuration: readonly ReleaseObject[];
-  /** What speakers write outside of the kinds that are deleted: EndpointSlices and FRRConfigurations. */
+  /** What speakers write outside of the kinds that are deleted: EndpointSlices, FRRConfigurations and Leases. */
   readonly written: readonly ReleaseObject[];
 }
 

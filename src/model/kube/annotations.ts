@@ -10,6 +10,8 @@ interface Meaning {
   readonly page: string;
 }
 
+export const egressPortsLabel = "metallb-ts/egress-ports-block";
+
 /** Annotations that users write. */
 export const userAnnotations = {
   "metallb.io/address-pool": {
@@ -267,6 +269,12 @@ export const programAnnotations = {
     values: "the identity of a controller",
     effect: "A second controller stands by, so the holder renews the Lease once a second.",
     page: "getting-started/install.md#two-controllers",
+  },
+  [egressPortsLabel]: {
+    on: "Lease (label)",
+    values: "`true`",
+    effect: "The holder of the Lease has a block of the source ports for egress.",
+    page: "guides/egress.md#source-ports",
   },
   "metallb-ts/address-move": {
     on: "Event",

@@ -2,7 +2,12 @@
 
 export type * from "./objects.ts";
 export type * from "./resources.ts";
-export { programAnnotations, type UserAnnotation, userAnnotations } from "./annotations.ts";
+export {
+  egressPortsLabel,
+  programAnnotations,
+  type UserAnnotation,
+  userAnnotations,
+} from "./annotations.ts";
 export { conditionStatus, isReady } from "./conditions.ts";
 export { EventCorrelator, type EventAction, type EventNote } from "./event-correlator.ts";
 export type { EventReason } from "./event-reasons.ts";

@@ -30,6 +30,7 @@ const CTA_PROTOINFO = 4;
 const CTA_TIMEOUT = 7;
 const CTA_ID = 12;
 const IPS_SEEN_REPLY = 2;
+const IPS_SRC_NAT = 0x10;
 const IPS_DST_NAT = 0x20;
 /** The states by their numbers in which the server has answered, and one side at least has not closed. */
 const openStates = { 2: "syn_recv", 3: "established", 4: "fin_wait", 5: "close_wait" };
@@ -103,6 +104,19 @@ function forDead<T>(visit: (connection: DeadConnection) => T): (entry: Entry) =>
     const endedMs = state === timeWait ? idleMsOf(entry.get(CTA_TIMEOUT), timeouts) : undefined;
     return !!ends && visit({ ...ends, endedMs });
   };
+}
+
+/** Reports the source after NAT of each TCP connection whose source alone is translated. Rejects with `SystemCallError`. */
+export function readTranslatedConnections(
+  take: (address: IpAddress, port: number) => void,
+): Promise<void> {
+  const only = { bits: IPS_SRC_NAT, mask: IPS_SRC_NAT | IPS_DST_NAT };
+  return readEntries((entry) => {
+    if ((statusOf(entry) & only.mask) !== only.bits || tcpStateOf(entry) === 0) return;
+    const port = attributeIn(entry.get(CTA_TUPLE_REPLY), 2, 3)?.readUInt16BE() ?? 0;
+    const reply = endsOf(entry, CTA_TUPLE_REPLY);
+    if (reply) take(reply.destination, port);
+  }, only);
 }
 
 interface UdpFlow extends Ends {

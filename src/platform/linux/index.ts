@@ -15,6 +15,7 @@ export {
   isConntrackLoose,
   readDeadConnections,
   readOpenConnections,
+  readTranslatedConnections,
 } from "./conntrack.ts";
 export { type Dial, type DialEvents, dialTcp } from "./dial-tcp.ts";
 export { findRouter } from "./find-router.ts";

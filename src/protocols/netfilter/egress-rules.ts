@@ -12,6 +12,7 @@ import { dnatStatus, protocolNumbers } from "./detour-rules.ts";
 import { hasAnyBit, nft, type NftRule, packetFields } from "./expressions.ts";
 import { addressElement, isNew, isProtocol } from "./forwarding-rules.ts";
 import { egressMarks, hasMark, isReply, withMark } from "./gateway-rules.ts";
+import { chosenUdpPorts, type PortSpan } from "./port-blocks.ts";
 import type { TableLayout } from "./table-messages.ts";
 import { WantedTable } from "./wanted-table.ts";
 
@@ -37,14 +38,15 @@ export interface EgressSource {
   readonly interfaces: readonly string[];
   /** The number of the gateway that takes the place of the default route. */
   readonly gateway?: number | undefined;
-  /** Undefined: a connection keeps its source port if that is free. */
-  readonly sourcePorts: readonly [first: number, last: number] | undefined;
+  readonly sourcePorts: Readonly<Record<"TCP" | "UDP", PortSpan>>;
+  /** All replies arrive at this node, so a datagram from one of `chosenUdpPorts` keeps its port if that is free. */
+  readonly keepsChosenPorts: boolean;
 }
 
 /** While a pod starts, its address is not known. So connections of unknown pods are dropped, and their pods try again (EGR-10). */
 export interface EgressHold {
   /** What the starting pods would send with a Service's address. */
-  readonly sources: readonly Omit<EgressSource, "pods" | "sourcePorts">[];
+  readonly sources: readonly Omit<EgressSource, "pods" | "sourcePorts" | "keepsChosenPorts">[];
   /** Those of this node. */
   readonly podRanges: readonly Prefix[];
   readonly knownPods: readonly IpAddress[];
@@ -225,15 +227,17 @@ function limitChains(
   };
 }
 
-function translationRules({ address, interfaces, sourcePorts }: EgressSource): NftRule[] {
+function translationRules(source: EgressSource): NftRule[] {
+  const { address, interfaces, sourcePorts, keepsChosenPorts } = source;
+  const isChosen = nft.isFromPorts(...chosenUdpPorts);
   // `nft` loads a listing with ports only if its rule names the protocol.
-  return interfaces.flatMap((name) =>
-    protocols.map((number) => [
-      ...nft.isTo(name),
-      ...isProtocol(number),
-      ...nft.snat(address, sourcePorts),
-    ]),
-  );
+  const [isTcp, isUdp] = [isProtocol(protocolNumbers.TCP), isProtocol(protocolNumbers.UDP)];
+  const rules = [
+    [...isTcp, ...nft.snat(address, sourcePorts.TCP)],
+    ...(keepsChosenPorts ? [[...isUdp, ...isChosen, ...nft.snat(address, chosenUdpPorts)]] : []),
+    [...isUdp, ...nft.snat(address, sourcePorts.UDP)],
+  ];
+  return interfaces.flatMap((name) => rules.map((rule) => [...nft.isTo(name), ...rule]));
 }
 
 /** They mark packets for the routing rules of their gateway: the first of a connection by the limits, the others by its source. */

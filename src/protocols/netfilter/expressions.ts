@@ -197,10 +197,8 @@ export const nft = {
       addressBytes({ family: prefix.family, value: prefixLast(prefix) }),
     ),
   ],
-  isToPorts: (from: number, to: number): NftRule => [
-    nft.field(packetFields.destinationPort),
-    nft.isBetween("==", portBytes(from), portBytes(to)),
-  ],
+  isToPorts: (from: number, to: number): NftRule => hasPort("destinationPort", from, to),
+  isFromPorts: (from: number, to: number): NftRule => hasPort("sourcePort", from, to),
   nextHop: (family: Family): NftStep => numbersStep("rt", first, family === 4 ? 1 : 2),
   isIn: (set: string): NftStep => lookupStep(set),
   isNotIn: (set: string): NftStep => lookupStep(set, numberAttribute(5, 1)),
@@ -234,7 +232,7 @@ export const nft = {
       numberAttribute(5, register(addressLengths[family] / 4)),
     ),
   /** Changes the source of the connection, and its port to one of this range. */
-  snat: (address: IpAddress, ports: readonly number[] = []): NftRule => [
+  snat: (address: IpAddress, ports: readonly number[]): NftRule => [
     nft.value(addressBytes(address)),
     ...ports.map((port, end) => nft.value(portBytes(port), 4 + 4 * end)),
     step(
@@ -257,6 +255,10 @@ export const nft = {
   jump: (chain: string): NftStep => verdict("jump", chain),
   return: (): NftStep => verdict("return"),
 } as const;
+
+function hasPort(field: "sourcePort" | "destinationPort", from: number, to: number): NftRule {
+  return [nft.field(packetFields[field]), nft.isBetween("==", portBytes(from), portBytes(to))];
+}
 
 /** The steps that go on only if the loaded number has one of these bits. */
 export function hasAnyBit(mask: number): NftRule {

@@ -361,7 +361,7 @@ for (const { family, net, prober, flipped } of families) {
       return rig;
     }
 
-    it("EGR-21: go straight to the node that has their port", () => {
+    it("EGR-14: go straight to the node that has their port", () => {
       const { arrive } = openEgress(blocks);
       for (const packet of [
         synAck,
@@ -377,20 +377,20 @@ for (const { family, net, prober, flipped } of families) {
         assert.deepEqual(arrive(inBlock(1, packet)), accepted);
     });
 
-    it("EGR-21: the node that gets a segment and does not know it looks for its connection", () => {
+    it("EGR-14: the node that gets a segment and does not know it looks for its connection", () => {
       assert.deepEqual(
         openEgress(blocks).arrive(inBlock(0, { ...segment, ttl: 208 })),
         sentTo("first", 143),
       );
     });
 
-    it("EGR-21: datagrams go on to a silent node, and its segments end in a reset", () => {
+    it("EGR-14: datagrams go on to a silent node, and its segments end in a reset", () => {
       const { arrive } = openEgress(blocks);
       assert.deepEqual(arrive(inBlock(2, datagram)), sentTo("second", 208));
       assert.deepEqual(arrive(inBlock(2, segment)), sentTo("first", 143));
     });
 
-    it("EGR-21: clients still reach a Service's port that lies in a block", () => {
+    it("EGR-14: clients still reach a Service's port that lies in a block", () => {
       const { wanted, arrive } = openEgress(blocks);
       for (const protocol of ["TCP", "UDP"] as const)
         wanted.setElement("open-ports", {
@@ -403,7 +403,7 @@ for (const { family, net, prober, flipped } of families) {
       assert.deepEqual(arrive({ ...datagram, destinationPort: 20_000 }), accepted);
     });
 
-    it("EGR-21: go round if their port has no known node, without a limit only beside older speakers", () => {
+    it("EGR-14: go round if their port has no known node, without a limit only beside older speakers", () => {
       const rounds = (known: readonly BlockNode[] | undefined, packet: Partial<TestPacket>) => {
         const { arrive } = openEgress(known);
         return Array.from({ length: 120 }, () => arrive(packet)).filter(

@@ -17,7 +17,6 @@ import { addressLengths, hasAnyBit, nft, type NftRule, packetFields } from "./ex
 import type { SetElement, TableLayout, TableName } from "./table-messages.ts";
 
 export const maxForwardingNodes = 64;
-export const forwardedEgressPorts = [16_384, 29_999] as const;
 
 /**
  * The TTL with which a packet arrives says how far it has come. Clients begin with 64, 128 or 255, so their packets have

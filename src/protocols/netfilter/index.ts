@@ -27,7 +27,6 @@ export {
   choiceMaps,
   type ChoiceUse,
   choiceUses,
-  forwardedEgressPorts,
   type ForwardingPath,
   forwardingRules,
   forwardingTable,
@@ -50,7 +49,7 @@ export {
 } from "./gateway-rules.ts";
 export { holdTable } from "./hold-rules.ts";
 export { pingRules, pingTable } from "./ping-rules.ts";
-export { blockPorts, portBlockCount, type PortSpan } from "./port-blocks.ts";
+export { blockPorts, chosenUdpPorts, portBlockCount, type PortSpan } from "./port-blocks.ts";
 export { type BlockNode, replyRules } from "./reply-rules.ts";
 export { roundLimitRules } from "./round-limits.ts";
 export { type Choice, nodeNumber, rendezvousRules } from "./rendezvous-rules.ts";

@@ -1,4 +1,4 @@
-/** The source ports of egress, in blocks that each belong to one node (EGR-20). All releases must agree on them. */
+/** The source ports of egress, in blocks that each belong to one node (EGR-13). All releases must agree on them. */
 
 export type PortSpan = readonly [first: number, last: number];
 
@@ -10,10 +10,12 @@ const unitsOfBlocks = [
 ];
 export const portBlockCount = unitsOfBlocks.length;
 
+/** Those below Linux's ephemeral ports. Programs choose them for a reason, as for SIP and RTP. */
+export const chosenUdpPorts: PortSpan = [1, 32_767];
+
 const spaces = {
   TCP: { first: 1024, unit: 336 },
-  /** Lower ports are those that programs choose themselves, as for SIP and RTP. */
-  UDP: { first: 32_768, unit: 168 },
+  UDP: { first: chosenUdpPorts[1] + 1, unit: 168 },
   /** Speakers from before the blocks forward no other datagrams. */
   olderUDP: { first: 16_384, unit: 70 },
 } as const;

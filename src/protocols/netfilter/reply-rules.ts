@@ -1,4 +1,4 @@
-/** The rules that take a reply of egress to the node whose pod has opened the connection (EGR-21). */
+/** The rules that take a reply of egress to the node whose pod has opened the connection (EGR-14). */
 import type { IpAddress } from "../ip/index.ts";
 import { protocolNumbers } from "./detour-rules.ts";
 import { nft, type NftRule } from "./expressions.ts";
@@ -12,7 +12,7 @@ import {
   tcpFlags,
   ttls,
 } from "./forwarding-rules.ts";
-import { blockPorts } from "./port-blocks.ts";
+import { blockPorts, chosenUdpPorts } from "./port-blocks.ts";
 import { roundBudgets, roundsFor } from "./round-limits.ts";
 
 /** The node that has a block of ports. */
@@ -41,7 +41,7 @@ export function replyRules(
   const inBudget = blocks ? [nft.rateIs("within", roundsFor(roundBudgets.usual, setup))] : [];
   const round = path && [
     [...ttlIn(ttls.last + 1, ttls.firstOfRound), ...sendTo(path.next)],
-    ...(blocks ? [[...isUdp, ...nft.isToPorts(0, blockPorts(0, "UDP")[0] - 1), nft.return()]] : []),
+    ...(blocks ? [[...isUdp, ...nft.isToPorts(...chosenUdpPorts), nft.return()]] : []),
     [
       ...isOfClient,
       ...inBudget,

@@ -46,6 +46,7 @@ import type { RingOffer } from "../ring/index.ts";
 import { AddressGossip } from "./address-gossip.ts";
 import { EgressReport } from "./egress-report.ts";
 import { NodePods } from "./node-pods.ts";
+import { PortLeases } from "./port-leases.ts";
 
 /** What the view of the cluster does not have. */
 export interface EgressInputs {
@@ -93,6 +94,9 @@ export class EgressKeeper {
   readonly #wanted = new Map<Family, WantedTable | undefined>();
   /** Only while a Service asks for egress. */
   #nodePods: NodePods | undefined;
+  /** From the first such Service on, as the block is given back only after its last connection. */
+  #leases: PortLeases | undefined;
+  #blocks: ReadonlyMap<number, string> | undefined;
   #plan: EgressPlan | undefined;
   /** The rules that the kernel has taken. */
   #written: EgressRules | undefined;
@@ -128,6 +132,7 @@ export class EgressKeeper {
     this.#timers.cancelAll();
     this.#notice.stop();
     this.#nodePods?.stop();
+    this.#leases?.stop();
     const isAwaited = this.#parts.restartGraceMs > 0 && !this.#notice.isGiven;
     this.#tables.close(isAwaited ? "leave" : "remove");
   }
@@ -164,13 +169,25 @@ export class EgressKeeper {
     return this.#nodePods.isSettled;
   }
 
+  /** Returns false while the blocks are not known. */
+  #followBlocks(): boolean {
+    if (this.#followed.services.size > 0)
+      this.#leases ??= new PortLeases(this.#speaker, () => this.planSoon());
+    if (!this.#leases?.isSettled) return this.#leases === undefined;
+    const { nodes } = this.#leases;
+    if (!isSameValue(nodes, this.#blocks)) this.#parts.setPortBlocks(nodes);
+    this.#blocks = nodes;
+    return true;
+  }
+
   #makePlan(): void {
     const [before, services, nowMs] = [this.#plan, this.#services(), monotonicMs()];
     if (services.length > 0) this.#addresses.publish(this.#followed.interfaces);
-    if (!this.#followPods(services)) return;
+    if ([this.#followPods(services), this.#followBlocks()].includes(false)) return;
     this.#macs.beginPlan(nowMs);
     this.#plan = planEgress(services, this.#node(nowMs));
-    const { rules } = this.#plan;
+    const { rules, needsPorts } = this.#plan;
+    this.#leases?.setNeeded(needsPorts && this.#incapable === undefined);
     const hasChanged = !isSameValue(before?.rules, rules);
     if (hasChanged || rules.hold) this.#tables.write(hasChanged);
     this.#report.update(services, this.#pods());
@@ -200,6 +217,7 @@ export class EgressKeeper {
           ? new Balancers(members.alive, members.forwarding)
           : undefined,
       routeTo,
+      portBlock: this.#leases?.own,
       macOf: (pod) => this.#incapable ?? this.#macs.of(pod),
     };
   }

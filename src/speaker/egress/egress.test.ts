@@ -5,6 +5,8 @@ import { configOf, poolOf } from "../../../test/support/layer2-config.ts";
 import { apiRefusal } from "../../../test/support/rig-api.ts";
 import { RigRouting } from "../../../test/support/rig-routing.ts";
 import type { BgpAdvertisement, Peer } from "../../model/config/index.ts";
+import type { Json } from "../../../test/kube-api/api-client.ts";
+import { isSameValue } from "../../base/index.ts";
 import "./egress-keeper.ts";
 import { egress } from "./index.ts";
 
@@ -16,17 +18,29 @@ function podAt(podIP: string | undefined, resourceVersion = "1"): object {
   return { metadata, status: { podIP } };
 }
 
+function leaseOf(block: number, holderIdentity: string, resourceVersion = "1"): object {
+  const name = `metallb-ts-egress-ports-${block}`;
+  return {
+    metadata: { namespace: "metallb-system", name, uid: name, resourceVersion },
+    spec: { holderIdentity },
+  };
+}
+
 class EgressRig extends FeatureRig {
   readonly routing = new RigRouting(this.kernel);
   readonly ring = rigRing();
   owner: string | undefined = "n1";
   pods = [podAt("10.1.0.1")];
+  leases = [leaseOf(0, "n1")];
+  /** What forwarding was told last. */
+  blocks: unknown;
 
   constructor(context: TestContext) {
     super(context);
     this.routing.addMainRoute("10.1.0.0/24", 3);
     this.routing.neighbors.set("10.1.0.1%3", 2);
-    this.api.respond = ({ line }) => (line === "list pods" ? this.pods : undefined);
+    this.api.respond = ({ line }) =>
+      ({ "list pods": this.pods, "list leases metallb-system": this.leases })[line];
   }
 
   get hasTable(): boolean {
@@ -46,12 +60,18 @@ class EgressRig extends FeatureRig {
         ...this.ring,
         routers: offering({ onPaths() {} }),
         responder,
-        forwarder: offering({ keepsConnections: false }),
+        forwarder: offering({
+          keepsConnections: false,
+          setPortBlocks: (nodes: ReadonlyMap<number, string>) => void (this.blocks = [...nodes]),
+        }),
       }),
     );
     this.setConfig(configOf({ ...pool, allowsEgress: true }));
     this.setInterfaces(ethernet(2, "192.168.1.1/24"));
-    for (const at of [1, 2]) this.setNode(`n${at}`, [`192.168.1.${at}`]);
+    for (const at of [1, 2])
+      this.setNode(`n${at}`, [`192.168.1.${at}`], {
+        metadata: { name: `n${at}`, uid: String(at) },
+      });
     this.setService("shop/mail", ["192.168.1.240"], {
       annotations,
       spec: { selector: { app: "mail" } },
@@ -107,6 +127,82 @@ describe("the feature egress", () => {
     assert.equal(rig.hasTable, false);
   });
 
+  it("EGR-13: covers a pod only once the watch shows the node's Lease", async (context) => {
+    const rig = new EgressRig(context);
+    rig.leases = [leaseOf(0, "n2")];
+    await rig.start();
+    const created = () =>
+      rig.api.requests
+        .splice(0)
+        .flatMap(({ line, body }) => (line.startsWith("create leases") ? [body as Json] : []));
+    const isCovered = () => isSameValue(rig.status(), { egress: [covered] });
+    const [{ metadata, spec }] = created();
+    assert.deepEqual(
+      [metadata.name, metadata.ownerReferences[0].name, spec, isCovered()],
+      ["metallb-ts-egress-ports-1", "n1", { holderIdentity: "n1" }, false],
+    );
+    rig.api.emit("leases", "ADDED", leaseOf(1, "n3", "2"));
+    await rig.clock.pass(40);
+    assert.deepEqual(
+      [created().map((lease) => lease.metadata.name), isCovered()],
+      [["metallb-ts-egress-ports-2"], false],
+    );
+    rig.api.emit("leases", "ADDED", leaseOf(2, "n1", "3"));
+    await rig.clock.pass(5000);
+    assert.deepEqual([created(), isCovered()], [[], true]);
+    assert.deepEqual(rig.blocks, [
+      [0, "n2"],
+      [1, "n3"],
+      [2, "n1"],
+    ]);
+  });
+
+  it("EGR-13: gives the block back ten minutes after its last pod", async (context) => {
+    const rig = await new EgressRig(context).start();
+    const deletions = () => rig.api.takeLines().filter((line) => line.startsWith("delete"));
+    rig.setService("shop/mail", undefined);
+    await rig.clock.pass(599_000);
+    assert.deepEqual(deletions(), []);
+    await rig.clock.pass(1500);
+    assert.deepEqual(deletions(), ["delete leases metallb-system/metallb-ts-egress-ports-0"]);
+  });
+
+  for (const [verb, title, expected] of [
+    [
+      "create",
+      "says why the node has no block",
+      ["the node cannot claim source ports: forbidden", []],
+    ],
+    [
+      "list",
+      "goes by the age of the nodes",
+      [
+        undefined,
+        [
+          [0, "n1"],
+          [1, "n2"],
+        ],
+      ],
+    ],
+  ] as const)
+    it(`EGR-13: ${title} if it may not ${verb} Leases`, async (context) => {
+      const rig = new EgressRig(context);
+      const { respond } = rig.api;
+      rig.leases = [];
+      rig.api.respond = (request) => {
+        if (request.line.startsWith(`${verb} leases`)) throw apiRefusal(403, "forbidden");
+        return request.line.includes("accessreviews")
+          ? { status: { allowed: JSON.stringify(request.body).includes("configmaps") } }
+          : respond(request);
+      };
+      await rig.start();
+      await rig.clock.pass(100);
+      assert.deepEqual(
+        [(rig.status() as Json).egress[0]?.uncovered?.problem, rig.blocks],
+        expected,
+      );
+    });
+
   it("FWD-8: an uninstall removes the table", async (context) => {
     const rig = await new EgressRig(context).start();
     rig.api.emit("configmaps", "ADDED", {
@@ -142,7 +238,7 @@ describe("the feature egress", () => {
     assert.deepEqual([rig.status(), holds()], [{ egress: [covered] }, false]);
     rig.setService("shop/mail", ["192.168.1.240"]);
     await rig.clock.pass(40);
-    assert.deepEqual([rig.hasTable, rig.api.watched], [false, ["configmaps"]]);
+    assert.deepEqual([rig.hasTable, rig.api.watched], [false, ["configmaps", "leases"]]);
   });
 
   it("EGR-9: if it may not watch pods, it lists them when the slices change, and holds nothing", async (context) => {
@@ -160,9 +256,10 @@ describe("the feature egress", () => {
 
   it("EGR-9: if it may not list pods, it covers those of Kubernetes' own slices", async (context) => {
     const rig = new EgressRig(context);
-    rig.api.respond = ({ line }) => {
-      if (line === "list pods") throw apiRefusal(403);
-      return line.startsWith("create") ? { status: { allowed: false } } : undefined;
+    const { respond } = rig.api;
+    rig.api.respond = (request) => {
+      if (request.line === "list pods") throw apiRefusal(403);
+      return request.line.startsWith("create") ? { status: { allowed: false } } : respond(request);
     };
     await rig.start();
     assert.match(JSON.stringify(rig.status()), /"uncovered".*no selector made/);

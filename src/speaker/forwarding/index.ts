@@ -20,6 +20,8 @@ const lastingChanges = ["interfaces", "members", "ready"] as const;
 
 export interface ForwardingOffer {
   readonly keepsConnections: boolean;
+  /** Says which node has each block of source ports, so that replies of egress go straight there (EGR-14). */
+  readonly setPortBlocks: (nodes: ReadonlyMap<number, string>) => void;
 }
 
 export function forwarding(needs: { readonly ring: Offering<RingOffer> }) {
@@ -50,7 +52,10 @@ export function forwarding(needs: { readonly ring: Offering<RingOffer> }) {
       const hasRules = ([4, 6] as const).some((family) => hasNftTable({ family, name }));
       if (flags["keep-connections"] || hasRules) await load();
       return {
-        offer: { keepsConnections: flags["keep-connections"] },
+        offer: {
+          keepsConnections: flags["keep-connections"],
+          setPortBlocks: (nodes: ReadonlyMap<number, string>) => opened?.setPortBlocks(nodes),
+        },
         endpoints: { "/draining": async () => (await load()).draining() },
         status: () => opened?.status() ?? {},
         beforeElection: () => opened?.beforeElection(),

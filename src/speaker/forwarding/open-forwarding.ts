@@ -27,6 +27,7 @@ export interface OpenForwarding {
   /** Takes the cluster as it is, and then these changes. */
   catchUp(changes: readonly SpeakerChange[]): void;
   on(change: SpeakerChange): void;
+  setPortBlocks(nodes: ReadonlyMap<number, string>): void;
   beforeElection(): Promise<void> | undefined;
   draining(): Promise<DrainingResponse>;
   status(): Pick<StatusResponse, "forwarding">;
@@ -67,6 +68,7 @@ export function openForwarding(
   });
   const sweeper = new ConntrackSweeper({ ...speaker, plan: forwarder.plan });
   return {
+    setPortBlocks: (nodes) => forwarder.handle({ kind: "port-blocks", nodes }),
     beforeElection: () => forwarder.awaited,
     catchUp(changes) {
       for (const [name, node] of cluster.nodes) forwarder.handle({ kind: "node", name, node });
