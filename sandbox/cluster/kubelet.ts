@@ -41,7 +41,8 @@ export async function runKubelet(client: KubeClient, options: KubeletOptions): P
       void worker.end();
       worker = undefined;
     }
-    if (pod === undefined) return;
+    // A mirror pod stands for one that something else runs.
+    if (pod === undefined || pod.metadata.annotations?.["kubernetes.io/config.mirror"]) return;
     worker ??= new PodWorker(pod, context);
     workers.set(key, worker);
     worker.update(pod);

@@ -200,12 +200,14 @@ describe("kube-proxy", { timeout: 1_800_000 }, () => {
       ip link add veth0 up type veth peer eth0 netns pod; ip address add 10.9.$n.1/24 dev veth0
       ip -n pod address add 10.9.$n.9/24 dev eth0; ip -n pod link set eth0 up; ip -n pod route add default via 10.9.$n.1`);
     await shell(`kubectl annotate ipaddresspool default -n metallb-system metallb-ts/allow-egress=true
-      kubectl apply -f ${import.meta.dirname}/mail.yaml`);
+      kubectl apply -f ${import.meta.dirname}/mail.yaml
+      for n in 1 2; do kubectl get pod mail-$n -o json | sed 's/"phase": "Pending"/"phase": "Running", "podIP": "10.9.'$n'.9"/' |
+        kubectl replace --raw /api/v1/namespaces/default/pods/mail-$n/status -f -; done`);
     await machines.until(
       () => machines.onEach("(echo; sleep 2) | ip netns exec pod nc -w 5 192.168.1.50 25"),
       (sources) => sources.every((source) => source === "192.168.1.241"),
     );
-    await shell("kubectl delete service mail");
+    await shell("kubectl delete service mail; kubectl delete pod mail-1 mail-2 --force");
   });
 
   it("NODE-7: in IPVS mode a detour keeps new connections from a node without a cable", async () => {

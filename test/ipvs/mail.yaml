@@ -1,4 +1,4 @@
-# A Service with egress. The test makes its endpoints as network namespaces.
+# A Service with egress. The test makes its pods as network namespaces, so their objects are mirror pods.
 apiVersion: v1
 kind: Service
 metadata: { name: mail, namespace: default, annotations: { metallb-ts/egress: "true" } }
@@ -17,3 +17,13 @@ endpoints:
   - { addresses: [10.9.1.9], nodeName: node1 }
   - { addresses: [10.9.2.9], nodeName: node2 }
 ports: [{ name: "", port: 5060, protocol: UDP }]
+---
+apiVersion: v1
+kind: Pod
+metadata: { name: mail-1, namespace: default, annotations: { kubernetes.io/config.mirror: test } }
+spec: { nodeName: node1, containers: [{ name: mail, image: none }] }
+---
+apiVersion: v1
+kind: Pod
+metadata: { name: mail-2, namespace: default, annotations: { kubernetes.io/config.mirror: test } }
+spec: { nodeName: node2, containers: [{ name: mail, image: none }] }

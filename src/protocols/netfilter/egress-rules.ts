@@ -68,8 +68,8 @@ const ethernet = machineNumber(1).subarray(0, 2);
 
 const protocolKeys = protocols.map((number) => Uint8Array.of(number));
 const confirmedStatus = 8;
-/** Calico has address ranges of its own, and an interface with such a name for each pod. */
-const calicoInterfaces = "cali";
+/** How the names of interfaces begin by which pods arrive. Many clusters have no `podCIDRs`, or do not use them. */
+const podInterfaces = ["cni", "cali", "veth", "kube-bridge"];
 /** The kernel ends a hold that the speaker does not renew. */
 const holdMs = 3000;
 
@@ -196,11 +196,12 @@ function unknownPodRules(family: Family, { sources, podRanges }: EgressHold): Nf
       nft.meta("interfaceType"),
       nft.is("==", ethernet),
     ]),
-    nft.isFromAny(calicoInterfaces),
+    ...podInterfaces.map(nft.isFromAny),
   ];
   return [
     [nft.meta("protocol"), nft.isNotIn("hold"), nft.accept()],
     [nft.field(packetFields.source(family)), nft.isIn("pods"), nft.accept()],
+    [nft.field(packetFields.destination(family)), nft.isIn("pods"), nft.accept()],
     ...sources.flatMap((_, at) => ofPods.map((is) => [...is, nft.jump(`held-${at}-destinations`)])),
   ];
 }
