@@ -1,11 +1,18 @@
 /**
  * Row `harm`: what faults cost the clients of a Service, with MetalLB v0.16.1 and with each install of metallb-ts. Each
  * has a cluster of real nodes, and all run side by side. The faults are those of test/cluster/faults.ts.
- * `--faults NAME,NAME` (all), `--who metallb,default,recommended,tutorial`. A table in Markdown follows on standard error. The exit
+ * `--faults NAME,NAME` (all; `stalls` stands for all of those), `--who metallb,default,recommended,tutorial`. A table in Markdown follows on standard error. The exit
  * status is 1 if metallb-ts is worse where it must not be.
  */
 import { type ClusterParts, clusterParts } from "../test/cluster/cluster-parts.ts";
-import { faultNodes, faults, type Outcome, Stage } from "../test/cluster/faults.ts";
+import {
+  type Fault,
+  faultNodes,
+  faults,
+  type Outcome,
+  Stage,
+  stalls,
+} from "../test/cluster/faults.ts";
 import { installs } from "../test/cluster/installs.ts";
 import { RealCluster } from "../test/cluster/real-cluster.ts";
 import { type Contender, harmTable, type HarmRow, isBroken } from "./rigs/harm-table.ts";
@@ -18,7 +25,9 @@ function chosen<Name extends string>(
   all: Readonly<Record<Name, unknown>>,
 ): Name[] {
   const known = Object.keys(all) as Name[];
-  const names = listFlag(args, flag, known.join());
+  const names = listFlag(args, flag, known.join()).flatMap((name) =>
+    name === "stalls" ? Object.keys(stalls) : name,
+  );
   const unknown = names.find((name) => !Object.hasOwn(all, name));
   if (unknown !== undefined) {
     throw new Error(`--${flag}: unknown "${unknown}"; one or more of ${known.join()}`);
@@ -28,11 +37,13 @@ function chosen<Name extends string>(
 
 export async function run(args: string[]): Promise<void> {
   const contenders = chosen(args, "who", installs);
+  const all = { ...stalls, ...faults };
   const rows = new Map<string, HarmRow>(
-    chosen(args, "faults", faults).map((name) => [name, { fault: faults[name]!, outcomes: {} }]),
+    chosen(args, "faults", all).map((name) => [name, { fault: all[name]!, outcomes: {} }]),
   );
+  const planned = [...rows.values()].map(({ fault }) => fault);
   const parts = await clusterParts(contenders.includes("metallb") ? ["v0.16.1"] : []);
-  const starts = await Promise.allSettled(contenders.map((who) => stageFor(who, parts)));
+  const starts = await Promise.allSettled(contenders.map((who) => stageFor(who, parts, planned)));
   const stages = starts.flatMap((start) => (start.status === "fulfilled" ? start.value : []));
   try {
     // No fault begins while another cluster still keeps the machine busy with its start.
@@ -45,12 +56,16 @@ export async function run(args: string[]): Promise<void> {
   if ([...rows.values()].some(isBroken)) process.exitCode = 1;
 }
 
-async function stageFor(who: Contender, parts: ClusterParts): Promise<Stage> {
+async function stageFor(
+  who: Contender,
+  parts: ClusterParts,
+  planned: readonly Fault[],
+): Promise<Stage> {
   const cluster = await RealCluster.start({ ...parts, ...faultNodes });
   try {
     await installs[who].apply(cluster);
     const stage = new Stage(cluster, installs[who]);
-    await stage.setUp();
+    await stage.setUp(planned);
     return stage;
   } catch (cause) {
     const report = await cluster.report();
@@ -88,6 +103,12 @@ function figuresOf(outcome: Outcome): Record<string, string | number> {
     open_reset: outcome.reset,
     open_hung: outcome.hung,
     arp_wait_ms: outcome.longestWaitMs,
+    ...(outcome.sessions && {
+      sticky_lost: outcome.sessions.sticky.lost,
+      sticky_strayed: outcome.sessions.sticky.strayed,
+      udp_lost: outcome.sessions.udp.lost,
+      udp_strayed: outcome.sessions.udp.strayed,
+    }),
     answered_by: outcome.nodes.join(),
   };
 }

@@ -34,6 +34,21 @@ describe("the table of harm", () => {
     );
   });
 
+  it("accepts that a session strays for a time, but not that it loses its pod", () => {
+    const kept = { lost: 0, strayed: 0 };
+    const brokenBy = (udp: typeof kept): boolean =>
+      isBroken(
+        row(
+          { metallb: none, recommended: { ...none, sessions: { sticky: kept, udp } } },
+          "returns",
+        ),
+      );
+    assert.deepEqual(
+      [0, 1].map((lost) => brokenBy({ lost, strayed: 9 })),
+      [false, true],
+    );
+  });
+
   it("gives no verdict without MetalLB's figures", () => {
     assert.match(
       harmTable([row({ default: none })], ["metallb", "default"]),

@@ -1,9 +1,13 @@
 /** Compares what a fault has cost with MetalLB and with metallb-ts, and writes the table of docs/reference/faults.md. */
 import type { Fault, Outcome } from "../../test/cluster/faults.ts";
 import type { installs } from "../../test/cluster/installs.ts";
+import type { SessionLosses } from "../../test/cluster/sessions.ts";
 
 export type Contender = keyof typeof installs;
-export type Figures = Pick<Outcome, "delayed" | "failed" | "reset" | "hung" | "longestWaitMs">;
+export type Figures = Pick<
+  Outcome,
+  "delayed" | "failed" | "reset" | "hung" | "longestWaitMs" | "sessions"
+>;
 
 export interface HarmRow {
   readonly fault: Fault;
@@ -17,11 +21,38 @@ const headings: Record<Contender, string> = {
   tutorial: "metallb-ts, tutorial's install",
 };
 
+const strays = "Another pod for a time";
+
+interface Measure {
+  readonly name: string;
+  readonly about: string;
+  readonly noise: number;
+  readonly of: (figures: Figures) => number;
+  readonly text: (value: number) => string;
+  /** Only the faults with sessions have it. */
+  readonly needsSessions?: boolean;
+}
+
+function sessionMeasure(
+  name: string,
+  about: string,
+  of: (sessions: SessionLosses) => number,
+): Measure {
+  return {
+    name,
+    about,
+    noise: 0,
+    needsSessions: true,
+    text: String,
+    of: ({ sessions }) => (sessions ? of(sessions) : 0),
+  };
+}
+
 /**
  * Clients try every 50 ms, so two trials of one program differ by a few attempts. `noise` is the largest difference that
  * counts as none.
  */
-const measures = [
+const measures: readonly Measure[] = [
   {
     name: "New connections",
     about: "Connections that failed or took over 0.9 s, at 20 per second.",
@@ -43,6 +74,21 @@ const measures = [
     of: ({ longestWaitMs }: Figures) => longestWaitMs,
     text: (ms: number) => `${(ms / 1000).toFixed(2)} s`,
   },
+  sessionMeasure(
+    "Sticky clients",
+    "Of 30 clients of a Service with session affinity, those that end at another pod.",
+    ({ sticky }) => sticky.lost,
+  ),
+  sessionMeasure(
+    "UDP sessions",
+    "Of 30 UDP sessions, those that end at another pod.",
+    ({ udp }) => udp.lost,
+  ),
+  sessionMeasure(
+    strays,
+    "Of those 60 clients and sessions, the ones that another pod answered at any time.",
+    ({ sticky, udp }) => sticky.strayed + udp.strayed,
+  ),
 ];
 
 /** By the worse of our installs. Undefined if there is nothing to compare. */
@@ -58,23 +104,36 @@ function compare({ outcomes }: HarmRow): { worse: string[]; better: string[] } |
   return { worse: beyondNoise(1), better: beyondNoise(-1) };
 }
 
-/** Only an owner that returns after the failover time may cost more than with MetalLB. */
+/**
+ * Only an owner that returns after the failover time may cost more than with MetalLB, and no client its pod. A detour may serve
+ * a client for a time.
+ */
+function mustNotBeWorse({ fault }: HarmRow, measure: string): boolean {
+  if (measure === strays) return false;
+  return (
+    fault.address !== "returns" ||
+    measures.some(({ name, needsSessions }) => name === measure && needsSessions)
+  );
+}
+
 export function isBroken(row: HarmRow): boolean {
-  return row.fault.address !== "returns" && (compare(row)?.worse.length ?? 0) > 0;
+  return compare(row)?.worse.some((measure) => mustNotBeWorse(row, measure)) ?? false;
 }
 
 export function verdictOf(row: HarmRow, measure: string): string {
   const found = compare(row);
   if (found === undefined) return "not compared";
-  if (found.worse.includes(measure)) return isBroken(row) ? "**worse**" : "worse";
+  if (found.worse.includes(measure)) return mustNotBeWorse(row, measure) ? "**worse**" : "worse";
   return found.better.includes(measure) ? "better" : "the same";
 }
 
 /** A section with a table for each measure. */
 export function harmTable(rows: readonly HarmRow[], contenders: readonly Contender[]): string {
   const head = ["Fault", ...contenders.map((who) => headings[who]), "metallb-ts is"];
-  const sections = measures.map(({ name, about, of, text }) => {
-    const body = rows.map((row) => {
+  const sections = measures.flatMap(({ name, about, of, text, needsSessions }) => {
+    const own = rows.filter(({ fault }) => fault.hasSessions || !needsSessions);
+    if (own.length === 0) return [];
+    const body = own.map((row) => {
       const outcomes = contenders.map((who) => row.outcomes[who]);
       const cells = outcomes.map((figures) => (figures ? text(of(figures)) : "not measured"));
       return `| ${[row.fault.title, ...cells, verdictOf(row, name)].join(" | ")} |`;

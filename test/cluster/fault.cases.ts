@@ -1,7 +1,7 @@
 /** The table of faults: what each may cost the clients of a Service. */
 import assert from "node:assert/strict";
 import { after, before, it } from "node:test";
-import { type Fault, faults, type Outcome, Stage } from "./faults.ts";
+import { type Fault, faults, type Outcome, Stage, stalls } from "./faults.ts";
 import type { Install } from "./installs.ts";
 import type { RealCluster } from "./real-cluster.ts";
 import { heldConnections } from "./traffic.ts";
@@ -29,6 +29,21 @@ export function assertHarm(outcome: Outcome, moves: number): void {
     return count > limit ? `${name}: ${count}, at most ${limit}` : [];
   });
   assert.ok(excess.length === 0, [...excess, ...outcome.log].join("\n"));
+}
+
+/** For the recommended setup. */
+export function stallCases(cluster: RealCluster, install: Install): void {
+  const stage = new Stage(cluster, install);
+  before(() => stage.setUp(Object.values(stalls)));
+  after(() => stage.tearDown());
+
+  for (const fault of Object.values(stalls)) {
+    it(`NODE-2: ${fault.title}: no client loses its pod or an open connection`, async () => {
+      const { reset, hung, sessions, log } = await stage.suffer(fault);
+      const lost = [reset, hung, sessions?.sticky.lost, sessions?.udp.lost];
+      assert.deepEqual(lost, [0, 0, 0, 0], [lost.join(), ...log].join("\n"));
+    });
+  }
 }
 
 export function faultCases(

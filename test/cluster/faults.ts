@@ -6,6 +6,7 @@ import { eventually } from "../support/eventually.ts";
 import { whoHas } from "../support/index.ts";
 import type { Install } from "./installs.ts";
 import type { RealCluster } from "./real-cluster.ts";
+import { type SessionLosses, sessionsDuring } from "./sessions.ts";
 import { type Seen, seenDuring } from "./traffic.ts";
 
 /** The nodes of a cluster for the faults. The spare one joins later. */
@@ -17,6 +18,9 @@ export const faultNodes = { nodeNames: ["node1", "node2", "node3"], spareNodes: 
  */
 const watched = { address: "192.168.1.113", first: "node4", second: "node1", last: "node3" };
 
+/** The Services of sessions.yaml. */
+const sessionTargets = { sticky: "192.168.1.119", udp: "192.168.1.145" };
+
 export const watchedRange = "192.168.1.100-192.168.1.199";
 
 export interface Fault {
@@ -26,6 +30,8 @@ export interface Fault {
    * owner `returns` after more than the failover time, so it moves away and back.
    */
   readonly address: "stays" | "moves" | "returns";
+  /** Sticky clients and UDP sessions are watched too. */
+  readonly hasSessions?: boolean;
   /** Causes the fault and ends it. */
   readonly cause: (stage: Stage) => Promise<unknown>;
 }
@@ -149,7 +155,24 @@ export const faults: Readonly<Record<string, Fault>> = {
   },
 };
 
+function stall(whose: "owner" | "other", seconds: number): Fault {
+  return {
+    title: `${whose === "owner" ? "the owner" : "another node"} stands still for ${seconds} s`,
+    address: whose === "owner" && seconds > 0.3 ? "returns" : "stays",
+    hasSessions: true,
+    cause: (stage) => stage.cluster.standStill(stage[whose], seconds),
+  };
+}
+
+/** They are apart from `faults`, as CI has no time for them. */
+export const stalls: Readonly<Record<string, Fault>> = Object.fromEntries(
+  (["owner", "other"] as const).flatMap((whose) =>
+    [0.3, 1, 3].map((seconds) => [`stall-${whose}-${seconds}`, stall(whose, seconds)]),
+  ),
+);
+
 export interface Outcome extends Seen {
+  readonly sessions?: SessionLosses | undefined;
   /** The nodes with the MAC addresses that were seen. */
   readonly nodes: readonly string[];
 }
@@ -158,6 +181,7 @@ export interface Outcome extends Seen {
 export class Stage {
   readonly cluster: RealCluster;
   readonly #install: Install;
+  readonly #files = ["-f=test/cluster/watched.yaml"];
   /** A node that has neither the address nor the server. */
   readonly other = watched.last;
 
@@ -174,29 +198,34 @@ export class Stage {
   readonly bash = (line: string): Promise<string> =>
     this.cluster.lab.run("lan", ["bash", "-ec", line]);
 
-  async setUp(): Promise<void> {
+  /** `planned`: the faults that are to come. */
+  async setUp(planned: readonly Fault[] = []): Promise<void> {
     await this.#install.setPool(this.cluster, watchedRange);
-    await this.cluster.kubectl("apply", "-f", "test/cluster/watched.yaml");
-    for (const name of ["deployment/watched", "daemonset/watched"]) {
+    if (planned.some(({ hasSessions }) => hasSessions))
+      this.#files.push("-f=test/cluster/sessions.yaml");
+    const made = await this.cluster.kubectl("apply", ...this.#files, "-o=name");
+    for (const name of made.match(/^\w+\.apps\/.*/gm) ?? []) {
       await this.cluster.kubectl("rollout", "status", name, "--timeout=90s");
     }
     await this.#settle();
   }
 
   tearDown(): Promise<string> {
-    return this.cluster.kubectl("delete", "-f", "test/cluster/watched.yaml");
+    return this.cluster.kubectl("delete", ...this.#files);
   }
 
   /** Watches the clients until all is as before, since a return can do more harm than the fault. */
-  async suffer({ cause }: Pick<Fault, "cause">): Promise<Outcome> {
+  async suffer({ cause, hasSessions }: Pick<Fault, "cause" | "hasSessions">): Promise<Outcome> {
     const { lab } = this.cluster;
+    const action = (): Promise<void> => cause(this).then(() => this.#settle());
+    let sessions: SessionLosses | undefined;
     const seen = await seenDuring(lab, watched.address, async () => {
-      await cause(this);
-      await this.#settle();
+      if (hasSessions) sessions = await sessionsDuring(lab, sessionTargets, action);
+      else await action();
     });
     const nodeOf = (mac: string): string =>
       lab.topology.nodes.find((node) => node.mac === mac)?.name ?? mac;
-    return { ...seen, nodes: seen.macs.map(nodeOf) };
+    return { ...seen, sessions, nodes: seen.macs.map(nodeOf) };
   }
 
   /** Until the owner has been the only one to answer for some seconds. */

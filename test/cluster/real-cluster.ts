@@ -10,7 +10,7 @@ import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { type CommandResult, type Lab, startLab } from "../../sandbox/lab/index.ts";
-import type { NetworkPlan } from "../../sandbox/lab/network-plan.ts";
+import { type NetworkPlan, ownHost } from "../../sandbox/lab/network-plan.ts";
 import { identify, isAlive } from "../../sandbox/lab/state-directory.ts";
 import { lanPlan } from "../../sandbox/lab/topology.ts";
 import { eventually } from "../support/eventually.ts";
@@ -131,6 +131,30 @@ export class RealCluster {
     await this.lab.run(node, ["sh", "-ec", `${unplug}\nip link delete group 9`]);
     await this.machine(node).powerOff();
     await this.lab.run("lan", ["ip", "netns", "delete", node]);
+  }
+
+  /** As a virtual machine does for a snapshot: its links stay up, no frame passes, and the programs of the host do not run. */
+  async standStill(node: string, seconds: number): Promise<void> {
+    const ports = this.#networks
+      .flatMap((plan) => partOf(plan, node).links.flat())
+      .filter(({ host }) => host !== node);
+    const atEach = (command: (port: string) => string): string =>
+      ports
+        .map(
+          ({ host, name }) =>
+            `${host === ownHost ? "" : `ip netns exec ${host}`} nft '${command(name)}'`,
+        )
+        .join("\n");
+    const block = (port: string): string => `table bridge still {
+      chain in { type filter hook prerouting priority 0; iifname ${port} drop; }
+      chain out { type filter hook postrouting priority 0; oifname ${port} drop; }; }`;
+    // With priority, so that a busy machine does not make it longer. A process may end before its signal.
+    const script = `renice -n -20 $$ || true; pids=$(ip netns pids ${node})
+      ${atEach(block)}
+      kill -STOP $pids || true; sleep ${seconds}
+      ${atEach(() => "delete table bridge still")}
+      kill -CONT $pids || true`;
+    await this.lab.run("lan", ["bash", "-ec", script]);
   }
 
   /** `early` runs when the node has its interfaces, before its programs start. */

@@ -15,7 +15,7 @@ import { dhcpCases } from "./dhcp.cases.ts";
 import { disturbanceCases } from "./disturbance.cases.ts";
 import { drainingCases } from "./draining.cases.ts";
 import { earlierReleaseFile } from "./earlier-releases.ts";
-import { faultCases } from "./fault.cases.ts";
+import { faultCases, stallCases } from "./fault.cases.ts";
 import { faultNodes, faults } from "./faults.ts";
 import { gatewayCases } from "./gateway.cases.ts";
 import { gettingStartedCases, serveNginx } from "./getting-started.cases.ts";
@@ -139,6 +139,13 @@ const lives: Record<string, Chapter>[] = [
       cases: controlPlaneCases,
       needs: [installs.default.apply],
       prepare: () => ({ apiAddresses }),
+      runsOnlyIfNamed: true,
+    },
+  },
+  {
+    stalls: {
+      cases: (cluster) => stallCases(cluster, installs.recommended),
+      needs: [installs.recommended.apply],
       runsOnlyIfNamed: true,
     },
   },

@@ -1,6 +1,6 @@
 /**
  * The program of the test pods. It answers with the pod, the node and the client's address as the pod sees it. `/large` adds
- * 256 KiB, `/exit` ends the program, and a datagram is sent back.
+ * 256 KiB, `/exit` ends the program, and a datagram is sent back, unless it is "pod?".
  */
 import { createSocket } from "node:dgram";
 import { createServer } from "node:http";
@@ -17,7 +17,9 @@ const server = createServer((request, reply) => {
 // An open connection outlasts any silence.
 server.keepAliveTimeout = 0;
 server.listen(port, "::");
-const udp = createSocket("udp6", (data, from) => udp.send(data, from.port, from.address));
+const udp = createSocket("udp6", (data, from) =>
+  udp.send(String(data) === "pod?" ? `pod=${hostname()}` : data, from.port, from.address),
+);
 udp.bind(port);
 process.on("SIGTERM", () =>
   setTimeout(() => process.exit(0), Number(process.env["LINGER_MS"] ?? 0)),

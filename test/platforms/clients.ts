@@ -16,7 +16,7 @@ export interface Loss {
   readonly at: string;
   readonly service: string;
   readonly address: string;
-  readonly kind: "new" | "open" | "udp" | "download";
+  readonly kind: "new" | "open" | "udp" | "download" | "egress";
   readonly error: string;
   /** The pod that served an open connection. */
   readonly pod: string | undefined;

@@ -3,8 +3,10 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { startLanDhcp } from "../../../test/cluster/lan-dhcp.ts";
+import { sessionsDuring } from "../../../test/cluster/sessions.ts";
 import { webService } from "../../../test/platforms/application.ts";
 import { patiently } from "../../../test/platforms/site.ts";
+import { floodAtRest, floodDuringMove } from "./floods.ts";
 import type { Allowance, Life } from "./life.ts";
 
 /** The node that a fault hits, and a Service that it announces. */
@@ -77,9 +79,11 @@ async function keepSpeakerAway(life: Life, { node, service }: Victim): Promise<v
   await site.ownerOf(service, node);
   await site.served();
   await life.historyHas(new RegExp(`from node "${node}"`));
-  await life.lostOnly(({ kind }) => kind === "open");
+  await life.lostOnly(({ kind }) => kind === "open" || kind === "egress");
   await cluster.kubectl(ns, "delete", "pod", pod);
   await cluster.rolledOut();
+  await life.doctorFinds();
+  await life.lostOnly(({ kind }) => kind === "egress");
 }
 
 async function killKubeProxy(life: Life, { node }: Victim): Promise<void> {
@@ -148,6 +152,37 @@ async function loseApiServer(life: Life): Promise<void> {
   await serveAnother(life);
 }
 
+/** Each node in turn, so that it hits the owners of both Services, and nodes that only have a pod. */
+async function standStill(life: Life): Promise<void> {
+  const { site } = life;
+  const { cluster } = site;
+  await cluster.apply(webService("sticky", { sessionAffinity: "ClientIP" }));
+  const sticky = await cluster.addressOf("sticky");
+  await patiently(() => site.pages("client", `http://${sticky}/`, 20));
+  const targets = { sticky, udp: site.targetsOf("cluster")[0]!.address };
+  const losses = await sessionsDuring(cluster.lab, targets, async () => {
+    for (const seconds of [0.3, 1, 3]) {
+      for (const node of cluster.nodeNames) {
+        await cluster.standStill(node, seconds);
+        await patiently(() => site.metallb("members"));
+        await life.lostOnly(() => false);
+      }
+    }
+  });
+  life.counts["strayed"] = losses.sticky.strayed + losses.udp.strayed;
+  assert.deepEqual([losses.sticky.lost, losses.udp.lost], [0, 0], "sessions lost their pod");
+  await cluster.kubectl("delete", "service/sticky");
+}
+
+/** The pods that were there hold their connections meanwhile. */
+async function scaleEgress(life: Life): Promise<void> {
+  await life.egress.scale(3);
+  // The new pod begins when it is asked for its losses.
+  await life.lostOnly(() => false);
+  await life.expectHealthy();
+  await life.egress.scale(2);
+}
+
 export const clusterFaults: Readonly<
   Record<string, (life: Life, victim: Victim) => Promise<void>>
 > = {
@@ -160,4 +195,8 @@ export const clusterFaults: Readonly<
   "forgetful-dhcp": forgetLeases,
   "no-controllers": removeControllers,
   "silent-api-server": loseApiServer,
+  stalls: standStill,
+  flood: floodAtRest,
+  "flood-during-move": floodDuringMove,
+  "egress-scale-out": scaleEgress,
 };

@@ -5,6 +5,7 @@ import type { Clients, Loss } from "../../../test/platforms/clients.ts";
 import { patiently, type Site } from "../../../test/platforms/site.ts";
 import type { DhcpServer } from "../../../test/support/dhcp-server.ts";
 import { whoHas } from "../../../test/support/index.ts";
+import type { EgressClients } from "./egress.ts";
 
 /** Whether the manual names a loss. `pods` are those of the application that still run. */
 export type Allowance = (loss: Loss, pods: readonly string[]) => boolean;
@@ -14,15 +15,17 @@ const alwaysFound = /^DOC-38 /;
 
 export class Life {
   readonly site: Site;
+  readonly egress: EgressClients;
   dhcp: DhcpServer;
   readonly #clients: Clients;
   /** Of the current fault. */
   counts: Record<string, number> = {};
   #sinceMs = Date.now();
 
-  constructor(site: Site, clients: Clients, dhcp: DhcpServer) {
+  constructor(site: Site, clients: Clients, egress: EgressClients, dhcp: DhcpServer) {
     this.site = site;
     this.#clients = clients;
+    this.egress = egress;
     this.dhcp = dhcp;
   }
 
@@ -33,8 +36,10 @@ export class Life {
 
   /** Checks what the clients have lost since the last call. */
   async lostOnly(isAllowed: Allowance): Promise<void> {
-    const { attempts, losses } = await this.#clients.take();
-    this.counts["attempts"] = (this.counts["attempts"] ?? 0) + attempts;
+    const reports = (await Promise.all([this.#clients.take(), this.egress.take()])).flat();
+    const losses = reports.flatMap((report) => report.losses);
+    for (const { attempts } of reports)
+      this.counts["attempts"] = (this.counts["attempts"] ?? 0) + attempts;
     for (const { kind } of losses) this.counts[kind] = (this.counts[kind] ?? 0) + 1;
     const pods = await this.site.cluster.kubectl(
       "get",

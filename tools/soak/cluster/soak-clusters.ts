@@ -10,6 +10,7 @@ import { startPlatform } from "../../../test/platforms/platform.ts";
 import { Site } from "../../../test/platforms/site.ts";
 import { seededRandom } from "../../../test/simulation/seeded-random.ts";
 import { printLine, say, secondsAt } from "../output.ts";
+import { EgressClients } from "./egress.ts";
 import { clusterFaults, leaseSeconds } from "./faults.ts";
 import { Life } from "./life.ts";
 
@@ -53,8 +54,10 @@ async function live(site: Site, seed: number, plan: ClusterSoakPlan): Promise<vo
   await site.install();
   await site.deployAll();
   {
+    await using egress = new EgressClients(cluster);
+    await egress.deploy();
     await using clients = new Clients(cluster.lab, site.targets);
-    const life = new Life(site, clients, dhcp);
+    const life = new Life(site, clients, egress, dhcp);
     await suffer(life, seed, plan).finally(() => life.dhcp.stop());
   }
   await cluster.kubectl("delete", "service/api", "--namespace=metallb-system");
