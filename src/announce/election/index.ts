@@ -30,6 +30,7 @@ export { LegacyElection } from "./legacy-election.ts";
 export { ModernElection } from "./modern-election.ts";
 export {
   hasTerminatingPod,
+  isStaying,
   podNodes,
   PodRules,
   podRulesField,

@@ -65,13 +65,18 @@ export class PodRules {
     const members = (some: readonly ServiceEndpoint[]): string[] =>
       [...servingNodes(some).intersection(this.#alive)].sort();
     const serving = members(endpoints);
-    const staying = members(endpoints.filter(({ isReady, despite }) => isReady && !despite));
+    const staying = members(endpoints.filter(isStaying));
     if (staying.length === 0 || staying.length === serving.length) return undefined;
     // Services that share their first address must agree, also if only some have a second one.
     const addresses = isShared(service) ? service.ingress.slice(0, 1) : service.ingress;
     const families = addresses.map(({ ip = "" }) => familyOfText(ip));
     return this.#paths.forwardAmong(serving, families) ? staying : undefined;
   }
+}
+
+/** Whether the pod is ready and does not terminate, also with `publishNotReadyAddresses`. */
+export function isStaying({ isReady, despite }: ServiceEndpoint): boolean {
+  return isReady && despite === undefined;
 }
 
 /** Whether FWD-14 may concern the Service. With the policy Cluster, kube-proxy itself sends new connections to ready pods. */

@@ -175,6 +175,13 @@ export class FamilyPlan {
     this.#table.setElement("former-owners", addressElement(known.ip, node));
   }
 
+  /** The ports at which this node's pods do not refuse a client, who then tries again at another node (FWD-14). */
+  setReplacedPorts(service: string, ports: readonly PortChoices[], isReplaced: boolean): void {
+    const tcp = ports.filter(({ protocol }) => isReplaced && protocol === "TCP");
+    const keys = tcp.map((port) => ({ key: portKey(port) }));
+    this.#table.setElementsOf(service, "replaced", keys);
+  }
+
   /** The ports whose new connections go on to other nodes if kube-proxy has no pod for them here (FWD-12). */
   setLocalPorts(service: string, ports: readonly PortChoices[]): void {
     this.#table.setElementsOf(

@@ -128,6 +128,18 @@ describe("the addresses that a node forwards", () => {
     assert.deepEqual(rig.table.addressesIn("local"), []);
   });
 
+  it("FWD-14: a port counts as replaced for 2 s after another node gets its first pod", () => {
+    const rig = keeping();
+    const replacedWith = (...pods: string[]) => {
+      rig.services.pods.set("web", pods);
+      rig.send({ kind: "endpoints", key: "web" });
+      return rig.table.addressesIn("replaced");
+    };
+    assert.deepEqual([replacedWith("n1"), replacedWith("n1", "n3")], [[], [web]]);
+    rig.timers.pass(2010);
+    assert.deepEqual(rig.table.addressesIn("replaced"), []);
+  });
+
   it("BAL-2: a node gets its share once its kube-proxy has had time, and none while it is evacuated or kube-proxy is down", () => {
     const rig = new ForwardingRig().start();
     const sharing = () => [

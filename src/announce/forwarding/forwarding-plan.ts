@@ -31,7 +31,13 @@ import {
   secondEntry,
   subnetPeers,
 } from "./forwarding-path.ts";
-import { kubeProxyDelayMs, type PortChoices, portChoices, StartingNodes } from "./port-choices.ts";
+import {
+  arePodsReplaced,
+  kubeProxyDelayMs,
+  type PortChoices,
+  portChoices,
+  StartingNodes,
+} from "./port-choices.ts";
 
 type EventOf<Kind> = ForwardingEvent & { readonly kind: Kind };
 
@@ -484,7 +490,7 @@ export class ForwardingPlan {
     const [slices, { absent }] = [services.slicesOf(service), this.#members];
     const isBalanced = this.#balanced.has(service);
     const starting = this.#starting.of(service, slices, nowMs, absent);
-    if (!isBalanced) this.#starting.forget(service);
+    if (known === undefined) this.#starting.forget(service);
     else if (starting.size > 0)
       this.#emit({ kind: "recheck", key: service, ms: kubeProxyDelayMs + 10 });
     const isLeaving = (node: string): boolean =>
@@ -492,9 +498,10 @@ export class ForwardingPlan {
     const all: PortChoices[] = [];
     for (const [family, table] of this.#tables) {
       const places = { family, self, near: table.near!, starting, absent, isLeaving };
-      const ports =
-        known && !table.failure ? portChoices(known, slices, { ...places, ...this.#kind }) : [];
+      const choice = { ...places, ...this.#kind, isBalanced };
+      const ports = known && !table.failure ? portChoices(known, slices, choice) : [];
       all.push(...ports);
+      table.setReplacedPorts(service, ports, arePodsReplaced(slices, places));
       table.ports.set(service, isBalanced ? ports : []);
       // A client outside of the source ranges gets no pod either, and is not to visit all nodes.
       table.setLocalPorts(service, known?.view.sourceRanges.length === 0 ? ports : []);

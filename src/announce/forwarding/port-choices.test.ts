@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { knownService } from "../announcing/index.ts";
-import { portChoices, StartingNodes } from "./port-choices.ts";
+import { arePodsReplaced, portChoices, StartingNodes } from "./port-choices.ts";
 import { parseAddress } from "../../protocols/ip/index.ts";
 
 const ports = [
@@ -90,6 +90,28 @@ describe("BAL-2, FWD-3: the choices for a port", () => {
       [at(0, "a"), at(10, "a", "a", "b"), at(2009, "a", "b"), at(2010, "a", "b")],
       [[], ["b"], ["b"], []],
     );
+  });
+});
+
+describe("FWD-14: the pods of a node are being replaced", () => {
+  const isReplaced = (pods: string[], starting = "") =>
+    arePodsReplaced([slice(pods)], {
+      self: "a",
+      near: new Set("abc"),
+      starting: new Set(starting),
+    });
+
+  it("while they terminate and another node has a ready one, or has just got it", () => {
+    assert.deepEqual([isReplaced(["a~", "b"]), isReplaced(["a", "b"], "b")], [true, true]);
+  });
+
+  it("not at rest, and not if a client would find no better pod", () => {
+    const cases = [["a", "b"], ["a~", "a", "b"], ["a~", "b~"], ["a~", "z"], ["b"]];
+    assert.deepEqual(
+      cases.filter((pods) => isReplaced(pods)),
+      [],
+    );
+    assert.equal(isReplaced(["a", "b"], "a"), false);
   });
 });
 

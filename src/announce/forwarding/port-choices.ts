@@ -3,7 +3,7 @@ import type { KnownService } from "../announcing/index.ts";
 import { podsByNode, weightsOf } from "../balancing/index.ts";
 import type { Family } from "../../protocols/ip/index.ts";
 import { type Choice, protocolNumbers, type ServedPort } from "../../protocols/netfilter/index.ts";
-import type { KnownSlice } from "../election/index.ts";
+import { isStaying, type KnownSlice, servingNodes } from "../election/index.ts";
 
 export interface PortChoices extends ServedPort {
   readonly first: Choice;
@@ -28,13 +28,15 @@ export interface PodPlaces {
   readonly absent?: ReadonlySet<string>;
   /** kube-proxy is in IPVS mode. */
   readonly hasIpvs?: boolean;
+  /** False: a router or an election decides when a node gets its first connection, so none waits as `starting`. */
+  readonly isBalanced?: boolean;
 }
 
 /** Ports without a pod in the subnet are left to kube-proxy. */
 export function portChoices(
   { view, ips = [] }: KnownService,
   slices: readonly KnownSlice[],
-  { family, self, near, isLeaving, starting, absent, hasIpvs }: PodPlaces,
+  { family, self, near, isLeaving, starting, absent, hasIpvs, isBalanced = true }: PodPlaces,
 ): PortChoices[] {
   const ip = ips.find((ip) => ip.family === family);
   if (ip === undefined) return [];
@@ -56,7 +58,7 @@ export function portChoices(
         isLeaving(endpoint.nodeName!) ? { ...endpoint, isReady: false } : endpoint,
       );
     if (serving.length === 0 || !Object.hasOwn(protocolNumbers, protocol)) return [];
-    const earlier = serving.filter(({ nodeName = "" }) => !starting.has(nodeName));
+    const earlier = serving.filter(({ nodeName = "" }) => !isBalanced || !starting.has(nodeName));
     // Terminating pods may exit at any moment. So a ready one does not wait, if they get what its kube-proxy would drop, or if
     // the wait is for an absent speaker.
     const isNeeded = ({ nodeName = "", isReady }: (typeof serving)[number]): boolean =>
@@ -77,6 +79,20 @@ export function portChoices(
       isSole: podsByNode(serving).size === 1,
     };
   });
+}
+
+/**
+ * Whether the pods of this node terminate while another node has a ready one, or may do so in a moment. A roll-out ends the old
+ * pod as soon as the new one is ready, and the pod hears of that as early as the speakers do.
+ */
+export function arePodsReplaced(
+  slices: readonly KnownSlice[],
+  { self, near, starting }: Pick<PodPlaces, "self" | "near" | "starting">,
+): boolean {
+  const serving = slices.flatMap(({ endpoints }) => endpoints.filter(({ canServe }) => canServe));
+  const ready = servingNodes(serving.filter(isStaying)).intersection(near);
+  if (!servingNodes(serving).has(self)) return false;
+  return [...ready].some((node) => node !== self && (!ready.has(self) || starting.has(node)));
 }
 
 /** kube-proxy writes its rules at most once a second by default. */

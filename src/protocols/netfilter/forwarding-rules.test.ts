@@ -90,7 +90,31 @@ for (const { family, net, prober, flipped } of families) {
         prerouting: { type: "filter", hook: "prerouting", priority: -150 },
         count: { type: "filter", hook: "prerouting", priority: -149 },
         forward: { type: "filter", hook: "forward", priority: -150 },
+        refusals: { type: "filter", hook: "postrouting", priority: 110 },
       });
+    });
+
+    it("FWD-14: drops the refusals of a pod that is being replaced, and no other reset", () => {
+      const { wanted, kernel } = open({ isLasting: true });
+      const verdictOf = (changes: Partial<TestPacket> = {}) => {
+        const ends = { source: service, sourcePort: 80, destination: client };
+        kernel.write(wanted);
+        return kernel.run("postrouting", { ...ends, flags: ["RST", "ACK"], seq: 0, ...changes })
+          .verdict;
+      };
+      wanted.setTimed("lease", timedKeys("lease", family), 1000);
+      assert.equal(verdictOf(), "accept");
+      wanted.setElement("replaced", { key: keyOf("TCP") });
+      assert.equal(verdictOf(), "drop");
+      const others = [
+        { seq: 1 },
+        { flags: ["SYN", "ACK"] },
+        { sourcePort: 81 },
+        { source: other },
+      ] as const;
+      assert.deepEqual(others.map(verdictOf), ["accept", "accept", "accept", "accept"]);
+      kernel.advance(1000);
+      assert.equal(verdictOf(), "accept", "the lease has ended");
     });
 
     it("FWD-7: replaces the table of an earlier speaker, and outlives this one", () => {

@@ -14,6 +14,7 @@ import { addressBytes, type Family, type IpAddress, parseAddress } from "../ip/i
 import { machineNumber } from "./attributes.ts";
 import { protocolNumbers } from "./detour-rules.ts";
 import { addressLengths, hasAnyBit, nft, type NftRule, packetFields } from "./expressions.ts";
+import { refusalChain, refusalRules } from "./refusal-rules.ts";
 import type { SetElement, TableLayout, TableName } from "./table-messages.ts";
 
 export const maxForwardingNodes = 64;
@@ -101,6 +102,8 @@ export function forwardingTable(
       sole: { key: byPort.key },
       /** The ports with the policy Local that some node of the subnet serves. */
       local: { key: byPort.key },
+      /** The ports whose pods on this node may be about to end, while another node has a ready one. */
+      replaced: { key: byPort.key },
       served: { key: byPort.key, hasCounters: true },
       /** Protocols. The kernel removes them when their time is over, also if the speaker has ended. */
       lease: { key: ["protocol"], hasTimeouts: true },
@@ -121,6 +124,7 @@ export function forwardingTable(
       prerouting: { type: "filter", hook: "prerouting", priority: -150 },
       count: { type: "filter", hook: "prerouting", priority: -149 },
       forward: { type: "filter", hook: "forward", priority: -150 },
+      refusals: refusalChain,
       ...(hasIpvs && aroundIpvs),
     },
   };
@@ -247,6 +251,7 @@ export function forwardingRules(setup: ForwardingSetup): Record<string, readonly
       [nft.jump("unknown")],
       ...(balancing?.newConnections ?? []),
     ],
+    refusals: refusalRules(family, tcpFlags(rstFlag, "!=")),
     count: isBalancing ? [[...port, nft.isIn("served")]] : [],
     // Only packets without NAT still have the address here. The TTL is one lower.
     forward: [
