@@ -171,3 +171,35 @@ describe("ping in an explanation", () => {
     );
   });
 });
+
+describe("a Local Service in a roll-out", () => {
+  const slice = {
+    apiVersion: "discovery.k8s.io/v1",
+    kind: "EndpointSlice",
+    metadata: { name: "web", labels: { "kubernetes.io/service-name": "web" } },
+    addressType: "IPv4",
+    endpoints: [
+      { addresses: ["10.0.0.1"], nodeName: "n1", conditions: { ready: false, serving: true } },
+      { addresses: ["10.0.0.2"], nodeName: "n2" },
+    ],
+  };
+
+  it("FWD-14: is explained as the speakers decide it", () => {
+    const alive = new Set(["n1", "n2"]);
+    const all = (text: string) => new Map(alive.values().map((node) => [node, text]));
+    const says = { abilities: new Map(), forwarding: all("400000"), podRules: all("ut") };
+    const ring = { alive, metallbSpeakers: new Set<string>(), ...says };
+    const found = explained([slice], "Local", { ring });
+    assert.deepEqual(reasonsOf(found), [
+      "n2: runs a ready pod, while those of another node are terminating; first in the order",
+      "n1: comes after n2",
+    ]);
+    assert.deepEqual(
+      found.bgpNodes.map(({ reason }) => reason),
+      [
+        "advertises to lan; as the last resort: its pods are terminating, and another node has a ready one",
+        "advertises to lan",
+      ],
+    );
+  });
+});
