@@ -1,7 +1,8 @@
 /** What the speaker of any node announces by BGP. Each node gets its own `BgpProtocol` when it is first asked about. */
+import { andMore } from "../../base/index.ts";
 import type { Config } from "../../model/config/index.ts";
 import { whyNoLocalEndpoints } from "../election/index.ts";
-import type { Node } from "../../model/kube/index.ts";
+import { type Node, quoted } from "../../model/kube/index.ts";
 import { type BgpDecision, type BgpOptions, BgpProtocol, type BgpRoutes } from "./bgp-protocol.ts";
 import type { AnnounceableService } from "./known-service.ts";
 import { type ProtocolInput, startProtocol } from "./start-protocol.ts";
@@ -16,7 +17,12 @@ export interface NodeRoutes {
   /** By the name of the peer; empty if the node does not announce the Service. */
   readonly routes: BgpRoutes;
   /** Why there are no routes: the word of the speaker's log, and a sentence. */
-  readonly refusal?: { readonly reason: string; readonly detail: string };
+  readonly refusal?: {
+    readonly reason: string;
+    readonly detail: string;
+    /** Peers would get routes to an address of the other family. */
+    readonly isOfFamily?: true;
+  };
   /** A sentence for each peer that gets no route because of its limit of prefixes. */
   readonly heldBack: readonly string[];
 }
@@ -38,7 +44,20 @@ export class BgpNodes {
     );
     const routes = decision.kind === "announce" ? decision.payload : noRoutes;
     if (routes.size > 0) return { routes, heldBack };
-    return { routes, heldBack, refusal: refusalIn(decision, service, heldBack) };
+    const refusal = refusalIn(decision, service, heldBack);
+    const ofFamily = refusal.reason === "noPeer" && this.#familyRefusal(nodeName, service);
+    return { routes, heldBack, refusal: ofFamily || refusal };
+  }
+
+  /** Finds the peers that lack only the family by a decision about any address of the other one. */
+  #familyRefusal(nodeName: string, service: AnnounceableService): NodeRoutes["refusal"] {
+    const { family } = service.ips[0]!;
+    const other = { family: family === 4 ? 6 : 4, value: 0n } as const;
+    const decision = this.#protocolOf(nodeName).decide({ ...service, ips: [other] });
+    const peers = decision.kind === "announce" ? [...decision.payload.keys()] : [];
+    if (peers.length === 0) return undefined;
+    const detail = `the session with BGPPeer ${andMore(peers.map(quoted), 3)} carries no IPv${family} routes`;
+    return { reason: "noPeer", detail, isOfFamily: true };
   }
 
   /** Whether routers are to prefer other nodes, because the pods of this one terminate (FWD-14). */

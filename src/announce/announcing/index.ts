@@ -18,5 +18,15 @@ export { type AbsentNode, type ProxiedInterface, proxiedInterfaces } from "./pro
 export { Speaker, type SpeakerOptions } from "./speaker.ts";
 export type { SpeakerCommand, SpeakerEvent } from "./speaker-messages.ts";
 export { atStart, startProtocol } from "./start-protocol.ts";
+export {
+  type AddressFault,
+  addressFaults,
+  addressFaultText,
+  type AnsweringLink,
+  type Layer2Owner,
+  linksOf,
+  whyNotServed,
+  whyUnanswered,
+} from "./address-faults.ts";
 export { type Unannounced, whyUnannounced } from "./unannounced.ts";
 export { UnannouncedServices } from "./unannounced-services.ts";

@@ -158,10 +158,6 @@ export class Layer2Protocol implements Protocol<Layer2Payload, Layer2Command> {
     }
   }
 
-  hasOwner(service: string): boolean {
-    return this.ownerOf(service) !== undefined;
-  }
-
   ownerOf(service: string): string | undefined {
     return this.#owners.get(service)?.owner;
   }

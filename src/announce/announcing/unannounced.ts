@@ -15,7 +15,7 @@ export interface Unannounced {
 }
 
 /** What each protocol decides. They are asked only if the pool has their advertisements, and only as far as needed. */
-interface NodeAnswers {
+export interface NodeAnswers {
   layer2(): readonly Layer2Candidate[];
   bgp(): Iterable<readonly [node: string, Pick<NodeRoutes, "refusal">]>;
 }
@@ -37,14 +37,15 @@ export function whyUnannounced(
     if (rank === 1) return undefined;
     causes.push([node, reason]);
   }
-  let lacksPeer = false;
+  const refusals: NonNullable<NodeRoutes["refusal"]>[] = [];
   for (const [node, { refusal }] of bgpAdvertisements.length > 0 ? answers.bgp() : []) {
     if (refusal === undefined) return undefined;
-    lacksPeer ||= refusal.reason === "noPeer";
+    refusals.push(refusal);
     causes.push([node, refusal.detail]);
   }
   const distinct = [...new Set(causes.map(([, cause]) => cause))];
-  const message = `${listed(causes)}${lacksPeer ? peerFix : fixFor(distinct)}`;
+  const lacksPeer = refusals.some(({ reason }) => reason === "noPeer");
+  const message = `${listed(causes)}${lacksPeer ? peerFix(refusals) : fixFor(distinct)}`;
   return { reason: lacksPeer ? "no_peer" : "no_node", message, causes: distinct };
 }
 
@@ -77,8 +78,12 @@ function listed(causes: readonly (readonly [node: string, cause: string])[]): st
   return [...sentences, ...(groups.length > maxCauses ? ["and other causes"] : [])].join("; ");
 }
 
-const peerFix =
-  "; create a BGPPeer of the address's family, or correct its nodeSelectors or the peers of the BGPAdvertisement";
+function peerFix(refusals: readonly NodeRoutes["refusal"][]): string {
+  const bothFamilies = refusals.some((refusal) => refusal?.isOfFamily)
+    ? "set dualStackAddressFamily: true on that BGPPeer if its router takes both families in one session, or "
+    : "";
+  return `; ${bothFamilies}create a BGPPeer of the address's family, or correct its nodeSelectors or the peers of the BGPAdvertisement`;
+}
 
 function fixFor(causes: readonly string[]): string {
   if (!causes.some((cause) => cause.includes(excludeLabel))) return "";

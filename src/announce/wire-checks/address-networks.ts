@@ -87,6 +87,10 @@ export class AddressNetworks {
     return network;
   }
 
+  abilityOf(node: string): AnsweringAbility | undefined {
+    return this.#abilities.get(node);
+  }
+
   /** The names of the node's interfaces in the subnet. */
   interfacesOf(node: string, ip: IpAddress): readonly string[] {
     const all = [...(this.#abilities.get(node)?.interfaces.values() ?? [])];

@@ -11,6 +11,7 @@ export const wireConditions = {
     SpreadAddress: ["True", "The node has it so that the shares are even (`metallb-ts/spread`)"],
     StandsIn: ["True", "A fallback owner: the nodes before it in the order cannot answer"],
     OutsideSubnets: ["True", "No node in the subnet can answer (`metallb-ts/subnet-aware`)"],
+    FamilyNotAnswered: ["False", "No interface of the owner can answer for one of the addresses"],
   },
   Seen: {
     OwnerAnswers: ["True", "Another speaker asked for the address, and only the owner answered"],

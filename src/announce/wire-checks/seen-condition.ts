@@ -1,5 +1,5 @@
 /** Builds the conditions of a ServiceL2Status from the results of wire checks, and their texts. */
-import { formatAddress, type MacAddress } from "../../protocols/ip/index.ts";
+import { formatAddress, type IpAddress, type MacAddress } from "../../protocols/ip/index.ts";
 import type { OwnedService } from "./assignments.ts";
 import type { WireReason } from "./condition-reasons.ts";
 import type { AddressAnswer, CheckResult, WhyUnknown } from "./check-result.ts";
@@ -43,8 +43,22 @@ const words = {
   yes: ["True", "OwnerAnswers"],
 } as const;
 
-/** The condition Announced. It gives the reason for the owner if MetalLB's order alone does not explain it. */
-export function announcedBy({ owner, standing }: OwnedService): WireCondition {
+/**
+ * The condition Announced. It gives the reason for the owner if MetalLB's order alone does not explain it. `whyNot` says why
+ * the owner cannot answer for an address.
+ */
+export function announcedBy(
+  { owner, standing, ips }: OwnedService,
+  whyNot: (ip: IpAddress) => string | undefined = () => undefined,
+): WireCondition {
+  const unanswered = ips.flatMap((ip) => {
+    const cause = whyNot(ip);
+    return cause ? `node "${owner}" does not announce ${formatAddress(ip)}: ${cause}` : [];
+  });
+  if (unanswered.length > 0) {
+    const message = unanswered.join("; ");
+    return { type: "Announced", status: "False", reason: "FamilyNotAnswered", message };
+  }
   const [reason, why] = standing ?? ["Announcing"];
   const message = `node "${owner}" announces it${why === undefined ? "" : ` ${why}`}`;
   return { type: "Announced", status: "True", reason, message };

@@ -1,4 +1,5 @@
 /** The explanation as text for people, from the request down to the nodes. */
+import { addressFaultText } from "../../announce/announcing/index.ts";
 import { counted } from "../../base/index.ts";
 import {
   attributeTexts,
@@ -30,6 +31,9 @@ export function explainText(
     ...(found.unannounced === undefined
       ? []
       : [paint("yellow", printable(`  No node announces it: ${found.unannounced}`))]),
+    ...(found.addressFaults ?? []).map((fault) =>
+      paint("yellow", printable(`  But ${addressFaultText(fault)}`)),
+    ),
     ...title("Asked for"),
     ...indented(requestLines(found)),
     ...section(title("DHCP"), dhcpLines(found)),
@@ -101,10 +105,14 @@ function holderLines({ holders }: Explanation): string[] {
   return textTable(holders.map(({ pool, ip, service }) => [pool, ip, service]));
 }
 
-function layer2Lines({ l2 }: Explanation): string[] {
+function layer2Lines({ l2, addressFaults = [] }: Explanation): string[] {
   return Object.entries(l2).flatMap(([ip, { node, interfaces, candidates }]) => {
     const where = interfaces.length === 0 ? "" : ` on ${interfaces.join(", ")}`;
-    const head = `${ip} is announced by ${node ?? "nobody"}${node === null ? "" : where}`;
+    const isDark = addressFaults.some((fault) => fault.ip === ip && !fault.isAnnounced);
+    const head =
+      node !== null && isDark
+        ? `${ip} is owned by ${node}, which cannot answer for it${where}`
+        : `${ip} is announced by ${node ?? "nobody"}${node === null ? "" : where}`;
     const rows = candidates.map(({ rank, node: name, reason, links }) => {
       const report = links === undefined ? [] : [`[${links.join("  ") || "no interface"}]`];
       return [String(rank ?? "-"), name, reason, ...report];

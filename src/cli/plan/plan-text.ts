@@ -1,4 +1,5 @@
 /** The plan as text for people: a table, then sentences for details. */
+import { addressFaultText } from "../../announce/announcing/index.ts";
 import { counted } from "../../base/index.ts";
 import { isError } from "../../model/config/index.ts";
 import { exampleLines } from "../../inspect/lint/index.ts";
@@ -51,7 +52,9 @@ function planLines({ services, pools = {} }: Plan, paint: Paint): string[] {
   );
   const warnings = entries.flatMap(([key, service]) => {
     const why = silence(service);
-    return why === undefined ? [] : `${paint("yellow", printable(key))} ${printable(why)}`;
+    const faults = (service.addressFaults ?? []).map((fault) => `: ${addressFaultText(fault)}`);
+    const texts = why === undefined ? faults : [` ${why}`];
+    return texts.map((text) => `${paint("yellow", printable(key))}${printable(text)}`);
   });
   const balanced = entries.flatMap(([key, { shares }]) =>
     shares === undefined ? [] : printable(`${key} is balanced: ${sharesText(shares)}`),
@@ -93,13 +96,17 @@ function poolLines(pools: NonNullable<Plan["pools"]>, paint: Paint): string[] {
   return [paint("bold", first), ...rest, ""];
 }
 
-function cellsOf({ ips, pool, l2, bgp }: ServicePlan): string[] {
+function cellsOf({ ips, pool, l2, bgp, addressFaults = [] }: ServicePlan): string[] {
   const nodes = new Set(Object.values(l2).map(({ node }) => node ?? "nobody"));
   const peers = new Set(bgp.map(({ peer }) => peer));
   const from = new Set(bgp.map(({ node }) => node)).size;
   const routes = `${bgp[0]?.node === anyNode ? anyNode : counted(from, "node")} to ${[...peers].join(", ")}`;
+  const marked = ips.map((ip) => {
+    const fault = addressFaults.find((found) => found.ip === ip);
+    return fault ? `${ip} (${fault.isAnnounced ? "no pod" : "not announced"})` : ip;
+  });
   return [
-    ips.join(", ") || "-",
+    marked.join(", ") || "-",
     pool ?? "-",
     [...nodes].join(", ") || "-",
     bgp.length === 0 ? "-" : routes,

@@ -72,11 +72,12 @@ function withoutAddress(facts: SetupFacts, node: NodeFacts): readonly SetupFault
     );
     if (pool === undefined) return [];
     const add = command`ip address add ADDRESS/LENGTH dev ${nic.name}`;
+    const protocols = { 4: "ARP", 6: "NDP", both: "ARP and NDP" }[nic.answersOnly ?? "both"];
     return {
       severity: "warning",
       object: `Node ${node.self}`,
       evidence: `an L2Advertisement names ${nic.name}, which has no address or route for the network of pool "${pool.name}"`,
-      message: `the speaker answers ARP and NDP on ${nic.name}, but the packets of connections are dropped there, or their answers leave by another interface`,
+      message: `the speaker answers ${protocols} on ${nic.name}, but the packets of connections are dropped there, or their answers leave by another interface`,
       fix: `name an interface in the clients' network, or give this one a lasting address in it; to try that, ${runOnNode(distributionIn(facts))}: ${add}`,
     } as const;
   });

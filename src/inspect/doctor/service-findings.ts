@@ -20,6 +20,11 @@ import {
   planCluster,
   type ServicePlan,
 } from "../plan/index.ts";
+import {
+  type ServiceFault as Fault,
+  unannouncedAddresses,
+  unservedAddresses,
+} from "./address-findings.ts";
 import { type SetupFault, forCluster, forEach } from "./check.ts";
 import { speakerReports } from "./nodes/examined-nodes.ts";
 import { hasMetallb } from "./program-findings.ts";
@@ -37,13 +42,16 @@ export const serviceChecks = [
     },
     {
       code: "DOC-22",
-      title: "A Service has no ready endpoint",
+      title: "A Service has no ready endpoint, or none in the family of an address",
       needs: ["metallb"],
-      find: findingOf(withoutEndpoints, [withoutAddress, withoutLease, awaitsApiServers]),
+      find: findingOf(
+        (service) => withoutEndpoints(service) ?? unservedAddresses(service.plan),
+        [withoutAddress, withoutLease, awaitsApiServers],
+      ),
     },
     {
       code: "DOC-23",
-      title: "No node announces the address of a Service",
+      title: "No node announces an address of a Service",
       needs: ["metallb"],
       find: findingOf(unannounced, [withoutAddress, withoutEndpoints, awaitsApiServers]),
     },
@@ -104,20 +112,20 @@ function plannedServices(facts: SetupFacts): readonly PlannedService[] {
   });
 }
 
-/** Without a fix, `metallb explain` has it. */
-type Fault = Omit<SetupFault, "object" | "fix"> & { readonly fix?: string };
-type FindFault = (service: PlannedService) => Fault | undefined;
+type FindFault = (service: PlannedService, facts: SetupFacts) => Fault | Fault[] | undefined;
 
 /** A fault is not reported if one of its `causes` is. */
 function findingOf(
   find: FindFault,
   causes: readonly ((service: PlannedService) => unknown)[] = [],
 ) {
-  return (service: PlannedService): readonly SetupFault[] => {
-    const fault = causes.some((cause) => cause(service)) ? undefined : find(service);
-    return fault
-      ? [{ fix: explainCommand(service.key), ...fault, ...aboutService(service.key) }]
-      : [];
+  return (service: PlannedService, facts: SetupFacts): readonly SetupFault[] => {
+    const found = causes.some((cause) => cause(service)) ? undefined : find(service, facts);
+    return [found ?? []].flat().map((fault) => ({
+      fix: explainCommand(service.key),
+      ...fault,
+      ...aboutService(service.key),
+    }));
   };
 }
 
@@ -276,9 +284,9 @@ function selectorText({ spec }: Service): string {
     .join(",");
 }
 
-function unannounced({ plan }: PlannedService): Fault | undefined {
+function unannounced({ plan }: PlannedService, facts: SetupFacts): Fault | Fault[] {
   const { unannounced: evidence } = plan;
-  if (evidence === undefined) return undefined;
+  if (evidence === undefined) return unannouncedAddresses(plan, facts);
   const message = "no node announces the Service's address";
   return { severity: "error", evidence, message };
 }

@@ -166,6 +166,28 @@ const condition = (type: string, status: string, reason = "", message = type) =>
 });
 const answer = (node: string, more: object) => ({ node, sessions: {}, reached: [], ...more });
 
+describe("the addresses of a Service in an overview", () => {
+  it("VIEW-3, L2-243: one that lacks endpoints or an announcement is the Service's state", () => {
+    const world = new World();
+    const [metadata, ips] = [{ name: "web", namespace: "shop" }, ["10.0.0.1", "fd00::1"]];
+    world.service("web", ips[0]);
+    const status = { loadBalancer: { ingress: ips.map((ip) => ({ ip })) } };
+    world.set("Service", metadata, { spec: { type: "LoadBalancer" }, status });
+    world.status("web", "n1", [condition("Seen", "True")]);
+    assert.match(world.row("web").cause, /^no ready endpoint of the Service has an IPv6 address/);
+    const labels = { "kubernetes.io/service-name": "web" };
+    const slice = { addressType: "IPv6", endpoints: [{}] };
+    world.set("EndpointSlice", { ...metadata, name: "six", labels }, slice);
+    const states = ["the Service's address", "its address fd00::1"].map((what) => {
+      const about = { object: "Service shop/web", services: ["shop/web"], evidence: "", fix: "" };
+      const message = `no node announces ${what}`;
+      world.examined(1, { findings: [{ code: "DOC-23", severity: "error", ...about, message }] });
+      return world.row("web").state;
+    });
+    assert.deepEqual(states, ["seen", "not announced"]);
+  });
+});
+
 describe("the Services of an overview", () => {
   it("VIEW-3: each has the first thing that keeps clients from it, and problems come first", () => {
     const world = new World();

@@ -1,4 +1,5 @@
 /** Each Service with its addresses, its owners, and the first thing that keeps clients from it (VIEW-3). */
+import { whyNotServed } from "../../announce/announcing/index.ts";
 import { endpointsOfSlices, serviceOfSlice } from "../../announce/election/index.ts";
 import { definedOnly } from "../../base/index.ts";
 import { type Pool, poolContaining, servesClass } from "../../model/config/index.ts";
@@ -50,7 +51,12 @@ function rowOf(seen: ServiceSight): ServiceRow {
   const { name, addresses, pool, owners } = seen;
   const unserved = withoutAddress(seen) ?? withoutEndpoints(seen);
   const state =
-    unserved ?? unannounced(seen) ?? unreached(seen) ?? otherFinding(seen) ?? reached(seen);
+    unserved ??
+    unannounced(seen) ??
+    withAddressFault(seen) ??
+    unreached(seen) ??
+    otherFinding(seen) ??
+    reached(seen);
   const nodes = [...new Set([owners.layer2 ?? [], routedNodes(seen)].flat())];
   return {
     name,
@@ -142,6 +148,21 @@ function unannounced(seen: ServiceSight): Fault | undefined {
   return withoutOwner(seen);
 }
 
+/** The Service has owners, and one address still does not work (L2-243). Each such event makes the doctor run again. */
+function withAddressFault({ sight, object, addresses, slices }: ServiceSight): State | undefined {
+  const found = sight.reports
+    .findingsOf(object)
+    .find(
+      ({ code, message }) =>
+        code === "DOC-23" && message.split(" ").some((word) => addresses.includes(word)),
+    );
+  if (found) return stateOf("error", "not announced", `${found.message}: ${found.evidence}`);
+  const ips = addresses.flatMap((text) => parseAddress(text) ?? []);
+  const service = { ips, endpoints: endpointsOfSlices(ips.length > 1 ? (slices ?? []) : []) };
+  const [cause] = ips.flatMap((ip) => whyNotServed(service, ip) ?? []);
+  return cause === undefined ? undefined : stateOf("warning", "no endpoints", cause);
+}
+
 function withoutOwner(seen: ServiceSight): State {
   const { sight, object, owners, pool } = seen;
   const reported = sight.reports.faultOf(object, "announcement", "DOC-23", sight.nowMs);
@@ -191,9 +212,10 @@ function unreached(seen: ServiceSight): State | undefined {
   return found && stateOf("error", ...found);
 }
 
-/** No event ends `NotAnnounced`, but an owner does. */
+/** No event ends these two, but an owner or the doctor does. */
 function wasUnannounced({ sight, object }: ServiceSight): boolean {
-  return sight.reports.latest(object, "announcement")?.reason === "NotAnnounced";
+  const reason = sight.reports.latest(object, "announcement")?.reason;
+  return reason === "NotAnnounced" || reason === "NoEndpointOfFamily";
 }
 
 /** These are followed live, so a finding with such a code may be over. */

@@ -1,14 +1,21 @@
 /** What the speakers would announce. Their own protocol objects decide it. */
 import {
+  addressFaults,
   announceable,
   type AnnounceableService,
   knownService,
+  type Layer2Owner,
+  linksOf,
   sharerOf,
   whyUnannounced,
 } from "../../announce/announcing/index.ts";
 import { SharerSettings, sharesOf, weightsOf } from "../../announce/balancing/index.ts";
 import { balanceSettingOf, type Config, gatewaysOf, isBalanced } from "../../model/config/index.ts";
-import { endpointsOfObject, isEvacuated } from "../../announce/election/index.ts";
+import {
+  endpointsOfObject,
+  isEvacuated,
+  type Layer2Candidate,
+} from "../../announce/election/index.ts";
 import type { Node } from "../../model/kube/index.ts";
 import { legacyBgpEndpoints } from "../../announce/routes/index.ts";
 import { formatAddress } from "../../protocols/ip/index.ts";
@@ -21,7 +28,7 @@ import { layer2Plans, Layer2Preview, type RingState } from "./previews/layer2-pr
 import { nodeStates, type SpeakerReports } from "./node-state.ts";
 import { egressIn } from "./previews/egress-preview.ts";
 import { pingPlan } from "./previews/ping-preview.ts";
-import type { ServicePlan } from "./plan.ts";
+import type { PlannedAddressFault, ServicePlan } from "./plan.ts";
 import { decisionsOf, type ProtocolOnNode } from "./protocol-decisions.ts";
 
 export interface SpeakerSettings {
@@ -43,7 +50,15 @@ export interface SpeakerSettings {
 
 export type Announced = Pick<
   ServicePlan,
-  "l2" | "bgp" | "protocols" | "unannounced" | "shares" | "ping" | "gateways" | "egress"
+  | "l2"
+  | "bgp"
+  | "protocols"
+  | "unannounced"
+  | "addressFaults"
+  | "shares"
+  | "ping"
+  | "gateways"
+  | "egress"
 >;
 
 export interface PlannedAnnouncements {
@@ -117,27 +132,75 @@ export function announcements(
     },
     of: (key) => {
       const service = serviceOf(key);
-      if (service === undefined) return nothing;
-      const candidates = layer2.candidatesFor(service);
-      const routes = bgp.routesOf(service);
-      const others = decide(service);
-      const isAnnounced =
-        routes.length > 0 ||
-        Object.values(others).some((some) => some.some((decision) => decision.announces));
-      const answers = { layer2: () => candidates, bgp: () => bgp.decisionsOn(service) };
-      const why = isAnnounced ? undefined : whyUnannounced(service, answers);
-      return {
-        l2: layer2Plans(candidates, service.ips),
-        bgp: routes,
-        ...sharesIn(service, nodes),
-        ...(view.answersPing && { ping: pingPlan(service, why === undefined) }),
-        ...gatewaysIn(service),
-        ...egressIn(service, why === undefined),
-        ...(protocols.length > 0 && { protocols: others }),
-        ...(why !== undefined && { unannounced: why.message }),
-      };
+      return service
+        ? announcedOf(service, { view, settings, nodes, layer2, bgp, decide })
+        : nothing;
     },
   };
+}
+
+interface Previews {
+  readonly view: ClusterView;
+  readonly settings: SpeakerSettings;
+  readonly nodes: ReadonlyMap<string, Node>;
+  readonly layer2: Layer2Preview;
+  readonly bgp: BgpPreview;
+  readonly decide: ReturnType<typeof decisionsOf>;
+}
+
+function announcedOf(service: AnnounceableService, previews: Previews): Announced {
+  const { view, settings, nodes, layer2, bgp, decide } = previews;
+  const candidates = layer2.candidatesFor(service);
+  const routes = bgp.routesOf(service);
+  const others = decide(service);
+  const isByOthers = Object.values(others).some((some) => some.some(({ announces }) => announces));
+  const answers = { layer2: () => candidates, bgp: () => bgp.decisionsOn(service) };
+  const why = isByOthers || routes.length > 0 ? undefined : whyUnannounced(service, answers);
+  const faults = isByOthers || why ? [] : faultsOf(service, candidates, previews);
+  const dark = faults.flatMap(({ ip, isAnnounced }) => (isAnnounced ? [] : ip));
+  const lit = { ...service, ips: service.ips.filter((ip) => !dark.includes(formatAddress(ip))) };
+  const isAnnounced = why === undefined && lit.ips.length > 0;
+  return {
+    l2: layer2Plans(candidates, service.ips),
+    bgp: routes,
+    ...sharesIn(service, nodes),
+    ...(view.answersPing && { ping: pingPlan(service, isAnnounced, dark) }),
+    ...gatewaysIn(service),
+    ...egressIn(lit, isAnnounced),
+    ...(settings.protocols?.length && { protocols: others }),
+    ...(why !== undefined && { unannounced: why.message }),
+    ...(faults.length > 0 && { addressFaults: faults }),
+  };
+}
+
+function faultsOf(
+  service: AnnounceableService,
+  candidates: readonly Layer2Candidate[],
+  previews: Previews,
+): readonly PlannedAddressFault[] {
+  const { view, bgp } = previews;
+  return addressFaults(service, {
+    owners: possibleOwners(service.key, candidates, previews),
+    bgp: (alone) => bgp.decisionsOn(alone),
+    hasSlices: view.slices.has(service.key),
+  }).map(({ ip, isAnnounced, message }) => ({ ip, isAnnounced, message }));
+}
+
+/** Without the ring the order is a guess, as it depends on the interfaces. Only a status object then names the owner. */
+function possibleOwners(
+  key: string,
+  candidates: readonly Layer2Candidate[],
+  { view, settings: { ring, reports } }: Previews,
+): readonly Layer2Owner[] {
+  const eligible = candidates.filter((candidate) => candidate.eligible);
+  const known = eligible.find(({ node, rank }) =>
+    ring ? rank === 1 : node === view.announcers.get(key),
+  );
+  return (known ? [known] : eligible).map(({ node, interfaces }) => ({
+    node,
+    interfaces: interfaces && new Set(interfaces),
+    links: ring ? linksOf(ring.abilities.get(node)) : reports?.links?.get(node),
+  }));
 }
 
 function gatewaysIn({ pool, ips }: AnnounceableService): Pick<ServicePlan, "gateways"> {

@@ -14,7 +14,7 @@ export * from "./node-state.ts";
 export { speakerPodsByNode, runsNodeFailover } from "./running-speakers.ts";
 export { planCluster } from "./plan-cluster.ts";
 export type { PlanOptions } from "./outlook.ts";
-export type { Plan, PlanFinding, ServicePlan } from "./plan.ts";
+export type { BgpPlan, Plan, PlanFinding, ServicePlan } from "./plan.ts";
 export { apiServersOf, listsApiServers } from "./previews/api-server-preview.ts";
 export { hasNodeAddresses, ignoredFindings, nodeAddresses } from "./ignored-findings.ts";
 export { egressText } from "./previews/egress-preview.ts";

@@ -47,6 +47,16 @@ export interface ServicePlan {
   readonly protocols?: ProtocolDecisions;
   /** Why no node announces its addresses, and the fix; absent if one does, or if the addresses are not MetalLB's. */
   readonly unannounced?: string;
+  /** Present if nodes announce the Service, and clients still cannot reach one of its addresses. */
+  readonly addressFaults?: readonly PlannedAddressFault[];
+}
+
+export interface PlannedAddressFault {
+  readonly ip: string;
+  /** True: it is announced, and no endpoint has its family. */
+  readonly isAnnounced: boolean;
+  /** The cause and its fix. */
+  readonly message: string;
 }
 
 export interface PingPlan {

@@ -21,7 +21,7 @@ import {
 const reasonsByKind = {
   assignment: ["IPAllocated", "ClearAssignment", "AllocationFailed", "LoadBalancerFailed"],
   move: ["AddressMoved", "AddressesMoved"],
-  announcement: ["NotAnnounced", "AddressNotSeen", "AddressSeen"],
+  announcement: ["NotAnnounced", "NoEndpointOfFamily", "AddressNotSeen", "AddressSeen"],
   conflict: ["AddressConflict", "AddressConflictOver"],
   port: ["PortNotReached", "PortReached"],
   speaker: ["SpeakerDead", "SpeakerLeft", "SpeakerReturned"],

@@ -257,8 +257,16 @@ export const eventReasons = {
     on: "Service",
     type: "Warning",
     by: "speaker",
-    when: "the Service has an address, and no node may announce it by any protocol",
+    when: "the Service has an address that no node may announce by any protocol",
     page: "guides/troubleshooting.md",
+    isOwn: true,
+  },
+  NoEndpointOfFamily: {
+    on: "Service",
+    type: "Warning",
+    by: "speaker",
+    when: "a dual-stack Service has ready endpoints of one family only, so its other address leads to no pod",
+    page: "guides/troubleshooting.md#one-address-of-a-dual-stack-service-does-not-work",
     isOwn: true,
   },
   PrefixLimitReached: {

@@ -77,3 +77,8 @@ export function sessionMessage(peer: string, text: string): string {
 export function peerOfSessionMessage(message: string): string | undefined {
   return /^BGPPeer "([^"]*)"/.exec(message)?.[1];
 }
+
+/** Whether a session that is up leaves the family out. Only `notSent` says so, also of older speakers, so its words are a format. */
+export function lacksFamily({ notSent = "" }: PeerStatus, family: 4 | 6): boolean {
+  return notSent.includes(`IPv${family} prefixes not sent`);
+}

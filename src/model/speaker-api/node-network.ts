@@ -14,6 +14,8 @@ export interface InterfaceSetup {
   readonly master?: string;
   /** Whether the speaker answers ARP or NDP on it. */
   readonly answers: boolean;
+  /** Present if it answers for one family only: 4 without a link-local address, 6 without broadcast. Older speakers lack it. */
+  readonly answersOnly?: 4 | 6;
   /** IFF_PROMISC. The interface receives frames for other machines too. */
   readonly isPromiscuous: boolean;
   readonly subnets: readonly string[];

@@ -26,7 +26,10 @@ export function readNodeNetwork(
   interfaces: readonly NetworkInterface[] = scanNetworkInterfaces(),
 ): NodeNetwork {
   const { arp, ndp } = planInterfaces(interfaces, exclusion);
-  const answering = new Set([...arp, ...ndp].map(({ name }) => name));
+  const answering = {
+    4: new Set(arp.map(({ name }) => name)),
+    6: new Set(ndp.map(({ name }) => name)),
+  };
   const packetSocketError = findPacketSocketError();
   const routes = [
     ...ipv4Routes(readOrNothing("/proc/net/route")),
@@ -54,16 +57,18 @@ export function readNodeNetwork(
 function setupOf(
   { name, masterIndex, subnets = [] }: NetworkInterface,
   all: readonly NetworkInterface[],
-  answering: ReadonlySet<string>,
+  answering: Readonly<Record<4 | 6, ReadonlySet<string>>>,
 ): InterfaceSetup {
   const kind = interfaceKind(join(interfacesDirectory, name));
   const master = all.find(({ index }) => index === masterIndex)?.name;
   const flags = Number(readOrNothing(join(interfacesDirectory, name, "flags")));
+  const families = ([4, 6] as const).filter((family) => answering[family].has(name));
   return {
     name,
     ...(kind !== undefined && { kind }),
     ...(master !== undefined && { master }),
-    answers: answering.has(name),
+    answers: families.length > 0,
+    ...(families.length === 1 && { answersOnly: families[0]! }),
     isPromiscuous: (flags & promiscuousFlag) !== 0,
     subnets,
     settings: readSettings(name),

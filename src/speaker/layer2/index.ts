@@ -16,7 +16,7 @@ import { layer2Metrics } from "./metrics.ts";
 import { ProxyResponder } from "./proxy-responder.ts";
 
 export interface Layer2Offer {
-  readonly protocol: Pick<Layer2Protocol, "hasOwner" | "ownerOf" | "candidates">;
+  readonly protocol: Pick<Layer2Protocol, "ownerOf" | "candidates">;
   readonly announcer: Pick<Layer2Announcer, "addresses" | "responder">;
   readonly proxy: Pick<ProxyResponder, "answersFor">;
 }

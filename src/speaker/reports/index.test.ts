@@ -29,7 +29,7 @@ async function start(context: TestContext, offers: Record<string, unknown> = {})
   const rig = new FeatureRig(context);
   const responder = { mode: "packet", reason: "forced", explanation: "ENOMEM" };
   const protocol = {
-    hasOwner: (service: string): boolean => service === "shop/owned",
+    ownerOf: (service: string): string | undefined => (service === "shop/owned" ? "n1" : undefined),
     candidates: () => [],
   };
   const all = {
@@ -256,10 +256,10 @@ describe("the watch for Services that no node announces", () => {
   it("examines only the Service that has changed, and all in turns of a few milliseconds", async (context) => {
     const { rig, protocol } = await announcing(context);
     const examinedAtMs: number[] = [];
-    protocol.hasOwner = () => (
+    protocol.ownerOf = () => (
       examinedAtMs.push(rig.clock.nowMs - 13_000),
       (rig.clock.nowMs += 2),
-      true
+      "n1"
     );
     for (const name of ["a", "b", "c", "d"]) rig.setService(`shop/${name}`, ["192.0.2.2"]);
     await rig.clock.pass(2000);

@@ -8,8 +8,9 @@ import {
   type SpeakerEvent,
 } from "../../announce/announcing/index.ts";
 import { type ConfigKind, ConfigSource } from "../../model/config/index.ts";
-import { excludeLabel } from "../../announce/election/index.ts";
+import { excludeLabel, type KnownSlice } from "../../announce/election/index.ts";
 import type { EventNote, Labels } from "../../model/kube/index.ts";
+import { parseAbility } from "../../protocols/layer2/index.ts";
 import { Metrics } from "../../platform/metrics/index.ts";
 import { UnannouncedWatch } from "./unannounced-watch.ts";
 import { reportMetrics } from "./metrics.ts";
@@ -55,6 +56,7 @@ function start(t: TestContext, labels: Labels = {}) {
       services: () => speaker.services(),
       announceable: (key) => speaker.announceable(key),
       configOfAllNodes: () => source.forAllNodes(),
+      endpoints: { hasPort: () => undefined, slicesOf: () => [{} as KnownSlice] },
     },
   });
   t.after(() => watch.close());
@@ -83,6 +85,25 @@ function start(t: TestContext, labels: Labels = {}) {
       const endpoints = nodes.map((nodeName) => ({ nodeName, isReady: true, canServe: true }));
       step({ kind: "endpoints", key, endpoints });
       watch.serviceChanged(key);
+    },
+    /** shop/web with two addresses, and an endpoint of each of these families. */
+    serveBoth(...families: number[]): void {
+      rig.configure("IPAddressPool", { addresses: ["192.0.2.0/24", "fd00::/120"] });
+      const status = { loadBalancer: { ingress: [{ ip: "192.0.2.1" }, { ip: "fd00::1" }] } };
+      const [key, metadata] = ["shop/web", { name: "web", namespace: "shop" }];
+      step({ kind: "service", key, service: { metadata, spec: { type: "LoadBalancer" }, status } });
+      const ready = { nodeName: "n1", isReady: true, canServe: true };
+      const endpoints = families.map((family) =>
+        family === 6 ? { ...ready, isIpv6: true as const } : ready,
+      );
+      step({ kind: "endpoints", key, endpoints });
+      watch.serviceChanged(key);
+    },
+    /** n1 is alone, and has these interfaces. */
+    links(text: string): void {
+      const [alive, abilities] = [new Set(["n1"]), new Map([["n1", parseAbility(text)]])];
+      watch.setAlive(alive, alive, abilities);
+      step({ kind: "members", alive, abilities });
     },
     ring(...members: string[]): void {
       watch.setAlive(new Set(members), new Set(members));
@@ -204,5 +225,49 @@ describe("a Service that no node may announce", () => {
     assert.ok(first >= 100 && first <= 106, `${first}`);
     assert.equal(rig.series().length, 200);
     assert.equal(first + rig.after(30).length, 200);
+  });
+});
+
+describe("one address of a Service that is announced", () => {
+  it("L2-243: without a session of its family has the Warning and the metric, until it has one", (t) => {
+    const rig = start(t);
+    rig.configure("BGPAdvertisement", {});
+    rig.configure("BGPPeer", router);
+    rig.serveBoth(4, 6);
+    assert.match(
+      rig.after(12).join("\n"),
+      /^Warning NotAnnounced: no node announces fd00::1: n1, n2: .* dualStackAddressFamily: true .*$/,
+    );
+    assert.deepEqual(rig.series(), [
+      'metallb_speaker_unannounced{service="shop/web",ip="fd00::1",reason="no_peer"} 1',
+    ]);
+    rig.configure("BGPPeer", { ...router, dualStackAddressFamily: true });
+    assert.deepEqual([rig.after(3600), rig.series()], [[], []]);
+  });
+
+  it("L2-243: whose owner cannot answer NDP has them too, but not for a link that has just come up", (t) => {
+    const rig = start(t);
+    rig.configure("L2Advertisement", {});
+    rig.serveBoth(4, 6);
+    rig.links("eth0/4");
+    rig.after(3);
+    rig.links("eth0");
+    assert.deepEqual(rig.after(30), []);
+    rig.links("eth0/4");
+    assert.match(
+      rig.after(12).join("\n"),
+      /^Warning NotAnnounced: no node announces fd00::1: n1: it cannot answer NDP on eth0 .*$/,
+    );
+  });
+
+  it("L2-243: without an endpoint of its family has a Warning of its own", (t) => {
+    const rig = start(t);
+    rig.configure("L2Advertisement", {});
+    rig.serveBoth(6);
+    assert.match(
+      rig.after(27).join("\n"),
+      /^Warning NoEndpointOfFamily: 192\.0\.2\.1 leads to no pod: .* IPv4 address; .*$/,
+    );
+    assert.deepEqual(rig.series(), []);
   });
 });

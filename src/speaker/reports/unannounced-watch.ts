@@ -1,8 +1,12 @@
-/** Finds the Services that no node may announce, and reports them in events and a metric (L2-240..L2-242). */
+/** Finds the Services and addresses that no node may announce, and reports them in events and a metric (L2-240..L2-243). */
 import {
+  type AddressFault,
+  addressFaults,
   type AnnounceableService,
   BgpNodes,
   type Layer2Protocol,
+  type Layer2Owner,
+  linksOf,
   type NodeRoutes,
   type Unannounced,
   UnannouncedServices,
@@ -10,20 +14,29 @@ import {
 } from "../../announce/announcing/index.ts";
 import { TokenBucket } from "../../base/index.ts";
 import type { Config } from "../../model/config/index.ts";
-import { isEvacuated, speakerNotAlive, unfitness } from "../../announce/election/index.ts";
+import {
+  advertisementsFor,
+  interfacesOn,
+  isEvacuated,
+  speakerNotAlive,
+  unfitness,
+} from "../../announce/election/index.ts";
 import type { Node } from "../../model/kube/index.ts";
 import type { Metric } from "../../platform/metrics/index.ts";
 import { holds, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
 import type { Reporter } from "../core/reporter.ts";
-import type { SpeakerChange, SpeakerObserver } from "../core/speaker-observer.ts";
+import type { RingMembers, SpeakerChange, SpeakerObserver } from "../core/speaker-observer.ts";
 import type { SpeakerView } from "../core/speaker-view.ts";
 
 export interface UnannouncedWatchParts {
   readonly nodeName: string;
   readonly ignoresExcludeLabel: boolean;
   readonly bgpType: string;
-  readonly layer2: Pick<Layer2Protocol, "hasOwner" | "candidates">;
-  readonly cluster: Pick<SpeakerView, "services" | "announceable" | "configOfAllNodes">;
+  readonly layer2: Pick<Layer2Protocol, "ownerOf" | "candidates">;
+  readonly cluster: Pick<
+    SpeakerView,
+    "services" | "announceable" | "configOfAllNodes" | "endpoints"
+  >;
   readonly reporter: Pick<Reporter, "report">;
 }
 
@@ -47,6 +60,7 @@ export class UnannouncedWatch implements SpeakerObserver {
   );
   /** Made when it is first needed after a change. */
   #cluster: { readonly config?: Config; readonly bgp?: BgpNodes } | undefined;
+  #abilities: RingMembers["abilities"] = new Map();
   #hasPassed = false;
   #isAllChanged = false;
   /** One speaker of the ring reports for all. Without gossip each one does. */
@@ -60,7 +74,7 @@ export class UnannouncedWatch implements SpeakerObserver {
   on(change: SpeakerChange): void {
     if (change.kind === "service" || change.kind === "endpoints") this.serviceChanged(change.key);
     if (change.kind === "node") this.setNode(change.name, change.node);
-    if (change.kind === "members") this.setAlive(change.alive, change.speakers);
+    if (change.kind === "members") this.setAlive(change.alive, change.speakers, change.abilities);
     if (change.kind === "config-changed") this.configChanged();
     if (change.kind === "passed-all") this.passedAll();
   }
@@ -77,7 +91,12 @@ export class UnannouncedWatch implements SpeakerObserver {
     if (!this.#isReporter || factsOf(before) !== factsOf(node)) this.configChanged();
   }
 
-  setAlive(members: ReadonlySet<string>, speakers: ReadonlySet<string>): void {
+  setAlive(
+    members: ReadonlySet<string>,
+    speakers: ReadonlySet<string>,
+    abilities: RingMembers["abilities"] = new Map(),
+  ): void {
+    this.#abilities = abilities;
     this.#isReporter = [...speakers].every((name) => name >= this.#parts.nodeName);
     this.#isAlone = members.size <= 1;
     if (this.#isReporter) return;
@@ -122,31 +141,42 @@ export class UnannouncedWatch implements SpeakerObserver {
       if (monotonicMs() > nowMs + turnMs) return this.#timers.set("examine", turnMs);
       this.#changed.delete(key);
       const service = source.announceable(key);
-      const why = service && this.#why(service);
+      const faults = service ? this.#faultsOf(service) : [];
       const { uid } = service?.service.reference ?? {};
       // A Service that is created again has a grace and an event of its own.
-      if (why === undefined || uid !== this.#uids.get(key)) this.#found.delete(key);
+      if (faults.length === 0 || uid !== this.#uids.get(key)) this.#found.delete(key);
       this.#uids.delete(key);
-      if (service === undefined || why === undefined) continue;
-      this.#found.set(service, why, nowMs);
+      if (service === undefined || faults.length === 0) continue;
+      this.#found.set(service, faults, nowMs);
       this.#uids.set(key, uid);
     }
     return this.#awaitNext();
   }
 
-  #why(own: AnnounceableService): Unannounced | undefined {
-    const { layer2 } = this.#parts;
-    if (layer2.hasOwner(own.key)) return undefined;
-    const { config, bgp } = (this.#cluster ??= this.#readCluster());
+  #faultsOf(own: AnnounceableService): readonly (Unannounced | AddressFault)[] {
+    const { layer2, cluster } = this.#parts;
+    const owners = this.#ownersOf(own);
+    const facts = { owners, hasSlices: cluster.endpoints.slicesOf(own.key).length > 0 };
+    // Most Services end here, without the configuration of other nodes.
+    if (owners.length > 0 && addressFaults(own, { ...facts, bgp: () => [] }).length === 0)
+      return [];
+    const { config, bgp: nodes } = (this.#cluster ??= this.#readCluster());
     const pool = config?.pools.get(own.pool.name);
-    if (pool === undefined || bgp === undefined) return undefined;
+    if (pool === undefined || nodes === undefined) return [];
     const service = { ...own, pool };
-    const why = whyUnannounced(service, {
-      layer2: () => layer2.candidates(own, true),
-      bgp: () => this.#bgpDecisions(bgp, service),
-    });
+    const bgp = (asked = service) => this.#bgpDecisions(nodes, asked);
+    const answers = { layer2: () => layer2.candidates(own, true), bgp };
+    const why = owners.length > 0 ? undefined : whyUnannounced(service, answers);
+    if (why === undefined) return addressFaults(service, { ...facts, bgp });
     // A speaker that hears nobody may be cut off itself (ML-181).
-    return this.#isAlone && why?.causes.includes(speakerNotAlive) ? undefined : why;
+    return this.#isAlone && why.causes.includes(speakerNotAlive) ? [] : [why];
+  }
+
+  #ownersOf({ key, pool, service }: AnnounceableService): readonly Layer2Owner[] {
+    const node = this.#parts.layer2.ownerOf(key);
+    if (node === undefined) return [];
+    const interfaces = interfacesOn(advertisementsFor(pool, service.view.labels), node);
+    return [{ node, interfaces, links: linksOf(this.#abilities.get(node)) }];
   }
 
   #readCluster(): { readonly config?: Config; readonly bgp?: BgpNodes } {

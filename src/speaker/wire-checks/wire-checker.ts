@@ -28,7 +28,6 @@ import {
   type ConflictChange,
   type CheckResult,
   isFailure,
-  announcedBy,
   periodMs,
   type OwnedService,
   WireCheck,
@@ -142,6 +141,8 @@ export class WireChecker {
     if (change.kind !== "members") return;
     this.setMemberMacs(change.macs);
     this.setSpeakers(change.speakers, change.abilities);
+    for (const owned of this.#check.assignments.ownedServices())
+      if (this.#conditions.isAnnouncedOutdated(owned)) this.#reportSeen(owned);
   }
 
   setInterfaces(plan: InterfacePlan): void {
@@ -239,6 +240,7 @@ export class WireChecker {
   #forgetReports(service: string): void {
     this.#reporter.set(service, []);
     this.#outside.forget(service);
+    this.#conditions.forget(service);
   }
 
   #takeOwner({ service, owned, object }: OwnerChanged): void {
@@ -524,7 +526,7 @@ export class WireChecker {
     if (owned === undefined || seen === undefined) return;
     const { service, owner } = owned;
     const priority = this.#initial.Seen.delete(service) ? "initial" : "change";
-    for (const condition of [announcedBy(owned), seen]) {
+    for (const condition of [this.#conditions.announcedOf(owned), seen]) {
       this.#options.conditions?.set(service, owner, condition, priority);
     }
     // An earlier run or another speaker may have left a result, which no check will ever correct.

@@ -76,6 +76,17 @@ describe("the feature wire checks", () => {
     await rig.assertCloses();
   });
 
+  it("L2-243: Announced is False while the owner cannot answer for the family", async (context) => {
+    const rig = await checking(context, macOfN2);
+    const seen = [];
+    for (const n2 of ["eth0/6", "eth0"]) {
+      rig.setSpeakers({ n1: "", n2 });
+      await rig.clock.pass(6000);
+      seen.push(rig.condition("n2", "Announced")?.split(":")[0]);
+    }
+    assert.deepEqual(seen, ["False FamilyNotAnswered", "True Announcing"]);
+  });
+
   it("offers its results to other features", async (context) => {
     const rig = await new WireRig(context).start();
     const { offer } = rig;

@@ -1,5 +1,6 @@
 /** Builds the conditions of a Service's status object from the results of wire checks and the known conflicts. */
 
+import { linksOf, whyUnanswered } from "../../announce/announcing/index.ts";
 import { andMore } from "../../base/index.ts";
 import { formatAddress, type IpAddress, type MacAddress } from "../../protocols/ip/index.ts";
 import {
@@ -43,9 +44,33 @@ export const notCheckedYet = (["Seen", "Reached"] as const).map((type): WireCond
 
 export class WireConditions {
   readonly #options: WireConditionsOptions;
+  /** The Services whose last condition Announced was False. */
+  readonly #unanswered = new Set<string>();
 
   constructor(options: WireConditionsOptions) {
     this.#options = options;
+  }
+
+  announcedOf(owned: OwnedService): WireCondition {
+    const condition = this.#announced(owned);
+    if (condition.status === "False") this.#unanswered.add(owned.service);
+    else this.#unanswered.delete(owned.service);
+    return condition;
+  }
+
+  /** The owner has gained or lost a family since `announcedOf`, which need not change the result of a check. */
+  isAnnouncedOutdated(owned: OwnedService): boolean {
+    return this.#unanswered.has(owned.service) !== (this.#announced(owned).status === "False");
+  }
+
+  forget(service: string): void {
+    this.#unanswered.delete(service);
+  }
+
+  #announced(owned: OwnedService): WireCondition {
+    const links = linksOf(this.#options.check.networks.abilityOf(owned.owner));
+    const { interfaces } = owned;
+    return announcedBy(owned, ({ family }) => whyUnanswered({ interfaces, links }, family));
   }
 
   /** Undefined: not all addresses were checked yet. */
@@ -115,6 +140,6 @@ export class WireConditions {
     if (owned === undefined || owned.owner !== self) return [];
     const isAlone = check.assignments.askerOf(service) === self;
     const reported = [isAlone ? seenWithoutOthers(owned) : undefined, this.conflictOf(owned)];
-    return [announcedBy(owned), ...reported.filter((condition) => condition !== undefined)];
+    return [this.announcedOf(owned), ...reported.filter((condition) => condition !== undefined)];
   }
 }

@@ -1,4 +1,6 @@
 /** The state of each node, by all that the doctor has read (ST-66). */
+import type { AnsweringLink } from "../../../announce/announcing/index.ts";
+import type { NodeNetwork } from "../../../model/speaker-api/index.ts";
 import {
   mayHaveSpeaker,
   type NodeStates,
@@ -25,7 +27,14 @@ export function speakerReports({ cluster, nodes, rings = [] }: SetupFacts): Spea
     answers.set(node, { error: "it has not answered this command" });
   }
   for (const { self } of nodes) answers.set(self, "answered");
-  return { answers, rings, isReached };
+  const links = new Map(nodes.map(({ self, network }) => [self, answeringLinks(network)]));
+  return { answers, rings, isReached, links };
+}
+
+function answeringLinks({ interfaces }: NodeNetwork): readonly AnsweringLink[] {
+  return interfaces
+    .filter(({ answers }) => answers)
+    .map(({ name, answersOnly }) => ({ name, families: answersOnly ? [answersOnly] : [4, 6] }));
 }
 
 export function examinedStates(facts: SetupFacts): NodeStates {

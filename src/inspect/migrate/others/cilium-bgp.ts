@@ -49,12 +49,15 @@ function selects(selector: Json | undefined, object: JsonObject): boolean {
 function sessionOf(
   router: Json,
   peer: Json,
-  settings: Json | undefined,
+  { settings, families }: { settings: Json | undefined; families: readonly Json[] },
   { object, conversion }: Context,
 ): SpecFields {
   const peerASN = numberOf(fieldAt(peer, "peerASN"));
   const entries = conversion.pools.flatMap((pool) => pool.entries);
   const isV6 = wordAt(peer, "peerAddress").includes(":");
+  const carriesOther =
+    families.length === 0 ||
+    families.some((family) => wordAt(family, "afi") === (isV6 ? "ipv4" : "ipv6"));
   return {
     myASN: numberOf(fieldAt(router, "localASN")),
     ...(peerASN ? { peerASN } : { dynamicASN: "external" }),
@@ -63,7 +66,7 @@ function sessionOf(
     holdTime: secondsOf(fieldAt(settings, "holdTimeSeconds")),
     keepaliveTime: secondsOf(fieldAt(settings, "keepAliveTimeSeconds")),
     connectTime: secondsOf(fieldAt(settings, "connectRetryTimeSeconds")),
-    dualStackAddressFamily: entries.some((entry) => entry.includes(":") !== isV6),
+    dualStackAddressFamily: carriesOther && entries.some((entry) => entry.includes(":") !== isV6),
   };
 }
 
@@ -78,7 +81,6 @@ function optionsOf(config: Json | undefined, { object, conversion }: Context): S
     passwordSecret: onlySet({ name }),
     enableGracefulRestart: fieldAt(config, "gracefulRestart", "enabled") === true,
     ebgpMultiHop: Number(fieldAt(config, "ebgpMultihop") ?? fieldAt(config, "eBGPMultihopTTL")) > 1,
-    ...(listAt(config, "families").length === 1 && { dualStackAddressFamily: false }),
   };
 }
 
@@ -102,7 +104,12 @@ function convertPeer(instance: Json, peer: Json, context: Context): void {
       `no CiliumBGPPeerConfig "${reference}" is in the input, so nothing is advertised to ${wordAt(peer, "name")}`,
     );
   const spec = {
-    ...sessionOf(instance, peer, fieldAt(config, "timers"), context),
+    ...sessionOf(
+      instance,
+      peer,
+      { settings: fieldAt(config, "timers"), families: listAt(config, "families") },
+      context,
+    ),
     ...optionsOf(config, context),
     peerPort: fieldAt(config, "transport", "peerPort"),
     bfdProfile: bfdProfileOf(reference, fieldAt(config, "bfd"), conversion),
@@ -162,7 +169,12 @@ function convertAdvertisement(entry: Json, peer: string, { object, conversion }:
 function convertNeighbor(router: Json, neighbor: Json, context: Context): void {
   const { objects, conversion, object } = context;
   const spec = {
-    ...sessionOf(router, neighbor, neighbor, context),
+    ...sessionOf(
+      router,
+      neighbor,
+      { settings: neighbor, families: listAt(neighbor, "families") },
+      context,
+    ),
     ...optionsOf(neighbor, context),
     peerPort: fieldAt(neighbor, "peerPort"),
   };

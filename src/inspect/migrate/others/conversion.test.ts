@@ -41,12 +41,19 @@ describe("the settings of kube-vip", () => {
     assert.deepEqual(
       [made["BGPPeer kube-vip-192-0-2-1"], made["BGPPeer kube-vip-192-0-2-2"]],
       [
-        { myASN: 65000, peerASN: 1, peerAddress: "192.0.2.1", password: "a/b", ebgpMultiHop: true },
+        {
+          myASN: 65000,
+          peerASN: 1,
+          peerAddress: "192.0.2.1",
+          password: "a/b",
+          ebgpMultiHop: true,
+          dualStackAddressFamily: true,
+        },
         { myASN: 65000, peerASN: "${AS}", peerAddress: "192.0.2.2", peerPort: 1790 },
       ],
     );
     const options = [
-      "DaemonSet kube-vip: not carried over: unnumbered peers, and options of MP-BGP and BFD in bgp_peers",
+      "DaemonSet kube-vip: not carried over: unnumbered peers, and next hops and BFD in bgp_peers",
     ];
     assert.deepEqual(
       [remarks, withPeers("192.0.2.1:1:::179::true;300;300;3").remarks],
@@ -274,5 +281,29 @@ describe("the settings of OpenELB", () => {
         },
       ],
     );
+  });
+});
+
+describe("routes of the other family", () => {
+  it("MIG-41: mpbgp_nexthop of kube-vip gives dualStackAddressFamily", () => {
+    const env = { svc_enable: "true", bgp_enable: "true", bgp_peers: "192.0.2.1:1" };
+    const { text } = convertedFrom("kube-vip", [
+      kubeVipConfigMap("range-global: 192.0.2.100-192.0.2.119"),
+      kubeVipDaemonSet({ ...env, mpbgp_nexthop: "auto_sourceif" }),
+    ]);
+    assert.match(text, /dualStackAddressFamily: true/);
+  });
+
+  it("MIG-42: a family of Cilium that is not the session's gives it too", () => {
+    const peer = "{name: tor, peerASN: 2, peerAddress: 192.0.2.1, peerConfigRef: {name: one}}";
+    const carried = ["ipv4", "ipv6"].map((afi) => {
+      const objects = Object.entries({
+        LoadBalancerIPPool: 'blocks: [{cidr: 203.0.113.0/24}, {cidr: "2001:db8::/120"}]',
+        BGPClusterConfig: `bgpInstances: [{localASN: 1, peers: [${peer}]}]`,
+        BGPPeerConfig: `families: [{afi: ${afi}, safi: unicast}]`,
+      }).map(([kind, spec]) => flowObject(`cilium.io/v2 Cilium${kind}`, "one", `spec: {${spec}}`));
+      return convertedFrom("cilium", objects).text.includes("dualStackAddressFamily: true");
+    });
+    assert.deepEqual(carried, [false, true]);
   });
 });

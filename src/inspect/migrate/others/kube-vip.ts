@@ -270,7 +270,7 @@ function convertPeers(object: JsonObject, env: Settings, conversion: Conversion)
       if (peerAddress === "unnumbered" || more)
         conversion.remark(
           object,
-          "not carried over: unnumbered peers, and options of MP-BGP and BFD in bgp_peers",
+          "not carried over: unnumbered peers, and next hops and BFD in bgp_peers",
         );
       if (peerAddress === "unnumbered") return [];
       const spec = {
@@ -282,12 +282,19 @@ function convertPeers(object: JsonObject, env: Settings, conversion: Conversion)
         ebgpMultiHop: isOn(multihop),
         holdTime: secondsOf(env["bgp_hold_time"]),
         keepaliveTime: secondsOf(env["bgp_keepalive_interval"]),
+        dualStackAddressFamily:
+          Boolean(env["mpbgp_nexthop"]) || /mpbgp_nexthop=\w/.test(more ?? ""),
       };
       return conversion.add("BGPPeer", `kube-vip-${peerAddress}`, spec, {
         "metallb-ts/source": env["bgp_sourceif"],
       });
     },
   );
+  if (env["mpbgp_ipv4"] || env["mpbgp_ipv6"])
+    conversion.remark(
+      object,
+      "not carried over: mpbgp_ipv4 and mpbgp_ipv6; the next hop of the other family is an address of the session's interface",
+    );
   if (env["bgp_sourceip"])
     conversion.remark(
       object,

@@ -217,7 +217,9 @@ function keepAddresses(
     (it) => lossOf(it, now, "") ?? lossOf(it, again, " when it is created again") ?? [],
   );
   for (const { view } of known) {
-    const { unannounced } = now.services[view.key] ?? {};
+    const { unannounced, addressFaults = [] } = now.services[view.key] ?? {};
+    for (const { ip, isAnnounced, message } of addressFaults)
+      if (!isAnnounced) conversion.remark(view.key, `no node would announce ${ip}: ${message}`);
     if (unannounced !== undefined)
       conversion.remark(view.key, `no node would announce it: ${unannounced}`);
   }

@@ -85,9 +85,13 @@ export class BgpPreview {
       const notes = this.#nodes.isLeftBy(node, service)
         ? [`as the last resort: ${terminatingReason}`, ...heldBack]
         : heldBack;
+      const paths = [...routes.values()].flat();
+      const unrouted = service.ips
+        .filter(({ family }) => !paths.some(({ prefix }) => prefix.family === family))
+        .map((ip) => `no route to ${formatAddress(ip)}`);
       const reason =
         refusal === undefined
-          ? [`advertises to ${[...routes.keys()].join(", ")}`, ...notes].join("; ")
+          ? [`advertises to ${[...routes.keys()].join(", ")}`, ...unrouted, ...notes].join("; ")
           : [refusal.reason, refusal.detail].filter((part) => part !== "").join(": ");
       return { node, advertises: refusal === undefined, reason };
     });

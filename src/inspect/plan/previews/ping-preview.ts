@@ -11,11 +11,13 @@ export function pingSetting(isOn: boolean | undefined): { ping?: PingPlan } {
 export function pingPlan(
   { endpoints, service }: AnnounceableService,
   isAnnounced: boolean,
+  unannounced: readonly string[],
 ): PingPlan {
   if (!isAnnounced) return { answers: false, reason: "no node announces it" };
   if (!endpoints.some(({ isReady }) => isReady))
     return { answers: false, reason: "it has no ready endpoint" };
   const { sourceRanges } = service.view;
   const clients = sourceRanges.length > 0 ? `, for clients in ${sourceRanges.join(", ")}` : "";
-  return { answers: true, reason: `it is announced and has a ready endpoint${clients}` };
+  const except = unannounced.length > 0 ? `, but not at ${unannounced.join(", ")}` : "";
+  return { answers: true, reason: `it is announced and has a ready endpoint${clients}${except}` };
 }
