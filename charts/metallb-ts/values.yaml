@@ -302,6 +302,8 @@ speaker:
     enabled: true
   # Announce from nodes with the label node.kubernetes.io/exclude-from-external-load-balancers too.
   ignoreExcludeLB: false
+  # Seconds between further gratuitous ARP and NDP frames for each address. null or 0: only when the owner changes.
+  gratuitousARPInterval: null
   # Milliseconds to collect changes for FRR.
   bgpDebounceTimeout: null
   image:

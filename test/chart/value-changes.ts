@@ -116,6 +116,7 @@ export const valueChanges: readonly ValueChanges[] = [
       "speaker.layer2Responder": "auto",
       "speaker.excludeInterfaces.enabled": false,
       "speaker.ignoreExcludeLB": true,
+      "speaker.gratuitousARPInterval": 60,
       "speaker.bgpDebounceTimeout": 100,
       "speaker.secretName": "mine",
       "networkpolicies.enabled": true,

@@ -220,6 +220,19 @@ const suite = (mode: string) => () => {
   });
 
   if (mode === "packet") {
+    it("L2-244: repeats gratuitous ARP and NDP after the five rounds of an announcement", async () => {
+      await speaker.stop();
+      const [arp, ndp] = await Promise.all([wire.openPort("arp"), wire.openPort("ndp")]);
+      speaker = startSpeaker({ METALLB_GRATUITOUS_ARP_INTERVAL: "1" });
+      const reply = /^got f{12}.{12}08060001080006040002.{12}0a6300f0/;
+      const advertisement = /^got 333300000001.*8800.{4}20000000fd000099.*0240/;
+      for (const [port, frame] of [
+        [arp, reply],
+        [ndp, advertisement],
+      ] as const)
+        await port.line(() => port.lines.filter((line) => frame.test(line)).length >= 8);
+    });
+
     it("CFG-60 MET-30: after a restart a faulty pool makes it not ready, and a faulty peer costs no address", async () => {
       const readiness = (): Promise<string> =>
         fetch("http://127.0.0.1:17472/readyz", { headers: { connection: "close" } }).then(

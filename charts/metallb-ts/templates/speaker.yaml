@@ -62,6 +62,9 @@ spec:
             {{- if $own.ignoreExcludeLB }}
             - --ignore-exclude-lb
             {{- end }}
+            {{- with $own.gratuitousARPInterval }}
+            - --gratuitous-arp-interval={{ kindIs "string" . | ternary . (int64 .) }}
+            {{- end }}
             {{- with $own.bgpDebounceTimeout }}
             - --bgp-debounce-timeout={{ . }}
             {{- end }}

@@ -15,7 +15,7 @@ export interface AddressFault extends Pick<Unannounced, "reason" | "message"> {
 }
 
 /** An interface on which a speaker answers now. */
-export interface AnsweringLink {
+export interface LinkFamilies {
   readonly name: string;
   readonly families: readonly Family[];
 }
@@ -25,7 +25,7 @@ export interface Layer2Owner {
   /** Those that the advertisements name. Undefined: all. */
   readonly interfaces: ReadonlySet<string> | undefined;
   /** Undefined: they are not known. */
-  readonly links: readonly AnsweringLink[] | undefined;
+  readonly links: readonly LinkFamilies[] | undefined;
 }
 
 export interface AddressFacts {
@@ -37,7 +37,7 @@ export interface AddressFacts {
   readonly hasSlices: boolean;
 }
 
-export function addressFaults(service: AnnounceableService, facts: AddressFacts): AddressFault[] {
+export function judgeAddresses(service: AnnounceableService, facts: AddressFacts): AddressFault[] {
   return service.ips.flatMap((ip) => {
     const why = whyNotAnnounced(service, ip, facts);
     const message = why?.message ?? (facts.hasSlices ? whyNotServed(service, ip) : undefined);

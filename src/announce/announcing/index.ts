@@ -20,9 +20,9 @@ export type { SpeakerCommand, SpeakerEvent } from "./speaker-messages.ts";
 export { atStart, startProtocol } from "./start-protocol.ts";
 export {
   type AddressFault,
-  addressFaults,
+  judgeAddresses,
   addressFaultText,
-  type AnsweringLink,
+  type LinkFamilies,
   type Layer2Owner,
   linksOf,
   whyNotServed,

@@ -281,7 +281,13 @@ describe("what metallb install leaves alone", () => {
 describe("an upgrade", () => {
   it("SETUP-8: keeps the user's settings and options, and a second one changes nothing", () => {
     const before = running("native", ofOlderRelease, (speaker, { spec }) => {
-      speaker.args = ["--port=9120", "--log-level", "debug", "--lb-class=a"];
+      speaker.args = [
+        "--port=9120",
+        "--log-level",
+        "debug",
+        "--lb-class=a",
+        "--gratuitous-arp-interval=60",
+      ];
       speaker.env.push({ name: "METALLB_ANSWER_PING", value: "true" });
       speaker.resources = { requests: { cpu: "1" } };
       speaker.securityContext.capabilities.add.push("NET_ADMIN");

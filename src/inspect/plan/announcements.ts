@@ -1,6 +1,6 @@
 /** What the speakers would announce. Their own protocol objects decide it. */
 import {
-  addressFaults,
+  judgeAddresses,
   announceable,
   type AnnounceableService,
   knownService,
@@ -179,7 +179,7 @@ function faultsOf(
   previews: Previews,
 ): readonly PlannedAddressFault[] {
   const { view, bgp } = previews;
-  return addressFaults(service, {
+  return judgeAddresses(service, {
     owners: possibleOwners(service.key, candidates, previews),
     bgp: (alone) => bgp.decisionsOn(alone),
     hasSlices: view.slices.has(service.key),

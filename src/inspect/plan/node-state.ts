@@ -1,5 +1,5 @@
 /** Whether a node is up, and whether its speaker runs. Every verb takes that from here (ST-66). */
-import type { AnsweringLink } from "../../announce/announcing/index.ts";
+import type { LinkFamilies } from "../../announce/announcing/index.ts";
 import { isNotReady } from "../../announce/election/index.ts";
 import { isReady, type KubePod, type Node } from "../../model/kube/index.ts";
 import type { MembersResponse } from "../../model/speaker-api/index.ts";
@@ -149,7 +149,7 @@ export interface SpeakerReports {
   /** By node, whether any other speaker reaches its gossip port right now. */
   readonly isReached?: ReadonlyMap<string, boolean>;
   /** By node, the interfaces on which its speaker answers. */
-  readonly links?: ReadonlyMap<string, readonly AnsweringLink[]>;
+  readonly links?: ReadonlyMap<string, readonly LinkFamilies[]>;
 }
 
 /** What the API shows, as in a `ClusterView`. */

@@ -255,3 +255,17 @@ describe("an address that is handed over", () => {
     assert.equal(sends({ kind: "announced", ip: address, nowMs: 1400 }), 1);
   });
 });
+
+describe("periodic rounds", () => {
+  it("L2-244, L2-139: 5,000 addresses take turns, even if the interval is shorter than a round", () => {
+    const all = addressesOf(4, 5000);
+    const { step, runTo, sent } = simulation(...all);
+    for (const nowMs of [0, 1000, 2000]) {
+      step({ kind: "refresh", ips: all.map(ip), nowMs });
+      runTo(nowMs + 999);
+    }
+    const first = sent.slice(0, 5000);
+    assert.equal(new Set(first.map(({ address }) => address)).size, 5000);
+    assert.ok(sent.filter(({ atMs }) => atMs < 1000).length <= 2026);
+  });
+});

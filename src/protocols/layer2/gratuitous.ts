@@ -24,6 +24,8 @@ export type GratuitousEvent =
       readonly family: Family;
       readonly nowMs: number;
     }
+  /** One more round for each of these addresses, at the pace of repetitions (L2-244). */
+  | { readonly kind: "refresh"; readonly ips: Iterable<IpAddress>; readonly nowMs: number }
   | { readonly kind: "repeat-timer" | "pace-timer"; readonly nowMs: number };
 
 export type GratuitousCommand =
@@ -81,6 +83,9 @@ export class GratuitousSchedule {
         return [];
       case "interface-came-up":
         return this.#interfaceCameUp(event);
+      case "refresh":
+        for (const ip of event.ips) this.#queueRefresh(ip);
+        return [];
       case "repeat-timer":
         return this.#queueRepetitions(event.nowMs);
       default:
@@ -119,6 +124,12 @@ export class GratuitousSchedule {
     this.#repetitions.delete(key);
     this.#first.set(key, announcement);
     if (announcement.on !== undefined) this.#interfaces.add(announcement.on);
+  }
+
+  /** An address that still waits keeps its place, so that none starves if a round takes longer than the interval. */
+  #queueRefresh(ip: IpAddress): void {
+    if (!this.#isRepeating(ip, undefined))
+      this.#repetitions.set(keyOf(ip, undefined), { ip, on: undefined });
   }
 
   /** Repeats the address for another 5 s. The timer starts with the first address. */

@@ -9,6 +9,7 @@ import { MulticastMemberships } from "../../platform/linux/index.ts";
 import { formatAddress, type IpAddress, parseAddress } from "../../protocols/ip/index.ts";
 import { planInterfaces } from "../../protocols/layer2/index.ts";
 import { layer2, type Layer2Offer } from "./index.ts";
+import { refreshIntervalMs } from "./refresh-interval.ts";
 
 const eth0 = ethernet(2, "192.168.1.1/24", "fe80::1/64");
 const eth1 = ethernet(3, "192.168.2.1/24", "fe80::2/64");
@@ -426,5 +427,49 @@ describe("the answers for a node whose speaker is absent", () => {
     setOwner("n2");
     setAbsent({});
     await rig.assertCloses();
+  });
+});
+
+describe("--gratuitous-arp-interval", () => {
+  /** It has announced shop/web on eth0, and the burst is over. */
+  async function announcing(context: TestContext, ...flags: string[]) {
+    const own = await start(context, ["--layer2-responder=packet", ...flags]);
+    own.setInterfaces(eth0, eth1);
+    own.announce("shop/web", [ipv4, ipv6], new Set(["eth0"]));
+    await own.rig.clock.pass(20_000);
+    own.takeFrames();
+    const after = async (ms: number) => (await own.rig.clock.pass(ms), own.takeFrames());
+    return { ...own, after };
+  }
+
+  it("L2-244: is off by default, without a timer", async (context) => {
+    const { rig, after } = await announcing(context);
+    assert.deepEqual([rig.clock.pending, await after(600_000)], [0, []]);
+  });
+
+  it("L2-244: repeats both families on the advertised interfaces, until a handover", async (context) => {
+    const { rig, edge, after } = await announcing(context, "--gratuitous-arp-interval=30");
+    const round = Array(3).fill(`eth0 ${ownMac}`);
+    assert.deepEqual(
+      [await after(9000), await after(2000), await after(30_000)],
+      [[], round, round],
+    );
+    edge.handOver?.("shop/web");
+    assert.deepEqual([await after(60_000), rig.clock.pending], [[], 0]);
+  });
+
+  it("L2-244: goes on for a shared address when another of its Services leaves", async (context) => {
+    const { edge, announce, after } = await announcing(context, "--gratuitous-arp-interval=30s");
+    announce("shop/mail", [ipv4], new Set(["eth0"]));
+    edge.handOver?.("shop/mail");
+    edge.withdraw("shop/mail");
+    await after(1000);
+    assert.equal((await after(30_000)).length, 3);
+  });
+
+  it("L2-244: takes seconds or a duration, and nothing below a second", () => {
+    const texts = ["0", "0s", "45", "1m0s", "9000000000", "-1", "1.5", "500ms", "", "99999999999"];
+    const refused = Array(5).fill(undefined);
+    assert.deepEqual(texts.map(refreshIntervalMs), [0, 0, 45_000, 60_000, 2 ** 31 - 1, ...refused]);
   });
 });

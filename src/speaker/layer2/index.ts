@@ -14,6 +14,7 @@ import { chooseResponder, responderChoices } from "./layer2-responder.ts";
 import { layer2Status } from "./layer2-status.ts";
 import { layer2Metrics } from "./metrics.ts";
 import { ProxyResponder } from "./proxy-responder.ts";
+import { refreshIntervalMs } from "./refresh-interval.ts";
 
 export interface Layer2Offer {
   readonly protocol: Pick<Layer2Protocol, "ownerOf" | "candidates">;
@@ -29,12 +30,19 @@ export function layer2({ ring }: { readonly ring: Offering<RingOffer> }) {
         "what answers ARP and NDP: kernel (eBPF, with packet sockets for the rest), packet (sockets alone), auto (the kernel if possible)",
         { fallback: "auto", env: "METALLB_LAYER2_RESPONDER" },
       ),
+      "gratuitous-arp-interval": textFlag(
+        "seconds between further gratuitous ARP and NDP frames for each address, for switches that forget its MAC address; 0: only when the owner changes",
+        { fallback: "0", env: "METALLB_GRATUITOUS_ARP_INTERVAL" },
+      ),
     },
     metrics: layer2Metrics,
-    checkFlags: ({ "layer2-responder": choice }) =>
-      responderChoices.includes(choice)
-        ? undefined
-        : `--layer2-responder=${choice}: it must be one of ${responderChoices.join(", ")}`,
+    checkFlags: ({ "layer2-responder": choice, "gratuitous-arp-interval": interval }) => {
+      if (!responderChoices.includes(choice))
+        return `--layer2-responder=${choice}: it must be one of ${responderChoices.join(", ")}`;
+      return refreshIntervalMs(interval) === undefined
+        ? `--gratuitous-arp-interval=${interval}: it must be whole seconds such as 60, a duration of 1s or more, or 0 for none`
+        : undefined;
+    },
     prepare({ flags, logger }) {
       const logsRequests = ["all", "debug"].includes(flags["log-level"]);
       const responder = chooseResponder({ choice: flags["layer2-responder"], logsRequests });
@@ -45,7 +53,8 @@ export function layer2({ ring }: { readonly ring: Offering<RingOffer> }) {
       const msg = `ARP and NDP: ${answer}: ${responder.explanation}`;
       const { mode, reason } = responder;
       logger.info({ op: "layer2Responder", mode, way: mode, reason, msg });
-      return { logger, logsRequests, responder };
+      const refreshMs = refreshIntervalMs(flags["gratuitous-arp-interval"])!;
+      return { logger, logsRequests, responder, refreshMs };
     },
     open(speaker, options) {
       const { logger, nodeName, ignoresExcludeLabel } = speaker;

@@ -53,6 +53,8 @@ export interface AnnouncerOptions {
    * soon.
    */
   readonly silenceLimitMs?: () => number | undefined;
+  /** The time between further gratuitous frames for each address; default 0: there are none. */
+  readonly refreshMs?: number;
   /** Default: a packet socket of the kernel. */
   readonly openSocket?: (options: PacketSocketOptions) => FrameSocket;
   /** Default: memberships of this host. */
@@ -61,7 +63,7 @@ export interface AnnouncerOptions {
   readonly nowMs?: () => number;
 }
 
-type TimerName = "repeat" | "pace" | "retry" | "reopen" | "unanswerable";
+type TimerName = "repeat" | "pace" | "refresh" | "retry" | "reopen" | "unanswerable";
 
 /** The methods that both protocols' responders share. */
 type Announcing = Pick<
@@ -87,6 +89,8 @@ export class Layer2Announcer {
   readonly #kernel: KernelAnswering | undefined;
   /** When the addresses that still have counters were withdrawn, by their text. The oldest comes first. */
   readonly #withdrawn = new Map<string, { readonly ip: IpAddress; readonly atMs: number }>();
+  /** With `refreshMs`: the Services that are announced, and not being handed over. */
+  readonly #refreshed = new Set<string>();
   #responder: ResponderInUse;
   #isUnanswerableLogged = false;
 
@@ -130,10 +134,14 @@ export class Layer2Announcer {
     this.#kernel?.follow(ip);
     this.#burst({ kind: "announced", ip, nowMs: this.#nowMs() });
     if (ip.family === 6) this.#timers.setOnce("unanswerable", linkLocalWaitMs);
+    if (!this.#options.refreshMs) return;
+    this.#refreshed.add(service);
+    this.#timers.setOnce("refresh", this.#options.refreshMs);
   }
 
   /** Sends no more gratuitous frames for the Service, and goes on answering (L2-134). */
   handOver(service: string): void {
+    this.#refreshed.delete(service);
     const nowMs = this.#nowMs();
     for (const ip of this.addresses.addressesOf(service)) {
       this.#burst({ kind: "handed-over", ip, nowMs });
@@ -142,6 +150,7 @@ export class Layer2Announcer {
 
   /** The same for all Services. */
   handOverAll(): void {
+    this.#refreshed.clear();
     const nowMs = this.#nowMs();
     for (const ip of [...this.addresses.addresses(4), ...this.addresses.addresses(6)]) {
       this.#burst({ kind: "handed-over", ip, nowMs });
@@ -150,6 +159,7 @@ export class Layer2Announcer {
 
   /** Stops answering at once; nothing is sent (L2-73, L2-76). */
   withdraw(service: string): void {
+    this.#refreshed.delete(service);
     const used = this.addresses.addressesOf(service);
     const unused = this.addresses.withdraw(service);
     for (const ip of unused) this.#respondersFor(ip).addressRemoved(ip);
@@ -247,12 +257,21 @@ export class Layer2Announcer {
       case "repeat":
       case "pace":
         return this.#burst({ kind: `${name}-timer`, nowMs: this.#nowMs() });
+      case "refresh":
+        return this.#refresh();
       case "unanswerable":
         return this.#logUnanswerable();
       default:
         this.#arp.tryAgain();
         this.#ndp.tryAgain();
     }
+  }
+
+  #refresh(): void {
+    if (this.#refreshed.size === 0) return;
+    const ips = this.#refreshed.values().flatMap((service) => this.addresses.addressesOf(service));
+    this.#burst({ kind: "refresh", ips, nowMs: this.#nowMs() });
+    this.#timers.set("refresh", this.#options.refreshMs!);
   }
 
   #burst(event: GratuitousEvent): void {

@@ -1,7 +1,7 @@
 /** Finds the Services and addresses that no node may announce, and reports them in events and a metric (L2-240..L2-243). */
 import {
   type AddressFault,
-  addressFaults,
+  judgeAddresses,
   type AnnounceableService,
   BgpNodes,
   type Layer2Protocol,
@@ -158,7 +158,7 @@ export class UnannouncedWatch implements SpeakerObserver {
     const owners = this.#ownersOf(own);
     const facts = { owners, hasSlices: cluster.endpoints.slicesOf(own.key).length > 0 };
     // Most Services end here, without the configuration of other nodes.
-    if (owners.length > 0 && addressFaults(own, { ...facts, bgp: () => [] }).length === 0)
+    if (owners.length > 0 && judgeAddresses(own, { ...facts, bgp: () => [] }).length === 0)
       return [];
     const { config, bgp: nodes } = (this.#cluster ??= this.#readCluster());
     const pool = config?.pools.get(own.pool.name);
@@ -167,7 +167,7 @@ export class UnannouncedWatch implements SpeakerObserver {
     const bgp = (asked = service) => this.#bgpDecisions(nodes, asked);
     const answers = { layer2: () => layer2.candidates(own, true), bgp };
     const why = owners.length > 0 ? undefined : whyUnannounced(service, answers);
-    if (why === undefined) return addressFaults(service, { ...facts, bgp });
+    if (why === undefined) return judgeAddresses(service, { ...facts, bgp });
     // A speaker that hears nobody may be cut off itself (ML-181).
     return this.#isAlone && why.causes.includes(speakerNotAlive) ? [] : [why];
   }

@@ -1,5 +1,5 @@
 /** The state of each node, by all that the doctor has read (ST-66). */
-import type { AnsweringLink } from "../../../announce/announcing/index.ts";
+import type { LinkFamilies } from "../../../announce/announcing/index.ts";
 import type { NodeNetwork } from "../../../model/speaker-api/index.ts";
 import {
   mayHaveSpeaker,
@@ -31,7 +31,7 @@ export function speakerReports({ cluster, nodes, rings = [] }: SetupFacts): Spea
   return { answers, rings, isReached, links };
 }
 
-function answeringLinks({ interfaces }: NodeNetwork): readonly AnsweringLink[] {
+function answeringLinks({ interfaces }: NodeNetwork): readonly LinkFamilies[] {
   return interfaces
     .filter(({ answers }) => answers)
     .map(({ name, answersOnly }) => ({ name, families: answersOnly ? [answersOnly] : [4, 6] }));
