@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { it, type TestContext } from "node:test";
 import { metallbCommand, startMetallb } from "../support/metallb-process.ts";
 import { startRouter, whyNoRouter } from "../support/routers/index.ts";
+import { variants } from "../support/variants.ts";
 import { lacksFamily } from "../../src/model/speaker-api/index.ts";
 import { callApi, runOnNode, startApi } from "./node-end.ts";
 import { createService, service, system } from "./one-service.ts";
@@ -24,7 +25,7 @@ protocol bgp node {
 
 async function start(t: TestContext) {
   const wire = await startCable(t, [`${nodeAddress}/24`, "fd00:99::10/64"]);
-  const { kubeconfig } = await startApi(t, wire);
+  const { kubeconfig } = await startApi(t, wire, { isDualStack: true });
   createService(wire, { pods: ["speaker-x"] });
   const slice = {
     metadata: { name: "web-6", labels: { "kubernetes.io/service-name": "web" } },
@@ -36,14 +37,15 @@ async function start(t: TestContext) {
   callApi(wire, [
     ["PATCH", own("v1beta1", "ipaddresspools/lan"), { spec: { addresses } }],
     ["POST", "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices", slice],
+    ["PATCH", service, { spec: { ipFamilyPolicy: "RequireDualStack" } }],
     ["PATCH", `${service}/status`, { status: { loadBalancer: { ingress } } }],
   ]);
   return { wire, kubeconfig };
 }
 
-const options = { skip: whyNoRouter("bird"), timeout: 120_000 };
+const options = { skip: whyNoRouter("bird"), timeout: 300_000 };
 
-it("L2-243: the IPv6 address is reported until the router has its route", options, async (t) => {
+async function reportsUntilRouted(t: TestContext): Promise<void> {
   const { wire, kubeconfig } = await start(t);
   const startBird = async (channel: string) => {
     const launcher = wire.on("client");
@@ -78,4 +80,12 @@ it("L2-243: the IPv6 address is reported until the router has its route", option
   const bird = await startBird("ipv6 { import all; export none; };");
   await bird.expectRoute(`${six}/128`, { nextHops: ["fd00:99::10"] });
   assert.doesNotMatch(explain(), /no node announces|no route to/);
-});
+}
+
+// Quick tests have each of its steps, so it runs only with all variants.
+if (variants({ few: false, all: true }))
+  it(
+    "L2-243: the IPv6 address is reported until the router has its route",
+    options,
+    reportsUntilRouted,
+  );

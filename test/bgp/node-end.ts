@@ -12,15 +12,32 @@ export const node = [process.execPath, "--disable-warning=ExperimentalWarning"];
 
 export type ApiCall = readonly [method: string, path: string, body: object];
 
+/** `metallb apiserver` has cluster IPs of one family. */
+function dualStackServer(kubeconfig: string): string[] {
+  const [host, port] = api.split(":");
+  const serviceCidr = "10.96.0.0/16,fd00:96::/112";
+  const options = { dataFile: ":memory:", host, port: Number(port), serviceCidr };
+  const code = `import { writeFileSync } from "node:fs";
+    import { startApiServer } from "${import.meta.resolve("../../sandbox/apiserver/index.ts")}";
+    const server = await startApiServer(${JSON.stringify(options)});
+    writeFileSync(${JSON.stringify(kubeconfig)}, server.kubeconfig);
+    console.log("serving on", server.url);`;
+  return [...node, "--input-type=module", "-e", code];
+}
+
 /** Starts the API server for one test. Returns its kubeconfig, and a directory that goes with the test. */
 export async function startApi(
   t: TestContext,
   wire: TestNetwork,
+  { isDualStack = false } = {},
 ): Promise<{ directory: string; kubeconfig: string }> {
   const directory = mkdtempSync(join(tmpdir(), "bgp-node-"));
   const kubeconfig = join(directory, "kubeconfig");
   const flags = ["--data-file", ":memory:", "--listen", api, "--kubeconfig-out", kubeconfig];
-  const server = new LineProgram(wire.on("node", [...metallbCommand, "apiserver", ...flags]));
+  const command = isDualStack
+    ? dualStackServer(kubeconfig)
+    : [...metallbCommand, "apiserver", ...flags];
+  const server = new LineProgram(wire.on("node", command));
   t.after(async () => {
     await server.stop("SIGKILL");
     rmSync(directory, { recursive: true });
