@@ -39,6 +39,17 @@ describe("reports about an absent speaker", () => {
     assert.deepEqual([lines.length, lines[1]?.["why"], notes], [2, "silent", []]);
   });
 
+  it("L2-230: do not call a node silent that this speaker cannot ask", (context) => {
+    const { presence, lines } = start(context);
+    context.mock.method(NodeAsker.prototype, "ask", function (this: NodeAsker) {
+      this.sendError = "EMFILE";
+    });
+    presence.report(serves);
+    presence.askNode({ name: "gone", address: "192.0.2.9", port: 7946, meta: new Uint8Array() });
+    presence.report({ ...expired, why: "silent" });
+    assert.match(String(lines[1]?.["msg"]), /this speaker cannot ask the node \(EMFILE\)$/);
+  });
+
   it("L2-230: leave out the end of a node that never answered, or whose speaker has returned since", (context) => {
     const { presence, lines } = start(context);
     presence.report(expired);
