@@ -318,7 +318,28 @@ function terminatingCase(scene: Scene): void {
       await open.expectAllServed();
       await lan.closeFlows();
     }
+    await expectRefusedToTryAgain(lan, local.local);
   });
+}
+
+/** The Service `local` has a ready pod on n1 and a terminating one on n2, which is made to get new connections all the same. */
+async function expectRefusedToTryAgain(lan: ProxiedLan, ips: readonly string[]): Promise<void> {
+  const onPod = (words: string) => lan.world.on("pods-n2", "nft", words);
+  await lan.announceFrom("n2");
+  await lan.owner("local", (owner) => owner === "n2");
+  const closed =
+    "type filter hook input priority 0; tcp dport 3000 tcp flags syn counter reject with tcp reset";
+  onPod(`table inet closed { chain c { ${closed}; }; }`);
+  const refused = await lan.open(...ips.map((host) => ({ host, count: 5 })));
+  await eventually(() => assert.match(onPod("list table inet closed"), /packets \d\d/));
+  await lan.announceFrom(undefined);
+  const served = await refused.expectAllServed();
+  assert.deepEqual(
+    countBy(served, ({ pod }) => nodeOfPod(pod)),
+    { n1: 10 },
+  );
+  onPod("delete table inet closed");
+  await lan.closeFlows();
 }
 
 function faultCases(scene: Scene): void {
