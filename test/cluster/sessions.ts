@@ -20,7 +20,8 @@ export async function sessionsDuring(
   const adding = sessionSources.map((source) => `ip address replace ${source}/24 dev eth0`);
   await lab.run("client", ["sh", "-ec", adding.join("\n")]);
   const program = join(import.meta.dirname, "sessions-program.ts");
-  const argv = [process.execPath, "--no-warnings", program, sticky, udp];
+  // With priority, or a busy machine would let a short stall pass unseen.
+  const argv = ["nice", "-n", "-15", process.execPath, "--no-warnings", program, sticky, udp];
   const clients = new LineProgram(lab.commandLine("client", argv));
   try {
     await clients.line((line) => line === "served");
