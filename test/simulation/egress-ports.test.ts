@@ -215,6 +215,7 @@ class History {
         nowMs: this.nowMs,
         pods: undefined,
         mayHold: false,
+        isExcluded: false,
         furtherAddresses: [],
         gateways: [],
         routeTo: () => ({ interfaceIndex: 2, gateway: undefined }),

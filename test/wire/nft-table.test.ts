@@ -17,6 +17,8 @@ import {
   type NftRule,
   pingRules,
   pingTable,
+  replyRules,
+  roundLimitRules,
   type TableLayout,
   timedKeys,
   WantedTable,
@@ -42,13 +44,25 @@ function tablesOf(family: Family): Record<string, [TableLayout, Rules]> {
   const neighbor = neighborRules(
     "n2",
     { address, following: 1 },
-    { isProved: true, isAbsent: true },
+    { family, isProved: true, isAbsent: true },
   );
+  const blocks = [address, undefined].map((node, block) => ({
+    block,
+    address: node,
+    isAlive: true,
+  }));
   const network = { number: 7, interface: "eth1", prefixes: [parsePrefix(prefix)!] };
   return {
     forwarding: [
       forwardingTable({ family, name }, kind),
-      { ...forwardingRules(setup), ...neighbor, probe: [] },
+      {
+        ...forwardingRules(setup),
+        ...roundLimitRules(setup),
+        ...replyRules(setup, blocks),
+        ...neighbor,
+        ...neighborRules("n3", undefined, { family, isProved: false, isAbsent: false }),
+        probe: [],
+      },
     ],
     ping: [pingTable({ family, name }), pingRules(family, [address])],
     gateways: [gatewayTable(family, name), gatewayRules(family, [network])],

@@ -229,7 +229,7 @@ export class FamilyPlan {
     const { path, paths } = roundOf(around, usable, this.#withLingering(around, usable));
     for (const node of near.keys()) this.#chained.add(node);
     for (const node of this.#chained) {
-      const state = { isProved: proved.has(node), isAbsent: around.absent.has(node) };
+      const state = { family, isProved: proved.has(node), isAbsent: around.absent.has(node) };
       this.#table.setRules(neighborRules(node, paths.get(node), state));
     }
     const numbered = [...near].map(([node, address]) => [nodeNumber(node), address] as const);

@@ -55,7 +55,11 @@ for (const { family, net, prober, flipped } of families) {
     const kernel = new RunningTable();
     const lead = (node: Node, { isProved = true, isAbsent = false, following = 3 } = {}) =>
       wanted.setRules(
-        neighborRules(node, { address: ip(nodes[node]), following }, { isProved, isAbsent }),
+        neighborRules(
+          node,
+          { address: ip(nodes[node]), following },
+          { family, isProved, isAbsent },
+        ),
       );
     const choose = (use: ChoiceUse, weights: object, more: Partial<Choice> = {}) => {
       const kind = use.startsWith("second") ? "second" : "first";
@@ -191,7 +195,9 @@ for (const { family, net, prober, flipped } of families) {
       const { wanted, arrive } = open();
       wanted.setElement("former-owners", addressElement(ip(service), "second"));
       assert.deepEqual(arrive({ ...segment, source: nodes.second }), sentTo("first", 143));
-      wanted.setRules(neighborRules("second", undefined, { isProved: true, isAbsent: false }));
+      wanted.setRules(
+        neighborRules("second", undefined, { family, isProved: true, isAbsent: false }),
+      );
       assert.deepEqual(arrive(segment), sentTo("first", 143));
       assert.deepEqual(arrive({ ...segment, source: nodes.first }), accepted);
       assert.deepEqual(open({ path: undefined }).arrive(segment), accepted);
@@ -513,7 +519,9 @@ for (const { family, net, prober, flipped } of families) {
       choose("first", { picked: 1 });
       lead("picked", { isProved: false });
       assert.deepEqual(arrive(), accepted);
-      wanted.setRules(neighborRules("picked", undefined, { isProved: true, isAbsent: false }));
+      wanted.setRules(
+        neighborRules("picked", undefined, { family, isProved: true, isAbsent: false }),
+      );
       assert.deepEqual(arrive(), accepted);
       const off = open();
       for (const use of ["first", "second"] as const) off.choose(use, { picked: 1 });
@@ -556,6 +564,21 @@ for (const { family, net, prober, flipped } of families) {
       choose("first", { picked: 1 });
       assert.deepEqual(arrive({ ...datagram, ttl: 206 }), sentTo("picked", 140));
       for (const ttl of [205, 207]) assert.deepEqual(arrive({ ...datagram, ttl }), accepted);
+    });
+
+    it("FWD-3: a flow that this node has served for a silent node goes back to that node", () => {
+      const { wanted, lead, choose, arrive } = open({ isBalancing: true, isLasting: true });
+      const tracked = { ...datagram, state: "established" } as const;
+      wanted.setTimed("lease", timedKeys("lease", family), 1000);
+      choose("first", { picked: 1 });
+      wanted.setRules(
+        neighborRules("picked", undefined, { family, isProved: true, isAbsent: false }),
+      );
+      assert.deepEqual([arrive(datagram), arrive(tracked)], [accepted, accepted]);
+      lead("picked");
+      assert.deepEqual(arrive(tracked), sentTo("picked", 209));
+      for (const change of [{ sourcePort: 1 }, { ttl: 206 }, { protocol: "TCP" }] as const)
+        assert.deepEqual(arrive({ ...tracked, ...change }), accepted);
     });
 
     it("BAL-2: hashes address and port, and with affinity only the address", () => {

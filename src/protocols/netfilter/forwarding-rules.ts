@@ -115,6 +115,8 @@ export function forwardingTable(
       recent: { key: connection, learnsForMs: 2000 },
       /** Connections whose round did not come back, so another node has them. */
       found: { key: connection, learnsForMs: 3_600_000 },
+      /** UDP flows whose picked node was silent, for as long as conntrack keeps an idle one. */
+      displaced: { key: connection, learnsForMs: 180_000 },
       /** Rounds that find nothing are over their small budget, and over their large one. */
       busy: { key: ["protocol"], learnsForMs: 2000 },
       flooded: { key: ["protocol"], learnsForMs: 250 },
@@ -168,6 +170,14 @@ export function stepsOf(family: Family) {
   return {
     destination,
     port,
+    /** The addresses and ports of a packet of this protocol, as the key of a set. */
+    connection: (protocol: "TCP" | "UDP"): NftRule => [
+      ...isProtocol(protocolNumbers[protocol]),
+      nft.field(packetFields.source(family)),
+      nft.field(packetFields.sourcePort, after),
+      nft.field(packetFields.destination(family), after + 1),
+      nft.field(packetFields.destinationPort, 2 * after + 1),
+    ],
     /** `nft` cannot load one lookup in another. So the number passes through the mark, which has its own value again at once. */
     follow: (use: ChoiceUse): NftRule => [
       ...port,
@@ -243,6 +253,7 @@ export function forwardingRules(setup: ForwardingSetup): Record<string, readonly
     unserved: unservedRules(setup),
     likely: likelyRules(setup),
     prerouting: [
+      ...(balancing?.displaced ?? []),
       [nft.conntrack("status"), ...hasAnyBit(confirmedStatus), nft.accept()],
       ...ifInForce,
       [...isProbe, nft.goTo("probe")],
@@ -312,8 +323,8 @@ function ipvsRules(family: Family): Record<keyof typeof aroundIpvs, readonly Nft
 function balancingRules({
   family,
   interfaces,
-}: ForwardingSetup): Record<"pick" | "newConnections", readonly NftRule[]> {
-  const { follow, ttlIs, ttlIn } = stepsOf(family);
+}: ForwardingSetup): Record<"pick" | "displaced" | "newConnections", readonly NftRule[]> {
+  const { connection, follow, ttlIs, ttlIn } = stepsOf(family);
   return {
     // No datagram says whether it is the first of its flow. So it goes to the second choice, which picks again if it does not know it.
     pick: [
@@ -322,6 +333,19 @@ function balancingRules({
       [...ttlIs(ttls.second), ...isProtocol(protocolNumbers.TCP), nft.return()],
       [...isFromPod(interfaces), nft.return()],
       follow("first"),
+    ],
+    // This node may track the flow by now. It goes back to its pod all the same when that node has only stood still.
+    displaced: [
+      [
+        ...connection("UDP"),
+        nft.isIn("displaced"),
+        ...connection("UDP"),
+        nft.remember("displaced"),
+        ...ttlIn(ttls.lowest, ttls.picked, "!="),
+        nft.meta("protocol"),
+        nft.isIn("lease"),
+        nft.jump("pick"),
+      ],
     ],
     newConnections: [
       // The sender has not heard yet that the last pod of this node is gone.
@@ -384,16 +408,23 @@ export interface NeighborPath {
   readonly following: number;
 }
 
+interface NeighborState {
+  readonly family: Family;
+  readonly isProved: boolean;
+  readonly isAbsent: boolean;
+}
+
 /**
- * The two chains that lead to a node. For a node without a path they are empty, so a packet goes on to the next choice,
+ * The two chains that lead to a node. For a node without a path they send nothing, so a packet goes on to the next choice,
  * and no chain of a Service changes when a node dies.
  */
 export function neighborRules(
   node: string,
   path: NeighborPath | undefined,
-  { isProved, isAbsent }: { readonly isProved: boolean; readonly isAbsent: boolean },
+  { family, isProved, isAbsent }: NeighborState,
 ): Record<string, readonly NftRule[]> {
-  if (path === undefined) return { [handChain(node)]: [], [askChain(node)]: [] };
+  const displace = [[...stepsOf(family).connection("UDP"), nft.remember("displaced")]];
+  if (path === undefined) return { [handChain(node)]: displace, [askChain(node)]: [] };
   const { address, following } = path;
   const { port, ttlIs, ttlIn, arriveWith, sendTo } = stepsOf(address.family);
   // A node drops packets that come with its own address, such as those of its port checks.
@@ -413,7 +444,7 @@ export function neighborRules(
     [...arriveWith(ttls.last), ...send],
   ];
   return {
-    [handChain(node)]: isProved ? handOver : [],
+    [handChain(node)]: isProved ? handOver : displace,
     [askChain(node)]: [
       notItsOwn,
       [...isNew, ...isProtocol(protocolNumbers.TCP, "!="), ...arriveWith(ttls.second), ...send],

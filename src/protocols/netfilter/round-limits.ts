@@ -6,8 +6,14 @@
  * No speaker has to know where connections are, so this holds through restarts, stalls and a router's rehashing.
  */
 import { protocolNumbers } from "./detour-rules.ts";
-import { nft, type NftRule, packetFields } from "./expressions.ts";
-import { type ForwardingSetup, isProtocol, tcpFlagBits, tcpFlags } from "./forwarding-rules.ts";
+import { nft, type NftRule } from "./expressions.ts";
+import {
+  type ForwardingSetup,
+  isProtocol,
+  stepsOf,
+  tcpFlagBits,
+  tcpFlags,
+} from "./forwarding-rules.ts";
 
 /** The frames per second that a node may spend on rounds that find nothing. */
 export const roundBudgets = {
@@ -25,16 +31,8 @@ export function roundsFor(frames: number, { path }: Pick<ForwardingSetup, "path"
 
 /** By chain. `may-go-round` returns if the packet may, and `in-vain` is for a segment that has come back. */
 export function roundLimitRules(setup: ForwardingSetup): Record<string, readonly NftRule[]> {
-  const { family } = setup;
-  const words = packetFields.source(family)[2] / 4;
-  const destination = nft.field(packetFields.destination(family));
-  const connection = [
-    ...isProtocol(protocolNumbers.TCP),
-    nft.field(packetFields.source(family)),
-    nft.field(packetFields.sourcePort, words),
-    nft.field(packetFields.destination(family), words + 1),
-    nft.field(packetFields.destinationPort, 2 * words + 1),
-  ];
+  const steps = stepsOf(setup.family);
+  const [destination, connection] = [steps.destination, steps.connection("TCP")];
   const protocol = nft.meta("protocol");
   const isOver = (frames: number) => nft.rateIs("over", roundsFor(frames, setup));
   const isNoTcp = isProtocol(protocolNumbers.TCP, "!=");
