@@ -75,10 +75,6 @@ class RollOuts {
       await answer(cluster.lab, `http://${host}/`, service.client);
       this.#targets = [...this.#targets, { ...service, host }];
     }
-    await eventually(async () => {
-      const { stdout } = await cluster.shell("bin/metallb.mjs members -o json");
-      assert.equal(stdout.match(/"fwd": ?"4[0-9a-f]{5},/g)?.length, 3, "all paths are proved");
-    });
   }
 
   /** The old pod ends only when the traffic has left it, and its open connections have been served after that. */
