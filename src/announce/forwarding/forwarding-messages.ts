@@ -78,6 +78,8 @@ export type ForwardingCommand =
   | { readonly kind: "start-timer"; readonly name: ForwardingTimer; readonly ms: number }
   | { readonly kind: "cancel-timer"; readonly name: ForwardingTimer }
   | { readonly kind: "recheck"; readonly key: string; readonly ms: number }
+  /** The share of this node in a balanced Service has changed, so its closed connections are to be forgotten. */
+  | { readonly kind: "sweep"; readonly key: string }
   | { readonly kind: "log"; readonly level: "info" | "warn"; readonly msg: string }
   | { readonly kind: "try"; readonly family: Family }
   | {

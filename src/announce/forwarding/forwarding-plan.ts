@@ -477,8 +477,10 @@ export class ForwardingPlan {
     const now = ports.map(({ first }) => [...first.weights].map(String).sort()).join(" ");
     if (ports.length > 0) this.#podPlaces.set(service, now);
     else this.#podPlaces.delete(service);
-    if (before !== undefined && before !== now)
-      for (const { ip } of ports) this.#tables.get(ip.family)?.noteMove(ip);
+    if (before === undefined || before === now) return;
+    for (const { ip } of ports) this.#tables.get(ip.family)?.noteMove(ip);
+    const isHere = `${before} ${now}`.split(/[ ,]/).includes(this.#options.nodeName);
+    if (isHere && this.#balanced.has(service)) this.#emit({ kind: "sweep", key: service });
   }
 
   #writeNextPorts(nowMs: number): void {

@@ -32,6 +32,7 @@ export interface ForwarderOptions extends Omit<
   readonly logger: Logger;
   /** Called after each write, with the text for the gossip. */
   readonly onWritten: (reports: string) => void;
+  readonly onShareChanged?: (service: string) => void;
 }
 
 /** Heartbeats must not wait for thousands of Services. */
@@ -125,6 +126,7 @@ export class ConnectionForwarder {
     if (command.kind === "recheck") this.#rechecks.setOnce(command.key, command.ms);
     if (command.kind === "log")
       this.#options.logger[command.level]({ op: "forward", msg: command.msg });
+    if (command.kind === "sweep") this.#options.onShareChanged?.(command.key);
     if (command.kind === "try") void this.trials.try(command.family);
     if (command.kind === "probe") this.#probe(command);
     if (command.kind === "write-now") this.#writeNow(command.awaitMs);

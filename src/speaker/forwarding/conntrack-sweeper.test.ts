@@ -68,6 +68,19 @@ describe("the conntrack entries of an address that has left", () => {
     assert.deepEqual(await deletedAfter(await withdrawn(context, balanced), 1000), []);
   });
 
+  it("FWD-13: are removed if they are closed, when this node's share of a balanced Service changes", async (context) => {
+    const rig = await withdrawn(context, balanced);
+    for (const [pods, deleted] of [
+      [["n2"], [7]],
+      [["n2", "n3"], []],
+      [["n1"], [7]],
+    ] as const) {
+      rig.setPods("shop/web", pods);
+      await rig.clock.pass(2100);
+      assert.deepEqual([...new Set(await deletedAfter(rig, 1000))], deleted);
+    }
+  });
+
   it("FWD-13: cause a warning if the kernel refuses, and are removed the next time", async (context) => {
     const rig = await withdrawn(context);
     rig.kernel.netfilter.refuses = (request) => (request[5] === 1 ? "EINVAL" : undefined);

@@ -9,7 +9,7 @@ import {
   forgetDeadConnections,
   readDeadConnections,
 } from "../../platform/linux/index.ts";
-import { type Logger, NamedTimers } from "../../platform/process/index.ts";
+import { type Logger, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
 import { formatAddress } from "../../protocols/ip/index.ts";
 import type { SpeakerChange, SpeakerObserver } from "../core/speaker-observer.ts";
 import type { SpeakerView } from "../core/speaker-view.ts";
@@ -22,14 +22,17 @@ interface SweeperOptions {
 
 /** Clients have followed the address by then, and one sweep serves all addresses that left together. */
 const sweepAfterMs = 1000;
+const maxWaitMs = 30_000;
 /** An address on which no connection has ended for so long is elsewhere, or has few clients. */
 const quietMs = 3000;
 
 export class ConntrackSweeper implements SpeakerObserver {
   readonly #options: SweeperOptions;
   readonly #withdrawn = new Set<string>();
+  readonly #rehashed = new Set<string>();
   readonly #timers = new NamedTimers<"sweep">(() => void this.#sweep());
   #isBusy = false;
+  #waitMs = sweepAfterMs;
 
   constructor(options: SweeperOptions) {
     this.#options = options;
@@ -42,15 +45,22 @@ export class ConntrackSweeper implements SpeakerObserver {
     this.#schedule();
   }
 
+  /** Some client ports of a balanced Service go to another node now, and may come back with the next change of its pods. */
+  shareChanged(service: string): void {
+    this.#rehashed.add(service);
+    this.#schedule();
+  }
+
   close(): void {
     this.#withdrawn.clear();
+    this.#rehashed.clear();
     this.#timers.cancelAll();
   }
 
   #schedule(): void {
-    if (this.#isBusy || this.#withdrawn.size === 0) return;
+    if (this.#isBusy || this.#withdrawn.size + this.#rehashed.size === 0) return;
     this.#isBusy = true;
-    this.#timers.set("sweep", sweepAfterMs);
+    this.#timers.set("sweep", this.#waitMs);
   }
 
   async #sweep(): Promise<void> {
@@ -58,12 +68,18 @@ export class ConntrackSweeper implements SpeakerObserver {
     // Where new connections still begin on this node, an unanswered one may just be young.
     const served = this.#addressesOf([...cluster.announcedServices(), ...plan.balanced]);
     const left = this.#addressesOf(this.#withdrawn).difference(served);
+    const rehashed = this.#addressesOf(this.#rehashed);
     this.#withdrawn.clear();
-    if (left.size > 0) {
-      await forgetDeadConnections((connection) => this.#isClientOf(left, connection)).catch(
-        (error: unknown) => this.#warn(error),
-      );
-    }
+    this.#rehashed.clear();
+    const isStale = (connection: DeadConnection): boolean =>
+      this.#isClientOf(left, connection) ||
+      (connection.endedMs !== undefined && this.#isClientOf(rehashed, connection));
+    const startMs = monotonicMs();
+    if (left.size + rehashed.size > 0)
+      await forgetDeadConnections(isStale).catch((error: unknown) => this.#warn(error));
+    // Pods may change all the time, and a large table takes seconds to read.
+    const pauseMs = rehashed.size > 0 ? Math.ceil(10 * (monotonicMs() - startMs)) : 0;
+    this.#waitMs = Math.min(Math.max(sweepAfterMs, pauseMs), maxWaitMs);
     this.#isBusy = false;
     this.#schedule();
   }

@@ -53,6 +53,7 @@ export function openForwarding(
     hasEgress: (service) => hasEgressIn(cluster, service),
     hasGossip: membership !== undefined,
     leaseMs: restartGraceMs + leaseMarginMs,
+    onShareChanged: (service) => sweeper.shareChanged(service),
     onWritten(reports) {
       if (reports !== published) membership?.setMetaFields({ [forwardingField]: reports });
       published = reports;
@@ -66,7 +67,7 @@ export function openForwarding(
     forwarder: forwarder.plan,
     keptTables: forwarder.tables,
   });
-  const sweeper = new ConntrackSweeper({ ...speaker, plan: forwarder.plan });
+  const sweeper: ConntrackSweeper = new ConntrackSweeper({ ...speaker, plan: forwarder.plan });
   return {
     setPortBlocks: (nodes) => forwarder.handle({ kind: "port-blocks", nodes }),
     beforeElection: () => forwarder.awaited,
