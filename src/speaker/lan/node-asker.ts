@@ -134,7 +134,8 @@ export class NodeAsker {
     }
     this.#listeners.delete(listener);
     for (const connection of connections) connection.destroy();
-    return found.isSilent && errors.length === connections.length ? errors : found;
+    const isUnsent = errors.length > 0 && errors.length === connections.length;
+    return found.isSilent && isUnsent ? errors : found;
   }
 
   close(): void {
