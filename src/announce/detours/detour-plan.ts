@@ -141,7 +141,7 @@ export class DetourPlan {
     const detours = known && (begins || goesOn) ? detoursOf(known, slices, this.#silent) : [];
     if (begins || detours.length === 0) yield { kind: "cancel-timer", key };
     if (pods !== "serving" && detours.length > 0)
-      yield { kind: "start-timer", key, ms: known?.view.hasAffinity ? stickyMs : kubeProxyMs };
+      yield { kind: "start-timer", key, ms: known!.view.hasAffinity ? stickyMs : kubeProxyMs };
     this.#setDetours(key, detours);
   }
 

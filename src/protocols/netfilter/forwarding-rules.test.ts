@@ -1,90 +1,30 @@
 /** What the rules do to packets. test/forwarding has a real kernel. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { RunningTable, type TestPacket } from "../../../test/support/running-table.ts";
-import { parseAddress } from "../ip/index.ts";
-import { machineNumber } from "./attributes.ts";
-import { portKey } from "./detour-rules.ts";
+import { type TestPacket } from "../../../test/support/running-table.ts";
 import {
   addressElement,
   askChain,
-  choiceMaps,
-  type ChoiceUse,
-  forwardingRules,
   type ForwardingSetup,
   forwardingTable,
   handChain,
   neighborRules,
-  probeRules,
   timedKeys,
 } from "./forwarding-rules.ts";
-import { type Choice, nodeNumber, rendezvousRules } from "./rendezvous-rules.ts";
-import { blockPorts } from "./port-blocks.ts";
-import { type BlockNode, replyRules } from "./reply-rules.ts";
-import { roundLimitRules } from "./round-limits.ts";
+import { nodeNumber } from "./rendezvous-rules.ts";
 import { WantedTable } from "./wanted-table.ts";
+import {
+  accepted,
+  dropped,
+  families,
+  ip,
+  tableRig,
+} from "../../../test/support/forwarding-table.ts";
 
-const ip = (text: string) => parseAddress(text)!;
-const accepted = { verdict: "accept" };
-const dropped = { verdict: "drop" };
-const families = [
-  { family: 4, net: "192.0.2.", prober: "198.51.100.253", flipped: "63.255.253.155" },
-  {
-    family: 6,
-    net: "2001:db8::",
-    prober: "2001:db8:ffff::fd",
-    flipped: "dffe:f247:ffff:ffff:ffff:ffff:ffff:feff",
-  },
-] as const;
-
-for (const { family, net, prober, flipped } of families) {
-  const [service, other, client] = [`${net}100`, `${net}101`, `${net}200`];
-  const nodes = { next: `${net}2`, first: `${net}3`, picked: `${net}4`, second: `${net}5` };
-  type Node = keyof typeof nodes;
-  const sentTo = (node: Node, ttl: number) => ({ verdict: "drop", copy: { to: nodes[node], ttl } });
-  const keyOf = (protocol: "TCP" | "UDP") => portKey({ ip: ip(service), protocol, port: 80 });
-  const path = { first: "first", next: ip(nodes.next), others: 4 };
-  const segment = { flags: ["ACK"] } as const;
-  const datagram = { protocol: "UDP" } as const;
-
-  /** The address has just moved here. */
-  function open(changes: Partial<ForwardingSetup> = {}, blocks?: readonly BlockNode[]) {
-    const defaults = { isLasting: false, hasIpvs: false, isLoose: true, isBalancing: false };
-    const setup = { family, path, interfaces: ["eth0", "eth1"], ...defaults, ...changes };
-    const wanted = new WantedTable(forwardingTable({ family, name: "forwarding" }, setup));
-    const kernel = new RunningTable();
-    const lead = (node: Node, { isProved = true, isAbsent = false, following = 3 } = {}) =>
-      wanted.setRules(
-        neighborRules(
-          node,
-          { address: ip(nodes[node]), following },
-          { family, isProved, isAbsent },
-        ),
-      );
-    const choose = (use: ChoiceUse, weights: object, more: Partial<Choice> = {}) => {
-      const kind = use.startsWith("second") ? "second" : "first";
-      const choice = { family, kind, hasAffinity: false, ...more } as const;
-      const byNode = new Map(Object.entries(weights));
-      wanted.setRules({ [use]: rendezvousRules({ ...choice, weights: byNode }, "self") });
-      const [{ ports, chains }, value] = [choiceMaps(use), machineNumber(7)];
-      for (const key of [keyOf("TCP"), keyOf("UDP")]) wanted.setElement(ports, { key, value });
-      wanted.setElement(chains, { key: value, chain: use });
-    };
-    const run = (hook: "prerouting" | "forward" | "output", chain?: string) => {
-      return (packet: Partial<TestPacket> = {}) => {
-        kernel.write(wanted);
-        return kernel.run(hook, { source: client, destination: service, ...packet }, chain);
-      };
-    };
-    for (const node of Object.keys(nodes)) lead(node as Node);
-    wanted.setRules(forwardingRules(setup));
-    wanted.setRules({ ...roundLimitRules(setup), ...replyRules(setup, blocks) });
-    wanted.setElement("moved", addressElement(ip(service)));
-    wanted.setRules({ probe: probeRules(family, [[0x0102_0304, ip(nodes.next)]]) });
-    wanted.setElement("addresses", addressElement(ip(service)));
-    kernel.write(wanted);
-    return { wanted, kernel, lead, choose, run, arrive: run("prerouting"), route: run("forward") };
-  }
+for (const setting of families) {
+  const { family, net, prober, flipped } = setting;
+  const { service, other, client, nodes, sentTo, keyOf, path, segment, datagram, open } =
+    tableRig(setting);
 
   describe(`the table of forwarding, IPv${family}`, () => {
     it("has its chains behind connection tracking and before kube-proxy", () => {
@@ -260,193 +200,6 @@ for (const { family, net, prober, flipped } of families) {
         [accepted, dropped, dropped, accepted],
       );
       assert.deepEqual(route({ ttl: 150, destination: other }), accepted);
-    });
-  });
-
-  describe(`the cost of stray segments, IPv${family}`, () => {
-    const round = sentTo("first", 143);
-
-    /** No node has the connections of `stray`, which returns the frames that they cause between the nodes. */
-    function openAtRest(others = 4) {
-      const rig = open({ path: { ...path, others } });
-      rig.wanted.deleteElement("moved", addressElement(ip(service)));
-      const stray = (count: number, firstPort = 1) => {
-        let frames = 0;
-        for (let sourcePort = firstPort; sourcePort < firstPort + count; sourcePort++) {
-          const { copy } = rig.arrive({ ...segment, sourcePort });
-          if (copy?.ttl === 143) rig.arrive({ ...segment, sourcePort, ttl: 140 });
-          frames += copy?.ttl === 143 ? 2 * (others + 1) : copy ? 1 : 0;
-        }
-        return frames;
-      };
-      return { ...rig, stray };
-    }
-
-    it("FWD-15: passes no first segment on, but its retransmission and all that follow", () => {
-      const { kernel, arrive, stray } = openAtRest();
-      assert.equal(stray(50), 0);
-      assert.deepEqual([arrive(segment), arrive(segment)], [dropped, round]);
-      kernel.advance(3_000_000);
-      assert.deepEqual(arrive(segment), round);
-    });
-
-    it("FWD-15: takes a keep-alive probe or a retransmission after 120 s for a repetition", () => {
-      const { kernel, arrive } = openAtRest();
-      arrive(segment);
-      kernel.advance(120_000);
-      assert.deepEqual(arrive(segment), round);
-      assert.deepEqual(arrive({ ...segment, destinationPort: 81 }), dropped);
-    });
-
-    it("FWD-15: rounds that find nothing take 1,000 frames a second, in a subnet of any size", () => {
-      for (const others of [9, 63]) {
-        const { kernel, stray } = openAtRest(others);
-        stray(70);
-        for (const frames of [stray(70), (kernel.advance(1000), stray(70))])
-          assert.ok(frames >= 1000 && frames <= 1000 + 4 * (others + 1), `${others}: ${frames}`);
-      }
-    });
-
-    it("FWD-15: they may take more after a node has come or gone", () => {
-      const { wanted, stray } = openAtRest(63);
-      wanted.setTimed("settling", timedKeys("settling", family), 1000);
-      stray(170);
-      assert.equal(stray(170), 20_224);
-    });
-
-    it("FWD-15: rounds that find their connection have no limit", () => {
-      const { arrive } = open();
-      for (let sourcePort = 1; sourcePort < 120; sourcePort++)
-        assert.deepEqual(arrive({ ...segment, sourcePort }), round);
-    });
-
-    it("FWD-15: after a move a flood goes to the former owner only, and connections are still found", () => {
-      const { wanted, arrive, stray } = openAtRest();
-      wanted.setElement("moved", addressElement(ip(service)));
-      wanted.setElement("former-owners", addressElement(ip(service), "second"));
-      assert.equal(stray(26), 260);
-      assert.equal(stray(100, 1000), 100);
-      assert.deepEqual(
-        [arrive(segment), arrive(segment)],
-        [sentTo("second", 205), sentTo("second", 143)],
-      );
-      stray(100, 1000);
-      assert.deepEqual(arrive({ ...segment, sourcePort: 1099 }), sentTo("second", 205));
-      assert.deepEqual(arrive(segment), sentTo("second", 143));
-    });
-
-    it("FWD-15: finds a connection while a flood has filled the notes", () => {
-      const { wanted, kernel, arrive, stray } = openAtRest();
-      kernel.maxLearned = 20;
-      assert.equal(stray(60), 0);
-      kernel.advance(2000);
-      assert.deepEqual([arrive(segment), arrive(segment)], [dropped, round]);
-      wanted.setElement("former-owners", addressElement(ip(service), "second"));
-      assert.deepEqual(arrive({ ...segment, sourcePort: 999 }), sentTo("second", 205));
-    });
-
-    it("FWD-4, FWD-15: a segment that the hold has dropped goes round when it is repeated", () => {
-      const { wanted, kernel, arrive } = openAtRest();
-      wanted.setTimed("hold", timedKeys("hold", family), 8000);
-      assert.deepEqual([arrive(segment), arrive({ ...segment, ttl: 140 })], [round, dropped]);
-      kernel.advance(12_000);
-      assert.deepEqual([arrive(segment), arrive({ ...segment, ttl: 140 })], [round, accepted]);
-    });
-
-    it("FWD-15: the former owner gets a reset at once, and drops what it does not know", () => {
-      const { wanted, arrive } = openAtRest();
-      const reset = { state: "invalid", flags: ["RST"] } as const;
-      assert.deepEqual(arrive({ ...reset, sourcePort: 1 }), dropped);
-      wanted.setElement("former-owners", addressElement(ip(service), "second"));
-      assert.deepEqual(arrive(reset), sentTo("second", 205));
-      assert.deepEqual(arrive({ ...segment, ttl: 205 }), dropped);
-      assert.deepEqual(arrive({ ...segment, ttl: 205, state: "established" }), accepted);
-    });
-
-    it("FWD-15: ICMP errors have a limit of their own", () => {
-      const { arrive } = openAtRest();
-      const copies = Array.from(
-        { length: 150 },
-        () => arrive({ protocol: "ICMP", state: "invalid" }).copy,
-      );
-      assert.equal(copies.filter(Boolean).length, 100);
-    });
-  });
-
-  describe(`replies of egress, IPv${family}`, () => {
-    const blocks = [
-      { block: 0, address: undefined, isAlive: false },
-      { block: 1, address: ip(nodes.picked), isAlive: true },
-      { block: 2, address: ip(nodes.second), isAlive: false },
-    ];
-    const synAck = { flags: ["SYN", "ACK"], state: "invalid" } as const;
-    const inBlock = (block: number, packet: Partial<TestPacket>, end = 0) => ({
-      ...packet,
-      destinationPort: blockPorts(block, packet.protocol === "UDP" ? "UDP" : "TCP")[end]!,
-    });
-
-    function openEgress(known: readonly BlockNode[] | undefined) {
-      const rig = open({}, known);
-      rig.wanted.setElement("egress", addressElement(ip(service)));
-      return rig;
-    }
-
-    it("EGR-14: go straight to the node that has their port", () => {
-      const { arrive } = openEgress(blocks);
-      for (const packet of [
-        synAck,
-        segment,
-        datagram,
-        { flags: ["RST"], state: "invalid" } as const,
-      ])
-        for (const end of [0, 1])
-          assert.deepEqual(arrive(inBlock(1, packet, end)), sentTo("picked", 208));
-      for (const packet of [synAck, datagram])
-        assert.deepEqual(arrive(inBlock(0, packet, 1)), accepted);
-      for (const packet of [{}, { ...datagram, from: "cni0" }, { ...datagram, ttl: 208 }])
-        assert.deepEqual(arrive(inBlock(1, packet)), accepted);
-    });
-
-    it("EGR-14: the node that gets a segment and does not know it looks for its connection", () => {
-      assert.deepEqual(
-        openEgress(blocks).arrive(inBlock(0, { ...segment, ttl: 208 })),
-        sentTo("first", 143),
-      );
-    });
-
-    it("EGR-14: datagrams go on to a silent node, and its segments end in a reset", () => {
-      const { arrive } = openEgress(blocks);
-      assert.deepEqual(arrive(inBlock(2, datagram)), sentTo("second", 208));
-      assert.deepEqual(arrive(inBlock(2, segment)), sentTo("first", 143));
-    });
-
-    it("EGR-14: clients still reach a Service's port that lies in a block", () => {
-      const { wanted, arrive } = openEgress(blocks);
-      for (const protocol of ["TCP", "UDP"] as const)
-        wanted.setElement("open-ports", {
-          key: portKey({ ip: ip(service), protocol, port: blockPorts(1, protocol)[0] }),
-        });
-      assert.deepEqual(arrive(inBlock(1, segment)), sentTo("first", 143));
-      assert.deepEqual(arrive(inBlock(1, synAck)), sentTo("picked", 208));
-      assert.deepEqual(arrive(inBlock(1, datagram)), sentTo("next", 144));
-      assert.deepEqual(arrive(inBlock(1, { ...datagram, ttl: 140 })), accepted);
-      assert.deepEqual(arrive({ ...datagram, destinationPort: 20_000 }), accepted);
-    });
-
-    it("EGR-14: go round if their port has no known node, without a limit only beside older speakers", () => {
-      const rounds = (known: readonly BlockNode[] | undefined, packet: Partial<TestPacket>) => {
-        const { arrive } = openEgress(known);
-        return Array.from({ length: 120 }, () => arrive(packet)).filter(
-          ({ copy }) => copy?.ttl === 144,
-        ).length;
-      };
-      for (const packet of [inBlock(3, synAck), inBlock(3, datagram)])
-        assert.deepEqual([rounds(blocks, packet), rounds(undefined, packet)], [100, 120]);
-      assert.equal(rounds(undefined, { ...datagram, destinationPort: 16_384 }), 120);
-      assert.deepEqual(
-        openEgress(blocks).arrive(inBlock(1, { ...synAck, ttl: 143 })),
-        sentTo("next", 142),
-      );
     });
   });
 

@@ -51,6 +51,7 @@ async function openBgp(context: TestContext, env: Record<string, string>, argv: 
       ownEvents: { record: () => undefined },
       addMetrics: () => metrics.add(bgpMetrics),
       cluster: {
+        announceable: () => undefined,
         serviceOf: (key: string) =>
           key.startsWith("local") ? { view: { healthCheckNodePort: 31_000 } } : undefined,
       },

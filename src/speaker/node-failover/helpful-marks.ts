@@ -29,7 +29,7 @@ export class AffectedServices {
   }
 
   get all(): AffectedService[] {
-    return [...this.#services.values().filter(({ pods }) => pods.size > 0)];
+    return [...this.#services.values()].filter(({ pods }) => pods.size > 0);
   }
 
   add({ metadata, addressType, endpoints }: EndpointSlice): void {
