@@ -333,7 +333,8 @@ function ofWire(self: string, wire: WireResults): SetupFault[] {
 /** By the reason of the condition `Reached`. */
 const portFixes: Readonly<Record<string, string>> = {
   Refused: "let the pods listen on the targetPort, or correct it in the Service",
-  NoEndpoint: "give a container port of the pods the name in targetPort, or correct targetPort",
+  NoEndpoint:
+    "if the pods are ready and have an address of this family, give a container port the name in targetPort, or correct targetPort",
   PodSilent: "allow the connection in NetworkPolicies, and check the pod network between the nodes",
   ReversePathFilter: "set rp_filter to 2 on the interface on which clients arrive",
 };
