@@ -45,7 +45,7 @@ export const speakerFeatures = [
   ping(),
   closedPorts(),
   routers,
-  egress({ ring, responder, forwarder, routers }),
+  egress({ ring, responder, forwarder, sessions, routers }),
   reports({ ring, responder, wire, sessions, failover }),
 ] as const;
 

@@ -196,6 +196,7 @@ class History {
       endpoints,
       owner: owner.name,
       isAnnouncedHere: false,
+      isRouted: () => false,
     } as const;
     return planEgress(
       own.map((service, at) => ({
@@ -221,6 +222,7 @@ class History {
         routeTo: () => ({ interfaceIndex: 2, gateway: undefined }),
         macOf: () => "02:00:00:00:00:01",
         portBlock,
+        rpFilter: () => 0,
       },
     );
   }

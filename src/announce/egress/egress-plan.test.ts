@@ -61,6 +61,7 @@ function mail(
     slices,
     owner: "n1",
     isAnnouncedHere: false,
+    isRouted: () => true,
     ...more,
   };
 }
@@ -94,6 +95,7 @@ function plan(services: EgressService | EgressService[], more: Partial<EgressNod
     gateways: [],
     routeTo: byInterface(2),
     portBlock: 1,
+    rpFilter: () => 0,
     macOf: () => "02:00:00:00:00:01",
     ...more,
   });
@@ -136,6 +138,16 @@ describe("the plan of egress", () => {
       [plan(mail()).needsPorts, plan(mail({}, {}, ["n2"])).needsPorts],
       [true, false],
     );
+  });
+
+  it("EGR-3: replies of a second network are forwarded by the first, unless its rp_filter is strict", () => {
+    const second = mail({ owner: "n2", ips: [ip("10.0.0.240")] });
+    assert.equal(outcome(second, { routeTo: byInterface(3) }), "by eth1 from its block");
+    assert.match(
+      outcome(second, { routeTo: byInterface(3), rpFilter: () => 1 }),
+      /^10.1.1.9: .*eth0, whose strict rp_filter/,
+    );
+    assert.equal(outcome(mail({ owner: "n2" }), { rpFilter: () => 1 }), "by eth0 from its block");
   });
 
   const failing = new Balancers(

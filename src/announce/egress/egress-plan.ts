@@ -33,6 +33,8 @@ export interface EgressService extends AnnounceableService {
   /** By layer 2. */
   readonly owner: string | undefined;
   readonly isAnnouncedHere: boolean;
+  /** Whether some node is meant to have a session that carries a route to this address. */
+  readonly isRouted: (address: IpAddress) => boolean;
 }
 
 export interface EgressNode extends ExitNode {
@@ -51,6 +53,7 @@ export interface EgressNode extends ExitNode {
   readonly balancers: Balancers | undefined;
   /** The node's block of source ports, or why it has none. Undefined: it is about to get one. */
   readonly portBlock: number | ForwardingProblem | undefined;
+  readonly rpFilter: (link: string) => number;
   readonly macOf: (pod: EgressPod) => MacAddress | ForwardingProblem;
 }
 
@@ -280,7 +283,8 @@ function whyUnannounced(
   const receivers = receiversOf(service, address, node);
   const hasOthers = receivers.some((name) => name !== node.self);
   const isMeant = receivers.includes(node.self) && !node.isExcluded;
-  if (isMeant ? service.isAnnouncedHere : hasOthers) return undefined;
+  if ((isMeant ? service.isAnnouncedHere : hasOthers) && service.isRouted(address))
+    return undefined;
   return {
     problem: "the address is not announced",
     fix: `run metallb explain service ${service.key}`,
@@ -332,12 +336,14 @@ function whyNotForwarded(
   receivers: readonly string[],
   exits: readonly NetworkInterface[],
   family: Family,
-  { self, nodes, balancers }: EgressNode,
+  { self, nodes, balancers, interfaces, rpFilter }: EgressNode,
 ): ForwardingProblem | undefined {
   const has = (subnet: Prefix | undefined, name: string): boolean =>
     subnet?.family === family &&
     (nodes.get(name)?.addresses ?? []).some((ip) => prefixContains(subnet, ip));
-  const subnet = exits.flatMap(subnetsOf).find((candidate) => has(candidate, self));
+  const isOwn = (subnet: Prefix): boolean => has(subnet, self);
+  const link = [...exits, ...interfaces].find((candidate) => subnetsOf(candidate).some(isOwn));
+  const subnet = link && subnetsOf(link).find(isOwn);
   const far = receivers.find((name) => !has(subnet, name));
   const fix = "run the pods on one node (with BGP, also set externalTrafficPolicy: Local)";
   if (subnet === undefined || far !== undefined)
@@ -349,6 +355,11 @@ function whyNotForwarded(
     return {
       problem: `replies arrive at node ${receivers[0]}, which does not forward them`,
       fix: `start the speakers with --keep-connections, or ${fix}`,
+    };
+  if (family === 4 && !exits.includes(link!) && rpFilter(link!.name) === 1)
+    return {
+      problem: `replies are forwarded to ${link!.name}, whose strict rp_filter drops them`,
+      fix: `set rp_filter to 2 on ${link!.name}, or ${fix}`,
     };
   const off = balancers.whyOff(subnetTag(subnet));
   return off && { problem: off.problem, fix: off.fix };

@@ -29,6 +29,8 @@ export class PortClaims {
   readonly #released = new Set<string>();
   /** The block that this node has used last. Its connections may still be open. */
   #last: number | undefined;
+  /** The block whose Lease somebody else has deleted. The node goes on using it while it claims it again. */
+  #lost: number | undefined;
   #neededMs: number;
   #isNeeded = false;
   #requested: { readonly block: number; readonly atMs: number } | undefined;
@@ -41,6 +43,7 @@ export class PortClaims {
 
   /** The block from which this node may take ports now. */
   get own(): number | undefined {
+    if (this.#lost !== undefined) return this.#lost;
     const usable = this.#held().filter(({ uid }) => !this.#released.has(uid));
     return (usable.find(({ block }) => block === this.#last) ?? usable[0])?.block;
   }
@@ -56,6 +59,8 @@ export class PortClaims {
   /** From the watch. */
   setClaim(block: number, claim: PortClaim | undefined): void {
     const before = this.#claims.get(block);
+    if (claim === undefined && this.own === block) this.#lost = block;
+    else if (claim !== undefined && this.#lost === block) this.#lost = undefined;
     if (before !== undefined && before.uid !== claim?.uid) this.#released.delete(before.uid);
     if (claim === undefined) this.#claims.delete(block);
     else this.#claims.set(block, claim);
@@ -91,6 +96,7 @@ export class PortClaims {
 
   #wanted(nowMs: number): PortRequest | undefined {
     const { own } = this;
+    if (this.#lost !== undefined) return { kind: "claim", block: this.#lost };
     if (this.#isNeeded && own === undefined) {
       const all = [this.#last ?? 0, ...Array(portBlockCount).keys()];
       const block = all.find((number) => !this.#claims.has(number));

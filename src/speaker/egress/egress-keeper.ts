@@ -1,4 +1,5 @@
 /** Makes the plan of egress after each change, and gives its rules to the kernel. */
+import { type AnnounceableService, BgpNodes } from "../../announce/announcing/index.ts";
 import { Balancers } from "../../announce/balancing/index.ts";
 import {
   type EgressNode,
@@ -19,7 +20,7 @@ import type {
   ForwardingProblem,
   StatusResponse,
 } from "../../model/speaker-api/index.ts";
-import { checkNetfilter, forgetUdpFlows } from "../../platform/linux/index.ts";
+import { checkNetfilter, forgetUdpFlows, readRpFilter } from "../../platform/linux/index.ts";
 import { monotonicMs, NamedTimers } from "../../platform/process/index.ts";
 import {
   type Family,
@@ -55,13 +56,14 @@ export interface EgressInputs {
   interfaces: readonly NetworkInterface[];
   gateways: readonly NumberedPath[];
   members?: RingMembers;
-  /** That of all nodes. It is costly, so it is kept until an object changes. */
-  config?: Config | undefined;
+  /** The configuration and routes of all nodes. They are costly, so they are kept until an object changes. */
+  allNodes?: { readonly config: Config; readonly bgp: BgpNodes } | undefined;
 }
 
 interface KeeperParts extends ForwardingOffer, Pick<Layer2Offer, "protocol"> {
   readonly membership: RingOffer["membership"];
   readonly name: string;
+  readonly bgpType: string;
   /** An earlier speaker has left its table. */
   readonly hasRules: boolean;
   readonly restartGraceMs: number;
@@ -217,6 +219,7 @@ export class EgressKeeper {
           ? new Balancers(members.alive, members.forwarding)
           : undefined,
       routeTo,
+      rpFilter: readRpFilter,
       portBlock: this.#leases?.own,
       macOf: (pod) => this.#incapable ?? this.#macs.of(pod),
     };
@@ -241,16 +244,35 @@ export class EgressKeeper {
       const owner = this.#parts.protocol.ownerOf(key);
       if (service === undefined) return [];
       const pool = this.#ofAllNodes(service.pool);
-      return { ...service, pool, slices, owner, isAnnouncedHere: announced.has(key) };
+      const isRouted = (ip: IpAddress): boolean => this.#isRouted({ ...service, pool, ips: [ip] });
+      return { ...service, pool, slices, owner, isAnnouncedHere: announced.has(key), isRouted };
     });
   }
 
   /** A speaker's own configuration has only the advertisements that select its node, and replies arrive by all. */
   #ofAllNodes(pool: Pool): Pool {
-    const config = (this.#followed.config ??= this.#speaker.cluster.configOfAllNodes());
+    const config = this.#allNodes()?.config;
     if (config === undefined) return pool;
     const { bgpAdvertisements } = config.pools.get(pool.name) ?? pool;
     return { ...pool, bgpAdvertisements: config.peers.length > 0 ? bgpAdvertisements : [] };
+  }
+
+  #isRouted(service: AnnounceableService): boolean {
+    const { cluster, nodeName } = this.#speaker;
+    const bgp = this.#allNodes()?.bgp;
+    const hasRoute = (node: string): boolean => bgp!.routesOf(node, service).routes.size > 0;
+    return bgp === undefined || [nodeName, ...cluster.nodes.keys()].some(hasRoute);
+  }
+
+  #allNodes(): EgressInputs["allNodes"] {
+    const { cluster, ignoresExcludeLabel } = this.#speaker;
+    const config = this.#followed.allNodes?.config ?? cluster.configOfAllNodes();
+    if (config === undefined) return undefined;
+    const input = { config, nodes: cluster.nodes, services: () => [], ignoresExcludeLabel };
+    return (this.#followed.allNodes ??= {
+      config,
+      bgp: new BgpNodes({ ...input, bgpType: this.#parts.bgpType }),
+    });
   }
 
   #takeWritten(): void {

@@ -4,7 +4,9 @@ import { ethernet, FeatureRig, offering, rigRing } from "../../../test/support/f
 import { configOf, poolOf } from "../../../test/support/layer2-config.ts";
 import { apiRefusal } from "../../../test/support/rig-api.ts";
 import { RigRouting } from "../../../test/support/rig-routing.ts";
-import type { BgpAdvertisement, Peer } from "../../model/config/index.ts";
+import { bgpAdvertisement } from "../../../test/support/bgp-config.ts";
+import type { Peer } from "../../model/config/index.ts";
+import { parseAddress } from "../../protocols/ip/index.ts";
 import type { Json } from "../../../test/kube-api/api-client.ts";
 import { isSameValue } from "../../base/index.ts";
 import "./egress-keeper.ts";
@@ -60,6 +62,7 @@ class EgressRig extends FeatureRig {
         ...this.ring,
         routers: offering({ onPaths() {} }),
         responder,
+        sessions: offering({ bgpType: "native" }),
         forwarder: offering({
           keepsConnections: false,
           setPortBlocks: (nodes: ReadonlyMap<number, string>) => void (this.blocks = [...nodes]),
@@ -155,6 +158,20 @@ describe("the feature egress", () => {
       [1, "n3"],
       [2, "n1"],
     ]);
+  });
+
+  it("EGR-13: goes on with a block whose Lease was deleted, unless another node claims it first", async (context) => {
+    const rig = await new EgressRig(context).start();
+    rig.api.takeLines();
+    rig.api.emit("leases", "DELETED", leaseOf(0, "n1", "2"));
+    await rig.clock.pass(40);
+    assert.deepEqual(
+      [rig.api.takeLines(), rig.status()],
+      [["create leases metallb-system"], { egress: [covered] }],
+    );
+    rig.api.emit("leases", "ADDED", leaseOf(0, "n2", "3"));
+    await rig.clock.pass(40);
+    assert.match(JSON.stringify(rig.status()), /no source ports yet/);
   });
 
   it("EGR-13: gives the block back ten minutes after its last pod", async (context) => {
@@ -289,22 +306,24 @@ describe("the feature egress", () => {
     }
   });
 
-  it("EGR-3: the BGP advertisements of other nodes count, and none without a peer", async (context) => {
+  it("EGR-3: the BGP advertisements of other nodes count, and none without a session", async (context) => {
     const rig = await new EgressRig(context).start();
     const configFor = (...nodes: string[]) => {
-      const bgpAdvertisements = nodes.map(
-        (node) =>
-          ({
-            aggregationLength: 32,
-            nodes: new Set([node]),
-          }) as Partial<BgpAdvertisement> as BgpAdvertisement,
-      );
+      const bgpAdvertisements = nodes.map((node) => bgpAdvertisement({ nodes: new Set([node]) }));
       return configOf({ ...pool, allowsEgress: true, bgpAdvertisements });
     };
+    const peerFor = (nodeSelectors: Peer["nodeSelectors"]) =>
+      ({
+        name: "r",
+        address: parseAddress("192.168.1.254")!,
+        nodeSelectors,
+      }) as Partial<Peer> as Peer;
+    rig.setPods("shop/mail", ["n1"]);
     rig.owner = undefined;
     rig.announced = ["shop/mail"];
     for (const [peers, problem] of [
-      [[{} as Peer], /replies arrive at node n2/],
+      [[peerFor([[]])], /replies arrive at node n2/],
+      [[peerFor([])], /the address is not announced/],
       [[], /the address is not announced/],
     ] as const) {
       rig.cluster.configOfAllNodes = () => ({ ...configFor("n1", "n2"), peers });

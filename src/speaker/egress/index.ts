@@ -4,6 +4,7 @@
  */
 import { egressAnnotations } from "../../model/config/index.ts";
 import { hasNftTable } from "../../platform/linux/index.ts";
+import type { BgpOffer } from "../bgp/index.ts";
 import { defineFeature, type Offering } from "../core/feature.ts";
 import type { SpeakerChange } from "../core/speaker-observer.ts";
 import { clusterServices, tableName } from "../core/speaker-view.ts";
@@ -17,6 +18,7 @@ interface Needs {
   readonly ring: Offering<RingOffer>;
   readonly responder: Offering<Layer2Offer>;
   readonly forwarder: Offering<ForwardingOffer>;
+  readonly sessions: Offering<BgpOffer>;
   readonly routers: Offering<GatewayOffer>;
 }
 
@@ -34,6 +36,7 @@ export function egress(needs: Needs) {
         restartGraceMs,
         protocol,
         membership,
+        bgpType: speaker.offerOf(needs.sessions).bgpType,
         ...speaker.offerOf(needs.forwarder),
       };
       const followed: EgressInputs = { services: new Set(), interfaces: [], gateways: [] };
@@ -69,7 +72,7 @@ function follow(followed: EgressInputs, change: SpeakerChange): boolean {
   const { services } = followed;
   if (change.kind === "interfaces") followed.interfaces = change.plan.all;
   if (change.kind === "members") followed.members = change;
-  if (change.kind === "config-changed" || change.kind === "node") followed.config = undefined;
+  if (change.kind === "config-changed" || change.kind === "node") followed.allNodes = undefined;
   if (change.kind === "endpoints") return services.has(change.key);
   if (change.kind === "announced" || change.kind === "owner-changed")
     return services.has(change.service);
