@@ -56,6 +56,7 @@ export interface PacketOutcome {
   verdict: "accept" | "drop";
   /** The neighbour that gets a copy, and the TTL with which that arrives. */
   copy?: { to: string; ttl: number };
+  earlierCopies?: { to: string; ttl: number }[];
   dnat?: { address: string; port: number };
   /** The flags of NAT. */
   masquerade?: number;
@@ -258,7 +259,7 @@ class Passage {
       return (orderTo(3) >= 0 && orderTo(4) <= 0) === (numberIn(data, 2) === 0);
     },
     dup: (data) => {
-      assert.equal(this.effects.copy, undefined, "a second copy");
+      if (this.effects.copy) (this.effects.earlierCopies ??= []).push(this.effects.copy);
       const isLowered = this.#hook === "prerouting" || this.#hook === "input";
       const ttl = this.fields.ttl - (isLowered ? 1 : 0);
       this.effects.copy = { to: this.#addressAt(numberIn(data, 1)), ttl };

@@ -14,6 +14,7 @@ import {
   forwardingTable,
   neighborRules,
   nodeNumber,
+  ownerMaps,
   portKey,
   probeRules,
   replyRules,
@@ -80,8 +81,11 @@ export class FamilyPlan {
   #kind: TableKind;
   /** The kernel has a table that works, which this one replaces when it is complete. */
   #awaitsAll: boolean;
-  /** By address: the number of Services that have it, and the node from which it came here. */
-  readonly #addresses = new Map<string, { ip: IpAddress; users: number; formerOwner?: string }>();
+  /** By address: the number of Services that have it, and the nodes from which it came here. */
+  readonly #addresses = new Map<
+    string,
+    { ip: IpAddress; users: number; formerOwners?: readonly string[] }
+  >();
   /** The addresses that have just moved, in this period and in the one before. */
   #moved = [new Map<string, IpAddress>(), new Map<string, IpAddress>()] as const;
   /** The nodes that have chains. These are never deleted, and cost nothing while they are empty. */
@@ -127,9 +131,9 @@ export class FamilyPlan {
     this.#awaitsAll = !isLost;
     this.#table = this.#newTable();
     this.near = undefined;
-    for (const { ip, formerOwner } of this.#addresses.values()) {
+    for (const { ip, formerOwners = [] } of this.#addresses.values()) {
       this.#table.setElement("addresses", addressElement(ip));
-      if (formerOwner) this.#table.setElement("former-owners", addressElement(ip, formerOwner));
+      this.#writeOwners(ip, formerOwners);
     }
     for (const ip of this.#moved.flatMap((period) => [...period.values()]))
       this.#table.setElement("moved", addressElement(ip));
@@ -145,8 +149,12 @@ export class FamilyPlan {
   removeAddress(ip: IpAddress): void {
     if (--this.#addresses.get(formatAddress(ip))!.users > 0) return;
     this.#addresses.delete(formatAddress(ip));
-    for (const set of ["addresses", "former-owners"])
+    for (const set of ["addresses", ...ownerMaps])
       this.#table.deleteElement(set, addressElement(ip));
+    if (this.#addresses.size > 0) return;
+    // What the rules have noted of clients is of no use any more.
+    for (const [name, { learnsForMs }] of Object.entries(this.#table.layout.sets))
+      if (learnsForMs) this.#table.setTimed(name, [], learnsForMs);
   }
 
   /** Connections of other nodes arrive here now, so their first segments go round at once (FWD-15). */
@@ -166,13 +174,18 @@ export class FamilyPlan {
     if (later.size > 0) emit({ kind: "start-timer", name: `moved-${family}`, ms: movedMs });
   }
 
-  /** It is asked first, and also during a flood. */
-  setFormerOwner(address: string, node: string): void {
+  /** The address has come here. Its former owners, the latest first, are asked also during a flood. */
+  setFormerOwners(address: string, nodes: readonly string[]): void {
     const known = this.#addresses.get(address);
-    if (known === undefined || !this.#chained.has(node)) return;
+    if (known === undefined) return;
     this.noteMove(known.ip);
-    known.formerOwner = node;
-    this.#table.setElement("former-owners", addressElement(known.ip, node));
+    known.formerOwners = nodes.filter((node) => this.#chained.has(node));
+    this.#writeOwners(known.ip, known.formerOwners);
+  }
+
+  #writeOwners(ip: IpAddress, nodes: readonly string[]): void {
+    for (const [index, node] of nodes.slice(0, ownerMaps.length).entries())
+      this.#table.setElement(ownerMaps[index]!, addressElement(ip, node, index));
   }
 
   /** The ports at which this node's pods do not refuse a client, who then tries again at another node (FWD-14). */

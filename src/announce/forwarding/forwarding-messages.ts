@@ -49,7 +49,15 @@ export type ForwardingEvent =
   | { readonly kind: "service" | "endpoints"; readonly key: string }
   | Extract<SpeakerEvent, { kind: "node" }>
   | { readonly kind: "interfaces"; readonly plan: InterfacePlan }
-  | { readonly kind: "moved"; readonly move: Pick<AddressMove, "ips" | "from" | "to"> }
+  | {
+      readonly kind: "moved";
+      readonly move: Pick<AddressMove, "ips" | "from" | "to"> & { readonly service?: string };
+    }
+  | {
+      readonly kind: "owner-changed";
+      readonly service: string;
+      readonly owned?: { readonly owner: string };
+    }
   | {
       readonly kind: "members";
       readonly alive: ReadonlySet<string>;

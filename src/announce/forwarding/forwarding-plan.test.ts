@@ -316,6 +316,17 @@ describe("the table of forwarding", () => {
     assert.deepEqual(moved(), []);
   });
 
+  it("FWD-15: knows the owners before the last one", () => {
+    const rig = keeping();
+    for (const owner of ["n3", "n1", "n2", "n1"])
+      rig.send({ kind: "owner-changed", service: "web", owned: { owner } });
+    rig.send({ kind: "moved", move: { service: "web", ips: [web], from: "n2", to: "n1" } });
+    const chains = ["former-owners", "former-owners-2", "former-owners-3"].map(
+      (map) => /\w+-n\d/.exec(String([...rig.table.sets.get(map)!.values()]))?.[0],
+    );
+    assert.deepEqual(chains, ["ask-n2", "copy-n3", undefined]);
+  });
+
   it("EGR-14: replies go by the blocks of ports, unless a speaker is older", () => {
     const rig = new ForwardingRig({
       keepsConnections: true,

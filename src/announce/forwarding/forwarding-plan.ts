@@ -12,7 +12,7 @@ import {
   parsePrefix,
 } from "../../protocols/ip/index.ts";
 import type { InterfacePlan, NetworkInterface } from "../../protocols/layer2/index.ts";
-import type { ServedPort } from "../../protocols/netfilter/index.ts";
+import { ownerMaps, type ServedPort } from "../../protocols/netfilter/index.ts";
 import type { KnownService } from "../announcing/index.ts";
 import { Balancers, forwardingText } from "../balancing/index.ts";
 import { isShared } from "../election/index.ts";
@@ -63,6 +63,8 @@ export class ForwardingPlan {
   readonly #local = new Set<string>();
   /** The Services that have egress, or may share an address that has. */
   readonly #egress = new Set<string>();
+  /** By Service: its last owners, the latest first. */
+  readonly #owners = new Map<string, readonly string[]>();
   /** By Service of `#local`: its pods and their nodes, as a text. */
   readonly #podPlaces = new Map<string, string>();
   /** Services whose ports are to be written. */
@@ -168,6 +170,8 @@ export class ForwardingPlan {
     if (event.kind === "node") this.#setNode(event.name, event.node);
     if (event.kind === "interfaces") this.#setInterfaces(event.plan);
     if (event.kind === "members") this.#setMembers(event);
+    if (event.kind === "owner-changed" && event.owned)
+      this.#noteOwner(event.service, event.owned.owner);
     if (event.kind === "moved") this.#moved(event, nowMs);
     if (event.kind === "timer") this.#onTimer(event.name);
     if (event.kind === "port-blocks") this.#portBlocks = event.nodes;
@@ -201,6 +205,7 @@ export class ForwardingPlan {
     if (!this.#isStarted) return;
     const { services, isBalanced } = this.#options;
     const ips = services.get(service)?.ips ?? [];
+    if (ips.length === 0) this.#owners.delete(service);
     this.#setBalanced(service, ips.length > 0 && isBalanced(service));
     // The connections of a Service that is no longer balanced are still on other nodes.
     const isCovered = this.coversAll || this.#balanced.has(service) || this.#covered.has(service);
@@ -285,11 +290,17 @@ export class ForwardingPlan {
     this.#emit({ kind: "write-now", ...(isAwaited && { awaitMs }) });
   }
 
-  #moved({ move: { ips, from, to } }: EventOf<"moved">, nowMs: number): void {
+  #noteOwner(service: string, owner: string): void {
+    const earlier = (this.#owners.get(service) ?? []).filter((node) => node !== owner);
+    this.#owners.set(service, [owner, ...earlier.slice(0, ownerMaps.length)]);
+  }
+
+  #moved({ move: { service = "", ips, from, to } }: EventOf<"moved">, nowMs: number): void {
     if (to !== this.#options.nodeName) return;
+    const owners = [...new Set([from, ...(this.#owners.get(service) ?? [])])];
     for (const address of ips) {
       if (!this.coversAll) this.#arrivedMs.set(address, nowMs);
-      this.#tables.get(familyOfText(address))?.setFormerOwner(address, from);
+      this.#tables.get(familyOfText(address))?.setFormerOwners(address, owners);
     }
     if (this.#tables.size > 0) this.#due.add("commit");
   }

@@ -147,7 +147,7 @@ for (const setting of families) {
       const { lead, arrive } = open();
       lead("first", { following: 100 });
       assert.deepEqual(
-        [128, 129, 140, 141, 204, 207].map((ttl) => arrive({ ...segment, ttl })),
+        [128, 129, 140, 141, 204, 207].map((ttl) => arrive({ ...segment, ttl, sourcePort: ttl })),
         [
           sentTo("first", 204),
           accepted,

@@ -68,6 +68,9 @@ const aroundIpvs = {
 export const choiceUses = ["first", "instead", "second", "second-datagrams"] as const;
 export type ChoiceUse = (typeof choiceUses)[number];
 
+/** From an address to the nodes that have owned it, the latest first. */
+export const ownerMaps = ["former-owners", "former-owners-2", "former-owners-3"] as const;
+
 /** The map from ports to numbers, and that from numbers to chains. */
 export function choiceMaps(use: ChoiceUse): Record<"ports" | "chains", string> {
   return { ports: `${use}-ports`, chains: `${use}-chains` };
@@ -96,7 +99,7 @@ export function forwardingTable(
       "open-ports": { key: byPort.key },
       /** Those whose connections have just begun to arrive here. */
       moved: { key: ["address"] },
-      "former-owners": { key: ["address"], value: "verdict" },
+      ...Object.fromEntries(ownerMaps.map((map) => [map, { key: ["address"], value: "verdict" }])),
       ...Object.fromEntries(choices),
       /** The ports of other protocols than TCP that one node alone serves. */
       sole: { key: byPort.key },
@@ -115,6 +118,8 @@ export function forwardingTable(
       recent: { key: connection, learnsForMs: 2000 },
       /** Connections whose round did not come back, so another node has them. */
       found: { key: connection, learnsForMs: 3_600_000 },
+      /** Those whose round has ended in a reset. A flood that repeats them takes nothing from the budget. */
+      strays: { key: connection, learnsForMs: 130_000 },
       /** UDP flows whose picked node was silent, for as long as conntrack keeps an idle one. */
       displaced: { key: connection, learnsForMs: 180_000 },
       /** Rounds that find nothing are over their small budget, and over their large one. */
@@ -251,7 +256,7 @@ export function forwardingRules(setup: ForwardingSetup): Record<string, readonly
       [nft.accept()],
     ],
     unserved: unservedRules(setup),
-    likely: likelyRules(setup),
+    ...likelyRules(setup),
     prerouting: [
       ...(balancing?.displaced ?? []),
       [nft.conntrack("status"), ...hasAnyBit(confirmedStatus), nft.accept()],
@@ -393,13 +398,19 @@ function askLikelyNodes({ family, isBalancing }: ForwardingSetup): NftRule[] {
   return [...(isBalancing ? [follow("second")] : []), [destination, nft.follow("former-owners")]];
 }
 
-/** For a segment that may not go round. The TTL tells the chain of the node that it alone is asked. */
-function likelyRules(setup: ForwardingSetup): NftRule[] {
-  return [stepsOf(setup.family).arriveWith(ttls.only), ...askLikelyNodes(setup), [nft.drop()]];
+/** For a segment that may not go round. The TTL tells the chain of a node that it is asked outside of a round. */
+function likelyRules(setup: ForwardingSetup): Record<string, readonly NftRule[]> {
+  const { destination, arriveWith } = stepsOf(setup.family);
+  const earlier = ownerMaps.slice(1).map((map) => [destination, nft.follow(map)]);
+  return {
+    likely: [arriveWith(ttls.only), ...askLikelyNodes(setup), [nft.drop()]],
+    "all-likely": [arriveWith(ttls.only), ...earlier, [nft.goTo("likely")]],
+  };
 }
 
 /** A chain's name has at most 255 bytes. */
 export const handChain = (node: string): string => `to-${node.slice(0, 250)}`;
+const copyChain = (node: string): string => `copy-${node.slice(0, 250)}`;
 export const askChain = (node: string): string => `ask-${node.slice(0, 250)}`;
 
 export interface NeighborPath {
@@ -415,7 +426,7 @@ interface NeighborState {
 }
 
 /**
- * The two chains that lead to a node. For a node without a path they send nothing, so a packet goes on to the next choice,
+ * The chains that lead to a node. For a node without a path they send nothing, so a packet goes on to the next choice,
  * and no chain of a Service changes when a node dies.
  */
 export function neighborRules(
@@ -424,7 +435,8 @@ export function neighborRules(
   { family, isProved, isAbsent }: NeighborState,
 ): Record<string, readonly NftRule[]> {
   const displace = [[...stepsOf(family).connection("UDP"), nft.remember("displaced")]];
-  if (path === undefined) return { [handChain(node)]: displace, [askChain(node)]: [] };
+  if (path === undefined)
+    return { [handChain(node)]: displace, [askChain(node)]: [], [copyChain(node)]: [] };
   const { address, following } = path;
   const { port, ttlIs, ttlIn, arriveWith, sendTo } = stepsOf(address.family);
   // A node drops packets that come with its own address, such as those of its port checks.
@@ -445,6 +457,7 @@ export function neighborRules(
   ];
   return {
     [handChain(node)]: isProved ? handOver : displace,
+    [copyChain(node)]: [notItsOwn, [nft.value(addressBytes(address)), nft.duplicate()]],
     [askChain(node)]: [
       notItsOwn,
       [...isNew, ...isProtocol(protocolNumbers.TCP, "!="), ...arriveWith(ttls.second), ...send],
@@ -479,9 +492,10 @@ export function probeRules(
   return [...rules, [nft.drop()]];
 }
 
-/** An element of `addresses`, or with a node one of `former-owners`. */
-export function addressElement(address: IpAddress, node?: string): SetElement {
-  return { key: addressBytes(address), ...(node !== undefined && { chain: askChain(node) }) };
+/** An element of `addresses`, or with a node one of the map of `ownerMaps` at this index. */
+export function addressElement(address: IpAddress, node?: string, index = 0): SetElement {
+  const chain = node && (index === 0 ? askChain : copyChain)(node);
+  return { key: addressBytes(address), ...(chain && { chain }) };
 }
 
 /** The keys of the sets with timeouts. */

@@ -33,6 +33,7 @@ export {
   maxForwardingNodes,
   neighborRules,
   type NeighborPath,
+  ownerMaps,
   probeRules,
   probeSources,
   probeTtl,

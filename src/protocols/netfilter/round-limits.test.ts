@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { addressElement, timedKeys } from "./forwarding-rules.ts";
+import { addressElement, ownerMaps, timedKeys } from "./forwarding-rules.ts";
 import {
   accepted,
   dropped,
@@ -51,8 +51,8 @@ for (const setting of families) {
     it("FWD-15: rounds that find nothing take 1,000 frames a second, in a subnet of any size", () => {
       for (const others of [9, 63]) {
         const { kernel, stray } = openAtRest(others);
-        stray(70);
-        for (const frames of [stray(70), (kernel.advance(1000), stray(70))])
+        for (const first of [1, 1000]) stray(70, first);
+        for (const frames of [stray(70), (kernel.advance(1000), stray(70, 1000))])
           assert.ok(frames >= 1000 && frames <= 1000 + 4 * (others + 1), `${others}: ${frames}`);
       }
     });
@@ -83,6 +83,31 @@ for (const setting of families) {
       stray(100, 1000);
       assert.deepEqual(arrive({ ...segment, sourcePort: 1099 }), sentTo("second", 205));
       assert.deepEqual(arrive(segment), sentTo("second", 143));
+    });
+
+    it("FWD-15: a flood that repeats its ports pays for one round each, and then leaves the budget to others", () => {
+      const { kernel, arrive, stray } = openAtRest(9);
+      assert.deepEqual([stray(40), stray(40), stray(40), stray(40)], [0, 800, 0, 0]);
+      const reset = { state: "invalid", flags: ["RST"] } as const;
+      assert.deepEqual(
+        [arrive(segment), arrive(reset), arrive({ ...reset, ttl: 140 })],
+        [dropped, round, dropped],
+      );
+      kernel.advance(1000);
+      assert.deepEqual(arrive(segment), round);
+    });
+
+    it("FWD-15: the last three owners are asked when the budget is spent", () => {
+      const { wanted, arrive, stray } = openAtRest(63);
+      for (const [index, node] of ["second", "next", "picked"].entries())
+        wanted.setElement(ownerMaps[index]!, addressElement(ip(service), node, index));
+      stray(20);
+      stray(20);
+      const earlierCopies = [sentTo("next", 205).copy, sentTo("picked", 205).copy];
+      assert.deepEqual(
+        [arrive(segment), arrive(segment)],
+        [dropped, { ...sentTo("second", 205), earlierCopies }],
+      );
     });
 
     it("FWD-15: finds a connection while a flood has filled the notes", () => {

@@ -9,6 +9,7 @@ import { protocolNumbers } from "./detour-rules.ts";
 import { nft, type NftRule } from "./expressions.ts";
 import {
   type ForwardingSetup,
+  isNew,
   isProtocol,
   stepsOf,
   tcpFlagBits,
@@ -43,6 +44,7 @@ export function roundLimitRules(setup: ForwardingSetup): Record<string, readonly
       [...isNoTcp, nft.rateIs("within", roundsFor(roundBudgets.usual, setup)), nft.return()],
       [...isNoTcp, nft.goTo("likely")],
       [...connection, nft.isIn("found"), ...connection, nft.remember("found"), nft.return()],
+      [...connection, nft.isIn("strays"), nft.goTo("likely")],
       [...connection, nft.isIn("seen"), nft.goTo("admit")],
       [...connection, nft.isIn("recent"), nft.goTo("admit")],
       [nft.jump("note")],
@@ -65,11 +67,13 @@ export function roundLimitRules(setup: ForwardingSetup): Record<string, readonly
       [...connection, nft.remember("recent")],
     ],
     admit: [
-      [protocol, nft.isIn("flooded"), nft.goTo("likely")],
+      [protocol, nft.isIn("flooded"), nft.goTo("all-likely")],
       [...connection, nft.remember("found")],
     ],
     "in-vain": [
       [...connection, nft.forget("found")],
+      // An invalid FIN or RST comes back also if some node has its connection.
+      [...isNew, protocol, nft.isNotIn("hold"), ...connection, nft.remember("strays")],
       [isOver(roundBudgets.firstSegments), protocol, nft.remember("busy")],
       [
         protocol,

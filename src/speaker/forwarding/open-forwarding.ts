@@ -132,6 +132,7 @@ function follow(forwarder: ConnectionForwarder, change: SpeakerChange): void {
     case "node":
     case "interfaces":
     case "members":
+    case "owner-changed":
     case "moved":
       forwarder.handle(change);
   }
