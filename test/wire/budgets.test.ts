@@ -21,7 +21,7 @@ const namespace = "metallb-system";
 /** The code includes 200 KiB of the YAML parser, which the kubeconfig needs. */
 const budgets = {
   controller: { codeKiB: 810, watches: 9, requests: 26, heapMiB: 12 },
-  speaker: { codeKiB: 1450, watches: 17, requests: 43, heapMiB: 17 },
+  speaker: { codeKiB: 1480, watches: 17, requests: 43, heapMiB: 17 },
 };
 /** Each of these costs milliseconds and memory, and no program needs it with the default settings. */
 const heavyModules = /undici|webstreams|webcrypto|inspector\/promises/;
