@@ -230,7 +230,11 @@ export class BgpProtocol implements Protocol<BgpRoutes, BgpCommand> {
     if (isBgpRefusal(found)) {
       const { reason, text: detail } = found;
       // Users set that label before they work on a node: clients have time to use others.
-      return { reason, detail, isHandedOver: reason === "nodeLabeledExcludeBalancers" };
+      if (reason === "nodeLabeledExcludeBalancers") return { reason, detail, isHandedOver: true };
+      // The next node may still wait for its kube-proxy (BGP-89).
+      const passesOn =
+        reason === "noLocalEndpoints" && this.#podRules.passesOn(nodeName, known.view, endpoints);
+      return { reason, detail, isHandedOver: passesOn };
     }
     // OLD-3: v0.9.5 announces only IPv4 addresses by BGP.
     const spoken = isLegacy ? ips.filter(({ family }) => family === 4) : ips;

@@ -72,9 +72,13 @@ function cluster(setup: Setup = {}) {
     return new Speaker<unknown, ProtocolCommand>({ ...options, ...names, protocols });
   });
   const moves: string[] = [];
+  /** For each withdrawal from BGP, whether the routes stay as a last resort for a time. */
+  const handovers: boolean[] = [];
   const step = (speaker: (typeof speakers)[number], event: SpeakerEvent): void => {
     for (const command of speaker.step(event)) {
       if (command.kind === "moved") moves.push(`${command.move.because}: ${command.move.detail}`);
+      if (command.kind === "withdraw" && command.announcement.protocol === "bgp")
+        handovers.push(command.isHandedOver);
       if (command.kind === "continue") step(speaker, command);
     }
   };
@@ -101,7 +105,7 @@ function cluster(setup: Setup = {}) {
     { kind: "synced" },
     members(),
   );
-  return Object.assign(after, { moves });
+  return Object.assign(after, { moves, handovers });
 }
 
 const egress = { "metallb-ts/egress": "true" };
@@ -220,6 +224,17 @@ describe("FWD-14: the traffic of a Local Service", () => {
     const starting = pods("published, terminating", "published, unready");
     assert.deepEqual(after(service("Local"), starting), stays);
     assert.deepEqual(after(pods("published, terminating", "ready")), leaves);
+  });
+
+  it("keeps the route for a time after the pod has gone, if the node can pass connections on", () => {
+    const handoversWith = (ring: Members, next: SpeakerEvent) => {
+      const after = cluster();
+      after(ring, service("Local"), pods("ready"), next);
+      return after.handovers;
+    };
+    assert.deepEqual(handoversWith(members(), pods(undefined, "ready")), [true]);
+    assert.deepEqual(handoversWith(members(), pods(undefined, "unready")), [false]);
+    assert.deepEqual(handoversWith(members({ [third]: "u" }), pods(undefined, "ready")), [false]);
   });
 
   it("keeps an aggregated route as it is", () => {

@@ -72,6 +72,16 @@ export class PodRules {
     const families = addresses.map(({ ip = "" }) => familyOfText(ip));
     return this.#paths.forwardAmong(serving, families) ? staying : undefined;
   }
+
+  /** Whether a node without a pod can pass the Service's connections on to a ready one (FWD-12). */
+  passesOn(node: string, service: ServiceView, endpoints: readonly ServiceEndpoint[]): boolean {
+    const staying = servingNodes(endpoints.filter(isStaying)).intersection(this.#alive);
+    if (this.#paths === undefined || staying.size === 0) return false;
+    const families = service.ingress.map(({ ip = "" }) => familyOfText(ip));
+    return (
+      service.sourceRanges.length === 0 && this.#paths.forwardAmong([node, ...staying], families)
+    );
+  }
 }
 
 /** Whether the pod is ready and does not terminate, also with `publishNotReadyAddresses`. */
