@@ -282,6 +282,7 @@ describe("the plan of egress", () => {
       source: ip("10.1.1.9"),
       destination: ip("192.0.2.1"),
       port: 5060,
+      sourcePort: 5060,
       shownAddress: ip("192.168.1.1"),
       shownPort: 5060,
     };
@@ -298,6 +299,11 @@ describe("the plan of egress", () => {
       [...all, { ...translated, shownPort: 36_000 }].filter(staleFlows(direct, forwarded!)),
       [flow, translated],
     );
+    const alone = plan(mail({}, limits, ["n1"])).rules;
+    const displaced = [36_000, 27_000].map((shownPort) => ({ ...translated, shownPort }));
+    const kept = [translated, { ...translated, sourcePort: 40_000, shownPort: 36_000 }];
+    assert.deepEqual([...displaced, ...kept].filter(staleFlows(direct, alone)), displaced);
+    assert.deepEqual(displaced.filter(staleFlows(alone, direct!)), []);
     const inOtherBlock = { ...translated, shownPort: 33_000 };
     assert.ok([direct, forwarded].every((rules) => staleFlows(rules, rules!)(inOtherBlock)));
     assert.deepEqual(all.filter(staleFlows(direct, none!)), [translated]);

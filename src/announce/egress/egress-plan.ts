@@ -64,7 +64,7 @@ export interface EgressPlan {
   readonly needsPorts: boolean;
 }
 
-type Way = Pick<EgressSource, "interfaces" | "sourcePorts" | "keepsChosenPorts">;
+type Way = Pick<EgressSource, "interfaces" | "sourcePorts" | "keepsChosenPorts" | "isOnlyPod">;
 
 /** By an interface that they create: network plugins that can take the packets of pods past netfilter. */
 const bypassingPlugins = new Map([
@@ -309,6 +309,7 @@ function wayOf(
     interfaces,
     sourcePorts: { TCP: blockPorts(portBlock, "TCP"), UDP: udp },
     keepsChosenPorts,
+    isOnlyPod: keepsChosenPorts && listedPods(service, address.family).length === 1,
   };
 }
 

@@ -15,6 +15,7 @@ interface Flow {
   readonly source: IpAddress;
   readonly destination: IpAddress;
   readonly port: number;
+  readonly sourcePort: number;
   /** Where its replies go. */
   readonly shownAddress: IpAddress;
   readonly shownPort: number;
@@ -26,11 +27,13 @@ export function staleFlows(
   after: EgressRules,
 ): (flow: Flow) => boolean {
   return (flow) => {
-    const { shownAddress, shownPort } = flow;
+    const { sourcePort, shownAddress, shownPort } = flow;
     const wanted = sourceFor(flow, after);
     const isShown = ({ address }: EgressSource): boolean => isSameAddress(address, shownAddress);
     if (wanted === undefined)
       return before?.sources.some((source) => isShown(source) && hasPod(source, flow)) ?? false;
+    if (wanted.isOnlyPod && sourcePort <= chosenUdpPorts[1] && shownPort !== sourcePort)
+      return true;
     const spans = [wanted.sourcePorts.UDP, ...(wanted.keepsChosenPorts ? [chosenUdpPorts] : [])];
     return (
       !isShown(wanted) || spans.every(([first, last]) => shownPort < first || shownPort > last)

@@ -121,6 +121,7 @@ export function readTranslatedConnections(
 
 interface UdpFlow extends Ends {
   readonly port: number;
+  readonly sourcePort: number;
   /** Its source after NAT. */
   readonly shownAddress: IpAddress;
   readonly shownPort: number;
@@ -135,9 +136,12 @@ export function forgetUdpFlows(isChosen: (flow: UdpFlow) => boolean): Promise<vo
     const [port = 0, shownPort = 0] = [CTA_TUPLE_ORIG, CTA_TUPLE_REPLY].map((tuple) =>
       attributeIn(entry.get(tuple), 2, 3)?.readUInt16BE(),
     );
+    const sourcePort = attributeIn(entry.get(CTA_TUPLE_ORIG), 2, 2)?.readUInt16BE() ?? 0;
     const [ends, reply] = [endsOf(entry), endsOf(entry, CTA_TUPLE_REPLY)];
     return (
-      !!ends && !!reply && isChosen({ ...ends, port, shownAddress: reply.destination, shownPort })
+      !!ends &&
+      !!reply &&
+      isChosen({ ...ends, port, sourcePort, shownAddress: reply.destination, shownPort })
     );
   });
 }

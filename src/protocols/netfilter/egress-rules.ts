@@ -41,6 +41,8 @@ export interface EgressSource {
   readonly sourcePorts: Readonly<Record<"TCP" | "UDP", PortSpan>>;
   /** All replies arrive at this node, so a datagram from one of `chosenUdpPorts` keeps its port if that is free. */
   readonly keepsChosenPorts: boolean;
+  /** And the Service has no other pod, so flows that did not get their port get it now. */
+  readonly isOnlyPod?: boolean;
 }
 
 /** While a pod starts, its address is not known. So connections of unknown pods are dropped, and their pods try again (EGR-10). */
