@@ -131,6 +131,7 @@ describe("the reasons for forwarding", () => {
     rig.timers.pass(dayMs);
     assert.equal(rig.plan.coversAll, true);
     rig.send({ kind: "node", name: "n3", node: undefined });
+    rig.setMembers(["n1", "n2"]);
     assert.deepEqual(
       [[...rig.plan.around.nodes.keys()], rig.reached("ask")],
       [["n1", "n2"], ["n2"]],
@@ -242,7 +243,7 @@ describe("the table of a family", () => {
 
   it("BAL-4: reports nothing and probes nobody without a subnet of its own", () => {
     const rig = keeping();
-    rig.send({ kind: "node", name: "n1", node: undefined });
+    rig.send(nodeWith("n1", "10.0.0.1"));
     assert.deepEqual([rig.state, rig.take("probe").at(-1)?.nodes], ["+,e", []]);
   });
 
@@ -305,6 +306,7 @@ describe("the tables of both families, without gossip", () => {
     for (const node of ["n2", "n3"]) rig.plan.tables.get(6)!.proofs.answered(node, 0);
     rig.send({ kind: "proofs" });
     rig.send({ kind: "node", name: "n2", node: undefined });
+    rig.setMembers(["n1", "n3"]);
     const isNext = () =>
       rig.tables[6].mentions("unknown", Uint8Array.of(0xfd, ...Array<number>(14).fill(0), 2));
     assert.equal(isNext(), true);

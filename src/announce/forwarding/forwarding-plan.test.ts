@@ -327,6 +327,15 @@ describe("the table of forwarding", () => {
     assert.deepEqual(chains, ["ask-n2", "copy-n3", undefined]);
   });
 
+  it("FWD-2: a member whose Node is deleted stays in the round until it leaves the ring", () => {
+    const rig = keeping();
+    rig.prove("n2", "n3");
+    rig.send({ kind: "node", name: "n3", node: undefined });
+    assert.deepEqual(rig.reached("ask"), ["n2", "n3"]);
+    rig.setMembers(["n1", "n2"]);
+    assert.deepEqual([...rig.plan.around.nodes.keys()], ["n1", "n2"]);
+  });
+
   it("EGR-14: replies go by the blocks of ports, unless a speaker is older", () => {
     const rig = new ForwardingRig({
       keepsConnections: true,

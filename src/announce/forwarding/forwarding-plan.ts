@@ -54,6 +54,8 @@ export class ForwardingPlan {
   /** The result of the last trial. A family is absent until its first one. */
   readonly #obstacles = new Map<Family, ForwardingObstacle | undefined>();
   readonly #nodes = new Map<string, ForwardingNode>();
+  /** Those of them whose Node object is gone. */
+  readonly #deleted = new Set<string>();
   /** A family gets its table with its first address. */
   readonly #tables = new Map<Family, FamilyPlan>();
   /** The addresses in the tables, by Service. */
@@ -167,7 +169,7 @@ export class ForwardingPlan {
     if (event.kind === "config-changed") this.#allChanged();
     if (event.kind === "service") this.#serviceChanged(event.key);
     if (event.kind === "endpoints" && this.#local.has(event.key)) this.#waiting.add(event.key);
-    if (event.kind === "node") this.#setNode(event.name, event.node);
+    if (event.kind === "node") this.#takeNode(event.name, event.node);
     if (event.kind === "interfaces") this.#setInterfaces(event.plan);
     if (event.kind === "members") this.#setMembers(event);
     if (event.kind === "owner-changed" && event.owned)
@@ -229,6 +231,13 @@ export class ForwardingPlan {
     if (isLocal && isKept) this.#local.add(service);
   }
 
+  /** A member stays a candidate after its Node is deleted, and keeps its connections. */
+  #takeNode(name: string, object: Node | undefined): void {
+    if (object === undefined && this.#members.alive?.has(name)) return void this.#deleted.add(name);
+    this.#deleted.delete(name);
+    this.#setNode(name, object);
+  }
+
   #setNode(name: string, object: Node | undefined): void {
     const before = this.#nodes.get(name);
     const now = object && forwardingNode(object);
@@ -282,6 +291,7 @@ export class ForwardingPlan {
     const hasJoined = !alive.isSubsetOf(before);
     const hasMetallbLeft = !before.difference(alive).isSubsetOf(this.#members.speakers ?? before);
     this.#members = { alive, speakers, absent, balancers: new Balancers(alive, forwarding) };
+    for (const name of this.#deleted.difference(alive)) this.#takeNode(name, undefined);
     this.#due.add("paths");
     if (!this.#isStarted) return;
     const isRestart = this.#tables.values().some(({ isInherited }) => isInherited);

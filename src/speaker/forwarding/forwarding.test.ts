@@ -112,6 +112,7 @@ describe("the feature forwarding", () => {
     const move = { service: "shop/web", ips: [web], from: "n2", to: "n1" };
     rig.tell({ kind: "moved", move } as never);
     rig.setNode("n3", undefined);
+    rig.setReports({ n1: "", n2: "" });
     await rig.clock.pass();
     assert.deepEqual(rig.table().addressesIn("former-owners"), [web]);
     assert.deepEqual(rig.forwarding.subnets[0]?.proved, ["n2"]);
