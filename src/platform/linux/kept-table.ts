@@ -43,6 +43,7 @@ export class KeptTable {
   /** The transaction that is under way, and the one that waits for it. */
   #running: Promise<void> | undefined;
   #queued: Promise<void> | undefined;
+  #removal: Promise<void> = Promise.resolve();
 
   constructor(options: KeptTableOptions) {
     this.#options = options;
@@ -77,7 +78,7 @@ export class KeptTable {
       this.#kept = wanted && { wanted };
       if (this.#kept) this.#startTimers(this.#kept);
     }
-    return wanted ? this.#flush() : Promise.resolve();
+    return wanted ? this.#flush() : this.#removal;
   }
 
   /** A lasting table stays, until its lease disarms it. */
@@ -101,7 +102,7 @@ export class KeptTable {
   #remove(): void {
     try {
       if (this.#leftover === "written" || (this.#leftover && this.#connect().handle()))
-        this.#connect()
+        this.#removal = this.#connect()
           .transact(removalMessages(this.#options))
           .catch(() => undefined);
     } catch {

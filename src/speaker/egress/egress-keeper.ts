@@ -21,7 +21,7 @@ import type {
   StatusResponse,
 } from "../../model/speaker-api/index.ts";
 import { checkNetfilter, forgetUdpFlows, readRpFilter } from "../../platform/linux/index.ts";
-import { monotonicMs, NamedTimers } from "../../platform/process/index.ts";
+import { monotonicMs, NamedTimers, within } from "../../platform/process/index.ts";
 import {
   type Family,
   familyOfText,
@@ -70,6 +70,7 @@ interface KeeperParts extends ForwardingOffer, Pick<Layer2Offer, "protocol"> {
 }
 
 const gatherMs = 20;
+const maxLeaveMs = 1000;
 /** The inherited rules stay until the first elections are over. */
 const inheritedMs = 1000;
 /** No event says that a route or a neighbour has changed. */
@@ -99,6 +100,7 @@ export class EgressKeeper {
   /** From the first such Service on, as the block is given back only after its last connection. */
   #leases: PortLeases | undefined;
   #blocks: ReadonlyMap<number, string> | undefined;
+  #nodes: EgressNode["nodes"] = new Map();
   #plan: EgressPlan | undefined;
   /** The rules that the kernel has taken. */
   #written: EgressRules | undefined;
@@ -127,6 +129,14 @@ export class EgressKeeper {
   status(): Pick<StatusResponse, "egress"> {
     const egress = this.#pods();
     return egress.length === 0 ? {} : { egress };
+  }
+
+  /** Running UDP flows would keep an address that nobody announces any more. */
+  async leave(): Promise<void> {
+    const before = this.#written;
+    if (!this.#notice.isGiven || before === undefined) return;
+    await this.#tables.remove();
+    await within(maxLeaveMs, this.#sweep(before, { ...before, sources: [] }));
   }
 
   /** The rules stay if the node keeps its addresses. */
@@ -201,13 +211,18 @@ export class EgressKeeper {
     const { cluster, nodeName, ignoresExcludeLabel } = this.#speaker;
     const { members, interfaces, gateways } = this.#followed;
     const own = cluster.nodes.get(nodeName);
+    // A member stays a candidate after its Node is deleted, so replies may still arrive there.
+    this.#nodes = new Map([
+      ...this.#nodes.entries().filter(([name]) => members?.alive.has(name)),
+      ...cluster.nodes.entries().map(([name, node]) => [name, forwardingNode(node)] as const),
+    ]);
     return {
       self: nodeName,
       nowMs,
       isExcluded:
         own !== undefined &&
         (isEvacuated(own) || unfitness(own, ignoresExcludeLabel) !== undefined),
-      nodes: new Map(cluster.nodes.entries().map(([name, node]) => [name, forwardingNode(node)])),
+      nodes: this.#nodes,
       furtherAddresses: this.#addresses.ofAllNodes(),
       interfaces,
       gateways,
@@ -284,13 +299,14 @@ export class EgressKeeper {
     if (lacking.some(([family]) => !this.#tables.failureOf(family))) return;
     const sources = rules.sources.filter(({ address }) => !this.#tables.failureOf(address.family));
     this.#written = { ...rules, sources };
-    if (!isSameValue(before, this.#written) || this.#wasLost) this.#sweep(before, this.#written);
+    if (!isSameValue(before, this.#written) || this.#wasLost)
+      void this.#sweep(before, this.#written);
     this.#wasLost = false;
   }
 
-  #sweep(before: EgressRules | undefined, rules: EgressRules): void {
+  async #sweep(before: EgressRules | undefined, rules: EgressRules): Promise<void> {
     if (rules.sources.length === 0 && !before?.sources.length) return;
-    forgetUdpFlows(staleFlows(before, rules)).catch((error: unknown) => {
+    await forgetUdpFlows(staleFlows(before, rules)).catch((error: unknown) => {
       const msg = "running UDP flows keep their source address";
       this.#speaker.logger.warn({ op: "egress", error, msg });
     });

@@ -9,6 +9,7 @@ import type { Peer } from "../../model/config/index.ts";
 import { parseAddress } from "../../protocols/ip/index.ts";
 import type { Json } from "../../../test/kube-api/api-client.ts";
 import { isSameValue } from "../../base/index.ts";
+import type { OpenFeature } from "../core/feature.ts";
 import "./egress-keeper.ts";
 import { egress } from "./index.ts";
 
@@ -36,6 +37,7 @@ class EgressRig extends FeatureRig {
   leases = [leaseOf(0, "n1")];
   /** What forwarding was told last. */
   blocks: unknown;
+  feature: OpenFeature = {};
 
   constructor(context: TestContext) {
     super(context);
@@ -57,7 +59,7 @@ class EgressRig extends FeatureRig {
     annotations: Record<string, string> = { "metallb-ts/egress": "true" },
   ): Promise<this> {
     const responder = offering({ protocol: { ownerOf: () => this.owner } } as never);
-    await this.open(
+    this.feature = await this.open(
       egress({
         ...this.ring,
         routers: offering({ onPaths() {} }),
@@ -220,7 +222,15 @@ describe("the feature egress", () => {
       );
     });
 
-  it("FWD-8: an uninstall removes the table", async (context) => {
+  it("EGR-3: an owner whose Node is deleted still counts as a node of the subnet", async (context) => {
+    const rig = await new EgressRig(context).start();
+    rig.owner = "n2";
+    rig.setNode("n2", undefined);
+    await rig.clock.pass(40);
+    assert.match(JSON.stringify(rig.status()), /at node n2, which does not forward them/);
+  });
+
+  it("FWD-8, EGR-6: an uninstall removes the table, and then the UDP flows", async (context) => {
     const rig = await new EgressRig(context).start();
     rig.api.emit("configmaps", "ADDED", {
       metadata: {
@@ -230,8 +240,12 @@ describe("the feature egress", () => {
       },
     });
     await rig.clock.pass();
+    const tablesAtSweeps: boolean[] = [];
+    rig.kernel.netfilter.refuses = (request) =>
+      void (request[5] === 1 && tablesAtSweeps.push(rig.hasTable));
+    await rig.clock.result(rig.feature.leave!(), 1000);
     await rig.assertCloses();
-    assert.equal(rig.hasTable, false);
+    assert.deepEqual([rig.hasTable, tablesAtSweeps], [false, [false]]);
   });
 
   it("EGR-7: a pod is not shown as covered while the kernel lacks the table", async (context) => {

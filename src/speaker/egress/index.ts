@@ -58,6 +58,7 @@ export function egress(needs: Needs) {
           if (follow(followed, change) && (keeper || hasRules || followed.services.size > 0))
             void update();
         },
+        leave: async () => keeper?.leave(),
         close() {
           isRunning = false;
           keeper?.close();

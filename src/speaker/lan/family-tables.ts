@@ -49,6 +49,13 @@ export class FamilyTables {
     void Promise.all(writes).then(() => this.#tables.size > 0 && onWritten());
   }
 
+  /** Resolves when the kernel has no table any more. Nothing is written after this. */
+  async remove(): Promise<void> {
+    const removals = Array.from(this.#tables.values(), (table) => table.set(undefined));
+    this.close("leave");
+    await Promise.all(removals);
+  }
+
   close(how: "remove" | "leave"): void {
     this.#timers.cancelAll();
     for (const table of this.#tables.values()) {
