@@ -124,7 +124,9 @@ describe(
         );
         for (const name of names) startPod(name);
         const first = await settled();
-        await lab.run(first, ["ip", "address", "flush", "to", addresses[0]!]);
+        // A flush would go on until the address stays away, and the pod adds it again at once.
+        const prefix = `${addresses[0]}/${addresses[0]!.includes(":") ? 128 : 32}`;
+        await lab.run(first, ["ip", "address", "delete", prefix, "dev", "eth0"]);
         assert.equal(await settled(), first);
         await connect(first, false);
         const second = await settled(without(first));
