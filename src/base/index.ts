@@ -30,6 +30,7 @@ export {
   counted,
   firstFew,
   listWithMore,
+  sizeText,
   sortedByName,
   withoutEnd,
 } from "./text.ts";

@@ -42,3 +42,11 @@ export function withoutEnd(text: string, end: string | undefined): string {
   const part = `; ${end}`;
   return end !== undefined && text.endsWith(part) ? text.slice(0, -part.length) : text;
 }
+
+/** Such as `1.5 MiB`. A size that would look like the `limit` beside it is given in bytes. */
+export function sizeText(bytes: number, limit?: number): string {
+  if (bytes < 1024 || (limit !== undefined && sizeText(bytes) === sizeText(limit)))
+    return `${bytes} bytes`;
+  const power = Math.min(3, Math.floor(Math.log2(bytes) / 10));
+  return `${Number((bytes / 1024 ** power).toFixed(1))} ${"KMG"[power - 1]}iB`;
+}

@@ -10,6 +10,14 @@ export {
   monotonicNs,
   within,
 } from "./clock.ts";
+export {
+  boundedChunks,
+  collectBounded,
+  type InputLimit,
+  InputLimitError,
+  inputLimits,
+  readBounded,
+} from "./bounded-input.ts";
 export { isBundled } from "./compiled-code.ts";
 export { parseGoFlags, type FlagResult, type FlagSpecs, type FlagValues } from "./go-flags.ts";
 export { createLogger, silentLogger, type Logger } from "./logger.ts";
