@@ -183,7 +183,7 @@ prometheus:
 # Gives addresses.
 controller:
   enabled: true
-  # Ours: with 2, one allocates, the other takes over 3 s after its death, and both serve webhooks. Unset: 1.
+  # Ours: with 2, one allocates, the other takes over within 10 s of its death, and both serve webhooks. Unset: 1.
   # MetalLB's image needs 1.
   replicas:
   # all, debug, info, warn, error or none.

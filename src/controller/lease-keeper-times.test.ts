@@ -304,6 +304,18 @@ describe("the Lease under interruptions", { timeout: 60_000 }, () => {
     await assert.rejects(write(terms[0], "late"), /no longer holds the Lease/);
   });
 
+  it("K8S-11: takes the rest out of a Lease that it lets expire", async (context) => {
+    const { api, clock, keeper, start } = keeperOf(context);
+    await start();
+    const { metadata, spec } = api.read(path);
+    api.put(path, { metadata: { ...metadata, annotations: { "metallb-ts/standby": "b" } }, spec });
+    await clock.pass(5000);
+    assert.equal(api.read(path).spec.leaseDurationSeconds, 8);
+    await clock.timed(keeper.release({ ...settled, isSettled: false }), 0);
+    const { holderIdentity, leaseDurationSeconds } = api.read(path).spec;
+    assert.deepEqual([holderIdentity, leaseDurationSeconds], ["me", 3]);
+  });
+
   for (const [status, rule, afterMs, seen] of [
     [503, "MET-31", 1500, "leader false"],
     [403, "K8S-12", 11_000, "unguarded true"],

@@ -103,13 +103,12 @@ export class LeaseKeeper {
     this.#isRunning = false;
     this.#timers.cancelAll();
     this.#informer?.stop();
-    // A Lease that expires tells the next holder that a write may still arrive (K8S-25).
-    if (!isSettled) return;
     const releasing = async (): Promise<void> => {
       await this.#underWay;
       // A standby may have written its annotation since the last version that is known here.
       for (let tries = 0; tries < 3; tries++) {
-        const lease = this.#machine.resign();
+        // A Lease that expires tells the next holder that a write may still arrive (K8S-25).
+        const lease = isSettled ? this.#machine.resign() : this.#machine.letExpire(leaseTime());
         if (lease === undefined) return;
         const answer = await this.#answerTo({ kind: "hold", lease }, this.#options.client);
         if (answer.kind !== "conflict") return;
@@ -124,8 +123,7 @@ export class LeaseKeeper {
     this.#followRole();
     if (this.#underWay !== undefined) return;
     const nowMs = monotonicMs();
-    // A Lease has times with microseconds.
-    const next = this.#machine.next(nowMs, timestamp().replace("Z", "000Z"));
+    const next = this.#machine.next(nowMs, leaseTime());
     if (next === Infinity) return;
     if (typeof next === "number") return this.#timers.set("work", next - nowMs);
     this.#underWay = this.#send(next).then(() => {
@@ -230,6 +228,11 @@ export class LeaseKeeper {
 /** An API server that is away does not delay the end for longer than these two times. */
 const lastWritesTimeoutMs = 2_500;
 const releaseTimeoutMs = 1_500;
+
+/** A Lease has times with microseconds. */
+function leaseTime(): string {
+  return timestamp().replace("Z", "000Z");
+}
 
 function endedError(message: string): KubeApiError {
   return new KubeApiError(message, { code: "ERR_KUBE_GIVEN_UP", status: 0, reason: "" });

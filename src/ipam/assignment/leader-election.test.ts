@@ -96,6 +96,11 @@ function worldOfTwo(): { world: World; first: Member; second: Member } {
   return { world, first, second };
 }
 
+function untilRenewed(world: World): void {
+  const { writes } = world;
+  for (let ms = 0; ms < 8_000 && world.writes === writes; ms += tickMs) world.run(tickMs);
+}
+
 describe("LeaderElection", () => {
   it("K8S-10: a controller alone writes nothing at rest, and renews before it writes to a Service", () => {
     const world = new World();
@@ -107,11 +112,11 @@ describe("LeaderElection", () => {
     assert.equal(machine.mayWrite(world.nowMs), true);
   });
 
-  it("K8S-7, K8S-10: beside a standby the holder keeps the Lease by a write a second, and rests when that one is gone", () => {
+  it("K8S-7, K8S-10: beside a standby the holder keeps the Lease by a write in 6 s, and rests when that one is gone", () => {
     const { world, second } = worldOfTwo();
     const before = world.writes;
     world.run(300_000, () => assert.deepEqual(world.roles(), ["leader", "standby"]));
-    assert.equal(world.writes - before, 305);
+    assert.equal(world.writes - before, 55);
     second.fault = "paused";
     world.run(61_000);
     const last = world.writes;
@@ -119,9 +124,77 @@ describe("LeaderElection", () => {
     assert.equal(world.writes, last);
   });
 
-  for (const fault of ["paused", "cut"] as const) {
-    it(`K8S-9: a standby takes over 3 s after the holder was ${fault}, and that one then stands by`, () => {
+  it("K8S-10: a Lease at rest allows no longer writes than a short one, and is renewed 2 s before its end", () => {
+    const { world, first } = worldOfTwo();
+    untilRenewed(world);
+    const { machine } = first;
+    assert.equal(world.stored?.spec?.leaseDurationSeconds, 8);
+    assert.equal(machine.next(world.nowMs, ""), world.nowMs + 6_000);
+    assert.deepEqual(
+      [1_999, 2_000].map((ms) => machine.mayWrite(world.nowMs + ms)),
+      [true, false],
+    );
+  });
+
+  it("K8S-9: a holder at rest is replaced 8 s after its last renewal", () => {
+    const { world, first, second } = worldOfTwo();
+    untilRenewed(world);
+    first.fault = "paused";
+    world.run(7_950, () => assert.equal(second.machine.role, "standby"));
+    world.run(100);
+    assert.equal(second.machine.role, "leader");
+  });
+
+  it("K8S-9: a standby without a watch needs at most a second more, whenever the holder fails", () => {
+    for (let afterMs = 0; afterMs < 24_000; afterMs += 1_500) {
       const { world, first, second } = worldOfTwo();
+      second.fault = "unwatched";
+      second.machine.watchWorks(false);
+      world.run(afterMs, () => assert.equal(second.machine.role, "standby"));
+      first.fault = "paused";
+      world.run(9_100);
+      assert.equal(second.machine.role, "leader");
+    }
+  });
+
+  it("K8S-10: a holder at rest keeps the Lease if the answers to its renewals are lost or slow", () => {
+    for (const fault of [{ fault: "unheard" }, { latencyMs: 1_400 }]) {
+      const { world, first } = worldOfTwo();
+      const check = (): void => assert.deepEqual(world.roles(), ["leader", "standby"]);
+      untilRenewed(world);
+      Object.assign(first, fault);
+      world.run(7_000, check);
+      first.fault = "none";
+      world.run(130_000, check);
+    }
+  });
+
+  it("K8S-11: a Lease that must expire is first cut to 3 s", () => {
+    const { world, first, second } = worldOfTwo();
+    untilRenewed(world);
+    assert.equal(second.machine.letExpire("end"), undefined);
+    world.store(first.machine.letExpire("end")!);
+    assert.equal(first.machine.mayWrite(world.nowMs), false);
+    first.fault = "paused";
+    world.run(3_000, () => assert.equal(second.machine.role, "standby"));
+    world.run(100);
+    assert.deepEqual([second.machine.role, second.machine.followsFailure], ["leader", true]);
+  });
+
+  it("K8S-12: two short refusals do not add up, also for a standby that has never written", () => {
+    const { world } = worldOfTwo();
+    const third = world.join();
+    third.machine.watchWorks(false);
+    for (const fault of ["refused", "none", "refused"] as const) {
+      third.fault = fault;
+      world.run(8_000, () => assert.deepEqual(world.roles(), ["leader", "standby", "standby"]));
+    }
+  });
+
+  for (const fault of ["paused", "cut"] as const) {
+    it(`K8S-9: a standby takes over 3 s after a holder at work was ${fault}, and that one then stands by`, () => {
+      const { world, first, second } = worldOfTwo();
+      world.run(2_000, () => void first.machine.mayWrite(world.nowMs));
       first.fault = fault;
       world.run(1_900);
       assert.equal(second.machine.role, "standby");
@@ -181,7 +254,7 @@ describe("LeaderElection", () => {
     const { world, first, second } = worldOfTwo();
     assert.equal(first.machine.followsFailure, false);
     first.fault = "paused";
-    world.run(4_000);
+    world.run(8_100);
     assert.deepEqual([second.machine.role, second.machine.followsFailure], ["leader", true]);
     world.store(second.machine.resign() as Lease);
     second.fault = "paused";
@@ -240,13 +313,14 @@ describe("LeaderElection", () => {
     const { world, first, second } = worldOfTwo();
     const old = world.stored;
     first.fault = "paused";
-    world.run(4000);
+    world.run(8_100);
     second.machine.watched(old, world.nowMs);
     assert.deepEqual([second.machine.role, second.machine.holder], ["leader", "controller-1"]);
   });
 
   it("K8S-11: only the holder releases the Lease, and it may not write afterwards", () => {
     const { world, first, second } = worldOfTwo();
+    untilRenewed(world);
     assert.equal(second.machine.resign(), undefined);
     assert.equal(first.machine.mayWrite(world.nowMs), true);
     assert.equal(first.machine.resign()?.spec?.holderIdentity, "");
@@ -279,7 +353,8 @@ describe("LeaderElection", () => {
       who: fc.nat(2),
       fault: fc.constantFrom("none", "paused", "cut", "unheard", "unwatched"),
       latencyMs: fc.constantFrom(0, 0, 200, 1_200, 4_000),
-      forMs: fc.nat(8_000),
+      forMs: fc.nat(12_000),
+      isBusy: fc.boolean(),
     });
     const property = fc.property(fc.array(change, { maxLength: 20, size: "max" }), (changes) => {
       const world = new World();
@@ -291,9 +366,10 @@ describe("LeaderElection", () => {
           last = { member, atMs: world.nowMs };
         }
       };
-      for (const { who, forMs, ...fault } of changes) {
+      for (const { who, forMs, isBusy, ...fault } of changes) {
         Object.assign(members[who] as Member, fault);
-        world.run(forMs, check);
+        // The question whether it may write ends a holder's rest.
+        world.run(forMs, isBusy ? check : undefined);
       }
       for (const member of members) Object.assign(member, { fault: "none", latencyMs: 0 });
       world.run(65_000, check);

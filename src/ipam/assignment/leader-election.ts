@@ -3,7 +3,8 @@
  *
  * Each write of the Lease lets its holder write other objects for two seconds, and another controller takes the Lease only
  * after three seconds without such a write. So a holder that has nothing to write need not renew, unless another controller
- * waits for its death. That one says so in an annotation. No clocks of two machines are compared.
+ * waits for its death. That one says so in an annotation. The holder then writes a longer duration into the Lease while it
+ * rests, and renews that much later. No clocks of two machines are compared.
  */
 import { createHash } from "node:crypto";
 import { isOlderVersion, type KubeObject } from "../../model/kube/index.ts";
@@ -39,7 +40,9 @@ const standbyAnnotation = "metallb-ts/standby";
 
 const minSeconds = 3;
 const maxSeconds = 60;
-/** The share of a Lease's duration in which its holder may begin writes. The rest is for them to arrive. */
+/** Beside a standby, while there is nothing to write. It leaves two of the ten seconds of a takeover for the lists. */
+const restingSeconds = 8;
+/** The share of a Lease's duration, without its rest, in which its holder may begin writes. The rest is for them to arrive. */
 const writingShare = 2 / 3;
 const renewEveryMs = 1_000;
 /** So often the holder removes the annotation, to find out whether anybody still stands by. */
@@ -61,6 +64,9 @@ export class LeaderElection {
   #freeAtMs = -Infinity;
   #mayWriteUntilMs = -Infinity;
   #renewedMs = -Infinity;
+  /** The part of the last requested duration that only puts off the next renewal. It allows no writes. */
+  #restMs = 0;
+  #readMs = -Infinity;
   #isRenewalWanted = false;
   #askedMs = -Infinity;
   #pausedUntilMs = -Infinity;
@@ -116,7 +122,7 @@ export class LeaderElection {
     if (lease === undefined || !isOlderVersion(lease, this.#lease)) this.#take(lease, nowMs);
   }
 
-  /** A holder without a watch would miss the annotation, so it keeps renewing. */
+  /** A holder without a watch would miss the annotation, so it keeps renewing. A standby would see renewals late, so it reads. */
   watchWorks(isWatched: boolean): void {
     this.#isWatched = isWatched;
   }
@@ -128,11 +134,16 @@ export class LeaderElection {
     const dueMs = this.#holdDueMs();
     if (nowMs >= dueMs) return this.#hold(nowMs, timestamp);
     const lease = this.#lease;
-    if (this.#isHolder() || lease === undefined || hasStandby(lease)) return dueMs;
-    return { kind: "standBy", lease: withStandby(lease, this.#identity) };
+    if (this.#isHolder() || lease === undefined) return dueMs;
+    if (!hasStandby(lease)) return { kind: "standBy", lease: withStandby(lease, this.#identity) };
+    const readDueMs = this.#isWatched ? Infinity : this.#readMs + renewEveryMs;
+    return nowMs >= readDueMs ? { kind: "read" } : Math.min(dueMs, readDueMs);
   }
 
   answered(request: LeaseRequest, answer: LeaseAnswer, sentMs: number, nowMs: number): void {
+    if (request.kind === "read") this.#readMs = nowMs;
+    // A rest counts from the last renewal that is known to have arrived.
+    else if (request.kind === "hold" && answer.kind !== "stored") this.#restMs = 0;
     // A read that works says nothing about writes.
     if (request.kind !== "read" || answer.kind === "failed") {
       this.#lastRequestMs = nowMs - sentMs;
@@ -159,7 +170,11 @@ export class LeaderElection {
     if (request.kind !== "hold" || !this.#isHolder()) return;
     this.#role = "leader";
     this.#renewedMs = sentMs;
-    this.#mayWriteUntilMs = sentMs + durationMsOf(request.lease) * writingShare;
+    this.#mayWriteUntilMs = sentMs + this.#writingMsOf(request.lease);
+  }
+
+  #writingMsOf(requested: Lease): number {
+    return (durationMsOf(requested) - this.#restMs) * writingShare;
   }
 
   /** Ends all writing. Returns the Lease without a holder, if this controller holds it. */
@@ -168,6 +183,22 @@ export class LeaderElection {
     const lease = this.#lease;
     if (lease === undefined || !this.#isHolder()) return undefined;
     return { ...lease, spec: { ...lease.spec, holderIdentity: "" } };
+  }
+
+  /** Ends all writing too. Returns the Lease without its rest, if this controller holds one that has a rest. */
+  letExpire(timestamp: string): Lease | undefined {
+    const lease = this.#lease;
+    const seconds = this.#neededSeconds();
+    if (!this.resign() || !lease || durationMsOf(lease) <= seconds * 1000) return undefined;
+    return {
+      ...lease,
+      spec: { ...lease.spec, renewTime: timestamp, leaseDurationSeconds: seconds },
+    };
+  }
+
+  /** With a slow API server a short Lease would have ended before its answer is here. */
+  #neededSeconds(): number {
+    return Math.min(Math.max(minSeconds, Math.ceil((4 * this.#lastRequestMs) / 1000)), maxSeconds);
   }
 
   #isHolder(): boolean {
@@ -185,7 +216,10 @@ export class LeaderElection {
       // The holder of a deleted Lease may not know that yet.
       if (known !== undefined) this.#freeAtMs = nowMs + (wasOthers ? durationMsOf(known) : 0);
     } else if (this.holder === "") this.#freeAtMs = nowMs;
-    else if (renewalOf(lease) !== renewalOf(known)) this.#freeAtMs = nowMs + durationMsOf(lease);
+    else if (renewalOf(lease) !== renewalOf(known)) {
+      this.#freeAtMs = nowMs + durationMsOf(lease);
+      this.#refusedSinceMs = undefined;
+    }
     if (this.#role === "leader" || nowMs < this.#freeAtMs) this.#role = "standby";
   }
 
@@ -195,15 +229,17 @@ export class LeaderElection {
     // A write has arrived whose answer was lost.
     if (this.#role !== "leader") return -Infinity;
     const isLong = durationMsOf(lease) > minSeconds * 1000;
-    const isNeeded = this.#isRenewalWanted || hasStandby(lease) || !this.#isWatched || isLong;
-    return isNeeded ? this.#renewedMs + renewEveryMs : Infinity;
+    const dueMs = this.#renewedMs + renewEveryMs;
+    if (this.#isRenewalWanted) return dueMs;
+    return hasStandby(lease) || !this.#isWatched || isLong ? dueMs + this.#restMs : Infinity;
   }
 
   #hold(nowMs: number, timestamp: string): LeaseRequest {
     const { metadata, spec } = this.#lease ?? { metadata: { name: this.#name } };
-    // With a slow API server a short Lease would have ended before its answer is here.
-    const needed = Math.ceil((4 * this.#lastRequestMs) / 1000);
-    const seconds = Math.min(Math.max(minSeconds, needed), maxSeconds);
+    const needed = this.#neededSeconds();
+    const rests = this.#isHolder() && !this.#isRenewalWanted && hasStandby({ metadata });
+    const seconds = rests ? Math.max(needed, restingSeconds) : needed;
+    this.#restMs = (seconds - needed) * 1000;
     const taken = !this.#isHolder() && {
       holderIdentity: this.#identity,
       acquireTime: timestamp,
@@ -214,7 +250,7 @@ export class LeaderElection {
       spec: { ...spec, ...taken, renewTime: timestamp, leaseDurationSeconds: seconds },
     };
     // The new duration may be shorter, and counts for the others even if the answer is lost.
-    const endMs = nowMs + durationMsOf(lease) * writingShare;
+    const endMs = nowMs + this.#writingMsOf(lease);
     this.#mayWriteUntilMs = Math.min(this.#mayWriteUntilMs, endMs);
     this.#isRenewalWanted = false;
     if (!taken && nowMs < this.#askedMs + askAgainMs) return { kind: "hold", lease };
@@ -228,7 +264,7 @@ export class LeaderElection {
     if (request.kind === "standBy") return;
     this.#refusedSinceMs ??= nowMs;
     const lastedMs = nowMs - this.#refusedSinceMs;
-    if (this.#hasWritten && lastedMs < passingRefusalMs) return;
+    if ((this.#hasWritten || this.#role === "standby") && lastedMs < passingRefusalMs) return;
     this.#role = "unguarded";
     this.#pausedUntilMs += Math.min(lastedMs, longestPauseMs);
   }

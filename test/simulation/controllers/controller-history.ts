@@ -90,6 +90,8 @@ class History implements HistoryResult {
     this.#running = [this.#start(), this.#start()];
     await this.#time.pass(3000);
     for (let round = 0; round < rounds; round++) {
+      // So that faults also meet a Lease that rests.
+      if (round % 3 === 2) await this.#time.pass(Math.random() * 9000);
       const holder = this.#running.find(({ name }) => this.#holds(name));
       const victim = Math.random() < 0.8 && holder ? holder : pick(this.#running);
       // A fault that begins just after a change meets the writes that the change causes.

@@ -14,7 +14,8 @@ export const secondControllerFeature = describeFeature({
     "metallb-ts/standby": {
       on: "Lease",
       values: "the identity of a controller",
-      effect: "A second controller stands by, so the holder renews the Lease once a second.",
+      effect:
+        "A second controller stands by, so the holder keeps renewing the Lease, at rest every 6 s.",
     },
   },
   option: {
