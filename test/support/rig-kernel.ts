@@ -15,6 +15,7 @@ import type { StandIns } from "./stand-ins.ts";
 const errnos: Readonly<Record<string, number>> = constants.errno;
 /** Far above those of the process. */
 const firstDescriptor = 1_000_000;
+const conntrackSubsystem = 1;
 
 export interface RigSocket {
   readonly kind: "netfilter" | "rtnetlink" | "packet" | "tcp";
@@ -59,6 +60,8 @@ export class RigKernel {
   tcpAnswer: (host: string, port: number) => "open" | "refused" | "silent" = () => "silent";
   /** Transactions of nftables wait for it. */
   lock: Promise<void> | undefined;
+  /** Requests about tracked connections wait for it. */
+  trackingLock: Promise<void> | undefined;
   /** Each transaction runs through it. After a rejection the process learns of an error. */
   transacting: (transact: () => void) => Promise<void> | void = (transact) => transact();
   readonly #sockets = new Map<number, RigSocket>();
@@ -168,6 +171,7 @@ export class RigKernel {
 
   #fileCalls(real: typeof fs) {
     type Done = (error: Error | null) => void;
+    type Read = (error: Error | null, length?: number) => void;
     return {
       readFileSync: (path: string, options: undefined) => {
         if (!String(path).startsWith("/proc/sys/")) return real.readFileSync(path, options);
@@ -181,6 +185,11 @@ export class RigKernel {
           return;
         }
         const socket = this.#sockets.get(fd)!;
+        if (rest[0][5] === conntrackSubsystem) {
+          this.#answer(socket, () => this.netfilter.request(Buffer.from(rest[0])));
+          void (this.trackingLock ?? Promise.resolve()).then(() => rest[1](null));
+          return;
+        }
         const transact = () => this.#answer(socket, () => this.netfilter.transact(socket, rest[0]));
         void Promise.resolve(this.lock)
           .then(() => this.transacting(transact))
@@ -192,6 +201,15 @@ export class RigKernel {
                 ? Promise.reject(error)
                 : rest[1](new KernelRefusal("EIO")),
           );
+      },
+      read: (fd: number, ...rest: [Buffer, number, number, null, Read]) => {
+        if (fd < firstDescriptor) {
+          Reflect.apply(real.read, real, [fd, ...rest]);
+          return;
+        }
+        const { bytes } = this.#sockets.get(fd)!.waiting.shift() ?? {};
+        rest[0].set(bytes ?? []);
+        queueMicrotask(() => rest[4](bytes ? null : new KernelRefusal("EAGAIN"), bytes?.length));
       },
       close: (fd: number, done: Done) => {
         if (fd < firstDescriptor) return real.close(fd, done);

@@ -1,7 +1,12 @@
 /** The netfilter of `RigKernel`: the tables of nftables with their counters, and tracked connections. */
 import { attributeIn, bodyOf } from "../../src/platform/linux/netfilter-socket.ts";
 import { netlinkMessagesIn } from "../../src/platform/linux/netlink-messages.ts";
-import { addressBytes, type Family, parseAddress } from "../../src/protocols/ip/index.ts";
+import {
+  addressBytes,
+  type Family,
+  familyOfText,
+  parseAddress,
+} from "../../src/protocols/ip/index.ts";
 import {
   attribute,
   joinAligned,
@@ -50,7 +55,10 @@ interface RigConnection {
 }
 
 function tuple(type: number, isUdp: boolean, [from, to]: readonly string[], toPort: number) {
-  const ends = [from, to].map((text, at) => attribute(at + 1, addressBytes(parseAddress(text!)!)));
+  const first = familyOfText(from!) === 4 ? 1 : 3;
+  const ends = [from, to].map((text, at) =>
+    attribute(first + at, addressBytes(parseAddress(text!)!)),
+  );
   const ports = [5060, toPort].map((port, at) => attribute(at + 2, Uint8Array.of(port >> 8, port)));
   return nested(
     type,
@@ -59,7 +67,7 @@ function tuple(type: number, isUdp: boolean, [from, to]: readonly string[], toPo
   );
 }
 
-function connectionMessage(connection: RigConnection, id: number): Uint8Array {
+function connectionMessage(connection: RigConnection): Uint8Array {
   const {
     source,
     destination,
@@ -71,14 +79,39 @@ function connectionMessage(connection: RigConnection, id: number): Uint8Array {
   } = connection;
   const [shown, shownPort] = shownAs ?? [source, 5060];
   const [seenReply, sourceNat, destinationNat] = [2, 0x10, 0x20];
-  return answer(
+  return netlinkMessage(
+    1 << 8,
+    machineNumber(familyOfText(source) === 4 ? 2 : 10),
     tuple(1, isUdp, [source, destination], 5060),
     tuple(2, isUdp, [awaits ?? destination, shown], shownPort),
     numberAttribute(3, (awaits ? destinationNat : seenReply) | (shownAs ? sourceNat : 0)),
     ...(isUdp ? [] : [nested(4, nested(1, attribute(1, Uint8Array.of(state))))]),
     numberAttribute(7, secondsLeft),
-    numberAttribute(12, id),
+    numberAttribute(12, 0),
   );
+}
+
+const encoded = new WeakMap<RigConnection, Uint8Array>();
+
+/** A large table repeats one object, which is encoded once. */
+function messageOf(connection: RigConnection, id: number): Buffer {
+  const message = Buffer.from(encoded.getOrInsertComputed(connection, connectionMessage));
+  message.writeUInt32BE(id, message.length - 4);
+  return message;
+}
+
+/** As Linux 6.1 applies a request's filters, which for an IPv6 address is the wrong way round. */
+function passesFilters(request: Buffer, entry: Buffer): boolean {
+  const [asked, found] = [bodyOf(request), bodyOf(entry)];
+  const mask = attributeIn(asked, 26)?.readUInt32BE() ?? 0;
+  const status = attributeIn(found, 3)!.readUInt32BE() & mask;
+  if (status !== (attributeIn(asked, 3)?.readUInt32BE() ?? 0)) return false;
+  const counted = attributeIn(asked, 25, 1)?.readUInt32LE() ?? 0;
+  const isSame = (...path: number[]): boolean =>
+    attributeIn(asked, 1, ...path)!.equals(attributeIn(found, 1, ...path)!);
+  const hasEnd = (end: number): boolean =>
+    (counted & end) === 0 || (request[16] === 2 ? isSame(1, end) : !isSame(1, end + 2));
+  return hasEnd(1) && hasEnd(2) && ((counted & 8) === 0 || isSame(2, 1));
 }
 
 export class RigNetfilter {
@@ -87,6 +120,10 @@ export class RigNetfilter {
   /** What each element of a set with counters has counted. */
   elementCounts = { packets: 0, bytes: 0 };
   connections: readonly RigConnection[] = [];
+  /** Linux 5.4 lists all connections of a family. */
+  hasFilters = true;
+  /** For each list of them: how many it had. */
+  readonly listed: number[] = [];
   /** The indexes of those that were deleted. */
   readonly deleted: number[] = [];
   /** The errno with which the kernel refuses a transaction or request, if it does. */
@@ -165,9 +202,21 @@ export class RigNetfilter {
 
   #trackedConnections(request: Buffer): Uint8Array[] {
     if (request[4] === 2) {
-      this.deleted.push(attributeIn(bodyOf(request), 12)!.readUInt32BE());
+      for (const deletion of netlinkMessagesIn(request))
+        this.deleted.push(attributeIn(bodyOf(deletion), 12)!.readUInt32BE());
       return [];
     }
-    return this.connections.map(connectionMessage);
+    const passes = (connection: RigConnection): boolean => {
+      const entry = messageOf(connection, 0);
+      return entry[16] === request[16] && (!this.hasFilters || passesFilters(request, entry));
+    };
+    const passing = new Set([...new Set(this.connections)].filter(passes));
+    const entries = this.connections.flatMap((connection, id) =>
+      passing.has(connection) ? [messageOf(connection, id)] : [],
+    );
+    this.listed.push(entries.length);
+    // A datagram has several.
+    const datagrams = Map.groupBy(entries, (_, at) => Math.floor(at / 4));
+    return [...datagrams.values()].map((some) => Buffer.concat(some));
   }
 }

@@ -96,6 +96,10 @@ export class DetourPlan {
     return (address, pod) => all.has(wayOf(address, pod));
   }
 
+  get detouredAddresses(): IpAddress[] {
+    return [...this.#detoured].flatMap((key) => this.#services.get(key)?.ips ?? []);
+  }
+
   handle(event: DetourEvent): DetourCommand[] {
     if (event.kind === "turn") return [...this.#decideNext(), { kind: "write" }];
     if (event.kind === "written")

@@ -10,4 +10,4 @@ export {
 export { PodMacs } from "./pod-macs.ts";
 export { blocksByAge, type PortClaim, PortClaims, type PortRequest } from "./port-claims.ts";
 export { listedPods, type NodePod, nodePodOf } from "./service-pods.ts";
-export { staleFlows } from "./stale-flows.ts";
+export { changedPods, hasChangedSource, staleFlows } from "./stale-flows.ts";

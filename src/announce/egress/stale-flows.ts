@@ -1,5 +1,7 @@
 /** A UDP flow keeps its first source for as long as it has packets, which for SIP is for ever. So stale ones are removed (EGR-6). */
+import { isSameValue } from "../../base/index.ts";
 import {
+  formatAddress,
   type IpAddress,
   isSameAddress,
   type Prefix,
@@ -23,7 +25,7 @@ interface Flow {
 
 /** Chooses the flows that would have another source if they began now. */
 export function staleFlows(
-  before: EgressRules | undefined,
+  before: Pick<EgressRules, "sources"> | undefined,
   after: EgressRules,
 ): (flow: Flow) => boolean {
   return (flow) => {
@@ -39,6 +41,33 @@ export function staleFlows(
       !isShown(wanted) || spans.every(([first, last]) => shownPort < first || shownPort > last)
     );
   };
+}
+
+/** The pods whose flows a change can make stale, by their addresses as text. */
+export function changedPods(
+  before: EgressRules | undefined,
+  after: EgressRules,
+): Map<string, IpAddress> {
+  const [old, now] = [rulesByPod(before), rulesByPod(after)];
+  const isAll = !isSameValue({ ...before, sources: [] }, { ...after, sources: [] });
+  const changed = [...old, ...now].filter(
+    ([text]) => isAll || !isSameValue(old.get(text), now.get(text)),
+  );
+  return new Map(changed.map(([text, [first]]) => [text, first!.pod.ip]));
+}
+
+/** Whether flows get another source or other ports for a reason that is not a pod that came or went, as after a move. */
+export function hasChangedSource(before: EgressRules | undefined, after: EgressRules): boolean {
+  const withoutPods = (source: EgressSource) => ({ ...source, pods: [], isOnlyPod: false });
+  return after.sources.some((source) => {
+    const old = before?.sources.filter(({ address }) => isSameAddress(address, source.address));
+    return !!old?.length && !old.some((one) => isSameValue(withoutPods(one), withoutPods(source)));
+  });
+}
+
+function rulesByPod(rules: EgressRules | undefined) {
+  const all = rules?.sources.flatMap(({ pods, ...rule }) => pods.map((pod) => ({ pod, rule })));
+  return Map.groupBy(all ?? [], ({ pod }) => formatAddress(pod.ip));
 }
 
 function hasPod({ pods }: EgressSource, { source }: Flow): boolean {

@@ -1,34 +1,20 @@
-/** Reads and removes the connections that the kernel tracks, by netlink, with the numbers of nfnetlink_conntrack.h. */
-import { setImmediate as nextTurn } from "node:timers/promises";
-import { addressFromBytes, type IpAddress } from "../../protocols/ip/index.ts";
-import {
-  conntrackDeletion,
-  conntrackRequest,
-  protocolNumbers,
-  type StatusFilter,
-} from "../../protocols/netfilter/index.ts";
+/** Reads and removes the connections that the kernel tracks. */
+import type { IpAddress } from "../../protocols/ip/index.ts";
+import { protocolNumbers } from "../../protocols/netfilter/index.ts";
 import { readNumberIfThere } from "../process/index.ts";
-import { attributeIn, bodyOf, NetfilterSocket } from "./netfilter-socket.ts";
-import { netlinkMessagesIn, parseAttributes } from "./netlink-messages.ts";
+import { type ConntrackSearch, type EntryVisitor, searchConntrack } from "./conntrack-search.ts";
 
-/** A connection as its client sends it, before any NAT. */
-export interface TrackedConnection {
+/** A connection as its client sends it, before any NAT. An address that was asked for is that very object. */
+interface Ends {
   readonly source: IpAddress;
   readonly destination: IpAddress;
+}
+
+export interface TrackedConnection extends Ends {
   /** The time since its last packet, up to a second too long. */
   readonly idleMs: number;
 }
 
-type Ends = Pick<TrackedConnection, "source" | "destination">;
-/** Its attributes by their types. */
-type Entry = ReadonlyMap<number, Buffer>;
-
-const CTA_TUPLE_ORIG = 1;
-const CTA_TUPLE_REPLY = 2;
-const CTA_STATUS = 3;
-const CTA_PROTOINFO = 4;
-const CTA_TIMEOUT = 7;
-const CTA_ID = 12;
 const IPS_SEEN_REPLY = 2;
 const IPS_SRC_NAT = 0x10;
 const IPS_DST_NAT = 0x20;
@@ -66,16 +52,22 @@ function readTimeouts(): Timeouts {
   );
 }
 
-/** Reports each open connection. Rejects with `SystemCallError`. */
+function tcpTo(addresses: Iterable<IpAddress>): ConntrackSearch {
+  return { protocol: protocolNumbers.TCP, among: { end: "destination", addresses } };
+}
+
+/** Reports each open connection to one of the addresses. Rejects with `SystemCallError`. */
 export async function readOpenConnections(
+  destinations: Iterable<IpAddress>,
   take: (connection: TrackedConnection) => void,
 ): Promise<void> {
   const timeouts = readTimeouts();
-  await readEntries((entry) => {
-    const possible = timeouts.get(tcpStateOf(entry));
-    if (possible === undefined || (statusOf(entry) & IPS_SEEN_REPLY) === 0) return;
-    const ends = endsOf(entry);
-    if (ends) take({ ...ends, idleMs: idleMsOf(entry.get(CTA_TIMEOUT), possible) });
+  const status = { bits: IPS_SEEN_REPLY, mask: IPS_SEEN_REPLY };
+  await searchConntrack({ ...tcpTo(destinations), status }, (entry, destination) => {
+    const possible = timeouts.get(entry.tcpState);
+    if (possible === undefined) return;
+    const idleMs = idleMsOf(entry.secondsLeft, possible);
+    take({ source: entry.address("original", "source"), destination: destination!, idleMs });
   });
 }
 
@@ -84,39 +76,46 @@ export interface DeadConnection extends Ends {
   readonly endedMs: number | undefined;
 }
 
-/** Reports each connection that was never answered, or has ended. Rejects with `SystemCallError`. */
-export function readDeadConnections(take: (connection: DeadConnection) => void): Promise<void> {
-  return readEntries(forDead(take));
+/**
+ * Reports the connections to the addresses that were never answered, or have ended, among `limit` random ones. Returns
+ * whether those were all. Rejects with `SystemCallError`.
+ */
+export function sampleDeadConnections(
+  destinations: Iterable<IpAddress>,
+  limit: number,
+  take: (connection: DeadConnection) => void,
+): Promise<boolean> {
+  const visit = forDead((connection) => (take(connection), false));
+  return searchConntrack({ ...tcpTo(destinations), limit }, visit);
 }
 
-/** Removes the chosen ones of them. Rejects with `SystemCallError`. */
-export function forgetDeadConnections(
+/** Removes the chosen ones of all such connections. Rejects with `SystemCallError`. */
+export async function forgetDeadConnections(
+  destinations: Iterable<IpAddress>,
   isChosen: (connection: DeadConnection) => boolean,
 ): Promise<void> {
-  return forget(forDead(isChosen));
+  await searchConntrack(tcpTo(destinations), forDead(isChosen));
 }
 
-function forDead<T>(visit: (connection: DeadConnection) => T): (entry: Entry) => T | false {
+function forDead(isChosen: (connection: DeadConnection) => boolean): EntryVisitor {
   const timeouts = [readSetting("timeout_time_wait") ?? defaultTimeWaitSeconds];
-  return (entry) => {
-    const state = tcpStateOf(entry);
-    const ends = deadStates.has(state) && endsOf(entry);
-    const endedMs = state === timeWait ? idleMsOf(entry.get(CTA_TIMEOUT), timeouts) : undefined;
-    return !!ends && visit({ ...ends, endedMs });
+  return (entry, destination) => {
+    const state = entry.tcpState;
+    if (!deadStates.has(state)) return false;
+    const source = entry.address("original", "source");
+    const endedMs = state === timeWait ? idleMsOf(entry.secondsLeft, timeouts) : undefined;
+    return isChosen({ source, destination: destination!, endedMs });
   };
 }
 
 /** Reports the source after NAT of each TCP connection whose source alone is translated. Rejects with `SystemCallError`. */
-export function readTranslatedConnections(
+export async function readTranslatedConnections(
   take: (address: IpAddress, port: number) => void,
 ): Promise<void> {
-  const only = { bits: IPS_SRC_NAT, mask: IPS_SRC_NAT | IPS_DST_NAT };
-  return readEntries((entry) => {
-    if ((statusOf(entry) & only.mask) !== only.bits || tcpStateOf(entry) === 0) return;
-    const port = attributeIn(entry.get(CTA_TUPLE_REPLY), 2, 3)?.readUInt16BE() ?? 0;
-    const reply = endsOf(entry, CTA_TUPLE_REPLY);
-    if (reply) take(reply.destination, port);
-  }, only);
+  const status = { bits: IPS_SRC_NAT, mask: IPS_SRC_NAT | IPS_DST_NAT };
+  await searchConntrack({ protocol: protocolNumbers.TCP, status }, (entry) => {
+    take(entry.address("reply", "destination"), entry.port("reply", "destination"));
+  });
 }
 
 interface UdpFlow extends Ends {
@@ -127,78 +126,40 @@ interface UdpFlow extends Ends {
   readonly shownPort: number;
 }
 
-/** Removes the chosen ones of the UDP flows whose destination is not translated. Rejects with `SystemCallError`. */
-export function forgetUdpFlows(isChosen: (flow: UdpFlow) => boolean): Promise<void> {
-  return forget((entry) => {
-    // CTA_TUPLE_PROTO has the protocol, the source port and the destination port.
-    const isUdp = attributeIn(entry.get(CTA_TUPLE_ORIG), 2, 1)?.at(0) === protocolNumbers.UDP;
-    if (!isUdp || statusOf(entry) & IPS_DST_NAT) return false;
-    const [port = 0, shownPort = 0] = [CTA_TUPLE_ORIG, CTA_TUPLE_REPLY].map((tuple) =>
-      attributeIn(entry.get(tuple), 2, 3)?.readUInt16BE(),
-    );
-    const sourcePort = attributeIn(entry.get(CTA_TUPLE_ORIG), 2, 2)?.readUInt16BE() ?? 0;
-    const [ends, reply] = [endsOf(entry), endsOf(entry, CTA_TUPLE_REPLY)];
-    return (
-      !!ends &&
-      !!reply &&
-      isChosen({ ...ends, port, sourcePort, shownAddress: reply.destination, shownPort })
-    );
-  });
+/** Removes the chosen ones of the UDP flows from these addresses whose destination is not translated. Rejects with `SystemCallError`. */
+export async function forgetUdpFlows(
+  sources: Iterable<IpAddress>,
+  isChosen: (flow: UdpFlow) => boolean,
+): Promise<void> {
+  const among = { end: "source", addresses: sources } as const;
+  const status = { bits: 0, mask: IPS_DST_NAT };
+  await searchConntrack({ protocol: protocolNumbers.UDP, status, among }, (entry, source) =>
+    isChosen({
+      source: source!,
+      sourcePort: entry.port("original", "source"),
+      destination: entry.address("original", "destination"),
+      port: entry.port("original", "destination"),
+      shownAddress: entry.address("reply", "destination"),
+      shownPort: entry.port("reply", "destination"),
+    }),
+  );
 }
 
 /** Removes the chosen ones of the connections that NAT has led to a server which never answered. Rejects with `SystemCallError`. */
-export function forgetUnanswered(
+export async function forgetUnanswered(
+  destinations: Iterable<IpAddress>,
   isChosen: (destination: IpAddress, server: IpAddress) => boolean,
 ): Promise<void> {
-  const only = { bits: IPS_DST_NAT, mask: IPS_DST_NAT | IPS_SEEN_REPLY };
-  return forget((entry) => {
-    if ((statusOf(entry) & only.mask) !== only.bits) return false;
-    const [ends, reply] = [endsOf(entry), endsOf(entry, CTA_TUPLE_REPLY)];
-    return !!ends && !!reply && isChosen(ends.destination, reply.source);
-  }, only);
-}
-
-async function forget(isChosen: (entry: Entry) => boolean, only?: StatusFilter): Promise<void> {
-  // Its answers are not read: the only one to expect is that an entry has expired meanwhile.
-  const socket = new NetfilterSocket();
-  await readEntries((entry) => {
-    const [tuple, id] = [entry.get(CTA_TUPLE_ORIG), entry.get(CTA_ID)];
-    if (tuple && id && isChosen(entry))
-      socket.send(conntrackDeletion(endsOf(entry)!.source.family, tuple, id));
-  }, only).finally(() => socket.close());
-}
-
-/** A node may track a million, so the reading pauses after each datagram. */
-async function readEntries(take: (entry: Entry) => void, only?: StatusFilter): Promise<void> {
-  const socket = new NetfilterSocket();
-  try {
-    socket.send(conntrackRequest(only));
-    for (let datagram; (datagram = socket.receive()); await nextTurn())
-      for (const message of netlinkMessagesIn(datagram)) take(parseAttributes(bodyOf(message)));
-  } finally {
-    socket.close();
-  }
-}
-
-function statusOf(entry: Entry): number {
-  return entry.get(CTA_STATUS)?.readUInt32BE() ?? 0;
-}
-
-/** CTA_PROTOINFO_TCP, and in it CTA_PROTOINFO_TCP_STATE. 0 for other protocols. */
-function tcpStateOf(entry: Entry): number {
-  return attributeIn(entry.get(CTA_PROTOINFO), 1, 1)?.at(0) ?? 0;
-}
-
-function endsOf(entry: Entry, tuple = CTA_TUPLE_ORIG): Ends | undefined {
-  // CTA_TUPLE_IP has source and destination, of either family.
-  const addresses = attributeIn(entry.get(tuple), 1) ?? Buffer.alloc(0);
-  const [source, destination] = parseAttributes(addresses).values().map(addressFromBytes);
-  return source && destination && { source, destination };
+  const among = { end: "destination", addresses: destinations } as const;
+  const status = { bits: IPS_DST_NAT, mask: IPS_DST_NAT | IPS_SEEN_REPLY };
+  await searchConntrack({ status, among }, (entry, destination) =>
+    isChosen(destination!, entry.address("reply", "source")),
+  );
 }
 
 /** The kernel keeps no time of the last packet, but each packet starts the timeout anew. 0 if that is not known. */
-function idleMsOf(timeout: Buffer | undefined, possible: readonly number[]): number {
-  const left = timeout?.readUInt32BE() ?? Number.POSITIVE_INFINITY;
+function idleMsOf(secondsLeft: number | undefined, possible: readonly number[]): number {
+  const left = secondsLeft ?? Number.POSITIVE_INFINITY;
   const began = possible.find((seconds) => seconds >= left);
   return began === undefined ? 0 : 1000 * (began - left);
 }

@@ -13,9 +13,9 @@ export {
   forgetUdpFlows,
   forgetUnanswered,
   isConntrackLoose,
-  readDeadConnections,
   readOpenConnections,
   readTranslatedConnections,
+  sampleDeadConnections,
 } from "./conntrack.ts";
 export { type Dial, type DialEvents, dialTcp } from "./dial-tcp.ts";
 export { findRouter } from "./find-router.ts";

@@ -1,5 +1,5 @@
 /** A netlink socket to the kernel's netfilter, and what its errors mean to a user. */
-import { close, write } from "node:fs";
+import { close, read, write } from "node:fs";
 import { getSystemErrorName, promisify } from "node:util";
 import { generationRequest } from "../../protocols/netfilter/index.ts";
 import type { ProblemWithFix } from "../../base/index.ts";
@@ -10,6 +10,7 @@ import { checked, openRawSocket } from "./readable-descriptor.ts";
 const AF_NETLINK = 16;
 const NETLINK_NETFILTER = 12;
 const MSG_DONTWAIT = 0x40;
+const NLMSG_ERROR = 2;
 const SOL_SOCKET = 1;
 const SO_SNDBUF = 7;
 const SO_SNDBUFFORCE = 32;
@@ -17,7 +18,7 @@ const SO_SNDBUFFORCE = 32;
 const generationAnswer = 15;
 const askGeneration = generationRequest();
 /** The kernel writes datagrams of at most 32 KiB. */
-const datagramBytes = 32_768;
+export const datagramBytes = 32_768;
 
 /** No system call accepts this descriptor. */
 const closed = -1;
@@ -35,6 +36,12 @@ function inLine<T>(work: () => Promise<T>): Promise<T> {
   return result;
 }
 
+function failed(call: string): (error: NodeJS.ErrnoException) => never {
+  return ({ code = "" }) => {
+    throw new SystemCallError(call, code);
+  };
+}
+
 /** Constructor and methods throw `SystemCallError`. */
 export class NetfilterSocket {
   readonly #datagram = Buffer.alloc(datagramBytes);
@@ -44,6 +51,28 @@ export class NetfilterSocket {
   /** For requests that are no transaction, and so do not wait for its lock. */
   send(request: Uint8Array): void {
     checked("send", libc().send(this.#fd, request, request.length, 0));
+  }
+
+  /**
+   * As `send`, in Node's thread pool. A call that lists tracked connections returns when it has a datagram of them, for which
+   * the kernel may go through all. The socket must stay open meanwhile.
+   */
+  async sendAside(requests: Uint8Array): Promise<void> {
+    await promisify(write)(this.#fd, requests).catch(failed("send"));
+  }
+
+  /** As `receive`, in the same way. A list is refused by its first message. */
+  async receiveAside(): Promise<Buffer | undefined> {
+    const length = await new Promise<number>((resolve, reject) => {
+      read(this.#fd, this.#datagram, 0, datagramBytes, null, (error, bytes) => {
+        if (error === null || error.code === "EAGAIN") resolve(error ? 0 : bytes);
+        else reject(error);
+      });
+    }).catch(failed("recv"));
+    if (length === 0) return undefined;
+    const answer = this.#datagram.subarray(0, length);
+    if (answer.readUInt16LE(4) !== NLMSG_ERROR) return answer;
+    throw new SystemCallError("netfilter", getSystemErrorName(answer.readInt32LE(16)));
   }
 
   /** The number that each transaction raises. NaN: the kernel gives none. */
@@ -60,9 +89,7 @@ export class NetfilterSocket {
   transact(messages: Uint8Array): Promise<void> {
     return inLine(async () => {
       if (messages.length > datagramBytes) this.#makeRoom(messages.length);
-      await promisify(write)(this.#fd, messages).catch(({ code = "" }: NodeJS.ErrnoException) => {
-        throw new SystemCallError("send", code);
-      });
+      await this.sendAside(messages);
       const errors = [...this.#takeErrors()];
       // ENOBUFS says that the errors of further messages had no room.
       if (errors.length > 0) throw errors.find(({ code }) => code !== "ENOBUFS") ?? errors[0]!;

@@ -55,13 +55,12 @@ export { type BlockNode, replyRules } from "./reply-rules.ts";
 export { roundLimitRules } from "./round-limits.ts";
 export { type Choice, nodeNumber, rendezvousRules } from "./rendezvous-rules.ts";
 export {
-  conntrackDeletion,
+  type ConntrackFilter,
   conntrackRequest,
   elementsRequest,
   generationRequest,
   removalMessages,
   rulesRequest,
-  type StatusFilter,
   type TableLayout,
   type TableName,
   tableRequest,

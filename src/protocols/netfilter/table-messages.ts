@@ -1,5 +1,5 @@
 /** The netlink messages that create and change a table of nftables. The kernel applies a transaction whole or not at all. */
-import type { Family } from "../ip/index.ts";
+import { addressBytes, type Family, type IpAddress } from "../ip/index.ts";
 import {
   attribute,
   joinAligned,
@@ -268,23 +268,33 @@ export function generationRequest(): Uint8Array {
   return message({ type: (subsystem << 8) | types.getGeneration });
 }
 
-/** Connections whose status has these of the bits of the mask. */
-export interface StatusFilter {
-  readonly bits: number;
-  readonly mask: number;
+/** Linux knows the addresses and the protocol since 5.8, and the status since 5.15. Before that it ignores them. */
+export interface ConntrackFilter {
+  readonly family: Family;
+  readonly protocol?: number;
+  /** Of IPv4, and before any NAT. */
+  readonly source?: IpAddress;
+  readonly destination?: IpAddress;
+  /** Connections whose status has these of the bits of the mask. */
+  readonly status?: { readonly bits: number; readonly mask: number };
 }
 
-/**
- * The request to list the connections that the kernel tracks: IPCTNL_MSG_CT_GET of the subsystem 1. `only` becomes CTA_STATUS
- * and CTA_STATUS_MASK, which older kernels ignore.
- */
-export function conntrackRequest(only?: StatusFilter): Uint8Array {
-  const filter = only ? [numberAttribute(3, only.bits), numberAttribute(26, only.mask)] : [];
-  return message({ type: (1 << 8) | 1, flags: flags.dump }, ...filter);
-}
-
-/** IPCTNL_MSG_CT_DELETE for one entry of that list, by its CTA_TUPLE_ORIG and CTA_ID. */
-export function conntrackDeletion(family: Family, tuple: Uint8Array, id: Uint8Array): Uint8Array {
-  const head = { type: (1 << 8) | 2, family: netfilterFamilies[family] };
-  return message(head, nested(1, tuple), attribute(12, id));
+/** The request to list the connections that the kernel tracks: IPCTNL_MSG_CT_GET of the subsystem 1. */
+export function conntrackRequest(filter: ConntrackFilter): Uint8Array {
+  const { family, protocol, source, destination, status } = filter;
+  const ends = [source, destination].flatMap((ip, at) =>
+    ip ? [attribute(at + 1, addressBytes(ip))] : [],
+  );
+  // CTA_TUPLE_ORIG has the values, and CTA_FILTER says which of them count.
+  const tuple = [
+    ...(ends.length > 0 ? [nested(1, ...ends)] : []),
+    ...(protocol ? [nested(2, attribute(1, Uint8Array.of(protocol)))] : []),
+  ];
+  const counted = machineNumber((source ? 1 : 0) | (destination ? 2 : 0) | (protocol ? 8 : 0));
+  return message(
+    { type: (1 << 8) | 1, flags: flags.dump, family: netfilterFamilies[family] },
+    ...(tuple.length > 0 ? [nested(1, ...tuple), nested(25, attribute(1, counted))] : []),
+    // CTA_STATUS and CTA_STATUS_MASK
+    ...(status ? [numberAttribute(3, status.bits), numberAttribute(26, status.mask)] : []),
+  );
 }

@@ -301,13 +301,16 @@ describe("the messages of a table", () => {
 
   it("ask for the table, elements, rules, the generation and tracked connections", () => {
     const requests = [tableRequest(name), elementsRequest(name, "s"), rulesRequest(name, "c")];
-    assert.deepEqual([...requests, generationRequest(), conntrackRequest()].map(hexOf), [
-      hex("1c000000 010a 0100", ofTable),
-      hex("24000000 0d0a 0103", ofTable, "06000200 73000000"),
-      hex("24000000 070a 0103", ofTable, "06000200 63000000"),
-      hex("14000000 100a 0100", noSequence, "00000000"),
-      hex("14000000 0101 0103", noSequence, "00000000"),
-    ]);
+    assert.deepEqual(
+      [...requests, generationRequest(), conntrackRequest({ family: 6 })].map(hexOf),
+      [
+        hex("1c000000 010a 0100", ofTable),
+        hex("24000000 0d0a 0103", ofTable, "06000200 73000000"),
+        hex("24000000 070a 0103", ofTable, "06000200 63000000"),
+        hex("14000000 100a 0100", noSequence, "00000000"),
+        hex("14000000 0101 0103", noSequence, "0a000000"),
+      ],
+    );
   });
 
   it("give sets the types by which nft lists them", () => {

@@ -8,13 +8,12 @@ import {
   listedPods,
   planEgress,
   PodMacs,
-  staleFlows,
 } from "../../announce/egress/index.ts";
 import { MemberNodes } from "../../announce/forwarding/index.ts";
 import type { NumberedPath } from "../../announce/gateways/index.ts";
 import { isSameValue, type ProblemWithFix } from "../../base/index.ts";
 import type { EgressStatus, StatusResponse } from "../../model/speaker-api/index.ts";
-import { checkNetfilter, forgetUdpFlows, readRpFilter } from "../../platform/linux/index.ts";
+import { checkNetfilter, readRpFilter } from "../../platform/linux/index.ts";
 import { monotonicMs, NamedTimers, within } from "../../platform/process/index.ts";
 import {
   familyOfText,
@@ -35,6 +34,7 @@ import type { Layer2Offer } from "../layer2/index.ts";
 import type { RingOffer } from "../ring/index.ts";
 import { AddressGossip } from "./address-gossip.ts";
 import { EgressReport } from "./egress-report.ts";
+import { FlowSweeper } from "./flow-sweeper.ts";
 import { NodePods } from "./node-pods.ts";
 import { PortLeases } from "./port-leases.ts";
 
@@ -81,6 +81,7 @@ export class EgressKeeper {
   readonly #tables: FamilyTables;
   readonly #notice: UninstallNotice;
   readonly #report: EgressReport;
+  readonly #flows: FlowSweeper;
   readonly #timers = new NamedTimers<"plan" | "review">(() => this.#makePlan());
   readonly #addresses: AddressGossip;
   /** Only while a Service asks for egress. */
@@ -99,6 +100,7 @@ export class EgressKeeper {
     this.#followed = followed;
     this.#notice = new UninstallNotice(speaker, "egress");
     this.#report = new EgressReport(speaker);
+    this.#flows = new FlowSweeper(speaker.logger);
     this.#addresses = new AddressGossip(speaker, parts.membership);
     this.#tables = new FamilyTables({
       name: parts.name,
@@ -125,14 +127,16 @@ export class EgressKeeper {
   /** Running UDP flows would keep an address that nobody announces any more. */
   async leave(): Promise<void> {
     const before = this.#written;
-    if (!this.#notice.isGiven || before === undefined) return;
+    if (!this.#notice.isGiven || before === undefined)
+      return within(maxLeaveMs, this.#flows.finish());
     await this.#tables.remove();
-    await within(maxLeaveMs, this.#sweep(before, { ...before, sources: [] }));
+    await within(maxLeaveMs, this.#flows.end(before));
   }
 
   /** The rules stay if the node keeps its addresses. */
   close(): void {
     this.#timers.cancelAll();
+    this.#flows.close();
     this.#notice.stop();
     this.#nodePods?.stop();
     this.#leases?.stop();
@@ -248,15 +252,7 @@ export class EgressKeeper {
     const [before, rules] = [this.#written, { ...this.#plan!.rules, hold: undefined }];
     const sources = rules.sources.filter(({ address }) => !this.#tables.failureOf(address.family));
     this.#written = { ...rules, sources };
-    if (!isSameValue(before, this.#written) || wasLost) void this.#sweep(before, this.#written);
-  }
-
-  async #sweep(before: EgressRules | undefined, rules: EgressRules): Promise<void> {
-    if (rules.sources.length === 0 && !before?.sources.length) return;
-    await forgetUdpFlows(staleFlows(before, rules)).catch((error: unknown) => {
-      const msg = "running UDP flows keep their source address";
-      this.#speaker.logger.warn({ op: "egress", error, msg });
-    });
+    this.#flows.changed(before, this.#written, wasLost);
   }
 }
 

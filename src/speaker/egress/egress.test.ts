@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import timerPromises from "node:timers/promises";
 import {
   covered,
   EgressRig,
@@ -13,7 +12,6 @@ import { ethernet } from "../../../test/support/feature-rig.ts";
 import { configOf, poolOf } from "../../../test/support/layer2-config.ts";
 import { apiRefusal } from "../../../test/support/rig-api.ts";
 import { bgpAdvertisement } from "../../../test/support/bgp-config.ts";
-import { StandIns } from "../../../test/support/stand-ins.ts";
 import type { Peer } from "../../model/config/index.ts";
 import { parseAddress } from "../../protocols/ip/index.ts";
 import type { UncheckedJson } from "../../../test/kube-api/api-client.ts";
@@ -403,13 +401,7 @@ describe("egress through more than one change", () => {
     );
     netfilter.refuses = () => undefined;
     await rig.clock.pass(20_000);
-    assert.deepEqual(
-      [problems(rig).map(Boolean), netfilter.deleted],
-      [
-        [false, false],
-        [0, 1],
-      ],
-    );
+    assert.deepEqual([problems(rig).map(Boolean), netfilter.deleted], [[false, false], [1]]);
     netfilter.table(4, "metallb-ts-egress").remove();
     assert.deepEqual(problems(rig).map(Boolean), [true, false]);
   });
@@ -468,8 +460,6 @@ describe("egress through more than one change", () => {
   });
 
   it("EGR-6: an uninstall waits a second for the flows, and no change brings the rules back", async (context) => {
-    const standIns = new StandIns();
-    context.after(() => standIns.restore());
     const rig = await new EgressRig(context).start();
     const metadata = { name: "metallb-ts-uninstall", creationTimestamp: new Date().toISOString() };
     rig.api.emit("configmaps", "ADDED", { metadata: { ...metadata, resourceVersion: "2" } });
@@ -477,7 +467,7 @@ describe("egress through more than one change", () => {
     rig.kernel.netfilter.connections = [
       { source: "10.1.0.1", destination: "198.51.100.9", secondsLeft: 9 },
     ];
-    standIns.put(timerPromises, { setImmediate: () => new Promise(() => {}) });
+    rig.kernel.trackingLock = new Promise(() => {});
     const left = rig.feature.leave!();
     rig.setNode("n3", ["192.168.1.3"]);
     await rig.clock.result(left, 1000);

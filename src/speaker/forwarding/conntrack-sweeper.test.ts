@@ -29,8 +29,6 @@ async function withdrawn(context: TestContext, service = {}) {
 
 async function deletedAfter({ clock, kernel }: ForwardingRig, ms: number) {
   await clock.pass(ms);
-  // Each entry takes a turn of the event loop.
-  for (const _ of kernel.netfilter.connections) await clock.pass();
   return kernel.netfilter.deleted.splice(0);
 }
 
@@ -56,10 +54,28 @@ describe("the conntrack entries of an address that has left", () => {
       const fresh = { ...entry(7, lastClient), secondsLeft: 119 };
       rig.kernel.netfilter.connections = [entry(7), entry(1), entry(3), fresh, ...others];
       await rig.start(service);
-      // The entries are read twice.
-      assert.deepEqual([...(await deletedAfter(rig, 0)), ...(await deletedAfter(rig, 0))], deleted);
+      assert.deepEqual(await deletedAfter(rig, 0), deleted);
     });
   }
+
+  for (const [freshAt, deleted, lists] of [
+    [undefined, 4010, 2],
+    [3999, 0, 1],
+    [4005, 4005, 2],
+  ] as const)
+    it(`FWD-13, FWD-16: of a large table a start removes ${deleted} if the fresh one is at ${freshAt}`, async (context) => {
+      const rig = new ForwardingRig(context, { keeps: true });
+      const { netfilter } = rig.kernel;
+      const [old, fresh] = [entry(7), { ...entry(7), secondsLeft: 119 }];
+      netfilter.connections = Array.from({ length: 4010 }, (_, at) =>
+        at === freshAt ? fresh : old,
+      );
+      await rig.start();
+      assert.deepEqual(
+        [(await deletedAfter(rig, 0)).length, netfilter.listed.length],
+        [deleted, lists],
+      );
+    });
 
   it("FWD-13: stay if the node announces it for another Service", async (context) => {
     const rig = await withdrawn(context);

@@ -7,10 +7,10 @@ import { type ForwardingPlan, isLocalClient } from "../../announce/forwarding/in
 import {
   type DeadConnection,
   forgetDeadConnections,
-  readDeadConnections,
+  sampleDeadConnections,
 } from "../../platform/linux/index.ts";
 import { type Logger, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
-import { formatAddress } from "../../protocols/ip/index.ts";
+import { formatAddress, type IpAddress } from "../../protocols/ip/index.ts";
 import type { SpeakerChange, SpeakerObserver } from "../core/speaker-observer.ts";
 import type { SpeakerView } from "../core/speaker-view.ts";
 
@@ -25,6 +25,11 @@ const sweepAfterMs = 1000;
 const maxWaitMs = 30_000;
 /** An address on which no connection has ended for so long is elsewhere, or has few clients. */
 const quietMs = 3000;
+/**
+ * The kernel needs half a second to list 200,000 entries, so it does that only once. One in 40 of a steady address's is fresh.
+ * An address that the sample misses thus loses some 40 entries before it is seen to be busy, as many as a quiet one has.
+ */
+const sampleSize = 4000;
 
 export class ConntrackSweeper implements SpeakerObserver {
   readonly #options: SweeperOptions;
@@ -67,17 +72,18 @@ export class ConntrackSweeper implements SpeakerObserver {
     const { cluster, plan } = this.#options;
     // Where new connections still begin on this node, an unanswered one may just be young.
     const served = this.#addressesOf([...cluster.announcedServices(), ...plan.balanced]);
-    const left = this.#addressesOf(this.#withdrawn).difference(served);
+    const left = this.#addressesOf(this.#withdrawn);
+    for (const address of served.keys()) left.delete(address);
     const rehashed = this.#addressesOf(this.#rehashed);
     this.#withdrawn.clear();
     this.#rehashed.clear();
+    const [all, gone] = [new Map([...rehashed, ...left]), new Set(left.values())];
     const isStale = (connection: DeadConnection): boolean =>
-      this.#isClientOf(left, connection) ||
-      (connection.endedMs !== undefined && this.#isClientOf(rehashed, connection));
+      (connection.endedMs !== undefined || gone.has(connection.destination)) &&
+      this.#isOfClient(connection);
     const startMs = monotonicMs();
-    if (left.size + rehashed.size > 0)
-      await forgetDeadConnections(isStale).catch((error: unknown) => this.#warn(error));
-    // Pods may change all the time, and a large table takes seconds to read.
+    await forgetDeadConnections(all.values(), isStale).catch((error: unknown) => this.#warn(error));
+    // Pods may change all the time, and each sweep makes the kernel go through its whole table.
     const pauseMs = rehashed.size > 0 ? Math.ceil(10 * (monotonicMs() - startMs)) : 0;
     this.#waitMs = Math.min(Math.max(sweepAfterMs, pauseMs), maxWaitMs);
     this.#isBusy = false;
@@ -89,27 +95,28 @@ export class ConntrackSweeper implements SpeakerObserver {
    * choosing a port that the pod still has in TIME_WAIT.
    */
   async #sweepAtStart(): Promise<void> {
-    const quiet = this.#addressesOf(this.#options.cluster.services());
-    if (quiet.size === 0) return;
-    await readDeadConnections((connection) => {
-      const { endedMs = quietMs, destination } = connection;
-      if (endedMs < quietMs && this.#isClientOf(quiet, connection))
-        quiet.delete(formatAddress(destination));
-    });
-    if (quiet.size === 0) return;
-    await forgetDeadConnections(
-      (connection) => (connection.endedMs ?? 0) >= quietMs && this.#isClientOf(quiet, connection),
-    );
+    const [stale, busy] = [new Set<IpAddress>(), new Set<IpAddress>()];
+    const all = new Set(this.#addressesOf(this.#options.cluster.services()).values());
+    const isStale = (connection: DeadConnection): boolean => {
+      const { endedMs, destination } = connection;
+      if (endedMs === undefined || busy.has(destination) || !this.#isOfClient(connection))
+        return false;
+      (endedMs < quietMs ? busy : stale).add(destination);
+      return endedMs >= quietMs;
+    };
+    const wasAll = await sampleDeadConnections(all, sampleSize, isStale);
+    await forgetDeadConnections((wasAll ? stale : all).difference(busy), isStale);
   }
 
-  #addressesOf(services: Iterable<string>): Set<string> {
+  /** By their texts, so that a shared one is there once. */
+  #addressesOf(services: Iterable<string>): Map<string, IpAddress> {
     const ips = [...services].flatMap((key) => this.#options.cluster.serviceOf(key)?.ips ?? []);
-    return new Set(ips.map((ip) => formatAddress(ip)));
+    return new Map(ips.map((ip) => [formatAddress(ip), ip]));
   }
 
-  #isClientOf(addresses: ReadonlySet<string>, { source, destination }: DeadConnection): boolean {
+  #isOfClient({ source }: DeadConnection): boolean {
     const { nodes, self } = this.#options.plan.around;
-    return addresses.has(formatAddress(destination)) && !isLocalClient(nodes.get(self), source);
+    return !isLocalClient(nodes.get(self), source);
   }
 
   #warn(error: unknown): void {

@@ -19,14 +19,15 @@ export async function countOpenConnections(
   arrivedMs: ReadonlyMap<string, number>,
 ): Promise<Pick<DrainingResponse, "open" | "quiet">> {
   const uses = [...services.keys()].flatMap((service) =>
-    (services.get(service)?.ips ?? []).map((ip) => ({ service, address: formatAddress(ip) })),
+    (services.get(service)?.ips ?? []).map((ip) => ({ service, ip, address: formatAddress(ip) })),
   );
   const byAddress = Map.groupBy(uses, ({ address }) => address);
   const open = new Map<string, number>();
   const quiet = new Map<string, number>();
-  await readOpenConnections(({ source, destination, idleMs }) => {
-    const address = formatAddress(destination);
-    if (!byAddress.has(address) || isLocalClient(ownNode, source)) return;
+  const texts = new Map(uses.map(({ ip, address }) => [ip, address]));
+  await readOpenConnections(texts.keys(), ({ source, destination, idleMs }) => {
+    if (isLocalClient(ownNode, source)) return;
+    const address = texts.get(destination)!;
     const hereForMs = monotonicMs() - (arrivedMs.get(address) ?? -Infinity);
     const counts = idleMs > Math.min(quietMs, hereForMs + 1000) ? quiet : open;
     counts.set(address, (counts.get(address) ?? 0) + 1);

@@ -75,7 +75,9 @@ export class DetourTables {
       if (command.kind === "write") void this.#write();
       if (command.kind === "report") {
         this.#options.onDetours(command.silent, command.services);
-        forgetUnanswered(this.#plan.avoidedWays()).catch(this.#options.onStuckConnections);
+        forgetUnanswered(this.#plan.detouredAddresses, this.#plan.avoidedWays()).catch(
+          this.#options.onStuckConnections,
+        );
       }
     }
     if (!this.#plan.needsTurn) return;
