@@ -10,9 +10,9 @@ const { CONTROLLER_SEED, CONTROLLER_SEEDS = variants({ few: "10", all: "20" }) }
 const upTo = (count: number): number[] => Array.from({ length: count }, (_, index) => index + 1);
 const seeds = CONTROLLER_SEED ? [Number(CONTROLLER_SEED)] : upTo(Number(CONTROLLER_SEEDS));
 
-/** Whether one of the first histories breaks this invariant. */
-async function isFound(invariant: string): Promise<boolean> {
-  for (const seed of upTo(300)) {
+/** Whether one of the first histories breaks this invariant. `likely` is tried first, to save time. */
+async function isFound(invariant: string, likely = 1): Promise<boolean> {
+  for (const seed of new Set([likely, ...upTo(300)])) {
     const { violations } = await runControllerHistory(seed);
     if (violations.some((text) => text.startsWith(invariant))) return true;
   }
@@ -50,6 +50,6 @@ describe("two controllers with pauses, lost and late answers, retries and a lagg
 
   it("finds the planted bug of a holder that allocates before late writes are harmless", async (context) => {
     context.mock.method(TakeoverFence.prototype, "writeFor", () => undefined);
-    assert.ok(await isFound("address twice"));
+    assert.ok(await isFound("address twice", 19));
   });
 });
