@@ -98,6 +98,16 @@ describe("BGP as a protocol", () => {
     ]);
   });
 
+  it("BGP-147: Services share one list of the peers that get them", () => {
+    const { step } = speaker(config);
+    step(node({ rack: "r2" }));
+    const [first, second] = step(web("Cluster", "203.0.113.6"), web("Cluster", "203.0.113.7"))
+      .filter((command) => command.kind === "announce")
+      .map(({ status }) => (status as { peers: unknown }).peers);
+    assert.deepEqual(first, ["tor-1", "tor-2"]);
+    assert.equal(second, first);
+  });
+
   it("FRR-15, FRK-3: names the peers of a configuration before its pass is complete", () => {
     const { step, accepted } = speaker(configOf({}));
     const kinds = step(accepted(config)).map(({ kind }) => kind);

@@ -16,6 +16,8 @@ import {
   isLastResort,
   lastResort,
   legacyBgpAdvertisementsFor,
+  PathsByPeer,
+  PeerGroups,
 } from "../routes/index.ts";
 import { Balancers } from "../balancing/index.ts";
 import { hasTerminatingPod, isEvacuated, PodRules, unfitness } from "../election/index.ts";
@@ -25,7 +27,7 @@ import type { AnnouncementDecision, Protocol, Review } from "./protocol.ts";
 import type { AnnounceableService, KnownService } from "./known-service.ts";
 import { PrefixLimits, type WantedRoutes } from "./prefix-limits.ts";
 import { prefixLimitReached } from "./service-events.ts";
-import type { SpeakerCommand, SpeakerEvent } from "./speaker-messages.ts";
+import type { SpeakerEvent } from "./speaker-messages.ts";
 import type { BgpCommand } from "./protocol-commands.ts";
 import type { ServiceAnnouncement } from "../../model/status/index.ts";
 
@@ -55,6 +57,9 @@ export class BgpProtocol implements Protocol<BgpRoutes, BgpCommand> {
   #peers: readonly Peer[] = noPeers;
   /** Derived from them when it is first needed. */
   #sessions: readonly Session[] | undefined;
+  /** How advertisements divide them, by the numbers of the sets of peers that the advertisements name. */
+  readonly #divisions = new Map<string, Division>();
+  readonly #setNumbers = new Map<BgpAdvertisement["peers"], number>();
   #bfdProfiles = noProfiles;
   #bgpExtras = "";
   #standbyPrepends: Config["standbyPrepends"];
@@ -129,6 +134,8 @@ export class BgpProtocol implements Protocol<BgpRoutes, BgpCommand> {
     if (!isSame) this.#peers = peers;
     if (!isSame) this.#limits.setPeers(peers);
     this.#sessions = undefined;
+    this.#divisions.clear();
+    this.#setNumbers.clear();
     this.#bfdProfiles = bfdProfiles;
     this.#bgpExtras = bgpExtras;
   }
@@ -175,17 +182,12 @@ export class BgpProtocol implements Protocol<BgpRoutes, BgpCommand> {
     else this.#dependOnRing.delete(key);
     const wanted = this.#routesTo(service);
     if ("reason" in wanted) return { kind: "withdraw", ...wanted };
-    const routes = new Map<string, readonly BgpPath[]>();
-    const commands: SpeakerCommand[] = [];
-    for (const [peer, paths] of wanted) {
-      const limit = this.#limits.limitFor(key, peer);
-      if (limit === undefined) {
-        routes.set(peer, paths);
-        continue;
-      }
+    const limits = this.#limits.limitsFor(key).filter(([peer]) => wanted.has(peer));
+    const routes = wanted.without(limits.map(([peer]) => peer));
+    const commands = limits.map(([peer, limit]) => {
       const at = { node: this.#options.nodeName, peer, limit };
-      commands.push({ kind: "record-event", note: prefixLimitReached(known.reference, at) });
-    }
+      return { kind: "record-event", note: prefixLimitReached(known.reference, at) } as const;
+    });
     const isKept = routes.size === 0 && commands.length > 0;
     return isKept
       ? { kind: "withdraw", reason: "prefixLimitReached", commands }
@@ -208,11 +210,11 @@ export class BgpProtocol implements Protocol<BgpRoutes, BgpCommand> {
   }
 
   statusOf(routes: BgpRoutes): ServiceAnnouncement {
-    return { peers: [...routes.keys()] };
+    return { peers: PathsByPeer.from(routes).groups.names };
   }
 
   /** Returns the routes by the name of the peer, or the reason why this node announces nothing. */
-  #routesTo(service: AnnounceableService): BgpRoutes | Withdrawal {
+  #routesTo(service: AnnounceableService): PathsByPeer | Withdrawal {
     const { generation, service: known, pool, endpoints, ips } = service;
     const isForEgressOnly = this.#podRules.announcesUnready ? service.isForEgressOnly : undefined;
     const { nodeName, ignoresExcludeLabel } = this.#options;
@@ -264,22 +266,23 @@ export class BgpProtocol implements Protocol<BgpRoutes, BgpCommand> {
   #routesByPeer(
     found: readonly BgpAdvertisement[],
     pathsFor: (forPeer: readonly BgpAdvertisement[], session: Session) => readonly BgpPath[],
-  ): BgpRoutes {
-    const routes = new Map<string, readonly BgpPath[]>();
+  ): PathsByPeer {
+    const { groups, firsts } = this.#divisionBy(found);
+    const lists = firsts.map((session) => {
+      const forPeer = found.filter((advertisement) => isFor(advertisement, session));
+      return pathsFor(forPeer, session);
+    });
+    return new PathsByPeer(groups, lists).withoutEmpty();
+  }
+
+  #divisionBy(found: readonly BgpAdvertisement[]): Division {
+    const sets = this.#setNumbers;
+    for (const { peers } of found) if (!sets.has(peers)) sets.set(peers, sets.size);
+    const key = found.map(({ peers }) => sets.get(peers)).join();
     this.#sessions ??= this.#peers.map((peer) => this.#sessionWith(peer));
-    const shared = new Map<string, readonly BgpPath[]>();
-    const namesPeers = found.some(({ peers }) => peers !== undefined);
-    for (const session of this.#sessions) {
-      const { peer, kind } = session;
-      const forPeer = namesPeers ? found.filter(({ peers }) => peers?.has(peer) ?? true) : found;
-      const key = namesPeers
-        ? `${kind} ${forPeer.map((advertisement) => found.indexOf(advertisement)).join()}`
-        : kind;
-      const paths = shared.get(key) ?? pathsFor(forPeer, session);
-      shared.set(key, paths);
-      if (paths.length > 0) routes.set(peer, paths);
-    }
-    return routes;
+    const division = this.#divisions.get(key) ?? divide(this.#sessions, found);
+    this.#divisions.set(key, division);
+    return division;
   }
 
   #sessionWith(peer: Peer): Session {
@@ -293,6 +296,27 @@ export class BgpProtocol implements Protocol<BgpRoutes, BgpCommand> {
     };
     return { ...facts, peer: peer.name, kind: JSON.stringify(facts) };
   }
+}
+
+/** The peers that get the same paths from some advertisements, with the first session of each group. */
+interface Division {
+  readonly groups: PeerGroups;
+  readonly firsts: readonly Session[];
+}
+
+function divide(sessions: readonly Session[], found: readonly BgpAdvertisement[]): Division {
+  const numbers = new Map<string, number>();
+  const firsts: Session[] = [];
+  const peers = sessions.map((session) => {
+    const key = `${session.kind} ${found.map((advertisement) => isFor(advertisement, session)).join()}`;
+    if (!numbers.has(key)) numbers.set(key, firsts.push(session) - 1);
+    return [session.peer, numbers.get(key)!] as const;
+  });
+  return { groups: new PeerGroups(peers), firsts };
+}
+
+function isFor({ peers }: BgpAdvertisement, { peer }: Session): boolean {
+  return peers?.has(peer) ?? true;
 }
 
 type Members = Extract<SpeakerEvent, { kind: "members" }>;

@@ -39,7 +39,7 @@ describe("PrefixLimits", () => {
     const limits = limitsOf(2);
     const waiting = (services: WantedRoutes[]): string => {
       limits.compare(services);
-      const keys = services.filter(({ key }) => limits.limitFor(key, "tor") !== undefined);
+      const keys = services.filter(({ key }) => limits.limitsFor(key).length > 0);
       return keys.map(({ key }) => key).join();
     };
     const [a, b] = [wants("a", 1, "203.0.113.1/32"), wants("b", 2, "203.0.113.2/32")];
@@ -75,7 +75,7 @@ describe("PrefixLimits", () => {
               wants(`s${key}`, age, ...hosts.map((host) => `203.0.113.${host}/32`)),
             );
             const changed = new Set(limits.compare(all));
-            const isWaiting = ({ key }: WantedRoutes) => limits.limitFor(key, "tor") !== undefined;
+            const isWaiting = ({ key }: WantedRoutes) => limits.limitsFor(key).length > 0;
             const prefixesOf = (ones: WantedRoutes[]) =>
               new Set(
                 ones.flatMap(({ routes }) =>
@@ -120,7 +120,9 @@ describe("PrefixLimits with several peers", () => {
     const compared = () => [
       [...limits.compare(services)].sort().join(""),
       ...peers.map((peer) =>
-        services.flatMap(({ key }) => (limits.limitFor(key, peer) ? key : [])).join(""),
+        services
+          .flatMap(({ key }) => (new Map(limits.limitsFor(key)).has(peer) ? key : []))
+          .join(""),
       ),
     ];
     limitTo(1, 2, undefined);

@@ -33,9 +33,9 @@ export class PrefixLimits {
     this.#limits = new Map(limited);
   }
 
-  /** The limit that keeps the Service from the peer; undefined: it does not. */
-  limitFor(key: string, peer: string): number | undefined {
-    return this.#waiting.get(peer)?.has(key) === true ? this.#limits.get(peer) : undefined;
+  /** The peers whose limits keep the Service from them. */
+  limitsFor(key: string): readonly (readonly [peer: string, limit: number])[] {
+    return [...this.#limits].filter(([peer]) => this.#waiting.get(peer)?.has(key) === true);
   }
 
   /** Decides for all Services together. Returns those for which something has changed. */

@@ -1,124 +1,140 @@
-/** Keeps the routes that a peer should have and those that it was sent, so that only the difference is sent (BGP-50). */
+/**
+ * Knows what a peer was sent, so that only the difference is sent (BGP-50). It keeps no copy of the routes: the peer has
+ * those of the table, except for the ones that changed since.
+ */
+import { isSameList } from "../../base/index.ts";
 import type { Family, Prefix } from "../ip/index.ts";
-import { fitsMessage, hasSameAttributes, type Route, routeKey } from "./update-message.ts";
+import { type PrefixKey, prefixKey } from "./prefix-set.ts";
+import { canSend, RouteDifference, RouteTable } from "./route-table.ts";
+import { hasSameAttributes, type Route } from "./update-message.ts";
 
-export interface RouteDifference {
-  /** The routes that are new or have changed attributes. */
-  readonly announced: readonly Route[];
-  readonly withdrawn: readonly Prefix[];
-}
-
-/** A table that the caller owns, by `routeKey`. It lists its changes, so that one change needs no scan of all routes. */
-export interface RouteTable {
-  readonly routes: Pick<ReadonlyMap<string, Route>, "size" | "get" | "keys" | "values">;
-  /**
-   * The keys of routes that were added, changed or removed since the last call. Other sessions may get the same set.
-   * Undefined: any route may have changed.
-   */
-  readonly changed: ReadonlySet<string> | undefined;
-}
+const noDifference = new RouteDifference();
 
 export class AdvertisedRoutes {
-  #wanted: RouteTable["routes"] = new Map();
-  readonly #sent = new Map<string, Route>();
-  /** Keys whose route may differ from what the peer has; undefined: any may. */
-  #open: Set<string> | undefined = new Set();
-  /** Keys of routes that the peer has and wants again. */
-  #repeated = new Set<string>();
-  readonly #oversized = new Set<string>();
+  #wanted = RouteTable.empty;
+  /** Whether the changes of the table are neither sent nor in `#behind`. */
+  #isNew = false;
+  /** For each route that changed while the peer did not read, the one from before. */
+  readonly #behind = new Map<PrefixKey, Route | undefined>();
+  /** The families whose routes the peer has. */
+  #families: readonly Family[] = [];
+  /** Those that it wants again. */
+  #repeated: readonly Family[] = [];
+  #sentCount = 0;
 
   get wantedCount(): number {
-    return this.#wanted.size;
+    return this.countWanted(4) + this.countWanted(6);
   }
 
+  countWanted(family: Family): number {
+    return this.#wanted.counts[family];
+  }
+
+  /** The number of wanted routes that have too many communities. */
+  get oversizedCount(): number {
+    return this.#wanted.oversized[4] + this.#wanted.oversized[6];
+  }
+
+  /** In this session, or else in the last one. */
   get sentCount(): number {
-    return this.#sent.size;
+    return this.#sentCount;
   }
 
-  /** Keys of all routes that the peer has from us. */
-  sentKeys(): string[] {
-    return [...this.#sent.keys()];
+  /** All routes that the peer has from us. */
+  sent(): RouteDifference {
+    this.#fallBehind();
+    if (this.#behind.size === 0) return this.#wanted.whole(this.#families);
+    return new RouteDifference([...this.#allKeys()].flatMap((key) => this.#sentRoute(key) ?? []));
   }
 
-  /** Whether the peer has a route with this key from us. */
-  has(key: string): boolean {
-    return this.#sent.has(key);
+  /** Whether the peer has a route to this prefix from us. */
+  has(prefix: Prefix): boolean {
+    this.#fallBehind();
+    return this.#sentRoute(prefixKey(prefix)) !== undefined;
   }
 
   /** Replaces all wanted routes. */
   want(wanted: readonly Route[] | RouteTable): void {
-    const { routes, changed } =
-      "routes" in wanted
-        ? wanted
-        : { routes: new Map(wanted.map((route) => [routeKey(route), route])), changed: undefined };
-    const isOther = this.#wanted !== routes;
-    this.#wanted = routes;
-    for (const key of changed ?? []) this.#open?.add(key);
-    // Without a session the changes pile up. At some point a full scan is cheaper.
-    const isLong = (this.#open?.size ?? 0) > this.#wanted.size + this.#sent.size;
-    if (isOther || changed === undefined || isLong) this.#open = undefined;
+    this.#fallBehind();
+    this.#wanted = wanted instanceof RouteTable ? wanted : this.#wanted.replacedBy(wanted);
+    this.#isNew = this.#families.length > 0;
   }
 
-  /** A new session: the peer has dropped everything. */
+  /** The session is over: the next one begins without routes. */
   forgetSent(): void {
-    this.#sent.clear();
-    this.#open = undefined;
-  }
-
-  countWanted(family: Family): number {
-    let count = 0;
-    for (const { prefix } of this.#wanted.values()) if (prefix.family === family) count += 1;
-    return count;
+    this.#settle([]);
   }
 
   /** Handles a route refresh. The peer still has the old routes, so those that are gone must be withdrawn. */
   repeat(family: Family): void {
-    for (const [key, { prefix }] of this.#sent) {
-      if (prefix.family === family) this.#repeated.add(key);
-    }
-    this.#open = undefined;
-  }
-
-  /** The number of wanted routes that `take` found to have too many communities. */
-  get oversizedCount(): number {
-    return this.#oversized.size;
-  }
-
-  #noteSize(key: string, wanted: Route | undefined): void {
-    if (wanted !== undefined && !fitsMessage(wanted)) this.#oversized.add(key);
-    else this.#oversized.delete(key);
-  }
-
-  #allKeys(): string[] {
-    const gone = this.#sent.keys().filter((key) => this.#wanted.get(key) === undefined);
-    return [...this.#wanted.keys(), ...gone];
+    if (!this.#repeated.includes(family)) this.#repeated = [...this.#repeated, family];
   }
 
   /** Returns the difference for these families, and records it as sent. */
   take(families: readonly Family[]): RouteDifference {
+    const difference = this.#difference(families);
+    const { counts, oversized } = this.#wanted;
+    this.#sentCount = families.reduce((sum, family) => sum + counts[family] - oversized[family], 0);
+    this.#settle(families);
+    return difference;
+  }
+
+  #settle(families: readonly Family[]): void {
+    this.#families = families;
+    this.#isNew = false;
+    this.#repeated = [];
+    if (this.#behind.size > 0) this.#behind.clear();
+  }
+
+  #difference(families: readonly Family[]): RouteDifference {
+    if (this.#families.length === 0) {
+      return families.length === 0 ? noDifference : this.#wanted.whole(families);
+    }
+    const isAsBefore = this.#repeated.length === 0 && isSameList(families, this.#families);
+    if (isAsBefore && this.#behind.size === 0) {
+      return this.#isNew ? this.#wanted.changed(families) : noDifference;
+    }
+    this.#fallBehind();
+    return this.#compare(isAsBefore ? this.#behind.keys() : this.#allKeys(), families);
+  }
+
+  #compare(keys: Iterable<PrefixKey>, families: readonly Family[]): RouteDifference {
     const announced: Route[] = [];
     const withdrawn: Prefix[] = [];
-    if (this.#open === undefined) this.#oversized.clear();
-    for (const key of this.#open ?? this.#allKeys()) {
-      const wanted = this.#wanted.get(key);
-      const sent = this.#sent.get(key);
-      this.#noteSize(key, wanted);
+    for (const key of keys) {
+      const wanted = this.#wanted.routes.get(key);
+      const sent = this.#sentRoute(key);
       if (wanted !== undefined && canSend(wanted, families)) {
-        const isNew = sent === undefined || this.#repeated.has(key);
-        if (wanted === sent && !isNew) continue;
-        this.#sent.set(key, wanted);
-        if (isNew || !hasSameAttributes(sent, wanted)) announced.push(wanted);
-      } else if (sent !== undefined) {
-        this.#sent.delete(key);
-        withdrawn.push(sent.prefix);
-      }
+        const isDue = sent === undefined || this.#repeated.includes(wanted.prefix.family);
+        if (isDue || !hasSameAttributes(sent, wanted)) announced.push(wanted);
+      } else if (sent !== undefined) withdrawn.push(sent.prefix);
     }
-    this.#open = new Set();
-    this.#repeated = new Set();
-    return { announced, withdrawn };
+    return new RouteDifference(announced, withdrawn);
   }
-}
 
-function canSend(route: Route, families: readonly Family[]): boolean {
-  return families.includes(route.prefix.family) && fitsMessage(route);
+  #fallBehind(): void {
+    if (!this.#isNew) return;
+    this.#isNew = false;
+    const { removed, added } = this.#wanted.changes;
+    for (const route of removed) {
+      const key = prefixKey(route.prefix);
+      if (!this.#behind.has(key)) this.#behind.set(key, route);
+      // Routes that come and go while a peer stalls must not pile up.
+      else if (this.#behind.get(key) === undefined) this.#behind.delete(key);
+    }
+    for (const { prefix } of added) {
+      const key = prefixKey(prefix);
+      if (!this.#behind.has(key)) this.#behind.set(key, undefined);
+    }
+  }
+
+  #sentRoute(key: PrefixKey): Route | undefined {
+    const route = this.#behind.has(key) ? this.#behind.get(key) : this.#wanted.routes.get(key);
+    return canSend(route, this.#families) ? route : undefined;
+  }
+
+  #allKeys(): Iterable<PrefixKey> {
+    const wanted = [...this.#wanted.routes.values()].map(({ prefix }) => prefixKey(prefix));
+    return this.#behind.size === 0 ? wanted : new Set([...wanted, ...this.#behind.keys()]);
+  }
 }

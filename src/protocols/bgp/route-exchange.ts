@@ -1,19 +1,13 @@
 /** Keeps the routes of one session: those that can be sent, those that were sent, and those that the peer returns. */
 import { type Family, isLinkLocal } from "../ip/index.ts";
-import { AdvertisedRoutes, type RouteTable } from "./advertised-routes.ts";
+import { AdvertisedRoutes } from "./advertised-routes.ts";
 import type { Capabilities } from "./capabilities.ts";
+import { PrefixSet } from "./prefix-set.ts";
 import { encodeRefreshMark } from "./refresh-message.ts";
 import { isForCustomers } from "./roles.ts";
+import type { RouteTable } from "./route-table.ts";
 import type { LocalEnd, SessionOptions } from "./session-messages.ts";
-import {
-  decodeUpdate,
-  encodeEndOfRib,
-  encodeRoutes,
-  encodeWithdrawals,
-  type Route,
-  routeKey,
-  type SessionFacts,
-} from "./update-message.ts";
+import { decodeUpdate, encodeEndOfRib, type Route, type SessionFacts } from "./update-message.ts";
 
 type RouteOptions = Pick<SessionOptions, "localAsn" | "families" | "role">;
 
@@ -21,7 +15,7 @@ export class RouteExchange {
   #options: RouteOptions;
   readonly #advertised = new AdvertisedRoutes();
   /** Prefixes that the peer sends back. */
-  readonly #taken = new Set<string>();
+  #taken = new PrefixSet();
   #agreed: Capabilities = { families: [], asn: undefined };
   /** The agreed families that the session carries and has a next hop for. */
   #families: readonly Family[] = [];
@@ -30,6 +24,8 @@ export class RouteExchange {
   /** Families whose routes the peer has asked for again. */
   readonly #asked = new Set<Family>();
   #facts: SessionFacts;
+  /** Sessions with the same text can send the same messages. */
+  #factsText = "";
 
   constructor(options: RouteOptions) {
     this.#options = options;
@@ -53,7 +49,10 @@ export class RouteExchange {
 
   /** The prefixes that the peer has from us, and those of them that it sent back. */
   prefixes(): { readonly sent: readonly string[]; readonly taken: readonly string[] } {
-    return { sent: this.#advertised.sentKeys(), taken: [...this.#taken] };
+    const { announced, texts: sent } = this.#advertised.sent();
+    const { size } = this.#taken;
+    if (size === 0 || size === sent.length) return { sent, taken: size === 0 ? [] : sent };
+    return { sent, taken: sent.filter((_, at) => this.#taken.has(announced[at]!.prefix)) };
   }
 
   get familyWithoutNextHop(): Family | undefined {
@@ -81,8 +80,13 @@ export class RouteExchange {
       nextHops: {},
     };
     this.#agreed = agreed;
+    this.end();
     this.setLocal(local);
-    this.#taken.clear();
+  }
+
+  /** The session is over, so changes need not be remembered for the peer. */
+  end(): void {
+    this.#taken = new PrefixSet();
     this.#asked.clear();
     this.#advertised.forgetSent();
   }
@@ -106,6 +110,9 @@ export class RouteExchange {
       if (before?.value !== now?.value) this.#advertised.repeat(family);
     }
     this.#facts = { ...this.#facts, nextHops };
+    this.#factsText = JSON.stringify(this.#facts, (_, value: unknown) =>
+      typeof value === "bigint" ? String(value) : value,
+    );
     this.#families = families;
     this.#familyWithoutNextHop = wanted.find((family) => nextHops[family] === undefined);
   }
@@ -128,9 +135,11 @@ export class RouteExchange {
   }
 
   #updates(): readonly Uint8Array[] {
-    const { announced, withdrawn } = this.#advertised.take(this.#families);
-    for (const prefix of withdrawn) this.#taken.delete(routeKey({ prefix }));
-    return [...encodeRoutes(announced, this.#facts), ...encodeWithdrawals(withdrawn)];
+    const difference = this.#advertised.take(this.#families);
+    if (this.#taken.size > 0) {
+      for (const prefix of difference.withdrawn) this.#taken.set(prefix, false);
+    }
+    return difference.encode(this.#facts, this.#factsText);
   }
 
   get familiesLeftOut(): readonly Family[] {
@@ -166,11 +175,8 @@ export class RouteExchange {
   /** Routers advertise only routes that they use. So a prefix that comes back was accepted (BGP-58). */
   observe(update: Uint8Array): void {
     const { announced, withdrawn } = decodeUpdate(update);
-    for (const prefix of announced) {
-      const key = routeKey({ prefix });
-      if (this.#advertised.has(key)) this.#taken.add(key);
-    }
-    for (const prefix of withdrawn) this.#taken.delete(routeKey({ prefix }));
+    for (const prefix of announced) if (this.#advertised.has(prefix)) this.#taken.set(prefix, true);
+    for (const prefix of withdrawn) this.#taken.set(prefix, false);
   }
 }
 

@@ -1,9 +1,9 @@
 /** The options, events and commands of the state machine of a BGP session. */
 import type { Family, IpAddress } from "../ip/index.ts";
-import type { RouteTable } from "./advertised-routes.ts";
 import type { Capabilities, Role } from "./capabilities.ts";
 import type { Notice } from "./message.ts";
 import type { AttemptFailure } from "./retry-delay.ts";
+import type { RouteTable } from "./route-table.ts";
 import type { Route } from "./update-message.ts";
 
 /** How a connection failed before the first BGP message. */

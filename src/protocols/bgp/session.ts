@@ -547,6 +547,7 @@ export class Session {
 
   #leave(nowMs: number): void {
     this.#enter("idle", nowMs);
+    this.#routes.end();
     this.#do({ kind: "close" });
     for (const name of ["open", "hold", "keepalive", "send-hold", "end-of-rib"] as const) {
       this.#do({ kind: "cancel-timer", name });

@@ -4,7 +4,6 @@ import {
   addressBytes,
   addressFromBytes,
   type Family,
-  formatPrefix,
   type IpAddress,
   prefixAround,
   type Prefix,
@@ -74,19 +73,24 @@ const unicast = 1;
 const roomInMessage = maxMessageBytes - headerBytes - 4;
 
 /** Routes with equal attributes share messages (BGP-61). Routes without a next hop are left out. */
-export function encodeRoutes(routes: Iterable<Route>, facts: SessionFacts): Uint8Array[] {
-  let last: { readonly route: Route; readonly key: string } | undefined;
-  const groups = Map.groupBy(routes, (route) => {
+export function encodeRoutes(routes: readonly Route[], facts: SessionFacts): Uint8Array[] {
+  const groups = new Map<string, Map<Family, Packer | undefined>>();
+  let last: Route | undefined;
+  let packer: Packer | undefined;
+  routes.forEach((route) => {
+    const { family } = route.prefix;
     // Most routes have the attributes of the one before, and comparing them is cheaper than making the key.
-    if (last === undefined || !hasSameAttributes(last.route, route)) {
-      last = { route, key: attributesKey(route) };
+    if (last?.prefix.family !== family || !hasSameAttributes(last, route)) {
+      const key = attributesKey(route);
+      const group = groups.get(key) ?? new Map<Family, Packer | undefined>();
+      packer = group.get(family) ?? packerFor(route, facts);
+      groups.set(key, group.set(family, packer));
+      last = route;
     }
-    return last.key;
+    packer?.add(route.prefix);
   });
-  return [...groups.values()].flatMap((group) => {
-    const byFamily = Map.groupBy(group, ({ prefix }) => prefix.family);
-    return [...byFamily].flatMap(([family, ofFamily]) => encodeGroup(family, ofFamily, facts));
-  });
+  const packers = [...groups.values()].flatMap((group) => [...group.values()]);
+  return packers.flatMap((ofFamily) => ofFamily?.end() ?? []);
 }
 
 /** The longest header, other attributes and prefix of any session: IPv6 with two next hops, AS4_PATH and Only to Customer. */
@@ -123,19 +127,18 @@ function attributesKey(route: Route): string {
   return `${localPref} ${lists} ${prepends} ${med} ${weight} ${isLastResort}`;
 }
 
-function encodeGroup(family: Family, routes: readonly Route[], facts: SessionFacts): Uint8Array[] {
-  const [first] = routes;
+/** For the routes that have the family and the attributes of this one. */
+function packerFor(route: Route, facts: SessionFacts): Packer | undefined {
+  const { family } = route.prefix;
   const nextHop = facts.nextHops[family];
-  if (first === undefined || nextHop === undefined) return [];
+  if (nextHop === undefined) return undefined;
   const common = commonAttributes(
-    first,
+    route,
     facts,
     family === 4 && nextHop.family === 4 ? nextHop : undefined,
   );
-  const prefixes = routes.map(({ prefix }) => prefix);
   if (nextHop.family === 4) {
-    const parts = packed(prefixes, roomInMessage - common.length);
-    return parts.map((part) => update(noBytes, common, part));
+    return new Packer(roomInMessage - common.length, (part) => update(noBytes, common, part));
   }
   const { linkLocal } = nextHop;
   const head = new ByteWriter()
@@ -147,7 +150,7 @@ function encodeGroup(family: Family, routes: readonly Route[], facts: SessionFac
     .uint8(0)
     .toBytes();
   const room = roomInMessage - common.length - head.length - 4;
-  return packed(prefixes, room).map((part) => {
+  return new Packer(room, (part) => {
     const reach = attribute(attributes.reach, concatBytes([head, part]));
     // It comes first, so that a router finds the prefixes even if it cannot read another attribute (RFC 7606, 5.1).
     return update(noBytes, concatBytes([reach, common]), noBytes);
@@ -230,16 +233,13 @@ function attribute(flagsAndType: number, value: Uint8Array): Uint8Array {
 
 /** Packs the withdrawn prefixes into as few messages as possible (BGP-62). */
 export function encodeWithdrawals(prefixes: Iterable<Prefix>): Uint8Array[] {
-  const byFamily = Map.groupBy(prefixes, ({ family }) => family);
-  const ipv4 = packed(byFamily.get(4) ?? [], roomInMessage);
-  const ipv6 = packed(byFamily.get(6) ?? [], roomInMessage - 7);
   const head = new Uint8Array([0, 2, unicast]);
-  return [
-    ...ipv4.map((part) => update(part, noBytes, noBytes)),
-    ...ipv6.map((part) =>
-      update(noBytes, attribute(attributes.unreach, concatBytes([head, part])), noBytes),
-    ),
-  ];
+  const ipv4 = new Packer(roomInMessage, (part) => update(part, noBytes, noBytes));
+  const ipv6 = new Packer(roomInMessage - 7, (part) =>
+    update(noBytes, attribute(attributes.unreach, concatBytes([head, part])), noBytes),
+  );
+  for (const prefix of prefixes) (prefix.family === 4 ? ipv4 : ipv6).add(prefix);
+  return [...ipv4.end(), ...ipv6.end()];
 }
 
 /** The End-of-RIB marker means that all routes of the family were sent (RFC 4724). */
@@ -256,27 +256,41 @@ function update(withdrawn: Uint8Array, path: Uint8Array, nlri: Uint8Array): Uint
 
 const noBytes = new Uint8Array();
 
-/** Packs as many prefixes as fit. It allocates nothing for each one, as ten thousand may go to many peers at once. */
-function packed(prefixes: readonly Prefix[], room: number): Uint8Array[] {
-  const packs: ByteWriter[] = [];
-  let last: ByteWriter | undefined;
-  for (const prefix of prefixes) {
-    const size = 1 + Math.ceil(prefix.bits / 8);
-    if (last === undefined || last.length + size > room) packs.push((last = new ByteWriter(room)));
-    writePrefix(last, prefix);
-  }
-  return packs.map((pack) => pack.toBytes());
-}
+/** Packs as many prefixes into each message as fit. It allocates nothing for an IPv4 prefix, as there may be ten thousand. */
+class Packer {
+  readonly #room: number;
+  readonly #toMessage: (prefixes: Uint8Array) => Uint8Array;
+  readonly #messages: Uint8Array[] = [];
+  /** Longer than the room, as an address is written whole, and then cut. */
+  readonly #view = new DataView(new ArrayBuffer(maxMessageBytes));
+  #length = 0;
 
-function writePrefix(out: ByteWriter, { family, bits, first }: Prefix): void {
-  const size = Math.ceil(bits / 8);
-  out.uint8(bits);
-  if (family === 6) {
-    out.bytes(addressBytes({ family, value: first }).subarray(0, size));
-    return;
+  constructor(room: number, toMessage: (prefixes: Uint8Array) => Uint8Array) {
+    this.#room = room;
+    this.#toMessage = toMessage;
   }
-  const number = Number(first);
-  for (let byte = 0; byte < size; byte++) out.uint8(number >>> (24 - 8 * byte));
+
+  add({ family, bits, first }: Prefix): void {
+    const size = 1 + ((bits + 7) >> 3);
+    if (this.#length + size > this.#room) this.end();
+    const view = this.#view;
+    const at = this.#length;
+    view.setUint8(at, bits);
+    if (family === 4) view.setUint32(at + 1, Number(first));
+    else {
+      view.setBigUint64(at + 1, first >> 64n);
+      view.setBigUint64(at + 9, first);
+    }
+    this.#length += size;
+  }
+
+  /** Ends the current message, and returns all. */
+  end(): readonly Uint8Array[] {
+    const prefixes = new Uint8Array(this.#view.buffer, 0, this.#length);
+    if (prefixes.length > 0) this.#messages.push(this.#toMessage(prefixes));
+    this.#length = 0;
+    return this.#messages;
+  }
 }
 
 /**
@@ -320,20 +334,15 @@ function ofFamily(value: Uint8Array, nlriAt: number): readonly Prefix[] {
 function readPrefixes(bytes: Uint8Array, family: Family): Prefix[] {
   const size = family === 4 ? 4 : 16;
   const found: Prefix[] = [];
+  const padded = new Uint8Array(size);
   for (let offset = 0; offset < bytes.length;) {
     const bits = bytes[offset] ?? 0;
     const count = Math.ceil(bits / 8);
     if (bits > size * 8 || offset + 1 + count > bytes.length) return [];
-    const padded = new Uint8Array(size);
-    padded.set(bytes.subarray(offset + 1, offset + 1 + count));
+    padded.fill(0).set(bytes.subarray(offset + 1, offset + 1 + count));
     const address = addressFromBytes(padded);
     if (address !== undefined) found.push(prefixAround(address, bits));
     offset += 1 + count;
   }
   return found;
-}
-
-/** The key that identifies a route. */
-export function routeKey({ prefix }: Pick<Route, "prefix">): string {
-  return formatPrefix(prefix);
 }

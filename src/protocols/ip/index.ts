@@ -1,5 +1,6 @@
 /** Addresses, prefixes, ranges and MAC addresses as plain values. */
 export {
+  addressBits,
   addressBytes,
   addressFromBytes,
   compareAddresses,

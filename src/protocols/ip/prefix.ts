@@ -32,8 +32,10 @@ export function parsePrefix(text: string): Prefix | undefined {
 
 /** The prefix of the given length that contains the address. */
 export function prefixAround(address: IpAddress, bits: number): Prefix {
-  const hostBits = BigInt(addressBits(address.family) - bits);
-  return { family: address.family, first: (address.value >> hostBits) << hostBits, bits };
+  const { family, value } = address;
+  if (bits === addressBits(family)) return { family, first: value, bits };
+  const hostBits = BigInt(addressBits(family) - bits);
+  return { family, first: (value >> hostBits) << hostBits, bits };
 }
 
 export function formatPrefix(prefix: Prefix): string {

@@ -47,7 +47,6 @@ export class PacedAnnouncements {
     extras: string = "",
   ): void {
     this.peers = peers;
-    this.#routes.setPeers(peers.map(({ name }) => name));
     this.bfdProfiles = bfdProfiles;
     this.extras = extras;
     this.changed();

@@ -1,156 +1,213 @@
 /**
- * Gathers the routes for each peer of this node from the Services. Peers share one table for as long as every Service
- * gives them the same list of paths, which is the usual case.
+ * Gathers the routes for the peers of this node from the Services. Each prefix is kept once, however many peers get it, and a
+ * change takes no look at other prefixes (BGP-147).
  */
-import type { RouteTable } from "../../protocols/bgp/index.ts";
-import { type BgpPath, lastResort } from "../../announce/routes/index.ts";
-import { formatPrefix } from "../../protocols/ip/index.ts";
-import { PeerRoutes } from "./peer-routes.ts";
+import {
+  type PrefixKey,
+  prefixKey,
+  RouteChanges,
+  type RouteSource,
+  RouteTable,
+} from "../../protocols/bgp/index.ts";
+import {
+  type BgpPath,
+  lastResort,
+  PathsByPeer,
+  type PeerGroups,
+  uniteAttributes,
+} from "../../announce/routes/index.ts";
+import type { Prefix } from "../../protocols/ip/index.ts";
+import { withGiver, type Givers, routeOfPeer } from "./prefix-givers.ts";
 
-/** By the name of the BGPPeer. */
-type PathsByPeer = ReadonlyMap<string, readonly BgpPath[]>;
-const noRoutes: PathsByPeer = new Map();
-const noPaths: readonly BgpPath[] = [];
+/** Which routes a session gets. */
+export interface RouteChoice {
+  /** The names of the BGPPeers that share it (BGP-10). */
+  readonly peers: readonly string[];
+  /** Routers are to use the routes only while they have no others. */
+  readonly isLastResort: boolean;
+}
+
+interface Taken {
+  readonly choice: RouteChoice;
+  readonly table: RouteTable;
+}
+
+interface Entry {
+  readonly prefix: Prefix;
+  /** As of the last `take`, which is what sessions read at any time. */
+  taken: Givers | undefined;
+  now: Givers | undefined;
+  /** It is in the list of changes. */
+  isListed: boolean;
+}
+
+const nothing: Taken = { choice: { peers: [], isLastResort: false }, table: RouteTable.empty };
 
 export class RoutesByPeer {
-  readonly #onChange: (peer: string) => void;
-  /** By the name of the BGPPeer. */
-  readonly #routes = new Map<string, PeerView>();
+  readonly #onChange: () => void;
   /** The current paths of each Service. */
   readonly #given = new Map<string, PathsByPeer>();
-  #peers: ReadonlySet<string> = new Set();
+  readonly #prefixes = new Map<PrefixKey, Entry>();
+  /** The changes since the last `take`. Undefined before the first: the modes with FRR never call it. */
+  #changed: Entry[] | undefined;
+  /** The groups of the entries, by their text, with the number of Services that have them now. */
+  readonly #groups = new Map<string, { readonly groups: PeerGroups; count: number }>();
+  /** What each session got in the last `take`. */
+  #taken: ReadonlyMap<unknown, Taken> = new Map();
 
-  constructor(onChange: (peer: string) => void) {
+  constructor(onChange: () => void) {
     this.#onChange = onChange;
   }
 
-  of(peer: string): readonly BgpPath[] {
-    return [...(this.#routes.get(peer)?.values() ?? [])];
-  }
-
-  /** All routes of a peer, with those that changed since the last time. */
-  take(peer: string): RouteTable {
-    const routes = this.#viewOf(peer);
-    return { routes, changed: routes.table.takeChanges(peer) };
-  }
-
-  /** Takes the names of the peers that exist. The tables of others are dropped once they have no routes. */
-  setPeers(names: Iterable<string>): void {
-    this.#peers = new Set(names);
-    for (const peer of this.#routes.keys()) this.#dropIfUnused(peer);
-  }
-
-  /** The number of tables. */
+  /** The number of entries of all kinds. */
   get size(): number {
-    return new Set(this.#tables()).size;
+    return (
+      this.#given.size + this.#prefixes.size + (this.#changed?.length ?? 0) + this.#groups.size
+    );
+  }
+
+  /** The current routes of a peer. */
+  of(peer: string): readonly BgpPath[] {
+    const entries = [...this.#prefixes.values()];
+    return entries.flatMap(({ prefix, now }) => (now && routeOfPeer(now, prefix, peer)) ?? []);
   }
 
   /** Replaces the routes of a Service. An empty map withdraws them. */
-  set(service: string, routes: PathsByPeer): void {
-    const before = this.#given.get(service) ?? noRoutes;
-    if (routes.size === 0) this.#given.delete(service);
-    else this.#given.set(service, routes);
-    const shared = new Set<PeerRoutes>();
-    for (const peer of before.keys()) shared.add(this.#viewOf(peer).table);
-    for (const peer of routes.keys()) shared.add(this.#viewOf(peer).table);
-    const changed: string[] = [];
-    for (const table of [...shared].flatMap((group) => this.#split(group, routes))) {
-      const [peer = ""] = table.peers;
-      const [old = noPaths, now = noPaths] = [before.get(peer), routes.get(peer)];
-      replacePaths(table, service, old, now);
-      if (old.length + now.length > 0) changed.push(...table.peers);
-    }
-    for (const peer of changed) {
-      this.#onChange(peer);
-      this.#dropIfUnused(peer);
-    }
+  set(service: string, routes: ReadonlyMap<string, readonly BgpPath[]>): void {
+    const before = this.#given.get(service);
+    const now = routes.size === 0 ? undefined : this.#withKnownGroups(PathsByPeer.from(routes));
+    if (now === undefined) this.#given.delete(service);
+    else this.#given.set(service, now);
+    if (before !== undefined) this.#count(before, -1);
+    if (now !== undefined) this.#count(now, 1);
+    if (before !== undefined) this.#release(before.groups);
+    if (before !== undefined || now !== undefined) this.#onChange();
   }
 
   /** Routers are to use the routes of the Service only while they have no others. */
   drain(service: string): void {
-    const given = [...(this.#given.get(service) ?? noRoutes)];
-    const drained = new Map(given.map(([, paths]) => [paths, paths.map(lastResort)]));
-    this.set(service, new Map(given.map(([peer, paths]) => [peer, drained.get(paths)!])));
+    const given = this.#given.get(service);
+    if (given === undefined) return;
+    const lists = given.lists.map((paths) => paths.map(lastResort));
+    this.set(service, new PathsByPeer(given.groups, lists));
   }
 
-  /** Returns the table, and a copy for each other list of paths that some of its peers get. */
-  #split(table: PeerRoutes, routes: PathsByPeer): PeerRoutes[] {
-    const tables = new Map<readonly BgpPath[] | undefined, PeerRoutes>();
-    for (const peer of table.peers) {
-      const paths = routes.get(peer);
-      if (!tables.has(paths)) tables.set(paths, tables.size === 0 ? table : table.copy());
-      const own = tables.get(paths)!;
-      if (own !== table) this.#viewOf(peer).moveTo(own);
+  /**
+   * Returns the next table of each session, which it must get before it does anything else. One that was not in the last call
+   * must have no routes. Sessions that get the same routes get the same table.
+   */
+  take<Reader>(choices: ReadonlyMap<Reader, RouteChoice>): ReadonlyMap<Reader, Taken> {
+    const changed = this.#changed ?? [...this.#prefixes.values()];
+    const tables = new Map<string, RouteTable>();
+    const taken = new Map<Reader, Taken>();
+    for (const [reader, choice] of choices) {
+      const last = this.#taken.get(reader) ?? nothing;
+      const [from, to] = [this.#kindOf(last.choice), this.#kindOf(choice)];
+      const key = `${from}>${to}`;
+      const entries = from === to ? changed : this.#prefixes.values();
+      const table = tables.get(key) ?? this.#nextTable(last, choice, entries);
+      tables.set(key, table);
+      taken.set(reader, { choice, table });
     }
-    return [...tables.values()];
+    changed.forEach((entry) => {
+      if (entry.taken && !entry.now) this.#prefixes.delete(prefixKey(entry.prefix));
+      entry.taken = entry.now;
+      entry.isListed = false;
+    });
+    this.#changed = [];
+    for (const [text, { count }] of this.#groups) if (count === 0) this.#groups.delete(text);
+    this.#taken = taken;
+    return taken;
   }
 
-  #dropIfUnused(peer: string): void {
-    const view = this.#peers.has(peer) ? undefined : this.#routes.get(peer);
-    if (!view?.table.isEmpty) return;
-    view.moveTo(new PeerRoutes());
-    this.#routes.delete(peer);
+  /** Choices of one kind have the same routes, before the changes and after them. */
+  #kindOf({ peers, isLastResort }: RouteChoice): string {
+    let kind = String(isLastResort);
+    for (const { groups } of this.#groups.values()) {
+      kind += ` ${peers.map((peer) => groups.numbers.get(peer)).join()}`;
+    }
+    return kind;
   }
 
-  #tables(): IteratorObject<PeerRoutes> {
-    return this.#routes.values().map(({ table }) => table);
+  #nextTable(last: Taken, choice: RouteChoice, entries: Entry[] | MapIterator<Entry>): RouteTable {
+    const changes = new RouteChanges();
+    entries.forEach(({ prefix, taken, now }: Entry) => {
+      changes.note(chosen(taken, prefix, last.choice), chosen(now, prefix, choice));
+    });
+    return new RouteTable(new ChosenRoutes(this.#prefixes, choice), changes, last.table);
   }
 
-  /** A new peer shares the table of others that have no routes. */
-  #viewOf(peer: string): PeerView {
-    const known = this.#routes.get(peer);
-    if (known !== undefined) return known;
-    const empty = this.#tables().find(({ isEmpty }) => isEmpty) ?? new PeerRoutes();
-    const view = new PeerView(peer, empty);
-    this.#routes.set(peer, view);
-    return view;
+  #count(routes: PathsByPeer, step: 1 | -1): void {
+    const { lists } = routes;
+    const only = lists.length === 1 && lists[0]!.length === 1 ? lists[0]![0] : undefined;
+    if (only !== undefined) return this.#countFor(only.prefix, routes, step);
+    const prefixes = new Map(lists.flat().map(({ prefix }) => [prefixKey(prefix), prefix]));
+    for (const prefix of prefixes.values()) this.#countFor(prefix, routes, step);
+  }
+
+  #countFor(prefix: Prefix, routes: PathsByPeer, step: 1 | -1): void {
+    const key = prefixKey(prefix);
+    let entry = this.#prefixes.get(key);
+    if (entry === undefined) {
+      entry = { prefix, taken: undefined, now: undefined, isListed: false };
+      this.#prefixes.set(key, entry);
+    }
+    entry.now = withGiver(entry.now, prefix, routes, step);
+    if (entry.now === undefined && entry.taken === undefined) this.#prefixes.delete(key);
+    if (!entry.isListed) this.#changed?.push(entry);
+    entry.isListed = true;
+  }
+
+  #withKnownGroups(routes: PathsByPeer): PathsByPeer {
+    const { groups, lists } = routes;
+    const known = this.#groups.get(groups.text) ?? { groups, count: 0 };
+    if (known.count++ === 0) this.#groups.set(groups.text, known);
+    return known.groups === groups ? routes : new PathsByPeer(known.groups, lists);
+  }
+
+  #release({ text }: PeerGroups): void {
+    if (--this.#groups.get(text)!.count === 0 && this.#changed === undefined) {
+      this.#groups.delete(text);
+    }
   }
 }
 
-/** The routes of one peer, whichever table has them. Its session reads them at any time, also between two changes. */
-class PeerView {
-  readonly #peer: string;
-  table: PeerRoutes;
+/** The routes of a session. It must not refer to the table before, or all would stay in memory. */
+class ChosenRoutes implements RouteSource {
+  readonly #prefixes: ReadonlyMap<PrefixKey, Entry>;
+  readonly #choice: RouteChoice;
 
-  constructor(peer: string, table: PeerRoutes) {
-    this.#peer = peer;
-    this.table = table;
-    table.peers.add(peer);
+  constructor(prefixes: ReadonlyMap<PrefixKey, Entry>, choice: RouteChoice) {
+    this.#prefixes = prefixes;
+    this.#choice = choice;
   }
 
-  moveTo(table: PeerRoutes): void {
-    this.table.leave(this.#peer);
-    this.table = table;
-    table.peers.add(this.#peer);
+  get(key: PrefixKey): BgpPath | undefined {
+    const entry = this.#prefixes.get(key);
+    return entry && chosen(entry.taken, entry.prefix, this.#choice);
   }
 
-  get size(): number {
-    return this.table.all.size;
-  }
-
-  get(prefix: string): BgpPath | undefined {
-    return this.table.all.get(prefix);
-  }
-
-  keys(): MapIterator<string> {
-    return this.table.all.keys();
-  }
-
-  values(): MapIterator<BgpPath> {
-    return this.table.all.values();
+  values(): Iterable<BgpPath> {
+    const routes: BgpPath[] = [];
+    this.#prefixes.forEach(({ prefix, taken }) => {
+      const route = chosen(taken, prefix, this.#choice);
+      if (route !== undefined) routes.push(route);
+    });
+    return routes;
   }
 }
 
-function replacePaths(
-  table: PeerRoutes,
-  service: string,
-  old: readonly BgpPath[],
-  now: readonly BgpPath[],
-): void {
-  const wanted = now.map(({ prefix }) => formatPrefix(prefix));
-  for (const { prefix } of old) {
-    const text = formatPrefix(prefix);
-    if (!wanted.includes(text)) table.remove(text, service);
+function chosen(
+  givers: Givers | undefined,
+  prefix: Prefix,
+  { peers, isLastResort }: RouteChoice,
+): BgpPath | undefined {
+  if (givers === undefined) return undefined;
+  let route: BgpPath | undefined;
+  for (const peer of peers) {
+    const path = routeOfPeer(givers, prefix, peer);
+    route =
+      route && path ? { ...path, ...uniteAttributes(route, path, Math.max) } : (route ?? path);
   }
-  for (const [at, path] of now.entries()) table.add(wanted[at]!, service, path);
+  return route && isLastResort ? lastResort(route) : route;
 }

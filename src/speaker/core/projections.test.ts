@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Service } from "../../model/kube/index.ts";
 import { speakerFeatures } from "../main.ts";
-import { projectNode, projectService, projectServiceStatus } from "./projections.ts";
+import { projectNode, projectService, projectServiceStatus, SharedLists } from "./projections.ts";
 import { serviceFieldsOf } from "./run-features.ts";
 
 describe("projectNode", () => {
@@ -99,6 +99,16 @@ describe("projectService", () => {
 });
 
 describe("projectServiceStatus", () => {
+  it("BGP-147: objects with the same peers share one list of them", () => {
+    const lists = new SharedLists();
+    const [first, other, same] = ["a,b", "a", "a,b"].map((names) => {
+      const object = { metadata: { name: "bgp-1" }, status: { peers: names.split(",") } };
+      return (projectServiceStatus(object, lists) as typeof object).status.peers;
+    });
+    assert.equal(same, first);
+    assert.deepEqual([first, other], [["a", "b"], ["a"]]);
+  });
+
   it("keeps the labels, the owners and the status, but no conditions", () => {
     const ownerReferences = [{ apiVersion: "v1", kind: "Pod", name: "speaker", uid: "u1" }];
     const metadata = { name: "l2-a", labels: { "metallb.io/node": "n1" }, ownerReferences };

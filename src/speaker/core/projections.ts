@@ -101,17 +101,40 @@ export function projectNode({ metadata, spec, status = {} }: Node): Node {
 }
 
 /** Conditions are written by another part, and no code reads them from here. */
-export function projectServiceStatus({ metadata, status }: ServiceStatus): ServiceStatus {
+export function projectServiceStatus(
+  { metadata, status }: ServiceStatus,
+  lists: SharedLists = new SharedLists(),
+): ServiceStatus {
   const { conditions: _, ...compared } = (status ?? {}) as NonNullable<ServiceL2Status["status"]>;
   const { ownerReferences } = metadata;
+  const peers = status !== undefined && "peers" in status ? status.peers : undefined;
   return {
     metadata: {
       ...projectMetadata(metadata),
       ...projectLabels(metadata),
-      ...(ownerReferences !== undefined && { ownerReferences }),
+      ...(ownerReferences !== undefined && { ownerReferences: lists.share(ownerReferences) }),
     },
-    ...(status !== undefined && { status: compared }),
+    ...(status !== undefined && {
+      status: peers === undefined ? compared : { ...compared, peers: lists.share(peers) },
+    }),
   };
+}
+
+const maxSharedLists = 256;
+
+/** Nearly all status objects of a node have the same owner and the same peers, of which there may be hundreds. */
+export class SharedLists {
+  readonly #byText = new Map<string, readonly unknown[]>();
+
+  /** Returns an equal list that was given before, or else this one. */
+  share<List extends readonly unknown[]>(list: List): List {
+    const text = JSON.stringify(list);
+    const known = this.#byText.get(text);
+    if (known !== undefined) return known as List;
+    if (this.#byText.size === maxSharedLists) this.#byText.clear();
+    this.#byText.set(text, list);
+    return list;
+  }
 }
 
 function projectMetadata({ name, namespace, uid, resourceVersion }: ObjectMeta): ObjectMeta {

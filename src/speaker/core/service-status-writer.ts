@@ -22,7 +22,7 @@ import {
   type StatusWriter,
 } from "../../model/status/index.ts";
 import { GatheringQueue } from "./gathering-queue.ts";
-import { projectServiceStatus } from "./projections.ts";
+import { projectServiceStatus, SharedLists } from "./projections.ts";
 
 /** Services whose objects are written at the same time, so that other clients of the API server are not delayed. */
 const concurrency = 4;
@@ -51,6 +51,7 @@ export class ServiceStatusWriter {
   readonly #informer: Informer<ServiceStatus>;
   readonly #wanted = new Map<string, ServiceAnnouncement>();
   readonly #existing = new OwnStatuses();
+  readonly #lists = new SharedLists();
   readonly #own: ObjectKeeper;
   /** Services that this node took over: objects of other nodes about them are to be deleted. */
   readonly #others: ObjectKeeper<StatusesByService>;
@@ -112,7 +113,7 @@ export class ServiceStatusWriter {
 
   /** Takes an object of this node that is new, changed or deleted (undefined), also after own writes. */
   #follow(name: string, object: ServiceStatus | undefined): void {
-    const kept = object && projectServiceStatus(object);
+    const kept = object && projectServiceStatus(object, this.#lists);
     for (const service of this.#existing.follow(name, kept)) this.#own.check(service);
   }
 

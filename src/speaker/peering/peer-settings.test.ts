@@ -130,24 +130,13 @@ describe("shared sessions", () => {
     assert.deepEqual(new SharedSessions().setPeers(peers), peers);
   });
 
-  it("BGP-10, BGP-142: the first peer owns it, and a prefix has the attributes of all and the highest weight", () => {
+  it("BGP-10: the first peer owns it", () => {
     const sessions = new SharedSessions();
     sessions.setPeers([torPeer(), torPeer({ name: "again" }), torPeer({ name: "alone", port: 1 })]);
     assert.deepEqual(
-      ["again", "unknown"].map((name) => sessions.ownerOf(name)),
-      ["tor", "unknown"],
+      ["tor", "alone", "unknown"].map((name) => sessions.usersOf(name)),
+      [["tor", "again"], ["alone"], ["unknown"]],
     );
-    assert.deepEqual(
-      ["tor", "alone", "unknown"].map((name) => sessions.isShared(name)),
-      [true, false, false],
-    );
-    const pathsOf = (peer: string) => [
-      routeTo("203.0.113.5/32", { weight: peer.length, communities: [peer.length] }),
-    ];
-    assert.deepEqual(sessions.routesOf("tor", pathsOf), [
-      routeTo("203.0.113.5/32", { weight: 5, communities: [3, 5] }),
-    ]);
-    assert.deepEqual(sessions.routesOf("unknown", pathsOf), pathsOf("unknown"));
   });
 });
 

@@ -554,9 +554,6 @@ describe("peers that nearly name one router", { timeout: 60_000 }, () => {
     ];
     const peers = [{}, ...near, {}, {}].map((more, at) => torPeer({ name: String(at), ...more }));
     assert.deepEqual([sessions.setPeers(peers).length, sessions.shared], [5, [["0", "5", "6"]]]);
-    const routes = sessions.routesOf("0", (peer) =>
-      announcementTo("tor", `203.0.113.${peer}/32`).payload.get("tor")!,
-    );
-    assert.equal(routes.length, 3);
+    assert.deepEqual(sessions.usersOf("0"), ["0", "5", "6"]);
   });
 });

@@ -10,7 +10,6 @@ import {
 import type { BfdProfile, Peer } from "../../../model/config/index.ts";
 import type { Labels, Node } from "../../../model/kube/index.ts";
 import type { InterfacePlan } from "../../../protocols/layer2/index.ts";
-import { lastResort } from "../../../announce/routes/index.ts";
 import type { BgpMetrics } from "../metrics.ts";
 import type { Reporter } from "../../core/reporter.ts";
 import { type Logger, monotonicMs, NamedTimers } from "../../../platform/process/index.ts";
@@ -22,7 +21,7 @@ import { isSameSession, predecessors, resetDelayMs } from "./peer-edits.ts";
 import { peerText } from "../../peering/peer-settings.ts";
 import { SessionEvents } from "../../peering/session-events.ts";
 import { showBfd, showSessions } from "./session-metrics.ts";
-import { RoutesByPeer } from "../routes-by-peer.ts";
+import { type RouteChoice, RoutesByPeer } from "../routes-by-peer.ts";
 import { routerOf, SharedSessions } from "./shared-sessions.ts";
 import type { PeerStatus, PeerStatusWithRoutes } from "../../../model/speaker-api/index.ts";
 import type { SpeakerChange } from "../../core/speaker-observer.ts";
@@ -55,6 +54,7 @@ const drainMs = 10_000;
 const adminShutdown = 2;
 const deconfigured = 3;
 const otherChange = 6;
+const noRoutes: BgpRoutes = new Map();
 
 function stop(running: Running, sent: Notice | undefined): Promise<void> {
   clearTimeout(running.resetTimer);
@@ -66,12 +66,12 @@ export class BgpEdge implements ProtocolEdge<BgpRoutes> {
   readonly #options: BgpEdgeOptions;
   /** By the name of the BGPPeer. */
   #running = new Map<string, Running>();
-  readonly #routes = new RoutesByPeer((peer) => this.#touch(peer));
+  readonly #routes = new RoutesByPeer(() => this.#countChange());
   readonly #sessions = new SharedSessions();
-  /** Peers whose routes changed in this turn of the event loop, and how often. */
-  readonly #changed = new Map<string, number>();
+  /** The number of changes of Services that the sessions do not know yet. */
+  #changes = 0;
   #flush: NodeJS.Immediate | undefined;
-  readonly #timers = new NamedTimers<"first-pass">(() => this.#sendChanged());
+  readonly #timers = new NamedTimers<"first-pass">(() => this.#send());
   /** All Services were evaluated once. */
   #areAllKnown = false;
   /** A BGPPeer was renamed, and not all Services have given their routes for the new name yet. */
@@ -107,7 +107,7 @@ export class BgpEdge implements ProtocolEdge<BgpRoutes> {
   }
 
   withdraw(service: string): void {
-    this.#routes.set(service, new Map());
+    this.#routes.set(service, noRoutes);
   }
 
   /** Routers that kept routes through a restart may now drop those that they did not get again (BGP-76). */
@@ -117,13 +117,12 @@ export class BgpEdge implements ProtocolEdge<BgpRoutes> {
     this.#isRenaming = false;
     clearTimeout(this.#passDeadline);
     this.#timers.cancel("first-pass");
-    for (const name of this.#running.keys()) this.#touch(name);
+    this.#sendSoon();
   }
 
   /** BGP-20, BGP-21: a session goes on unless its OPEN or its socket changes. */
   setPeers(all: readonly Peer[], profiles: ReadonlyMap<string, BfdProfile>): void {
     const peers = this.#sessions.setPeers(all);
-    this.#routes.setPeers(all.map(({ name }) => name));
     this.#warnOfShared();
     this.#profiles = profiles;
     const before = this.#running;
@@ -141,7 +140,7 @@ export class BgpEdge implements ProtocolEdge<BgpRoutes> {
       this.#running.set(peer.name, known ?? this.#start(peer));
     }
     this.#followBfd();
-    for (const name of this.#running.keys()) this.#touch(name);
+    this.#sendSoon();
   }
 
   setNode(name: string, node: Node | undefined): void {
@@ -190,7 +189,7 @@ export class BgpEdge implements ProtocolEdge<BgpRoutes> {
       isSameRouter && [connection.peer, peer].every((peer) => peer.gracefulRestart === true);
     void stop(running, isKept ? undefined : notice(6, otherChange));
     running.connection = this.#connect(peer, events, isSameRouter ? connection.ends : undefined);
-    this.#touch(peer.name);
+    this.#sendSoon();
     this.#reviewSoon();
   }
 
@@ -240,7 +239,7 @@ export class BgpEdge implements ProtocolEdge<BgpRoutes> {
     for (const [name, { connection }] of this.#running) {
       if (this.#isKept(connection.peer) || connection.status().prefixesSent === 0) continue;
       this.#left.add(name);
-      this.#touch(name);
+      this.#sendSoon();
     }
     if (this.#left.size > 0) await delay(maxMs);
   }
@@ -322,32 +321,31 @@ export class BgpEdge implements ProtocolEdge<BgpRoutes> {
     clearImmediate(this.#review);
   }
 
-  /** Many Services often change at once. Their changes are gathered, so that each peer gets few messages. */
-  #touch(name: string): void {
-    const owner = this.#sessions.ownerOf(name);
-    const changes = (this.#changed.get(owner) ?? 0) + 1;
-    this.#changed.set(owner, changes);
+  #countChange(): void {
     // The router can process the first messages while further changes are gathered.
-    if (changes === maxChangesAtOnce) this.#send(owner);
-    if (this.#areAllKnown) this.#flush ??= setImmediate(() => this.#sendChanged());
-    else this.#timers.setOnce("first-pass", firstPassGatherMs);
+    if (++this.#changes === maxChangesAtOnce) this.#send();
+    this.#sendSoon();
   }
 
-  #sendChanged(): void {
-    this.#flush = undefined;
-    for (const name of this.#changed.keys()) this.#send(name);
+  /** Many Services often change at once. Their changes are gathered, so that each peer gets few messages. */
+  #sendSoon(): void {
+    if (!this.#areAllKnown) return this.#timers.setOnce("first-pass", firstPassGatherMs);
+    this.#flush ??= setImmediate(() => {
+      this.#flush = undefined;
+      this.#send();
+    });
   }
 
-  #send(name: string): void {
-    this.#changed.delete(name);
+  #send(): void {
+    this.#changes = 0;
     if (this.#isRenaming) return;
-    const connection = this.#running.get(name)?.connection;
-    const isLeft = this.#left.has(name);
-    if (!isLeft && !this.#sessions.isShared(name)) {
-      connection?.setRoutes(this.#routes.take(name), this.#areAllKnown);
-      return;
+    const choices = new Map<PeerConnection, RouteChoice>();
+    for (const [name, { connection }] of this.#running) {
+      const peers = this.#sessions.usersOf(name);
+      choices.set(connection, { peers, isLastResort: this.#left.has(name) });
     }
-    const routes = this.#sessions.routesOf(name, (peer) => this.#routes.of(peer));
-    connection?.setRoutes(isLeft ? routes.map(lastResort) : routes, this.#areAllKnown);
+    for (const [connection, { table }] of this.#routes.take(choices)) {
+      connection.setRoutes(table, this.#areAllKnown);
+    }
   }
 }
