@@ -1,6 +1,8 @@
 /**
  * Row `bgp-peers`: one process gives each of many routers so many /32 prefixes. `--peers 50,100,200` (these), `--prefixes N`
- * (2000), `--trials N` (3). `ms` is from the order until the last router has the last prefix, and `one_ms` the same for one
+ * (2000), `--trials N` (3), `--who NAME,NAME`.
+ *
+ * `ms` is from the order until the last router has the last prefix, and `one_ms` the same for one
  * more prefix after that.
  */
 import { setTimeout as pause } from "node:timers/promises";
@@ -26,20 +28,21 @@ export async function run(args: string[]): Promise<void> {
   const peerCounts = listFlag(args, "peers", "50,100,200").map(Number);
   const prefixes = numberFlag(args, "prefixes", 2000);
   const trials = numberFlag(args, "trials", 3);
-  const all = peerCounts.map((peers) => [peers, manySessions(firstRouter, peers)] as const);
+  const who = listFlag(args, "who", "ours,metallb-0.16.1");
+  const all = peerCounts.map((peers) => [peers, manySessions(who, firstRouter, peers)] as const);
   enterPrivateWorld();
   const wire = await CabledHosts.create();
   wire.ip("node", `addr add ${nodeAddress}/16 dev eth0`);
   // The whole block is the router's.
   wire.ip("client", "route add local 10.99.1.0/24 dev lo");
   for (const [peers, senders] of all) {
-    const results = new Map<string, Found[]>(senders.map(({ who }) => [who, []]));
+    const results = new Map<string, Found[]>(who.map((name) => [name, []]));
     for (let trial = 0; trial < trials; trial++) {
       for (const sender of senders) {
         results.get(sender.who)?.push(await measure(wire, sender, peers, prefixes));
       }
     }
-    for (const [who, found] of results) printFound({ who, peers, prefixes }, found);
+    for (const [name, found] of results) printFound({ who: name, peers, prefixes }, found);
   }
   wire.remove();
 }

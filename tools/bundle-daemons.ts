@@ -76,7 +76,11 @@ export function compileDaemons(
 }
 
 /** Returns the name of the entry's file. */
-async function bundleScript(directory: string, name: string, input: InputOptions): Promise<string> {
+export async function bundleScript(
+  directory: string,
+  name: string,
+  input: InputOptions,
+): Promise<string> {
   const { output } = await build({
     ...input,
     cwd: root,

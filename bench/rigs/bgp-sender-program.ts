@@ -3,6 +3,7 @@
  * prefixes that all peers are to have.
  */
 import { createInterface } from "node:readline";
+import { PathsByPeer, PeerGroups } from "../../src/announce/routes/index.ts";
 import type { Peer } from "../../src/model/config/index.ts";
 import { type IpAddress, parseAddress, prefixAround } from "../../src/protocols/ip/index.ts";
 import { createLogger } from "../../src/platform/process/index.ts";
@@ -32,21 +33,25 @@ const peers = Array.from({ length: Number(peerCount) }, (_, at): Peer => ({
   ebgpMultiHop: false,
 }));
 edge.setPeers(peers, new Map());
+edge.passedAll();
 
 const firstPrefix = 198n * 2n ** 24n + 18n * 2n ** 16n;
-const attributes = { localPref: 0, communities: [], largeCommunities: [] };
+const none: readonly never[] = [];
+const groups = new PeerGroups(peers.map(({ name }) => [name, 0]));
 let count = 0;
 
-/** Each prefix is that of another Service, as in a cluster. */
+/** Each prefix is that of another Service, as in a cluster, and comes in the form that `BgpProtocol` gives it. */
+function announceNext(): void {
+  const ip: IpAddress = { family: 4, value: firstPrefix + BigInt(count) };
+  const prefix = prefixAround(ip, 32);
+  const path = { prefix, localPref: 0, communities: none, largeCommunities: none };
+  const payload = new PathsByPeer(groups, [[path]]);
+  edge.announce(`default/s${count++}`, { ips: [ip], pool: "lan", protocol: "bgp", payload });
+}
+
 function setCount(wanted: number): void {
-  for (; count < wanted; count++) {
-    const ip: IpAddress = { family: 4, value: firstPrefix + BigInt(count) };
-    const path = { prefix: prefixAround(ip, 32), ...attributes };
-    const paths = [path];
-    const routes = new Map(peers.map(({ name }) => [name, paths]));
-    const announcement = { ips: [ip], pool: "lan", protocol: "bgp", payload: routes };
-    edge.announce(`default/s${count}`, announcement);
-  }
+  // V8 would compile a long loop of this program together with all that it calls. A speaker has no such loop.
+  Array.from({ length: Math.max(0, wanted - count) }, announceNext);
   for (; count > wanted; count--) edge.withdraw(`default/s${count - 1}`);
 }
 

@@ -7,6 +7,7 @@ import { startRouter } from "../../test/support/routers/index.ts";
 import { type CabledHosts, LineProgram } from "../../test/support/index.ts";
 import { builtGoProgram } from "../../tools/go-programs.ts";
 import { buildGoProgram } from "../../tools/own-go-program.ts";
+import { bundleSender } from "./bgp-sender-bundle.ts";
 
 export const routerAddress = "10.99.0.1";
 export const nodeAddress = "10.99.0.10";
@@ -24,13 +25,20 @@ export interface Sender {
   start(wire: CabledHosts, count: number): Promise<RunningSender>;
 }
 
-const node = [process.execPath, "--disable-warning=ExperimentalWarning"];
 const ownProgram = join(import.meta.dirname, "bgp-sender-program.ts");
+
+const bundles = new Map<string, Promise<readonly string[]>>();
+
+async function commandOf(program: string, words: readonly string[]): Promise<readonly string[]> {
+  if (!program.endsWith(".ts")) return [program, ...words];
+  if (!bundles.has(program)) bundles.set(program, bundleSender(program));
+  return [...(await bundles.get(program)!), ...words];
+}
 
 /** The senders of these names. What is missing is built, before the network becomes private. */
 export function senders(names: readonly string[]): readonly Sender[] {
   const makers: Readonly<Record<string, () => Sender>> = {
-    ours: () => byLines("ours", [...node, ownProgram, routerAddress]),
+    ours: () => byLines("ours", [ownProgram, routerAddress]),
     "metallb-0.16.1": () => {
       return byLines("metallb-0.16.1", [
         buildGoProgram("bench/rigs/go-bgp"),
@@ -45,8 +53,7 @@ export function senders(names: readonly string[]): readonly Sender[] {
     frr: () => ({ who: "frr", start: startFrr }),
   };
   return names.map((name) => {
-    if (name.startsWith("at:"))
-      return byLines(name, [...node, senderOf(name.slice(3)), routerAddress]);
+    if (name.startsWith("at:")) return byLines(name, [senderOf(name.slice(3)), routerAddress]);
     const make = makers[name];
     if (make === undefined) {
       throw new Error(`--who: unknown "${name}"; one or more of ${Object.keys(makers).join()}`);
@@ -63,19 +70,29 @@ function senderOf(checkout: string): string {
   return found;
 }
 
-/** The speaker's BGP and that of MetalLB with sessions to so many routers, which have consecutive addresses. */
-export function manySessions(first: string, routers: number): readonly Sender[] {
+/** Senders with sessions to so many routers, which have consecutive addresses. */
+export function manySessions(
+  names: readonly string[],
+  first: string,
+  routers: number,
+): readonly Sender[] {
   const count = String(routers);
-  const theirs = [buildGoProgram("bench/rigs/go-bgp"), "-peer", first, "-peers", count];
-  return [byLines("ours", [...node, ownProgram, first, count]), byLines("metallb-0.16.1", theirs)];
+  return names.map((name) => {
+    if (name === "ours") return byLines(name, [ownProgram, first, count]);
+    if (name.startsWith("at:")) return byLines(name, [senderOf(name.slice(3)), first, count]);
+    if (name !== "metallb-0.16.1") {
+      throw new Error(`--who: unknown "${name}"; one or more of ours,metallb-0.16.1,at:DIRECTORY`);
+    }
+    return byLines(name, [buildGoProgram("bench/rigs/go-bgp"), "-peer", first, "-peers", count]);
+  });
 }
 
 /** A program that reads the number of prefixes from its input. */
-function byLines(who: string, command: readonly string[]): Sender {
+function byLines(who: string, [file = "", ...words]: readonly string[]): Sender {
   return {
     who,
     start: async (wire, count) => {
-      const program = new LineProgram(wire.on("node", command));
+      const program = new LineProgram(wire.on("node", await commandOf(file, words)));
       const setCount = (wanted: number): void => program.write(String(wanted));
       setCount(count);
       return { pid: program.pid, setCount, stop: async () => void (await program.stop("SIGKILL")) };
@@ -111,7 +128,7 @@ async function startGoBgp(
     wire.on("node", [command, "-t", "toml", "-f", file, "--pprof-disable"]),
   );
   const words = [nodeAddress, "1", "64512", "10.99.0.9"];
-  const feeder = new LineProgram(wire.on("node", [...node, ownProgram, ...words]));
+  const feeder = new LineProgram(wire.on("node", await commandOf(ownProgram, words)));
   feeder.write(String(count));
   await pause(3000);
   return {
