@@ -30,6 +30,8 @@ export const defaultHolds = {
   unknownSegmentMs: 8000,
   /** The path to a living node fails when its probes have had no answer for this long. */
   pathFailureMs: 10_000,
+  /** An API server that was left out returns when it has passed all checks for this long. */
+  apiServerReturnMs: 10_000,
   /** The controller gathers entries of the history for this long, so that one failover is one write. */
   historyMs: 10_000,
   /** Added to each wait of the controller for a speaker's probe, after which a Service gets its address without one. */

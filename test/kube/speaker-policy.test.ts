@@ -130,7 +130,7 @@ describe("NODE-11: the policy for speakers", { skip, timeout: 600_000 }, () => {
   it("CP-3: lets a speaker write the slices of the API servers, and no others", async () => {
     const own = slices.replace("default", systemNamespace);
     const service = { name: "api", namespace: systemNamespace, uid: "1", ports: [{ port: 6443 }] };
-    const listing = (address: string) => sliceOf(service, [{ address, port: 6443, isReady: true }]);
+    const listing = (address: string) => sliceOf(service, [{ address, port: 6443 }]);
     const slice = listing("192.0.2.1");
     const other = { ...slice, metadata: { name: "other" } };
     isRefused(await speaker.post(own, other), /only the EndpointSlices with the API servers/);

@@ -1,5 +1,10 @@
 /** Answers the requests of every `KubeClient` as a test says, without a network. */
-import { KubeApiError, KubeClient, type ResourceRef } from "../../src/platform/kube/index.ts";
+import {
+  KubeApiError,
+  KubeClient,
+  type ReadinessAnswer,
+  type ResourceRef,
+} from "../../src/platform/kube/index.ts";
 import type { StandIns } from "./stand-ins.ts";
 
 export interface RigRequest {
@@ -20,8 +25,10 @@ export class RigApi {
   readonly closed: string[] = [];
   /** The object, or the items of a list. Undefined: the list is empty, the object is not found, the write succeeds. */
   respond: (request: RigRequest) => unknown = () => undefined;
-  whyUnready: (client: KubeClient, timeoutMs: number) => Promise<string | undefined> = async () =>
-    undefined;
+  askReadiness: (client: KubeClient, timeoutMs: number) => Promise<ReadinessAnswer> = async () => ({
+    status: 200,
+    failed: [],
+  });
   /** The resources whose watch is forbidden. */
   readonly unwatchable = new Set<string>();
   readonly #watches = new Set<{ plural: string; take: (event: unknown) => void }>();
@@ -45,7 +52,7 @@ export class RigApi {
       update: verb("update", (name, body) => ({ name, body })),
       patch: verb("patch", (name, body, options) => ({ name, body, options })),
       watch: this.#watch.bind(this),
-      whyUnready: withClient((client, timeoutMs) => this.whyUnready(client, timeoutMs)),
+      askReadiness: withClient((client, timeoutMs) => this.askReadiness(client, timeoutMs)),
       close: withClient(async (client) => void this.closed.push(client.connection.server)),
     });
   }

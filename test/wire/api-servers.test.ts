@@ -43,7 +43,7 @@ describe("the address of the API servers", { skip: whyNoNamespaces(), timeout: 3
     const front = createServer((from, to) => {
       const { method, headers, url } = from;
       seen.push(`${method} ${url}`);
-      if (url === "/readyz") to.writeHead(unready.has(node) ? 500 : 200).end();
+      if (url === "/readyz") to.writeHead(unready.has(node) ? 500 : 200).end("[-]shutdown failed");
       else if (refusesWrites) to.writeHead(503).end();
       else
         from.pipe(
@@ -100,11 +100,10 @@ describe("the address of the API servers", { skip: whyNoNamespaces(), timeout: 3
 
   async function startSpeaker(): Promise<void> {
     const place = ["--namespace=metallb-system", "--node-name=n1", "--pod-name=speaker"];
-    speaker = await startMetallb([
-      "speaker",
-      `--kubeconfig=${join(directory, "kubeconfig")}`,
-      ...place,
-    ]);
+    speaker = await startMetallb(
+      ["speaker", `--kubeconfig=${join(directory, "kubeconfig")}`, ...place],
+      { holds: { apiServerReturnMs: 500 } },
+    );
   }
 
   before(async () => {

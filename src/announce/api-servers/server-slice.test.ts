@@ -55,8 +55,8 @@ describe("the slice of the API servers", () => {
     { port: 8443, protocol: "TCP", name: "alt" },
   ];
   const service = { name: "api", namespace: "metallb-system", uid: "u1", ports };
-  const first = { address: "10.0.0.1", port: 6443, nodeName: "n1", isReady: true };
-  const servers = [first, { address: "10.0.0.2", port: 6443, isReady: false }];
+  const first = { address: "10.0.0.1", port: 6443, nodeName: "n1" };
+  const servers = [first, { address: "10.0.0.2", port: 6443, cause: "etcd" } as const];
 
   it("CP-1, CP-3: belongs to the Service, and leads each of its TCP ports to the servers' port", () => {
     assert.deepEqual(sliceOf(service, servers), {
@@ -69,6 +69,7 @@ describe("the slice of the API servers", () => {
           "kubernetes.io/service-name": "api",
           "endpointslice.kubernetes.io/managed-by": "api-servers.metallb-ts",
         },
+        annotations: { "metallb-ts/left-out": '{"10.0.0.2":"etcd"}' },
         ownerReferences: [{ apiVersion: "v1", kind: "Service", name: "api", uid: "u1" }],
       },
       addressType: "IPv4",
@@ -111,11 +112,16 @@ describe("the slice of the API servers", () => {
       { ...wanted, endpoints: [{ addresses: ["10.0.0.1"], nodeName: "n1" }] },
       sliceOf({ ...service, uid: "u2" }, [first]),
       sliceOf({ ...service, ports: [{ port: 443, name: "https" }, ports[2]!] }, [first]),
-      ...[{ port: 443 }, { address: "10.0.0.3" }, { nodeName: "n2" }, { isReady: false }].map(
-        (change) => sliceOf(service, [{ ...first, ...change }]),
-      ),
+      ...[
+        { port: 443 },
+        { address: "10.0.0.3" },
+        { nodeName: "n2" },
+        { cause: "etcd" } as const,
+      ].map((change) => sliceOf(service, [{ ...first, ...change }])),
     ];
     for (const other of others) assert.equal(isSameSlice(wanted, other), false);
+    const because = (cause: "etcd" | "expired") => sliceOf(service, [{ ...first, cause }]);
+    assert.equal(isSameSlice(because("etcd"), because("expired")), false);
   });
 });
 

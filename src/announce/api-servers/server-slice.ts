@@ -1,5 +1,6 @@
 /** The API servers of a cluster as endpoints of another Service (CP-1, CP-3). */
 import { compareText } from "../../base/index.ts";
+import { leftOutAnnotation, type ServerCause } from "../../model/features/index.ts";
 import type { EndpointSlice, Node, ServiceView } from "../../model/kube/index.ts";
 import { familyOfText, isSameAddress, parseAddress } from "../../protocols/ip/index.ts";
 import { apiServerSliceLabels } from "../election/index.ts";
@@ -65,9 +66,10 @@ export function sliceOf(
     ports,
     uid,
   }: Pick<ServiceView, "name" | "namespace" | "ports"> & { uid: string },
-  servers: readonly (ApiServer & { readonly isReady: boolean })[],
+  servers: readonly (ApiServer & { readonly cause?: ServerCause | undefined })[],
 ): EndpointSlice {
   const { address: first, port } = servers[0]!;
+  const leftOut = servers.flatMap(({ address, cause }) => (cause ? [[address, cause]] : []));
   return {
     apiVersion: "discovery.k8s.io/v1",
     kind: "EndpointSlice",
@@ -75,15 +77,16 @@ export function sliceOf(
       name: sliceNameOf(name),
       namespace,
       labels: apiServerSliceLabels(name),
+      annotations: { [leftOutAnnotation]: JSON.stringify(Object.fromEntries(leftOut)) },
       ownerReferences: [{ apiVersion: "v1", kind: "Service", name, uid }],
     },
     addressType: `IPv${familyOfText(first)}`,
     ports: ports
       .filter(({ protocol = "TCP" }) => protocol === "TCP")
       .map((servicePort) => ({ name: servicePort.name ?? "", port, protocol: "TCP" })),
-    endpoints: servers.map(({ address, nodeName, isReady }) => ({
+    endpoints: servers.map(({ address, nodeName, cause }) => ({
       addresses: [address],
-      conditions: { ready: isReady, serving: isReady },
+      conditions: { ready: !cause, serving: !cause },
       // By this hint kube-proxy uses the API server of its own node, and so never one that has just lost power.
       ...(nodeName !== undefined && { nodeName, hints: { forNodes: [{ name: nodeName }] } }),
     })),
@@ -95,6 +98,7 @@ export function isSameSlice(a: EndpointSlice, b: EndpointSlice): boolean {
   const [first, second] = [a, b].map(({ metadata, ports, endpoints }) =>
     JSON.stringify([
       Object.keys(apiServerSliceLabels("")).map((label) => metadata.labels?.[label]),
+      metadata.annotations?.[leftOutAnnotation] ?? "{}",
       metadata.ownerReferences?.map(({ uid }) => uid),
       (ports ?? []).map(({ name = "", port }) => [name, port]),
       (endpoints ?? []).map(({ addresses, nodeName, conditions }) => {

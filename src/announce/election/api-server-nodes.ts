@@ -1,5 +1,6 @@
 /** The address of the API servers belongs on a node that runs a ready one: then it needs no other node (CP-4). */
 import type { Generation } from "../../model/config/index.ts";
+import { serverCauses } from "../../model/features/index.ts";
 import type { ElectionSubject, ServiceObjection } from "./election-outcome.ts";
 import type { Electorate, NodeObjection } from "./electorate.ts";
 import { isShared } from "./layer2-advertisements.ts";
@@ -30,5 +31,8 @@ export function objectionToNode(
   const own = apiServersOf(subject).find(({ nodeName }) => nodeName === node);
   const objection = electorate.objection(node, generation, own !== undefined);
   if (objection !== undefined || own?.canServe !== false) return objection;
-  return { because: "endpoints", detail: "its API server is not ready" };
+  return {
+    because: "endpoints",
+    detail: `its API server ${serverCauses[own.leftOut ?? "unready"].says}`,
+  };
 }

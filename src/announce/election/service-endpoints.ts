@@ -1,4 +1,5 @@
 /** The endpoints of a Service in one form, from Endpoints or EndpointSlices. */
+import { leftOutCause, type ServerCause } from "../../model/features/index.ts";
 import type { Endpoints, EndpointSlice } from "../../model/kube/index.ts";
 
 const serviceNameLabel = "kubernetes.io/service-name";
@@ -18,6 +19,8 @@ export interface ServiceEndpoint {
   readonly isIpv6?: true;
   /** It is from the slice in which speakers list the API servers (CP-3). */
   readonly isApiServer?: true;
+  /** Why such an endpoint is not ready, if that is known. */
+  readonly leftOut?: ServerCause;
 }
 
 /** The data that is kept of a slice. */
@@ -66,7 +69,11 @@ export function endpointsOfSlice({
     return addressType === "IPv6" ? { ...endpoint, isIpv6: true } : endpoint;
   });
   const isOwn = metadata.labels?.[managerLabel] === apiServerManager;
-  return isOwn ? all.map((endpoint) => ({ ...endpoint, isApiServer: true })) : all;
+  if (!isOwn) return all;
+  return all.map((endpoint, at) => {
+    const leftOut = !endpoint.isReady && leftOutCause(metadata, endpoints![at]!.addresses[0] ?? "");
+    return { ...endpoint, isApiServer: true, ...(leftOut && { leftOut }) };
+  });
 }
 
 function stateDespiteReady(

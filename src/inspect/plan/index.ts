@@ -17,7 +17,7 @@ export { stoppedNodeOf } from "./service-fixes.ts";
 export { planCluster } from "./plan-cluster.ts";
 export type { PlanOptions } from "./outlook.ts";
 export type { BgpPlan, Plan, PlanFinding, PlannedFix, ServicePlan } from "./plan.ts";
-export { apiServersOf, listsApiServers } from "./previews/api-server-preview.ts";
+export { apiServersOf, leftOutServers, listsApiServers } from "./previews/api-server-preview.ts";
 export { hasNodeAddresses, ignoredFindings, nodeAddresses } from "./ignored-findings.ts";
 export { unseenMachine } from "./previews/probe-preview.ts";
 export { explainObserved, pendingNotes } from "./observed.ts";

@@ -55,7 +55,18 @@ export {
   subnetAware,
 } from "./layer2/ownership.ts";
 export { portCheckSetting } from "./layer2/port-checks.ts";
-export { apiServerProblem, apiServerSetting, asksForApiServers } from "./operation/api-server.ts";
+export {
+  apiServerFeature,
+  apiServerProblem,
+  apiServerSetting,
+  asksForApiServers,
+} from "./operation/api-server.ts";
+export {
+  leftOutAnnotation,
+  leftOutCause,
+  type ServerCause,
+  serverCauses,
+} from "./operation/api-server-causes.ts";
 export type { ClusterTraits, NetworkPort } from "./option.ts";
 export {
   lastAddressesAnnotation,

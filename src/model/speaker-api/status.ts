@@ -31,12 +31,27 @@ export interface StatusResponse {
   readonly egress?: readonly EgressStatus[];
   /** Present if an advertisement names a gateway that concerns the node. */
   readonly gateways?: readonly GatewayStatus[];
+  /** Present while the speaker checks the API servers for a Service. */
+  readonly apiServers?: ApiServersStatus | undefined;
   /** By the name of the BGPPeer. Absent if FRR has the sessions. */
   readonly bgp?: Readonly<Record<string, PeerStatus>>;
   /** Present: the FRR in the speaker's pod has the sessions. */
   readonly frr?: FrrStatus;
   /** Present: frr-k8s has the sessions. */
   readonly frrK8s?: FrrK8sStatus;
+}
+
+export interface ApiServersStatus {
+  readonly servers: readonly {
+    readonly address: string;
+    readonly node?: string | undefined;
+    /** The cause, if this speaker would leave it out. */
+    readonly leftOut?: string | undefined;
+    /** How it failed the last check. */
+    readonly error?: string | undefined;
+  }[];
+  /** Present if no server has passed for a while, so the speaker cannot tell which are ready. */
+  readonly blind?: { readonly cause: string; readonly error: string } | undefined;
 }
 
 export interface ConfigurationStatus {

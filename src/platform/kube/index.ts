@@ -8,6 +8,7 @@ export {
   KubeClient,
   resourcePath,
   type ListOptions,
+  type ReadinessAnswer,
   type ResourceRef,
   type Selectors,
 } from "./kube-client.ts";

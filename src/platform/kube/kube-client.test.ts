@@ -496,12 +496,21 @@ describe("the readiness of the API server", { timeout: 60_000 }, () => {
     const answers = [ok("ok"), { status: 500, body }, 403, new Error("cut"), never];
     const { api, client } = scripted(context, answers);
     const url = "https://127.0.0.1:1/readyz";
-    assert.equal(await client.whyUnready(60_000), undefined);
-    assert.equal(await client.whyUnready(60_000), `${url} answers 500, etcd, log, rbac`);
-    assert.equal(await client.whyUnready(60_000), `${url} answers 403`);
-    assert.match((await client.whyUnready(60_000))!, /^cannot reach .*\(cut\)/);
+    const ask = () => client.askReadiness(60_000);
+    assert.deepEqual(await ask(), { status: 200, failed: [] });
+    assert.deepEqual(await ask(), {
+      status: 500,
+      failed: ["etcd", "log", "rbac", "more"],
+      error: `${url} answers 500, etcd, log, rbac`,
+    });
+    assert.equal((await ask()).error, `${url} answers 403`);
+    assert.match(JSON.stringify(await ask()), /"cannot reach .*\(cut\).*"code":""/);
     context.mock.method(AbortSignal, "timeout", () => AbortSignal.abort());
-    assert.equal(await client.whyUnready(1), `${url} gives no answer in time`);
+    assert.deepEqual(await ask(), {
+      status: 0,
+      failed: [],
+      error: `${url} gives no answer in time`,
+    });
     assert.equal(api.requests[0]?.line, "GET /readyz");
   });
 

@@ -71,6 +71,17 @@ export interface DeleteOptions {
   readonly uid?: string;
 }
 
+export interface ReadinessAnswer {
+  /** 0: there was no answer. */
+  readonly status: number;
+  /** The names of the server's checks that fail. */
+  readonly failed: readonly string[];
+  /** Absent if the server is ready. */
+  readonly error?: string;
+  /** Node's code, if the connection failed before the time was over. */
+  readonly code?: string;
+}
+
 /** What a client with `limitedBy` must observe. */
 export interface RequestLimits {
   /** Ends all requests but lists and watches, also those that wait for another try, and refuses new ones. */
@@ -362,17 +373,25 @@ export class KubeClient {
     }
   }
 
-  /** Asks `/readyz` once. Undefined: the server is ready. Never throws. */
-  async whyUnready(timeoutMs: number): Promise<string | undefined> {
+  /** Asks `/readyz` once. Never rejects. */
+  async askReadiness(timeoutMs: number): Promise<ReadinessAnswer> {
     const signal = AbortSignal.timeout(timeoutMs);
-    const { server } = this.connection;
+    const url = `${this.connection.server}/readyz`;
     try {
       const answer = await this.#sendAuthorized({ method: "GET", path: "/readyz", signal });
-      const failed = (await readText(answer)).match(/(?<=^\[-\])\S+/gm)?.slice(0, 3) ?? [];
-      const status = `${server}/readyz answers ${answer.statusCode}`;
-      return answer.statusCode === 200 ? undefined : [status, ...failed].join(", ");
+      const failed = (await readText(answer)).match(/(?<=^\[-\])\S+/gm) ?? [];
+      const { statusCode: status = 0 } = answer;
+      const error = [`${url} answers ${status}`, ...failed.slice(0, 3)].join(", ");
+      return { status, failed, ...(status !== 200 && { error }) };
     } catch (error) {
-      return signal.aborted ? `${server}/readyz gives no answer in time` : (error as Error).message;
+      if (signal.aborted) return { status: 0, failed: [], error: `${url} gives no answer in time` };
+      const { message, cause = error } = error as Error;
+      return {
+        status: 0,
+        failed: [],
+        error: message,
+        code: (cause as NodeJS.ErrnoException).code ?? "",
+      };
     }
   }
 

@@ -23,5 +23,5 @@ export {
 } from "./detector/short-heartbeats.ts";
 export type { RingCommand, RingEvent } from "./ring-messages.ts";
 export { Ring } from "./ring.ts";
-export { isAmongFew, watchersOf, watchesBefore } from "./watchers.ts";
+export { hashOf, isAmongFew, watchersOf, watchesBefore } from "./watchers.ts";
 export type { NodeAnswer } from "./detector/detector-tools.ts";

@@ -1,26 +1,39 @@
 /**
  * Makes the endpoints of annotated Services follow the API servers. The speakers beside an API server check all of them,
- * and their elections go by what they find. One speaker also writes it down, for kube-proxy and everybody else.
+ * and gossip what they find. All elections go by that. One speaker also writes it down, for kube-proxy and everybody else.
  */
 import type { KnownService } from "../../announce/announcing/index.ts";
 import {
   type ApiServer,
   apiServerService,
   apiServersIn,
+  opinionField,
+  opinionOf,
+  type ServerVerdict,
   sliceOf,
+  serverVerdictOf,
   writerAmong,
 } from "../../announce/api-servers/index.ts";
-import { isNotReady, type ServiceEndpoint } from "../../announce/election/index.ts";
 import {
+  isNotReady,
+  type KnownSlice,
+  type ServiceEndpoint,
+} from "../../announce/election/index.ts";
+import {
+  apiServerFeature,
   apiServerProblem,
   apiServerSetting,
   asksForApiServers,
+  type ServerCause,
 } from "../../model/features/index.ts";
+import type { StatusResponse } from "../../model/speaker-api/index.ts";
 import { NamedTimers } from "../../platform/process/index.ts";
-import type { KnownSlice } from "../../announce/election/index.ts";
+import { familyOfText, parseAddress } from "../../protocols/ip/index.ts";
 import type { SpeakerContext } from "../core/feature.ts";
 import { Reporter } from "../core/reporter.ts";
+import { ProblemReporter } from "../core/reporting/problem-reporter.ts";
 import type { SpeakerChange } from "../core/speaker-observer.ts";
+import type { RingOffer } from "../ring/index.ts";
 import { ServerChecks } from "./server-checks.ts";
 import { SliceWriter } from "./slice-writer.ts";
 
@@ -31,30 +44,35 @@ export interface FollowerInput {
   isSynced: boolean;
   /** The nodes with a metallb-ts speaker. Undefined without gossip. */
   speakers: ReadonlySet<string> | undefined;
+  hasMetallbSpeakers: boolean;
   /** The nodes whose speaker is absent. */
   absent: ReadonlyMap<string, unknown>;
+  readonly membership: RingOffer["membership"];
 }
 
 const pauseMs = 500;
-/** An election of etcd's leader is no reason for an event. */
-const failedRoundsToReport = 10;
 
 export class ApiServerFollower {
   readonly #speaker: SpeakerContext;
   readonly #input: FollowerInput;
   readonly #checks: ServerChecks;
   readonly #writer = new SliceWriter();
-  readonly #timers = new NamedTimers<"round">(() => void this.#round());
+  readonly #timers = new NamedTimers<"round" | "revise">((name) =>
+    name === "round" ? void this.#round() : this.#revise(),
+  );
   readonly #reporter: Reporter;
+  readonly #blindness: ProblemReporter;
   /** Undefined: the endpoints of the API servers or a Node have changed. */
   #servers: readonly ApiServer[] | undefined;
-  #failedRounds = 0;
+  /** What this speaker has published. */
+  #opinion: string | undefined;
   #state: "idle" | "running" | "closed" = "idle";
 
   constructor(speaker: SpeakerContext, input: FollowerInput) {
     this.#speaker = speaker;
     this.#input = input;
     this.#reporter = new Reporter(speaker);
+    this.#blindness = new ProblemReporter(speaker, apiServerFeature.problems.blind);
     this.#checks = new ServerChecks(speaker.client, speaker.logger);
     this.#wake();
   }
@@ -63,28 +81,39 @@ export class ApiServerFollower {
     if (change.kind === "endpoints") this.#writer.forget(change.key);
     // Another speaker may have written while this one was cut off, and the watch may take long to show it.
     if (change.kind === "members") this.#writer.forget();
+    // Such a change also brings the opinions of others.
+    if (change.kind === "members" && this.#state === "running") this.#timers.set("revise", 0);
     if (change.kind === "node" || (change.kind === "endpoints" && change.key === apiServerService))
       this.#servers = undefined;
     this.#wake();
   }
 
-  /** Without the servers that this speaker finds not ready, unless none would be left (CP-5). */
+  /** As the speakers have found the servers, unless none would be left (CP-5). */
   revisedEndpoints(service: string): readonly ServiceEndpoint[] | undefined {
     if (!this.#input.services.has(service)) return undefined;
+    const verdict = this.#isAgreed() ? this.#verdictOf(service) : undefined;
     const slices = this.#speaker.cluster.endpoints.slicesOf(service);
     const revised = slices.flatMap(({ endpoints, addresses }) =>
-      endpoints.map((endpoint, at) =>
-        endpoint.isApiServer && this.#checks.isReady(addresses[at] ?? "") === false
-          ? { ...endpoint, isReady: false, canServe: false }
-          : endpoint,
-      ),
+      endpoints.map((endpoint, at): ServiceEndpoint => {
+        if (!endpoint.isApiServer) return endpoint;
+        const address = addresses[at] ?? "";
+        const leftOut = verdict ? verdict.inElection(address) : this.#ownObjection(address);
+        if (leftOut) return { ...endpoint, isReady: false, canServe: false, leftOut };
+        return verdict ? { ...endpoint, isReady: true, canServe: true } : endpoint;
+      }),
     );
     return revised.some(({ canServe }) => canServe) ? revised : undefined;
+  }
+
+  status(): Partial<StatusResponse> {
+    const apiServers = this.#checks.status;
+    return apiServers ? { apiServers } : {};
   }
 
   close(): void {
     this.#state = "closed";
     this.#timers.cancelAll();
+    this.#blindness.close();
     this.#checks.close();
   }
 
@@ -95,32 +124,98 @@ export class ApiServerFollower {
   }
 
   async #round(): Promise<void> {
-    const { cluster, nodeName } = this.#speaker;
+    const { nodeName } = this.#speaker;
     const { services } = this.#input;
-    const servers = (this.#servers ??= apiServersIn(
-      cluster.endpoints.slicesOf(apiServerService),
-      cluster.nodes,
-    ));
+    const servers = this.#listedServers();
     const followed = [...services].filter((key) => this.#isFollowed(key));
     const isBeside = servers.some((server) => server.nodeName === nodeName);
     const checks = followed.length > 0 && (isBeside || this.#isWriter(servers));
     const listed = followed.flatMap((key) => this.#ownSlices(key)).flatMap(readyAddresses);
+    // The others must not take this speaker for one of an earlier release meanwhile.
+    if (checks && this.#opinion === undefined) this.#publish("");
     await this.#checks.round(checks ? servers : [], new Set(listed));
     if (this.#state === "closed") return;
-    this.#failedRounds = this.#checks.failure === undefined ? 0 : this.#failedRounds + 1;
+    if (this.#opinion !== undefined) this.#publish(this.#ownOpinion(followed));
+    this.#blindness.show(this.status());
+    this.#revise();
     this.#act(servers);
     // One more round closes the connections.
     if (services.size > 0 || checks) this.#timers.set("round", pauseMs);
     else this.#state = "idle";
   }
 
-  #act(servers: readonly ApiServer[]): void {
+  /** The Service leads to one port, so that is the one to check. */
+  #listedServers(): readonly ApiServer[] {
+    const { endpoints, nodes } = this.#speaker.cluster;
+    return (this.#servers ??= apiServersIn(endpoints.slicesOf(apiServerService), nodes).map(
+      (server, _, [first]) => ({ ...server, port: first!.port }),
+    ));
+  }
+
+  #publish(opinion: string): void {
+    if (opinion === this.#opinion) return;
+    this.#opinion = opinion;
+    this.#input.membership?.setMetaFields({ [opinionField]: opinion });
+  }
+
+  #ownOpinion(followed: readonly string[]): string {
+    const { cluster, nodeName } = this.#speaker;
+    const servers = this.#checks.servers.map((server) => {
+      return { ...server, isOwn: server.nodeName === nodeName };
+    });
+    const services = followed.toSorted().map((key) => {
+      const ip = cluster
+        .serviceOf(key)
+        ?.view.ingress.map(({ ip = "" }) => ip)
+        .find(
+          (ip) => parseAddress(ip) && familyOfText(ip) === familyOfText(servers[0]?.address ?? ""),
+        );
+      const certificates = ip === undefined ? new Map() : this.#checks.certificatesFor(ip);
+      return { key, certificates, listed: new Set(this.#ownSlices(key).flatMap(readyAddresses)) };
+    });
+    return opinionOf({ servers, services, isBlind: this.#checks.blindness !== undefined });
+  }
+
+  #opinionOf(name: string): string | undefined {
+    const isSelf = name === this.#speaker.nodeName;
+    return isSelf ? this.#opinion : this.#input.membership?.metaFieldOf(name, opinionField);
+  }
+
+  #verdictOf(service: string): ServerVerdict | undefined {
+    const names = new Set([this.#speaker.nodeName, ...this.#runningSpeakers()]);
+    return serverVerdictOf(
+      service,
+      [...names].sort().map((name) => this.#opinionOf(name) ?? ""),
+    );
+  }
+
+  /** Whether all that could own the address go by the verdict. MetalLB's speakers and earlier ones go by the slice. */
+  #isAgreed(): boolean {
+    if (this.#input.speakers === undefined || this.#input.hasMetallbSpeakers) return false;
+    const [running, servers] = [this.#runningSpeakers(), this.#listedServers()];
+    const checkers = [writerAmong(running, servers), ...servers.map(({ nodeName }) => nodeName)];
+    return running.every((name) => !checkers.includes(name) || this.#opinionOf(name) !== undefined);
+  }
+
+  /** When a server returns is left to the writer, as the times of two speakers differ. */
+  #ownObjection(address: string): ServerCause | undefined {
+    const cause = this.#checks.servers.find((server) => server.address === address)?.cause;
+    return cause === "recovering" ? undefined : cause;
+  }
+
+  #revise(): void {
     const { cluster, send } = this.#speaker;
-    const isWriter = this.#isWriter(servers);
-    if (!isWriter) this.#writer.forget();
     for (const key of this.#input.services) {
       const endpoints = cluster.endpoints.slicesOf(key).flatMap((slice) => slice.endpoints);
       if (this.#ownSlices(key).length > 0) send({ kind: "endpoints", key, endpoints });
+    }
+  }
+
+  #act(servers: readonly ApiServer[]): void {
+    const { cluster } = this.#speaker;
+    const isWriter = this.#isWriter(servers);
+    if (!isWriter) this.#writer.forget();
+    for (const key of this.#input.services) {
       const known = cluster.serviceOf(key);
       if (isWriter && known !== undefined && !this.#isOfOtherClass(key)) {
         this.#write(known, servers);
@@ -130,14 +225,16 @@ export class ApiServerFollower {
     }
   }
 
-  /** Without gossip every node runs a speaker. */
   #isWriter(servers: readonly ApiServer[]): boolean {
-    const { cluster, nodeName } = this.#speaker;
+    return writerAmong(this.#runningSpeakers(), servers) === this.#speaker.nodeName;
+  }
+
+  /** Without gossip every node runs a speaker. */
+  #runningSpeakers(): readonly string[] {
     const { speakers, absent } = this.#input;
-    const running =
-      speakers?.values().filter((name) => !absent.has(name)) ??
-      cluster.nodes.values().flatMap((node) => (isNotReady(node) ? [] : [node.metadata.name]));
-    return writerAmong(running, servers) === nodeName;
+    if (speakers) return [...speakers].filter((name) => !absent.has(name));
+    const nodes = [...this.#speaker.cluster.nodes.values()];
+    return nodes.flatMap((node) => (isNotReady(node) ? [] : [node.metadata.name]));
   }
 
   #ownSlices(service: string): readonly KnownSlice[] {
@@ -168,13 +265,17 @@ export class ApiServerFollower {
   #write({ view, reference }: KnownService, servers: readonly ApiServer[]): void {
     const { namespace, client } = this.#speaker;
     const { readyClient } = this.#checks;
+    const verdict = this.#verdictOf(view.key);
     if (!this.#isFollowed(view.key)) {
       const isLeft = view.namespace === namespace && this.#ownSlices(view.key).length > 0;
       if (isLeft) this.#writer.keep(client, view.key, undefined);
-    } else if (readyClient !== undefined) {
-      const checked = servers.map((server) => {
-        return { ...server, isReady: this.#checks.isReady(server.address) === true };
-      });
+    } else if (readyClient !== undefined && verdict !== undefined) {
+      const checked = servers.map((server) => ({
+        ...server,
+        cause: verdict.inSlice(server.address),
+      }));
+      // The others may know a server that this speaker's watch has not shown yet.
+      if (checked.every(({ cause }) => cause)) return;
       const slice = sliceOf({ ...view, uid: reference.uid ?? "" }, checked);
       this.#writer.keep(readyClient, view.key, slice);
     }
@@ -196,9 +297,11 @@ export class ApiServerFollower {
   #whyNoServer(servers: readonly ApiServer[]): string | undefined {
     if (servers.length === 0)
       return `no EndpointSlice of ${apiServerService} lists an API server, or speakers may not read it, as with the manifest for a ConfigMap`;
-    return this.#failedRounds < failedRoundsToReport
-      ? undefined
-      : `no API server tells node ${this.#speaker.nodeName} that it is ready, so the endpoints stay as they are: ${this.#checks.failure}`;
+    const { blindness } = this.#checks;
+    return (
+      blindness &&
+      `no API server tells node ${this.#speaker.nodeName} that it is ready, so the endpoints stay as they are: ${blindness.error}`
+    );
   }
 
   #forgetIfOver(service: string): void {

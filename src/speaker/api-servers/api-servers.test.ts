@@ -1,110 +1,27 @@
 import assert from "node:assert/strict";
-import { describe, it, type TestContext } from "node:test";
-import { FeatureRig, rigRing } from "../../../test/support/feature-rig.ts";
+import { describe, it } from "node:test";
+import {
+  following,
+  FollowingRig,
+  get,
+  key,
+  ok,
+  sliceKey,
+  started,
+  urlOf,
+} from "../../../test/support/following-rig.ts";
 import { apiRefusal } from "../../../test/support/rig-api.ts";
 import { atEachAwait, failEachRequest, type Run } from "../../../test/support/interruptions.ts";
 import { nearNames } from "../../../test/support/near-misses.ts";
 import { throughTwoFaults } from "../../../test/support/two-faults.ts";
 import { apiServerSliceLabels } from "../../announce/election/index.ts";
-import type { EndpointSlice, Service } from "../../model/kube/index.ts";
-import type { OpenFeature } from "../core/feature.ts";
-import "./api-server-follower.ts";
-import { apiServers } from "./index.ts";
+import type { EndpointSlice } from "../../model/kube/index.ts";
+import type { ReadinessAnswer } from "../../platform/kube/index.ts";
 
-const key = "metallb-system/api";
-const sliceKey = `${key}-api-servers`;
-const get = `get endpointslices ${sliceKey}`;
 const create = "create endpointslices metallb-system";
 const update = `update endpointslices ${sliceKey}`;
 const remove = `delete endpointslices ${sliceKey}`;
 const warning = "Warning ApiServersNotFollowed Service/api: ";
-const urlOf = (at: number): string => `https://10.0.0.${at}:6443`;
-
-/** Nodes n1 to n3, of which n1 and n2 run API servers. The watch shows a written slice only after `showSlice`. */
-class FollowingRig extends FeatureRig {
-  readonly ring: ReturnType<typeof rigRing>;
-  readonly checked: string[] = [];
-  unready: readonly number[] = [];
-  stored: EndpointSlice | undefined;
-  refusal: Error | undefined;
-  feature: OpenFeature = {};
-
-  constructor(context: TestContext, hasGossip = true) {
-    super(context);
-    this.ring = rigRing(hasGossip);
-    this.api.whyUnready = async ({ connection: { server } }) => {
-      this.checked.push(server);
-      return this.unready.map(urlOf).includes(server) ? `${server} is down` : undefined;
-    };
-    this.api.respond = ({ line, body }) => {
-      if (this.refusal) throw this.refusal;
-      if (line !== get) this.stored = body as EndpointSlice | undefined;
-      return this.stored;
-    };
-  }
-
-  async begin(): Promise<this> {
-    this.feature = await this.open(apiServers(this.ring));
-    for (const at of [1, 2, 3]) this.setNode(`n${at}`, [`10.0.0.${at}`]);
-    if ("membership" in this.ring.offer) this.setMembers(["n1", "n2", "n3"]);
-    this.setServers("10.0.0.1", "10.0.0.2");
-    return this;
-  }
-
-  /** Ends after the first round. */
-  async sync(): Promise<this> {
-    // The first import of the follower takes some turns.
-    await import("./api-server-follower.ts");
-    await this.clock.pass();
-    this.tell({ kind: "synced" });
-    await this.clock.pass();
-    return this;
-  }
-
-  setServers(...addresses: string[]): void {
-    const labels = { "kubernetes.io/service-name": "kubernetes" };
-    this.setSlice("default/kubernetes", {
-      metadata: { namespace: "default", name: "kubernetes", labels },
-      addressType: "IPv4",
-      ports: [{ port: 6443 }],
-      endpoints: addresses.map((address) => ({ addresses: [address] })),
-    });
-  }
-
-  annotate(value: string | undefined, spec: Service["spec"] = {}, service = key): void {
-    const annotations = value === undefined ? {} : { "metallb-ts/api-server": value };
-    this.setService(service, [], { annotations, spec });
-  }
-
-  showSlice(): void {
-    this.setSlice(sliceKey, this.stored);
-  }
-
-  async rounds(count: number): Promise<string[]> {
-    await this.clock.pass(count * 500);
-    return this.api.takeLines();
-  }
-
-  get readiness(): unknown {
-    return this.stored?.endpoints?.map(({ conditions }) => conditions?.ready);
-  }
-}
-
-async function started(context: TestContext, before?: (rig: FollowingRig) => void) {
-  const rig = await new FollowingRig(context).begin();
-  rig.annotate("true");
-  before?.(rig);
-  return rig.sync();
-}
-
-/** The slice is written, and the watch has shown it. */
-async function following(context: TestContext): Promise<FollowingRig> {
-  const rig = await started(context);
-  rig.showSlice();
-  await rig.rounds(1);
-  for (const list of [rig.lines, rig.sent, rig.checked]) list.length = 0;
-  return rig;
-}
 
 function ownSlice(namespace: string, ...ready: boolean[]): EndpointSlice {
   return {
@@ -156,8 +73,10 @@ describe("a Service that asks for the API servers", () => {
     const asked: object[] = [];
     await started(context, (rig) => {
       rig.setServers("fd00::1");
-      rig.api.whyUnready = async ({ connection }, timeoutMs) =>
-        void asked.push({ ...connection, timeoutMs });
+      rig.api.askReadiness = async ({ connection }, timeoutMs) => {
+        asked.push({ ...connection, timeoutMs });
+        return ok;
+      };
     });
     const origin = "the endpoints of the Service default/kubernetes";
     const tls = { tlsServerName: "kubernetes.default.svc", usesHttp2: false };
@@ -184,7 +103,12 @@ describe("a Service that asks for the API servers", () => {
       ],
     );
     assert.equal(rig.stored.metadata.resourceVersion, "5");
-    const about = { op: "checkApiServer", address: "10.0.0.1", error: `${urlOf(1)} is down` };
+    const about = {
+      op: "checkApiServer",
+      address: "10.0.0.1",
+      cause: "refused",
+      error: `${urlOf(1)} is down`,
+    };
     assert.deepEqual(rig.lines, [{ level: "warn", ...about, msg: "the API server is not ready" }]);
   });
 
@@ -215,7 +139,7 @@ describe("a Service that asks for the API servers", () => {
     assert.deepEqual(rig.sent.at(-1), { kind: "endpoints", key, endpoints: [first, second] });
     assert.deepEqual(rig.feature.reviseEndpoints?.(key), [
       first,
-      { ...second, isReady: false, canServe: false },
+      { ...second, isReady: false, canServe: false, leftOut: "refused" },
     ]);
     rig.setSlice(sliceKey, ownSlice("metallb-system", false, true));
     assert.equal(rig.feature.reviseEndpoints?.(key), undefined);
@@ -227,10 +151,10 @@ describe("a Service that asks for the API servers", () => {
   });
 
   it("does nothing with a round that ends after the stop", async (context) => {
-    const answer = Promise.withResolvers<undefined>();
-    const rig = await started(context, ({ api }) => (api.whyUnready = () => answer.promise));
+    const answer = Promise.withResolvers<ReadinessAnswer>();
+    const rig = await started(context, ({ api }) => (api.askReadiness = () => answer.promise));
     await rig.close();
-    answer.resolve(undefined);
+    answer.resolve(ok);
     assert.deepEqual([await rig.rounds(1), rig.clock.pending], [[], 0]);
   });
 
@@ -422,7 +346,7 @@ describe("a follower that is interrupted", () => {
     event?: (rig: FollowingRig) => unknown,
   ): Promise<FollowingRig> {
     const rig = await new FollowingRig(run.context).begin();
-    if (event) run.intercept(rig.api, "whyUnready");
+    if (event) run.intercept(rig.api, "askReadiness");
     run.intercept(rig.api, "respond");
     run.failure = () => apiRefusal(503);
     run.interruptWith(() => event?.(rig));
@@ -474,7 +398,7 @@ describe("a follower that is interrupted", () => {
     rig.unready = [2];
     await rig.rounds(2);
     rig.unready = [];
-    await rig.rounds(3);
+    await rig.rounds(21);
     slow.resolve();
     await rig.rounds(1);
     assert.deepEqual(rig.readiness, [true, true]);

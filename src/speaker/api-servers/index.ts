@@ -15,7 +15,9 @@ export function apiServers({ ring }: { readonly ring: Offering<RingOffer> }) {
         services: new Set(),
         isSynced: false,
         speakers: membership && new Set(),
+        hasMetallbSpeakers: false,
         absent: new Map(),
+        membership,
       };
       membership?.events.on("absent", (nodes) => (input.absent = nodes));
       let follower: ApiServerFollower | undefined;
@@ -30,7 +32,10 @@ export function apiServers({ ring }: { readonly ring: Offering<RingOffer> }) {
       return {
         on(change) {
           if (change.kind === "synced") input.isSynced = true;
-          if (change.kind === "members") input.speakers = change.speakers;
+          if (change.kind === "members") {
+            input.speakers = change.speakers;
+            input.hasMetallbSpeakers = change.metallbSpeakers.size > 0;
+          }
           const service = changedService(change);
           // The annotation may have been removed while no speaker ran.
           const hasServers =
@@ -40,6 +45,7 @@ export function apiServers({ ring }: { readonly ring: Offering<RingOffer> }) {
           follower?.on(change);
         },
         reviseEndpoints: (service) => follower?.revisedEndpoints(service),
+        status: () => follower?.status() ?? {},
         close() {
           isClosed = true;
           follower?.close();

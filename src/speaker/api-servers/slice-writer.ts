@@ -77,7 +77,8 @@ async function write(
     if (wanted !== undefined) await client.create(slices, wanted);
   } else if (wanted === undefined) await client.delete(slices, name);
   else if (!isSameSlice(found, wanted)) {
-    const metadata = { ...found.metadata, ...wanted.metadata };
+    const annotations = { ...found.metadata.annotations, ...wanted.metadata.annotations };
+    const metadata = { ...found.metadata, ...wanted.metadata, annotations };
     await client.update(slices, name, { ...wanted, metadata });
   }
 }

@@ -12,18 +12,24 @@ import {
 } from "../../../../test/support/doctor-world.ts";
 import { sliceOf } from "../../../announce/api-servers/index.ts";
 import { excludeLabel } from "../../../announce/election/index.ts";
+import { type ServerCause, serverCauses } from "../../../model/features/index.ts";
 import { explainService, viewCluster } from "../../plan/index.ts";
 import { clusterFacts, examineSetup } from "../index.ts";
 import { serversWithAddress } from "./api-server-findings.ts";
 
 const [address, key] = ["192.168.1.249", `${namespace}/api`];
 
-/** n1 and n2 run API servers, of which that on n2 is not ready. */
-function withAddress(): { world: World; service: Plain; slice: Plain } {
+/** n1 and n2 run API servers. `cause` is that of n2. */
+function withAddress(cause?: ServerCause): { world: World; service: Plain; slice: Plain } {
   const world = healthy();
   const servers = ["n1", "n2"].map((nodeName, index) => {
     named(world, "Node", nodeName).metadata.labels[excludeLabel] = "";
-    return { address: addressOf(index), port: 6443, nodeName, isReady: index === 0 };
+    return {
+      address: addressOf(index),
+      port: 6443,
+      nodeName,
+      cause: index === 0 ? undefined : cause,
+    };
   });
   const ports = [{ port: 6443 }];
   const service = {
@@ -69,6 +75,43 @@ describe("the address of the API servers", () => {
       findings.join("\n"),
       /^DOC-38 .* server 192.168.1.11 lacks 192.168.1.249.*certSANs.*$/,
     );
+  });
+
+  for (const cause of ["expired", "token", "unsteady", "lacks-address"] as const) {
+    it(`DOC-58, CP-6: doctor and explain name the cause "${cause}" of a server that is left out`, () => {
+      const { world } = withAddress(cause);
+      const { says } = serverCauses[cause];
+      const message = `the API server 192.168.1.11 on n2 gets no clients: it ${says}`;
+      assert.deepEqual(
+        found(world).map((line) => line.split("; ")[0]),
+        [`DOC-58 ${message}`],
+      );
+      const { findings, ...rest } = explained(world);
+      assert.deepEqual(
+        findings.map((finding) => finding.message),
+        [message],
+      );
+      assert.ok(JSON.stringify(rest).includes(`its API server ${says}`));
+    });
+  }
+
+  it("DOC-58: takes no text from the slice, and no cause for a ready server", () => {
+    const { world, slice } = withAddress("expired");
+    for (const text of ['{"192.168.1.11":"constructor","192.168.1.10":"etcd"}', "null", "{"]) {
+      slice.metadata.annotations["metallb-ts/left-out"] = text;
+      assert.match(
+        found(world).join("\n"),
+        /^DOC-58 .* on n2 gets no clients: it is not ready;.*$/,
+      );
+    }
+  });
+
+  it("DOC-58: names a control plane node whose server Kubernetes has dropped", () => {
+    const { world } = withAddress();
+    named(world, "Node", "n3").metadata.labels["node-role.kubernetes.io/control-plane"] = "";
+    assert.match(found(world).join("\n"), /^DOC-58 the API server on n3 .*stopped or lost etcd.*$/);
+    named(world, "EndpointSlice", "kubernetes").endpoints.push({ addresses: ["192.168.1.99"] });
+    assert.deepEqual(found(world), []);
   });
 
   it("DOC-39: names the permission if no speaker has written the endpoints", () => {
@@ -125,7 +168,7 @@ describe("the address of the API servers", () => {
   }
 
   it("CP-6: explain says which nodes run a ready API server", () => {
-    const { candidates } = explained(withAddress().world).l2[address]!;
+    const { candidates } = explained(withAddress("unready").world).l2[address]!;
     assert.deepEqual(
       candidates.map(({ node, reason }) => `${node}: ${reason}`),
       [

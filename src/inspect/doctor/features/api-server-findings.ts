@@ -5,7 +5,7 @@ import { asksForApiServers, listed, servesClass } from "../../../model/features/
 import { aboutService, type ClusterFacts } from "../setup-finding.ts";
 import { command, type ServiceView, viewService } from "../../../model/kube/index.ts";
 import { familyOfText, formatAddress, parseAddress } from "../../../protocols/ip/index.ts";
-import { apiServersOf, listsApiServers } from "../../plan/index.ts";
+import { apiServersOf, leftOutServers, listsApiServers } from "../../plan/index.ts";
 import { forEach, type SetupFault } from "../check.ts";
 import { type Distribution, inTalosConfig } from "../distribution.ts";
 
@@ -33,6 +33,12 @@ export const apiServerChecks = [
           listsApiServers(facts.cluster.view, facts.service.key)
             ? [...otherFamily(facts), ...slowFailover(facts)]
             : [notFollowed(facts)],
+      },
+      {
+        code: "DOC-58",
+        title: "The address of the API servers leaves one of them out",
+        needs: ["metallb"],
+        find: leftOut,
       },
     ],
   ),
@@ -78,6 +84,18 @@ function missingInCertificates({ cluster, service }: Subject): readonly SetupFau
       fix: certificateFix(cluster.distribution, ip),
     } as const;
   });
+}
+
+function leftOut({ cluster, service }: Subject): readonly SetupFault[] {
+  if (!listsApiServers(cluster.view, service.key)) return [];
+  const [ip] = addressesOf(service);
+  return leftOutServers(cluster.view, service.key).map(({ cause, message, fix }) => ({
+    severity: "warning",
+    ...aboutService(service.key),
+    evidence: `it is no ready endpoint of the Service (${cause})`,
+    message,
+    fix: cause === "lacks-address" && ip ? certificateFix(cluster.distribution, ip) : fix,
+  }));
 }
 
 function certificateFix(distribution: Distribution, ip: string): string {

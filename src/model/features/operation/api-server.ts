@@ -1,8 +1,11 @@
 /** `metallb-ts/api-server`: the endpoints of a Service follow the API servers (CP-1). */
 import { fieldAt } from "../../../base/index.ts";
 import type { ObjectProblem } from "../../config/index.ts";
+import { nodeSubject } from "../../kube/index.ts";
+import type { StatusResponse } from "../../speaker-api/index.ts";
 import { flagWords, noEffect, type OwnSetting, settingProblem } from "../own-annotations.ts";
 import { describeFeature, type WrittenService } from "../description.ts";
+import type { FeatureProblem } from "../problem.ts";
 import { strayPorts } from "./api-server-ports.ts";
 
 export const apiServerSetting: OwnSetting = {
@@ -43,6 +46,22 @@ export const apiServerFeature = describeFeature({
         "The endpoints of a Service in MetalLB's namespace are the API servers that are ready.",
     },
   },
+  writes: {
+    "metallb-ts/left-out": {
+      on: "EndpointSlice",
+      values: "JSON",
+      effect: "For the address of each API server that is not a ready endpoint, the cause.",
+    },
+  },
+  problems: {
+    blind: {
+      code: "DOC-59",
+      title: "A speaker cannot tell which API servers are ready",
+      severity: "warning",
+      op: "checkApiServer",
+      find: blindCheck,
+    },
+  },
   codes: {
     "HINT-13": "A port of the API servers' Service is meant for another program",
     "OWN-30": "`metallb-ts/api-server` has a wrong value, or no effect on its Service",
@@ -81,3 +100,16 @@ export const apiServerFeature = describeFeature({
     ],
   },
 });
+
+function blindCheck({ self, apiServers }: StatusResponse): readonly FeatureProblem[] {
+  if (!apiServers?.blind) return [];
+  const { cause, error: evidence } = apiServers.blind;
+  const message =
+    "its check of the API servers is blind: none passes, so it would not notice one that loses etcd";
+  const fix =
+    cause === "token"
+      ? "delete the speaker's pod, which renews its token; with 403, restore the ClusterRoleBinding system:public-info-viewer"
+      : "unless all API servers are down, check the node's clock, and that it reaches their port";
+  const logMessage = "cannot tell which API servers are ready";
+  return [{ subject: nodeSubject(self), message, evidence, fix, logMessage }];
+}
