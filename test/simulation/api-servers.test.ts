@@ -231,6 +231,12 @@ function breakServers(history: ServerHistory): number {
   return Math.max(...nodes.map(({ fault }) => serverFaults[fault ?? ""]?.withinMs ?? 0));
 }
 
+/** Of two speakers one may get all the good answers, which nobody can notice unless the other is heard and can see. */
+function avoidLockstep({ nodes }: ServerHistory): void {
+  for (const node of nodes)
+    if (node.fault === "every second request") node.fault = "2 s bad, 1 s good";
+}
+
 /** From `withinMs` on one node of each ring answers, and kube-proxy leads its clients only to good servers. */
 function assertServed(history: ServerHistory, withinMs: number): void {
   const { nodes } = history;
@@ -276,13 +282,12 @@ const stories: Readonly<Record<string, (history: ServerHistory) => void>> = {
     // Of two speakers none can outvote the other, and a server that only it can check stays in doubt.
     if (history.nodes.length === 2 && faulty.speakerFault === "reaches no other server") return;
     breakServers(history);
+    if (history.nodes.length === 2) avoidLockstep(history);
     assertServed(history, longestMs);
   },
   "while gossip keys differ each ring has a good owner, and afterwards one is left"(history) {
     const withinMs = breakServers(history);
-    // A speaker that is alone may get only the good answers, and hears nobody who gets the bad ones.
-    for (const node of history.nodes)
-      if (node.fault === "every second request") node.fault = "2 s bad, 1 s good";
+    avoidLockstep(history);
     setKeys(history, () => history.pick([0, 1]));
     assertServed(history, withinMs + 15_000);
     setKeys(history, () => 1);

@@ -88,7 +88,7 @@ export class ApiServerFollower {
     this.#wake();
   }
 
-  /** As the speakers have found the servers, unless none would be left (CP-5). */
+  /** As the speakers have found the servers (CP-5). */
   revisedEndpoints(service: string): readonly ServiceEndpoint[] | undefined {
     if (!this.#input.services.has(service)) return undefined;
     const verdict = this.#isAgreed() ? this.#verdictOf(service) : undefined;
@@ -102,7 +102,8 @@ export class ApiServerFollower {
         return verdict ? { ...endpoint, isReady: true, canServe: true } : endpoint;
       }),
     );
-    return revised.some(({ canServe }) => canServe) ? revised : undefined;
+    // A verdict always has a server. If the slice lacks it, the watch is late, and another node has the address.
+    return verdict || revised.some(({ canServe }) => canServe) ? revised : undefined;
   }
 
   status(): Partial<StatusResponse> {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { following, type FollowingRig, key } from "../../../test/support/following-rig.ts";
+import { following, type FollowingRig, key, started } from "../../../test/support/following-rig.ts";
 import { opinionOf } from "../../announce/api-servers/index.ts";
 import { apiServerFeature } from "../../model/features/index.ts";
 
@@ -80,6 +80,19 @@ describe("the checks of the API servers", () => {
     assert.deepEqual(
       [await rig.rounds(1), apiServerFeature.problems.blind.find(status(rig))],
       [[], []],
+    );
+  });
+
+  it("CP-5: take the address from a node whose hanging watch knows only its own failed server", async (context) => {
+    const rig = await started(context, (early) => early.setServers("10.0.0.1"));
+    rig.showSlice();
+    rig.unready = [1];
+    const servers = [{ address: "10.0.0.2", isOwn: true, cause: undefined }];
+    rig.ring.metaOf.set("n2", { api: opinionOf({ servers, isBlind: false, services: [] }) });
+    await rig.rounds(10);
+    assert.deepEqual(
+      rig.feature.reviseEndpoints?.(key)?.map(({ canServe }) => canServe),
+      [false],
     );
   });
 
