@@ -20,9 +20,9 @@ export const apiAddresses = [apiAddress, "192.168.1.247", "192.168.1.245"];
 const nodes = ["node1", "node2", "node3"];
 const patient = { withinMs: 120_000 };
 
-/** Starts so many kubectls a second, for 8 s. Each reads from etcd, and prints when it began and ended, and its status. */
+/** Starts so many kubectls a second, for 12 s. Each reads from etcd, and prints when it began and ended, and its status. */
 const clients = (address: string, perSecond: number): string => `
-for _ in $(seq ${perSecond * 8}); do
+for _ in $(seq ${perSecond * 12}); do
   (began=$(date +%s%3N); kubectl -s https://${address}:6443 --request-timeout=4s get --raw /api/v1/namespaces/default >/dev/null 2>&1
    status=$?; echo $began $(date +%s%3N) $status) &
   sleep ${1 / perSecond}
