@@ -82,6 +82,10 @@ prometheus:
     interval:
     metricRelabelings: []
     relabelings: []
+  # Ours: a PodMonitor for the static pods of the control plane's address, beside either of the above. It has the labels,
+  # annotations, interval and relabelings of podMonitor. With rbacPrometheus, Prometheus may list the pods of kube-system.
+  controlPlaneMonitor:
+    enabled: false
 
   # Alerts for the Prometheus operator. Each can be switched off and labelled.
   prometheusRule:
@@ -166,6 +170,26 @@ prometheus:
         severity: critical
     # Ours, MetalLBAddressMovesOften: an address has changed its node more than 5 times in 30 minutes.
     addressMovesOften:
+      enabled: true
+      labels:
+        severity: warning
+    # Ours, MetalLBControlPlaneNoOwner: for a minute no pod has owned the control plane's address.
+    controlPlaneNoOwner:
+      enabled: true
+      labels:
+        severity: critical
+    # Ours, MetalLBControlPlaneSeveralOwners: two nodes have that address.
+    controlPlaneSeveralOwners:
+      enabled: true
+      labels:
+        severity: critical
+    # Ours, MetalLBControlPlaneNoStandby: for 5 minutes no other node could have taken it.
+    controlPlaneNoStandby:
+      enabled: true
+      labels:
+        severity: warning
+    # Ours, MetalLBControlPlaneProblem: one of its pods has had a problem for 5 minutes.
+    controlPlaneProblem:
       enabled: true
       labels:
         severity: warning

@@ -171,3 +171,42 @@ spec:
             description: >-
               The controller is down, holds no Lease, or Prometheus does not reach it. Existing Services keep working, and new ones
               stay pending. `kubectl get pods,leases -n {{ $labels.namespace }}` shows which.
+        # The owner may be a pod that Prometheus does not reach, so all members must have been scraped.
+        - alert: MetalLBControlPlaneNoOwner
+          expr: |-
+            sum by (address) (metallb_control_plane_owner) == 0
+            and count by (address) (metallb_control_plane_owner) >= max by (address) (metallb_control_plane_members)
+          for: 1m
+          labels:
+            severity: critical
+          annotations:
+            summary: "No node has the control plane's address {{ $labels.address }}"
+            description: Clients may reach no API server. On a control plane node, `metallb doctor` or `curl 127.0.0.1:17474/status` says why.
+        - alert: MetalLBControlPlaneSeveralOwners
+          expr: count by (address) (max by (address, instance) (metallb_control_plane_owner) == 1) > 1
+          for: 1m
+          labels:
+            severity: critical
+          annotations:
+            summary: "{{ $value }} nodes have the control plane's address {{ $labels.address }}"
+            description: Their pods do not hear each other, and connections to the API break. `metallb doctor` names the nodes and the cause.
+        # A control plane that has always had one node is as it is meant to be.
+        - alert: MetalLBControlPlaneNoStandby
+          expr: |-
+            (sum by (address) (metallb_control_plane_owner) == 1)
+            and (max by (address) (max_over_time(metallb_control_plane_members[1d])) > 1)
+            unless on (address) (metallb_control_plane_serving == 1 unless on (address, instance) metallb_control_plane_owner == 1)
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: "No other node could take the control plane's address {{ $labels.address }}"
+            description: If its owner fails, clients reach no API server. `metallb doctor` says what the other nodes lack.
+        - alert: MetalLBControlPlaneProblem
+          expr: max by (instance, pod, code) (metallb_control_plane_problem) == 1
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: "The pod of the control plane's address at {{ $labels.instance }} reports {{ $labels.code }}"
+            description: The pod is not Ready, and its node may be unable to serve the address. `metallb doctor` shows the problem with its fix.

@@ -127,6 +127,22 @@ const allocating = (instance?: string): string => ofController("controller_alloc
 const poolSize = ofController("allocator_addresses_total");
 const loaded = ofController("k8s_client_config_loaded_bool");
 
+const api = { address: "192.0.2.200" };
+type PodSeries = readonly [owner: string, serving: string, members: string];
+const pods = (all: Readonly<Record<string, PodSeries>>): History =>
+  Object.fromEntries(
+    Object.entries(all).flatMap(([instance, values]) =>
+      ["owner", "serving", "members"].map((name, at) => [
+        series(`metallb_control_plane_${name}`, { ...api, instance }),
+        values[at]!,
+      ]),
+    ),
+  );
+const [yes, no, two] = ["1x30", "0x30", "2x30"];
+const handedOver = pods({ a: ["1x5 0x30", yes, two], b: ["0x5 1x30", yes, two] });
+const podProblem = (labels: object): string =>
+  series("metallb_control_plane_problem", { ...labels, instance: "a", code: "certificate" });
+
 const histories: readonly HistoryCase[] = [
   {
     alert: "MetalLBPortUnreached",
@@ -199,6 +215,44 @@ const histories: readonly HistoryCase[] = [
       { [series("up", target)]: "1x30" },
     ],
   },
+  {
+    alert: "MetalLBControlPlaneNoOwner",
+    panel: "Control plane without an owner",
+    labels: { ...api, severity: "critical" },
+    ill: [pods({ a: [no, no, two], b: [no, no, two] })],
+    // A move, one scrape during a move, and an owner that Prometheus does not reach.
+    well: [handedOver, pods({ a: ["1x5 0 1x30", yes, "1x30"] }), pods({ b: [no, yes, two] })],
+  },
+  {
+    alert: "MetalLBControlPlaneSeveralOwners",
+    panel: "Control plane with several owners",
+    labels: { ...api, severity: "critical" },
+    ill: [pods({ a: [yes, yes, "1x30"], b: [yes, yes, "1x30"] })],
+    well: [pods({ a: ["1x6 0x30", yes, two], b: ["0x5 1x30", yes, two] })],
+  },
+  {
+    alert: "MetalLBControlPlaneNoStandby",
+    panel: "Control plane without a standby",
+    labels: { ...api, severity: "warning" },
+    // The other node cannot serve, or is gone.
+    ill: [
+      pods({ a: [yes, yes, two], b: [no, no, two] }),
+      pods({ a: [yes, yes, "2x3 1x30"], b: ["0x3 stale", "1x3 stale", "2x3 stale"] }),
+    ],
+    // A move, a restart of the other API server, and a control plane of one node.
+    well: [
+      handedOver,
+      pods({ a: [yes, yes, two], b: [no, "1x3 0x2 1x30", two] }),
+      pods({ a: [yes, yes, "1x30"] }),
+    ],
+  },
+  {
+    alert: "MetalLBControlPlaneProblem",
+    panel: "Problems of control plane pods",
+    labels: { instance: "a", code: "certificate", severity: "warning" },
+    ill: [{ [podProblem(api)]: yes, [podProblem({ address: "2001:db8::1" })]: yes }],
+    well: [{ [podProblem(api)]: "_x3 1x2 stale" }],
+  },
 ];
 
 function series(name: string, labels: Readonly<Record<string, string>>): string {
@@ -269,7 +323,7 @@ describe("alerts (INS-41, INS-42)", { skip: missing("promtool") }, () => {
   ) as { panels: { title: string; targets: { expr: string }[] }[] };
 
   for (const { alert, panel, labels, ill, well } of histories) {
-    it(`INS-69, MET-31: ${alert} fires for a lasting fault, which its panel shows, and not for a roll-out`, () => {
+    it(`INS-69, MET-31, CP-36: ${alert} fires for a lasting fault, which its panel shows, and not for a roll-out`, () => {
       const { annotations: _, expr, ...rule } = rules.find((rule) => rule.alert === alert)!;
       const shown = panels.find(({ title }) => title === panel)!.targets[0]!.expr;
       const input = (history: History): object[] =>

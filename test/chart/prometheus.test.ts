@@ -173,18 +173,23 @@ describe("Prometheus", { skip, timeout: 600_000 }, () => {
     },
   );
 
-  step("knows each metric that alerts and dashboard ask for, but for that of frr-k8s", async () => {
-    const files = ["alerts.yaml", "dashboard.json"].map((name) =>
-      readFileSync(join(monitoring, name), "utf8"),
-    );
-    const asked = new Set(files.join("").match(/\b(metallb_[a-z]|frrk8s_|process_)\w+/g));
-    const { data: served } = await ask("/api/v1/metadata");
-    assert.ok(asked.size > 15);
-    assert.deepEqual(
-      [...asked].filter((name) => served[name] === undefined),
-      ["frrk8s_bgp_session_up"],
-    );
-  });
+  step(
+    "knows each metric that alerts and dashboard ask for, but for those of frr-k8s and the control plane",
+    async () => {
+      const files = ["alerts.yaml", "dashboard.json"].map((name) =>
+        readFileSync(join(monitoring, name), "utf8"),
+      );
+      const asked = new Set(files.join("").match(/\b(metallb_[a-z]|frrk8s_|process_)\w+/g));
+      const { data: served } = await ask("/api/v1/metadata");
+      assert.ok(asked.size > 15);
+      assert.deepEqual(
+        [...asked].filter(
+          (name) => served[name] === undefined && !name.startsWith("metallb_control_plane_"),
+        ),
+        ["frrk8s_bgp_session_up"],
+      );
+    },
+  );
 
   step("answers each query of the dashboard, with the labels of its legend", async () => {
     const { panels } = JSON.parse(readFileSync(join(monitoring, "dashboard.json"), "utf8"));

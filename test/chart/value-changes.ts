@@ -67,6 +67,10 @@ const alertChoices = Object.fromEntries(
     "speakerDown",
     "controllerDown",
     "addressMovesOften",
+    "controlPlaneNoOwner",
+    "controlPlaneSeveralOwners",
+    "controlPlaneNoStandby",
+    "controlPlaneProblem",
   ].flatMap((name) =>
     Object.entries(alert).map(([key, to]) => [`prometheus.prometheusRule.${name}.${key}`, to]),
   ),
@@ -172,6 +176,7 @@ export const valueChanges: readonly ValueChanges[] = [
       },
     },
     to: {
+      "prometheus.controlPlaneMonitor.enabled": true,
       "prometheus.rbacPrometheus": false,
       "prometheus.serviceAccount": "mine",
       "prometheus.namespace": "mine",

@@ -63,7 +63,7 @@
 {{- if and .podMonitor.enabled .serviceMonitor.enabled }}
 {{- fail "prometheus.podMonitor.enabled and prometheus.serviceMonitor.enabled are both true, and each metric would be scraped twice: set one to false." }}
 {{- end }}
-{{- if and .rbacPrometheus (or .podMonitor.enabled .serviceMonitor.enabled) }}
+{{- if and .rbacPrometheus (or .podMonitor.enabled .serviceMonitor.enabled (.controlPlaneMonitor).enabled) }}
 {{- range $field, $example := dict "serviceAccount" "prometheus-k8s" "namespace" "monitoring" }}
 {{- if not (get $.Values.prometheus $field) }}
 {{- fail (printf "prometheus.%s is empty, and prometheus.rbacPrometheus=true gives permissions to Prometheus: set it to Prometheus' own, such as %s, or set prometheus.rbacPrometheus=false." $field $example) }}
