@@ -1,7 +1,12 @@
 /** Requests an HTTP endpoint of speakers: from given URLs, from the speaker of this node, or from all speakers of a cluster. */
 import { execFile } from "node:child_process";
 import { findPlace, type GivenPlace } from "./find-namespace.ts";
-import { type ForwardedResponse, type Kubectl, readForwarded } from "./port-forward.ts";
+import {
+  type ForwardedResponse,
+  type Kubectl,
+  kubectlPlace,
+  readForwarded,
+} from "./port-forward.ts";
 import { findKubeconfig, noKubeconfig, type ClusterPlace } from "./read-cluster.ts";
 import { UnreadableError } from "../terminal/verb-program.ts";
 import { fetchResponse, endpointOfThisNode } from "./speaker-endpoint.ts";
@@ -59,6 +64,16 @@ export interface AskedSpeakers {
   readonly place?: ClusterPlace;
 }
 
+/** There is no speaker in this place, or without one on this machine. */
+export class NoSpeakersError extends UnreadableError {
+  readonly place: ClusterPlace | undefined;
+
+  constructor(message: string, place?: ClusterPlace) {
+    super(message);
+    this.place = place;
+  }
+}
+
 /** The flags of the verbs that ask speakers. */
 export const speakerChoiceFlags = {
   node: {
@@ -98,7 +113,7 @@ export async function askSpeakers(
       // In a pod, the speaker of this node was meant.
       if (env["KUBERNETES_SERVICE_HOST"]) return { answers: [own] };
       const onNode = `No speaker answers on this machine either (${own.from}: ${own.error})`;
-      throw new UnreadableError(`${noKubeconfig}. ${onNode}`);
+      throw new NoSpeakersError(`${noKubeconfig}. ${onNode}`);
     }
   }
   const place = await findPlace(
@@ -154,19 +169,17 @@ async function askCluster(
   choice: SpeakerChoice & ClusterPlace,
   env: NodeJS.ProcessEnv,
 ): Promise<EndpointAnswer[]> {
-  const { node, kubeconfig, context, namespace } = choice;
+  const { node, namespace } = choice;
   const all = await listSpeakerPods(choice, env);
   const pods = all.filter((pod) => node.length === 0 || node.includes(pod.node));
   if (pods.length === 0) {
     const known = all.map((pod) => pod.node).join(", ") || "none; name MetalLB's namespace with -n";
-    throw new UnreadableError(`no speaker to ask in namespace ${namespace} (nodes: ${known})`);
+    throw new NoSpeakersError(
+      `no speaker to ask in namespace ${namespace} (nodes: ${known})`,
+      choice,
+    );
   }
-  const place = [
-    ...(kubeconfig ? ["--kubeconfig", kubeconfig] : []),
-    ...(context ? ["--context", context] : []),
-    "--namespace",
-    namespace,
-  ];
+  const place = kubectlPlace(choice);
   const kubectl = { place, env, mayForward: true, isPassive: choice.isPassive === true };
   const askForRing = async (pod: SpeakerPod, request: WatchedRequest) => {
     const answer = await askPod("members", pod, kubectl, request);

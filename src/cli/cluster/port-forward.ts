@@ -1,6 +1,7 @@
 /** Reads an HTTP endpoint on the loopback address of a pod through `kubectl port-forward`, which starts no process in the pod. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { fetchResponse } from "./speaker-endpoint.ts";
+import type { ClusterPlace } from "./read-cluster.ts";
 import { forwardFailureIn } from "./kubectl-texts.ts";
 
 export interface Kubectl {
@@ -27,35 +28,64 @@ interface ForwardedRequest {
 
 const startTimeoutMs = 15_000;
 
+export type Unforwarded = Extract<ForwardedResponse, { unreached: string }>;
+
+export interface ForwardedPort {
+  /** Such as `http://127.0.0.1:40000`. */
+  readonly origin: string;
+  readonly close: () => void;
+}
+
+/** Never rejects. kubectl runs until the port is closed. */
+export async function forwardPort(
+  pod: string,
+  port: string,
+  { place, env, signal }: Kubectl,
+): Promise<ForwardedPort | Unforwarded> {
+  const words = [...place, "port-forward", "--address=127.0.0.1", `pod/${pod}`, `:${port}`];
+  const child = spawn("kubectl", words, { env, signal, stdio: ["ignore", "pipe", "pipe"] });
+  track(child);
+  const local = await localPort(child);
+  const close = (): void => untrack(child);
+  if (typeof local === "string") return { origin: `http://127.0.0.1:${local}`, close };
+  close();
+  return local;
+}
+
 /** Never rejects. */
 export async function readForwarded(
   pod: string,
   { port, endpoint, onReached }: ForwardedRequest,
-  { place, env, signal }: Kubectl,
+  kubectl: Kubectl,
 ): Promise<ForwardedResponse> {
-  const words = [...place, "port-forward", "--address=127.0.0.1", `pod/${pod}`, `:${port}`];
-  const child = spawn("kubectl", words, { env, signal, stdio: ["ignore", "pipe", "pipe"] });
-  track(child);
+  const forwarded = await forwardPort(pod, port, kubectl);
+  if ("unreached" in forwarded) return forwarded;
   try {
-    const local = await localPort(child);
-    if (typeof local === "object") return local;
     onReached();
     const sentMs = Date.now();
-    const text = await fetchResponse(`http://127.0.0.1:${local}/${endpoint}`);
+    const text = await fetchResponse(`${forwarded.origin}/${endpoint}`);
     return { text, askedMs: [sentMs, Date.now()] };
   } catch (error) {
     // Errors of the connection have a code.
     const { code, message } = error as NodeJS.ErrnoException;
     return code === undefined ? { error: message } : { unreached: "failed" };
   } finally {
-    untrack(child);
+    forwarded.close();
   }
 }
 
+/** The flags of kubectl that name a cluster and a namespace. */
+export function kubectlPlace({ kubeconfig, context, namespace }: ClusterPlace): string[] {
+  return [
+    ...(kubeconfig ? ["--kubeconfig", kubeconfig] : []),
+    ...(context ? ["--context", context] : []),
+    "--namespace",
+    namespace,
+  ];
+}
+
 /** kubectl prints the port that it chose when it is connected to the pod. */
-function localPort(
-  child: ChildProcess,
-): Promise<string | Extract<ForwardedResponse, { unreached: string }>> {
+function localPort(child: ChildProcess): Promise<string | Unforwarded> {
   let stdout = "";
   let stderr = "";
   return new Promise((resolve) => {
@@ -70,6 +100,9 @@ function localPort(
       const port = /127\.0\.0\.1:(\d+) ->/.exec(stdout)?.[1];
       if (port === undefined) return;
       clearTimeout(timer);
+      // It prints a line for each connection, as long as it runs.
+      for (const stream of [child.stdout, child.stderr])
+        stream?.removeAllListeners("data").resume();
       resolve(port);
     });
     child.on("error", fail).on("close", fail);
@@ -81,7 +114,8 @@ const running = new Set<ChildProcess>();
 const signals = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
 function track(child: ChildProcess): void {
-  if (running.size === 0) for (const signal of signals) process.on(signal, endAll);
+  // First, as `endAll` must still see a listener that is called only once.
+  if (running.size === 0) for (const signal of signals) process.prependListener(signal, endAll);
   running.add(child);
 }
 

@@ -108,25 +108,31 @@ export async function listCluster(
 ): Promise<readonly KubeObject[]> {
   const lists: (readonly KubeObject[])[] = [];
   for (const kind of kinds) lists.push(await listIfReadable(client, kind, place));
-  const { snapshot = new ClusterSnapshot(), isPassive } = place;
-  if (!isPassive) lists.push((snapshot.controlPlanePods ??= await listControlPlanePods(client)));
+  lists.push(await listControlPlanePods(client, place));
   const objects = lists.flat();
   if (objects.some(({ kind }) => kind === "EndpointSlice")) return objects;
   // Older servers do not have this version of EndpointSlices, but they have Endpoints.
   return [...objects, ...(await listIfReadable(client, "Endpoints", place))];
 }
 
-async function listControlPlanePods(client: KubeClient): Promise<readonly KubeObject[]> {
+/** Empty if the user may not list them. Throws `KubeApiError`. */
+export async function listControlPlanePods(
+  client: KubeClient,
+  { snapshot = new ClusterSnapshot() }: KubeconfigChoice,
+): Promise<readonly KubeObject[]> {
   const { namespace, labelSelector } = controlPlanePod;
-  try {
-    const { items } = await client.list<KubeObject>(resourceOf("Pod", namespace), {
-      labelSelector,
-    });
-    return items.map((pod) => ({ ...pod, apiVersion: "v1", kind: "Pod" }));
-  } catch (error) {
-    if (hasStatus(error, 403) || hasStatus(error, 404)) return [];
-    throw error;
-  }
+  const list = async (): Promise<readonly KubeObject[]> => {
+    try {
+      const { items } = await client.list<KubeObject>(resourceOf("Pod", namespace), {
+        labelSelector,
+      });
+      return items.map((pod) => ({ ...pod, apiVersion: "v1", kind: "Pod" }));
+    } catch (error) {
+      if (hasStatus(error, 403) || hasStatus(error, 404)) return [];
+      throw error;
+    }
+  };
+  return (snapshot.controlPlanePods ??= await list());
 }
 
 function listIfReadable(

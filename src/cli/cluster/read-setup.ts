@@ -52,6 +52,7 @@ import {
   parseAnswer,
   type SpeakerChoice,
 } from "./ask-speakers.ts";
+import { askControlPlane } from "./ask-control-plane.ts";
 import {
   findPlace,
   type GivenPlace,
@@ -115,10 +116,11 @@ export async function readClusterSetup(
     if (isAnySilent) unheard.resolve();
     return { nodes, statuses, others };
   };
-  const [cluster, answered] = await Promise.all([
+  const [read, answered] = await Promise.all([
     orSkipped(skipped, "cluster", () => readClusterFacts(place, env, skipped, unheard.promise)),
     readSpeakers(),
   ]);
+  const { cluster, controlPlane } = read ?? { cluster: undefined, controlPlane: [] };
   // What a speaker reports while it starts or stops, such as a session that is not up yet, is no fault.
   const replaced = cluster === undefined ? new Set<string>() : nodesInRollOut(cluster);
   const isSettled = ({ self }: { readonly self: string }): boolean => !replaced.has(self);
@@ -133,9 +135,24 @@ export async function readClusterSetup(
   // Only the others know whether a node that has not answered keeps its addresses.
   const isAnyMissing = nodes.length < (cluster?.view.nodes.size ?? 0);
   const reports = answered.others ?? (isAnyMissing ? await askAboutOthers(names, place, env) : {});
-  const facts = { cluster, nodes, rings: [], ...reports };
+  const facts = { cluster, nodes, controlPlane, rings: [], ...reports };
   const missed = stillSkipped([...withNodeStates(others, facts), ...later], nodes);
-  return { facts, statuses, skipped: missed };
+  return { facts, statuses, skipped: withControlPlane(missed, facts) };
+}
+
+/** Adds the pods that have not answered. A cluster that has only these misses no speakers. */
+function withControlPlane(
+  skipped: readonly SkippedChecks[],
+  { cluster, controlPlane = [] }: SetupFacts,
+): readonly SkippedChecks[] {
+  return [
+    ...skipped.filter(
+      ({ subject }) => !(cluster?.hasOnlyControlPlane && subject.kind === "speakers"),
+    ),
+    ...controlPlane.flatMap(({ node, error }) =>
+      error === undefined ? [] : skippedChecks("controlPlane", nodeSubject(node), error),
+    ),
+  ];
 }
 
 /** Asks all speakers of a cluster. Adds those that do not answer to `skipped`. */
@@ -230,7 +247,7 @@ async function readClusterFacts(
   env: NodeJS.ProcessEnv,
   skipped: SkippedChecks[],
   unheard: Promise<void>,
-): Promise<ClusterFacts> {
+): Promise<Required<Pick<SetupFacts, "cluster" | "controlPlane">>> {
   const objects = await readCluster(place, env);
   const readAtMs = Date.now();
   const { namespace } = place;
@@ -256,27 +273,36 @@ async function readClusterFacts(
       serviceNetworks,
       ageMs: (timestamp) => readAtMs - timestampMs(timestamp),
     });
-    if (!hasMetallb(cluster)) skipped.push(await withoutMetallb(client, namespace));
-    const [programs, apiServerCertificates] = await Promise.all([
+    const areProgramsHidden = !place.snapshot?.all("Pod") || loadBalancers === undefined;
+    const hasOnlyControlPlane =
+      !hasMetallb(cluster) &&
+      (await isMetallbUnused(client, { ...cluster, areProgramsHidden }, skipped));
+    const [programs, apiServerCertificates, controlPlane] = await Promise.all([
       readPrograms(client, cluster, skipped, { mayDryRun: place.isPassive !== true, unheard }),
       readCertificates(serversWithAddress(cluster), skipped),
+      askControlPlane(cluster.view, { place, env }),
     ]);
-    const areProgramsHidden = !place.snapshot?.all("Pod") || loadBalancers === undefined;
-    return { ...cluster, ...programs, apiServerCertificates, areProgramsHidden };
+    const more = { apiServerCertificates, areProgramsHidden, hasOnlyControlPlane };
+    return { cluster: { ...cluster, ...programs, ...more }, controlPlane };
   });
 }
 
-async function withoutMetallb(client: KubeClient, namespace: string): Promise<SkippedChecks> {
-  const others = (await namespacesOfMetallb(client)).filter((name) => name !== namespace);
+/** For a namespace without MetalLB. True if the cluster has only the control plane's pods (CP-32); otherwise it is missing. */
+async function isMetallbUnused(
+  client: KubeClient,
+  { namespace, view, areProgramsHidden }: ClusterFacts,
+  skipped: SkippedChecks[],
+): Promise<boolean> {
+  const found = await namespacesOfMetallb(client);
+  if (view.controlPlanePods?.length && found.length === 0 && !areProgramsHidden) return true;
+  const others = found.filter((name) => name !== namespace);
   const fix =
     others.length === 0
       ? "install it, or name its namespace with -n"
       : `it is in namespace ${others.join(", ")}`;
-  return skippedChecks(
-    "metallb",
-    { kind: "Namespace", name: namespace },
-    `no MetalLB was found there; ${fix}`,
-  );
+  const subject = { kind: "Namespace", name: namespace };
+  skipped.push(skippedChecks("metallb", subject, `no MetalLB was found there; ${fix}`));
+  return false;
 }
 
 const lateDryRunMs = 500;

@@ -3,6 +3,8 @@ import { firstFew, counted } from "../../base/index.ts";
 import { printable, shortenedTo } from "../../model/kube/index.ts";
 import { type Paint, exampleLines } from "../../inspect/lint/index.ts";
 import {
+  controlPlaneLine,
+  type ControlPlaneSight,
   type SetupFinding,
   type SkippedChecks,
   type FindingSubject,
@@ -13,6 +15,7 @@ export interface DoctorReport {
   readonly findings: readonly SetupFinding[];
   readonly skipped: readonly SkippedChecks[];
   readonly notes: readonly string[];
+  readonly controlPlane?: ControlPlaneSight | undefined;
   /** All that the user asked about was examined. */
   readonly isComplete: boolean;
   /** Notes name checks that the speakers cannot make here, or that are switched off. */
@@ -28,7 +31,7 @@ const maxEvidence = 5;
 const maxCodes = 3;
 
 export function doctorText(report: DoctorReport, paint: Paint): string {
-  const { findings, skipped, notes } = report;
+  const { findings, skipped, notes, controlPlane } = report;
   // A fault that many nodes have is shown once, also if each one names its own address in the evidence.
   const alike = Map.groupBy(
     findings,
@@ -38,6 +41,7 @@ export function doctorText(report: DoctorReport, paint: Paint): string {
   const shown = [...alike.values()].flatMap((group) => [...findingLines(group, paint), ""]);
   const lines = [
     ...shown,
+    ...(controlPlane ? [printable(controlPlaneLine(controlPlane)), ""] : []),
     ...notes.flatMap((note) => [`note: ${printable(note)}`, ""]),
     ...skippedLines(skipped),
     summary(report),

@@ -1,9 +1,14 @@
 /** `metallb doctor`: faults of Services, speakers, the cluster and its nodes, each with the command that fixes it. */
 import { formatJson } from "../../base/index.ts";
-import type { SetupFinding, SkippedChecks } from "../../inspect/doctor/index.ts";
+import {
+  seeControlPlane,
+  type SetupFinding,
+  type SkippedChecks,
+} from "../../inspect/doctor/index.ts";
 import type { CliValues } from "../terminal/command-line.ts";
 import { doctorText } from "./doctor-text.ts";
 import { painter, type Output } from "../terminal/output.ts";
+import { askOwnPod } from "../cluster/ask-control-plane.ts";
 import { findKubeconfig } from "../cluster/read-cluster.ts";
 import {
   examineRead,
@@ -22,8 +27,9 @@ const verb = {
 setup of the cluster and its nodes: a Service without an address or an endpoint, a port that is not reached, an
 address conflict, a BGP session that is down, kube-proxy without strictARP, a closed gossip port, and more. Each
 finding has what was read, and the command or edit that fixes it.
-With a kubeconfig it reads the cluster and asks all speakers through kubectl. Without one, as on a node, it
-checks that node. It changes nothing: the webhooks are tried by a dry run.
+With a kubeconfig it reads the cluster, and asks all speakers and the pods of the control plane's address through
+kubectl. Without one, as on a node, it checks that node.
+It changes nothing: the webhooks are tried by a dry run.
 Exit status 0: all was examined, and nothing found; 1: there are findings; 2: there are none, but a part could
 not be examined.`,
   insteadOfWords: endpointAfterUrl,
@@ -48,7 +54,8 @@ export const runDoctor = verbProgram(verb, async ({ flags, env, output }) =>
 function report(read: ReadSetup, flags: Flags, output: Output): number {
   const { facts } = read;
   const { findings, skipped, notes, isLimited } = examineRead(read);
-  const isRead = facts.cluster !== undefined || facts.nodes.length > 0;
+  const controlPlane = seeControlPlane(facts.controlPlane);
+  const isRead = [facts.cluster, facts.nodes[0], controlPlane].some(Boolean);
   // Who asks about one node does not miss the cluster.
   const node = flags.url === undefined ? undefined : facts.nodes[0]?.self;
   const isComplete = skipped.every(
@@ -59,18 +66,23 @@ function report(read: ReadSetup, flags: Flags, output: Output): number {
   const isJson = flags.output === "json";
   output[isRead || isJson ? "out" : "err"](
     isJson
-      ? `${formatJson({ result, namespace, findings: findings.map(withAllKeys), skipped: skipped.map(withoutSubject), notes })}\n`
-      : doctorText({ findings, skipped, notes, isComplete, node, isLimited }, painter(output)),
+      ? `${formatJson({ result, namespace, findings: findings.map(withAllKeys), skipped: skipped.map(withoutSubject), notes, ...(controlPlane && { controlPlane }) })}\n`
+      : doctorText(
+          { findings, skipped, notes, isComplete, node, isLimited, controlPlane },
+          painter(output),
+        ),
   );
   return { ok: 0, faults: 1, incomplete: 2 }[result];
 }
 
-function readSetup(flags: Flags, env: NodeJS.ProcessEnv): Promise<ReadSetup> {
+async function readSetup(flags: Flags, env: NodeJS.ProcessEnv): Promise<ReadSetup> {
   const { url, namespace, kubeconfig, context } = flags;
   const namesCluster = [namespace, kubeconfig, context].some(Boolean);
   const isForNode = url !== undefined || (!namesCluster && findKubeconfig(env) === undefined);
-  if (isForNode) return readNodeSetup(url, env);
-  return readClusterSetup(flags, env);
+  const read = await (isForNode ? readNodeSetup(url, env) : readClusterSetup(flags, env));
+  if (read.facts.cluster !== undefined || url !== undefined || context) return read;
+  // The address of the control plane may be the reason why the cluster cannot be read.
+  return { ...read, facts: { ...read.facts, controlPlane: await askOwnPod() } };
 }
 
 type PrintedKey =

@@ -32,6 +32,12 @@ import {
   untilClosed,
   untilForwarding,
 } from "./evacuation-connections.ts";
+import {
+  keptText,
+  moveControlPlane,
+  obstacleText,
+  planControlPlane,
+} from "./evacuation-control-plane.ts";
 import { readAnnouncements, type Announcements } from "./evacuation-progress.ts";
 import { withSentRoutes } from "./evacuation-routes.ts";
 import { askAboutEvacuation, askRing } from "./evacuation-speakers.ts";
@@ -68,7 +74,8 @@ const evacuateVerb = {
 the label ${excludeLabel} on the node, waits until other nodes
 announce them, and says when the node may be switched off. Speakers with the capability NET_ADMIN keep open
 TCP connections alive, and the command waits for their end too. The label stays through kubectl drain and a
-reboot, until metallb restore NODE removes it.
+reboot, until metallb restore NODE removes it. The address of the control plane moves first, if the node's static
+pod has it.
 Exit status 0: the node announces nothing any more; 1: an address would be announced by no node, and nothing
 was changed, or the node still announces something; 2: the cluster cannot be read or changed.`,
   flags: {
@@ -99,15 +106,8 @@ function nodeIn([name, ...more]: readonly string[]): string {
   throw new UsageError("name one node, as in kubectl get nodes");
 }
 
-async function evacuate({
-  flags,
-  words,
-  env,
-  output,
-}: VerbCall<typeof evacuateVerb>): Promise<number> {
-  const name = nodeIn(words);
-  const timeoutMs = timeoutMsOf(flags.timeout, 60);
-  const place = await findPlace(flags, env);
+/** Where the addresses of Services go. */
+async function planServices(name: string, { place, env }: ClusterAccess, output: Output) {
   const options = { ...place, bgpType: undefined };
   const { view } = await readPlanInput([clusterWord], options, env);
   const node = view.nodes.get(name);
@@ -129,18 +129,41 @@ async function evacuate({
   });
   const routes = planned.flatMap((address) => address.routes ?? []);
   const addresses = withSentRoutes(planned, await readSessions(routes, place, env));
-  output.out(previewText(name, addresses));
+  return { view, node, speakers, stateOf, addresses };
+}
+
+async function evacuate({
+  flags,
+  words,
+  env,
+  output,
+}: VerbCall<typeof evacuateVerb>): Promise<number> {
+  const name = nodeIn(words);
+  const timeoutMs = timeoutMsOf(flags.timeout, 60);
+  const place = await findPlace(flags, env);
+  const cluster = { place, env };
+  const { view, node, speakers, stateOf, addresses } = await planServices(name, cluster, output);
+  const controlPlane = await planControlPlane({ name, view, cluster });
+  output.out(previewText(name, addresses, controlPlane.text));
   const stuck = addresses.filter(({ to }) => to.length === 0);
   if (stuck.length > 0 && !flags.force) {
     output.err(stuckText(name, stuck.length, flags["dry-run"]));
     return 1;
   }
-  const cluster = { place, env };
   const successors = await readDraining(successorsOf(addresses), cluster);
   const risks = connectionRisks(name, addresses, successors);
   output.out(risksText(risks));
-  if (flags["dry-run"]) return 0;
   const endMs = monotonicMs() + timeoutMs;
+  // This comes before the client below connects, so that its connection goes to the new owner.
+  const kept =
+    controlPlane.move === undefined || flags["dry-run"]
+      ? controlPlane.obstacle
+      : await moveControlPlane({ name, view, cluster, output, endMs }, controlPlane.move);
+  if (kept !== undefined && !flags.force) {
+    output.err(obstacleText(kept, name, flags["dry-run"]));
+    return kept.status;
+  }
+  if (flags["dry-run"]) return 0;
   return withCluster(place, env, async (client) => {
     const move = { name, addresses, cluster, output, endMs };
     const lateRisks = await prepareSpeakers(client, move, { node, successors, risks });
@@ -150,6 +173,7 @@ async function evacuate({
     if (left.length > 0) output.err(notMovedText(name, left));
     else if (mayHaveSpeaker(stateOf(name))) await drain(move, lateRisks);
     else output.out(closingText(name));
+    if (kept !== undefined) output.out(keptText(kept, name));
     return left.length === 0 ? 0 : 1;
   });
 }

@@ -4,8 +4,14 @@ import type { OpenAddresses } from "./evacuation-connections.ts";
 import type { CheckedAddress } from "./evacuation-routes.ts";
 import { textTable } from "../terminal/text-table.ts";
 
-export function previewText(name: string, addresses: readonly CheckedAddress[]): string {
-  if (addresses.length === 0) return `${name} announces no address.\n`;
+/** `controlPlane`: the line about that address, if the node has its pod. */
+export function previewText(
+  name: string,
+  addresses: readonly CheckedAddress[],
+  controlPlane = "",
+): string {
+  if (addresses.length === 0)
+    return `${name} announces no address${controlPlane && " of a Service"}.\n${controlPlane}`;
   const rows = addresses.map(({ service, address, protocol, to, reason, isUnconfirmed }) => {
     const where = to.length === 0 ? `nobody (${reason})` : to.join(", ");
     return [
@@ -16,7 +22,7 @@ export function previewText(name: string, addresses: readonly CheckedAddress[]):
     ];
   });
   const heading = ["SERVICE", "ADDRESS", "PROTOCOL", "AFTERWARDS ANNOUNCED BY"];
-  return `${textTable([heading, ...rows]).join("\n")}\n`;
+  return `${textTable([heading, ...rows]).join("\n")}\n${controlPlane}`;
 }
 
 export function stuckText(name: string, count: number, isPreview: boolean): string {

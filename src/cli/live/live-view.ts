@@ -20,7 +20,8 @@ import { monotonicMs, NamedTimers, timestampMs } from "../../platform/process/in
 import { findPlace, type GivenPlace } from "../cluster/find-namespace.ts";
 import { chosenContext, type ClusterPlace, withCluster, scopeOf } from "../cluster/read-cluster.ts";
 import { UnreadableError } from "../terminal/verb-program.ts";
-import { inReader, type KindList } from "./reader.ts";
+import { ControlPlaneFollower } from "./control-plane-follower.ts";
+import { inReader, type KindList, type ReaderJobs } from "./reader.ts";
 import { type LiveKind, watchedKinds } from "./watched-kinds.ts";
 
 /** Changes within this time make one overview. A large cluster gets at most a third of the time for them. */
@@ -55,6 +56,7 @@ export class LiveView {
   readonly #place: ClusterPlace;
   readonly #env: NodeJS.ProcessEnv;
   readonly #cluster: LiveCluster;
+  readonly #controlPlane: ControlPlaneFollower;
   readonly #informers: readonly Informer<KubeObject>[];
   readonly #unlisted: Set<LiveKind>;
   readonly #failures = new Map<LiveKind, Failure>();
@@ -79,6 +81,7 @@ export class LiveView {
       { context: chosenContext(place, env)?.name ?? "", namespace },
       timestampMs,
     );
+    this.#controlPlane = new ControlPlaneFollower({ place, env }, () => this.#changed());
     this.#unlisted = new Set(watchedKinds);
     this.#informers = [...this.#unlisted].map((kind) => this.#watch(kind));
     this.#overview = this.#look();
@@ -130,6 +133,7 @@ export class LiveView {
   stop(): void {
     this.#stopped.abort();
     this.#timers.cancelAll();
+    this.#controlPlane.stop();
     for (const informer of this.#informers) informer.stop();
   }
 
@@ -225,12 +229,13 @@ export class LiveView {
       connection: away === undefined ? (this.#unlisted.size > 0 ? "connecting" : "live") : "away",
       notices: [...notices, ...missingPermissions(this.#failures, this.#place)],
       isExamining: this.#doctor === "running",
+      controlPlane: this.#controlPlane.answers,
     });
   }
 
   /** The doctor runs again only when this changes, so a cluster at rest is not read again. */
   #situation(): string {
-    const { services, nodes, history, notices } = this.#overview;
+    const { services, nodes, history, notices, controlPlane } = this.#overview;
     const problems = [...services, ...nodes]
       .filter(hasProblem)
       .map(({ name, state }) => name + state);
@@ -241,6 +246,7 @@ export class LiveView {
       notices,
       nodes.length,
       problems,
+      controlPlane,
     ]);
   }
 
@@ -251,15 +257,16 @@ export class LiveView {
       .map(({ name }) => name);
     const nodes = all.length > maxAskedSpeakers ? all.slice(0, maxAskedSpeakers) : [];
     const request = { job: "examine", place: this.#place, nodes } as const;
-    const { cpuMs, ...result } = await inReader<"examine">(
+    const { cpuMs, controlPlane, ...result } = await inReader<"examine">(
       request,
       this.#lists(),
       this.#env,
       this.#stopped.signal,
-    ).catch(({ message }: Error) => {
+    ).catch(({ message }: Error): ReaderJobs["examine"]["result"] => {
       const skipped = [skippedChecks("cluster", "cluster", message)];
       return { findings: [], notes: [], skipped, speakers: [], hasAllSpeakers: false, cpuMs: 0 };
     });
+    if (controlPlane && !this.#stopped.signal.aborted) this.#controlPlane.follow(controlPlane);
     this.#cluster.setExamination({ ...result, askedMs });
     this.#examineNotBeforeMs = monotonicMs() + Math.max(minPauseMs, pausePerCpu * cpuMs);
     this.#doctor = "idle";

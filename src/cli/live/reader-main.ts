@@ -48,6 +48,7 @@ async function examine(
     ),
     rings: read.facts.rings ?? [],
     checkedOwners: checkedOwners(read),
+    controlPlane: cluster && read.facts.controlPlane,
     cpuMs: (user + system) / 1000,
   };
 }

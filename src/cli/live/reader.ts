@@ -1,5 +1,6 @@
 /** Runs the doctor and `explain` in a process of their own: in a large cluster they compute for seconds (VIEW-5). */
 import { type ChildProcess, fork } from "node:child_process";
+import type { ControlPlaneAnswer } from "../../inspect/doctor/index.ts";
 import type { Examination } from "../../inspect/overview/index.ts";
 import type { ClusterPlace } from "../cluster/read-cluster.ts";
 import { isBundled } from "../../platform/process/compiled-code.ts";
@@ -9,7 +10,11 @@ export interface ReaderJobs {
   readonly examine: {
     /** The nodes whose speakers are asked; empty: all. */
     readonly given: { readonly nodes: readonly string[] };
-    readonly result: Omit<Examination, "askedMs"> & { readonly cpuMs: number };
+    readonly result: Omit<Examination, "askedMs"> & {
+      readonly cpuMs: number;
+      /** Absent if the cluster could not be read. */
+      readonly controlPlane?: readonly ControlPlaneAnswer[] | undefined;
+    };
   };
   readonly explain: {
     readonly given: { readonly services: readonly string[]; readonly loadBalancerClass: string };

@@ -75,7 +75,12 @@ export function pageOf(
 export function screenLines(overview: Overview, state: TopState, screen: Screen): string[] {
   const { columns, rows, nowMs } = screen;
   const tables = topTables(overview, nowMs);
-  const head = [titleLine(overview, screen), ...(state.page ? [] : noticeLines(overview, screen))];
+  const head = [
+    titleLine(overview, screen),
+    ...(state.page
+      ? []
+      : [...noticeLines(overview, screen), ...controlPlaneLines(overview, screen)]),
+  ];
   const detail = state.page ? [] : detailArea(selectedRow(state, tables), screen);
   const height = Math.max(0, rows - head.length - detail.length - 1);
   const body = state.page ? pageArea(state, screen) : tableArea(tables, state, screen, height);
@@ -102,6 +107,13 @@ function noticeLines({ notices }: Overview, screen: Screen): string[] {
   });
   if (all.length <= maxNoticeLines) return all;
   return [...all.slice(0, maxNoticeLines - 1), "… metallb top | head shows all of this"];
+}
+
+function controlPlaneLines({ controlPlane }: Overview, screen: Screen): string[] {
+  if (controlPlane === undefined) return [];
+  const { health, cause } = controlPlane;
+  const lines = wrapped(`${healthMarks[health]} ${cause}`, screen.columns).slice(0, 2);
+  return lines.map((line) => paint(screen, colours[health], line));
 }
 
 function pageArea(state: TopState, screen: Screen): string[] {
@@ -261,7 +273,7 @@ const historyInSnapshot = 20;
 
 /** All rows but old history, none of them cut, each problem with its cause. */
 export function plainText(overview: Overview, nowMs: number): string {
-  const { verdict, notices, history } = overview;
+  const { verdict, notices, history, controlPlane } = overview;
   const tables = topTables({ ...overview, history: history.slice(0, historyInSnapshot) }, nowMs);
   const parts = tables.flatMap(({ headings, length, row, endsInText, optional }, at) => {
     if (length === 0 && at > 0) return [];
@@ -283,5 +295,6 @@ export function plainText(overview: Overview, nowMs: number): string {
     });
     return [[heading, ...explained].join("\n")];
   });
-  return `${[[verdict, ...notices].map(({ text }) => text).join("\n"), ...parts].join("\n\n")}\n`;
+  const head = [verdict, ...notices].map(({ text }) => text).concat(controlPlane?.cause ?? []);
+  return `${[head.join("\n"), ...parts].join("\n\n")}\n`;
 }

@@ -5,11 +5,11 @@ import type { SetupFacts, SetupFinding, ClusterFacts } from "./setup-finding.ts"
 /**
  * What must be read for a check. `config`: pools and peers, from the cluster or else from the speakers. `metallb`: the namespace
  * has MetalLB. `node`: a node's network, with or without its speaker. `status`: the endpoint `/status` of a speaker.
- * `apiServers`: their certificates.
+ * `apiServers`: their certificates. `controlPlane`: the endpoint `/status` of a pod of the control plane's address.
  */
 export type Need =
   | ("cluster" | "config" | "kubeProxy" | "loadBalancers" | "webhooks" | "metallb")
-  | "apiServers"
+  | ("apiServers" | "controlPlane")
   | ("node" | "speaker" | "status" | "otherNodes");
 
 /** A finding without its code, which the check adds. */

@@ -1,5 +1,16 @@
 /** Finds faults in the setup of a cluster and its nodes that keep clients from Services. */
 export { serversWithAddress } from "./features/api-server-findings.ts";
+export { controlPlaneFaults } from "./features/control-plane-reports.ts";
+export {
+  type ControlPlaneAnswer,
+  controlPlaneLine,
+  type ControlPlaneSight,
+  memberState,
+  nodeNamer,
+  opinionsOf,
+  ownerText,
+  seeControlPlane,
+} from "./features/control-plane-sight.ts";
 export type { SkippedChecks } from "./check.ts";
 export { clusterFacts } from "./cluster-facts.ts";
 export {

@@ -13,6 +13,7 @@ import {
 } from "../../model/kube/index.ts";
 import { listed } from "../../model/features/index.ts";
 import type { ClusterView } from "../plan/index.ts";
+import type { ControlPlaneAnswer } from "./features/control-plane-sight.ts";
 import type { Distribution } from "./distribution.ts";
 import type {
   MembersResponse,
@@ -95,6 +96,8 @@ export interface ClusterFacts {
   readonly ageMs?: (timestamp: string) => number;
   /** The user may not list the pods of the namespace, or Deployments. */
   readonly areProgramsHidden?: boolean;
+  /** The cluster has the pods of the control plane's address, and no other part of MetalLB. */
+  readonly hasOnlyControlPlane?: boolean;
   /** Why Kubernetes last failed to create a pod for the speakers. */
   readonly podRefusal?: PodRefusal | undefined;
   /** Present if the API server does not reach the webhooks. */
@@ -121,6 +124,8 @@ export interface SetupFacts {
   readonly nodes: readonly NodeFacts[];
   /** What `metallb status` shows. */
   readonly statuses?: readonly StatusResponse[];
+  /** What the pods of the control plane's address have answered. */
+  readonly controlPlane?: readonly ControlPlaneAnswer[];
   /** The ring as some speakers see it. Read only if a node has not answered. */
   readonly rings?: readonly MembersResponse[];
   /** By node, how the speakers have found it dead. Read with the rings. */

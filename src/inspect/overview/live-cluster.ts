@@ -29,8 +29,9 @@ import {
   subjectTitle,
 } from "../../model/kube/index.ts";
 import { assignmentOfMessage } from "../../model/speaker-api/index.ts";
-import type { FindingSubject } from "../doctor/index.ts";
+import type { ControlPlaneAnswer, FindingSubject } from "../doctor/index.ts";
 import { compileView, missingImage, viewCluster } from "../plan/index.ts";
+import { controlPlaneRow } from "./control-plane-row.ts";
 import { seeNodes } from "./node-rows.ts";
 import {
   type Health,
@@ -50,6 +51,7 @@ import { doctorView, verdictOf } from "./verdict.ts";
 export interface Circumstances extends Pick<Overview, "connection" | "notices"> {
   readonly nowMs: number;
   readonly isExamining: boolean;
+  readonly controlPlane?: readonly ControlPlaneAnswer[];
 }
 
 interface Compiled {
@@ -184,7 +186,13 @@ export class LiveCluster {
     this.#deleted = this.#deleted.intersection(new Set(named));
   }
 
-  overview({ nowMs, connection, notices, isExamining }: Circumstances): Overview {
+  overview({
+    nowMs,
+    connection,
+    notices,
+    isExamining,
+    controlPlane = [],
+  }: Circumstances): Overview {
     const compiled = connection === "connecting" ? this.#compiled : this.#compile();
     const all = <T extends KubeObject>(kind: Kind) =>
       connection === "connecting" ? undefined : this.snapshot.all<T>(kind);
@@ -203,6 +211,7 @@ export class LiveCluster {
         ...notice,
         text: printable(notice.text),
       })),
+      ...definedOnly({ controlPlane: controlPlaneRow(controlPlane) }),
       services,
       nodes: sorted(nodes.map(({ row }) => ({ ...row, services: counts.get(row.name) ?? 0 }))),
       pools: sorted(sortedByName(poolRows(compiled.config, services), ({ name }) => name)),

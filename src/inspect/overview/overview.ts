@@ -124,6 +124,11 @@ export interface ViewNotice {
   readonly text: string;
 }
 
+/** The address of the control plane. Its `state` says where it is, and its `cause` is one line with the owner and all members. */
+export interface ControlPlaneRow extends State {
+  readonly members: readonly (State & { readonly node: string; readonly isOwner: boolean })[];
+}
+
 /** Rows with problems come first. */
 export interface Overview {
   /** The context of the kubeconfig, and the namespace of MetalLB. */
@@ -132,6 +137,8 @@ export interface Overview {
   readonly verdict: ViewNotice;
   /** What concerns the whole view, such as a missing right. */
   readonly notices: readonly ViewNotice[];
+  /** Absent in a cluster without its pods. */
+  readonly controlPlane?: ControlPlaneRow;
   readonly services: readonly ServiceRow[];
   readonly nodes: readonly NodeRow[];
   readonly pools: readonly PoolRow[];

@@ -1,4 +1,5 @@
 /** The JSON of the static pod that holds the address of the control plane. Its names are host names, not those of Nodes. */
+import { has, isString, listOf, optional } from "./shape.ts";
 
 /** `GET /status` */
 export interface ControlPlaneStatus {
@@ -34,4 +35,17 @@ export interface ControlPlaneMove {
   readonly moved: boolean;
   readonly keepsConnections?: boolean | undefined;
   readonly message: string;
+}
+
+export function isControlPlaneStatus(value: unknown): value is ControlPlaneStatus {
+  return has({
+    self: isString,
+    addresses: listOf(isString),
+    owner: optional(isString),
+    members: optional(
+      listOf(has({ name: isString, state: isString, faults: optional(listOf(isString)) })),
+    ),
+    problem: optional(isString),
+    problems: optional(listOf(has({ code: isString, message: isString, fix: isString }))),
+  })(value);
 }

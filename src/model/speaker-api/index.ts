@@ -30,7 +30,7 @@ export type SpeakerEndpoints = {
 export * from "./address-move.ts";
 export type * from "./announcements.ts";
 export type * from "./bgp.ts";
-export type * from "./control-plane.ts";
+export * from "./control-plane.ts";
 export * from "./speaker-texts.ts";
 export type * from "./forwarding.ts";
 export type * from "./gateways.ts";

@@ -1,6 +1,6 @@
 /** HTTP servers and clients, with limits for clients that are not authenticated. */
 export { FairTurns, TurnRefused } from "./fair-turns.ts";
-export { fetchText } from "./fetch-text.ts";
+export { fetchText, requestText } from "./fetch-text.ts";
 export {
   serveHealth,
   serveMetrics,

@@ -52,6 +52,37 @@ export function ServiceTable({ services }: { readonly services: readonly Service
   );
 }
 
+export function ControlPlane({ overview: { controlPlane } }: SectionProps): VNode | null {
+  if (controlPlane === undefined) return null;
+  return (
+    <Section title="Control plane" tools={<Badge {...controlPlane} />}>
+      <div class="table">
+        <table>
+          <thead>
+            <tr>
+              {["Node", "Role", "State"].map((title) => (
+                <th key={title}>{title}</th>
+              ))}
+            </tr>
+          </thead>
+          <tbody>
+            {controlPlane.members.map((member) => (
+              <tr key={member.node}>
+                <td>{member.node}</td>
+                <td>{member.isOwner ? "owner" : ""}</td>
+                <td>
+                  <Badge {...member} />
+                  {member.cause && <p class="cause">{member.cause}</p>}
+                </td>
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      </div>
+    </Section>
+  );
+}
+
 export function Doctor({ overview: { doctor }, nowMs }: SectionProps): VNode {
   const { atMs, isRunning, findings, notes } = doctor;
   const codes = firstFew([...new Set(findings.map(({ code }) => code))], 5);

@@ -8,7 +8,7 @@ import {
   type Overview,
 } from "../../../inspect/overview/overview.ts";
 import { Dialog } from "./dialog.tsx";
-import { Doctor, Services } from "./lists.tsx";
+import { ControlPlane, Doctor, Services } from "./lists.tsx";
 import { Network } from "./network.tsx";
 import styles from "./page.css";
 import { Badge, Mark, opener, type DialogTopic } from "./parts.tsx";
@@ -45,6 +45,7 @@ function Page(): VNode {
               </p>
             ))}
           {shown.connection === "live" && <Problems overview={shown} nowMs={nowMs} />}
+          <ControlPlane overview={shown} nowMs={nowMs} />
           <Network overview={shown} nowMs={nowMs} />
           <Services overview={shown} nowMs={nowMs} />
           <Doctor overview={shown} nowMs={nowMs} />

@@ -79,7 +79,7 @@ interface FrameProps {
 }
 
 export function Section({ title, about, tools, children }: FrameProps): VNode {
-  const id = title.toLowerCase();
+  const id = title.toLowerCase().replace(" ", "-");
   return (
     <section id={id} aria-labelledby={`${id}-title`} tabIndex={-1}>
       <div class="heading">

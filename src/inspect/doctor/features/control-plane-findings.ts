@@ -1,6 +1,6 @@
 /** Faults of the static pods that hold the address of the control plane (CP-17). */
 import { matchesAnySelector } from "../../../model/config/index.ts";
-import { aboutNode, aboutService, type ClusterFacts } from "../setup-finding.ts";
+import { aboutNode, aboutService, type ClusterFacts, type SetupFacts } from "../setup-finding.ts";
 import { listed } from "../../../model/features/index.ts";
 import {
   command,
@@ -20,9 +20,11 @@ export const controlPlaneChecks = [
       code: "DOC-49",
       title: "The address of the control plane would not fail over, or a Service has it too",
       needs: ["cluster"],
-      find: (cluster) =>
+      find: (cluster, facts) =>
         [unreadyPods, missingPods, otherAddresses, rivalServices, sharedRouters].flatMap((find) =>
-          cluster.view.controlPlanePods?.length ? find(cluster.view.controlPlanePods, cluster) : [],
+          cluster.view.controlPlanePods?.length
+            ? find(cluster.view.controlPlanePods, cluster, facts)
+            : [],
         ),
     },
   ]),
@@ -34,14 +36,21 @@ const nodeOf = ({ spec }: KubePod): string => spec?.nodeName ?? "";
 const addressesOf = (pod: KubePod): string[] => controlPlaneAddresses(pod).map(formatAddress);
 const copyFix = "put the same output of metallb manifest control-plane on each control plane node";
 
-/** A node that is down has a finding of its own. */
-function unreadyPods(pods: Pods, { view, namespace }: ClusterFacts): SetupFault[] {
+/** A node that is down has a finding of its own, and a pod that answers says itself what is wrong. */
+function unreadyPods(
+  pods: Pods,
+  { view, namespace }: ClusterFacts,
+  { controlPlane }: SetupFacts,
+): SetupFault[] {
   return pods.flatMap((pod) => {
     const node = view.nodes.get(nodeOf(pod));
     const isReady = pod.status?.conditions?.some(
       ({ type, status }) => type === "Ready" && status === "True",
     );
-    if (isReady || (node && isNotReady(node))) return [];
+    const hasAnswered = controlPlane?.some(
+      (answer) => answer.node === nodeOf(pod) && answer.status,
+    );
+    if (isReady || hasAnswered || (node && isNotReady(node))) return [];
     return {
       severity: "error",
       ...aboutNode(nodeOf(pod)),

@@ -6,6 +6,7 @@ import type { CheckGroup } from "../check.ts";
 import type { SetupFacts } from "../setup-finding.ts";
 import { apiServerChecks } from "./api-server-findings.ts";
 import { controlPlaneChecks } from "./control-plane-findings.ts";
+import { controlPlaneReports } from "./control-plane-reports.ts";
 import { failoverChecks, failoverNotes } from "./failover-findings.ts";
 import { gatewayChecks, gatewayNotes } from "./gateway-findings.ts";
 
@@ -14,8 +15,14 @@ export const featureChecks: readonly CheckGroup[] = [
   failoverChecks,
   apiServerChecks,
   controlPlaneChecks,
+  controlPlaneReports,
 ].flat();
 
 export function featureNotes(facts: SetupFacts): readonly string[] {
-  return [...gatewayNotes(facts), ...failoverNotes(facts)];
+  const alone = facts.cluster?.hasOnlyControlPlane
+    ? [
+        "The cluster has the pods of the control plane's address, and no controller or speakers, so no Service gets an address from MetalLB",
+      ]
+    : [];
+  return [...gatewayNotes(facts), ...failoverNotes(facts), ...alone];
 }
