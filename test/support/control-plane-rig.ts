@@ -1,6 +1,7 @@
 /** Control plane pods on one LAN, with the rig's clock and kernel. Gossip and discovery are passed on in memory. */
 import dgram from "node:dgram";
 import { EventEmitter } from "node:events";
+import files from "node:fs/promises";
 import { GossipSockets } from "../../src/platform/gossip/index.ts";
 import { https } from "../../src/platform/http/index.ts";
 import { parseAttributes } from "../../src/platform/linux/index.ts";
@@ -21,13 +22,14 @@ type GossipOptions = Parameters<typeof GossipSockets.open>[0];
 type Sockets = Pick<GossipSockets, "send" | "dial" | "answer" | "close">;
 
 export const controlPlaneIp = "192.0.2.200";
-const [newAddress, newRoute, getRoute] = [20, 24, 26];
+const [newAddress, newRoute, getRoute, newNeighbor] = [20, 24, 26, 28];
+const loopbackIndexes = 100;
 
 /** The node `nX` has the address 192.0.2.X on the interface with the index X + 1. */
 export class ControlPlaneNode {
   readonly log = loggedLines();
-  /** The seconds of the last write, by address. */
-  readonly lifetimes = new Map<string, number>();
+  /** The seconds of the last write, by address and then by the index of the interface. */
+  readonly written = new Map<string, Map<number, number>>();
   /** Why the pod could not go on. */
   readonly failures: string[] = [];
   readonly number: number;
@@ -45,6 +47,15 @@ export class ControlPlaneNode {
     this.link = ethernet(number + 1, `192.0.2.${number}/24`);
   }
 
+  /** The seconds of the last write, for each address that the node has. */
+  get lifetimes(): Map<string, number> {
+    return new Map(
+      [...this.written].flatMap(([ip, links]) =>
+        [...links.values()].map((seconds) => [ip, seconds] as const),
+      ),
+    );
+  }
+
   /** Starts a pod. */
   start(more: Partial<PodOptions> = {}): PodPlacer {
     const settings = {
@@ -52,7 +63,11 @@ export class ControlPlaneNode {
       peers: [],
       interface: undefined,
       apiPort: 6443,
+      checkPorts: [],
+      clientCertificate: undefined,
       gossipPort: 7947,
+      failoverMs: 500,
+      readKey: () => undefined,
     };
     const own = { name: `n${this.number}`, key: new Uint8Array(32), logger: this.log.logger };
     const options = { ...settings, ...own, addresses: [parseAddress(controlPlaneIp)!], ...more };
@@ -71,10 +86,13 @@ export class ControlPlaneNode {
   /** Passes the interfaces to the pod, as netlink does after each change. */
   change(fields: Partial<NetworkInterface> = {}): void {
     this.link = { ...this.link, ...fields };
-    const written = [...this.lifetimes.keys()];
-    const lifetimes = Object.fromEntries(written.map((ip) => [ip, "deprecated" as const]));
-    const addresses = [...this.link.addresses, ...written];
-    this.placer?.setInterfaces([{ ...this.link, addresses, lifetimes }]);
+    const loopback = { ...ethernet(1), index: loopbackIndexes + this.link.index, name: "lo" };
+    const interfaces = [loopback, this.link].map((link) => {
+      const written = [...this.written].flatMap(([ip, links]) => (links.has(link.index) ? ip : []));
+      const lifetimes = Object.fromEntries(written.map((ip) => [ip, "deprecated" as const]));
+      return { ...link, addresses: [...link.addresses, ...written], lifetimes };
+    });
+    this.placer?.setInterfaces(interfaces);
   }
 }
 
@@ -83,7 +101,7 @@ export class ControlPlaneRig {
   readonly clock = new RigClock(this.#standIns);
   readonly kernel = new RigKernel(this.#standIns);
   readonly nodes = [1, 2, 3].map((number) => new ControlPlaneNode(number));
-  /** Each write of an address, as `node address seconds`. */
+  /** Each write of an address, as `node interface address seconds`. */
   readonly writes: string[] = [];
   /** The sockets of discovery that are bound. */
   readonly listeners = new Set<(datagram: Buffer) => void>();
@@ -97,6 +115,7 @@ export class ControlPlaneRig {
   constructor(run: Run) {
     this.#run = run;
     this.#standIns.put(https, { get: this.#get.bind(this) });
+    this.#standIns.put(files, { readFile: async () => "" });
     this.#standIns.put(GossipSockets, { open: this.#openGossip.bind(this) });
     this.#standIns.put(dgram, { createSocket: this.#createSocket.bind(this) });
     this.kernel.rtnetlink = (request) =>
@@ -129,28 +148,36 @@ export class ControlPlaneRig {
   }
 
   #write(request: Buffer): Uint8Array[] {
-    const node = this.nodes[request.readUInt32LE(20) - 2]!;
+    if (request.readUInt16LE(4) === newNeighbor) return [];
+    const index = request.readUInt32LE(20);
+    const node = this.nodes[(index % loopbackIndexes) - 2]!;
     const attributes = parseAttributes(request.subarray(24));
     const ip = formatAddress(addressFromBytes(attributes.get(2)!)!);
     const seconds = attributes.get(6)!.readUInt32LE(4);
     if (node.refusal) throw new KernelRefusal(node.refusal);
-    this.writes.push(`n${node.number} ${ip} ${seconds}`);
-    if (request.readUInt16LE(4) === newAddress) node.lifetimes.set(ip, seconds);
-    else if (!node.lifetimes.delete(ip)) throw new KernelRefusal("EADDRNOTAVAIL");
+    this.writes.push(`n${node.number} ${index > loopbackIndexes ? "lo" : "eth"} ${ip} ${seconds}`);
+    const links = node.written.getOrInsert(ip, new Map());
+    if (request.readUInt16LE(4) === newAddress) links.set(index, seconds);
+    else if (!links.delete(index)) throw new KernelRefusal("EADDRNOTAVAIL");
     setImmediate(() => node.change());
     return [];
   }
 
   #get({ host }: { host: string }, onAnswer: (answer: object) => void): EventEmitter {
     const request = new EventEmitter();
-    const { server, delayMs } = this.nodes[Number(host.split(".")[3]) - 1]!;
+    const { server = "EHOSTUNREACH", delayMs = 0 } =
+      this.nodes.find(
+        ({ lifetimes, link }) => lifetimes.has(host) || link.addresses.includes(host),
+      ) ?? {};
+    const socket = { getPeerX509Certificate: () => undefined };
     const ask = async (): Promise<number> => {
       if (delayMs > 0) await new Promise((resolve) => setTimeout(resolve, delayMs));
       if (typeof server === "string") throw new KernelRefusal(server);
       return server;
     };
     this.#run.effect("readyz", ask).then(
-      (statusCode) => onAnswer({ statusCode, async *[Symbol.asyncIterator]() {} }),
+      (statusCode) =>
+        onAnswer({ statusCode, socket, headers: {}, async *[Symbol.asyncIterator]() {} }),
       (error: unknown) => request.emit("error", error),
     );
     return request;

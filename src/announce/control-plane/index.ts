@@ -1,11 +1,24 @@
-/** The address of the control plane: which node owns it without an API server, and on which interface. */
+/** The address of the control plane: which node owns it without an API server, and what is wrong with a node. */
+export type { ElectionCommand, ElectionEvent } from "./election-messages.ts";
+export { type PodTimes, podTimes } from "./failover-times.ts";
+export type { MoveOutcome } from "./handover.ts";
+export { KeyChange } from "./key-change.ts";
+export { type AddressCommand, type AddressWrite, NodeAddress } from "./node-address.ts";
+export { OwnerElection } from "./owner-election.ts";
+export { foreignAddress, macsOf, type Placement, placeAddresses } from "./placement.ts";
+export { electionProblems, shownMembers } from "./pod-problems.ts";
+export { formatReport, canServe, type PodMember, reportField } from "./pod-report.ts";
+export { type PodBeacon, PodSearch, searchMs } from "./pod-search.ts";
 export {
-  type ElectionCommand,
-  OwnerElection,
-  type ElectionEvent,
-  lifetimesMs,
-} from "./owner-election.ts";
-export { reportField, type PodState, serverStateOf } from "./pod-report.ts";
-export { type Placement, placeAddresses } from "./placement.ts";
-export { type AddressCommand, NodeAddress } from "./node-address.ts";
-export { PodSearch, searchMs } from "./pod-search.ts";
+  isRefusal,
+  type ServerAnswer,
+  type ShownCertificate,
+  type ServerCheck,
+} from "./server-health.ts";
+export {
+  boundElsewhere,
+  connectionsTo,
+  parseTcpSockets,
+  reachesEtcd,
+  type TcpSocket,
+} from "./tcp-sockets.ts";

@@ -1,23 +1,31 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { OwnerElection, type ElectionEvent, type PodState, serverStateOf } from "./index.ts";
+import { OwnerElection, type ElectionEvent } from "./index.ts";
 import { inEachOrder } from "../../../test/support/near-misses.ts";
 
-/** The pod of node b. Each call returns what it does, without its reports. */
+const certificate = { fromMs: 0, toMs: 10, hasAddress: true };
+const answers = {
+  ready: { kind: "answer", status: 200, body: "", dateMs: 5, certificate },
+  unready: { kind: "silent" },
+  down: { kind: "refused" },
+} as const;
+
+/** The pod of node b among pods of earlier releases. Each call returns what it does, without its reports and requests. */
 function pod(others: Record<string, string> = {}, options = {}) {
   const election = new OwnerElection({
     self: "b",
     isInherited: false,
     isRouted: false,
+    probeMs: 150,
     ...options,
   });
   let nowMs = 0;
   const send = (event: ElectionEvent): string[] =>
     election.handle(event, nowMs).flatMap((command) => {
-      if (command.kind === "publish") own.report = command.report;
+      if (command.kind === "publish") own.report = command.report.split(",", 2).join();
       if (command.kind === "hold") return `hold ${command.term}`;
       if (command.kind === "probe") return `probe ${command.waitMs}`;
-      return command.kind === "publish" ? [] : command.kind;
+      return ["publish", "ask", "witness"].includes(command.kind) ? [] : command.kind;
     });
   const own = {
     election,
@@ -25,15 +33,17 @@ function pod(others: Record<string, string> = {}, options = {}) {
     sees: (reports: Record<string, string>) =>
       send({ kind: "members", reports: new Map(Object.entries(reports)) }),
     probed: (port: "open" | "refused" | "silent" | "unsent") => send({ kind: "probed", port }),
-    is: (server: PodState, ms: number, isReachable = true): string[] =>
+    is: (server: keyof typeof answers, ms: number, isReachable = true): string[] =>
       Array.from({ length: ms / 500 }).flatMap(() => {
         nowMs += 500;
-        return send({ kind: "checked", server, isReachable });
+        return send({ kind: "checked", check: { answer: answers[server] }, isReachable });
       }),
   };
   own.sees(others);
   return own;
 }
+
+const isTaken = ({ election }: ReturnType<typeof pod>) => election.outsideHolder !== undefined;
 
 function standby(options = {}) {
   const b = pod({ a: "ready,3", c: "ready," }, options);
@@ -77,7 +87,7 @@ describe("the election of the control plane's address", () => {
     ] as const) {
       const b = pod({}, { isRouted });
       b.is("ready", 2000);
-      assert.deepEqual([b.probed(port).includes("announce"), b.election.isTaken], [takes, !takes]);
+      assert.deepEqual([b.probed(port).includes("announce"), isTaken(b)], [takes, !takes]);
     }
   });
 
@@ -88,21 +98,23 @@ describe("the election of the control plane's address", () => {
       [["probe 150"], [], ["probe 150"]],
     );
     assert.deepEqual(b.probed("refused"), ["hold 4", "announce"]);
-    assert.equal(b.is("ready", 90_000).length, 60);
   });
 
   it("CP-13: a connection that could not be made is made again, and proves nothing", () => {
     const b = standby();
     b.sees({ c: "ready," });
     assert.deepEqual(
-      [b.probed("unsent"), b.election.isTaken, b.is("ready", 500)],
+      [b.probed("unsent"), isTaken(b), b.is("ready", 500)],
       [[], false, ["probe 150"]],
     );
   });
 
-  it("CP-13: only the best member probes, and a late result is ignored", () => {
-    assert.deepEqual(pod({ a: "ready," }).is("ready", 5000), []);
-    assert.deepEqual(pod({ c: "unready," }).is("down", 5000), []);
+  it("CP-13: each successor waits 2 s longer than the one before it, and a late result is ignored", () => {
+    const third = pod({ a: "ready,", c: "ready," });
+    const rounds = [2000, 2000, 2000].map((ms) =>
+      [...third.is("unready", ms), ...third.probed("silent")].join(),
+    );
+    assert.deepEqual(rounds, ["probe 1200", "probe 1200", "probe 1200,hold 0,announce"]);
     for (const report of ["down,3", "ready,"]) {
       const b = standby();
       b.is("down", 500);
@@ -137,11 +149,11 @@ describe("the election of the control plane's address", () => {
   });
 
   it("CP-13: a restarted pod keeps what its node has, unless another has taken over", () => {
-    assert.deepEqual(pod({ a: "ready," }, { isInherited: true }).is("ready", 1500), [
+    assert.deepEqual(pod({ a: "ready," }, { isInherited: true }).is("ready", 2000), [
       "hold 1",
       "announce",
     ]);
-    assert.deepEqual(pod({ c: "ready,1" }, { isInherited: true }).is("ready", 1500), ["release"]);
+    assert.deepEqual(pod({ c: "ready,1" }, { isInherited: true }).is("ready", 2000), ["release"]);
   });
 
   it("CP-11: a blink of the link is not published", () => {
@@ -154,18 +166,6 @@ describe("the election of the control plane's address", () => {
     assert.deepEqual(
       ["ready,", "unready,"].map((a) => pod({ a }).election.lifetimeAtStopMs),
       [60_000, 600_000],
-    );
-  });
-
-  it("CP-11: the answer of /readyz gives the state", () => {
-    assert.deepEqual(
-      [
-        serverStateOf(200, "ok"),
-        serverStateOf(401, ""),
-        serverStateOf(500, "[-]etcd failed\n[+]shutdown ok"),
-        serverStateOf(500, "[-]shutdown failed"),
-      ],
-      ["ready", "ready", "unready", "down"],
     );
   });
 
@@ -194,13 +194,15 @@ describe("a second fault of the control plane's address", () => {
     assert.deepEqual([b.is("ready", 4500), b.is("ready", 500)], [[], ["hold 4", "announce"]]);
   });
 
-  it("CP-13: only the best member says that another machine has the address", () => {
+  it("CP-13: each member says that another machine has the address, until one is the owner", () => {
     const b = standby();
     b.sees({ c: "ready," });
     b.probed("open");
-    assert.equal(b.election.isTaken, true);
+    assert.equal(isTaken(b), true);
     b.sees({ a: "ready,", c: "ready," });
-    assert.equal(b.election.isTaken, false);
+    assert.equal(isTaken(b), true);
+    b.sees({ a: "ready,4", c: "ready," });
+    assert.equal(isTaken(b), false);
   });
 
   it("CP-12: the owner tells the clients again when a rival gives the address up", () => {
@@ -208,12 +210,5 @@ describe("a second fault of the control plane's address", () => {
     b.sees({ c: "ready,0" });
     b.is("ready", 10_000);
     assert.deepEqual(b.sees({ c: "ready," }), ["announce"]);
-  });
-
-  it("CP-11: both refusals of an anonymous request count as ready", () => {
-    assert.deepEqual(
-      [401, 403, 404].map((status) => serverStateOf(status, "")),
-      ["ready", "ready", "unready"],
-    );
   });
 });

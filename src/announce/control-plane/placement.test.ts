@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { ethernet } from "../../../test/support/feature-rig.ts";
 import { formatAddress, parseAddress } from "../../protocols/ip/index.ts";
-import { placeAddresses } from "./index.ts";
+import { foreignAddress, macsOf, placeAddresses } from "./index.ts";
 
 const lifetimes = {
   "fd00::7": "temporary",
@@ -20,7 +20,9 @@ function placed(address: string, more = {}): string {
     { addresses: [parseAddress(address)!], nodes: [], ...more },
     interfaces,
   );
-  return typeof found === "string" ? found : `${found.link.name} ${formatAddress(found.own)}`;
+  return "code" in found
+    ? `${found.message}: ${found.fix}`
+    : `${found.link.name} ${formatAddress(found.own)}`;
 }
 
 it("CP-10: the address goes to the interface of its subnet, and gossip uses a lasting address", () => {
@@ -42,7 +44,7 @@ it("CP-10: a node's own address is never taken, and each obstacle has its fix", 
 it("CP-10: each address and each listed node counts, and an interface only by its whole name", () => {
   const parsed = (...texts: string[]) => texts.map((text) => parseAddress(text)!);
   assert.match(
-    placed("192.0.2.200", { addresses: parsed("192.0.2.200", "fd00::1") }),
+    foreignAddress(parsed("192.0.2.200", "fd00::1"), interfaces)!.message,
     /^fd00::1 is an address of eth1/,
   );
   assert.equal(
@@ -58,5 +60,40 @@ it("CP-10: an address that kube-proxy has put on its own interface is free", () 
   assert.deepEqual(
     placeAddresses(request, [ofIpvs, ...interfaces]),
     placeAddresses(request, interfaces),
+  );
+});
+
+it("CP-10: only an address that is deprecated and expires is the pod's own, on lo too", () => {
+  const ip = parseAddress("192.0.2.200")!;
+  const isForeign = (name: string, lifetime: "deprecated" | "deprecated-permanent" | "leased") =>
+    foreignAddress(
+      [ip],
+      [{ ...ethernet(2, "192.0.2.200/32"), name, lifetimes: { "192.0.2.200": lifetime } }],
+    ) !== undefined;
+  for (const name of ["eth0", "lo"])
+    assert.deepEqual(
+      [
+        isForeign(name, "deprecated"),
+        isForeign(name, "deprecated-permanent"),
+        isForeign(name, "leased"),
+      ],
+      [false, true, true],
+    );
+});
+
+it("CP-10: the first and the last address of a subnet are refused, but not in a subnet of two", () => {
+  assert.match(placed("192.0.2.255"), /^192.0.2.255 is the broadcast address of 192.0.2.0\/24/);
+  assert.match(placed("192.0.2.0"), /is the network address/);
+  assert.match(placed("fd00::"), /is the network address of fd00::\/64/);
+  assert.equal(placed("fd00::ffff:ffff:ffff:ffff"), "eth1 fd00::1");
+  const request = { addresses: [parseAddress("10.0.0.1")!], nodes: [] };
+  assert.ok("link" in placeAddresses(request, [ethernet(2, "10.0.0.0/31")]));
+});
+
+it("CP-19: a node's MAC addresses begin with that of its link, and leave out those of pods", () => {
+  const all = [...interfaces, { ...ethernet(5), name: "veth1" }, { ...ethernet(6), isUp: false }];
+  assert.deepEqual(
+    macsOf(interfaces[1]!, all).map((mac) => mac.at(-1)),
+    ["3", "2", "4"],
   );
 });

@@ -1,12 +1,10 @@
 /** `metallb control-plane`: the program of the static pod that `metallb manifest control-plane` prints. */
-import { createHmac } from "node:crypto";
-import { readFileSync, writeFileSync } from "node:fs";
 import { hostname } from "node:os";
-import { quoted } from "../../model/kube/index.ts";
 import { buildInfo } from "../../platform/process/build-stamp.ts";
 import { createLogger } from "../../platform/process/index.ts";
 import { formatAddress } from "../../protocols/ip/index.ts";
-import { UnreadableError, verbProgram } from "../terminal/verb-program.ts";
+import { UsageError, verbProgram } from "../terminal/verb-program.ts";
+import { followKey, KeyFile, readSecret, writeKey } from "./key-file.ts";
 import { podFlags, podSettings, kubeadmKeyFile } from "./pod-flags.ts";
 
 const verb = {
@@ -25,10 +23,12 @@ Exit status 0: it was stopped; 1: it cannot go on; 2: the command line or a file
       value: "PATH",
       help: "only derive a key from the key file, and write it to this file",
     },
+    follow: {
+      type: "boolean",
+      help: "with --write-key: write it again whenever the key file changes",
+    },
   },
 } as const;
-
-const minSecretLength = 16;
 
 export const runControlPlane = verbProgram(verb, async ({ flags, output }) => {
   const passwordFile = flags["bgp-password-file"];
@@ -36,34 +36,28 @@ export const runControlPlane = verbProgram(verb, async ({ flags, output }) => {
     flags,
     passwordFile && readSecret("bgp-password-file", passwordFile, 1),
   );
-  const secret = readSecret("key-file", flags["key-file"] ?? kubeadmKeyFile, minSecretLength);
-  const key = createHmac("sha256", secret)
-    .update(`metallb-ts control plane ${formatAddress(settings.addresses[0]!)}`)
-    .digest();
+  const keyFile = new KeyFile(flags["key-file"] ?? kubeadmKeyFile, settings.addresses[0]!);
+  const key = keyFile.read();
   if (flags["write-key"] !== undefined) {
-    writeFileSync(flags["write-key"], key.toString("hex"), { mode: 0o600 });
+    writeKey(flags["write-key"], key);
+    if (flags.follow) await followKey(keyFile, key, flags["write-key"]);
     return 0;
   }
+  if (flags.follow) throw new UsageError("--follow needs --write-key PATH");
   const logger = createLogger({ form: "modern", level: "info", write: output.out });
   logger.info({ ...buildInfo, addresses: settings.addresses.map(formatAddress), msg: "starting" });
   try {
     const { runControlPlanePod } = await import("../../speaker/control-plane/main.ts");
-    await runControlPlanePod({ ...settings, name: hostname(), key, logger });
+    await runControlPlanePod({
+      ...settings,
+      name: hostname(),
+      key,
+      readKey: () => keyFile.readAgain(),
+      logger,
+    });
     return 0;
   } catch (error) {
     logger.error({ op: "controlPlane", error, msg: "cannot go on" });
     return 1;
   }
 });
-
-/** Editors differ in how they end a file. */
-function readSecret(flag: string, path: string, minLength: number): string {
-  try {
-    const text = readFileSync(path, "utf8").trim();
-    if (text.length < minLength)
-      throw new Error(text === "" ? "it is empty" : `it has fewer than ${minLength} characters`);
-    return text;
-  } catch (cause) {
-    throw new UnreadableError(`--${flag} ${quoted(path)}: ${(cause as Error).message}`, { cause });
-  }
-}

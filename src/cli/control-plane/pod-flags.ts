@@ -1,4 +1,5 @@
 /** The flags that `metallb manifest control-plane` passes on to the program of its pod. */
+import { parseDuration } from "../../base/index.ts";
 import type { Peer } from "../../model/config/index.ts";
 import { quoted } from "../../model/kube/index.ts";
 import {
@@ -10,12 +11,14 @@ import {
   parseAddress,
   parsePrefix,
 } from "../../protocols/ip/index.ts";
+import { minFailoverMs } from "../../protocols/ring/detector/failover-times.ts";
 import type { PodSettings } from "../../speaker/control-plane/settings.ts";
 import { asnFlags, asnOf } from "../terminal/asn-flags.ts";
 import type { CliValues } from "../terminal/command-line.ts";
 import { UsageError } from "../terminal/verb-program.ts";
 
 export const kubeadmKeyFile = "/etc/kubernetes/pki/sa.key";
+const maxCheckPorts = 16;
 
 export const podFlags = {
   address: {
@@ -37,6 +40,23 @@ export const podFlags = {
     help: `a secret file that is the same on all these nodes; default: ${kubeadmKeyFile}`,
   },
   "api-port": { type: "string", value: "PORT", help: "port of the API servers; default: 6443" },
+  "check-port": {
+    type: "string",
+    multiple: true,
+    value: "PORTS",
+    help: "further ports that the owner must serve, such as RKE2's 9345",
+  },
+  "client-cert": {
+    type: "string",
+    value: "PATH",
+    help: "for API servers that refuse anonymous requests; default with the token of k3s or RKE2: the kubelet's",
+  },
+  "client-key": { type: "string", value: "PATH", help: "its key; default: in the same file" },
+  "failover-time": {
+    type: "string",
+    value: "DURATION",
+    help: "how long the owner must be silent before the address moves; 250ms to 1m; default: 500ms",
+  },
   "gossip-port": {
     type: "string",
     value: "PORT",
@@ -79,7 +99,7 @@ export function podSettings(flags: PodFlags, password = ""): PodSettings {
     );
   if (flags.interface !== undefined && !/^[^\s/$]{1,15}$/.test(flags.interface))
     throw new UsageError(`--interface ${quoted(flags.interface)}: give a name such as eth0`);
-  const gossipPort = portOf(flags, "gossip-port", 7947);
+  const gossipPort = portOf("gossip-port", flags["gossip-port"], 7947);
   if (gossipPort === 7945 || gossipPort === 7946)
     throw new UsageError(
       `--gossip-port ${gossipPort}: the speakers use 7946, so choose another one`,
@@ -94,8 +114,11 @@ export function podSettings(flags: PodFlags, password = ""): PodSettings {
     addresses,
     nodes,
     interface: flags.interface,
-    apiPort: portOf(flags, "api-port", 6443),
+    apiPort: portOf("api-port", flags["api-port"], 6443),
+    checkPorts: checkPortsOf(flags),
+    clientCertificate: clientCertificateOf(flags),
     gossipPort,
+    failoverMs: failoverMsOf(flags["failover-time"] ?? "500ms"),
     peers,
   };
 }
@@ -117,8 +140,33 @@ function isUnicast(ip: IpAddress): boolean {
   return ip.value !== 0n && !isMulticast && !isLoopback(ip) && !isLinkLocal(ip);
 }
 
-function portOf(flags: PodFlags, name: "api-port" | "gossip-port", usual: number): number {
-  const text = flags[name] ?? String(usual);
+function checkPortsOf(flags: PodFlags): number[] {
+  const texts = flags["check-port"].flatMap((list) => list.split(","));
+  if (texts.length > maxCheckPorts)
+    throw new UsageError(
+      `--check-port: ${texts.length} ports are too many; give at most ${maxCheckPorts}`,
+    );
+  return [...new Set(texts.map((text) => portOf("check-port", text.trim(), 9345)))];
+}
+
+/** k3s and RKE2 refuse anonymous requests. They keep the kubelet's certificate beside the directory of their token. */
+function clientCertificateOf(flags: PodFlags): PodSettings["clientCertificate"] {
+  const { "client-cert": cert, "client-key": key } = flags;
+  if (cert !== undefined) return { cert, key: key ?? cert };
+  if (key !== undefined) throw new UsageError("--client-key needs --client-cert PATH");
+  const [, data] = /^(.*)\/server\/(?:node-)?token$/.exec(flags["key-file"] ?? "") ?? [];
+  if (data === undefined) return undefined;
+  return { cert: `${data}/agent/client-kubelet.crt`, key: `${data}/agent/client-kubelet.key` };
+}
+
+function failoverMsOf(text: string): number {
+  const ms = Number(parseDuration(text)) / 1e6;
+  if (ms >= minFailoverMs && ms <= 60_000) return ms;
+  throw new UsageError(`--failover-time ${quoted(text)}: give a time from 250ms to 1m, such as 2s`);
+}
+
+function portOf(name: keyof PodFlags, given: string | undefined, usual: number): number {
+  const text = given ?? String(usual);
   if (/^[1-9]\d*$/.test(text) && Number(text) < 65_535) return Number(text);
   throw new UsageError(`--${name} ${quoted(text)}: give a port such as ${usual}`);
 }

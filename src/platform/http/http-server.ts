@@ -24,6 +24,8 @@ export interface Asked {
   readonly query: URLSearchParams;
   /** Whether the client runs on this machine, or in this pod. */
   readonly isLocal: boolean;
+  /** A POST over loopback that no web page has made. The API server's proxy, which tenants can aim, never uses loopback. */
+  readonly isCommand: boolean;
 }
 
 export interface Page {
@@ -46,7 +48,9 @@ export async function servePlain(pages: PlainPages): Promise<HttpServer> {
   const { name, flag, host, port } = pages;
   const server = http.createServer((request, response) => {
     const [path = "", query] = (request.url ?? "").split("?", 2);
-    const asked = { query: new URLSearchParams(query), isLocal: isLocal(request.socket) };
+    const { socket, method, headers } = request;
+    const isCommand = method === "POST" && headers.origin === undefined && isLoopback(socket);
+    const asked = { query: new URLSearchParams(query), isLocal: isLocal(socket), isCommand };
     void Promise.resolve(pages.page(path, asked))
       .then((page = noPage) => {
         response.writeHead(page.status ?? 200, { "content-type": page.contentType });
@@ -116,7 +120,7 @@ export function serveHealth(
 }
 
 /** The reason may quote the configuration, so other machines do not get it. */
-function healthPage(path: string, whyUnready: Unreadiness, asked: Asked): Page | undefined {
+export function healthPage(path: string, whyUnready: Unreadiness, asked: Asked): Page | undefined {
   if (!healthPaths.test(path)) return undefined;
   const why = path.startsWith("/readyz") ? whyUnready() : undefined;
   if (why === undefined) return { text: "ok", contentType: plainText };
@@ -125,8 +129,12 @@ function healthPage(path: string, whyUnready: Unreadiness, asked: Asked): Page |
 }
 
 /** Whether the connection comes from the same address of this machine, or over loopback. */
-function isLocal({ remoteAddress = "", localAddress }: Socket): boolean {
-  return remoteAddress === localAddress || /^(?:::ffff:)?127\.|^::1$/.test(remoteAddress);
+function isLocal(socket: Socket): boolean {
+  return socket.remoteAddress === socket.localAddress || isLoopback(socket);
+}
+
+function isLoopback({ remoteAddress = "" }: Socket): boolean {
+  return /^(?:::ffff:)?127\.|^::1$/.test(remoteAddress);
 }
 
 function jsonPage(pages: JsonEndpoints, path: string): Promise<Page> | undefined {
@@ -134,7 +142,7 @@ function jsonPage(pages: JsonEndpoints, path: string): Promise<Page> | undefined
   return content && asJson(content);
 }
 
-async function asJson(content: () => unknown): Promise<Page> {
+export async function asJson(content: () => unknown): Promise<Page> {
   const text = `${JSON.stringify(await content(), undefined, 2)}\n`;
   return { text, contentType: "application/json" };
 }

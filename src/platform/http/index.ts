@@ -2,8 +2,12 @@
 export { FairTurns, TurnRefused } from "./fair-turns.ts";
 export { fetchText, requestText } from "./fetch-text.ts";
 export {
+  asJson,
+  healthPage,
+  type PlainPages,
   serveHealth,
   serveMetrics,
+  servePlain,
   type HttpServer,
   type JsonEndpoints,
   type Unreadiness,

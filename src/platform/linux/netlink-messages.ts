@@ -252,9 +252,10 @@ export function isTentative(flags: number): boolean {
 
 /** `flags`: as for `isTentative`. Undefined: the address is permanent. */
 export function lifetimeOf(flags: number, family: Family): AddressLifetime | undefined {
-  if ((flags & IFA_F_DEPRECATED) !== 0) return "deprecated";
+  const isPermanent = (flags & IFA_F_PERMANENT) !== 0;
+  if ((flags & IFA_F_DEPRECATED) !== 0) return isPermanent ? "deprecated-permanent" : "deprecated";
   if (family === 6 && (flags & IFA_F_TEMPORARY) !== 0) return "temporary";
-  return (flags & IFA_F_PERMANENT) === 0 ? "leased" : undefined;
+  return isPermanent ? undefined : "leased";
 }
 
 /** By type, in their order. */

@@ -25,8 +25,11 @@ export interface NetworkInterface {
   readonly lifetimes?: Readonly<Record<string, AddressLifetime>>;
 }
 
-/** `leased`: from DHCP or a router advertisement; `temporary`: of RFC 8981; `deprecated`: not to be used for anything new. */
-export type AddressLifetime = "leased" | "temporary" | "deprecated";
+/**
+ * `leased`: from DHCP or a router advertisement; `temporary`: of RFC 8981; `deprecated`: not to be used for anything new, and
+ * about to expire; `deprecated-permanent`: the same without an end.
+ */
+export type AddressLifetime = "leased" | "temporary" | "deprecated" | "deprecated-permanent";
 
 /** An interface on which ARP is answered. */
 export type ArpInterface = NetworkInterface & { readonly mac: MacAddress };

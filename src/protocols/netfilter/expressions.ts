@@ -26,8 +26,8 @@ function step(name: string, ...attributes: readonly Uint8Array[]): NftStep {
   return nested(1, textAttribute(1, name), nested(2, ...attributes));
 }
 
-/** NFPROTO_IPV4 and NFPROTO_IPV6 */
-export const netfilterFamilies = { 4: 2, 6: 10 } as const;
+/** NFPROTO_IPV4, NFPROTO_IPV6 and NFPROTO_ARP */
+export const netfilterFamilies = { 4: 2, 6: 10, arp: 3 } as const;
 export const addressLengths = { 4: 4, 6: 16 } as const;
 /** Bits of a tracked connection's status. */
 export const confirmedStatus = 8;
@@ -191,6 +191,8 @@ export const nft = {
   ],
   /** The type of its route is RTN_LOCAL. */
   isToThisHost: (): NftRule => [numbersStep("fib", first, 3, 2), nft.is("==", machineNumber(2))],
+  /** No connection has the packet, so it would go to a socket that listens on all addresses. Since Linux 5.10. */
+  isToListener: (): NftRule => [numbersStep("socket", 2, first), nft.is("==", Uint8Array.of(1))],
   isToPrefix: (prefix: Prefix): NftRule => nft.hasPrefix("destination", prefix),
   hasPrefix: (end: "source" | "destination", prefix: Prefix): NftRule => [
     nft.field(packetFields[end](prefix.family)),

@@ -48,6 +48,7 @@ export {
   maxGatewayNumber,
   packetMarks,
 } from "./gateway-rules.ts";
+export { handoverTableName, passingTable, silentArpTable } from "./handover-rules.ts";
 export { holdTable } from "./hold-rules.ts";
 export { pingRules, pingTable } from "./ping-rules.ts";
 export { blockPorts, chosenUdpPorts, portBlockCount, type PortSpan } from "./port-blocks.ts";

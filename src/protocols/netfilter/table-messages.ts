@@ -19,6 +19,8 @@ type FieldType = "address" | "protocol" | "port" | "number";
 export interface TableName {
   readonly family: Family;
   readonly name: string;
+  /** The table sees ARP in place of IPv4. */
+  readonly isOfArp?: boolean;
 }
 
 export interface TableLayout extends TableName {
@@ -56,7 +58,8 @@ export interface SetElement {
   readonly timeoutMs?: number;
 }
 
-const hooks = { prerouting: 0, input: 1, forward: 2, output: 3, postrouting: 4 } as const;
+const ipHooks = { prerouting: 0, input: 1, forward: 2, output: 3, postrouting: 4 } as const;
+const hooks = { ...ipHooks, "arp-input": 0, "arp-output": 1 } as const;
 const subsystem = 10;
 const types = {
   newTable: 0,
@@ -103,11 +106,14 @@ function message(head: MessageHead, ...attributes: readonly Uint8Array[]): Uint8
 
 /** All messages about a table have its name as their first attribute. */
 function about(
-  { family, name }: TableName,
+  { family, name, isOfArp }: TableName,
   [type, more]: readonly [type: keyof typeof types, flags?: number],
   ...attributes: readonly Uint8Array[]
 ): Uint8Array {
-  const head = { type: (subsystem << 8) | types[type], family: netfilterFamilies[family] };
+  const head = {
+    type: (subsystem << 8) | types[type],
+    family: netfilterFamilies[isOfArp ? "arp" : family],
+  };
   return message({ ...head, flags: more ?? 0 }, textAttribute(1, name), ...attributes);
 }
 

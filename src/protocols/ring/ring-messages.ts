@@ -27,6 +27,8 @@ export interface RingOptions extends Omit<
   readonly findsDeadNodes?: boolean;
   /** Absent: nodes are not asked, and only members count in elections, as in MetalLB. */
   readonly absence?: AbsenceTimes | undefined;
+  /** For a ring without `absence`. Absent: two missing heartbeats and an inquiry decide. */
+  readonly failoverMs?: number;
   readonly holds?: Holds;
 }
 

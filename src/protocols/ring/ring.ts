@@ -79,6 +79,7 @@ export class Ring {
       shortSecret: options.shortSecret,
       isResting: (nowMs: number) => this.#rest.isResting(nowMs),
       checksNodes: false,
+      failoverMs: options.failoverMs,
       members: () => gossip.members,
       user: gossip.sendUser.bind(gossip),
       ping: gossip.ping.bind(gossip),

@@ -1,8 +1,9 @@
 /** The program of the static pod that announces the address of the control plane. It needs no API server. */
-import { serveHealth } from "../../platform/http/index.ts";
+import { servePlain } from "../../platform/http/index.ts";
 import { keepHeapSmall, watchNetworkInterfaces } from "../../platform/linux/index.ts";
 import { stopSignal } from "../../platform/process/index.ts";
 import type { PodOptions } from "./control-plane-pod.ts";
+import { podPages } from "./pod-pages.ts";
 import { PodPlacer } from "./pod-placer.ts";
 import { healthAddress } from "./settings.ts";
 
@@ -10,8 +11,8 @@ import { healthAddress } from "./settings.ts";
 export async function runControlPlanePod(options: PodOptions): Promise<void> {
   const failure = Promise.withResolvers<never>();
   const placer = new PodPlacer(options, failure.reject);
-  const endpoints = { "/status": () => placer.status() };
-  const server = await serveHealth(healthAddress, endpoints, () => placer.problem);
+  const pages = { name: "health and metrics", flag: "node", port: healthAddress.port };
+  const server = await servePlain({ ...pages, page: podPages(placer) });
   const watcher = watchNetworkInterfaces({
     onChange: (interfaces) => placer.setInterfaces(interfaces),
     onFallback: failure.reject,

@@ -56,12 +56,14 @@ describe("the control plane pod", () => {
       await run.calm();
       if (n1.failures.length > 0) await n1.stop().then(() => n1.start());
       await rig.clock.pass(2900);
-      const { owner } = n1.placer!.status() as { owner?: object };
+      const { owner } = n1.placer!.status();
       await rig.clock.result(n1.stop());
       await rig.clock.pass();
       return { owner, writes: rig.writes, left: rig.left };
     });
-    const writes = [`n1 ${controlPlaneIp} 60`, `n1 ${controlPlaneIp} 600`];
+    const writes = ["eth # 60", "lo # 600", "eth # 0"].map(
+      (write) => `n1 ${write.replace("#", controlPlaneIp)}`,
+    );
     assert.deepEqual(result, { owner: "n1", writes, left: 0 });
   });
 
@@ -72,10 +74,16 @@ describe("the control plane pod", () => {
     assert.equal(await after(6000), "n1");
     await n1.stop();
     assert.deepEqual([await after(2000), n1.lifetimes.get(controlPlaneIp)], ["n1", 60]);
-    assert.match(n2.placer!.problem!, /outside of the ring has the address.* 7947 and 7948/);
+    assert.match(
+      n2.placer!.problem!,
+      /node n1 has the address, and its pod is not in the ring.* 7947 and 7948/,
+    );
     [n1.delayMs, rig.writes.length] = [900, 0];
     n1.start();
-    assert.deepEqual(rig.writes, [`n1 ${controlPlaneIp} 60`]);
+    assert.deepEqual(
+      [...new Set(rig.writes)],
+      [`n1 eth ${controlPlaneIp} 60`, `n1 lo ${controlPlaneIp} 0`],
+    );
     assert.deepEqual([await after(2000), n2.placer!.problem], ["n1", undefined]);
     assert.ok(rig.writes.every((write) => write.startsWith("n1")));
     [n1.server, n1.delayMs] = ["ECONNREFUSED", 0];
@@ -148,7 +156,7 @@ describe("the control plane pod", () => {
     n1.link = { ...n1.link, addresses: [...n1.link.addresses, ...nearAddresses(controlPlaneIp)] };
     n1.start({ addresses: [controlPlaneIp, "fd00::200"].map((ip) => parseAddress(ip)!) });
     await rig.clock.pass(3000);
-    n1.lifetimes.delete("fd00::200");
+    n1.written.delete("fd00::200");
     n1.change();
     assert.deepEqual(Object.fromEntries(n1.lifetimes), { [controlPlaneIp]: 60, "fd00::200": 60 });
     assert.deepEqual(messagesOf(n1.log.lines, "warn"), ["cannot send gratuitous ARP"]);
@@ -161,7 +169,7 @@ describe("the control plane pod", () => {
     n1.server = "EMFILE";
     n1.start();
     await rig.clock.pass(3000);
-    const { members } = n1.placer!.status() as { members?: object };
+    const { members } = n1.placer!.status();
     assert.deepEqual(
       [rig.owners, members],
       ["", [{ name: "n1", state: "unready", term: undefined }]],
@@ -169,21 +177,25 @@ describe("the control plane pod", () => {
     assert.equal(n1.log.lines.filter(({ error }) => error !== undefined).length, 1);
   });
 
-  it("CP-10: joins the listed nodes, also after their restart, ignores another key, and names a pod behind a firewall", async (context) => {
+  it("CP-10: joins the listed nodes, also after their restart, and names a pod with another key or behind a firewall", async (context) => {
     const { rig, n1, n2, n3 } = calmRig(context);
     rig.firewalled.add("192.0.2.2").add("192.0.2.3");
     n3.start({ key: new Uint8Array(32).fill(1), nodes: [parseAddress("192.0.2.1")!] });
     for (const node of [n1, n2]) node.start();
     await rig.clock.pass(11_500);
-    assert.match(n1.placer!.problem!, /^the pod at 192.0.2.2 does not join/);
+    const { problems } = n1.placer!.status();
+    assert.deepEqual(
+      problems!.slice(0, 2).map(({ message }) => message),
+      ["the pod at 192.0.2.3 has another key", "the pod at 192.0.2.2 does not join"],
+    );
     rig.firewalled.delete("192.0.2.3");
     await rig.clock.pass(1000);
     await n1.stop();
     await rig.clock.pass(3000);
     n1.start();
     await rig.clock.pass(1000);
-    const { members } = n1.placer!.status() as { members: { name: string }[] };
-    assert.deepEqual(members.map(({ name }) => name).sort(), ["n1", "n3"]);
+    const { members } = n1.placer!.status();
+    assert.deepEqual(members!.map(({ name }) => name).sort(), ["n1", "n3"]);
   });
 
   it("CP-10: joins all listed nodes that are no living members, and names a member that a firewall has cut off", async (context) => {
@@ -231,7 +243,6 @@ describe("the control plane pod", () => {
       password: "",
       ebgpMultiHop: false,
     }));
-    n1.link = { ...n1.link, name: "lo" };
     assert.match(n1.start({ peers }).problem!, /no route to a router/);
     rig.routerInterface = n1.link.index;
     await rig.clock.pass(5000);

@@ -1,10 +1,15 @@
 /** The ring of the control plane pods. It is the speakers' protocol, with a port and a key of its own. */
 import {
+  formatReport,
   type Placement,
+  type PodBeacon,
+  type PodMember,
   PodSearch,
+  type PodTimes,
   reportField,
   searchMs,
 } from "../../announce/control-plane/index.ts";
+import type { ControlPlaneProblem } from "../../model/speaker-api/index.ts";
 import { GossipSockets } from "../../platform/gossip/index.ts";
 import { sendFrame } from "../../platform/linux/index.ts";
 import {
@@ -16,22 +21,20 @@ import {
 import { addressBytes, formatAddress, type IpAddress } from "../../protocols/ip/index.ts";
 import { type NetworkInterface, RingNeighbors } from "../../protocols/layer2/index.ts";
 import { lanTimings } from "../../protocols/memberlist/index.ts";
-import {
-  defaultHeartbeatMs,
-  Ring,
-  type RingCommand,
-  type RingEvent,
-} from "../../protocols/ring/index.ts";
+import { Ring, type RingCommand, type RingEvent } from "../../protocols/ring/index.ts";
 import { type Discovery, openDiscovery } from "./discovery.ts";
+import type { PodKeys } from "./pod-keys.ts";
 import type { PodSettings } from "./settings.ts";
 
-interface PodRingOptions extends Pick<PodSettings, "nodes" | "gossipPort"> {
+interface PodRingOptions extends Pick<PodSettings, "addresses" | "nodes" | "gossipPort"> {
   readonly name: string;
-  readonly key: Uint8Array;
+  readonly keys: PodKeys;
+  readonly times: PodTimes;
   readonly placement: Placement;
   readonly logger: Logger;
   /** The reports of the other living members. */
   readonly onMembers: (reports: ReadonlyMap<string, string>) => void;
+  readonly onStrangers: (strangers: readonly PodMember[]) => void;
 }
 
 const searchTimer = "search";
@@ -46,6 +49,7 @@ export class PodRing {
   );
   #sockets: GossipSockets | undefined;
   #discovery: Discovery | undefined;
+  #beacon = "";
 
   constructor(options: PodRingOptions) {
     const addr = addressBytes(options.placement.own);
@@ -63,22 +67,23 @@ export class PodRing {
       timings: lanTimings,
       isEncrypted: true,
       random: Math.random,
-      heartbeatMs: defaultHeartbeatMs,
+      heartbeatMs: options.times.heartbeatMs,
+      failoverMs: options.times.silenceMs,
       firstSeq: restartNumber(),
     });
   }
 
-  get problem(): string | undefined {
-    return this.#others.problem;
+  get problems(): ControlPlaneProblem[] {
+    return this.#others.problems;
   }
 
   /** Rejects if a port is taken. */
   async start(): Promise<void> {
-    const { placement, gossipPort: port, key } = this.#options;
+    const { placement, gossipPort: port, keys, addresses } = this.#options;
     this.#sockets = await GossipSockets.open({
       address: formatAddress(placement.own),
       port,
-      keys: [key],
+      keys: keys.keyring,
       compresses: false,
       verifiesIncoming: true,
       verifiesOutgoing: true,
@@ -87,11 +92,19 @@ export class PodRing {
       onProblem: () => {},
     });
     this.#step({ kind: "start" });
-    this.#discovery = await openDiscovery(placement, port + 1, key, (ip) => this.#found(ip));
+    this.#discovery = await openDiscovery({
+      ...this.#options,
+      port: port + 1,
+      address: addresses[0]!,
+      keys: () => keys.keys,
+      onHeard: (ip, beacon) => this.#found(ip, beacon),
+    });
     this.#search();
   }
 
-  publish(report: string): void {
+  /** The beacon is not encrypted, so it has only what other rings need. */
+  publish(report: string, { state, term, faults, macs }: PodMember): void {
+    this.#beacon = formatReport({ state, term, faults, macs, addresses: [] });
     this.#step({ kind: "meta", fields: new Map([[reportField, report]]) });
   }
 
@@ -109,12 +122,13 @@ export class PodRing {
 
   #search(): void {
     this.#timers.set(searchTimer, searchMs);
-    this.#discovery?.send();
+    this.#discovery?.send(this.#beacon);
     this.#join(this.#others.search(monotonicMs()));
+    this.#options.onStrangers(this.#others.strangers);
   }
 
-  #found(ip: IpAddress): void {
-    this.#join(this.#others.heard(formatAddress(ip), monotonicMs()));
+  #found(ip: IpAddress, beacon: PodBeacon | undefined): void {
+    this.#join(this.#others.heard(formatAddress(ip), monotonicMs(), beacon));
   }
 
   #isMember(address: string): boolean {

@@ -1,41 +1,218 @@
-/** Asks this node's API server whether it is ready, and the address whether any server has it. */
+/** Asks this node's API server whether it is ready, and the address whether any server has it (CP-11, CP-13, CP-18). */
+import { readFile } from "node:fs/promises";
+import type { Agent } from "node:https";
 import { text } from "node:stream/consumers";
-import { type PodState, serverStateOf } from "../../announce/control-plane/index.ts";
+import { createSecureContext, type SecureContext, type TLSSocket } from "node:tls";
+import {
+  boundElsewhere,
+  connectionsTo,
+  isRefusal,
+  parseTcpSockets,
+  reachesEtcd,
+  type ServerAnswer,
+  type ShownCertificate,
+  type ServerCheck,
+  type TcpSocket,
+} from "../../announce/control-plane/index.ts";
 import { https } from "../../platform/http/index.ts";
-import { isOwnSendError } from "../../platform/process/index.ts";
-import type { IpAddress } from "../../protocols/ip/index.ts";
+import {
+  inputLimits,
+  readBounded,
+  isOwnSendError,
+  monotonicMs,
+} from "../../platform/process/index.ts";
+import { formatAddress, type IpAddress } from "../../protocols/ip/index.ts";
 import { portState } from "../lan/node-asker.ts";
+import type { PodSettings } from "./settings.ts";
+
+/** `unconnected`: not even TCP was answered. */
+type Attempt = ServerAnswer | { readonly kind: "unconnected" };
+type Surroundings = Pick<ServerCheck, "boundTo" | "closedPorts" | "reachesEtcd">;
 
 const timeoutMs = 1000;
 const probes = 3;
+/** An open connection shows neither a new certificate nor a port that takes no new ones. */
+const reconnectMs = 2000;
+const portsMs = 1000;
+/** The kernel walks all its sockets for the list. */
+const socketsMs = { usual: 10_000, blind: 2000 } as const;
 
-/**
- * It sends no credentials and stays on this node, so the certificate is not verified. Never rejects. A server that cannot be
- * asked counts as unready, so that a node that knows its state gets the address, and `onUnsent` gets the true cause.
- */
-export function checkServer(
-  host: string,
-  port: number,
-  onUnsent: (error: Error) => void,
-): Promise<PodState> {
-  const request = {
-    host,
-    port,
-    path: "/readyz",
-    rejectUnauthorized: false,
-    signal: AbortSignal.timeout(timeoutMs),
-  };
-  return new Promise((resolve) => {
-    const onError = (error: NodeJS.ErrnoException): void => {
-      if (isOwnSendError(error)) onUnsent(error);
-      resolve(error.code === "ECONNREFUSED" ? "down" : "unready");
+export class NodeChecks {
+  /** Why the client certificate cannot be used. */
+  credentialsError: string | undefined;
+  readonly #settings: PodSettings;
+  readonly #own: IpAddress;
+  readonly #onUnsent: (error: Error) => void;
+  readonly #certificates = new WeakMap<TLSSocket, ShownCertificate>();
+  #agent: Agent | undefined;
+  /** An expired client certificate is refused even where anonymous requests are not, so it is shown only when needed. */
+  #showsCertificate = false;
+  #surroundings: Surroundings = {};
+  #wasConnected = false;
+  #wasBlind = false;
+  readonly #doneMs = { connect: -Infinity, ports: -Infinity, sockets: -Infinity };
+
+  /** A server that cannot be asked counts as unready, so that a node that knows its state gets the address. `onUnsent` gets the true cause. */
+  constructor(settings: PodSettings, own: IpAddress, onUnsent: (error: Error) => void) {
+    [this.#settings, this.#own, this.#onUnsent] = [settings, own, onUnsent];
+  }
+
+  /** The owner asks the address itself. Never rejects. */
+  async check(isOwner: boolean): Promise<ServerCheck> {
+    const isFresh = this.#isDue("connect", reconnectMs);
+    if (isFresh) this.close();
+    const hosts = isOwner ? this.#settings.addresses : [this.#own];
+    if (this.#isDue("ports", portsMs)) void this.#checkPorts(hosts);
+    let check = await this.#checkAt(hosts, isOwner);
+    if (
+      isRefusal(check.answer) &&
+      this.#settings.clientCertificate &&
+      (isFresh || !this.#wasBlind)
+    ) {
+      this.#showsCertificate = !this.#showsCertificate;
+      this.close();
+      check = await this.#checkAt(hosts, isOwner);
+    }
+    const isBlind = (this.#wasBlind = isRefusal(check.answer));
+    const isNews = isConnected(check.answer) !== this.#wasConnected;
+    this.#wasConnected = isConnected(check.answer);
+    if (this.#isDue("sockets", isNews ? 0 : socketsMs[isBlind ? "blind" : "usual"]))
+      void this.#readSockets();
+    return { ...check, ...this.#surroundings };
+  }
+
+  /** Whether a connection from this node reaches each of the addresses. The handshake is completed, or the server would count an error. */
+  async reaches(addresses: readonly IpAddress[]): Promise<boolean> {
+    const agent = new https.Agent(this.#agentOptions());
+    const attempts = await Promise.all(addresses.map((ip) => this.#ask(ip, agent)));
+    agent.destroy();
+    return attempts.every(isConnected);
+  }
+
+  async countConnections(): Promise<number | undefined> {
+    const sockets = await readTcpSockets();
+    return sockets && connectionsTo(sockets, this.#settings.addresses);
+  }
+
+  /** Ends the open connections. */
+  close(): void {
+    this.#agent?.destroy();
+    this.#agent = undefined;
+  }
+
+  async #checkAt(hosts: readonly IpAddress[], isOwner: boolean): Promise<ServerCheck> {
+    const agent = (this.#agent ??= new https.Agent({ ...this.#agentOptions(), keepAlive: true }));
+    const attempts = await Promise.all(hosts.map((ip) => this.#ask(ip, agent)));
+    if (!isOwner) return { answer: answerOf(attempts[0]!) };
+    const servesAddress = attempts.every(isConnected);
+    return {
+      answer: answerOf(attempts.find(isConnected) ?? (await this.#ask(this.#own, agent))),
+      servesAddress,
     };
-    https
-      .get(request, (answer) =>
-        text(answer).then((body) => resolve(serverStateOf(answer.statusCode!, body)), onError),
-      )
-      .on("error", onError);
-  });
+  }
+
+  /** A resumed session would show the certificate of its first connection. */
+  #agentOptions(): { maxCachedSessions: 0; secureContext?: SecureContext } {
+    const files = this.#showsCertificate ? this.#settings.clientCertificate : undefined;
+    if (files === undefined) return { maxCachedSessions: 0 };
+    try {
+      const [cert, key] = [files.cert, files.key].map((path) =>
+        readBounded(path, inputLimits.credential),
+      );
+      const secureContext = createSecureContext({ cert, key });
+      this.credentialsError = undefined;
+      return { maxCachedSessions: 0, secureContext };
+    } catch (error) {
+      this.credentialsError = (error as NodeJS.ErrnoException).code ?? "it is unreadable";
+      return { maxCachedSessions: 0 };
+    }
+  }
+
+  /** The pod has no CA. It sends no secret either: the proof of a client certificate is of no use to another server. */
+  #ask(ip: IpAddress, agent: Agent): Promise<Attempt> {
+    const place = { host: formatAddress(ip), port: this.#settings.apiPort, path: "/readyz" };
+    const options = {
+      ...place,
+      agent,
+      rejectUnauthorized: false,
+      signal: AbortSignal.timeout(timeoutMs),
+    };
+    return new Promise((resolve) => {
+      let hasConnected = false;
+      const onError = (error: NodeJS.ErrnoException): void => {
+        if (isOwnSendError(error)) this.#onUnsent(error);
+        if (request.reusedSocket && !options.signal.aborted && agent === this.#agent)
+          return resolve(this.#ask(ip, agent));
+        const isSilent = hasConnected || request.reusedSocket;
+        resolve({
+          kind: error.code === "ECONNREFUSED" ? "refused" : isSilent ? "silent" : "unconnected",
+        });
+      };
+      const request = https.get(options, (response) => {
+        const certificate = this.#certificateOf(response.socket as TLSSocket);
+        const dateMs = Date.parse(response.headers.date ?? "") || Date.now();
+        const status = response.statusCode!;
+        text(response).then(
+          (body) => resolve({ kind: "answer", status, body, dateMs, certificate }),
+          onError,
+        );
+      });
+      request.on("error", onError).on("socket", (socket) => {
+        if (socket.connecting) socket.once("connect", () => (hasConnected = true));
+      });
+    });
+  }
+
+  #certificateOf(socket: TLSSocket): ShownCertificate {
+    return this.#certificates.getOrInsertComputed(socket, () => {
+      const shown = socket.getPeerX509Certificate();
+      return {
+        fromMs: shown?.validFromDate.getTime() ?? -Infinity,
+        toMs: shown?.validToDate.getTime() ?? Infinity,
+        from: shown?.validFrom,
+        to: shown?.validTo,
+        hasAddress: this.#settings.addresses.every((ip) => shown?.checkIP(formatAddress(ip))),
+      };
+    });
+  }
+
+  /** The checks of the API server do not wait for this. */
+  async #checkPorts(hosts: readonly IpAddress[]): Promise<void> {
+    const ifClosed = async (port: number): Promise<number[]> => {
+      const states = await Promise.all(hosts.map((ip) => portState([ip], port, portsMs / 2)));
+      return states.some((state) => state === "refused" || state === "silent") ? [port] : [];
+    };
+    const closedPorts = (await Promise.all(this.#settings.checkPorts.map(ifClosed))).flat();
+    this.#surroundings = { ...this.#surroundings, closedPorts };
+  }
+
+  async #readSockets(): Promise<void> {
+    const sockets = await readTcpSockets();
+    if (sockets === undefined) return;
+    const { apiPort, addresses } = this.#settings;
+    const boundTo = boundElsewhere(sockets, apiPort, addresses);
+    this.#surroundings = { ...this.#surroundings, boundTo, reachesEtcd: reachesEtcd(sockets) };
+  }
+
+  #isDue(what: "connect" | "ports" | "sockets", everyMs: number): boolean {
+    const nowMs = monotonicMs();
+    const isDue = nowMs - this.#doneMs[what] >= everyMs;
+    if (isDue) this.#doneMs[what] = nowMs;
+    return isDue;
+  }
+}
+
+const isConnected = ({ kind }: Attempt): boolean => kind === "answer" || kind === "silent";
+
+const answerOf = (attempt: Attempt): ServerAnswer =>
+  attempt.kind === "unconnected" ? { kind: "silent" } : attempt;
+
+/** Undefined if they cannot be read. A kernel without IPv6 lacks the second file. */
+async function readTcpSockets(): Promise<TcpSocket[] | undefined> {
+  const read = (name: string): Promise<string | undefined> =>
+    readFile(`/proc/net/${name}`, "latin1").catch(() => undefined);
+  const [v4, v6 = ""] = await Promise.all([read("tcp"), read("tcp6")]);
+  return v4 === undefined ? undefined : parseTcpSockets(v4 + v6);
 }
 
 /** One after the other, so that neither a lost packet nor a pause of this process passes for silence. */

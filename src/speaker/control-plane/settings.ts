@@ -9,8 +9,13 @@ export interface PodSettings {
   readonly nodes: readonly IpAddress[];
   readonly interface: string | undefined;
   readonly apiPort: number;
+  /** Further ports that the owner must serve. */
+  readonly checkPorts: readonly number[];
+  /** The paths, for an API server that refuses anonymous requests. */
+  readonly clientCertificate: { readonly cert: string; readonly key: string } | undefined;
   /** Pods find each other on the next port. */
   readonly gossipPort: number;
+  readonly failoverMs: number;
   /** Empty for layer 2. */
   readonly peers: readonly Peer[];
 }

@@ -203,6 +203,17 @@ export function resolveNeighbor(
   return isKnown ? { mac: bytes?.length === 6 ? formatMac(bytes) : undefined } : undefined;
 }
 
+/** The kernel uses the MAC address at once, and then checks it as any old one. */
+export function setNeighbor(interfaceIndex: number, ip: IpAddress, mac: MacAddress): void {
+  tell(
+    RTM_NEWNEIGH,
+    NLM_F_CREATE | NLM_F_REPLACE,
+    head(familyNumbers[ip.family], 0, 0, 0, ...machineNumber(interfaceIndex), NUD_STALE),
+    attribute(NDA_DST, addressBytes(ip)),
+    attribute(NDA_LLADDR, Buffer.from(mac.replaceAll(":", ""), "hex")),
+  );
+}
+
 /** The kernel removes the address after so many seconds, and with 0 at once. It is deprecated, so IPv6 avoids it as a source. */
 export function setAddress(interfaceIndex: number, ip: IpAddress, seconds: number): void {
   tell(

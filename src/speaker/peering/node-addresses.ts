@@ -30,6 +30,7 @@ const ranks: Readonly<Record<AddressLifetime | "permanent" | "withoutSubnet", nu
   withoutSubnet: 2,
   temporary: 4,
   deprecated: 8,
+  "deprecated-permanent": 8,
 };
 
 /** The speaker's end of a connection. `localAddress`: of its socket, with the interface if it is link-local. */

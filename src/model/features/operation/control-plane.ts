@@ -37,11 +37,11 @@ export const controlPlaneFeature = describeFeature({
       ifBlocked: "Several nodes may take the address.",
     },
     {
-      from: "kubelet",
-      to: "the pod of that API address on 127.0.0.1",
+      from: "kubelet, Prometheus",
+      to: "the pod of that API address",
       port: "17474 TCP",
-      when: "for health checks and its status; it never leaves the node",
-      ifBlocked: "The pod restarts.",
+      when: "for health checks and metrics; its status and the command to move are served only on the node",
+      ifBlocked: "No metrics. If the kubelet is blocked, the pod restarts.",
     },
   ],
 });

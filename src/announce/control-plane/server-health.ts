@@ -1,0 +1,119 @@
+/** Judges whether this node could serve clients of the address, by the checks of its API server (CP-11, CP-18). */
+import type { PodFault, PodState } from "./pod-report.ts";
+
+export type ServerAnswer =
+  | { readonly kind: "refused" | "silent" }
+  | {
+      readonly kind: "answer";
+      readonly status: number;
+      readonly body: string;
+      /** The server's time, by which it also judges the certificates of its clients. It has whole seconds. */
+      readonly dateMs: number;
+      readonly certificate: ShownCertificate;
+    };
+
+export interface ShownCertificate {
+  readonly fromMs: number;
+  readonly toMs: number;
+  /** The same times as texts. */
+  readonly from?: string | undefined;
+  readonly to?: string | undefined;
+  readonly hasAddress: boolean;
+}
+
+export interface ServerCheck {
+  /** To `/readyz`. */
+  readonly answer: ServerAnswer;
+  /** Only on the owner: false if the server takes connections at the node's address and not at the control plane's. */
+  readonly servesAddress?: boolean | undefined;
+  /** The server listens only on these other addresses. */
+  readonly boundTo?: string | undefined;
+  readonly closedPorts?: readonly number[] | undefined;
+  /** Only after a refusal of `/readyz`: whether the node has a working connection to etcd. */
+  readonly reachesEtcd?: boolean | undefined;
+}
+
+/** Why the state is not `ready`. */
+export type UnreadyCause = "refused" | "shutdown" | "silent" | "status" | "etcd";
+
+const steadyMs = 30_000;
+/** A server that starts between two requests seems to miss the address. */
+const unservedMs = 2000;
+/** Only an owner can try the address, so a node that has failed is tried again, ever more rarely. */
+const doubtsMs = { first: 60_000, longest: 3_600_000 } as const;
+
+export const isRefusal = (answer: ServerAnswer): boolean =>
+  answer.kind === "answer" && (answer.status === 401 || answer.status === 403);
+
+export class NodeHealth {
+  check: ServerCheck = { answer: { kind: "refused" } };
+  cause: UnreadyCause | undefined = "refused";
+  faults: readonly PodFault[] = [];
+  /** What it has shown counts while the server is silent. */
+  lastAnswer: Extract<ServerAnswer, { kind: "answer" }> | undefined;
+  /** How often the server has stopped being ready, since it was last steady. */
+  lapses = 0;
+  hasServed = false;
+  #hadEtcd = false;
+  #unreadyMs = -Infinity;
+  #servedMs = -Infinity;
+  #doubt = { ms: 0, sinceMs: -Infinity, untilMs: -Infinity };
+
+  get state(): PodState {
+    if (this.cause === undefined) return "ready";
+    return this.cause === "refused" || this.cause === "shutdown" ? "down" : "unready";
+  }
+
+  /** `isMissed`: this node is the owner, and no other member can connect to the address. */
+  update(check: ServerCheck, isMissed: boolean, nowMs: number): void {
+    const cause = this.#causeOf(check);
+    if (nowMs - this.#unreadyMs > steadyMs) this.lapses = 0;
+    if (cause !== undefined && this.cause === undefined) this.lapses++;
+    if (cause !== undefined) this.#unreadyMs = nowMs;
+    [this.check, this.cause] = [check, cause];
+    this.hasServed ||= cause === undefined;
+    const { answer, closedPorts = [] } = check;
+    if (answer.kind === "answer") this.lastAnswer = answer;
+    const last = this.lastAnswer;
+    const faults = {
+      unsteady: this.lapses > 0,
+      blind: last !== undefined && isRefusal(last),
+      unnamed: last?.certificate.hasAddress === false,
+      expired:
+        last !== undefined &&
+        (last.dateMs + 1000 < last.certificate.fromMs || last.dateMs > last.certificate.toMs),
+      port: closedPorts.length > 0,
+      address: this.#doubtsAddress(check, isMissed, nowMs),
+    };
+    this.faults = (Object.keys(faults) as (keyof typeof faults)[]).filter((name) => faults[name]);
+  }
+
+  #causeOf({ answer, reachesEtcd }: ServerCheck): UnreadyCause | undefined {
+    // Where etcd has another port, or there is none, no connection was ever seen.
+    this.#hadEtcd ||= reachesEtcd === true;
+    if (answer.kind !== "answer") return answer.kind;
+    const { status, body } = answer;
+    if (body.includes("[-]shutdown")) return "shutdown";
+    if (isRefusal(answer)) return this.#hadEtcd && reachesEtcd === false ? "etcd" : undefined;
+    return status === 200 ? undefined : "status";
+  }
+
+  #doubtsAddress(
+    { servesAddress, boundTo }: ServerCheck,
+    isMissed: boolean,
+    nowMs: number,
+  ): boolean {
+    const doubt = this.#doubt;
+    if (this.cause !== undefined || (servesAddress !== false && !isMissed)) this.#servedMs = nowMs;
+    else if (nowMs - this.#servedMs >= unservedMs) {
+      if (doubt.sinceMs < this.#servedMs) {
+        const isRepeated = nowMs - doubt.sinceMs < 2 * doubtsMs.longest;
+        doubt.ms = isRepeated ? Math.min(2 * doubt.ms, doubtsMs.longest) : doubtsMs.first;
+      }
+      [doubt.sinceMs, doubt.untilMs] = [nowMs, nowMs + doubt.ms];
+    }
+    // What the owner has tried counts more than the list of sockets: a rule may lead the address to another one.
+    if (servesAddress === true && !isMissed) doubt.untilMs = -Infinity;
+    return nowMs < doubt.untilMs || (servesAddress !== true && boundTo !== undefined);
+  }
+}
