@@ -1,5 +1,5 @@
 /** A private network with a real kube-apiserver on its loopback, in which contenders take turns. */
-import { spawn, spawnSync, type ChildProcess } from "node:child_process";
+import { execFileSync, spawn, spawnSync, type ChildProcess } from "node:child_process";
 import { mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
@@ -72,6 +72,9 @@ export interface BenchStage {
   /** The directory that a pod finds at /var/run/secrets/kubernetes.io/serviceaccount. */
   readonly account: string;
   readonly port: number;
+  apiServerPid(): number;
+  /** What the API server answers for a path, such as `/metrics`. */
+  raw(path: string): string;
   /** The number of requests, and of writes among them, that the programs have begun so far; all, or from one address. */
   requests(from?: string): { all: number; writes: number };
   /** Writes many objects into etcd, and waits until the API server has them. */
@@ -146,6 +149,8 @@ export async function openStage(options: StageOptions = {}): Promise<BenchStage>
     client,
     account,
     port: server.port,
+    raw: (path) => readRaw(server, path),
+    apiServerPid: () => server.apiServer.pid,
     configure: prepare,
     start: async (contender, program, env = {}, flags = []) => {
       await prepare(contender);
@@ -171,6 +176,11 @@ export async function openStage(options: StageOptions = {}): Promise<BenchStage>
       rmSync(directory, { recursive: true });
     },
   };
+}
+
+function readRaw({ kubeconfig }: RealApiServer, path: string): string {
+  const words = ["--kubeconfig", kubeconfig, "get", "--raw", path];
+  return execFileSync("kubectl", words, { encoding: "utf8", maxBuffer: Infinity });
 }
 
 /** Waits until the programs have written nothing for so long. */

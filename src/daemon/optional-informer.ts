@@ -15,7 +15,14 @@ export type Availability = "listed" | "unavailable";
 
 export interface OptionalInformerOptions<T> extends Pick<
   InformerOptions<T>,
-  "onChange" | "project" | "fieldSelector" | "labelSelector" | "narrowed" | "exactKeys"
+  | "onChange"
+  | "project"
+  | "fieldSelector"
+  | "labelSelector"
+  | "exactKeys"
+  | "onListed"
+  | "onWatching"
+  | "onRequestFailed"
 > {
   readonly logger: Logger;
   /** What to ask about after a 403; default: what it lists. `mayList` cannot confirm a refusal in a foreign namespace. */

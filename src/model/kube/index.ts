@@ -30,7 +30,7 @@ export {
   runsSpeakers,
   speakerSelectors,
 } from "./program-pods.ts";
-export { isOlderVersion } from "./resource-version.ts";
+export { isEarlierVersion, isOlderVersion } from "./resource-version.ts";
 export { Reflector, type Failure, type ReflectorCommand } from "./reflector.ts";
 export { podsOf, viewService, type ServiceView, selectorKey } from "./service-view.ts";
 export { ClusterSnapshot } from "./snapshot.ts";

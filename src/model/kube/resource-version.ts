@@ -10,7 +10,10 @@ export function isOlderVersion(object: KubeObject, known: KubeObject | undefined
   const a = object.metadata;
   const b = known?.metadata;
   if (b === undefined || a.uid !== b.uid) return false;
-  const versions = [a.resourceVersion ?? "", b.resourceVersion ?? ""];
-  if (!versions.every((version) => /^\d+$/.test(version))) return false;
-  return BigInt(versions[0] as string) < BigInt(versions[1] as string);
+  return isEarlierVersion(a.resourceVersion, b.resourceVersion);
+}
+
+/** The same for the versions themselves, which may be those of lists. */
+export function isEarlierVersion(version = "", other = ""): boolean {
+  return /^\d+$/.test(version) && /^\d+$/.test(other) && BigInt(version) < BigInt(other);
 }

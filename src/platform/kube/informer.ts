@@ -9,7 +9,7 @@ import {
 } from "../../model/kube/index.ts";
 import { monotonicMs, NamedTimers } from "../process/index.ts";
 import { KubeApiError } from "./kube-api-error.ts";
-import type { KubeClient, Reading, ResourceRef, Selectors } from "./kube-client.ts";
+import type { KubeClient, ListResult, Reading, ResourceRef, Selectors } from "./kube-client.ts";
 
 export interface InformerOptions<T> extends Selectors, Reading {
   /**
@@ -22,6 +22,12 @@ export interface InformerOptions<T> extends Selectors, Reading {
   /** The informer cannot list or watch. Each kind of failure is reported once, and the informer retries by itself. */
   readonly onError?: (failure: Failure) => void;
   readonly onRecovered?: () => void;
+  /** All objects of a list were passed to `onChange`, as they were at this version. It is called for later lists too. */
+  readonly onListed?: (resourceVersion: string) => void;
+  /** The server has accepted a watch. */
+  readonly onWatching?: () => void;
+  /** Called for each list that fails, and each watch that is not accepted. */
+  readonly onRequestFailed?: (failure: Failure) => void;
   /** Selects the fields to keep of an object; default: all except `managedFields`. */
   readonly project?: (object: T) => T;
   /** Selectors that only save bytes. They replace the others until a server refuses them, as an older one may. */
@@ -147,10 +153,15 @@ export class Informer<T extends KubeObject> {
       });
     } catch (error) {
       const failure = failureOf(error);
-      if (this.#widensAfter(failure)) await this.#list(limit, continueToken);
-      else this.#step({ kind: "listFailed", failure });
+      if (this.#widensAfter(failure)) return this.#list(limit, continueToken);
+      if (this.#isRunning) this.#options.onRequestFailed?.(failure);
+      this.#step({ kind: "listFailed", failure });
       return;
     }
+    await this.#passOn(page);
+  }
+
+  async #passOn(page: ListResult<T>): Promise<void> {
     let passedOn = 0;
     // Until the last command no request and no timer is pending, so no other event comes between.
     for (const command of this.#reflector.step({ kind: "page", ...page })) {
@@ -158,6 +169,7 @@ export class Informer<T extends KubeObject> {
       if (!this.#isRunning) return;
       this.#run(command);
     }
+    if (this.#isRunning && !page.continue) this.#options.onListed?.(page.resourceVersion);
   }
 
   async #follow(resourceVersion: string, timeoutSeconds: number): Promise<void> {
@@ -165,8 +177,13 @@ export class Informer<T extends KubeObject> {
     this.#watch = watch;
     const beganMs = monotonicMs();
     let failure: Failure | undefined;
+    let isOpen = false;
     try {
-      const onOpen = (): void => this.#step({ kind: "watchOpened" });
+      const onOpen = (): void => {
+        isOpen = true;
+        this.#options.onWatching?.();
+        this.#step({ kind: "watchOpened" });
+      };
       const options = { ...this.#selectors(), resourceVersion, timeoutSeconds, onOpen };
       for await (const event of this.#client.watch<T>(this.#ref, options, watch.signal)) {
         this.#step({ kind: "watched", event });
@@ -176,14 +193,15 @@ export class Informer<T extends KubeObject> {
       if (watch.signal.aborted) return;
       failure = failureOf(error);
       if (this.#widensAfter(failure)) return this.#follow(resourceVersion, timeoutSeconds);
+      if (!isOpen) this.#options.onRequestFailed?.(failure);
     }
     const lastedMs = monotonicMs() - beganMs;
     this.#step({ kind: "watchEnded", lastedMs, ...(failure ? { failure } : {}) });
   }
 
-  /** The server does not know a field, or a proxy finds the request too long. */
-  #widensAfter({ status = 0 }: Failure): boolean {
-    if (!this.#isRunning || !this.isNarrowed || ![400, 414, 431].includes(status)) return false;
+  /** The server does not know a field. */
+  #widensAfter({ status }: Failure): boolean {
+    if (!this.#isRunning || !this.isNarrowed || status !== 400) return false;
     this.#narrowed = undefined;
     return true;
   }

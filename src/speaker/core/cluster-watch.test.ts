@@ -240,6 +240,41 @@ const webSlice = {
   addressType: "IPv4",
 };
 
+describe("K8S-33: the cluster watch lists the slices of a Service in a burst", () => {
+  const status = { loadBalancer: { ingress: [{ ip: "192.0.2.1" }] } };
+  const [selector, local] = [{ selector: { app: "web" } }, { externalTrafficPolicy: "Local" }];
+  const endpoints = [{ addresses: ["10.0.0.1"] }];
+  for (const [when, { ageMs = 0, spec = {}, first = {}, slice = {} }, lists] of [
+    ["later, if it has a selector", { spec: selector }, [0, 0]],
+    ["later, if a new slice lets it be announced", { slice: { endpoints } }, [0, 0]],
+    ["at once, if it has changed its type", { ageMs: 3000 }, [1, 0]],
+    ["at once, if the clock is behind", { ageMs: -3000 }, [1, 0]],
+    ["at once, if it has an address already", { first: { status } }, [1, 0]],
+    ["with its address, if it has neither selector nor endpoints", {}, [0, 1]],
+    [
+      "with its address, if older slices may name other nodes",
+      { spec: local, slice: { endpoints } },
+      [0, 1],
+    ],
+  ] as [string, { ageMs?: number; spec?: object; first?: object; slice?: object }, number[]][]) {
+    it(when, async (context) => {
+      const { client, watch } = watchInMemory(context);
+      const listed = () => turns().then(() => client.takeRequests("endpointslices").length);
+      const creationTimestamp = new Date(Date.now() - ageMs).toISOString();
+      const service = { metadata: { name: "web", namespace: "shop", creationTimestamp }, spec };
+      watch.start();
+      await turns();
+      client.put("services", { metadata: { name: "before", namespace: "shop" }, spec: {} });
+      await listed();
+      client.put("services", { ...service, ...first });
+      client.put("endpointslices", { ...webSlice, ...slice });
+      const atFirst = await listed();
+      client.put("services", { ...service, status });
+      assert.deepEqual([atFirst, await listed()], lists);
+    });
+  }
+});
+
 describe("the cluster watch over time", () => {
   for (const plural of ["services", "nodes", "endpointslices"]) {
     it(`is not synced before it has listed the ${plural}`, async (context) => {

@@ -5,6 +5,7 @@ import { backOffMs } from "../../base/index.ts";
 import {
   type Endpoints,
   type EndpointSlice,
+  ingressAddresses,
   type KubeObject,
   type Node,
   type Service,
@@ -16,11 +17,11 @@ import {
   type KubeClient,
   type ResourceRef,
 } from "../../platform/kube/index.ts";
-import { type Logger, NamedTimers } from "../../platform/process/index.ts";
+import { type Logger, NamedTimers, timestamp, timestampMs } from "../../platform/process/index.ts";
 import { type ConfigWatch, findServed } from "../../daemon/index.ts";
 import { EndpointIndex } from "./endpoint-index.ts";
 import { projectNode, projectService, type ServiceFields } from "./projections.ts";
-import { SliceWatch } from "./slice-watch.ts";
+import { SliceWatch } from "./slices/slice-watch.ts";
 import type { SpeakerEvent } from "../../announce/announcing/index.ts";
 
 const serviceResource = resourceOf("Service");
@@ -51,6 +52,8 @@ export interface ClusterWatchOptions {
 type Source = "services" | "own-services" | "endpoints" | "nodes";
 
 const longestPauseMs = 600_000;
+/** The time of creation has whole seconds, and comes from another machine's clock. */
+const justCreatedMs = 3000;
 
 export class ClusterWatch {
   readonly #options: ClusterWatchOptions;
@@ -98,9 +101,8 @@ export class ClusterWatch {
 
   /** K8S-26: load balancers, and in the speaker's namespace all, as there any Service may follow the API servers. */
   #watchServices(): void {
-    const { namespace, serviceFields } = this.#options;
+    const { namespace } = this.#options;
     const optionsOf = (source: Source): InformerOptions<Service> => ({
-      project: (service) => projectService(service, serviceFields),
       onChange: (key, service) => {
         if (key.startsWith(`${namespace}/`) === (source === "own-services"))
           this.#onService(key, service);
@@ -119,10 +121,25 @@ export class ClusterWatch {
   #onService(key: string, service: Service | undefined): void {
     if (service === undefined) this.#serviceNames.delete(key);
     else {
+      const isKnown = this.#serviceNames.has(key);
       this.#serviceNames.set(key, service.metadata.name);
-      this.#slices.add(service.metadata.name);
+      if (!isKnown) this.#slices.add(service.metadata, isJustCreated(service));
+      else if (this.#needsOlderSlices(key, service)) this.#slices.add(service.metadata, false);
     }
-    this.#emit({ kind: "service", key, service });
+    const { serviceFields } = this.#options;
+    this.#emit({
+      kind: "service",
+      key,
+      service: service && projectService(service, serviceFields),
+    });
+  }
+
+  /** K8S-33: without a selector the slices may be older than the Service, and it must not be announced without them. */
+  #needsOlderSlices(key: string, service: Service): boolean {
+    const { selector = {}, externalTrafficPolicy } = service.spec;
+    if (Object.keys(selector).length > 0 || ingressAddresses(service).length === 0) return false;
+    if (externalTrafficPolicy === "Local") return true;
+    return this.#index.endpointsOf(key)?.some(({ canServe }) => canServe) !== true;
   }
 
   /** Kubelet heartbeats change Node objects all the time, so each receiver compares the fields that it uses (K8S-3). */
@@ -219,4 +236,10 @@ export class ClusterWatch {
   #emit(event: ClusterEvent): void {
     this.#options.onEvent(event);
   }
+}
+
+/** A Service that changes its type arrives like a new one, but has slices already. With a wrong clock none counts as new. */
+function isJustCreated(service: Service): boolean {
+  const ageMs = timestampMs(timestamp()) - timestampMs(service.metadata.creationTimestamp ?? "");
+  return Math.abs(ageMs) < justCreatedMs && ingressAddresses(service).length === 0;
 }
