@@ -14,7 +14,7 @@ export * from "./node-state.ts";
 export { needsQuickKubeProxy, optionsRunBy, speakerPodsByNode } from "./running-speakers.ts";
 export { type Advice, missingImage, podAdvice } from "./pod-faults.ts";
 export { stoppedNodeOf } from "./service-fixes.ts";
-export { planCluster } from "./plan-cluster.ts";
+export { type AddressPlan, planAddresses, planCluster } from "./plan-cluster.ts";
 export type { PlanOptions } from "./outlook.ts";
 export type { BgpPlan, Plan, PlanFinding, PlannedFix, ServicePlan } from "./plan.ts";
 export { apiServersOf, leftOutServers, listsApiServers } from "./previews/api-server-preview.ts";

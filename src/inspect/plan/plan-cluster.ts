@@ -7,12 +7,25 @@ import type { Assigned } from "./assign-addresses.ts";
 import { lookAhead, reasonIn, type Outlook, type PlanOptions } from "./outlook.ts";
 import type { Plan, ServicePlan, PoolPlan } from "./plan.ts";
 
+type ServiceAddresses = Pick<ServicePlan, "ips" | "pool" | "reason" | "dhcp">;
+
+export interface AddressPlan extends Pick<Plan, "findings"> {
+  readonly services: Readonly<Record<string, ServiceAddresses>>;
+}
+
+/** A plan without the announcements, whose cost is the number of Services times that of the nodes. */
+export function planAddresses(view: ClusterView, options: PlanOptions): AddressPlan {
+  const outlook = lookAhead(view, options);
+  const services = inKeyOrder(outlook).map(([key, it]) => [key, addressesOf(outlook, it)] as const);
+  return { services: Object.fromEntries(services), findings: outlook.findings };
+}
+
 /** Computes the address of each Service of type LoadBalancer, and the nodes that would announce it. Never throws. */
 export function planCluster(view: ClusterView, options: PlanOptions): Plan {
   const outlook = lookAhead(view, options);
-  const assigned = [...outlook.assigned].sort(([a], [b]) => (a < b ? -1 : 1));
-  const services = assigned.map(
-    ([key, assigned]) => [key, planService(outlook, key, assigned)] as const,
+  const services = inKeyOrder(outlook).map(
+    ([key, it]) =>
+      [key, { ...addressesOf(outlook, it), ...outlook.announcements.of(key) }] as const,
   );
   const plan = { services: Object.fromEntries(services), findings: outlook.findings };
   const { speakers } = outlook.configuration;
@@ -20,7 +33,11 @@ export function planCluster(view: ClusterView, options: PlanOptions): Plan {
   return { ...plan, pools: poolPlans(speakers.config, outlook.bgpType) };
 }
 
-function planService(outlook: Outlook, key: string, assigned: Assigned): ServicePlan {
+function inKeyOrder({ assigned }: Outlook): [string, Assigned][] {
+  return [...assigned].sort(([a], [b]) => (a < b ? -1 : 1));
+}
+
+function addressesOf(outlook: Outlook, assigned: Assigned): ServiceAddresses {
   const { ips, pool = null, fix, fields } = assigned;
   return {
     ips: ips.map(formatAddress),
@@ -28,7 +45,6 @@ function planService(outlook: Outlook, key: string, assigned: Assigned): Service
     reason: reasonIn(outlook, assigned),
     ...(outlook.withFixes && fix !== undefined && { fix }),
     ...fields,
-    ...outlook.announcements.of(key),
   };
 }
 

@@ -10,7 +10,7 @@ import {
   poolChecks,
   readKubeProxyConfig,
 } from "../../inspect/doctor/index.ts";
-import { type Plan, planCluster } from "../../inspect/plan/index.ts";
+import { type AddressPlan, planAddresses } from "../../inspect/plan/index.ts";
 import { installedByOther, managerWarnings } from "./edits/managers.ts";
 import { type FirstPool, planFirstPool, type PoolRequest } from "./first-pool.ts";
 import { corrected } from "./pool/corrections.ts";
@@ -65,7 +65,7 @@ export interface InstallPlan extends WantedRelease {
   /** Set while speakers of MetalLB run. */
   readonly replacement: SpeakerReplacement | undefined;
   /** The cluster afterwards. */
-  readonly outlook: Plan;
+  readonly outlook: AddressPlan;
   readonly hasPools: boolean;
   readonly proof: ProofPlan;
   /** The first Service of `proof`. */
@@ -164,7 +164,7 @@ function factsWith(
 }
 
 /** Services that wait come before the test, whatever their names. Only the objects are brought up to date. */
-function withPlannedAddresses(facts: ClusterFacts, outlook: Plan): ClusterFacts {
+function withPlannedAddresses(facts: ClusterFacts, outlook: AddressPlan): ClusterFacts {
   const objects = facts.objects.map((object) => {
     const { ips = [] } =
       (object.kind === "Service" && outlook.services[objectKey(object.metadata)]) || {};
@@ -174,9 +174,9 @@ function withPlannedAddresses(facts: ClusterFacts, outlook: Plan): ClusterFacts 
   return { ...facts, objects };
 }
 
-function outlookOf({ view, namespace }: ClusterFacts, speakers: WorkloadObject): Plan {
+function outlookOf({ view, namespace }: ClusterFacts, speakers: WorkloadObject): AddressPlan {
   const bgpType = variableOf(speakers, "METALLB_BGP_TYPE") ?? "native";
-  return planCluster(view, { namespace, bgpType });
+  return planAddresses(view, { namespace, bgpType });
 }
 
 /** SETUP-7 */
@@ -239,7 +239,7 @@ type Change = Pick<InstallPlan, "running" | "newConfiguration">;
 
 /** A running program keeps the last good version of a faulty object, and a new one cannot. */
 function configurationRefusals(
-  outlook: Plan,
+  outlook: AddressPlan,
   after: ClusterFacts,
   { restarts, newConfiguration, running }: Change & { readonly restarts: boolean },
 ): ProblemWithFix[] {
@@ -270,7 +270,7 @@ const anyway = "--allow-address-changes goes on all the same";
 /** SETUP-6 */
 function addressRisks(
   survey: Survey,
-  outlook: Plan,
+  outlook: AddressPlan,
   change: Change & { readonly hasPools: boolean; readonly speakers: WorkloadObject },
 ): ProblemWithFix[] {
   const { hasPools, speakers, running, newConfiguration } = change;
@@ -313,7 +313,7 @@ function classRisks(
 /** Services with the addresses that they would lose. `ofNodes` have only those of nodes, which ServiceLB leaves behind. */
 function lostAddresses(
   { facts: { view } }: Survey,
-  outlook: Plan,
+  outlook: AddressPlan,
   speakers: WorkloadObject,
 ): Record<"ofPools" | "ofNodes", string[]> {
   const ofNodes = new Set(

@@ -4,7 +4,7 @@
  * is back. On the nodes that still have MetalLB's speaker, a temporary pod does that: the reset guard.
  */
 import { isReady, type KubePod } from "../../model/kube/index.ts";
-import type { Plan } from "../../inspect/plan/index.ts";
+import type { AddressPlan } from "../../inspect/plan/index.ts";
 import {
   programOf,
   type ReleaseObject,
@@ -31,7 +31,7 @@ export const resetGuardLabels = { app: "metallb", component: "holder" } as const
 export function planReplacement(
   running: RunningRelease,
   speakers: WorkloadObject,
-  outlook: Plan,
+  outlook: AddressPlan,
   { facts: { view } }: Survey,
 ): SpeakerReplacement | undefined {
   if (!isReplaced(running)) return undefined;

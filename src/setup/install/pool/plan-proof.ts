@@ -1,5 +1,5 @@
 /** Which addresses `metallb install` tests, and which it cannot (SETUP-11). */
-import type { Plan } from "../../../inspect/plan/index.ts";
+import type { AddressPlan } from "../../../inspect/plan/index.ts";
 import type { ClusterFacts } from "../../../inspect/doctor/index.ts";
 import type { Config, Pool } from "../../../model/config/index.ts";
 import { internalAddresses } from "../../../model/kube/index.ts";
@@ -37,7 +37,7 @@ export interface ProofPlan {
 export interface ProofSetting {
   readonly after: ClusterFacts;
   /** The cluster afterwards with one more Service, which comes after those that wait. */
-  readonly outlookWith: (service: ReleaseObject) => Plan;
+  readonly outlookWith: (service: ReleaseObject) => AddressPlan;
   readonly controller: WorkloadObject;
   /** The pool of the flags. */
   readonly asked: string | undefined;
