@@ -3,7 +3,7 @@ import { connect } from "node:net";
 import { networkInterfaces } from "node:os";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
-import { KubeApiError, type KubeClient } from "../../platform/kube/index.ts";
+import { KubeApiError, type KubeClient, type ResourceRef } from "../../platform/kube/index.ts";
 import { monotonicMs } from "../../platform/process/index.ts";
 import {
   type SetupStep,
@@ -27,6 +27,7 @@ import {
 } from "../images/index.ts";
 import type { Output } from "../terminal/output.ts";
 import { UnreadableError } from "../terminal/verb-program.ts";
+import { FollowedLists } from "./followed-lists.ts";
 import { readNeighbours } from "./neighbours.ts";
 import { SetupScreen } from "./screen.ts";
 
@@ -86,6 +87,11 @@ export function shellOf(client: KubeClient, { flags, env, output }: ShellCall): 
   let removal: Promise<RemovalPlan> | undefined;
   const removalOf = (wanted: WantedImages): Promise<RemovalPlan> =>
     (removal ??= planRemoval({ ...wanted, flags, env }));
+  const followed = new FollowedLists(client);
+  const writing = (ref: ResourceRef): KubeClient => {
+    followed.forget(ref);
+    return client;
+  };
   return {
     readVersion: async () => (await client.getPath<{ gitVersion: string }>("/version")).gitVersion,
     readCluster: async (namespace) => {
@@ -99,9 +105,10 @@ export function shellOf(client: KubeClient, { flags, env, output }: ShellCall): 
     get: (ref, name) => client.get<object>(ref, name),
     list: async (ref, selectors) => (await client.list<object>(ref, selectors)).items,
     listPages: (ref) => listPages<object>(client, ref),
-    create: (ref, body) => client.create(ref, body),
-    patch: (...args) => client.patch<object>(...args),
-    delete: (ref, name) => client.delete(ref, name),
+    listAgain: (ref, selectors) => followed.read(ref, selectors),
+    create: (ref, body) => writing(ref).create(ref, body),
+    patch: (ref, ...args) => writing(ref).patch<object>(ref, ...args),
+    delete: (ref, name) => writing(ref).delete(ref, name),
     readManifests: readReleaseManifests,
     readLocalAddresses,
     readNeighbours: () => readNeighbours(env),

@@ -118,7 +118,7 @@ export function* missingPermissions(
 function needsOfStep({ type, args }: Extract<SetupStep, { args: unknown }>) {
   const [ref, name, , how] = args as [ResourceRef, string, unknown, { dryRun?: string }];
   if (type === "get") return [needOf("get", ref, name)];
-  if (type === "list" || type === "listPages") return [needOf("list", ref)];
+  if (["list", "listPages", "listAgain"].includes(type)) return [needOf("list", ref)];
   if (type === "readCluster") {
     const own: Kind[] = ["ConfigMap", "IPAddressPool", "L2Advertisement", "BGPAdvertisement"];
     return [

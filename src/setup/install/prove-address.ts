@@ -1,13 +1,13 @@
 /** Shows from the workstation that addresses work, and says what it could not show (SETUP-11, SETUP-19). */
 import { counted, firstFew } from "../../base/index.ts";
-import { ingressAddresses, objectKey, type Service } from "../../model/kube/index.ts";
+import { ingressAddresses, objectKey, resourceOf, type Service } from "../../model/kube/index.ts";
 import { formatAddress } from "../../protocols/ip/index.ts";
 import { pollUntil, UnfinishedError } from "./dialogue.ts";
 import { machinesText } from "./pool/find-machines.ts";
 import { type AddressTestResult, testAddress } from "./pool/test-address.ts";
 import { readProbeFindings, requireUsedPool } from "./pool/probe-findings.ts";
 import { findObject, proofServiceName } from "./release-objects.ts";
-import { listObjects, removeObject } from "./requests.ts";
+import { listAgain, listObjects, removeObject } from "./requests.ts";
 import { step, type Steps, together } from "./steps.ts";
 import type { InstallRun } from "./write-release.ts";
 
@@ -55,7 +55,7 @@ function* untilServed({ survey, plan, timeoutMs }: InstallRun): Steps<readonly s
   let waiting = [...survey.facts.view.services.values()].filter(isWaiting);
   if (waiting.length === 0) return [];
   yield* pollUntil(Math.min(timeoutMs, servedWithinMs), function* () {
-    waiting = (yield* listObjects<Service>("Service")).filter(isWaiting);
+    waiting = (yield* listAgain<Service>(resourceOf("Service"))).filter(isWaiting);
     return { isDone: waiting.length === 0, progress: "" };
   });
   const keys = waiting.map(({ metadata }) => objectKey(metadata));

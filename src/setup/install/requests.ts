@@ -51,6 +51,14 @@ export function* listSelected<Item>(
   return (yield* step("list", ref, selectors)) as readonly Item[];
 }
 
+/** The same for a wait, and a list that grows with the nodes. */
+export function* listAgain<Item>(
+  ref: ResourceRef,
+  selectors: ListSelectors = {},
+): Steps<readonly Item[]> {
+  return (yield* step("listAgain", ref, selectors)) as readonly Item[];
+}
+
 /** Empty if the cluster does not have the kind. */
 export function* listObjects<Listed extends KubeObject = ReleaseObject>(
   kind: Kind,

@@ -58,6 +58,8 @@ export interface StepResults {
   get(ref: ResourceRef, name: string): object;
   list(ref: ResourceRef, selectors: ListSelectors): readonly object[];
   listPages(ref: ResourceRef): readonly object[];
+  /** For a list that a wait repeats. It shows the command's own writes to its kind, and may be a moment behind those of others. */
+  listAgain(ref: ResourceRef, selectors: ListSelectors): readonly object[];
   create(ref: ResourceRef, body: object): object;
   patch(ref: ResourceRef, name: string, patch: object, options: WriteOptions): object;
   delete(ref: ResourceRef, name: string): void;

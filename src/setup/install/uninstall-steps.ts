@@ -28,6 +28,7 @@ import {
 import { readSurvey, type SurveyedCluster } from "./read-survey.ts";
 import type { ReleaseObject } from "./release-objects.ts";
 import {
+  listAgain,
   listObjects,
   listSelected,
   readObject,
@@ -171,7 +172,7 @@ function* stopPrograms(
   let holders: string[] = [];
   const { isDone, progress } = yield* pollUntil(timeoutMs, function* () {
     const nodes = yield* currentNodes();
-    const pods = (yield* listObjects<KubePod>("Pod", namespace)).filter(
+    const pods = (yield* listAgain<KubePod>(resourceOf("Pod", namespace))).filter(
       ({ metadata: { labels = {} } }) =>
         labels["app"] === "metallb" && /^(?:speaker|controller)$/.test(labels["component"] ?? ""),
     );

@@ -10,7 +10,7 @@ import {
 import { podAdvice } from "../../../inspect/plan/index.ts";
 import { UnfinishedError } from "../dialogue.ts";
 import { programOf, type ReleaseObject, type WorkloadObject } from "../release-objects.ts";
-import { listSelected, readObject, unlessMissing, unlessStatus } from "../requests.ts";
+import { listAgain, listSelected, readObject, unlessMissing, unlessStatus } from "../requests.ts";
 import type { Steps } from "../steps.ts";
 import { titleOf } from "../survey.ts";
 import {
@@ -26,7 +26,7 @@ function selectorOf({ metadata }: ReleaseObject): { labelSelector: string } {
 }
 
 export function listPods(workload: ReleaseObject): Steps<readonly KubePod[]> {
-  return listSelected(resourceOf("Pod", workload.metadata.namespace), selectorOf(workload));
+  return listAgain(resourceOf("Pod", workload.metadata.namespace), selectorOf(workload));
 }
 
 /** For a workload whose pods do not get ready. */
@@ -43,7 +43,7 @@ export function describePods({ metadata }: ReleaseObject): string {
 
 /** Each wait reads them again, as a node may go down or return meanwhile. */
 export function* currentNodes(): Steps<readonly Node[]> {
-  const nodes = yield* listSelected<Node>(resourceOf("Node"));
+  const nodes = yield* listAgain<Node>(resourceOf("Node"));
   return nodes.filter(({ metadata }) => metadata.labels?.["kubernetes.io/os"] !== "windows");
 }
 
