@@ -121,7 +121,11 @@ export async function openStage(options: StageOptions = {}): Promise<BenchStage>
   const directory = mkdtempSync(join(tmpdir(), "metallb-bench-"));
   const [policy, audit] = [join(directory, "policy.yaml"), join(directory, "audit.log")];
   writeFileSync(policy, auditPolicy);
-  const apiServerFlags = [`--audit-policy-file=${policy}`, `--audit-log-path=${audit}`];
+  const apiServerFlags = [
+    `--audit-policy-file=${policy}`,
+    `--audit-log-path=${audit}`,
+    "--profiling",
+  ];
   const stateDir = join(directory, "api");
   const start = (port?: number): Promise<RealApiServer> =>
     startRealApiServer({

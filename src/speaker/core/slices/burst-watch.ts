@@ -3,7 +3,12 @@
  * an earlier list and needs none of its own, so it knows no older slice: each of its names must still be listed, and many share a list.
  */
 import { serviceOfSlice } from "../../../announce/election/index.ts";
-import { type EndpointSlice, objectKey, resourceOf } from "../../../model/kube/index.ts";
+import {
+  type EndpointSlice,
+  isEarlierVersion,
+  objectKey,
+  resourceOf,
+} from "../../../model/kube/index.ts";
 import { KubeApiError, type KubeClient } from "../../../platform/kube/index.ts";
 import { NamedTimers } from "../../../platform/process/index.ts";
 import { nameOf } from "./name-groups.ts";
@@ -75,6 +80,12 @@ export class BurstWatch {
   /** A list of all its names has begun. */
   listing(): void {
     this.#awaited.cancelAll();
+  }
+
+  /** Another watch has reported this slice. If it is one that this watch has missed, the next Services may have such slices too. */
+  compare(slice: EndpointSlice): void {
+    const isOlder = !isEarlierVersion(this.since, slice.metadata.resourceVersion);
+    if (isOlder && this.names.has(nameOf(slice))) this.#close("useless");
   }
 
   stop(): void {

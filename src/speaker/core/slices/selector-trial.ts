@@ -5,7 +5,9 @@ import { bytesOf, selectorOf } from "./name-groups.ts";
 
 const tooLongStatuses: ReadonlySet<number | undefined> = new Set([400, 414, 431]);
 /** These say that the server is busy, or concern the login or the version. */
-const unrelatedStatuses: ReadonlySet<number | undefined> = new Set([401, 410, 429, 503, 504]);
+const unrelatedStatuses: ReadonlySet<number | undefined> = new Set([401, 410, 429]);
+/** These come from an overloaded server, but also from a proxy whose request the next one has cut. */
+const vagueStatuses: ReadonlySet<number | undefined> = new Set([503, 504]);
 /** Other requests are as long as one with such a selector. */
 const harmlessBytes = 200;
 const failuresForProof = 3;
@@ -52,6 +54,8 @@ export class SelectorTrial {
       .list(resourceOf("EndpointSlice"), { labelSelector })
       .catch(() => undefined);
     this.#isAsking = false;
-    if (short && this.#isFailing && ++this.#failures >= failuresForProof) this.#onTooLong(failure);
+    if (!short || !this.#isFailing) return;
+    this.#failures += vagueStatuses.has(failure.status) ? 0.5 : 1;
+    if (this.#failures >= failuresForProof) this.#onTooLong(failure);
   }
 }

@@ -215,6 +215,8 @@ describe("K8S-33: the watch of slices, when Services come in quick succession", 
     await create("old");
     await time.pass(200);
     assert.deepEqual([listed(), [...known]], [["old"], ["old"]]);
+    await create("next");
+    assert.deepEqual(listed(), ["next"]);
   });
 
   it("lists within 30 s though Services keep coming", async (context) => {
@@ -280,12 +282,13 @@ describe("K8S-34: the watch of slices, when requests with many names fail", () =
 
   async function starting(context: TestContext, intercept: InMemoryClient["intercept"]) {
     const time = new VirtualTime(context);
+    context.mock.method(Math, "random", () => 0.5);
     const bench = await watching(context, ...numbered("service", 50));
     bench.put("service0");
     bench.settled.length = 0;
     bench.client.intercept = intercept;
     bench.watch.start();
-    await time.pass(5000);
+    await time.pass(7000);
     return { ...bench, time };
   }
 
@@ -293,6 +296,7 @@ describe("K8S-34: the watch of slices, when requests with many names fail", () =
     [414, 1],
     [431, 1],
     [502, 3],
+    [503, 6],
     ["a cut", 3],
   ] as const) {
     it(`starts with all slices after ${how}, and tries names again after ever longer pauses`, async (context) => {
@@ -305,7 +309,7 @@ describe("K8S-34: the watch of slices, when requests with many names fail", () =
       assert.deepEqual([failed(), await take()], [tries, []]);
       put("other");
       client.intercept = () => undefined;
-      await time.pass(800_000);
+      await time.pass(600_000);
       assert.deepEqual([listed().length, await take()], [1, ["+other", "-other"]]);
       assert.equal(client.watched.length, 1);
     });

@@ -158,7 +158,10 @@ export class SliceWatch {
     if (names) group.trial = new SelectorTrial(client, names, (why) => this.#refused(group, why));
     const options = {
       ...(names && { labelSelector: selectorOf(names) }),
-      onChange: (key: string, slice: EndpointSlice | undefined) => this.#take(group, key, slice),
+      onChange: (key: string, slice: EndpointSlice | undefined) => {
+        this.#take(group, key, slice);
+        if (slice) this.#burst?.compare(slice);
+      },
       onListed: (version: string) => {
         if (!isStart && group.listedVersion === undefined)
           this.#lastList = { version, atMs: monotonicMs() };
