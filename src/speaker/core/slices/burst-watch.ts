@@ -11,7 +11,7 @@ import {
 } from "../../../model/kube/index.ts";
 import { KubeApiError, type KubeClient } from "../../../platform/kube/index.ts";
 import { NamedTimers } from "../../../platform/process/index.ts";
-import { nameOf } from "./name-groups.ts";
+import { serviceNameOf } from "./name-groups.ts";
 
 /** Services that are further apart are no burst. */
 export const burstGapMs = 5000;
@@ -73,7 +73,7 @@ export class BurstWatch {
     this.#ends.set("quiet", burstGapMs * this.#stretch);
     if (!this.#servicesWithSlice.has(service)) this.#awaited.set(service, firstSliceMs);
     for (const [key, slice] of this.#unclaimed) {
-      if (nameOf(slice) === name) this.#take(key, slice, false);
+      if (serviceNameOf(slice) === name) this.#take(key, slice, false);
     }
   }
 
@@ -85,7 +85,7 @@ export class BurstWatch {
   /** Another watch has reported this slice. If it is one that this watch has missed, the next Services may have such slices too. */
   compare(slice: EndpointSlice): void {
     const isOlder = !isEarlierVersion(this.since, slice.metadata.resourceVersion);
-    if (isOlder && this.names.has(nameOf(slice))) this.#close("useless");
+    if (isOlder && this.names.has(serviceNameOf(slice))) this.#close("useless");
   }
 
   stop(): void {
@@ -113,7 +113,7 @@ export class BurstWatch {
   }
 
   #take(key: string, slice: EndpointSlice, isDeleted: boolean): void {
-    const name = nameOf(slice);
+    const name = serviceNameOf(slice);
     const isClaimed = this.names.has(name);
     this.#unclaimed.delete(key);
     if (isClaimed && !isDeleted) {

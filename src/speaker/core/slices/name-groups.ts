@@ -20,16 +20,16 @@ export interface Regrouping {
 }
 
 /** That of its Service. */
-export function nameOf({ metadata }: EndpointSlice): string {
+export function serviceNameOf({ metadata }: EndpointSlice): string {
   return metadata.labels?.[nameLabel] ?? "";
 }
 
-export function selectorOf(names: ReadonlySet<string>): string {
+export function namesSelector(names: ReadonlySet<string>): string {
   return `${nameLabel} in (${[...names].join()})`;
 }
 
 /** What the names take in a URL, where a comma has three bytes. */
-export function bytesOf(names: Iterable<string>): number {
+export function urlBytesOf(names: Iterable<string>): number {
   let bytes = 0;
   for (const name of names) bytes += name.length + 3;
   return bytes;
@@ -39,13 +39,17 @@ export function bytesOf(names: Iterable<string>): number {
 export function regroup(groups: readonly Names[], wanted: Names, stretch: number): Regrouping {
   const every = [...groups.keys()];
   const hasAll = groups.includes(undefined);
-  if (!wanted || wanted.size > limits.names * stretch || bytesOf(wanted) > limits.bytes * stretch)
+  if (
+    !wanted ||
+    wanted.size > limits.names * stretch ||
+    urlBytesOf(wanted) > limits.bytes * stretch
+  )
     return hasAll ? { replaced: [], added: [] } : { replaced: every, added: [undefined] };
   if (hasAll) return { replaced: every, added: divide([...wanted]) };
   const outside = (kept: readonly Names[]): string[] =>
     [...wanted].filter((name) => !kept.some((names) => names?.has(name)));
   if (outside(groups).length === 0) return { replaced: [], added: [] };
-  const replaced = toMerge(groups.map((names) => bytesOf(names?.intersection(wanted) ?? [])));
+  const replaced = toMerge(groups.map((names) => urlBytesOf(names?.intersection(wanted) ?? [])));
   return { replaced, added: divide(outside(groups.filter((_, at) => !replaced.includes(at)))) };
 }
 
@@ -61,7 +65,7 @@ function divide(names: readonly string[]): Set<string>[] {
   const groups: Set<string>[] = [];
   let room = 0;
   for (const name of names) {
-    const bytes = bytesOf([name]);
+    const bytes = urlBytesOf([name]);
     if (bytes > room) {
       groups.push(new Set());
       room = maxSelectorBytes;

@@ -1,7 +1,7 @@
 /** Finds out whether requests fail because their selector is too long (K8S-34). */
 import { type Failure, resourceOf } from "../../../model/kube/index.ts";
 import type { KubeClient } from "../../../platform/kube/index.ts";
-import { bytesOf, selectorOf } from "./name-groups.ts";
+import { urlBytesOf, namesSelector } from "./name-groups.ts";
 
 const tooLongStatuses: ReadonlySet<number | undefined> = new Set([400, 414, 431]);
 /** These say that the server is busy, or concern the login or the version. */
@@ -26,7 +26,7 @@ export class SelectorTrial {
 
   constructor(client: KubeClient, names: Iterable<string>, onTooLong: (failure: Failure) => void) {
     this.#client = client;
-    this.#mayBeTooLong = bytesOf(names) > harmlessBytes;
+    this.#mayBeTooLong = urlBytesOf(names) > harmlessBytes;
     this.#onTooLong = onTooLong;
   }
 
@@ -49,7 +49,7 @@ export class SelectorTrial {
 
   async #compare(failure: Failure): Promise<void> {
     this.#isAsking = true;
-    const labelSelector = selectorOf(new Set(["kubernetes"]));
+    const labelSelector = namesSelector(new Set(["kubernetes"]));
     const short = await this.#client
       .list(resourceOf("EndpointSlice"), { labelSelector })
       .catch(() => undefined);

@@ -15,7 +15,7 @@ import {
 import { Informer, type InformerOptions, type KubeClient } from "../../../platform/kube/index.ts";
 import { type Logger, monotonicMs, NamedTimers } from "../../../platform/process/index.ts";
 import { burstGapMs, BurstWatch } from "./burst-watch.ts";
-import { nameOf, type Names, regroup, selectorOf } from "./name-groups.ts";
+import { serviceNameOf, type Names, regroup, namesSelector } from "./name-groups.ts";
 import { SelectorTrial } from "./selector-trial.ts";
 
 /** After a refused selector. Each try may cut the connection a few times. */
@@ -157,7 +157,7 @@ export class SliceWatch {
     const isStart = this.#state === "starting";
     if (names) group.trial = new SelectorTrial(client, names, (why) => this.#refused(group, why));
     const options = {
-      ...(names && { labelSelector: selectorOf(names) }),
+      ...(names && { labelSelector: namesSelector(names) }),
       onChange: (key: string, slice: EndpointSlice | undefined) => {
         this.#take(group, key, slice);
         if (slice) this.#burst?.compare(slice);
@@ -221,7 +221,7 @@ export class SliceWatch {
           return;
         }
       }
-      this.#reported.set(key, { source, name: nameOf(slice), version, at: ++this.#changes });
+      this.#reported.set(key, { source, name: serviceNameOf(slice), version, at: ++this.#changes });
     }
     this.#options.onChange(key, slice);
   }
