@@ -24,7 +24,7 @@ import { type BenchRingOptions, SpeakerRing } from "./rigs/ring.ts";
 import { openStage } from "./rigs/stage.ts";
 import { enterPrivateWorld } from "./rigs/world.ts";
 
-/** For so many a speaker uses no filter by address, so the start costs what it does on a kernel without filters. */
+/** All entries are to these, so the start gains nothing by filters, and costs what it does on a kernel without them. */
 const addressCount = 4;
 const env = {
   METALLB_LAYER2_RESPONDER: "auto",

@@ -207,6 +207,7 @@ export class RigKernel {
           Reflect.apply(real.read, real, [fd, ...rest]);
           return;
         }
+        this.netfilter.onPooledRead();
         const { bytes } = this.#sockets.get(fd)!.waiting.shift() ?? {};
         rest[0].set(bytes ?? []);
         queueMicrotask(() => rest[4](bytes ? null : new KernelRefusal("EAGAIN"), bytes?.length));

@@ -122,6 +122,7 @@ export class RigNetfilter {
   connections: readonly RigConnection[] = [];
   /** Linux 5.4 lists all connections of a family. */
   hasFilters = true;
+  onPooledRead: () => void = () => {};
   /** For each list of them: how many it had. */
   readonly listed: number[] = [];
   /** The indexes of those that were deleted. */

@@ -108,7 +108,7 @@ async function list(
   const deletions = new Uint8Array(datagramBytes);
   try {
     await socket.sendAside(conntrackRequest(filter));
-    for (let datagram; (datagram = await socket.receiveAside());) {
+    for await (const datagram of socket.receiveList()) {
       if (seen >= limit) return false;
       const length = visitAll(datagram, filter.family, visit, new DataView(deletions.buffer));
       if (length > 0) (removing ??= new NetfilterSocket()).send(deletions.subarray(0, length));

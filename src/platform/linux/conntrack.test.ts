@@ -74,6 +74,25 @@ describe("the searches in conntrack", () => {
       assert.deepEqual(netfilter.listed, [0, 0, 0]);
     });
 
+  for (const [tookMs, pooled] of [
+    [3, 1],
+    [4, 4],
+  ] as const)
+    it(`FWD-16: read ${pooled} times in the thread pool if that takes ${tookMs} ms, and let other work in`, async (context) => {
+      const { clock, netfilter } = kernelOf(context);
+      netfilter.connections = Array.from({ length: 12 }, () => to("192.0.2.1", { state: 7 }));
+      netfilter.onPooledRead = () => void ((clock.nowMs += tookMs), events.push("pool"));
+      const events: string[] = [];
+      const done = forgetDeadConnections(parsed("192.0.2.1"), () => {
+        clock.nowMs++;
+        if (events.push("entry") === 2) setImmediate(() => events.push("other"));
+        return false;
+      });
+      await clock.result(done, 1000);
+      assert.equal(events.filter((event) => event === "pool").length, pooled);
+      assert.equal(events.indexOf("other"), 5);
+    });
+
   it("FWD-16: take a message without a tuple for no entry, as its deletion would empty the table", () => {
     const onlyId = Buffer.concat([Buffer.alloc(20), Buffer.from("08000c0000000007", "hex")]);
     assert.equal(new ConntrackEntry(onlyId, 4).moveTo(0, onlyId.length), false);

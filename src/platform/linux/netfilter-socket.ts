@@ -1,8 +1,10 @@
 /** A netlink socket to the kernel's netfilter, and what its errors mean to a user. */
 import { close, read, write } from "node:fs";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { getSystemErrorName, promisify } from "node:util";
 import { generationRequest } from "../../protocols/netfilter/index.ts";
 import type { ProblemWithFix } from "../../base/index.ts";
+import { monotonicMs } from "../process/index.ts";
 import { libc, SystemCallError } from "./libc.ts";
 import { parseAttributes, parseNetlink } from "./netlink-messages.ts";
 import { checked, openRawSocket } from "./readable-descriptor.ts";
@@ -19,6 +21,9 @@ const generationAnswer = 15;
 const askGeneration = generationRequest();
 /** The kernel writes datagrams of at most 32 KiB. */
 export const datagramBytes = 32_768;
+
+/** The event loop can wait for so long. */
+const quickMs = 4;
 
 /** No system call accepts this descriptor. */
 const closed = -1;
@@ -61,18 +66,44 @@ export class NetfilterSocket {
     await promisify(write)(this.#fd, requests).catch(failed("send"));
   }
 
-  /** As `receive`, in the same way. A list is refused by its first message. */
-  async receiveAside(): Promise<Buffer | undefined> {
-    const length = await new Promise<number>((resolve, reject) => {
+  /**
+   * The datagrams of such a list, each valid until the next. Its entries are spread evenly, so a quick call is followed by
+   * quick ones. Those are made here, which saves the way to the pool and back.
+   */
+  async *receiveList(): AsyncGenerator<Buffer> {
+    let [isQuick, turnMs] = [false, 0];
+    for (;;) {
+      const startMs = monotonicMs();
+      const length: number = isQuick ? this.#read() : await this.#readAside();
+      if (!isQuick) turnMs = monotonicMs();
+      isQuick = monotonicMs() - startMs < quickMs;
+      if (length === 0) return;
+      const answer = this.#datagram.subarray(0, length);
+      // A list is refused by its first message.
+      if (answer.readUInt16LE(4) === NLMSG_ERROR)
+        throw new SystemCallError("netfilter", getSystemErrorName(answer.readInt32LE(16)));
+      yield answer;
+      if (monotonicMs() - turnMs < quickMs) continue;
+      await nextTurn();
+      turnMs = monotonicMs();
+    }
+  }
+
+  /** Returns the length, and 0 if nothing waits. */
+  #read(): number {
+    const length = Number(libc().recv(this.#fd, this.#datagram, datagramBytes, MSG_DONTWAIT));
+    if (length < 0 && libc().errorCode() === "EAGAIN") return 0;
+    checked("recv", length);
+    return length;
+  }
+
+  #readAside(): Promise<number> {
+    return new Promise<number>((resolve, reject) => {
       read(this.#fd, this.#datagram, 0, datagramBytes, null, (error, bytes) => {
         if (error === null || error.code === "EAGAIN") resolve(error ? 0 : bytes);
         else reject(error);
       });
     }).catch(failed("recv"));
-    if (length === 0) return undefined;
-    const answer = this.#datagram.subarray(0, length);
-    if (answer.readUInt16LE(4) !== NLMSG_ERROR) return answer;
-    throw new SystemCallError("netfilter", getSystemErrorName(answer.readInt32LE(16)));
   }
 
   /** The number that each transaction raises. NaN: the kernel gives none. */
@@ -129,9 +160,8 @@ export class NetfilterSocket {
 
   /** The kernel writes each answer within the previous call. Undefined: there is none. The bytes are valid until the next call. */
   receive(): Buffer | undefined {
-    const length = Number(libc().recv(this.#fd, this.#datagram, datagramBytes, MSG_DONTWAIT));
-    if (length < 0 && libc().errorCode() === "EAGAIN") return undefined;
-    checked("recv", length);
+    const length = this.#read();
+    if (length === 0) return undefined;
     const answer = this.#datagram.subarray(0, length);
     const refusal = parseNetlink(answer).find((message) => message.kind === "error");
     if (refusal === undefined) return answer;
