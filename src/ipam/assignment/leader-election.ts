@@ -42,7 +42,7 @@ const minSeconds = 3;
 const maxSeconds = 60;
 /** Beside a standby, while there is nothing to write. It leaves two of the ten seconds of a takeover for the lists. */
 const restingSeconds = 8;
-/** The share of a Lease's duration, without its rest, in which its holder may begin writes. The rest is for them to arrive. */
+/** The share of a Lease's duration, without its rest, in which its holder may begin writes. The last third is for them to arrive. */
 const writingShare = 2 / 3;
 const renewEveryMs = 1_000;
 /** So often the holder removes the annotation, to find out whether anybody still stands by. */
