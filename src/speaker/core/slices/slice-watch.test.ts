@@ -315,6 +315,18 @@ describe("K8S-34: the watch of slices, when requests with many names fail", () =
     });
   }
 
+  it("keeps the slices of a Service that comes while it goes back to names", async (context) => {
+    const bench = await starting(context, (request) => (isLong(request) ? 414 : undefined));
+    const { client, time, put, add, take } = bench;
+    client.intercept = () => undefined;
+    const release = holdAnswers(context, client);
+    await time.pass(750_000);
+    put("late");
+    await add("late");
+    release();
+    assert.deepEqual([await take(), client.watched.length], [["+service0", "+late"], 2]);
+  });
+
   it("takes all slices if only the watch is too long", async (context) => {
     const { time, opened, add, listed, client } = await starting(context, () => undefined);
     const accept = InMemoryClient.prototype.watch.bind(client);

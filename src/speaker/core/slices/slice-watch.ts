@@ -92,8 +92,10 @@ export class SliceWatch {
   /** To be called when a Service has become one of the wanted. `isNew`: this version has created it, so its slices are yet to come. */
   add(service: ObjectMeta, isNew: boolean): void {
     const { name, resourceVersion } = service;
-    if (this.#state === "stopped" || this.#groupOf(name)) return;
-    const burst = isNew ? this.#burstBefore(resourceVersion) : undefined;
+    if (this.#state === "stopped" || withName(this.#groups, name)) return;
+    // Only a list takes over what a replaced watch has reported.
+    const burst =
+      isNew && !withName(this.#replaced, name) ? this.#burstBefore(resourceVersion) : undefined;
     if (burst) burst.add(objectKey(service), name);
     else this.#listSoon();
   }
@@ -105,10 +107,6 @@ export class SliceWatch {
     this.#burst?.stop();
     for (const { informer } of [...this.#groups, ...this.#replaced]) informer?.stop();
     [this.#groups, this.#replaced, this.#burst] = [[], [], undefined];
-  }
-
-  #groupOf(name: string): Group | undefined {
-    return this.#groups.find(({ names }) => names?.has(name) ?? true);
   }
 
   get #isListing(): boolean {
@@ -249,19 +247,24 @@ export class SliceWatch {
   /** Whether only a replaced watch has reported the slice, though the list of its name would have it. */
   #isGone(known: Reported): boolean {
     if (this.#isInForce(known.source) || this.#burst?.names.has(known.name)) return false;
-    const group = this.#groupOf(known.name);
-    return !group || !isAhead(known, group, group.listedVersion);
+    const group = withName(this.#groups, known.name);
+    // The next list may be for its name.
+    return group ? !isAhead(known, group, group.listedVersion) : !this.#isListDue;
   }
 
   #relieveBurst(): void {
     const burst = this.#burst;
     if (burst === undefined) return;
-    for (const name of burst.names) if (this.#groupOf(name)) burst.names.delete(name);
+    for (const name of burst.names) if (withName(this.#groups, name)) burst.names.delete(name);
     if (burst.state === "open" || burst.names.size > 0) return;
     if (burst.state === "useless") this.#noBurstUntilMs = monotonicMs() + burstAgainMs;
     burst.stop();
     this.#burst = undefined;
   }
+}
+
+function withName(groups: readonly Group[], name: string): Group | undefined {
+  return groups.find(({ names }) => names?.has(name) ?? true);
 }
 
 /**
