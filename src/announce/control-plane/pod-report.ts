@@ -82,14 +82,20 @@ export function successorsAmong(members: readonly PodMember[]): PodMember[] {
     .sort((a, b) => rankOf(b) - rankOf(a) || weigh(a) - weigh(b) || compareText(a.name, b.name));
 }
 
-/** Earlier releases read the first two items. */
-export function formatReport({ state, term, ...more }: PodReport): string {
+/** Gossip has 512 bytes for all metadata, and leaves out a field that does not fit. */
+const maxReportLength = 480;
+
+/** Earlier releases read the first two items. The last MAC addresses are left out where they do not fit. */
+export function formatReport(report: PodReport): string {
+  const { state, term, ...more } = report;
   const items = Object.entries(more).flatMap(([name, value]) =>
     name === "name" || value === undefined
       ? []
       : `${name}=${encodeURIComponent([value].flat().join("+")).replaceAll("%2B", "+").replaceAll("%3A", ":")}`,
   );
-  return [state, term ?? "", ...items.sort()].join();
+  const text = [state, term ?? "", ...items.sort()].join();
+  const fits = text.length <= maxReportLength || more.macs.length <= 1;
+  return fits ? text : formatReport({ ...report, macs: more.macs.slice(0, -1) });
 }
 
 /** It takes any text, and ignores the items of later releases. */
