@@ -1,120 +1,25 @@
-/** The program of the static pod on a real LAN, and with FRR. A small HTTPS server stands in for each API server. */
+/** The program of the static pod on a real LAN, and with FRR. */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { describe, it, type TestContext } from "node:test";
-import { startLab } from "../../sandbox/lab/index.ts";
-import { cableOf, routerPlan } from "../../sandbox/lab/topology.ts";
-import { makeSelfSigned } from "../../src/platform/tls/certificates.ts";
+import { describe, it } from "node:test";
+import { routerPlan } from "../../sandbox/lab/topology.ts";
+import { names, startNodes } from "../support/control-plane-lan.ts";
 import { startLanRouter } from "../support/lan-router.ts";
-import { eventually } from "../support/eventually.ts";
-import { LineProgram, spawnMetallb, whyNot } from "../support/index.ts";
-import { prioritize } from "../support/metallb-process.ts";
+import { whoHas, whyNot } from "../support/index.ts";
 import { whyNoRouter } from "../support/routers/index.ts";
 
-const names = ["n1", "n2", "n3"];
-const apiServer = `https.createServer(JSON.parse(fs.readFileSync(process.argv[1])), (_, reply) => reply.end(process.argv[2]))
-  .listen(6443, "::", () => console.log("up"))`;
-
-async function startNodes(context: TestContext, addresses: string[], client = "client") {
-  const directory = mkdtempSync(join(tmpdir(), "control-plane-"));
-  const lab = await startLab({
-    stateDir: join(directory, "lab"),
-    nodeNames: names,
-    withCluster: false,
-  });
-  const programs: LineProgram[] = [];
-  context.after(async () => {
-    await Promise.all(programs.map((program) => program.stop("SIGKILL")));
-    await lab.stop();
-    rmSync(directory, { recursive: true });
-  });
-  const keyFile = join(directory, "key");
-  writeFileSync(
-    keyFile,
-    JSON.stringify(await makeSelfSigned({ commonName: "api", dnsNames: ["api"], days: 1 })),
-  );
-  // Only the network is the lab's, so that signals reach the programs.
-  const on = (name: string) => [
-    "nsenter",
-    `--net=/proc/${lab.anchorPid}/root/run/netns/${name}`,
-    "unshare",
-    "--uts",
-    "sh",
-    "-c",
-    'echo $0 >/proc/sys/kernel/hostname; exec "$@"',
-    name,
-  ];
-  const kept = (program: LineProgram): LineProgram => {
-    programs.push(program);
-    prioritize(program);
-    return program;
-  };
-  const until = <T>(check: () => Promise<T>) =>
-    eventually(check, undefined, { logs: () => programs.map(({ output }) => output).join("\n") });
-  const status = async (name: string) =>
-    JSON.parse(await lab.run(name, ["curl", "-sS", "127.0.0.1:17474/status"]));
-  const servers = new Map(
-    names.map((name) => [
-      name,
-      kept(new LineProgram([...on(name), process.execPath, "-e", apiServer, keyFile, name])),
-    ]),
-  );
-  for (const server of servers.values()) await server.line(Boolean);
-  return {
-    lab,
-    servers,
-    startPod: (name: string, ...flags: string[]) =>
-      kept(
-        spawnMetallb(
-          ["control-plane", `--address=${addresses.join()}`, `--key-file=${keyFile}`, ...flags],
-          { launcher: on(name) },
-        ),
-      ),
-    reports: (name: string, problem: RegExp) =>
-      until(async () => assert.match((await status(name)).problem ?? "", problem)),
-    /** The cable stays, as behind a switch that has failed. */
-    connect: (name: string, isOn: boolean) =>
-      lab.run("lan", [
-        "ip",
-        "link",
-        "set",
-        cableOf(name),
-        ...(isOn ? ["master", "br-lan"] : ["nomaster"]),
-      ]),
-    ownsAlone: (name: string) => until(async () => assert.equal((await status(name)).owner, name)),
-    /** Waits until these nodes are the ring, only their owner has the addresses, and the client reaches it. */
-    settled: (ring = names): Promise<string> =>
-      until(async () => {
-        const {
-          owner,
-          members: [best],
-        } = await status(ring[0]!);
-        assert.ok(best.term > 0);
-        for (const name of ring) {
-          const { members, problem } = await status(name);
-          const has = (await lab.run(name, ["ip", "address"])).includes(addresses[0]!);
-          assert.deepEqual(
-            [members.length, problem, has],
-            [ring.length, undefined, name === owner],
-          );
-        }
-        for (const host of addresses.map((text) => (text.includes(":") ? `[${text}]` : text)))
-          assert.equal(
-            await lab.run(client, ["curl", "-sSk", "-m1", `https://${host}:6443/`]),
-            owner,
-          );
-        return owner;
-      }),
-  };
-}
+/** Asks over one connection that it keeps, and over new ones. Prints who has answered each, or the error. */
+const client = `const agent = new https.Agent({ keepAlive: true, maxSockets: 1 });
+  const ask = (how, agent) => https.get({ host: process.argv[1], port: 6443, agent, rejectUnauthorized: false }, (reply) =>
+    reply.on("data", (name) => { console.log(how, String(name)); setTimeout(ask, 30, how, agent); })).on("error", ({ code }) => console.log("failed", how, code));
+  ask("kept", agent); ask("new", false)`;
 
 const without = (name: string): string[] => names.filter((other) => other !== name);
 
 describe(
   "the address of the control plane",
-  { skip: whyNot("root", "namespaces", "curl"), timeout: 300_000, concurrency: 2 },
+  { skip: whyNot("root", "namespaces", "curl"), timeout: 300_000, concurrency: 3 },
   () => {
     for (const addresses of [["192.168.1.200", "fd00:1::200"], ["fd00:1::200"]]) {
       it(`CP-10, CP-12, CP-14: ${addresses.join()} has one owner through a partition and a dead API server`, async (context) => {
@@ -126,7 +31,14 @@ describe(
         const first = await settled();
         // A flush would go on until the address stays away, and the pod adds it again at once.
         const prefix = `${addresses[0]}/${addresses[0]!.includes(":") ? 128 : 32}`;
-        await lab.run(first, ["ip", "address", "delete", prefix, "dev", "eth0"]);
+        await lab.run(first, [
+          "ip",
+          "address",
+          "delete",
+          prefix,
+          "dev",
+          prefix.includes(":") ? "lo" : "eth0",
+        ]);
         assert.equal(await settled(), first);
         await connect(first, false);
         const second = await settled(without(first));
@@ -138,16 +50,110 @@ describe(
       });
     }
 
+    it("CP-13, CP-14, CP-22: no request fails through two moves and a restart of the pod, and the node's addresses stay first", async (context) => {
+      const addresses = ["192.168.1.200", "fd00:1::200"];
+      const { lab, startPod, startOn, settled, reports, status, until } = await startNodes(
+        context,
+        addresses,
+      );
+      // As kube-proxy's strictARP, with which the kernel answers no ARP for an address on lo.
+      for (const name of names)
+        await lab.run(name, ["sysctl", "-w", "net.ipv4.conf.all.arp_ignore=1"]);
+      const pods = new Map(names.map((name) => [name, startPod(name)]));
+      const first = await settled();
+      const macOf = (name: string) => lab.topology.nodes.find((node) => node.name === name)!.mac;
+      const answering = () => whoHas(lab.commandLine("client", []), addresses);
+      const clients = addresses.map((address) =>
+        startOn("client", process.execPath, "-e", client, address),
+      );
+      const served = async (line: string) => {
+        for (const each of clients) await each.line((text) => text === line, each.lines.length);
+      };
+      await served(`kept ${first}`);
+      const move = async (from: string, to: string) => {
+        const url = `127.0.0.1:17474/move?to=${to}`;
+        const { owner, keepsConnections } = JSON.parse(
+          await lab.run(from, ["curl", "-sS", "-XPOST", url]),
+        );
+        assert.deepEqual([owner, keepsConnections], [to, true]);
+        await served(`new ${to}`);
+        await served(`kept ${first}`);
+      };
+      const [second, third] = without(first) as [string, string];
+      await lab.run(first, ["sysctl", "-w", "net.ipv4.conf.all.arp_ignore=0"]);
+      await move(first, second);
+      await move(second, third);
+      assert.deepEqual(await answering(), [[macOf(third)], [macOf(third)]]);
+      await pods.get(third)!.stop();
+      await reports(second, /owner-without-pod/);
+      assert.deepEqual(await answering(), [[macOf(third)], [macOf(third)]]);
+      startPod(third);
+      await until(async () => assert.equal((await status(second)).owner, third));
+      await served(`kept ${first}`);
+      for (const each of clients) await each.stop();
+      assert.deepEqual(
+        clients.flatMap(({ lines }) => lines.filter((line) => line.startsWith("failed"))),
+        [],
+      );
+      assert.equal(await settled(), third);
+      const own = `${lab.topology.nodes.find(({ name }) => name === third)!.address}/24`;
+      await lab.run(third, [
+        "sh",
+        "-c",
+        `printf 'address del ${own} dev eth0\\naddress add ${own} dev eth0\\n' | ip -batch -`,
+      ]);
+      await until(async () => {
+        const listed = await lab.run(third, [
+          "ip",
+          "-o",
+          "address",
+          "show",
+          "eth0",
+          "scope",
+          "global",
+        ]);
+        assert.deepEqual(listed.match(/[\d.]+\/(24|32)|::200/g), [own, "192.168.1.200/32"]);
+      });
+    });
+
+    it("CP-20, CP-21: a changed key keeps the ring whole, and a pod with another key gets the address from a dead server", async (context) => {
+      const { startPod, settled, servers, reports, directory, ownsAlone, lab, until } =
+        await startNodes(context, ["192.168.1.200"]);
+      const keyOf = (name: string, secret: string) => {
+        writeFileSync(join(directory, name), secret.repeat(16));
+        return `--key-file=${join(directory, name)}`;
+      };
+      const pods = new Map(["n1", "n2"].map((name) => [name, startPod(name, keyOf(name, "a"))]));
+      const owner = await settled(["n1", "n2"]);
+      for (const [name, pod] of pods) {
+        keyOf(name, "b");
+        await pod.line((line) => line.includes("the key has changed"));
+      }
+      const third = startPod("n3", keyOf("n3", "b"));
+      assert.equal(await settled(), owner);
+      await third.stop();
+      startPod("n3", keyOf("n3", "c"));
+      await reports(owner, /other-key/);
+      for (const name of pods.keys()) await servers.get(name)!.stop("SIGKILL");
+      await ownsAlone("n3");
+      await until(async () =>
+        assert.equal(
+          await lab.run("client", ["curl", "-sSk", "-m1", "https://192.168.1.200:6443/"]),
+          "n3",
+        ),
+      );
+    });
+
     it("CP-13: it stays with another program, and with a node whose pod is killed", async (context) => {
       const { lab, startPod, settled, reports } = await startNodes(context, ["192.168.1.200"]);
-      await lab.run("n3", ["ip", "address", "add", "192.168.1.200/32", "dev", "eth0"]);
+      await lab.run("n3", "ip address add 192.168.1.200/32 dev eth0 preferred_lft 0".split(" "));
       const pods = new Map(names.map((name) => [name, startPod(name)]));
       await reports("n3", /is an address of eth0 already/);
       await reports("n1", /outside of the ring has the address/);
       await lab.run("n3", ["ip", "address", "delete", "192.168.1.200/32", "dev", "eth0"]);
       const owner = await settled();
       await pods.get(owner)!.stop("SIGKILL");
-      await reports(without(owner)[0]!, /outside of the ring has the address/);
+      await reports(without(owner)[0]!, /its pod is not in the ring/);
       const next = startPod(owner);
       assert.equal(await settled(), owner);
       assert.equal(await next.stop(), 0);

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { parse } from "yaml";
+import { eventually } from "../../../test/support/eventually.ts";
 import { controlPlaneAddresses } from "../../model/kube/index.ts";
 import { formatAddress } from "../../protocols/ip/index.ts";
 import { processOutput } from "../terminal/output.ts";
@@ -50,6 +51,57 @@ describe("metallb manifest control-plane", () => {
     assert.deepEqual([seenBy(init), seenBy(main)], [["/token"], ["/md5"]]);
   });
 
+  it("CP-18: mounts a client certificate only where it is needed, and a renewed one by its directory", async () => {
+    const mounted = async (flags: string) => {
+      const { containers, volumes } = parse(
+        (await run(`control-plane --address 192.0.2.200 ${flags}`.trim())).text,
+      ).spec;
+      const paths = containers[0].volumeMounts
+        .slice(1)
+        .map(({ name, mountPath }: Record<string, string>) => {
+          assert.equal(
+            volumes.find((volume: { name: string }) => volume.name === name).hostPath.path,
+            mountPath,
+          );
+          return mountPath;
+        });
+      return [
+        ...paths,
+        ...containers[0].args.filter((word: string) => word.startsWith("--client-key")),
+      ];
+    };
+    const [agent, current] = ["/data/rke2/agent/client-kubelet", "/pki/kubelet-client-current.pem"];
+    assert.deepEqual(await mounted(""), []);
+    assert.deepEqual(await mounted("--key-file /data/rke2/server/token"), [
+      `${agent}.crt`,
+      `${agent}.key`,
+      `--client-key=${agent}.key`,
+    ]);
+    assert.deepEqual(await mounted(`--client-cert ${current}`), [
+      "/pki",
+      `--client-key=${current}`,
+    ]);
+  });
+
+  it("CP-21: --follow writes the key of each usable content of the file, until a signal", async () => {
+    using directory = mkdtempDisposableSync(join(tmpdir(), "key-"));
+    const [from, to] = [join(directory.path, "from"), join(directory.path, "to")];
+    writeFileSync(from, "a".repeat(16));
+    const others = process.listeners("SIGTERM");
+    const ended = run(
+      `--address 192.0.2.200 --key-file ${from} --write-key ${to} --follow`,
+      runControlPlane,
+    );
+    const first = await eventually(async () => readFileSync(to, "utf8"), Boolean);
+    writeFileSync(from, "b".repeat(16));
+    await eventually(
+      async () => readFileSync(to, "utf8"),
+      (key) => key !== first && key.length === 64,
+    );
+    process.listeners("SIGTERM").find((listener) => !others.includes(listener))!("SIGTERM");
+    assert.deepEqual(await ended, { status: 0, text: "" });
+  });
+
   for (const [flags, error] of Object.entries({
     "--address 192.0.2.201": /one of each family/,
     "--address fd00::1/64": /without port or prefix length/,
@@ -57,6 +109,11 @@ describe("metallb manifest control-plane", () => {
     "--nodes 192.0.2.1,192.0.2.200": /belongs to a node/,
     "--gossip-port 7946": /speakers use 7946/,
     "--api-port 0": /--api-port "0"/,
+    "--check-port 9345,http": /--check-port "http"/,
+    "--client-key /key": /needs --client-cert/,
+    "--client-cert cert.pem": /absolute path/,
+    "--failover-time 249ms": /from 250ms to 1m/,
+    "--failover-time 5": /from 250ms to 1m/,
     "--interface a/b": /such as eth0/,
     "--key-file token": /absolute path/,
     "--image=": /--image/,

@@ -12,6 +12,7 @@ import { PeerConnection } from "../peering/peer-connection.ts";
 import { http } from "../../platform/http/node-http.ts";
 import type { PodOptions } from "./control-plane-pod.ts";
 import { runControlPlanePod } from "./main.ts";
+import { podPages } from "./pod-pages.ts";
 
 function calmRig(context: TestContext) {
   const run = new Run(context);
@@ -262,6 +263,44 @@ describe("the control plane pod", () => {
     for (const operState of ["down", "up", "up", "down", "up"] as const) n1.change({ operState });
     const kinds = step.mock.calls.map(({ arguments: [event] }) => event.kind);
     assert.deepEqual(kinds, ["link-returned", "link-returned"]);
+  });
+});
+
+describe("the pages of the control plane pod", () => {
+  it("CP-22, CP-24: other hosts get metrics and health, and only a command moves the address", async (context) => {
+    const { rig, n1, n2 } = calmRig(context);
+    const [first, second] = [podPages(n1.start()), podPages(n2.start())];
+    const ask = async (pages: typeof first, url: string, isLocal = true, isCommand = isLocal) => {
+      const [path = "", query] = url.split("?");
+      const page = Promise.resolve(
+        pages(path, { query: new URLSearchParams(query), isLocal, isCommand }),
+      );
+      const { status = 200, text } = (await rig.clock.result(page))!;
+      return `${status} ${text.replaceAll(/\s+/g, " ")}`;
+    };
+    n2.server = 500;
+    await rig.clock.pass(6000);
+    assert.match(await ask(first, "/move"), /^409 .*no other node can serve/);
+    assert.match(await ask(second, "/readyz"), /^503 .*status 500/);
+    assert.doesNotMatch(await ask(second, "/readyz", false), /status 500/);
+    assert.match(
+      await ask(second, "/metrics", false),
+      /_owner\S+ 0 .*_serving\S+ 0 .*_members\S+ 2 .*code="server-unready"} 1/,
+    );
+    n2.server = 200;
+    await rig.clock.pass(1000);
+    assert.match(await ask(first, "/status", false), /^403/);
+    assert.match(await ask(first, "/move", true, false), /^403/);
+    assert.match(await ask(first, "/move?to=n9"), /^409 .*host name \\"n9/);
+    assert.match(await ask(second, "/move"), /^200 .*"moved": false/);
+    assert.equal(rig.owners, "n1");
+    // The rig has no route to the other node, as between two subnets.
+    assert.match(
+      await ask(first, "/move"),
+      /^200 .*"owner": "n2", "moved": true, "keepsConnections": false/,
+    );
+    assert.equal(rig.owners, "n2");
+    assert.match(await ask(second, "/metrics"), /_owner\S+ 1 (?!.*code=).*_takeovers_total\S+ 1/);
   });
 });
 
