@@ -67,7 +67,13 @@ describe(
         startOn("client", process.execPath, "-e", client, address),
       );
       const served = async (line: string) => {
-        for (const each of clients) await each.line((text) => text === line, each.lines.length);
+        const ends = (text: string) => text === line || text.startsWith("failed");
+        for (const each of clients)
+          assert.equal(
+            each.lines.find((text) => text.startsWith("failed")) ??
+              (await each.line(ends, each.lines.length)),
+            line,
+          );
       };
       await served(`kept ${first}`);
       const move = async (from: string, to: string) => {

@@ -311,6 +311,8 @@ export class OwnerElection {
       return this.#take("its API server is ready");
     const hasRival = this.strangers.some((other) => other.term !== undefined);
     this.#ask(hasRival ? asking.urgentMs : asking.everyMs);
+    // The new owner may have announced itself already.
+    if (offer !== undefined) return;
     // A node that is alone and not ready is probably cut off, and would draw clients when its link returns.
     if (state === "ready" || this.#others.length > 0) this.#announce(true);
   }

@@ -12,15 +12,16 @@ const arpTarget: PacketField = [1, 24, 4];
 /**
  * Passes the segments of connections that this node does not have on to the former owner. It asks the sockets, as connection
  * tracking may be off, and so comes before that. This node's own connections get a reset, because it would drop their replies.
+ * It edits `last`, as a segment between two tables would get a reset too.
  */
-export function passingTable(address: IpAddress, keeper: IpAddress): WantedTable {
+export function passingTable(
+  address: IpAddress,
+  keeper: IpAddress,
+  last?: WantedTable,
+): WantedTable {
   const { family } = address;
-  const table = new WantedTable({
-    family,
-    name: handoverTableName,
-    sets: {},
-    chains: { prerouting: { type: "filter", hook: "prerouting", priority: -310 } },
-  });
+  const chains = { prerouting: { type: "filter", hook: "prerouting", priority: -310 } } as const;
+  const table = last ?? new WantedTable({ family, name: handoverTableName, sets: {}, chains });
   const rule = [
     nft.field(packetFields.destination(family)),
     nft.is("==", addressBytes(address)),

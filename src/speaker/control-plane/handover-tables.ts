@@ -6,12 +6,14 @@ import {
   handoverTableName as name,
   passingTable,
   silentArpTable,
+  type WantedTable,
 } from "../../protocols/netfilter/index.ts";
 import type { ProblemWithFix } from "../../base/index.ts";
 
 export class HandoverTables {
   readonly #passing: readonly (readonly [IpAddress, KeptTable])[];
   readonly #arp: KeptTable;
+  readonly #last = new Map<IpAddress, WantedTable | undefined>();
 
   constructor(addresses: readonly IpAddress[], logger: Logger) {
     const onFailure = ({ problem, fix }: ProblemWithFix): void =>
@@ -28,7 +30,9 @@ export class HandoverTables {
     const neighbors = keeper.map((text) => parseAddress(text)!).filter(isNeighbor);
     const results = this.#passing.map(async ([ip, table]) => {
       const to = neighbors.find(({ family }) => family === ip.family);
-      await table.set(to && passingTable(ip, to));
+      const wanted = to && passingTable(ip, to, table.failure ? undefined : this.#last.get(ip));
+      this.#last.set(ip, wanted);
+      await table.set(wanted);
       return to !== undefined && table.failure === undefined;
     });
     return (await Promise.all(results)).includes(true);
