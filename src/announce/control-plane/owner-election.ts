@@ -82,8 +82,10 @@ export class OwnerElection {
     return [this.#self, ...this.#others].sort(ownersFirst);
   }
 
+  /** An offer that was taken ends a term, or each of the two might give way to the other. */
   get owner(): PodMember | undefined {
-    return this.members.find(({ term }) => term !== undefined);
+    const owners = this.members.filter(({ term }) => term !== undefined);
+    return owners.find(({ offer }) => owners.every(({ name }) => name !== offer)) ?? owners[0];
   }
 
   /** Who has the address while no member is its owner. */

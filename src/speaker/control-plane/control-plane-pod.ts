@@ -43,6 +43,11 @@ type CommandOf<Kind> = Extract<ElectionCommand, { kind: Kind }>;
 
 const keysMs = 1000;
 const countMs = 1000;
+const unchecked = {
+  code: "starting",
+  message: "the API server is not checked yet",
+  fix: "wait a moment",
+};
 
 export class ControlPlanePod {
   /** The node's address, by which the others know this pod. */
@@ -63,6 +68,7 @@ export class ControlPlanePod {
   #move: PromiseWithResolvers<MoveOutcome> | undefined;
   #countedMs = -Infinity;
   #isOwner: boolean;
+  #hasChecked = false;
   #isClosed = false;
 
   constructor(options: PodOptions, placement: Placement, interfaces: readonly NetworkInterface[]) {
@@ -109,6 +115,7 @@ export class ControlPlanePod {
 
   /** The likely cause of the others first. */
   get problems(): ControlPlaneProblem[] {
+    if (!this.#hasChecked) return [unchecked];
     const { addresses, clientCertificate } = this.#options;
     const credentials = clientCertificate && {
       path: clientCertificate.cert,
@@ -193,6 +200,7 @@ export class ControlPlanePod {
       this.#countConnections(),
     ]);
     if (this.#isClosed) return this.#checks.close();
+    this.#hasChecked = true;
     this.#address.review();
     // The address has left the node under the request.
     if (!wasOwner || this.#isOwner)
