@@ -18,6 +18,7 @@ import {
   KubeConfigError,
 } from "../../platform/kube/index.ts";
 import { workstationAccess } from "../../platform/kube/workstation-access.ts";
+import { listLimits } from "../files/input-budget.ts";
 import { UnreadableError } from "../terminal/verb-program.ts";
 
 export interface KubeconfigChoice {
@@ -188,6 +189,7 @@ export async function withCluster<T>(
       throw new UnreadableError(noKubeconfig);
     const workstation = workstationAccess(env);
     const client = KubeClient.fromEnvironment({ kubeconfig, context, env, workstation });
+    client.listLimits = listLimits();
     try {
       return await use(client);
     } finally {

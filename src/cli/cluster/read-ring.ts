@@ -2,7 +2,6 @@
  * Reads the ring of speakers for plan and explain, from the output of `metallb members -o json` or from a speaker's
  * endpoint `/members`.
  */
-import { readFile } from "node:fs/promises";
 import { forwardingField } from "../../announce/balancing/index.ts";
 import { podRulesField } from "../../announce/election/index.ts";
 import { parseAbility } from "../../protocols/layer2/index.ts";
@@ -10,6 +9,7 @@ import { fetchText } from "../../platform/http/index.ts";
 import type { PlanOptions } from "../../inspect/plan/index.ts";
 import type { MembersResponse, MemberStatus } from "../../model/speaker-api/index.ts";
 import { findPlace, type GivenPlace } from "./find-namespace.ts";
+import { inputLimits, readBounded } from "../../platform/process/bounded-input.ts";
 import { UnreadableError } from "../terminal/verb-program.ts";
 import { listSpeakerPods } from "./speaker-pods.ts";
 import { responsesIn } from "./speaker-endpoint.ts";
@@ -113,7 +113,9 @@ async function readView(
 ): Promise<MembersResponse> {
   try {
     const isUrl = /^https?:\/\//.test(source);
-    const text = isUrl ? await readUrl(source, askElsewhere) : await readFile(source, "utf8");
+    const text = isUrl
+      ? await readUrl(source, askElsewhere)
+      : readBounded(source, inputLimits.response).toString();
     return largestRing(responsesIn(text).map((view): MembersResponse => view ?? {}));
   } catch (error) {
     throw new UnreadableError(`--ring ${source}: ${(error as Error).message}`);

@@ -1,32 +1,51 @@
 /** Reads the files that are named on a command line. */
-import { readFileSync } from "node:fs";
-import { readFile, stat } from "node:fs/promises";
+import { stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { buffer } from "node:stream/consumers";
 import { getSystemErrorMap } from "node:util";
+import { setFlagsFromString } from "node:v8";
+import {
+  collectBounded,
+  InputLimitError,
+  readBounded,
+} from "../../platform/process/bounded-input.ts";
 import { textOfBytes } from "../../platform/process/text-of-bytes.ts";
 import { withSlashes } from "../../platform/process/workstation.ts";
-import type { ManifestFile } from "../../inspect/manifests/index.ts";
+import { largeInputBytes, type ManifestFile } from "../../inspect/manifests/index.ts";
 import { findFiles, identityOf } from "./find-files.ts";
+import { FileBudget } from "./input-budget.ts";
 import { UnreadableError } from "../terminal/verb-program.ts";
 
 /**
  * Reads files, the `.yaml`, `.yml` and `.json` files below directories, and standard input for `-`. A file that is named
- * twice is read once. Throws UnreadableError.
+ * twice is read once. Throws UnreadableError or InputLimitError.
  */
 export async function readFiles(paths: readonly string[]): Promise<readonly ManifestFile[]> {
-  const read: ManifestFile[] = [];
+  const read: (readonly ManifestFile[])[] = [];
+  const budget = new FileBudget();
   const seen = new Set<string>();
-  for (const path of paths) read.push(...(await readPath(withSlashes(path), seen)));
-  return read;
+  for (const path of paths) read.push(await readPath(withSlashes(path), seen, budget));
+  return read.flat().map((file) => measured(file, budget));
 }
 
-async function readPath(path: string, seen: Set<string>): Promise<readonly ManifestFile[]> {
-  if (path === "-") return [namedFile(path, await buffer(process.stdin))];
+/** The file with what its parser needs to know about the rest of the input. */
+export function measured(file: ManifestFile, { spentBytes, heapBytes }: FileBudget): ManifestFile {
+  return { ...file, isAmongMany: spentBytes > largeInputBytes, heapBytes };
+}
+
+async function readPath(
+  path: string,
+  seen: Set<string>,
+  budget: FileBudget,
+): Promise<readonly ManifestFile[]> {
+  if (path === "-") {
+    const bytes = await collectBounded(process.stdin, "standard input", budget.perFile);
+    return [namedFile(path, budget.take("standard input", bytes))];
+  }
+  const bytesOf = (file: string): Buffer => budget.take(file, readBounded(file, budget.perFile));
   const isNew = (identity: string): boolean => seen.size < seen.add(identity).size;
   try {
     if (!(await stat(path)).isDirectory()) {
-      return isNew(identityOf(path)) ? [namedFile(path, await readFile(path))] : [];
+      return isNew(identityOf(path)) ? [namedFile(path, bytesOf(path))] : [];
     }
     const found = findFiles(path);
     if (found.size > 0) {
@@ -34,17 +53,25 @@ async function readPath(path: string, seen: Set<string>): Promise<readonly Manif
       const paths = [...found]
         .filter(([identity]) => isNew(identity))
         .map(([, file]) => withSlashes(file));
+      if (paths.length > manyFiles) keepYoungHeapSmall();
       // One after the other, as a repository may have more files than a process may open.
       return paths.sort().map((path) => ({
-        ...foundFile(path, readFileSync(path)),
+        ...foundFile(path, bytesOf(path)),
         isAtTop: dirname(path) === top,
       }));
     }
   } catch (error) {
-    if (error instanceof UnreadableError) throw error;
+    if (error instanceof UnreadableError || error instanceof InputLimitError) throw error;
     throw new UnreadableError(`cannot read ${path}: ${reasonOf(error, path)}`);
   }
   throw new UnreadableError(`${path} holds no *.yaml, *.yml or *.json`);
+}
+
+const manyFiles = 2000;
+
+/** Each of many small texts outlives a collection, for which V8 would enlarge its space for young objects by 50 MiB. */
+function keepYoungHeapSmall(): void {
+  setFlagsFromString("--semi-space-growth-factor=1");
 }
 
 /** kubectl also accepts URLs. */

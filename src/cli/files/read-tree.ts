@@ -1,37 +1,38 @@
 /** Reads the further files that kustomizations and applications name, at the moment when a build asks for them. */
-import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
+import { existsSync, readdirSync, realpathSync, statSync } from "node:fs";
 import { dirname, isAbsolute, join, relative, resolve } from "node:path";
 import type { FileTree, ManifestFile } from "../../inspect/manifests/index.ts";
+import { InputLimitError, readBounded } from "../../platform/process/bounded-input.ts";
 import { withSlashes } from "../../platform/process/workstation.ts";
 import { isSkipped } from "./find-files.ts";
-import { foundFile } from "./read-files.ts";
-
-const maxBytes = 64 * 2 ** 20;
+import { FileBudget } from "./input-budget.ts";
+import { foundFile, measured } from "./read-files.ts";
+import { UnreadableError } from "../terminal/verb-program.ts";
 
 export interface DiskTree extends FileTree {
   /** The given files, and those that were read since. */
   readonly files: () => readonly ManifestFile[];
 }
 
-/** `paths` are those of the command line, and `given` the files that were read for them. */
+/** `paths` are those of the command line, and `given` the files that were read for them. Past a limit `file` throws like `readFiles`. */
 export function diskTree(paths: readonly string[], given: readonly ManifestFile[]): DiskTree {
   const further: ManifestFile[] = [];
   const byName = new Map(given.map((file) => [file.name, file]));
+  const budget = new FileBudget(given.reduce((sum, { text }) => sum + text.length, 0));
   let byRealPath: Map<string | undefined, ManifestFile> | undefined;
   const read = (path: string): ManifestFile | undefined => {
     const stats = statSync(path);
     // A device or a pipe would never end.
-    if (!stats.isFile() || stats.size > maxBytes) return undefined;
+    if (!stats.isFile()) return undefined;
     byRealPath ??= new Map(
       given.map((file) => [orNone(() => realpathSync.native(file.name)), file]),
     );
     const real = realpathSync.native(path);
     const known = byRealPath.get(real);
     if (known !== undefined) return known;
-    const file = foundFile(
-      withSlashes(isAbsolute(path) ? real : relative(".", real)),
-      readFileSync(path),
-    );
+    const name = withSlashes(isAbsolute(path) ? real : relative(".", real));
+    const bytes = budget.take(name, readBounded(path, budget.perFile));
+    const file = measured(foundFile(name, bytes), budget);
     byRealPath.set(real, file);
     if (/\.(?:ya?ml|json)$/.test(path)) further.push(file);
     return file;
@@ -47,7 +48,8 @@ export function diskTree(paths: readonly string[], given: readonly ManifestFile[
 function orNone<T>(read: () => T): T | undefined {
   try {
     return read();
-  } catch {
+  } catch (error) {
+    if (error instanceof InputLimitError || error instanceof UnreadableError) throw error;
     return undefined;
   }
 }

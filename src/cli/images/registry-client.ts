@@ -2,6 +2,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { backOffMs, tryParseJson } from "../../base/index.ts";
 import { shortenedTo } from "../../model/kube/user-text.ts";
+import { InputLimitError } from "../../platform/process/index.ts";
 import { proxyOf } from "../../platform/kube/server-proxy.ts";
 import { UnreadableError } from "../terminal/verb-program.ts";
 import { type HttpRequest, type HttpResponse, type HttpSettings, send } from "./registry-http.ts";
@@ -139,6 +140,7 @@ export class RegistryClient {
     try {
       response = await send(request, this.#options);
     } catch (error) {
+      if (error instanceof InputLimitError) throw error;
       throw this.#unreached(request, error as NodeJS.ErrnoException);
     }
     const proxy = request.url.protocol === "http:" && proxyOf(request.url.href, this.#options.env);

@@ -1,5 +1,5 @@
 /** One HTTP request to a registry, its token service or its storage. */
-import { readdirSync, readFileSync } from "node:fs";
+import { readdirSync } from "node:fs";
 import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
@@ -8,7 +8,13 @@ import { http, https } from "../../platform/http/node-http.ts";
 import { agentThrough } from "../../platform/kube/proxy-tunnel.ts";
 import { proxyOf } from "../../platform/kube/server-proxy.ts";
 import { systemAuthorities } from "../../platform/kube/trusted-authorities.ts";
-import { homeDirectory, readIfThere } from "../../platform/process/index.ts";
+import {
+  collectBounded,
+  homeDirectory,
+  InputLimitError,
+  inputLimits,
+  readCredentialIfThere,
+} from "../../platform/process/index.ts";
 import { UnreadableError } from "../terminal/verb-program.ts";
 
 export interface HttpRequest {
@@ -36,10 +42,8 @@ export interface HttpSettings {
 
 /** The registry may take long to store a layer that it has received. */
 const longestSilenceMs = { question: 20_000, upload: 120_000 };
-/** The limit of a manifest in the distribution specification. */
-const maxResponseBytes = 4 << 20;
 
-/** Rejects with the error of the connection. */
+/** Rejects with the error of the connection, or with `InputLimitError`. */
 export async function send(request: HttpRequest, settings: HttpSettings): Promise<HttpResponse> {
   const { method, url, body } = request;
   const proxy = proxyOf(url.href, settings.env);
@@ -61,7 +65,9 @@ export async function send(request: HttpRequest, settings: HttpSettings): Promis
     () => reject(Object.assign(new Error("no answer"), { code: "ETIMEDOUT" })),
     longestSilenceMs[body ? "upload" : "question"],
   );
-  outgoing.on("error", reject).on("response", (response) => read(response).then(resolve, reject));
+  outgoing
+    .on("error", reject)
+    .on("response", (response) => read(response, url).then(resolve, reject));
   const sending = async function* (): AsyncGenerator<Buffer> {
     for await (const bytes of body?.bytes() ?? []) {
       silence.refresh();
@@ -79,15 +85,10 @@ export async function send(request: HttpRequest, settings: HttpSettings): Promis
   }
 }
 
-async function read(response: IncomingMessage): Promise<HttpResponse> {
-  const parts: Buffer[] = [];
-  let size = 0;
-  for await (const bytes of response as AsyncIterable<Buffer>) {
-    if ((size += bytes.length) > maxResponseBytes) break;
-    parts.push(bytes);
-  }
+async function read(response: IncomingMessage, { origin }: URL): Promise<HttpResponse> {
+  const bytes = await collectBounded(response, `the response of ${origin}`, inputLimits.imageIndex);
   const { statusCode: status = 0, headers } = response;
-  return { status, headers, text: Buffer.concat(parts).toString() };
+  return { status, headers, text: bytes.toString() };
 }
 
 /** The certificates that the user has for this registry: by `--registry-ca`, or in `certs.d` of Docker and Podman. */
@@ -97,7 +98,7 @@ export function privateAuthorities(
   env: NodeJS.ProcessEnv,
 ): string[] {
   if (given !== undefined) {
-    const text = readIfThere(given);
+    const text = readCredentialIfThere(given);
     if (text?.includes("-----BEGIN CERTIFICATE-----")) return [text];
     throw new UnreadableError(`--registry-ca ${given} is no readable file with a PEM certificate`);
   }
@@ -107,8 +108,9 @@ export function privateAuthorities(
     const directory = join(tool, "certs.d", host);
     try {
       const names = readdirSync(directory).filter((name) => name.endsWith(".crt"));
-      return names.map((name) => readFileSync(join(directory, name), "utf8"));
-    } catch {
+      return names.flatMap((name) => readCredentialIfThere(join(directory, name)) ?? []);
+    } catch (error) {
+      if (error instanceof InputLimitError) throw error;
       return [];
     }
   });

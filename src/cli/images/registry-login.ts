@@ -2,7 +2,13 @@
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { isRecord, tryParseJson } from "../../base/index.ts";
-import { homeDirectory, programCall, readIfThere } from "../../platform/process/index.ts";
+import {
+  homeDirectory,
+  InputLimitError,
+  inputLimits,
+  programCall,
+  readCredentialIfThere,
+} from "../../platform/process/index.ts";
 import { UnreadableError } from "../terminal/verb-program.ts";
 
 export interface Login {
@@ -44,7 +50,7 @@ export function loginOfEnvironment(env: NodeJS.ProcessEnv): Login | undefined {
 
 export function findLogin(host: string, path: string, env: NodeJS.ProcessEnv): Login | undefined {
   for (const file of loginFiles(env)) {
-    const text = readIfThere(file)?.trim();
+    const text = readCredentialIfThere(file)?.trim();
     if (!text) continue;
     const content = tryParseJson(text);
     if (!isRecord(content)) throw new UnreadableError(`${file} is not JSON: correct or remove it`);
@@ -90,9 +96,13 @@ function askHelper(
     env,
     input: loginKey(host),
     encoding: "utf8",
+    maxBuffer: inputLimits.programOutput.bytes,
     // A keychain may ask its user.
     timeout: 120_000,
   });
+  const code = error && "code" in error ? String(error.code) : "killed";
+  if (code === "ENOBUFS")
+    throw new InputLimitError(`the output of ${source}`, undefined, inputLimits.programOutput);
   if (status === 0) {
     const { Username: user, Secret: secret } = (tryParseJson(stdout) ?? {}) as Record<
       string,
@@ -102,7 +112,7 @@ function askHelper(
     return user && user !== "<token>" ? { user, secret, source } : { secret, source };
   }
   if (status !== null && /credentials not found/i.test(stdout)) return undefined;
-  const why = status === null ? (error as NodeJS.ErrnoException)?.code : `exit status ${status}`;
+  const why = status === null ? code : `exit status ${status}`;
   const fix = `log in again, or set METALLB_REGISTRY_USER and METALLB_REGISTRY_PASSWORD`;
-  throw new UnreadableError(`${source}, which ${file} names, failed (${why ?? "killed"}): ${fix}`);
+  throw new UnreadableError(`${source}, which ${file} names, failed (${why}): ${fix}`);
 }

@@ -4,6 +4,7 @@ import { createReadStream, existsSync, readdirSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { json } from "node:stream/consumers";
 import { isBundled } from "../../platform/process/compiled-code.ts";
+import { InputLimitError, inputLimits } from "../../platform/process/index.ts";
 import { UnreadableError } from "../terminal/verb-program.ts";
 import { type Program, programs } from "./image-request.ts";
 import { type Stretch, tarEntries } from "./tar.ts";
@@ -78,7 +79,7 @@ async function readArchive(file: string, tag: string): Promise<Image[]> {
   try {
     return await imagesIn(file, tag);
   } catch (error) {
-    if (error instanceof UnreadableError) throw error;
+    if (error instanceof UnreadableError || error instanceof InputLimitError) throw error;
     const { code, syscall } = error as NodeJS.ErrnoException;
     if (syscall === undefined) throw damaged(file, "its index cannot be read");
     throw new UnreadableError(`cannot read ${file} (${code}): check its permissions`);
@@ -93,6 +94,9 @@ interface Parts {
 }
 
 async function imagesIn(file: string, tag: string): Promise<Image[]> {
+  // Opening a pipe waits for its writer, and an archive is read more than once.
+  if (!statSync(file).isFile())
+    throw new UnreadableError(`${file} is no plain file: save the image archive, and name that`);
   const entries = tarEntries(file);
   const index = entries?.get("index.json");
   if (index === undefined) throw damaged(file, "it is cut short, or of another kind");
@@ -101,7 +105,12 @@ async function imagesIn(file: string, tag: string): Promise<Image[]> {
     if (entry !== undefined && /^sha256:[\da-f]{64}$/.test(digest)) return { ...entry, digest };
     throw damaged(file, `it lacks ${digest}`);
   };
-  const read = (stretch: Stretch): Promise<Parts> => json(bytesOf(stretch)) as Promise<Parts>;
+  const read = (stretch: Stretch): Promise<Parts> => {
+    const limit = inputLimits.imageIndex;
+    if (stretch.size > limit.bytes)
+      throw new InputLimitError(`a part of ${file}`, stretch.size, limit);
+    return json(bytesOf(stretch)) as Promise<Parts>;
+  };
   const { manifests } = await read(index);
   const nameOf = ({ annotations }: Descriptor): string =>
     annotations?.[nameAnnotation] ?? "unnamed";

@@ -1,7 +1,10 @@
 /** As much of the tar format as image archives need: plain files with short names. */
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
+import { UnreadableError } from "../terminal/verb-program.ts";
 
 const blockBytes = 512;
+/** The archive of a release has a few dozen. */
+const maxEntries = 10_000;
 
 /** A part of a file. */
 export interface Stretch {
@@ -10,7 +13,7 @@ export interface Stretch {
   readonly size: number;
 }
 
-/** The files of an archive by their names. Undefined if it is no tar file, or ends too early. */
+/** The files of an archive by their names. Undefined if it is no tar file, or ends too early. Throws `UnreadableError`. */
 export function tarEntries(file: string): Map<string, Stretch> | undefined {
   const descriptor = openSync(file, "r");
   try {
@@ -25,6 +28,10 @@ export function tarEntries(file: string): Map<string, Stretch> | undefined {
       const size = Number.parseInt(field(124, 12), 8);
       if (field(257, 5) !== "ustar" || !(size >= 0)) return undefined;
       entries.set(field(0, 100).replace(/^\.\//, ""), { file, start, size });
+      if (entries.size > maxEntries) {
+        const size = `more than ${maxEntries} files, which is the limit for an image archive`;
+        throw new UnreadableError(`${file} has ${size}: name the archive of the release`);
+      }
       start += size + paddingOf(size);
     }
     return undefined;

@@ -1,9 +1,11 @@
 /** A replacement for MetalLB's converter, with the same flags, files and output (MIG-1). */
-import { readFile, writeFile } from "node:fs/promises";
+import { writeFile } from "node:fs/promises";
 import { join, relative } from "node:path";
 import { findingText, type Finding } from "../../model/config/index.ts";
 import { printable, type ConfigMap } from "../../model/kube/index.ts";
 import { readManifests } from "../../inspect/manifests/index.ts";
+import { readBounded } from "../../platform/process/bounded-input.ts";
+import { documentLimit } from "../files/input-budget.ts";
 import { migrate } from "../../setup/migrate/index.ts";
 import { parseGoFlags, textOfBytes } from "../../platform/process/index.ts";
 import { processOutput, type Output } from "../terminal/output.ts";
@@ -47,7 +49,7 @@ export async function runConfigMapToCrs(
   }
   const { source, stdout } = parsed.values;
   try {
-    const text = await convert(join(directory, source), directory, {
+    const text = convert(join(directory, source), directory, {
       hasOnlyData: parsed.values["only-data"],
       output,
     });
@@ -71,13 +73,9 @@ interface Conversion {
 }
 
 /** Returns the manifest. Throws an Error with the problem. */
-async function convert(
-  path: string,
-  directory: string,
-  { hasOnlyData, output }: Conversion,
-): Promise<string> {
+function convert(path: string, directory: string, { hasOnlyData, output }: Conversion): string {
   if (relative(directory, path).startsWith("..")) throw new Error(`unsafe path ${path}`);
-  const bytes = await readFile(path);
+  const bytes = readBounded(path, documentLimit());
   const input = textOfBytes(bytes) ?? bytes.toString();
   const { text, name, namespace } = hasOnlyData
     ? { text: input, name: "config", namespace: "metallb-system" }

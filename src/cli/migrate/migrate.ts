@@ -12,7 +12,7 @@ import {
 import {
   documentOf,
   lintManifests,
-  lintDocuments,
+  lintObjects,
   type LintOptions,
 } from "../../inspect/lint/index.ts";
 import { type ManifestFile, readManifests } from "../../inspect/manifests/index.ts";
@@ -39,6 +39,8 @@ import type { Output } from "../terminal/output.ts";
 import { planFlags } from "../cluster/plan-flags.ts";
 import { clusterWord, readPlanInput, type InputOptions } from "../cluster/plan-input.ts";
 import { readCluster } from "../cluster/read-cluster.ts";
+import { InputLimitError } from "../../platform/process/bounded-input.ts";
+import { documentLimit } from "../files/input-budget.ts";
 import { readFiles } from "../files/read-files.ts";
 import {
   UnreadableError,
@@ -246,7 +248,14 @@ function readObjects(files: readonly ManifestFile[], values: Values, options: In
     throw new UnreadableError(`${file}:${line}:${column}: ${message}; ${fix}`);
   }
   const metadata = { name: "config" };
-  return files.map(({ text }) => ({ kind: "ConfigMap", metadata, data: { config: text } }));
+  return files.map((file) => ({ kind: "ConfigMap", metadata, data: { config: wholeText(file) } }));
+}
+
+/** Throws InputLimitError. */
+function wholeText({ name, text }: ManifestFile): string {
+  const limit = documentLimit();
+  if (text.length > limit.bytes) throw new InputLimitError(name, text.length, limit);
+  return text;
 }
 
 /** The ConfigMap that the chart made of `configInline`. Throws UnreadableError. */
@@ -254,9 +263,14 @@ function configMapOfValues(
   files: readonly ManifestFile[],
   namespace: string | undefined,
 ): ConfigMap | undefined {
-  const found = files.flatMap(({ name, text }) =>
-    findInlineConfigs(text).map((config) => ({ ...config, place: `${name}, ${config.path}` })),
-  );
+  const found = files
+    .filter(({ text }) => text.includes("configInline"))
+    .flatMap((file) =>
+      findInlineConfigs(wholeText(file)).map((config) => ({
+        ...config,
+        place: `${file.name}, ${config.path}`,
+      })),
+    );
   const [only, second] = found;
   if (only === undefined) return undefined;
   if (second !== undefined) {
@@ -359,7 +373,7 @@ function migrationFaults(
   configMap: ConfigMap,
   options: LintOptions,
 ): MigrationFaults {
-  const errors = migration.ok ? unfitNames(migration.text, options) : migration.findings;
+  const errors = migration.ok ? unfitNames(migration.objects, options) : migration.findings;
   // The document of values is written anew, so its lines are not the user's.
   const lineOf = configMap.metadata.name === inlineName ? textOf : textWithLine;
   const lines = [
@@ -387,8 +401,8 @@ function passedOver(configMap: ConfigMap, reported: readonly Finding[]): readonl
 }
 
 /** In a ConfigMap a pool can have any name, but the name of an object has a fixed syntax. */
-function unfitNames(text: string, options: LintOptions): readonly Finding[] {
-  const { findings } = lintDocuments([{ name: "resources.yaml", text }], options);
+function unfitNames(objects: readonly object[], options: LintOptions): readonly Finding[] {
+  const { findings } = lintObjects(objects, options);
   const unfit = findings.filter(({ code, path }) => code === "CRD-1" && path === "metadata.name");
   return unfit.map(({ code, severity, subject, object, path, message, fix }) => {
     return { code, severity, subject, object, path, message, fix: `${fix} in the ConfigMap` };

@@ -49,6 +49,9 @@ export type CommandLine<Flags extends CliFlags> =
   /** The caller must print `text` and exit. Status 0 means standard output, 2 means standard error. */
   | { readonly ok: false; readonly exitCode: 0 | 2; readonly text: string };
 
+/** The values of one flag, repeated or between commas. A cluster has at most 5,000 nodes. */
+const maxListed = 10_000;
+
 /** Parses the words after the verb like kubectl does. Absent flags are undefined, `false` or an empty list. */
 export function parseCommandLine<Flags extends CliFlags>(
   verb: CliVerb<Flags>,
@@ -138,7 +141,16 @@ export function readWords(flags: CliFlags, argv: readonly string[]): ReadWords {
     const before = values[name] as unknown[] | undefined;
     values[name] = flag.multiple ? [...(before ?? []), read.value] : read.value;
   }
-  return { values, words };
+  return { values, words, ...overlongList(values) };
+}
+
+function overlongList(values: Readonly<Record<string, unknown>>): { readonly wrong?: string } {
+  for (const [name, value] of Object.entries(values)) {
+    const count = Array.isArray(value) ? value.join().split(",").length : 0;
+    if (count > maxListed)
+      return { wrong: `--${name} has ${count} values, and the limit is ${maxListed}: give fewer` };
+  }
+  return {};
 }
 
 /** The parser takes `-srict` for one flag per letter. */

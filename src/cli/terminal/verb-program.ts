@@ -1,5 +1,6 @@
 /** What all verbs do around their own work: parse the command line, and turn a user's mistake into a message. */
 import { printable } from "../../model/kube/index.ts";
+import { InputLimitError } from "../../platform/process/bounded-input.ts";
 import {
   type CliFlags,
   type CliValues,
@@ -37,7 +38,7 @@ export interface VerbProgram {
   readonly verb: CliVerb<CliFlags>;
 }
 
-/** `work` returns the exit status. If it throws one of the errors above, the status is 2. */
+/** `work` returns the exit status. If it throws one of the errors above or an `InputLimitError`, the status is 2. */
 export function verbProgram<Verb extends CliVerb<CliFlags>>(
   verb: Verb,
   work: (call: VerbCall<Verb>) => Promise<number> | number,
@@ -56,8 +57,8 @@ export function verbProgram<Verb extends CliVerb<CliFlags>>(
       return await work({ flags: line.values, words: line.words, env, output });
     } catch (error) {
       if (error instanceof UsageError) output.err(misused(verb, error.message).text);
-      else if (error instanceof UnreadableError)
-        output.err(`metallb ${verbName(verb)}: ${error.message}\n`);
+      else if (error instanceof UnreadableError || error instanceof InputLimitError)
+        output.err(`metallb ${verbName(verb)}: ${printable(error.message)}\n`);
       else throw error;
       return 2;
     }

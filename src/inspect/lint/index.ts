@@ -1,6 +1,6 @@
 /** Checks configuration files without a cluster. */
 export { documentOf } from "./configmap-findings.ts";
-export { lintCluster, lintDocuments } from "./lint-documents.ts";
+export { lintCluster, lintDocuments, lintObjects } from "./lint-documents.ts";
 export { lintManifests, type LintOptions } from "./lint-manifests.ts";
 export type { LintReport } from "./lint-finding.ts";
 export { nodeHints } from "./hints/node-hints.ts";

@@ -42,9 +42,9 @@ function meantCoreKind(manifest: Manifest): MeantKind | undefined {
 function meantOwnKind(manifest: Manifest, namespace: string): MeantKind {
   const { apiVersion, kind } = manifest;
   const [, givenGroup = ""] = /^(.*?)\//.exec(apiVersion) ?? [];
-  const meant = definitionOf(kind);
-  const isOurs =
-    givenGroup === group || (meant !== undefined && isLikeOurs(givenGroup, apiVersion));
+  const meant =
+    givenGroup === group || isLikeOurs(givenGroup, apiVersion) ? definitionOf(kind) : undefined;
+  const isOurs = givenGroup === group || meant !== undefined;
   // The resource of MetalLB's operator is in the same group, but it is no configuration.
   if (!isOurs || kind === "MetalLB") return { manifest, problems: [] };
   if (meant === undefined) return { manifest, problems: [missingKind(manifest, namespace)] };

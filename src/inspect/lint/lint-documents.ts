@@ -1,5 +1,5 @@
 /** Checks files as they are: it finds out which clusters they describe, and checks the objects of each. */
-import { isRecord, firstFew } from "../../base/index.ts";
+import { isRecord, firstFew, formatJson } from "../../base/index.ts";
 import { isError } from "../../model/config/index.ts";
 import { shortened } from "../../model/kube/index.ts";
 import { looksUnfinished, mayBring, openNotes } from "./awaited-parts.ts";
@@ -31,7 +31,7 @@ export interface FileOptions extends Omit<LintOptions, "namespace"> {
   readonly namespace: string | undefined;
 }
 
-/** Finds all faults in the files. `tree` has the further files that they may name. Never throws. */
+/** Finds all faults in the files. `tree` has the further files that they may name. Throws only what that throws. */
 export function lintDocuments(
   files: readonly ManifestFile[],
   options: FileOptions,
@@ -66,6 +66,16 @@ export function lintDocuments(
   ]);
   const report = reportOf(findings, repository.passedOver);
   return { ...report, ...(notes.size > 0 && { notes: [...notes] }) };
+}
+
+/** The same for objects that a program has made. As JSON they are read many times faster. */
+export function lintObjects(
+  objects: readonly object[],
+  options: FileOptions,
+  file: Pick<ManifestFile, "isFound"> = {},
+): LintReport {
+  const text = objects.map(formatJson).join("\n---\n");
+  return lintDocuments([{ ...file, name: "resources.yaml", text, isAmongMany: true }], options);
 }
 
 /** Objects that belong to no cluster with MetalLB. Those that nothing applies cannot break one. */

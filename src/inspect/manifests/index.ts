@@ -2,6 +2,7 @@
 export { bgpTypeIn } from "./bgp-type.ts";
 export { asWarning, type FileFinding, placed, placedIn } from "./file-finding.ts";
 export { isChecked, isConfiguration, isLoadBalancer, isOfMetalLb, isService, type Manifest, type ManifestFile, manifestSubject, metadataOf, objectTitle, type Position, textsIn } from "./manifest.ts";
+export { largeInputBytes } from "./large-files.ts";
 export { kubeVipContainers, otherProductOf } from "./other-products.ts";
 export { type ReadManifests, readManifests } from "./read-manifests.ts";
 export type { ClusterFiles } from "./repository/clusters.ts";

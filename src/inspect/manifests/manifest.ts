@@ -17,6 +17,10 @@ export interface ManifestFile {
   readonly isAtTop?: boolean;
   /** Kustomize reads the file. Unlike kubectl it takes `yes` and `no` for texts, and refuses a key that is given twice. */
   readonly isKustomized?: boolean;
+  /** The files together are large input (REPO-13). */
+  readonly isAmongMany?: boolean;
+  /** The memory that the program may use, which lowers the limits if it is little. */
+  readonly heapBytes?: number;
 }
 
 /** Lines and columns are counted from 1. */
@@ -32,6 +36,8 @@ export interface FieldPositions {
   readonly positionOf: (path: string) => Position & { readonly file?: string };
   /** Converts a position in the text of a field to a position in the file. */
   readonly positionInside: (path: string, inner: Position) => Position & { readonly file?: string };
+  /** Only the head of this object was read (REPO-13). Reads all of it; undefined if that fails. */
+  readonly whole?: () => (FieldPositions & { readonly object: JsonObject }) | undefined;
 }
 
 export interface Manifest extends FieldPositions {

@@ -1,6 +1,7 @@
 /** Reads the objects of YAML and JSON files like kubectl does, and keeps their positions. */
 import { isRecord, type Json, type JsonObject } from "../../base/index.ts";
 import type { FileFinding } from "./file-finding.ts";
+import { largeInputBytes, type PlacedDocument, readLargeFile } from "./large-files.ts";
 import { isChecked, type Manifest, type ManifestFile, type FieldPositions } from "./manifest.ts";
 import {
   foreign,
@@ -15,7 +16,7 @@ import {
   unreadable,
   type Unreadable,
 } from "./text-findings.ts";
-import { parseDocuments, sourceAt, type ParsedDocument } from "./yaml/yaml-documents.ts";
+import { parseDocuments, sourceAt } from "./yaml/yaml-documents.ts";
 
 export interface ReadManifests {
   readonly manifests: readonly Manifest[];
@@ -41,20 +42,36 @@ export function readManifests(files: readonly ManifestFile[]): ReadManifests {
 function readFile(file: ManifestFile): ReadManifests {
   const { name, isFound = false } = file;
   if (file.isForeign) return { manifests: [], findings: [foreign(file)], passedOver: [] };
-  const parsed = parseDocuments(file.text, file.isKustomized);
-  if ("problem" in parsed) return broken(file, parsed);
-  if (!isFound && parsed.documents.every(({ json }) => json === null)) {
+  const documents = documentsOf(file);
+  if ("problem" in documents) return broken(file, documents);
+  if (!isFound && documents.every(({ json }) => json === null)) {
     return { manifests: [], findings: [nothing(name)], passedOver: [] };
   }
-  const read = objectsIn(parsed.documents, file);
+  const read = objectsIn(documents, file);
   if (!hasOldLineEnds(file.text)) return read;
   return { ...read, findings: [oldLineEnds(name), ...read.findings] };
 }
 
+function documentsOf(file: ManifestFile): readonly PlacedDocument[] | Unreadable {
+  const isLarge = file.isAmongMany === true || file.text.length > largeInputBytes;
+  const read = isLarge ? readLargeFile(file) : undefined;
+  if (read !== undefined && (!("problem" in read) || read.isTooLarge)) return read;
+  // A part that is wrong alone may be right in its file, as an item with an alias is.
+  const parsed = parseDocuments(file.text, file);
+  if ("problem" in parsed) return parsed.isTooLarge && read !== undefined ? read : parsed;
+  return parsed.documents.map(({ json, repeats, parsed: tree }) => ({
+    json,
+    repeats,
+    sourceAt: (at) => sourceAt(file.name, tree, at),
+  }));
+}
+
 /** REPO-1: in a directory only the files of MetalLB and of Services have to be right. */
 function broken({ name, text, isFound = false }: ManifestFile, fault: Unreadable): ReadManifests {
-  const isUnrendered = isTemplate(text, fault.line);
-  const isOthers = isFound && !looksChecked(text);
+  const isUnrendered = !fault.isTooLarge && isTemplate(text, fault.line);
+  // The items of a list are too deep for `looksChecked`.
+  const mayBeListed = text.length > largeInputBytes && /metallb\.io\/|\bLoadBalancer\b/.test(text);
+  const isOthers = isFound && !looksChecked(text) && !(fault.isTooLarge && mayBeListed);
   if ((isFound && isUnrendered) || (isOthers && !text.includes("apiVersion"))) {
     return { manifests: [], findings: [], passedOver: [name] };
   }
@@ -63,15 +80,15 @@ function broken({ name, text, isFound = false }: ManifestFile, fault: Unreadable
   return { manifests: [], findings: [{ ...finding, severity }], passedOver: [] };
 }
 
-function objectsIn(documents: readonly ParsedDocument[], file: ManifestFile): ReadManifests {
+function objectsIn(documents: readonly PlacedDocument[], file: ManifestFile): ReadManifests {
   const { name, text, isFound = false } = file;
   const manifests: Manifest[] = [];
   const others: { readonly json: Json; readonly finding: FileFinding }[] = [];
   const findings: FileFinding[] = [];
-  for (const { json, parsed, repeats } of documents) {
+  for (const { json, sourceAt: positionsAt, repeats } of documents) {
     const first = manifests.length;
     for (const { at, json: object } of objectsOf(json, "")) {
-      const source = sourceAt(name, parsed, at);
+      const source = positionsAt(at);
       const manifest = manifestOf(object, source, isFound);
       if (manifest !== undefined) manifests.push(manifest);
       else others.push({ json: object, finding: noObject(object, name, source.positionOf("")) });
@@ -131,8 +148,7 @@ function manifestOf(json: Json, source: FieldPositions, isFound: boolean): Manif
   if (!isRecord(json)) return undefined;
   const { apiVersion, kind } = json;
   if (typeof apiVersion !== "string" || typeof kind !== "string") return undefined;
-  const { file, positionOf, positionInside } = source;
-  return { file, apiVersion, kind, object: json, isFound, positionOf, positionInside };
+  return { ...source, apiVersion, kind, object: json, isFound };
 }
 
 /** Creates the ConfigMap to which the document belongs. */

@@ -67,7 +67,10 @@ function headFix(json: Json): string {
 }
 
 /** The reason why a text is not valid YAML, with its position. */
-export interface Unreadable extends Omit<YamlFault, "offset">, Position {}
+export interface Unreadable extends Omit<YamlFault, "offset">, Position {
+  /** It may be valid, but is beyond a limit. */
+  readonly isTooLarge?: true;
+}
 
 /** `{{` or `{%` outside of quotes and comments, as the templates of Helm and Ansible have them. */
 const templateMark = /^[^#"'\n]*\{[{%]/m;
@@ -88,6 +91,13 @@ const ownHead = new RegExp(
 );
 const serviceHead =
   /^(?: ?kind:? *["']?Service["']?[ \t\r]*(?:#|$)|[ \t]{0,4}"kind": *"Service")|"?apiVersion"?: *"?v1"?, *"?kind"?: *"?Service\b/m;
+
+const telltale = new RegExp(`apiVersion|address-pools|peer-asn|kind\\W{1,9}(?:${ownKinds}|Service)`, "i");
+
+/** False if the text surely has no object, and nothing that is meant for MetalLB. */
+export function mayHaveObjects(text: string): boolean {
+  return telltale.test(text);
+}
 
 export function isOwnKind(kind: string): boolean {
   return customResourceDefinitions.some(({ spec }) => spec.names.kind === kind);
@@ -112,6 +122,7 @@ export function repeatedKey({ name, isKustomized }: ManifestFile, position: Posi
 
 export function unreadable(file: string, fault: Unreadable, isUnrendered: boolean): FileFinding {
   const { line, column } = fault;
+  if (fault.isTooLarge) return aboutText({ file, line, column }, "error", `not read: ${fault.problem}`, fault.fix);
   const problem = isUnrendered ? "a template that was not rendered" : fault.problem;
   const fix = isUnrendered
     ? "render it first, such as with `helm template CHART | metallb lint -`"

@@ -5,7 +5,7 @@
 import { spawnSync } from "node:child_process";
 import { basename, dirname, resolve } from "node:path";
 import { tryParseJson } from "../../base/index.ts";
-import { programCall } from "../process/index.ts";
+import { InputLimitError, inputLimits, programCall } from "../process/index.ts";
 import type { Renewed } from "./renewed-file.ts";
 
 /** The `exec` section of a kubeconfig's user. */
@@ -100,6 +100,7 @@ function runPlugin(section: ExecSection, context: ExecContext): CredentialStatus
   const run = spawnSync(call.program, call.args, {
     ...call.options,
     encoding: "utf8",
+    maxBuffer: inputLimits.programOutput.bytes,
     env,
     stdio: [interactive ? "inherit" : "ignore", "pipe", "inherit"],
     // A user at a terminal may be signing in with a browser, and can press Ctrl-C.
@@ -108,8 +109,15 @@ function runPlugin(section: ExecSection, context: ExecContext): CredentialStatus
   if (run.error === undefined && run.status === 0) {
     return readStatus(run.stdout, apiVersion) ?? refuseAnswer(command, where, apiVersion);
   }
-  const fix = installHint ?? "run it by hand to see what is wrong";
-  throw new Error(`the exec plugin "${command}" of ${where} failed (${whyOf(run)}): ${fix}`);
+  throw failureOf(`the exec plugin "${command}" of ${where}`, whyOf(run), installHint);
+}
+
+function failureOf(plugin: string, why: string, installHint: string | undefined): Error {
+  if (why === "ENOBUFS")
+    return new InputLimitError(`the output of ${plugin}`, undefined, inputLimits.programOutput);
+  return new Error(
+    `${plugin} failed (${why}): ${installHint ?? "run it by hand to see what is wrong"}`,
+  );
 }
 
 function environmentOf({ env }: ExecSection): Record<string, string> {

@@ -3,6 +3,7 @@
 import type { IncomingMessage, OutgoingHttpHeaders } from "node:http";
 import type { Socket } from "node:net";
 import { pipeline } from "node:stream";
+import { collectBounded, inputLimits } from "../process/index.ts";
 
 export interface HttpCall {
   readonly method: string;
@@ -81,11 +82,9 @@ export async function whenAllowed<T>(
   }
 }
 
-/** The whole body as text. */
-export async function readText(answer: HttpAnswer): Promise<string> {
-  const chunks: Buffer[] = [];
-  for await (const chunk of answer) chunks.push(chunk);
-  return Buffer.concat(chunks).toString("utf8");
+/** The whole body as text. `from` names the server or the request. Throws `InputLimitError`. */
+export async function readText(answer: HttpAnswer, from = "the server"): Promise<string> {
+  return (await collectBounded(answer, `the response of ${from}`, inputLimits.response)).toString();
 }
 
 /** The body as the server meant it. An API server compresses answers above 128 KiB, if the request allows that. */

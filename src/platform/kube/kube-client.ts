@@ -8,7 +8,7 @@ import {
   type ResourceRef,
   isStorageInitializing,
 } from "../../model/kube/index.ts";
-import { monotonicMs } from "../process/index.ts";
+import { boundedChunks, type InputLimit, InputLimitError, monotonicMs } from "../process/index.ts";
 import { parseCounts } from "./exact-counts.ts";
 import {
   decodedBody,
@@ -134,9 +134,13 @@ export class KubeClient {
   readonly connection: KubeConnection;
   /** How many programs of the cluster watch what this one does. They take turns to list it again (K8S-23). */
   clientCount = 1;
+  /** The command line has limits for a page and for a whole list. A daemon must take its cluster as it is. */
+  listLimits: { readonly page: InputLimit; readonly all: InputLimit } | undefined;
   readonly #program: string | undefined;
   readonly #shared: SharedParts;
   #limits: RequestLimits | undefined;
+  /** The size of the pages so far, by the token of the next one. */
+  readonly #bytesBefore = new Map<string | undefined, number>();
 
   /**
    * `program` is the name under which the API server records the writes of this program in `managedFields`. It is
@@ -156,6 +160,7 @@ export class KubeClient {
   limitedBy(limits: RequestLimits): KubeClient {
     const client = new KubeClient(this.connection, this.#program, this.#shared);
     client.#limits = limits;
+    client.listLimits = this.listLimits;
     return client;
   }
 
@@ -171,11 +176,15 @@ export class KubeClient {
     }
     const { exactKeys, ...query } = options;
     const call: Call = { method: "GET", path: resourcePath(ref), query, exactKeys, isList: true };
-    const answer = (await this.#objectList(call)) as Answer;
+    const read = { bytes: this.#bytesBefore.get(query.continue) ?? 0 };
+    this.#bytesBefore.delete(query.continue);
+    const answer = (await this.#objectList(call, read)) as Answer;
+    const next = answer.metadata?.continue;
+    if (next && this.listLimits) this.#bytesBefore.set(next, read.bytes);
     return {
       items: answer.items ?? [],
       resourceVersion: answer.metadata?.resourceVersion ?? "",
-      ...(answer.metadata?.continue ? { continue: answer.metadata.continue } : {}),
+      ...(next ? { continue: next } : {}),
     };
   }
 
@@ -311,11 +320,16 @@ export class KubeClient {
   }
 
   /** Reads and parses a list in pieces, and gives the event loop a turn after each (K8S-21). */
-  async #objectList(call: Call): Promise<unknown> {
+  async #objectList(call: Call, read: { bytes: number }): Promise<unknown> {
     const answer = await this.#request(call);
     const parser = new ListParser((text) => parse(text, call));
+    const { page, all } = this.listLimits ?? {};
+    const input = `the list ${this.connection.server}${call.path}`;
     try {
-      for await (const chunk of await decodedBody(answer)) {
+      const body = await decodedBody(answer);
+      for await (const chunk of page ? boundedChunks(body, input, page) : body) {
+        read.bytes += chunk.length;
+        if (all && read.bytes > all.bytes) throw new InputLimitError(input, undefined, all);
         for (let at = 0; at < chunk.length; at += pieceBytes) {
           if (parser.push(chunk.subarray(at, at + pieceBytes))) await nextTurn();
         }
@@ -437,9 +451,9 @@ export class KubeClient {
     };
   }
 
-  async #textOf(answer: HttpAnswer, { signal }: Call): Promise<string> {
+  async #textOf(answer: HttpAnswer, { signal, path }: Call): Promise<string> {
     try {
-      return await readText(answer);
+      return await readText(answer, this.connection.server + path);
     } catch (error) {
       throw this.#asApiError(error, signal);
     }
@@ -448,6 +462,7 @@ export class KubeClient {
   #asApiError(error: unknown, signal: AbortSignal | undefined): unknown {
     if (signal?.aborted === true) return signal.reason;
     if (error instanceof KubeApiError) return error;
+    if (error instanceof InputLimitError) return badAnswerError(error.message);
     return KubeApiError.unreachable(this.connection.server, this.connection.origin, error);
   }
 }

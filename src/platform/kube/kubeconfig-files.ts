@@ -1,9 +1,10 @@
 /** Reads kubeconfig files like kubectl: several files are merged, and relative paths are relative to their file. */
-import { existsSync, readFileSync, statSync } from "node:fs";
+import { existsSync, statSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { parseDocument } from "yaml";
 import type { ExecSection } from "./exec-credential.ts";
 import { textOfBytes } from "../process/index.ts";
+import { type InputLimit, InputLimitError, inputLimits, readBounded } from "../process/index.ts";
 import { type Renewed, renewedFiles } from "./renewed-file.ts";
 
 /** The configuration cannot be used. The message names the file, the field and the fix. */
@@ -123,7 +124,7 @@ const textsOfPipes = new Map<string, string>();
 function parseFiles(paths: readonly string[]): Found<Kubeconfig>[] {
   const there = [...new Set(paths)].filter((path) => existsSync(path));
   const files = (there.length > 0 ? there : paths.slice(0, 1)).map((path) => {
-    const text = textsOfPipes.get(path) ?? readOrRefuse(path, "the kubeconfig");
+    const text = textsOfPipes.get(path) ?? readKubeconfig(path);
     if (!statSync(path).isFile()) textsOfPipes.set(path, text);
     return { path, value: parseKubeconfig(text, path) };
   });
@@ -134,11 +135,18 @@ function parseFiles(paths: readonly string[]): Found<Kubeconfig>[] {
 
 const nothing: Kubeconfig = {};
 
+/** The parser's memory grows with the values, not with their length. A context with its cluster and user has about 20 lines. */
+const maxSeparators = 100_000;
+
 /** Like kubectl it reads the first document, with `<<`, and the last of two equal keys. Throws `KubeConfigError`. */
 export function parseKubeconfig(text: string, path: string): Kubeconfig {
   const refuse = (where: string): never => {
     throw new KubeConfigError(`kubeconfig ${path} is not valid YAML: ${where}`);
   };
+  if (text.split(/[\n,]/, maxSeparators + 1).length > maxSeparators) {
+    const size = `more than ${maxSeparators} lines and commas, which is the limit`;
+    throw new KubeConfigError(`kubeconfig ${path} has ${size}: ${inputLimits.kubeconfig.fix}`);
+  }
   // The parser's messages are left out, because they may contain a token.
   const options = { merge: true, uniqueKeys: false, strict: false, logLevel: "silent" } as const;
   const document = parseDocument(text, options);
@@ -203,11 +211,21 @@ export function fileOrData<Field extends string>(
   return (options) => read(options).text;
 }
 
-export function readOrRefuse(path: string, what: string): string {
+export function readKubeconfig(path: string): string {
+  return readOrRefuse(path, "the kubeconfig", inputLimits.kubeconfig);
+}
+
+export function readOrRefuse(
+  path: string,
+  what: string,
+  limit: InputLimit = inputLimits.credential,
+): string {
   try {
-    const bytes = readFileSync(path);
+    const bytes = readBounded(path, limit);
     return textOfBytes(bytes) ?? bytes.toString();
   } catch (cause) {
+    if (cause instanceof InputLimitError)
+      throw new KubeConfigError(`cannot read ${what}: ${cause.message}`, { cause });
     const why = cause instanceof Error && "code" in cause ? String(cause.code) : String(cause);
     throw new KubeConfigError(
       `cannot read ${what}, file ${path} (${why}): check the path and its permissions`,

@@ -12,6 +12,7 @@ import {
   type ChosenContext,
   type Kubeconfig,
   parseKubeconfig,
+  readKubeconfig,
   readOrRefuse,
 } from "./kubeconfig-files.ts";
 import { proxyOf } from "./server-proxy.ts";
@@ -64,7 +65,7 @@ function isCurrent(token: string | undefined): token is string {
 async function renew({ user, context }: ChosenContext, around: Surroundings): Promise<string> {
   const { path } = user;
   const read = (): OidcSettings =>
-    settingsIn(parseKubeconfig(readOrRefuse(path, "the kubeconfig"), path), context.user);
+    settingsIn(parseKubeconfig(readKubeconfig(path), path), context.user);
   // kubectl may have renewed it since this command began.
   const settings = read();
   if (isCurrent(settings["id-token"])) return settings["id-token"];
@@ -132,7 +133,9 @@ function issuerClient(settings: OidcSettings, { env, trusts }: Surroundings) {
         headers: { accept: "application/json", "user-agent": "metallb-ts", ...type, ...more },
         ...(form && { body: new URLSearchParams(form).toString() }),
       });
-      const fields = Object(tryParseJson(await readText(answer))) as IssuerAnswer["fields"];
+      const fields = Object(
+        tryParseJson(await readText(answer, url.origin)),
+      ) as IssuerAnswer["fields"];
       return { status: answer.statusCode ?? 0, fields, next: answer.headers.location };
     } catch (cause) {
       const fix = "check idp-issuer-url and idp-certificate-authority";
@@ -173,7 +176,7 @@ async function whileLocked(path: string, write: () => void): Promise<void> {
 
 /** Writes in place, so that links, owner and mode stay. Comments stay if replacing the old tokens is enough. */
 function store(path: string, user: string | undefined, tokens: OidcSettings): void {
-  const before = readOrRefuse(path, "the kubeconfig");
+  const before = readKubeconfig(path);
   const wanted = parseKubeconfig(before, path);
   const settings = settingsIn(wanted, user);
   let text = before;

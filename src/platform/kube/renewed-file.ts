@@ -1,5 +1,5 @@
 /** Reads files that other programs renew while this one runs: tokens, authorities and client certificates. */
-import { monotonicMs, readIfThere } from "../process/index.ts";
+import { monotonicMs, readCredentialIfThere } from "../process/index.ts";
 
 /** The current content. `renew` reads the files again, regardless of their age. */
 export type Renewed<T> = (options?: { readonly renew?: boolean }) => T;
@@ -18,10 +18,19 @@ export function renewedFiles<Name extends string>(
   return ({ renew = false } = {}) => {
     if (renew || monotonicMs() - readAtMs >= longestAgeMs) {
       const names = Object.keys(paths) as Name[];
-      const found = names.map((name) => [name, readIfThere(paths[name]) || texts[name]]);
+      const found = names.map((name) => [name, textIn(paths[name]) || texts[name]]);
       texts = Object.fromEntries(found) as Partial<Record<Name, string>>;
       readAtMs = monotonicMs();
     }
     return texts;
   };
+}
+
+/** A file that has grown beyond the limit is like one that cannot be read. */
+function textIn(path: string): string | undefined {
+  try {
+    return readCredentialIfThere(path);
+  } catch {
+    return undefined;
+  }
 }

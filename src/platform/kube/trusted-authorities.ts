@@ -2,7 +2,7 @@
 import { readdirSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import tls from "node:tls";
-import { readIfThere } from "../process/index.ts";
+import { readCredentialIfThere } from "../process/index.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -20,7 +20,7 @@ const linuxDirectories = ["/etc/ssl/certs", "/etc/pki/tls/certs"];
 /** OpenSSL's note after a certificate that it is trusted for servers: SEQUENCE { SEQUENCE { serverAuth } }. */
 const trustedForServers = Buffer.from("300c300a06082b06010505070301", "hex");
 
-/** Those of the operating system, of Node, and of NODE_EXTRA_CA_CERTS, each once. */
+/** Those of the operating system, of Node, and of NODE_EXTRA_CA_CERTS, each once. Throws `InputLimitError`. */
 export function systemAuthorities(env: Environment): string[] {
   const isLinux = process.platform === "linux";
   const { SSL_CERT_FILE: file, SSL_CERT_DIR: listed, NODE_EXTRA_CA_CERTS: extra = "" } = env;
@@ -29,8 +29,8 @@ export function systemAuthorities(env: Environment): string[] {
   // The stores of macOS and Windows are no files. Node reads them since 22.15.
   const stored = isLinux ? [] : ((tls as Partial<typeof tls>).getCACertificates?.("system") ?? []);
   const texts = [
-    files.values().map(readIfThere).find(Boolean),
-    ...[...directories.flatMap(filesIn), extra].map(readIfThere),
+    files.values().map(readCredentialIfThere).find(Boolean),
+    ...[...directories.flatMap(filesIn), extra].map(readCredentialIfThere),
     ...stored,
     ...tls.rootCertificates,
   ];
@@ -52,7 +52,9 @@ export function asAnchors(authorities: string): string[] {
 
 function filesIn(directory: string): string[] {
   try {
-    return readdirSync(directory).map((name) => join(directory, name));
+    return readdirSync(directory, { withFileTypes: true })
+      .filter((entry) => entry.isFile() || entry.isSymbolicLink())
+      .map(({ name }) => join(directory, name));
   } catch {
     return [];
   }

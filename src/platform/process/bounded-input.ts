@@ -17,6 +17,12 @@ export const inputLimits = {
     of: "a file of objects",
     fix: "split it, export fewer kinds, or name only the files beside it",
   },
+  /** An API server takes no request above 3 MiB. */
+  document: {
+    bytes: 4 * mebibyte,
+    of: "one document",
+    fix: "give a file with only the configuration",
+  },
   kubeconfig: {
     bytes: 16 * mebibyte,
     of: "a kubeconfig",
@@ -27,15 +33,22 @@ export const inputLimits = {
     of: "certificates, keys, tokens and passwords",
     fix: "check that the path names the right file",
   },
+  /** That of a manifest in the distribution specification. */
   imageIndex: {
     bytes: 4 * mebibyte,
     of: "an index or manifest of an image",
     fix: "check that it is the archive or the registry that you mean",
   },
+  /** What Node's functions for child processes take by default. */
+  programOutput: {
+    bytes: mebibyte,
+    of: "a program that gives a credential",
+    fix: "run it by hand to see what it prints",
+  },
   response: {
-    bytes: 256 * mebibyte,
+    bytes: 64 * mebibyte,
     of: "one response",
-    fix: "check that the address is that of the right server",
+    fix: "check that it comes from the right server",
   },
 } as const satisfies Record<string, InputLimit>;
 

@@ -22,7 +22,7 @@ export { isBundled } from "./compiled-code.ts";
 export { parseGoFlags, type FlagResult, type FlagSpecs, type FlagValues } from "./go-flags.ts";
 export { createLogger, silentLogger, type Logger } from "./logger.ts";
 export { modernFlags, modernOnly, parseTlsFlags, switchFlag, textFlag } from "./modern-flags.ts";
-export { readIfThere, readNumberIfThere } from "./optional-file.ts";
+export { readCredentialIfThere, readIfThere, readNumberIfThere } from "./optional-file.ts";
 export { standardStreams, StoppedAtStart, stopSignal, type ProgramOutput } from "./process.ts";
 export { isOwnSendError } from "./send-error.ts";
 export { SharedTimer } from "./shared-timers.ts";

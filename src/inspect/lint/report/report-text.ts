@@ -52,7 +52,7 @@ function findingLines(finding: FileFinding, shown: ShownText, paint: Paint): str
   const colour = severity === "error" ? "red" : "yellow";
   const where = [object, path].filter((part) => part !== "").join(" ");
   const head = `${paint(colour, `${severity} ${code}`)}: ${printable(message)}`;
-  const source = line === undefined ? undefined : shown.lines[line - 1];
+  const source = line === undefined ? undefined : shown.lineAt(line);
   // If the text has a syntax error, any line may contain the password.
   const isSecret = path === "" ? shown.hasSecret : secretField.test(path);
   const isHidden = source === undefined || source.mayHoldSecret || isSecret;
@@ -72,12 +72,14 @@ export function exampleLines({ example = "" }: Pick<FileFinding, "example">): st
 }
 
 interface ShownText {
-  readonly lines: readonly {
-    readonly text: string;
-    /** LOG-3: such a line is not shown. */
-    readonly mayHoldSecret: boolean;
-  }[];
+  readonly lineAt: (line: number) => ShownLine | undefined;
   readonly hasSecret: boolean;
+}
+
+interface ShownLine {
+  readonly text: string;
+  /** LOG-3: such a line is not shown. */
+  readonly mayHoldSecret: boolean;
 }
 
 const secretWord = /pass|secret/i;
@@ -90,18 +92,25 @@ const beginsWithKey = /^[\s-]*(?:"[^"]*"|'[^']*'|[^\s"'{}[\],:#]+)\s*:(?:\s|$)/;
 
 /**
  * A password may be on a line below its key. So the lines after a key with that word count as well, up to the next key.
- * The file is split into lines once, because many findings may need their line.
+ * The lines are found once, because many findings may need theirs. Only their offsets are kept, as a file may have a million.
  */
 function shownText(text: string): ShownText {
+  const starts: number[] = [];
+  const secrets = new Set<number>();
   let isAfterSecret = false;
-  const lines = text.split(/\r\n?|\n/).map((line) => {
+  for (const { 1: line = "", index } of text.matchAll(/([^\r\n]*)(?:\r\n?|\n|$)/g)) {
     isAfterSecret = secretWord.test(line) || (isAfterSecret && !beginsWithKey.test(line));
-    return {
-      text: line.replace(/^\ufeff/, ""),
-      mayHoldSecret: isAfterSecret || secretUrl.test(line),
-    };
-  });
-  return { lines, hasSecret: secretWord.test(text) };
+    if (isAfterSecret || secretUrl.test(line)) secrets.add(starts.length + 1);
+    starts.push(index);
+  }
+  const lineAt = (line: number): ShownLine | undefined => {
+    if (starts[line - 1] === undefined) return undefined;
+    const whole = text.slice(starts[line - 1], starts[line]);
+    const ending = /\r?\n?$/.exec(whole.slice(-2))?.[0].length ?? 0;
+    const shown = whole.slice(whole.startsWith("\ufeff") ? 1 : 0, whole.length - ending);
+    return { text: shown, mayHoldSecret: secrets.has(line) };
+  };
+  return { lineAt, hasSecret: secretWord.test(text) };
 }
 
 const maxShown = 160;

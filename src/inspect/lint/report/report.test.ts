@@ -134,12 +134,12 @@ describe("the report of lint", () => {
   it("CFG-10: cuts a file with many findings into lines only once", () => {
     const text = `${head}spec:\n  addresses:\n${"  - 10.0.0.1\n".repeat(50)}`;
     let cuts = 0;
-    const split = (separator: RegExp): string[] => {
+    const matchAll = (line: RegExp): Iterable<RegExpExecArray> => {
       cuts += 1;
-      return text.split(separator);
+      return text.matchAll(line);
     };
     const report = lintDocuments([{ name: "a.yaml", text }], options);
-    const watched = Object.assign(Object(text) as object, { split }) as unknown as string;
+    const watched = Object.assign(Object(text) as object, { matchAll }) as unknown as string;
     const counted = { name: "a.yaml", text: watched };
     assert.match(reportText(report, [counted], plain), /50 errors/);
     assert.equal(cuts, 1);

@@ -45,7 +45,7 @@ export class BuildFiles {
     this.#kustomized.add(file);
     const isAlike =
       this.#read.get(file)?.findings.length === 0 &&
-      !/[\s,[](?:y|n|yes|no|on|off)[\s,:\]}]/i.test(`${file.text}\n`);
+      !/[\s,[](?:y|n|yes|no|on|off)(?:[\s,:\]}]|$)/i.test(file.text);
     if (!isAlike) this.#read.set(file, readManifests([{ ...file, isKustomized: true }]));
     return this.read(file);
   }
@@ -60,15 +60,11 @@ export class BuildFiles {
 }
 
 /** The documents of a file that are not empty. */
-export function documentsOfFile({
-  name,
-  text,
-  isKustomized,
-}: ManifestFile): readonly Traced[] | Unreadable {
-  const parsed = parseDocuments(text, isKustomized);
+export function documentsOfFile(file: ManifestFile): readonly Traced[] | Unreadable {
+  const parsed = parseDocuments(file.text, file);
   if ("problem" in parsed) return parsed;
   const documents = parsed.documents.filter(({ json }) => json !== null);
-  return documents.map((document) => traced(document.json, sourceAt(name, document.parsed)));
+  return documents.map((document) => traced(document.json, sourceAt(file.name, document.parsed)));
 }
 
 /** The same for YAML that is the text of a field. Positions are those in the file of the field. */

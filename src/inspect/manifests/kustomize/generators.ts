@@ -1,7 +1,7 @@
 /** The fields `configMapGenerator` and `secretGenerator`. */
 import { tcpAoKeys } from "../../../model/compiler/index.ts";
 import { wholeFile } from "./build-files.ts";
-import { changed, newResource } from "./resource.ts";
+import { changed, withAllFields, newResource } from "./resource.ts";
 import type { Resources, StepContext } from "./step.ts";
 import {
   itemsAt,
@@ -34,8 +34,9 @@ export function generate(all: Resources, generator: Generator, context: StepCont
   context.spend(all.length);
   const old = all.find(({ ids }) => ids.some((id) => id.kind === kind && id.name === name));
   if (old !== undefined && (behavior === "merge" || behavior === "replace")) {
-    const kept = behavior === "merge" ? inherited(old.node, hasUnknownKeys) : [];
-    const node = withPart(old.node, ["data"], withFields(entry, new Map([...kept, ...data])));
+    const before = withAllFields(old).node;
+    const kept = behavior === "merge" ? inherited(before, hasUnknownKeys) : [];
+    const node = withPart(before, ["data"], withFields(entry, new Map([...kept, ...data])));
     const merged = {
       ...changed(old, node),
       needsHash: needsHash && old.needsHash === true,

@@ -9,6 +9,7 @@ import {
   isUnfinished,
   resourceIdOf,
   selectorOf,
+  withAllFields,
   type KustomizeResource,
 } from "./resource.ts";
 import type { Resources, StepContext } from "./step.ts";
@@ -38,8 +39,8 @@ export function applyPatch(all: Resources, entry: Traced, context: StepContext):
     resources = resources.flatMap((resource) => {
       if (!isChosen(resource)) return resource;
       return isJsonPatch
-        ? withOperations(resource, patch, context)
-        : withMerged(resource, patch, entry);
+        ? withOperations(withAllFields(resource), patch, context)
+        : withMerged(withAllFields(resource), patch, entry);
     });
   }
   return awaiting(resources, partAt(entry, "path") ?? entry, context, selects);

@@ -1,6 +1,6 @@
 /** The end of a build: hashes in names, the references to renamed objects, and `vars`. */
 import { expand } from "./replacements.ts";
-import { changed, type KustomizeResource } from "./resource.ts";
+import { changed, withAllFields, type KustomizeResource } from "./resource.ts";
 import type { Resources } from "./step.ts";
 import { itemsAt, partAt, partsOf, textAt, valued, withPart, type Traced } from "./traced.ts";
 
@@ -65,7 +65,8 @@ function placesOf(node: Traced | undefined, steps: readonly string[]): readonly 
 function valueOfVar(all: Resources, entry: Traced): string {
   const kind = textAt(entry, "objref", "kind");
   const name = textAt(entry, "objref", "name");
-  const source = all.find(({ ids }) => ids.some((id) => id.kind === kind && id.name === name));
+  const found = all.find(({ ids }) => ids.some((id) => id.kind === kind && id.name === name));
+  const source = found && withAllFields(found);
   const field = textAt(entry, "fieldref", "fieldPath") || textAt(entry, "fieldref", "fieldpath");
   const [keys] = expand(source?.node, (field || "metadata.name").match(/[^.[\]]+/g) ?? [], false);
   return keys === undefined || kind === "Secret" ? "" : textAt(source?.node, ...keys);

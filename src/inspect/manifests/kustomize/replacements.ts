@@ -3,7 +3,7 @@ import { textOf, type Json } from "../../../base/index.ts";
 import { quoted } from "../../../model/kube/index.ts";
 import { variableIn } from "../unknown-values.ts";
 import { awaiting } from "./patches.ts";
-import { changed, isUnfinished, selectorOf, type KustomizeResource } from "./resource.ts";
+import { changed, isUnfinished, selectorOf, withAllFields, type KustomizeResource } from "./resource.ts";
 import type { Resources, StepContext } from "./step.ts";
 import {
   itemsAt,
@@ -34,7 +34,7 @@ export function applyReplacements(all: Resources, entry: Traced, context: StepCo
       const rejects = itemsAt(target, "reject").map(selectorOf);
       resources = resources.map((resource) => {
         const isChosen = selects(resource) && !rejects.some((test) => test(resource));
-        return isChosen ? withValue(resource, { target, value }, context) : resource;
+        return isChosen ? withValue(withAllFields(resource), { target, value }, context) : resource;
       });
     }
   }
@@ -42,7 +42,7 @@ export function applyReplacements(all: Resources, entry: Traced, context: StepCo
 }
 
 function sourceValue(all: Resources, source: Traced, context: StepContext): Traced | undefined {
-  const found = all.filter(selectorOf(source));
+  const found = all.filter(selectorOf(source)).map(withAllFields);
   const field = textAt(source, "fieldPath") || "metadata.name";
   const [only] = found;
   const [keys] = only && found.length === 1 ? expand(only.node, stepsOf(field), false) : [];

@@ -2,7 +2,7 @@
 import {fieldAt, isRecord, textOf } from "../../../base/index.ts";
 import { matchesLabels, type LabelExpression, type Labels } from "../../../model/kube/index.ts";
 import { type Manifest } from "../manifest.ts";
-import { manifestOfTraced, partAt, textAt, type Traced } from "./traced.ts";
+import { completed, manifestOfTraced, partAt, textAt, type Traced } from "./traced.ts";
 
 export interface ResourceId {
   readonly group: string;
@@ -30,8 +30,13 @@ export function manifestOfResource({ node, awaitedPatch }: KustomizeResource): M
 }
 
 /** Whether the object may have fields at deployment that it lacks here. */
-export function isUnfinished({ hasUnknownKeys, awaitedPatch }: KustomizeResource): boolean {
-  return hasUnknownKeys === true || awaitedPatch !== undefined;
+export function isUnfinished({ hasUnknownKeys, awaitedPatch, node }: KustomizeResource): boolean {
+  return hasUnknownKeys === true || awaitedPatch !== undefined || node.source.whole !== undefined;
+}
+
+/** For a step that reads or changes more than the head. */
+export function withAllFields(resource: KustomizeResource): KustomizeResource {
+  return resource.node.source.whole ? { ...resource, node: completed(resource.node) } : resource;
 }
 
 export function resourceIdOf({ json }: Traced): ResourceId {
@@ -83,7 +88,7 @@ export function selectorOf(selector: Traced): (resource: KustomizeResource) => b
   return ({ node, ids }) =>
     tests.every(({ field, matches }) => ids.some((id) => matches(id[field]))) &&
     labelTests.every(({ field, matchExpressions }) => {
-      const labels = partAt(node, "metadata", field)?.json;
+      const labels = partAt(completed(node), "metadata", field)?.json;
       return matchesLabels({ matchExpressions }, (isRecord(labels) ? labels : {}) as Labels);
     });
 }

@@ -104,6 +104,23 @@ function originOf(node: Traced, path: string): readonly [FieldPositions, string]
   return originOf(part, rest.slice(key.length).replace(/^\./, ""));
 }
 
+export const maxDepth = 12;
+
+/** The fields of both, at any depth. Those of `over` win. */
+export function merged(base: Traced | undefined, over: Traced, depth = 0): Traced {
+  if (base === undefined || !isRecord(base.json) || !isRecord(over.json) || depth > maxDepth)
+    return over;
+  const parts = new Map(partsOf(base));
+  for (const [key, part] of partsOf(over)) parts.set(key, merged(parts.get(key), part, depth + 1));
+  return withFields(base, parts);
+}
+
+/** An object with all its fields, also if only its head was read at first (REPO-13). */
+export function completed(node: Traced): Traced {
+  const whole = node.source.whole?.();
+  return whole === undefined ? node : merged(traced(whole.object, whole), node);
+}
+
 export function placeOfPart(node: Traced, path = ""): Position & { readonly file: string } {
   const [source, at] = originOf(node, path);
   return { file: source.file, ...source.positionOf(at) };
@@ -116,6 +133,7 @@ export function manifestOfTraced(node: Traced): Manifest {
     kind: textAt(node, "kind"),
     object: isRecord(node.json) ? node.json : {},
     isFound: true,
+    ...(node.source.whole && { whole: () => manifestOfTraced(completed(node)) }),
     positionOf: (path) => placeOfPart(node, path),
     positionInside: (path, inner) => {
       const [source, at] = originOf(node, path);

@@ -1,7 +1,10 @@
 /** The objects by which Flux, Argo CD and k3s install a chart, with the values that the files have for it (REPO-11). */
 import { isRecord, type Json } from "../../../base/index.ts";
 import {
+  completed,
   itemsAt,
+  maxDepth,
+  merged,
   partAt,
   partsOf,
   placeOfPart,
@@ -9,7 +12,6 @@ import {
   traced,
   type Traced,
   valued,
-  withFields,
   withPart,
 } from "../kustomize/traced.ts";
 import { type Manifest, type ManifestFile, metadataOf, type FieldPositions } from "../manifest.ts";
@@ -69,7 +71,7 @@ function fluxRelease(node: Traced, { beside }: ValueSources): HelmRelease {
         kind === "ConfigMap" && metadataOf(object).name === textAt(from, "name"),
     );
     const key = textAt(from, "valuesKey") || "values.yaml";
-    return found && valuesInText(partAt(traced(found.object, found), "data", key));
+    return found && valuesInText(partAt(completed(traced(found.object, found)), "data", key));
   });
   return {
     name: textAt(spec, "releaseName") || (target === "" ? own : `${target}-${own}`),
@@ -127,10 +129,10 @@ export function wrapperRelease(file: ManifestFile, tree: FileTree): HelmRelease 
   return { name, namespace: "", chart: name, values: valuesInFile(file) };
 }
 
-function valuesInFile({ name, text }: ManifestFile): Traced | undefined {
-  const read = parseDocuments(text);
+function valuesInFile(file: ManifestFile): Traced | undefined {
+  const read = parseDocuments(file.text, file);
   const [first] = "problem" in read ? [] : read.documents;
-  return first && traced(first.json, sourceAt(name, first.parsed));
+  return first && traced(first.json, sourceAt(file.name, first.parsed));
 }
 
 /** Positions in the text become positions in the file around it. */
@@ -149,17 +151,7 @@ function valuesInText(node: Traced | undefined): Traced | undefined {
   });
 }
 
-export const maxDepth = 12;
-
 function mergedAll(layers: readonly (Traced | undefined)[]): Traced | undefined {
   const maps = layers.filter((layer): layer is Traced => isRecord(layer?.json as Json));
-  return maps.length === 0 ? undefined : maps.reduce((base, over) => merged(base, over, 0));
-}
-
-function merged(base: Traced | undefined, over: Traced, depth: number): Traced {
-  if (base === undefined || !isRecord(base.json) || !isRecord(over.json) || depth > maxDepth)
-    return over;
-  const parts = new Map(partsOf(base));
-  for (const [key, part] of partsOf(over)) parts.set(key, merged(parts.get(key), part, depth + 1));
-  return withFields(base, parts);
+  return maps.length === 0 ? undefined : maps.reduce((base, over) => merged(base, over));
 }

@@ -3,6 +3,7 @@ import {textsAt, isRecord, type Json, type JsonObject } from "../../../base/inde
 import { otherLoadBalancers } from "../../../model/config/index.ts";
 import {
   manifestOfTraced,
+  maxDepth,
   partAt,
   partsOf,
   textAt,
@@ -14,7 +15,7 @@ import {
 } from "../kustomize/traced.ts";
 import { type Manifest, metadataOf } from "../manifest.ts";
 import { otherProductOf } from "../other-products.ts";
-import { type HelmRelease, maxDepth } from "./helm-releases.ts";
+import type { HelmRelease } from "./helm-releases.ts";
 
 const otherKeys = otherLoadBalancers.flatMap((of) => [...of.addresses, ...of.pool, ...of.sharing]);
 

@@ -28,7 +28,7 @@ export interface Repository {
   readonly notes: readonly string[];
 }
 
-/** `tree` has the further files that the given ones may name. Never throws. */
+/** `tree` has the further files that the given ones may name. Throws only what that throws. */
 export function readRepository(
   given: readonly ManifestFile[],
   tree: FileTree = treeOf(given),
@@ -57,6 +57,10 @@ export function readRepository(
       passedOver.filter(({ text }) => looksOurs(text)),
     ),
     ...note("not applied, as the kustomization does not name it", unapplied),
+    ...note(
+      "as the input is large, only kinds and names were read of other programs' objects in",
+      texts.filter((text) => files.read(text).manifests.some(({ whole }) => whole)),
+    ),
     ...implied.notes,
   ];
   return {

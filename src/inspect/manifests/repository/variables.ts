@@ -58,8 +58,7 @@ function variablesOf(unit: Unit, stores: ReadonlyMap<string, readonly Store[]>):
       stores.get(`${textAt(source, "kind")} ${textAt(source, "name")}`) ?? [],
     );
     isComplete &&= store !== undefined;
-    const fields = [store?.object["data"], store?.object["stringData"]].filter(isRecord);
-    for (const [key, value] of fields.flatMap((field) => Object.entries(field))) {
+    for (const [key, value] of store === undefined ? [] : entriesOf(store)) {
       const isKnown =
         store?.kind === "ConfigMap" && typeof value !== "object" && !isEncrypted(value);
       values.set(key, isKnown ? String(value) : undefined);
@@ -68,6 +67,11 @@ function variablesOf(unit: Unit, stores: ReadonlyMap<string, readonly Store[]>):
   for (const [key, value] of partsOf(partAt(unit.variables, "substitute")))
     values.set(key, textAt(value));
   return { values, isComplete };
+}
+
+function entriesOf(store: Manifest): readonly [string, Json][] {
+  const { data, stringData } = (store.whole?.() ?? store).object;
+  return [data, stringData].filter(isRecord).flatMap((field) => Object.entries(field));
 }
 
 /** Each cluster has its own settings under the same name. Undefined if it is not clear which are meant. */

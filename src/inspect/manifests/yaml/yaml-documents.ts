@@ -1,10 +1,11 @@
 /** Splits a text into documents with their values and positions. */
 import { isMap } from "yaml";
-import type { Json } from "../../../base/index.ts";
+import { type Json, sizeText } from "../../../base/index.ts";
 import { explainYamlFault, findControlCharacter, findDeepNesting, type YamlFault, yamlProblem } from "../../../model/compiler/index.ts";
 import { jsonOfYaml } from "./json-of-yaml.ts";
 import { findBeyondKubectl, parseLikeKubectl } from "./kubectl-yaml.ts";
-import type { Position, FieldPositions } from "../manifest.ts";
+import { closingQuote } from "./outline.ts";
+import type { Position, FieldPositions, ManifestFile } from "../manifest.ts";
 import type { Unreadable } from "../text-findings.ts";
 import { placeOf, positionInside, positionOf, type ParsedText } from "./yaml-position.ts";
 
@@ -27,11 +28,27 @@ export function sourceAt(file: string, parsed: ParsedText, at = ""): FieldPositi
   };
 }
 
+type Reading = Pick<ManifestFile, "isKustomized" | "heapBytes">;
+
+/** An API server takes no request above 3 MiB. */
+const maxDocumentBytes = 4 * 2 ** 20;
+/** The most memory that the parser takes for a byte, with a margin. */
+const heapPerByte = 500;
+
+/** The refusal of a text that is too large for the parser; undefined if it is not. */
+export function tooLarge(text: string, origin: Position, { heapBytes = Infinity }: Reading): Unreadable | undefined {
+  const limit = Math.min(maxDocumentBytes, Math.floor(heapBytes / heapPerByte));
+  if (text.length <= limit) return undefined;
+  const problem = `a document has ${sizeText(text.length, limit)}, and the limit is ${sizeText(limit)}`;
+  const fix = limit < maxDocumentBytes ? "split it, or give Node more memory by --max-old-space-size" : "split it; if it is a list of objects, check that it is complete";
+  return { problem, fix, ...origin, isTooLarge: true };
+}
+
 /** The documents of a YAML or JSON text, or its first fault. */
-export function parseDocuments(raw: string, isKustomized = false): ParsedFile {
+export function parseDocuments(raw: string, reading: Reading = {}): ParsedFile {
   const text = sourceText(raw);
-  const whole = parsePart(text, { line: 1, column: 1 }, isKustomized);
-  if (!("problem" in whole) || !/^\s*\{/.test(text)) return whole;
+  const whole = parsePart(text, { line: 1, column: 1 }, reading);
+  if (!("problem" in whole) || whole.isTooLarge || !/^\s*\{/.test(text)) return whole;
   const starts = jsonStreamStarts(text);
   if (starts.length < 2) return whole;
   const documents: ParsedDocument[] = [];
@@ -53,7 +70,10 @@ export function parseDocuments(raw: string, isKustomized = false): ParsedFile {
 }
 
 /** `origin` is the position of the text in its file. */
-function parsePart(text: string, origin: Position, isKustomized = false): ParsedFile {
+export function parsePart(text: string, origin: Position, reading: Reading = {}): ParsedFile {
+  const { isKustomized = false } = reading;
+  const refusal = tooLarge(text, origin, reading);
+  if (refusal !== undefined) return refusal;
   const deep = findDeepNesting(text);
   if (deep !== undefined) {
     const line = text.slice(0, deep).split("\n").length;
@@ -87,7 +107,7 @@ function parsePart(text: string, origin: Position, isKustomized = false): Parsed
  * Removes byte-order marks, which stay inside when files are joined. A carriage return alone ends a line (YAML 1.2,
  * 5.4).
  */
-function sourceText(text: string): string {
+export function sourceText(text: string): string {
   const plain = text.includes("\r") ? text.replace(/\r(?!\n)/g, "\n") : text;
   return plain.includes("\ufeff") ? plain.replace(/^\ufeff+/gm, "") : plain;
 }
@@ -101,17 +121,11 @@ function jsonStreamStarts(text: string): readonly number[] {
   let depth = 0;
   for (let at = 0; at < text.length; at += 1) {
     const character = text[at];
-    if (character === '"') at = endOfString(text, at);
+    if (character === '"') at = closingQuote(text, at);
     else if (character === "{" || character === "[") {
       if (depth === 0) starts.push(at);
       depth += 1;
     } else if (character === "}" || character === "]") depth -= 1;
   }
   return starts;
-}
-
-function endOfString(text: string, start: number): number {
-  let at = start + 1;
-  while (at < text.length && text[at] !== '"') at += text[at] === "\\" ? 2 : 1;
-  return at;
 }

@@ -41,7 +41,8 @@ export function positionInside(parsed: ParsedText, path: string, inner: Position
   return { line: start.line + inner.line, column: inner.column + indentation };
 }
 
-function lineAt({ text, lines }: ParsedText, line: number): string {
+function lineAt({ text, lines, origin }: ParsedText, lineOfFile: number): string {
+  const line = lineOfFile - origin.line + 1;
   const from = lines.lineStarts[line - 1] ?? text.length;
   const to = lines.lineStarts[line] ?? text.length + 1;
   return text.slice(from, to - 1).replace(/\r$/, "");
