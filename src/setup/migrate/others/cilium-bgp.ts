@@ -23,22 +23,34 @@ import {
 } from "./conversion.ts";
 
 interface Context {
-  readonly objects: readonly JsonObject[];
+  readonly byKind: ReadonlyMap<Json | undefined, readonly JsonObject[]>;
+  readonly peerConfigs: ReadonlyMap<string, JsonObject>;
+  /** For each family in the pools, whether it is IPv6. */
+  readonly poolsAreV6: ReadonlySet<boolean>;
   readonly conversion: Conversion;
   /** The object that has the peer. */
   readonly object: JsonObject;
 }
 
 export function convertCiliumBgp(objects: readonly JsonObject[], conversion: Conversion): void {
+  const configs = ofKind(objects, "CiliumBGPPeerConfig").toReversed();
+  const shared = {
+    conversion,
+    byKind: Map.groupBy(objects, ({ kind }) => kind),
+    peerConfigs: new Map(configs.map((config) => [metadataOf(config).name, config])),
+    poolsAreV6: new Set(
+      conversion.pools.flatMap(({ entries }) => entries.map((entry) => entry.includes(":"))),
+    ),
+  };
   for (const object of ofKind(objects, "CiliumBGPClusterConfig")) {
     for (const instance of listAt(object, "spec", "bgpInstances"))
       for (const peer of listAt(instance, "peers"))
-        convertPeer(instance, peer, { objects, conversion, object });
+        convertPeer(instance, peer, { ...shared, object });
   }
   for (const object of ofKind(objects, "CiliumBGPPeeringPolicy")) {
     for (const router of listAt(object, "spec", "virtualRouters"))
       for (const peer of listAt(router, "neighbors"))
-        convertNeighbor(router, peer, { objects, conversion, object });
+        convertNeighbor(router, peer, { ...shared, object });
   }
   for (const object of ofKind(objects, "CiliumBGPNodeConfigOverride"))
     conversion.remark(
@@ -57,10 +69,9 @@ function sessionOf(
   router: Json,
   peer: Json,
   { settings, families }: { settings: Json | undefined; families: readonly Json[] },
-  { object, conversion }: Context,
+  { object, poolsAreV6 }: Context,
 ): SpecFields {
   const peerASN = numberOf(fieldAt(peer, "peerASN"));
-  const entries = conversion.pools.flatMap((pool) => pool.entries);
   const isV6 = wordAt(peer, "peerAddress").includes(":");
   const carriesOther =
     families.length === 0 ||
@@ -73,7 +84,7 @@ function sessionOf(
     holdTime: secondsOf(fieldAt(settings, "holdTimeSeconds")),
     keepaliveTime: secondsOf(fieldAt(settings, "keepAliveTimeSeconds")),
     connectTime: secondsOf(fieldAt(settings, "connectRetryTimeSeconds")),
-    dualStackAddressFamily: carriesOther && entries.some((entry) => entry.includes(":") !== isV6),
+    dualStackAddressFamily: carriesOther && poolsAreV6.has(!isV6),
   };
 }
 
@@ -95,16 +106,14 @@ const sharedSession =
   "a router takes one session from each node, so keep Cilium's BGP for Services too, or give the speakers another source address";
 
 function convertPeer(instance: Json, peer: Json, context: Context): void {
-  const { objects, conversion, object } = context;
+  const { byKind, peerConfigs, conversion, object } = context;
   if (wordAt(peer, "peerAddress") === "")
     return conversion.remark(
       object,
       `not carried over: peer ${wordAt(peer, "name")}, which has no peerAddress; write a BGPPeer`,
     );
   const reference = wordAt(peer, "peerConfigRef", "name");
-  const config = ofKind(objects, "CiliumBGPPeerConfig").find(
-    (it) => metadataOf(it).name === reference,
-  )?.["spec"];
+  const config = peerConfigs.get(reference)?.["spec"];
   if (config === undefined)
     conversion.remark(
       object,
@@ -128,7 +137,7 @@ function convertPeer(instance: Json, peer: Json, context: Context): void {
   const selectors = listAt(config, "families").flatMap(
     (family) => fieldAt(family, "advertisements") ?? [],
   );
-  for (const advertisement of ofKind(objects, "CiliumBGPAdvertisement")) {
+  for (const advertisement of byKind.get("CiliumBGPAdvertisement") ?? []) {
     if (!selectors.some((selector) => selects(selector, advertisement))) continue;
     for (const entry of listAt(advertisement, "spec", "advertisements"))
       convertAdvertisement(entry, name, { ...context, object: advertisement });
@@ -174,7 +183,7 @@ function convertAdvertisement(entry: Json, peer: string, { object, conversion }:
 }
 
 function convertNeighbor(router: Json, neighbor: Json, context: Context): void {
-  const { objects, conversion, object } = context;
+  const { byKind, conversion, object } = context;
   const spec = {
     ...sessionOf(
       router,
@@ -203,7 +212,7 @@ function convertNeighbor(router: Json, neighbor: Json, context: Context): void {
   );
   const attributesFor = (pool: JsonObject) =>
     attributesOf(ofPools.filter((entry) => selects(fieldAt(entry, "selector"), pool)));
-  const groups = Map.groupBy(ofKind(objects, "CiliumLoadBalancerIPPool"), (pool) =>
+  const groups = Map.groupBy(byKind.get("CiliumLoadBalancerIPPool") ?? [], (pool) =>
     formatJson(attributesFor(pool)),
   );
   for (const pools of groups.values()) {

@@ -1,7 +1,8 @@
 /** Cilium: LB IPAM and L2 announcements (MIG-42). */
-import { fieldAt, listAt, isSameJson, type JsonObject } from "../../../base/index.ts";
+import { fieldAt, listAt, type JsonObject } from "../../../base/index.ts";
 import { otherAnnotations } from "../../../model/config/index.ts";
 import { type LabelSelector, matchesLabels } from "../../../model/kube/index.ts";
+import { formatAddress } from "../../../protocols/ip/index.ts";
 import { metadataOf } from "../../../inspect/manifests/index.ts";
 import { convertCiliumBgp } from "./cilium-bgp.ts";
 import { selectorList, serviceSelectorsOf, splitSelector } from "./cilium-selectors.ts";
@@ -10,19 +11,23 @@ import {
   type ConversionInput,
   ofKind,
   type ConvertedPool,
+  sameKey,
   wordAt,
   wordsAt,
 } from "./conversion.ts";
 import { addressedService } from "./addressed-service.ts";
-import { contains, entryOf, withoutEnds } from "./entries.ts";
+import { entryOf, entryRange, tableOf, withoutEnds } from "./entries.ts";
 
 export function convertCilium(input: ConversionInput, conversion: Conversion): void {
   for (const pool of ofKind(input.objects, "CiliumLoadBalancerIPPool"))
     convertPool(pool, conversion);
   joinFamilies(conversion);
   limitSharing(input, conversion);
+  const hasKeys = input.services.some(
+    ({ metadata }) => otherAnnotations(metadata.annotations ?? {}, "sharing").length > 0,
+  );
   for (const policy of ofKind(input.objects, "CiliumL2AnnouncementPolicy"))
-    convertPolicy(policy, input, conversion);
+    convertPolicy(policy, { ...input, hasKeys }, conversion);
   convertCiliumBgp(input.objects, conversion);
 }
 
@@ -61,22 +66,22 @@ function joinFamilies(conversion: Conversion): void {
   const { pools } = conversion;
   const countV6 = ({ entries }: ConvertedPool): number =>
     entries.filter((entry) => entry.includes(":")).length;
-  for (const v6 of pools.filter((pool) => countV6(pool) === pool.entries.length)) {
-    const v4 = pools.find(
-      (pool) =>
-        pool.entries.length > 0 &&
-        countV6(pool) === 0 &&
-        pool.autoAssign === v6.autoAssign &&
-        isSameJson(pool.allocation as JsonObject, v6.allocation as JsonObject),
-    );
-    if (v4 === undefined || v6.entries.length === 0) continue;
+  const keyOf = ({ autoAssign, allocation }: ConvertedPool): string =>
+    sameKey([autoAssign, allocation as JsonObject]);
+  const filled = pools.filter(({ entries }) => entries.length > 0);
+  const partners = Map.groupBy(filled.filter((pool) => countV6(pool) === 0).toReversed(), keyOf);
+  const joined = new Set<ConvertedPool>();
+  for (const v6 of filled.filter((pool) => countV6(pool) === pool.entries.length)) {
+    const v4 = partners.get(keyOf(v6))?.pop();
+    if (v4 === undefined) continue;
     v4.entries = [...v4.entries, ...v6.entries];
-    pools.splice(pools.indexOf(v6), 1);
+    joined.add(v6);
     conversion.remark(
       `pool ${v6.name}`,
       `joined with ${v4.name}, as a dual-stack Service takes both addresses from one pool`,
     );
   }
+  for (const pool of pools.splice(0)) if (!joined.has(pool)) pools.push(pool);
 }
 
 const crossNamespaceKeys = [
@@ -95,11 +100,14 @@ function limitSharing({ services }: ConversionInput, conversion: Conversion): vo
   );
   const isOfCluster = all.some(({ shown }) => shown.length > 0);
   const hasKeys = all.some(({ view }) => otherAnnotations(view.annotations, "sharing").length > 0);
+  const mayCrossAny = crossing.some(({ addresses }) => addresses.length === 0);
+  const crossed = tableOf(
+    crossing.flatMap(({ addresses }) => addresses.map(formatAddress).map(entryOf)),
+  );
   for (const pool of conversion.pools) {
-    const isCrossed = crossing.some(
-      ({ addresses }) =>
-        addresses.length === 0 || addresses.some((ip) => contains(pool.entries, ip)),
-    );
+    const isCrossed =
+      mayCrossAny ||
+      pool.entries.map(entryRange).some((range) => range && crossed.overlapping(range).length > 0);
     if (isOfCluster && !isCrossed) pool.annotations = { "metallb-ts/sharing": "namespace" };
     else if (hasKeys)
       conversion.remark(
@@ -120,7 +128,7 @@ function namesIn(pattern: string): readonly string[] {
 
 function convertPolicy(
   object: JsonObject,
-  { services }: ConversionInput,
+  { services, hasKeys }: ConversionInput & { readonly hasKeys: boolean },
   conversion: Conversion,
 ): void {
   const { spec } = object;
@@ -142,9 +150,7 @@ function convertPolicy(
   // No speaker announces a shared address by an advertisement with selectors (L2-37).
   const isInTheWay =
     selectors.length > 0 &&
-    services.some(
-      ({ metadata }) => otherAnnotations(metadata.annotations ?? {}, "sharing").length > 0,
-    ) &&
+    hasKeys &&
     services.every(({ metadata }) =>
       matchesLabels(selectors[0] as LabelSelector, metadata.labels ?? {}),
     );

@@ -3,7 +3,7 @@ import {
   fieldAt,
   listAt,
   isRecord,
-  isSameJson,
+  formatJson,
   type Json,
   type JsonObject,
   textOf,
@@ -19,7 +19,7 @@ export interface ConvertedPool {
   entries: readonly string[];
   autoAssign: boolean;
   avoidBuggyIPs?: boolean;
-  namespaces?: readonly string[];
+  namespaces?: Set<string>;
   /** The other fields of `serviceAllocation`. */
   allocation?: SpecFields;
   annotations?: Readonly<Record<string, string>>;
@@ -52,13 +52,20 @@ export class Conversion {
   readonly excluded = new Map<string, string>();
   /** What is not carried over, or carried over with a change. */
   readonly remarks = new Set<string>();
+  /** The drafts of each kind: their names by `sameKey` of their spec, and as a set. */
+  readonly #added = new Map<string, { bySpec: Map<string, string>; names: Set<string> }>();
 
   /** Returns the name, which is made valid and unique. An object that equals an earlier one is added once. */
   add(kind: ObjectDraft["kind"], wanted: string, fields: SpecFields, own: SpecFields = {}): string {
     const [spec, annotations] = [onlySet(fields), onlySet(own)];
-    const ofKind = this.drafts.filter((draft) => draft.kind === kind);
-    const equal = ofKind.find((draft) => isSameJson(draft.spec, spec));
-    if (equal !== undefined) return equal.name;
+    const added = this.#added.get(kind) ?? {
+      bySpec: new Map<string, string>(),
+      names: new Set<string>(),
+    };
+    this.#added.set(kind, added);
+    const key = sameKey(spec);
+    const equal = added.bySpec.get(key);
+    if (equal !== undefined) return equal;
     const base =
       wanted
         .toLowerCase()
@@ -66,9 +73,9 @@ export class Conversion {
         ?.join("-")
         .slice(0, 60)
         .replace(/-$/, "") ?? "unnamed";
-    const name = ofKind.some((draft) => draft.name === base)
-      ? `${base}-${ofKind.length + 1}`
-      : base;
+    const name = added.names.has(base) ? `${base}-${added.bySpec.size + 1}` : base;
+    added.bySpec.set(key, name);
+    added.names.add(name);
     this.drafts.push({ kind, name, spec, annotations });
     return name;
   }
@@ -84,6 +91,17 @@ export class Conversion {
     );
     if (rest.length > 0) this.remark(object, `not carried over: ${rest.join(", ")}`);
   }
+}
+
+/** Equal for equal values, in whatever order their fields are. */
+export function sameKey(json: Json | undefined): string {
+  if (Array.isArray(json)) return `[${json.map(sameKey).join()}]`;
+  if (!isRecord(json)) return formatJson(json ?? null);
+  const keys = Object.keys(json).filter((key) => json[key] !== undefined);
+  return `{${keys
+    .sort()
+    .map((key) => `${formatJson(key)}:${sameKey(json[key])}`)
+    .join()}}`;
 }
 
 function kindAndName(object: JsonObject): string {
@@ -135,9 +153,12 @@ export function objectsOf({ pools, drafts }: Conversion, namespace: string): rea
       spec,
     };
   };
-  const advertisements = drafts.filter(({ kind }) => kind.endsWith("Advertisement"));
+  const { advertisements = [], others = [] } = Object.groupBy(drafts, ({ kind }) =>
+    kind.endsWith("Advertisement") ? "advertisements" : "others",
+  );
+  const byOrigin = Map.groupBy(pools.keys(), (at) => pools[at]!.origin ?? pools[at]!.name);
   return [
-    ...drafts.filter((draft) => !advertisements.includes(draft)).map(object),
+    ...others.map(object),
     ...pools.map((pool) =>
       object({
         kind: "IPAddressPool",
@@ -148,9 +169,11 @@ export function objectsOf({ pools, drafts }: Conversion, namespace: string): rea
     ),
     ...advertisements.flatMap((draft) => {
       const named = wordsAt(draft.spec, "ipAddressPools");
-      const ipAddressPools = pools
-        .filter(({ name, origin = name }) => named.length === 0 || named.includes(origin))
-        .map(({ name }) => name);
+      const chosen =
+        named.length === 0
+          ? pools.keys()
+          : new Set(named.flatMap((name) => byOrigin.get(name) ?? []));
+      const ipAddressPools = [...chosen].sort((a, b) => a - b).map((at) => pools[at]!.name);
       return ipAddressPools.length === 0
         ? []
         : object({ ...draft, spec: { ...draft.spec, ipAddressPools } });
@@ -162,10 +185,10 @@ function specOf({
   entries,
   autoAssign,
   avoidBuggyIPs,
-  namespaces = [],
+  namespaces,
   allocation,
 }: ConvertedPool): JsonObject {
-  const serviceAllocation = onlySet({ ...allocation, namespaces: [...namespaces] });
+  const serviceAllocation = onlySet({ ...allocation, namespaces: [...(namespaces ?? [])] });
   return {
     ...onlySet({ addresses: [...entries], avoidBuggyIPs, serviceAllocation }),
     ...(!autoAssign && { autoAssign }),

@@ -39,31 +39,78 @@ export function withoutEnds(entry: string): string {
   return textOfRange({ first: moved(range.first, 1n), last: moved(range.last, -1n) });
 }
 
-function overlap(a: AddressRange, b: AddressRange): boolean {
-  return (
-    a.first.family === b.first.family &&
-    a.first.value <= b.last.value &&
-    b.first.value <= a.last.value
-  );
+export interface OwnedRange<Owner> extends AddressRange {
+  readonly owner: Owner;
 }
 
-export function contains(entries: readonly string[], address: IpAddress): boolean {
-  return entries
-    .map(entryRange)
-    .some((range) => range && overlap(range, { first: address, last: address }));
+function isBefore(a: IpAddress, b: IpAddress): boolean {
+  return a.family === b.family ? a.value < b.value : a.family < b.family;
+}
+
+/** Ranges that do not overlap, in their order, so that a search takes a few steps however many pools there are. */
+export class RangeTable<Owner> {
+  readonly #ranges: OwnedRange<Owner>[] = [];
+
+  /** Adds what the table does not have of the entry. Returns that as entries, and the ranges that have the rest. */
+  claim(
+    entry: string,
+    owner: Owner,
+  ): { readonly left: readonly string[]; readonly taken: readonly OwnedRange<Owner>[] } {
+    const range = entryRange(entry);
+    if (range === undefined) return { left: [entry], taken: [] };
+    const taken = this.overlapping(range);
+    const gaps = gapsIn(range, taken);
+    for (const gap of gaps) this.#ranges.splice(this.#firstFrom(gap.first), 0, { ...gap, owner });
+    return { left: taken.length === 0 ? [entry] : gaps.map(textOfRange), taken };
+  }
+
+  ownerOf(address: IpAddress): Owner | undefined {
+    return this.overlapping({ first: address, last: address })[0]?.owner;
+  }
+
+  overlapping({ first, last }: AddressRange): readonly OwnedRange<Owner>[] {
+    const start = this.#firstFrom(first);
+    let end = start;
+    while (end < this.#ranges.length && !isBefore(last, this.#ranges[end]!.first)) end += 1;
+    return this.#ranges.slice(start, end);
+  }
+
+  /** The entries without the addresses of the table. */
+  cutFrom(entries: readonly string[]): readonly string[] {
+    return entries.flatMap((entry) => {
+      const range = entryRange(entry);
+      const holes = range === undefined ? [] : this.overlapping(range);
+      return holes.length === 0 ? entry : gapsIn(range!, holes).map(textOfRange);
+    });
+  }
+
+  /** The index of the first range that does not end before the address. */
+  #firstFrom(address: IpAddress): number {
+    let [low, high] = [0, this.#ranges.length];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if (isBefore(this.#ranges[middle]!.last, address)) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+}
+
+/** `holes` are in their order. */
+function gapsIn(range: AddressRange, holes: readonly AddressRange[]): readonly AddressRange[] {
+  const firsts = [range.first, ...holes.map(({ last }) => moved(last, 1n))];
+  const lasts = [...holes.map(({ first }) => moved(first, -1n)), range.last];
+  return firsts
+    .map((first, index) => ({ first, last: lasts[index]! }))
+    .filter(({ first, last }) => first.value <= last.value);
+}
+
+export function tableOf(entries: Iterable<string>): RangeTable<true> {
+  const table = new RangeTable<true>();
+  for (const entry of entries) table.claim(entry, true);
+  return table;
 }
 
 export function without(entries: readonly string[], taken: readonly string[]): readonly string[] {
-  const holes = taken.flatMap((entry) => entryRange(entry) ?? []);
-  return holes.reduce((rest, hole) => rest.flatMap((entry) => around(entry, hole)), entries);
-}
-
-function around(entry: string, hole: AddressRange): readonly string[] {
-  const range = entryRange(entry);
-  if (range === undefined || !overlap(range, hole)) return [entry];
-  const parts = [
-    { first: range.first, last: moved(hole.first, -1n) },
-    { first: moved(hole.last, 1n), last: range.last },
-  ];
-  return parts.filter(({ first, last }) => first.value <= last.value).map(textOfRange);
+  return tableOf(taken).cutFrom(entries);
 }

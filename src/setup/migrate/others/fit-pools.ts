@@ -6,52 +6,69 @@ import {
   type OtherLoadBalancer,
 } from "../../../model/config/index.ts";
 import { reservedAnnotation } from "../../../model/features/index.ts";
-import { formatAddress } from "../../../protocols/ip/index.ts";
+import { formatAddress, type IpAddress } from "../../../protocols/ip/index.ts";
 import { hasNodeAddresses } from "../../../inspect/plan/index.ts";
 import type { Conversion, ConvertedPool } from "./conversion.ts";
-import { contains, entryOf, without } from "./entries.ts";
+import { entryOf, RangeTable, tableOf } from "./entries.ts";
 import type { AddressedService } from "./addressed-service.ts";
+
+/** What has an address first, and its place among the remarks. */
+interface Holder {
+  readonly rank: number;
+  readonly remark: string;
+  readonly pool?: ConvertedPool;
+}
 
 /** Each address ends up in one pool at most. */
 export function separatePools(conversion: Conversion): void {
-  const kept: ConvertedPool[] = [];
+  const table = new RangeTable<Holder>();
+  let rank = 0;
+  for (const [address, what] of conversion.excluded)
+    table.claim(entryOf(address), {
+      rank: rank++,
+      remark: `${address} is left out, as it is ${what}`,
+    });
   for (const pool of conversion.pools.splice(0)) {
-    for (const [address, what] of conversion.excluded) {
-      if (cut(pool, [entryOf(address)]))
-        conversion.remark(`pool ${pool.name}`, `${address} is left out, as it is ${what}`);
-    }
-    const overlapping = kept.filter(({ entries }) => cut(pool, entries));
-    for (const { name } of overlapping)
-      conversion.remark(
-        `pool ${pool.name}`,
-        `the addresses that pool ${name} has too are left out`,
-      );
+    const remark = `the addresses that pool ${pool.name} has too are left out`;
+    const own = { rank: rank++, remark, pool };
+    const claims = pool.entries.map((entry) => table.claim(entry, own));
+    pool.entries = claims.flatMap(({ left }) => left);
+    const holders = new Set(claims.flatMap(({ taken }) => taken.map(({ owner }) => owner)));
     // Its own entries may overlap too.
-    pool.entries = pool.entries.reduce<readonly string[]>(
-      (all, entry) => [...all, ...without([entry], all)],
-      [],
-    );
-    if (pool.entries.length > 0) kept.push(pool);
-    else for (const other of overlapping) admit(other, pool.namespaces);
+    holders.delete(own);
+    for (const holder of [...holders].sort((a, b) => a.rank - b.rank)) {
+      conversion.remark(`pool ${pool.name}`, holder.remark);
+      if (pool.entries.length === 0 && holder.pool) admit(holder.pool, pool.namespaces);
+    }
+    if (pool.entries.length > 0) conversion.pools.push(pool);
   }
-  conversion.pools.push(...kept);
-}
-
-/** Returns whether the pool had any of them. */
-function cut(pool: ConvertedPool, taken: readonly string[]): boolean {
-  const before = pool.entries;
-  pool.entries = without(before, taken);
-  return pool.entries.join() !== before.join();
 }
 
 /** Undefined: all namespaces. */
-function admit(pool: ConvertedPool, namespaces: readonly string[] | undefined): void {
-  if (pool.namespaces?.length)
-    pool.namespaces = namespaces ? [...new Set([...pool.namespaces, ...namespaces])] : [];
+function admit({ namespaces: own }: ConvertedPool, namespaces: Iterable<string> | undefined): void {
+  if (!own?.size) return;
+  if (namespaces === undefined) own.clear();
+  else for (const namespace of namespaces) own.add(namespace);
 }
 
-const isLimited = ({ namespaces = [] }: ConvertedPool, namespace: string): boolean =>
-  namespaces.length > 0 && !namespaces.includes(namespace);
+const isLimited = ({ namespaces }: ConvertedPool, namespace: string): boolean =>
+  namespaces !== undefined && namespaces.size > 0 && !namespaces.has(namespace);
+
+function tableOfPools(pools: readonly ConvertedPool[]): RangeTable<ConvertedPool> {
+  const table = new RangeTable<ConvertedPool>();
+  for (const pool of pools) for (const entry of pool.entries) table.claim(entry, pool);
+  return table;
+}
+
+/** The pools while addresses move between them. */
+interface Homes {
+  readonly byName: Map<string, ConvertedPool>;
+  readonly before: RangeTable<ConvertedPool>;
+  /** By the entry of the address. */
+  readonly moved: Map<string, ConvertedPool>;
+}
+
+const entryOfAddress = (address: IpAddress): string => entryOf(formatAddress(address));
 
 /** Other load balancers serve addresses that are in no pool, or in that of another namespace. */
 export function coverAddresses(
@@ -60,31 +77,49 @@ export function coverAddresses(
   conversion: Conversion,
 ): void {
   const { pools } = conversion;
+  const homes: Homes = {
+    byName: new Map(pools.toReversed().map((pool) => [pool.name, pool])),
+    before: tableOfPools(pools),
+    moved: new Map(),
+  };
   for (const service of services) {
     const { view, asked } = service;
     const [named] = otherAnnotations(view.annotations, "pool", [product]);
-    const wanted = asked.length === 0 ? pools.find(({ name }) => name === named?.value) : undefined;
-    if (wanted === undefined) coverAddress(service, product, conversion);
+    const wanted = asked.length === 0 && named ? homes.byName.get(named.value) : undefined;
+    if (wanted === undefined) coverAddress(service, product, { conversion, homes });
     else if (isLimited(wanted, view.namespace)) {
       admit(wanted, [view.namespace]);
       const text = `it also serves namespace ${view.namespace}, as ${view.key} names it`;
       conversion.remark(`pool ${wanted.name}`, text);
     }
   }
-  pools.push(...pools.splice(0).filter(({ entries }) => entries.length > 0));
+  const moved = tableOf(homes.moved.keys());
+  const arrivals = Map.groupBy(homes.moved.keys(), (entry) => homes.moved.get(entry));
+  for (const pool of pools.splice(0)) {
+    pool.entries = [...moved.cutFrom(pool.entries), ...(arrivals.get(pool) ?? [])];
+    if (pool.entries.length > 0) pools.push(pool);
+  }
+}
+
+interface Covering {
+  readonly conversion: Conversion;
+  readonly homes: Homes;
 }
 
 function coverAddress(
   { service, view, addresses, asked, shown }: AddressedService,
   product: OtherLoadBalancer,
-  conversion: Conversion,
+  covering: Covering,
 ): void {
-  const { pools, excluded } = conversion;
+  const { excluded } = covering.conversion;
+  const { before, moved } = covering.homes;
   if (asksForDhcp(asked) || addresses.some((address) => excluded.has(formatAddress(address))))
     return;
   // ServiceLB wrote these, and they are the nodes' even if no Node is in the input.
   if (hasNodeAddresses(service, new Set())) return;
-  const homes = addresses.map((address) => pools.find(({ entries }) => contains(entries, address)));
+  const homes = addresses.map(
+    (address) => moved.get(entryOfAddress(address)) ?? before.ownerOf(address),
+  );
   const [home] = homes;
   const fits = (pool: ConvertedPool | undefined, index: number): boolean =>
     pool !== undefined &&
@@ -94,22 +129,24 @@ function coverAddress(
   const mayBeOutside =
     product.name === "kube-vip" || (product.name === "purelb" && shown.length > 0);
   if (homes.every(fits) || (homes.includes(undefined) && !mayBeOutside)) return;
-  const entries = addresses.map((address) => entryOf(formatAddress(address)));
-  for (const pool of pools) cut(pool, entries);
-  const fixed = fixedPool(home && (home.origin ?? home.name), product, conversion);
-  fixed.entries = [...fixed.entries, ...entries];
+  const fixed = fixedPool(home && (home.origin ?? home.name), product, covering);
+  for (const entry of addresses.map(entryOfAddress)) {
+    moved.delete(entry);
+    moved.set(entry, fixed);
+  }
 }
 
 function fixedPool(
   origin: string | undefined,
   product: OtherLoadBalancer,
-  conversion: Conversion,
+  { conversion, homes }: Covering,
 ): ConvertedPool {
   const name = `${origin ?? product.name}-fixed`;
-  const known = conversion.pools.find((pool) => pool.name === name);
+  const known = homes.byName.get(name);
   if (known !== undefined) return known;
   const pool = { name, entries: [], autoAssign: false, ...(origin !== undefined && { origin }) };
   conversion.pools.push(pool);
+  homes.byName.set(name, pool);
   conversion.remark(
     `pool ${name}`,
     "it has the addresses of Services that no other pool can give them; add to it before a new Service asks for such an address",
@@ -130,18 +167,17 @@ export function reserveAddresses(
     isAlways ? !asksForDhcp(asked) : asked.length === 0,
   );
   const reserved = new Set(unpinned.flatMap(({ shown }) => shown));
-  const keys = new Set<string>();
-  for (const pool of pools) {
-    const entries = services.flatMap(({ view, addresses }) =>
-      addresses
-        .filter(
-          (address) => reserved.has(formatAddress(address)) && contains(pool.entries, address),
-        )
-        .map((address) => ({ address, key: view.key })),
-    );
-    for (const { key } of entries) keys.add(key);
-    const text = entries.map(({ address, key }) => `${formatAddress(address)}=${key}`).join(", ");
-    if (text !== "") pool.annotations = { ...pool.annotations, [reservedAnnotation]: text };
+  const table = tableOfPools(pools);
+  const entries = services.flatMap(({ view: { key }, addresses }) =>
+    addresses.flatMap((address) => {
+      const text = formatAddress(address);
+      const pool = reserved.has(text) ? table.ownerOf(address) : undefined;
+      return pool === undefined ? [] : { pool, key, text: `${text}=${key}` };
+    }),
+  );
+  for (const [pool, own] of Map.groupBy(entries, (entry) => entry.pool)) {
+    const text = own.map((entry) => entry.text).join(", ");
+    pool.annotations = { ...pool.annotations, [reservedAnnotation]: text };
   }
-  return keys.size;
+  return new Set(entries.map(({ key }) => key)).size;
 }

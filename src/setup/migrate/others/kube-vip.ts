@@ -114,7 +114,7 @@ function convertPools(configMap: JsonObject, conversion: Conversion): void {
       ),
       autoAssign: !isShadowed,
       avoidBuggyIPs: true,
-      ...(scope !== "global" && { namespaces: [scope] }),
+      ...(scope !== "global" && { namespaces: new Set([scope]) }),
     });
   }
   if (Object.entries(data).some(([key, value]) => key.startsWith("allow-share-") && isOn(value)))

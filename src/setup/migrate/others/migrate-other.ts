@@ -12,12 +12,15 @@ import {
 import { migratedAnnotation } from "../../../model/features/index.ts";
 import { type KubeObject, quoted, type Service } from "../../../model/kube/index.ts";
 import { formatAddress, parseAddress } from "../../../protocols/ip/index.ts";
-import { lintDocuments } from "../../../inspect/lint/index.ts";
+import { lintObjects } from "../../../inspect/lint/index.ts";
 import { otherProductOf, variableIn } from "../../../inspect/manifests/index.ts";
 import {
   hasNodeAddresses,
   nodeAddresses,
-  type Plan,
+  type ServicePlan,
+  type ClusterView,
+  planAddresses,
+  type PlanOptions,
   planCluster,
   viewCluster,
 } from "../../../inspect/plan/index.ts";
@@ -112,14 +115,18 @@ export function migrateOther(all: readonly JsonObject[], options: OtherOptions):
   }
   separatePools(conversion);
   const classes = ["", ...(product?.classes ?? []), ...conversion.classes];
+  const poolNames = new Set(conversion.pools.map(({ name }) => name));
   const own = services
     .filter(({ spec }) => classes.includes(spec.loadBalancerClass ?? ""))
-    .filter((service) => !isOfOtherPool(service, conversion))
+    .filter((service) => !isOfOtherPool(service, poolNames))
     .map(addressedService)
     .filter((service) => isCarried(service, conversion));
   remarkOnFinalizers(own, conversion);
-  const plan = (given: readonly Service[]): Plan =>
-    planWith(conversion, given, { all, ...options });
+  const plan: Planner = (given, planner) =>
+    planner(viewWith(conversion, given, { all, ...options }), {
+      namespace: options.namespace,
+      bgpType: options.bgpType,
+    });
   const outcome =
     product === undefined
       ? replaceServiceLb(own, conversion, plan)
@@ -128,9 +135,9 @@ export function migrateOther(all: readonly JsonObject[], options: OtherOptions):
 }
 
 /** A MetalLB that runs already serves it from a pool that is not made here. */
-function isOfOtherPool({ metadata }: Service, { pools }: Conversion): boolean {
+function isOfOtherPool({ metadata }: Service, poolNames: ReadonlySet<string>): boolean {
   const pool = metadata.annotations?.["metallb.io/ip-allocated-from-pool"];
-  return pool !== undefined && !pool.endsWith("-fixed") && !pools.some(({ name }) => name === pool);
+  return pool !== undefined && !pool.endsWith("-fixed") && !poolNames.has(pool);
 }
 
 /** Remarks on a Service that the old load balancer cannot have served as it is written. */
@@ -165,19 +172,22 @@ function remarkOnFinalizers(services: readonly AddressedService[], conversion: C
     );
 }
 
-type Planner = (services: readonly Service[]) => Plan;
+type Planner = <T>(
+  services: readonly Service[],
+  planner: (view: ClusterView, options: PlanOptions) => T,
+) => T;
 type Outcome = Pick<OtherMigration, "losses" | "summary">;
 
 /** Without endpoints, so that a Service whose pods are down counts too. */
-function planWith(
+function viewWith(
   conversion: Conversion,
   services: readonly Service[],
   options: OtherOptions & { readonly all: readonly JsonObject[] },
-): Plan {
-  const { all, namespace, bgpType } = options;
+): ClusterView {
+  const { all, namespace } = options;
   const places = all.filter(({ kind }) => kind === "Node" || kind === "Namespace");
   const objects = [...objectsOf(conversion, namespace), ...places, ...services] as KubeObject[];
-  return planCluster(viewCluster(objects, { namespace }).view, { namespace, bgpType });
+  return viewCluster(objects, { namespace }).view;
 }
 
 const created = ({ service: { status: _status, ...rest } }: AddressedService): Service => rest;
@@ -207,13 +217,20 @@ function keepAddresses(
     pool.annotations = { ...pool.annotations, [migratedAnnotation]: setting };
   const { known, free } = byKnowledge(services);
   const planned = [...known, ...free];
-  const now = plan(planned.map(({ service }) => service));
+  const now = plan(
+    planned.map(({ service }) => service),
+    planCluster,
+  );
   if (isOpen || now.findings.some(isError))
     return {
       losses: [],
       summary: ["no Service was checked, as the files have no value for a placeholder"],
     };
-  const again = plan(planned.map(created));
+  // Announcements take most of a plan's time, and are a loss only for a shared address.
+  const addressed = plan(planned.map(created), planAddresses);
+  const given = Object.values(addressed.services).flatMap(({ ips }) => ips);
+  const isShared = new Set(given).size < given.length;
+  const again = isShared ? plan(planned.map(created), planCluster) : addressed;
   const losses = known.flatMap(
     (it) => lossOf(it, now, "") ?? lossOf(it, again, " when it is created again") ?? [],
   );
@@ -249,7 +266,7 @@ function summaryOf(
 
 function lossOf(
   { view, addresses }: AddressedService,
-  plan: Plan,
+  plan: { readonly services: Readonly<Record<string, Partial<ServicePlan>>> },
   when: string,
 ): string | undefined {
   const { ips = [], pool, reason = "", unannounced = "" } = plan.services[view.key] ?? {};
@@ -267,7 +284,7 @@ function replaceServiceLb(
   conversion: Conversion,
   plan: Planner,
 ): Outcome {
-  const { services: planned } = plan(services.map(created));
+  const { services: planned } = plan(services.map(created), planAddresses);
   const moved = services.map((known) => {
     const { ips = [], reason = "" } = planned[known.view.key] ?? {};
     return { known, ips, reason };
@@ -303,10 +320,7 @@ function written(conversion: Conversion, { from, namespace, bgpType }: OtherOpti
   const objects = objectsOf(conversion, namespace);
   const text = `# Converted from ${from} by metallb migrate.\n${objects.map(goYaml).join("---\n")}`;
   // As a file of a repository, in which placeholders are allowed.
-  const { findings } = lintDocuments([{ name: "resources.yaml", text, isFound: true }], {
-    namespace,
-    bgpType,
-  });
+  const { findings } = lintObjects(objects, { namespace, bgpType }, { isFound: true });
   const none = `the input has no address pool of ${from}: give its files too, or --from-cluster`;
   const errors = conversion.pools.length === 0 ? [none] : findings.filter(isError).map(findingText);
   const warnings = findings.filter((finding) => !isError(finding)).map(findingText);

@@ -41,7 +41,10 @@ function convertEip(object: JsonObject, hasDefault: boolean, conversion: Convers
     name,
     entries: [entryOf(wordAt(spec, "address"))],
     autoAssign: fieldAt(spec, "disable") !== true && (isDefault(object) || isScoped || !hasDefault),
-    ...(isScoped && { namespaces, allocation: { namespaceSelectors, priority } }),
+    ...(isScoped && {
+      namespaces: new Set(namespaces),
+      allocation: { namespaceSelectors, priority },
+    }),
   });
   const nic = wordAt(spec, "interface");
   const interfaces = nic === "" || nic.includes(":") ? [] : [nic];

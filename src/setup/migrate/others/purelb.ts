@@ -1,6 +1,5 @@
 /** PureLB, with the APIs v1 and v2 (MIG-43). Pools keep the names of the ServiceGroups, which Services have in annotations. */
 import { fieldAt, listAt, type Json, type JsonObject } from "../../../base/index.ts";
-import { parseAddress } from "../../../protocols/ip/index.ts";
 import { metadataOf } from "../../../inspect/manifests/index.ts";
 import {
   type Conversion,
@@ -10,12 +9,16 @@ import {
   wordAt,
   wordsAt,
 } from "./conversion.ts";
-import { contains, entryOf } from "./entries.ts";
+import { entryOf, entryRange, type RangeTable, tableOf } from "./entries.ts";
 
 export function convertPureLb(input: ConversionInput, conversion: Conversion): void {
   const { objects } = input;
   const groups = ofKind(objects, "ServiceGroup");
-  for (const group of groups) convertGroup(group, input, conversion);
+  const site = {
+    nodes: tableOf([...input.nodeAddresses].map(entryOf)),
+    hasPeers: ofKind(objects, "BGPConfiguration").length > 0,
+  };
+  for (const group of groups) convertGroup(group, site, conversion);
   for (const agent of ofKind(objects, "LBNodeAgent")) {
     const local = fieldAt(agent, "spec", "local");
     const pattern = wordAt(local, "localint") || wordAt(local, "localInterface") || "default";
@@ -41,7 +44,12 @@ export function convertPureLb(input: ConversionInput, conversion: Conversion): v
   }
 }
 
-function convertGroup(object: JsonObject, input: ConversionInput, conversion: Conversion): void {
+interface Surroundings {
+  readonly nodes: RangeTable<true>;
+  readonly hasPeers: boolean;
+}
+
+function convertGroup(object: JsonObject, site: Surroundings, conversion: Conversion): void {
   const { spec } = object;
   const { name } = metadataOf(object);
   const part = fieldAt(spec, "local") ?? fieldAt(spec, "remote");
@@ -65,7 +73,7 @@ function convertGroup(object: JsonObject, input: ConversionInput, conversion: Co
     name,
     entries,
     autoAssign: name === "default" || namespaces.length > 0,
-    namespaces,
+    namespaces: new Set(namespaces),
     allocation: { priority },
   });
   if (!fieldAt(spec, "remote")) {
@@ -77,7 +85,7 @@ function convertGroup(object: JsonObject, input: ConversionInput, conversion: Co
     );
     if (
       wordAt(object, "apiVersion").endsWith("/v1") &&
-      !ranges.every((range) => isOfNodes(range, input))
+      !ranges.every((range) => isOfNodes(range, site))
     )
       conversion.remark(
         object,
@@ -91,15 +99,14 @@ function convertGroup(object: JsonObject, input: ConversionInput, conversion: Co
       object,
       "not carried over: aggregation; each address gets a route of its own",
     );
-  if (ofKind(input.objects, "BGPConfiguration").length === 0)
+  if (!site.hasPeers)
     conversion.remark(
       object,
       "the peers of its routing daemon are not in the input: add a BGPPeer",
     );
 }
 
-function isOfNodes(range: Json, { nodeAddresses }: ConversionInput): boolean {
-  return [...nodeAddresses]
-    .map(parseAddress)
-    .some((address) => address && contains([wordAt(range, "subnet")], address));
+function isOfNodes(range: Json, { nodes }: Surroundings): boolean {
+  const subnet = entryRange(wordAt(range, "subnet"));
+  return subnet !== undefined && nodes.overlapping(subnet).length > 0;
 }
