@@ -34,4 +34,5 @@ export {
   sortedByName,
   withoutEnd,
 } from "./text.ts";
+export { FifoMap } from "./fifo-map.ts";
 export { TokenBucket } from "./token-bucket.ts";

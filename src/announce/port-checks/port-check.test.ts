@@ -178,6 +178,28 @@ describe("port checks", () => {
     assert.equal(ports.flatMap((_, at) => check.takeDue(at * 1000)).length, 64);
   });
 
+  it("ML-205: begin ten in a wake-up at rest, with 10 ports and with 10,000", () => {
+    for (const [count, pauseMs] of [
+      [10, 60_000],
+      [10_000, 10_000],
+    ] as const) {
+      const ports = Array.from({ length: count }, (_, at) => ({ port: at + 1 }));
+      const { check } = new Checks(portsOf({ spec: { ports } }));
+      const wake = (nowMs: number): number => {
+        const due = check.takeDue(nowMs);
+        for (const { checked } of due)
+          check.finish(checked, { reason: "PodAnswers", text: "" }, nowMs);
+        return due.length;
+      };
+      while (!check.isResting) wake(check.nextMs);
+      const firstMs = check.nextMs + count * 100;
+      assert.deepEqual(
+        [wake(firstMs), check.nextMs - firstMs, wake(check.nextMs)],
+        [10, pauseMs, 10],
+      );
+    }
+  });
+
   it("PORT-6: make no connection to an address that two machines answer for", () => {
     const { check } = new Checks(portsOf({ seen: "two" }));
     assert.equal(check.nextMs, Infinity);

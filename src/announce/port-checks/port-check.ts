@@ -1,5 +1,5 @@
 /** Decides when each port is checked, and when a failure is certain enough to be reported. Clock and sockets are outside. */
-import { defaultHolds, type Holds } from "../../base/index.ts";
+import { defaultHolds, FifoMap, type Holds } from "../../base/index.ts";
 import {
   type PortReason,
   type PortResult,
@@ -9,6 +9,8 @@ import {
 import type { AnnouncedPort, ClientPath } from "./service-ports.ts";
 
 export const maxOpenChecks = 64;
+/** Ten checks in one wake-up cost little more than one. Those after a failure begin singly, as the owner traces them. */
+const together = 10;
 
 /** One port with its state. A changed port gets a new object, so the result of a check that is under way is ignored. */
 export interface CheckedPort {
@@ -52,9 +54,9 @@ export class PortCheck {
       // The last check failed, and that is not reported yet.
       doubted: new PacedQueue({ waitMs: holds.portDoubtedMs, gapMs: 100 }),
       // The port is new, or it changed. kube-proxy needs a moment for its rules.
-      changed: new PacedQueue({ waitMs: 1000, gapMs: 100 }),
+      changed: new PacedQueue({ waitMs: 1000, gapMs: 100, together }),
       failing: new PacedQueue({ waitMs: holds.portFailingMs, gapMs: 500 }),
-      resting: new PacedQueue({ waitMs: holds.portRestingMs, gapMs: 1000 }),
+      resting: new PacedQueue({ waitMs: holds.portRestingMs, gapMs: 1000, together }),
     };
   }
 
@@ -105,19 +107,28 @@ export class PortCheck {
     return Math.min(...Object.values(this.#queues).map(({ nextMs }) => nextMs));
   }
 
+  /** Whether only ports that work wait for a check, for which a moment does not matter. */
+  get isResting(): boolean {
+    const { doubted, changed, failing } = this.#queues;
+    return doubted.size + changed.size + failing.size === 0;
+  }
+
   /** The checks to begin now. Each must end with `finish`. */
   takeDue(nowMs: number): DueCheck[] {
     // The queue that has waited longest comes first, so that many silent ports do not keep the others from their checks.
     const due = Object.values(this.#queues).filter(({ nextMs }) => nextMs <= nowMs);
     return due
       .sort((a, b) => a.nextMs - b.nextMs)
-      .flatMap((queue) => {
-        const checked = this.#open < maxOpenChecks ? queue.take(nowMs) : undefined;
-        const path = checked?.port.path;
-        if (checked === undefined || typeof path !== "object") return [];
-        this.#open++;
-        return { checked, path, isTraced: !withoutTrace.has(checked.failures?.reason) };
-      });
+      .flatMap((queue) =>
+        queue.take(nowMs, maxOpenChecks - this.#open).flatMap((checked) => this.#begin(checked)),
+      );
+  }
+
+  #begin(checked: CheckedPort): DueCheck | [] {
+    const { path } = checked.port;
+    if (typeof path !== "object") return [];
+    this.#open++;
+    return { checked, path, isTraced: !withoutTrace.has(checked.failures?.reason) };
   }
 
   /** Takes what a check found. Undefined: this node could not make it, which says nothing about the port. */
@@ -153,36 +164,50 @@ function settingsOf({ owner, name, targetPort, path, isOutsideRanges }: Announce
   return [owner, name, targetPort, isOutsideRanges, ...via].join();
 }
 
-/** A port waits at least `waitMs`. Checks begin at least `gapMs` apart, so the rate does not grow with the number of ports. */
-type QueuePace = Readonly<Record<"waitMs" | "gapMs", number>>;
+interface QueuePace {
+  /** A port waits at least this long. */
+  readonly waitMs: number;
+  /** The pause after each check, so the rate does not grow with the number of ports. */
+  readonly gapMs: number;
+  /** So many may begin at once, and their pauses add up. Default: 1. */
+  readonly together?: number;
+}
 
 class PacedQueue {
   readonly #pace: QueuePace;
   /** All wait equally long, so the order of insertion is that of the times. */
-  readonly #dueMs = new Map<CheckedPort, number>();
+  readonly #dueMs = new FifoMap<CheckedPort, number>();
   #freeMs = Number.NEGATIVE_INFINITY;
 
   constructor(pace: QueuePace) {
     this.#pace = pace;
   }
 
+  get size(): number {
+    return this.#dueMs.size;
+  }
+
   get nextMs(): number {
-    const [dueMs = Number.POSITIVE_INFINITY] = this.#dueMs.values();
-    return Math.max(dueMs, this.#freeMs);
+    return Math.max(this.#dueMs.first?.[1] ?? Number.POSITIVE_INFINITY, this.#freeMs);
   }
 
   add(checked: CheckedPort, nowMs: number): void {
-    this.#dueMs.set(checked, nowMs + this.#pace.waitMs);
+    this.#dueMs.push(checked, nowMs + this.#pace.waitMs);
   }
 
   delete(checked: CheckedPort): void {
     this.#dueMs.delete(checked);
   }
 
-  take(nowMs: number): CheckedPort | undefined {
-    const [first] = this.#dueMs.keys();
-    if (first !== undefined) this.#dueMs.delete(first);
-    this.#freeMs = nowMs + this.#pace.gapMs;
-    return first;
+  take(nowMs: number, room: number): CheckedPort[] {
+    const { gapMs, together: most = 1 } = this.#pace;
+    const taken: CheckedPort[] = [];
+    while (taken.length < Math.min(most, room) && this.nextMs <= nowMs) {
+      const [checked] = this.#dueMs.first!;
+      this.#dueMs.delete(checked);
+      taken.push(checked);
+    }
+    if (taken.length > 0) this.#freeMs = nowMs + taken.length * gapMs;
+    return taken;
   }
 }

@@ -1,10 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { SimulatedWire } from "../../../test/support/simulated-wire.ts";
 import { parseAddress } from "../../protocols/ip/index.ts";
 import { OpenRequests } from "./open-requests.ts";
 import { Requests } from "./requests.ts";
 
-const periodMs = 2000;
+const ownerMac = "02:00:00:00:00:01";
+const period = { shortestMs: 2000, longestMs: 2000 };
 
 describe("the queue of the wire check", () => {
   it("of the addresses that are due, a moved one is first, then a doubted, a new and a regular one", () => {
@@ -14,7 +16,7 @@ describe("the queue of the wire check", () => {
     requests.add("doubted", "doubted", 2600);
     requests.add("moved", "moved", 2500);
     const order = Array.from({ length: 5 }, () => {
-      const next = requests.next(3000, periodMs);
+      const next = requests.next(3000, period);
       if (next) requests.remove(next.ip);
       return next && `${next.ip} ${next.dueMs}`;
     });
@@ -25,15 +27,42 @@ describe("the queue of the wire check", () => {
     const requests = new Requests();
     requests.asked("regular", 0);
     requests.add("moved", "moved", 1600);
-    assert.deepEqual(requests.next(1600, periodMs), { ip: "regular", dueMs: 2000 });
-    assert.deepEqual(requests.next(1600, periodMs, true), { ip: "regular", dueMs: 1500 });
+    assert.deepEqual(requests.next(1600, period), { ip: "regular", dueMs: 2000 });
+    assert.deepEqual(requests.next(1600, period, true), { ip: "regular", dueMs: 1500 });
+  });
+
+  it("ML-205: at rest a wake-up has ten requests with 10 addresses and with 10,000, and none waits longer than its period", () => {
+    const atRest = (count: number, periodMs: number) => {
+      const wire = new SimulatedWire();
+      for (let at = 0; at < count; at++) {
+        const address = `10.0.${at >> 8}.${at & 255}`;
+        wire.answers.set(address, [ownerMac]);
+        wire.own(address);
+      }
+      wire.step({ kind: "macs", macs: new Map([[ownerMac, "n1"]]) });
+      const fromMs = 40_000 + count * 20;
+      wire.run(fromMs + periodMs);
+      const lastMs = new Map<string, number>();
+      for (const { ip, atMs } of wire.asked) {
+        assert.ok(atMs - (lastMs.get(ip) ?? atMs) <= periodMs, ip);
+        lastMs.set(ip, atMs);
+      }
+      const late = wire.asked.filter(({ atMs }) => atMs > fromMs);
+      const batches = Map.groupBy(late, ({ atMs }) => atMs);
+      return [
+        new Set(batches.values().map(({ length }) => length)),
+        new Set(late.map(({ ip }) => ip)).size,
+      ];
+    };
+    assert.deepEqual(atRest(10, 7500), [new Set([10]), 10]);
+    assert.deepEqual(atRest(10_000, 500_000), [new Set([10]), 10_000]);
   });
 
   it("an address has one place, which a new Service on a moved address does not take from it", () => {
     const dueAfter = (...urgencies: Parameters<Requests["add"]>[1][]) => {
       const requests = new Requests();
       for (const [at, urgency] of urgencies.entries()) requests.add("a", urgency, at * 100);
-      return requests.next(0, periodMs)?.dueMs;
+      return requests.next(0, period)?.dueMs;
     };
     assert.deepEqual(
       [

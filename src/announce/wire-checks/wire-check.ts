@@ -30,7 +30,7 @@ import {
 import { Neighbours } from "./neighbours.ts";
 import { NodeMacs } from "./node-macs.ts";
 import { OpenRequests } from "./open-requests.ts";
-import { Requests, type Urgency } from "./requests.ts";
+import { requestsAtOnce, type RequestPeriod, Requests, type Urgency } from "./requests.ts";
 import { GossipedMacs } from "./gossiped-macs.ts";
 
 /** Time in which answers are collected. */
@@ -109,7 +109,7 @@ export class WireCheck {
   readonly #nodeWith = new Map<string, string>();
   readonly #requests = new Requests();
   /** Requests of one node: ten at once, then 50 a second in any case. */
-  readonly #pace = new TokenBucket(10, 1000 / 50);
+  readonly #pace = new TokenBucket(requestsAtOnce, 1000 / 50);
   readonly #open = new OpenRequests(windowMs);
   readonly #results = new Map<string, CheckResult>();
   /** Addresses with a bad result, which may come from a lost packet or a handover. They are checked again at once. */
@@ -159,11 +159,9 @@ export class WireCheck {
     return nowMs - this.#disturbedMs >= restAfterMs;
   }
 
-  #periodMs(nowMs: number): number {
-    return Math.max(
-      periodMs(this.assignments.addressCount),
-      this.isResting(nowMs) ? restingPeriodMs : 0,
-    );
+  #period(nowMs: number): RequestPeriod {
+    const shortestMs = this.isResting(nowMs) ? restingPeriodMs : shortestPeriodMs;
+    return { shortestMs, longestMs: Math.max(periodMs(this.assignments.addressCount), shortestMs) };
   }
 
   /** The number of addresses that this node checks, by result. */
@@ -295,7 +293,7 @@ export class WireCheck {
 
   #askDue(nowMs: number): WireCommand[] {
     const commands: WireCommand[] = [];
-    const period = this.#periodMs(nowMs);
+    const period = this.#period(nowMs);
     while (this.#pace.available(nowMs) >= 1) {
       const next = this.#requests.next(nowMs, period, commands.length > 0);
       if (next === undefined || next.dueMs > nowMs) break;
@@ -464,7 +462,7 @@ export class WireCheck {
   }
 
   #wake(nowMs: number): WireCommand[] {
-    const next = this.#requests.next(nowMs, this.#periodMs(nowMs));
+    const next = this.#requests.next(nowMs, this.#period(nowMs));
     const askMs = next === undefined ? Number.POSITIVE_INFINITY : this.#whenAsked(next, nowMs);
     const atMs = Math.min(this.#open.nextMs(), askMs);
     if (atMs >= this.#wakeMs) return [];

@@ -3,7 +3,13 @@ import type { KnownService } from "../../announce/announcing/index.ts";
 import type { KubeApiError, KubeClient } from "../../platform/kube/index.ts";
 import { formatAddress, type IpAddress } from "../../protocols/ip/index.ts";
 import type { NetworkInterface } from "../../protocols/layer2/index.ts";
-import { atMostEvery, holds, monotonicMs, NamedTimers } from "../../platform/process/index.ts";
+import {
+  atMostEvery,
+  holds,
+  monotonicMs,
+  NamedTimers,
+  SharedTimer,
+} from "../../platform/process/index.ts";
 import type { PortMetrics } from "./metrics.ts";
 import {
   type AnnouncedPort,
@@ -68,6 +74,7 @@ export class PortChecker implements SpeakerObserver {
   readonly #policies: PolicyReader;
   readonly #kubeProxy: KubeProxyGuard;
   readonly #timers = new NamedTimers<"check">(() => this.#beginDue());
+  readonly #restingTimer = new SharedTimer(() => this.#beginDue());
   #interfaces: readonly NetworkInterface[] = [];
   #isClosed = false;
   readonly #warn = atMostEvery(warnEveryMs, (error: unknown) => {
@@ -163,6 +170,7 @@ export class PortChecker implements SpeakerObserver {
   close(): void {
     this.#isClosed = true;
     this.#timers.cancelAll();
+    this.#restingTimer.cancel();
     this.#connections.close();
     this.#tracer.close();
     this.#kubeProxy.close();
@@ -170,8 +178,11 @@ export class PortChecker implements SpeakerObserver {
 
   #setTimer(): void {
     const ms = this.#check.nextMs - monotonicMs();
-    if (Number.isFinite(ms) && !this.#isClosed)
-      this.#timers.set("check", Math.max(0, Math.ceil(ms)) + 1);
+    if (!Number.isFinite(ms) || this.#isClosed) return;
+    const waitMs = Math.max(0, Math.ceil(ms)) + 1;
+    // A shared timer that runs early finds nothing due, and is set again for the next heartbeat.
+    if (this.#check.isResting) this.#restingTimer.set(waitMs);
+    else this.#timers.set("check", waitMs);
   }
 
   #beginDue(): void {

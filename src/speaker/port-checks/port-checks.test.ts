@@ -466,7 +466,7 @@ describe("port checks that are interrupted", () => {
             await rig.clock.pass(2000);
             const before = rig.kernel.sent.length;
             rig.answer = () => RST | ACK;
-            while (rig.kernel.sent.length === before && rig.clock.pending > 0)
+            for (let left = 61; rig.kernel.sent.length === before && left > 0; left--)
               await rig.clock.pass(1000);
           },
           end: () => (rig.answer = () => SYN | ACK),

@@ -25,6 +25,7 @@ export class PortConnections {
   readonly #sockets = new Map<Family, CheckSocket>();
   /** By the id of the check. */
   readonly #open = new Map<number, OpenConnection>();
+  readonly #filters = new Map<CheckSocket, Promise<void>>();
 
   /** Rejects if this node cannot send, for example while its interface is down. */
   async connect(
@@ -53,7 +54,7 @@ export class PortConnections {
     };
     try {
       this.#open.set(id, { connection, run, reject });
-      socket.setChecks(this.#open.keys());
+      await Promise.race([this.#filter(socket), promise]);
       run(connection.onTimer());
       return await promise;
     } finally {
@@ -67,6 +68,18 @@ export class PortConnections {
     for (const { reject } of this.#open.values()) reject(new Error("the speaker stops"));
     for (const socket of this.#sockets.values()) socket.close();
     this.#sockets.clear();
+  }
+
+  /** The kernel compiles each new filter, so the checks that begin together share one. */
+  #filter(socket: CheckSocket): Promise<void> {
+    const setting =
+      this.#filters.get(socket) ??
+      Promise.resolve().then(() => {
+        this.#filters.delete(socket);
+        socket.setChecks(this.#open.keys());
+      });
+    this.#filters.set(socket, setting);
+    return setting;
   }
 
   #socketOf(family: Family): CheckSocket {

@@ -294,14 +294,14 @@ describe("condition writer with thousands of Services", () => {
     assert.equal(server.written.length, 51);
   });
 
-  it("writes a hundred initial conditions at once, then one a second; changes do not wait for them", async (context) => {
+  it("writes a hundred initial conditions at once, then eight a second; changes do not wait for them", async (context) => {
     const objects = many(2001, 3);
     const server = new PacedServer(context, objects);
     for (const { service, node } of objects.slice(0, 2000)) {
       server.writer.set(service, node, announced, "initial");
       server.writer.set(service, node, calm, "initial");
     }
-    await server.run(600_000);
+    await server.run(75_000);
     const { length } = server.written;
     assert.ok(length >= 650 && length <= 750, String(length));
     assert.ok(server.lists.length <= 20, String(server.lists.length));

@@ -25,9 +25,10 @@ const burst = { gatherMs: 100, atOnce: 100, maxTries };
 const urgentPace = { ...burst, everyMs: 100, roundMs: 500 };
 const changePace = { ...burst, everyMs: 100, roundMs: 5000 };
 /**
- * Conditions from before the start are mostly written already. At ten a second they would be most of a speaker's work.
+ * Conditions from before the start are mostly written already. They follow a little behind the first port checks, so one
+ * write has all results of a Service, and the speaker rests soon after these checks.
  */
-const initialPace = { ...burst, everyMs: 1000, roundMs: 50_000 };
+const initialPace = { ...burst, everyMs: 125, roundMs: 6250 };
 
 /** `initial`: the condition held when this speaker started, and waits unless the object says otherwise. */
 export type Priority = "change" | "initial";
