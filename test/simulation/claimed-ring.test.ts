@@ -58,6 +58,19 @@ describe("a ring whose owners keep their addresses", () => {
     assert.deepEqual(ownersIn(kept), ownersIn(ordered));
   });
 
+  it("ML-205: exchanges its tables less often at rest the more claims they have, and as usual otherwise", () => {
+    const exchanges = (services: number, withShort: number): number => {
+      const speakers = speakersOf(3, { services, withShort });
+      const { simulation } = speakers;
+      speakers.startAll();
+      simulation.run(simulation.nowMs + 20_000);
+      simulation.work.dials = 0;
+      simulation.run(simulation.nowMs + 120_000);
+      return simulation.work.dials / 3;
+    };
+    assert.deepEqual([exchanges(10, 3), exchanges(400, 3), exchanges(400, 0)], [4, 2, 4]);
+  });
+
   for (const how of ["kill", "leave"] as const) {
     it(`gives nothing back to a node that returns after a ${how}`, () => {
       const speakers = speakersOf(5);

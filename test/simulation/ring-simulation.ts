@@ -87,7 +87,7 @@ export class RingSimulation {
   readonly machines = new SimulatedMachines(this);
   packets = 0;
   /** Timers and packets that a process had to run for, and how many of them needed a whole step. */
-  readonly work = { wakeUps: 0, steps: 0 };
+  readonly work = { wakeUps: 0, steps: 0, dials: 0 };
   dropsShort = false;
   /** The recorded packets that were sent again and arrived, and the packets that nodes sent as direct answers. */
   readonly replays = { packets: 0, answers: 0 };
@@ -433,6 +433,7 @@ export class RingSimulation {
   }
 
   #dial(from: SimulatedNode, command: CommandOf<"dial">): void {
+    this.work.dials++;
     const { stream, to, message, timeoutMs } = command;
     this.streams++;
     const target = this.#at(to);

@@ -116,6 +116,7 @@ export class FeatureRig {
       servesClass: (wanted) => speaker.servesClass(wanted),
       announceable: (service) => speaker.announceable(service),
       announcedServices: () => this.announced,
+      isAnnounced: (service) => this.announced.includes(service),
       configOfAllNodes: () => this.#config,
       endpoints: this.#index,
       nodes: this.#nodes,

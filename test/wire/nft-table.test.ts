@@ -4,6 +4,7 @@ import { execFileSync } from "node:child_process";
 import { describe, it, type TestContext } from "node:test";
 import { BalancedPorts } from "../../src/announce/forwarding/balanced-ports.ts";
 import { hasNftTable, hasOriginalNftTable, KeptTable } from "../../src/platform/linux/index.ts";
+import { NftConnection } from "../../src/platform/linux/nft-connection.ts";
 import { type Family, parseAddress, parsePrefix } from "../../src/protocols/ip/index.ts";
 import {
   detourRules,
@@ -127,6 +128,30 @@ describe("a table of nftables", { skip, timeout: 60_000 }, () => {
     assert.equal(new Set([first, ...later]).size, 2);
     await later[0];
     assert.match(nft(`list set ip ${name} addresses`), /192.0.2.1, 192.0.2.2,\s+192.0.2.3/);
+  });
+
+  it("ML-205: needs no look after own renewals, unless another program has written before, between or after them", async (context) => {
+    const lease = { keys: [Uint8Array.of(1)], durationMs: 60_000, renewalMs: 0, checkMs: 0 };
+    const wanted = new WantedTable(layout, lease);
+    const connection = new NftConnection(layout);
+    context.after(() => {
+      connection.close();
+      nft(`delete table ip ${name}`);
+    });
+    let nowMs = performance.now();
+    context.mock.method(performance, "now", () => (nowMs += 1000));
+    await connection.transact(wanted.takeMessages());
+    const writes = {
+      r: () => (wanted.renewLease(), connection.renew(wanted.takeMessages())),
+      o: () => nft("add table ip other; delete table ip other"),
+    };
+    const needingLook = [];
+    for (const history of ["r", "rr", "or", "r", "ro", "ror", "", "o"]) {
+      connection.hasRulesetChanged();
+      for (const step of history.split("")) await writes[step as "r" | "o"]();
+      if (connection.hasRulesetChanged()) needingLook.push(history);
+    }
+    assert.deepEqual(needingLook, ["or", "ro", "ror", "o"]);
   });
 
   it("FWD-11: has one jump for all ports with the same pods, and none after the last", async (context) => {

@@ -90,12 +90,15 @@ describe("the work of the plan of forwarding", () => {
     assert.deepEqual(rig.table.addressesIn("local"), [web, other]);
   });
 
-  it("asks to be woken only to try the tables again, while no filter is in the way", () => {
-    const rig = keeping();
-    const timers = rig.plan
-      .handle({ kind: "commit" }, 0)
-      .filter(({ kind }) => kind === "start-timer");
-    assert.deepEqual(timers, [{ kind: "start-timer", name: "retry", ms: 20_000 }]);
+  it("asks to be woken only for a refused table or a balanced Service, while no filter is in the way", () => {
+    const [plain, refused, balancing] = [keeping(), keeping(), keeping()];
+    refused.step({ kind: "table-failed", family: 4, problem: { problem: "no", fix: "none" } });
+    balancing.balance("web");
+    const timers = [plain, refused, balancing].map(({ plan }) =>
+      plan.handle({ kind: "commit" }, 0).filter(({ kind }) => kind === "start-timer"),
+    );
+    const retry = { kind: "start-timer", name: "retry", ms: 20_000 };
+    assert.deepEqual(timers, [[], [retry], [retry]]);
   });
 });
 

@@ -35,6 +35,12 @@ const afterUseMs = 24 * 3_600_000;
 const maxElectionWaitsMs = { join: 100, restart: 1500 } as const;
 /** No event says that a sysctl has changed, or that the kernel would now accept a table. */
 const periodsMs = { filter: 2000, retry: 20_000 } as const;
+/** The events of a review at rest, which need not look at all balanced addresses again. */
+const keepsSecondEntry: ReadonlySet<ForwardingEvent["kind"]> = new Set([
+  "timer",
+  "write-paths",
+  "commit",
+]);
 
 export class ForwardingPlan {
   readonly #options: ForwardingOptions;
@@ -59,6 +65,8 @@ export class ForwardingPlan {
   /** The families whose table or one of whose paths has failed. */
   readonly #failing = new Set<Family>();
   #filtered: SecondEntry | undefined;
+  /** The last search, with the interface of the default route at that time. */
+  #second: { index: number | undefined; found: SecondEntry | undefined } | undefined;
   #portBlocks: Surroundings["portBlocks"];
   #isStarted = false;
   /** What the next write is to do, besides the ports. */
@@ -145,6 +153,7 @@ export class ForwardingPlan {
 
   // oxlint-disable-next-line complexity -- one case for each event
   handle(event: ForwardingEvent, nowMs: number): ForwardingCommand[] {
+    if (!keepsSecondEntry.has(event.kind)) this.#second = undefined;
     if (event.kind === "ready") this.#start();
     if (event.kind === "config-changed") this.#allChanged();
     if (event.kind === "service") this.#serviceChanged(event.key);
@@ -383,7 +392,9 @@ export class ForwardingPlan {
       table.commit(!this.hasWaitingPorts && areMembersKnown);
     for (const family of [4, 6] as const)
       if (!this.#tables.has(family)) this.#emit({ kind: "set-table", family, table: undefined });
-    if (this.isLasting) this.#startTimer("retry", periodsMs.retry);
+    const hasFailure = this.#tables.values().some(({ failure }) => failure !== undefined);
+    if (this.isLasting && (hasFailure || this.#balanced.size > 0))
+      this.#startTimer("retry", periodsMs.retry);
     if (this.isLasting && this.#filtered) this.#startTimer("filter", periodsMs.filter);
   }
 
@@ -391,15 +402,20 @@ export class ForwardingPlan {
   #checkFilter(): void {
     const { kernel } = this.#options;
     const own = this.#tables.get(4)?.subnet;
-    const addresses = this.#balanced
-      .values()
-      .flatMap((service) => this.#covered.get(service) ?? []);
-    const found =
-      own && secondEntry(addresses, own, this.#links.interfaces, kernel.defaultInterfaceIndex());
+    const index = own && kernel.defaultInterfaceIndex();
+    if (this.#second === undefined || this.#second.index !== index) {
+      const addresses = this.#balanced.values().flatMap((key) => this.#covered.get(key) ?? []);
+      this.#second = {
+        index,
+        found: own && secondEntry(addresses, own, this.#links.interfaces, index),
+      };
+    }
+    const { found } = this.#second;
     this.#filtered = found && kernel.rpFilter(found.forwardedOn) === 1 ? found : undefined;
   }
 
   #writePaths(): void {
+    this.#second = undefined;
     this.#due.add("filter");
     const { around } = this;
     const isEvacuating = this.#reasons.has("evacuation");

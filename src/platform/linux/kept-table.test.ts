@@ -39,6 +39,9 @@ class FakeKernel {
         this.#work.push(resolve);
         return made;
       },
+      renew(messages) {
+        return this.transact(messages);
+      },
       handle: () => this.table.handle?.toString(),
       hasRulesetChanged: () => true,
       hasOriginalGuard: () => !this.isCopy,

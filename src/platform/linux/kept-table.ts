@@ -113,7 +113,7 @@ export class KeptTable {
     this.#disconnect();
   }
 
-  #flush(): Promise<void> {
+  #flush(how: "transact" | "renew" = "transact"): Promise<void> {
     if (this.#running !== undefined) {
       return (this.#queued ??= this.#running.then(() => {
         this.#queued = undefined;
@@ -124,11 +124,15 @@ export class KeptTable {
     const messages = kept && !kept.end ? kept.wanted.takeMessages() : [];
     if (kept === undefined || messages.length === 0) return Promise.resolve();
     if (kept.wanted.layout.replaces) this.#leftover = "written";
-    return (this.#running = this.#transact(kept, messages));
+    return (this.#running = this.#transact(kept, messages, how));
   }
 
-  async #transact(kept: Kept, messages: readonly Uint8Array[]): Promise<void> {
-    const send = async (): Promise<void> => this.#connect().transact(messages);
+  async #transact(
+    kept: Kept,
+    messages: readonly Uint8Array[],
+    how: "transact" | "renew",
+  ): Promise<void> {
+    const send = async (): Promise<void> => this.#connect()[how](messages);
     const error = await send().catch((refusal: unknown) => refusal);
     this.#running = undefined;
     // If it was replaced or closed meanwhile, its name may stand for another table by now.
@@ -151,7 +155,7 @@ export class KeptTable {
     const renew = (): void => {
       if (this.#noticeLoss(kept)) return;
       kept.wanted.renewLease();
-      void this.#flush();
+      void this.#flush("renew");
     };
     this.#timers = [
       SharedTimer.every(lease.checkMs, check),

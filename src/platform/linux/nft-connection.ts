@@ -19,6 +19,8 @@ export interface ElementCounts {
 
 /** All tables that are checked in one wake-up share the answer. */
 let latest = { generation: Number.NaN, untilMs: 0 };
+/** Between these generations nothing has happened but renewals of this process, which remove no table. */
+let renewed = { from: Number.NaN, to: Number.NaN };
 
 /** Constructor and methods throw `SystemCallError`. */
 export class NftConnection {
@@ -42,13 +44,23 @@ export class NftConnection {
     return this.#writing.transact(Buffer.concat(transaction(messages)));
   }
 
-  /** Whether any program has changed any table since the last call. It costs far less than a look at this one. */
+  /** A transaction that is certain to change something, and so raises the generation by one. */
+  async renew(messages: readonly Uint8Array[]): Promise<void> {
+    const before = latest.generation;
+    await this.transact(messages);
+    const after = this.#reading.generation();
+    if (after === renewed.to + 1) renewed.to = after;
+    else if (after === before + 1) renewed = { from: before, to: after };
+  }
+
+  /** Whether any table has changed since the last call, except by `renew`. It costs far less than a look at this one. */
   hasRulesetChanged(): boolean {
     const [before, nowMs] = [this.#generation, monotonicMs()];
     if (nowMs >= latest.untilMs)
       latest = { generation: this.#reading.generation(), untilMs: nowMs + 10 };
     this.#generation = latest.generation;
-    return this.#generation !== before;
+    if (this.#generation === before) return false;
+    return !(renewed.from <= before && before < this.#generation && this.#generation <= renewed.to);
   }
 
   /** The kernel's number of the table. Undefined: there is no such table. */

@@ -79,6 +79,10 @@ export class NamedTimers<Name extends string = string> {
     this.#timers.delete(name);
   }
 
+  has(name: Name): boolean {
+    return this.#timers.has(name);
+  }
+
   /** The timers that are set. */
   names(): Iterable<Name> {
     return this.#timers.keys();

@@ -9,8 +9,12 @@ export class SharedTimer {
   static #isSharing = false;
   /** No timer is due before. */
   static #firstDueMs = 0;
+  /** Counts the wake-ups, so that a timer that is set in one waits for the next. */
+  static #round = 0;
   readonly #work: () => void;
   #dueMs = 0;
+  #setInRound = 0;
+  #everyMs: number | undefined;
   #own: NodeJS.Timeout | undefined;
 
   /** It does not keep the process alive. */
@@ -19,10 +23,8 @@ export class SharedTimer {
   }
 
   static every(ms: number, work: () => void): SharedTimer {
-    const timer = new SharedTimer(() => {
-      timer.set(ms);
-      work();
-    });
+    const timer = new SharedTimer(work);
+    timer.#everyMs = ms;
     timer.set(ms);
     return timer;
   }
@@ -33,9 +35,9 @@ export class SharedTimer {
     this.#isSharing = true;
     if (this.#firstDueMs >= nextMs) return;
     this.#firstDueMs = Number.POSITIVE_INFINITY;
-    // A copy, because the work sets its timer again.
-    for (const timer of Array.from(this.#pending)) {
-      if (timer.#dueMs < nextMs) timer.#run();
+    const round = ++this.#round;
+    for (const timer of this.#pending) {
+      if (timer.#dueMs < nextMs && timer.#setInRound !== round) timer.#run();
       else if (timer.#dueMs < this.#firstDueMs) this.#firstDueMs = timer.#dueMs;
     }
   }
@@ -49,6 +51,7 @@ export class SharedTimer {
   /** Replaces the time that was set before. */
   set(ms: number): void {
     this.#dueMs = monotonicMs() + ms;
+    this.#setInRound = SharedTimer.#round;
     SharedTimer.#pending.add(this);
     SharedTimer.#firstDueMs = Math.min(SharedTimer.#firstDueMs, this.#dueMs);
     if (SharedTimer.#isSharing) return;
@@ -62,6 +65,9 @@ export class SharedTimer {
   }
 
   #run(): void {
-    if (SharedTimer.#pending.delete(this)) this.#work();
+    if (!SharedTimer.#pending.has(this)) return;
+    if (this.#everyMs === undefined) SharedTimer.#pending.delete(this);
+    else this.set(this.#everyMs);
+    this.#work();
   }
 }

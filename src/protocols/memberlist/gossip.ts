@@ -41,6 +41,8 @@ export interface GossipOptions extends PacketSenderOptions {
   readonly isIsolated?: (nowMs: number) => boolean;
   /** Whether this speaker notices by other means when its table differs from others (ML-110). Absent: as in MetalLB. */
   readonly comparesTables?: () => boolean;
+  /** Of so many periodic exchanges of tables only one is needed now (ML-205). Absent: 1, as in MetalLB. */
+  readonly exchangesOneOf?: () => number;
   /** Whether the next probe waits for `resumeProbes` (ML-201). Absent: as in MetalLB. */
   readonly skipsProbes?: () => boolean;
   /** Whether the member is known to be alive. Then a report of its death is only a suspicion (ML-182). */
@@ -71,6 +73,7 @@ export class Gossip {
   readonly #unshared = new Set<string>();
   #gossipedMs = Number.NEGATIVE_INFINITY;
   #isGossipTimed = false;
+  #exchangesDue = 0;
 
   constructor(options: GossipOptions) {
     const { timings } = options;
@@ -453,6 +456,8 @@ export class Gossip {
       "push-pull",
       pushPullIntervalMs(timings, this.members.size, comparesTables?.()),
     );
+    if (++this.#exchangesDue < (this.#options.exchangesOneOf?.() ?? 1)) return [next];
+    this.#exchangesDue = 0;
     const others = this.#others(({ state }) => state === "alive");
     const [partner] = pick(others, 1, random);
     return partner === undefined ? [next] : [next, this.#exchanges.begin(socketAddressOf(partner))];

@@ -6,6 +6,11 @@ import type { DetectorMessage } from "./detector/detector-messages.ts";
 const firstDelayMs = 5000;
 const maxDelayMs = 3_600_000;
 export const roundMs = 15_000;
+/**
+ * A table has all claims, so with more than these a speaker at rest exchanges it less often (ML-205). The checksums of each
+ * round still find a difference.
+ */
+export const claimsPerExchange = 200;
 
 export class Rest {
   readonly #failoverMs: number;

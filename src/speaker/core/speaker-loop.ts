@@ -143,6 +143,9 @@ export class SpeakerLoop {
       servesClass: (wanted) => this.#speaker.servesClass(wanted),
       announceable: (service) => this.#speaker.announceable(service),
       announcedServices: () => this.#announcedServices(),
+      isAnnounced: (service) =>
+        this.#speaker.announced.has(service) ||
+        this.#announcers.values().some(({ handovers }) => handovers.has(service)),
       configOfAllNodes: () => this.#source.forAllNodes(),
       endpoints: this.#watch.endpoints,
       nodes: this.#nodes,

@@ -19,6 +19,8 @@ export interface SpeakerView {
   announceable(service: string): AnnounceableService | undefined;
   /** The Services that this node announces. Includes Services that are being handed over, as clients may still come for them. */
   announcedServices(): readonly string[];
+  /** Whether the Service is among them. */
+  isAnnounced(service: string): boolean;
   configOfAllNodes(): Config | undefined;
   readonly endpoints: Pick<EndpointIndex, "hasPort" | "slicesOf">;
   readonly nodes: ReadonlyMap<string, Node>;

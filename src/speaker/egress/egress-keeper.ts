@@ -238,12 +238,13 @@ export class EgressKeeper {
 
   #services(): EgressService[] {
     const { cluster } = this.#speaker;
-    const announced = new Set(cluster.announcedServices());
     return this.#followed.services.keys.flatMap((key) => {
       const service = cluster.announceable(key);
       const slices = cluster.endpoints.slicesOf(key);
       const owner = this.#parts.protocol.ownerOf(key);
-      return service ? { ...service, slices, owner, isAnnouncedHere: announced.has(key) } : [];
+      return service
+        ? { ...service, slices, owner, isAnnouncedHere: cluster.isAnnounced(key) }
+        : [];
     });
   }
 

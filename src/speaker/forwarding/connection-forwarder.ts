@@ -20,7 +20,7 @@ import {
   within,
 } from "../../platform/process/index.ts";
 import type { Family } from "../../protocols/ip/index.ts";
-import type { WantedTable } from "../../protocols/netfilter/index.ts";
+import type { AddressAndPort, WantedTable } from "../../protocols/netfilter/index.ts";
 import { tableName } from "../core/speaker-view.ts";
 import { FamilyTables } from "../lan/family-tables.ts";
 import { ForwardingTrials, portsToTry } from "./forwarding-trial.ts";
@@ -46,6 +46,8 @@ export class ConnectionForwarder {
   readonly #committed = new Map<Family, WantedTable | undefined>();
   readonly #options: ForwarderOptions;
   readonly #provers = new Map<Family, PathProver>();
+  /** Until the next change, as the search may pass all Services. */
+  readonly #targets = new Map<Family, AddressAndPort>();
   readonly #timers = new NamedTimers<ForwardingTimer>((name) =>
     this.handle({ kind: "timer", name }),
   );
@@ -93,6 +95,7 @@ export class ConnectionForwarder {
 
   handle(event: ForwardingEvent): void {
     if (this.#isClosed) return;
+    if (event.kind !== "timer" || event.name !== "retry") this.#targets.clear();
     void this.#step(event);
     this.#schedule();
   }
@@ -139,13 +142,21 @@ export class ConnectionForwarder {
   }
 
   #probe({ family, nodes, proofs }: Extract<ForwardingCommand, { kind: "probe" }>): void {
-    const { nodeName, services } = this.#options;
-    const target = () => portsToTry(services, this.plan.covered, family).next().value;
+    const { nodeName } = this.#options;
+    const target = () => this.#targetOf(family);
     const onChange = (): void => this.handle({ kind: "proofs" });
     const prover =
       this.#provers.get(family) ?? new PathProver({ family, nodeName, proofs, target, onChange });
     this.#provers.set(family, prover);
     prover.setNeighbors(nodes);
+  }
+
+  #targetOf(family: Family): AddressAndPort | undefined {
+    const target =
+      this.#targets.get(family) ??
+      portsToTry(this.#options.services, this.plan.covered, family).next().value;
+    if (target !== undefined) this.#targets.set(family, target);
+    return target;
   }
 
   #schedule(): void {

@@ -54,6 +54,8 @@ export class GatewayKeeper {
   readonly #contacts = new GatewayContacts(holds.pathFailureMs);
   readonly #routing: RoutingPlan;
   readonly #onPaths: (paths: readonly NumberedPath[]) => void;
+  /** The answers of `#isBalanced` since the last change, so that a check at rest looks at no Service. */
+  readonly #balanced = new Map<string, boolean>();
   #toldPaths = "";
   #pools: readonly Pool[] = [];
   #interfaces: readonly NetworkInterface[] = [];
@@ -94,11 +96,16 @@ export class GatewayKeeper {
   set({ pools }: Config, interfaces: readonly NetworkInterface[]): void {
     this.#pools = [...pools.values()].filter((pool) => gatewaysOf(pool).length > 0);
     this.#interfaces = interfaces;
+    this.servicesChanged();
     void this.#check();
   }
 
   nodesChanged(): void {
     this.#nodes = undefined;
+  }
+
+  servicesChanged(): void {
+    this.#balanced.clear();
   }
 
   status(): Pick<StatusResponse, "gateways"> {
@@ -111,6 +118,17 @@ export class GatewayKeeper {
     this.#notice.stop();
     if (this.#notice.isGiven) for (const parts of this.#families) this.#remove(parts);
     this.#tables.close("leave");
+  }
+
+  /** Whether the pool has such a balanced Service. */
+  #isBalanced(pool: Pool, which: "any" | "with-own-pod"): boolean {
+    const { cluster, nodeName } = this.#speaker;
+    const counts = ({ endpoints }: AnnounceableService): boolean =>
+      which === "any" || endpoints.some((endpoint) => endpoint.nodeName === nodeName);
+    const key = `${which} ${pool.name}`;
+    const found = this.#balanced.get(key) ?? balancedIn(cluster, pool).some(counts);
+    this.#balanced.set(key, found);
+    return found;
   }
 
   #nodeAddresses(): readonly IpAddress[] {
@@ -126,14 +144,11 @@ export class GatewayKeeper {
   }
 
   async #writeAll(): Promise<GatewayStatus[]> {
-    const { nodeName: name, cluster } = this.#speaker;
+    const { nodeName: name } = this.#speaker;
     const { paths, unusable } = planGateways(this.#pools, {
       name,
       interfaces: this.#interfaces,
-      servesBalanced: (pool) =>
-        balancedIn(cluster, pool).some(({ endpoints }) =>
-          endpoints.some(({ nodeName }) => nodeName === name),
-        ),
+      servesBalanced: (pool) => this.#isBalanced(pool, "with-own-pod"),
     });
     this.#contacts.keepOnly(paths);
     const own = this.#families.map((parts) =>
@@ -210,7 +225,7 @@ export class GatewayKeeper {
     const interfaces = this.#interfaces;
     const node = family === 4 ? cluster.nodes.get(nodeName) : undefined;
     const internalIps = node ? internalAddresses(node) : [];
-    const hasBalanced = (pool: Pool): boolean => balancedIn(cluster, pool).some(() => true);
+    const hasBalanced = (pool: Pool): boolean => this.#isBalanced(pool, "any");
     const receiving = receivingInterfaces(paths, interfaces, internalIps, hasBalanced);
     for (const step of routingChanges(this.#routing, kernel, { paths, interfaces, receiving })) {
       if (step.kind === "rule") changeRule(step.change, family, step.rule);

@@ -8,6 +8,7 @@ import { gatewaysOf } from "../../model/features/index.ts";
 import { hasNftTable } from "../../platform/linux/index.ts";
 import type { NetworkInterface } from "../../protocols/layer2/index.ts";
 import { defineFeature, type Offering } from "../core/feature.ts";
+import { changedService } from "../core/service-changes.ts";
 import { clusterServices, tableName } from "../core/speaker-view.ts";
 import type { RingOffer } from "../ring/index.ts";
 import type { GatewayKeeper } from "./gateway-keeper.ts";
@@ -50,6 +51,8 @@ export function gateways(needs: { readonly ring: Offering<RingOffer> }) {
         status: () => keeper?.status() ?? {},
         on(change) {
           if (change.kind === "node") keeper?.nodesChanged();
+          if (changedService(change) !== undefined || change.kind === "config-changed")
+            keeper?.servicesChanged();
           if (change.kind === "config-accepted") config = change.config;
           else if (change.kind === "interfaces") interfaces = change.plan.all;
           else if (change.kind === "ready") isReady = true;

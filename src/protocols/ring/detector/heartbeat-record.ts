@@ -70,17 +70,28 @@ export function withHeartbeat(
   const heardMs = Math.max(record.heardMs, nowMs);
   const steps = (seq - record.seq) >>> 0;
   const stepsInTime = (nowMs - record.heardMs) / record.heartbeatMs;
-  const heard = { ...record, heardMs, seq, numberedMs: nowMs };
+  const { heartbeatMs, firstSeq, floorMs = 0 } = record;
+  // This runs for each heartbeat, and a literal costs a fraction of a spread.
+  const heard = {
+    heartbeatMs,
+    heardMs,
+    seq,
+    firstSeq,
+    numberedMs: nowMs,
+    jitterMs: record.jitterMs,
+    loss: record.loss,
+    floorMs,
+  };
   if (steps > stepsInTime + maxSurplus) return heard;
   // A silence above the limit was an outage of a link or a speaker, so it does not count as loss by chance.
   if (nowMs - record.heardMs > silenceLimitMs(record)) return heard;
   const lateMs = Math.max(0, nowMs - record.heardMs - steps * record.heartbeatMs);
-  const jitterMs =
+  heard.jitterMs =
     record.jitterMs + (lateMs - record.jitterMs) * (lateMs > record.jitterMs ? 1 / 8 : weight);
   const counted = Math.min(steps, maxLossRun + 1);
   const keep = (1 - weight) ** counted;
-  const loss = record.loss * keep + ((counted - 1) / counted) * (1 - keep);
-  return { ...heard, jitterMs, loss };
+  heard.loss = record.loss * keep + ((counted - 1) / counted) * (1 - keep);
+  return heard;
 }
 
 /** The member begins a new sequence of numbers. The measured loss and jitter stay, as the network is the same. */
