@@ -26,7 +26,7 @@ import { apiServerAddress, BenchLan, layManagement } from "./rigs/lan.ts";
 import { listFlag, numberFlag, printRow } from "./rigs/numbers.ts";
 import { cpuMs, memoryMib, settled } from "./rigs/processes.ts";
 import { SpeakerRing } from "./rigs/ring.ts";
-import { openStage, type BenchStage } from "./rigs/stage.ts";
+import { openStage, type BenchStage, untilNoWrites } from "./rigs/stage.ts";
 import { enterPrivateWorld } from "./rigs/world.ts";
 
 const roundTrips = 5000;
@@ -115,6 +115,8 @@ async function measure(contender: Contender, plan: Plan): Promise<Record<string,
   try {
     const first = await asker.order(`first ${firstAnswerLimitMs}`);
     if (plan.isStartOnly) return first;
+    // MetalLB's client has a rate limit, and would write for many minutes.
+    if (!contender.who.startsWith("metallb-")) await untilNoWrites(stage);
     await settled(speaker.pid);
     const before = cpuMs(speaker.pid);
     await new Promise((rest) => setTimeout(rest, restSeconds * 1000));
