@@ -96,8 +96,7 @@ export class KubeconfigServers {
 
   /** The program gets none of the test's variables, among which one silences Node's warnings. */
   run([program = "", ...words]: readonly string[], more: NodeJS.ProcessEnv): Promise<CommandRun> {
-    const { PATH, NODE_COMPILE_CACHE } = process.env;
-    const env = { PATH, NODE_COMPILE_CACHE, HOME: this.directory, ...more };
+    const env = { PATH: process.env["PATH"], HOME: this.directory, ...more };
     return new Promise((resolve) => {
       const options = { env, cwd: "/", timeout: 120_000, maxBuffer: 1 << 24 };
       execFile(program, words, options, (error, stdout, stderr) =>
