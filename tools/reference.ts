@@ -23,6 +23,7 @@ import { controllerFlags, parseControllerFlags, webhookFlags } from "../src/cont
 import { metallbEvents } from "../src/model/kube/event-reasons.ts";
 import { type FlagSpecs, modernFlags, modernOnly } from "../src/platform/process/index.ts";
 import { type MetricOptions, Metrics, type MetricTable } from "../src/platform/metrics/index.ts";
+import { controlPlaneMetrics } from "../src/speaker/control-plane/metrics.ts";
 import { frrMetrics } from "../src/speaker/frr-metrics/frr-series.ts";
 import { clientMetrics } from "../src/daemon/index.ts";
 import { controllerMetrics } from "../src/controller/metrics.ts";
@@ -246,7 +247,7 @@ const metricRow = ({ name, type, labelNames = [], help }: MetricOptions): Row =>
 
 /** The metrics of all programs. */
 export function allMetrics(): readonly MetricOptions[] {
-  return [...ofProcess, ...metricsIn({ ...metricsByProgram, frrMetrics })];
+  return [...ofProcess, ...metricsIn({ ...metricsByProgram, frrMetrics, controlPlaneMetrics })];
 }
 
 function metricTables(): string {
@@ -258,6 +259,7 @@ function metricTables(): string {
   const frrRows = metricsIn(frrMetrics);
   parts.push(
     `### Of the FRR in the speaker's pod\n\nWith \`METALLB_BGP_TYPE=frr\`, from the container \`frr-metrics\` on port 9121, in place of the speaker's own about BGP.\n\n${table(metricHead, frrRows.map(metricRow))}`,
+    `### Of the control plane's pod\n\nFrom [the static pod](guides/control-plane.md), by plain HTTP on port 17474.\n\n${table(metricHead, metricsIn(controlPlaneMetrics).map(metricRow))}`,
   );
   return `On \`/metrics\` of each pod, port 9120 with \`metallb-native.yaml\` and 7472 with the manifests of v0.9.5. Their names count for
 alerts and dashboards (\`manifests/monitoring\`).\n\n${parts.join("\n\n")}`;

@@ -57,6 +57,8 @@ describe("doctor and the control plane's address", () => {
     assert.match(await only(), /disagree/);
     rig.says = Object.fromEntries(["n1", "n2", "n3"].map((node) => [node, { owner: undefined }]));
     assert.match(await only(), /has no owner/);
+    rig.states = { h1: "down", h2: "down", h3: "unready" };
+    assert.match(await only(), /has no owner.* \/ start the API server/);
   });
 
   it("CP-30: answers from the middle of a move are no fault", async (context) => {
@@ -177,6 +179,11 @@ describe("evacuate and the control plane's address", () => {
       /can serve it \(n2 down; n3 unready\)/,
       1,
       ({ states }) => Object.assign(states, { h2: "down", h3: "unready" }),
+    ],
+    [
+      /no other node can serve it/,
+      1,
+      (rig) => (rig.says = { n1: { members: [{ name: "h2", state: "ready", faults: ["port"] }] } }),
     ],
     [/refuses the move \(not now\)/, 1, (rig) => (rig.move = () => [409, { error: "not now" }])],
     [/of an earlier release/, 1, (rig) => (rig.move = () => [404, {}])],

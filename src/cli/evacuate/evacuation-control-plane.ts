@@ -1,5 +1,6 @@
 /** Moves the address of the control plane off a node that is evacuated (CP-35). */
 import { setTimeout as sleep } from "node:timers/promises";
+import { canServe, type PodMember } from "../../announce/control-plane/index.ts";
 import { evacuatedSince } from "../../announce/election/index.ts";
 import { fieldAt, type Json, tryParseJson } from "../../base/index.ts";
 import {
@@ -84,7 +85,7 @@ function planMove(
   const { self, members = [] } = status!;
   const nodeOf = nodeNamer(answers);
   const isOut = (node: string): boolean => evacuatedSince(view.nodes.get(node)) !== undefined;
-  const ready = members.filter((member) => member.name !== self && member.state === "ready");
+  const ready = members.filter((member) => member.name !== self && canServe(member as PodMember));
   const able = ready.filter((member) => !isOut(nodeOf(member.name)));
   const [best] = able.toSorted((a, b) => (a.faults?.length ?? 0) - (b.faults?.length ?? 0));
   if (best !== undefined) {

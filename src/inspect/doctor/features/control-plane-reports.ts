@@ -51,7 +51,10 @@ export function controlPlaneFaults(
     own.map((it) => ({ node, ...it })),
   );
   const together = ownershipFault(answers, sight);
-  const causes = together === undefined ? [] : problems.filter(({ code }) => !ofServer.has(code));
+  const isNoneAble =
+    sight.owners?.length === 0 && sight.members.every(({ state }) => state !== "ready");
+  const causes =
+    together === undefined ? [] : problems.filter(({ code }) => isNoneAble || !ofServer.has(code));
   // Pods that report the same code have mostly one cause, such as two keys or a lost etcd.
   const others = Map.groupBy(
     problems.filter((problem) => !causes.includes(problem)),
@@ -64,7 +67,7 @@ export function controlPlaneFaults(
   ];
 }
 
-/** These change which node is the owner, and not how many are. */
+/** While some node is ready, these change which one is the owner, and not how many are. */
 const ofServer = new Set([
   "server-down",
   "server-unready",
@@ -135,7 +138,7 @@ function ownershipFault(
   } as const;
   if (owners.length === 0) {
     const message =
-      "the address of the control plane has no owner, so clients may reach no API server";
+      "the address of the control plane has no owner among the pods that were heard, so clients may reach no API server";
     return {
       ...fault,
       message,

@@ -141,7 +141,7 @@ export function opinionsOf(answers: readonly ControlPlaneAnswer[]): Map<string, 
 export function ownerText({ addresses, owners }: ControlPlaneSight): string {
   const is = `${addresses.join(" and ")} ${addresses.length > 1 ? "are" : "is"}`;
   if (owners === null) return `${is} on an unknown node`;
-  return `${is} on ${owners.join(" and ") || "no node"}`;
+  return `${is} on ${owners.join(" and ") || "none of these nodes"}`;
 }
 
 export function memberState({ state, problems, keepsConnections }: SeenMember): string {
