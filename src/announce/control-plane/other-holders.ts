@@ -11,6 +11,8 @@ export type FormerOwner = PodMember & { readonly leftMs: number };
 const maxMacs = 64;
 
 export class OtherHolders {
+  /** The pods that are heard and are no members. */
+  strangers: readonly PodMember[] = [];
   /** The last answer of each MAC address. */
   readonly #answeredMs = new Map<MacAddress, number>();
   /** Those that answer for this node's own address too. They stand for all machines, as a router with proxy ARP does. */
@@ -67,7 +69,10 @@ export class OtherHolders {
   unknownAfter(sinceMs: number): MacAddress[] {
     const { lastOwner } = this;
     if (lastOwner?.macs.length === 0 && sinceMs - lastOwner.leftMs < lifetimesMs.usual) return [];
-    return this.answeredAfter(sinceMs).filter((mac) => this.formerOwnerWith(mac) === undefined);
+    // A former owner may be back as the owner of another ring.
+    const isRival = (mac: MacAddress): boolean =>
+      this.strangers.some(({ term, macs }) => term !== undefined && macs.includes(mac));
+    return this.answeredAfter(sinceMs).filter((mac) => isRival(mac) || !this.formerOwnerWith(mac));
   }
 
   formerOwnerWith(mac: MacAddress): FormerOwner | undefined {

@@ -186,12 +186,17 @@ describe("a second fault of the control plane's address", () => {
   it("CP-12: the 5 s for an unready owner begin again after a time without an owner", () => {
     const b = standby();
     b.sees({ a: "unready,3" });
-    assert.deepEqual(
-      [b.is("ready", 4000), b.sees({ a: "unready," }), b.probed("open")],
-      [[], ["probe 150"], []],
-    );
+    assert.deepEqual([b.is("ready", 4000), b.sees({ a: "unready," })], [[], []]);
     b.sees({ a: "unready,3" });
     assert.deepEqual([b.is("ready", 4500), b.is("ready", 500)], [[], ["hold 4", "announce"]]);
+  });
+
+  it("CP-13: after a member has given it up, the next owner's report has 1 s to arrive", () => {
+    const b = standby();
+    assert.deepEqual(
+      [b.sees({ a: "ready,", c: "ready," }), b.is("ready", 500), b.is("ready", 500)],
+      [[], [], ["probe 150"]],
+    );
   });
 
   it("CP-13: each member says that another machine has the address, until one is the owner", () => {

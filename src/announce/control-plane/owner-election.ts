@@ -40,7 +40,6 @@ const witnessing = { everyMs: 2000, misses: 2 } as const;
 export class OwnerElection {
   readonly health = new NodeHealth();
   readonly holders = new OtherHolders();
-  strangers: readonly PodMember[] = [];
   readonly #options: ElectionOptions;
   readonly #vacancy: Vacancy;
   readonly #handover = new Handover();
@@ -75,6 +74,10 @@ export class OwnerElection {
 
   get self(): PodMember {
     return this.#self;
+  }
+
+  get strangers(): readonly PodMember[] {
+    return this.holders.strangers;
   }
 
   /** The best first. */
@@ -128,7 +131,7 @@ export class OwnerElection {
     if (event.kind === "key") this.#set({ key: event.digest });
     if (event.kind === "members")
       this.#others = Array.from(event.reports, ([name, text]) => ({ name, ...parseReport(text) }));
-    if (event.kind === "strangers") this.strangers = event.strangers;
+    if (event.kind === "strangers") this.holders.strangers = event.strangers;
     if (event.kind === "sighted") this.#sighted(event);
     if (event.kind === "witnessed") this.#witnessed(event);
     if (event.kind === "passing") this.#passing(event);
@@ -206,6 +209,9 @@ export class OwnerElection {
     this.holders.setMembers(members, this.#nowMs);
     const [had, has] = [holdersAmong(before), holdersAmong(members)];
     if (had === has && members.length <= before.length) return;
+    const former = before.find(({ term }) => term !== undefined)?.name;
+    if (terms.length === 0 && members.some(({ name }) => name === former))
+      this.#vacancy.givenUp(this.#nowMs);
     // Clients on the other side of a partition may know another MAC address.
     this.#announceFor(announcing.forMs);
     this.#doneMs.delete("ask");
@@ -264,7 +270,9 @@ export class OwnerElection {
   #probed(port: ProbedPort): void {
     const freeMs = this.#vacancy.probed(port, this.#isKeeping, this.#nowMs);
     if (freeMs === undefined || this.owner !== undefined || this.#isUseless()) return;
-    const waitMs = this.#turnMs() + (this.#betterStranger() ? 2 * turnMs : 0);
+    // A server that is ready on and off may be ready again just after its node has let go.
+    const hasLetGo = this.#nowMs - (this.#doneMs.get("let-go") ?? -Infinity) < 4 * turnMs;
+    const waitMs = this.#turnMs() + (hasLetGo || this.#betterStranger() ? 2 * turnMs : 0);
     if (freeMs >= waitMs) this.#take("no API server answers at the address");
   }
 

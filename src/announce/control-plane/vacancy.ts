@@ -31,6 +31,8 @@ interface VacancyOptions {
 const firstProbeMs = 1200;
 /** Three requests must go unanswered. */
 const answerCountsMs = 1300;
+/** The report of a member that has given the address up may overtake that of the next owner. */
+const overtakenMs = 1000;
 /** An API server counts each connection without a request as an error. */
 const probeEveryMs = { best: 400, others: 2000 } as const;
 
@@ -43,6 +45,7 @@ export class Vacancy {
   readonly #holders: OtherHolders;
   #freeSinceMs: number | undefined;
   #probedMs = -Infinity;
+  #givenUpMs = -Infinity;
   #probe: "wanted" | "outdated" | undefined;
 
   constructor(options: VacancyOptions, holders: OtherHolders) {
@@ -56,7 +59,13 @@ export class Vacancy {
     if (this.#probe) this.#probe = "outdated";
   }
 
+  /** A member that is still there has given the address up. */
+  givenUp(nowMs: number): void {
+    this.#givenUpMs = nowMs;
+  }
+
   nextProbe(isBest: boolean, hasAddress: boolean, nowMs: number): ProbeCommand | undefined {
+    if (nowMs - this.#givenUpMs < overtakenMs) return undefined;
     if (this.#probe || nowMs - this.#probedMs < probeEveryMs[isBest ? "best" : "others"])
       return undefined;
     [this.#probe, this.#probedMs] = ["wanted", nowMs];
