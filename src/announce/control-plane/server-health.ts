@@ -39,6 +39,8 @@ export type UnreadyCause = "refused" | "shutdown" | "silent" | "status" | "etcd"
 const steadyMs = 30_000;
 /** A server that starts between two requests seems to miss the address. */
 const unservedMs = 2000;
+/** The witnesses may learn of a new owner before the former one does, and then miss nothing. */
+const clearedMs = 1000;
 /** Only an owner can try the address, so a node that has failed is tried again, ever more rarely. */
 const doubtsMs = { first: 60_000, longest: 3_600_000 } as const;
 
@@ -113,7 +115,8 @@ export class NodeHealth {
       [doubt.sinceMs, doubt.untilMs] = [nowMs, nowMs + doubt.ms];
     }
     // What the owner has tried counts more than the list of sockets: a rule may lead the address to another one.
-    if (servesAddress === true && !isMissed) doubt.untilMs = -Infinity;
+    if (servesAddress === true && nowMs - doubt.sinceMs >= clearedMs && !isMissed)
+      doubt.untilMs = -Infinity;
     return nowMs < doubt.untilMs || (servesAddress !== true && boundTo !== undefined);
   }
 }

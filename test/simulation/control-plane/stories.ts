@@ -73,6 +73,7 @@ function move(world: World, to?: Host): void {
 function isNoticed({ nodes }: World, { rhythm, stops, blocks, certificate }: ServerFault): boolean {
   if (nodes.some(({ isReleased }) => isReleased)) return stops === "killed" || stops === "frozen";
   if (rhythm) return !nodes[0]!.isBlind;
+  if (blocks === "others" && nodes.some(({ pod }) => pod?.role === "keep")) return false;
   if (blocks !== "others" && certificate !== "unnamed") return true;
   return nodes.every(
     (node, at) => node.key === "first" && !node.blocksGossip && node.name === `n${at + 1}`,
@@ -137,6 +138,7 @@ function suffer(world: World, also?: (host: Host) => void): void {
     world.pass(world.pick([0, 100, 500, 2000, 6000]));
   }
   heal(world, world.pick(world.nodes));
+  for (const { pod } of world.nodes) if (pod) pod.connections = 0;
   // An address without its pod stays as long as its port is open, which may be for ten minutes.
   for (const node of world.nodes) if (node.expiresMs > world.nowMs + 60_000) startPod(world, node);
   assertServed(world, longestMs);
