@@ -1,5 +1,5 @@
 /** Prefixes as keys, and in sets, at less cost than their texts. */
-import { addressBits, type Prefix } from "../ip/index.ts";
+import type { Prefix } from "../ip/index.ts";
 
 export type PrefixKey = number | string;
 
@@ -36,6 +36,10 @@ export class PrefixSet {
 }
 
 function placeOf({ family, first, bits }: Prefix): { word: PrefixKey; bit: number } {
-  const number = first >> BigInt(addressBits(family) - bits);
+  if (family === 4) {
+    const number = bits === 0 ? 0 : Number(first) >>> (32 - bits);
+    return { word: (32 - bits) * 2 ** 27 + (number >>> 5), bit: 1 << (number & 31) };
+  }
+  const number = first >> BigInt(128 - bits);
   return { word: prefixKey({ family, first: number >> 5n, bits }), bit: 1 << Number(number & 31n) };
 }

@@ -175,7 +175,9 @@ export class RouteExchange {
   /** Routers advertise only routes that they use. So a prefix that comes back was accepted (BGP-58). */
   observe(update: Uint8Array): void {
     const { announced, withdrawn } = decodeUpdate(update);
-    for (const prefix of announced) if (this.#advertised.has(prefix)) this.#taken.set(prefix, true);
+    announced.forEach((prefix) => {
+      if (this.#advertised.has(prefix)) this.#taken.set(prefix, true);
+    });
     for (const prefix of withdrawn) this.#taken.set(prefix, false);
   }
 }

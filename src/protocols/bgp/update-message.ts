@@ -1,14 +1,14 @@
 /** UPDATE messages: routes that are announced and withdrawn (RFC 4271, section 4.3; RFC 4760; RFC 8950). */
 import { concatBytes, isSameList, readUint16 } from "../../base/index.ts";
 import {
+  addressBits,
   addressBytes,
-  addressFromBytes,
   type Family,
   type IpAddress,
   prefixAround,
   type Prefix,
 } from "../ip/index.ts";
-import { ByteWriter } from "./byte-writer.ts";
+import { ByteWriter, readUint32 } from "./byte-writer.ts";
 import { familyOf } from "./capabilities.ts";
 import { encodeBgpMessage, headerBytes, maxMessageBytes } from "./message.ts";
 import { asTrans } from "./open-message.ts";
@@ -332,17 +332,24 @@ function ofFamily(value: Uint8Array, nlriAt: number): readonly Prefix[] {
 
 /** Returns no prefixes if one has an invalid length. */
 function readPrefixes(bytes: Uint8Array, family: Family): Prefix[] {
-  const size = family === 4 ? 4 : 16;
-  const found: Prefix[] = [];
-  const padded = new Uint8Array(size);
-  for (let offset = 0; offset < bytes.length;) {
-    const bits = bytes[offset] ?? 0;
-    const count = Math.ceil(bits / 8);
-    if (bits > size * 8 || offset + 1 + count > bytes.length) return [];
-    padded.fill(0).set(bytes.subarray(offset + 1, offset + 1 + count));
-    const address = addressFromBytes(padded);
-    if (address !== undefined) found.push(prefixAround(address, bits));
-    offset += 1 + count;
+  const maxBits = addressBits(family);
+  const offsets: number[] = [];
+  let end = 0;
+  while (end < bytes.length) {
+    offsets.push(end);
+    end += 1 + ((bytes[end]! + 7) >> 3);
   }
-  return found;
+  if (end > bytes.length || offsets.some((offset) => bytes[offset]! > maxBits)) return [];
+  return offsets.map((offset) =>
+    prefixAround({ family, value: addressAt(bytes, offset + 1, family) }, bytes[offset]!),
+  );
+}
+
+/** Reads a whole address. What follows a shorter prefix lands in the host bits. */
+function addressAt(bytes: Uint8Array, offset: number, family: Family): bigint {
+  let value = BigInt(readUint32(bytes, offset));
+  if (family === 4) return value;
+  for (let at = 4; at < 16; at += 4)
+    value = (value << 32n) | BigInt(readUint32(bytes, offset + at));
+  return value;
 }

@@ -132,7 +132,7 @@ export class RoutesByPeer {
   #nextTable(last: Taken, choice: RouteChoice, entries: Entry[] | MapIterator<Entry>): RouteTable {
     const changes = new RouteChanges();
     entries.forEach(({ prefix, taken, now }: Entry) => {
-      changes.note(chosen(taken, prefix, last.choice), chosen(now, prefix, choice));
+      changes.note(taken && chosen(taken, prefix, last.choice), now && chosen(now, prefix, choice));
     });
     return new RouteTable(new ChosenRoutes(this.#prefixes, choice), changes, last.table);
   }
@@ -184,13 +184,13 @@ class ChosenRoutes implements RouteSource {
 
   get(key: PrefixKey): BgpPath | undefined {
     const entry = this.#prefixes.get(key);
-    return entry && chosen(entry.taken, entry.prefix, this.#choice);
+    return entry?.taken && chosen(entry.taken, entry.prefix, this.#choice);
   }
 
   values(): Iterable<BgpPath> {
     const routes: BgpPath[] = [];
     this.#prefixes.forEach(({ prefix, taken }) => {
-      const route = chosen(taken, prefix, this.#choice);
+      const route = taken && chosen(taken, prefix, this.#choice);
       if (route !== undefined) routes.push(route);
     });
     return routes;
@@ -198,11 +198,11 @@ class ChosenRoutes implements RouteSource {
 }
 
 function chosen(
-  givers: Givers | undefined,
+  givers: Givers,
   prefix: Prefix,
   { peers, isLastResort }: RouteChoice,
 ): BgpPath | undefined {
-  if (givers === undefined) return undefined;
+  if (peers.length === 1 && !isLastResort) return routeOfPeer(givers, prefix, peers[0]!);
   let route: BgpPath | undefined;
   for (const peer of peers) {
     const path = routeOfPeer(givers, prefix, peer);
