@@ -1,6 +1,6 @@
 /**
  * Row `bgp`: a sender gives a router, a real FRR, so many /32 prefixes. `--prefixes 1000,10000` (these), `--trials N` (5),
- * `--who NAME,NAME`, where `at:DIRECTORY` is metallb-ts of another checkout.
+ * `--who NAME,NAME`, where `at:DIRECTORY` is metallb-ts of another checkout. `--images`: with the Node of the image.
  *
  * `change`: the session is up without a route, and the sender is told of all; time from then until the router has the last
  * one. `start`: the sender has the routes when the session comes up; time from then on. The senders take turns. `messages`

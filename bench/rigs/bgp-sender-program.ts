@@ -7,6 +7,7 @@ import { PathsByPeer, PeerGroups } from "../../src/announce/routes/index.ts";
 import type { Peer } from "../../src/model/config/index.ts";
 import { type IpAddress, parseAddress, prefixAround } from "../../src/protocols/ip/index.ts";
 import { createLogger } from "../../src/platform/process/index.ts";
+import { keepHeapSmall } from "../../src/platform/linux/index.ts";
 import { Metrics } from "../../src/platform/metrics/index.ts";
 import { BgpEdge } from "../../src/speaker/bgp/native/bgp-edge.ts";
 import { bgpMetrics } from "../../src/speaker/bgp/metrics.ts";
@@ -33,6 +34,7 @@ const peers = Array.from({ length: Number(peerCount) }, (_, at): Peer => ({
   ebgpMultiHop: false,
 }));
 edge.setPeers(peers, new Map());
+keepHeapSmall();
 edge.passedAll();
 
 const firstPrefix = 198n * 2n ** 24n + 18n * 2n ** 16n;
