@@ -1,6 +1,6 @@
 /** Merges the paths that Services give for one prefix into the route of a peer (BGP-36..BGP-38). */
 import { type BgpPath, PathsByPeer, uniteAttributes } from "../../announce/routes/index.ts";
-import { hasSameAttributes } from "../../protocols/bgp/index.ts";
+import { hasSameAttributes, type PrefixKey, prefixKey } from "../../protocols/bgp/index.ts";
 import type { Prefix } from "../../protocols/ip/index.ts";
 
 /** So many Services give the same paths for a prefix. An aggregate has thousands of Services, but few kinds of paths. */
@@ -41,10 +41,16 @@ function isAlike(a: PathsByPeer, b: PathsByPeer, prefix: Prefix): boolean {
   );
 }
 
+/** A Service has a path or two. To search a long list for each of its prefixes would take quadratic time. */
+const maxSearched = 8;
+const indexes = new WeakMap<readonly BgpPath[], ReadonlyMap<PrefixKey, BgpPath>>();
+
 function pathIn(paths: readonly BgpPath[] | undefined, prefix: Prefix): BgpPath | undefined {
-  const first = paths?.[0];
-  if (first?.prefix === prefix) return first;
-  return paths?.find((path) => isSamePrefix(path.prefix, prefix));
+  if (paths === undefined || paths[0]?.prefix === prefix) return paths?.[0];
+  if (paths.length <= maxSearched) return paths.find((path) => isSamePrefix(path.prefix, prefix));
+  const index = indexes.get(paths) ?? new Map(paths.map((path) => [prefixKey(path.prefix), path]));
+  indexes.set(paths, index);
+  return index.get(prefixKey(prefix));
 }
 
 function isSamePrefix(a: Prefix, b: Prefix): boolean {

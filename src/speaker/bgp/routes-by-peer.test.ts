@@ -164,21 +164,21 @@ function site(sessionCount: number, family: Family, hostBits = 0) {
   const groups = new PeerGroups(sessions.map((_, at) => [`tor${at}`, 0]));
   const choices = new Map(sessions.map((session, at) => [session, choiceOf(`tor${at}`)]));
   let looks = 0;
-  const give = (at: number): void => {
+  const pathAt = (at: number): BgpPath => {
     const prefix = prefixAround(
       { family, value: BigInt(at) },
       (family === 4 ? 32 : 128) - hostBits,
     );
     const attributes = { localPref: 0, communities: [7, 8 + (at % 2)], largeCommunities: [] };
-    const counted = {
+    return {
       ...attributes,
       get prefix() {
         looks += 1;
         return prefix;
       },
     };
-    routes.set(`s${at}`, new PathsByPeer(groups, [[counted]]));
   };
+  const give = (at: number) => routes.set(`s${at}`, new PathsByPeer(groups, [[pathAt(at)]]));
   /** Returns the looks that a change takes, until each session has sent it and shown its status. */
   const looksFor = (change: () => void): number => {
     const before = looks;
@@ -193,7 +193,7 @@ function site(sessionCount: number, family: Family, hostBits = 0) {
     looksFor(() => Array.from({ length: count }, (_, at) => give(at)));
   // End-of-RIB follows the first table.
   fill(0);
-  return { routes, sessions, give, looksFor, fill };
+  return { routes, sessions, pathAt, give, looksFor, fill };
 }
 
 describe("the work for routes", () => {
@@ -221,6 +221,17 @@ describe("the work for routes", () => {
       assert.deepEqual(twenty.sessions[19]!.said(), one.sessions[0]!.said());
     });
   }
+
+  it("BGP-147: a Service with ten times the paths takes about ten times as much", () => {
+    const [few = 0, many = 0] = [20, 200].map((length) => {
+      const { routes, pathAt, looksFor, sessions } = site(1, 4);
+      const paths = Array.from({ length }, (_, at) => pathAt(at));
+      const looks = looksFor(() => routes.set("s", new Map([["tor0", paths]])));
+      assert.equal(sessions[0]!.session.status().prefixesSent, length);
+      return looks;
+    });
+    assert.ok(many <= 11 * few, `${few} and ${many} looks`);
+  });
 
   it("BGP-60, BGP-147: a session with another next hop has messages of its own", () => {
     const { sessions, fill } = site(2, 6);
