@@ -40,12 +40,16 @@ export async function askControlPlane(
   cluster: ClusterAccess,
 ): Promise<readonly ControlPlaneAnswer[]> {
   const first = await askOnce(pods, cluster);
-  const { length } = seeControlPlane(first)?.owners ?? [""];
-  if (length === 1 && opinionsOf(first).size <= 1) return first;
+  if (areSettled(first)) return first;
   await sleep(againAfterMs);
   return Promise.all(
     first.map(async (answer) => (answer.status ? askPod(answer as AskedPod, cluster) : answer)),
   );
+}
+
+/** Whether those that have answered agree on one owner. */
+export function areSettled(answers: readonly ControlPlaneAnswer[]): boolean {
+  return (seeControlPlane(answers)?.owners?.length ?? 1) === 1 && opinionsOf(answers).size <= 1;
 }
 
 /** A request is given up only if it is late and something else speaks against its node, as with speakers (ST-66). */

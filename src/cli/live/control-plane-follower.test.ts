@@ -60,6 +60,17 @@ describe("the control plane's address in the live views", () => {
     assert.equal(running(), 0);
   });
 
+  it("CP-34: shows a contradiction only if it lasts", async (context) => {
+    const rig = new ControlPlaneVerbs(context);
+    const view = openView(context, rig);
+    await rig.clock.pass(10_000);
+    rig.says = { n1: { owner: "h2" } };
+    await rig.clock.pass(1200);
+    assert.equal(view.overview.controlPlane?.health, "ok");
+    await rig.clock.pass(1500);
+    assert.equal(view.overview.controlPlane?.health, "error");
+  });
+
   it("CP-34: does not try again what is forbidden, and shows no error for it", async (context) => {
     const rig = new ControlPlaneVerbs(context);
     rig.unreached = { n1: "Forbidden", n2: "Forbidden", n3: "Forbidden" };

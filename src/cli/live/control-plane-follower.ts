@@ -1,10 +1,13 @@
 /** Follows the pods of the control plane's address, which write nothing that a watch could show (CP-34). */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ControlPlaneAnswer } from "../../inspect/doctor/index.ts";
-import { reachPod, readPod } from "../cluster/ask-control-plane.ts";
+import { NamedTimers } from "../../platform/process/index.ts";
+import { areSettled, reachPod, readPod } from "../cluster/ask-control-plane.ts";
 import type { ClusterAccess } from "../cluster/ask-speakers.ts";
 
 const askEveryMs = 1000;
+/** The pods are asked at different moments, so their answers contradict each other after each move. */
+const settleMs = 1500;
 /** Each try starts a kubectl. The first pause is short, as a failover breaks the forwarded ports of living pods too. */
 const retriesMs = { first: 1000, last: 16_000 } as const;
 
@@ -17,12 +20,19 @@ export class ControlPlaneFollower {
   readonly #cluster: ClusterAccess;
   readonly #onChange: () => void;
   readonly #pods = new Map<string, Followed>();
+  readonly #timers = new NamedTimers<"show">(() => this.#show());
+  #shown: readonly ControlPlaneAnswer[] = [];
+  #isSettling = false;
 
   constructor(cluster: ClusterAccess, onChange: () => void) {
     [this.#cluster, this.#onChange] = [cluster, onChange];
   }
 
   get answers(): readonly ControlPlaneAnswer[] {
+    return this.#shown;
+  }
+
+  get #latest(): readonly ControlPlaneAnswer[] {
     return [...this.#pods.values()].map(({ answer }) => answer);
   }
 
@@ -40,10 +50,12 @@ export class ControlPlaneFollower {
       // Only the end of a pause rejects.
       this.#keepAsking(answer.pod, followed).catch(() => {});
     }
+    if (!this.#isSettling) this.#shown = this.#latest;
   }
 
   stop(): void {
     this.follow([]);
+    this.#timers.cancelAll();
   }
 
   async #keepAsking(pod: string, followed: Followed): Promise<void> {
@@ -72,7 +84,20 @@ export class ControlPlaneFollower {
     const before = followed.answer;
     const { node, pod = "", addresses } = before;
     followed.answer = { node, pod, addresses, ...read };
-    if (JSON.stringify(before) !== JSON.stringify(followed.answer)) this.#onChange();
+    const isNews = JSON.stringify(before) !== JSON.stringify(followed.answer);
+    if (isNews && !followed.ended.signal.aborted) this.#changed();
     return read.status !== undefined;
+  }
+
+  #changed(): void {
+    if (areSettled(this.#latest)) return this.#show();
+    if (!this.#isSettling) this.#timers.set("show", settleMs);
+    this.#isSettling = true;
+  }
+
+  #show(): void {
+    this.#timers.cancel("show");
+    [this.#shown, this.#isSettling] = [this.#latest, false];
+    this.#onChange();
   }
 }
