@@ -60,7 +60,14 @@ export class ControlPlaneVerbs extends VerbRig {
   statusOf(node: string): ControlPlaneStatus {
     const members = Object.entries<Plain>(this.states).map(([name, state]) => ({ name, state }));
     const { owner } = this;
-    return { self: `h${node[1]}`, addresses: [address], owner, members, ...this.says[node] };
+    return {
+      self: `h${node[1]}`,
+      addresses: [address],
+      owner,
+      members,
+      problems: [],
+      ...this.says[node],
+    };
   }
 
   #answer(method: string, { port, pathname, search }: URL): readonly [number, object] | undefined {

@@ -174,33 +174,45 @@ describe("evacuate and the control plane's address", () => {
     assert.equal(status, 0);
   });
 
-  const failures: readonly (readonly [RegExp, number, (rig: ControlPlaneVerbs) => unknown])[] = [
+  const failures: readonly (readonly [RegExp, (rig: ControlPlaneVerbs) => unknown])[] = [
     [
       /can serve it \(n2 down; n3 unready\)/,
-      1,
       ({ states }) => Object.assign(states, { h2: "down", h3: "unready" }),
     ],
     [
       /no other node can serve it/,
-      1,
       (rig) => (rig.says = { n1: { members: [{ name: "h2", state: "ready", faults: ["port"] }] } }),
     ],
-    [/refuses the move \(not now\)/, 1, (rig) => (rig.move = () => [409, { error: "not now" }])],
-    [/of an earlier release/, 1, (rig) => (rig.move = () => [404, {}])],
-    [/no other pod has confirmed/, 1, (rig) => (rig.move = () => [200, { moved: true }])],
-    [/pods\/portforward/, 2, (rig) => (rig.unreached = forbidden)],
-    [/cannot be asked/, 2, (rig) => (rig.unreached = { n1: "EOF" })],
+    [/refuses the move \(not now\)/, (rig) => (rig.move = () => [409, { error: "not now" }])],
+    [/no other pod has confirmed/, (rig) => (rig.move = () => [200, { moved: true }])],
   ];
-  for (const [reason, expected, prepare] of failures)
+  for (const [reason, prepare] of failures)
     it(`CP-35: changes nothing without --force: ${reason.source}`, async (context) => {
       const rig = new ControlPlaneVerbs(context);
       prepare(rig);
       const { status, err } = await rig.run(runEvacuate, "n1 --timeout 1");
       assert.match(err, reason);
-      assert.deepEqual([status, rig.client.writes], [expected, []]);
+      assert.deepEqual([status, rig.client.writes], [1, []]);
       const forced = await rig.run(runEvacuate, "n1 --timeout 1 --force");
       assert.match(forced.out, /But n1 may still have the address of the control plane/);
       assert.equal(forced.status, 0);
+    });
+
+  const notes: typeof failures = [
+    [/of an earlier release/, (rig) => (rig.says = { n1: { problems: undefined } })],
+    [/pods\/portforward/, (rig) => (rig.unreached = forbidden)],
+    [/cannot be asked/, (rig) => (rig.unreached = { n1: "EOF" })],
+  ];
+  for (const [reason, prepare] of notes)
+    it(`CP-35: evacuates the Services all the same, and says so: ${reason.source}`, async (context) => {
+      const rig = new ControlPlaneVerbs(context);
+      prepare(rig);
+      for (const words of ["n1 --dry-run", "n1"]) {
+        const { status, out } = await rig.run(runEvacuate, words);
+        assert.match(out.slice(out.indexOf("But n1 may still have")), reason);
+        assert.deepEqual([status, rig.moves], [0, []]);
+      }
+      assert.notDeepEqual(rig.client.writes, []);
     });
 
   it("CP-35: a dead node can be evacuated once the address is elsewhere", async (context) => {

@@ -159,11 +159,15 @@ async function evacuate({
     controlPlane.move === undefined || flags["dry-run"]
       ? controlPlane.obstacle
       : await moveControlPlane({ name, view, cluster, output, endMs }, controlPlane.move);
-  if (kept !== undefined && !flags.force) {
+  if (kept !== undefined && !kept.isOnlyNoted && !flags.force) {
     output.err(obstacleText(kept, name, flags["dry-run"]));
-    return kept.status;
+    return 1;
   }
-  if (flags["dry-run"]) return 0;
+  const note = kept === undefined ? "" : keptText(kept, name);
+  if (flags["dry-run"]) {
+    output.out(note);
+    return 0;
+  }
   return withCluster(place, env, async (client) => {
     const move = { name, addresses, cluster, output, endMs };
     const lateRisks = await prepareSpeakers(client, move, { node, successors, risks });
@@ -173,7 +177,7 @@ async function evacuate({
     if (left.length > 0) output.err(notMovedText(name, left));
     else if (mayHaveSpeaker(stateOf(name))) await drain(move, lateRisks);
     else output.out(closingText(name));
-    if (kept !== undefined) output.out(keptText(kept, name));
+    output.out(note);
     return left.length === 0 ? 0 : 1;
   });
 }

@@ -23,8 +23,8 @@ import type { Output } from "../terminal/output.ts";
 export interface MoveObstacle {
   readonly reason: string;
   readonly fix: string;
-  /** 2: the pods cannot be asked. */
-  readonly status: 1 | 2;
+  /** Where the address cannot be moved at all, the addresses of Services still are, as before there was a way. */
+  readonly isOnlyNoted?: boolean;
 }
 
 export interface ControlPlanePlan {
@@ -66,9 +66,13 @@ export async function planControlPlane({
     const isDown = conditionStatus(view.nodes.get(name) ?? {}, "Ready") === "Unknown";
     if (isElsewhere(name, sight, answers) || (isDown && sight.owners === null)) return { text };
     const reason = `the pod on ${name} cannot be asked (${own.error})`;
-    return { text, obstacle: { reason, fix: "let metallb doctor reach it", status: 2 } };
+    return { text, obstacle: { reason, fix: "let metallb doctor reach it", isOnlyNoted: true } };
   }
-  return sight.owners?.includes(name) ? planMove(own, answers, view) : { text };
+  if (!sight.owners?.includes(name)) return { text };
+  if (own.status.problems !== undefined) return planMove(own, answers, view);
+  const reason = `the pod on ${name} is of an earlier release, which cannot hand it over`;
+  const fix = "replace its file with a new output of metallb manifest control-plane";
+  return { text, obstacle: { reason, fix, isOnlyNoted: true } };
 }
 
 function lineOf(sight: ControlPlaneSight, more = ""): string {
@@ -104,7 +108,7 @@ function planMove(
   const reason = `no other node can serve it (${others.join("; ") || "there is no other pod"})`;
   const fix =
     ready.length > 0 ? "end the evacuation of another node with metallb restore" : anotherNode;
-  return { text: lineOf(sight), obstacle: { reason, fix, status: 1 } };
+  return { text: lineOf(sight), obstacle: { reason, fix, isOnlyNoted: answers.length === 1 } };
 }
 
 const anotherNode = "make another control plane node ready; metallb doctor says what it lacks";
@@ -131,7 +135,7 @@ export async function moveControlPlane(
   const { name, view, cluster, output, endMs } = leaving;
   for (let answer: MoveAnswer | undefined; ; await sleep(pauseMs)) {
     answer ??= await requestMove(move, cluster);
-    if (answer !== undefined && answer.status !== 200) return refusal(name, answer);
+    if (answer !== undefined && answer.status !== 200) return refusal(answer);
     const answers = await askControlPlane(view, cluster);
     const sight = seeControlPlane(answers)!;
     const isConfirmed = answers.some(({ node, status }) => status && sight.owners?.includes(node));
@@ -141,7 +145,7 @@ export async function moveControlPlane(
     }
     if (monotonicMs() < endMs) continue;
     const reason = `no other pod has confirmed the move: ${ownerText(sight)}`;
-    return { reason, fix: "correct what metallb doctor finds, and run this again", status: 1 };
+    return { reason, fix: "correct what metallb doctor finds, and run this again" };
   }
 }
 
@@ -164,21 +168,11 @@ async function requestMove(
     .finally(forwarded.close);
 }
 
-function refusal(name: string, { status, body }: MoveAnswer): MoveObstacle {
+function refusal({ status, body }: MoveAnswer): MoveObstacle {
   const error = fieldAt(body, "error");
-  if (typeof error === "string")
-    return { reason: `its pod refuses the move (${error})`, fix: anotherNode, status: 1 };
-  if (status !== 404 && status !== 405)
-    return {
-      reason: `its pod answers with status ${status}`,
-      fix: "correct the error in its log",
-      status: 1,
-    };
-  return {
-    reason: `the pod on ${name} is of an earlier release, which cannot hand it over`,
-    fix: "replace its file with a new output of metallb manifest control-plane",
-    status: 1,
-  };
+  return typeof error === "string"
+    ? { reason: `its pod refuses the move (${error})`, fix: anotherNode }
+    : { reason: `its pod answers with status ${status}`, fix: "correct the error in its log" };
 }
 
 function movedText(name: string, sight: ControlPlaneSight, answer: MoveAnswer | undefined): string {
@@ -200,7 +194,7 @@ export function obstacleText(
   return `metallb evacuate: ${problem}${isPreview ? "" : " No other address was moved."}\nfix: ${fix}; or accept it with --force\n`;
 }
 
-/** For `--force`. */
-export function keptText({ reason }: MoveObstacle, name: string): string {
-  return `${printable(`But ${name} may still have ${what}: ${reason}.`)}\n`;
+/** For an evacuation that goes on all the same. */
+export function keptText({ reason, fix }: MoveObstacle, name: string): string {
+  return `${printable(`But ${name} may still have ${what}: ${reason}.`)}\nfix: ${fix}\n`;
 }
