@@ -20,8 +20,6 @@ export function keepHeapSmall(): void {
   const { setFlagsFromString } = process.getBuiltinModule("node:v8");
   setFlagsFromString("--semi-space-growth-factor=1");
   setFlagsFromString("--heap-growing-percent=60");
-  // With so few young objects, waking more threads costs more than the collection.
-  setFlagsFromString("--no-parallel-scavenge");
 }
 
 /**
