@@ -136,6 +136,22 @@ describe("the election of the control plane's address", () => {
     assert.deepEqual([done.flat(), b.is("ready", 500)], [[], ["hold 4", "announce"]]);
   });
 
+  it("CP-12: the times of an unready owner add up, unless it only recovered later than this node", () => {
+    for (const [before, expected] of [
+      ["ready", ["hold 4", "announce"]],
+      ["unready", []],
+    ] as const) {
+      const b = standby();
+      b.is(before, 500);
+      b.sees({ a: "unready,3" });
+      b.is("ready", 4000);
+      b.sees({ a: "ready,3" });
+      b.is("ready", 1000);
+      b.sees({ a: "unready,3" });
+      assert.deepEqual(b.is("ready", 1500), expected);
+    }
+  });
+
   it("CP-12: it leaves a dead server, and a node that is cut off, at once", () => {
     for (const a of ["down,3", "cut-off,3", "of-a-later-release,3,x"])
       assert.deepEqual(standby().sees({ a }), ["hold 4", "announce"]);

@@ -61,6 +61,17 @@ describe("the health of a control plane node", () => {
     );
   });
 
+  it("CP-18: a restarted pod doubts an address that has never worked for it", () => {
+    assert.equal(node()(3000, { servesAddress: false }), "ready address");
+  });
+
+  it("CP-18: a doubt outlasts witnesses that turn to the next owner first", () => {
+    const health = new NodeHealth();
+    for (const atMs of [0, 2000, 2400])
+      health.update({ answer, servesAddress: true }, atMs <= 2000, atMs);
+    assert.deepEqual(health.faults, ["address"]);
+  });
+
   it("CP-18: an address that failed for 2 s is doubted for a minute, and then for twice as long", () => {
     const is = node();
     is(1000);

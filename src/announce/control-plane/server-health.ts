@@ -44,6 +44,9 @@ const clearedMs = 1000;
 /** Only an owner can try the address, so a node that has failed is tried again, ever more rarely. */
 const doubtsMs = { first: 60_000, longest: 3_600_000 } as const;
 
+const nextDoubtMs = (lastMs: number, agoMs: number): number =>
+  agoMs < 2 * doubtsMs.longest ? Math.min(2 * lastMs, doubtsMs.longest) : doubtsMs.first;
+
 export const isRefusal = (answer: ServerAnswer): boolean =>
   answer.kind === "answer" && (answer.status === 401 || answer.status === 403);
 
@@ -58,7 +61,7 @@ export class NodeHealth {
   hasServed = false;
   #hadEtcd = false;
   #unreadyMs = -Infinity;
-  #servedMs = -Infinity;
+  #servedMs: number | undefined;
   #doubt = { ms: 0, sinceMs: -Infinity, untilMs: -Infinity };
 
   get state(): PodState {
@@ -106,12 +109,10 @@ export class NodeHealth {
     nowMs: number,
   ): boolean {
     const doubt = this.#doubt;
+    this.#servedMs ??= nowMs;
     if (this.cause !== undefined || (servesAddress !== false && !isMissed)) this.#servedMs = nowMs;
     else if (nowMs - this.#servedMs >= unservedMs) {
-      if (doubt.sinceMs < this.#servedMs) {
-        const isRepeated = nowMs - doubt.sinceMs < 2 * doubtsMs.longest;
-        doubt.ms = isRepeated ? Math.min(2 * doubt.ms, doubtsMs.longest) : doubtsMs.first;
-      }
+      if (doubt.sinceMs < this.#servedMs) doubt.ms = nextDoubtMs(doubt.ms, nowMs - doubt.sinceMs);
       [doubt.sinceMs, doubt.untilMs] = [nowMs, nowMs + doubt.ms];
     }
     // What the owner has tried counts more than the list of sockets: a rule may lead the address to another one.

@@ -14,7 +14,7 @@ import {
 } from "../../../src/announce/control-plane/index.ts";
 import type { MacAddress } from "../../../src/protocols/ip/index.ts";
 import { ReleasedElection } from "./released-election.ts";
-import type { Host, World } from "./world.ts";
+import type { Host, PodWorld } from "./world.ts";
 
 type CommandOf<Kind> = Extract<ElectionCommand, { kind: Kind }>;
 
@@ -29,7 +29,7 @@ export class SimulatedPod {
   /** The open connections that it would keep. */
   connections = 1;
   outcome: MoveOutcome | undefined;
-  readonly #world: World;
+  readonly #world: PodWorld;
   readonly #times: PodTimes;
   readonly #keys: KeyChange;
   readonly #search: PodSearch;
@@ -39,7 +39,7 @@ export class SimulatedPod {
   #report = "";
   #publishedMs = 0;
 
-  constructor(world: World, host: Host) {
+  constructor(world: PodWorld, host: Host) {
     [this.#world, this.host, host.pod] = [world, host, this];
     this.#times = podTimes(world.failoverMs);
     const isInherited = host.expiresMs > world.nowMs;

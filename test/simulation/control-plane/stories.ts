@@ -1,14 +1,14 @@
 /** What happens to the control plane nodes, and what must be true then. The times are those of the guide. */
 import assert from "node:assert/strict";
 import { SimulatedPod } from "./simulated-pod.ts";
-import { type Host, type ServerFault, World } from "./world.ts";
+import { type Host, type ServerFault, PodWorld } from "./world.ts";
 
 interface Story {
   readonly sizes?: readonly number[];
   readonly needsLayer2?: boolean;
   /** Before the pods start. */
-  readonly prepare?: (world: World) => void;
-  readonly run: (world: World) => void;
+  readonly prepare?: (world: PodWorld) => void;
+  readonly run: (world: PodWorld) => void;
 }
 
 const serverFaults: readonly (readonly [ServerFault, withinMs: number])[] = [
@@ -29,48 +29,51 @@ const serverFaults: readonly (readonly [ServerFault, withinMs: number])[] = [
 /** After several faults. An address without its pod expires within a minute. */
 const longestMs = 100_000;
 
-const ownerOf = (world: World): Host => world.target(world.client) ?? assert.fail("no owner");
-const othersOf = (world: World): Host[] => world.nodes.filter((node) => node !== ownerOf(world));
+const ownerOf = (world: PodWorld): Host => world.target(world.client) ?? assert.fail("no owner");
+const othersOf = (world: PodWorld): Host[] => world.nodes.filter((node) => node !== ownerOf(world));
 
-function change(world: World, host: Host, fields: Partial<Host>): void {
+function change(world: PodWorld, host: Host, fields: Partial<Host>): void {
   world.note(`${host.ip} GETS ${JSON.stringify(fields, (_, value: unknown) => value ?? null)}`);
   Object.assign(host, fields, "fault" in fields && { faultMs: world.nowMs });
   if ("foreignMs" in fields) host.pod?.readInterfaces();
   if (fields.foreignMs !== undefined) world.announce(host);
 }
 
-function startPod(world: World, host: Host): void {
+function startPod(world: PodWorld, host: Host): void {
   if (host.isOn) host.pod ??= new SimulatedPod(world, host);
 }
 
-function endPod(world: World, host: Host, isOrderly = world.random() < 0.5): void {
+function endPod(world: PodWorld, host: Host, isOrderly = world.random() < 0.5): void {
   world.note(`${host.ip} ENDS its pod${isOrderly ? " in order" : ""}`);
   host.pod?.end(isOrderly);
 }
 
-function powerOff(world: World, host: Host): void {
+function powerOff(world: PodWorld, host: Host): void {
   change(world, host, { isOn: false, pod: undefined, expiresMs: 0, cache: undefined });
 }
 
-function pause(world: World, host: Host): void {
+function pause(world: PodWorld, host: Host): void {
   world.note(`${host.ip} PAUSES`);
   if (host.pod) host.pod.isPaused = true;
 }
 
-function heal(world: World, host: Host): void {
+function heal(world: PodWorld, host: Host): void {
   change(world, host, { isOn: true, hasCable: true, side: 0, fault: undefined });
   host.pod?.resume();
   startPod(world, host);
 }
 
-function move(world: World, to?: Host): void {
+function move(world: PodWorld, to?: Host): void {
   const pod = world.nodes.find((node) => node.pod?.role === "hold" && !node.pod.isPaused)?.pod;
   world.note(`${pod?.host.ip} MOVES to ${to?.ip}`);
   if (pod?.host !== to) pod?.handle({ kind: "move", to: to?.name });
 }
 
 /** The guide names the faults that pods cannot notice. */
-function isNoticed({ nodes }: World, { rhythm, stops, blocks, certificate }: ServerFault): boolean {
+function isNoticed(
+  { nodes }: PodWorld,
+  { rhythm, stops, blocks, certificate }: ServerFault,
+): boolean {
   if (nodes.some(({ isReleased }) => isReleased)) return stops === "killed" || stops === "frozen";
   if (rhythm) return !nodes[0]!.isBlind;
   if (blocks === "others" && nodes.some(({ pod }) => pod?.role === "keep")) return false;
@@ -81,13 +84,13 @@ function isNoticed({ nodes }: World, { rhythm, stops, blocks, certificate }: Ser
 }
 
 /** Returns the time in which clients must be served again, if this was the owner. */
-function breakServer(world: World, host: Host): number {
+function breakServer(world: PodWorld, host: Host): number {
   const [fault, withinMs] = world.pick(serverFaults.filter(([one]) => isNoticed(world, one)));
   change(world, host, { fault });
   return fault.stops === "no-etcd" && host.isBlind ? 40_000 : withinMs;
 }
 
-function breakNode(world: World, host: Host): number {
+function breakNode(world: PodWorld, host: Host): number {
   const kind = world.pick(["power", "cable", "partition", "server", "server", "server", "server"]);
   if (kind === "server") return breakServer(world, host);
   if (kind === "power") powerOff(world, host);
@@ -96,7 +99,7 @@ function breakNode(world: World, host: Host): number {
 }
 
 /** The client gets a server without a fault, and only that node has the address. */
-function assertServed(world: World, withinMs: number, forMs = 12_000): void {
+function assertServed(world: PodWorld, withinMs: number, forMs = 12_000): void {
   let servedMs = 0;
   for (let sinceMs = 0; servedMs < forMs; sinceMs += 100) {
     world.pass(100);
@@ -110,7 +113,7 @@ function assertServed(world: World, withinMs: number, forMs = 12_000): void {
   }
 }
 
-function assertStays(world: World, ms: number): void {
+function assertStays(world: PodWorld, ms: number): void {
   const [owner, { takeovers }] = [ownerOf(world), world];
   world.pass(ms, () => {
     assert.ok(world.takeovers === takeovers, "the address has moved");
@@ -118,7 +121,7 @@ function assertStays(world: World, ms: number): void {
   });
 }
 
-function upset(world: World, host: Host): void {
+function upset(world: PodWorld, host: Host): void {
   world.pick([
     () => breakNode(world, host),
     () => breakNode(world, world.target(world.client) ?? host),
@@ -131,7 +134,7 @@ function upset(world: World, host: Host): void {
 }
 
 /** In the end at least one node is in order. */
-function suffer(world: World, also?: (host: Host) => void): void {
+function suffer(world: PodWorld, also?: (host: Host) => void): void {
   for (let count = 0; count < 8; count++) {
     upset(world, world.pick(world.nodes));
     also?.(world.pick(world.nodes));
@@ -144,12 +147,12 @@ function suffer(world: World, also?: (host: Host) => void): void {
   assertServed(world, longestMs);
 }
 
-function releaseSome(world: World): void {
+function releaseSome(world: PodWorld): void {
   world.kernelAnswers = true;
   for (const node of world.nodes) node.isReleased = world.random() < 0.5;
 }
 
-function splitKeys(world: World): void {
+function splitKeys(world: PodWorld): void {
   for (const node of world.nodes) node.key = world.pick(["first", "second", "third"]);
 }
 
@@ -177,6 +180,19 @@ export const stories: Readonly<Record<string, Story>> = {
         world,
         times.reduce((sum, ms) => sum + ms + 4000, 0),
       );
+    },
+  },
+  "CP-13, CP-18: and if pods restart during the fault": {
+    run(world) {
+      const withinMs = breakServer(world, ownerOf(world));
+      for (const node of world.nodes) {
+        if (world.random() < 0.3) continue;
+        world.pass(world.pick([0, 500]));
+        endPod(world, node);
+        startPod(world, node);
+      }
+      // A pod that has never had an answer does not know that it is blind too.
+      assertServed(world, world.nodes[0]!.isBlind ? 45_000 : withinMs + 8000);
     },
   },
   "CP-12, CP-13: and after any series of faults, repairs and moves": {
@@ -357,7 +373,7 @@ export const stories: Readonly<Record<string, Story>> = {
 
 /** An error has the history. */
 export function seededHistory(story: Story, seed: number): void {
-  const world = new World(
+  const world = new PodWorld(
     seed * 7919 + Object.values(stories).indexOf(story),
     story.sizes ?? [2, 3, 3, 4, 5],
   );

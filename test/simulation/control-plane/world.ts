@@ -53,7 +53,7 @@ export class Host {
   }
 }
 
-export class World {
+export class PodWorld {
   readonly random: () => number;
   readonly client = new Host(9);
   /** It has no API server. */
