@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { OwnerElection, type ElectionEvent } from "./index.ts";
+import { parseReport } from "./pod-report.ts";
 import { inEachOrder } from "../../../test/support/near-misses.ts";
 
 const certificate = { fromMs: 0, toMs: 10, hasAddress: true };
@@ -213,6 +214,16 @@ describe("a second fault of the control plane's address", () => {
       [b.sees({ a: "ready,", c: "ready," }), b.is("ready", 500), b.is("ready", 500)],
       [[], [], ["probe 150"]],
     );
+  });
+
+  it("CP-20: an owner lets go for the best pod of another ring, not only for the first", () => {
+    const b = pod({}, { isInherited: true });
+    const strangers = ["ready,,faults=expired", "ready,,faults="].map((report, at) => ({
+      name: `192.0.2.${at}`,
+      ...parseReport(report),
+    }));
+    b.election.handle({ kind: "strangers", strangers }, 0);
+    assert.deepEqual(b.is("unready", 7000), ["release"]);
   });
 
   it("CP-13: each member says that another machine has the address, until one is the owner", () => {

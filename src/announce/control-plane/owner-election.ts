@@ -344,7 +344,8 @@ export class OwnerElection {
 
   #whyLetGo(): string | undefined {
     if (this.#isUseless()) return "its API server is down, and no other pod is in the ring";
-    const other = this.strangers.find(({ state }) => state === "ready");
+    const ready = this.strangers.filter(({ state }) => state === "ready");
+    const [other] = ready.sort((a, b) => harmOf(a) - harmOf(b));
     if (other === undefined || this.#others.some(canServe)) {
       this.#patience.reset();
       return undefined;
