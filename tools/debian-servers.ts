@@ -1,12 +1,13 @@
 /**
  * MariaDB and sshd of Debian 13, in a directory of the user's cache. Both take offence at connections without a request, so they
  * are the witnesses that a port check reaches no application. `metallb install` brings its images to that sshd, with sudo, and to
- * Debian's registry. The DHCP servers are fetched too.
+ * Debian's registry. The DHCP servers and keepalived are fetched too.
  *
  *   node tools/debian-servers.ts    # once; needs apt
  */
 import { existsSync } from "node:fs";
 import { fetchDhcpServers } from "./debian-dhcp.ts";
+import { fetchKeepalived } from "./debian-keepalived.ts";
 import { debianRoot, fetchDebianRoot, inDebianRoot } from "./debian-root.ts";
 
 const root = debianRoot("metallb-test-servers");
@@ -34,5 +35,6 @@ if (import.meta.main) {
     "run/sshd/.keep": "",
   });
   fetchDhcpServers();
+  fetchKeepalived();
   process.stdout.write(`${root}\n`);
 }

@@ -51,6 +51,8 @@ export interface ClusterPlan {
   readonly podMtu?: number;
   /** kubeadm makes the cluster, with the last node as its control plane. Of the orders it takes only `start node`. */
   readonly byKubeadm?: boolean;
+  /** The kubelets get no `--node-ip`. */
+  readonly lacksNodeIps?: boolean;
   /** With these every node runs etcd and an API server, whose certificate has them. Otherwise the LAN has the only ones. */
   readonly apiAddresses?: readonly string[] | undefined;
   /** The prefix for the names of the nodes' cgroups. */
@@ -106,7 +108,9 @@ async function boot({ name, address, address6, podRange }: LabNode): Promise<Nod
   return {
     ...plan,
     machine,
-    addresses: [address, address6].filter((text) => isIP(text) === (plan.family ?? isIP(text))),
+    addresses: (plan.lacksNodeIps ? [] : [address, address6]).filter(
+      (text) => isIP(text) === (plan.family ?? isIP(text)),
+    ),
     podRanges: [`10.244.${podRange}.0/24`, `fd00:244:${podRange}::/64`],
     clusterRanges,
     cgroup,

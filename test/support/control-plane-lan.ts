@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { TestContext } from "node:test";
 import { startLab } from "../../sandbox/lab/index.ts";
 import { cableOf } from "../../sandbox/lab/topology.ts";
 import { makeSelfSigned } from "../../src/platform/tls/certificates.ts";
@@ -15,7 +14,11 @@ export const names = ["n1", "n2", "n3"];
 const apiServer = `https.createServer(JSON.parse(fs.readFileSync(process.argv[1])), (_, reply) => reply.end(process.argv[2]))
   .listen(6443, "::", () => console.log("up"))`;
 
-export async function startNodes(context: TestContext, addresses: string[], client = "client") {
+export async function startNodes(
+  context: { after(end: () => Promise<void>): void },
+  addresses: string[],
+  client = "client",
+) {
   const directory = mkdtempSync(join(tmpdir(), "control-plane-"));
   const lab = await startLab({
     stateDir: join(directory, "lab"),
@@ -50,7 +53,11 @@ export async function startNodes(context: TestContext, addresses: string[], clie
     return program;
   };
   const until = <T>(check: () => Promise<T>) =>
-    eventually(check, undefined, { logs: () => programs.map(({ output }) => output).join("\n") });
+    eventually(check, undefined, {
+      // Each look starts programs.
+      wakeOn: (again) => setTimeout(again, 400).unref(),
+      logs: () => programs.map(({ output }) => output).join("\n"),
+    });
   const status = async (name: string) =>
     JSON.parse(await lab.run(name, ["curl", "-sS", "127.0.0.1:17474/status"]));
   const servers = new Map(

@@ -6,7 +6,7 @@ import type { Machine } from "./machine.ts";
 
 export interface NodeOptions {
   machine: Machine;
-  /** The addresses of its LAN interface, one for each family. */
+  /** The addresses of its LAN interface, one for each family. Without any, the kubelet and kubeadm choose. */
   addresses: readonly string[];
   /** The address ranges of its pods, one for each family. The bridge `cni0` has the first address of each. */
   podRanges: readonly string[];
@@ -73,7 +73,7 @@ export async function startRuntime(node: NodeOptions): Promise<void> {
 export function kubeletCommand(node: NodeOptions): string[] {
   return [
     join(node.binaries, "kubelet"),
-    `--node-ip=${node.addresses.join(",")}`,
+    ...(node.addresses.length > 0 ? [`--node-ip=${node.addresses.join(",")}`] : []),
     `--cgroup-root=/${node.cgroup}`,
     `--container-runtime-endpoint=${runtimeEndpoint(node)}`,
     `--resolv-conf=${write(node, "resolv.conf", "nameserver 127.0.0.1\n")}`,
