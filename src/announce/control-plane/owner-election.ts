@@ -346,7 +346,8 @@ export class OwnerElection {
     if (this.#isUseless()) return "its API server is down, and no other pod is in the ring";
     const ready = this.strangers.filter(({ state }) => state === "ready");
     const [other] = ready.sort((a, b) => harmOf(a) - harmOf(b));
-    if (other === undefined || this.#others.some(canServe)) {
+    const isSteady = (member: PodMember): boolean => !hasFault(member, "unsteady");
+    if (other === undefined || this.#others.filter(isSteady).some(canServe)) {
       this.#patience.reset();
       return undefined;
     }

@@ -38,6 +38,8 @@ export class SimulatedPod {
   readonly #waiting: (() => void)[] = [];
   #report = "";
   #publishedMs = 0;
+  /** Only after its first check. */
+  #isInRing = false;
 
   constructor(world: PodWorld, host: Host) {
     [this.#world, this.host, host.pod] = [world, host, this];
@@ -56,6 +58,7 @@ export class SimulatedPod {
     this.readInterfaces();
     this.handle({ kind: "key", digest: host.key });
     this.#check(() => {
+      this.#isInRing = true;
       this.#every(this.#times.heartbeatMs / 2, () => this.#beat());
       this.#every(searchMs, () => this.#discover());
       this.#every(1000, () => this.#readKey());
@@ -207,7 +210,7 @@ export class SimulatedPod {
   }
 
   #hears(other: SimulatedPod | undefined): other is SimulatedPod {
-    if (!other || other.isPaused || other.#report === "") return false;
+    if (!other || other.isPaused || !other.#isInRing) return false;
     if (this.host.blocksGossip || other.host.blocksGossip) return false;
     return this.#world.reaches(this.host, other.host) && this.#sharesKey(other);
   }
@@ -268,7 +271,7 @@ export class SimulatedPod {
       sender: this.#sharesKey(from) ? ofSameKey : "other-key",
     };
     if (!isReleased) this.#search.heard(ip, nowMs, beacon);
-    if (this.#report === "" || !this.#sharesKey(from) || this.#search.heard(ip, nowMs).length === 0)
+    if (!this.#isInRing || !this.#sharesKey(from) || this.#search.heard(ip, nowMs).length === 0)
       return;
     this.#after(10, () => {
       if (!this.#hears(from.host.pod) || !this.#admits(from) || !from.#admits(this)) return;
