@@ -52,6 +52,30 @@ describe("the health of a control plane node", () => {
     );
   });
 
+  it("CP-11: a server that forbids /readyz as it starts is unready, unless it always does", () => {
+    const is = node();
+    const [closed, forbids] = [
+      { answer: { kind: "refused" } },
+      { answer: { ...answer, status: 403 } },
+    ] as const;
+    assert.deepEqual(
+      [is(1000, closed), is(39_000, forbids), is(1000), is(31_000)],
+      ["down", "unready", "ready", "ready"],
+    );
+    is(1000, closed);
+    assert.match(is(40_000, forbids), /^ready .*blind/);
+    is(1000, closed);
+    assert.match(is(1000, forbids), /^ready .*blind/);
+  });
+
+  it("CP-18: no doubt remains when a server that was bound to another address is repaired", () => {
+    const is = node();
+    assert.deepEqual(
+      [is(5000, { servesAddress: false, boundTo: "192.0.2.1" }), is(1000)],
+      ["ready address", "ready"],
+    );
+  });
+
   it("CP-18: a certificate counts while the server is silent, and a lapse for 30 s", () => {
     const is = node();
     is(1000, { answer: { ...answer, dateMs: 10_000 } });

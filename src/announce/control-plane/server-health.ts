@@ -37,6 +37,8 @@ export interface ServerCheck {
 export type UnreadyCause = "refused" | "shutdown" | "silent" | "status" | "etcd";
 
 const steadyMs = 30_000;
+/** A server that starts forbids everything until it has read the roles from etcd. If it cannot, it exits after some 30 s. */
+const startMs = 40_000;
 /** A server that starts between two requests seems to miss the address. */
 const unservedMs = 2000;
 /** The witnesses may learn of a new owner before the former one does, and then miss nothing. */
@@ -60,6 +62,9 @@ export class NodeHealth {
   lapses = 0;
   hasServed = false;
   #hadEtcd = false;
+  #closedMs = -Infinity;
+  /** What the last status 403 meant. Undefined after any other status. */
+  #forbids: "at-start" | "always" | undefined;
   #unreadyMs = -Infinity;
   #servedMs: number | undefined;
   #doubt = { ms: 0, sinceMs: -Infinity, untilMs: -Infinity };
@@ -71,6 +76,7 @@ export class NodeHealth {
 
   /** `isMissed`: this node is the owner, and no other member can connect to the address. */
   update(check: ServerCheck, isMissed: boolean, nowMs: number): void {
+    this.#noteStart(check.answer, nowMs);
     const cause = this.#causeOf(check);
     if (nowMs - this.#unreadyMs > steadyMs) this.lapses = 0;
     if (cause !== undefined && this.cause === undefined) this.lapses++;
@@ -82,7 +88,7 @@ export class NodeHealth {
     const last = this.lastAnswer;
     const faults = {
       unsteady: this.lapses > 0,
-      blind: last !== undefined && isRefusal(last),
+      blind: last !== undefined && isRefusal(last) && this.#forbids !== "at-start",
       unnamed: last?.certificate.hasAddress === false,
       expired:
         last !== undefined &&
@@ -93,12 +99,21 @@ export class NodeHealth {
     this.faults = (Object.keys(faults) as (keyof typeof faults)[]).filter((name) => faults[name]);
   }
 
+  #noteStart(answer: ServerAnswer, nowMs: number): void {
+    if (answer.kind === "refused") this.#closedMs = nowMs;
+    if (answer.kind !== "answer") return;
+    if (answer.status !== 403) this.#forbids = undefined;
+    else if (this.#forbids !== "always")
+      this.#forbids = nowMs - this.#closedMs < startMs ? "at-start" : "always";
+  }
+
   #causeOf({ answer, reachesEtcd }: ServerCheck): UnreadyCause | undefined {
     // Where etcd has another port, or there is none, no connection was ever seen.
     this.#hadEtcd ||= reachesEtcd === true;
     if (answer.kind !== "answer") return answer.kind;
     const { status, body } = answer;
     if (body.includes("[-]shutdown")) return "shutdown";
+    if (this.#forbids === "at-start") return "status";
     if (isRefusal(answer)) return this.#hadEtcd && reachesEtcd === false ? "etcd" : undefined;
     return status === 200 ? undefined : "status";
   }
@@ -110,7 +125,10 @@ export class NodeHealth {
   ): boolean {
     const doubt = this.#doubt;
     this.#servedMs ??= nowMs;
-    if (this.cause !== undefined || (servesAddress !== false && !isMissed)) this.#servedMs = nowMs;
+    // This cause is known, and ends with its repair.
+    const isBound = servesAddress !== true && boundTo !== undefined;
+    if (this.cause !== undefined || isBound || (servesAddress !== false && !isMissed))
+      this.#servedMs = nowMs;
     else if (nowMs - this.#servedMs >= unservedMs) {
       if (doubt.sinceMs < this.#servedMs) doubt.ms = nextDoubtMs(doubt.ms, nowMs - doubt.sinceMs);
       [doubt.sinceMs, doubt.untilMs] = [nowMs, nowMs + doubt.ms];
@@ -118,6 +136,6 @@ export class NodeHealth {
     // What the owner has tried counts more than the list of sockets: a rule may lead the address to another one.
     if (servesAddress === true && nowMs - doubt.sinceMs >= clearedMs && !isMissed)
       doubt.untilMs = -Infinity;
-    return nowMs < doubt.untilMs || (servesAddress !== true && boundTo !== undefined);
+    return nowMs < doubt.untilMs || isBound;
   }
 }
