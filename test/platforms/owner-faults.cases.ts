@@ -42,8 +42,8 @@ export function ownerFaultSteps(step: ReturnType<typeof scenario>, joined: Joine
     const owner = await joined.settled();
     // The server reads the new file without a restart.
     const expire = `cd pki; cp apiserver.crt kept.crt
-      openssl x509 -in kept.crt -key apiserver.key -out own.crt
-      openssl x509 -in own.crt -CA ca.crt -CAkey ca.key -days 0 -out new.crt; mv new.crt apiserver.crt`;
+      openssl x509 -x509toreq -copy_extensions copy -in kept.crt -key apiserver.key -out new.csr
+      openssl x509 -req -copy_extensions copy -in new.csr -CA ca.crt -CAkey ca.key -days 0 -out new.crt; mv new.crt apiserver.crt`;
     await movesAway(own, owner, () => joined.on(owner, expire));
     await joined.reports(owner, /^certificate: .* expired on /m);
     await joined.on(owner, "mv pki/kept.crt pki/apiserver.crt");
