@@ -52,6 +52,9 @@ const nextDoubtMs = (lastMs: number, agoMs: number): number =>
 export const isRefusal = (answer: ServerAnswer): boolean =>
   answer.kind === "answer" && (answer.status === 401 || answer.status === 403);
 
+const isBoundElsewhere = ({ servesAddress, boundTo }: ServerCheck): boolean =>
+  servesAddress !== true && boundTo !== undefined;
+
 export class NodeHealth {
   check: ServerCheck = { answer: { kind: "refused" } };
   cause: UnreadyCause | undefined = "refused";
@@ -88,7 +91,7 @@ export class NodeHealth {
     const last = this.lastAnswer;
     const faults = {
       unsteady: this.lapses > 0,
-      blind: last !== undefined && isRefusal(last) && this.#forbids !== "at-start",
+      blind: this.#isBlind,
       unnamed: last?.certificate.hasAddress === false,
       expired:
         last !== undefined &&
@@ -97,6 +100,12 @@ export class NodeHealth {
       address: this.#doubtsAddress(check, isMissed, nowMs),
     };
     this.faults = (Object.keys(faults) as (keyof typeof faults)[]).filter((name) => faults[name]);
+  }
+
+  get #isBlind(): boolean {
+    return (
+      this.lastAnswer !== undefined && isRefusal(this.lastAnswer) && this.#forbids !== "at-start"
+    );
   }
 
   #noteStart(answer: ServerAnswer, nowMs: number): void {
@@ -118,15 +127,12 @@ export class NodeHealth {
     return status === 200 ? undefined : "status";
   }
 
-  #doubtsAddress(
-    { servesAddress, boundTo }: ServerCheck,
-    isMissed: boolean,
-    nowMs: number,
-  ): boolean {
+  #doubtsAddress(check: ServerCheck, isMissed: boolean, nowMs: number): boolean {
+    const { servesAddress } = check;
     const doubt = this.#doubt;
     this.#servedMs ??= nowMs;
     // This cause is known, and ends with its repair.
-    const isBound = servesAddress !== true && boundTo !== undefined;
+    const isBound = isBoundElsewhere(check);
     if (this.cause !== undefined || isBound || (servesAddress !== false && !isMissed))
       this.#servedMs = nowMs;
     else if (nowMs - this.#servedMs >= unservedMs) {
