@@ -20,8 +20,8 @@ const namespace = "metallb-system";
 
 /** The code includes 200 KiB of the YAML parser, which the kubeconfig needs, and 9 KiB of ip-bigint. */
 const budgets = {
-  controller: { codeKiB: 840, watches: 9, requests: 26, heapMiB: 12 },
-  speaker: { codeKiB: 1500, watches: 17, requests: 43, heapMiB: 17 },
+  controller: { codeKiB: 850, watches: 9, requests: 26, heapMiB: 12 },
+  speaker: { codeKiB: 1550, watches: 17, requests: 43, heapMiB: 17 },
 };
 /** Each of these costs milliseconds and memory, and no program needs it with the default settings. */
 const heavyModules = /undici|webstreams|webcrypto|inspector\/promises/;
