@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { exchangesOneOf } from "../../src/protocols/ring/rest.ts";
 import type { Config } from "../../src/model/config/index.ts";
 import { advertisement, configOf, poolOf } from "../support/layer2-config.ts";
 import { variants } from "../support/variants.ts";
@@ -58,17 +59,18 @@ describe("a ring whose owners keep their addresses", () => {
     assert.deepEqual(ownersIn(kept), ownersIn(ordered));
   });
 
-  it("ML-205: exchanges its tables less often at rest the more claims they have, and as usual otherwise", () => {
+  it("ML-205: exchanges its tables less often at rest, the more so with many claims, and as usual otherwise", () => {
     const exchanges = (services: number, withShort: number): number => {
       const speakers = speakersOf(3, { services, withShort });
       const { simulation } = speakers;
       speakers.startAll();
       simulation.run(simulation.nowMs + 20_000);
       simulation.work.dials = 0;
-      simulation.run(simulation.nowMs + 120_000);
+      simulation.run(simulation.nowMs + 240_000);
       return simulation.work.dials / 3;
     };
-    assert.deepEqual([exchanges(10, 3), exchanges(400, 3), exchanges(400, 0)], [4, 2, 4]);
+    assert.deepEqual([exchanges(10, 3), exchanges(10, 0)], [1, 8]);
+    assert.deepEqual([0, 1600, 10_000].map(exchangesOneOf), [8, 8, 50]);
   });
 
   for (const how of ["kill", "leave"] as const) {

@@ -55,7 +55,50 @@ describe("the queue of the wire check", () => {
       ];
     };
     assert.deepEqual(atRest(10, 7500), [new Set([10]), 10]);
-    assert.deepEqual(atRest(10_000, 500_000), [new Set([10]), 10_000]);
+    assert.deepEqual(atRest(10_000, 1_875_000), [new Set([10]), 10_000]);
+  });
+
+  describe("with 1,000 addresses at rest", () => {
+    const first = "10.0.0.0";
+    const foreign = "02:00:00:00:00:99";
+    const resting = (): SimulatedWire => {
+      const wire = new SimulatedWire();
+      wire.step({ kind: "macs", macs: new Map([[ownerMac, "n1"]]) });
+      for (let at = 0; at < 1000; at++) {
+        const address = `10.0.${at >> 8}.${at & 255}`;
+        wire.answers.set(address, [ownerMac]);
+        wire.own(address);
+      }
+      wire.run(250_000);
+      return wire;
+    };
+    /** The requests per second in the next `ms`. */
+    const rate = (wire: SimulatedWire, ms: number): number => {
+      wire.asked.length = 0;
+      wire.run(ms);
+      return Math.round((1000 * wire.asked.length) / ms);
+    };
+
+    it("ML-204: checks are slow until another machine uses an address, and then have their full rate without a burst", () => {
+      const wire = resting();
+      wire.step({ kind: "use", ip: parseAddress(first)!, mac: ownerMac });
+      assert.equal(rate(wire, 30_000), 5);
+      wire.step({ kind: "use", ip: parseAddress(first)!, mac: foreign });
+      assert.equal(rate(wire, 50_000), 20);
+      assert.ok(wire.asked.some(({ ip }) => ip === first));
+      wire.run(40_000);
+      assert.equal(rate(wire, 30_000), 5);
+    });
+
+    it("ML-204: one bad address keeps the full rate, also between its checks, until it is gone", () => {
+      const wire = resting();
+      wire.answers.set(first, []);
+      wire.run(200_000);
+      assert.equal(rate(wire, 100_000), 20);
+      wire.step({ kind: "no-owner", service: `shop/${first}` });
+      wire.run(40_000);
+      assert.equal(rate(wire, 30_000), 5);
+    });
   });
 
   it("an address has one place, which a new Service on a moved address does not take from it", () => {

@@ -16,6 +16,9 @@ const settleMs = 500;
 /** The requests that a node sends at once. */
 export const requestsAtOnce = 10;
 
+/** At rest all periods are longer by this factor, as each request wakes two speakers. */
+export const slowdown = 3.75;
+
 export type Urgency = "moved" | "doubted" | "new";
 
 export interface NextRequest {
@@ -27,6 +30,8 @@ export interface NextRequest {
 export interface RequestPeriod {
   readonly shortestMs: number;
   readonly longestMs: number;
+  /** Until then the periods were those of rest. */
+  readonly hurriedMs?: number;
 }
 
 export class Requests {
@@ -84,7 +89,7 @@ export class Requests {
    * each would repeat that burst.
    */
   #nextRegular(
-    { shortestMs, longestMs }: RequestPeriod,
+    { shortestMs, longestMs, hurriedMs = Number.NEGATIVE_INFINITY }: RequestPeriod,
     isGoing: boolean,
   ): NextRequest | undefined {
     const { first, size } = this.#asked;
@@ -92,7 +97,10 @@ export class Requests {
     const [ip, askedMs] = first;
     const evenMs =
       this.#lastMs + (isGoing && this.#room > 0 ? 0 : (longestMs * requestsAtOnce) / size);
-    const spreadMs = size > requestsAtOnce ? Math.max(evenMs, askedMs + shortestMs) : Infinity;
-    return { ip, dueMs: Math.min(spreadMs, askedMs + longestMs - (isGoing ? togetherMs : 0)) };
+    const lastMs = askedMs + longestMs - (isGoing ? togetherMs : 0);
+    if (size <= requestsAtOnce) return { ip, dueMs: lastMs };
+    // Time at rest counts less, or most addresses would be overdue at its end.
+    const restedMs = Math.max(0, hurriedMs - askedMs) * (1 - 1 / slowdown);
+    return { ip, dueMs: Math.min(Math.max(evenMs, askedMs + shortestMs), lastMs + restedMs) };
   }
 }

@@ -30,7 +30,13 @@ import {
 import { Neighbours } from "./neighbours.ts";
 import { NodeMacs } from "./node-macs.ts";
 import { OpenRequests } from "./open-requests.ts";
-import { requestsAtOnce, type RequestPeriod, Requests, type Urgency } from "./requests.ts";
+import {
+  requestsAtOnce,
+  type RequestPeriod,
+  Requests,
+  slowdown,
+  type Urgency,
+} from "./requests.ts";
 import { GossipedMacs } from "./gossiped-macs.ts";
 
 /** Time in which answers are collected. */
@@ -60,6 +66,8 @@ export type WireEvent = { readonly nowMs: number } & (
       readonly on: string;
       readonly mac: MacAddress;
     }
+  /** A machine has used the address without being asked. */
+  | { readonly kind: "use"; readonly ip: IpAddress; readonly mac: MacAddress }
   /** The request for the address did not leave by these interfaces. */
   | { readonly kind: "unsent"; readonly ip: IpAddress; readonly on: readonly string[] }
   | { readonly kind: "timer" }
@@ -123,6 +131,10 @@ export class WireCheck {
   #wakeMs = Number.POSITIVE_INFINITY;
   /** When an address was last new, moved, or had an unexpected result. */
   #disturbedMs = 0;
+  /** Addresses whose last result was unexpected, or that another machine has used since. */
+  readonly #troubled = new Set<string>();
+  /** When checks last returned from the slow rate to the full one. */
+  #hurriedMs = Number.NEGATIVE_INFINITY;
 
   constructor(self: string, holds: Holds = defaultHolds) {
     this.#self = self;
@@ -140,6 +152,8 @@ export class WireCheck {
       case "answer":
         this.#takeAnswer(event);
         return [];
+      case "use":
+        return this.#takeUse(event);
       case "unsent":
         this.#open.addUnsent(formatAddress(event.ip), event.on);
         return [];
@@ -159,9 +173,21 @@ export class WireCheck {
     return nowMs - this.#disturbedMs >= restAfterMs;
   }
 
+  /** With many addresses a bad one is checked too rarely to keep this node from resting. */
+  #isSlow(nowMs: number): boolean {
+    return this.isResting(nowMs) && this.#troubled.size === 0;
+  }
+
+  #disturb(nowMs: number): void {
+    if (this.#isSlow(nowMs)) this.#hurriedMs = nowMs;
+    this.#disturbedMs = nowMs;
+  }
+
   #period(nowMs: number): RequestPeriod {
-    const shortestMs = this.isResting(nowMs) ? restingPeriodMs : shortestPeriodMs;
-    return { shortestMs, longestMs: Math.max(periodMs(this.assignments.addressCount), shortestMs) };
+    const longestMs = periodMs(this.assignments.addressCount);
+    return this.#isSlow(nowMs)
+      ? { shortestMs: slowdown * shortestPeriodMs, longestMs: slowdown * longestMs }
+      : { shortestMs: shortestPeriodMs, longestMs, hurriedMs: this.#hurriedMs };
   }
 
   /** The number of addresses that this node checks, by result. */
@@ -193,7 +219,7 @@ export class WireCheck {
     return node !== undefined && this.#gossiped.isExcludedBy(node, mac) ? undefined : node;
   }
 
-  #take(event: Exclude<WireEvent, { kind: "answer" | "unsent" | "timer" }>): void {
+  #take(event: Exclude<WireEvent, { kind: "answer" | "use" | "unsent" | "timer" }>): void {
     switch (event.kind) {
       case "owner-changed":
         return this.#takeOwner(event.owned, event.nowMs);
@@ -271,7 +297,7 @@ export class WireCheck {
       if (!this.assignments.isCheckedHere(text)) continue;
       this.#forget(text);
       this.#requests.add(text, urgency, nowMs);
-      this.#disturbedMs = nowMs;
+      this.#disturb(nowMs);
     }
   }
 
@@ -280,6 +306,7 @@ export class WireCheck {
     this.#open.remove(ip);
     this.#results.delete(ip);
     this.#doubted.delete(ip);
+    this.#troubled.delete(ip);
     this.#otherAnswers.delete(ip);
     this.#outsideSinceMs.delete(ip);
   }
@@ -289,6 +316,17 @@ export class WireCheck {
     const node = this.#nodeWith.get(text);
     if (node !== undefined) this.#nodes.addAnswer(node, { on, mac }, nowMs);
     this.#open.addAnswer(text, { on, mac });
+  }
+
+  #takeUse({ ip, mac, nowMs }: EventOf<"use">): WireCommand[] {
+    const text = formatAddress(ip);
+    if (!this.assignments.isCheckedHere(text)) return [];
+    const isSender = (owner: string): boolean =>
+      this.#gossiped.isGossipedBy(owner, mac) || this.nodeWith(mac) === owner;
+    if ([...this.#ownersOf(text)].some(isSender)) return [];
+    this.#disturb(nowMs);
+    this.#troubled.add(text);
+    return this.#wake(nowMs);
   }
 
   #askDue(nowMs: number): WireCommand[] {
@@ -407,7 +445,10 @@ export class WireCheck {
 
   #judge(ip: string, evidence: Evidence, nowMs: number): WireCommand[] {
     const judged = this.#judgeWithHold(ip, evidence, nowMs);
-    if (judged.seen !== "yes" && judged.why !== "alone") this.#disturbedMs = nowMs;
+    if (judged.seen !== "yes" && judged.why !== "alone") {
+      this.#disturb(nowMs);
+      this.#troubled.add(ip);
+    } else if (this.#troubled.delete(ip)) this.#disturbedMs = nowMs;
     const isSecond = this.#doubted.delete(ip);
     const before = this.#results.get(ip);
     // The other machine may have missed only this request.
@@ -485,11 +526,10 @@ function isSameService(a: OwnedService, b: OwnedService): boolean {
 const togetherPerMs = 20 / 1000;
 /** The shortest time between two checks of an address. With few addresses a problem shows within five seconds. */
 const shortestPeriodMs = 2000;
-/** The same after all was well for `restAfterMs`. Each check wakes two speakers. */
-const restingPeriodMs = 7500;
+/** Checks are slow after all was well for so long. */
 const restAfterMs = 30_000;
 
-/** Milliseconds between two checks of an address, by the number of addresses in the cluster. */
+/** Milliseconds between two checks of an address, by the number of addresses in the cluster. It is longer at rest. */
 export function periodMs(addresses: number): number {
   return Math.max(shortestPeriodMs, addresses / togetherPerMs);
 }

@@ -6,11 +6,16 @@ import type { DetectorMessage } from "./detector/detector-messages.ts";
 const firstDelayMs = 5000;
 const maxDelayMs = 3_600_000;
 export const roundMs = 15_000;
+const claimsPerExchange = 200;
+const fewestPerExchange = 8;
+
 /**
- * A table has all claims, so with more than these a speaker at rest exchanges it less often (ML-205). The checksums of each
- * round still find a difference.
+ * A speaker at rest makes one of so many periodic exchanges of tables (ML-205), as the checksums of each round find a
+ * difference too. Each costs two speakers a connection, and has all claims.
  */
-export const claimsPerExchange = 200;
+export function exchangesOneOf(claims: number): number {
+  return Math.max(fewestPerExchange, claims / claimsPerExchange);
+}
 
 export class Rest {
   readonly #failoverMs: number;

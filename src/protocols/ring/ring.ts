@@ -20,7 +20,7 @@ import {
   type NodeMessage,
 } from "./detector/detector-messages.ts";
 import type { ShortHeartbeat } from "./detector/short-heartbeats.ts";
-import { claimsPerExchange, Rest } from "./rest.ts";
+import { exchangesOneOf, Rest } from "./rest.ts";
 import type { RingCommand, RingEvent, RingOptions } from "./ring-messages.ts";
 import { Presence, type PresenceCommand } from "./presence.ts";
 import { ClaimGossip, type ClaimCommand } from "./claim-gossip.ts";
@@ -64,7 +64,7 @@ export class Ring {
       isFresh: (name, nowMs) => this.#detector?.isFresh(name, nowMs) === true,
       comparesTables: () => this.#detector?.isWatching === true,
       skipsProbes: () => this.#skipsProbes,
-      exchangesOneOf: () => (this.#skipsProbes ? this.#claimGossip.size / claimsPerExchange : 1),
+      exchangesOneOf: () => (this.#skipsProbes ? exchangesOneOf(this.#claimGossip.size) : 1),
       userState: () => withAbsences(this.absent(this.#nowMs), this.#claimGossip.state()),
     });
     const { gossip } = this;

@@ -437,7 +437,7 @@ export class WireChecker {
     if (kind === "answers") {
       this.#conflicts.addAnswer(ip, mac);
       this.#macs.heard(mac, on);
-    }
+    } else this.#step({ kind: "use", ip, mac });
     const text = formatAddress(ip);
     if (!this.isOwn(text)) return;
     this.#options.metrics.claims.inc(1, { kind });
