@@ -1,7 +1,6 @@
 /** All effects of a feature whose tables are a function of the cluster: it follows, gathers, writes, retries and removes. */
 import type { AnnounceableService } from "../../announce/announcing/index.ts";
 import type { KnownSlice } from "../../announce/election/index.ts";
-import { NamedTimers } from "../../platform/process/index.ts";
 import type { TableName, WantedTable } from "../../protocols/netfilter/index.ts";
 import type { ProblemWithFix } from "../../base/index.ts";
 import type { SpeakerContext } from "../core/feature.ts";
@@ -9,6 +8,7 @@ import { AnnotatedServices } from "../core/service-changes.ts";
 import type { SpeakerChange, SpeakerObserver } from "../core/speaker-observer.ts";
 import { clusterServices, tableName } from "../core/speaker-view.ts";
 import { FamilyTables } from "./family-tables.ts";
+import { GatheredWork } from "./gathered-work.ts";
 
 interface PacketRulesOptions {
   /** The tables are named `metallb-ts-` and this. */
@@ -46,15 +46,14 @@ export function keepPacketRules(
     wanted: (family, isAnew) => options.table({ family, name }, services(), isAnew),
     onWritten: () => options.onWritten(tables.failureOf(4) ?? tables.failureOf(6)),
   });
-  const timers = new NamedTimers<"write">(() => tables.write());
+  const writing = new GatheredWork(gatherMs, () => tables.write());
   return {
     on(change) {
       const answers = [annotated.take(change), options.concerns?.(change)];
-      if (answers.includes(true) || change.kind === "config-changed")
-        timers.setOnce("write", gatherMs);
+      if (answers.includes(true) || change.kind === "config-changed") writing.request();
     },
     close() {
-      timers.cancelAll();
+      writing.cancel();
       tables.close("remove");
     },
   };

@@ -3,7 +3,6 @@ import { PingedAddresses, pingTableWith } from "../../announce/ping/index.ts";
 import { descriptions } from "../../model/features/index.ts";
 import type { PingProblem } from "../../model/speaker-api/index.ts";
 import { checkNetfilter } from "../../platform/linux/index.ts";
-import { NamedTimers } from "../../platform/process/index.ts";
 import { EchoResponder } from "../../protocols/echo/index.ts";
 import type { Family } from "../../protocols/ip/index.ts";
 import type { OpenFeature, SpeakerContext } from "../core/feature.ts";
@@ -11,6 +10,7 @@ import { ProblemReporter } from "../core/reporting/problem-reporter.ts";
 import { changedService } from "../core/service-changes.ts";
 import { clusterServices, tableName } from "../core/speaker-view.ts";
 import { FamilyTables } from "../lan/family-tables.ts";
+import { GatheredWork } from "../lan/gathered-work.ts";
 import type { pingMetrics } from "./metrics.ts";
 import { PingAnswerer } from "./ping-answerer.ts";
 
@@ -35,14 +35,14 @@ export function openPing(speaker: SpeakerContext<{}, typeof pingMetrics>): OpenF
     },
     onProblem: (problem: PingProblem): void => {
       warn(problem);
-      timers.setOnce("update", gatherMs);
+      update.request();
     },
   };
   const answerers = families.map((family) => new PingAnswerer({ ...shared, family }));
   const rules = keepRules(speaker, answerers, shared.onProblem);
   const problem = () =>
     answerers.map((answerer) => answerer.problem ?? rules.problemOf(answerer.family)).find(Boolean);
-  const timers = new NamedTimers<"update">(() => {
+  const update = new GatheredWork(gatherMs, () => {
     const wanted = plan.addresses(!families.some(rules.problemOf));
     shared.responder.setAddresses(wanted, plan.subnets);
     for (const answerer of answerers)
@@ -57,10 +57,10 @@ export function openPing(speaker: SpeakerContext<{}, typeof pingMetrics>): OpenF
       const service = changedService(change);
       const isOwn = change.kind === "interfaces" || change.kind === "announced";
       if (isOwn) plan.handle(change);
-      if (isOwn || (service && plan.isAnnounced(service))) timers.setOnce("update", gatherMs);
+      if (isOwn || (service && plan.isAnnounced(service))) update.request();
     },
     close() {
-      timers.cancelAll();
+      update.cancel();
       for (const answerer of answerers) answerer.close();
       rules.tables.close("remove");
     },
