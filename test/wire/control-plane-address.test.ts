@@ -19,7 +19,7 @@ const without = (name: string): string[] => names.filter((other) => other !== na
 
 describe(
   "the address of the control plane",
-  { skip: whyNot("root", "namespaces", "curl"), timeout: 300_000, concurrency: 3 },
+  { skip: whyNot("root", "namespaces", "curl", "nft"), timeout: 300_000, concurrency: 3 },
   () => {
     for (const addresses of [["192.168.1.200", "fd00:1::200"], ["fd00:1::200"]]) {
       it(`CP-10, CP-12, CP-14: ${addresses.join()} has one owner through a partition and a dead API server`, async (context) => {
@@ -87,6 +87,18 @@ describe(
       };
       const [second, third] = without(first) as [string, string];
       await lab.run(first, ["sysctl", "-w", "net.ipv4.conf.all.arp_ignore=0"]);
+      // Its own pod cannot notice this.
+      const firewall = (match: string) =>
+        lab.run(third, [
+          "nft",
+          `flush ruleset; table ip wall { chain in { type filter hook input priority 0; iif eth0 ${match} drop; }; }`,
+        ]);
+      await firewall("tcp dport 6443");
+      assert.match(
+        await lab.run(first, ["curl", "-sS", "-XPOST", `127.0.0.1:17474/move?to=${third}`]),
+        /cannot serve clients/,
+      );
+      await firewall("tcp dport 1");
       await move(first, second);
       await move(second, third);
       assert.deepEqual(await answering(), [[macOf(third)], [macOf(third)]]);

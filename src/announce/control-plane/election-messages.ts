@@ -25,8 +25,12 @@ export type ElectionEvent =
   | { readonly kind: "sighted"; readonly mac: MacAddress; readonly isForOwnAddress: boolean }
   | { readonly kind: "witnessed"; readonly owner: string; readonly isReached: boolean }
   | { readonly kind: "passing"; readonly to: string; readonly works: boolean }
-  /** For the owner. `moved` or `not-moved` follows. */
-  | { readonly kind: "move"; readonly to: string | undefined };
+  /** For the owner. `unreached`: the members whose API port it cannot connect to. `moved` or `not-moved` follows. */
+  | {
+      readonly kind: "move";
+      readonly to: string | undefined;
+      readonly unreached?: readonly string[];
+    };
 
 export type ElectionCommand =
   | { readonly kind: "publish"; readonly report: string }
@@ -40,8 +44,8 @@ export type ElectionCommand =
   | { readonly kind: "ask"; readonly ownToo: boolean }
   /** Answer ARP and NDP with the MAC address of a node whose pod is away. Undefined ends that. */
   | { readonly kind: "answer-for"; readonly mac: MacAddress | undefined }
-  /** Connect to the address as a client does, and answer with `witnessed`. */
-  | { readonly kind: "witness"; readonly owner: string }
+  /** Connect to the address as a client does, and answer with `witnessed`. A node that still has it sends to `via`. */
+  | { readonly kind: "witness"; readonly owner: string; readonly via: MacAddress | undefined }
   /** Pass unknown segments on to this member, and answer with `passing`. Undefined ends that. */
   | { readonly kind: "pass-to"; readonly keeper: PodMember | undefined }
   | ProbeCommand

@@ -36,7 +36,7 @@ export class Handover {
         : `no other member has the host name ${JSON.stringify(to)}: see the members in /status`;
     const serving = successorsAmong(wanted).filter(canServe);
     if (serving.length === 0)
-      return `${to === undefined ? "no other node can" : `node ${to} cannot`} serve clients: correct the problem in its /status`;
+      return `${to === undefined ? "no other node can" : `node ${to} cannot`} serve clients: correct the problem in its /status, and let other hosts reach its API port`;
     const target = serving.find(({ faults }) => faults);
     if (target === undefined)
       return `the pod of node ${serving[0]!.name} is of an earlier release: upgrade it first`;

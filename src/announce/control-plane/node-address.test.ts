@@ -56,7 +56,9 @@ describe("the address on its node", () => {
     sees(address, lo, having(eth0, "192.0.2.20"));
     assert.deepEqual(lines(address.renew()), ["v4 eth0 0"]);
     address.setTerm(8);
-    assert.deepEqual(lines(address.stop(600_000)), ["v4 lo 600", "v4 eth0 0", "v6 lo 600"]);
+    assert.deepEqual(lines(address.stop(60_000)), ["v4 lo 60", "v4 eth0 0", "v6 lo 60"]);
+    assert.deepEqual(lines(address.stop(600_000)).slice(2), ["v6 eth0 600", "v6 lo 0"]);
+    assert.deepEqual(lines(owned(v6).stop(600_000)), ["v6 lo 600"]);
   });
 
   it("CP-14: comes back if either family is removed, and similar addresses do not stand for it", () => {

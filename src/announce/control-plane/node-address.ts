@@ -146,13 +146,18 @@ export class NodeAddress {
     return [{ kind: "send", link: this.#link, frames }];
   }
 
-  /** The owner's node keeps the address for so long, where it needs no pod to stay behind the node's own. */
+  /**
+   * The owner's node keeps the address for so long, where it needs no pod to stay behind the node's own. But without another pod
+   * only the kernel can answer NDP. That is safe beside an address of IPv4, as the kubelet then looks for none of IPv6.
+   */
   stop(lifetimeMs: number): AddressCommand[] {
-    const isLeft = (ip: IpAddress): boolean =>
-      this.#role === "owner" && this.#homeOf(ip) !== undefined;
-    return this.#addresses.flatMap((ip) =>
-      this.#put(ip, isLeft(ip) ? this.#loopback : undefined, lifetimeMs),
-    );
+    const isDual = !this.#isRouted && this.#addresses.length > 1;
+    const needsKernel = isDual && lifetimeMs === lifetimesMs.withoutSuccessor;
+    return this.#addresses.flatMap((ip) => {
+      const isLeft = this.#role === "owner" && this.#homeOf(ip) !== undefined;
+      const place = needsKernel && ip.family === 6 ? this.#link : this.#loopback;
+      return this.#put(ip, isLeft ? place : undefined, lifetimeMs);
+    });
   }
 
   get #loopback(): NetworkInterface | undefined {

@@ -135,7 +135,7 @@ export class OwnerElection {
     if (event.kind === "sighted") this.#sighted(event);
     if (event.kind === "witnessed") this.#witnessed(event);
     if (event.kind === "passing") this.#passing(event);
-    if (event.kind === "move") this.#move(event.to);
+    if (event.kind === "move") this.#move(event);
   }
 
   /** Changes this pod's report. */
@@ -147,7 +147,13 @@ export class OwnerElection {
 
   #checked({ check, isReachable, connections }: EventOf<"checked">): void {
     const nowMs = this.#nowMs;
-    this.health.update(check, this.#isMissed(), nowMs);
+    this.health.update(
+      check,
+      this.#isMissed(),
+      nowMs,
+      this.#others.map(({ issuer }) => issuer),
+    );
+    this.#set({ issuer: this.health.lastAnswer?.certificate.issuer });
     if (isReachable) this.#reachableMs = nowMs;
     this.#set({ state: nowMs - this.#reachableMs < blinkMs ? this.health.state : "cut-off" });
     if (this.#self.state !== "down") this.#upMs = nowMs;
@@ -164,9 +170,7 @@ export class OwnerElection {
   /** Beside a second holder the witnesses may have met that one. */
   #isMissed(): boolean {
     const { name, term } = this.#self;
-    const witnesses = this.#others.filter(
-      (member) => member.faults && member.state !== "cut-off" && member.keeps === undefined,
-    );
+    const witnesses = this.#others.filter(({ faults, state }) => faults && state !== "cut-off");
     if (term === undefined || witnesses.length === 0 || this.secondHolders.length > 0) return false;
     return witnesses.every(({ misses }) => misses === name);
   }
@@ -190,8 +194,14 @@ export class OwnerElection {
       this.#take(`node ${to} has handed it over`, true);
   }
 
-  #move(to: string | undefined): void {
-    const why = this.#handover.begin(this.#self, this.#others, to, this.#nowMs);
+  #move({ to, unreached = [] }: EventOf<"move">): void {
+    if (this.owner !== this.#self)
+      return this.#report({ kind: "not-moved", why: "this node has just lost it" });
+    const doubted = (member: PodMember): PodMember =>
+      member.faults && unreached.includes(member.name)
+        ? { ...member, faults: ["doubted"] }
+        : member;
+    const why = this.#handover.begin(this.#self, this.#others.map(doubted), to, this.#nowMs);
     this.#report(why === undefined ? undefined : { kind: "not-moved", why });
   }
 
@@ -230,8 +240,9 @@ export class OwnerElection {
     this.#vacancy.reset();
     if (owner === this.#self) return this.#keep();
     if (this.#self.term !== undefined) return this.#release(`node ${owner.name} has it`, owner);
-    if (owner.state === "ready" && !this.#isKeeping && this.#isDue("witness", witnessing.everyMs))
-      this.#commands.push({ kind: "witness", owner: owner.name });
+    const via = this.#isKeeping ? owner.macs[0] : undefined;
+    if (owner.state === "ready" && this.#isDue("witness", witnessing.everyMs))
+      this.#commands.push({ kind: "witness", owner: owner.name, via });
     this.#challenge(owner);
   }
 

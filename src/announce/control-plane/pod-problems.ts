@@ -115,14 +115,13 @@ function faultProblems(
   const isReady = health.cause === undefined;
   const named = members.find(isNamed);
   const firewall = `let the firewalls pass port ${apiPort} of that address`;
-  const isDoubted = isReady && hasFault(self, "address");
   return [
-    ...(isDoubted && boundTo !== undefined ? [boundProblem(boundTo)] : []),
+    ...(isReady && hasFault(self, "address") ? [boundProblem(boundTo!)] : []),
     ...when(
-      isDoubted && boundTo === undefined,
+      isReady && hasFault(self, "doubted"),
       "address-not-served",
       `connections to ${addresses} failed while this node was the owner`,
-      `${firewall}, and restart this pod`,
+      `if the node had its own addresses then, ${firewall}; this ends by itself, or with a restart of this pod`,
     ),
     ...when(
       self.misses !== undefined,
@@ -141,6 +140,12 @@ function faultProblems(
       "certificate",
       `the certificate of this node's API server lacks ${addresses}, unlike that of node ${named?.name}`,
       "add it to certSANs or tls-san, and renew the certificate",
+    ),
+    ...when(
+      hasFault(self, "issuer"),
+      "certificate",
+      "the certificate of this node's API server is from another CA than those of most nodes",
+      "sign it with the cluster's CA, or finish the change of the CA",
     ),
     ...when(
       isReady && health.lapses >= unsteadyLapses,

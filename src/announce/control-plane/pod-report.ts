@@ -17,13 +17,17 @@ const faultWeights = {
   blind: 0.5,
   /** The certificate lacks the address, which is usual where clients use a name. */
   unnamed: 1,
-  port: 2,
-  /** The API server does not answer at the address itself. */
-  address: 4,
+  /** Most members have their certificates from another CA. */
+  issuer: 2,
+  port: 4,
+  /** Connections to the address failed while the node was the owner. That may be over. */
+  doubted: 8,
+  /** The API server listens only on other addresses. */
+  address: 16,
   /** The certificate has expired, or is not valid yet. */
-  expired: 8,
+  expired: 32,
   /** Another program has put the address on the node. */
-  foreign: 16,
+  foreign: 64,
 } as const;
 export type PodFault = keyof typeof faultWeights;
 
@@ -39,6 +43,8 @@ export interface PodReport {
   readonly addresses: readonly string[];
   /** A digest of its current key. */
   readonly key?: string | undefined;
+  /** A digest of the CA of its API server's certificate. */
+  readonly issuer?: string | undefined;
   /** The owner whose address this node cannot connect to. */
   readonly misses?: string | undefined;
   /** The member that is to take the address from this owner. */
@@ -111,6 +117,7 @@ export function parseReport(text: string): PodReport {
     macs: (listOf("macs") ?? []).filter((mac) => parseMac(mac)),
     addresses: (listOf("addresses") ?? []).filter((address) => parseAddress(address)),
     key: textOf("key"),
+    issuer: textOf("issuer"),
     misses: textOf("misses"),
     offer: textOf("offer"),
     keeps: termOf(textOf("keeps")),

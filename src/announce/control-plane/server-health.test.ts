@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { parseAddress } from "../../protocols/ip/index.ts";
+import { patienceMs } from "./patience.ts";
+import { parseReport } from "./pod-report.ts";
 import { NodeHealth, type ServerCheck } from "./server-health.ts";
 import { boundElsewhere, connectionsTo, parseTcpSockets, reachesEtcd } from "./tcp-sockets.ts";
 
@@ -40,6 +42,37 @@ describe("the health of a control plane node", () => {
       [{ boundTo: "192.0.2.1", servesAddress: true }, "ready"],
     ] as const)
       assert.equal(node()(1000, check), expected, JSON.stringify(check));
+  });
+
+  it("CP-18: another CA than that of most members is a fault, until a member shares it or it changes", () => {
+    const health = new NodeHealth();
+    const isOdd = (issuer: string, ...others: (string | undefined)[]): boolean => {
+      health.update(
+        { answer: { ...answer, certificate: { ...certificate, issuer } } },
+        false,
+        0,
+        others,
+      );
+      return health.faults.includes("issuer");
+    };
+    const before = [
+      isOdd("x", "a"),
+      isOdd("x", "a", "b"),
+      isOdd("x", "a", "a", "x"),
+      isOdd("x", undefined, undefined),
+    ];
+    assert.deepEqual(before, [false, false, false, false]);
+    assert.deepEqual(
+      [isOdd("x", "a", "a"), isOdd("x", "a"), isOdd("a", "a"), isOdd("x", "a")],
+      [true, true, false, false],
+    );
+  });
+
+  it("CP-12: a node whose address failed earlier replaces an unready owner, and one that is known to fail does not", () => {
+    const waits = ["doubted", "address", "expired"].map((fault) =>
+      patienceMs(parseReport("unready,1,faults="), parseReport(`ready,,faults=${fault}`)),
+    );
+    assert.deepEqual(waits, [5000, undefined, undefined]);
   });
 
   it("CP-18: a blind node is unready when it has lost its connections to etcd", () => {
@@ -86,14 +119,14 @@ describe("the health of a control plane node", () => {
   });
 
   it("CP-18: a restarted pod doubts an address that has never worked for it", () => {
-    assert.equal(node()(3000, { servesAddress: false }), "ready address");
+    assert.equal(node()(3000, { servesAddress: false }), "ready doubted");
   });
 
   it("CP-18: a doubt outlasts witnesses that turn to the next owner first", () => {
     const health = new NodeHealth();
     for (const atMs of [0, 2000, 2400])
       health.update({ answer, servesAddress: true }, atMs <= 2000, atMs);
-    assert.deepEqual(health.faults, ["address"]);
+    assert.deepEqual(health.faults, ["doubted"]);
   });
 
   it("CP-18: an address that failed for 2 s is doubted for a minute, and then for twice as long", () => {
@@ -106,10 +139,10 @@ describe("the health of a control plane node", () => {
         is(59_000),
         is(1000),
       ],
-      ["ready", "ready address", "ready address", "ready"],
+      ["ready", "ready doubted", "ready doubted", "ready"],
     );
     is(2000, { servesAddress: true }, true);
-    assert.deepEqual([is(119_000), is(1000)], ["ready address", "ready"]);
+    assert.deepEqual([is(119_000), is(1000)], ["ready doubted", "ready"]);
   });
 });
 

@@ -18,6 +18,8 @@ export interface ShownCertificate {
   /** The same times as texts. */
   readonly from?: string | undefined;
   readonly to?: string | undefined;
+  /** A digest. */
+  readonly issuer?: string | undefined;
   readonly hasAddress: boolean;
 }
 
@@ -65,6 +67,7 @@ export class NodeHealth {
   lapses = 0;
   hasServed = false;
   #hadEtcd = false;
+  #outvoted: string | undefined;
   #closedMs = -Infinity;
   /** What the last status 403 meant. Undefined after any other status. */
   #forbids: "at-start" | "always" | undefined;
@@ -77,8 +80,13 @@ export class NodeHealth {
     return this.cause === "refused" || this.cause === "shutdown" ? "down" : "unready";
   }
 
-  /** `isMissed`: this node is the owner, and no other member can connect to the address. */
-  update(check: ServerCheck, isMissed: boolean, nowMs: number): void {
+  /** `isMissed`: this node is the owner, and no other member can connect to the address. `issuers`: those of the other members. */
+  update(
+    check: ServerCheck,
+    isMissed: boolean,
+    nowMs: number,
+    issuers: readonly (string | undefined)[] = [],
+  ): void {
     this.#noteStart(check.answer, nowMs);
     const cause = this.#causeOf(check);
     if (nowMs - this.#unreadyMs > steadyMs) this.lapses = 0;
@@ -97,9 +105,22 @@ export class NodeHealth {
         last !== undefined &&
         (last.dateMs + 1000 < last.certificate.fromMs || last.dateMs > last.certificate.toMs),
       port: closedPorts.length > 0,
-      address: this.#doubtsAddress(check, isMissed, nowMs),
+      doubted: this.#doubtsAddress(check, isMissed, nowMs),
+      address: isBoundElsewhere(check),
+      issuer: this.#isOfOtherIssuer(issuers),
     };
     this.faults = (Object.keys(faults) as (keyof typeof faults)[]).filter((name) => faults[name]);
+  }
+
+  /** The pod does not know which CA clients trust, so the majority decides. That still counts when one of them has failed. */
+  #isOfOtherIssuer(issuers: readonly (string | undefined)[]): boolean {
+    const own = this.lastAnswer?.certificate.issuer;
+    const isOfMost = (issuer: string | undefined): boolean =>
+      issuer !== undefined &&
+      2 * issuers.filter((other) => other === issuer).length > issuers.length + 1;
+    if (issuers.includes(own)) this.#outvoted = undefined;
+    if (issuers.some((issuer) => issuer !== own && isOfMost(issuer))) this.#outvoted = own;
+    return own !== undefined && own === this.#outvoted;
   }
 
   get #isBlind(): boolean {
@@ -142,6 +163,6 @@ export class NodeHealth {
     // What the owner has tried counts more than the list of sockets: a rule may lead the address to another one.
     if (servesAddress === true && nowMs - doubt.sinceMs >= clearedMs && !isMissed)
       doubt.untilMs = -Infinity;
-    return nowMs < doubt.untilMs || isBound;
+    return nowMs < doubt.untilMs;
   }
 }

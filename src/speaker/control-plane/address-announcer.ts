@@ -9,13 +9,14 @@ import type { ControlPlaneProblem } from "../../model/speaker-api/index.ts";
 import { sendFrame } from "../../platform/linux/index.ts";
 import { atMostEvery, type Logger, NamedTimers } from "../../platform/process/index.ts";
 import { notice } from "../../protocols/bgp/index.ts";
-import type { MacAddress } from "../../protocols/ip/index.ts";
+import type { IpAddress, MacAddress } from "../../protocols/ip/index.ts";
 import type { NetworkInterface } from "../../protocols/layer2/index.ts";
 import { PeerConnection } from "../peering/peer-connection.ts";
 import { SessionEvents } from "../peering/session-events.ts";
 import { setAddress } from "../lan/rtnetlink.ts";
 import { AddressWire } from "./address-wire.ts";
 import { HandoverTables } from "./handover-tables.ts";
+import { knockVia } from "./knock-via.ts";
 import type { PodSettings } from "./settings.ts";
 
 interface AnnouncerOptions extends PodSettings {
@@ -33,6 +34,7 @@ export class AddressAnnouncer {
   readonly tables: HandoverTables;
   /** Whether the last `keep` has worked. */
   keeping = Promise.resolve(false);
+  readonly #addresses: readonly IpAddress[];
   readonly #machine: NodeAddress;
   readonly #logger: Logger;
   readonly #sessions: readonly PeerConnection[];
@@ -43,6 +45,7 @@ export class AddressAnnouncer {
 
   constructor(options: AnnouncerOptions) {
     const { addresses, peers, name: nodeName, logger } = options;
+    this.#addresses = addresses;
     this.#machine = new NodeAddress(addresses, peers.length > 0);
     this.#logger = logger;
     this.#interfaces = options.interfaces;
@@ -100,6 +103,16 @@ export class AddressAnnouncer {
   /** For a node whose pod is away. */
   answerFor(mac: MacAddress | undefined): void {
     if (this.#role !== "owner") this.wire.answerFor(mac === undefined ? undefined : { mac });
+  }
+
+  /** Whether the port of each address takes a connection on the node with this MAC address. */
+  async isOpenAt(mac: MacAddress, destinationPort: number): Promise<boolean> {
+    const { link, neighbors = [] } = this.#placement ?? {};
+    const knocks = this.#addresses.flatMap((destination) => {
+      const source = neighbors.find(({ family }) => family === destination.family);
+      return source ? knockVia({ source, destination, destinationPort }, link!.index, mac) : [];
+    });
+    return !(await Promise.all(knocks)).includes(false);
   }
 
   announce(): void {

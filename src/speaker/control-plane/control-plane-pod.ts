@@ -173,15 +173,30 @@ export class ControlPlanePod {
   async #handOver(to: string | undefined): Promise<ControlPlaneMove | string> {
     const isFirst = this.#move === undefined;
     const { promise } = (this.#move ??= Promise.withResolvers());
-    if (isFirst) this.#handle({ kind: "move", to });
+    if (isFirst) this.#handle({ kind: "move", to, unreached: await this.#unreachedMembers() });
     const outcome = await promise;
     if (outcome.kind === "not-moved") return outcome.why;
     const keepsConnections = outcome.keepsConnections && (await this.#address.keeping);
+    const mac = keepsConnections ? this.#election.owner?.macs[0] : undefined;
+    if (mac && !(await this.#address.isOpenAt(mac, this.#options.apiPort)))
+      return `node ${outcome.owner} has taken the address, but does not answer at it, so it moves on: correct that node's firewall`;
     const connections = keepsConnections
       ? "go on here until they end"
       : "are reset: see the logs of both pods";
     const message = `node ${outcome.owner} has the address now; open connections ${connections}`;
     return { owner: outcome.owner, moved: true, keepsConnections, message };
+  }
+
+  async #unreachedMembers(): Promise<string[]> {
+    const { members, self } = this.#election;
+    const tries = members.map(async ({ name, addresses: [first] }) =>
+      name === self.name ||
+      first === undefined ||
+      (await this.#checks.reaches([parseAddress(first)!]))
+        ? []
+        : name,
+    );
+    return (await Promise.all(tries)).flat();
   }
 
   close(): Promise<void> {
@@ -251,7 +266,7 @@ export class ControlPlanePod {
       case "probe":
         return void this.#probe(command);
       case "witness":
-        return void this.#witness(command.owner);
+        return void this.#witness(command);
       case "pass-to":
         return void this.#passTo(command);
       case "moved":
@@ -282,10 +297,13 @@ export class ControlPlanePod {
   }
 
   /** Only in the families in which this node has an address. */
-  async #witness(owner: string): Promise<void> {
+  async #witness({ owner, via }: CommandOf<"witness">): Promise<void> {
     const families = this.#election.self.addresses.map((text) => parseAddress(text)!.family);
     const addresses = this.#options.addresses.filter(({ family }) => families.includes(family));
-    this.#handle({ kind: "witnessed", owner, isReached: await this.#checks.reaches(addresses) });
+    const isReached = await (via
+      ? this.#address.isOpenAt(via, this.#options.apiPort)
+      : this.#checks.reaches(addresses));
+    this.#handle({ kind: "witnessed", owner, isReached });
   }
 
   async #passTo({ keeper }: CommandOf<"pass-to">): Promise<void> {

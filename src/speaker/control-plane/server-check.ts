@@ -1,4 +1,5 @@
 /** Asks this node's API server whether it is ready, and the address whether any server has it (CP-11, CP-13, CP-18). */
+import { hash, type X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import type { Agent } from "node:https";
 import { text } from "node:stream/consumers";
@@ -171,6 +172,7 @@ export class NodeChecks {
         toMs: shown?.validToDate.getTime() ?? Infinity,
         from: shown?.validFrom,
         to: shown?.validTo,
+        issuer: shown && issuerOf(shown),
         hasAddress: this.#settings.addresses.every((ip) => shown?.checkIP(formatAddress(ip))),
       };
     });
@@ -200,6 +202,17 @@ export class NodeChecks {
     if (isDue) this.#doneMs[what] = nowMs;
     return isDue;
   }
+}
+
+/** The extension "authority key identifier" as DER names it (RFC 5280 section 4.2.1.1). */
+const authorityKeyOid = Buffer.from("0603551d23", "hex");
+
+/** The CAs of all kubeadm clusters have one name, so the identifier of the key counts too. */
+function issuerOf({ issuer, raw }: X509Certificate): string {
+  const at = raw.indexOf(authorityKeyOid) + authorityKeyOid.length;
+  const identifier =
+    at < authorityKeyOid.length ? "" : raw.toString("hex", at, at + 2 + raw[at + 1]!);
+  return hash("sha256", `${issuer} ${identifier}`).slice(0, 8);
 }
 
 const isConnected = ({ kind }: Attempt): boolean => kind === "answer" || kind === "silent";

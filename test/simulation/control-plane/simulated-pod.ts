@@ -113,7 +113,7 @@ export class SimulatedPod {
     else if (command.kind === "ask") this.#ask(command.ownToo);
     else if (command.kind === "answer-for") this.answersFor = command.mac;
     else if (command.kind === "probe") this.#probe(command);
-    else if (command.kind === "witness") this.#witness(command.owner);
+    else if (command.kind === "witness") this.#witness(command.owner, command.via);
     else if (command.kind === "pass-to") this.#passTo(command.keeper?.name);
     else if (command.kind === "moved" || command.kind === "not-moved") this.outcome = command;
     else this.#setRole(command);
@@ -167,8 +167,8 @@ export class SimulatedPod {
     attempt(3);
   }
 
-  #witness(owner: string): void {
-    const port = this.#world.connect(this.host);
+  #witness(owner: string, via: string | undefined): void {
+    const port = this.#world.connect(this.host, via);
     this.#after(port === "silent" ? 1000 : 5, () =>
       this.handle({ kind: "witnessed", owner, isReached: port === "open" }),
     );

@@ -76,7 +76,6 @@ function isNoticed(
 ): boolean {
   if (nodes.some(({ isReleased }) => isReleased)) return stops === "killed" || stops === "frozen";
   if (rhythm) return !nodes[0]!.isBlind;
-  if (blocks === "others" && nodes.some(({ pod }) => pod?.role === "keep")) return false;
   if (blocks !== "others" && certificate !== "unnamed") return true;
   return nodes.every(
     (node, at) => node.key === "first" && !node.blocksGossip && node.name === `n${at + 1}`,

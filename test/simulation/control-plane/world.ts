@@ -157,8 +157,11 @@ export class PodWorld {
     return to && this.reaches(from, to) && this.has(to) ? to : undefined;
   }
 
-  connect(from: Host): "open" | "refused" | "silent" {
-    const to = this.target(from);
+  /** `via`: it sends to this MAC address. */
+  connect(from: Host, via?: MacAddress): "open" | "refused" | "silent" {
+    const isAt = (host: Host): boolean =>
+      host.mac === via && this.reaches(from, host) && this.has(host);
+    const to = via === undefined ? this.target(from) : this.#hosts.find(isAt);
     if (to === undefined) return this.isRouted && !this.#nextHop() ? "refused" : "silent";
     const { blocks, stops } = { ...to.fault };
     if (blocks === "all" || (blocks === "others" && from !== to)) return "silent";
