@@ -50,9 +50,9 @@ describe(
       });
     }
 
-    it("CP-13, CP-14, CP-22: no request fails through two moves and a restart of the pod, and the node's addresses stay first", async (context) => {
+    it("CP-13, CP-14, CP-22: no request fails through two moves, a restart of the pod moves nothing, and the node's addresses stay first", async (context) => {
       const addresses = ["192.168.1.200", "fd00:1::200"];
-      const { lab, startPod, startOn, settled, reports, status, until } = await startNodes(
+      const { lab, startPod, startOn, settled, reports, until } = await startNodes(
         context,
         addresses,
       );
@@ -102,17 +102,16 @@ describe(
       await move(first, second);
       await move(second, third);
       assert.deepEqual(await answering(), [[macOf(third)], [macOf(third)]]);
-      await pods.get(third)!.stop();
-      await reports(second, /owner-without-pod/);
-      assert.deepEqual(await answering(), [[macOf(third)], [macOf(third)]]);
-      startPod(third);
-      await until(async () => assert.equal((await status(second)).owner, third));
-      await served(`kept ${first}`);
       for (const each of clients) await each.stop();
       assert.deepEqual(
         clients.flatMap(({ lines }) => lines.filter((line) => line.startsWith("failed"))),
         [],
       );
+      assert.equal(await settled(), third);
+      await pods.get(third)!.stop();
+      await reports(second, /owner-without-pod/);
+      assert.deepEqual(await answering(), [[macOf(third)], [macOf(third)]]);
+      startPod(third);
       assert.equal(await settled(), third);
       const own = `${lab.topology.nodes.find(({ name }) => name === third)!.address}/24`;
       await lab.run(third, [

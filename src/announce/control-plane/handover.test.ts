@@ -53,6 +53,20 @@ describe("a planned move of the control plane's address", () => {
     }
   });
 
+  it("CP-22: a former owner that drops out of the ring gets them for 5 s more, and one that has ended does not", () => {
+    const [handover, keeper] = [new Handover(), member("b", "ready,,keeps=3")];
+    const at = (nowMs: number, ...others: PodMember[]) =>
+      handover.passesTo(owner, others, nowMs)?.name;
+    assert.deepEqual(
+      [at(0, keeper), at(1000), at(4999), at(5000), at(5001)],
+      ["b", "b", "b", undefined, undefined],
+    );
+    assert.deepEqual(
+      [at(6000, keeper), at(6001, member("b", "ready,")), at(6002)],
+      ["b", undefined, undefined],
+    );
+  });
+
   it("CP-22: unknown segments go from the owner to ever earlier terms", () => {
     const all = ["ready,7", "ready,,keeps=6", "ready,,keeps=3", "ready,"].map((report, at) =>
       member(`n${at}`, report),

@@ -20,6 +20,7 @@ export class Handover {
   keeps: number | undefined;
   #sinceMs = 0;
   #servedMs = 0;
+  #lastKeeper: { readonly keeper: PodMember; readonly seenMs: number } | undefined;
 
   /** For the owner. Returns why it cannot move the address. */
   begin(
@@ -69,6 +70,18 @@ export class Handover {
     if (nowMs - this.#servedMs >= unservingMs) return `this node is ${state}`;
     if (forMs >= keepsMs.most) return "an hour is over";
     return connections === 0 && forMs >= keepsMs.least ? "the last one has ended" : undefined;
+  }
+
+  /** A keeper's pod that only stands still drops out of the ring, while its node goes on serving. */
+  passesTo(self: PodMember, others: readonly PodMember[], nowMs: number): PodMember | undefined {
+    const last = this.#lastKeeper;
+    const isSilent = last && others.every(({ name }) => name !== last.keeper.name);
+    const keeper = keeperFor(
+      self,
+      isSilent && nowMs - last.seenMs < unservingMs ? [...others, last.keeper] : others,
+    );
+    if (!isSilent || keeper !== last.keeper) this.#lastKeeper = keeper && { keeper, seenMs: nowMs };
+    return keeper;
   }
 
   end(): void {

@@ -2,7 +2,7 @@
 import { compareText } from "../../base/index.ts";
 import type { MacAddress } from "../../protocols/ip/index.ts";
 import type { ElectionCommand, ElectionEvent, ElectionOptions } from "./election-messages.ts";
-import { Handover, keeperFor, type MoveOutcome } from "./handover.ts";
+import { Handover, type MoveOutcome } from "./handover.ts";
 import { lifetimesMs, OtherHolders } from "./other-holders.ts";
 import { OwnerPatience, patienceMs } from "./patience.ts";
 import {
@@ -407,7 +407,7 @@ export class OwnerElection {
     const answersFor = this.owner ? undefined : this.#vacancy.holder?.former?.macs[0];
     if (answersFor !== this.#told.answersFor)
       this.#commands.push({ kind: "answer-for", mac: answersFor });
-    const keeper = keeperFor(this.#self, this.#others);
+    const keeper = this.#handover.passesTo(this.#self, this.#others, this.#nowMs);
     if (keeper?.name !== this.#told.keeper) {
       this.#set({ passesTo: undefined });
       this.#commands.push({ kind: "pass-to", keeper });

@@ -189,10 +189,10 @@ export class ControlPlanePod {
 
   async #unreachedMembers(): Promise<string[]> {
     const { members, self } = this.#election;
+    const reaches = (text: string): Promise<boolean> => this.#checks.reaches([parseAddress(text)!]);
+    // A single try may fall into a pause of this process.
     const tries = members.map(async ({ name, addresses: [first] }) =>
-      name === self.name ||
-      first === undefined ||
-      (await this.#checks.reaches([parseAddress(first)!]))
+      name === self.name || first === undefined || (await reaches(first)) || (await reaches(first))
         ? []
         : name,
     );
