@@ -310,7 +310,7 @@ describe("the Lease under interruptions", { timeout: 60_000 }, () => {
     const { metadata, spec } = api.read(path);
     api.put(path, { metadata: { ...metadata, annotations: { "metallb-ts/standby": "b" } }, spec });
     await clock.pass(5000);
-    assert.equal(api.read(path).spec.leaseDurationSeconds, 8);
+    assert.equal(api.read(path).spec.leaseDurationSeconds, 7);
     await clock.timed(keeper.release({ ...settled, isSettled: false }), 0);
     const { holderIdentity, leaseDurationSeconds } = api.read(path).spec;
     assert.deepEqual([holderIdentity, leaseDurationSeconds], ["me", 3]);

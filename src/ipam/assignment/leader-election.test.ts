@@ -112,11 +112,12 @@ describe("LeaderElection", () => {
     assert.equal(machine.mayWrite(world.nowMs), true);
   });
 
-  it("K8S-7, K8S-10: beside a standby the holder keeps the Lease by a write in 6 s, and rests when that one is gone", () => {
+  it("K8S-7, K8S-10: beside a standby the holder keeps the Lease by a write in 5 s, and rests when that one is gone", () => {
     const { world, second } = worldOfTwo();
     const before = world.writes;
     world.run(300_000, () => assert.deepEqual(world.roles(), ["leader", "standby"]));
-    assert.equal(world.writes - before, 55);
+    assert.equal(world.writes - before, 65);
+    assert.ok((world.writes - before) * 288 < 21_600);
     second.fault = "paused";
     world.run(61_000);
     const last = world.writes;
@@ -128,19 +129,19 @@ describe("LeaderElection", () => {
     const { world, first } = worldOfTwo();
     untilRenewed(world);
     const { machine } = first;
-    assert.equal(world.stored?.spec?.leaseDurationSeconds, 8);
-    assert.equal(machine.next(world.nowMs, ""), world.nowMs + 6_000);
+    assert.equal(world.stored?.spec?.leaseDurationSeconds, 7);
+    assert.equal(machine.next(world.nowMs, ""), world.nowMs + 5_000);
     assert.deepEqual(
       [1_999, 2_000].map((ms) => machine.mayWrite(world.nowMs + ms)),
       [true, false],
     );
   });
 
-  it("K8S-9: a holder at rest is replaced 8 s after its last renewal", () => {
+  it("K8S-9: a holder at rest is replaced 7 s after its last renewal", () => {
     const { world, first, second } = worldOfTwo();
     untilRenewed(world);
     first.fault = "paused";
-    world.run(7_950, () => assert.equal(second.machine.role, "standby"));
+    world.run(6_950, () => assert.equal(second.machine.role, "standby"));
     world.run(100);
     assert.equal(second.machine.role, "leader");
   });
@@ -152,7 +153,7 @@ describe("LeaderElection", () => {
       second.machine.watchWorks(false);
       world.run(afterMs, () => assert.equal(second.machine.role, "standby"));
       first.fault = "paused";
-      world.run(9_100);
+      world.run(8_100);
       assert.equal(second.machine.role, "leader");
     }
   });
@@ -163,7 +164,7 @@ describe("LeaderElection", () => {
       const check = (): void => assert.deepEqual(world.roles(), ["leader", "standby"]);
       untilRenewed(world);
       Object.assign(first, fault);
-      world.run(7_000, check);
+      world.run(6_000, check);
       first.fault = "none";
       world.run(130_000, check);
     }

@@ -40,8 +40,8 @@ const standbyAnnotation = "metallb-ts/standby";
 
 const minSeconds = 3;
 const maxSeconds = 60;
-/** Beside a standby, while there is nothing to write. It leaves two of the ten seconds of a takeover for the lists. */
-const restingSeconds = 8;
+/** Beside a standby, while there is nothing to write. It leaves three of the ten seconds of a takeover for the lists. */
+const restingSeconds = 7;
 /** The share of a Lease's duration, without its rest, in which its holder may begin writes. The last third is for them to arrive. */
 const writingShare = 2 / 3;
 const renewEveryMs = 1_000;

@@ -15,7 +15,7 @@ export const secondControllerFeature = describeFeature({
       on: "Lease",
       values: "the identity of a controller",
       effect:
-        "A second controller stands by, so the holder keeps renewing the Lease, at rest every 6 s.",
+        "A second controller stands by, so the holder keeps renewing the Lease, at rest every 5 s.",
     },
   },
   option: {
