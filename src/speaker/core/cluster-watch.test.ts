@@ -213,7 +213,7 @@ describe("cluster watch", () => {
 });
 
 /** A watch on a cluster in memory, in which the Services `web` and `db` have Endpoints objects. */
-function watchInMemory(context: TestContext) {
+function watchInMemory(context: TestContext, config: object = {}) {
   context.after(() => watch.stop());
   const time = new VirtualTime(context);
   const client = new InMemoryClient();
@@ -224,7 +224,11 @@ function watchInMemory(context: TestContext) {
     namespace: "metallb-system",
     client,
     logger: outputs.logger,
-    config: { setNode: (...node) => void labels.push(node), nodesListed: () => undefined },
+    config: {
+      ...config,
+      setNode: (...node) => void labels.push(node),
+      nodesListed: () => undefined,
+    },
     onEvent: (event) => void events.push(event),
   });
   for (const name of ["web", "db"])
@@ -245,7 +249,7 @@ describe("K8S-33: the cluster watch lists the slices of a Service in a burst", (
   const [selector, local] = [{ selector: { app: "web" } }, { externalTrafficPolicy: "Local" }];
   const endpoints = [{ addresses: ["10.0.0.1"] }];
   for (const [when, { ageMs = 0, spec = {}, first = {}, slice = {} }, lists] of [
-    ["later, if it has a selector", { spec: selector }, [0, 0]],
+    ["not at once, if it has a selector", { spec: selector }, [0, 0]],
     ["later, if a new slice lets it be announced", { slice: { endpoints } }, [0, 0]],
     ["at once, if it has changed its type", { ageMs: 3000 }, [1, 0]],
     ["at once, if the clock is behind", { ageMs: -3000 }, [1, 0]],
@@ -273,6 +277,82 @@ describe("K8S-33: the cluster watch lists the slices of a Service in a burst", (
       assert.deepEqual([atFirst, await listed()], lists);
     });
   }
+});
+
+describe("K8S-33: a slice that is older than a burst", () => {
+  const ready = { endpoints: [{ addresses: ["10.0.0.1"] }] };
+  const unready = { endpoints: [{ addresses: ["10.0.0.1"], conditions: { ready: false } }] };
+  const local = { externalTrafficPolicy: "Local" };
+
+  async function inBurst(context: TestContext, config?: object) {
+    const { time, client, watch } = watchInMemory(context, config);
+    const created = () => ({ namespace: "shop", creationTimestamp: new Date().toISOString() });
+    const putSlice = (service: string, fields: object, name = service) => {
+      const labels = { "kubernetes.io/service-name": service };
+      client.put("endpointslices", {
+        ...webSlice,
+        metadata: { name, namespace: "shop", labels },
+        ...fields,
+      });
+    };
+    const putService = (name: string, spec = {}, annotations = {}) =>
+      void client.put("services", {
+        metadata: { ...created(), name, annotations },
+        spec: { selector: { a: "b" }, ...spec },
+      });
+    putSlice("web", ready, "old");
+    watch.start();
+    await turns();
+    putService("before");
+    await turns();
+    client.takeRequests();
+    return { time, client, watch, putSlice, putService };
+  }
+
+  const cases: Record<
+    string,
+    Partial<
+      Record<"slice" | "spec" | "annotations" | "config" | "laterSlice" | "laterSpec", object>
+    >
+  > = {
+    "no new endpoint is ready": { slice: unready },
+    "the new endpoint is ready no more": { laterSlice: unready },
+    "a family has no ready endpoint": { spec: { ipFamilies: ["IPv4", "IPv6"] } },
+    "the policy is Local": { spec: local },
+    "the policy becomes Local": { laterSpec: local },
+    "the Service has egress": { annotations: { "metallb-ts/egress": "true" } },
+    "the configuration is a ConfigMap": { config: { configMap: {} } },
+  };
+  for (const [
+    when,
+    { slice = ready, spec, annotations, config, laterSlice, laterSpec },
+  ] of Object.entries(cases)) {
+    it(`is listed within a second if ${when}`, async (context) => {
+      const { time, watch, putSlice, putService } = await inBurst(context, config);
+      putService("web", spec, annotations);
+      putSlice("web", slice);
+      await turns();
+      if (laterSlice) putSlice("web", laterSlice);
+      if (laterSpec) putService("web", laterSpec);
+      await time.pass(1000);
+      assert.equal(watch.endpoints.slicesOf("shop/web").length, 2);
+    });
+  }
+
+  it("costs ordinary Services no list, and the others one in a second together", async (context) => {
+    const { time, client, putSlice, putService } = await inBurst(context);
+    const lists = [];
+    for (const [prefix, spec] of Object.entries({ plain: { ipFamilies: ["IPv4"] }, local })) {
+      for (let at = 0; at < 8; at++) {
+        putService(prefix + at, spec);
+        await time.pass(50);
+        putSlice(prefix + at, ready);
+        await time.pass(200);
+      }
+      lists.push(client.takeRequests("endpointslices").length);
+    }
+    assert.deepEqual(lists, [0, 2]);
+  });
 });
 
 describe("the cluster watch over time", () => {

@@ -1,7 +1,8 @@
 /** Watches the objects that a speaker needs, and turns their changes into the speaker's events. */
 
-import { endpointsOfObject } from "../../announce/election/index.ts";
+import { endpointsOfObject, isStaying } from "../../announce/election/index.ts";
 import { backOffMs } from "../../base/index.ts";
+import { apiServerSetting, egressAnnotations } from "../../model/features/index.ts";
 import {
   type Endpoints,
   type EndpointSlice,
@@ -39,7 +40,8 @@ export interface ClusterWatchOptions {
   /** The speaker's own. */
   readonly namespace: string;
   /** Receives node labels, since configurations select nodes too. */
-  readonly config: Pick<ConfigWatch, "setNode" | "nodesListed">;
+  readonly config: Pick<ConfigWatch, "setNode" | "nodesListed"> &
+    Partial<Pick<ConfigWatch, "configMap">>;
   readonly onEvent: (event: ClusterEvent) => void;
   readonly serviceFields?: readonly ServiceFields[] | undefined;
   /**
@@ -123,8 +125,10 @@ export class ClusterWatch {
     else {
       const isKnown = this.#serviceNames.has(key);
       this.#serviceNames.set(key, service.metadata.name);
-      if (!isKnown) this.#slices.add(service.metadata, isJustCreated(service));
+      const needsAll = (): boolean => this.#needsAllSlices(key, service);
+      if (!isKnown) this.#slices.add(service.metadata, isJustCreated(service), needsAll);
       else if (this.#needsOlderSlices(key, service)) this.#slices.add(service.metadata, false);
+      else this.#slices.changed(key, needsAll);
     }
     const { serviceFields } = this.#options;
     this.#emit({
@@ -140,6 +144,19 @@ export class ClusterWatch {
     if (Object.keys(selector).length > 0 || ingressAddresses(service).length === 0) return false;
     if (externalTrafficPolicy === "Local") return true;
     return this.#index.endpointsOf(key)?.some(({ canServe }) => canServe) !== true;
+  }
+
+  /** K8S-33: further endpoints change nothing if each family has a ready one, and it does not matter on which nodes they are. */
+  #needsAllSlices(key: string, { metadata, spec }: Service): boolean {
+    const { annotations = {} } = metadata;
+    if (spec.externalTrafficPolicy === "Local") return true;
+    if ([apiServerSetting.name, ...egressAnnotations].some((name) => name in annotations))
+      return true;
+    // With a ConfigMap only the nodes of ready pods are candidates (L2-20).
+    if (this.#options.config.configMap !== undefined) return true;
+    const ready = this.#index.endpointsOf(key)?.filter(isStaying) ?? [];
+    const families = new Set(ready.map(({ isIpv6 }): string => (isIpv6 ? "IPv6" : "IPv4")));
+    return ready.length === 0 || (spec.ipFamilies ?? []).some((family) => !families.has(family));
   }
 
   /** Kubelet heartbeats change Node objects all the time, so each receiver compares the fields that it uses (K8S-3). */

@@ -10,14 +10,16 @@ import {
   resourceOf,
 } from "../../../model/kube/index.ts";
 import { KubeApiError, type KubeClient } from "../../../platform/kube/index.ts";
-import { NamedTimers } from "../../../platform/process/index.ts";
+import { monotonicMs, NamedTimers } from "../../../platform/process/index.ts";
 import { serviceNameOf } from "./name-groups.ts";
 
 /** Services that are further apart are no burst. */
 export const burstGapMs = 5000;
 const longestMs = 20_000;
-/** If a Service shows no slice in this time, it may have an older one. */
+/** So long a Service may wait for a new slice that makes its older ones matter no more. */
 const firstSliceMs = 200;
+/** The Services that need a list share one in this time. */
+const betweenListsMs = 1000;
 /** A list and a watch cost the API server about as much as sending so many changes. */
 const changesPerName = 40;
 const maxCredit = 5 * changesPerName;
@@ -32,6 +34,9 @@ export interface BurstWatchOptions {
   readonly onDue: () => void;
 }
 
+/** Whether a slice that has not been seen could change how a Service is announced. */
+export type NeedsAllSlices = () => boolean;
+
 export class BurstWatch {
   /** Those whose changes it passes on. */
   readonly names = new Set<string>();
@@ -39,7 +44,10 @@ export class BurstWatch {
   /** A slice may arrive before its Service. */
   readonly #unclaimed = new Map<string, EndpointSlice>();
   readonly #servicesWithSlice = new Set<string>();
-  /** The name of each slice's Service. */
+  /** By key: the Services for which no list has begun. */
+  readonly #unlisted = new Map<string, NeedsAllSlices>();
+  #listedMs = -Infinity;
+  /** The key of each slice's Service. */
   readonly #passedOn = new Map<string, string>();
   readonly #ends = new NamedTimers<"quiet" | "old">(() => this.#close("over"));
   /** By the key of the Service. */
@@ -67,18 +75,35 @@ export class BurstWatch {
   }
 
   /** For a Service that was created after `since`. */
-  add(service: string, name: string): void {
+  add(service: string, name: string, needsAll: NeedsAllSlices): void {
     this.names.add(name);
+    this.#unlisted.set(service, needsAll);
     this.#credit = Math.min(maxCredit, this.#credit + changesPerName);
     this.#ends.set("quiet", burstGapMs * this.#stretch);
-    if (!this.#servicesWithSlice.has(service)) this.#awaited.set(service, firstSliceMs);
     for (const [key, slice] of this.#unclaimed) {
       if (serviceNameOf(slice) === name) this.#take(key, slice, false);
     }
+    this.#review(service);
+  }
+
+  changed(service: string, needsAll: NeedsAllSlices): void {
+    if (!this.#unlisted.has(service)) return;
+    this.#unlisted.set(service, needsAll);
+    this.#review(service);
+  }
+
+  #review(service: string): void {
+    const needsAll = this.#unlisted.get(service);
+    if (needsAll === undefined) return;
+    if (this.#servicesWithSlice.has(service) && !needsAll()) return this.#awaited.cancel(service);
+    const pauseMs = this.#listedMs + betweenListsMs - monotonicMs();
+    this.#awaited.setOnce(service, Math.max(firstSliceMs, pauseMs));
   }
 
   /** A list of all its names has begun. */
   listing(): void {
+    this.#listedMs = monotonicMs();
+    this.#unlisted.clear();
     this.#awaited.cancelAll();
   }
 
@@ -115,18 +140,23 @@ export class BurstWatch {
   #take(key: string, slice: EndpointSlice, isDeleted: boolean): void {
     const name = serviceNameOf(slice);
     const isClaimed = this.names.has(name);
+    const service = serviceOfSlice(slice) ?? "";
+    const former = this.#passedOn.get(key);
     this.#unclaimed.delete(key);
     if (isClaimed && !isDeleted) {
-      const service = serviceOfSlice(slice) ?? "";
       this.#servicesWithSlice.add(service);
-      this.#awaited.cancel(service);
-      this.#passedOn.set(key, name);
+      this.#passedOn.set(key, service);
       this.#options.onChange(key, slice);
-    } else if (this.#passedOn.has(key) && (isDeleted || this.#passedOn.get(key) !== name)) {
+    } else if (former !== undefined && (isDeleted || former !== service)) {
       this.#passedOn.delete(key);
       this.#options.onChange(key, undefined);
     }
-    if (isClaimed || this.#state !== "open") return;
+    for (const concerned of new Set([service, former ?? service])) this.#review(concerned);
+    if (!isClaimed) this.#keepUnclaimed(key, slice, isDeleted);
+  }
+
+  #keepUnclaimed(key: string, slice: EndpointSlice, isDeleted: boolean): void {
+    if (this.#state !== "open") return;
     if (!isDeleted) this.#unclaimed.set(key, slice);
     if (--this.#credit < 0 || this.#unclaimed.size > maxUnclaimed) this.#close("useless");
   }

@@ -14,7 +14,7 @@ import {
 } from "../../../model/kube/index.ts";
 import { Informer, type InformerOptions, type KubeClient } from "../../../platform/kube/index.ts";
 import { type Logger, monotonicMs, NamedTimers } from "../../../platform/process/index.ts";
-import { burstGapMs, BurstWatch } from "./burst-watch.ts";
+import { burstGapMs, BurstWatch, type NeedsAllSlices } from "./burst-watch.ts";
 import { serviceNameOf, type Names, regroup, namesSelector } from "./name-groups.ts";
 import { SelectorTrial } from "./selector-trial.ts";
 
@@ -90,14 +90,19 @@ export class SliceWatch {
   }
 
   /** To be called when a Service has become one of the wanted. `isNew`: this version has created it, so its slices are yet to come. */
-  add(service: ObjectMeta, isNew: boolean): void {
+  add(service: ObjectMeta, isNew: boolean, needsAll: NeedsAllSlices = () => false): void {
     const { name, resourceVersion } = service;
     if (this.#state === "stopped" || withName(this.#groups, name)) return;
     // Only a list takes over what a replaced watch has reported.
     const burst =
       isNew && !withName(this.#replaced, name) ? this.#burstBefore(resourceVersion) : undefined;
-    if (burst) burst.add(objectKey(service), name);
+    if (burst) burst.add(objectKey(service), name, needsAll);
     else this.#listSoon();
+  }
+
+  /** To be called when one of the wanted has changed. */
+  changed(service: string, needsAll: NeedsAllSlices): void {
+    this.#burst?.changed(service, needsAll);
   }
 
   stop(): void {
