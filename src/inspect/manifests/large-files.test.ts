@@ -54,10 +54,71 @@ describe("large input", () => {
     });
   }
 
+  const listOf = (...lines: string[]) => `apiVersion: v1\nkind: List\n${lines.join("\n")}\n`;
+  const poolHead = "apiVersion: metallb.io/v1beta1, kind: IPAddressPool";
+  const anchoring = (data: string) => `- apiVersion: v1\n  kind: Pod\n  spec: ${data}`;
+  for (const [form, text] of Object.entries({
+    "an item": stringify({ ...list, items: [own, foreign, own] }),
+    "a foreign item, and again": listOf(
+      "items:",
+      anchoring("&a {addresses: [one]}"),
+      `- {${poolHead}, spec: *a}`,
+      anchoring("{b: &b [two], a: &a {addresses: *b}}"),
+      anchoring("a text with &a"),
+      `- {${poolHead}, spec: *a}`,
+    ),
+    "a field of the list, to merge": listOf("x: &a\n  spec: {addresses: [one]}", "items:", `- {<<: *a, ${poolHead}}`),
+    "the data of a ConfigMap": listOf("items:", anchoring("&a {config: address-pools}"), "- {apiVersion: v1, kind: ConfigMap, data: *a}"),
+  })) {
+    it(`REPO-13: follows aliases in a List that is too large for one document, to ${form}`, () => {
+      const small = readingOf({ text });
+      assert.deepEqual(small.findings, []);
+      const large = `${text}---\n#${" ".repeat(3000)}`;
+      assert.deepEqual(readingOf({ text: large, heapBytes: 2 ** 20, isAmongMany: true }), small);
+    });
+  }
+
+  it("REPO-14: refuses aliases between items that multiply or nest without measure, or name nothing", () => {
+    const chain = (count: number, value: (alias: string) => string) =>
+      Array.from({ length: count }, (_, at) => anchoring(`&a${at + 1} ${value(`*a${at}`)}`));
+    for (const [lines, problem] of [
+      [chain(40, (alias) => `[${alias}, ${alias}]`), /beyond measure/],
+      [chain(40, (alias) => `[[[[[[[[${alias}]]]]]]]]`), /inside one another/],
+      [[anchoring("&a0 [*a0]")], /inside its own anchor/],
+      [[`- {${poolHead}, spec: *b}`, anchoring("&b 1")], /names no anchor/],
+    ] as const) {
+      const text = `${listOf("items:", anchoring("&a0 1"), ...lines)}---\n#${" ".repeat(9000)}`;
+      const { findings } = readingOf({ text, heapBytes: 2 ** 22, isAmongMany: true });
+      assert.match(findings[0]?.message ?? "", problem);
+    }
+  });
+
+  it("REPO-13: reports an object that is indented into a foreign one", () => {
+    const indented = (text: string, by: number) => text.replace(/^(?=.)/gm, " ".repeat(by));
+    const service = object("v1", "Service");
+    const block = "apiVersion: v1\nkind: ConfigMap\ndata:\n  a: |\n      text\n";
+    const hidden = [stringify(own), stringify(service), `{${poolHead}, metadata: {}}\n`];
+    for (const text of hidden.flatMap((text) => [
+      listOf("items:", anchoring("\n    a: b"), `  - ${indented(text, 4).trimStart()}`),
+      listOf("items:", anchoring("\n    name: b"), `    - ${indented(text, 6).trimStart()}`),
+      stringify(foreign) + indented(`---\n${text}`, 2),
+      block + indented(text, 4),
+    ])) {
+      const { findings } = readingOf({ text: text + padding });
+      assert.equal(findings[0]?.severity, "error", text);
+    }
+  });
+
   it("REPO-13: parses none of other programs' objects, and no JSON as YAML", (context) => {
     const parse = context.mock.method(Parser.prototype, "parse");
     const dashboard = object("v1", "ConfigMap", { data: { a: "metallb_speaker_announced" } });
-    const many = [foreign, dashboard, object("apiextensions.k8s.io/v1", "CustomResourceDefinition")];
+    const spec = {
+      names: { kind: "IPAddressPool", plural: "a" },
+      backendRefs: [{ kind: "Service", name: "a" }],
+      example: `---\n${stringify(own)}`,
+    };
+    const referring = object("example.com/v1", "Route", { spec });
+    const many = [referring, foreign, dashboard, object("apiextensions.k8s.io/v1", "CustomResourceDefinition")];
     const texts = [
       ...many.map((item) => stringify(item)),
       JSON.stringify({ ...list, items: [...many, own] }) + padding,
@@ -65,7 +126,7 @@ describe("large input", () => {
     ];
     const files = texts.map((text) => ({ name: "a", text, isFound: true, isAmongMany: true }));
     const { manifests, passedOver } = readManifests(files);
-    assert.deepEqual([manifests.length, passedOver.length, parse.mock.callCount()], [7, 1, 0]);
+    assert.deepEqual([manifests.length, passedOver.length, parse.mock.callCount()], [9, 1, 0]);
     assert.deepEqual(manifests.at(-1)?.object, own);
   });
 

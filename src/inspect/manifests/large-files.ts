@@ -6,9 +6,11 @@ import { isRecord, type Json, type JsonObject } from "../../base/index.ts";
 import type { FieldPositions, ManifestFile, Position } from "./manifest.ts";
 import { isReadWhole, type ObjectHead } from "./object-heads.ts";
 import { isMeantForUs, mayHaveObjects, type Unreadable } from "./text-findings.ts";
+import { mayHideObject } from "./yaml/hidden-objects.ts";
 import { contentStart, documentSpans, type Span, visitParts, wordIn } from "./yaml/outline.ts";
 import { plainJson } from "./yaml/plain-json.ts";
-import { parsePart, sourceAt, sourceText, tooLarge } from "./yaml/yaml-documents.ts";
+import { namesAfter, type OuterAnchor, type OuterAnchors, partsSharingAnchors } from "./yaml/shared-anchors.ts";
+import { aliasBudget, type ParsedDocument, parsePart, sourceAt, sourceText, tooLarge } from "./yaml/yaml-documents.ts";
 
 /** Up to this size, all of the input is parsed. */
 export const largeInputBytes = 512 * 1024;
@@ -28,7 +30,13 @@ interface Piece extends Span {
   /** What stands for the piece if it is not parsed. */
   readonly head?: ObjectHead;
   readonly nonObject?: Json;
+  /** If it shares anchors with other parts of its list: those of the parts that have been read. */
+  readonly anchors?: Map<string, OuterAnchor>;
+  /** A field of a list, which is read only for its anchors. */
+  readonly isField?: boolean;
 }
+
+type Tree = (PlacedDocument & Partial<Pick<ParsedDocument, "parsed" | "anchors">>) | Unreadable;
 
 /** Stands for a text without any sign of an object. */
 const blank: Json = {};
@@ -52,7 +60,7 @@ export function readLargeFile(file: ManifestFile): readonly PlacedDocument[] | U
   for (const piece of pieces) {
     const read = reader.read(piece, readsAll);
     if ("problem" in read) return read;
-    documents.push(read);
+    if (!piece.isField) documents.push(read);
   }
   return documents;
 }
@@ -98,7 +106,7 @@ function* piecesOf(text: string): Generator<Piece> {
     const fields = headFields(text, span);
     const items = fields?.has("items") ? listedPieces(text, span, fields) : undefined;
     if (items === undefined) yield pieceOf(text, span, fields);
-    else for (const item of items) yield pieceOf(text, item, headFields(text, item));
+    else for (const item of items) yield item.anchors ? item : pieceOf(text, item, headFields(text, item));
   }
 }
 
@@ -109,15 +117,24 @@ function listedPieces(text: string, span: Span, fields: Fields): readonly Piece[
   if (typeof kind !== "string" || !kind.endsWith("List") || apiVersion === null) return undefined;
   // A line of an item that has lost its indentation would be a field of the list, and hide the items after it.
   let hidesItems = false;
+  const before: Piece[] = [];
   visitParts(text, span, ({ key, start, end }) => {
     hidesItems ||= key !== "items" && mayHaveObjects(text.slice(start, end));
+    if (end <= list.start) before.push({ start, end, isField: true });
   });
   const listed = kind !== "List" && apiVersion ? { apiVersion, kind: kind.slice(0, -4) } : undefined;
   const items: Piece[] = [];
   // One more than the limit is enough to refuse the file.
   const add = ({ start, end }: Span): unknown => items.length <= maxObjects && items.push({ start, end, listed });
   const isList = "[-".includes(text[contentStart(text, list)]!) && visitParts(text, list, add);
-  return isList && !hidesItems ? items : undefined;
+  if (!isList || hidesItems) return undefined;
+  const parts = [...before, ...items];
+  const sharing = partsSharingAnchors(text, parts);
+  const anchors = new Map<string, OuterAnchor>();
+  return parts.flatMap((part) => {
+    if (sharing.has(part)) return { ...part, anchors };
+    return part.isField ? [] : part;
+  });
 }
 
 type Fields = ReadonlyMap<string, Span>;
@@ -150,10 +167,22 @@ function pieceOf(text: string, piece: Piece, fields: Fields | undefined): Piece 
   const words = { ...piece.listed, ...wordsOf(text, fields) };
   if ("apiVersion" in words && "kind" in words) {
     const head = headOf(text, words, fields.get("metadata"));
-    return head === undefined || isReadWhole(head, written) ? piece : { ...piece, head };
+    const isSkipped = head !== undefined && !isReadWhole(head, written) && !hidesObject(text, piece);
+    return isSkipped ? { ...piece, head } : piece;
   }
-  if (mayBeMeant(words, written)) return piece;
+  if (mayBeMeant(words, written) || hidesObject(text, piece)) return piece;
   return { ...piece, nonObject: fields.size > 0 ? words : ownItems(text, piece) };
+}
+
+function hidesObject(text: string, piece: Span): boolean {
+  return mayHideObject(" ".repeat(lostIndentation(text, piece)) + text.slice(piece.start, piece.end));
+}
+
+/** The first key of an item stands beside the dash, and must keep its column. */
+function lostIndentation(text: string, { start }: Span): number {
+  if (text[start - 1] !== "-") return 0;
+  const before = text.slice(Math.max(0, start - 99), start);
+  return start < 99 || before.includes("\n") ? before.length - before.lastIndexOf("\n") - 1 : 0;
 }
 
 /** Undefined unless all of it is plain words. */
@@ -192,13 +221,17 @@ class PieceReader {
   #lineStart = 0;
   #lineEnd: number;
   /** The trees of the piece that was asked for last, and of all large ones, which would be slow to parse for each finding. */
-  readonly #trees = new Map<Piece, PlacedDocument | Unreadable>();
+  readonly #trees = new Map<Piece, Tree>();
   #lastSmall: Piece | undefined;
+  /** The anchors that a piece has used. Later pieces may give their names to others. */
+  readonly #outer = new Map<Piece, ReadonlyMap<string, OuterAnchor>>();
+  readonly #aliasBudget: { reads: number };
 
   constructor(file: ManifestFile, text: string) {
     this.#file = file;
     this.#text = text;
     this.#lineEnd = text.indexOf("\n");
+    this.#aliasBudget = aliasBudget(text, file);
   }
 
   read(piece: Piece, readsAll: boolean): PlacedDocument | Unreadable {
@@ -238,7 +271,7 @@ class PieceReader {
     };
   }
 
-  #tree(piece: Piece, origin: Position): PlacedDocument | Unreadable {
+  #tree(piece: Piece, origin: Position): Tree {
     const known = this.#trees.get(piece);
     if (known !== undefined) return known;
     if (piece.end - piece.start < 16 * 1024) {
@@ -250,18 +283,41 @@ class PieceReader {
     return tree;
   }
 
-  #parse({ start, end }: Piece, origin: Position): PlacedDocument | Unreadable {
-    const text = this.#text.slice(start, end);
-    // The first key of an item stands beside the dash, and must keep its column.
-    const indentation = this.#text[start - 1] === "-" && origin.column < 100 ? origin.column - 1 : 0;
+  #parse(piece: Piece, origin: Position): Tree {
+    const { anchors } = piece;
+    const used = this.#outer.get(piece);
+    if (anchors === undefined) return this.#parseWith(piece, origin);
+    // Its aliases were counted when it was first read.
+    if (used) return this.#parseWith(piece, origin, { anchors: used, budget: { reads: Infinity } });
+    const names = [...namesAfter("*", this.#text.slice(piece.start, piece.end))];
+    const outer = new Map(names.filter((name) => anchors.has(name)).map((name) => [name, anchors.get(name)!]));
+    this.#outer.set(piece, outer);
+    const read = this.#parseWith(piece, origin, { anchors: outer, budget: this.#aliasBudget });
+    if ("problem" in read) return read;
+    const tree = this.#treeLater(piece, origin);
+    for (const [name, anchored] of read.anchors ?? []) anchors.set(name, { ...anchored, tree });
+    return read;
+  }
+
+  /** A method of its own, so that the function keeps no tree alive. */
+  #treeLater(piece: Piece, origin: Position): OuterAnchor["tree"] {
+    return () => {
+      const tree = this.#tree(piece, origin);
+      return "problem" in tree ? undefined : tree.parsed;
+    };
+  }
+
+  #parseWith(piece: Piece, origin: Position, outer?: OuterAnchors): Tree {
+    const text = this.#text.slice(piece.start, piece.end);
+    const indentation = lostIndentation(this.#text, piece);
     const from = { line: origin.line, column: origin.column - indentation };
-    const read = parsePart(" ".repeat(indentation) + text, from, this.#file);
+    const read = parsePart(" ".repeat(indentation) + text, from, this.#file, outer);
     if ("problem" in read) return read;
     const [first] = read.documents;
     const { name } = this.#file;
     const nowhere = { file: name, positionOf: () => origin, positionInside: () => origin };
     if (first === undefined) return { json: null, repeats: [], sourceAt: () => nowhere };
-    return { json: first.json, repeats: first.repeats, sourceAt: (at) => sourceAt(name, first.parsed, at) };
+    return { ...first, sourceAt: (at) => sourceAt(name, first.parsed, at) };
   }
 
   #positionAt(offset: number): Position {

@@ -56,7 +56,7 @@ function documentsOf(file: ManifestFile): readonly PlacedDocument[] | Unreadable
   const isLarge = file.isAmongMany === true || file.text.length > largeInputBytes;
   const read = isLarge ? readLargeFile(file) : undefined;
   if (read !== undefined && (!("problem" in read) || read.isTooLarge)) return read;
-  // A part that is wrong alone may be right in its file, as an item with an alias is.
+  // A part that is wrong alone may be right in its file, where the outline has mistaken its borders.
   const parsed = parseDocuments(file.text, file);
   if ("problem" in parsed) return parsed.isTooLarge && read !== undefined ? read : parsed;
   return parsed.documents.map(({ json, repeats, parsed: tree }) => ({

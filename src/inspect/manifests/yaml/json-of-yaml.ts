@@ -11,25 +11,31 @@ import {
 } from "yaml";
 import type { Json, JsonObject } from "../../../base/index.ts";
 import { AliasTargets, type YamlFault } from "../../../model/compiler/index.ts";
+import type { Anchored, OuterAnchors } from "./shared-anchors.ts";
 
 export type JsonOfYaml =
-  | { readonly ok: true; readonly json: Json; readonly repeats: readonly number[] }
+  | { readonly ok: true; readonly json: Json; readonly repeats: readonly number[]; readonly anchors: ReadonlyMap<string, Anchored> }
   | ({ readonly ok: false } & YamlFault);
 
 /** Aliases can repeat values. This limits the number of repeated values for each character of the text. */
 const readsPerCharacter = 10;
 const maxDepth = 200;
 
+export function readsFor(textLength: number): number {
+  return 1000 + textLength * readsPerCharacter;
+}
+
 /** Resolves aliases and merge keys. Integers above 2^53 become bigints. With `keepsWords`, `yes` and `no` are texts. */
 export function jsonOfYaml(
   document: Document.Parsed,
   textLength: number,
   keepsWords: boolean,
+  outer?: OuterAnchors,
 ): JsonOfYaml {
-  const reader = new JsonReader(document, 1000 + textLength * readsPerCharacter, keepsWords);
+  const reader = new JsonReader(document, readsFor(textLength), keepsWords, outer);
   const json = reader.read(document.contents, 0);
-  const { fault, repeats } = reader;
-  return fault === undefined ? { ok: true, json, repeats } : { ok: false, ...fault };
+  const { fault, repeats, anchors } = reader;
+  return fault === undefined ? { ok: true, json, repeats, anchors } : { ok: false, ...fault };
 }
 
 class JsonReader {
@@ -37,22 +43,50 @@ class JsonReader {
   fault: YamlFault | undefined;
   /** The offsets of keys that their mapping has already. kubectl takes the last value. */
   readonly repeats: number[] = [];
+  /** The last one of each name. */
+  readonly anchors = new Map<string, Anchored>();
+  readonly #outer: OuterAnchors | undefined;
   readonly #targets: AliasTargets;
   readonly #keepsWords: boolean;
   #readsLeft: number;
+  /** With those that outer anchors stand for. */
+  #reads = 0;
+  #deepest = 0;
+  #openAliases = 0;
 
-  constructor(document: Document.Parsed, readsLeft: number, keepsWords: boolean) {
+  constructor(document: Document.Parsed, readsLeft: number, keepsWords: boolean, outer?: OuterAnchors) {
+    this.#outer = outer;
     this.#keepsWords = keepsWords;
     this.#targets = new AliasTargets(document);
     this.#readsLeft = readsLeft;
   }
 
   read(node: unknown, depth: number): Json {
-    this.#readsLeft -= 1;
-    if (this.#readsLeft < 0) this.#refuse("aliases multiply this document beyond measure", node);
+    const name = isNode(node) && this.#openAliases === 0 ? node.anchor : undefined;
+    if (name === undefined) return this.#readValue(node, depth);
+    // An anchor of the same name inside it is the later one.
+    const anchored: Anchored = { json: null, reads: 0, height: 0 };
+    this.anchors.set(name, anchored);
+    const [reads, deepest] = [this.#reads, this.#deepest];
+    this.#deepest = depth;
+    anchored.json = this.#readValue(node, depth);
+    anchored.reads = this.#reads - reads;
+    anchored.height = this.#deepest - depth;
+    this.#deepest = Math.max(deepest, this.#deepest);
+    return anchored.json;
+  }
+
+  #count(reads: number, readsLeft: number, depth: number, node: unknown): void {
+    this.#reads += reads;
+    this.#deepest = Math.max(this.#deepest, depth);
+    if (readsLeft < 0) this.#refuse("aliases multiply this document beyond measure", node);
     if (depth > maxDepth) {
       this.#refuse(`more than ${maxDepth} values stand inside one another`, node);
     }
+  }
+
+  #readValue(node: unknown, depth: number): Json {
+    this.#count(1, (this.#readsLeft -= 1), depth, node);
     if (this.fault !== undefined) return null;
     if (isAlias(node)) return this.#readAlias(node as Parameters<AliasTargets["follow"]>[0], depth);
     if (isMap(node)) return this.#readMap(node, depth);
@@ -62,9 +96,17 @@ class JsonReader {
 
   #readAlias(alias: Parameters<AliasTargets["follow"]>[0], depth: number): Json {
     const target = this.#targets.follow(alias);
-    if (typeof target !== "string") return this.read(target, depth + 1);
-    this.#refuse(target, alias);
-    return null;
+    if (typeof target !== "string") {
+      this.#openAliases += 1;
+      const json = this.read(target, depth + 1);
+      this.#openAliases -= 1;
+      return json;
+    }
+    const isOwn = this.#openAliases === 0 && this.anchors.has(alias.source);
+    const outer = isOwn ? undefined : this.#outer?.anchors.get(alias.source);
+    if (outer === undefined) this.#refuse(target, alias);
+    else this.#count(outer.reads, (this.#outer!.budget.reads -= outer.reads), depth + 1 + outer.height, alias);
+    return this.fault === undefined ? structuredClone(outer!.json) : null;
   }
 
   #readMap(map: YAMLMap, depth: number): JsonObject {

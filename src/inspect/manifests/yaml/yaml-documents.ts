@@ -2,9 +2,10 @@
 import { isMap } from "yaml";
 import { type Json, sizeText } from "../../../base/index.ts";
 import { explainYamlFault, findControlCharacter, findDeepNesting, type YamlFault, yamlProblem } from "../../../model/compiler/index.ts";
-import { jsonOfYaml } from "./json-of-yaml.ts";
+import { jsonOfYaml, readsFor } from "./json-of-yaml.ts";
 import { findBeyondKubectl, parseLikeKubectl } from "./kubectl-yaml.ts";
 import { closingQuote } from "./outline.ts";
+import type { Anchored, OuterAnchors } from "./shared-anchors.ts";
 import type { Position, FieldPositions, ManifestFile } from "../manifest.ts";
 import type { Unreadable } from "../text-findings.ts";
 import { placeOf, positionInside, positionOf, type ParsedText } from "./yaml-position.ts";
@@ -14,6 +15,7 @@ export interface ParsedDocument {
   readonly parsed: ParsedText;
   /** The positions of keys that their mapping has already. */
   readonly repeats: readonly Position[];
+  readonly anchors: ReadonlyMap<string, Anchored>;
 }
 
 type ParsedFile = { readonly documents: readonly ParsedDocument[] } | Unreadable;
@@ -35,13 +37,30 @@ const maxDocumentBytes = 4 * 2 ** 20;
 /** The most memory that the parser takes for a byte, with a margin. */
 const heapPerByte = 500;
 
+function documentLimit({ heapBytes = Infinity }: Reading): number {
+  return Math.min(maxDocumentBytes, Math.floor(heapBytes / heapPerByte));
+}
+
+/** Aliases between the items of a file may repeat as much as those of the largest document. */
+export function aliasBudget(text: string, reading: Reading): OuterAnchors["budget"] {
+  return { reads: readsFor(Math.min(text.length, documentLimit(reading))) };
+}
+
 /** The refusal of a text that is too large for the parser; undefined if it is not. */
-export function tooLarge(text: string, origin: Position, { heapBytes = Infinity }: Reading): Unreadable | undefined {
-  const limit = Math.min(maxDocumentBytes, Math.floor(heapBytes / heapPerByte));
+export function tooLarge(text: string, origin: Position, reading: Reading): Unreadable | undefined {
+  const limit = documentLimit(reading);
   if (text.length <= limit) return undefined;
   const problem = `a document has ${sizeText(text.length, limit)}, and the limit is ${sizeText(limit)}`;
   const fix = limit < maxDocumentBytes ? "split it, or give Node more memory by --max-old-space-size" : "split it; if it is a list of objects, check that it is complete";
   return { problem, fix, ...origin, isTooLarge: true };
+}
+
+function tooDeep(text: string, origin: Position): Unreadable | undefined {
+  const deep = findDeepNesting(text);
+  if (deep === undefined) return undefined;
+  const line = text.slice(0, deep).split("\n").length;
+  const fix = "correct the brackets and the indentation";
+  return { problem: "nested too deeply", fix, line: origin.line + line - 1, column: 1 };
 }
 
 /** The documents of a YAML or JSON text, or its first fault. */
@@ -70,16 +89,10 @@ export function parseDocuments(raw: string, reading: Reading = {}): ParsedFile {
 }
 
 /** `origin` is the position of the text in its file. */
-export function parsePart(text: string, origin: Position, reading: Reading = {}): ParsedFile {
+export function parsePart(text: string, origin: Position, reading: Reading = {}, outer?: OuterAnchors): ParsedFile {
   const { isKustomized = false } = reading;
-  const refusal = tooLarge(text, origin, reading);
+  const refusal = tooLarge(text, origin, reading) ?? tooDeep(text, origin);
   if (refusal !== undefined) return refusal;
-  const deep = findDeepNesting(text);
-  if (deep !== undefined) {
-    const line = text.slice(0, deep).split("\n").length;
-    const fix = "correct the brackets and the indentation";
-    return { problem: "nested too deeply", fix, line: origin.line + line - 1, column: 1 };
-  }
   const { documents, lines, error: fault } = parseLikeKubectl(text);
   const refuse = ({ problem, fix, offset }: YamlFault): Unreadable => {
     return { problem, fix, ...placeOf({ lines, origin }, offset) };
@@ -94,11 +107,11 @@ export function parsePart(text: string, origin: Position, reading: Reading = {})
   const read: ParsedDocument[] = [];
   for (const document of documents) {
     // A list is a JSON patch, which Kustomize reads like kubectl.
-    const value = jsonOfYaml(document, text.length, isKustomized && isMap(document.contents));
+    const value = jsonOfYaml(document, text.length, isKustomized && isMap(document.contents), outer);
     if (!value.ok) return refuse(value);
-    const parsed = { document, lines, text, origin };
+    const parsed = { document, lines, text, origin, outer };
     const repeats = value.repeats.map((offset) => placeOf(parsed, offset));
-    read.push({ json: value.json, parsed, repeats });
+    read.push({ json: value.json, parsed, repeats, anchors: value.anchors });
   }
   return { documents: read };
 }

@@ -6,6 +6,7 @@ import {
   isPair,
   isScalar,
   isSeq,
+  visit,
   type Document,
   type LineCounter,
 } from "yaml";
@@ -18,6 +19,8 @@ export interface ParsedText {
   readonly text: string;
   /** The position of the text in its file. */
   readonly origin: Position;
+  /** The anchors of earlier items, if the text is an item of a list. */
+  readonly outer?: { readonly anchors: ReadonlyMap<string, { readonly tree: () => ParsedText | undefined }> } | undefined;
 }
 
 /**
@@ -25,12 +28,13 @@ export interface ParsedText {
  * position of the nearest parent.
  */
 export function positionOf(parsed: ParsedText, path: string): Position {
-  return placeOf(parsed, find(parsed, path).offset);
+  const found = find(parsed, path);
+  return placeOf(found.parsed, found.offset);
 }
 
 /** A text in a block (`|`) keeps its lines, so a position in it has a position in the file. */
-export function positionInside(parsed: ParsedText, path: string, inner: Position): Position {
-  const { node, offset } = find(parsed, path);
+export function positionInside(from: ParsedText, path: string, inner: Position): Position {
+  const { parsed, node, offset } = find(from, path);
   const start = placeOf(parsed, offset);
   if (!isScalar(node) || node.type !== "BLOCK_LITERAL") return start;
   // All lines of the block have the indentation of the first line that is not empty.
@@ -59,17 +63,20 @@ export function placeOf(
 }
 
 interface Found {
+  readonly parsed: ParsedText;
   readonly node: unknown;
   readonly offset: number;
 }
 
-function find({ document }: ParsedText, path: string): Found {
-  let found: Found = { node: document.contents, offset: document.contents?.range[0] ?? 0 };
+function find(parsed: ParsedText, path: string): Found {
+  const { document } = parsed;
+  let found: Found = { parsed, node: document.contents, offset: document.contents?.range[0] ?? 0 };
   let rest = path;
   while (rest !== "") {
-    const step = nextStep(resolve(document, found.node), rest);
+    const parent = resolve(found);
+    const step = nextStep(parent.node, rest);
     if (step === undefined) return found;
-    found = { node: step.node, offset: offsetOf(step.node) ?? step.keyOffset ?? found.offset };
+    found = { parsed: parent.parsed, node: step.node, offset: offsetOf(step.node) ?? step.keyOffset ?? parent.offset };
     rest = step.rest;
   }
   return found;
@@ -107,8 +114,18 @@ function startsWithKey(path: string, key: string): boolean {
   return [undefined, ".", "["].includes(path[key.length]);
 }
 
-function resolve(document: Document.Parsed, node: unknown): unknown {
-  return isAlias(node) ? node.resolve(document) : node;
+function resolve(found: Found): Found {
+  const { parsed, node: alias } = found;
+  if (!isAlias(alias)) return found;
+  let node: unknown = alias.resolve(parsed.document);
+  const outer = node === undefined ? parsed.outer?.anchors.get(alias.source)?.tree() : undefined;
+  if (outer === undefined) return { ...found, node };
+  visit(outer.document, {
+    Value: (_key, value) => {
+      if (value.anchor === alias.source) node = value;
+    },
+  });
+  return { parsed: outer, node, offset: offsetOf(node) ?? 0 };
 }
 
 function offsetOf(node: unknown): number | undefined {
